@@ -1524,8 +1524,7 @@ type StatusResponse struct {
 	DiskFreeBytes   uint64   `protobuf:"varint,17,opt,name=disk_free_bytes,json=diskFreeBytes,proto3" json:"disk_free_bytes,omitempty"`
 	DiskFull        bool     `protobuf:"varint,18,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`
 	Version         string   `protobuf:"bytes,19,opt,name=version,proto3" json:"version,omitempty"`
-	// The damage that the node has found in its data, empty for none. Such a node
-	// hands leadership over and is not ready; it should be replaced.
+	// The damage that the node has found in its data and not yet repaired, empty for none.
 	Damage string `protobuf:"bytes,20,opt,name=damage,proto3" json:"damage,omitempty"`
 	// The snapshot that this node receives.
 	Receiving *SnapshotTransfer `protobuf:"bytes,21,opt,name=receiving,proto3" json:"receiving,omitempty"`
@@ -1560,9 +1559,19 @@ type StatusResponse struct {
 	// An encoded Identity; see identity.proto.
 	IdentityBytes []byte `protobuf:"bytes,36,opt,name=identity_bytes,json=identityBytes,proto3" json:"identity_bytes,omitempty"`
 	// The highest feature level that the node can follow; 0 in releases before level 3.
-	KnowsLevel    uint32 `protobuf:"varint,37,opt,name=knows_level,json=knowsLevel,proto3" json:"knows_level,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	KnowsLevel uint32 `protobuf:"varint,37,opt,name=knows_level,json=knowsLevel,proto3" json:"knows_level,omitempty"`
+	// Why the node may lack entries that it has acknowledged; empty if it does not. Its vote is restricted until a leader has
+	// brought it up to date. The text has no changing numbers.
+	Doubt string `protobuf:"bytes,38,opt,name=doubt,proto3" json:"doubt,omitempty"`
+	// What the node is repairing now; empty for nothing. The text has no changing numbers.
+	Repair string `protobuf:"bytes,39,opt,name=repair,proto3" json:"repair,omitempty"`
+	// The last repair that this process has finished, and when.
+	Repaired          string `protobuf:"bytes,40,opt,name=repaired,proto3" json:"repaired,omitempty"`
+	RepairedUnixNanos int64  `protobuf:"varint,41,opt,name=repaired_unix_nanos,json=repairedUnixNanos,proto3" json:"repaired_unix_nanos,omitempty"`
+	// When the scrubber last finished reading all that the node stores; 0 for never.
+	ScrubbedUnixNanos int64 `protobuf:"varint,42,opt,name=scrubbed_unix_nanos,json=scrubbedUnixNanos,proto3" json:"scrubbed_unix_nanos,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -1843,6 +1852,41 @@ func (x *StatusResponse) GetIdentityBytes() []byte {
 func (x *StatusResponse) GetKnowsLevel() uint32 {
 	if x != nil {
 		return x.KnowsLevel
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetDoubt() string {
+	if x != nil {
+		return x.Doubt
+	}
+	return ""
+}
+
+func (x *StatusResponse) GetRepair() string {
+	if x != nil {
+		return x.Repair
+	}
+	return ""
+}
+
+func (x *StatusResponse) GetRepaired() string {
+	if x != nil {
+		return x.Repaired
+	}
+	return ""
+}
+
+func (x *StatusResponse) GetRepairedUnixNanos() int64 {
+	if x != nil {
+		return x.RepairedUnixNanos
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetScrubbedUnixNanos() int64 {
+	if x != nil {
+		return x.ScrubbedUnixNanos
 	}
 	return 0
 }
@@ -3345,8 +3389,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"held_bytes\x18\x04 \x01(\x04R\theldBytes\x12\x1d\n" +
 	"\n" +
-	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\x98\n" +
-	"\n" +
+	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xc2\v\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12\x0e\n" +
@@ -3389,7 +3432,12 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\rholds_streams\x18# \x01(\bR\fholdsStreams\x12%\n" +
 	"\x0eidentity_bytes\x18$ \x01(\fR\ridentityBytes\x12\x1f\n" +
 	"\vknows_level\x18% \x01(\rR\n" +
-	"knowsLevel\"\xb6\x01\n" +
+	"knowsLevel\x12\x14\n" +
+	"\x05doubt\x18& \x01(\tR\x05doubt\x12\x16\n" +
+	"\x06repair\x18' \x01(\tR\x06repair\x12\x1a\n" +
+	"\brepaired\x18( \x01(\tR\brepaired\x12.\n" +
+	"\x13repaired_unix_nanos\x18) \x01(\x03R\x11repairedUnixNanos\x12.\n" +
+	"\x13scrubbed_unix_nanos\x18* \x01(\x03R\x11scrubbedUnixNanos\"\xb6\x01\n" +
 	"\bRecovery\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x1a\n" +
 	"\btimeline\x18\x02 \x01(\x04R\btimeline\x12\"\n" +
