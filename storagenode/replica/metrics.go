@@ -14,6 +14,7 @@ type metrics struct {
 	abandoned     prometheus.Counter
 	failovers     prometheus.Counter
 	errorsByCode  *prometheus.CounterVec
+	repairs       *prometheus.CounterVec
 	proposals     prometheus.Gauge
 	inFlightBytes prometheus.Gauge
 }
@@ -32,6 +33,9 @@ func newMetrics() *metrics {
 		errorsByCode: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: namespace, Subsystem: "replica", Name: "refused_proposals_total", Help: "Proposals refused, by reason.",
 		}, []string{"code"}),
+		repairs: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Namespace: namespace, Subsystem: "replica", Name: "repairs_total", Help: "Repairs of damaged data, by what was damaged.",
+		}, []string{"what"}),
 		proposals:     gauge("proposals_in_flight", "Proposals that Raft has not answered."),
 		inFlightBytes: gauge("proposals_in_flight_bytes", "Bytes of proposals that Raft has not answered."),
 	}
@@ -40,7 +44,7 @@ func newMetrics() *metrics {
 func (m *metrics) all() []prometheus.Collector {
 	return []prometheus.Collector{
 		m.raftRestarts, m.abandoned, m.failovers,
-		m.errorsByCode, m.proposals, m.inFlightBytes,
+		m.errorsByCode, m.repairs, m.proposals, m.inFlightBytes,
 	}
 }
 

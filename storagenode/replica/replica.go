@@ -76,6 +76,8 @@ type Replica struct {
 	leadMu   sync.Mutex
 	leadEnds chan struct{} // closed when the node stops leading; guarded by leadMu
 
+	repaired atomic.Pointer[repaired] // the last repair, or nil
+
 	endReplay func() // called when the state machine has every entry that the log held at the start
 
 	transferring  sync.Mutex                // held during a leadership transfer

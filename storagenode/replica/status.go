@@ -49,6 +49,9 @@ func (r *Replica) status(brief bool) *storagepb.StatusResponse {
 	if err := r.damage(); err != nil {
 		out.Damage = err.Error()
 	}
+	if last := r.repaired.Load(); last != nil {
+		out.Repaired, out.RepairedUnixNanos = last.text, last.at.UnixNano()
+	}
 	if newest, err := r.snapshots.Newest(); err == nil && newest != nil {
 		out.SnapshotIndex = newest.Raft.Index
 	}
