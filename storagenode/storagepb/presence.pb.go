@@ -33,9 +33,12 @@ type Announcement struct {
 	// Set by the node: how many announcements of this incarnation it has received.
 	Count uint64 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
 	// Set by the node: its member id.
-	Member        string `protobuf:"bytes,5,opt,name=member,proto3" json:"member,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Member string `protobuf:"bytes,5,opt,name=member,proto3" json:"member,omitempty"`
+	// The writer's round trips by member id, without the members that it cannot reach directly. Empty unless another
+	// member is clearly nearer than the leader.
+	RoundTripNanos map[string]int64 `protobuf:"bytes,6,rep,name=round_trip_nanos,json=roundTripNanos,proto3" json:"round_trip_nanos,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Announcement) Reset() {
@@ -103,17 +106,28 @@ func (x *Announcement) GetMember() string {
 	return ""
 }
 
+func (x *Announcement) GetRoundTripNanos() map[string]int64 {
+	if x != nil {
+		return x.RoundTripNanos
+	}
+	return nil
+}
+
 var File_storagenode_storagepb_presence_proto protoreflect.FileDescriptor
 
 const file_storagenode_storagepb_presence_proto_rawDesc = "" +
 	"\n" +
-	"$storagenode/storagepb/presence.proto\x12\x18countinghouse.storage.v1\"\x86\x01\n" +
+	"$storagenode/storagepb/presence.proto\x12\x18countinghouse.storage.v1\"\xaf\x02\n" +
 	"\fAnnouncement\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
 	"\x04left\x18\x03 \x01(\bR\x04left\x12\x14\n" +
 	"\x05count\x18\x04 \x01(\x04R\x05count\x12\x16\n" +
-	"\x06member\x18\x05 \x01(\tR\x06member2f\n" +
+	"\x06member\x18\x05 \x01(\tR\x06member\x12d\n" +
+	"\x10round_trip_nanos\x18\x06 \x03(\v2:.countinghouse.storage.v1.Announcement.RoundTripNanosEntryR\x0eroundTripNanos\x1aA\n" +
+	"\x13RoundTripNanosEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x012f\n" +
 	"\bPresence\x12Z\n" +
 	"\bAnnounce\x12&.countinghouse.storage.v1.Announcement\x1a&.countinghouse.storage.v1.AnnouncementB>Z<github.com/countinghouse/countinghouse/storagenode/storagepbb\x06proto3"
 
@@ -129,18 +143,20 @@ func file_storagenode_storagepb_presence_proto_rawDescGZIP() []byte {
 	return file_storagenode_storagepb_presence_proto_rawDescData
 }
 
-var file_storagenode_storagepb_presence_proto_msgTypes = make([]protoimpl.MessageInfo, 1)
+var file_storagenode_storagepb_presence_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
 var file_storagenode_storagepb_presence_proto_goTypes = []any{
 	(*Announcement)(nil), // 0: countinghouse.storage.v1.Announcement
+	nil,                  // 1: countinghouse.storage.v1.Announcement.RoundTripNanosEntry
 }
 var file_storagenode_storagepb_presence_proto_depIdxs = []int32{
-	0, // 0: countinghouse.storage.v1.Presence.Announce:input_type -> countinghouse.storage.v1.Announcement
-	0, // 1: countinghouse.storage.v1.Presence.Announce:output_type -> countinghouse.storage.v1.Announcement
-	1, // [1:2] is the sub-list for method output_type
-	0, // [0:1] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	1, // 0: countinghouse.storage.v1.Announcement.round_trip_nanos:type_name -> countinghouse.storage.v1.Announcement.RoundTripNanosEntry
+	0, // 1: countinghouse.storage.v1.Presence.Announce:input_type -> countinghouse.storage.v1.Announcement
+	0, // 2: countinghouse.storage.v1.Presence.Announce:output_type -> countinghouse.storage.v1.Announcement
+	2, // [2:3] is the sub-list for method output_type
+	1, // [1:2] is the sub-list for method input_type
+	1, // [1:1] is the sub-list for extension type_name
+	1, // [1:1] is the sub-list for extension extendee
+	0, // [0:1] is the sub-list for field type_name
 }
 
 func init() { file_storagenode_storagepb_presence_proto_init() }
@@ -154,7 +170,7 @@ func file_storagenode_storagepb_presence_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_storagenode_storagepb_presence_proto_rawDesc), len(file_storagenode_storagepb_presence_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   1,
+			NumMessages:   2,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

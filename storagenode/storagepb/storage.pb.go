@@ -1570,8 +1570,13 @@ type StatusResponse struct {
 	RepairedUnixNanos int64  `protobuf:"varint,41,opt,name=repaired_unix_nanos,json=repairedUnixNanos,proto3" json:"repaired_unix_nanos,omitempty"`
 	// When the scrubber last finished reading all that the node stores; 0 for never.
 	ScrubbedUnixNanos int64 `protobuf:"varint,42,opt,name=scrubbed_unix_nanos,json=scrubbedUnixNanos,proto3" json:"scrubbed_unix_nanos,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// How many writes of log, term and vote this process has finished, and how long they and those under way have taken.
+	DiskWrites     uint64 `protobuf:"varint,50,opt,name=disk_writes,json=diskWrites,proto3" json:"disk_writes,omitempty"`
+	DiskWriteNanos int64  `protobuf:"varint,51,opt,name=disk_write_nanos,json=diskWriteNanos,proto3" json:"disk_write_nanos,omitempty"`
+	// The node has handed leadership over lately. It does not get it back merely for being near the writer.
+	Resting       bool `protobuf:"varint,52,opt,name=resting,proto3" json:"resting,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -1889,6 +1894,27 @@ func (x *StatusResponse) GetScrubbedUnixNanos() int64 {
 		return x.ScrubbedUnixNanos
 	}
 	return 0
+}
+
+func (x *StatusResponse) GetDiskWrites() uint64 {
+	if x != nil {
+		return x.DiskWrites
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetDiskWriteNanos() int64 {
+	if x != nil {
+		return x.DiskWriteNanos
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetResting() bool {
+	if x != nil {
+		return x.Resting
+	}
+	return false
 }
 
 // Recovery describes how a member was made its shard's only voter after a lost quorum.
@@ -3389,7 +3415,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"held_bytes\x18\x04 \x01(\x04R\theldBytes\x12\x1d\n" +
 	"\n" +
-	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xc2\v\n" +
+	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xa7\f\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12\x0e\n" +
@@ -3437,7 +3463,11 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\x06repair\x18' \x01(\tR\x06repair\x12\x1a\n" +
 	"\brepaired\x18( \x01(\tR\brepaired\x12.\n" +
 	"\x13repaired_unix_nanos\x18) \x01(\x03R\x11repairedUnixNanos\x12.\n" +
-	"\x13scrubbed_unix_nanos\x18* \x01(\x03R\x11scrubbedUnixNanos\"\xb6\x01\n" +
+	"\x13scrubbed_unix_nanos\x18* \x01(\x03R\x11scrubbedUnixNanos\x12\x1f\n" +
+	"\vdisk_writes\x182 \x01(\x04R\n" +
+	"diskWrites\x12(\n" +
+	"\x10disk_write_nanos\x183 \x01(\x03R\x0ediskWriteNanos\x12\x18\n" +
+	"\aresting\x184 \x01(\bR\aresting\"\xb6\x01\n" +
 	"\bRecovery\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x1a\n" +
 	"\btimeline\x18\x02 \x01(\x04R\btimeline\x12\"\n" +
