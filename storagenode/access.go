@@ -39,6 +39,8 @@ var Access = identity.Access{
 
 	storagepb.Presence_Announce_FullMethodName: writers,
 
+	storagepb.Relay_Tunnel_FullMethodName: readers,
+
 	storagepb.Query_Get_FullMethodName:         readers,
 	storagepb.Query_Scan_FullMethodName:        readers,
 	storagepb.Query_Tail_FullMethodName:        readers,

@@ -3,6 +3,7 @@ package storagenode
 import (
 	"context"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	"google.golang.org/grpc"
 )
 
@@ -18,3 +19,6 @@ func (s *Server) MoveTurn(ctx context.Context) error {
 	_, err := s.mover.turn(ctx)
 	return err
 }
+
+// Relayed returns how many connections the server relays.
+func (s *Server) Relayed() float64 { return testutil.ToFloat64(s.metrics.relayed) }

@@ -10,6 +10,7 @@ type metrics struct {
 	batches        *prometheus.CounterVec
 	records        prometheus.Counter
 	appendStreams  prometheus.Gauge
+	relayed        prometheus.Gauge
 	appendsRefused prometheus.Counter
 	readersEnded   prometheus.Counter
 	callsForbidden *prometheus.CounterVec
@@ -31,6 +32,9 @@ func newMetrics() *metrics {
 		}),
 		appendStreams: prometheus.NewGauge(prometheus.GaugeOpts{
 			Namespace: namespace, Subsystem: subsystem, Name: "append_streams", Help: "Append streams that are open.",
+		}),
+		relayed: prometheus.NewGauge(prometheus.GaugeOpts{
+			Namespace: namespace, Subsystem: subsystem, Name: "relayed_connections", Help: "Connections relayed for clients that cannot reach another member.",
 		}),
 		appendsRefused: prometheus.NewCounter(prometheus.CounterOpts{
 			Namespace: namespace, Subsystem: subsystem, Name: "append_streams_refused_total", Help: "Append streams refused because too many were open.",
@@ -62,7 +66,7 @@ func newMetrics() *metrics {
 func (m *metrics) all() []prometheus.Collector {
 	return []prometheus.Collector{
 		m.batches, m.records, m.appendStreams, m.appendSeconds, m.queries, m.queriesRefused, m.recordsRead,
-		m.appendsRefused, m.readersEnded, m.callsForbidden,
+		m.appendsRefused, m.readersEnded, m.callsForbidden, m.relayed,
 	}
 }
 

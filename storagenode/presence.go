@@ -42,6 +42,7 @@ func (p *presence) Announce(ctx context.Context, a *storagepb.Announcement) (*st
 		p.last = storagepb.Announcement{Incarnation: a.Incarnation, Name: a.Name}
 	}
 	if a.Incarnation > 0 && a.Incarnation == p.last.Incarnation {
+		p.replica.NoteWriter(a.RoundTripNanos)
 		p.last.Count++
 		p.last.Left = p.last.Left || a.Left
 	}

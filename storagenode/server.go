@@ -133,6 +133,7 @@ func New(r *replica.Replica, o Options) *Server {
 	storagepb.RegisterJournalServer(s.grpc, &journal{server: s, ingest: in})
 	storagepb.RegisterClaimsServer(s.grpc, &claims{server: s, ingest: in})
 	storagepb.RegisterPresenceServer(s.grpc, &presence{replica: r})
+	storagepb.RegisterRelayServer(s.grpc, &relay{server: s, open: make(chan struct{}, tunnelsMax)})
 	storagepb.RegisterIdentitiesServer(s.grpc, &identities{server: s})
 	storagepb.RegisterQueryServer(s.grpc, &query{server: s})
 	storagepb.RegisterStubsServer(s.grpc, &stubs{server: s})

@@ -153,7 +153,6 @@ func (c *Client) dialOptions(s *shard) []grpc.DialOption {
 	}
 	options := []grpc.DialOption{
 		grpc.WithTransportCredentials(transport),
-		grpc.WithContextDialer(s.dial),
 		grpc.WithWriteBufferSize(bufferBytes),
 		grpc.WithReadBufferSize(bufferBytes),
 		grpc.WithInitialWindowSize(streamWindowBytes),
@@ -221,7 +220,11 @@ func (c *Client) onLeader(ctx context.Context, s *shard, call func(context.Conte
 			continue
 		}
 		asked[address] = true
+		late := s.expect(address)
 		err := s.on(ctx, address, call)
+		if late.Stop(); unanswered(err) {
+			s.suspect(address)
+		}
 		if err == nil {
 			s.confirm(address)
 			return nil

@@ -180,12 +180,14 @@ func (a *Appender) Leader() string { return a.address }
 // bytes, so do not modify them until the answer arrives, or ever after an error. It blocks
 // while the connection's window is full.
 func (a *Appender) Send(batch []byte) error {
+	defer a.shard.expect(a.address).Stop()
 	return a.stream.SendMsg(codec.ToPack{AppendRequest: &storagepb.AppendRequest{Batch: batch}})
 }
 
 // Recv returns the next answer. After an error the stream is unusable, and the client forgets
 // the leader.
 func (a *Appender) Recv() (Ack, error) {
+	defer a.shard.expect(a.address).Stop()
 	answer, err := a.stream.Recv()
 	if err != nil {
 		a.cancel()

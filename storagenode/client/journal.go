@@ -192,6 +192,7 @@ func (d *Deliverer) Send(delivery *storagepb.Delivery) error {
 	if len(delivery.Batches) > 0 {
 		d.shard.holds.Store(true)
 	}
+	defer d.shard.expect(d.address).Stop()
 	_ = d.stream.Send(delivery) // if this fails, Recv says why
 	if _, err := d.stream.Recv(); err != nil {
 		d.shard.notLeader(d.address, err)

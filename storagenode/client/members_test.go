@@ -22,7 +22,7 @@ func (s *shard) linkTo(address string) *grpc.ClientConn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if l, ok := s.links[address]; ok {
-		return l.conn
+		return l.conn.ClientConn
 	}
 	return nil
 }

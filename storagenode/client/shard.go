@@ -29,6 +29,10 @@ type shard struct {
 	options []grpc.DialOption
 	connect hosts.DialFunc
 	pin     *pin
+	life    context.Context // done once the shard is closed
+	end     context.CancelFunc
+
+	distances distances
 
 	timeline   atomic.Uint64 // the highest that a leader has reported
 	movesIndex uint64        // of the holdings that the map reflects; guarded by Client.mu
@@ -46,31 +50,39 @@ type shard struct {
 
 // link is a connection and how many calls use it.
 type link struct {
-	conn   *grpc.ClientConn
-	socket net.Conn // conn's current socket, nil before the first dial
-	users  int
-	kept   bool // see keepConnected
+	conn     *connection
+	users    int
+	kept     bool // see keepConnected
+	detour   bool // conn leads through another member
+	examined bool // see suspect
+}
+
+// connection is a gRPC connection that knows its socket.
+type connection struct {
+	*grpc.ClientConn
+	socket atomic.Pointer[net.Conn] // the current one; nil before the first dial, and with another dialler
 }
 
 func newShard(cluster string, def *Shard, connect hosts.DialFunc) *shard {
+	life, end := context.WithCancel(context.Background())
 	return &shard{
-		cluster: cluster, def: def, connect: connect,
+		cluster: cluster, def: def, connect: connect, life: life, end: end,
 		members: slices.Concat(def.Members, def.learned), listed: len(def.Members), links: make(map[string]*link),
 	}
 }
 
-// dial connects for a link.
-func (s *shard) dial(ctx context.Context, address string) (net.Conn, error) {
-	socket, err := s.connect(ctx, address)
-	if err != nil {
-		return nil, err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if l, ok := s.links[address]; ok {
-		l.socket = socket
-	}
-	return socket, nil
+// newConn returns a connection to an address. It dials when it is first used.
+func (s *shard) newConn(address string, more ...grpc.DialOption) (c *connection, err error) {
+	c = new(connection)
+	dialler := grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		socket, err := s.connect(ctx, address)
+		if err == nil {
+			c.socket.Store(&socket)
+		}
+		return socket, err
+	})
+	c.ClientConn, err = grpc.NewClient(passthrough+address, slices.Concat([]grpc.DialOption{dialler}, s.options, more)...)
+	return c, err
 }
 
 // wrongNode reports whether err shows that the connection to address reaches the wrong node. DNS may return a member's
@@ -84,9 +96,10 @@ func (s *shard) wrongNode(address string, err error) bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if l, ok := s.links[address]; ok && l.socket != nil {
-		_ = l.socket.Close()
-		l.socket = nil
+	if l, ok := s.links[address]; ok {
+		if socket := l.conn.socket.Swap(nil); socket != nil {
+			_ = (*socket).Close()
+		}
 	}
 	return true
 }
@@ -95,6 +108,7 @@ func (s *shard) close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
+	s.end()
 	var errs []error
 	for _, l := range s.links {
 		errs = append(errs, l.conn.Close())
@@ -183,7 +197,7 @@ func (s *shard) on(ctx context.Context, address string, call func(context.Contex
 		return err
 	}
 	defer s.release(address)
-	err = call(s.outgoing(ctx), conn)
+	err = s.rerouted(conn, call(s.outgoing(ctx), conn))
 	// gRPC may report the deadline before ctx's own timer fires. Wait for the timer, because callers check ctx.Err.
 	if deadline, ok := ctx.Deadline(); err != nil && ok && !time.Now().Before(deadline) {
 		<-ctx.Done()
@@ -201,7 +215,7 @@ func (s *shard) acquire(address string) (*grpc.ClientConn, error) {
 	}
 	l, ok := s.links[address]
 	if !ok {
-		conn, err := grpc.NewClient(passthrough+address, s.options...)
+		conn, err := s.newConn(address)
 		if err != nil {
 			return nil, fmt.Errorf("connect to %s: %w", address, err)
 		}
@@ -209,7 +223,7 @@ func (s *shard) acquire(address string) (*grpc.ClientConn, error) {
 		s.links[address] = l
 	}
 	l.users++
-	return l.conn, nil
+	return l.conn.ClientConn, nil
 }
 
 // keepConnected keeps the connection to an address open for as long as a member has that address.
@@ -222,7 +236,7 @@ func (s *shard) keepConnected(address string) {
 	defer s.mu.Unlock()
 	if l := s.links[address]; l != nil && !l.kept {
 		l.kept = true
-		go hosts.KeepConnected(l.conn)
+		go hosts.KeepConnected(l.conn.ClientConn)
 	}
 }
 

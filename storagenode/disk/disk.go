@@ -16,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -76,6 +77,10 @@ type Disk struct {
 	calls  map[uint64]call // under way, by serial number; guarded by mu
 	next   uint64          // guarded by mu
 	warned time.Time       // time of the last slow-write warning; guarded by mu
+
+	writing []time.Time   // when each running call of Write began; guarded by mu
+	writes  uint64        // finished calls of Write; guarded by mu
+	wrote   time.Duration // their total duration; guarded by mu
 }
 
 // call is a write or sync that has not returned.
@@ -165,9 +170,9 @@ func (d *Disk) timed(what string, write func() error) error {
 // Write runs a write of the log or of term and vote, including its syncs. An error stops the node, unless isFull
 // attributes it to a full disk.
 func (d *Disk) Write(what string, isFull func(error) bool, write func() error) error {
-	start := time.Now()
+	start := d.beginWrite()
 	err := d.timed(what, write)
-	took := time.Since(start)
+	took := d.endWrite(start)
 	d.writeSeconds.Observe(took.Seconds())
 	d.noteSlow(what, took)
 	switch {
@@ -178,6 +183,32 @@ func (d *Disk) Write(what string, isFull func(error) bool, write func() error) e
 		d.o.OnFatal(fmt.Errorf("%s: %w", what, err))
 	}
 	return err
+}
+
+func (d *Disk) beginWrite() time.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	start := time.Now()
+	d.writing = append(d.writing, start)
+	return start
+}
+
+func (d *Disk) endWrite(start time.Time) time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	i, took := slices.Index(d.writing, start), time.Since(start)
+	d.writing, d.writes, d.wrote = slices.Delete(d.writing, i, i+1), d.writes+1, d.wrote+took
+	return took
+}
+
+// Written returns how many calls of Write have returned, and how long they and those under way have taken.
+func (d *Disk) Written() (writes uint64, took time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, start := range d.writing {
+		took += time.Since(start)
+	}
+	return d.writes, d.wrote + took
 }
 
 // noteSlow counts slow writes and logs a rate-limited warning. A heartbeat waits for the write before it, so even

@@ -26,12 +26,12 @@ func (d *Disk) Full() bool { return d.full.Load() }
 func (d *Disk) FreeBytes() uint64 { return d.free.Load() }
 
 // Watch checks the files and the free space at every interval until Close. While the disk is full it calls whileFull at every
-// interval, unless the previous call is still running.
+// interval, unless that is nil or the previous call is still running.
 func (d *Disk) Watch(interval time.Duration, whileFull func()) {
 	d.background.Go(func() {
 		var busy atomic.Bool
 		for {
-			if d.Full() && !busy.Swap(true) {
+			if whileFull != nil && d.Full() && !busy.Swap(true) {
 				d.background.Go(func() {
 					defer busy.Store(false)
 					whileFull()

@@ -20,6 +20,10 @@ type health struct {
 	problems map[string]string
 	// noRoom says why appends are refused although the leader's own disk has room; "" while they are accepted.
 	noRoom string
+	// answers has the status of each member, or nil.
+	answers map[string]*storagepb.StatusResponse
+	// unsound is set if the leader has damage, doubt or a repair.
+	unsound bool
 }
 
 // behindFor is how long a voter must be silent or lagging before that counts as a problem. Elections and short pauses
@@ -35,7 +39,7 @@ func (r *Replica) watchMembers() {
 	behind := make(map[string]time.Time) // since when, by member
 	for n, last := 0, uint64(0); sleep.Together(r.ctx, r.cfg.DiskCheckInterval); n++ {
 		index := r.raft().LastIndex()
-		if index == last && len(r.health.Load().problems) == 0 && n%idleChecks != 0 {
+		if index == last && len(r.health.Load().problems) == 0 && !r.health.Load().unsound && n%idleChecks != 0 {
 			continue
 		}
 		last = index
@@ -64,6 +68,7 @@ func (r *Replica) examine(behind map[string]time.Time) *health {
 	}
 	servers := f.Configuration().Servers
 	answers := r.askAll(r.ctx, servers)
+	h.answers, h.unsound = make(map[string]*storagepb.StatusResponse), needsRepair(r.BriefStatus())
 	var full []string
 	voters, room := 0, 0
 	for i, s := range servers {
@@ -72,6 +77,7 @@ func (r *Replica) examine(behind map[string]time.Time) *health {
 		if foreign != "" {
 			st = nil // it counts as a dead member
 		}
+		h.answers[id] = st
 		isFull := st != nil && st.DiskFull
 		switch {
 		case foreign != "":

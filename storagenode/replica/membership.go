@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,11 +20,14 @@ const (
 )
 
 // IsLeader reports whether this node believes that it is the leader.
-func (r *Replica) IsLeader() bool { return r.raft().State() == raft.Leader }
+func (r *Replica) IsLeader() bool { return r.state() == raft.Leader }
 
 // Leader returns the leader's id and address, or "" if no leader is known.
 func (r *Replica) Leader() (id, address string) {
 	a, i := r.raft().LeaderWithID()
+	if string(i) == r.cfg.ID && !r.IsLeader() {
+		return "", ""
+	}
 	return string(i), string(a)
 }
 
@@ -194,8 +198,8 @@ func (r *Replica) quorumWithout(servers []raft.Server, id string, removed bool) 
 	return ""
 }
 
-// TransferLeadership hands leadership to the voter with the given id, or to the one with
-// the longest log if id is empty. It returns the new leader's id once another member
+// TransferLeadership hands leadership to the voter with the given id, or to the best
+// successor if id is empty. It returns the new leader's id once another member
 // leads. ctx bounds the wait.
 func (r *Replica) TransferLeadership(ctx context.Context, id string) (string, error) {
 	// Raft can get stuck if a transfer begins before the last one has ended.
@@ -218,6 +222,7 @@ func (r *Replica) TransferLeadership(ctx context.Context, id string) (string, er
 	if err := i.await(i.raft.LeadershipTransferToServer(target.ID, target.Address)); err != nil {
 		return "", unavailable("leadership was not handed to %s: %v", target.ID, err)
 	}
+	r.placement.rest(restAfterTransfer)
 	return r.awaitOtherLeader(ctx)
 }
 
@@ -240,7 +245,8 @@ func (r *Replica) successor(servers []raft.Server, id string) (raft.Server, erro
 		if s.Suffrage != raft.Voter || string(s.ID) == r.cfg.ID || r.behind(string(s.ID)) != "" {
 			continue
 		}
-		if p := r.transport.Progress(s.ID, r.raft().CurrentTerm()); best.ID == "" || p.Match > match {
+		p := r.transport.Progress(s.ID, r.raft().CurrentTerm())
+		if best.ID == "" || cmp.Or(cmp.Compare(r.placement.handicap(s.ID), r.placement.handicap(best.ID)), cmp.Compare(match, p.Match)) < 0 {
 			best, match = s, p.Match
 		}
 	}
@@ -291,17 +297,6 @@ func (r *Replica) pause(ctx context.Context) error {
 		return ctx.Err()
 	case <-r.ctx.Done():
 		return r.ctx.Err()
-	}
-}
-
-// leaveFullDisk hands leadership to a voter whose disk has room. It is called repeatedly
-// while the disk is full: a voter may become able to take over later, and this member may
-// be elected again.
-func (r *Replica) leaveFullDisk() {
-	if !r.IsLeader() {
-		r.stuckFull.Store(false)
-	} else if !r.handOver() && r.IsLeader() && !r.stuckFull.Swap(true) {
-		r.cfg.Logger.Warn("the disk is full, and no other voter can lead")
 	}
 }
 

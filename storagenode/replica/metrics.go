@@ -13,6 +13,7 @@ type metrics struct {
 	raftRestarts  prometheus.Counter
 	abandoned     prometheus.Counter
 	failovers     prometheus.Counter
+	handOvers     *prometheus.CounterVec
 	errorsByCode  *prometheus.CounterVec
 	repairs       *prometheus.CounterVec
 	proposals     prometheus.Gauge
@@ -30,6 +31,9 @@ func newMetrics() *metrics {
 		raftRestarts: counter("raft_restarts_total", "Restarts of the Raft instance to get out of a state that it can not leave."),
 		abandoned:    counter("refused_abandoned_messages_total", "Messages of abandoned members that this member refused."),
 		failovers:    counter("fast_failovers_total", "Elections called at once because the leader's process had ended."),
+		handOvers: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Namespace: namespace, Subsystem: "replica", Name: "hand_overs_total", Help: "Times that the member handed leadership over by itself, by reason.",
+		}, []string{"reason"}),
 		errorsByCode: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: namespace, Subsystem: "replica", Name: "refused_proposals_total", Help: "Proposals refused, by reason.",
 		}, []string{"code"}),
@@ -43,7 +47,7 @@ func newMetrics() *metrics {
 
 func (m *metrics) all() []prometheus.Collector {
 	return []prometheus.Collector{
-		m.raftRestarts, m.abandoned, m.failovers,
+		m.raftRestarts, m.abandoned, m.failovers, m.handOvers,
 		m.errorsByCode, m.repairs, m.proposals, m.inFlightBytes,
 	}
 }

@@ -23,6 +23,7 @@ const transferStuckAfter = 6
 type Proposal struct {
 	r      *Replica
 	via    *instance
+	office *office
 	data   []byte // the entry's data, if it is a batch
 	future raft.ApplyFuture
 	bytes  int64
@@ -36,7 +37,7 @@ func (p *Proposal) wait() (any, error) {
 		p.r.countError(p.err)
 		return nil, p.err
 	}
-	err := p.via.await(p.future)
+	err := p.await()
 	p.r.answered(p.bytes)
 	if err != nil {
 		err = p.r.rpcErrorOf(err)
@@ -50,6 +51,20 @@ func (p *Proposal) wait() (any, error) {
 		return nil, err
 	}
 	return response, nil
+}
+
+// await is instance.await, but also ends if the leader resigns.
+func (p *Proposal) await() error {
+	answered := make(chan error, 1)
+	go func() { answered <- p.future.Error() }()
+	select {
+	case err := <-answered:
+		return err
+	case <-p.office.ctx.Done():
+		return raft.ErrLeadershipLost
+	case <-p.via.stop:
+		return raft.ErrRaftShutdown
+	}
 }
 
 // Wait returns the instrument's last sequence number once a quorum has the batch on disk
@@ -127,6 +142,7 @@ const proposalBytesMin = 1 << 10
 
 // propose hands an entry to Raft. bytes is charged against InFlightBytes until the entry is applied.
 func (r *Replica) propose(ctx context.Context, entry raft.Log, bytes int64) *Proposal {
+	office := r.resignation.office.Load()
 	if err := r.mayPropose(&entry); err != nil {
 		return &Proposal{r: r, err: err}
 	}
@@ -146,7 +162,7 @@ func (r *Replica) propose(ctx context.Context, entry raft.Log, bytes int64) *Pro
 	r.metrics.proposals.Inc()
 	r.metrics.inFlightBytes.Add(float64(bytes))
 	i := r.current.Load()
-	return &Proposal{r: r, via: i, bytes: bytes, future: i.raft.ApplyLog(entry, r.cfg.ApplyTimeout)}
+	return &Proposal{r: r, via: i, office: office, bytes: bytes, future: i.raft.ApplyLog(entry, r.cfg.ApplyTimeout)}
 }
 
 func (r *Replica) answered(bytes int64) {
@@ -164,8 +180,10 @@ func (r *Replica) mayPropose(entry *raft.Log) error {
 	switch {
 	case r.closed.Load() || r.broken.Load():
 		return unavailable("the node is stopping")
-	case r.raft().State() != raft.Leader:
+	case !r.IsLeader():
 		return r.notLeader()
+	case r.resignation.underWay.Load():
+		return unavailable("member %s is handing leadership over", r.cfg.ID)
 	case statemachine.MakesRoom(entry), statemachine.GuardsJournal(entry), statemachine.StepsMove(entry), statemachine.UsesIdentity(entry):
 		return nil
 	case r.disk.Full():

@@ -39,9 +39,10 @@ func (r *Replica) ReadSince(ctx context.Context, stale bool, since time.Time) (*
 // awaitLinearizable confirms that this node was the leader at some instant after since (after the call, if since is
 // zero). Then it waits until everything committed by that instant is applied.
 func (r *Replica) awaitLinearizable(ctx context.Context, since time.Time) error {
-	if r.raft().State() != raft.Leader {
-		return r.notLeader()
-	}
+	return r.whileInOffice(ctx, func(ctx context.Context) error { return r.awaitCommitted(ctx, since) })
+}
+
+func (r *Replica) awaitCommitted(ctx context.Context, since time.Time) error {
 	if since.IsZero() || !r.followedSince(since) {
 		if err := r.confirmLead(ctx); err != nil {
 			return err

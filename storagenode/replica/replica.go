@@ -46,8 +46,7 @@ type Replica struct {
 	closers   []io.Closer // everything that Open has opened, in order
 	// recoveries lists the completed recoveries, oldest first. It does not change after Open.
 	recoveries    []datadir.Recovery
-	fs            vfs.FS      // cfg.FS, watched by disk
-	stuckFull     atomic.Bool // leaveFullDisk has logged its warning
+	fs            vfs.FS // cfg.FS, watched by disk
 	disk          *disk.Disk
 	health        atomic.Pointer[health] // never nil after Open
 	metrics       *metrics
@@ -80,6 +79,8 @@ type Replica struct {
 
 	endReplay func() // called when the state machine has every entry that the log held at the start
 
+	placement     placement
+	resignation   resignation
 	transferring  sync.Mutex                // held during a leadership transfer
 	transferStuck atomic.Pointer[time.Time] // since when a leadership transfer blocks all entries; nil while none does
 }
@@ -108,6 +109,7 @@ func newReplica(cfg Config) *Replica {
 		wantsSnapshot: make(chan struct{}, 1), leadEnds: make(chan struct{}), endReplay: func() {},
 	}
 	r.health.Store(new(health))
+	r.resignation.renew()
 	r.ctx, r.cancel = context.WithCancel(transport.WithIdentity(context.Background(), cfg.Cluster, cfg.Shard))
 	return r
 }
@@ -133,7 +135,8 @@ func (r *Replica) open() error {
 		return err
 	}
 	r.transport.SetHandler(peers{r})
-	r.disk.Watch(r.cfg.DiskCheckInterval, r.leaveFullDisk)
+	r.disk.Watch(r.cfg.DiskCheckInterval, nil)
+	r.background.Go(r.placeLead)
 	r.background.Go(r.takeWantedSnapshots)
 	r.background.Go(r.watchDamage)
 	r.background.Go(r.watchMembers)

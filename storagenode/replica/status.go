@@ -35,13 +35,15 @@ func (r *Replica) status(brief bool) *storagepb.StatusResponse {
 	}
 	out := &storagepb.StatusResponse{
 		Cluster: r.cfg.Cluster, Shard: r.cfg.Shard, Id: r.cfg.ID, Address: r.cfg.Address,
-		State: stateName(ra.State()), Term: ra.CurrentTerm(), LeaderId: leaderID, LeaderAddress: leaderAddress,
+		State: stateName(r.state()), Term: ra.CurrentTerm(), LeaderId: leaderID, LeaderAddress: leaderAddress,
 		LastIndex: ra.LastIndex(), CommitIndex: ra.CommitIndex(), AppliedIndex: applied, FirstIndex: first,
 		ClockUnixNanos: r.cfg.WallClock().UnixNano(),
 		Receiving:      r.transport.Receiving(),
 		DiskFreeBytes:  r.disk.FreeBytes(), DiskFull: r.disk.Full(),
 		RefusesAppends: r.refusesAppends(), KnowsJournal: true, KnowsMoves: true, KnowsLevel: uint32(feature.Newest),
 	}
+	writes, took := r.disk.Written()
+	out.DiskWrites, out.DiskWriteNanos, out.Resting = writes, int64(took), r.placement.resting()
 	if leaderID == "" {
 		out.LastTerm, _ = r.logs.TermAt(out.LastIndex) // 0 for an empty log
 	}

@@ -1,13 +1,17 @@
 package transport
 
 import (
+	"context"
 	"errors"
+	"net"
 	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 var errTermEnded = errors.New("not sent: the request's term has ended")
@@ -70,4 +74,23 @@ func (t *Transport) replicates(id raft.ServerID, target raft.ServerAddress, term
 	}
 	f := ra.GetConfiguration()
 	return f.Error() == nil && slices.ContainsFunc(f.Configuration().Servers, func(s raft.Server) bool { return s.ID == id && s.Address == target })
+}
+
+// AskToLead makes a voter call an election at once. from is this member, which leads.
+func (t *Transport) AskToLead(from raft.ServerID, to raft.Server) error {
+	return t.TimeoutNow(to.ID, to.Address, &raft.TimeoutNowRequest{RPCHeader: t.header(from)}, new(raft.TimeoutNowResponse))
+}
+
+// DialMember connects to the other member that has this id or address. It refuses any other name.
+func (t *Transport) DialMember(ctx context.Context, name string) (net.Conn, error) {
+	var members []raft.Server
+	if ra := t.instance(); ra != nil {
+		members = ra.GetConfiguration().Configuration().Servers
+	}
+	for _, s := range members {
+		if s.Address != t.LocalAddr() && (string(s.ID) == name || string(s.Address) == name) {
+			return t.hosts.Dial(ctx, string(s.Address))
+		}
+	}
+	return nil, rpcerr.New(storagepb.Code_CODE_NOT_FOUND, "shard %s has no other member %.80q", t.opts.Shard, name)
 }

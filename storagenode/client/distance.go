@@ -1,0 +1,99 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/storagenode/internal/lead"
+)
+
+const (
+	// A round trip is the fastest of pingsMax pings, because load delays some pings and distance delays all.
+	pingsMax     = 8
+	pingsTimeout = 700 * time.Millisecond
+	// measurePause follows a measurement that has found no member nearer than the leader.
+	measurePause = 10 * time.Second
+)
+
+// distances measures a writer's round trips to the members of the journal's shard, for its announcements.
+type distances struct {
+	busy  atomic.Bool
+	found atomic.Pointer[map[string]int64] // nil unless a member is nearer than the leader
+}
+
+func (d *distances) report() map[string]int64 {
+	if found := d.found.Load(); found != nil {
+		return *found
+	}
+	return nil
+}
+
+// measure is called after the leader has answered an announcement. A writer beside the leader pings nobody.
+func (s *shard) measure(leader string, took time.Duration) {
+	d := &s.distances
+	if took < lead.NearMargin && !s.isDetour(leader) {
+		d.found.Store(nil)
+		return
+	}
+	if d.busy.Swap(true) {
+		return
+	}
+	go func() {
+		defer d.busy.Store(false)
+		if found := s.roundTrips(leader); found != nil {
+			d.found.Store(&found)
+			return
+		}
+		d.found.Store(nil)
+		sleep.For(s.life, measurePause)
+	}()
+}
+
+// roundTrips returns nil unless a member is nearer than the leader.
+func (s *shard) roundTrips(leader string) map[string]int64 {
+	members := s.allMembers()
+	at := slices.IndexFunc(members, func(m Member) bool { return m.Address == leader })
+	if at < 0 {
+		return nil
+	}
+	trips := make([]time.Duration, len(members))
+	var pinging sync.WaitGroup
+	for i, m := range members {
+		pinging.Go(func() { trips[i] = s.roundTrip(m.Address) })
+	}
+	pinging.Wait()
+	if !lead.Nearer(slices.Min(trips), trips[at]) {
+		return nil
+	}
+	found := make(map[string]int64)
+	for i, m := range members {
+		if trips[i] != lead.Unknown {
+			found[m.ID] = int64(trips[i])
+		}
+	}
+	return found
+}
+
+// roundTrip returns lead.Unknown for a member that does not answer directly.
+func (s *shard) roundTrip(address string) time.Duration {
+	fastest := lead.Unknown
+	conn, err := s.acquire(address)
+	if err != nil {
+		return fastest
+	}
+	defer s.release(address)
+	ctx, cancel := context.WithTimeout(s.life, pingsTimeout)
+	defer cancel()
+	for range pingsMax {
+		began := time.Now()
+		if s.isDetour(address) || !ping(ctx, conn, pingsTimeout) {
+			break
+		}
+		fastest = min(fastest, time.Since(began))
+	}
+	return fastest
+}
