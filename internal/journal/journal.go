@@ -56,8 +56,8 @@ type Storage interface {
 	State(ctx context.Context) (*State, error)
 	Open(ctx context.Context, r *storagepb.JournalOpenRequest) (*State, error)
 	Read(ctx context.Context, r client.JournalRange, yield client.Yield) (*State, error)
-	// Append connects to the journal's leader. A message is consecutive frames.
-	Append(ctx context.Context) (Link[[][]byte], error)
+	// Append connects to the journal's leader.
+	Append(ctx context.Context) (Frames, error)
 	// Deliver connects to a shard's leader, and returns what it holds.
 	Deliver(ctx context.Context, shard string) (Link[*storagepb.Delivery], *storagepb.ShardPosition, error)
 	// Owner returns an instrument's shard, or "".
@@ -97,6 +97,14 @@ type Link[Message any] interface {
 	Close()
 }
 
+// Frames is a Link to the journal. A message is consecutive frames.
+type Frames interface {
+	Link[[][]byte]
+	// Post is Send without the wait: stored waits, and returns what Send would. Call these functions in the order of
+	// their messages, one at a time. Post may run meanwhile.
+	Post(frames [][]byte) (stored func() error)
+}
+
 // Kept is what the exchange's outbox still has, delivered or not.
 type Kept interface {
 	Published() uint64
@@ -134,8 +142,10 @@ type Config struct {
 	// The rest after its last delivery comes first; see restFactor.
 	BatchRecords int
 	Linger       time.Duration
-	// Window is how many frames a Writer sends at once.
+	// Window is how many frames a Writer has in flight.
 	Window int
+	// Spacing is the least time between two messages that are in flight together; 0 for defaultSpacing.
+	Spacing time.Duration
 	// CheckEvery is how often an idle Writer or Sender checks that its shard has lost nothing.
 	CheckEvery time.Duration
 	// RetryMin and RetryMax bound the pause after an error, which doubles.

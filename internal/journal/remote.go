@@ -61,7 +61,7 @@ func (r Remote) Read(ctx context.Context, selected client.JournalRange, yield cl
 }
 
 // Append implements Storage.
-func (r Remote) Append(ctx context.Context) (Link[[][]byte], error) {
+func (r Remote) Append(ctx context.Context) (Frames, error) {
 	ctx, w := watch(ctx)
 	var to Appender
 	if err := w.within(r.SearchTimeout, func() (err error) {
@@ -81,23 +81,44 @@ func (r Remote) Append(ctx context.Context) (Link[[][]byte], error) {
 	}); err != nil {
 		return nil, err
 	}
-	return remoteLink[[][]byte]{w, r.AnswerTimeout, func(frames [][]byte) error { return appendAll(to, frames) }}, nil
+	return &remoteFrames{watchdog: w, sending: newWatchdog(w.cancel), timeout: r.AnswerTimeout, to: to}, nil
 }
 
-func appendAll(to Appender, frames [][]byte) error {
+type remoteFrames struct {
+	watchdog // of the answers
+	sending  watchdog
+	timeout  time.Duration
+	to       Appender
+	sent     <-chan struct{} // closed when a caller's stream has taken the last message; nil before the first
+}
+
+func (l *remoteFrames) Send(frames [][]byte) error { return l.Post(frames)() }
+
+func (l *remoteFrames) Post(frames [][]byte) func() error {
+	earlier := l.sent
 	send := func() {
-		for _, f := range frames {
-			_ = to.Send(f) // if this fails, Recv says why
+		if earlier != nil {
+			<-earlier
 		}
+		_ = l.sending.within(l.timeout, func() error {
+			for _, f := range frames {
+				_ = l.to.Send(f) // if this fails, Recv says why
+			}
+			return nil
+		})
 	}
-	var sent <-chan struct{}
-	if _, buffers := to.(*client.Appender); buffers {
+	if _, buffers := l.to.(*client.Appender); buffers {
 		send()
 	} else { // the Send of a caller's stream may wait for its Recv
-		sent = task.Host{}.Go(send)
+		l.sent = task.Host{}.Go(send)
 	}
+	sent := l.sent
+	return func() error { return l.within(l.timeout, func() error { return l.receive(len(frames), sent) }) }
+}
+
+func (l *remoteFrames) receive(frames int, sent <-chan struct{}) error {
 	for range frames {
-		ack, err := to.Recv()
+		ack, err := l.to.Recv()
 		if err == nil && ack.Error != nil {
 			err = ack.Error
 		}
@@ -187,7 +208,13 @@ type watchdog struct {
 
 func watch(ctx context.Context) (context.Context, watchdog) {
 	ctx, cancel := context.WithCancel(ctx)
-	return ctx, watchdog{time.AfterFunc(math.MaxInt64, cancel), cancel}
+	return ctx, newWatchdog(cancel)
+}
+
+func newWatchdog(cancel context.CancelFunc) watchdog {
+	timer := time.AfterFunc(math.MaxInt64, cancel)
+	timer.Stop()
+	return watchdog{timer, cancel}
 }
 
 func (w watchdog) within(d time.Duration, step func() error) error {

@@ -13,7 +13,8 @@ import (
 )
 
 // Writer copies an outbox to the journal by group commit: it sends what there is, without a linger, and sends again when
-// that is stored. Set the exported fields, and call Run once.
+// that is stored. If the journal is far away, it sends again earlier; see flight.
+// Set the exported fields, and call Run once.
 type Writer struct {
 	*Config
 	Outbox Outbox
@@ -41,16 +42,58 @@ func (w *Writer) session(ctx context.Context) error {
 		return err
 	}
 	w.Report(nil)
-	var unfinished []record.Record // stored, of a transaction whose end is not
+	return w.write(ctx, link, frames)
+}
+
+// write keeps messages in flight until the first error. The journal refuses all frames after one that it lacks, and the
+// next session finds out how many it has.
+func (w *Writer) write(ctx context.Context, link Frames, frames *frame.Encoder) (err error) {
+	f := &flight{host: w.Host, window: w.Window, spacing: cmp.Or(w.Spacing, defaultSpacing)}
+	var unfinished []record.Record // sent, of a transaction whose end is not
 	for ctx.Err() == nil && err == nil {
-		sent := frames.End + uint64(len(unfinished))
-		if w.Outbox.Await(ctx, sent, w.CheckEvery); w.Outbox.Published() > sent {
-			unfinished, err = w.commit(link, frames, unfinished)
-		} else {
+		switch {
+		case w.awaitTurn(ctx, f, frames.End+uint64(len(unfinished))):
+			if unfinished, err = w.post(link, f, frames, unfinished); err != nil {
+				return cmp.Or(w.commit(f, len(f.messages)), err) // the records before a bad one are stored first
+			}
+		case len(f.messages) > 0:
+			err = w.commit(f, 1)
+		default:
 			_, err = w.check(ctx)
 		}
 	}
 	return err
+}
+
+// awaitTurn returns true once there are records after sent, and they may go. It returns false if an answer has to be
+// taken first, or after CheckEvery.
+func (w *Writer) awaitTurn(ctx context.Context, f *flight, sent uint64) bool {
+	if len(f.messages) > 0 {
+		wait, may := f.next()
+		if !may {
+			return false
+		}
+		if ctx = f.watch(); wait > 0 {
+			w.Host.Sleep(ctx, wait)
+		}
+	}
+	w.Outbox.Await(ctx, sent, w.CheckEvery)
+	return ctx.Err() == nil && w.Outbox.Published() > sent
+}
+
+// commit waits for the oldest messages. The durable position follows their answers, never the encoder, which is ahead.
+func (w *Writer) commit(f *flight, messages int) error {
+	for range messages {
+		whole, failed := f.land()
+		if failed != nil {
+			return failed
+		}
+		if len(whole) > 0 {
+			w.Outbox.SetDurable(whole[len(whole)-1].GlobalSeq)
+			w.Feed.add(whole)
+		}
+	}
+	return nil
 }
 
 // check returns the journal's state if this writer may continue it.
@@ -99,11 +142,11 @@ func (w *Writer) resume(ctx context.Context) (*frame.Encoder, error) {
 	return frames, nil
 }
 
-// commit stores a window of frames. rs and the result are the stored records after the journal's end.
-func (w *Writer) commit(link Link[[][]byte], frames *frame.Encoder, rs []record.Record) ([]record.Record, error) {
+// post sends as many frames as the window has room for. rs and the result are the sent records after the encoder's end.
+func (w *Writer) post(link Frames, f *flight, frames *frame.Encoder, rs []record.Record) ([]record.Record, error) {
 	var batches [][]byte
 	before := frames.End
-	for len(batches) < w.Window {
+	for f.frames+len(batches) < w.Window {
 		next, err := w.Outbox.Read(before+uint64(len(rs)), frame.RecordsMax)
 		if len(next) == 0 && len(batches) > 0 {
 			break // the records before a damaged one are stored first
@@ -121,14 +164,8 @@ func (w *Writer) commit(link Link[[][]byte], frames *frame.Encoder, rs []record.
 		}
 		batches, rs = append(batches, batch), append(rs, next[:taken]...)
 	}
-	if err := link.Send(batches); err != nil {
-		return nil, err
-	}
 	whole := frames.End - before
-	if whole > 0 {
-		w.Outbox.SetDurable(frames.End)
-		w.Feed.add(rs[:whole:whole])
-	}
+	f.add(&message{frames: len(batches), whole: rs[:whole:whole], sent: w.Host.Now(), stored: link.Post(batches)})
 	return rs[whole:], nil
 }
 

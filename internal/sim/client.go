@@ -338,14 +338,14 @@ func (st storage) Deliver(ctx context.Context, name string) (journal.Link[*stora
 	return link[*storagepb.Delivery]{c.connection, "deliver", func(s *shard, d *storagepb.Delivery) error { return s.deliver(d, c.MovesIndex) }}, c.ShardPosition, err
 }
 
-func (st storage) Append(ctx context.Context) (journal.Link[[][]byte], error) {
+func (st storage) Append(ctx context.Context) (journal.Frames, error) {
 	searching, cancel := st.WithTimeout(ctx, st.OpenTimeout)
 	defer cancel()
 	conn, err := askOwner(searching, st.caller, accounts, "connect", func(s *shard) (connection, error) {
 		return connection{st.process, ctx, s, s.leader}, s.writable()
 	})
 	source := st.disk.outbox
-	return link[[][]byte]{conn, "append", func(s *shard, frames [][]byte) error {
+	return &frameLink{link: link[[][]byte]{conn, "append", func(s *shard, frames [][]byte) error {
 		for _, f := range frames {
 			before := s.state()
 			if err := s.appendFrame(f); err != nil {
@@ -356,5 +356,5 @@ func (st storage) Append(ctx context.Context) (journal.Link[[][]byte], error) {
 			}
 		}
 		return nil
-	}}, err
+	}}}, err
 }

@@ -86,7 +86,7 @@ func (x *exchange) Extend(until time.Time) {
 func (x *exchange) journalConfig(c *caller, wait time.Duration) *journal.Config {
 	return &journal.Config{
 		Storage: storage{direct.Adapter{Storage: c, OpenTimeout: wait, AckTimeout: wait}, c, x.disk}, Host: x.host, Log: x.log,
-		BatchRecords: 100, Linger: 10 * time.Millisecond, Window: x.window, CheckEvery: checkEvery, RetryMin: 10 * time.Millisecond, RetryMax: callTimeout,
+		BatchRecords: 100, Linger: 10 * time.Millisecond, Window: x.window, Spacing: latencyMax / 32, CheckEvery: checkEvery, RetryMin: 10 * time.Millisecond, RetryMax: callTimeout,
 	}
 }
 

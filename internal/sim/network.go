@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -53,9 +54,15 @@ type connection struct {
 }
 
 // call runs serve on the shard. After an error, serve may have run, or may still run.
-func call[T any](c connection, what string, serve func(*shard) (T, error)) (none T, _ error) {
+func call[T any](c connection, what string, serve func(*shard) (T, error)) (T, error) {
+	return post(c, what, serve)()
+}
+
+// post begins a call, and returns the function that waits for its answer.
+func post[T any](c connection, what string, serve func(*shard) (T, error)) func() (T, error) {
+	var none T
 	if err := c.ctx.Err(); err != nil {
-		return none, err
+		return func() (T, error) { return none, err }
 	}
 	p, s, answered, answer, err := c.from, c.shard, false, none, errBroken
 	take := func() {
@@ -74,13 +81,15 @@ func call[T any](c connection, what string, serve func(*shard) (T, error)) (none
 			take()
 		}
 	})
-	if !p.await(c.ctx, callTimeout, func() bool { return answered }) {
-		return none, errTimeout
+	return func() (T, error) {
+		if !p.await(c.ctx, callTimeout, func() bool { return answered }) {
+			return none, errTimeout
+		}
+		if err != nil {
+			return none, err
+		}
+		return answer, nil
 	}
-	if err != nil {
-		return none, err
-	}
-	return answer, nil
 }
 
 // link is journal.Link.
@@ -96,6 +105,28 @@ func (l link[Message]) Send(m Message) error {
 }
 
 func (link[Message]) Close() {}
+
+// frameLink is journal.Frames. As on a stream, no message overtakes another.
+type frameLink struct {
+	link[[][]byte]
+	last func() error // serves the last message and all before it, once
+}
+
+func (l *frameLink) Post(frames [][]byte) func() error {
+	earlier := l.last
+	serve := sync.OnceValue(func() error {
+		if earlier != nil {
+			_ = earlier() // its own call reports the error
+		}
+		return l.serve(l.shard, frames)
+	})
+	l.last = serve
+	answer := post(l.connection, l.what, func(*shard) (any, error) { return nil, serve() })
+	return func() error {
+		_, err := answer()
+		return err
+	}
+}
 
 // appender is direct.Stream.
 type appender struct {

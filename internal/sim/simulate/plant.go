@@ -19,7 +19,8 @@ import (
 type bug struct{ name, file, right, wrong string }
 
 var bugs = []bug{
-	{"the writer ignores a failed send", "journal/writer.go", "link.Send(batches); err != nil", "link.Send(batches); false"},
+	{"the writer ignores a failed send", "journal/writer.go", "if failed != nil {", "if failed != nil && false {"},
+	{"an answer counts for all frames in flight", "journal/writer.go", "err = w.commit(f, 1)", "if err = w.commit(f, 1); err == nil { w.Outbox.SetDurable(frames.End) }"},
 	{"half a transaction is durable", "journal/frame/encode.go", "if isLast(last) {", "if true {"},
 	{"the decoder keeps an unfinished tail", "journal/frame/decode.go", "d.pending = rs\n", "d.pending = append(d.pending, rs...)\n"},
 	{"a fenced writer opens the journal again", "journal/epoch.go", "other > c.Incarnation", "false"},
