@@ -77,6 +77,9 @@ var Access = identity.Access{
 	storagepb.RaftTransport_LeaderLost_FullMethodName:      members,
 	storagepb.RaftTransport_InstallSnapshot_FullMethodName: members,
 
+	storagepb.Witness_Chains_FullMethodName:  members,
+	storagepb.Witness_Entries_FullMethodName: members,
+
 	grpc_health_v1.Health_Check_FullMethodName: identity.Roles,
 	grpc_health_v1.Health_List_FullMethodName:  identity.Roles,
 	grpc_health_v1.Health_Watch_FullMethodName: identity.Roles,

@@ -66,6 +66,7 @@ type cluster struct {
 	dial    credentials.TransportCredentials // for the tests' own connections
 
 	holdsMover bool
+	heals      bool // see healUntil
 }
 
 // newCluster starts n voters that own the instruments A, B and C.
@@ -156,7 +157,11 @@ func (m *member) start(l net.Listener) error {
 		}
 	}
 	n := new(node)
-	if n.replica, err = replica.Open(m.config); err != nil {
+	open := replica.Open
+	if m.cluster.heals {
+		open = replica.OpenOrRepair
+	}
+	if n.replica, err = open(m.config); err != nil {
 		l.Close()
 		return err
 	}

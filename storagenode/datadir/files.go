@@ -22,7 +22,7 @@ const (
 	CurrentFile  = "CURRENT"
 	StableFile   = "stable.db"
 	RecoveryFile = "RECOVERY"
-	AbstainFile  = "ABSTAIN" // empty; while it exists, the member does not vote
+	AbstainFile  = "ABSTAIN" // while it exists, the member's vote is restricted; see Doubt
 	WalDir       = "wal"
 	SnapshotsDir = "snapshots"
 	storePrefix  = "store-"
@@ -41,7 +41,7 @@ func LiveStore(fs vfs.FS, dataDir string) (string, error) {
 	}
 	name := strings.TrimSpace(string(b))
 	if !strings.HasPrefix(name, storePrefix) || strings.ContainsAny(name, "/\\") {
-		return "", fmt.Errorf("%s: %q is not the name of a store", fs.PathJoin(dataDir, CurrentFile), name)
+		return "", fmt.Errorf("%s: %w: %q is not the name of a store", fs.PathJoin(dataDir, CurrentFile), record.ErrCorrupt, name)
 	}
 	if _, err := fs.Stat(fs.PathJoin(dataDir, name)); err != nil {
 		return "", fmt.Errorf("%s: %w: it names %s, which is not there (%w): replace the member",

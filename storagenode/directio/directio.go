@@ -64,6 +64,9 @@ func (w *Writer) write(p []byte, write func() (int, error)) (int, error) {
 	return n, err
 }
 
+// Direct reports whether writes bypass the cache.
+func (w *Writer) Direct() bool { return w.direct }
+
 // Leave sends all further writes through the cache.
 func (w *Writer) Leave() {
 	if w.direct {

@@ -27,10 +27,12 @@ type node struct {
 	replica  *replica.Replica
 	server   *storagenode.Server
 	metrics  *http.Server
+	probes   net.Listener     // of metrics
 	tls      *identity.Source // nil: no TLS
 	unfollow context.CancelFunc
-	fatal    chan error // receives at most one error
-	served   chan error // receives the result of the server's Serve
+	fatal    chan error    // receives at most one error
+	reopen   chan struct{} // closed on replica.ErrReopen
+	served   chan error    // receives the result of the server's Serve
 }
 
 // Run runs a node until ctx is done or the node cannot continue. Errors name the remedy.
@@ -51,17 +53,33 @@ func Run(ctx context.Context, c Config) error {
 	if err := c.Validate(); err != nil {
 		return fmt.Errorf("%w: %w", program.ErrUsage, err)
 	}
-	n := &node{cfg: c, log: log.With("member", c.ID), fatal: make(chan error, 1), served: make(chan error, 1)}
+	for {
+		n := &node{cfg: c, log: log.With("member", c.ID), fatal: make(chan error, 1), served: make(chan error, 1), reopen: make(chan struct{})}
+		if again, err := n.run(ctx); err != nil || !again {
+			return err
+		}
+		c.ready = io.Discard
+		if host, port, _ := net.SplitHostPort(c.Listen); port == "0" {
+			_, port, _ = net.SplitHostPort(n.listener.Addr().String())
+			c.Listen = net.JoinHostPort(host, port)
+		}
+	}
+}
+
+// run reports whether a repair needs another start.
+func (n *node) run(ctx context.Context) (again bool, err error) {
 	if err := n.unlessFatal(n.start); err != nil {
-		return err
+		return false, err
 	}
 	select {
 	case <-ctx.Done():
-		return n.unlessFatal(n.stop)
+		return false, n.unlessFatal(n.stop)
+	case <-n.reopen:
+		return ctx.Err() == nil, n.unlessFatal(n.stop)
 	case err := <-n.fatal:
-		return n.ended(err)
+		return false, n.ended(err)
 	case err := <-n.served:
-		return errors.Join(err, n.unlessFatal(n.stop))
+		return false, errors.Join(err, n.unlessFatal(n.stop))
 	}
 }
 
@@ -107,7 +125,7 @@ func (n *node) start() error {
 	if n.tls != nil {
 		rc.Transport.DialOptions = append(rc.Transport.DialOptions, grpc.WithTransportCredentials(n.tls.Client(n.cfg.identity())))
 	}
-	if n.replica, err = replica.Open(rc); err != nil {
+	if n.replica, err = replica.OpenOrRepair(rc); err != nil {
 		l.Close()
 		return err
 	}
@@ -134,6 +152,10 @@ func (n *node) followCertificates() {
 }
 
 func (n *node) onFatal(err error) {
+	if errors.Is(err, replica.ErrReopen) {
+		close(n.reopen)
+		return
+	}
 	select {
 	case n.fatal <- err:
 	default:
@@ -148,6 +170,7 @@ func (n *node) serveMetrics() error {
 	if err != nil {
 		return err
 	}
+	n.probes = l
 	registry := program.Registry()
 	registry.MustRegister(n.server)
 	if n.tls != nil {
@@ -169,9 +192,11 @@ func (n *node) stop() error {
 		cancel()
 	}
 	n.server.Stop()
+	n.listener.Close() // Serve may not have taken it yet
 	n.unfollow()
 	if n.metrics != nil {
 		n.metrics.Close()
+		n.probes.Close()
 	}
 	err := n.replica.Close()
 	n.log.Info("stopped")

@@ -18,8 +18,8 @@ import (
 // abstention keeps a member out of elections while it may lack entries that it has acknowledged. A member that starts
 // empty cannot know whether it is new or has lost its directory. DESIGN.md has the argument.
 type abstention struct {
-	// Invariant: while on is set, datadir.AbstainFile exists or is being removed.
-	on     atomic.Bool
+	// Invariant: while doubt is set, datadir.AbstainFile exists, or is being written or removed.
+	doubt  atomic.Pointer[datadir.Doubt]
 	formed atomic.Bool // the shard is known to have had a leader
 	ending sync.Mutex
 
@@ -34,41 +34,61 @@ const bootstrapIndex = 1
 
 // openAbstention begins an abstention if the member is empty, or resumes one. It must run before bootstrap.
 func (r *Replica) openAbstention() error {
-	if r.isEmpty() && (r.cfg.Join || len(r.cfg.Peers) > 1) {
-		if err := datadir.BeginAbstention(r.fs, r.cfg.DataDir); err != nil {
-			return err
-		}
+	d, err := datadir.ReadDoubt(r.fs, r.cfg.DataDir)
+	none := errors.Is(err, os.ErrNotExist)
+	if err != nil && !none {
+		return err
 	}
-	_, err := r.fs.Stat(r.path(datadir.AbstainFile))
-	if errors.Is(err, os.ErrNotExist) {
+	if d.Reseed == 0 && r.isEmpty() && (r.cfg.Join || len(r.cfg.Peers) > 1) {
+		r.abstention.doubt.Store(new(datadir.Doubt))
+		return datadir.BeginAbstention(r.fs, r.cfg.DataDir)
+	}
+	if none {
 		return nil
 	}
-	r.abstention.on.Store(true)
-	return err
+	if d.Tail {
+		r.cfg.Logger.Warn("the member may lack entries that it has acknowledged: it needs a leader, or an answer from every voter", "reason", d.Reason)
+	}
+	r.abstention.doubt.Store(&d)
+	r.abstention.formed.Store(d.Reseed != 0)
+	return r.resumeReseed(&d)
 }
 
 // endAbstention lets the member vote from now on.
 func (r *Replica) endAbstention() error {
 	a := &r.abstention
-	if !a.on.Load() {
+	if a.doubt.Load() == nil {
 		return nil
 	}
 	a.ending.Lock()
 	defer a.ending.Unlock()
-	if !a.on.Load() {
-		return nil
+	d := a.doubt.Load()
+	if err := r.checkServes(); err != nil || d == nil {
+		return err
+	}
+	if d.Reseed != 0 {
+		r.dropDamaged()
 	}
 	if err := datadir.EndAbstention(r.fs, r.cfg.DataDir); err != nil {
 		return err
 	}
-	a.on.Store(false)
+	switch {
+	case d.Reseed != 0:
+		r.noteRepaired("member", "the member was reseeded: "+d.Reason)
+	case d.Tail && len(r.otherVoters()) > 0:
+		r.noteRepaired("log", "the member has all committed entries again: "+d.Reason)
+	}
+	a.doubt.Store(nil)
 	return nil
 }
 
 // mayVote implements transport.Options.MayVote. An abstaining member takes part only in the shard's first election.
 func (r *Replica) mayVote(candidateLast uint64, preVote bool) error {
 	a := &r.abstention
-	if !a.on.Load() {
+	if err := r.checkServes(); err != nil {
+		return err
+	}
+	if d := a.doubt.Load(); d == nil || d.Tail { // see peers.Supports
 		return nil
 	}
 	if r.raft() == nil {

@@ -13,6 +13,9 @@ const damageCheckInterval = time.Second
 // damage returns the damage that was found in the live store or in a snapshot, or nil. An
 // intact snapshot from a leader replaces both.
 func (r *Replica) damage() error {
+	if err := r.logDamage(); err != nil {
+		return err
+	}
 	if r.machine != nil {
 		if err := r.machine.Shard().Damage(); err != nil {
 			return err
@@ -35,6 +38,9 @@ func (r *Replica) watchDamage() {
 		if !logged {
 			logged = true
 			r.cfg.Logger.Error("data is damaged: replace the member", "error", err)
+		}
+		if err := r.repairLog(); err != nil {
+			r.cfg.Logger.Debug("the log is not repaired yet", "error", err)
 		}
 		if !r.IsLeader() {
 			stuck = false

@@ -80,7 +80,7 @@ func TestALogThatLostItsEndIsRefused(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			b[len(bytes.TrimRight(b, "\x00"))-1] ^= 1
+			b[len(bytes.TrimRight(b, "\x00"))-49] ^= 1 // before the marker
 			return os.WriteFile(path, b, 0o644)
 		},
 	} {

@@ -104,11 +104,12 @@ var (
 	descReading  = desc("snapshots_read", "Snapshots that are being read, and therefore kept.")
 	descDiskFree = desc("disk_free_bytes", "Free bytes of the data directory's disk.")
 	descDiskFull = desc("disk_full", "1 while appends are refused for lack of disk space.")
+	descDoubt    = prometheus.NewDesc(namespace+"_replica_in_doubt", "1 while the member may lack entries that it has acknowledged.", nil, nil)
 	descDamaged  = desc("damaged", "1 since damage was found in the node's data: replace the member.")
 )
 
 var descs = []*prometheus.Desc{
-	descLeader, descTerm, descTimeline, descLast, descCommit, descApplied, descLag, descSnapshot, descSnapSize, descReading, descDiskFree, descDiskFull, descDamaged,
+	descLeader, descTerm, descTimeline, descLast, descCommit, descApplied, descLag, descSnapshot, descSnapSize, descReading, descDiskFree, descDiskFull, descDamaged, descDoubt,
 }
 
 func (r *Replica) readings() []reading {
@@ -123,6 +124,7 @@ func (r *Replica) readings() []reading {
 		gauge(descApplied, float64(applied)),
 		gauge(descDiskFree, float64(r.disk.FreeBytes())),
 		gauge(descDiskFull, boolValue(r.disk.Full())),
+		gauge(descDoubt, boolValue(r.doubt() != "")),
 		gauge(descDamaged, boolValue(r.damage() != nil)),
 	}
 	out = append(out, r.snapshotReadings()...)

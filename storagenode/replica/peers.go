@@ -32,6 +32,9 @@ func (p peers) Admit(term uint64, from raft.ServerID) error {
 	if r.broken.Load() || r.ctx.Err() != nil { // Raft may be in a state in which entries make it panic
 		return status.Error(codes.Unavailable, "the node is stopping")
 	}
+	if err := r.checkServes(); err != nil {
+		return err
+	}
 	current := r.raft().CurrentTerm()
 	own, theirs := datadir.Timeline(current), datadir.Timeline(term)
 	if own == theirs || theirs > own && r.isEmpty() {
@@ -91,6 +94,9 @@ func (p peers) HasSnapshot(index, term uint64) (bool, error) {
 	}
 	applied, _ := r.machine.Applied()
 	if committed := max(applied, r.raft().CommitIndex()); index <= committed {
+		if r.contradicts(index, term) {
+			r.differs(fmt.Sprintf("its committed entry %d is not the one of term %d in the leader's snapshot", index, term))
+		}
 		return false, fmt.Errorf("member %s has committed entries up to %d: it can not go back to a snapshot at %d of term %d", r.cfg.ID, committed, index, term)
 	}
 	return false, nil

@@ -25,6 +25,9 @@ func (r *Replica) ReadSince(ctx context.Context, stale bool, since time.Time) (*
 	if r.closed.Load() {
 		return nil, unavailable("the node is stopping")
 	}
+	if err := r.checkServes(); err != nil {
+		return nil, err
+	}
 	if !stale {
 		if err := r.awaitLinearizable(ctx, since); err != nil {
 			return nil, err

@@ -198,6 +198,9 @@ func (r *Replica) finishRecovery(all []datadir.Recovery) ([]datadir.Recovery, er
 			return all, err
 		}
 	}
+	if err := datadir.EndAbstention(r.fs, r.cfg.DataDir); err != nil { // a person has chosen these files
+		return all, err
+	}
 	p.Done = true
 	if err := datadir.WriteRecoveries(r.fs, r.cfg.DataDir, all); err != nil {
 		return all, err

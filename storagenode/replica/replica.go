@@ -42,6 +42,7 @@ type Replica struct {
 	snapshots *snapshots.Store
 	machine   *statemachine.Machine
 	logs      *raftlog.Log
+	wal       *wal.WAL // beneath logs
 	stable    *raftlog.Stable
 	closers   []io.Closer // everything that Open has opened, in order
 	// recoveries lists the completed recoveries, oldest first. It does not change after Open.
@@ -64,6 +65,8 @@ type Replica struct {
 	metStranger atomic.Bool                  // AdmitGroup has refused a message
 	broken      atomic.Bool                  // a fatal error was reported
 	closed      atomic.Bool
+	withdrawn   atomic.Pointer[datadir.Doubt] // see checkServes
+	standIn     *standIn                      // see OpenOrRepair
 
 	// gate is read-locked while a proposal is handed to Raft, and write-locked while the
 	// Raft instance is replaced.
@@ -140,6 +143,7 @@ func (r *Replica) open() error {
 	r.background.Go(r.takeWantedSnapshots)
 	r.background.Go(r.watchDamage)
 	r.background.Go(r.watchMembers)
+	r.background.Go(r.watchChains)
 	r.background.Go(failover{r}.watch)
 	return nil
 }
@@ -153,10 +157,16 @@ func (r *Replica) openFiles() error {
 		return err
 	}
 	r.closers = append(r.closers, lock)
+	if err := r.setAside(); err != nil {
+		return err
+	}
 	if _, err := datadir.Assign(r.fs, r.cfg.DataDir, r.identity()); err != nil {
 		return err
 	}
 	r.disk.Check()
+	if err := r.noticeCopy(); err != nil {
+		return err
+	}
 	newest, err := r.openSnapshots()
 	if err != nil {
 		return err
@@ -169,6 +179,7 @@ func (r *Replica) openFiles() error {
 	}
 	r.cfg.Transport.Log, r.cfg.Transport.Raft = r.logs, r.raft
 	r.cfg.Transport.MayVote, r.cfg.Transport.OnCaughtUp = r.mayVote, r.endAbstention
+	r.cfg.Transport.Witness = peers{r}
 	r.cfg.Transport.Group = func() string { return r.group().String() }
 	r.transport = transport.New(r.cfg.Transport)
 	return nil
@@ -185,7 +196,11 @@ func (r *Replica) identity() datadir.Identity {
 func (r *Replica) fatal(err error) {
 	r.fatalOnce.Do(func() {
 		r.broken.Store(true)
-		r.cfg.Logger.Error("the node must stop", "error", err)
+		if errors.Is(err, ErrReopen) {
+			r.cfg.Logger.Warn(err.Error())
+		} else {
+			r.cfg.Logger.Error("the node must stop", "error", err)
+		}
 		r.cfg.OnFatal(err)
 	})
 }
@@ -203,7 +218,7 @@ func (r *Replica) openLogs(newest *snapshots.Meta) error {
 	if err != nil {
 		return err
 	}
-	r.closers = append(r.closers, logs)
+	r.wal, r.closers = logs, append(r.closers, logs)
 	r.logs = raftlog.New(logs, r.disk, r.entriesLost)
 	r.closers = append(r.closers, r.logs)
 	return r.checkTerm()
@@ -233,7 +248,7 @@ func (r *Replica) checkTerm() error {
 
 func (r *Replica) openWAL(newest *snapshots.Meta) (*wal.WAL, error) {
 	o := r.cfg.WAL
-	o.OnFatal = r.fatal
+	o.OnFatal, o.BeforeCut = r.fatal, r.beforeCut
 	if o.ReplayBytes == 0 {
 		o.ReplayBytes = replayBytes(r.cfg.Store.MemtablesMax(), debug.SetMemoryLimit(-1))
 	}
@@ -269,7 +284,7 @@ func (r *Replica) openSnapshots() (newest *snapshots.Meta, err error) {
 func (r *Replica) openStore(newest *snapshots.Meta) (err error) {
 	r.machine, err = statemachine.Open(statemachine.Options{
 		FS: r.fs, DataDir: r.cfg.DataDir, Store: r.storeOptions(), Snapshots: r.snapshots, SnapshotBytes: r.cfg.SnapshotBytes,
-		AwaitDurable: r.logs.AwaitDurable, WantSnapshot: r.wantSnapshot, OnMembers: r.setMembers, OnFatal: r.fatal, Logger: r.cfg.Logger,
+		AwaitDurable: r.beforeApply, WantSnapshot: r.wantSnapshot, OnMembers: r.setMembers, OnFatal: r.fatal, Logger: r.cfg.Logger,
 	})
 	if err != nil {
 		return err
@@ -281,6 +296,15 @@ func (r *Replica) openStore(newest *snapshots.Meta) (err error) {
 		return err
 	}
 	return r.checkLog(newest)
+}
+
+// beforeApply waits until a committed entry is on disk. The log then remembers that it is committed; see peers.Screen.
+func (r *Replica) beforeApply(ctx context.Context, index uint64) error {
+	err := r.logs.AwaitDurable(ctx, index)
+	if err == nil {
+		r.wal.NoteCommitted(index)
+	}
+	return err
 }
 
 func (r *Replica) storeOptions() store.Options {

@@ -71,6 +71,7 @@ func (r *Replica) status(brief bool) *storagepb.StatusResponse {
 		view.Release()
 	}
 	out.Members = r.memberStates(out)
+	r.describeHealing(out)
 	return out
 }
 
@@ -176,7 +177,7 @@ func (r *Replica) safeByStatus(ctx context.Context, leader *storagepb.StatusResp
 // Ready reports whether the member knows a leader, has applied nearly everything that it
 // knows to be committed, does not abstain from elections, and has found no damage in its data.
 func (r *Replica) Ready() bool {
-	if r.broken.Load() || r.closed.Load() || r.abstention.on.Load() || r.damage() != nil {
+	if r.broken.Load() || r.closed.Load() || r.abstention.doubt.Load() != nil || r.damage() != nil {
 		return false
 	}
 	if id, _ := r.Leader(); id == "" {

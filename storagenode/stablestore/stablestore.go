@@ -56,8 +56,10 @@ var errNotFound = raftboltdb.ErrKeyNotFound
 type Store struct {
 	inner raft.StableStore
 	close func() error
+	path  string // empty unless Open made the store
 
 	mu       sync.Mutex
+	last     state // as it was stored; see Mend
 	heldTerm uint64
 	held     bool // heldTerm waits for its candidate
 }
@@ -85,7 +87,7 @@ func Open(path string) (*Store, error) {
 		return nil, err
 	}
 	s := New(bolt)
-	s.close = bolt.Close
+	s.close, s.path, s.last = bolt.Close, path, latest
 	if err := s.adopt(latest); err != nil {
 		_ = bolt.Close()
 		return nil, fmt.Errorf("stable store %s: %w", path, err)
@@ -204,19 +206,32 @@ func unknownKey(key []byte) error {
 func (s *Store) read() (state, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.current()
+}
+
+// current returns the state without trusting a file that may have been damaged since Open. REQUIRES: mu held.
+func (s *Store) current() (state, error) {
+	if s.path != "" {
+		return s.last, nil
+	}
 	return s.state()
 }
 
 func (s *Store) update(change func(*state)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	st, err := s.state()
+	st, err := s.current()
 	if err != nil {
 		return err
 	}
 	st.serial++
 	change(&st)
-	return s.inner.Set([]byte(keyState), st.encode())
+	if err := s.inner.Set([]byte(keyState), st.encode()); err != nil {
+		return err
+	}
+	st.candidate = bytes.Clone(st.candidate)
+	s.last = st
+	return nil
 }
 
 // state returns the stored state. REQUIRES: mu held.

@@ -7,6 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/store"
 )
 
@@ -115,4 +117,22 @@ func (m *Machine) Close() error {
 	case <-time.After(closeTimeout):
 		return errors.New("store: close timed out waiting for readers")
 	}
+}
+
+// MendCurrent writes the name of the live store anew if its file says something else, and reports whether it did.
+func (m *Machine) MendCurrent() (bool, error) {
+	if !m.currentIsWrong() {
+		return false, nil
+	}
+	m.chains.applying.Lock() // a snapshot may be replacing the store
+	defer m.chains.applying.Unlock()
+	if !m.currentIsWrong() {
+		return false, nil
+	}
+	return true, datadir.SetLiveStore(m.o.FS, m.o.DataDir, m.o.FS.PathBase(m.live.Load().dir))
+}
+
+func (m *Machine) currentIsWrong() bool {
+	name, err := datadir.LiveStore(m.o.FS, m.o.DataDir)
+	return errors.Is(err, record.ErrCorrupt) || name != "" && name != m.o.FS.PathBase(m.live.Load().dir)
 }

@@ -49,6 +49,7 @@ type Machine struct {
 	failed     atomic.Bool // an entry could not be applied, so none after it may be
 	membership atomic.Pointer[Membership]
 	checked    checkedBatches
+	chains     chains
 
 	// Used only by the library's goroutine:
 
@@ -122,6 +123,7 @@ func Open(o Options) (*Machine, error) {
 		}
 	}
 	m.live.Store(newLiveStore(o.FS, dir, shard))
+	m.chains.whole = shard.HighestIndex()
 	return m, nil
 }
 
@@ -232,11 +234,14 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 		}
 		return out
 	}
+	m.chains.applying.Lock()
+	defer m.chains.applying.Unlock()
 	for i, l := range logs {
 		if m.replayed != nil && i%replayedTogether == 0 {
 			m.checked.parseAhead(logs[i:min(i+replayedTogether, len(logs))])
 		}
 		out[i] = m.apply(l)
+		m.noteChains(l.Index)
 	}
 	if m.failed.Load() {
 		return out

@@ -87,13 +87,11 @@ func (m *Machine) Restore(r io.ReadCloser) error {
 // adopt makes a snapshot's data the live store. After a crash, either the old store or
 // the new one is live: the new directory is complete and on disk before CURRENT names it.
 func (m *Machine) adopt(meta *snapshots.Meta) error {
+	m.chains.applying.Lock()
+	defer m.chains.applying.Unlock()
 	fs := m.o.FS
 	old := m.live.Load()
-	name, err := datadir.LiveStore(fs, m.o.DataDir)
-	if err != nil {
-		return err
-	}
-	name = datadir.NextStore(name)
+	name := datadir.NextStore(fs.PathBase(old.dir))
 	dir := fs.PathJoin(m.o.DataDir, name)
 	if err := m.o.Snapshots.Link(meta.Raft.ID, dir); err != nil {
 		return err
@@ -106,7 +104,7 @@ func (m *Machine) adopt(meta *snapshots.Meta) error {
 		return errors.Join(err, shard.Close())
 	}
 	m.live.Store(newLiveStore(fs, dir, shard))
-	m.bytes, m.handed = 0, meta.Raft.Index
+	m.bytes, m.handed, m.chains.whole = 0, meta.Raft.Index, shard.HighestIndex()
 	m.membership.Store(membershipOf(meta))
 	m.setApplied(max(meta.Raft.Index, meta.Covers))
 	m.noteReplay()

@@ -17,6 +17,9 @@ import (
 // Register adds the transport's service to a server.
 func (t *Transport) Register(s grpc.ServiceRegistrar) {
 	storagepb.RegisterRaftTransportServer(s, &transportService{t: t})
+	if t.opts.Witness != nil {
+		storagepb.RegisterWitnessServer(s, witnessService{w: t.opts.Witness})
+	}
 }
 
 // transportService hands the messages of peers to the Raft instance.
@@ -170,6 +173,11 @@ func (s *transportService) appendEntries(ctx context.Context, m *storagepb.Appen
 		return nil, status.FromContextError(err).Err()
 	}
 	defer s.t.logLock.Release(1)
+	if w := s.t.opts.Witness; w != nil {
+		if err := w.Screen(m); err != nil {
+			return nil, err
+		}
+	}
 	if err := s.t.admit(m.Term, m.Header); err != nil {
 		return nil, err
 	}
@@ -193,7 +201,7 @@ func (s *transportService) RequestVote(ctx context.Context, m *storagepb.Request
 	if err := s.t.admit(m.Term, m.Header); err != nil {
 		return nil, err
 	}
-	if err := s.t.opts.MayVote(m.LastLogIndex, false); err != nil {
+	if err := s.t.mayVote(m.LastLogIndex, m.LastLogTerm, false); err != nil {
 		return nil, err
 	}
 	header := headerFromProto(m.Header)
@@ -213,7 +221,7 @@ func (s *transportService) RequestPreVote(ctx context.Context, m *storagepb.Requ
 	if err := s.t.admit(m.Term, m.Header); err != nil {
 		return nil, err
 	}
-	if err := s.t.opts.MayVote(m.LastLogIndex, true); err != nil {
+	if err := s.t.mayVote(m.LastLogIndex, m.LastLogTerm, true); err != nil {
 		return nil, err
 	}
 	answer, err := s.t.deliver(ctx, &raft.RequestPreVoteRequest{

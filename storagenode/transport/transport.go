@@ -123,6 +123,8 @@ type Options struct {
 	// MayVote returns an error if the member must not support a candidate whose log ends at lastIndex. The candidate may
 	// be the member itself. Default: it may.
 	MayVote func(lastIndex uint64, preVote bool) error
+	// Witness is the member; default: none.
+	Witness Witness
 	// OnCaughtUp is called before each acknowledgement that shows all committed entries to be on the member's disk. An
 	// error withholds the acknowledgement.
 	OnCaughtUp func() error
@@ -428,7 +430,7 @@ func (t *Transport) Conn(address string) (grpc.ClientConnInterface, error) {
 
 // RequestVote implements raft.Transport.
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	if err := t.opts.MayVote(args.LastLogIndex, false); err != nil {
+	if err := t.mayVote(args.LastLogIndex, args.LastLogTerm, false); err != nil {
 		return err
 	}
 	return t.unary(id, target, func(ctx context.Context, c storagepb.RaftTransportClient) error {
@@ -446,7 +448,7 @@ func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 
 // RequestPreVote implements raft.WithPreVote.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if err := t.opts.MayVote(args.LastLogIndex, true); err != nil {
+	if err := t.mayVote(args.LastLogIndex, args.LastLogTerm, true); err != nil {
 		return err
 	}
 	return t.unary(id, target, func(ctx context.Context, c storagepb.RaftTransportClient) error {

@@ -109,18 +109,16 @@ func (w *WAL) appendGroup(logs []*raft.Log) error {
 	w.offsets = w.offsets[:0]
 	for i, l := range logs {
 		w.offsets = append(w.offsets, uint32((base+int64(len(w.buf)))/frameAlign))
-		h := frameHeader{
-			dataLen: uint32(len(l.Data)), extLen: uint32(len(l.Extensions)),
-			index: l.Index, term: l.Term, appendedAt: unixNanos(l.AppendedAt),
-			group: s.group + 1, kind: frameEntry, logType: l.Type,
-		}
+		h := headerOf(l)
+		h.group = s.group + 1
 		if i == len(logs)-1 {
 			h.flags = flagGroupEnd
 		}
 		w.buf = appendFrame(w.buf, &h, l.Extensions, l.Data, s.header.salt)
 	}
 	end := base + int64(len(w.buf))
-	if err := w.writeGroup(s); err != nil {
+	last := logs[len(logs)-1]
+	if err := w.writeGroup(s, marker{index: last.Index, term: last.Term, group: s.group + 1}); err != nil {
 		return err
 	}
 	s.group++
@@ -132,7 +130,7 @@ func (w *WAL) appendGroup(logs []*raft.Log) error {
 // beginGroup empties the buffer and makes room for the group; frames is its size in bytes. Writes are whole pages, so
 // the buffer starts with the header if that is due, and otherwise with the earlier frames in the group's first page.
 func (w *WAL) beginGroup(s *segment, frames int64) {
-	need := frames + 2*frameStart
+	need := frames + frameHeaderSize + 2*frameStart
 	if c := int64(cap(w.buf)); c < need || c > bufBytesKept && need <= bufBytesKept {
 		w.buf = directio.Buffer(int(max(need, bufBytesMin)))
 	}
@@ -145,19 +143,23 @@ func (w *WAL) beginGroup(s *segment, frames int64) {
 }
 
 // writeGroup writes the buffer and syncs. It writes whole pages: the old bytes before
-// the group, zeroes after it. Otherwise the kernel or the disk would have to read the
+// the group, the marker and zeroes after it. Otherwise the kernel or the disk would have to read the
 // pages first.
-func (w *WAL) writeGroup(s *segment) error {
-	at := s.end - int64(len(s.tail))
+func (w *WAL) writeGroup(s *segment, m marker) error {
+	at, head := s.end-int64(len(s.tail)), len(s.tail)+frameHeaderSize
 	if s.headerDue {
-		at = 0
+		at, head = 0, frameStart
 	}
 	used := len(w.buf)
 	rest := used % frameStart
-	if rest != 0 {
-		w.buf = append(w.buf, zeroPage[rest:]...)
+	if at+int64(used)+frameHeaderSize <= s.header.fileBytes {
+		m.committed = w.committed.Load()
+		w.buf = m.append(w.buf, s.header.salt)
 	}
-	if err := writeAt(s.out, w.buf, at); err != nil {
+	if n := len(w.buf) % frameStart; n != 0 {
+		w.buf = append(w.buf, zeroPage[n:]...)
+	}
+	if err := s.out.replace(w.buf, at, head); err != nil {
 		return w.fail(fmt.Sprintf("write of %d bytes at offset %d", len(w.buf), at), s.path, err)
 	}
 	began := time.Now()
@@ -216,6 +218,18 @@ func (w *WAL) roll(first, logStart uint64) error {
 	return nil
 }
 
+// startSegment continues the log in a fresh segment.
+func (w *WAL) startSegment() error {
+	first := w.last + 1
+	if w.last == 0 {
+		first = 0
+	}
+	if err := w.roll(first, w.first); err != nil {
+		return err
+	}
+	return w.writeHeader(w.active())
+}
+
 // attach makes next the active segment, after the first keep segments. It drops all later segments, and any empty ones
 // just before next. The dropped segments are dead once next's header is on disk. The caller holds mu.
 func (w *WAL) attach(next *segment, keep int, first, logStart uint64) {
@@ -241,7 +255,7 @@ func (w *WAL) firstOr(index uint64) uint64 {
 // start fills in the header of a prepared segment, which the next write includes. The
 // last of the segments before it must hold an entry.
 func (s *segment) start(before []*segment, first, logStart uint64) {
-	s.header.state = stateStarted
+	s.header.state, s.header.marked = stateStarted, true
 	s.header.firstIndex, s.header.logStart = first, logStart
 	s.header.previous, s.header.previousEnd = 0, 0
 	if n := len(before); n > 0 {

@@ -54,6 +54,13 @@ type frameHeader struct {
 	flags           uint8
 }
 
+func headerOf(l *raft.Log) frameHeader {
+	return frameHeader{
+		dataLen: uint32(len(l.Data)), extLen: uint32(len(l.Extensions)),
+		index: l.Index, term: l.Term, appendedAt: unixNanos(l.AppendedAt), kind: frameEntry, logType: l.Type,
+	}
+}
+
 func frameSize(extLen, dataLen int64) int64 {
 	return align(frameHeaderSize + extLen + dataLen)
 }

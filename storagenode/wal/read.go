@@ -31,7 +31,9 @@ func (w *WAL) GetLog(index uint64, log *raft.Log) error {
 	w.mu.RUnlock()
 	defer s.reading.RUnlock()
 	w.metrics.cacheMisses.Inc()
-	return s.read(index, from, to, log)
+	err := s.read(index, from, to, log)
+	_ = s.note(err) // the caller gets the cause itself
+	return err
 }
 
 // find returns the position in segs of the segment that holds index. The log must hold

@@ -14,6 +14,13 @@ func (w *WAL) recover() error {
 	if err != nil {
 		return err
 	}
+	if t := v.tail; t.torn && w.opts.BeforeCut != nil {
+		s := v.chain[len(v.chain)-1]
+		cut := Cut{File: s.path, Offset: s.end, Bytes: t.end - s.end, Kept: v.last, Doubt: !t.ended, Index: t.lost.index, Term: t.lost.term}
+		if err := w.opts.BeforeCut(cut); err != nil {
+			return err
+		}
+	}
 	if err := w.tidy(v); err != nil {
 		return err
 	}
@@ -80,7 +87,8 @@ func (w *WAL) adopt(v *survey) error {
 	}
 	w.cache.dropBelow(w.first)
 	w.cache.dropFrom(w.last + 1)
-	w.recovery = Recovery{Segments: len(v.chain)}
+	w.recovery = Recovery{Segments: len(v.chain), Committed: min(v.tail.committed, v.last)}
+	w.committed.Store(w.recovery.Committed)
 	if w.last != 0 {
 		w.recovery.Entries = w.last - w.first + 1
 		return nil
@@ -103,6 +111,13 @@ func (w *WAL) secure(v *survey) error {
 	if err := s.readTail(); err != nil {
 		return err
 	}
+	if !v.tail.torn { // an earlier release may have written the segment
+		s.header.marked = true
+		s.header.put(v.page)
+		if s.room() >= frameHeaderSize {
+			v.group = marker{group: s.group, committed: w.recovery.Committed, index: v.tail.last.index, term: v.tail.last.term}.append(v.group, s.header.salt)
+		}
+	}
 	if err := writeAt(s.file, v.page, 0); err != nil {
 		return fmt.Errorf("wal: write %s: %w", s.path, err)
 	}
@@ -123,16 +138,7 @@ func (w *WAL) cutTorn(v *survey) error {
 	w.recovery.TornFile, w.recovery.TornOffset = torn.path, torn.end
 	w.recovery.TornBytesCut = v.tail.end - torn.end
 	w.metrics.tornBytesCut.Add(float64(w.recovery.TornBytesCut))
-	next, err := w.recycler.next()
-	if err != nil {
-		return err
-	}
-	first := w.last + 1
-	if w.last == 0 {
-		first = 0
-	}
-	w.attach(next, len(w.segs), first, w.first)
-	if err := w.writeHeader(next); err != nil {
+	if err := w.startSegment(); err != nil {
 		return err
 	}
 	if torn.count() > 0 { // otherwise the recycler has taken it

@@ -110,7 +110,7 @@ func TestRecovery(t *testing.T) {
 		{"last frame gone", false, func(b []byte, f []int64) []byte { clear(b[f[11]:f[12]]); return b }, 11, true, -1},
 		{"first frame of the last group, later ones on disk", false, func(b []byte, f []int64) []byte { b[f[9]+60]++; return b }, 9, true, -1},
 		{"second frame of the last group, third on disk", false, func(b []byte, f []int64) []byte { clear(b[f[10]:f[11]]); return b }, 10, true, -1},
-		{"last group gone", false, func(b []byte, f []int64) []byte { clear(b[f[9]:f[12]]); return b }, 9, false, -1},
+		{"last group gone", false, func(b []byte, f []int64) []byte { clear(b[f[9]:f[12]]); return b }, 9, true, -1},
 		{"length of the last frame", false, func(b []byte, f []int64) []byte { b[f[11]+10] = 0xff; return b }, 11, true, -1},
 		{"last frame of an earlier group", false, func(b []byte, f []int64) []byte { b[f[8]+60]++; return b }, 0, false, 8},
 		{"first frame of an earlier group", false, func(b []byte, f []int64) []byte { b[f[6]+60]++; return b }, 0, false, 6},
@@ -357,7 +357,7 @@ func outcomeOfFlip(t *testing.T, im image, want []*raft.Log, what string) string
 		t.Errorf("%s: not refused, yet Verify says %+v %v", what, sum, verr)
 	}
 	if s.tail.torn {
-		if s.last != 8 && s.last != 9 || s.logStart != 3 {
+		if lost := s.tail.lost.index == 10; s.last < 8 || lost != (s.last < 10) || s.tail.ended || s.logStart != 3 {
 			t.Errorf("%s: torn, and the log is %d to %d", what, s.logStart, s.last)
 		}
 		return "torn"

@@ -69,14 +69,23 @@ func (s *scan) wantGroup() uint32 {
 type tail struct {
 	torn bool  // the last write did not reach the disk completely
 	end  int64 // end of its last remnant
+
+	ended      bool   // no write after the last good frame can have been completed
+	last, lost marker // of the last good write, and of the torn one; zero if not found
+	committed  uint64 // according to either
 }
 
 // classify decides whether the bytes after s.end are a torn write or damage. Each write is synced before the next, so
 // only the last one can be torn. If a valid header of a later group follows the bad frame, the bad frame had been
 // synced and was damaged afterwards. That header is proof enough, even if its own body is bad.
 func (s *scan) classify(l *load, salt uint64) (tail, error) {
-	t := tail{torn: !s.complete, end: s.end}
+	t := tail{torn: !s.complete, end: s.end, ended: s.complete && s.end+frameHeaderSize > int64(len(l.buf))}
 	for at := s.end; l.upTo(at + frameHeaderSize); {
+		if mayBeMarker(l.buf[at:]) {
+			if err := s.weigh(&t, l.buf, at, salt); err != nil {
+				return t, err
+			}
+		}
 		if !mayBeHeader(l.buf[at:]) {
 			at += frameAlign
 			continue
@@ -89,7 +98,7 @@ func (s *scan) classify(l *load, salt uint64) (tail, error) {
 		if f.group > s.wantGroup() {
 			return t, fmt.Errorf("no good frame, yet one of a later write (entry %d, write %d after %d) stands at offset %d", f.index, f.group, s.group, at)
 		}
-		t = tail{torn: true, end: at + f.size()}
+		t.torn, t.end = true, at+f.size()
 		if l.upTo(t.end) && bodyOK(l.buf[at:], &f, salt) {
 			at += f.size()
 		} else {
@@ -97,4 +106,20 @@ func (s *scan) classify(l *load, salt uint64) (tail, error) {
 		}
 	}
 	return t, nil
+}
+
+// weigh adds to t what a marker at the offset shows.
+func (s *scan) weigh(t *tail, segment []byte, at int64, salt uint64) error {
+	m, ok := parseMarker(segment[at:], salt)
+	switch {
+	case !ok:
+	case m.group > s.wantGroup():
+		return fmt.Errorf("no good frame, yet a later write (%d after %d) ends at offset %d", m.group, s.group, at)
+	case m.group == s.wantGroup():
+		t.torn, t.end, t.lost = true, at, m
+	case m.group == s.group && at == s.end:
+		t.ended, t.last = true, m
+	}
+	t.committed = max(t.committed, m.committed)
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -33,7 +34,8 @@ import (
 //	    48    8  log start: first index of the log when the segment was started
 //	    56    8  previous: id of the segment that holds the entry before; 0 for none
 //	    64    8  end of the previous segment's frames, bytes
-//	    72   52  zero
+//	    72    1  1 if writes end with a marker; earlier releases write 0, and ignore it
+//	    73   51  zero
 //	   124    4  CRC32C of bytes 0–123
 const (
 	headerSize = 128
@@ -60,6 +62,7 @@ type segmentHeader struct {
 	logStart    uint64
 	previous    uint64
 	previousEnd int64
+	marked      bool
 }
 
 func (h *segmentHeader) put(page []byte) {
@@ -75,6 +78,9 @@ func (h *segmentHeader) put(page []byte) {
 	binary.LittleEndian.PutUint64(page[48:], h.logStart)
 	binary.LittleEndian.PutUint64(page[56:], h.previous)
 	binary.LittleEndian.PutUint64(page[64:], uint64(h.previousEnd))
+	if h.marked {
+		page[72] = 1
+	}
 	putHeaderCRC(page)
 }
 
@@ -108,6 +114,7 @@ func parseSegmentHeader(path string, id uint64, b []byte) (segmentHeader, error)
 		logStart:    binary.LittleEndian.Uint64(b[48:]),
 		previous:    binary.LittleEndian.Uint64(b[56:]),
 		previousEnd: int64(binary.LittleEndian.Uint64(b[64:])),
+		marked:      b[72] == 1,
 	}
 	switch {
 	case h.id != id:
@@ -150,6 +157,7 @@ type segment struct {
 	// reading is read-locked while the file is read. The recycler locks it once the
 	// segment is out of segs.
 	reading sync.RWMutex
+	damage  atomic.Pointer[CorruptError]
 
 	// Only for the writer.
 	group     uint32 // number of the last group written
@@ -190,6 +198,18 @@ func writeAt(f io.WriterAt, b []byte, at int64) error {
 type output struct {
 	directio.Writer
 	file vfs.File
+}
+
+// replace writes b, whose first head bytes replace the marker or header that ends the log. A kill can stop a write through
+// the page cache between two pages, so those bytes go last: an unfinished write is then known to be one.
+func (o *output) replace(b []byte, at int64, head int) error {
+	if !o.Direct() && len(b) > frameStart && o.file.Fd() != vfs.InvalidFd {
+		if err := writeAt(o, b[head:], at+int64(head)); err != nil {
+			return err
+		}
+		b = b[:head]
+	}
+	return writeAt(o, b, at)
 }
 
 func openOutput(fs vfs.FS, path string) (*output, error) {

@@ -177,6 +177,8 @@ func (v *survey) readNewest(s *surveyed) error {
 	if err := cmp.Or(err, damage); err != nil {
 		return err
 	}
+	v.tail.ended = v.tail.ended || s.header.firstIndex == 0
+	v.tail.torn = v.tail.torn || s.header.marked && !v.tail.ended
 	v.page = slices.Clone(buf[:frameStart])
 	v.group = slices.Clone(buf[s.groupStart:s.end])
 	v.logStart = max(s.header.logStart, s.scan.logStart)

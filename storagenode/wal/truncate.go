@@ -43,7 +43,7 @@ func (w *WAL) deletePrefix(first uint64) error {
 	w.beginGroup(s, frameHeaderSize)
 	h := frameHeader{index: first, group: s.group + 1, kind: frameLogStart, flags: flagGroupEnd}
 	w.buf = appendFrame(w.buf, &h, nil, nil, s.header.salt)
-	if err := w.writeGroup(s); err != nil {
+	if err := w.writeGroup(s, marker{group: h.group}); err != nil {
 		return err
 	}
 	s.group++
@@ -111,7 +111,7 @@ func (w *WAL) deleteAll() error {
 // writeHeader writes and syncs the header of a segment that holds no frames.
 func (w *WAL) writeHeader(s *segment) error {
 	w.beginGroup(s, 0)
-	return w.writeGroup(s)
+	return w.writeGroup(s, marker{})
 }
 
 // shrinkBytesMin is the minimum of free space that is worth giving back to the file

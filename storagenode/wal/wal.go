@@ -43,6 +43,8 @@ type Options struct {
 	// OnFatal is called once, in its own goroutine, with the first error of a write or
 	// an fsync. The process should exit, because the log takes no more writes.
 	OnFatal func(error)
+	// BeforeCut is called before Open cuts off the log's end. An error leaves the log unchanged, and fails Open.
+	BeforeCut func(Cut) error
 	// MetricLabels are constant labels of every metric.
 	MetricLabels prometheus.Labels
 
@@ -78,6 +80,7 @@ type Recovery struct {
 	TornBytesCut int64 // bytes of an unfinished write, cut off
 	TornFile     string
 	TornOffset   int64
+	Committed    uint64 // from NoteCommitted, as of the last write
 }
 
 // WAL is a raft.LogStore and raft.MonotonicLogStore. Any goroutine may call its
@@ -95,7 +98,8 @@ type WAL struct {
 	recovery Recovery
 	fatal    atomic.Pointer[error]
 
-	growth atomic.Int64 // bytes written since Open, at most zeroGroupBytes counted per group
+	committed atomic.Uint64 // see NoteCommitted
+	growth    atomic.Int64  // bytes written since Open, at most zeroGroupBytes counted per group
 
 	writing sync.Mutex // held by the one call that changes the log
 	buf     []byte     // of the group being written; guarded by writing

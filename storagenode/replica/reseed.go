@@ -1,0 +1,219 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
+
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/datadir"
+	"github.com/countinghouse/countinghouse/storagenode/durable"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+)
+
+// ErrReopen is passed to Config.OnFatal when a repair needs a new start. The process may end, or close the replica and
+// open it again.
+var ErrReopen = errors.New("the member starts again to repair itself")
+
+// Where a member sets its files aside. Damaged files stay until the member has a checked copy of the leader's. Files that
+// differ may hold records that nobody else has, so only a person deletes them.
+const (
+	asideDamaged = "aside-damaged"
+	asideDiffers = "aside-differs-%d"
+	asidesMax    = 3
+)
+
+// checkServes returns an error once the member takes no part in its shard.
+func (r *Replica) checkServes() error {
+	if d := r.withdrawn.Load(); d != nil {
+		return unavailable("member %s is being repaired: %s", r.cfg.ID, d.Reason)
+	}
+	return nil
+}
+
+// withdraw stops serving, records why, and asks for a new start.
+func (r *Replica) withdraw(d datadir.Doubt) {
+	r.abstention.ending.Lock()
+	defer r.abstention.ending.Unlock()
+	if !r.withdrawn.CompareAndSwap(nil, &d) {
+		return
+	}
+	r.abstention.doubt.Store(&d)
+	if err := d.Write(r.fs, r.cfg.DataDir); err != nil {
+		r.fatal(fmt.Errorf("%s: %w", d.Reason, err))
+		return
+	}
+	r.fatal(fmt.Errorf("%w: %s", ErrReopen, d.Reason))
+}
+
+// reseed is the last resort of a running member: it gives up its files, and gets the leader's. It returns false while
+// the other voters cannot do without them.
+func (r *Replica) reseed(why error) bool {
+	term, err := r.canBeSpared(r.otherVoters())
+	if err == nil {
+		r.withdraw(datadir.Doubt{Reason: why.Error(), Aside: asideDamaged, Reseed: term})
+	}
+	return err == nil
+}
+
+// canBeSpared returns the leader's term if the other voters are a quorum of sound members. It finds the leader through
+// the given members.
+func (r *Replica) canBeSpared(known []raft.Server) (term uint64, err error) {
+	answers := r.askAll(r.ctx, known)
+	i := slices.IndexFunc(answers, func(st *storagepb.StatusResponse) bool { return st.GetState() == "leader" })
+	if i < 0 {
+		return 0, errors.New("the other members have no leader: " + recoverAdvice)
+	}
+	leader, sound := answers[i], 0
+	if !slices.ContainsFunc(leader.Members, func(m *storagepb.Member) bool { return m.Id == r.cfg.ID }) {
+		return 0, errors.New("the member is not part of the shard")
+	}
+	var voters []raft.Server
+	for _, m := range leader.Members {
+		if m.Voter {
+			voters = append(voters, raft.Server{ID: raft.ServerID(m.Id), Address: raft.ServerAddress(m.Address)})
+		}
+	}
+	for _, st := range r.askAll(r.ctx, voters) {
+		if st.GetTerm() == leader.Term && st.Id != r.cfg.ID && st.Damage+st.Doubt+st.Repair == "" && st.AppliedIndex+r.cfg.CaughtUpEntries >= leader.AppliedIndex {
+			sound++
+		}
+	}
+	if sound <= len(voters)/2 {
+		return 0, errors.New("the other voters are not a quorum of sound members")
+	}
+	return leader.Term, nil
+}
+
+// nextAside names a directory for files that differ.
+func nextAside(fs vfs.FS, dir string) (string, error) {
+	for n := 1; n <= asidesMax; n++ {
+		name := fmt.Sprintf(asideDiffers, n)
+		if _, err := fs.Stat(fs.PathJoin(dir, name)); errors.Is(err, os.ErrNotExist) {
+			return name, nil
+		}
+	}
+	return "", fmt.Errorf("%s has set its files aside %d times: check the machine, and move the directories aside-differs-* away", dir, asidesMax)
+}
+
+// setAside moves the member's files away if that was decided. Every step may be repeated.
+func (r *Replica) setAside() error {
+	d, err := datadir.ReadDoubt(r.fs, r.cfg.DataDir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil || d.Aside == "" {
+		return err
+	}
+	if _, err := datadir.Mend(r.fs, r.cfg.DataDir, r.identity(), r.recoveriesToKeep()); err != nil {
+		return err
+	}
+	aside := r.path(d.Aside)
+	if err := r.moveFiles(aside); err != nil {
+		return err
+	}
+	if d.Differs {
+		id, err := durable.ReadSealed(r.fs, r.path(datadir.IdentityFile)) // with it, the directory can be opened
+		if err != nil {
+			return err
+		}
+		if err := durable.ReplaceFile(r.fs, r.fs.PathJoin(aside, datadir.IdentityFile), durable.Seal(id)); err != nil {
+			return err
+		}
+		r.cfg.Logger.Error("the member's files were set aside: they may hold acknowledged records that the shard has lost", "directory", aside, "reason", d.Reason)
+	} else {
+		r.cfg.Logger.Warn("the member's files were set aside", "directory", aside, "reason", d.Reason)
+		if !r.hasRoomBeside(aside) {
+			r.dropDamaged()
+		}
+	}
+	return datadir.Doubt{Reason: d.Reason, Reseed: d.Reseed}.Write(r.fs, r.cfg.DataDir)
+}
+
+// recoveriesToKeep replaces a damaged list of recoveries, so that the token in the configuration has no effect again.
+func (r *Replica) recoveriesToKeep() []datadir.Recovery {
+	if r.cfg.Recover == "" {
+		return nil
+	}
+	return []datadir.Recovery{{Token: r.cfg.Recover, Done: true}}
+}
+
+func (r *Replica) moveFiles(to string) error {
+	names, err := r.fs.List(r.cfg.DataDir)
+	if err = errors.Join(err, durable.MakeDir(r.fs, to)); err != nil {
+		return err
+	}
+	own := []string{datadir.WalDir, datadir.SnapshotsDir, datadir.StableFile, datadir.CurrentFile}
+	for _, name := range names {
+		if !slices.Contains(own, name) && !strings.HasPrefix(name, "store-") {
+			continue
+		}
+		target := r.fs.PathJoin(to, name)
+		if err := r.fs.RemoveAll(target); err != nil { // left by a reseed that met damage again
+			return err
+		}
+		if err := r.fs.Rename(r.path(name), target); err != nil {
+			return err
+		}
+	}
+	return errors.Join(durable.SyncDir(r.fs, to), durable.SyncDir(r.fs, r.cfg.DataDir))
+}
+
+// hasRoomBeside reports whether the disk can hold a second copy of a directory.
+func (r *Replica) hasRoomBeside(dir string) bool {
+	usage, err := r.fs.GetDiskUsage(dir)
+	return err != nil || usage.AvailBytes > uint64(bytesIn(r.fs, dir)+max(r.cfg.DiskReserveBytes, 0))
+}
+
+// bytesIn leaves out snapshots, which share their tables with the store.
+func bytesIn(fs vfs.FS, path string) (n int64) {
+	info, err := fs.Stat(path)
+	if err != nil || info.Name() == datadir.SnapshotsDir {
+		return 0
+	}
+	if !info.IsDir() {
+		return info.Size()
+	}
+	names, _ := fs.List(path) // an estimate will do
+	for _, name := range names {
+		n += bytesIn(fs, fs.PathJoin(path, name))
+	}
+	return n
+}
+
+func (r *Replica) dropDamaged() {
+	err := r.fs.RemoveAll(r.path(asideDamaged))
+	r.cfg.Logger.Info("deleting the damaged files that were set aside, if any: the other members have sound copies", "error", err)
+}
+
+// resumeReseed gives a member that has set its files aside the term that it may have voted in. With a term, it also
+// forms no new shard. A member that still differs does not start.
+func (r *Replica) resumeReseed(d *datadir.Doubt) error {
+	if d.Differs {
+		return fmt.Errorf("%s: %w: %s", r.cfg.DataDir, record.ErrCorrupt, d.Reason)
+	}
+	term, err := r.stable.Uint64(currentTermKey)
+	if err != nil || term >= d.Reseed {
+		return err
+	}
+	return r.stable.SetUint64([]byte(currentTermKey), d.Reseed)
+}
+
+// describeHealing adds doubt and reseeding to a status.
+func (r *Replica) describeHealing(st *storagepb.StatusResponse) {
+	st.Doubt = r.doubt()
+	if d := r.abstention.doubt.Load(); d != nil && d.Reseed != 0 {
+		st.Doubt, st.Repair = "it has set its files aside: "+d.Reason, "it is reseeded from the leader"
+	}
+	if s := r.standIn; s != nil {
+		st.State = stateName(raft.Shutdown)
+		if why := s.waiting.Load(); why != nil {
+			st.Repair = "it waits, because " + (*why).Error()
+		}
+	}
+}

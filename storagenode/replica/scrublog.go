@@ -1,0 +1,81 @@
+package replica
+
+import (
+	"context"
+	"errors"
+
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/datadir"
+	"github.com/countinghouse/countinghouse/storagenode/stablestore"
+)
+
+// scrubLog reads the log, term and vote, and the small files of the data directory. It rewrites the small files from
+// memory, and leaves a damaged log to repairLog.
+func (r *Replica) scrubLog(_ context.Context, pace func(bytes int) error) error {
+	if err := r.mendSmallFiles(); err != nil {
+		return err
+	}
+	if err := r.wal.Scrub(pace); !errors.Is(err, record.ErrCorrupt) {
+		return err
+	}
+	return nil
+}
+
+func (r *Replica) mendSmallFiles() error {
+	mended, err := datadir.Mend(r.fs, r.cfg.DataDir, r.identity(), r.recoveries)
+	if err != nil {
+		return err
+	}
+	note := func(name string) func(bool, error) {
+		return func(did bool, failed error) {
+			if err = errors.Join(err, failed); did && failed == nil {
+				mended = append(mended, name)
+			}
+		}
+	}
+	note(datadir.CurrentFile)(r.machine.MendCurrent())
+	if stable, ok := r.stable.StableStore.(*stablestore.Store); ok {
+		note(datadir.StableFile)(stable.Mend(r.fs.Rename))
+	}
+	for _, name := range mended {
+		r.noteRepaired("file", name+" was written anew")
+	}
+	return err
+}
+
+// repairLog gets rid of damaged segments without another member: once their entries are applied, a snapshot makes them
+// needless.
+func (r *Replica) repairLog() error {
+	damage := r.wal.Damage()
+	if damage == nil {
+		return nil
+	}
+	through, err := r.wal.LeaveDamage()
+	if err != nil {
+		return err
+	}
+	if r.logs.SnapshotEntry().Index < through && r.raft().CommitIndex() >= through {
+		if _, err := r.Snapshot(r.ctx); err != nil {
+			return err
+		}
+	}
+	if r.logs.SnapshotEntry().Index < through {
+		return errors.New("the damaged part of the log is not applied yet")
+	}
+	if err := r.logs.DeleteRange(1, through); err != nil {
+		return err
+	}
+	r.noteRepaired("log", "a snapshot has replaced the damaged part of the log: "+damage.Error())
+	return nil
+}
+
+// logDamage returns the damage in the log, or why the member's files cannot be opened, or nil.
+func (r *Replica) logDamage() error {
+	if r.standIn != nil {
+		return r.standIn.cause
+	}
+	if r.wal == nil {
+		return nil
+	}
+	return r.wal.Damage()
+}
