@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
-	"github.com/countinghouse/countinghouse/storagenode/internal/lead"
+	"github.com/countinghouse/countinghouse/storagenode/internal/leadrule"
 )
 
 const (
@@ -35,7 +35,7 @@ func (d *distances) report() map[string]int64 {
 // measure is called after the leader has answered an announcement. A writer beside the leader pings nobody.
 func (s *shard) measure(leader string, took time.Duration) {
 	d := &s.distances
-	if took < lead.NearMargin && !s.isDetour(leader) {
+	if took < leadrule.NearMargin && !s.isDetour(leader) {
 		d.found.Store(nil)
 		return
 	}
@@ -66,21 +66,21 @@ func (s *shard) roundTrips(leader string) map[string]int64 {
 		pinging.Go(func() { trips[i] = s.roundTrip(m.Address) })
 	}
 	pinging.Wait()
-	if !lead.Nearer(slices.Min(trips), trips[at]) {
+	if !leadrule.Nearer(slices.Min(trips), trips[at]) {
 		return nil
 	}
 	found := make(map[string]int64)
 	for i, m := range members {
-		if trips[i] != lead.Unknown {
+		if trips[i] != leadrule.Unknown {
 			found[m.ID] = int64(trips[i])
 		}
 	}
 	return found
 }
 
-// roundTrip returns lead.Unknown for a member that does not answer directly.
+// roundTrip returns leadrule.Unknown for a member that does not answer directly.
 func (s *shard) roundTrip(address string) time.Duration {
-	fastest := lead.Unknown
+	fastest := leadrule.Unknown
 	conn, err := s.acquire(address)
 	if err != nil {
 		return fastest

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
-	"github.com/countinghouse/countinghouse/storagenode/internal/lead"
+	"github.com/countinghouse/countinghouse/storagenode/internal/leadrule"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -20,7 +20,7 @@ const (
 	roundsApartMin = 750 * time.Millisecond
 	// roundTripsValid is how long the writer's last report counts.
 	roundTripsValid = 3 * time.Second
-	// A member rests after it has handed over; see lead.Voter. That gives whoever has asked for the transfer time to
+	// A member rests after it has handed over; see leadrule.Voter. That gives whoever has asked for the transfer time to
 	// stop the member. A disk that was slow may soon be slow again.
 	restAfterTransfer = 30 * time.Second
 	restAfterSlowDisk = 10 * time.Minute
@@ -28,7 +28,7 @@ const (
 
 // placement is what the rest of the member shares with its placer.
 type placement struct {
-	latest     atomic.Pointer[lead.Round] // nil unless the member leads
+	latest     atomic.Pointer[leadrule.Round] // nil unless the member leads
 	roundTrips atomic.Pointer[roundTrips]
 	restsUntil atomic.Pointer[time.Time]
 }
@@ -45,9 +45,9 @@ func (r *Replica) NoteWriter(roundTripNanos map[string]int64) {
 
 func (p *placement) fromWriter(id string) time.Duration {
 	if t := p.roundTrips.Load(); t != nil && time.Since(t.at) < roundTripsValid && t.nanos[id] > 0 {
-		return min(time.Duration(t.nanos[id]), lead.Unknown)
+		return min(time.Duration(t.nanos[id]), leadrule.Unknown)
 	}
-	return lead.Unknown
+	return leadrule.Unknown
 }
 
 func (p *placement) rest(d time.Duration) { p.restsUntil.Store(new(time.Now().Add(d))) }
@@ -57,23 +57,23 @@ func (p *placement) resting() bool {
 	return until != nil && time.Now().Before(*until)
 }
 
-// handicap is lead.Round.Handicap for the latest round.
+// handicap is leadrule.Round.Handicap for the latest round.
 func (p *placement) handicap(id raft.ServerID) int {
-	return cmp.Or(p.latest.Load(), new(lead.Round)).Handicap(string(id))
+	return cmp.Or(p.latest.Load(), new(leadrule.Round)).Handicap(string(id))
 }
 
 func needsRepair(st *storagepb.StatusResponse) bool {
 	return st.GetDamage() != "" || st.GetDoubt() != "" || st.GetRepair() != ""
 }
 
-// placer gathers the facts for lead.Decide during one term, and acts on its decision. It never waits for the member's
+// placer gathers the facts for leadrule.Decide during one term, and acts on its decision. It never waits for the member's
 // disk to find them.
 type placer struct {
 	r      *Replica
 	term   uint64
-	rounds []lead.Round
+	rounds []leadrule.Round
 	kept   time.Time // when the last of rounds began
-	meters map[string]*lead.Meter
+	meters map[string]*leadrule.Meter
 	warned bool
 }
 
@@ -86,7 +86,7 @@ func (r *Replica) placeLead() {
 			continue
 		}
 		if term := r.raft().CurrentTerm(); p.term != term {
-			p = placer{r: r, term: term, meters: make(map[string]*lead.Meter)}
+			p = placer{r: r, term: term, meters: make(map[string]*leadrule.Meter)}
 		}
 		p.step()
 	}
@@ -102,11 +102,11 @@ func (p *placer) step() {
 	others := slices.DeleteFunc(slices.Clone(votersOf(f.Configuration().Servers)), func(s raft.Server) bool { return string(s.ID) == r.cfg.ID })
 	now := p.look(others, unsound)
 	r.placement.latest.Store(&now)
-	rounds := append(p.rounds[max(len(p.rounds)+1-lead.RoundsMax, 0):], now)
+	rounds := append(p.rounds[max(len(p.rounds)+1-leadrule.RoundsMax, 0):], now)
 	if due {
 		p.rounds, p.kept = rounds, began
 	}
-	to, why := lead.Decide(rounds)
+	to, why := leadrule.Decide(rounds)
 	if successor, found := find(others, to); found {
 		p.rounds = nil // after a failure, gather new evidence
 		p.handOver(successor, why)
@@ -118,21 +118,21 @@ func (p *placer) step() {
 
 // look returns a round. It calls the other voters only if the leader may have a reason to go. Otherwise their answers
 // to watchMembers serve.
-func (p *placer) look(others []raft.Server, unsound bool) lead.Round {
+func (p *placer) look(others []raft.Server, unsound bool) leadrule.Round {
 	r := p.r
-	now := lead.Round{
-		Leader: lead.Voter{ID: r.cfg.ID, Unsound: unsound, FromWriter: r.placement.fromWriter(r.cfg.ID)},
-		Others: make([]lead.Voter, len(others)),
+	now := leadrule.Round{
+		Leader: leadrule.Voter{ID: r.cfg.ID, Unsound: unsound, FromWriter: r.placement.fromWriter(r.cfg.ID)},
+		Others: make([]leadrule.Voter, len(others)),
 	}
 	now.Leader.Write, now.Wrote = p.meter(r.cfg.ID).Read(r.disk.Written())
-	asks := unsound || now.Wrote && now.Leader.Write >= lead.SlowMargin || slices.ContainsFunc(others, func(s raft.Server) bool {
-		return lead.Nearer(r.placement.fromWriter(string(s.ID)), now.Leader.FromWriter)
+	asks := unsound || now.Wrote && now.Leader.Write >= leadrule.SlowMargin || slices.ContainsFunc(others, func(s raft.Server) bool {
+		return leadrule.Nearer(r.placement.fromWriter(string(s.ID)), now.Leader.FromWriter)
 	})
 	var asking sync.WaitGroup
 	for i, s := range others {
 		id, meter := string(s.ID), p.meter(string(s.ID))
 		if !asks {
-			now.Others[i] = p.voter(id, r.health.Load().answers[id], meter, lead.Unknown)
+			now.Others[i] = p.voter(id, r.health.Load().answers[id], meter, leadrule.Unknown)
 			continue
 		}
 		asking.Go(func() {
@@ -147,16 +147,16 @@ func (p *placer) look(others []raft.Server, unsound bool) lead.Round {
 	return now
 }
 
-func (p *placer) meter(id string) *lead.Meter {
+func (p *placer) meter(id string) *leadrule.Meter {
 	if p.meters[id] == nil {
-		p.meters[id] = new(lead.Meter)
+		p.meters[id] = new(leadrule.Meter)
 	}
 	return p.meters[id]
 }
 
 // voter describes another voter. st is nil if it has not answered.
-func (p *placer) voter(id string, st *storagepb.StatusResponse, meter *lead.Meter, roundTrip time.Duration) lead.Voter {
-	v := lead.Voter{ID: id, Write: lead.Unknown, FromWriter: p.r.placement.fromWriter(id), FromLeader: lead.Unknown}
+func (p *placer) voter(id string, st *storagepb.StatusResponse, meter *leadrule.Meter, roundTrip time.Duration) leadrule.Voter {
+	v := leadrule.Voter{ID: id, Write: leadrule.Unknown, FromWriter: p.r.placement.fromWriter(id), FromLeader: leadrule.Unknown}
 	if st.GetId() == id {
 		v.Able, v.Unsound, v.Resting, v.FromLeader = p.r.behind(id) == "", st.DiskFull || needsRepair(st), st.Resting, roundTrip
 		v.Write, _ = meter.Read(st.DiskWrites, time.Duration(st.DiskWriteNanos))
@@ -164,12 +164,12 @@ func (p *placer) voter(id string, st *storagepb.StatusResponse, meter *lead.Mete
 	return v
 }
 
-func (p *placer) handOver(to raft.Server, why lead.Reason) {
+func (p *placer) handOver(to raft.Server, why leadrule.Reason) {
 	r := p.r
 	ctx, cancel := context.WithTimeout(r.ctx, max(2*r.cfg.ElectionTimeout, 2*time.Second))
 	defer cancel()
 	var err error
-	if why == lead.Slow {
+	if why == leadrule.Slow {
 		err = r.resign(ctx, p.term, to)
 	} else {
 		_, err = r.TransferLeadership(ctx, string(to.ID))

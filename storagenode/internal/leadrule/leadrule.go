@@ -1,5 +1,5 @@
-// Package lead decides when a shard's leader hands over, and to whom. It does no I/O and reads no clock.
-package lead
+// Package leadrule decides when a shard's leader hands over, and to whom. It does no I/O and reads no clock.
+package leadrule
 
 import (
 	"cmp"
