@@ -49,6 +49,12 @@ type preallocator struct {
 	freshSince time.Time
 	freshFor   time.Duration // the constant, except in tests that count steps
 
+	// See writeback.go.
+	turnedTo uint64 // value of writing at turnedAt
+	turnedAt time.Time
+	hurried  bool
+	filled   chan uint64 // numbers of segments
+
 	room    atomic.Uint64 // last global sequence number whose segment is in ring
 	writing atomic.Uint64 // number of the segment being written
 	full    atomic.Bool   // the quota allows no further segment
@@ -73,6 +79,7 @@ func newPreallocator(dir string, o *Options, rec *recovered) (*preallocator, err
 	}
 	current := k.h.number(k.public.Load() + 1)
 	k.writing.Store(current)
+	k.turnedTo, k.turnedAt, k.filled = current, time.Now(), make(chan uint64, writebackQueue)
 	k.room.Store(k.public.Load())
 	if n := len(k.live); n > 0 && k.live[n-1].number == current {
 		k.offer(k.live[n-1])
@@ -114,6 +121,9 @@ func (k *preallocator) wake() {
 // run maintains the segments until close. When idle, it waits on grown; see Writer.Grown.
 func (k *preallocator) run(grown func(uint64) <-chan struct{}) {
 	defer close(k.done)
+	var writeback sync.WaitGroup
+	writeback.Go(k.writeBack)
+	defer writeback.Wait()
 	tick, last, trimmed := preallocateTickMin, k.public.Load(), time.Now()
 	timer := time.NewTimer(tick)
 	defer timer.Stop()
@@ -171,6 +181,7 @@ func (k *preallocator) prepare() bool { return k.prepareUpTo(k.ahead) }
 // pages in front of the writer.
 func (k *preallocator) prepareUpTo(ahead uint64) bool {
 	for !k.stopping() {
+		k.noteTurn(time.Now())
 		next := k.writing.Load()
 		if n := len(k.live); n > 0 {
 			next = max(next, k.live[n-1].number+1)
@@ -214,7 +225,7 @@ func (k *preallocator) obtain(number uint64) (*segment, error) {
 	if s != nil || err != nil || atQuota {
 		return s, err
 	}
-	if s, err = createSegment(k.dir, k.h, number); err == nil {
+	if s, err = createSegment(k.dir, k.h, number, k.isDistant(number)); err == nil {
 		k.created.Add(1)
 	} else if s, _ = k.recycle(number, 0); s != nil {
 		err = nil
@@ -235,7 +246,7 @@ func (k *preallocator) recycle(number uint64, keep int) (*segment, error) {
 	if passed, err := k.passed(keep); passed == 0 {
 		return nil, err
 	}
-	s, err := k.live[0].recycle(k.dir, k.h, number)
+	s, err := k.live[0].recycle(k.dir, k.h, number, k.isDistant(number))
 	switch {
 	case err == nil:
 		k.drop(1)
@@ -257,9 +268,9 @@ func (k *preallocator) refresh() bool {
 	return k.freshen(p)
 }
 
-// freshen prefaults the pages of the slots after published. They were writable when their segment was prepared, but the
-// kernel write-protects pages when it writes them back. The writer's next store would then fault, and could block on a
-// busy file system.
+// freshen prefaults the pages of the slots after published. The kernel write-protects clean pages: those of a distant
+// segment, and those that it has written back. The writer's next store would then fault, and could block on a busy file
+// system.
 func (k *preallocator) freshen(published uint64) bool {
 	var err error
 	for g, last := published+1, published+freshRecords; g <= last && err == nil; g = k.h.last(k.h.number(g)) + 1 {

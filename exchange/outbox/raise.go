@@ -89,7 +89,7 @@ func (r *recovered) writeVoids(from, to uint64) error {
 		s := r.segment(h.number(g))
 		if s == nil {
 			var err error
-			if s, err = createSegment(r.dir, h, h.number(g)); err != nil {
+			if s, err = createSegment(r.dir, h, h.number(g), false); err != nil {
 				return err
 			}
 			r.segments = append(r.segments, s)

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/internal/kernel"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -110,10 +111,10 @@ func mapSegment(dir string, h *header, number uint64, prot, flags int) (*segment
 }
 
 // createSegment creates a zero-filled, prefaulted segment. The file is renamed into place last, so that a segment file
-// is always complete.
-func createSegment(dir string, h *header, number uint64) (*segment, error) {
+// is always complete. With clean, its pages are present but not writable yet.
+func createSegment(dir string, h *header, number uint64, clean bool) (*segment, error) {
 	spare, size := sparePath(dir, number), segmentBytes(h.segmentRecords)
-	data, err := createSpare(spare, size)
+	data, err := createSpare(spare, size, clean)
 	if err == nil {
 		files.Storing(files.StepHeader)
 		encodeSegmentHeader(data, h, number)
@@ -128,7 +129,7 @@ func createSegment(dir string, h *header, number uint64) (*segment, error) {
 }
 
 // createSpare creates a file of zeros, maps it and prefaults its pages.
-func createSpare(path string, size int64) ([]byte, error) {
+func createSpare(path string, size int64, clean bool) ([]byte, error) {
 	f, err := files.Open(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		return nil, fmt.Errorf("outbox: %w", err)
@@ -141,7 +142,9 @@ func createSpare(path string, size int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := files.Prefault(path, data); err != nil {
+	if clean {
+		kernel.Preload(data)
+	} else if err := files.Prefault(path, data); err != nil {
 		files.Unmap(data)
 		return nil, err
 	}
@@ -152,8 +155,8 @@ func createSpare(path string, size int64) ([]byte, error) {
 var errGone = errors.New("its file is taken out of use")
 
 // recycle turns s, which no reader needs, into the segment with another number. Zeroing it here saves the writer the
-// work, and makes the pages writable. After an error other than errGone, s is unchanged.
-func (s *segment) recycle(dir string, h *header, number uint64) (*segment, error) {
+// work, and makes the pages writable, unless they are to stay clean. After an error other than errGone, s is unchanged.
+func (s *segment) recycle(dir string, h *header, number uint64, clean bool) (*segment, error) {
 	spare := sparePath(dir, number)
 	err := files.Rename(segmentPath(dir, s.number), spare)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -162,15 +165,28 @@ func (s *segment) recycle(dir string, h *header, number uint64) (*segment, error
 	if err != nil {
 		return nil, fmt.Errorf("outbox: %w", err)
 	}
-	files.Storing(files.StepClear)
-	clearInPieces(s.data[segmentHeader:])
-	files.Storing(files.StepHeader)
-	encodeSegmentHeader(s.data, h, number)
-	if err := files.Rename(spare, segmentPath(dir, number)); err != nil {
+	if err = s.zero(spare, clean); err == nil {
+		files.Storing(files.StepHeader)
+		encodeSegmentHeader(s.data, h, number)
+		err = files.Rename(spare, segmentPath(dir, number))
+	}
+	if err != nil {
 		_ = files.Remove(spare) // if this fails, the next attempt reuses the name
 		return nil, fmt.Errorf("outbox: %w; %w", err, errGone)
 	}
 	return overlay(number, s.data, h.segmentRecords), nil
+}
+
+// zero zeroes all slots. With clean, it leaves that to the file system if that can do it.
+func (s *segment) zero(path string, clean bool) error {
+	files.Storing(files.StepClear)
+	if clean {
+		if err := files.Zero(path, s.data); !errors.Is(err, errors.ErrUnsupported) {
+			return err
+		}
+	}
+	clearInPieces(s.data[segmentHeader:])
+	return nil
 }
 
 // clearPiece is the number of bytes that can be zeroed in about ten microseconds.

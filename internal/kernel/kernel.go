@@ -46,6 +46,9 @@ func Prefault(data []byte) error {
 	return err
 }
 
+// Preload makes the pages of a mapping present, if it can, and leaves them clean. A later Prefault has less to do.
+func Preload(data []byte) { _ = unix.Madvise(data, unix.MADV_POPULATE_READ) }
+
 // Word returns the 8 bytes at an offset of a mapping, which must be a multiple of 8.
 func Word(data []byte, off int) *atomic.Uint64 {
 	return (*atomic.Uint64)(unsafe.Pointer(&data[off]))

@@ -106,7 +106,7 @@ var allowed = map[string][]string{
 	"exchange/risk":            {"record", "exchange/order", "exchange/account"},
 	"exchange/frozen":          {"exchange/account", "exchange/matching", "exchange/order"},
 	"exchange/outbox/files":    {"record", "internal/atomicfile", "internal/kernel"},
-	"exchange/outbox":          {"record", "exchange/outbox/files", "exchange/outbox/bell", "internal/kernel", "exchange/outbox/seal"},
+	"exchange/outbox":          {"record", "exchange/outbox/files", "exchange/outbox/bell", "internal/atomicfile", "internal/kernel", "exchange/outbox/seal"},
 	"exchange/outbox/seal":     {"record"},
 	"exchange/outbox/dirwatch": {},
 	"exchange/outbox/wakeup":   {},

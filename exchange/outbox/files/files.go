@@ -30,6 +30,24 @@ func Allocate(f *os.File, size int64) error {
 	return kernel.Allocate(f, size)
 }
 
+// Zero zeroes the file at path, whose mapping is data, without writing zeros to the disk. The space stays reserved. The
+// error matches errors.ErrUnsupported if the file system cannot do that. After another error, the space may be lost.
+func Zero(path string, data []byte) error {
+	f, err := Open(path, os.O_RDWR)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := calling(StepAllocate, path); err != nil {
+		return err
+	}
+	if err := unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_ZERO_RANGE, 0, int64(len(data))); err != nil {
+		return asPathError(StepAllocate, path, err)
+	}
+	kernel.Preload(data)
+	return nil
+}
+
 // Map maps f, which must be exactly size bytes long. Touching a mapping beyond the end of its file kills the process.
 func Map(f *os.File, size int64, prot, flags int) ([]byte, error) {
 	info, err := f.Stat()
