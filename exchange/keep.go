@@ -63,13 +63,14 @@ func (x *Exchange) keepState() {
 		}
 		last = time.Now()
 		var copying time.Duration
-		if copied, copying = x.router.SparseSnapshot(); copied == nil {
+		pacer := sleep.NewPacer(x.alive)
+		if copied, copying = x.router.PacedSnapshot(pacer.Pause); copied == nil {
 			return
 		}
 		if err := x.noteHash(copied.GlobalSeq, copied.Hash()); err != nil {
 			x.config.Log.Warn("writing the state file failed", "error", err)
 		}
-		globalSeq, earliest = copied.GlobalSeq, last.Add(max(cost.pauseAfter(copying), checkpointDivisor*time.Since(last)))
+		globalSeq, earliest = copied.GlobalSeq, last.Add(max(cost.pauseAfter(copying), checkpointDivisor*pacer.Worked()))
 	}
 }
 
@@ -101,15 +102,16 @@ func (x *Exchange) keepActivating() {
 	}
 }
 
-// save writes a checkpoint, and returns how long that took.
+// save writes a checkpoint, and returns how long it worked on that.
 func (x *Exchange) save(s *core.Snapshot) time.Duration {
-	began, before := time.Now(), x.saved.GlobalSeq()
+	pacer, before := sleep.NewPacer(x.alive), x.saved.GlobalSeq()
+	s.Pause = pacer.Pause
 	if err := x.saveCheckpoint(s); err != nil {
 		x.config.Log.Warn("writing a checkpoint failed", "error", err)
 	} else {
 		x.verifyLater(before, s)
 	}
-	return time.Since(began)
+	return pacer.Worked()
 }
 
 // saveCheckpoint writes a checkpoint, unless records were dropped, in which case no start could use it.

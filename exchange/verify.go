@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
@@ -16,12 +15,6 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/internal/succession"
 )
-
-// verifyDivisor throttles the verification of a checkpoint to 1/verifyDivisor of one processor.
-const verifyDivisor = 4
-
-// verifyTurn is how long a verification works between two pauses.
-const verifyTurn = 4 * time.Millisecond
 
 // claim is what a verification needs of a saved checkpoint. The snapshot itself would be one more copy of the state.
 type claim struct {
@@ -56,7 +49,8 @@ func (c claim) collect() {
 func (x *Exchange) verify(ctx context.Context, from uint64, to claim) error {
 	defer to.collect()
 	to.collect()
-	before, err := x.checkpoints.Load(from)
+	pacer := sleep.NewPacer(ctx)
+	before, err := x.checkpoints.LoadPaced(from, pacer.Pause)
 	if err != nil {
 		return err
 	}
@@ -67,13 +61,7 @@ func (x *Exchange) verify(ctx context.Context, from uint64, to claim) error {
 	to.collect()
 	src := streams.FollowAfter(x.client, b.GlobalSeq(), b.LastSeqs()).Until(ctx, to.globalSeq)
 	defer src.Close()
-	worked := time.Now()
-	err = succession.Replay(ctx, b, src, nil, func(uint64) {
-		if d := time.Since(worked); d >= verifyTurn {
-			sleep.For(ctx, (verifyDivisor-1)*d)
-			worked = time.Now()
-		}
-	})
+	err = succession.Replay(ctx, b, src, nil, func(uint64) { pacer.Pause() })
 	if err = cmp.Or(err, b.End()); err != nil {
 		return succession.Diverged(err)
 	}
@@ -105,6 +93,7 @@ func (x *Exchange) verifyLater(from uint64, s *core.Snapshot) {
 	}
 	x.background.Go(func() {
 		defer x.verifying.Store(false)
+		s.Pause = sleep.NewPacer(x.alive).Pause
 		to := claimOf(s)
 		s = nil // this closure would keep it in memory
 		err := x.verify(x.alive, from, to)

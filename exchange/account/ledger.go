@@ -231,9 +231,10 @@ type book struct {
 	rows     rowIndex
 	entries  []entry
 	pool     pooled
-	opened   Opened // nil until lots are opened under CostByLot
-	sides    int64  // terms.Sides() at the time lotWorth was calculated
-	id       uint32 // unlike the instrument's index, it never changes
+	opened   Opened    // nil until lots are opened under CostByLot
+	copies   []*Opened // of opened, under way; see ReadOpened
+	sides    int64     // terms.Sides() at the time lotWorth was calculated
+	id       uint32    // unlike the instrument's index, it never changes
 }
 
 // NewLedger returns an empty ledger.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
@@ -43,6 +44,7 @@ func (b *book) open(to Holder, volume, lot int64) {
 	if b.opened == nil {
 		b.opened = Opened{}
 	}
+	b.touch(to)
 	b.opened.add(to, volume, lot)
 }
 
@@ -74,6 +76,51 @@ func (l *Ledger) Opened(instrument int) Opened {
 		all[of] = slices.Clone(lots)
 	}
 	return all
+}
+
+// ReadOpened begins to copy an instrument's Opened as it is now, in steps between which the ledger may change. Call step
+// until it returns false; a call copies whole holders until it has n entries. A holder who came later may get a nil
+// list. Both results are nil if no lots are open.
+func (l *Ledger) ReadOpened(instrument int) (copied Opened, step func(n int) (more bool)) {
+	b := l.books[instrument]
+	if len(b.opened) == 0 {
+		return nil, nil
+	}
+	from, to := b.opened, &Opened{}
+	holders := reflect.ValueOf(from).MapRange() // a range loop that can be resumed
+	b.copies = append(b.copies, to)
+	return *to, func(n int) bool {
+		for n > 0 {
+			if !holders.Next() {
+				b.copies = slices.DeleteFunc(b.copies, func(c *Opened) bool { return c == to })
+				return false
+			}
+			of := holders.Key().Interface().(Holder)
+			to.copyOnce(from, of)
+			n -= 1 + len(from[of])
+		}
+		return true
+	}
+}
+
+func (o Opened) copyOnce(from Opened, of Holder) {
+	if _, copied := o[of]; !copied {
+		o[of] = slices.Clone(from[of])
+	}
+}
+
+// touch precedes a change of a holder's lots.
+func (b *book) touch(of Holder) {
+	for _, c := range b.copies {
+		c.copyOnce(b.opened, of)
+	}
+}
+
+// forgetOpened leaves the lots to the copies that are under way.
+func (b *book) forgetOpened() {
+	if len(b.opened) > 0 || len(b.copies) > 0 {
+		b.opened, b.copies = Opened{}, nil
+	}
 }
 
 var errLots = errors.New("the opened lots do not add up to today's position")

@@ -135,7 +135,9 @@ func (l *Ledger) Fill(instrument int, o *order.Order, open, price, volume, fee i
 	closed, offset, h := b.closes(p, o, volume)
 	if closed > 0 {
 		today, history := h.split(b.terms.Closing, offset, closed)
-		cost := h.take(b.opened, Holder{o.AccountIndex, o.Side.Opposite()}, today, history)
+		of := Holder{o.AccountIndex, o.Side.Opposite()}
+		b.touch(of)
+		cost := h.take(b.opened, of, today, history)
 		if l.costsInTicks { // the fraction of a tick stays with the remaining lots
 			h.Leg(offset).Cost += cost % b.terms.TickValue
 			cost -= cost % b.terms.TickValue
@@ -198,6 +200,7 @@ func (l *Ledger) TakeLots(instrument int, i uint32, volume int64) {
 	b := l.books[instrument]
 	a, p := l.accounts.Edit(i), l.edit(b, i)
 	today, history := p.Long.split(b.terms.Closing, record.Close, volume)
+	b.touch(Holder{i, record.Buy})
 	a.Balance -= p.Long.take(b.opened, Holder{i, record.Buy}, today, history)
 	a.Worth -= volume * b.lotWorth
 	l.pool(b, i, record.Buy, -volume)

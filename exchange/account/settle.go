@@ -24,7 +24,7 @@ func (l *Ledger) Settle(instrument int, price int64) {
 		}
 	}
 	b.entries, b.lotWorth = kept, b.lotWorth+more
-	clear(b.opened)
+	b.forgetOpened()
 }
 
 // CloseAll closes every position in the instrument at a value of lot minor units per lot. The instrument must have no
@@ -46,7 +46,7 @@ func (l *Ledger) CloseAll(instrument int, lot int64) {
 	}
 	l.wide.note(b)
 	clear(b.pool)
-	clear(b.opened)
+	b.forgetOpened()
 }
 
 // profit returns the position's gain if one lot is worth lot minor units.
@@ -163,14 +163,23 @@ type CloseOut struct {
 // and whether there are more. The list starts after the account with the id after, or at the first account if after is
 // 0. ok is false if that account is not open. It may scan all accounts.
 func (l *Ledger) CloseOuts(prices []int64, after uint64, limit int) (list []CloseOut, more, ok bool) {
+	return l.CloseOutsAt(func(int) []int64 { return prices }, after, limit)
+}
+
+// CloseOutsAt is CloseOuts that asks for the prices before each account. prices gets the number of positions of the
+// account before, and may change the ledger.
+func (l *Ledger) CloseOutsAt(prices func(visited int) []int64, after uint64, limit int) (list []CloseOut, more, ok bool) {
 	from, ok := l.Find(after)
 	if ok {
 		from++
 	} else if after != 0 {
 		return nil, false, false
 	}
-	for i := from; i < l.accounts.Len(); i++ {
-		free := l.Free(i, prices)
+	for i, visited := from, 0; i < l.accounts.Len(); i++ {
+		now := prices(visited)
+		l.wide.visited = 0
+		free := l.Free(i, now)
+		visited = l.wide.visited
 		switch {
 		case free >= 0:
 		case len(list) == limit:

@@ -60,6 +60,9 @@ type stub struct {
 // swap stores the stub of the answer that was just added, and returns that of the one Kept answers before it.
 func (t *tier) swap(s stub) (retired stub) {
 	if len(t.stubs) < Kept {
+		if len(t.stubs) == Kept/16 { // later appends would copy megabytes, again and again
+			t.stubs = append(make([]stub, 0, Kept), t.stubs...)
+		}
 		t.stubs = append(t.stubs, s)
 		return stub{}
 	}

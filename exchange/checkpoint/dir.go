@@ -28,11 +28,12 @@ type Dir struct {
 	Sparse  bool   // read with ReadSparse
 }
 
-func (d Dir) read(from io.Reader) (string, *core.Snapshot, error) {
-	if d.Sparse {
-		return ReadSparse(from)
+func (d Dir) read(from io.Reader, pause func()) (string, *core.Snapshot, error) {
+	cluster, s, err := readPaced(from, pause)
+	if !d.Sparse {
+		s = s.Spread()
 	}
-	return Read(from)
+	return cluster, s, err
 }
 
 // Save writes a checkpoint atomically, and removes old ones.
@@ -44,7 +45,7 @@ func (d Dir) Save(s *core.Snapshot) error {
 	for _, name := range unfinished {
 		_ = os.Remove(filepath.Join(d.Path, name))
 	}
-	err := atomicfile.WriteFrom(d.file(s.GlobalSeq), func(w io.Writer) error { return Write(w, d.Cluster, s) })
+	err := atomicfile.WriteFrom(d.file(s.GlobalSeq), func(w io.Writer) error { return Write(atomicfile.Steady(w), d.Cluster, s) })
 	if err != nil {
 		return fmt.Errorf("checkpoint: %w", err)
 	}
@@ -91,7 +92,7 @@ func (d Dir) Newest() (s *core.Snapshot, damaged []error, err error) {
 		return nil, nil, err
 	}
 	for _, globalSeq := range globalSeqs {
-		cluster, s, err := d.load(globalSeq)
+		cluster, s, err := d.load(globalSeq, nil)
 		switch {
 		case err != nil:
 			damaged = append(damaged, fmt.Errorf("checkpoint %s: %w", d.file(globalSeq), err))
@@ -123,21 +124,24 @@ func (d Dir) Open(after uint64) (io.ReadCloser, error) {
 }
 
 // Load returns the checkpoint of a global sequence number.
-func (d Dir) Load(globalSeq uint64) (*core.Snapshot, error) {
-	_, s, err := d.load(globalSeq)
+func (d Dir) Load(globalSeq uint64) (*core.Snapshot, error) { return d.LoadPaced(globalSeq, nil) }
+
+// LoadPaced is Load for work in the background. It calls pause often, which also becomes the snapshot's Pause.
+func (d Dir) LoadPaced(globalSeq uint64, pause func()) (*core.Snapshot, error) {
+	_, s, err := d.load(globalSeq, pause)
 	if err != nil {
 		return nil, fmt.Errorf("checkpoint %s: %w", d.file(globalSeq), err)
 	}
 	return s, nil
 }
 
-func (d Dir) load(globalSeq uint64) (string, *core.Snapshot, error) {
+func (d Dir) load(globalSeq uint64, pause func()) (string, *core.Snapshot, error) {
 	f, err := os.Open(d.file(globalSeq))
 	if err != nil {
 		return "", nil, err
 	}
 	defer f.Close()
-	return d.read(f)
+	return d.read(f, pause)
 }
 
 // RemoveOne removes the checkpoint of a global sequence number.

@@ -49,7 +49,7 @@ var le = binary.LittleEndian
 
 // Write writes a checkpoint.
 func Write(to io.Writer, cluster string, s *core.Snapshot) error {
-	w := &writer{w: bufio.NewWriterSize(to, 1<<18)}
+	w := &writer{w: bufio.NewWriterSize(to, 1<<18), pace: s.Pace}
 	w.head(cluster, s)
 	for i := range s.Accounts {
 		w.part.Accounts = append(w.part.Accounts, &pb.Account{Id: s.Accounts[i].ID, Balance: s.Accounts[i].Balance, Participant: s.Participant(i).String()})
@@ -71,7 +71,7 @@ func Write(to io.Writer, cluster string, s *core.Snapshot) error {
 		w.orders(uint32(i), &s.Markets[i], s.Markets[i].Bids)
 		w.orders(uint32(i), &s.Markets[i], s.Markets[i].Asks)
 		for k := range s.Markets[i].Stops {
-			w.part.Orders = append(w.part.Orders, encodeStop(uint32(i), &s.Markets[i].Stops[k]))
+			w.stop(uint32(i), &s.Markets[i].Stops[k])
 			w.item()
 		}
 	}
@@ -150,6 +150,8 @@ type writer struct {
 	text  []byte
 	names map[record.Symbol]uint32 // indexes into Names of the answers being written
 	err   error
+	pace  func()
+	spare []*pb.Order // the messages of earlier parts, for reuse
 }
 
 // item counts one item of the part, and writes the part when it is full.
@@ -178,6 +180,7 @@ func (w *writer) flush() {
 	w.err = errors.Join(err, err2)
 	w.part.Reset()
 	w.items = 0
+	w.pace()
 }
 
 // asset writes all balances of an asset. If they span several parts, each part gets its own pb.Asset.
@@ -249,13 +252,20 @@ func encodeLots(opened account.Opened, i uint32, side record.Side) (encoded []*p
 func (w *writer) orders(market uint32, m *core.Market, orders []order.Order) {
 	for i := range orders {
 		stated := m.Stated(&orders[i])
-		w.part.Orders = append(w.part.Orders, encodeOrder(market, &stated))
+		w.order(market, &stated)
 		w.item()
 	}
 }
 
-func encodeOrder(market uint32, o *order.Stop) *pb.Order {
-	encoded := &pb.Order{
+// order adds an order to the part.
+func (w *writer) order(market uint32, o *order.Stop) *pb.Order {
+	n := len(w.part.Orders)
+	if n == len(w.spare) {
+		w.spare = append(w.spare, new(pb.Order))
+	}
+	w.part.Orders = w.spare[:n+1]
+	encoded := w.spare[n]
+	*encoded = pb.Order{
 		Id: o.ID, ClientOrderId: o.ClientOrderID, Market: market, Account: o.AccountIndex, Side: uint32(o.Side), Offset: uint32(o.Offset), Kind: uint32(o.Kind),
 		Price: o.Price, Volume: o.Volume, Remaining: o.Remaining, FrozenMargin: o.FrozenMargin, FrozenFee: o.FrozenFee,
 		ValidUntil: o.ValidUntil, Display: o.Display, Visible: o.Visible, Name: o.Name,
@@ -266,10 +276,8 @@ func encodeOrder(market uint32, o *order.Stop) *pb.Order {
 	return encoded
 }
 
-func encodeStop(market uint32, s *order.Stop) *pb.Order {
-	o := encodeOrder(market, s)
-	o.StopTrigger = &pb.StopTrigger{Trigger: uint32(s.Trigger), TriggerPrice: s.TriggerPrice, CancelOwn: s.CancelOwn, Elected: s.Elected}
-	return o
+func (w *writer) stop(market uint32, s *order.Stop) {
+	w.order(market, s).StopTrigger = &pb.StopTrigger{Trigger: uint32(s.Trigger), TriggerPrice: s.TriggerPrice, CancelOwn: s.CancelOwn, Elected: s.Elected}
 }
 
 func (w *writer) answers(to **pb.Answers, chunk []answers.Answer) {
@@ -304,6 +312,11 @@ func Read(from io.Reader) (cluster string, s *core.Snapshot, err error) {
 
 // ReadSparse is Read without Spread, so the snapshot's size follows the positions held.
 func ReadSparse(from io.Reader) (cluster string, s *core.Snapshot, err error) {
+	return readPaced(from, nil)
+}
+
+// readPaced is ReadSparse for a snapshot with a Pause, which it calls after each part.
+func readPaced(from io.Reader, pause func()) (cluster string, s *core.Snapshot, err error) {
 	r := &reader{r: bufio.NewReaderSize(from, 1<<18)}
 	if err := r.begin(); err != nil {
 		return "", nil, err
@@ -312,6 +325,8 @@ func ReadSparse(from io.Reader) (cluster string, s *core.Snapshot, err error) {
 		if err := r.next(); err != nil {
 			return "", nil, fmt.Errorf("part %d: %w", r.parts, err)
 		}
+		r.s.Pause = pause
+		r.s.Pace()
 	}
 	if _, err := r.r.ReadByte(); !errors.Is(err, io.EOF) {
 		return "", nil, fmt.Errorf("%w: bytes follow the last part", record.ErrCorrupt)
@@ -628,6 +643,15 @@ func (r *reader) order(o *pb.Order) error {
 	side := &m.Bids
 	if decoded.Side == record.Sell {
 		side = &m.Asks
+	}
+	if n := len(*side); n == cap(*side) && n >= partItems {
+		// append would grow it by only a quarter, and in one move, during which the runtime cannot stop the world.
+		grown := make([]order.Order, 0, 2*n)
+		for piece := range slices.Chunk(*side, partItems) {
+			grown = append(grown, piece...)
+			r.s.Pace()
+		}
+		*side = grown
 	}
 	*side = append(*side, decoded)
 	return nil

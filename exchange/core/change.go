@@ -114,6 +114,7 @@ func (e *Exchange) cancel(now int64, m *market.Market, o *order.Order, why recor
 		m.Stops.Remove(o.ID)
 		return
 	}
+	m.Book.Touch(o)
 	e.ledger.Release(m.Index, o, o.Remaining)
 	m.Book.Remove(o)
 	if why == record.CancelCarried {
@@ -277,6 +278,7 @@ func (e *Exchange) shrink(now int64, m *market.Market, o *order.Order, remaining
 // lower is shrink within a transaction that goes on.
 func (e *Exchange) lower(now int64, m *market.Market, o *order.Order, remaining int64) {
 	old := o.Remaining
+	m.Book.Touch(o)
 	e.ledger.Release(m.Index, o, old-remaining)
 	m.Book.Amend(o, o.Price, remaining)
 	e.gw.Amended(&m.Stream, now, o, o.Price, old, true)
@@ -296,6 +298,7 @@ func (e *Exchange) requeue(now int64, m *market.Market, o, d *order.Order, res *
 // lift takes a resting order off the book and releases what it froze, but keeps the
 // order itself.
 func (e *Exchange) lift(m *market.Market, o *order.Order) {
+	m.Book.Touch(o)
 	e.ledger.Release(m.Index, o, o.Remaining)
 	m.Book.Remove(o)
 	e.unlist(m, o)

@@ -1,6 +1,8 @@
 package core
 
 import (
+	"maps"
+
 	"github.com/countinghouse/countinghouse/exchange/account"
 	"github.com/countinghouse/countinghouse/exchange/answers"
 	"github.com/countinghouse/countinghouse/exchange/market"
@@ -8,68 +10,103 @@ import (
 )
 
 // A Copier takes a snapshot while orders go on. Accounts, positions and answers are shared with the exchange, which
-// copies a page of them before it changes it. Markets are copied a few at a time, or just before an order changes one.
+// copies a page of them before it changes it. Markets are fixed a few at a time, or just before an order changes one.
+// To fix a small market is to copy it. A large one gets a reading, which later steps complete.
 //
 // The calls are NewCopier, Begin, Step until it returns false, Snapshot and End. NewCopier and Snapshot may run beside
-// requests, the others only between them. From NewCopier to the last Step, the only requests that may change the
+// requests, the others only between them. From NewCopier until Fixed is true, the only requests that may change the
 // exchange are Submit, Amend, Cancel and CancelAll, each after Before.
 type Copier struct {
+	// Pause becomes the snapshot's Pause, and paces the method Snapshot.
+	Pause func()
+
 	e             *Exchange
 	s             *Snapshot
 	ledger        account.View
 	answers, cash answers.View
-	copied        []bool // by market
-	next          int    // the markets before this one are copied
+	fixed         []bool // by market
+	next          int    // the markets before this one are fixed
+	readings      []*reading
+	read          int // the readings before this one are complete
 }
 
-// A Step ends once it has copied stepOrders orders. A market itself counts as marketOrders orders.
 const (
-	stepOrders   = 4096
-	marketOrders = 16
+	marketItems = 4  // what a market itself counts for in a step
+	smallOrders = 16 // the most that a small market has
 )
 
 // NewCopier prepares a snapshot of e.
 func NewCopier(e *Exchange) *Copier {
-	return &Copier{e: e, s: e.copyListed(), copied: make([]bool, len(e.markets))}
+	return &Copier{e: e, s: e.copyListed(), fixed: make([]bool, len(e.markets))}
 }
 
 // Begin fixes the moment that the snapshot shows.
 func (c *Copier) Begin() {
-	c.e.copyCounters(c.s, c.e.published())
-	c.s.Time, c.ledger = c.e.gw.Latest(), c.e.ledger.Share()
-	c.answers, c.cash = c.e.answers.Share(), c.e.cash.Share()
+	c.begin(c.e.published())
+	c.s.Time = c.e.gw.Latest()
 }
 
-// Step copies some markets, and reports whether any are left.
+func (c *Copier) begin(globalSeq uint64) {
+	c.e.copyCounters(c.s, globalSeq)
+	c.ledger, c.answers, c.cash = c.e.ledger.Share(), c.e.answers.Share(), c.e.cash.Share()
+}
+
+// Fixed reports whether all markets are fixed. From then on, any request may run between steps, without Before.
+func (c *Copier) Fixed() bool { return c.next == len(c.fixed) }
+
+// Step fixes some markets, or else copies some orders. It reports whether more steps are needed.
 func (c *Copier) Step() bool {
-	for orders := 0; orders < stepOrders && c.next < len(c.copied); c.next++ {
+	if c.Fixed() && c.read < len(c.readings) && !c.readings[c.read].step() {
+		c.read++
+	}
+	for items := 0; items < stepItems && !c.Fixed(); c.next++ {
 		m := c.e.markets[c.next]
-		c.copy(m)
-		if orders += marketOrders + m.Book.Len() + m.Stops.Len(); m.Terms.CostByLot {
-			orders += len(c.s.Markets[m.Index].Opened)
-		}
+		c.fix(m)
+		items += marketItems + min(m.Book.Len(), smallOrders) + m.Stops.Len()
 	}
-	return c.next < len(c.copied)
+	return !c.Fixed() || c.read < len(c.readings)
 }
 
-// Before copies the markets that a request in an instrument can change.
+// Before fixes the markets that a request in an instrument can change.
 func (c *Copier) Before(instrument *record.Symbol) {
-	c.copy(c.e.bySymbol.Get(instrument))
-	c.copy(c.e.matched)
-	for more := c.e.sweeping; more; {
-		more = c.Step()
+	if c.Fixed() {
+		return
+	}
+	c.fix(c.e.bySymbol.Get(instrument))
+	c.fix(c.e.matched)
+	for c.e.sweeping && !c.Fixed() {
+		c.Step()
 	}
 }
 
-func (c *Copier) copy(m *market.Market) {
-	if m != nil && !c.copied[m.Index] {
-		c.copied[m.Index] = true
-		c.e.copyMarket(c.s, m)
+func (c *Copier) fix(m *market.Market) {
+	if m == nil || c.fixed[m.Index] {
+		return
 	}
+	c.fixed[m.Index] = true
+	opened, readOpened := c.e.ledger.ReadOpened(m.Index)
+	if opened == nil && m.Book.Len()+m.Stops.Len() <= smallOrders {
+		c.e.copyMarket(c.s, m)
+		return
+	}
+	to, late := &c.s.Markets[m.Index], c.s.Markets[m.Index].Late
+	*to = m.Summary(c.e.marks[m.Index], c.e.ledger.LotWorth(m.Index))
+	to.Late, to.Opened = late, opened
+	r := read(m, to, m.Book.Orders(record.Buy), m.Book.Orders(record.Sell), m.Stops.Len(), anybodys)
+	if opened != nil {
+		r.steps = append(r.steps, readOpened)
+	}
+	c.readings = append(c.readings, r)
 }
 
 // Snapshot completes the sparse snapshot, which is most of the work.
 func (c *Copier) Snapshot() *Snapshot {
+	c.s.Pause = c.Pause
+	for _, r := range c.readings {
+		r.collect(c.s.Pace)
+		maps.DeleteFunc(r.to.Opened, func(_ account.Holder, lots []account.Lots) bool { return lots == nil })
+	}
+	c.readings, c.read = nil, 0
 	copyLedger(c.s, &c.ledger)
 	c.s.OlderAnswers, c.s.OlderCash = c.answers.Older(), c.cash.Older()
 	return c.s
@@ -77,6 +114,10 @@ func (c *Copier) Snapshot() *Snapshot {
 
 // End lets the exchange change its pages in place again.
 func (c *Copier) End() {
+	for _, r := range c.readings[c.read:] { // of a snapshot that was given up
+		for r.step() {
+		}
+	}
 	c.e.ledger.Unshare(&c.ledger)
 	c.e.answers.Unshare()
 	c.e.cash.Unshare()

@@ -40,6 +40,7 @@ type Exchange struct {
 	calendars    calendar.Source // see Follow
 	phaseChanges uint64          // see PhaseChanges
 	versions     versions
+	stepping     stepping
 
 	firstListings map[record.Symbol]firstrelease.Listing // for Replayer.HasHash
 

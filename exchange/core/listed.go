@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"iter"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/countinghouse/countinghouse/exchange/calendar"
 	"github.com/countinghouse/countinghouse/exchange/market"
@@ -29,6 +30,7 @@ func (e *Exchange) version() uint64 {
 	}
 	v.last++
 	for _, m := range e.markets {
+		e.visit(1)
 		if m.Seen.Seq != m.Stream.Seq || dropped != v.dropped { // a dropped record has no seq
 			m.Seen = market.Seen{Seq: m.Stream.Seq, Version: v.last}
 		}
@@ -72,14 +74,18 @@ func (e *Exchange) SelectInstruments(q InstrumentQuery) (page InstrumentPage, ok
 	}
 	all, prefix := q.ChangedSince < e.versions.first || q.ChangedSince > page.Version, []byte(q.Prefix)
 	if all && len(prefix) == 0 {
-		page.Views = make([]InstrumentView, 0, min(q.Limit, len(rest)))
+		page.Views = roomFor[InstrumentView](e, min(q.Limit, len(rest)))
 	}
 	for _, m := range rest {
+		e.visit(1)
 		if !all && m.Seen.Version <= q.ChangedSince || !bytes.HasPrefix(m.Terms.Symbol[:], prefix) {
 			continue
 		}
 		if page.More = len(page.Views) == q.Limit; page.More {
 			break
+		}
+		if n := len(page.Views); n == cap(page.Views) {
+			e.aside(n, func() { page.Views = slices.Grow(page.Views, n) })
 		}
 		page.Views = append(page.Views, e.view(m))
 	}
@@ -88,9 +94,10 @@ func (e *Exchange) SelectInstruments(q InstrumentQuery) (page InstrumentPage, ok
 
 // Symbols returns the names of all instruments, in the order of their listing.
 func (e *Exchange) Symbols() []record.Symbol {
-	all := make([]record.Symbol, len(e.markets))
-	for i, m := range e.markets {
-		all[i] = m.Terms.Symbol
+	all := roomFor[record.Symbol](e, len(e.markets))
+	for _, m := range e.markets {
+		e.visit(1)
+		all = append(all, m.Terms.Symbol)
 	}
 	return all
 }
@@ -102,6 +109,7 @@ func (e *Exchange) InstrumentsWithOrders(account uint64) (instruments []record.S
 		return nil
 	}
 	for _, m := range e.markets {
+		e.visit(1)
 		if m.Book.Len() > 0 && e.ledger.Resting(m.Index, i) > 0 || m.Stops.Count(i) > 0 {
 			instruments = append(instruments, m.Terms.Symbol)
 		}
@@ -113,6 +121,7 @@ func (e *Exchange) InstrumentsWithOrders(account uint64) (instruments []record.S
 func (e *Exchange) Phases() iter.Seq2[record.Symbol, calendar.Phase] {
 	return func(yield func(record.Symbol, calendar.Phase) bool) {
 		for _, m := range e.markets {
+			e.visit(1)
 			if !m.Expired && !yield(m.Terms.Symbol, m.Phase) {
 				return
 			}

@@ -19,8 +19,9 @@ func (e *Exchange) FormerTick(instrument record.Symbol) (terms order.Instrument,
 
 // Instruments returns all listed instruments in the order of their listing.
 func (e *Exchange) Instruments() []InstrumentView {
-	views := make([]InstrumentView, 0, len(e.markets))
+	views := roomFor[InstrumentView](e, len(e.markets))
 	for _, m := range e.markets {
+		e.visit(1)
 		views = append(views, e.view(m))
 	}
 	return views
@@ -75,7 +76,10 @@ func (e *Exchange) Orders(instrument record.Symbol, side record.Side) []order.Or
 	if m == nil {
 		return nil
 	}
-	return m.Book.Copy(side)
+	if side == record.Buy {
+		return e.copyOrders(m, m.Book.Orders(side), 0, 0, anybodys).Bids
+	}
+	return e.copyOrders(m, 0, m.Book.Orders(record.Sell), 0, anybodys).Asks
 }
 
 // LiveOrders returns copies of an account's live orders in an instrument, ascending by id, and the seq of the last
@@ -86,14 +90,22 @@ func (e *Exchange) LiveOrders(account uint64, instrument record.Symbol) (orders 
 	if m == nil || !ok {
 		return nil, 0
 	}
-	for _, o := range m.Own(i, e.ledger.Resting(m.Index, i)) {
-		orders = append(orders, m.Stated(o))
+	p, seq := e.ledger.Peek(m.Index, i), m.Stream.Seq
+	bids, asks, stops := int(p.Bids.Orders), int(p.Asks.Orders), m.Stops.Count(i)
+	if bids+asks+stops == 0 {
+		return nil, seq
 	}
-	for _, s := range m.Stops.Of(i) {
-		orders = append(orders, *s)
-	}
-	slices.SortFunc(orders, func(a, b order.Stop) int { return cmp.Compare(a.ID, b.ID) })
-	return orders, m.Stream.Seq
+	own := e.copyOrders(m, bids, asks, stops, func(o *order.Order) bool { return o.AccountIndex == i })
+	e.aside(bids+asks+stops, func() {
+		orders = slices.Grow(own.Stops, bids+asks)
+		for _, side := range [...][]order.Order{own.Bids, own.Asks} {
+			for k := range side {
+				orders = append(orders, own.Stated(&side[k]))
+			}
+		}
+		slices.SortFunc(orders, func(a, b order.Stop) int { return cmp.Compare(a.ID, b.ID) })
+	})
+	return orders, seq
 }
 
 // Account returns an account; ok is false when it is not open.
@@ -140,17 +152,30 @@ func (e *Exchange) Participant(id uint64) (participant record.Symbol, ok bool) {
 
 // Restrictions returns the ParticipantState records of participants, by name, then of accounts, by id. Their headers
 // are meaningless.
-func (e *Exchange) Restrictions() []record.Record { return e.participants.States() }
+func (e *Exchange) Restrictions() (states []record.Record) {
+	e.aside(stepItems, func() { states = e.participants.States() })
+	return states
+}
 
 // CloseOuts returns up to limit accounts that must be closed out, in the order of their opening, and whether there are
 // more. The list starts after the account with the id after, or at the first account if after is 0. ok is false if that
 // account is not open. It may scan all accounts.
 func (e *Exchange) CloseOuts(after uint64, limit int) (list []account.CloseOut, more, ok bool) {
-	return e.ledger.CloseOuts(e.marks, after, limit)
+	return e.ledger.CloseOutsAt(func(visited int) []int64 {
+		e.visit(1 + visited)
+		return e.marks
+	}, after, limit)
 }
 
 // AccountIDs returns the ids of all accounts in the order of their opening.
-func (e *Exchange) AccountIDs() []uint64 { return e.ledger.IDs() }
+func (e *Exchange) AccountIDs() []uint64 {
+	ids := roomFor[uint64](e, e.ledger.Len())
+	for i := range uint32(cap(ids)) {
+		e.visit(1)
+		ids = append(ids, e.ledger.PeekAccount(i).ID)
+	}
+	return ids
+}
 
 // Owners returns each account's owner, zero for none, in the order of AccountIDs. The caller must not modify the slice.
 func (e *Exchange) Owners() []record.Symbol { return e.participants.All() }

@@ -28,7 +28,8 @@ var ErrReplay = errors.New("record contradicts the state before it")
 type Replayer struct {
 	e         *Exchange
 	globalSeq uint64
-	time      int64 // of the last record applied
+	time      int64  // of the last record applied
+	pause     func() // of the snapshot that it was restored from
 
 	// firstRelease is set while the records follow the rules of the first release; see replay_first_release.go.
 	firstRelease bool
@@ -65,9 +66,23 @@ func (p *Replayer) Snapshot() *Snapshot { return p.SparseSnapshot().Spread() }
 
 // SparseSnapshot is Snapshot without Spread, so its size follows the positions held.
 func (p *Replayer) SparseSnapshot() *Snapshot {
-	s := p.e.snapshot(p.globalSeq)
+	s := p.snapshot()
 	s.FirstRelease = p.firstRelease
 	return s
+}
+
+func (p *Replayer) snapshot() *Snapshot {
+	if p.pause == nil {
+		return p.e.snapshot(p.globalSeq)
+	}
+	c := NewCopier(p.e)
+	c.Pause = p.pause
+	c.begin(p.globalSeq)
+	defer c.End()
+	for c.Step() {
+		p.pause()
+	}
+	return c.Snapshot()
 }
 
 // Apply applies the next record. The caller must have checked its header, and that it

@@ -146,7 +146,9 @@ func (p *Replayer) placeIncoming() error {
 func (p *Replayer) live(m *market.Market, id, account uint64) (*order.Order, error) {
 	o := p.incoming
 	if o == nil || o.ID != id || p.incomingMarket != m {
-		o = m.Book.Find(id)
+		if o = m.Book.Find(id); o != nil {
+			m.Book.Touch(o) // every caller changes it
+		}
 	}
 	if s := m.Stops.Get(id); s != nil {
 		o = &s.Order

@@ -73,7 +73,10 @@ func (e *Exchange) copyMarket(s *Snapshot, m *market.Market) {
 // copyLedger completes a snapshot whose markets are copied.
 func copyLedger(s *Snapshot, v *account.View) {
 	s.Accounts, s.Assets = v.Accounts(), v.Assets()
-	v.Positions(func(n int) *[]account.Row[account.Position] { return &s.Markets[n].Sparse })
+	v.Positions(func(n int) *[]account.Row[account.Position] {
+		s.Pace()
+		return &s.Markets[n].Sparse
+	})
 }
 
 // ErrSnapshot means that a snapshot describes a state that no exchange can reach.
@@ -88,6 +91,7 @@ func Restore(s *Snapshot) (*Replayer, error) {
 	e.orders, e.trades, e.money = s.Orders, s.Trades, s.Money
 	maps.Copy(e.former, s.Former)
 	for i := range s.Accounts {
+		s.Pace()
 		if err := e.open(s.Accounts[i].ID, s.Participant(i)); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 		}
@@ -102,7 +106,7 @@ func Restore(s *Snapshot) (*Replayer, error) {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
 	for i := range s.Markets {
-		if err := e.restore(&s.Markets[i]); err != nil {
+		if err := e.restore(&s.Markets[i], s.Pace); err != nil {
 			return nil, fmt.Errorf("%w: instrument %s: %w", ErrSnapshot, s.Markets[i].Terms.Symbol, err)
 		}
 	}
@@ -114,15 +118,20 @@ func Restore(s *Snapshot) (*Replayer, error) {
 	if err := e.ledger.CheckLocked(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
-	if err := errors.Join(e.answers.Restore(s.Answers, &s.OlderAnswers, e.ledger.Find), e.cash.Restore(s.Cash, &s.OlderCash, e.ledger.Find)); err != nil {
+	find := func(id uint64) (uint32, bool) {
+		s.Pace()
+		return e.ledger.Find(id)
+	}
+	if err := errors.Join(e.answers.Restore(s.Answers, &s.OlderAnswers, find), e.cash.Restore(s.Cash, &s.OlderCash, find)); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
-	p := &Replayer{e: e, globalSeq: s.GlobalSeq, time: s.Time}
+	p := &Replayer{e: e, globalSeq: s.GlobalSeq, time: s.Time, pause: s.Pause}
 	p.followFirstRelease(s.FirstRelease)
 	return p, nil
 }
 
-func (e *Exchange) restore(s *Market) error {
+func (e *Exchange) restore(s *Market, pace func()) error {
+	pace()
 	if err := s.Terms.Check(); err != nil {
 		return err
 	}
@@ -153,6 +162,7 @@ func (e *Exchange) restore(s *Market) error {
 	}
 	for _, side := range [][]order.Order{s.Bids, s.Asks} {
 		for i := range side {
+			pace()
 			if err := e.restoreOrder(m, s.Stated(&side[i])); err != nil {
 				return fmt.Errorf("order %d: %w", side[i].ID, err)
 			}

@@ -33,6 +33,7 @@ func Recompute(l *account.Ledger, instrument int, b *matching.Book, t *order.Ins
 		case !covered(&d, o):
 			short = append(short, o)
 		default:
+			b.Touch(o)
 			before = append(before, amounts{o, o.FrozenMargin, o.FrozenFee})
 			l.Refreeze(instrument, o, d.FrozenMargin, d.FrozenFee)
 		}

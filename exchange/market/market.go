@@ -119,11 +119,12 @@ func (m *Market) Stated(o *order.Order) order.Stop {
 
 // Rename gives a live order the client order id and name of the request that changes it.
 func (m *Market) Rename(o *order.Order, id uint64, name string) {
-	o.ClientOrderID = id
 	if s := m.Stops.Get(o.ID); s != nil {
-		s.Name = name
+		o.ClientOrderID, s.Name = id, name
 		return
 	}
+	m.Book.Touch(o)
+	o.ClientOrderID = id
 	if delete(m.Names, o.ID); name != "" {
 		m.Names[o.ID] = name
 	}
@@ -251,7 +252,7 @@ func (m *Market) Settle(s *gateway.Settlement) {
 	}
 	for _, o := range m.Stops.All() {
 		if o.Offset == record.CloseToday { // its lots are history from now on
-			o.Offset = record.Close
+			m.Stops.Get(o.ID).Offset = record.Close // see trigger.Reading
 		}
 	}
 	m.Settled, m.Settlement, m.Final, m.Traffic.Volume, m.Traffic.Turnover = true, s.Price, s.Final, 0, 0

@@ -96,6 +96,7 @@ func (b *Book) Cross(price int64) (c Cross, ok bool) {
 // Fill takes traded lots off a resting order. The order keeps its place, unless it is an iceberg whose visible part is
 // used up. A filled order leaves the book.
 func (b *Book) Fill(o *order.Order, volume int64) {
+	b.Touch(o)
 	n := nodeOf(o)
 	if n.level.icebergs > 0 {
 		visible := volume

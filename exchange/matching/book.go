@@ -12,7 +12,9 @@ import (
 type Book struct {
 	halves   [2]half // buy, sell
 	arena    *Arena
-	collects bool // see Collect
+	collects bool       // see Collect
+	places   uint64     // the last node.place given out
+	readings []*Reading // under way
 
 	icebergs map[*node]order.Iceberg // from SetIceberg to Release
 	hidden   map[*level]int64        // hidden lots, for levels with icebergs
@@ -55,9 +57,10 @@ type node struct {
 	order.Order
 	next, prev *node
 	level      *level
-	sameBucket *node    // see ids
-	book       *Book    // that acquired it last
-	_          [16]byte // to 128 bytes, so that a node takes two cache lines and not three
+	sameBucket *node   // see ids
+	book       *Book   // that acquired it last
+	place      uint64  // ascends along a queue, and is never reused in a book
+	_          [8]byte // to 128 bytes, so that a node takes two cache lines and not three
 }
 
 // New returns an empty book with an arena of its own.
@@ -88,7 +91,8 @@ func (b *Book) Rest(o *order.Order) {
 	if lv == nil {
 		lv = b.addLevel(h, rank)
 	}
-	n.level, n.prev, n.next = lv, lv.tail, nil
+	b.places++
+	n.level, n.prev, n.next, n.place = lv, lv.tail, nil, b.places
 	if lv.tail == nil {
 		lv.head = n
 	} else {
@@ -130,6 +134,7 @@ func (b *Book) Remove(o *order.Order) {
 	if n.level == nil || n.level == &pooled {
 		return
 	}
+	b.Touch(o)
 	h, lv := b.half(o.Side), n.level
 	if lv.icebergs > 0 {
 		b.unhide(n)
@@ -179,6 +184,7 @@ func (b *Book) Amend(o *order.Order, price, remaining int64) (keptPriority bool)
 		return false
 	}
 	if price == n.Price && remaining <= n.Remaining {
+		b.Touch(o)
 		if n.level.icebergs > 0 {
 			b.resizePart(n, remaining, 0)
 		}

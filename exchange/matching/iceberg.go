@@ -100,6 +100,8 @@ func (b *Book) resizePart(n *node, left, volume int64) {
 		hidden := -i.Visible // lots traded from later parts
 		i.Visible = i.Display - hidden%i.Display
 		n.level.toEnd(n)
+		b.places++
+		n.place = b.places
 	}
 	i.Visible = min(i.Visible, left)
 	b.hidden[n.level] += left - i.Visible - before

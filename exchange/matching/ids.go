@@ -17,6 +17,8 @@ type ids struct {
 
 	old   table  // the previous table during growth; empty once all its buckets are moved
 	moved uint64 // how many buckets of old have been moved
+
+	next chan table // delivers the table for the coming growth, if that is large
 }
 
 // table is an array of hash chains, linked by sameBucket. Its length is a power of two.
@@ -29,6 +31,9 @@ const (
 	idBucketsMin = 1 << 6
 	// idBucketsMoved is how many buckets one step moves. Growth is complete long before the new table is half full.
 	idBucketsMoved = 32
+	// A table of more than idBucketsAtOnce buckets is allocated ahead, by another goroutine. The runtime takes
+	// milliseconds to clear it, and may make the caller help the garbage collector for longer.
+	idBucketsAtOnce = 1 << 17
 )
 
 func newTable(buckets int) table {
@@ -67,8 +72,18 @@ func (x *ids) remove(link **node, n *node) {
 
 // grow does the next step of growth. Call it before add, if count has reached limit.
 func (x *ids) grow() {
-	if x.old.buckets == nil {
-		x.old, x.table, x.moved, x.limit = x.table, newTable(2*len(x.table.buckets)), 0, 0
+	switch n := len(x.table.buckets); {
+	case x.old.buckets != nil:
+	case n < idBucketsAtOnce:
+		x.old, x.table, x.moved, x.limit = x.table, newTable(2*n), 0, 0
+	case x.next == nil:
+		next := make(chan table, 1)
+		go func() { next <- newTable(2 * n) }()
+		x.next, x.limit = next, n/2
+		return
+	default:
+		x.old, x.table, x.moved, x.limit = x.table, <-x.next, 0, 0
+		x.next = nil
 	}
 	for range idBucketsMoved {
 		n := x.old.buckets[x.moved]
@@ -82,6 +97,9 @@ func (x *ids) grow() {
 	}
 	if x.moved == uint64(len(x.old.buckets)) {
 		x.old, x.limit = table{}, len(x.table.buckets)/2
+		if len(x.table.buckets) >= idBucketsAtOnce {
+			x.limit -= x.limit / 32
+		}
 	}
 }
 

@@ -48,6 +48,7 @@ func (b *Book) Match(o *order.Order, fills []Fill) []Fill {
 func (b *Book) take(h *half, lv *level, o *order.Order, fills []Fill) []Fill {
 	price, ids := h.priceOf(lv), &b.arena.ids
 	for n := lv.head; n != nil && o.Remaining > 0; n = lv.head {
+		b.Touch(&n.Order)
 		volume := min(n.Remaining, o.Remaining)
 		n.Remaining -= volume
 		o.Remaining -= volume

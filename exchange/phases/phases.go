@@ -136,7 +136,7 @@ func (k *Scheduler) Follow(r *router.Router) (next time.Duration) {
 	var all []inPhase
 	var now int64
 	q, before := quiet{calendars: k.calendars.Load()}, k.quiet.Load()
-	running := r.Query(func(at int64, e *core.Exchange) {
+	running := r.Scan(func(at int64, e *core.Exchange) {
 		now, q.changes = at, e.PhaseChanges()
 		if before != nil && before.calendars == q.calendars && before.changes == q.changes && now < before.until {
 			q.until = before.until

@@ -28,12 +28,13 @@ type Router struct {
 	clock  func() int64
 	last   int64        // time of the last request; times never go back
 	lease  *Lease       // nil without a standby
-	copier *core.Copier // nil unless Snapshot is copying markets
+	copier *core.Copier // nil unless Snapshot is fixing markets
 
 	// control is locked before mu by every change but an order, an amend or a cancel. Snapshot holds it until the
-	// markets are copied.
+	// markets are fixed, and Scan throughout.
 	control   sync.Mutex
-	snapshots sync.RWMutex // read-locked by Snapshot, which uses the exchange until it returns
+	snapshots sync.RWMutex // read-locked by snapshots and long queries, which use the exchange until they return
+	closing   atomic.Int32 // calls of Close that wait for them
 
 	refused [riskReasons]atomic.Uint64
 }
@@ -80,6 +81,8 @@ func (r *Router) ActivateElected() (unfinished bool) {
 
 // Close waits for the running request, stops passing requests on, and returns the exchange, or nil if there was none.
 func (r *Router) Close() *core.Exchange {
+	r.closing.Add(1)
+	defer r.closing.Add(-1)
 	r.snapshots.Lock()
 	defer r.snapshots.Unlock()
 	r.control.Lock()
@@ -237,7 +240,7 @@ func (r *Router) do(request func(now int64, e *core.Exchange)) bool {
 	return r.locked(request)
 }
 
-// before lets a running Snapshot copy an instrument's market before a request changes it.
+// before lets a running Snapshot fix an instrument's market before a request changes it.
 func (r *Router) before(instrument *record.Symbol) {
 	if r.copier != nil {
 		r.copier.Before(instrument)
@@ -363,7 +366,7 @@ func (r *Router) Day() (day uint32) {
 
 // Instruments is Exchange.Instruments; nil without an exchange.
 func (r *Router) Instruments() (views []core.InstrumentView) {
-	r.locked(func(_ int64, e *core.Exchange) { views = e.Instruments() })
+	r.Scan(func(_ int64, e *core.Exchange) { views = e.Instruments() })
 	return views
 }
 
@@ -405,13 +408,13 @@ func (r *Router) TooOld(account, id uint64) (old bool) {
 
 // Orders is Exchange.Orders.
 func (r *Router) Orders(instrument record.Symbol, side record.Side) (orders []order.Order) {
-	r.locked(func(_ int64, e *core.Exchange) { orders = e.Orders(instrument, side) })
+	r.inSteps(func(_ int64, e *core.Exchange) { orders = e.Orders(instrument, side) })
 	return orders
 }
 
 // LiveOrders is Exchange.LiveOrders.
 func (r *Router) LiveOrders(account uint64, instrument record.Symbol) (orders []order.Stop, seq uint64) {
-	r.locked(func(_ int64, e *core.Exchange) { orders, seq = e.LiveOrders(account, instrument) })
+	r.inSteps(func(_ int64, e *core.Exchange) { orders, seq = e.LiveOrders(account, instrument) })
 	return orders, seq
 }
 
@@ -435,19 +438,19 @@ func (r *Router) Participant(id uint64) (participant record.Symbol, ok bool) {
 
 // Restrictions is Exchange.Restrictions.
 func (r *Router) Restrictions() (states []record.Record) {
-	r.locked(func(_ int64, e *core.Exchange) { states = e.Restrictions() })
+	r.Scan(func(_ int64, e *core.Exchange) { states = e.Restrictions() })
 	return states
 }
 
 // CloseOuts is Exchange.CloseOuts.
 func (r *Router) CloseOuts(after uint64, limit int) (list []account.CloseOut, more, ok bool) {
-	r.locked(func(_ int64, e *core.Exchange) { list, more, ok = e.CloseOuts(after, limit) })
+	r.inSteps(func(_ int64, e *core.Exchange) { list, more, ok = e.CloseOuts(after, limit) })
 	return list, more, ok
 }
 
 // AccountIDs is Exchange.AccountIDs.
 func (r *Router) AccountIDs() (ids []uint64) {
-	r.locked(func(_ int64, e *core.Exchange) { ids = e.AccountIDs() })
+	r.inSteps(func(_ int64, e *core.Exchange) { ids = e.AccountIDs() })
 	return ids
 }
 
@@ -474,19 +477,32 @@ func (r *Router) Snapshot() (s *core.Snapshot, took time.Duration) {
 }
 
 // SparseSnapshot is Snapshot without Spread, so its size follows the positions held.
-func (r *Router) SparseSnapshot() (s *core.Snapshot, took time.Duration) {
+func (r *Router) SparseSnapshot() (s *core.Snapshot, took time.Duration) { return r.PacedSnapshot(nil) }
+
+// PacedSnapshot is SparseSnapshot for work in the background. It calls pause, unless that is nil, between steps for
+// which nobody waits. pause also becomes the snapshot's Pause.
+func (r *Router) PacedSnapshot(pause func()) (s *core.Snapshot, took time.Duration) {
 	r.snapshots.RLock()
 	defer r.snapshots.RUnlock()
-	c, took := r.copyMarkets()
+	c, took := r.fixMarkets()
 	if c == nil {
 		return nil, 0
 	}
+	c.Pause = func() {
+		if pause != nil && r.closing.Load() == 0 {
+			pause()
+		}
+	}
+	for more := true; more; c.Pause() {
+		took += r.step(func() { more = c.Step() })
+	}
 	s = c.Snapshot()
+	s.Pause = pause
 	return s, took + r.step(c.End)
 }
 
-// copyMarkets begins a snapshot. It returns nil if there is no exchange.
-func (r *Router) copyMarkets() (c *core.Copier, took time.Duration) {
+// fixMarkets begins a snapshot. It returns nil if there is no exchange.
+func (r *Router) fixMarkets() (c *core.Copier, took time.Duration) {
 	r.control.Lock()
 	defer r.control.Unlock()
 	if r.ex == nil {
@@ -499,7 +515,7 @@ func (r *Router) copyMarkets() (c *core.Copier, took time.Duration) {
 	})
 	for r.copier != nil {
 		took += r.step(func() {
-			if !c.Step() {
+			if c.Step(); c.Fixed() {
 				r.copier = nil
 			}
 		})

@@ -65,7 +65,7 @@ func (e *orderEntry) liveOrders(r *pb.LiveOrdersRequest) (*pb.LiveOrdersResponse
 	if err != nil {
 		return nil, err
 	}
-	if _, ok := e.x.Router().Account(r.Account); !ok {
+	if _, ok := e.x.Router().Participant(r.Account); !ok {
 		return nil, e.unknownAccount(r.Account)
 	}
 	var live []*pb.LiveOrder
@@ -75,8 +75,9 @@ func (e *orderEntry) liveOrders(r *pb.LiveOrdersRequest) (*pb.LiveOrdersResponse
 			continue
 		}
 		tick := e.tickOf(sym)
-		for i := range orders {
+		for i, taken := 0, 0; i < len(orders) && taken <= limit; i++ { // one beyond the page shows that there are more
 			if o := &orders[i]; o.ID > r.AfterOrderId {
+				taken++
 				live = append(live, liveOrder(sym, tick, seq, o))
 			}
 		}
@@ -95,7 +96,7 @@ func (e *orderEntry) OrderStatus(ctx context.Context, r *pb.OrderStatusRequest) 
 
 func (e *orderEntry) orderStatus(r *pb.OrderStatusRequest) (*pb.OrderStatusResponse, error) {
 	router := e.x.Router()
-	if _, ok := router.Account(r.Account); !ok {
+	if _, ok := router.Participant(r.Account); !ok {
 		return nil, e.unknownAccount(r.Account)
 	}
 	id, _, bad := clientID(r.ClientOrderId, r.ClientOrderText)
@@ -136,7 +137,7 @@ func (s *Server) symbolsOr(name string, all func(*core.Exchange) []record.Symbol
 		}
 		return []record.Symbol{sym}, nil
 	}
-	if !s.x.Router().Query(func(_ int64, e *core.Exchange) { symbols = all(e) }) {
+	if !s.x.Router().Scan(func(_ int64, e *core.Exchange) { symbols = all(e) }) {
 		return nil, statusOf(risk.Unavailable, "")
 	}
 	return symbols, nil

@@ -54,7 +54,7 @@ const pageBytesMax = 3 << 20
 
 func (m *marketData) instruments(q core.InstrumentQuery) (*pb.InstrumentsResponse, error) {
 	page, found := core.InstrumentPage{}, false
-	if !m.x.Router().Query(func(_ int64, e *core.Exchange) { page, found = e.SelectInstruments(q) }) {
+	if !m.x.Router().Scan(func(_ int64, e *core.Exchange) { page, found = e.SelectInstruments(q) }) {
 		return nil, statusOf(risk.Unavailable, "")
 	}
 	if !found {

@@ -229,7 +229,7 @@ func (s *restrictions) fillIn(set []*pb.Restriction, subjects subjects) []*pb.Re
 		}
 		return known[key]
 	}
-	var ids []uint64 // copying them blocks trading, so do it only if they are shown
+	var ids []uint64 // there may be millions, so copy them only if they are shown
 	if !subjects.everybody {
 		ids = s.x.Router().AccountIDs()
 	}

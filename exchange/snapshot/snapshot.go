@@ -42,6 +42,17 @@ type Snapshot struct {
 	FirstRelease bool
 	// History names the history of the records, if it has a name. Whoever saves a checkpoint sets it.
 	History string
+
+	// Pause, if set, is called often while the snapshot is hashed, written or restored, so that work in the background
+	// can rest. A replayer passes it on from the snapshot that it was restored from. It is no part of the state.
+	Pause func() `json:"-"`
+}
+
+// Pace calls Pause if that is set.
+func (s *Snapshot) Pace() {
+	if s.Pause != nil {
+		s.Pause()
+	}
 }
 
 // Market is an instrument in a Snapshot.

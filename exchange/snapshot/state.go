@@ -37,7 +37,10 @@ func (s *Snapshot) State() State {
 // Hash returns the hash of State, without keeping its lines in memory.
 func (s *Snapshot) Hash() string {
 	h := sha256.New()
-	s.eachLine(func(line []byte) { h.Write(append(line, '\n')) })
+	s.eachLine(func(line []byte) {
+		s.Pace()
+		h.Write(append(line, '\n'))
+	})
 	return hex.EncodeToString(h.Sum(nil))
 }
 
@@ -65,9 +68,9 @@ func (s *Snapshot) eachLine(emit func([]byte)) {
 		emit([]byte(line))
 	}
 	for _, m := range markets {
-		lines := m.appendOrders(nil, record.Buy, m.Bids)
-		lines = m.appendOrders(lines, record.Sell, m.Asks)
-		for _, line := range m.appendStops(lines) {
+		m.orderLines(emit, record.Buy, m.Bids)
+		m.orderLines(emit, record.Sell, m.Asks)
+		for _, line := range m.appendStops(nil) {
 			emit([]byte(line))
 		}
 	}
@@ -78,6 +81,7 @@ func (s *Snapshot) answersLine() string {
 	n, h := 0, sha256.New()
 	var b []byte
 	for _, chunk := range slices.Concat(s.Answers, s.Cash) {
+		s.Pace()
 		b = b[:0]
 		for i := range chunk {
 			a := &chunk[i]
@@ -211,23 +215,35 @@ func appendHolding(to []byte, h *account.Holding) []byte {
 		h.Today.Volume, h.Today.Cost, h.Today.Frozen, h.History.Volume, h.History.Cost, h.History.Frozen, h.Margin, h.Opening, h.Closing)
 }
 
-func (m *Market) appendOrders(lines []string, side record.Side, orders []order.Order) []string {
+// orderLines allocates nothing for an order. The garbage of a deep book would start several collections.
+func (m *Market) orderLines(emit func([]byte), side record.Side, orders []order.Order) {
+	if len(orders) == 0 {
+		return
+	}
+	line := fmt.Appendf(nil, "order %s %s ", m.Terms.Symbol, side)
+	prefix := len(line)
 	for i := range orders {
 		o := &orders[i]
-		lines = append(lines, fmt.Sprintf("order %s %s %d id=%d client=%d account=%d %s %s %s price=%d volume=%d remaining=%d frozen=%d+%d",
-			m.Terms.Symbol, side, i, o.ID, o.ClientOrderID, o.Account, o.Offset, o.Kind, o.TimeInForce,
-			o.Price, o.Volume, o.Remaining, o.FrozenMargin, o.FrozenFee))
+		line = strconv.AppendInt(line[:prefix], int64(i), 10)
+		line = strconv.AppendUint(append(line, " id="...), o.ID, 10)
+		line = strconv.AppendUint(append(line, " client="...), o.ClientOrderID, 10)
+		line = strconv.AppendUint(append(line, " account="...), o.Account, 10)
+		for _, word := range [...]string{o.Offset.String(), o.Kind.String(), o.TimeInForce.String()} {
+			line = append(append(line, ' '), word...)
+		}
+		line = appendNumbers(line, " price=# volume=# remaining=# frozen=#+#", o.Price, o.Volume, o.Remaining, o.FrozenMargin, o.FrozenFee)
 		if o.TimeInForce == record.GTD {
-			lines[len(lines)-1] += fmt.Sprintf(" until=%d", m.Until[o.ID])
+			line = appendNumbers(line, " until=#", int64(m.Until[o.ID]))
 		}
 		if name := m.Names[o.ID]; name != "" {
-			lines[len(lines)-1] += fmt.Sprintf(" name=%q", name)
+			line = strconv.AppendQuote(append(line, " name="...), name)
 		}
 		if i, is := m.Icebergs[o.ID]; is {
-			lines[len(lines)-1] += fmt.Sprintf(" visible=%d display=%d", i.Visible, i.Display)
+			line = appendNumbers(line, " visible=# display=#", i.Visible, i.Display)
 		}
+		line = slices.Grow(line, 1) // for the newline of Hash
+		emit(line)
 	}
-	return lines
 }
 
 func (m *Market) appendStops(lines []string) []string {

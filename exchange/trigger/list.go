@@ -31,6 +31,7 @@ type List struct {
 	elected  []*order.Stop // the next one to become active is the first
 	byID     map[uint64]*order.Stop
 	accounts map[uint32]int
+	readings []*Reading // under way
 }
 
 // Total counts the orders of several lists, and how many of them are elected.
@@ -47,7 +48,7 @@ func (l *List) Get(id uint64) *order.Stop {
 	if len(l.byID) == 0 { // the common case, which must be fast
 		return nil
 	}
-	return l.byID[id]
+	return l.touch(l.byID[id])
 }
 
 // Add adds an order whose id is not in the list. An order that is already elected joins the end of the elected queue.
@@ -121,7 +122,7 @@ func (l *List) Elect(price int64) {
 	for i := range l.waiting {
 		side := &l.waiting[i]
 		for n := len(*side); n > 0 && (*side)[n-1].ReachedBy(price); n-- {
-			s := (*side)[n-1]
+			s := l.touch((*side)[n-1])
 			s.Elected = true
 			l.count(0, 1)
 			l.elected = append(l.elected, s)
@@ -136,7 +137,7 @@ func (l *List) Elected() *order.Stop {
 	if len(l.elected) == 0 {
 		return nil
 	}
-	return l.elected[0]
+	return l.touch(l.elected[0])
 }
 
 // All returns the elected orders, then the Rise orders, then the Fall orders. Each group is in the order of activation.

@@ -9,10 +9,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/internal/history"
 	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/journal"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
@@ -48,6 +50,8 @@ type Mirror struct {
 	unmapped atomic.Pointer[[]record.Symbol]
 	needed   atomic.Uint64
 	hurry    chan struct{}
+	saving   <-chan struct{} // closed when the checkpoint in the background is written; nil if there is none
+	rush     func()          // ends the pacing of that checkpoint
 
 	mu     sync.Mutex
 	lag    Lag
@@ -108,6 +112,7 @@ func (m *Mirror) reload(ctx context.Context, w Wanted) error {
 	if err != nil || m.follower != nil && !w.Patient && (!state.IsOpen() || state.Start <= m.state.GlobalSeq()) {
 		return err
 	}
+	m.finishSaving()
 	w.Vetted, w.History = true, state.GetIdentity().Name()
 	b, err := m.load(ctx, w)
 	if err == nil && m.follower == nil && b.GlobalSeq() == 0 { // no checkpoint vouches for the journal
@@ -144,6 +149,7 @@ func (m *Mirror) Read(ctx context.Context) error {
 	unnamed, lost := m.state.history == "", m.follower.Lost()
 	m.state.history = cmp.Or(m.follower.History(), m.state.history)
 	if r, is := errors.AsType[*history.Retraction](err); is {
+		m.finishSaving()
 		return errors.Join(refuse("%w: start the standby again", err), m.Checkpoints.RemoveAfter(r.LastValid))
 	}
 	switch name := m.state.history; {
@@ -215,6 +221,7 @@ func (m *Mirror) apply(records []*record.Record) error {
 // Run follows until ctx ends, which is no error, or until the records cannot be applied.
 func (m *Mirror) Run(ctx context.Context) (err error) {
 	saved, savedAt, loggedAt := m.state.GlobalSeq(), m.Host.Now(), time.Time{}
+	defer m.finishSaving()
 	marked := m.Saved.GlobalSeq() > 0
 	for needed := uint64(0); ctx.Err() == nil; m.Host.Sleep(ctx, followPause) {
 		if m.follower == nil || errors.Is(err, history.ErrNoAnswer) {
@@ -242,19 +249,64 @@ func (m *Mirror) Run(ctx context.Context) (err error) {
 		now := m.state.GlobalSeq()
 		if first := !marked && now > 0 && m.state.history != ""; first && m.CheckpointEvery > 0 { // only a checkpoint tells the next start its history
 			marked, saved = true, now
-			m.save()
+			m.save(ctx)
 		}
-		if saved = min(saved, now); m.CheckpointEvery > 0 && now > saved && (now-saved >= CheckpointRecords || m.Host.Since(savedAt) >= m.CheckpointEvery) {
+		if saved = min(saved, now); m.CheckpointEvery > 0 && now > saved && !m.isSaving() && (now-saved >= CheckpointRecords || m.Host.Since(savedAt) >= m.CheckpointEvery) {
 			saved, savedAt = now, m.Host.Now()
-			m.save()
+			m.save(ctx)
 		}
 	}
 	return nil
 }
 
-func (m *Mirror) save() {
+// backgroundItems is the size of a state that takes some milliseconds to write.
+const backgroundItems = 1 << 14
+
+// save writes a checkpoint. A large one is paced, and written in the background while the Mirror goes on following.
+func (m *Mirror) save(ctx context.Context) {
+	m.finishSaving()
 	s := m.state.SparseSnapshot()
 	s.History = string(m.state.history)
+	if itemsOf(s) < backgroundItems {
+		m.write(s)
+		return
+	}
+	ctx, m.rush = context.WithCancel(ctx)
+	s.Pause = sleep.NewPacer(ctx).Pause
+	m.saving = m.Host.Go(func() { m.write(s) })
+}
+
+func itemsOf(s *core.Snapshot) int {
+	n := len(s.Accounts) + len(s.Markets) + len(s.Former)
+	for i := range s.Markets {
+		m := &s.Markets[i]
+		n += len(m.Bids) + len(m.Asks) + len(m.Stops) + len(m.Sparse)
+	}
+	for _, chunk := range s.Answers {
+		n += len(chunk)
+	}
+	return n
+}
+
+func (m *Mirror) isSaving() bool {
+	select {
+	case <-m.saving:
+		return false
+	default:
+		return m.saving != nil
+	}
+}
+
+// finishSaving must precede any other use of Checkpoints.
+func (m *Mirror) finishSaving() {
+	if m.saving != nil {
+		m.rush()
+		m.Host.Join(m.saving)
+		m.saving = nil
+	}
+}
+
+func (m *Mirror) write(s *core.Snapshot) {
 	if err := m.Checkpoints.Save(s); err != nil {
 		m.Log.Warn("writing a checkpoint failed", "error", err)
 	} else {
