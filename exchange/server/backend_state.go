@@ -39,6 +39,7 @@ var queries = map[string]bool{
 type backendState struct {
 	backend Backend
 	active  bool          // it accepts requests, not only queries
+	lease   *router.Lease // of an active exchange in a pair
 	over    chan struct{} // closed when the backend is replaced
 	money   order.Set     // only the currency is used
 
@@ -65,7 +66,7 @@ func (c *current) Collector() prometheus.Collector      { return c.Load().backen
 // Start makes the server accept calls for the active exchange x, and adds its metrics. All streams of the previous
 // backend end.
 func (s *Server) Start(x Backend) error {
-	t := &backendState{backend: x, active: true, over: make(chan struct{})}
+	t := &backendState{backend: x, active: true, lease: x.Config().Lease, over: make(chan struct{})}
 	t.loadRateLimits()
 	if err := s.begin(t); err != nil {
 		return err

@@ -31,6 +31,15 @@ type request struct {
 	// instrument and account identify the request's target.
 	instrument string
 	account    uint64
+	deadline   time.Time // see startWaiting
+}
+
+// startWaiting returns until when the request may wait for an exchange to accept it. The first call sets that.
+func (r *request) startWaiting() time.Time {
+	if r.deadline.IsZero() {
+		r.deadline = time.Now().Add(forwardWaitMax)
+	}
+	return r.deadline
 }
 
 func (e *orderEntry) submit(r *pb.SubmitRequest) request {
@@ -76,35 +85,76 @@ func (e *orderEntry) amend(r *pb.AmendRequest) request {
 
 func isMalformed(bad *reject) bool { return bad != nil && bad.why == risk.Malformed }
 
-// run executes a request here, or forwards it if the other exchange is active. A forwarded
+// run executes a single call here, or forwards it if the other exchange is active. A forwarded
 // answer already has the requested durability. who is the caller of ctx.
 func (e *orderEntry) run(ctx context.Context, who caller, r *request) *pb.OrderResponse {
-	if bad := e.checkRate(who, r.account, r.name == "cancel"); bad != nil {
-		return e.refused(r, bad.why, bad)
-	}
-	out := e.runHere(who, r)
+	out := e.runLimited(who, r)
 	if !refusedBy(out) || !e.mayForward(ctx) {
 		return out
 	}
-	there, here := new(pb.OrderResponse), false
-	err := e.forward(ctx, r.method, r.in, there, func() bool {
+	r.startWaiting()
+	switch there, err := e.relayAlone(ctx, who, r.in); {
+	case err != nil:
+		return failedAnswer(r, err)
+	case there != nil:
+		r.durable = false
+		return there
+	}
+	return e.runAtEither(ctx, who, r)
+}
+
+// runAtEither offers a request to both exchanges in turn, until one accepts it.
+func (e *orderEntry) runAtEither(ctx context.Context, who caller, r *request) *pb.OrderResponse {
+	ctx, cancel := context.WithDeadline(ctx, r.startWaiting())
+	defer cancel()
+	var out *pb.OrderResponse
+	there, accepted := new(pb.OrderResponse), false
+	here := func() bool {
 		out = e.runHere(who, r)
-		here = !refusedBy(out)
-		return here
-	})
-	if here {
+		accepted = !refusedBy(out)
+		return accepted
+	}
+	if e.x.Router().Takes() && here() {
 		return out
 	}
-	if err != nil {
-		st := status.Convert(err)
-		why := risk.Unavailable
-		if st.Code() == codes.Unknown {
-			why = risk.Uncertain
-		}
-		return &pb.OrderResponse{State: pb.OrderState_ORDER_STATE_REJECTED, RejectReason: why.String(), Message: st.Message(), OrderId: out.OrderId, ClientOrderId: out.ClientOrderId}
+	switch err := e.forward(ctx, r.method, r.in, there, here); {
+	case accepted:
+		return out
+	case err != nil:
+		return failedAnswer(r, err)
 	}
 	r.durable = false
 	return there
+}
+
+// failedAnswer rejects a request that could not be forwarded, or whose answer did not come.
+func failedAnswer(r *request, err error) *pb.OrderResponse {
+	st, why := status.Convert(err), risk.Unavailable
+	if st.Code() == codes.Unknown {
+		why = risk.Uncertain
+	}
+	out := &pb.OrderResponse{State: pb.OrderState_ORDER_STATE_REJECTED, RejectReason: why.String(), Message: st.Message()}
+	out.OrderId, out.ClientOrderId = r.ids()
+	return out
+}
+
+// ids returns the ids that a rejection repeats.
+func (r *request) ids() (order, clientOrder uint64) {
+	switch in := r.in.(type) {
+	case *pb.SubmitRequest:
+		clientOrder, _, _ = clientID(in.ClientOrderId, in.ClientOrderText)
+	case interface{ GetOrderId() uint64 }:
+		order = in.GetOrderId()
+	}
+	return order, clientOrder
+}
+
+// runLimited is runHere behind the rate limit.
+func (e *orderEntry) runLimited(who caller, r *request) *pb.OrderResponse {
+	if bad := e.checkRate(who, r.account, r.name == "cancel"); bad != nil {
+		return e.refused(r, bad.why, bad)
+	}
+	return e.runHere(who, r)
 }
 
 func (e *orderEntry) runHere(who caller, r *request) *pb.OrderResponse {
@@ -191,12 +241,7 @@ func (e *orderEntry) unary(ctx context.Context, r request) (*pb.OrderResponse, e
 // account: the answer holds only what the request said, and the drop copy gets nothing. bad may be nil.
 func (e *orderEntry) refused(r *request, why risk.Reason, bad *reject) *pb.OrderResponse {
 	res := core.Result{Reason: why}
-	switch in := r.in.(type) {
-	case *pb.SubmitRequest:
-		res.ClientOrderID, _, _ = clientID(in.ClientOrderId, in.ClientOrderText)
-	case interface{ GetOrderId() uint64 }:
-		res.OrderID = in.GetOrderId()
-	}
+	res.OrderID, res.ClientOrderID = r.ids()
 	out := e.response(r.instrument, &res, bad)
 	e.metrics.Answered(r.name, out, 0)
 	return out

@@ -39,7 +39,11 @@ var idempotent = map[string]bool{
 
 // mayForward reports whether a request may be forwarded to the other exchange.
 func (s *Server) mayForward(ctx context.Context) bool {
-	return s.options.Partner != nil && len(metadata.ValueFromIncomingContext(ctx, forwardedKey)) == 0
+	return s.options.Partner != nil && !isForwarded(ctx)
+}
+
+func isForwarded(ctx context.Context) bool {
+	return len(metadata.ValueFromIncomingContext(ctx, forwardedKey)) > 0
 }
 
 // forward sends a request to the other exchange, retrying until one of the two accepts it. here
@@ -131,8 +135,8 @@ func isUnavailable(err error) bool {
 	return false
 }
 
-// forwardUnary is an interceptor that forwards calls other than orders. Orders are forwarded by orderEntry.run, which also
-// serves sessions.
+// forwardUnary is an interceptor that forwards calls other than orders. Orders are forwarded by orderEntry.run and
+// session.execute.
 func (s *Server) forwardUnary(ctx context.Context, in any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	answer, err := next(ctx, in)
 	if !isUnavailable(err) || !s.mayForward(ctx) || info.FullMethod == pb.Control_Role_FullMethodName { // Role is about this process

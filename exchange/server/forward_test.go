@@ -37,6 +37,13 @@ func (s slow) Invoke(ctx context.Context, _ string, _, out any, options ...grpc.
 	return nil
 }
 
+func (slow) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption) (grpc.ClientStream, error) {
+	return nil, errNoRelays
+}
+
+// errNoRelays is how earlier releases refuse a relay.
+var errNoRelays = invalid("request", "missing")
+
 type address string
 
 func (a address) Network() string { return "test" }

@@ -1,11 +1,28 @@
 package server
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 
+	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 )
+
+// leasedHealth denies ActiveService without a lease. So clients leave an exchange when it has handed over, which may be long
+// before it stands by.
+type leasedHealth struct {
+	*health.Server
+	x *current
+}
+
+// Check implements grpc_health_v1.HealthServer.
+func (h leasedHealth) Check(ctx context.Context, r *grpc_health_v1.HealthCheckRequest) (*grpc_health_v1.HealthCheckResponse, error) {
+	if t := h.x.Load(); r.Service == ActiveService && t != nil && !t.lease.Holds() {
+		return &grpc_health_v1.HealthCheckResponse{Status: grpc_health_v1.HealthCheckResponse_NOT_SERVING}, nil
+	}
+	return h.Server.Check(ctx, r)
+}
 
 // Alive answers liveness probes over HTTP. It returns 200 as long as the process can
 // answer, even while it recovers.

@@ -29,6 +29,10 @@ func (p *losesSecondAnswer) Invoke(ctx context.Context, method string, in, out a
 	return err
 }
 
+func (*losesSecondAnswer) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption) (grpc.ClientStream, error) {
+	return nil, errNoRelays
+}
+
 func TestNoRequestOvertakesAnUncertainOneInASessionInOrder(t *testing.T) {
 	partner := &losesSecondAnswer{ClientConnInterface: start(t, Options{}).conn}
 	standby := startEmpty(t, Options{Partner: partner}, func(c *exchange.Config) { c.Lease = new(router.Lease) })

@@ -146,6 +146,7 @@ type Server struct {
 	durableWaits atomic.Int64
 	subscribers  quota.Slots
 	waiting      sleep.Crowd // requests that wait for either exchange to become active
+	relays       relays
 
 	stopping chan struct{} // closed to end the streams that would not end by themselves
 	stop     sync.Once
@@ -165,6 +166,7 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{options: o, metrics: metrics.NewServer(), stopping: make(chan struct{}), health: health.NewServer()}
+	s.relays.shared = make(map[caller]*relay)
 	s.registry, s.limit = s.metrics.Register(), connlimit.New(o.ConnectionsMax, "exchange")
 	s.registry.MustRegister(s.limit)
 	for _, c := range o.Metrics {
@@ -209,7 +211,7 @@ func (s *Server) serving(age time.Duration) *grpc.Server {
 	if takeover, is := s.options.Pair.(pb.TakeoverServer); is {
 		pb.RegisterTakeoverServer(g, takeover)
 	}
-	grpc_health_v1.RegisterHealthServer(g, s.health)
+	grpc_health_v1.RegisterHealthServer(g, leasedHealth{s.health, &s.x})
 	reflection.Register(g)
 	return g
 }

@@ -1,9 +1,11 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"sync"
 	"time"
 
@@ -16,23 +18,39 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/risk"
 )
 
-// session is one Session stream. One goroutine runs its requests in the order in which
+// session is one Session stream. One goroutine runs or forwards its requests in the order in which
 // they arrive. Another sends the answers.
 type session struct {
 	e       *orderEntry
 	stream  grpc.BidiStreamingServer[pb.SessionRequest, pb.SessionResponse]
 	who     caller
 	inOrder bool // see pb.InOrderKey
+	began   bool // the first request has come; used only by receive
+	left    sync.Once
 
-	mu      sync.Mutex
-	changed *sync.Cond
-	answers []*pb.SessionResponse // not sent yet
-	waiting int                   // requests that wait for durability
-	ended   bool                  // no more requests will come, or nobody receives the answers
-	stopped bool                  // the server has ended the session
+	turn     sync.Mutex // held while a request is run or forwarded
+	relay    *relay     // while it is set, every request goes there; guarded by turn
+	returned []*job     // belongs to relay until that has halted
 
-	began    bool            // the first request has come
-	accounts map[uint64]bool // accounts for cancel_on_disconnect, nil without it; used only by receive
+	mu           sync.Mutex
+	changed      *sync.Cond
+	answers      []*pb.SessionResponse // not sent yet
+	owed         int                   // requests that were taken, and are not in answers yet
+	waiting      int                   // requests that wait for durability here
+	relayedBytes int                   // of the requests that relays have, or have returned
+	ended        bool                  // no more requests are taken
+	gone         bool                  // nobody receives the answers
+	stopped      bool                  // the server has ended the session
+	failure      error                 // why a session with inOrder executes nothing more
+	accounts     map[uint64]bool       // accounts for cancel_on_disconnect, nil without it
+}
+
+// A job is a request of a session.
+type job struct {
+	request
+	id    uint64
+	bytes int  // that it counts in session.relayedBytes
+	added bool // it has added its account to session.accounts
 }
 
 // Session serves a stream of requests. It ends when the client has closed its side and
@@ -52,19 +70,28 @@ func (e *orderEntry) Session(stream grpc.BidiStreamingServer[pb.SessionRequest, 
 		s.end(broken)
 	})
 	defer stop()
-	e.metrics.Sessions.Inc()
-	defer e.metrics.Sessions.Dec()
+	if !isForwarded(ctx) {
+		e.metrics.Sessions.Inc()
+		defer e.metrics.Sessions.Dec()
+	}
 	received := make(chan error, 1)
 	go func() {
 		err := s.receive()
-		s.cancelOnDisconnect()
+		s.left.Do(s.leave)
 		received <- err
 	}()
 	if err := s.send(); err != nil {
 		return err
 	}
-	if ctx.Err() != nil {
-		return streamEnd(stream.Context())
+	s.mu.Lock()
+	failure := s.failure
+	s.mu.Unlock()
+	switch {
+	case ctx.Err() != nil:
+		return cmp.Or(failure, streamEnd(stream.Context()))
+	case failure != nil:
+		s.left.Do(s.leave)
+		return failure
 	}
 	return <-received
 }
@@ -87,16 +114,20 @@ func (s *session) receive() error {
 	}
 }
 
-// cancelOnDisconnect implements cancel_on_disconnect: it cancels all orders of the session's accounts, unless the server has ended
-// the session.
-func (s *session) cancelOnDisconnect() {
+// leave implements cancel_on_disconnect: it cancels all orders of the session's accounts, unless the server has ended
+// the session. It must not overtake a forwarded order.
+func (s *session) leave() {
 	s.mu.Lock()
 	stopped := s.stopped
 	s.mu.Unlock()
+	s.closeRelay()
 	if stopped {
 		return
 	}
-	for account := range s.accounts {
+	s.mu.Lock()
+	accounts := maps.Clone(s.accounts)
+	s.mu.Unlock()
+	for account := range accounts {
 		for !s.cancelAll(account) {
 			select {
 			case <-s.e.stopping:
@@ -134,60 +165,91 @@ func (s *session) cancelAll(account uint64) bool {
 const unknownAccountsMax = 1024
 
 func (s *session) take(in *pb.SessionRequest) error {
-	if !s.began && in.CancelOnDisconnect {
+	first := !s.began
+	s.began = true
+	if first && in.CancelOnDisconnect {
 		s.accounts = make(map[uint64]bool)
 	}
-	s.began = true
-	var r request
+	j := &job{id: in.RequestId}
 	switch k := in.Request.(type) {
 	case *pb.SessionRequest_Submit:
-		r = s.e.submit(k.Submit)
+		j.request = s.e.submit(k.Submit)
 	case *pb.SessionRequest_Cancel:
-		r = s.e.cancel(k.Cancel)
+		j.request = s.e.cancel(k.Cancel)
 	case *pb.SessionRequest_Amend:
-		r = s.e.amend(k.Amend)
+		j.request = s.e.amend(k.Amend)
 	default:
-		return invalid("request", "missing in request_id %d; set submit, cancel or amend", in.RequestId)
-	}
-	added := s.accounts != nil && !s.accounts[r.account] && s.e.mayUse(s.who, r.account) != risk.NotYourAccount
-	if added {
-		s.accounts[r.account] = true
-	}
-	if !s.room() {
-		return nil // nobody will receive the answer; the request was not run
-	}
-	answer := &pb.SessionResponse{RequestId: in.RequestId}
-	switch {
-	case !r.durable:
-		answer.Response = s.e.run(s.stream.Context(), s.who, &r)
-		s.put(answer)
-	case !s.reserveWait():
-		answer.Response = s.e.overloaded(s.who, &r)
-		s.put(answer)
-	default:
-		s.takeDurable(&r, answer)
-	}
-	// Only a rejection shows that the request left no order: a standby may not know the account yet.
-	if why := answer.Response.RejectReason; added && len(s.accounts) > unknownAccountsMax && why != "" && why != risk.Uncertain.String() {
-		if _, open := s.e.x.Load().participantOf(r.account); !open {
-			delete(s.accounts, r.account)
+		if !first || !isForwarded(s.stream.Context()) {
+			return invalid("request", "missing in request_id %d; set submit, cancel or amend", in.RequestId)
 		}
+		if s.admit() {
+			s.finish(j, new(pb.OrderResponse)) // a relay begins
+		}
+		return nil
 	}
-	if s.inOrder && answer.Response.Inconclusive(false) {
-		return statusOf(risk.Unavailable, "a request must be sent again, so the later ones were not executed")
+	if s.accounts != nil && s.e.mayUse(s.who, j.account) != risk.NotYourAccount {
+		s.mu.Lock()
+		if j.added = !s.accounts[j.account] && s.failure == nil; j.added {
+			s.accounts[j.account] = true
+		}
+		s.mu.Unlock()
+	}
+	if s.admit() {
+		s.turn.Lock()
+		defer s.turn.Unlock()
+		s.execute(j, true)
 	}
 	return nil
 }
 
-// takeDurable runs a request for which reserveWait has reserved a slot.
-func (s *session) takeDurable(r *request, answer *pb.SessionResponse) {
-	answer.Response = s.e.run(s.stream.Context(), s.who, r)
-	if !waits(r, answer.Response) {
-		s.e.durableWaits.Add(-1)
-		s.settle(answer)
+// execute runs or forwards a request, and sees to it that finish is called. The caller holds turn.
+func (s *session) execute(j *job, mayRelay bool) {
+	for s.relay != nil && !s.abandoned() {
+		if s.pass(j) {
+			return
+		}
+	}
+	ctx, durable := s.stream.Context(), j.durable
+	switch {
+	case s.abandoned():
+		s.finish(j, nil)
+		return
+	case durable && !s.reserveWait():
+		s.finish(j, s.e.overloaded(s.who, &j.request))
 		return
 	}
-	s.e.whenDurable(answer.Response, func() { s.settle(answer) })
+	out := s.e.runLimited(s.who, &j.request)
+	if refusedBy(out) && s.e.mayForward(ctx) {
+		out = s.forward(j, mayRelay)
+	}
+	if out != nil && waits(&j.request, out) {
+		s.e.whenDurable(out, func() { s.releaseWait(); s.finish(j, out) })
+		return
+	}
+	if durable {
+		s.e.durableWaits.Add(-1)
+		s.releaseWait()
+	}
+	if out != nil {
+		s.finish(j, out)
+	}
+}
+
+// forward passes a request to a new relay and returns nil, or else forwards it alone and returns the answer.
+func (s *session) forward(j *job, mayRelay bool) *pb.OrderResponse {
+	if mayRelay && time.Now().Before(j.startWaiting()) {
+		if s.relay = s.e.relayFor(s.who, false); s.relay != nil && s.pass(j) {
+			return nil
+		}
+	}
+	return s.e.runAtEither(s.stream.Context(), s.who, &j.request)
+}
+
+// abandoned reports whether the requests that have not been executed must be dropped.
+func (s *session) abandoned() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.gone || s.failure != nil
 }
 
 // reserveWait takes a slot for a request that waits for durability: one of the session's
@@ -202,29 +264,58 @@ func (s *session) reserveWait() bool {
 	return true
 }
 
-// settle releases a request's slot and queues its answer.
-func (s *session) settle(answer *pb.SessionResponse) {
-	s.mu.Lock()
-	s.waiting--
-	s.answers = append(s.answers, answer)
-	s.mu.Unlock()
-	s.changed.Broadcast()
-}
-
-func (s *session) put(answer *pb.SessionResponse) {
-	s.mu.Lock()
-	s.answers = append(s.answers, answer)
-	s.mu.Unlock()
-	s.changed.Broadcast()
-}
-
-// room waits until the client has received enough answers for another request. It
-// returns false if the session has ended.
-func (s *session) room() bool {
+// releaseWait releases the session's slot.
+func (s *session) releaseWait() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for !s.ended && len(s.answers) >= s.e.options.SessionAnswersMax {
+	s.waiting--
+}
+
+// finish queues the answer to a request that admit has counted. With nil, the request gets none.
+func (s *session) finish(j *job, out *pb.OrderResponse) {
+	if s.accounts != nil {
+		s.noteAccount(j, out)
+	}
+	s.mu.Lock()
+	s.owed--
+	if out != nil && !s.gone {
+		s.answers = append(s.answers, &pb.SessionResponse{RequestId: j.id, Response: out})
+	}
+	if s.inOrder && s.failure == nil && out.Inconclusive(false) {
+		s.ended, s.failure = true, statusOf(risk.Unavailable, "a request must be sent again, so the later ones were not executed")
+	}
+	s.mu.Unlock()
+	s.changed.Broadcast()
+}
+
+// noteAccount applies unknownAccountsMax. Only a rejection shows that a request left no order: a standby may not know the
+// account yet.
+func (s *session) noteAccount(j *job, out *pb.OrderResponse) {
+	why := out.GetRejectReason()
+	rejected, open := why != "" && why != risk.Uncertain.String(), true
+	if rejected && j.added {
+		_, open = s.e.x.Load().participantOf(j.account)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case !rejected:
+		s.accounts[j.account] = true // an earlier request may have removed it while this one was forwarded
+	case !open && len(s.accounts) > unknownAccountsMax:
+		delete(s.accounts, j.account)
+	}
+}
+
+// admit waits until there is room for another request, and counts it: the session does not end before its answer. It
+// returns false if the session has ended.
+func (s *session) admit() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for !s.ended && (len(s.answers) >= s.e.options.SessionAnswersMax || s.relayedBytes >= relayedBytesMax) {
 		s.changed.Wait()
+	}
+	if !s.ended {
+		s.owed++
 	}
 	return !s.ended
 }
@@ -234,7 +325,7 @@ func (s *session) end(now bool) {
 	s.mu.Lock()
 	s.ended = true
 	if now {
-		s.waiting, s.answers = 0, nil
+		s.gone, s.answers = true, nil
 	}
 	s.mu.Unlock()
 	s.changed.Broadcast()
@@ -259,7 +350,7 @@ func (s *session) send() error {
 func (s *session) next() []*pb.SessionResponse {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(s.answers) == 0 && (!s.ended || s.waiting > 0) {
+	for len(s.answers) == 0 && !s.gone && (!s.ended || s.owed > 0) {
 		s.changed.Wait()
 	}
 	batch := s.answers

@@ -219,3 +219,7 @@ func TestAnOperatorBuysNothing(t *testing.T) {
 		t.Error(out, err)
 	}
 }
+
+func (deadPartner) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption) (grpc.ClientStream, error) {
+	return nil, status.Error(codes.Unavailable, "connection refused")
+}
