@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/attributes"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/resolver"
@@ -31,12 +32,14 @@ const (
 	connWindowBytes   = 4 << 20
 )
 
-// Dial returns a connection to the first of the addresses (host:port) that answers, and fails over to the next. Either
-// exchange of a pair accepts all calls. source is the client's certificate, or nil; the caller must run it. Until ctx
-// ends, the names are resolved periodically and cached, so that failover works even while DNS is down.
+// Dial returns a connection to the active exchange among the addresses (host:port), or else to the first that answers.
+// Either exchange of a pair accepts all calls. A single address may lead to either, as a Kubernetes Service does. source
+// is the client's certificate, or nil; the caller must run it. Until ctx ends, the names are resolved periodically and
+// cached, so that failover works even while DNS is down.
 //
-// Also until ctx ends, the connection leaves a silent exchange within a second after another one is active. Calls under
-// way then fail with Unavailable, and may have been executed.
+// When the roles change, new calls move to the active exchange, and calls under way finish where they are. The
+// connection leaves a silent exchange within a second after another one is active. Calls under way then fail with
+// Unavailable, and may have been executed.
 func Dial(ctx context.Context, addresses []string, source *identity.Source) (*grpc.ClientConn, error) {
 	return dial(ctx, addresses, source, nil)
 }
@@ -52,23 +55,23 @@ func dialHosts(ctx context.Context, addresses []string, source *identity.Source,
 	if source != nil {
 		transport = source.Client(identity.Identity{Cluster: source.Self().Cluster, Role: identity.Exchange})
 	}
-	list, state := manual.NewBuilderWithScheme("exchanges"), resolver.State{}
-	for _, a := range addresses {
-		state.Addresses = append(state.Addresses, resolver.Address{Addr: a, Attributes: attributes.New(addressKey{}, a)})
-	}
-	list.InitialState(state)
-	w := &watchdog{addresses: slices.Clone(addresses), names: names, transport: transport, began: time.Now(), links: make(map[*link]bool)}
-	conn, err := grpc.NewClient("exchanges:///all", grpc.WithResolvers(list), grpc.WithTransportCredentials(watchedTransport{transport, w}), grpc.WithContextDialer(names.Dial),
+	list := manual.NewBuilderWithScheme("exchanges")
+	list.InitialState(resolver.State{Attributes: attributes.New(exchangesKey{}, &exchanges{slices.Clone(addresses), names, transport})})
+	return grpc.NewClient("exchanges:///all", grpc.WithResolvers(list), grpc.WithTransportCredentials(watchedTransport{transport}), grpc.WithContextDialer(names.Dial),
+		grpc.WithDefaultServiceConfig(`{"loadBalancingConfig": [{"`+steeringName+`": {}}]}`), grpc.WithIdleTimeout(0),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(exchangepb.AnswerBytesMax)),
 		grpc.WithStaticStreamWindowSize(streamWindowBytes), grpc.WithStaticConnWindowSize(connWindowBytes),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: aliveEvery, Timeout: aliveMax}),
-		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff: backoff.Config{BaseDelay: reconnectMin, Multiplier: 2, Jitter: 0.2, MaxDelay: reconnectMax}, MinConnectTimeout: connectMax,
-		}),
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: reconnectMin}, MinConnectTimeout: connectMax}),
 	)
-	if err != nil {
-		return nil, err
-	}
-	go w.run(ctx, conn)
-	return conn, nil
 }
+
+// exchanges says how to reach a cluster's exchanges.
+type exchanges struct {
+	addresses []string
+	names     *hosts.Book
+	transport credentials.TransportCredentials
+}
+
+// exchangesKey is the attribute of a resolver.State that gives the balancer its exchanges.
+type exchangesKey struct{}
