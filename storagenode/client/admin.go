@@ -106,7 +106,7 @@ func (c *Client) Remove(ctx context.Context, shardName, id string, prevIndex uin
 	return answer.GetMembershipIndex(), err
 }
 
-// TransferLeadership moves leadership to the named member, or to the most up-to-date voter,
+// TransferLeadership moves leadership to the named member, or to the best other voter,
 // and returns the new leader. If the answer is lost, it fails without retrying: a retry could
 // depose the new leader. Only ctx limits its duration.
 func (c *Client) TransferLeadership(ctx context.Context, shardName, id string) (string, error) {

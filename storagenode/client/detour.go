@@ -26,7 +26,7 @@ import (
 const (
 	// suspectAfter is how long a call, and then a ping, may go unanswered before the client looks for a detour.
 	suspectAfter = 500 * time.Millisecond
-	// detourTimeout bounds the first ping through another member.
+	// detourTimeout bounds the first ping on a new route.
 	detourTimeout = 2 * time.Second
 	// examineEvery is the pause after a link was examined. A detour is examined again and again.
 	examineEvery = time.Second
@@ -76,7 +76,7 @@ func (s *shard) suspect(address string) {
 // examine moves a link to a route that works, and prefers the direct one. Only examine changes l.conn and l.detour.
 func (s *shard) examine(address string, l *link) {
 	if l.detour {
-		if direct := s.try(address, suspectAfter); direct != nil {
+		if direct := s.try(address, detourTimeout); direct != nil {
 			s.reroute(address, l, direct, false)
 			return
 		}

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/internal/leadrule"
 )
 
@@ -15,14 +14,15 @@ const (
 	// A round trip is the fastest of pingsMax pings, because load delays some pings and distance delays all.
 	pingsMax     = 8
 	pingsTimeout = 700 * time.Millisecond
-	// measurePause follows a measurement that has found no member nearer than the leader.
+	// measurePause follows a measurement that has found no member nearer than the leader. A detour ends it.
 	measurePause = 10 * time.Second
 )
 
 // distances measures a writer's round trips to the members of the journal's shard, for its announcements.
 type distances struct {
-	busy  atomic.Bool
-	found atomic.Pointer[map[string]int64] // nil unless a member is nearer than the leader
+	busy  sync.Mutex
+	next  time.Time                        // the end of the pause; guarded by busy
+	found atomic.Pointer[map[string]int64] // empty unless a member is nearer than the leader
 }
 
 func (d *distances) report() map[string]int64 {
@@ -34,22 +34,24 @@ func (d *distances) report() map[string]int64 {
 
 // measure is called after the leader has answered an announcement. A writer beside the leader pings nobody.
 func (s *shard) measure(leader string, took time.Duration) {
-	d := &s.distances
-	if took < leadrule.NearMargin && !s.isDetour(leader) {
+	d, direct := &s.distances, !s.isDetour(leader)
+	if direct && took < leadrule.NearMargin {
 		d.found.Store(nil)
 		return
 	}
-	if d.busy.Swap(true) {
+	if !d.busy.TryLock() {
 		return
 	}
 	go func() {
-		defer d.busy.Store(false)
-		if found := s.roundTrips(leader); found != nil {
-			d.found.Store(&found)
+		defer d.busy.Unlock()
+		if direct && time.Now().Before(d.next) {
+			d.found.Store(nil)
 			return
 		}
-		d.found.Store(nil)
-		sleep.For(s.life, measurePause)
+		found := s.roundTrips(leader)
+		if d.found.Store(&found); found == nil {
+			d.next = time.Now().Add(measurePause)
+		}
 	}()
 }
 

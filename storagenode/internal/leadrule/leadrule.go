@@ -52,10 +52,12 @@ const (
 	// SlowMargin is thus the shortest write that can count as slow.
 	SlowMargin = 20 * time.Millisecond
 	slowRounds = 4
+	// lapsesMax rounds in between may look otherwise, because fast disks stall too.
+	lapsesMax = 2
 
 	// NearMargin is the least that a move towards the writer must save.
 	NearMargin = 2 * time.Millisecond
-	farRounds  = 6
+	farRounds  = 5
 )
 
 // Decide returns the voter that should lead instead, or "". rounds are those of the current term, oldest first, and at
@@ -109,18 +111,20 @@ func slower(a, b time.Duration) bool { return a >= slowFactor*b+SlowMargin }
 // Nearer reports whether the round trip a is clearly shorter than b.
 func Nearer(a, b time.Duration) bool { return a <= b/2 && a <= b-NearMargin }
 
-// writesFaster reports whether the voter and a quorum had faster disks than the leader, in each of the last slowRounds
-// rounds with writes. A new leader gains nothing if its quorum needs a slow disk.
+// writesFaster reports whether the voter and a quorum had faster disks than the leader, in slowRounds of the latest
+// rounds with writes, including the last. A new leader gains nothing if its quorum needs a slow disk.
 func writesFaster(rounds []Round, id string) bool {
-	found := 0
+	found, lapses := 0, 0
 	for _, r := range slices.Backward(rounds) {
 		if !r.Wrote {
 			continue
 		}
-		if !slower(r.Leader.Write, max(r.voter(id).Write, r.quorum(func(v Voter) time.Duration { return v.Write }))) {
+		if slower(r.Leader.Write, max(r.voter(id).Write, r.quorum(func(v Voter) time.Duration { return v.Write }))) {
+			found++
+		} else if lapses++; found == 0 || lapses > lapsesMax {
 			return false
 		}
-		if found++; found == slowRounds {
+		if found == slowRounds {
 			return true
 		}
 	}
