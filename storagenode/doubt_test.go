@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/storagenode/store"
 	"github.com/countinghouse/countinghouse/storagenode/wal"
 )
 
@@ -203,7 +204,7 @@ func TestAMemberKeepsDamagedFilesUntilTheOthersHaveALeader(t *testing.T) {
 	victim.restart()
 	c.awaitLogged("the repair waits")
 	_, err := scan(t, victim, &storagepb.ScanRequest{Instrument: "A", Stale: true})
-	if st := victim.ownStatus(); st.State != "stopped" || st.Damage == "" || err == nil || !strings.Contains(err.Error(), "being repaired") {
+	if st := victim.ownStatus(); st.State != "stopped" || st.Damage == "" || strings.Contains(st.Damage, "replace") || err == nil || !strings.Contains(err.Error(), "being repaired") {
 		t.Errorf("%v; scan: %v", st, err)
 	}
 	if _, err := os.Stat(filepath.Join(victim.dir, "wal")); err != nil {
@@ -268,6 +269,36 @@ func TestEntriesThatAnOldDiskForgotAreSetAside(t *testing.T) {
 				t.Errorf("%d of %d batches were kept", len(kept), len(had))
 			}
 		})
+	}
+}
+
+func TestASnapshotThatLacksRecordsDoesNotDeleteThem(t *testing.T) {
+	t.Parallel()
+	c, witness, victim, lagging := selfHealing(t)
+	putBack := victim.image()
+	lagging.stop()
+	write(t, witness, "B", 2, 5, 1)
+	c.same("B", 5)
+	witness.stop()
+	putBack(true)
+	victim.restart()
+	lagging.restart()
+	c.same("A", write(t, c.leader(), "A", 3, 100, 1))
+	for _, m := range []*member{victim, lagging} {
+		if _, err := m.running.Load().replica.Snapshot(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	witness.restart()
+	c.awaitLogged("they may hold acknowledged records")
+	c.same("A", 110)
+	kept, err := store.Open(vfs.Default, filepath.Join(witness.dir, "aside-differs-1"), store.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer kept.Close()
+	if last, err := kept.LastSeq(record.MustSymbol("B")); last != 5 {
+		t.Errorf("%d records were kept: %v", last, err)
 	}
 }
 

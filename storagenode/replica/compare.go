@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -112,4 +114,16 @@ func (r *Replica) compareChains(others []raft.Server) (same uint64, differ []str
 // differs takes the member out of its shard until it is reseeded.
 func (r *Replica) differs(how string) {
 	r.withdraw(datadir.Doubt{Reason: "it differs from the other members: " + how, Differs: true})
+}
+
+// cannotApply stops the node, unless most voters have applied the entry. Then the fault lies in this member's files.
+func (r *Replica) cannotApply(err error) {
+	if ra := r.raft(); ra != nil && errors.Is(err, record.ErrCorrupt) {
+		others, commit := r.otherVoters(), ra.CommitIndex()
+		ahead := slices.DeleteFunc(r.askAll(r.ctx, others), func(st *storagepb.StatusResponse) bool { return st == nil || st.AppliedIndex < commit })
+		if len(ahead) > (len(others)+1)/2 {
+			r.differs(withoutAdvice(err))
+		}
+	}
+	r.fatal(err)
 }

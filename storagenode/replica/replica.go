@@ -284,7 +284,8 @@ func (r *Replica) openSnapshots() (newest *snapshots.Meta, err error) {
 func (r *Replica) openStore(newest *snapshots.Meta) (err error) {
 	r.machine, err = statemachine.Open(statemachine.Options{
 		FS: r.fs, DataDir: r.cfg.DataDir, Store: r.storeOptions(), Snapshots: r.snapshots, SnapshotBytes: r.cfg.SnapshotBytes,
-		AwaitDurable: r.beforeApply, WantSnapshot: r.wantSnapshot, OnMembers: r.setMembers, OnFatal: r.fatal, Logger: r.cfg.Logger,
+		AwaitDurable: r.beforeApply, WantSnapshot: r.wantSnapshot, OnMembers: r.setMembers,
+		KeepLost: r.keepLost, OnFatal: r.cannotApply, Logger: r.cfg.Logger,
 	})
 	if err != nil {
 		return err

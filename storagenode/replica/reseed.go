@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/storagenode/store"
 )
 
 // ErrReopen is passed to Config.OnFatal when a repair needs a new start. The process may end, or close the replica and
@@ -27,6 +29,13 @@ const (
 	asideDiffers = "aside-differs-%d"
 	asidesMax    = 3
 )
+
+const setAsideMessage = "the member's files were set aside: they may hold acknowledged records that the shard has lost"
+
+// manualRemedy matches the advice that errors of damage give to callers that do not repair.
+var manualRemedy = regexp.MustCompile(`[:;] [^:;]*replace (the|this) member[^:;]*`)
+
+func withoutAdvice(err error) string { return manualRemedy.ReplaceAllString(err.Error(), "") }
 
 // checkServes returns an error once the member takes no part in its shard.
 func (r *Replica) checkServes() error {
@@ -56,7 +65,7 @@ func (r *Replica) withdraw(d datadir.Doubt) {
 func (r *Replica) reseed(why error) bool {
 	term, err := r.canBeSpared(r.otherVoters())
 	if err == nil {
-		r.withdraw(datadir.Doubt{Reason: why.Error(), Aside: asideDamaged, Reseed: term})
+		r.withdraw(datadir.Doubt{Reason: withoutAdvice(why), Aside: asideDamaged, Reseed: term})
 	}
 	return err == nil
 }
@@ -101,6 +110,22 @@ func nextAside(fs vfs.FS, dir string) (string, error) {
 	return "", fmt.Errorf("%s has set its files aside %d times: check the machine, and move the directories aside-differs-* away", dir, asidesMax)
 }
 
+// keepLost implements statemachine.Options.KeepLost.
+func (r *Replica) keepLost(s *store.Shard) error {
+	name, err := nextAside(r.fs, r.cfg.DataDir)
+	if err != nil {
+		return err
+	}
+	kept := s.Snapshot()
+	defer kept.Release()
+	if _, err := kept.Persist(r.path(name)); err != nil {
+		return err
+	}
+	r.cfg.Logger.Error(setAsideMessage, "directory", r.path(name), "reason", "the leader's snapshot lacks some of its records")
+	r.noteRepaired("member", "it differed from the leader's snapshot, and has kept its records in "+name)
+	return nil
+}
+
 // setAside moves the member's files away if that was decided. Every step may be repeated.
 func (r *Replica) setAside() error {
 	d, err := datadir.ReadDoubt(r.fs, r.cfg.DataDir)
@@ -125,7 +150,7 @@ func (r *Replica) setAside() error {
 		if err := durable.ReplaceFile(r.fs, r.fs.PathJoin(aside, datadir.IdentityFile), durable.Seal(id)); err != nil {
 			return err
 		}
-		r.cfg.Logger.Error("the member's files were set aside: they may hold acknowledged records that the shard has lost", "directory", aside, "reason", d.Reason)
+		r.cfg.Logger.Error(setAsideMessage, "directory", aside, "reason", d.Reason)
 	} else {
 		r.cfg.Logger.Warn("the member's files were set aside", "directory", aside, "reason", d.Reason)
 		if !r.hasRoomBeside(aside) {

@@ -65,7 +65,7 @@ func (r *Replica) repairLog() error {
 	if err := r.logs.DeleteRange(1, through); err != nil {
 		return err
 	}
-	r.noteRepaired("log", "a snapshot has replaced the damaged part of the log: "+damage.Error())
+	r.noteRepaired("log", "a snapshot has replaced the damaged part of the log: "+withoutAdvice(damage))
 	return nil
 }
 
@@ -77,5 +77,8 @@ func (r *Replica) logDamage() error {
 	if r.wal == nil {
 		return nil
 	}
-	return r.wal.Damage()
+	if err := r.wal.Damage(); err != nil {
+		return errors.New(withoutAdvice(err))
+	}
+	return nil
 }

@@ -50,14 +50,14 @@ func OpenOrRepair(cfg Config) (*Replica, error) {
 	if err != nil {
 		return nil, errors.Join(cause, err)
 	}
-	s := &standIn{fs: cfg.FS, dir: cfg.DataDir, cause: cause}
+	s := &standIn{fs: cfg.FS, dir: cfg.DataDir, cause: errors.New(withoutAdvice(cause))}
 	if s.survey(&cfg); len(s.members) == 1 && string(s.members[0].ID) == cfg.ID {
 		return nil, errors.Join(fmt.Errorf("%w; no other member has a copy: keep the directory, and restore the shard from the lake", cause), lock.Close())
 	}
-	cfg.Logger.Error("the member's files cannot be opened: it waits to repair them from the other members", "error", cause)
+	cfg.Logger.Error("the member's files cannot be opened: it waits to repair them from the other members", "error", s.cause)
 	r = newReplica(inMemory(cfg))
 	r.standIn, r.closers = s, []io.Closer{lock}
-	r.withdrawn.Store(&datadir.Doubt{Reason: cause.Error()})
+	r.withdrawn.Store(&datadir.Doubt{Reason: s.cause.Error()})
 	if err := r.open(); err != nil {
 		return nil, errors.Join(cause, err, r.closeFiles())
 	}

@@ -546,8 +546,6 @@ func TestAFollowerAcknowledgesWhatItHasCompacted(t *testing.T) {
 		{"up to before the snapshot's end", term + 1, from, k - 1, term, true, k},
 		{"up to the snapshot's end", term + 1, from, k, term, true, k},
 		{"from a deposed leader", term, from, k - 1, term, false, k},
-		{"of another history, up to before the snapshot's end", term + 1, from, k - 1, term + 1, false, k},
-		{"of another history, beyond the snapshot", term + 1, from, k + 2, term + 1, false, k},
 		{"beyond the snapshot", term + 1, from, k + 2, term, true, k + 2},
 		{"beyond the log", term + 1, from, k + 5, term, true, k + 5},
 	} {
@@ -557,12 +555,31 @@ func TestAFollowerAcknowledgesWhatItHasCompacted(t *testing.T) {
 			t.Errorf("%s: success %t, last index %d; want %t, %d", c.name, r.Success, got, c.success, c.lastIndex)
 		}
 	}
+	if got, commit := lastSeq(t, follower), follower.raft().CommitIndex(); got != 200 || commit != k+5 {
+		t.Errorf("last seq %d, commit index %d; want 200, %d", got, commit, k+5)
+	}
 	older.Raft.Term++
 	if err := leader.send(older, source); err == nil {
 		t.Error("an older snapshot of another history was acknowledged")
 	}
-	if got, commit := lastSeq(t, follower), follower.raft().CommitIndex(); got != 200 || commit != k+5 {
-		t.Errorf("last seq %d, commit index %d; want 200, %d", got, commit, k+5)
+}
+
+func TestEntriesThatContradictASnapshotAreRefused(t *testing.T) {
+	for _, n := range []uint64{2, 5} { // they end before the snapshot, or beyond it
+		follower, donor, _, fatal := followerAndDonor(t)
+		leader := newFakeLeader(t, follower, 99)
+		meta, err := leader.install(donor, -1, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		req := &raft.AppendEntriesRequest{RPCHeader: leader.header(), Term: 99, PrevLogEntry: meta.Raft.Index - 3, PrevLogTerm: meta.Raft.Term}
+		for i := range n {
+			req.Entries = append(req.Entries, &raft.Log{Index: req.PrevLogEntry + 1 + i, Term: 99, Type: raft.LogNoop})
+		}
+		err = leader.tr.AppendEntries("m0", follower.transport.LocalAddr(), req, new(raft.AppendEntriesResponse))
+		if last := follower.raft().LastIndex(); err == nil || last != meta.Raft.Index || !errors.Is(<-fatal, ErrReopen) {
+			t.Errorf("%d entries: the log ends at %d, %v", n, last, err)
+		}
 	}
 }
 

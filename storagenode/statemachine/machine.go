@@ -34,6 +34,8 @@ type Options struct {
 	WantSnapshot func()
 	// OnMembers is called with each new membership. It must not block.
 	OnMembers func([]raft.Server)
+	// KeepLost, which is optional, is called before a snapshot replaces a store that has records that the snapshot lacks.
+	KeepLost func(*store.Shard) error
 	// OnFatal is called if an entry cannot be applied. The member must then stop, or it would diverge from the others.
 	OnFatal func(error)
 	Logger  *slog.Logger

@@ -100,6 +100,11 @@ func (m *Machine) adopt(meta *snapshots.Meta) error {
 	if err != nil {
 		return err
 	}
+	if m.o.KeepLost != nil && shard.Lacks(old.shard) {
+		if err := m.o.KeepLost(old.shard); err != nil {
+			return errors.Join(err, shard.Close())
+		}
+	}
 	if err := datadir.SetLiveStore(fs, m.o.DataDir, name); err != nil {
 		return errors.Join(err, shard.Close())
 	}
