@@ -121,8 +121,8 @@ func (r *Replica) memberStates(st *storagepb.StatusResponse) []*storagepb.Member
 }
 
 // SafeToRestart reports whether the shard keeps its quorum while a member is down. It does if enough other voters are
-// in contact with the leader and have caught up. The member itself may be in any state; "" means this one. If a restart
-// is not safe, why gives the reason.
+// in contact with the leader, have caught up, and have no damage, doubt or repair. The member itself may be in any state;
+// "" means this one. If a restart is not safe, why gives the reason.
 func (r *Replica) SafeToRestart(ctx context.Context, member string) (safe bool, why string) {
 	member = cmp.Or(member, r.cfg.ID)
 	st := r.BriefStatus()
@@ -141,15 +141,21 @@ func (r *Replica) SafeToRestart(ctx context.Context, member string) (safe bool, 
 	return r.safeByStatus(ctx, st, member)
 }
 
-// safeByStatus decides from the leader's status.
+// safeByStatus asks all members, and decides.
 func (r *Replica) safeByStatus(ctx context.Context, leader *storagepb.StatusResponse, member string) (bool, string) {
-	voters, fit, votes := 0, 0, false
-	missing, own, servers := "", map[string]*storagepb.StatusResponse{}, r.machine.Membership().Servers
+	own, servers := map[string]*storagepb.StatusResponse{}, r.machine.Membership().Servers
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	for i, st := range r.askAll(ctx, servers) { // the leader may not know yet that a new pod's disk is full
 		own[string(servers[i].ID)] = st
 	}
+	own[leader.Id], own[r.cfg.ID] = leader, r.BriefStatus()
+	return r.cfg.canSpare(member, leader, own)
+}
+
+// canSpare decides from the leader's status and from the members' own, by id.
+func (c *Config) canSpare(member string, leader *storagepb.StatusResponse, own map[string]*storagepb.StatusResponse) (bool, string) {
+	voters, fit, votes, missing := 0, 0, false, ""
 	for _, m := range leader.Members {
 		if !m.Voter {
 			continue
@@ -158,9 +164,13 @@ func (r *Replica) safeByStatus(ctx context.Context, leader *storagepb.StatusResp
 		switch {
 		case m.Id == member:
 			votes = true
-		case !m.Leader && (m.LastContactMs < 0 || m.LastContactMs > 2*r.cfg.HeartbeatTimeout.Milliseconds()):
+		case own[m.Id].Unsound() != "":
+			missing = fmt.Sprintf(": voter %s %s", m.Id, own[m.Id].Unsound())
+		case own[m.Id] == nil && m.Problem != "":
+			missing = fmt.Sprintf(": voter %s: %s", m.Id, m.Problem)
+		case !m.Leader && (m.LastContactMs < 0 || m.LastContactMs > 2*c.HeartbeatTimeout.Milliseconds()):
 			missing = fmt.Sprintf(": voter %s does not answer the leader", m.Id)
-		case !m.Leader && m.Lag > r.cfg.CaughtUpEntries:
+		case !m.Leader && m.Lag > c.CaughtUpEntries:
 			missing = fmt.Sprintf(": voter %s lacks %d entries of the log", m.Id, m.Lag)
 		case own[m.Id].GetDiskFull() && own[member] != nil && !own[member].DiskFull:
 			missing = fmt.Sprintf(": the disk of voter %s is full", m.Id)
