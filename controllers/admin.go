@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -71,6 +72,25 @@ func (a *members) Leader(ctx context.Context) (*storagepb.StatusResponse, error)
 
 func (a *members) Status(ctx context.Context, id string) (*storagepb.StatusResponse, error) {
 	return a.c.Status(ctx, a.shard, id)
+}
+
+func (a *members) survey(ctx context.Context) map[string]*storagepb.StatusResponse {
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	answers := make(map[string]*storagepb.StatusResponse)
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	for _, m := range a.c.Map().Shard(a.shard).Members {
+		asking.Go(func() {
+			if st, err := a.c.BriefStatus(ctx, a.shard, m.ID); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				answers[m.ID] = st
+			}
+		})
+	}
+	asking.Wait()
+	return answers
 }
 
 func (a *members) AddLearner(ctx context.Context, id, address string, index uint64) error {

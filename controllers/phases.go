@@ -370,6 +370,10 @@ func (p *pass) leave(ctx context.Context, id string) error {
 		p.later("member %s is not wanted any more", id)
 		return p.remember(ctx)
 	}
+	if unsound := p.neededBy(id); unsound != "" {
+		p.later("member %s stays until others have healed: %s", id, unsound)
+		return nil
+	}
 	if id == p.raft.Leader {
 		return p.step(ctx, fmt.Sprintf("leadership moves off member %s", id), func(ctx context.Context) error {
 			return p.admin.TransferLeadership(ctx, "")

@@ -34,6 +34,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 const (
@@ -212,6 +213,8 @@ type pass struct {
 	admin  Admin
 	raft   *decide.View  // nil if no leader answers
 	asked  time.Duration // time spent waiting for members so far
+	// answers has the own status of each member that has answered.
+	answers map[string]*storagepb.StatusResponse
 	// layout is the cluster around the shard; accept sets it.
 	layout *decide.Layout
 	// inventory is empty if no leader answers.
@@ -270,7 +273,7 @@ func (p *pass) reconcile(ctx context.Context) error {
 	if p.shard.Spec.Hibernated {
 		phases = append(phases, p.hibernate)
 	} else {
-		phases = append(phases, p.recover, p.runPods, p.assign, p.restore, p.membership, p.rollout, p.relocate)
+		phases = append(phases, p.recover, p.explainDoubt, p.runPods, p.assign, p.restore, p.membership, p.rollout, p.relocate)
 	}
 	for _, phase := range phases {
 		if err := phase(ctx); err != nil {
@@ -358,7 +361,10 @@ func (p *pass) observe(ctx context.Context) error {
 	if err := p.warn(ctx); err != nil {
 		return err
 	}
-	return p.ask(ctx)
+	if err := p.ask(ctx); err != nil {
+		return err
+	}
+	return p.noteHealing(ctx)
 }
 
 func (p *pass) observeClaims(ctx context.Context, from client.Reader, own ...client.ListOption) error {
@@ -386,7 +392,7 @@ func (p *pass) ownCached() []client.ListOption {
 	return append(p.own(), client.MatchingFields{indexShard: p.shard.Name})
 }
 
-// ask looks for the leader among the members with a running pod.
+// ask looks for the leader among the members with a running pod, and asks each for its own status.
 func (p *pass) ask(ctx context.Context) error {
 	m := &storage.Map{Cluster: p.shard.Spec.Cluster, Shards: []storage.Shard{{Name: p.shard.Name, Instruments: p.shard.Spec.Instruments}}}
 	for _, member := range p.status().Members {
@@ -412,6 +418,11 @@ func (p *pass) ask(ctx context.Context) error {
 	p.admin = admin
 	ctx, cancel := p.asking(ctx)
 	defer cancel()
+	var surveying sync.WaitGroup
+	defer surveying.Wait()
+	if s, ok := admin.(surveyor); ok {
+		surveying.Go(func() { p.answers = s.survey(ctx) })
+	}
 	st, err := admin.Leader(ctx)
 	if err != nil {
 		return nil // the phases that need a leader do nothing

@@ -76,6 +76,8 @@ func (p *pass) mayNotRecover(name string) string {
 		return fmt.Sprintf("the shard has no member %q: name one of %s", name, strings.Join(survivors, ", "))
 	case p.shard.Fenced(name):
 		return fmt.Sprintf("member %s is taken out of service: take it back first", name)
+	case cannotOpen(p.answers[name]):
+		return fmt.Sprintf("member %s cannot open its files: name another", name)
 	case !slices.Contains(survivors, name):
 		return fmt.Sprintf("member %s has no data of the shard: name one of %s", name, strings.Join(survivors, ", "))
 	}

@@ -109,7 +109,7 @@ func (p *pass) getsFenced(id string) bool {
 		if m.ID == id && m.Fenced {
 			return true
 		}
-		if pod := p.pods[m.ID]; m.ID != id && pod != nil && podstate.Ready(pod) && (m.Role == v1.RoleLeader || m.Role == v1.RoleFollower) {
+		if pod := p.pods[m.ID]; m.ID != id && pod != nil && podstate.Ready(pod) && m.UnsoundSince == nil && (m.Role == v1.RoleLeader || m.Role == v1.RoleFollower) {
 			ready++
 		}
 	}

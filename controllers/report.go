@@ -154,6 +154,7 @@ func (p *pass) conditions() {
 	default:
 		p.condition(v1.ConditionAvailable, true, "LeaderAndQuorum", "a member leads, and a quorum is ready")
 	}
+	unsound := p.healingConditions()
 	if p.hibernates() && lost == 0 {
 		p.condition(v1.ConditionDegraded, false, v1.ReasonHibernated, "all members have their volume")
 	} else if st.ReadyReplicas < p.shard.Spec.Replicas || lost > 0 {
@@ -164,13 +165,16 @@ func (p *pass) conditions() {
 			}
 		}
 		p.condition(v1.ConditionDegraded, true, "MembersMissing", message)
-	} else if problems := p.raft.Problems(); problems != "" {
+	} else if problems := cmp.Or(p.raft.Problems(), unsound); problems != "" {
 		p.condition(v1.ConditionDegraded, true, "MembersImpaired", problems)
 	} else {
 		p.condition(v1.ConditionDegraded, false, "AllReady", "all members are ready")
 	}
 	if lost, voters, is := decide.QuorumLost(p.shard, p.raft); is && p.recovering() {
 		p.condition(v1.ConditionQuorumLost, true, "Recovering", fmt.Sprintf("%d of %d members are lost; the shard goes on from member %s", lost, voters, st.Recovery.Survivor))
+	} else if is && voters-lost >= resource.Quorum(voters) {
+		p.condition(v1.ConditionQuorumLost, true, "LostAndInDoubt", fmt.Sprintf(
+			"%d of %d members have lost their volume, and too many others are in doubt to elect a leader; nothing is done before somebody decides: see kubectl countinghouse recover", lost, voters))
 	} else if is {
 		p.condition(v1.ConditionQuorumLost, true, "VolumesLost", fmt.Sprintf(
 			"%d of %d members have lost their volume: those that are left can elect no leader; nothing is done before somebody decides: see kubectl countinghouse recover", lost, voters))

@@ -21,11 +21,12 @@ import (
 const leaderlessFor = 30 * time.Second
 
 // rollout replaces one outdated pod: followers first, starting with the least healthy, and the leader last, after a
-// leadership transfer. Only four things hold it up:
+// leadership transfer. Only five things hold it up:
 //
 //   - A change of the membership that is not committed, because it decides who counts
 //     towards the quorum.
-//   - Too few other voters that are ready and have caught up. The shard itself decides.
+//   - Too few other voters that are ready, sound and have caught up.
+//   - A member that is healing itself, if its own pod is the next.
 //   - A pod with the new spec that is not ready, because the spec may be at fault.
 //   - An API server that would reject the new pod.
 func (p *pass) rollout(ctx context.Context) error {
@@ -36,14 +37,22 @@ func (p *pass) rollout(ctx context.Context) error {
 		return nil
 	}
 	var failed error
-	id, ok := decide.NextRestart(p.raft, p.pods, func(pod *corev1.Pod) bool {
+	outdated := func(pod *corev1.Pod) bool {
 		must, err := p.mustReplace(ctx, pod)
 		failed = errors.Join(failed, err)
 		return must && pod.DeletionTimestamp.IsZero() && p.stays(pod.Name)
-	})
+	}
+	// An unsound member comes first: the others may have to wait for it.
+	id, ok := decide.NextRestart(p.raft, p.pods, func(pod *corev1.Pod) bool { return p.unsoundSince(pod.Name) != nil && outdated(pod) })
+	if !ok {
+		id, ok = decide.NextRestart(p.raft, p.pods, outdated)
+	}
 	switch {
 	case failed != nil || !ok:
 		return failed
+	case p.heals(id) && p.raft.Voters() > 1:
+		p.later("member %s keeps its pod while it heals", id)
+		return nil
 	case p.unproven() != "" && podstate.Ready(p.pods[id]):
 		p.later("further pods are replaced once member %s is ready", p.unproven())
 		return nil
@@ -125,8 +134,8 @@ func (p *pass) restart(ctx context.Context, id string) error {
 	return p.delete(ctx, p.pods[id])
 }
 
-// away returns the voters without a ready pod, if restarting the named member would leave no quorum. It bypasses the
-// cache, where a pod whose eviction has just begun still looks ready.
+// away returns the voters that are unsound or lack a ready pod, if restarting the named member would leave no quorum. It
+// bypasses the cache, where a pod whose eviction has just begun still looks ready.
 func (p *pass) away(ctx context.Context, without string) (string, error) {
 	pods, err := p.freshPods(ctx)
 	if err != nil {
@@ -141,7 +150,7 @@ func (p *pass) away(ctx context.Context, without string) (string, error) {
 		voters++
 		switch pod := pods[id]; {
 		case id == without:
-		case pod != nil && pod.DeletionTimestamp.IsZero() && podstate.Ready(pod):
+		case pod != nil && pod.DeletionTimestamp.IsZero() && podstate.Ready(pod) && p.unsoundSince(id) == nil:
 			left++
 		default:
 			away = append(away, id)

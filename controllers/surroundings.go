@@ -25,7 +25,7 @@ func (p *pass) surroundings(ctx context.Context) error {
 	for _, o := range []struct{ want, have client.Object }{
 		{resource.Peers(p.shard), new(corev1.Service)},
 		{resource.Service(p.shard), new(corev1.Service)},
-		{resource.DisruptionBudget(p.shard, voters, others), new(policyv1.PodDisruptionBudget)},
+		{resource.DisruptionBudget(p.shard, voters, others+p.unsoundButReady()), new(policyv1.PodDisruptionBudget)},
 		{resource.NetworkPolicy(p.shard, p.r.Namespace), new(networkingv1.NetworkPolicy)},
 	} {
 		if err := p.tolerate(ctx, "objects around the members", p.apply(ctx, o.want, o.have)); err != nil {

@@ -17,8 +17,8 @@ type InstrumentShardStatus struct {
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
 	// Conditions of the shard. Tools such as Flux and Helm wait for Ready, Reconciling and Stalled. Available,
-	// Degraded, QuorumLost, Accepted and CertificatesReady give details. Recovery and Restored appear if a recovery or
-	// restore was requested, VolumesGrown if a volume cannot grow.
+	// Degraded, Damaged, InDoubt, Repairing, QuorumLost, Accepted and CertificatesReady give details. Recovery and Restored
+	// appear if a recovery or restore was requested, VolumesGrown if a volume cannot grow.
 	//
 	// +listType=map
 	// +listMapKey=type
@@ -146,6 +146,18 @@ type MemberStatus struct {
 	// NonVoter is set for a lost member once a leader has reported that it has no vote. Any other lost member counts
 	// towards the quorum.
 	NonVoter bool `json:"nonVoter,omitempty"`
+	// Damage that the member has found in its files, and not yet repaired.
+	Damage string `json:"damage,omitempty"`
+	// Doubt says why the member may lack log entries that it has acknowledged. Its vote is restricted meanwhile.
+	Doubt string `json:"doubt,omitempty"`
+	// Repair that is under way.
+	Repair string `json:"repair,omitempty"`
+	// UnsoundSince is set while the member has damage, doubt or a repair. It then counts as missing.
+	UnsoundSince *metav1.Time `json:"unsoundSince,omitempty"`
+	// Repaired is the last repair that the member has finished.
+	Repaired string `json:"repaired,omitempty"`
+	// RepairedAt is when it finished.
+	RepairedAt *metav1.Time `json:"repairedAt,omitempty"`
 }
 
 // AnnotationRecoverFrom names the member from which a shard continues after it has
@@ -313,6 +325,12 @@ const (
 	ConditionStalled = "Stalled"
 	// ConditionDegraded: a member is missing, not ready or damaged.
 	ConditionDegraded = "Degraded"
+	// ConditionDamaged: a member has found damage in its files, and not yet repaired it.
+	ConditionDamaged = "Damaged"
+	// ConditionInDoubt: a member may lack log entries that it has acknowledged.
+	ConditionInDoubt = "InDoubt"
+	// ConditionRepairing: a member repairs its files from the others.
+	ConditionRepairing = "Repairing"
 	// ConditionQuorumLost: the remaining members can not elect a leader.
 	ConditionQuorumLost = "QuorumLost"
 	// ConditionRecovery: a recovery from a lost quorum is in progress. If false, the

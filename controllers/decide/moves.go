@@ -76,7 +76,7 @@ func surplus(members []v1.MemberStatus, raft *View) (id string) {
 		if !Stays(&m) {
 			continue
 		}
-		if !m.Fenced && (raft.Members[m.ID].GetProblem() != "" || !m.Ready) {
+		if !m.Fenced && (raft.Members[m.ID].GetProblem() != "" || !m.Ready || m.UnsoundSince != nil) {
 			return m.ID
 		}
 		id = cmp.Or(id, m.ID)

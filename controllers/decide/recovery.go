@@ -8,11 +8,14 @@ import (
 )
 
 // QuorumLost counts the members that may have a vote, and those of them that have lost their volume. It reports whether
-// the others are too few to elect a leader. raft is nil if no leader answers.
+// the others are too few to elect a leader. A member in doubt may wait for a lost one for ever, so it does not help.
+// raft is nil if no leader answers.
 func QuorumLost(shard *v1.InstrumentShard, raft *View) (lost, voters int32, is bool) {
 	st := &shard.Status
 	adopted := isAdopted(st)
+	doubting := int32(0)
 	for _, m := range st.Members {
+		counted := voters - lost
 		switch m.Role {
 		case v1.RoleLost:
 			if !m.NonVoter {
@@ -26,12 +29,18 @@ func QuorumLost(shard *v1.InstrumentShard, raft *View) (lost, voters int32, is b
 				voters++
 			}
 		}
+		if m.Doubt != "" && voters-lost > counted {
+			doubting++
+		}
 	}
 	if expected := shard.Spec.Replicas; adopted && voters < expected {
 		// The status was lost and rebuilt from the volumes, so it lacks the members that have none.
 		lost, voters = lost+expected-voters, expected
 	}
-	return lost, voters, st.Bootstrapped && raft == nil && voters-lost < resource.Quorum(voters)
+	if lost == 0 {
+		doubting = 0 // the doubt ends once all voters answer
+	}
+	return lost, voters, st.Bootstrapped && raft == nil && voters-lost-doubting < resource.Quorum(voters)
 }
 
 // isAdopted reports whether the members were recorded from existing volumes, and none of

@@ -1983,8 +1983,8 @@ spec:
               conditions:
                 description: |-
                   Conditions of the shard. Tools such as Flux and Helm wait for Ready, Reconciling and Stalled. Available,
-                  Degraded, QuorumLost, Accepted and CertificatesReady give details. Recovery and Restored appear if a recovery or
-                  restore was requested, VolumesGrown if a volume cannot grow.
+                  Degraded, Damaged, InDoubt, Repairing, QuorumLost, Accepted and CertificatesReady give details. Recovery and Restored
+                  appear if a recovery or restore was requested, VolumesGrown if a volume cannot grow.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -2072,6 +2072,14 @@ spec:
                         ClaimUID is the UID of the volume claim with the member's data. A claim with a different UID is a different disk,
                         so the member is replaced.
                       type: string
+                    damage:
+                      description: Damage that the member has found in its files,
+                        and not yet repaired.
+                      type: string
+                    doubt:
+                      description: Doubt says why the member may lack log entries
+                        that it has acknowledged. Its vote is restricted meanwhile.
+                      type: string
                     fenced:
                       description: Fenced is set if the member's latest pod was taken
                         out of service.
@@ -2096,6 +2104,17 @@ spec:
                       description: Ready is set while the member knows a leader and
                         has caught up.
                       type: boolean
+                    repair:
+                      description: Repair that is under way.
+                      type: string
+                    repaired:
+                      description: Repaired is the last repair that the member has
+                        finished.
+                      type: string
+                    repairedAt:
+                      description: RepairedAt is when it finished.
+                      format: date-time
+                      type: string
                     role:
                       description: Role of the member.
                       enum:
@@ -2105,6 +2124,11 @@ spec:
                       - Joining
                       - Leaving
                       - Lost
+                      type: string
+                    unsoundSince:
+                      description: UnsoundSince is set while the member has damage,
+                        doubt or a repair. It then counts as missing.
+                      format: date-time
                       type: string
                     volume:
                       description: |-
