@@ -41,6 +41,12 @@ var screens = map[string]struct {
 		w.nodes["futures-1"].status.DiskFull = true
 		delete(w.addrs, "futures-2")
 	}},
+	"status-healing": {args: []string{"status", "futures"}, code: program.ExitFailed, before: func(w *world) {
+		w.nodes["futures-0"].status.Doubt = "the end of its log was cut"
+		w.nodes["futures-2"].status.Repair = "a table of IF2501"
+		st := w.nodes["futures-1"].status
+		st.Repaired, st.RepairedUnixNanos, st.ScrubbedUnixNanos = "a table of IC2501", noon.Add(-5*time.Hour).UnixNano(), noon.Add(-time.Minute).UnixNano()
+	}},
 	"status-stalled": {args: []string{"status", "futures"}, code: program.ExitFailed, before: func(w *world) {
 		w.change(func(s *v1.InstrumentShard) {
 			setCondition(s, v1.ConditionStalled, "True", "NeedsAttention", "certificates: exceeded quota")

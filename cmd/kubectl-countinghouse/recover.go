@@ -129,6 +129,8 @@ func (s *session) holdings(ctx context.Context, v *view) ([]holding, error) {
 			h.Error = "no running pod"
 		case a.err != nil:
 			h.Error = reason(a.err)
+		case a.status.State == "stopped" && a.status.Damage != "":
+			h.Error = "it cannot open its files"
 		default:
 			h.Answered, h.LastIndex, h.LastTerm = true, a.status.LastIndex, a.status.LastTerm
 			h.History = a.status.GetIdentity().Name()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -133,11 +134,17 @@ type memberReport struct {
 	Damage    string  `json:"damage,omitempty"`
 	Foreign   string  `json:"foreign,omitempty"`
 	Version   string  `json:"version,omitempty"`
+
+	Doubt       string `json:"doubt,omitempty"`
+	Repair      string `json:"repair,omitempty"`
+	Repaired    string `json:"repaired,omitempty"` // the last finished repair
+	RepairedAgo string `json:"repaired_ago,omitempty"`
+	ScrubbedAgo string `json:"scrubbed_ago,omitempty"`
 }
 
 func (m memberReport) impaired() bool {
 	votes := m.Role == string(v1.RoleLeader) || m.Role == string(v1.RoleFollower)
-	return m.Error != "" || m.Damage != "" || m.Foreign != "" || m.DiskFull || votes && !m.Ready
+	return m.Error != "" || m.Damage != "" || m.Repair != "" || m.Foreign != "" || m.DiskFull || votes && (!m.Ready || m.Doubt != "")
 }
 
 type conditionReport struct {
@@ -162,7 +169,8 @@ func (s *session) report(v *view) report {
 		r.History = v.leader.GetIdentity().Name()
 	}
 	for _, m := range st.Members {
-		member := v.member(m)
+		member, own := v.member(m), v.asked[m.ID].status
+		member.RepairedAgo, member.ScrubbedAgo = s.sinceNanos(own.GetRepairedUnixNanos()), s.sinceNanos(own.GetScrubbedUnixNanos())
 		if r.Members = append(r.Members, member); member.Ready && m.Role != v1.RoleLost && m.Role != v1.RoleLeaving {
 			r.Ready++
 		}
@@ -179,6 +187,14 @@ func (s *session) report(v *view) report {
 	troubled := meta.IsStatusConditionTrue(st.Conditions, v1.ConditionDegraded) || meta.IsStatusConditionTrue(st.Conditions, v1.ConditionStalled)
 	r.Healthy = r.OperatorSilent == nil && (works || r.Hibernated) && !troubled
 	return r
+}
+
+// sinceNanos is since for a Unix time. It returns "" for 0.
+func (s *session) sinceNanos(unixNanos int64) string {
+	if unixNanos == 0 {
+		return ""
+	}
+	return s.since(metav1.NewTime(time.Unix(0, unixNanos)))
 }
 
 // next says what the operator does next, or that no operator is active.
@@ -233,6 +249,7 @@ func (v *view) member(m v1.MemberStatus) memberReport {
 	r.Answered = true
 	r.LastIndex, r.Applied, r.DiskFree, r.DiskFull = a.status.LastIndex, a.status.AppliedIndex, a.status.DiskFreeBytes, a.status.DiskFull
 	r.Damage, r.Version = a.status.Damage, a.status.Version
+	r.Doubt, r.Repair, r.Repaired = a.status.Doubt, a.status.Repair, a.status.Repaired
 	if v.leader != nil {
 		for _, peer := range v.leader.Members {
 			if peer.Id == m.ID {
@@ -372,16 +389,19 @@ func printMembers(p *output.Printer, r *report) {
 		if m.Answered {
 			free = output.Bytes(m.DiskFree)
 		}
-		rows = append(rows, []string{m.ID, m.Role, ready, lag, free, m.Volume, m.Pod, output.Clip(orDash(m.Node), 24)})
+		rows = append(rows, []string{m.ID, m.Role, ready, lag, free, orDash(m.ScrubbedAgo), m.Volume, m.Pod, output.Clip(orDash(m.Node), 24)})
 	}
-	p.Table([]string{"member", "role", "ready", "lag", "disk free", "volume", "pod", "node"}, rows)
+	p.Table([]string{"member", "role", "ready", "lag", "disk free", "scrubbed", "volume", "pod", "node"}, rows)
 	for _, m := range r.Members {
 		for _, wrong := range []struct {
 			is   bool
 			what string
 		}{
 			{m.Error != "", "does not answer: " + m.Error},
-			{m.Damage != "", "is damaged, replace it by deleting its volume claim: " + m.Damage},
+			{m.Damage != "", "is damaged: " + m.Damage},
+			{m.Doubt != "", "is in doubt: " + m.Doubt},
+			{m.Repair != "", "is being repaired: " + m.Repair},
+			{m.Repaired != "", "was repaired " + m.RepairedAgo + " ago: " + m.Repaired},
 			{m.Foreign != "", m.Foreign + ": give it its own volume, or replace it"},
 			{m.DiskFull, "has a full disk: raise spec.storage.size"},
 		} {

@@ -161,7 +161,7 @@ func printVerdicts(p *output.Printer, shard string, all []verdict) error {
 	}
 	switch {
 	case bad > 0:
-		return program.Exit(program.ExitFailed, fmt.Errorf("%d of %d checks of shard %s found damage: delete the volume claims of damaged members, one at a time, and the operator replaces them", bad, len(all), shard))
+		return program.Exit(program.ExitFailed, fmt.Errorf("%d of %d checks of shard %s found damage: members repair themselves, and kubectl countinghouse status shows the progress", bad, len(all), shard))
 	case unchecked > 0:
 		return program.Exit(program.ExitUnavailable, fmt.Errorf("%d of %d checks of shard %s could not be made", unchecked, len(all), shard))
 	case p.Format == output.Human:
