@@ -58,6 +58,8 @@ var Access = identity.Access{
 	storagepb.Moves_Fetch_FullMethodName:    members,
 	storagepb.Moves_Finish_FullMethodName:   members,
 
+	storagepb.Repair_Salvage_FullMethodName: members,
+
 	// A leader calls Status on the other members to find one that can take over.
 	storagepb.Admin_Status_FullMethodName:             slices.Concat(members, readers),
 	storagepb.Admin_AddLearner_FullMethodName:         administrators,

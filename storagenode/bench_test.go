@@ -2,6 +2,7 @@ package storagenode_test
 
 import (
 	"fmt"
+	"os"
 	"syscall"
 	"testing"
 	"time"
@@ -107,4 +108,38 @@ func cpuTime(b *testing.B) time.Duration {
 		b.Fatal(err)
 	}
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
+}
+
+// BenchmarkScrub compares the durable throughput of a shard whose members scrub without a rest with that of one whose
+// members never do. The two take turns, each time as a new shard. One operation takes about 20 seconds.
+func BenchmarkScrub(b *testing.B) {
+	var rate [2]float64
+	for b.Loop() {
+		for _, on := range []int{0, 1, 1, 0} {
+			rate[on] += durableRate(b, []time.Duration{-1, time.Nanosecond}[on]) / 2
+		}
+	}
+	b.ReportMetric(rate[0]/float64(b.N), "without-records/s")
+	b.ReportMetric(rate[1]/float64(b.N), "with-records/s")
+	b.ReportMetric(100*(1-rate[1]/rate[0]), "cost-%")
+}
+
+func durableRate(b *testing.B, scrubInterval time.Duration) float64 {
+	const round = 200_000
+	c := newCluster(b, 3, func(cfg *replica.Config) {
+		forBenchmark(cfg)
+		cfg.HeartbeatTimeout, cfg.ScrubInterval = time.Second, scrubInterval
+	})
+	leader := c.leader()
+	write(b, leader, "B", 1, 5*round, 1000) // tables for the scrubber
+	began, n := time.Now(), uint64(0)
+	for ; time.Since(began) < 3*time.Second; n++ {
+		write(b, leader, "A", n+1, round, 1000)
+	}
+	rate := float64(n*round) / time.Since(began).Seconds()
+	for _, m := range c.members {
+		m.stop()
+	}
+	os.RemoveAll(c.dir)
+	return rate
 }

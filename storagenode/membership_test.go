@@ -369,6 +369,9 @@ func flipTables(t *testing.T, m *member) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if err := os.MkdirAll(name+".tmp/x", 0o755); err != nil { // so that no repair can write its file
+			t.Fatal(err)
+		}
 		b[200] ^= 1
 		if err := os.WriteFile(name, b, 0o644); err != nil {
 			t.Fatal(err)
@@ -376,7 +379,7 @@ func flipTables(t *testing.T, m *member) {
 	}
 }
 
-// A leader that finds damage in its data hands leadership to a member without damage.
+// A leader that cannot repair its data hands leadership to a member without damage.
 func TestALeaderWithDamagedDataHandsOver(t *testing.T) {
 	c := newCluster(t, 3, patient)
 	leader := c.leader()

@@ -136,6 +136,7 @@ func New(r *replica.Replica, o Options) *Server {
 	storagepb.RegisterRelayServer(s.grpc, &relay{server: s, open: make(chan struct{}, tunnelsMax)})
 	storagepb.RegisterIdentitiesServer(s.grpc, &identities{server: s})
 	storagepb.RegisterQueryServer(s.grpc, &query{server: s})
+	storagepb.RegisterRepairServer(s.grpc, &repair{server: s, running: make(chan struct{}, salvagesMax)})
 	storagepb.RegisterStubsServer(s.grpc, &stubs{server: s})
 	s.mover = &mover{server: s, wanted: make(chan struct{}, 1)}
 	storagepb.RegisterMovesServer(s.grpc, &moves{server: s})

@@ -23,6 +23,7 @@ var wallTime = map[string]string{
 	"datadir/identity.go writeIdentity":        "a date for people",
 	"replica/recovery.go Replica.planRecovery": "the same",
 	"replica/recovery.go recoveryProto":        "the same",
+	"replica/scrub.go Replica.scrubOnce":       "a date for people",
 	"replica/status.go Replica.status":         "an exchange starts if any one node agrees with its clock",
 	"snapshots/snapshots.go Store.id":          "never falls: it is at least one more than the one before",
 }

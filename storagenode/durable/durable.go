@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -79,14 +80,21 @@ func SyncDir(fs vfs.FS, dir string) error {
 	return nil
 }
 
-// ReadFile returns the content of a file. It reports a file of more than maxBytes as
-// corrupt.
+// IsUnreadable reports whether the error of a read means a bad sector, or damage that the file system has found.
+func IsUnreadable(err error) bool {
+	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) || errors.Is(err, syscall.ENODATA) || errors.Is(err, syscall.EILSEQ)
+}
+
+// ReadFile returns the content of a file. It reports an unreadable file, or one of more than maxBytes, as corrupt.
 func ReadFile(fs vfs.FS, path string, maxBytes int64) ([]byte, error) {
 	f, err := fs.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("file %s: open: %w", path, err)
 	}
 	b, err := io.ReadAll(io.LimitReader(f, maxBytes+1))
+	if IsUnreadable(err) {
+		err = fmt.Errorf("%w: %w", record.ErrCorrupt, err)
+	}
 	if err = errors.Join(err, f.Close()); err != nil {
 		return nil, fmt.Errorf("file %s: read: %w", path, err)
 	}

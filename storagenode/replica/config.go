@@ -106,6 +106,9 @@ type Config struct {
 	BallastBytes int64
 	// DiskCheckInterval is how often the free space is read and vanished files are looked for; default 1 s.
 	DiskCheckInterval time.Duration
+	// ScrubInterval is the pause between two scrubs of a small store; default 20 s, negative for no scrubs. Larger stores
+	// pause for longer.
+	ScrubInterval time.Duration
 	// HungDiskTimeout is how long a write or sync of a file may take. After that the disk counts as hung and the node
 	// stops; default 10 s.
 	HungDiskTimeout time.Duration
@@ -146,6 +149,7 @@ func (c Config) withDefaults() Config {
 	c.LeaderLease = cmp.Or(c.LeaderLease, c.HeartbeatTimeout)
 	c.CommitTimeout = cmp.Or(c.CommitTimeout, 10*time.Millisecond)
 	c.MaxAppendEntries = cmp.Or(c.MaxAppendEntries, 256)
+	c.ScrubInterval = cmp.Or(c.ScrubInterval, defaultScrubInterval)
 	c.SnapshotEntries = cmp.Or(c.SnapshotEntries, 16384)
 	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 512<<20)
 	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, 30*time.Second)

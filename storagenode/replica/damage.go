@@ -1,14 +1,19 @@
 package replica
 
 import (
+	"errors"
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/storagenode/store"
 )
 
-// damageCheckInterval is how often a node checks for damaged data, and whether it must hand over leadership because of
-// it.
-const damageCheckInterval = time.Second
+const (
+	// damageCheckInterval is how often a node checks whether damage was found.
+	damageCheckInterval = time.Second
+	// After each failed repair the pause doubles, up to repairRestMax.
+	repairRestMax = 16 * time.Second
+)
 
 // damage returns the damage that was found in the live store or in a snapshot, or nil. An
 // intact snapshot from a leader replaces both.
@@ -24,29 +29,30 @@ func (r *Replica) damage() error {
 	return r.snapshots.Damage()
 }
 
-// watchDamage makes a leader with damaged data hand leadership over. Its readers would
-// get errors for the lost records, and it could not send a snapshot to followers that
-// lag. The node stays a voter, because its log may be intact.
+// watchDamage repairs what reads, compactions and scrubs have found. The node stays a voter meanwhile.
 func (r *Replica) watchDamage() {
-	logged, stuck := false, false
-	for sleep.Together(r.ctx, damageCheckInterval) {
+	failures := 0
+	for rest := damageCheckInterval; r.standIn == nil && sleep.Together(r.ctx, rest); {
 		err := r.damage()
-		if err == nil {
-			logged, stuck = false, false
+		if err != nil {
+			if failures == 0 {
+				r.cfg.Logger.Warn("data is damaged: repairing it", "error", err)
+			}
+			r.repairing.Store(failures == 0)
+			err = errors.Join(r.repairFiles(), r.repairLog())
+			r.repairing.Store(false)
+		}
+		if err == nil || r.closed.Load() {
+			failures, rest = 0, damageCheckInterval
 			continue
 		}
-		if !logged {
-			logged = true
-			r.cfg.Logger.Error("data is damaged: replace the member", "error", err)
+		// At the first attempt, the only member that has answered may have been the one that differs.
+		if failures > 0 && errors.Is(err, store.ErrBeyondRepair) && r.reseed(err) {
+			return
 		}
-		if err := r.repairLog(); err != nil {
-			r.cfg.Logger.Debug("the log is not repaired yet", "error", err)
-		}
-		if !r.IsLeader() {
-			stuck = false
-		} else if !r.handOver() && !stuck && r.IsLeader() {
-			stuck = true
-			r.cfg.Logger.Warn("data is damaged, and no other voter can lead")
+		if failures++; rest < repairRestMax {
+			rest *= 2
+			r.cfg.Logger.Error("data is damaged, and cannot be repaired yet: bring the other members up, or restore the shard from the lake if none has a good copy", "error", err)
 		}
 	}
 }

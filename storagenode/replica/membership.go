@@ -300,30 +300,6 @@ func (r *Replica) pause(ctx context.Context) error {
 	}
 }
 
-// handOver hands leadership to a voter whose own status reports room on its disk and no
-// damage. It returns false if there is none.
-func (r *Replica) handOver() bool {
-	ctx, cancel := context.WithTimeout(r.ctx, membershipTimeout)
-	defer cancel()
-	servers, _, err := r.members(ctx)
-	if err != nil {
-		return false
-	}
-	for _, s := range servers {
-		if s.Suffrage != raft.Voter || string(s.ID) == r.cfg.ID || r.behind(string(s.ID)) != "" {
-			continue
-		}
-		st, err := r.statusOf(ctx, string(s.Address))
-		if err != nil || st.DiskFull || st.Damage != "" {
-			continue
-		}
-		if _, err := r.TransferLeadership(ctx, string(s.ID)); err == nil {
-			return true
-		}
-	}
-	return false
-}
-
 // statusOf asks the member at address for its status.
 func (r *Replica) statusOf(ctx context.Context, address string) (*storagepb.StatusResponse, error) {
 	conn, err := r.transport.Conn(address)

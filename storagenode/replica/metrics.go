@@ -15,6 +15,7 @@ type metrics struct {
 	failovers     prometheus.Counter
 	handOvers     *prometheus.CounterVec
 	errorsByCode  *prometheus.CounterVec
+	scrubbedBytes prometheus.Counter
 	repairs       *prometheus.CounterVec
 	proposals     prometheus.Gauge
 	inFlightBytes prometheus.Gauge
@@ -27,7 +28,7 @@ func newMetrics() *metrics {
 	gauge := func(name, help string) prometheus.Gauge {
 		return prometheus.NewGauge(prometheus.GaugeOpts{Namespace: namespace, Subsystem: "replica", Name: name, Help: help})
 	}
-	return &metrics{
+	m := &metrics{
 		raftRestarts: counter("raft_restarts_total", "Restarts of the Raft instance to get out of a state that it can not leave."),
 		abandoned:    counter("refused_abandoned_messages_total", "Messages of abandoned members that this member refused."),
 		failovers:    counter("fast_failovers_total", "Elections called at once because the leader's process had ended."),
@@ -37,18 +38,23 @@ func newMetrics() *metrics {
 		errorsByCode: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: namespace, Subsystem: "replica", Name: "refused_proposals_total", Help: "Proposals refused, by reason.",
 		}, []string{"code"}),
+		scrubbedBytes: counter("scrubbed_bytes_total", "Bytes that the scrubber has read from the disk."),
 		repairs: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: namespace, Subsystem: "replica", Name: "repairs_total", Help: "Repairs of damaged data, by what was damaged.",
 		}, []string{"what"}),
 		proposals:     gauge("proposals_in_flight", "Proposals that Raft has not answered."),
 		inFlightBytes: gauge("proposals_in_flight_bytes", "Bytes of proposals that Raft has not answered."),
 	}
+	for _, what := range []string{"table", "manifest", "snapshot", "log", "file", "member"} {
+		m.repairs.WithLabelValues(what) // so that the first repair shows as an increase
+	}
+	return m
 }
 
 func (m *metrics) all() []prometheus.Collector {
 	return []prometheus.Collector{
 		m.raftRestarts, m.abandoned, m.failovers, m.handOvers,
-		m.errorsByCode, m.repairs, m.proposals, m.inFlightBytes,
+		m.errorsByCode, m.repairs, m.scrubbedBytes, m.proposals, m.inFlightBytes,
 	}
 }
 
@@ -105,11 +111,12 @@ var (
 	descDiskFree = desc("disk_free_bytes", "Free bytes of the data directory's disk.")
 	descDiskFull = desc("disk_full", "1 while appends are refused for lack of disk space.")
 	descDoubt    = prometheus.NewDesc(namespace+"_replica_in_doubt", "1 while the member may lack entries that it has acknowledged.", nil, nil)
-	descDamaged  = desc("damaged", "1 since damage was found in the node's data: replace the member.")
+	descDamaged  = desc("damaged", "1 while the node's data has damage that is not repaired yet.")
+	descScrubbed = prometheus.NewDesc(namespace+"_replica_scrub_completed_timestamp_seconds", "When the scrubber last finished reading all that the member stores, 0 before that.", nil, nil)
 )
 
 var descs = []*prometheus.Desc{
-	descLeader, descTerm, descTimeline, descLast, descCommit, descApplied, descLag, descSnapshot, descSnapSize, descReading, descDiskFree, descDiskFull, descDamaged, descDoubt,
+	descLeader, descTerm, descTimeline, descLast, descCommit, descApplied, descLag, descSnapshot, descSnapSize, descReading, descDiskFree, descDiskFull, descDamaged, descScrubbed, descDoubt,
 }
 
 func (r *Replica) readings() []reading {
@@ -125,6 +132,7 @@ func (r *Replica) readings() []reading {
 		gauge(descDiskFree, float64(r.disk.FreeBytes())),
 		gauge(descDiskFull, boolValue(r.disk.Full())),
 		gauge(descDoubt, boolValue(r.doubt() != "")),
+		gauge(descScrubbed, float64(r.scrubbed.Load())/1e9),
 		gauge(descDamaged, boolValue(r.damage() != nil)),
 	}
 	out = append(out, r.snapshotReadings()...)

@@ -78,7 +78,9 @@ type Replica struct {
 	leadMu   sync.Mutex
 	leadEnds chan struct{} // closed when the node stops leading; guarded by leadMu
 
-	repaired atomic.Pointer[repaired] // the last repair, or nil
+	repaired  atomic.Pointer[repaired] // the last repair, or nil
+	repairing atomic.Bool              // watchDamage is making its first attempt
+	scrubbed  atomic.Int64             // when the last full scrub ended, in Unix nanoseconds
 
 	endReplay func() // called when the state machine has every entry that the log held at the start
 
@@ -142,6 +144,7 @@ func (r *Replica) open() error {
 	r.background.Go(r.placeLead)
 	r.background.Go(r.takeWantedSnapshots)
 	r.background.Go(r.watchDamage)
+	r.background.Go(r.keepScrubbing)
 	r.background.Go(r.watchMembers)
 	r.background.Go(r.watchChains)
 	r.background.Go(failover{r}.watch)
@@ -311,6 +314,7 @@ func (r *Replica) beforeApply(ctx context.Context, index uint64) error {
 func (r *Replica) storeOptions() store.Options {
 	o := r.cfg.Store
 	o.Disk, o.OnFatal = r.disk, r.fatal
+	o.Peers, o.OnRepaired = r.storePeers, r.fileRepaired
 	return o
 }
 

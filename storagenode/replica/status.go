@@ -51,6 +51,10 @@ func (r *Replica) status(brief bool) *storagepb.StatusResponse {
 	if err := r.damage(); err != nil {
 		out.Damage = err.Error()
 	}
+	if r.repairing.Load() {
+		out.Repair = "damaged files are being rebuilt"
+	}
+	out.ScrubbedUnixNanos = r.scrubbed.Load()
 	if last := r.repaired.Load(); last != nil {
 		out.Repaired, out.RepairedUnixNanos = last.text, last.at.UnixNano()
 	}

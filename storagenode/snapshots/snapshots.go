@@ -10,6 +10,7 @@ import (
 	"hash/crc32"
 	"io"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -78,6 +79,7 @@ type Store struct {
 	stamp  int64            // the last part of the newest id
 	pinned map[string]int   // number of readers by snapshot id
 	bad    map[string]error // damage found by readers, by snapshot id
+	known  map[string]Meta  // what each META held when it was last intact, by snapshot id
 	serial int              // makes the names of unfinished directories unique
 }
 
@@ -100,9 +102,12 @@ func Open(o Options) (*Store, error) {
 			}
 		}
 	}
-	s := &Store{o: o, pinned: make(map[string]int), bad: make(map[string]error)}
+	s := &Store{o: o, pinned: make(map[string]int), bad: make(map[string]error), known: make(map[string]Meta)}
 	for _, name := range names {
 		s.stamp = max(s.stamp, stampOf(name))
+		if _, err := fs.Stat(s.path(name, damagedFile)); err == nil {
+			s.bad[name] = fmt.Errorf("snapshot %s: %w: it was found damaged before the last start", name, record.ErrCorrupt)
+		}
 	}
 	s.staging.s = s
 	s.staging.expire(stagingKept)
@@ -165,8 +170,11 @@ func (s *Store) metas() ([]Meta, error) {
 		}
 		slices.Sort(names)
 		metas, err := s.readMetas(names)
-		if !errors.Is(err, os.ErrNotExist) || slices.Equal(names, before) {
+		if !errors.Is(err, os.ErrNotExist) {
 			return metas, err
+		}
+		if slices.Equal(names, before) {
+			return nil, fmt.Errorf("%w: %w", record.ErrCorrupt, err)
 		}
 		before = names
 	}
@@ -205,8 +213,20 @@ func (s *Store) Newest() (*Meta, error) {
 	return &metas[0], nil
 }
 
+// readMeta answers from memory if the file has become damaged, so that Raft can go on and take the next snapshot.
 func (s *Store) readMeta(id string) (Meta, error) {
-	return readMeta(s.o.FS, s.o.Dir, id)
+	m, err := readMeta(s.o.FS, s.o.Dir, id)
+	s.mu.Lock()
+	before, known := s.known[id]
+	if err == nil {
+		s.known[id] = m
+	}
+	s.mu.Unlock()
+	if known && errors.Is(err, record.ErrCorrupt) {
+		s.noteDamage(id, err)
+		return before, nil
+	}
+	return m, err
 }
 
 func readMeta(fs vfs.FS, dir, id string) (Meta, error) {
@@ -299,6 +319,9 @@ func (s *Store) open(id string) (*raft.SnapshotMeta, *streamReader, error) {
 		return nil, nil, err
 	}
 	h, err := s.header(id)
+	if errors.Is(err, record.ErrCorrupt) {
+		s.noteDamage(id, err)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -316,17 +339,6 @@ func (s *Store) open(id string) (*raft.SnapshotMeta, *streamReader, error) {
 	r.err = s.bad[id]
 	s.mu.Unlock()
 	return &m.Raft, r, nil
-}
-
-// noteDamage records that a snapshot cannot be sent. Later reads fail at once, so the
-// leader's attempts cost nothing, and Raft makes them less and less often.
-func (s *Store) noteDamage(id string, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.bad[id] == nil {
-		s.bad[id] = fmt.Errorf("snapshot %s is damaged and not sent: %w", id, err)
-		s.o.Logger.Error("snapshot is damaged: it will not be sent again; replace the member", "id", id, "error", err)
-	}
 }
 
 // Damage returns the damage found in a snapshot that still exists, or nil.
@@ -382,7 +394,7 @@ func (s *Store) unpin(id string) {
 		delete(s.pinned, id)
 	}
 	s.mu.Unlock()
-	s.reap()
+	s.Reap()
 }
 
 // Pinned returns the number of snapshots that are being read.
@@ -392,8 +404,8 @@ func (s *Store) Pinned() int {
 	return len(s.pinned)
 }
 
-// reap deletes all snapshots but the newest and those being read.
-func (s *Store) reap() {
+// Reap deletes all snapshots but the newest and those being read.
+func (s *Store) Reap() {
 	metas, err := s.metas()
 	if err != nil || len(metas) < 2 {
 		return
@@ -424,6 +436,10 @@ func (s *Store) retire(metas []Meta) (paths []string) {
 		delete(s.bad, m.Raft.ID)
 		paths = append(paths, gone)
 	}
+	maps.DeleteFunc(s.known, func(id string, _ Meta) bool {
+		_, err := s.o.FS.Stat(s.path(id))
+		return errors.Is(err, os.ErrNotExist)
+	})
 	return paths
 }
 
@@ -436,6 +452,8 @@ type Sink struct {
 	name   string // unfinished directory with the data, "" while there is none
 	staged bool   // the data was staged
 	done   bool
+	// rewrites is set by Rewrite. Raft may finish a later snapshot meanwhile, so this one is not announced.
+	rewrites bool
 }
 
 var _ raft.SnapshotSink = (*Sink)(nil)
@@ -483,7 +501,7 @@ func (k *Sink) Close() error {
 	if err := k.finish(); err != nil {
 		return fmt.Errorf("snapshot %s: %w", k.ID(), errors.Join(err, k.discard()))
 	}
-	k.s.reap()
+	k.s.Reap()
 	return nil
 }
 
@@ -537,6 +555,8 @@ func (k *Sink) finish() error {
 	if err := durable.SyncDir(fs, k.s.o.Dir); err != nil {
 		return err
 	}
-	k.s.o.OnNewest(&k.meta.Raft)
+	if !k.rewrites {
+		k.s.o.OnNewest(&k.meta.Raft)
+	}
 	return nil
 }

@@ -184,7 +184,7 @@ func (r *streamReader) take(p []byte) (int, error) {
 	r.left -= int64(n)
 	r.crc.Write(p[:n])
 	if err = r.check(err); errors.Is(err, record.ErrCorrupt) {
-		r.damaged(err)
+		r.damaged(&FileError{r.files[r.at].Path, err})
 	}
 	return n, err
 }
@@ -198,6 +198,8 @@ func (r *streamReader) check(err error) error {
 		return fmt.Errorf("snapshot file %s: %w: CRC32C is %08x, it was written with %08x", f.Path, record.ErrCorrupt, r.crc.Sum32(), f.CRC)
 	case r.left > 0 && errors.Is(err, io.EOF):
 		return fmt.Errorf("snapshot file %s: %w: ends %d bytes early", f.Path, record.ErrCorrupt, r.left)
+	case durable.IsUnreadable(err):
+		return fmt.Errorf("snapshot file %s: %w: %w", f.Path, record.ErrCorrupt, err)
 	case errors.Is(err, io.EOF):
 		return nil
 	}

@@ -4,7 +4,7 @@
 //
 // A table is written under a temporary name, synced and renamed, so a file with a table's name is complete. It is read
 // through a memory mapping if the file system has file descriptors, otherwise with ReadAt. No record is returned before
-// its checksum was verified. Records are verified at every read. Before a block is first accessed, the kernel is asked
+// its checksum was verified. Pages are verified at every read. Before a block is first accessed, the kernel is asked
 // for exactly that block, so that it reads no more. For sequential readers it reads ahead, see Table.Read.
 //
 // # File

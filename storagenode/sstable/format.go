@@ -239,7 +239,7 @@ func (e *CorruptError) Error() string {
 		s += fmt.Sprintf(" (block %d)", e.Block)
 	}
 	if e.LastSeq != 0 {
-		s += fmt.Sprintf("; records seq %d to %d can not be read here, take them from another replica", e.FirstSeq, e.LastSeq)
+		s += fmt.Sprintf("; records seq %d to %d can not be read here", e.FirstSeq, e.LastSeq)
 	}
 	return s
 }

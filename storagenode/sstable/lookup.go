@@ -196,13 +196,9 @@ func (t *Table) idBytes(off uint64, n int) ([]byte, error) {
 	first, last := off/pageSize, (off+uint64(n)-1)/pageSize
 	if t.mapped != nil {
 		for page := first; page <= last; page++ {
-			if t.idOK.has(int(page)) {
-				continue
-			}
 			if _, err := t.idPage(page); err != nil {
 				return nil, err
 			}
-			t.idOK.set(int(page))
 		}
 		return t.mapped[t.foot.idsOff+off:][:n], nil
 	}
@@ -224,9 +220,12 @@ func (t *Table) idPage(page uint64) ([]byte, error) {
 	var b []byte
 	if t.mapped != nil {
 		b = t.mapped[off:][:size]
-		advise(b, unix.MADV_WILLNEED) // before the rest of the section
-		if !t.idsAsked.Swap(true) {
-			advise(t.mapped[t.foot.idsOff:][:t.foot.idsLen], unix.MADV_WILLNEED)
+		if !t.idOK.has(int(page)) {
+			t.idOK.set(int(page))
+			advise(b, unix.MADV_WILLNEED) // before the rest of the section
+			if !t.idsAsked.Swap(true) {
+				advise(t.mapped[t.foot.idsOff:][:t.foot.idsLen], unix.MADV_WILLNEED)
+			}
 		}
 	} else {
 		b = make([]byte, size)

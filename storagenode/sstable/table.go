@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/durable"
 )
 
 // bitset is a set of numbers. Any goroutine may read it and add to it.
@@ -35,8 +36,7 @@ type Table struct {
 	mapped []byte   // the whole file, or nil
 	file   vfs.File // nil if the file is mapped
 	index  []byte
-	// A set bit means that this page of records or ids was read and found intact. Such pages are not prefetched, and
-	// pages of ids are not verified again.
+	// A set bit means that this page of records or ids was read before. Such pages are not prefetched.
 	pageOK bitset
 	idOK   bitset
 
@@ -98,6 +98,8 @@ func (t *Table) readAt(b []byte, off int64) error {
 		return nil
 	case err == nil || errors.Is(err, io.EOF):
 		return t.corrupt(off+int64(n), "the file ends early")
+	case durable.IsUnreadable(err):
+		return fmt.Errorf("%w: %w", t.corrupt(off, "the disk cannot read it"), err)
 	}
 	return fmt.Errorf("table %s: read at offset %d: %w", t.path, off, err)
 }
@@ -333,7 +335,7 @@ func (t *Table) blockError(i int, err error) error {
 	return c
 }
 
-// checksum returns the checksum of b, a part of the mapping that was not read before.
+// checksum returns the checksum of b, a part of the mapping.
 func (t *Table) checksum(b []byte) (crc uint32, err error) {
 	err = t.guarded(func() { crc = crc32.Checksum(b, record.Castagnoli) })
 	return crc, err
@@ -349,7 +351,7 @@ func (t *Table) guarded(look func()) (err error) {
 			if _, hasAddr := r.(interface{ Addr() uintptr }); !ok || !hasAddr {
 				panic(r) //nolint:forbidigo // not a page fault: pass it on
 			}
-			err = fmt.Errorf("table %s: read of mapped file failed: %w", t.path, fault)
+			err = t.corrupt(0, "read of mapped file failed: %v", fault)
 		}
 	}()
 	look()

@@ -53,7 +53,8 @@ type Machine struct {
 	checked    checkedBatches
 	chains     chains
 
-	// Used only by the library's goroutine:
+	// turn lets RewriteSnapshot stand in for the library's goroutine. It guards the fields up to mu.
+	turn sync.Mutex
 
 	bytes int64 // bytes of batches applied since the last snapshot
 	// handed is the index up to which the current Raft instance has handed over entries.
@@ -174,6 +175,8 @@ func (m *Machine) noteReplay() {
 // Reset prepares the machine for a new Raft instance, which hands over the entries after the newest snapshot again.
 // The machine applies them even if the log had dropped some. Call it while no Raft instance runs.
 func (m *Machine) Reset() {
+	m.turn.Lock()
+	defer m.turn.Unlock()
 	m.lost, m.handed = false, 0 // too low an index only delays snapshots
 	if newest, err := m.o.Snapshots.Newest(); err == nil && newest != nil {
 		m.handed = newest.Raft.Index
@@ -226,6 +229,8 @@ func (m *Machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0
 
 // ApplyBatch implements raft.BatchingFSM. Each response is an AppendResult, a store.OpenResult, nil, or a *rpcerr.Error.
 func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
+	m.turn.Lock()
+	defer m.turn.Unlock()
 	out := make([]any, len(logs))
 	if err := m.o.AwaitDurable(context.Background(), logs[len(logs)-1].Index); err != nil {
 		m.lost = true

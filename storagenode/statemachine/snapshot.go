@@ -20,6 +20,36 @@ var errReplaying = errors.New("no snapshot: the log is still being replayed to w
 // Otherwise a member that restores it would have a log that ends before its store, which
 // looks like a log that has lost its end.
 func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
+	m.turn.Lock()
+	defer m.turn.Unlock()
+	c, err := m.capture()
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// RewriteSnapshot writes the newest snapshot again from the store. Raft takes none until it has handed over an entry
+// since its start. RewriteSnapshot fails once it has.
+func (m *Machine) RewriteSnapshot(newest *snapshots.Meta) error {
+	c, err := m.captureAt(newest)
+	if err != nil {
+		return err
+	}
+	defer c.Release()
+	return m.o.Snapshots.Rewrite(newest, c.snapshot)
+}
+
+func (m *Machine) captureAt(s *snapshots.Meta) (*cut, error) {
+	m.turn.Lock()
+	defer m.turn.Unlock()
+	if m.handed != s.Raft.Index || m.Shard().DurableIndex() < s.Covers {
+		return nil, fmt.Errorf("no snapshot: the store is not at entry %d", s.Raft.Index)
+	}
+	return m.capture()
+}
+
+func (m *Machine) capture() (*cut, error) {
 	switch highest := m.Shard().HighestIndex(); {
 	case m.failed.Load():
 		return nil, errors.New("no snapshot: an entry could not be applied")
@@ -71,6 +101,8 @@ func (c *cut) Release() {
 // disk and are linked into place. An error stops the node, because Raft already considers the snapshot installed. The
 // next start adopts the snapshot.
 func (m *Machine) Restore(r io.ReadCloser) error {
+	m.turn.Lock()
+	defer m.turn.Unlock()
 	meta, err := m.o.Snapshots.MetaOf(r)
 	if err == nil {
 		err = m.adopt(&meta)

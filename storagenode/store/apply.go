@@ -193,10 +193,16 @@ func (s *Shard) writeState(ownedIndex, covered uint64, set *ownedSet) error {
 	for i, in := range set.sorted {
 		state.Instruments[i] = sharddir.Instrument{Symbol: in.sym, Since: in.since, DurableSeq: in.savedSeq()}
 	}
-	if _, err := state.Write(s.fs, s.dir); err != nil {
+	return s.putState(state)
+}
+
+// putState makes state the content of the file SHARD. The caller holds stateMu.
+func (s *Shard) putState(state *sharddir.State) error {
+	written, err := state.Write(s.fs, s.dir)
+	if err != nil {
 		return fmt.Errorf("store %s: %w", s.dir, err)
 	}
-	s.state = state
-	s.covered.Store(covered)
+	s.state, s.stateWritten = state, written
+	s.covered.Store(state.Covered)
 	return nil
 }

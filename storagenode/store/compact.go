@@ -66,40 +66,35 @@ func compactionRangeTier(tables []*table, tier, bytesMax int64) (from, to int) {
 }
 
 // compactInstrument compacts the instrument's tables until compactionRange finds none.
-// Only the compaction goroutine calls it, and nothing else removes tables. So the
-// tables that it picked stay neighbours while flushes add more.
 func (s *Shard) compactInstrument(in *instrument) {
-	for s.writable() == nil && !s.work.stopped() {
-		v := in.view.Load()
-		from, to := compactionRange(v.tables, s.opts.TableBytesMax)
-		parts := slices.Clone(v.tables[from:to])
-		// With manyTables, keeping the manifest within its limit matters more than the room.
-		if to == from || !s.hasRoomToCompact(parts) && len(v.tables) < manyTables {
-			return
-		}
-		meta, err := s.compactTables(in, parts)
-		switch {
-		case errors.Is(err, errClosed):
-			return
-		case errors.Is(err, record.ErrCorrupt), noRoom(err):
-			// This loses nothing. A damaged table stays in place: readers get an error
-			// for the damaged part, and Verify reports it. If the disk is full, the
-			// parts stay until the next flush triggers a compaction.
-			s.gaveUp(err)
-			return
-		}
-		if err == nil {
-			if err = s.installCompacted(in, parts, meta); noRoom(err) {
-				_ = s.fs.Remove(s.fs.PathJoin(in.dir, meta.Name())) // no manifest names it
-				s.gaveUp(err)
-				return
-			}
-		}
-		if err != nil {
-			s.fail(fmt.Errorf("instrument %s: compaction: %w", in.sym, err))
-			return
+	for s.writable() == nil && !s.work.stopped() && s.compactNext(in) {
+	}
+}
+
+// compactNext reports whether it has compacted tables. Those that it picks stay neighbours while flushes add more.
+func (s *Shard) compactNext(in *instrument) bool {
+	in.replaceMu.Lock()
+	defer in.replaceMu.Unlock()
+	v := in.view.Load()
+	from, to := compactionRange(v.tables, s.opts.TableBytesMax)
+	parts := slices.Clone(v.tables[from:to])
+	// With manyTables, keeping the manifest within its limit matters more than the room.
+	if to == from || !s.hasRoomToCompact(parts) && len(v.tables) < manyTables {
+		return false
+	}
+	meta, err := s.compactTables(in, parts)
+	if err == nil {
+		if err = s.installCompacted(in, parts, meta); noRoom(err) {
+			_ = s.fs.Remove(s.fs.PathJoin(in.dir, meta.Name())) // no manifest names it
 		}
 	}
+	switch {
+	case errors.Is(err, record.ErrCorrupt), noRoom(err):
+		s.gaveUp(err) // the parts stay until a repair or the next flush triggers a compaction
+	case err != nil && !errors.Is(err, errClosed):
+		s.fail(fmt.Errorf("instrument %s: compaction: %w", in.sym, err))
+	}
+	return err == nil
 }
 
 // hasRoomToCompact reports whether a copy of the parts leaves the memtables their half of the free space. A compaction
@@ -168,11 +163,15 @@ func (s *Shard) compactPart(in *instrument, t *table, w **sstable.Writer, first,
 	return nil
 }
 
-// installCompacted replaces the parts by the new table, first in the manifest, then for
-// readers. Then it drops the parts.
 func (s *Shard) installCompacted(in *instrument, parts []*table, meta sharddir.Table) error {
 	in.diskMu.Lock()
 	defer in.diskMu.Unlock()
+	return s.installTable(in, parts, meta, (*table).drop)
+}
+
+// installTable replaces the parts by the new table, first in the manifest, then for readers. Then it releases the parts.
+// The caller holds replaceMu and diskMu.
+func (s *Shard) installTable(in *instrument, parts []*table, meta sharddir.Table, release func(*table)) error {
 	v := in.view.Load() // its tables change only under diskMu
 	from := slices.Index(v.tables, parts[0])
 	to := from + len(parts)
@@ -185,7 +184,7 @@ func (s *Shard) installCompacted(in *instrument, parts []*table, meta sharddir.T
 	in.publish(in.view.Load().withCompacted(s.cache.newTable(in.dir, in.sym, meta), from, to))
 	in.mu.Unlock()
 	for _, t := range parts {
-		t.drop()
+		release(t)
 	}
 	return nil
 }

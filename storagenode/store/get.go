@@ -83,11 +83,14 @@ func (g *search) emit(rs []record.Record) error {
 // instrument searches the records that the instrument holds at the time of the call.
 func (g *search) instrument(in *instrument) error {
 	v := in.view.Load()
-	next := g.begin(in, v)
+	next, heals := g.begin(in, v), 0
 	for i := v.tableOf(next); i < len(v.tables); i++ {
 		t := v.tables[i]
 		if t.mayHold(g.id) {
-			err := g.table(t, next)
+			err := g.table(t, &next)
+			if err != nil && g.shard.healed(in, t, err, heals) {
+				err, heals = errGone, heals+1
+			}
 			if errors.Is(err, errGone) {
 				v = in.view.Load()
 				if next <= v.trimmed() {
@@ -100,7 +103,7 @@ func (g *search) instrument(in *instrument) error {
 				return err
 			}
 		}
-		next = t.meta.Last + 1
+		next, heals = t.meta.Last+1, 0
 	}
 	return v.mem.Search(g.id, func(rs []record.Record) error { return g.emitFrom(rs, next) })
 }
@@ -123,8 +126,8 @@ func (g *search) emitFrom(rs []record.Record, next uint64) error {
 	return g.emit(rs)
 }
 
-// table searches a table from sequence number next.
-func (g *search) table(t *table, next uint64) error {
+// table searches a table from sequence number next, and moves next past each match.
+func (g *search) table(t *table, next *uint64) error {
 	if err := g.ctx.Err(); err != nil {
 		return err
 	}
@@ -134,7 +137,11 @@ func (g *search) table(t *table, next uint64) error {
 	}
 	defer t.unpin()
 	// Skip the records before next: they are trimmed, or were already searched before a compaction moved them here.
-	st, err := open.Lookup(g.id, func(rs []record.Record) error { return g.emitFrom(rs, next) })
+	st, err := open.Lookup(g.id, func(rs []record.Record) error {
+		from := *next
+		*next = max(from, rs[len(rs)-1].Seq+1)
+		return g.emitFrom(rs, from)
+	})
 	g.shard.metrics.looked(st)
 	return err
 }

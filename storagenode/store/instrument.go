@@ -21,6 +21,9 @@ type instrument struct {
 	// dirMu is held for reading while the directory is used without diskMu, and for writing to delete it. Lock order:
 	// dirMu, then diskMu.
 	dirMu sync.RWMutex
+	// replaceMu is held by a compaction, trim or repair from choosing tables until they are replaced. Lock order: after
+	// dirMu, before diskMu.
+	replaceMu sync.Mutex
 
 	// mu serialises the FSM goroutine, flushes and compactions when they replace the
 	// view. It is held briefly, never during I/O.

@@ -2,7 +2,6 @@ package store
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 
 	"github.com/countinghouse/countinghouse/record"
@@ -130,10 +129,7 @@ func (s *Shard) PlanJournalTrim(seq uint64) (StreamTrim, error) {
 	if err != nil {
 		return StreamTrim{}, err
 	}
-	t, err := in.describe(seq)
-	for errors.Is(err, errGone) {
-		t, err = in.describe(seq)
-	}
+	t, err := s.describe(in, seq)
 	t.Where = "the instruments' shards"
 	return StreamTrim{Instrument: journalStream, Trim: t}, s.read(err)
 }

@@ -35,7 +35,15 @@ func Open(fs vfs.FS, dir string, opts Options) (*Shard, error) {
 }
 
 func (s *Shard) load() error {
-	state, manifests, err := sharddir.Open(s.fs, s.dir)
+	s.loadFaults()
+	var report func(error)
+	if s.opts.Peers != nil {
+		report = s.noteDamage
+	}
+	state, manifests, err := sharddir.OpenDamaged(s.fs, s.dir, report)
+	if err == nil {
+		err = s.loadWritten()
+	}
 	if err != nil {
 		return err
 	}

@@ -28,6 +28,10 @@ type Options struct {
 	// shard then takes no more writes, but still serves reads. The process should exit:
 	// the shard cannot make its memtables durable any more.
 	OnFatal func(error)
+	// Peers returns the shard's other members. If it is set, a read that meets a damaged table waits for its repair.
+	Peers func() []Peer
+	// OnRepaired is called after a damaged file was replaced or deleted. name is relative to the shard's directory.
+	OnRepaired func(name string)
 }
 
 // Disk reports the space on a disk. Every Append asks, so the methods must be cheap.
@@ -89,6 +93,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Disk == nil {
 		o.Disk = unknownDisk{}
+	}
+	if o.OnRepaired == nil {
+		o.OnRepaired = func(string) {}
 	}
 	if o.OnFatal == nil {
 		o.OnFatal = func(error) {}

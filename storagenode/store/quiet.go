@@ -81,7 +81,7 @@ func (s *Shard) saveQuiet(cuts []*cut) (sharddir.QuietFile, error) {
 		return nil, err
 	}
 	file := encodeQuiet(all)
-	if _, err := file.Write(s.fs, s.dir); err != nil {
+	if err := s.putQuiet(file); err != nil {
 		return nil, s.failUnlessFull(err)
 	}
 	var trimmed []*instrument
@@ -94,6 +94,15 @@ func (s *Shard) saveQuiet(cuts []*cut) (sharddir.QuietFile, error) {
 		return nil, err
 	}
 	return file, nil
+}
+
+// putQuiet replaces the file QUIET. The caller holds quietMu.
+func (s *Shard) putQuiet(file sharddir.QuietFile) error {
+	written, err := file.Write(s.fs, s.dir)
+	if err == nil {
+		s.quietWritten = written
+	}
+	return err
 }
 
 // mergeQuiet returns what the file QUIET must hold: the cuts, and its present streams unless those have a newer cut or

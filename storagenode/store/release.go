@@ -28,7 +28,7 @@ func (s *Shard) stubOf(in *instrument, index uint64) (*sharddir.Manifest, error)
 		return nil, e
 	}
 	if v.chain != v.trim.Chain {
-		s.noteDamage(fmt.Errorf("instrument %s: %w: its records have chain %08x here, and %08x in %s: replace this member",
+		s.noteDamage(fmt.Errorf("instrument %s: %w: its records have chain %08x here, and %08x in %s",
 			in.sym, record.ErrCorrupt, v.chain, v.trim.Chain, v.trim.Where))
 	}
 	return sharddir.NewStub(*v.trim, *v.lastRecord)

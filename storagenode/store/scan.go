@@ -81,6 +81,9 @@ type Iterator struct {
 	open  *sstable.Table
 	run   memtable.Cursor
 
+	healedAt uint64 // the value of next at the last repair
+	heals    int    // repairs at that place
+
 	unpacked sstable.Buffer
 	loaded   []record.Record // not yet checked against the time bounds
 	cur      []record.Record
@@ -138,7 +141,7 @@ func (it *Iterator) inTime(r *record.Record) bool {
 func (it *Iterator) load() error {
 	switch {
 	case it.table != nil && it.next <= it.table.meta.Last:
-		return it.loadBlock()
+		return it.heal(it.table, it.loadBlock())
 	case it.run.Reaches(it.next):
 		return it.loadRun()
 	}
@@ -148,12 +151,28 @@ func (it *Iterator) load() error {
 		return it.in.trimmedError(v)
 	}
 	if it.next <= v.flushedSeq {
-		return it.enterTable(v.tables[v.tableOf(it.next)])
+		t := v.tables[v.tableOf(it.next)]
+		return it.heal(t, it.enterTable(t))
 	}
 	if r := v.mem.RunOf(it.next); r != nil {
 		return it.enterRun(r)
 	}
 	it.clip(v.mem.OpenBatchOf(it.next))
+	return nil
+}
+
+// heal returns err, the result of reading t, unless a repair lets load try again.
+func (it *Iterator) heal(t *table, err error) error {
+	if err == nil {
+		return nil
+	}
+	if it.healedAt != it.next {
+		it.healedAt, it.heals = it.next, 0
+	}
+	if it.release(); !it.shard.healed(it.in, t, err, it.heals) {
+		return err
+	}
+	it.heals++
 	return nil
 }
 

@@ -38,16 +38,18 @@ type Shard struct {
 	applied  atomic.Uint64 // see AppliedIndex
 	covered  atomic.Uint64 // copy of state.Covered, for readers
 	poison   atomic.Pointer[error]
-	damage   atomic.Pointer[error] // see Damage
-	memBytes atomic.Int64          // total of all memtables
+	faults   faults       // see Damage
+	memBytes atomic.Int64 // total of all memtables
 
 	// stateMu guards the file SHARD. Lock order: stateMu before an
 	// instrument's locks.
-	stateMu sync.Mutex
-	state   *sharddir.State
+	stateMu      sync.Mutex
+	state        *sharddir.State
+	stateWritten sharddir.ListedFile
 
 	// quietMu guards the file QUIET. Lock order: quietMu before an instrument's locks.
-	quietMu sync.Mutex
+	quietMu      sync.Mutex
+	quietWritten sharddir.ListedFile
 
 	work work
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -12,7 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
 
-// errGone means that a compaction has replaced the table since the reader loaded its
+// errGone means that a compaction or repair has replaced the table since the reader loaded its
 // view. The current view has a table with the same records.
 var errGone = errors.New("table was replaced by a compaction")
 
@@ -30,8 +31,12 @@ type table struct {
 	refs int
 	pins int
 	open *sstable.Table
-	// abandoned suspends the first invariant: the file goes with its directory, and only present pins can read it.
+	// abandoned suspends the first invariant: the file goes with its directory or was repaired, and only present pins can read it.
 	abandoned bool
+
+	// The last failed repair; guarded by the instrument's replaceMu.
+	repairErr    error
+	repairFailed time.Time
 
 	ids     atomic.Pointer[sstable.IDRanges] // nil until the table is first opened
 	touched atomic.Bool                      // read since the cache's clock hand last passed
@@ -107,7 +112,7 @@ func (t *table) drop() {
 	t.removeIfUnused()
 }
 
-// abandon is drop before the table's directory is deleted.
+// abandon is drop before the table's directory is deleted, or after a repair has given its name to a new file.
 func (t *table) abandon() {
 	t.mu.Lock()
 	t.abandoned = true

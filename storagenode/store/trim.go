@@ -63,10 +63,7 @@ func (s *Shard) PlanTrim(sym record.Symbol, seq uint64, chain uint32, where stri
 	case seq == 0 || seq > v.lastSeq:
 		return StreamTrim{}, rpcerr.New(storagepb.Code_CODE_INVALID, "instrument %s: through_seq %d: the stream has records 1 to %d", sym, seq, v.lastSeq)
 	}
-	out, err := in.describe(seq)
-	for errors.Is(err, errGone) {
-		out, err = in.describe(seq)
-	}
+	out, err := s.describe(in, seq)
 	if err = cmp.Or(err, s.CheckHere(sym)); err != nil {
 		return StreamTrim{}, s.read(err)
 	}
@@ -95,6 +92,19 @@ func (s *Shard) PlanEnd(sym record.Symbol, seq uint64, chain uint32, where strin
 	}
 	t.Ended = t.Seq != 0
 	return t, nil
+}
+
+// describe is in.describe that outlasts replaced and damaged tables.
+func (s *Shard) describe(in *instrument, seq uint64) (sharddir.Trim, error) {
+	for attempts := 0; ; {
+		v := in.view.Load()
+		out, err := in.describe(seq)
+		if err != nil && s.healed(in, v.tableAt(tablePathOf(err)), err, attempts) {
+			attempts++
+		} else if !errors.Is(err, errGone) {
+			return out, err
+		}
+	}
 }
 
 // describe returns the chain up to seq, and the range of times and ids of all records up
@@ -244,7 +254,10 @@ func (s *Shard) trimInstrument(in *instrument) {
 	if s.writable() != nil {
 		return
 	}
-	switch err := s.deleteTrimmed(in); {
+	in.replaceMu.Lock()
+	err := s.deleteTrimmed(in)
+	in.replaceMu.Unlock()
+	switch {
 	case err == nil:
 	case noRoom(err):
 		if s.work.pause(s.opts.FullDiskRetry) {
@@ -257,6 +270,14 @@ func (s *Shard) trimInstrument(in *instrument) {
 	}
 }
 
+// flushedChainAt is chainAt for a record in a table. It does not read a table that ends there, which may be damaged.
+func (v *view) flushedChainAt(seq uint64) (uint32, error) {
+	if t := v.tables[v.tableOf(seq)]; t.meta.Last == seq {
+		return t.meta.Chain, nil
+	}
+	return v.chainAt(seq, func([]record.Record) {})
+}
+
 func (s *Shard) deleteTrimmed(in *instrument) error {
 	in.diskMu.Lock()
 	trim, due := in.disk.Trim, in.hasTrimmedTables()
@@ -264,12 +285,12 @@ func (s *Shard) deleteTrimmed(in *instrument) error {
 	if !due {
 		return nil
 	}
-	// Only this goroutine removes tables, so the table that holds trim.Seq still exists.
-	switch chain, err := in.view.Load().chainAt(trim.Seq, func([]record.Record) {}); {
+	// The caller holds replaceMu, so the table that holds trim.Seq still exists.
+	switch chain, err := in.view.Load().flushedChainAt(trim.Seq); {
 	case err != nil:
 		return err
 	case chain != trim.Chain:
-		return fmt.Errorf("instrument %s: %w: the records up to seq %d have chain %08x here, and %08x on the member that compared them with %s: they stay here; replace this member",
+		return fmt.Errorf("instrument %s: %w: the records up to seq %d have chain %08x here, and %08x on the member that compared them with %s: they stay here",
 			in.sym, record.ErrCorrupt, trim.Seq, chain, trim.Chain, trim.Where)
 	}
 	in.diskMu.Lock()

@@ -159,7 +159,7 @@ func TestTrimOfOtherRecordsDeletesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitFor(t, "damage", func() bool { return s.Damage() != nil })
-	if err := s.Damage(); !errors.Is(err, record.ErrCorrupt) || !strings.Contains(err.Error(), "replace this member") {
+	if err := s.Damage(); !errors.Is(err, record.ErrCorrupt) || !strings.Contains(err.Error(), "they stay here") {
 		t.Errorf("damage: %v", err)
 	}
 	if files := tableFiles(t, s); len(files) != 11 {

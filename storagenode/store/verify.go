@@ -16,7 +16,11 @@ func (s *Shard) Verify(ctx context.Context, report func(sharddir.Finding), progr
 	c := &sharddir.Checker{
 		FS: s.fs,
 		Report: func(f sharddir.Finding) {
-			s.noteDamage(fmt.Errorf("%s at offset %d: %w: %s", f.File, f.Offset, record.ErrCorrupt, f.What))
+			path := f.File
+			if s.fs.PathDir(s.fs.PathDir(path)) == s.path("") { // an instrument's directory stands for its memtable
+				path = ""
+			}
+			s.noteFault(path, fmt.Errorf("%s at offset %d: %w: %s", f.File, f.Offset, record.ErrCorrupt, f.What))
 			report(f)
 		},
 		Progress: func(sum sharddir.Summary) error {

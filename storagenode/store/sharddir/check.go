@@ -85,7 +85,7 @@ func (c *Checker) Checked(records int) error {
 // Manifest checks the manifest in dir, the directory of the instrument sym.
 func (c *Checker) Manifest(dir string, sym record.Symbol) error {
 	_, err := readManifest(c.FS, dir, sym)
-	if err := c.foundErr(c.FS.PathJoin(dir, manifestFile), err); err != nil {
+	if err := c.foundErr(c.FS.PathJoin(dir, ManifestName), err); err != nil {
 		return err
 	}
 	c.Summary.Files++
@@ -158,7 +158,7 @@ func (c *Checker) border(path string, open *sstable.Table, t *Trim) error {
 func (c *Checker) dir(dir string) error {
 	state, err := readShard(c.FS, dir)
 	if err != nil {
-		return c.foundErr(c.FS.PathJoin(dir, shardFile), err)
+		return c.foundErr(c.FS.PathJoin(dir, ShardName), err)
 	}
 	c.Summary.Files++
 	c.Summary.Index = state.HighestIndex()
@@ -187,7 +187,7 @@ func (c *Checker) Quiet(dir string) (map[record.Symbol]Quiet, error) {
 	if saved != nil {
 		c.Summary.Files++
 	}
-	return saved, c.foundErr(c.FS.PathJoin(dir, quietFile), err)
+	return saved, c.foundErr(c.FS.PathJoin(dir, QuietName), err)
 }
 
 // foreign reports directories of instruments that the shard does not own.
@@ -216,7 +216,7 @@ func (c *Checker) foreign(dir string, state *State) error {
 
 func (c *Checker) instrument(dir string, in *Instrument) error {
 	dir = InstrumentPath(c.FS, dir, in.Symbol)
-	path := c.FS.PathJoin(dir, manifestFile)
+	path := c.FS.PathJoin(dir, ManifestName)
 	m, err := readManifest(c.FS, dir, in.Symbol)
 	if oserror.IsNotExist(err) && in.DurableSeq == 0 {
 		return nil
@@ -225,13 +225,13 @@ func (c *Checker) instrument(dir string, in *Instrument) error {
 		return err
 	}
 	if err != nil {
-		c.Found(path, 0, "%v; without it none of the instrument's records up to seq %d can be read here: restore the replica from a snapshot", err, in.DurableSeq)
+		c.Found(path, 0, "%v; without it none of the instrument's records up to seq %d can be read here", err, in.DurableSeq)
 		return nil
 	}
 	c.Summary.Files++
 	c.Summary.Index = max(c.Summary.Index, m.Index)
 	if m.LastSeq < in.DurableSeq {
-		c.Found(path, 0, "instrument %s: the manifest reaches seq %d, but seq %d was durable: restore the replica from a snapshot", in.Symbol, m.LastSeq, in.DurableSeq)
+		c.Found(path, 0, "instrument %s: the manifest reaches seq %d, but seq %d was durable", in.Symbol, m.LastSeq, in.DurableSeq)
 	}
 	s := &Stream{Instrument: in.Symbol, Trim: m.Trim}
 	for i := range m.Tables {

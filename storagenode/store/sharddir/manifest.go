@@ -221,15 +221,20 @@ func (m *Manifest) Write(fs vfs.FS, dir string) (ListedFile, error) {
 		return ListedFile{}, fmt.Errorf("%d tables; a manifest names at most %d", len(m.Tables), manifestTablesMax)
 	}
 	b := m.encode()
-	return listed(listedPath(m.Instrument, manifestFile), b), durable.ReplaceFile(fs, fs.PathJoin(dir, manifestFile), b)
+	return listed(listedPath(m.Instrument, ManifestName), b), durable.ReplaceFile(fs, fs.PathJoin(dir, ManifestName), b)
+}
+
+// Listed returns what Write would return.
+func (m *Manifest) Listed() ListedFile {
+	return listed(listedPath(m.Instrument, ManifestName), m.encode())
 }
 
 // Link puts the manifest into dir, the instrument's directory in a snapshot, and returns the file's entry in the
 // listing. If the manifest in the directory live has the same bytes, Link shares that file: it was synced before it got
 // its name, and Write never changes it in place. The caller must sync dir.
 func (m *Manifest) Link(fs vfs.FS, live, dir string) (ListedFile, error) {
-	b, path := m.encode(), fs.PathJoin(dir, manifestFile)
-	if err := fs.Link(fs.PathJoin(live, manifestFile), path); err != nil && !oserror.IsNotExist(err) {
+	b, path := m.encode(), fs.PathJoin(dir, ManifestName)
+	if err := fs.Link(fs.PathJoin(live, ManifestName), path); err != nil && !oserror.IsNotExist(err) {
 		return ListedFile{}, fmt.Errorf("manifest %s: link: %w", path, err)
 	}
 	// Compare after linking, because a flush may replace the live manifest at any time. Reading the file also keeps a
@@ -237,11 +242,11 @@ func (m *Manifest) Link(fs vfs.FS, live, dir string) (ListedFile, error) {
 	if linked, err := durable.ReadFile(fs, path, int64(len(b))); err != nil || !bytes.Equal(linked, b) {
 		return m.Write(fs, dir)
 	}
-	return listed(listedPath(m.Instrument, manifestFile), b), nil
+	return listed(listedPath(m.Instrument, ManifestName), b), nil
 }
 
 func readManifest(fs vfs.FS, dir string, sym record.Symbol) (*Manifest, error) {
-	path := fs.PathJoin(dir, manifestFile)
+	path := fs.PathJoin(dir, ManifestName)
 	b, err := durable.ReadFile(fs, path, manifestBytesMax)
 	if err != nil {
 		return nil, err

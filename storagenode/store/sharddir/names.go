@@ -9,9 +9,14 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
+// The names of the files that hold a State, a Manifest and a QuietFile.
 const (
-	shardFile      = "SHARD"
-	manifestFile   = "MANIFEST"
+	ShardName    = "SHARD"
+	ManifestName = "MANIFEST"
+	QuietName    = "QUIET"
+)
+
+const (
 	instrumentsDir = "instruments"
 	tableSuffix    = ".sst"
 )

@@ -1,6 +1,7 @@
 package sharddir
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
+	"github.com/countinghouse/countinghouse/storagenode/sstable"
 )
 
 // Make creates the directory of a shard. Its parent must exist.
@@ -24,7 +26,11 @@ func Make(fs vfs.FS, dir string) error {
 // State.Instruments; an instrument without a directory has nil. Open deletes what a crash left behind. If data that
 // SHARD or a manifest names is missing, it fails with an error that wraps record.ErrCorrupt. The caller must have
 // locked the directory.
-func Open(fs vfs.FS, dir string) (*State, []*Manifest, error) {
+func Open(fs vfs.FS, dir string) (*State, []*Manifest, error) { return OpenDamaged(fs, dir, nil) }
+
+// OpenDamaged is Open for a caller that can repair tables. Unless report is nil, it gets the error of each table that
+// has the wrong size, and the shard opens all the same.
+func OpenDamaged(fs vfs.FS, dir string, report func(error)) (*State, []*Manifest, error) {
 	state, err := readShard(fs, dir)
 	if oserror.IsNotExist(err) {
 		state, err = create(fs, dir)
@@ -48,7 +54,7 @@ func Open(fs vfs.FS, dir string) (*State, []*Manifest, error) {
 		if _, is := state.Quiet[state.Instruments[i].Symbol]; is {
 			continue
 		}
-		if manifests[i], err = openInstrument(fs, dir, &state.Instruments[i]); err != nil {
+		if manifests[i], err = openInstrument(fs, dir, &state.Instruments[i], report); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -92,7 +98,7 @@ func create(fs vfs.FS, dir string) (*State, error) {
 		return nil, err
 	}
 	if len(names) > 0 {
-		return nil, fmt.Errorf("file %s: %w: it is missing, though there are instruments; restore the replica from a snapshot", fs.PathJoin(dir, shardFile), record.ErrCorrupt)
+		return nil, fmt.Errorf("file %s: %w: it is missing, though there are instruments", fs.PathJoin(dir, ShardName), record.ErrCorrupt)
 	}
 	state := &State{}
 	_, err = state.Write(fs, dir)
@@ -165,28 +171,31 @@ func dropForeign(fs vfs.FS, dir string, state *State) error {
 
 // openInstrument returns the manifest of an instrument, or nil if it has none. It checks
 // that the tables exist.
-func openInstrument(fs vfs.FS, dir string, in *Instrument) (*Manifest, error) {
+func openInstrument(fs vfs.FS, dir string, in *Instrument, report func(error)) (*Manifest, error) {
 	dir = InstrumentPath(fs, dir, in.Symbol)
 	names, err := fs.List(dir)
 	if err != nil && !oserror.IsNotExist(err) {
 		return nil, fmt.Errorf("directory %s: list: %w", dir, err)
 	}
 	m := &Manifest{Instrument: in.Symbol, Index: in.Since}
-	flushed := slices.Contains(names, manifestFile)
+	flushed := slices.Contains(names, ManifestName)
 	if flushed {
 		if m, err = readManifest(fs, dir, in.Symbol); err != nil {
 			return nil, err
 		}
 	}
 	if m.LastSeq < in.DurableSeq || m.Index < in.Since {
-		return nil, fmt.Errorf("instrument %s: %w: its manifest in %s reaches seq %d, but seq %d was durable; records in between are lost here, restore the replica from a snapshot",
+		return nil, fmt.Errorf("instrument %s: %w: its manifest in %s reaches seq %d, but seq %d was durable; records in between are lost here",
 			in.Symbol, record.ErrCorrupt, dir, m.LastSeq, in.DurableSeq)
 	}
 	if err := dropOrphans(fs, dir, names, m); err != nil || !flushed {
 		return nil, err
 	}
 	for i := range m.Tables {
-		if err := m.Tables[i].stat(fs, fs.PathJoin(dir, m.Tables[i].Name())); err != nil {
+		err := m.Tables[i].stat(fs, fs.PathJoin(dir, m.Tables[i].Name()))
+		if report != nil && errors.As(err, new(*sstable.CorruptError)) {
+			report(err)
+		} else if err != nil {
 			return nil, err
 		}
 	}

@@ -18,7 +18,6 @@ import (
 )
 
 const (
-	quietFile       = "QUIET"
 	quietMagic      = "CHQUIET1"
 	quietVersion    = 1
 	quietHeaderSize = 10
@@ -125,12 +124,12 @@ func EncodeQuiet(n int, at func(int) Quiet) QuietFile {
 
 // Write replaces the file QUIET in dir. It returns the file's entry in the listing of a snapshot.
 func (f QuietFile) Write(fs vfs.FS, dir string) (ListedFile, error) {
-	return listed(quietFile, f), durable.ReplaceFile(fs, fs.PathJoin(dir, quietFile), f)
+	return listed(QuietName, f), durable.ReplaceFile(fs, fs.PathJoin(dir, QuietName), f)
 }
 
 // readQuiet returns the streams in the file QUIET, if dir has one.
 func readQuiet(fs vfs.FS, dir string) (map[record.Symbol]Quiet, error) {
-	path := fs.PathJoin(dir, quietFile)
+	path := fs.PathJoin(dir, QuietName)
 	b, err := durable.ReadFile(fs, path, quietBytesMax)
 	if oserror.IsNotExist(err) {
 		return nil, nil
@@ -143,7 +142,7 @@ func readQuiet(fs vfs.FS, dir string) (map[record.Symbol]Quiet, error) {
 		list, err = parseList(b[quietHeaderSize:], InstrumentsMax)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("file %s: %w; restore the replica from a snapshot", path, err)
+		return nil, fmt.Errorf("file %s: %w", path, err)
 	}
 	streams := make(map[record.Symbol]Quiet, len(list))
 	for _, q := range list {

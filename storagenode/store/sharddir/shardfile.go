@@ -161,7 +161,7 @@ func parseShard(b []byte) (*State, error) {
 // snapshot.
 func (s *State) Write(fs vfs.FS, dir string) (ListedFile, error) {
 	b := s.encode()
-	return listed(shardFile, b), durable.ReplaceFile(fs, fs.PathJoin(dir, shardFile), b)
+	return listed(ShardName, b), durable.ReplaceFile(fs, fs.PathJoin(dir, ShardName), b)
 }
 
 func (s *State) has(sym record.Symbol) bool {
@@ -170,7 +170,7 @@ func (s *State) has(sym record.Symbol) bool {
 }
 
 func readShard(fs vfs.FS, dir string) (*State, error) {
-	path := fs.PathJoin(dir, shardFile)
+	path := fs.PathJoin(dir, ShardName)
 	b, err := durable.ReadFile(fs, path, shardBytesMax)
 	if err != nil {
 		return nil, err

@@ -40,11 +40,15 @@ func (t *Table) Open(fs vfs.FS, path string, sym record.Symbol) (*sstable.Table,
 	info := open.Info()
 	info.CRC = t.CRC // not known without reading the file
 	if got := TableOf(&info); got != *t || info.Instrument != sym {
-		err := fmt.Errorf("table %s: %w: it holds %s seq %d to %d, chain %08x; the manifest says %s seq %d to %d, chain %08x",
-			path, record.ErrCorrupt, info.Instrument, got.First, got.Last, got.Chain, sym, t.First, t.Last, t.Chain)
+		err := damaged(path, "it holds %s seq %d to %d, chain %08x; the manifest says %s seq %d to %d, chain %08x",
+			info.Instrument, got.First, got.Last, got.Chain, sym, t.First, t.Last, t.Chain)
 		return nil, errors.Join(err, open.Close())
 	}
 	return open, nil
+}
+
+func damaged(path, format string, args ...any) error {
+	return &sstable.CorruptError{File: path, Block: -1, What: fmt.Sprintf(format, args...)}
 }
 
 // stat checks that the file exists and has its size.
@@ -52,12 +56,11 @@ func (t *Table) stat(fs vfs.FS, path string) error {
 	info, err := fs.Stat(path)
 	switch {
 	case oserror.IsNotExist(err):
-		return fmt.Errorf("table %s: %w: it is missing; records seq %d to %d are lost here, restore the replica from a snapshot", path, record.ErrCorrupt, t.First, t.Last)
+		return fmt.Errorf("table %s: %w: it is missing; records seq %d to %d are lost here", path, record.ErrCorrupt, t.First, t.Last)
 	case err != nil:
 		return fmt.Errorf("table %s: stat: %w", path, err)
 	case info.Size() != t.Size:
-		return fmt.Errorf("table %s: %w: it has %d bytes, the manifest says %d; records seq %d to %d may be lost here, restore the replica from a snapshot",
-			path, record.ErrCorrupt, info.Size(), t.Size, t.First, t.Last)
+		return damaged(path, "it has %d bytes, the manifest says %d; records seq %d to %d may be lost here", info.Size(), t.Size, t.First, t.Last)
 	}
 	return nil
 }
