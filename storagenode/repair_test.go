@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sweep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
+	"github.com/countinghouse/countinghouse/storagenode/statemachine"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/verify"
 )
@@ -33,7 +34,9 @@ func withFiles(t *testing.T, scrubInterval time.Duration, quiet bool) (*cluster,
 	})
 	c.heals = true
 	if quiet {
-		eventually(t, "the shard takes part in a journal", func() bool { return RESERVE == nil })
+		eventually(t, "the shard takes part in a journal", func() bool {
+			return c.leader().running.Load().replica.Commit(t.Context(), statemachine.ReserveEntry(), 0) == nil
+		})
 	}
 	write(t, c.leader(), "B", 1, 3, 3)
 	last := write(t, c.leader(), "A", 1, 1000, 100)
@@ -89,7 +92,7 @@ func (m *member) awaitScrubbed() {
 func (m *member) stopAndVerify() {
 	m.t.Helper()
 	m.stop()
-	if _, err := VERIFY(vfs.Default, m.dir, func(f verify.Finding) {
+	if _, err := verify.DataDir(vfs.Default, m.dir, func(f verify.Finding) {
 		if !f.Harmless {
 			m.t.Errorf("%s: %s", f.File, f.What)
 		}

@@ -89,7 +89,7 @@ func (s *Shard) compactNext(in *instrument) bool {
 		}
 	}
 	switch {
-	case errors.Is(err, record.ErrCorrupt), noRoom(err):
+	case s.outlasts(err), noRoom(err):
 		s.gaveUp(err) // the parts stay until a repair or the next flush triggers a compaction
 	case err != nil && !errors.Is(err, errClosed):
 		s.fail(fmt.Errorf("instrument %s: compaction: %w", in.sym, err))

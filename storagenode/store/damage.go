@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -60,6 +61,11 @@ func tablePathOf(err error) string {
 	return ""
 }
 
+// outlasts reports whether err is damage with which the shard goes on. A read error is fatal if nobody repairs.
+func (s *Shard) outlasts(err error) bool {
+	return errors.Is(err, record.ErrCorrupt) && (s.opts.Peers != nil || !durable.IsUnreadable(err))
+}
+
 func (s *Shard) noteDamage(err error) { s.noteFault(tablePathOf(err), err) }
 
 func (s *Shard) noteFault(path string, err error) {
@@ -106,17 +112,21 @@ func (s *Shard) setFaults(list []fault) {
 	}
 }
 
-func (s *Shard) loadFaults() {
+func (s *Shard) loadFaults() error {
 	var names []string
 	b, err := durable.ReadSealed(s.fs, s.path(damagedFile))
-	if err != nil || json.Unmarshal(b, &names) != nil {
-		return // the scrub finds what an unreadable list has named
+	if err != nil && !errors.Is(err, os.ErrNotExist) && !errors.Is(err, record.ErrCorrupt) {
+		return err
+	}
+	if json.Unmarshal(b, &names) != nil {
+		return nil // the scrub finds what a damaged list has named
 	}
 	list := make([]fault, len(names))
 	for i, name := range names {
 		list[i] = fault{s.path(name), fmt.Errorf("file %s: %w: it was found damaged before the last start", s.path(name), record.ErrCorrupt)}
 	}
 	s.faults.list.Store(&list)
+	return nil
 }
 
 // Dir returns the shard's directory.

@@ -35,7 +35,9 @@ func Open(fs vfs.FS, dir string, opts Options) (*Shard, error) {
 }
 
 func (s *Shard) load() error {
-	s.loadFaults()
+	if err := s.loadFaults(); err != nil {
+		return err
+	}
 	var report func(error)
 	if s.opts.Peers != nil {
 		report = s.noteDamage

@@ -263,7 +263,7 @@ func (s *Shard) trimInstrument(in *instrument) {
 		if s.work.pause(s.opts.FullDiskRetry) {
 			s.work.compact(in)
 		}
-	case errors.Is(err, record.ErrCorrupt): // the tables stay
+	case s.outlasts(err): // the tables stay
 		s.noteDamage(err)
 	default:
 		s.fail(fmt.Errorf("instrument %s: trim: %w", in.sym, err))

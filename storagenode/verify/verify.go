@@ -133,7 +133,7 @@ func (v *verification) recoveries() error {
 func (v *verification) store() error {
 	name, err := datadir.LiveStore(v.fs, v.dir)
 	if err != nil {
-		v.found(Finding{File: v.path(datadir.CurrentFile), What: err.Error() + "; replace the member"})
+		v.found(Finding{File: v.path(datadir.CurrentFile), What: err.Error()})
 		return nil
 	}
 	if name == "" {
