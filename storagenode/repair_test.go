@@ -18,7 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/statemachine"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
-	"github.com/countinghouse/countinghouse/storagenode/verify"
+	offline "github.com/countinghouse/countinghouse/storagenode/verify"
 )
 
 const tableOfA = "store-*/instruments/A/*.sst"
@@ -92,7 +92,7 @@ func (m *member) awaitScrubbed() {
 func (m *member) stopAndVerify() {
 	m.t.Helper()
 	m.stop()
-	if _, err := verify.DataDir(vfs.Default, m.dir, func(f verify.Finding) {
+	if _, err := offline.DataDir(vfs.Default, m.dir, func(f offline.Finding) {
 		if !f.Harmless {
 			m.t.Errorf("%s: %s", f.File, f.What)
 		}
