@@ -152,7 +152,7 @@ func (w *fileWatch) next() (changed *order.Set) {
 }
 
 func (w *fileWatch) judge(j judgement) {
-	_, err := listing.Difference(pagedList{w.router}, j.set.Instruments, false)
+	_, err := listing.Difference(w.router, j.set.Instruments, false)
 	if w.judged, w.unfit = j, cmp.Or(err, w.config.fits(j.set, ownedIn(j.shards))); w.unfit != nil {
 		return
 	}

@@ -17,13 +17,16 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
+// takeoverInstrumentsMax is the longest list that a takeover compares with the instrument file before it trades.
+const takeoverInstrumentsMax = 1000
+
 // list lists new instruments and records changed terms. It records nothing if any instrument's tick has changed.
 func (r *recovery) list(l listing.Opening) error {
 	listed := l.Totals().Instruments
 	if r.config.outdated && (listed > 0 || r.config.hasAcceptedFile()) {
 		return nil
 	}
-	if r.takeover && r.config.InstrumentFile != "" && listed > pageInstruments {
+	if r.takeover && r.config.InstrumentFile != "" && listed > takeoverInstrumentsMax {
 		return nil // keepInstruments compares a long list while trading goes on
 	}
 	c, err := listing.Difference(l, r.config.Instruments.Instruments, r.config.InstrumentFile != "")
@@ -211,26 +214,6 @@ func (x *Exchange) keepInstruments() {
 	}
 }
 
-// pagedList is a router that lets requests run while it copies a long list of instruments.
-type pagedList struct{ *router.Router }
-
-// pageInstruments is how many instruments a pagedList copies at a time.
-const pageInstruments = 1000
-
-func (l pagedList) Instruments() []core.InstrumentView {
-	all := make([]core.InstrumentView, 0, l.Totals().Instruments)
-	for q := (core.InstrumentQuery{Limit: pageInstruments}); ; q.After = all[len(all)-1].Terms.Symbol {
-		page, ok := core.InstrumentPage{}, false
-		l.Query(func(_ int64, e *core.Exchange) { page, ok = e.SelectInstruments(q) })
-		if !ok { // a settlement has delisted q.After
-			return l.Router.Instruments()
-		}
-		if all = append(all, page.Views...); !page.More {
-			return all
-		}
-	}
-}
-
 // sameDay is a router that postpones a listing if a settlement has happened since the changes were computed. The changed
 // terms contain the price limits from before that settlement, and would overwrite the new ones.
 type sameDay struct {
@@ -254,7 +237,7 @@ func (l sameDay) ListInstrument(terms order.Instrument) (res core.Receipt, err e
 // follow lists and delists instruments while trading goes on. It adds what has to wait to waits.
 func (x *Exchange) follow(wanted []order.Instrument, waits *postponed) error {
 	list := sameDay{x.router, x.router.Day()}
-	c, err := listing.Difference(pagedList{x.router}, wanted, x.config.InstrumentFile != "")
+	c, err := listing.Difference(x.router, wanted, x.config.InstrumentFile != "")
 	if err != nil || !x.router.Running() {
 		return err
 	}

@@ -74,8 +74,19 @@ func (a *List) Add(account, id uint64) *Answer {
 	return added
 }
 
-// extend adds a chunk to the young generation. If that is full, it becomes the old one first.
+// extend adds a chunk to the young generation.
 func (a *List) extend() {
+	g := a.turn()
+	if len(g.spare) > 0 {
+		g.last, g.spare = g.spare[0], g.spare[1:]
+	} else {
+		g.last = new([answersChunk]Answer)
+	}
+	g.chunks = append(g.chunks, g.last)
+}
+
+// turn returns the young generation. If that is full, it becomes the old one first.
+func (a *List) turn() *generation {
 	if a.young.count == Kept {
 		a.young, a.old = generation{slots: a.old.slots, spare: slices.Clone(a.old.chunks[a.old.shared:])}, a.young
 		if a.young.slots != nil {
@@ -86,12 +97,39 @@ func (a *List) extend() {
 	if g.slots == nil {
 		g.slots = new([answersSlots]uint32)
 	}
-	if len(g.spare) > 0 {
-		g.last, g.spare = g.spare[0], g.spare[1:]
-	} else {
-		g.last = new([answersChunk]Answer)
+	return g
+}
+
+// restore adds chunk[k], after the answers before it. It shares a whole chunk instead of copying it.
+func (a *List) restore(chunk []Answer, k int) {
+	g, from := &a.young, &chunk[k]
+	if len(chunk) != answersChunk || g.count%answersChunk != uint(k) {
+		*a.Add(from.Account, from.ID) = *from
+		return
 	}
-	g.chunks = append(g.chunks, g.last)
+	if k == 0 {
+		g = a.turn()
+		g.last = (*[answersChunk]Answer)(chunk)
+		g.chunks = append(g.chunks, g.last)
+		g.shared = int32(len(g.chunks))
+	}
+	queued := &g.queue[g.count%answersQueued]
+	if g.count >= answersQueued {
+		g.index(*queued, g.count-answersQueued)
+	}
+	*queued = hashID(from.Account, from.ID)
+	prefetch.Line(unsafe.Pointer(&g.slots[*queued>>answersShift]))
+	g.count++
+}
+
+// Append adds an answer to chunks, which it cuts so that Memory.Restore need not copy them.
+func Append(chunks [][]Answer, a Answer) [][]Answer {
+	if n := len(chunks); n == 0 || len(chunks[n-1]) >= answersChunk {
+		chunks = append(chunks, make([]Answer, 0, min(n, 1)*answersChunk))
+	}
+	last := &chunks[len(chunks)-1]
+	*last = append(*last, a)
+	return chunks
 }
 
 // Chunks returns all answers, oldest first. They share memory with the exchange and must not be modified. Several
@@ -124,7 +162,7 @@ const (
 type generation struct {
 	chunks []*[answersChunk]Answer
 	last   *[answersChunk]Answer // of chunks
-	// The first shared chunks were returned by Chunks. A checkpoint may still read them, so they are never reused.
+	// The first shared chunks were restored, or returned by Chunks. A checkpoint may still read them, so they are never reused.
 	shared int32
 	spare  []*[answersChunk]Answer // of a forgotten generation
 	count  uint

@@ -204,7 +204,8 @@ func (m *Memory) Unshare() {
 // Older returns a copy.
 func (v View) Older() Older { return Older{v.spared, v.forgotten.Slice(), v.filter.Slice()} }
 
-// Restore fills a memory that has its accounts and no answers. index finds an account by its id.
+// Restore fills a memory that has its accounts and no answers. index finds an account by its id. The memory
+// shares the answers, which nobody may modify afterwards.
 func (m *Memory) Restore(recent [][]Answer, older *Older, index func(id uint64) (uint32, bool)) error {
 	if len(older.Forgotten) > len(m.members) || len(older.Filter) != 0 && len(older.Filter) != FilterBlocks {
 		return errors.New("the forgotten ids do not fit the accounts or the filter")
@@ -223,11 +224,11 @@ func (m *Memory) Restore(recent [][]Answer, older *Older, index func(id uint64) 
 			case !ok:
 				return fmt.Errorf("an answer to account %d, which is not open", a.Account)
 			case n < len(older.Spared):
-				*m.spared.Add(a.Account, a.ID) = *a
+				m.spared.restore(chunk, k)
 				m.spared.swap(s)
 				m.members[i].highest = max(m.members[i].highest, a.ID)
-			case len(older.Spared)+len(older.Forgotten) > 0:
-				*m.recent.Add(a.Account, a.ID) = *a
+			case len(older.Spared)+len(older.Forgotten) > 0 || len(m.recent.stubs) < Kept:
+				m.recent.restore(chunk, k)
 				m.count(s)
 			default: // nothing has retired yet, as in every checkpoint of release f7594b1
 				*m.Add(i, a.Account, a.ID, a.GlobalSeq) = *a

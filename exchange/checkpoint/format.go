@@ -152,6 +152,8 @@ type writer struct {
 	err   error
 	pace  func()
 	spare []*pb.Order // the messages of earlier parts, for reuse
+
+	lastAnswers *pb.Answers
 }
 
 // item counts one item of the part, and writes the part when it is full.
@@ -283,11 +285,24 @@ func (w *writer) stop(market uint32, s *order.Stop) {
 func (w *writer) answers(to **pb.Answers, chunk []answers.Answer) {
 	for i := range chunk {
 		if *to == nil {
-			*to, w.names = &pb.Answers{}, make(map[record.Symbol]uint32)
+			*to, w.names = w.emptyAnswers(), make(map[record.Symbol]uint32)
 		}
 		w.answer(*to, &chunk[i])
 		w.item()
 	}
+}
+
+// emptyAnswers returns a message without answers. The first in a part takes over the memory of the one before.
+func (w *writer) emptyAnswers() *pb.Answers {
+	if w.items > 0 || w.lastAnswers == nil {
+		w.lastAnswers = new(pb.Answers)
+	}
+	a := w.lastAnswers
+	*a = pb.Answers{
+		Account: a.Account[:0], Id: a.Id[:0], OrderId: a.OrderId[:0], Filled: a.Filled[:0], Remaining: a.Remaining[:0], Seq: a.Seq[:0], GlobalSeq: a.GlobalSeq[:0],
+		Request: a.Request[:0], Status: a.Status[:0], Terms: a.Terms[:0], Instrument: a.Instrument[:0], Turnover: a.Turnover[:0], Fees: a.Fees[:0],
+	}
+	return a
 }
 
 func (w *writer) answer(to *pb.Answers, a *answers.Answer) {
@@ -461,11 +476,11 @@ func (r *reader) answers() error {
 		if some.from == nil {
 			continue
 		}
-		decoded, err := decodeAnswers(some.from)
+		decoded, err := decodeAnswers(*some.to, some.from)
 		if err != nil {
 			return fmt.Errorf("%w: answers: %w", record.ErrCorrupt, err)
 		}
-		*some.to = append(*some.to, decoded)
+		*some.to = decoded
 	}
 	return nil
 }
@@ -559,7 +574,8 @@ func decodeAsset(name string, decimals uint32) (a order.Asset, err error) {
 	return a, err
 }
 
-func decodeAnswers(from *pb.Answers) ([]answers.Answer, error) {
+// decodeAnswers appends to decoded.
+func decodeAnswers(decoded [][]answers.Answer, from *pb.Answers) ([][]answers.Answer, error) {
 	n := len(from.Account)
 	for _, other := range []int{
 		len(from.Id), len(from.OrderId), len(from.Filled), len(from.Remaining), len(from.Seq), len(from.GlobalSeq), len(from.Request),
@@ -573,15 +589,14 @@ func decodeAnswers(from *pb.Answers) ([]answers.Answer, error) {
 	for i, name := range from.Names {
 		copy(names[i][:], name)
 	}
-	decoded := make([]answers.Answer, n)
-	for i := range decoded {
+	for i := range n {
 		if int(from.Instrument[i]) >= len(names) {
 			return nil, fmt.Errorf("instrument %d of %d", from.Instrument[i], len(names))
 		}
-		decoded[i] = answers.Answer{
+		decoded = answers.Append(decoded, answers.Answer{
 			Account: from.Account[i], ID: from.Id[i], OrderID: from.OrderId[i], Filled: from.Filled[i], Remaining: from.Remaining[i], Seq: from.Seq[i], GlobalSeq: from.GlobalSeq[i],
 			Request: record.Type(from.Request[i]), Status: uint8(from.Status[i]), Terms: from.Terms[i], Instrument: names[from.Instrument[i]], Turnover: from.Turnover[i], Fees: from.Fees[i],
-		}
+		})
 	}
 	return decoded, nil
 }

@@ -38,11 +38,11 @@ func (w *writer) older(to **pb.Older, from *answers.Older) {
 // older adds from, which may be nil.
 func (r *reader) older(to *answers.Older, from *pb.Older) error {
 	if from.GetSpared() != nil {
-		spared, err := decodeAnswers(from.Spared)
+		spared, err := decodeAnswers(to.Spared, from.Spared)
 		if err != nil {
 			return err
 		}
-		to.Spared = append(to.Spared, spared)
+		to.Spared = spared
 	}
 	for _, f := range from.GetForgotten() {
 		if int(f.Account) < len(to.Forgotten) || int(f.Account) >= len(r.s.Accounts) {

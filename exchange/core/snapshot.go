@@ -89,7 +89,9 @@ func Restore(s *Snapshot) (*Replayer, error) {
 	e := empty()
 	e.lastOrderID, e.lastTradeID, e.day, e.accounts.Seq = s.LastOrderID, s.LastTradeID, s.Day, s.AccountSeq
 	e.orders, e.trades, e.money = s.Orders, s.Trades, s.Money
-	maps.Copy(e.former, s.Former)
+	if s.Former != nil {
+		e.former = maps.Clone(s.Former)
+	}
 	for i := range s.Accounts {
 		s.Pace()
 		if err := e.open(s.Accounts[i].ID, s.Participant(i)); err != nil {

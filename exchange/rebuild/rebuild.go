@@ -77,7 +77,7 @@ func After(s *core.Snapshot) (*Rebuilder, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Rebuilder{replay: replay, order: whole.After(s.GlobalSeq), latest: s.Time, seqs: make(map[record.Symbol]*uint64, len(s.Markets)+1)}
+	b := &Rebuilder{replay: replay, order: whole.After(s.GlobalSeq), latest: s.Time, seqs: make(map[record.Symbol]*uint64, len(s.Markets)+len(s.Former)+1)}
 	for sym, seq := range s.LastSeqs() {
 		b.seqs[sym] = &seq
 	}
