@@ -1,9 +1,11 @@
 package query
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
@@ -97,28 +99,62 @@ func (f timeFunction) run(e *Engine, arguments []Vector, rows int, out bindings.
 	times, settings, results := &arguments[0], &arguments[1], writable(out)
 	var at func(int64) int64
 	var set string
-	for row := range rows {
-		if times.Null(row) || settings.Null(row) {
+	uniform := times.noNulls(rows) && settings.noNulls(rows) && settings.sameStrings(rows)
+	for row, end := 0, 0; row < rows; row = end {
+		if end = row + 1; times.Null(row) || settings.Null(row) {
 			results.setNull(row)
 			continue
 		}
-		if at == nil || set != string(settings.Bytes(row)) {
+		if at == nil || !uniform && set != string(settings.Bytes(row)) {
 			set = string(settings.Bytes(row))
 			if at, err = f.with(e, set); err != nil {
 				return err
 			}
 		}
-		// Records count nanoseconds in 64 bits. Times beyond that, such as infinity, would overflow.
-		switch n := at(min(max(At[int64](times, row), math.MinInt64/1000), math.MaxInt64/1000)); {
+		n := at(recordable(At[int64](times, row)))
+		if uniform && row%runRows == 0 && n != prune.Null {
+			run := Slice[int64](times, rows)[row:min(row+runRows, rows)]
+			if at(recordable(slices.Min(run))) == at(recordable(slices.Max(run))) {
+				end = row + len(run)
+			}
+		}
+		switch {
 		case n == prune.Null:
 			results.setNull(row)
 		case f.result == bindings.TypeDate:
-			Slice[int32](results, rows)[row] = int32(n)
+			setAll(Slice[int32](results, rows)[row:end], int32(n))
 		default:
-			Slice[int64](results, rows)[row] = n
+			setAll(Slice[int64](results, rows)[row:end], n)
 		}
 	}
 	return nil
+}
+
+// runRows is how many rows a timeFunction answers at once if their first and last time have the same result.
+const runRows = 64
+
+// recordable limits a time to those of records, which count nanoseconds in 64 bits. Others, such as infinity, would overflow.
+func recordable(micros int64) int64 { return min(max(micros, math.MinInt64/1000), math.MaxInt64/1000) }
+
+func setAll[T any](values []T, to T) {
+	for i := range values {
+		values[i] = to
+	}
+}
+
+func (v *Vector) noNulls(rows int) bool {
+	for row := 0; row < rows && v.valid != nil; row++ {
+		if v.Null(row) {
+			return false
+		}
+	}
+	return true
+}
+
+// sameStrings reports whether all rows repeat one string, as those of a constant do. It may miss equal copies.
+func (v *Vector) sameStrings(rows int) bool {
+	all := Slice[byte](v, rows*stringBytes)
+	return rows == 0 || bytes.Equal(all[stringBytes:], all[:len(all)-stringBytes])
 }
 
 // rising is prune.Context.Rising.
