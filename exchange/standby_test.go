@@ -270,3 +270,42 @@ func TestAnIdleStandbyAsksRarely(t *testing.T) {
 		t.Errorf("the shards have been silent for %v", silence)
 	}
 }
+
+// A large checkpoint is written in the background, and a takeover waits for it.
+func TestStandbyWritesALargeCheckpoint(t *testing.T) {
+	const accounts = 1 << 14
+	storage := startStorage(t, 1)
+	active, passive := testConfig(t, storage.Map()), testConfig(t, storage.Map())
+	passive.CheckpointEvery = time.Nanosecond
+	x := open(t, active)
+	drain := func() {
+		if err := x.WaitDrained(bounded(t)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for id := uint64(1); id <= accounts; id++ {
+		for x.Router().OpenAccount(id).Reason == risk.BacklogFull {
+			drain()
+		}
+	}
+	drain()
+	s := follow(t, passive)
+	caughtUp(t, s, x.Published())
+	fund := func() core.State {
+		for x.Router().Deposit(1, 1, 0).Reason == risk.BacklogFull {
+			drain()
+		}
+		return caughtUp(t, s, x.Published())
+	}
+	fund() // the standby begins a checkpoint after this record at the latest
+	want := fund()
+	y, err := s.TakeOver(bounded(t), passive)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer y.Close()
+	mustEqual(t, "the successor", want, state(t, y))
+	if y.Stats().Checkpoint.Newest == 0 {
+		t.Error("the takeover has no checkpoint")
+	}
+}

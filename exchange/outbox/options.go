@@ -32,7 +32,7 @@ type Options struct {
 	// QuotaBytes bounds the segment files together; at least AheadSegments+2
 	// of them must fit. Default 1 GiB, about 7.6 million records.
 	QuotaBytes int64
-	// AheadSegments is the number of prefaulted segments kept ready after the one being written, from 1 to AheadMax. It
+	// AheadSegments is the number of zeroed segments kept ready after the one being written, from 1 to AheadMax. It
 	// sets how far the writer gets while the file system stalls. They count towards the quota, which can still be used
 	// in full. Default: a quarter of the quota, but at least AheadMin and at most AheadMax.
 	AheadSegments int

@@ -327,6 +327,11 @@ func TestBookAndOrders(t *testing.T) {
 	if fmt.Sprint(bars) != fmt.Sprint(plain) {
 		t.Errorf("bars %v, trades %v", bars, plain)
 	}
+	// Runs of rows within a bar, across bars, and with one row that is out of order.
+	if n := one[int64](t, s, `select count(*) from (select make_timestamptz(if(range % 500 = 7, 0, range * 100000)) as t from range(9000))
+		where internal_bar_start(t, '0 60000000 UTC') is distinct from time_bucket(interval 1 minute, t)`); n > 0 {
+		t.Errorf("%d rows are in the wrong bar", n)
+	}
 	for _, period := range []string{"7 minutes", "1 day", "1 week", "1 month"} {
 		got := all(t, s, "select instrument, typeof(time), time::varchar from bars('"+period+"')")
 		want := all(t, s, "select distinct instrument, typeof(time), time_bucket(interval '"+period+"', time)::varchar as step from trades order by instrument, step")
