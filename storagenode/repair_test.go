@@ -18,6 +18,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/statemachine"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/storagenode/store"
+	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 	offline "github.com/countinghouse/countinghouse/storagenode/verify"
 )
 
@@ -144,6 +146,8 @@ func damageAt(f *os.File, place string, used, somewhere int64) error {
 	var header int64
 	if strings.HasSuffix(f.Name(), ".sst") {
 		header = used - 256 // the footer
+	} else if strings.HasSuffix(f.Name(), sharddir.ListingName) {
+		header = int64(len("countinghouse snapshot ")) - 8
 	}
 	switch place {
 	case "sector":
@@ -192,4 +196,23 @@ func TestDamageInASnapshotThatIsSentIsRepaired(t *testing.T) {
 	})
 	eventually(t, "the learner has a snapshot", func() bool { return m.ownStatus().SnapshotIndex > 0 })
 	c.same("A", last)
+}
+
+func TestDamageThatNoCopyMendsEndsInAReseed(t *testing.T) {
+	t.Parallel()
+	c, _, victim, _ := selfHealing(t)
+	view, err := victim.running.Load().replica.Read(t.Context(), true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	it, err := view.Shard.Scan(record.MustSymbol("A"), store.ScanOptions{})
+	if err != nil || !it.Next() {
+		t.Fatal(err)
+	}
+	it.Records()[0].Body[0]++ // as bad memory would
+	it.Close()
+	view.Shard.Verify(t.Context(), func(sharddir.Finding) {}, nil)
+	view.Release()
+	c.awaitLogged("the member was reseeded")
+	c.same("A", 10)
 }

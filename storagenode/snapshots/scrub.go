@@ -59,7 +59,7 @@ func (s *Store) scrub(pace func(bytes int) error, wanted func(id, name string) (
 
 func (s *Store) scrubFiles(id string, pace func(bytes int) error, wanted func(id, name string) (bool, error)) error {
 	fs := s.o.FS
-	listing, err := sharddir.ReadListing(fs, s.path(id, dataDir))
+	listing, err := s.readListing(id)
 	if err != nil {
 		return err
 	}
@@ -83,6 +83,15 @@ func (s *Store) scrubFiles(id string, pace func(bytes int) error, wanted func(id
 		}
 	}
 	return nil
+}
+
+// readListing takes an unknown version for damage, because META has a known one.
+func (s *Store) readListing(id string) (sharddir.Listing, error) {
+	listing, err := sharddir.ReadListing(s.o.FS, s.path(id, dataDir))
+	if errors.Is(err, record.ErrVersion) {
+		err = fmt.Errorf("%w: %w", record.ErrCorrupt, err)
+	}
+	return listing, err
 }
 
 func (s *Store) sameFile(a, b string) bool {

@@ -258,7 +258,7 @@ func (s *Store) MetaOf(r io.Reader) (Meta, error) {
 // change, and a store replaces its other files by renaming.
 func (s *Store) Link(id, dir string) error {
 	from := s.path(id, dataDir)
-	listing, err := sharddir.ReadListing(s.o.FS, from)
+	listing, err := s.readListing(id)
 	if err != nil {
 		return err
 	}
@@ -354,7 +354,7 @@ func (s *Store) Damage() error {
 // header returns the header of a snapshot's stream.
 func (s *Store) header(id string) (*Header, error) {
 	dir := s.path(id, dataDir)
-	listing, err := sharddir.ReadListing(s.o.FS, dir)
+	listing, err := s.readListing(id)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	released "github.com/countinghouse/countinghouse/internal/samples"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
 	"github.com/countinghouse/countinghouse/storagenode/internal/scrub"
@@ -282,5 +284,24 @@ func TestAScrubContinuesAtItsCursor(t *testing.T) {
 	}
 	if s.Damage() == nil {
 		t.Errorf("interrupted scrubs have only reached %+v", at)
+	}
+}
+
+// The first release's tables have another version, so their rebuilt files have other checksums.
+func TestStoresOfEarlierReleasesAreScrubbedAndRepaired(t *testing.T) {
+	for _, release := range []string{"715613b", "f7594b1", "155ac92"} {
+		dirs, _ := filepath.Glob(filepath.Join(released.Unpack(t, release), "s1-0", "store-*"))
+		s := mustOpen(t, vfs.Default, dirs[0], Options{Peers: func() []Peer { return nil }})
+		noError(t, scrubbed(t, s))
+		tables, _ := filepath.Glob(s.path("instruments/*/*.sst"))
+		for _, path := range tables {
+			flipBit(t, s, path, -1)
+		}
+		wantFound(t, s)
+		noError(t, s.Repair())
+		mustClose(t, s)
+		s = mustOpen(t, s.fs, s.dir, s.opts)
+		noError(t, scrubbed(t, s))
+		mustClose(t, s)
 	}
 }

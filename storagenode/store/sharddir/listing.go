@@ -87,7 +87,7 @@ func parseListing(b []byte) (Listing, error) {
 	for n := 0; lines.Scan(); n++ {
 		line := lines.Text()
 		switch {
-		case n == 0 && strings.HasPrefix(line, listingHead[:len(listingHead)-1]) && line != listingHead && checksumFits(b):
+		case n == 0 && strings.HasPrefix(line, listingHead[:len(listingHead)-1]) && line != listingHead:
 			return Listing{}, fmt.Errorf("snapshot %w: %q", record.ErrVersion, line)
 		case n == 0:
 		case n == 1:
@@ -103,12 +103,6 @@ func parseListing(b []byte) (Listing, error) {
 		return Listing{}, fmt.Errorf("%w: its lines do not match its checksum", record.ErrCorrupt)
 	}
 	return l, nil
-}
-
-// checksumFits reports whether the last line of a listing is the checksum of the others.
-func checksumFits(b []byte) bool {
-	lines := b[:max(0, len(b)-len("crc 00000000\n"))]
-	return string(b[len(lines):]) == fmt.Sprintf("crc %08x\n", crc32.Checksum(lines, record.Castagnoli))
 }
 
 // inside reports whether the path stays within the directory.
