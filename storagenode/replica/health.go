@@ -68,7 +68,7 @@ func (r *Replica) examine(behind map[string]time.Time) *health {
 	}
 	servers := f.Configuration().Servers
 	answers := r.askAll(r.ctx, servers)
-	h.answers, h.unsound = make(map[string]*storagepb.StatusResponse), needsRepair(r.BriefStatus())
+	h.answers, h.unsound = make(map[string]*storagepb.StatusResponse), r.BriefStatus().Unsound() != ""
 	var full []string
 	voters, room := 0, 0
 	for i, s := range servers {

@@ -62,10 +62,6 @@ func (p *placement) handicap(id raft.ServerID) int {
 	return cmp.Or(p.latest.Load(), new(leadrule.Round)).Handicap(string(id))
 }
 
-func needsRepair(st *storagepb.StatusResponse) bool {
-	return st.GetDamage() != "" || st.GetDoubt() != "" || st.GetRepair() != ""
-}
-
 // placer gathers the facts for leadrule.Decide during one term, and acts on its decision. It never waits for the member's
 // disk to find them.
 type placer struct {
@@ -158,7 +154,7 @@ func (p *placer) meter(id string) *leadrule.Meter {
 func (p *placer) voter(id string, st *storagepb.StatusResponse, meter *leadrule.Meter, roundTrip time.Duration) leadrule.Voter {
 	v := leadrule.Voter{ID: id, Write: leadrule.Unknown, FromWriter: p.r.placement.fromWriter(id), FromLeader: leadrule.Unknown}
 	if st.GetId() == id {
-		v.Able, v.Unsound, v.Resting, v.FromLeader = p.r.behind(id) == "", st.DiskFull || needsRepair(st), st.Resting, roundTrip
+		v.Able, v.Unsound, v.Resting, v.FromLeader = p.r.behind(id) == "", st.DiskFull || st.Unsound() != "", st.Resting, roundTrip
 		v.Write, _ = meter.Read(st.DiskWrites, time.Duration(st.DiskWriteNanos))
 	}
 	return v
