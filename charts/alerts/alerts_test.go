@@ -50,6 +50,17 @@ var examples = map[string]struct{ bad, good, says string }{
 			`countinghouse_shard_condition{namespace="b",operator="y",condition="Available"} 1x500 _x220; countinghouse_operator_working{operator="y"} 1`,
 		"No operator manages the shards in a,",
 	},
+	"CountinghouseMemberInDoubt": {`countinghouse_replica_in_doubt{pod="s1-0"} 1`, `countinghouse_replica_in_doubt 0x710 1x10`, "Member s1-0"},
+	"CountinghouseRepeatedRepairs": {
+		`countinghouse_replica_repairs_total{pod="s1-0",what="table"} 0x600 2x120; countinghouse_replica_repairs_total{pod="s1-0",what="log"} 0x600 2x120`,
+		`countinghouse_replica_repairs_total 0x600 2x120`, "Member s1-0",
+	},
+	"CountinghouseScrubOverdue": {
+		`countinghouse_replica_scrub_completed_timestamp_seconds{pod="s1-0"} 0; process_start_time_seconds{pod="s1-0"} -200000`,
+		`countinghouse_replica_scrub_completed_timestamp_seconds{pod="new"} 0; process_start_time_seconds{pod="new"} 1; ` +
+			`countinghouse_replica_scrub_completed_timestamp_seconds{pod="old"} 1; process_start_time_seconds{pod="old"} -200000; process_start_time_seconds{pod="exchange"} -200000`,
+		"Member s1-0",
+	},
 	"CountinghouseMemberDamaged": {`countinghouse_store_failed{pod="s1-0"} 1`, `countinghouse_raft_damaged 0; countinghouse_store_failed 0; countinghouse_wal_failed 0`, "Member s1-0"},
 	"CountinghouseCorruptReads":  {`countinghouse_store_corrupt_reads_total{pod="s1-0"} 0x700 1x20`, `countinghouse_store_corrupt_reads_total 3`, "Member s1-0"},
 	"CountinghouseDiskFull":      {`countinghouse_raft_disk_full{pod="s1-0"} 1`, `countinghouse_raft_disk_full 0`, "Member s1-0"},
@@ -127,6 +138,16 @@ func TestAnOutdatedStatusRaisesAnAlert(t *testing.T) {
 		`countinghouse_shard_condition{operator="x",shard="s2",condition="Outdated"} 1; countinghouse_operator_working{operator="x"} 1`)
 	if len(said) != 1 {
 		t.Errorf("raised %q, want one for the namespace", said)
+	}
+}
+
+func TestOnlyDamageThatLastsRaisesAnAlert(t *testing.T) {
+	all := chartRules(t)
+	damaged := all[slices.IndexFunc(all, func(r rule) bool { return r.Alert == "CountinghouseMemberDamaged" })]
+	for series, want := range map[string]int{"0x690 1x30": 1, "0x715 1x5": 0, "_x715 1x5": 0} {
+		if said := raised(t, &damaged, "countinghouse_raft_damaged "+series); len(said) != want {
+			t.Errorf("%s raised %q", series, said)
+		}
 	}
 }
 

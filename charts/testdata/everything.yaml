@@ -1172,7 +1172,7 @@ data:
         },
         {
           "type": "timeseries",
-          "title": "Damage, full disks",
+          "title": "Damage, doubt, full disks",
           "id": 20,
           "datasource": {
             "type": "prometheus",
@@ -1210,6 +1210,125 @@ data:
               "refId": "B",
               "expr": "countinghouse_raft_disk_full{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
               "legendFormat": "full {{pod}}"
+            },
+            {
+              "refId": "C",
+              "expr": "countinghouse_replica_in_doubt{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
+              "legendFormat": "in doubt {{pod}}"
+            }
+          ]
+        },
+        {
+          "type": "timeseries",
+          "title": "Repairs",
+          "id": 36,
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 8,
+            "x": 0,
+            "y": 58
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "short",
+              "min": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "list",
+              "placement": "bottom"
+            },
+            "tooltip": {
+              "mode": "multi"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "expr": "increase(countinghouse_replica_repairs_total{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}[1h]) > 0",
+              "legendFormat": "{{what}} {{pod}}"
+            }
+          ]
+        },
+        {
+          "type": "timeseries",
+          "title": "Age of the last scrub",
+          "id": 37,
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 8,
+            "x": 8,
+            "y": 58
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "s",
+              "min": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "list",
+              "placement": "bottom"
+            },
+            "tooltip": {
+              "mode": "multi"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "expr": "time() - (countinghouse_replica_scrub_completed_timestamp_seconds{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"} > 0)",
+              "legendFormat": "{{pod}}"
+            }
+          ]
+        },
+        {
+          "type": "timeseries",
+          "title": "Scrubbing",
+          "id": 38,
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 8,
+            "x": 16,
+            "y": 58
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "Bps",
+              "min": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "list",
+              "placement": "bottom"
+            },
+            "tooltip": {
+              "mode": "multi"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "expr": "rate(countinghouse_replica_scrubbed_bytes_total{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}[5m])",
+              "legendFormat": "{{pod}}"
             }
           ]
         },
@@ -1220,7 +1339,7 @@ data:
             "h": 1,
             "w": 24,
             "x": 0,
-            "y": 58
+            "y": 66
           },
           "collapsed": false,
           "panels": [],
@@ -1238,7 +1357,7 @@ data:
             "h": 8,
             "w": 12,
             "x": 0,
-            "y": 59
+            "y": 67
           },
           "fieldConfig": {
             "defaults": {
@@ -1276,7 +1395,7 @@ data:
             "h": 8,
             "w": 12,
             "x": 12,
-            "y": 59
+            "y": 67
           },
           "fieldConfig": {
             "defaults": {
@@ -1309,7 +1428,7 @@ data:
             "h": 1,
             "w": 24,
             "x": 0,
-            "y": 67
+            "y": 75
           },
           "collapsed": false,
           "panels": [],
@@ -1327,7 +1446,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 0,
-            "y": 68
+            "y": 76
           },
           "fieldConfig": {
             "defaults": {
@@ -1365,7 +1484,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 8,
-            "y": 68
+            "y": 76
           },
           "fieldConfig": {
             "defaults": {
@@ -1403,7 +1522,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 16,
-            "y": 68
+            "y": 76
           },
           "fieldConfig": {
             "defaults": {
@@ -1446,7 +1565,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 0,
-            "y": 76
+            "y": 84
           },
           "fieldConfig": {
             "defaults": {
@@ -1489,7 +1608,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 8,
-            "y": 76
+            "y": 84
           },
           "fieldConfig": {
             "defaults": {
@@ -1527,7 +1646,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 16,
-            "y": 76
+            "y": 84
           },
           "fieldConfig": {
             "defaults": {
@@ -2955,11 +3074,36 @@ spec:
             summary: No operator manages the shards in {{ $labels.namespace }}, and their status is outdated.
             runbook: docs/alerts.md#countinghouseoperatorsilent
         - alert: CountinghouseMemberDamaged
-          expr: countinghouse_raft_damaged == 1 or countinghouse_store_failed == 1 or countinghouse_wal_failed == 1
+          expr: >-
+            (min_over_time(countinghouse_raft_damaged[5m]) == 1 and countinghouse_raft_damaged offset 5m == 1)
+            or countinghouse_store_failed == 1 or countinghouse_wal_failed == 1
           labels: {severity: critical}
           annotations:
-            summary: Member {{ $labels.pod }} has found damage in its data, or its disk has failed.
+            summary: Member {{ $labels.pod }} has not repaired its damage in 5 minutes, or its disk has failed.
             runbook: docs/alerts.md#countinghousememberdamaged
+        - alert: CountinghouseMemberInDoubt
+          expr: countinghouse_replica_in_doubt == 1
+          for: 10m
+          labels: {severity: warning}
+          annotations:
+            summary: Member {{ $labels.pod }} may lack entries that it has acknowledged, and its vote is restricted.
+            runbook: docs/alerts.md#countinghousememberindoubt
+        - alert: CountinghouseRepeatedRepairs
+          expr: sum without (what) (increase(countinghouse_replica_repairs_total[1d])) > 3
+          labels: {severity: warning}
+          annotations:
+            summary: Member {{ $labels.pod }} repairs its files again and again, so its disk may be failing.
+            runbook: docs/alerts.md#countinghouserepeatedrepairs
+        # Before the first pass, the time counts from the member's start.
+        - alert: CountinghouseScrubOverdue
+          expr: >-
+            time() - (countinghouse_replica_scrub_completed_timestamp_seconds != 0
+            or process_start_time_seconds and countinghouse_replica_scrub_completed_timestamp_seconds) > 2 * 86400
+          for: 15m
+          labels: {severity: warning}
+          annotations:
+            summary: Member {{ $labels.pod }} has not read all its files for two days, so damage may go unnoticed.
+            runbook: docs/alerts.md#countinghousescruboverdue
         - alert: CountinghouseCorruptReads
           expr: increase(countinghouse_store_corrupt_reads_total[15m]) > 0
           labels: {severity: warning}

@@ -39,11 +39,36 @@ groups:
           summary: No operator manages the shards in {{ $labels.namespace }}, and their status is outdated.
           runbook: docs/alerts.md#countinghouseoperatorsilent
       - alert: CountinghouseMemberDamaged
-        expr: countinghouse_raft_damaged == 1 or countinghouse_store_failed == 1 or countinghouse_wal_failed == 1
+        expr: >-
+          (min_over_time(countinghouse_raft_damaged[5m]) == 1 and countinghouse_raft_damaged offset 5m == 1)
+          or countinghouse_store_failed == 1 or countinghouse_wal_failed == 1
         labels: {severity: critical}
         annotations:
-          summary: Member {{ $labels.pod }} has found damage in its data, or its disk has failed.
+          summary: Member {{ $labels.pod }} has not repaired its damage in 5 minutes, or its disk has failed.
           runbook: docs/alerts.md#countinghousememberdamaged
+      - alert: CountinghouseMemberInDoubt
+        expr: countinghouse_replica_in_doubt == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Member {{ $labels.pod }} may lack entries that it has acknowledged, and its vote is restricted.
+          runbook: docs/alerts.md#countinghousememberindoubt
+      - alert: CountinghouseRepeatedRepairs
+        expr: sum without (what) (increase(countinghouse_replica_repairs_total[1d])) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: Member {{ $labels.pod }} repairs its files again and again, so its disk may be failing.
+          runbook: docs/alerts.md#countinghouserepeatedrepairs
+      # Before the first pass, the time counts from the member's start.
+      - alert: CountinghouseScrubOverdue
+        expr: >-
+          time() - (countinghouse_replica_scrub_completed_timestamp_seconds != 0
+          or process_start_time_seconds and countinghouse_replica_scrub_completed_timestamp_seconds) > 2 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Member {{ $labels.pod }} has not read all its files for two days, so damage may go unnoticed.
+          runbook: docs/alerts.md#countinghousescruboverdue
       - alert: CountinghouseCorruptReads
         expr: increase(countinghouse_store_corrupt_reads_total[15m]) > 0
         labels: {severity: warning}
