@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/internal/sidecar"
+	"github.com/countinghouse/countinghouse/lab/torture"
 	"github.com/countinghouse/countinghouse/version"
 )
 
@@ -44,7 +45,7 @@ func newRoot() *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	root.PersistentFlags().VarP(&s.format, "output", "o", `"table" for people, "json" for machines`)
-	root.AddCommand(newTorture(s))
+	root.AddCommand(newTorture(s), torture.Node())
 	root.AddCommand(newScan(s), newGet(s), newTail(s), newStats(s), newVerify(s), newRecover(s), newCluster(s), newDemo(s), newReplay(s), newRestore(), newHandover(s), newTakeover(s), newRestartCheck(s), newYear(s), newProbe(s), subscribercmd.Command(), newPlayground(s), instruments.Command(&s.format), participants.Command(&s.format))
 	root.AddCommand(newJournal(s), newAssign(s), newMove(s), newReplaceMember(s), newLake())
 	root.AddCommand(sidecar.Command(&s.format))

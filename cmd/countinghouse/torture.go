@@ -39,6 +39,7 @@ func newTorture(s *settings) *cobra.Command {
 		Long: "Starts storage nodes as processes of their own, behind proxies on loopback addresses. Writers append and\n" +
 			"readers read while nodes are killed (one, several, all), halted, restarted and replaced, leadership is moved,\n" +
 			"and the links between nodes and clients are delayed, slowed, cut and silenced in one direction or both.\n" +
+			"One member of a shard at a time gets a flipped bit, an old copy of its directory, slow syncs or silent links.\n" +
 			"Two exchanges take orders meanwhile, of which one stands by; they are killed, halted and cut off, too.\n" +
 			"Whole shards go down as well. While the instruments' shard is down, durable orders and a takeover must go on.\n" +
 			"Then all faults are healed, all nodes are killed and started once more, and every record is read back from\n" +
@@ -93,7 +94,7 @@ func (s *settings) torture(cmd *cobra.Command, f *tortureFlags) error {
 	if err != nil {
 		return err
 	}
-	command, err := ownCommand("node")
+	command, err := ownCommand(torture.Node().Name())
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,11 @@
 // Whole shards are killed or paused too. With exchanges, the first fault kills the active one while the shard of the
 // traded instrument is down: orders must become durable again before that shard returns.
 //
-// The clients and their checks are in lab/workload. At the end all faults are healed, all
+// One member of a shard at a time is alive and wrong: it has a flipped bit in any of its files, starts from an old copy of its
+// directory, syncs slowly, or has silent links to the clients. It must heal without help.
+//
+// The clients keep a ledger of what was answered as durable; see lab/workload and lab/takeover.
+// At the end all faults are healed, all
 // nodes are killed and restarted, and every record is read from every replica.
 //
 // The seed determines the plan of faults, the sizes of batches and the choices of the

@@ -30,7 +30,7 @@ type fault struct {
 }
 
 // kindsOfFaults must keep its order, because the plan of a seed depends on it.
-var kindsOfFaults = []fault{
+var kindsOfFaults = append([]fault{
 	{"kill_one", 8, (*incident).killOne},
 	{"kill_leader", 8, (*incident).killLeader},
 	{"kill_several", 3, (*incident).killSeveral},
@@ -59,6 +59,15 @@ var kindsOfFaults = []fault{
 	{"kill_shard", 4, (*incident).killShard},
 	{"pause_shard", 3, (*incident).pauseShard},
 	firstWithExchanges,
+}, badMembers...)
+
+// badMembers leave a member alive and wrong. A shard has one of them at a time.
+var badMembers = []fault{
+	{"flip_running", 7, (*incident).flipRunning},
+	{"flip_stopped", 7, (*incident).flipStopped},
+	{"old_copy", 5, (*incident).oldCopy},
+	{"slow_sync", 5, (*incident).slowSync},
+	{"silent_link", 5, (*incident).silentLink},
 }
 
 // firstWithExchanges begins each run that has exchanges, however short.

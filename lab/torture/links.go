@@ -148,3 +148,27 @@ func (in *incident) clientCutOff(ctx context.Context) bool {
 	}
 	return in.impose(ctx, blackhole, links...)
 }
+
+// silentLink silences the links between a leader and all clients, in one direction or both, while the members still reach
+// each other. At the journal's leader it lasts until orders are durable again.
+func (in *incident) silentLink(ctx context.Context) bool {
+	if !in.s.replacing.TryLock() {
+		return false
+	}
+	defer in.s.replacing.Unlock()
+	m, ok := in.t.leader(ctx, in.s)
+	if !ok {
+		m = in.anyMember() // it may lead next
+	}
+	way := in.random.IntN(3)
+	links := around(m.ID, in.t.hosts, way != 0, way != 1)
+	in.event("%v", links)
+	defer in.event("lifted")
+	defer in.t.net.Impose(blackhole, links...)()
+	if sleep.For(ctx, in.between(lastingMin, lastingMax)) && in.s.name == exchangeShard && in.t.Replicas > 1 {
+		if _, err := in.t.exchanges.AwaitDurable(ctx); ctx.Err() == nil {
+			return in.worked(err)
+		}
+	}
+	return true
+}

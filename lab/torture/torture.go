@@ -27,7 +27,7 @@ type Config struct {
 	Shards      int           // at least 1
 	Replicas    int           // of each shard: 1, 3, 5 or 7
 	Rate        int           // target of all writers together, in records per second
-	NodeCommand []string      // program and first arguments of a storage node
+	NodeCommand []string      // program and first arguments of a storage node; slow syncs need Node
 	// Exchange is the program and the first arguments of an exchange. If it is set, two of
 	// them run as well, with two shards of their own and clients that trade.
 	Exchange []string
@@ -85,7 +85,7 @@ type torture struct {
 // shard is one Raft group in the run.
 type shard struct {
 	name      string
-	replacing sync.Mutex    // held while the membership changes, or all members are down
+	replacing sync.Mutex    // held while the membership changes, a member is bad, or all members are down
 	ids       atomic.Uint64 // number of members so far, including former ones
 }
 

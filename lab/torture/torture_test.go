@@ -12,7 +12,6 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/command"
 	"github.com/countinghouse/countinghouse/internal/program"
-	"github.com/countinghouse/countinghouse/storagenode/node"
 )
 
 // The test binary also serves as a storage node and as an exchange.
@@ -20,7 +19,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 {
 		switch os.Args[1] {
 		case "node":
-			os.Exit(node.Execute(context.Background(), os.Args[2:]))
+			os.Exit(program.Run(context.Background(), Node(), os.Args[2:], os.Stdout, os.Stderr))
 		case "exchange":
 			os.Exit(program.Run(context.Background(), command.New(), os.Args[2:], os.Stdout, os.Stderr))
 		}
