@@ -33,7 +33,7 @@ LDFLAGS   := -ldflags "$(STAMP)"
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-demo: ## trade on one machine while a storage leader, a shard and an exchange are killed, and prove that nothing durable was lost
+demo: ## trade on one machine while a storage leader, a shard and an exchange are killed and a bit is flipped, and prove that nothing durable was lost
 	$(GO) build $(LDFLAGS) -o $(BIN)/ ./cmd/countinghouse
 	@$(BIN)/countinghouse demo $(DEMO_ARGS)
 

@@ -44,7 +44,8 @@ func newDemo(s *settings) *cobra.Command {
 			"IH2501 in this process, and puts seeded order flow through it. Half-way it kills the leader of the first\n" +
 			"shard with SIGKILL, and starts it again later. Then two exchanges go on as processes. It kills all members of\n" +
 			"the traded instrument's shard, and then the exchange that takes orders: durable orders must go on, and the shard\n" +
-			"must catch up. At the end it reads everything back from every replica, compares the replicas byte by\n" +
+			"must catch up. It flips a bit in a leader's table: a read must return the right record, and the member must\n" +
+			"repair itself. At the end it reads everything back from every replica, compares the replicas byte by\n" +
 			"byte, rebuilds the exchange from the store, and compares books and accounts. A page shows it all.\n" +
 			"It exits with 1 if anything was lost, doubled or differs.",
 		Args: cobra.NoArgs,
@@ -65,7 +66,7 @@ func newDemo(s *settings) *cobra.Command {
 	cmd.Flags().IntVar(&f.shards, "shards-count", 2, "`number` of shards")
 	cmd.Flags().IntVar(&f.replicas, "replicas", 3, "storage nodes in each shard: 1, 3, 5 or 7")
 	cmd.Flags().StringVar(&f.keep, "data-dir", "", "keep all data in this `directory`, which must be empty (default: a temporary one that is removed)")
-	cmd.Flags().BoolVar(&f.noKill, "no-kill", false, "kill nothing")
+	cmd.Flags().BoolVar(&f.noKill, "no-kill", false, "kill and damage nothing")
 	cmd.Flags().BoolVar(&f.watch, "watch", false, "afterwards go on trading, with a page that shows it, until Ctrl-C")
 	return cmd
 }
@@ -119,7 +120,7 @@ func (s *settings) demo(cmd *cobra.Command, f demoFlags) error {
 	p := s.printer(cmd)
 	config := trial.Config{
 		Seed: f.seed, Cluster: "demo", Instruments: set, Flow: flow,
-		Shards: spread(namesOf(set), f.shards, f.replicas), KillLeader: !f.noKill,
+		Shards: spread(namesOf(set), f.shards, f.replicas), KillLeader: !f.noKill, FlipBit: !f.noKill,
 	}
 	if f.watch {
 		dir, remove, err := trialDir(f.keep)
@@ -211,6 +212,9 @@ func printReport(p *output.Printer, r *trial.Report) {
 		}
 		p.Line("orders lost with the exchange: %s of %s that were answered as durable, %s of %s others",
 			verdictCount(p, r.DurableLost), output.Count(r.Durable), output.Count(r.Lost), output.Count(r.Others))
+	}
+	if f := r.Flip; f != nil {
+		p.Line("a bit was flipped on the disk of %s; a read returned the right record, and the file was repaired after %.0f ms", f.Member, f.RepairMS)
 	}
 	p.Line("\norder latency, from call to return in this process")
 	p.Table([]string{"", "requests", "p50", "p99", "p99.9", "max"}, [][]string{

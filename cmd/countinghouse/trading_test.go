@@ -39,7 +39,10 @@ func TestDemo(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, progress)
 	}
-	got := checkReport(t, out, "shard_outage")
+	got := checkReport(t, out, "shard_outage", "flipped_bit")
+	if flip, _ := got["flipped_bit"].(map[string]any); flip == nil || flip["repaired"] == "" || flip["repair_ms"] == 0.0 {
+		t.Errorf("no bit was flipped and repaired: %s", out)
+	}
 	if got["seed"] != 42.0 || got["trades"] == 0.0 || got["failover_ms"] == 0.0 || !strings.Contains(progress, "watch it on http://127.0.0.1:") || !strings.Contains(progress, "with SIGKILL") {
 		t.Errorf("%s\n%s", out, progress)
 	}

@@ -23,6 +23,11 @@ func (t *trial) prove(ctx context.Context, last ended) error {
 	if err := t.awaitReplicas(ctx); err != nil {
 		return err
 	}
+	if t.FlipBit {
+		if err := t.flipAndRepair(ctx); err != nil {
+			return fmt.Errorf("flipped bit: %w", err)
+		}
+	}
 	if err := t.audit(ctx); err != nil {
 		return err
 	}

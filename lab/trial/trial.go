@@ -51,6 +51,7 @@ type Config struct {
 	// Gateway is the program and the first arguments of a gateway, whose page shows the trial; nil for none.
 	Gateway    []string
 	KillLeader bool // kill the first shard's leader after half of the flow, restart it after three quarters
+	FlipBit    bool // after trading, damage a table of one member and wait for its repair
 	Delivery   subscriber.Options
 	QuotaBytes int64        // size limit of the outbox; 0 for the default
 	Clock      func() int64 // Unix nanoseconds; nil for the system's clock
@@ -80,6 +81,7 @@ type Report struct {
 	FailoverMS       float64       `json:"failover_ms"`
 	Killed           string        `json:"killed,omitempty"`
 	*takeover.Report               // nil if no exchange was killed
+	Flip             *Flip         `json:"flipped_bit,omitempty"`
 	LagMax           uint64        `json:"lag_records_max"`
 	BytesCompared    uint64        `json:"bytes_compared"`
 	Identical        bool          `json:"replicas_identical"`
