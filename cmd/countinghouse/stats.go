@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -35,9 +36,10 @@ func newStats(s *settings) *cobra.Command {
 	var t target
 	var exchanges []string
 	cmd := &cobra.Command{
-		Use:   "stats",
-		Short: "Show each shard's leader, members and streams, and the roles of exchanges",
-		Args:  cobra.NoArgs,
+		Use:     "stats",
+		Aliases: []string{"status"},
+		Short:   "Show each shard's leader, members and streams, and the roles of exchanges",
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := t.connect()
 			if err != nil {
@@ -164,13 +166,13 @@ func printStats(p *output.Printer, all []memberStats) {
 	var members, held [][]string
 	for _, m := range all {
 		if m.Status == nil {
-			members = append(members, []string{m.Shard, m.Member, m.Address, p.Bad("down"), "", "", "", ""})
+			members = append(members, []string{m.Shard, m.Member, m.Address, p.Bad("down"), "", "", "", "", ""})
 			continue
 		}
 		st := m.Status
 		members = append(members, []string{
 			m.Shard, m.Member, m.Address, stateOf(p, st), output.Count(st.Term),
-			output.Count(st.AppliedIndex), output.Count(st.LastIndex), output.Bytes(st.DiskFreeBytes),
+			output.Count(st.AppliedIndex), output.Count(st.LastIndex), output.Bytes(st.DiskFreeBytes), ago(st, st.ScrubbedUnixNanos),
 		})
 		for _, i := range m.Instruments {
 			held = append(held, []string{
@@ -179,10 +181,42 @@ func printStats(p *output.Printer, all []memberStats) {
 			})
 		}
 	}
-	p.Table([]string{"shard", "member", "address", "state", "term", "applied", "log", "free"}, members)
+	p.Table([]string{"shard", "member", "address", "state", "term", "applied", "log", "free", "scrubbed"}, members)
+	printHealing(p, all)
 	slices.SortStableFunc(held, func(a, b []string) int { return strings.Compare(a[0], b[0]) })
 	p.Line("")
 	p.Table([]string{"instrument", "member", "first", "last", "in memory", "in tables", "tables", "epoch", "chain"}, held)
+}
+
+// ago says how long ago something happened on a member, by the member's clock.
+func ago(st *storagepb.StatusResponse, unixNanos int64) string {
+	if unixNanos == 0 {
+		return "-"
+	}
+	return time.Duration(max(st.ClockUnixNanos-unixNanos, 0)).Round(time.Second).String() + " ago"
+}
+
+// printHealing prints the members' damage, doubt and repairs, and what to do about a shard that waits because of them.
+func printHealing(p *output.Printer, all []memberStats) {
+	var waiting []string
+	for _, m := range all {
+		st := m.Status
+		for _, a := range [][2]string{{"DAMAGED", st.GetDamage()}, {"IN DOUBT", st.GetDoubt()}, {"REPAIRING", st.GetRepair()}} {
+			if a[1] != "" {
+				p.Line("%s %s: %s", p.Bad(a[0]), m.Member, a[1])
+			}
+		}
+		if st.GetRepaired() != "" {
+			p.Line("%s was repaired %s: %s", m.Member, ago(st, st.RepairedUnixNanos), st.Repaired)
+		}
+		led := slices.ContainsFunc(all, func(o memberStats) bool { return o.Shard == m.Shard && o.Status.GetLeaderId() != "" })
+		if st.Unsound() != "" && !led {
+			waiting = append(waiting, m.Shard)
+		}
+	}
+	for _, shard := range slices.Compact(waiting) {
+		p.Line("shard %s waits for a leader: start its other members. If one is gone for good, stop the rest and run countinghouse recover", shard)
+	}
 }
 
 // stateOf prints a member's state, any damage, and the progress of an incoming snapshot.

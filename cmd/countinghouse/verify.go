@@ -55,7 +55,7 @@ func newVerify(s *settings) *cobra.Command {
 			"of a running node are not looked at. With --records, too, it reads every record of every replica, compares\n" +
 			"them byte by byte, and checks that each global sequence number from 1 on occurs exactly once.\n" +
 			"That is for a cluster that nobody writes to.\n\n" +
-			"It changes nothing, and exits with 1 when anything is damaged.",
+			"It changes nothing, but a running member repairs the damage that it finds. It exits with 1 when anything is damaged.",
 		Example: "  countinghouse verify data/s1-0 data/s1-1\n  countinghouse verify data/outbox\n  countinghouse verify --shards shards.yaml --records",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if (len(args) == 0) == (t.shards == "") {

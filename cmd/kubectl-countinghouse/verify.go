@@ -25,7 +25,7 @@ func newVerify(s *settings) *cobra.Command {
 		Long: "Have every member, or one, re-read its store: manifests, tables and records in memory, their checksums,\n" +
 			"sequence numbers and chained hashes. If all members answer, and none is named, it then compares epoch, last\n" +
 			"number and chained hash of every stream between them. Log, vote and snapshots are not looked at.\n\n" +
-			"It changes nothing. Exits with 1 if anything is damaged or differs, with 3 if something could not be checked.",
+			"Members repair the damage that they find.\nExits with 1 if anything is damaged or differs, with 3 if something could not be checked.",
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			sess, err := s.connect(s)
