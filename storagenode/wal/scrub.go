@@ -105,12 +105,7 @@ func (c *scrubber) read(path string, from, to int64) ([]byte, error) {
 	if len(c.buf) < size {
 		c.buf = directio.Buffer(size)
 	}
-	mode := directio.NewWriter(f) // it holds for reads too
-	n, err := f.ReadAt(c.buf[:size], begin)
-	if int64(n) < to-begin && errors.Is(err, unix.EINVAL) {
-		mode.Leave()
-		n, err = f.ReadAt(c.buf[:size], begin)
-	}
+	n, err := directio.Uncached(f).ReadAt(c.buf[:size], begin)
 	if int64(n) < to-begin {
 		return nil, fmt.Errorf("read at offset %d: %w", from, err)
 	}
