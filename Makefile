@@ -88,7 +88,7 @@ check: chart compat ## formatting, lint (which vets), the chart, compatibility, 
 	$(GO) -C charts/alerts vet ./...
 	cd bench && $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
 	$(MAKE) --no-print-directory generate
-	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml gateways/fix/internal/standard/fix44.txt api config $(CHART)/files $(CHART)/crds docs/metrics.md docs/flags.md docs/instrumentshard.md docs/performance.md docs/performance.svg bench/RESULTS.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
+	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml gateways/fix/internal/standard/fix44.txt api config $(CHART)/files $(CHART)/crds docs/metrics.md docs/flags.md docs/instrumentshard.md docs/performance.md docs/performance.svg 'docs/latency-*.svg' bench/RESULTS.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
 
 .PHONY: compat compat-add
 compat: ## check Go API, protobuf, HTTP routes, flags, CRD and chart values against the releases (needs the git history)

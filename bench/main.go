@@ -38,7 +38,7 @@ import (
 )
 
 // suites in the order in which they run.
-var suites = []measure.Suite{path.Suite(), handoff.Suite(), orders.Suite(), ingest.Suite(), reads.Suite(), recovery.Suite(), growth.Suite(), lake.Suite(), waiting.Suite()}
+var suites = []measure.Suite{path.SteadySuite(), path.Suite(), handoff.Suite(), orders.Suite(), ingest.Suite(), reads.Suite(), recovery.Suite(), growth.Suite(), lake.Suite(), waiting.Suite()}
 
 func main() {
 	for _, runChild := range []func() (was bool, err error){handoff.RunReaderChild, lake.RunExporterChild, path.RunNATSChild} {
@@ -139,8 +139,11 @@ func (o *options) runAll(ctx context.Context, chosen []measure.Suite, stdout, st
 		if err := r.Print(stdout); err != nil {
 			return err
 		}
-		if s.Name == results.PathSuite {
+		switch s.Name {
+		case results.PathSuite:
 			fmt.Fprint(stdout, "\n", results.Ratios(&r))
+		case results.SteadySuite:
+			fmt.Fprint(stdout, "\n", results.Aims(&r))
 		}
 		reports = append(reports, r)
 		if !o.quick {
@@ -155,11 +158,16 @@ func (o *options) runAll(ctx context.Context, chosen []measure.Suite, stdout, st
 	return o.draw(stderr)
 }
 
-// draw writes the documentation's chart, once all suites in it have been measured.
+// draw writes the documentation's plots, and its chart once all suites in it have been measured.
 func (o *options) draw(stderr io.Writer) error {
 	reports, err := results.Load(o.out)
 	if err != nil {
 		return err
+	}
+	for _, p := range results.Plots(reports...) {
+		if err := p.Save(o.out); err != nil {
+			return err
+		}
 	}
 	var svg bytes.Buffer
 	err = picture.Draw(&svg, reports)

@@ -11,26 +11,36 @@ import (
 
 const module = "github.com/countinghouse/countinghouse"
 
-// built is the directory of the program, once build has made it.
+// built is the directory of the programs, once there is one.
 var built string
 
-var build = sync.OnceValues(func() (program string, err error) {
-	if program = os.Getenv("BENCH_PROGRAM"); program != "" {
+var (
+	buildDir = sync.OnceValue(func() (err error) {
+		built, err = os.MkdirTemp("", "bench-program-")
+		return err
+	})
+	build         = sync.OnceValues(func() (string, error) { return buildProgram("BENCH_PROGRAM", ".", "countinghouse") })
+	buildExporter = sync.OnceValues(func() (string, error) { return buildProgram("BENCH_EXPORTER", "lake", "exporter") })
+)
+
+// buildProgram builds a program of the module in a folder of the repository, unless the variable names one.
+func buildProgram(variable, folder, name string) (program string, err error) {
+	if program = os.Getenv(variable); program != "" {
 		return program, nil
 	}
 	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", module).Output()
 	if err != nil {
 		return "", fmt.Errorf("finding the source of countinghouse: %w: run the benchmarks with make bench", err)
 	}
-	if built, err = os.MkdirTemp("", "bench-program-"); err != nil {
+	if err := buildDir(); err != nil {
 		return "", err
 	}
-	program = filepath.Join(built, "countinghouse")
-	if out, err := exec.Command("go", "-C", strings.TrimSpace(string(root)), "build", "-o", program, "./cmd/countinghouse").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("building countinghouse: %w: %s", err, out)
+	program = filepath.Join(built, name)
+	if out, err := exec.Command("go", "-C", filepath.Join(strings.TrimSpace(string(root)), folder), "build", "-o", program, "./cmd/"+name).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("building %s: %w: %s", name, err, out)
 	}
 	return program, nil
-})
+}
 
 // Command returns the command line that runs countinghouse with args. The first call builds the program, for which the
 // working directory must be in the repository, unless BENCH_PROGRAM names one. It is safe for concurrent use.
@@ -42,7 +52,13 @@ func Command(args ...string) ([]string, error) {
 	return append([]string{program}, args...), err
 }
 
-// Cleanup removes the program that Command has built. Call it last.
+// Exporter is Command for the exporter, which BENCH_EXPORTER may name.
+func Exporter(args ...string) ([]string, error) {
+	program, err := buildExporter()
+	return append([]string{program}, args...), err
+}
+
+// Cleanup removes the programs that were built. Call it last.
 func Cleanup() {
 	_ = os.RemoveAll(built) // at worst a temporary file stays
 }

@@ -24,8 +24,6 @@ type sizes struct {
 	atRate    int           // maximum at each fixed rate; a run also ends after one second
 	rates     map[int][]int // requests per second, by the number of instruments
 	calls     callSizes
-	// standbyRate is the orders per second in the case with a standby exchange; 0 skips that case.
-	standbyRate int
 }
 
 func run(ctx context.Context, b *measure.Bench) error {
@@ -39,9 +37,7 @@ func run(ctx context.Context, b *measure.Bench) error {
 			unaryCallers: []int{1, 64}, sessionWindows: []int{1, 256},
 		},
 	}
-	s.standbyRate = 1000
 	if b.Quick {
-		s.standbyRate = 0
 		s.rates = map[int][]int{3: {1_000_000}}
 		s.calls.unaryRates, s.calls.sessionRates = []int{1_000}, nil
 		s.calls.unaryCallers, s.calls.sessionWindows = nil, []int{256}
@@ -67,17 +63,8 @@ func runSized(ctx context.Context, b *measure.Bench, s sizes) error {
 	if err := compareEquities(ctx, b, s); err != nil {
 		return err
 	}
-	if err := compareCalls(ctx, b, s.calls); err != nil {
-		return err
-	}
-	if s.standbyRate == 0 {
-		return nil
-	}
-	return compareStandby(ctx, b, s.standbyRate, standbySeconds)
+	return compareCalls(ctx, b, s.calls)
 }
-
-// standbySeconds are enough for several checkpoints.
-const standbySeconds = 5
 
 const (
 	exchangeNote    = "records in the outbox, which a reader empties"

@@ -17,6 +17,7 @@ func (v *venue) crossing() *pb.SubmitRequest {
 	if rand.IntN(2) == 0 {
 		o.Account, o.Side = seller, pb.Side_SIDE_SELL
 	}
+	o.Account += 2 * uint64(rand.IntN(v.traders+1))
 	return o
 }
 
@@ -28,13 +29,36 @@ func (v *venue) unmatched() *pb.SubmitRequest {
 	}
 }
 
-func (v *venue) session(next func() *pb.SubmitRequest, durable bool) func(context.Context) (*connection, error) {
+// A target is one exchange of a pair, by its role.
+type target int
+
+const (
+	activeExchange target = iota
+	standbyExchange
+)
+
+func (v *venue) entry(at target) pb.OrderEntryClient {
+	return pb.NewOrderEntryClient(v.trading[v.active^int(at)])
+}
+
+func checkAnswer(r *pb.OrderResponse, durable bool) error {
+	if r.RejectReason != "" || durable && !r.Durable {
+		return fmt.Errorf("the exchange answers %v", r)
+	}
+	return nil
+}
+
+func (v *venue) session(next func() *pb.SubmitRequest, durable bool) connector {
+	return v.sessionAt(activeExchange, next, durable)
+}
+
+func (v *venue) sessionAt(at target, next func() *pb.SubmitRequest, durable bool) connector {
 	return func(ctx context.Context) (*connection, error) {
 		roles, err := v.roles(ctx)
 		if err != nil {
 			return nil, err
 		}
-		session, err := pb.NewOrderEntryClient(v.Conns[0]).Session(ctx)
+		session, err := v.entry(at).Session(ctx)
 		var last uint64
 		return &connection{
 			send: func(id int) error {
@@ -47,15 +71,13 @@ func (v *venue) session(next func() *pb.SubmitRequest, durable bool) func(contex
 				if err != nil {
 					return 0, err
 				}
-				if r := answer.Response; r.RejectReason != "" || durable && !r.Durable {
-					return 0, fmt.Errorf("the exchange answers %v", r)
-				}
 				last = max(last, answer.Response.GlobalSeq)
-				return int(answer.RequestId), nil
+				return int(answer.RequestId), checkAnswer(answer.Response, durable)
 			},
-			drain: func() error { return v.awaitShards(ctx, last) },
-			close: func() { _ = session.CloseSend() },
-			roles: roles,
+			drain:    func() error { return v.awaitShards(ctx, last) },
+			close:    func() { _ = session.CloseSend() },
+			roles:    roles,
+			counters: func() (map[string]float64, error) { return v.upkeep(ctx) },
 		}, err
 	}
 }

@@ -1,6 +1,7 @@
 package path
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"time"
@@ -8,7 +9,8 @@ import (
 	"github.com/countinghouse/countinghouse/bench/measure"
 )
 
-// A connection is a client of one system. One goroutine uses it. Its calls fail once the context that opened it ends.
+// A connection is a client of one system. One goroutine may send while another receives, except through a gateway.
+// Its calls fail once the context that opened it ends.
 type connection struct {
 	// send sends an order. The ids count from 1.
 	send func(id int) error
@@ -18,19 +20,31 @@ type connection struct {
 	drain func() error
 	close func()
 	roles map[int]string // of the system's processes, by pid
+	// counters, if set, returns further figures that only rise.
+	counters func() (map[string]float64, error)
+	// plain, if set, takes half of a load with windows.
+	plain *connection
 
 	sent int
 }
 
-// A load keeps a number of orders in flight. With one order its figure is the latency, otherwise the rate.
+type connector func(context.Context) (*connection, error)
+
+// A load keeps a number of orders in flight, or offers a rate. With a rate or one order its figure is the latency,
+// otherwise the rate.
 type load struct {
 	name      string
 	window    int
 	sustained bool // it runs twice as long, and the time to drain the backlog counts
+	times     int  // if not 0, it runs so many times as long
+
+	rate    func() int // orders a second, in place of window
+	windows int        // parts of the run whose latencies are kept
+	needs   *trial     // must have run before rate is called
 }
 
 func (l *load) asCase() measure.Case {
-	if l.window == 1 {
+	if l.window == 1 || l.rate != nil {
 		return measure.Case{Name: l.name, Unit: "ns", LowerIsBetter: true}
 	}
 	return measure.Case{Name: l.name, Unit: "orders/s"}
@@ -43,27 +57,42 @@ func (l *load) measure(c *connection, length time.Duration) (s measure.Sample, e
 	case l.sustained:
 		length *= 2
 	}
-	if _, _, err := l.drive(c, length/4); err != nil {
+	if _, _, err := l.run(c, length/4); err != nil {
 		return s, fmt.Errorf("warm-up: %w", err)
 	}
-	before, err := c.processorTimes()
+	before, err := c.usage()
 	if err != nil {
 		return s, err
+	}
+	s, orders, err := l.run(c, length*time.Duration(max(l.times, 1)))
+	if err != nil {
+		return s, err
+	}
+	after, err := c.usage()
+	for role, used := range after.times {
+		s.More[role+measure.PerOrder] = float64((used - before.times[role]).Microseconds()) / orders
+	}
+	for name, count := range after.counts {
+		s.More[name] = count - before.counts[name]
+	}
+	return s, err
+}
+
+// run applies the load once.
+func (l *load) run(c *connection, length time.Duration) (s measure.Sample, orders float64, err error) {
+	if l.rate != nil {
+		return l.runOpen(c, length)
 	}
 	latency, took, err := l.drive(c, length)
 	if err != nil {
-		return s, err
+		return s, 0, err
 	}
-	after, err := c.processorTimes()
-	orders := float64(latency.Latency().Samples)
+	orders = float64(latency.Latency().Samples)
 	s = measure.Sample{Value: orders / took.Seconds(), Latency: latency, More: map[string]float64{}}
 	if l.window == 1 {
 		s.Value = float64(latency.Latency().P50)
 	}
-	for role := range after {
-		s.More[role+measure.PerOrder] = float64((after[role] - before[role]).Microseconds()) / orders
-	}
-	return s, err
+	return s, orders, nil
 }
 
 // drive sends orders for a time, at least one. It returns when all are answered and the backlog is drained.
@@ -98,6 +127,18 @@ func (l *load) drive(c *connection, length time.Duration) (latency *measure.Hist
 		took = time.Since(start)
 	}
 	return latency, took, err
+}
+
+type usage struct {
+	times  map[string]time.Duration
+	counts map[string]float64
+}
+
+func (c *connection) usage() (u usage, err error) {
+	if u.times, err = c.processorTimes(); err == nil && c.counters != nil {
+		u.counts, err = c.counters()
+	}
+	return u, err
 }
 
 // processorTimes returns what the processes have used so far, by role.

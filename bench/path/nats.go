@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
@@ -30,8 +31,8 @@ const (
 
 // natsServer is the settings of one server. It is named after its address for clients.
 type natsServer struct {
-	Clients, Cluster netip.AddrPort
-	Routes, Dir      string
+	Clients, Cluster    netip.AddrPort
+	Routes, Dir, TLSDir string
 }
 
 // RunNATSChild runs a NATS server until it is killed, if the suite has started this process as one.
@@ -44,9 +45,13 @@ func RunNATSChild() (was bool, err error) {
 	if err := json.Unmarshal([]byte(settings), &n); err != nil {
 		return true, err
 	}
+	secure, err := natsTLS(n.TLSDir)
+	if err != nil {
+		return true, err
+	}
 	s, err := server.NewServer(&server.Options{
-		ServerName: n.Clients.String(), Host: n.Clients.Addr().String(), Port: int(n.Clients.Port()),
-		Cluster: server.ClusterOpts{Name: "bench", Host: n.Cluster.Addr().String(), Port: int(n.Cluster.Port())},
+		ServerName: n.Clients.String(), Host: n.Clients.Addr().String(), Port: int(n.Clients.Port()), TLSConfig: secure,
+		Cluster: server.ClusterOpts{Name: "bench", Host: n.Cluster.Addr().String(), Port: int(n.Cluster.Port()), TLSConfig: secure.Clone()},
 		Routes:  server.RoutesFromStr(n.Routes), JetStream: true, StoreDir: n.Dir, SyncAlways: true, NoLog: true, NoSigs: true,
 	})
 	if err == nil {
@@ -58,13 +63,24 @@ func RunNATSChild() (was bool, err error) {
 
 // natsCluster is three servers with one stream.
 type natsCluster struct {
+	secure  bool
+	tlsDir  string
 	ports   *ports.Set
 	servers map[string]*exec.Cmd // by name
 	leader  string
 }
 
 func (n *natsCluster) start(ctx context.Context, dir string) error {
-	*n = natsCluster{ports: new(ports.Set), servers: map[string]*exec.Cmd{}}
+	*n = natsCluster{secure: n.secure, ports: new(ports.Set), servers: map[string]*exec.Cmd{}}
+	if n.secure {
+		a, err := newAuthority(dir)
+		if err == nil {
+			n.tlsDir, err = a.issue(identity.Exchange, "")
+		}
+		if err != nil {
+			return err
+		}
+	}
 	free, err := n.ports.Free(2 * members)
 	if err != nil {
 		return err
@@ -73,7 +89,7 @@ func (n *natsCluster) start(ctx context.Context, dir string) error {
 	for i := range members {
 		err := n.startServer(natsServer{
 			Clients: netip.MustParseAddrPort(clients[i]), Cluster: netip.MustParseAddrPort(routes[i]),
-			Routes: "nats://" + strings.Join(routes, ",nats://"), Dir: filepath.Join(dir, fmt.Sprint(i)),
+			Routes: "nats://" + strings.Join(routes, ",nats://"), Dir: filepath.Join(dir, fmt.Sprint(i)), TLSDir: n.tlsDir,
 		})
 		if err != nil {
 			return err
@@ -109,7 +125,7 @@ func (n *natsCluster) startServer(s natsServer) error {
 
 // createStream fails until the servers have found each other and the stream has a leader.
 func (n *natsCluster) createStream(ctx context.Context, address string) error {
-	js, err := dialNATS(address)
+	js, err := n.dial(address)
 	if err != nil {
 		return err
 	}
@@ -128,12 +144,16 @@ func (n *natsCluster) createStream(ctx context.Context, address string) error {
 	return nil
 }
 
-func dialNATS(address string) (jetstream.JetStream, error) {
-	conn, err := nats.Connect(address)
+func (n *natsCluster) dial(address string) (jetstream.JetStream, error) {
+	conn, err := nats.Connect(address, func(o *nats.Options) (err error) {
+		o.Secure = n.secure
+		o.TLSConfig, err = natsTLS(n.tlsDir)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
-	return jetstream.New(conn)
+	return jetstream.New(conn, jetstream.WithPublishAsyncMaxPending(2*flyingMax))
 }
 
 func (n *natsCluster) stop() {
@@ -145,7 +165,7 @@ func (n *natsCluster) stop() {
 }
 
 func (n *natsCluster) connect(ctx context.Context) (*connection, error) {
-	js, err := dialNATS(n.leader)
+	js, err := n.dial(n.leader)
 	if err != nil {
 		return nil, err
 	}
@@ -154,20 +174,21 @@ func (n *natsCluster) connect(ctx context.Context) (*connection, error) {
 		roles[s.Process.Pid] = "followers"
 	}
 	roles[n.servers[n.leader].Process.Pid] = "leader"
-	var flying []jetstream.PubAckFuture // a stream acknowledges in order
+	flying := make(chan jetstream.PubAckFuture, 2*flyingMax) // a stream acknowledges in order
 	message, acknowledged := make([]byte, record.Size), 0
 	return &connection{
 		send: func(int) error {
 			ack, err := js.PublishAsync(natsSubject, message)
-			flying = append(flying, ack)
+			flying <- ack
 			return err
 		},
 		receive: func() (int, error) {
+			ack := <-flying
 			select {
-			case <-flying[0].Ok():
-				flying, acknowledged = flying[1:], acknowledged+1
+			case <-ack.Ok():
+				acknowledged++
 				return acknowledged, nil
-			case err := <-flying[0].Err():
+			case err := <-ack.Err():
 				return 0, err
 			case <-ctx.Done():
 				return 0, ctx.Err()

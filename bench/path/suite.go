@@ -46,11 +46,11 @@ type rig struct {
 type trial struct {
 	who     measure.Contestant
 	load    *load
-	connect func(context.Context) (*connection, error)
+	connect connector
 	samples []measure.Sample
 }
 
-func trials(who measure.Contestant, connect func(context.Context) (*connection, error), under ...*load) (all []*trial) {
+func trials(who measure.Contestant, connect connector, under ...*load) (all []*trial) {
 	for _, l := range under {
 		all = append(all, &trial{who: who, load: l, connect: connect})
 	}
@@ -81,10 +81,10 @@ func gatewayRig() *rig {
 	const note = "an IOC order that matches nothing, until the second of its two reports; --client-rate and --client-calls-max are raised"
 	v := &venue{layout: smallest}
 	all := slices.Concat(
-		trials(measure.Contestant{System: "FIX", Ours: true, Durable: quorum, Note: note}, v.throughGateway(overFIX), reportLatency, reportRate),
+		trials(measure.Contestant{System: "FIX", Ours: true, Durable: quorum, Note: note}, v.throughGateway(overFIX, false), reportLatency, reportRate),
 		trials(measure.Contestant{System: "gRPC (part)", Durable: quorum, Note: "the same order as a durable one in a session, while no gateway runs"},
 			v.session(v.unmatched, true), reportLatency, reportRate),
-		trials(measure.Contestant{System: "futures API", Ours: true, Durable: quorum, Note: note}, v.throughGateway(overFutures), reportLatency, reportRate),
+		trials(measure.Contestant{System: "futures API", Ours: true, Durable: quorum, Note: note}, v.throughGateway(overFutures, false), reportLatency, reportRate),
 		trials(measure.Contestant{System: "quickfixgo echo (floor)", Note: "an acceptor in the client's process that answers each order at once with one report"},
 			overEcho, reportLatency, reportRate),
 	)
@@ -93,23 +93,46 @@ func gatewayRig() *rig {
 	return &rig{v.start, v.stop, all}
 }
 
+var natsPeer = measure.Contestant{System: "NATS JetStream R3", Durable: quorum, Note: "sync_interval: always; one message of 128 bytes an order, published to the stream's leader"}
+
 func natsRig() *rig {
 	n := new(natsCluster)
-	who := measure.Contestant{System: "NATS JetStream R3", Durable: quorum, Note: "sync_interval: always; one message of 128 bytes an order, published to the stream's leader"}
-	return &rig{n.start, n.stop, trials(who, n.connect, durableRate, durableLatency)}
+	return &rig{n.start, n.stop, trials(natsPeer, n.connect, durableRate, durableLatency)}
 }
 
-// run measures the rigs in turns, so that a slow minute of the machine does not fall on one of them alone.
 func run(ctx context.Context, b *measure.Bench, length time.Duration, larger ...layout) error {
 	rigs := []*rig{venueRig(smallest)}
 	for _, l := range larger {
 		rigs = append(rigs, venueRig(l))
 	}
-	rigs = append(rigs, natsRig(), gatewayRig())
-	var all []*trial
+	return runRigs(ctx, b, length, append(rigs, natsRig(), gatewayRig()), slices.Clone(loads))
+}
+
+// choose drops the trials that are neither wanted nor needed, and returns the others.
+func choose(b *measure.Bench, rigs []*rig) (all []*trial) {
+	keep := map[*trial]bool{}
 	for _, r := range rigs {
-		r.trials = slices.DeleteFunc(r.trials, func(t *trial) bool { return !b.Wants(t.load.asCase(), t.who) })
+		for _, t := range r.trials {
+			if b.Wants(t.load.asCase(), t.who) {
+				keep[t], keep[t.load.needs] = true, true
+			}
+		}
+	}
+	for _, r := range rigs {
+		r.trials = slices.DeleteFunc(r.trials, func(t *trial) bool { return !keep[t] })
 		all = append(all, r.trials...)
+	}
+	return all
+}
+
+// runRigs measures the rigs in turns, so that a slow minute of the machine does not fall on one of them alone. The
+// tables begin with the given loads.
+func runRigs(ctx context.Context, b *measure.Bench, length time.Duration, rigs []*rig, loads []*load) error {
+	all := choose(b, rigs)
+	for _, t := range all {
+		if !slices.Contains(loads, t.load) {
+			loads = append(loads, t.load)
+		}
 	}
 	for range max(b.Runs, 1) {
 		for _, r := range rigs {
@@ -154,14 +177,16 @@ func (r *rig) run(ctx context.Context, b *measure.Bench, length time.Duration) e
 const trialMax = 2 * time.Minute
 
 func (t *trial) run(ctx context.Context, length time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, trialMax)
+	ctx, cancel := context.WithTimeout(ctx, trialMax+2*length*time.Duration(t.load.times))
 	defer cancel()
 	c, err := t.connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.close()
-	sample, err := t.load.measure(c, length)
-	t.samples = append(t.samples, sample)
-	return errors.Join(err, ctx.Err())
+	return profile(t.load.name+" "+t.who.System, c.roles, func() error {
+		sample, err := t.load.measure(c, length)
+		t.samples = append(t.samples, sample)
+		return errors.Join(err, ctx.Err())
+	})
 }

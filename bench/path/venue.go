@@ -2,20 +2,29 @@ package path
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/countinghouse/countinghouse/bench/child"
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/web"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 const (
+	cluster    = "bench"
 	members    = 3
 	instrument = "C00000" // the first of each layout
 	price      = "1000"
@@ -39,18 +48,27 @@ func (l layout) String() string {
 	return fmt.Sprintf("%d instruments on %d shards", l.instruments, l.shards)
 }
 
-// A venue is the shards of a layout and one exchange.
+// A venue is the shards of a layout and their exchanges. Its Conns are an operator's.
 type venue struct {
 	layout
+	setup
 	*localcluster.Venue
 	storage  *client.Client
 	dir      string
 	names    []string
 	accounts uint64
+	active   int                // the index of that exchange, when it was last asked
+	trading  []*grpc.ClientConn // a trader's, to each exchange
+
+	authority *authority
+	network   *netfault.Network
+	ports     ports.Set
+	metrics   []string            // the members' addresses for them
+	helpers   map[string]*process // by name
 }
 
 func (v *venue) start(ctx context.Context, dir string) error {
-	*v = venue{layout: v.layout, dir: dir}
+	*v = venue{layout: v.layout, setup: v.setup, dir: dir, network: netfault.New(1), helpers: map[string]*process{}}
 	shards := make([]localcluster.Shard, v.shards)
 	for i := range shards {
 		shards[i] = localcluster.Shard{Name: fmt.Sprintf("s%d", i), Replicas: members}
@@ -64,16 +82,38 @@ func (v *venue) start(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	if v.Venue, err = localcluster.StartVenue(ctx, localcluster.Options{Cluster: "bench", Dir: dir, Command: node, Shards: shards}); err != nil {
+	o := localcluster.Options{Cluster: cluster, Dir: dir, Command: node, Shards: shards}
+	if v.deployed {
+		o.Front = v.front
+	}
+	if v.secure {
+		if v.authority, err = newAuthority(dir); err != nil {
+			return err
+		}
+	}
+	if o.Client.TLS, err = v.authority.source(identity.Operator); err != nil {
 		return err
 	}
-	if v.storage, err = client.New(v.Map(), client.Options{}); err != nil {
+	if v.Venue, err = localcluster.StartVenue(ctx, o); err != nil {
 		return err
 	}
-	return v.startExchange(ctx)
+	if v.storage, err = client.New(v.Map(), o.Client); err != nil {
+		return err
+	}
+	if err := v.startExchanges(); err != nil {
+		return err
+	}
+	v.active, err = v.Active(ctx)
+	for err == nil && v.accounts < seller+2*uint64(v.traders) {
+		_, err = v.newAccount(ctx)
+	}
+	if err == nil && v.deployed {
+		err = v.startExporter()
+	}
+	return err
 }
 
-func (v *venue) startExchange(ctx context.Context) error {
+func (v *venue) startExchanges() error {
 	terms, file := []byte(termsHead), filepath.Join(v.dir, "terms.yaml")
 	for _, name := range v.names {
 		terms = fmt.Appendf(terms, termsLine, name)
@@ -81,35 +121,87 @@ func (v *venue) startExchange(ctx context.Context) error {
 	if err := os.WriteFile(file, terms, 0o600); err != nil {
 		return err
 	}
+	outboxes := v.Outboxes
+	if !v.deployed {
+		outboxes[1] = ""
+	}
 	exchange, err := child.Command("exchange")
 	if err == nil {
-		err = v.RunExchanges(exchange, false, "--instruments", file)
+		v.Exchanges, err = v.StartExchanges(exchange, v.MapPath, outboxes, "--instruments", file)
 	}
-	for err == nil && v.accounts < seller {
-		_, err = v.newAccount(ctx)
+	if err == nil && v.deployed {
+		err = v.startSubscribers()
+	}
+	if err == nil {
+		v.Conns, err = v.dialExchanges(identity.Operator)
+	}
+	if err == nil {
+		v.trading, err = v.dialExchanges(identity.Trader)
 	}
 	return err
 }
 
+func (v *venue) dialExchanges(as identity.Role) (conns []*grpc.ClientConn, err error) {
+	for _, address := range v.Exchanges.Addresses {
+		if address == "" {
+			break
+		}
+		conn, err := v.authority.dial(address, as)
+		if err != nil {
+			return conns, err
+		}
+		conns = append(conns, conn)
+	}
+	return conns, nil
+}
+
 func (v *venue) newAccount(ctx context.Context) (uint64, error) {
 	v.accounts++
-	return v.accounts, v.Fund(ctx, v.accounts, funds)
+	accounts := pb.NewAccountsClient(v.Conns[v.active])
+	_, err := accounts.OpenAccount(ctx, &pb.OpenAccountRequest{Account: v.accounts})
+	if err == nil {
+		_, err = accounts.Deposit(ctx, &pb.CashRequest{Account: v.accounts, Amount: funds})
+	}
+	return v.accounts, err
 }
 
 func (v *venue) stop() {
+	for i, conn := range v.trading {
+		_ = conn.Close()
+		if v.Exchanges != nil {
+			v.Exchanges.Kill(i) // a handover and a last checkpoint would only take time
+		}
+	}
+	for _, p := range v.helpers {
+		p.stop(os.Kill)
+	}
 	if v.storage != nil {
 		_ = v.storage.Close()
 	}
 	if v.Venue != nil {
 		v.Close()
 	}
+	v.network.Close()
+	v.ports.Release()
 }
 
-// roles names the running processes.
-func (v *venue) roles(ctx context.Context) (map[int]string, error) {
-	roles := map[int]string{}
+// roles finds the active exchange, and names the running processes.
+func (v *venue) roles(ctx context.Context) (roles map[int]string, err error) {
+	roles = map[int]string{}
 	if v.Exchanges != nil {
-		roles[v.Exchanges.PID(0)] = "exchange"
+		if v.active, err = v.Active(ctx); err != nil {
+			return nil, err
+		}
+		for i := range v.Conns {
+			roles[v.Exchanges.PID(i)] = "standby"
+		}
+		roles[v.Exchanges.PID(v.active)] = "exchange"
+	}
+	for name, p := range v.helpers {
+		if err := p.check(); err != nil {
+			return nil, err
+		}
+		roles[p.Pid], _, _ = strings.Cut(name, "-")
 	}
 	journal := v.storage.JournalShard().Name
 	leader, err := v.storage.Leader(ctx, journal)
@@ -148,17 +240,22 @@ type login struct {
 }
 
 // throughGateway gives each connection a gateway and an account of its own, so that no earlier client is still served.
-func (v *venue) throughGateway(connect func(context.Context, login) (*connection, error)) func(context.Context) (*connection, error) {
+// With handOver, the roles change before the client connects, because that would close a user stream.
+func (v *venue) throughGateway(connect func(context.Context, login) (*connection, error), handOver bool) connector {
 	return func(ctx context.Context) (*connection, error) {
-		roles, err := v.roles(ctx)
-		if err != nil {
-			return nil, err
-		}
 		gateway, l, err := v.startGateway(ctx)
 		if err != nil {
 			return nil, err
 		}
-		c, err := connect(ctx, l)
+		if handOver {
+			_, err = get(ctx, l.http, "/fapi/v1/exchangeInfo") // now the gateway is connected
+			err = errors.Join(err, v.handOver(ctx))
+		}
+		roles, rolesErr := v.roles(ctx)
+		var c *connection
+		if err = errors.Join(err, rolesErr); err == nil {
+			c, err = connect(ctx, l)
+		}
 		if err != nil {
 			gateway.Stop()
 			return nil, err
@@ -185,7 +282,7 @@ func (v *venue) startGateway(ctx context.Context) (gateway *localcluster.Program
 	if l.fix, err = v.FreeAddress(); err != nil {
 		return nil, l, err
 	}
-	command, err := child.Command("gateway", "--shards", v.MapPath, "--keys", keys, "--exchange", v.Exchanges.Addresses[0],
+	command, err := child.Command("gateway", "--shards", v.MapPath, "--keys", keys, "--exchange", strings.Join(v.addresses(), ","),
 		"--fix-listen", l.fix, "--fix-sessions", filepath.Join(v.dir, name), "--client-rate", "1000000", "--client-calls-max", "1000")
 	if err != nil {
 		return nil, l, err

@@ -24,6 +24,8 @@ type row struct {
 }
 
 var tables = []table{
+	{SteadySuite, "As deployed", "A pair of exchanges with external subscribers, a shard of three members, an exporter, and TLS. Orders are sent at a fixed rate, whether or not\n" +
+		"earlier ones are answered. NATS JetStream has three servers with TLS, and syncs each write.", nil},
 	{PathSuite, "The whole path", "From a client to the disks, with real processes, three members a shard and default settings. An order is **durable** once the\n" +
 		"[journal](journal.md) has it, and **stored** once its instrument's shard has it too.", nil},
 	{"handoff", "Handoff", "One record into the outbox. It survives the process, but is not durable.", []row{
@@ -37,7 +39,6 @@ var tables = []table{
 		{label: "In process, at 500,000/s", inCase: "in process, 3 instruments, 500k orders/s: latency, p50", beside: "nothing (floor)"},
 		{label: "gRPC calls, at 1,000/s", inCase: "gRPC, a call each, 1k/s: latency, p50", beside: "empty answer (floor)"},
 		{label: "gRPC session, 256 in flight", inCase: "gRPC, one session, 256 unanswered", beside: "empty answer (floor)"},
-		{label: "With a standby, at 1,000/s", inCase: "gRPC, processes and a shard, 1k orders/s: latency, p50", beside: "exchange alone (part)"},
 	}},
 	{"ingest", "Ingest", "**Durable** on two of three members, over gRPC, with 8 batches in flight, 2 s each.", []row{
 		{label: "Batches of 1", inCase: "batch 1, 8 in flight, 1 shard"},
@@ -67,7 +68,7 @@ const (
 )
 
 // Summarize replaces the generated part of docs/performance.md with a table for each suite. It fails if the page lacks
-// the two comments around that part, or the reports lack a suite or a figure of a part.
+// the two comments around that part, or the reports lack a figure of a part, or a suite other than SteadySuite.
 func Summarize(page string, reports []measure.Report) (string, error) {
 	before, rest, _ := strings.Cut(page, summaryBegin)
 	_, after, found := strings.Cut(rest, summaryEnd)
@@ -77,14 +78,22 @@ func Summarize(page string, reports []measure.Report) (string, error) {
 	var b strings.Builder
 	for _, t := range tables {
 		i := slices.IndexFunc(reports, func(r measure.Report) bool { return r.Suite == t.suite })
+		if i < 0 && t.suite == SteadySuite {
+			continue
+		}
 		if i < 0 {
 			return "", fmt.Errorf("the suite %s was not run", t.suite)
 		}
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n", t.title, t.about)
-		if t.suite == PathSuite {
+		switch t.suite {
+		case SteadySuite:
+			writeSteady(&b, &reports[i])
+		case PathSuite:
 			writePath(&b, &reports[i])
-		} else if err := t.write(&b, &reports[i]); err != nil {
-			return "", fmt.Errorf("%s: %w", t.suite, err)
+		default:
+			if err := t.write(&b, &reports[i]); err != nil {
+				return "", fmt.Errorf("%s: %w", t.suite, err)
+			}
 		}
 	}
 	return before + summaryBegin + b.String() + "\n" + summaryEnd + after, nil

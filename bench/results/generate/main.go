@@ -1,4 +1,4 @@
-// Command generate writes RESULTS.md, and the picture and tables of docs/performance.md, from the published run. It runs
+// Command generate writes RESULTS.md, and the pictures and tables of docs/performance.md, from the published run. It runs
 // in the folder bench.
 package main
 
@@ -23,6 +23,11 @@ func generate() error {
 	reports, err := results.Load("results")
 	if err != nil {
 		return err
+	}
+	for _, p := range results.Plots(reports...) {
+		if err := p.Save("../docs"); err != nil {
+			return err
+		}
 	}
 	var svg bytes.Buffer
 	if err := picture.Draw(&svg, reports); err != nil {

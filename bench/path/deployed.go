@@ -1,0 +1,166 @@
+package path
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/bench/child"
+	"github.com/countinghouse/countinghouse/bench/results"
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/lab/netfault"
+)
+
+// A setup is what a venue has besides its shards and one exchange.
+type setup struct {
+	deployed bool // a standby, a subscriber for each exchange, and an exporter
+	secure   bool // TLS everywhere
+	distant  bool // a proxy in front of each member, for delays
+	traders  int  // pairs of accounts besides buyer and seller
+}
+
+// journalKeep is a deployed venue's only setting that is no default. With an hour, no trial would see a trim.
+const journalKeep = "30s"
+
+// front returns the address and the further flags of a member or an exchange.
+func (v *venue) front(id, listen string) (address string, flags []string, err error) {
+	shard, _, _ := strings.Cut(id, "-")
+	if shard == "exchange" {
+		dir, err := v.authority.issue(identity.Exchange, "")
+		return listen, []string{"--tls-dir", dir, "--subscriber", "external", "--journal-keep", journalKeep}, err
+	}
+	dir, err := v.authority.issue(identity.Node, shard)
+	if err != nil {
+		return "", nil, err
+	}
+	metrics, err := v.ports.Free(1)
+	if err != nil {
+		return "", nil, err
+	}
+	v.metrics, flags = append(v.metrics, metrics[0]), []string{"--tls-dir", dir, "--metrics-listen", metrics[0]}
+	if !v.distant {
+		return listen, flags, nil
+	}
+	from, err := v.network.Address(id)
+	if err == nil {
+		address, err = v.network.Serve(id, listen)
+	}
+	return address, append(flags, "--dial-from", from.String()), err
+}
+
+func (v *venue) startSubscribers() error {
+	for i, outbox := range v.Outboxes {
+		command, err := child.Command("subscriber", "--outbox", outbox)
+		if err == nil {
+			err = v.startHelper(fmt.Sprint("subscriber-", i), identity.Exchange, command)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (v *venue) startExporter() error {
+	command, err := child.Exporter("--lake", filepath.Join(v.dir, "lake"))
+	if err != nil {
+		return err
+	}
+	return v.startHelper("exporter", identity.Reader, command)
+}
+
+func (v *venue) startHelper(name string, role identity.Role, command []string) error {
+	dir, err := v.authority.issue(role, "")
+	if err != nil {
+		return err
+	}
+	p, err := startProcess(filepath.Join(v.dir, name+".log"), append(command, "--shards", v.MapPath, "--tls-dir", dir)...)
+	if err == nil {
+		v.helpers[name] = p
+	}
+	return err
+}
+
+// handOver swaps the roles, and waits until the pair is whole again.
+func (v *venue) handOver(ctx context.Context) (err error) {
+	if _, err = pb.NewPairClient(v.Conns[v.active]).Handover(ctx, &pb.HandoverRequest{}); err == nil {
+		v.active, err = v.Active(ctx)
+	}
+	return err
+}
+
+// delay puts results.RoundTrip between all members, and between the other processes and each member except near.
+func (v *venue) delay(near string) (lift func()) {
+	var links []netfault.Link
+	all := v.Members()
+	for i, m := range all {
+		for _, other := range all[:i] {
+			links = append(links, netfault.Both(m.ID, other.ID)...)
+		}
+		if m.ID != near {
+			links = append(links, netfault.Both(m.ID, "")...) // the host of all who dial from no address of their own
+		}
+	}
+	return v.network.Impose(netfault.Fault{Delay: results.RoundTrip / 2}, links...)
+}
+
+// upkeep returns counters that show which background work a trial has included.
+func (v *venue) upkeep(ctx context.Context) (map[string]float64, error) {
+	if !v.deployed {
+		return nil, nil
+	}
+	journal, err := v.storage.Journal(ctx)
+	if err != nil {
+		return nil, err
+	}
+	role, err := pb.NewControlClient(v.Conns[v.active]).Role(ctx, &pb.RoleRequest{})
+	if err != nil {
+		return nil, err
+	}
+	counts := map[string]float64{results.Trimmed: float64(journal.GetStart()), results.Checkpointed: float64(role.GlobalSeq) - float64(role.UnsavedRecords)}
+	for _, address := range v.metrics {
+		if err := addMetrics(ctx, address, counts); err != nil {
+			return nil, err
+		}
+	}
+	return counts, nil
+}
+
+var upkeepMetrics = map[string]string{"countinghouse_store_flushes_total": results.Flushes, "countinghouse_replica_snapshots_total": results.Snapshots}
+
+func addMetrics(ctx context.Context, address string, counts map[string]float64) error {
+	page, err := get(ctx, address, "/metrics")
+	for line := range strings.SplitSeq(page, "\n") {
+		series, value, _ := strings.Cut(line, " ")
+		if name, _, _ := strings.Cut(series, "{"); upkeepMetrics[name] != "" {
+			n, err := strconv.ParseFloat(value, 64)
+			if err != nil {
+				return err
+			}
+			counts[upkeepMetrics[name]] += n
+		}
+	}
+	return err
+}
+
+func get(ctx context.Context, address, path string) (string, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
+	if err != nil {
+		return "", err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusOK {
+		return "", fmt.Errorf("%s: %s: %s", path, response.Status, body)
+	}
+	return string(body), err
+}
