@@ -41,7 +41,7 @@ func TestLookReadsByIndex(t *testing.T) {
 	})
 	s := new(v1.InstrumentShard)
 	s.Name, s.Namespace = "futures", "trading"
-	p := &pass{r: &Reconciler{Client: counted, indexed: true}, shard: s}
+	p := &pass{r: &Reconciler{Client: counted, indexed: true}, shard: s, before: s.Status.DeepCopy()}
 	if err := p.observe(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -204,7 +204,7 @@ func TestAMemberKeepsDamagedFilesUntilTheOthersHaveALeader(t *testing.T) {
 	victim.restart()
 	c.awaitLogged("the repair waits")
 	_, err := scan(t, victim, &storagepb.ScanRequest{Instrument: "A", Stale: true})
-	if st := victim.ownStatus(); st.State != "stopped" || st.Damage == "" || strings.Contains(st.Damage, "replace") || err == nil || !strings.Contains(err.Error(), "being repaired") {
+	if st := victim.ownStatus(); st.State != "stopped" || st.DiskFreeBytes == 0 || st.Damage == "" || strings.Contains(st.Damage, "replace") || err == nil || !strings.Contains(err.Error(), "being repaired") {
 		t.Errorf("%v; scan: %v", st, err)
 	}
 	if _, err := os.Stat(filepath.Join(victim.dir, "wal")); err != nil {
@@ -215,6 +215,30 @@ func TestAMemberKeepsDamagedFilesUntilTheOthersHaveALeader(t *testing.T) {
 	c.same("A", 10)
 	if aside, _ := filepath.Glob(filepath.Join(victim.dir, "aside*")); len(aside) > 0 || !strings.Contains(victim.ownStatus().Repaired, "reseeded") {
 		t.Errorf("%v, %v", aside, victim.ownStatus())
+	}
+}
+
+func TestMissingFilesComeBack(t *testing.T) {
+	for _, patterns := range [][]string{{"IDENTITY"}, {"store-*/instruments/*A*/*.sst", "store-*/instruments/*B*/*.sst"}} {
+		t.Run(filepath.Base(patterns[0]), func(t *testing.T) {
+			t.Parallel()
+			c, leader, _, _ := selfHealing(t)
+			c.same("B", write(t, leader, "B", 1, 10, 5))
+			for _, m := range c.members {
+				m.stop()
+			}
+			for i, pattern := range patterns {
+				if found, _ := filepath.Glob(filepath.Join(c.members[i].dir, pattern)); len(found) != 1 || os.Remove(found[0]) != nil {
+					t.Fatalf("%s: %v", pattern, found)
+				}
+			}
+			for _, m := range c.members {
+				m.restart()
+			}
+			c.awaitSound()
+			c.same("A", 10)
+			c.same("B", 10)
+		})
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 )
@@ -82,6 +83,9 @@ func (r *recovery) run(p *output.Printer, in io.Reader) error {
 	}
 	quiet := slog.New(slog.DiscardHandler)
 	found, err := replica.SurveyDataDir(replica.Config{DataDir: r.dir, Logger: quiet})
+	if errors.Is(err, record.ErrCorrupt) {
+		return fmt.Errorf("this member cannot be the survivor: keep its directory, and recover another member, or restore the shard from the lake: %w", err)
+	}
 	if err != nil {
 		return err
 	}
@@ -104,6 +108,9 @@ func (r *recovery) run(p *output.Printer, in io.Reader) error {
 func (r *recovery) explain(p *output.Printer, s *replica.Survey) {
 	p.Line("Member %s of shard %s, cluster %s, in %s", s.Identity.ID, s.Identity.Shard, s.Identity.Cluster, r.dir)
 	p.Line("  its log reaches entry %d of term %d (timeline %d)", s.LastIndex, s.LastTerm, datadir.Timeline(s.LastTerm))
+	if s.Doubt != "" {
+		p.Line("  it is in doubt: %s", s.Doubt)
+	}
 	if s.History != "" {
 		p.Line("  its records belong to history %s, which must be this venue's", s.History.ID())
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -140,6 +141,9 @@ func refuseForeignFiles(fs vfs.FS, dir string) error {
 	names, err := fs.List(dir)
 	if err != nil {
 		return err
+	}
+	if slices.Contains(names, WalDir) && slices.Contains(names, StableFile) && slices.Contains(names, CurrentFile) {
+		return fmt.Errorf("%s: %w: it is missing beside a member's files", fs.PathJoin(dir, IdentityFile), record.ErrCorrupt)
 	}
 	for _, name := range names {
 		if name != LockFile && name != IdentityFile+".tmp" {

@@ -2,20 +2,21 @@ package datadir
 
 import (
 	"errors"
+	"os"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Mend writes the identity and the recoveries anew if their files are damaged, and returns the names of those files.
+// Mend writes the identity and the recoveries anew if their files are damaged, and returns the names of those files. It
+// replaces a missing identity only if the member's other files are about to be set aside.
 func Mend(fs vfs.FS, dir string, id Identity, recoveries []Recovery) (mended []string, err error) {
-	damaged := func(_ any, err error) bool { return errors.Is(err, record.ErrCorrupt) || errors.Is(err, unix.EIO) }
-	if damaged(ReadIdentity(fs, dir)) {
+	plan, _ := ReadDoubt(fs, dir)
+	if _, found := ReadIdentity(fs, dir); errors.Is(found, record.ErrCorrupt) || errors.Is(found, os.ErrNotExist) && plan.Aside != "" {
 		mended, err = append(mended, IdentityFile), writeIdentity(fs, dir, id)
 	}
-	if damaged(ReadRecoveries(fs, dir)) {
+	if _, found := ReadRecoveries(fs, dir); errors.Is(found, record.ErrCorrupt) {
 		mended, err = append(mended, RecoveryFile), errors.Join(err, WriteRecoveries(fs, dir, recoveries))
 	}
 	return mended, err

@@ -19,7 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/wal"
 )
 
-const recoverAdvice = "if a voter is lost for good, stop the others and run 'countinghouse recover' on the one with the best log"
+const recoverAdvice = "if a voter is lost for good, stop the others and run 'countinghouse recover' on the one with the best log that opens"
 
 func compareEntries(a, b raftlog.EntryID) int {
 	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))

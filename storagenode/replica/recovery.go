@@ -286,6 +286,7 @@ type Survey struct {
 	LastTerm   uint64
 	Recoveries []datadir.Recovery
 	History    lineage.Name
+	Doubt      string // why the member may lack entries that it has acknowledged
 }
 
 // SurveyDataDir reads the data directory of a stopped member. It changes nothing except
@@ -314,6 +315,8 @@ func SurveyDataDir(cfg Config) (Survey, error) {
 	for _, s := range servers {
 		out.Members = append(out.Members, datadir.Peer{ID: string(s.ID), Address: string(s.Address)})
 	}
+	doubt, _ := datadir.ReadDoubt(cfg.FS, cfg.DataDir) // openFiles has read it
+	out.Doubt = doubt.Reason
 	out.Recoveries, err = datadir.ReadRecoveries(cfg.FS, cfg.DataDir)
 	return out, err
 }

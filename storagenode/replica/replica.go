@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/snapshots"
+	"github.com/countinghouse/countinghouse/storagenode/stablestore"
 	"github.com/countinghouse/countinghouse/storagenode/statemachine"
 	"github.com/countinghouse/countinghouse/storagenode/store"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
@@ -216,6 +217,9 @@ func (r *Replica) openLogs(newest *snapshots.Meta) error {
 		return err
 	}
 	r.closers = append(r.closers, stable)
+	if own, is := stable.(*stablestore.Store); is {
+		stable = mendedStable{own, r}
+	}
 	r.stable = raftlog.NewStable(stable, r.disk)
 	logs, err := r.openWAL(newest)
 	if err != nil {

@@ -77,7 +77,7 @@ func (r *Replica) scrubOnce() error {
 		return r.ctx.Err()
 	}
 	p.cursor = store.ScrubCursor{}
-	if err = errors.Join(err, r.snapshots.Scrub(p.shard.Dir(), p.pace), r.scrubLog(r.ctx, p.pace)); err == nil {
+	if err = errors.Join(err, r.snapshots.Scrub(p.shard.Dir(), p.pace), r.scrubLog(p.pace)); err == nil {
 		r.scrubbed.Store(r.cfg.WallClock().UnixNano())
 	}
 	if p.saved != (scrubProgress{}) {

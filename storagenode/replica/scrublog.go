@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"context"
 	"errors"
 
 	"github.com/countinghouse/countinghouse/record"
@@ -11,7 +10,7 @@ import (
 
 // scrubLog reads the log, term and vote, and the small files of the data directory. It rewrites the small files from
 // memory, and leaves a damaged log to repairLog.
-func (r *Replica) scrubLog(_ context.Context, pace func(bytes int) error) error {
+func (r *Replica) scrubLog(pace func(bytes int) error) error {
 	if err := r.mendSmallFiles(); err != nil {
 		return err
 	}
@@ -26,21 +25,43 @@ func (r *Replica) mendSmallFiles() error {
 	if err != nil {
 		return err
 	}
-	note := func(name string) func(bool, error) {
-		return func(did bool, failed error) {
-			if err = errors.Join(err, failed); did && failed == nil {
-				mended = append(mended, name)
-			}
-		}
-	}
-	note(datadir.CurrentFile)(r.machine.MendCurrent())
-	if stable, ok := r.stable.StableStore.(*stablestore.Store); ok {
-		note(datadir.StableFile)(stable.Mend(r.fs.Rename))
+	did, err := r.machine.MendCurrent()
+	if did && err == nil {
+		mended = append(mended, datadir.CurrentFile)
 	}
 	for _, name := range mended {
 		r.noteRepaired("file", name+" was written anew")
 	}
+	if stable, ok := r.stable.StableStore.(mendedStable); ok {
+		err = errors.Join(err, stable.mend())
+	}
 	return err
+}
+
+// mendedStable checks its file before each write, because bbolt crashes on damage.
+type mendedStable struct {
+	*stablestore.Store
+	r *Replica
+}
+
+func (s mendedStable) mend() error {
+	did, err := s.Mend(s.r.fs.Rename)
+	if did && err == nil {
+		s.r.noteRepaired("file", datadir.StableFile+" was written anew")
+	}
+	return err
+}
+
+// Set implements raft.StableStore.
+func (s mendedStable) Set(key, value []byte) error {
+	_ = s.mend() // the write shows whether the file is usable
+	return s.Store.Set(key, value)
+}
+
+// SetUint64 implements raft.StableStore.
+func (s mendedStable) SetUint64(key []byte, value uint64) error {
+	_ = s.mend() // as in Set
+	return s.Store.SetUint64(key, value)
 }
 
 // repairLog gets rid of damaged segments without another member: once their entries are applied, a snapshot makes them

@@ -35,7 +35,7 @@ func TestARunningMemberRepairsItsLogAndSmallFilesAlone(t *testing.T) {
 			awaitOwner(t, r)
 			fill(t, r, 1, 5)
 			spoilAt(t, filepath.Join(cfg.DataDir, file), text)
-			if err := r.scrubLog(t.Context(), func(int) error { return nil }); err != nil {
+			if err := r.scrubLog(func(int) error { return nil }); err != nil {
 				t.Fatal(err)
 			}
 			await(t, "the repair", func() bool { return strings.Contains(r.Status().Repaired, file) && r.Ready() })
@@ -62,5 +62,19 @@ func TestTheOnlyMemberIsNotReseeded(t *testing.T) {
 	spoilAt(t, filepath.Join(cfg.DataDir, firstSegment), "CHWALSEG")
 	if _, err := OpenOrRepair(cfg); !errors.Is(err, record.ErrCorrupt) || !strings.Contains(err.Error(), "no other member has a copy") {
 		t.Errorf("open: %v", err)
+	}
+}
+
+func TestAVoteIsStoredAfterItsFileWasEmptied(t *testing.T) {
+	r, cfg, _ := single(t, idleFollower)
+	if err := os.Truncate(filepath.Join(cfg.DataDir, "stable.db"), 0); err != nil {
+		t.Fatal(err)
+	}
+	wantVote(t, r, 2, 1, true)
+	if err := r.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if term, err := reopen(t, cfg).stable.Uint64(lastVoteTermKey); term != 2 {
+		t.Errorf("it has voted in term %d: %v", term, err)
 	}
 }

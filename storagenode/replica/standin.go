@@ -10,7 +10,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
-	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
@@ -41,7 +40,7 @@ type standIn struct {
 // ErrReopen to OnFatal. A shard's only member fails as in Open.
 func OpenOrRepair(cfg Config) (*Replica, error) {
 	r, cause := Open(cfg)
-	unreadable := errors.Is(cause, unix.EIO) && !errors.Is(cause, wal.ErrPoisoned) && !errors.Is(cause, durable.ErrSyncFailed)
+	unreadable := durable.IsUnreadable(cause) && !errors.Is(cause, wal.ErrPoisoned) && !errors.Is(cause, durable.ErrSyncFailed)
 	if !errors.Is(cause, record.ErrCorrupt) && !unreadable {
 		return r, cause
 	}
@@ -66,11 +65,21 @@ func OpenOrRepair(cfg Config) (*Replica, error) {
 }
 
 func inMemory(cfg Config) Config {
-	cfg.FS, cfg.DataDir, cfg.WAL = vfs.NewMem(), "stand-in", wal.Options{SegmentBytes: 8 << 10, MetricLabels: cfg.WAL.MetricLabels}
+	cfg.FS, cfg.DataDir, cfg.WAL = memoryOn{vfs.NewMem(), cfg.FS, cfg.DataDir}, "stand-in", wal.Options{SegmentBytes: 8 << 10, MetricLabels: cfg.WAL.MetricLabels}
 	cfg.OpenStable = func(vfs.FS, string) (StableStore, error) { return stablestore.New(raft.NewInmemStore()), nil }
 	cfg.Peers, cfg.Join, cfg.Recover, cfg.DiskReserveBytes, cfg.BallastBytes = nil, true, "", -1, -1
 	return cfg
 }
+
+// memoryOn reports the free space of the member's real disk.
+type memoryOn struct {
+	vfs.FS
+	disk vfs.FS
+	dir  string
+}
+
+// GetDiskUsage implements vfs.FS.
+func (m memoryOn) GetDiskUsage(string) (vfs.DiskUsage, error) { return m.disk.GetDiskUsage(m.dir) }
 
 // survey finds the gaps in the log, and the last membership that can be read.
 func (s *standIn) survey(cfg *Config) {

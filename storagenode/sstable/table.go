@@ -325,6 +325,9 @@ func ahead(i, end int, begins bool) (from, to int) {
 
 // blockError attributes the damage in err to block i and its records. It returns other errors unchanged.
 func (t *Table) blockError(i int, err error) error {
+	if durable.IsUnreadable(err) { // callers look for the disk's error
+		return err
+	}
 	var c *CorruptError
 	if !errors.As(err, &c) {
 		return err

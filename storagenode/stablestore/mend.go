@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
 )
@@ -17,7 +18,7 @@ func (s *Store) Mend(rename func(from, to string) error) (bool, error) {
 		return false, nil
 	}
 	content, err := os.ReadFile(s.path)
-	if errors.Is(err, os.ErrNotExist) {
+	if err != nil && !errors.Is(err, syscall.EIO) {
 		return false, err
 	}
 	if err == nil && s.intact(content) {

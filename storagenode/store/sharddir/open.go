@@ -29,7 +29,7 @@ func Make(fs vfs.FS, dir string) error {
 func Open(fs vfs.FS, dir string) (*State, []*Manifest, error) { return OpenDamaged(fs, dir, nil) }
 
 // OpenDamaged is Open for a caller that can repair tables. Unless report is nil, it gets the error of each table that
-// has the wrong size, and the shard opens all the same.
+// is missing or has the wrong size, and the shard opens all the same.
 func OpenDamaged(fs vfs.FS, dir string, report func(error)) (*State, []*Manifest, error) {
 	state, err := readShard(fs, dir)
 	if oserror.IsNotExist(err) {
@@ -191,7 +191,13 @@ func openInstrument(fs vfs.FS, dir string, in *Instrument, report func(error)) (
 	if err := dropOrphans(fs, dir, names, m); err != nil || !flushed {
 		return nil, err
 	}
+	slices.Sort(names)
 	for i := range m.Tables {
+		if _, found := slices.BinarySearch(names, m.Tables[i].Name()); !found && report != nil { // readers then meet damage, and repair it
+			if err := durable.WriteFile(fs, fs.PathJoin(dir, m.Tables[i].Name()), nil); err != nil {
+				return nil, err
+			}
+		}
 		err := m.Tables[i].stat(fs, fs.PathJoin(dir, m.Tables[i].Name()))
 		if report != nil && errors.As(err, new(*sstable.CorruptError)) {
 			report(err)
