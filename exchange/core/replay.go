@@ -28,8 +28,8 @@ var ErrReplay = errors.New("record contradicts the state before it")
 type Replayer struct {
 	e         *Exchange
 	globalSeq uint64
-	time      int64  // of the last record applied
-	pause     func() // of the snapshot that it was restored from
+	time      int64   // of the last record applied
+	pause     *func() // of the snapshot that it was restored from; the pointer keeps a Replayer comparable
 
 	// firstRelease is set while the records follow the rules of the first release; see replay_first_release.go.
 	firstRelease bool
@@ -72,15 +72,15 @@ func (p *Replayer) SparseSnapshot() *Snapshot {
 }
 
 func (p *Replayer) snapshot() *Snapshot {
-	if p.pause == nil {
+	if p.pause == nil || *p.pause == nil {
 		return p.e.snapshot(p.globalSeq)
 	}
 	c := NewCopier(p.e)
-	c.Pause = p.pause
+	c.Pause = *p.pause
 	c.begin(p.globalSeq)
 	defer c.End()
 	for c.Step() {
-		p.pause()
+		c.Pause()
 	}
 	return c.Snapshot()
 }
