@@ -28,20 +28,26 @@ const RoundTrip = 20 * time.Millisecond
 
 // Its systems.
 const (
-	Deployed            = "countinghouse"
-	AtActive, AtStandby = "at the active exchange", "at the standby"
-	AfterHandover       = "after a handover"
-	AllFar, OneNear     = "all members far", "one member beside the exchange"
+	Deployed      = "countinghouse"
+	AtActive      = "at the active exchange"
+	AtStandby     = "at the standby"
+	AfterHandover = "after a handover"
+	AllFar        = "all members far"
+	OneNear       = "one member beside the exchange"
 )
 
 // Its series and further figures. Spread follows the name of a series.
 const (
-	Durable, Plain        = "durable", "plain"
-	Spread                = " p99 worst/median window"
-	WindowSeconds         = "window s"
-	Offered, Answered     = "offered/s", "answered/s"
-	Checkpointed, Trimmed = "records checkpointed", "records trimmed"
-	Flushes, Snapshots    = "flushes", "snapshots"
+	Durable       = "durable"
+	Plain         = "plain"
+	Spread        = " p99 worst/median window"
+	WindowSeconds = "window s"
+	Offered       = "offered/s"
+	Answered      = "answered/s"
+	Checkpointed  = "records checkpointed"
+	Trimmed       = "records trimmed"
+	Flushes       = "flushes"
+	Snapshots     = "snapshots"
 )
 
 // Rates are the durable orders a second that both systems are offered.

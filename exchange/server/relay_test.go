@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net"
 	"sync/atomic"
@@ -143,7 +144,7 @@ func TestASessionIsForwardedWithoutWaitingForAnswers(t *testing.T) {
 	expectRun(t, s, 21, 22)
 	p.far.x.release(nil)
 	expectRun(t, s, 1, 20)
-	if _, err := s.Recv(); err != io.EOF || p.calls.Load() != 0 || p.near.server.durableWaits.Load() != 0 {
+	if _, err := s.Recv(); !errors.Is(err, io.EOF) || p.calls.Load() != 0 || p.near.server.durableWaits.Load() != 0 {
 		t.Errorf("%v after %d single calls, with %d waits left", err, p.calls.Load(), p.near.server.durableWaits.Load())
 	}
 }
@@ -232,7 +233,7 @@ func TestCancelOnDisconnectDoesNotOvertakeForwardedOrders(t *testing.T) {
 		p.hold(1)()
 		expectRun(t, s, id, id)
 	}
-	if _, err := s.Recv(); err != io.EOF {
+	if _, err := s.Recv(); !errors.Is(err, io.EOF) {
 		t.Fatal(err)
 	}
 	p.expectResting(t, 0, 0)

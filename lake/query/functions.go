@@ -100,7 +100,8 @@ func (f timeFunction) run(e *Engine, arguments []Vector, rows int, out bindings.
 	var at func(int64) int64
 	var set string
 	uniform := times.noNulls(rows) && settings.noNulls(rows) && settings.sameStrings(rows)
-	for row, end := 0, 0; row < rows; row = end {
+	var end int
+	for row := 0; row < rows; row = end {
 		if end = row + 1; times.Null(row) || settings.Null(row) {
 			results.setNull(row)
 			continue
