@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/internal/mapedit"
 	"github.com/countinghouse/countinghouse/internal/output"
@@ -122,7 +124,11 @@ func (r *replacement) check(ctx context.Context) error {
 	ctx, cancel := r.bounded(ctx)
 	defer cancel()
 	node, err := r.client.BriefStatus(ctx, r.Shard, r.New.ID)
-	if err != nil {
+	for status.Code(err) == codes.Unavailable && sleep.For(ctx, replacePause) { // it may have been started just now
+		r.printer.Progress("waiting for %s at %s", r.New.ID, r.New.Address)
+		node, err = r.client.BriefStatus(ctx, r.Shard, r.New.ID)
+	}
+	if r.printer.Done(); err != nil {
 		return fmt.Errorf("start the new node at %s with --cluster %s --shard %s --id %s --join: %w", r.New.Address, r.client.Map().Cluster, r.Shard, r.New.ID, err)
 	}
 	leader, err := r.client.Leader(ctx, r.Shard)

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -61,6 +63,23 @@ func TestReplaceMember(t *testing.T) {
 		if _, _, err := execute(t, "replace-member", "--shards", shards, args[0], args[1]); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: got %v, want %q", args, err, want)
 		}
+	}
+	// The command dials before the node listens.
+	early, err := net.Listen("tcp", ports.For(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	refused := make(chan error, 1)
+	go func() {
+		_, _, err := execute(t, "replace-member", "--shards", shards, "--timeout", "1m", "s1-0", "xlate="+early.Addr().String())
+		refused <- err
+	}()
+	if conn, err := early.Accept(); err != nil || errors.Join(early.Close(), conn.Close()) != nil {
+		t.Fatal(err)
+	}
+	start("late", early.Addr().String(), "--join")
+	if err := <-refused; err == nil || !strings.Contains(err.Error(), "is late, not xlate") {
+		t.Errorf("it has not waited for the node: %v", err)
 	}
 	replace := func(old, node string) {
 		t.Helper()
