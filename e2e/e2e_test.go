@@ -537,6 +537,12 @@ func (s *suite) deleteShards(t *testing.T) {
 		}
 		return nil
 	})
+	await(t, settleWait, "the pods of a deleted shard have stopped", func(context.Context) error {
+		if left := s.pods(t, namespace, "index"); len(left) > 0 {
+			return fmt.Errorf("%s is left", left[0].Name)
+		}
+		return nil
+	})
 	if left := s.claims(t, namespace, "futures"); len(left) != 3 || !slices.Equal(left, kept) {
 		t.Errorf("volume claims %v are left of a shard whose policy is Retain, of %v", left, kept)
 	}
