@@ -9,7 +9,7 @@ import (
 // Orders, levels and pages are allocated in slabs and reused through free lists. So an arena grows to its peak usage
 // and never shrinks. The caller bounds it by limiting the open orders.
 const (
-	slabOrders = 512
+	slabOrders = 511 // 64 KiB with the head
 	slabLevels = 512 // 32 KiB; Go page-aligns allocations of this size and above
 	slabPages  = 16
 )
@@ -26,6 +26,9 @@ type Arena struct {
 	pages  *page  // linked by parent
 	ids    ids
 	slabs  [][]node // all nodes, in use or not
+	books  uint64   // how many were made
+
+	levelSlabs [][]level // all levels, for the garbage collector; see nodeSlab
 }
 
 // NewArena returns an arena without books.
@@ -46,7 +49,7 @@ func (b *Book) Acquire() *order.Order {
 	}
 	b.arena.nodes = n.next
 	*n = node{}
-	n.book = b
+	n.book = b.number
 	return &n.Order
 }
 
@@ -68,8 +71,21 @@ func nodeOf(o *order.Order) *node { return (*node)(unsafe.Pointer(o)) }
 // The cast in nodeOf needs the order at the node's start.
 var _ = [1]struct{}{}[unsafe.Offsetof(node{}.Order)]
 
+// nodeSlab holds nodes as plain words, so the garbage collector does not follow their links. It would visit every resting
+// order in each cycle, and take processors from trading for that long.
+//
+// That is safe because a node points only to nodes and levels of its arena. The arena keeps them all, and a pointer to
+// any node keeps the arena.
+type nodeSlab struct {
+	arena *Arena
+	_     [nodeWords - 1]uintptr // aligns the nodes with cache lines
+	words [slabOrders * nodeWords]uintptr
+}
+
+const nodeWords = unsafe.Sizeof(node{}) / unsafe.Sizeof(uintptr(0))
+
 func (a *Arena) growNodes() *node {
-	slab := make([]node, slabOrders)
+	slab := (*[slabOrders]node)(unsafe.Pointer(&(&nodeSlab{arena: a}).words))[:]
 	for i := range slab {
 		slab[i].level = &pooled
 		if i+1 < len(slab) {
@@ -83,6 +99,7 @@ func (a *Arena) growNodes() *node {
 func (a *Arena) level() *level {
 	if a.levels == nil {
 		slab := make([]level, slabLevels)
+		a.levelSlabs = append(a.levelSlabs, slab)
 		for i := range slab {
 			a.putLevel(&slab[i])
 		}

@@ -12,6 +12,7 @@ import (
 type Book struct {
 	halves   [2]half // buy, sell
 	arena    *Arena
+	number   uint64     // unique in the arena
 	collects bool       // see Collect
 	places   uint64     // the last node.place given out
 	readings []*Reading // under way
@@ -52,13 +53,13 @@ type level struct {
 // from Acquire is cast back to its node. It has 128 bytes: two cache lines.
 //
 // Invariant: level is nil while the caller owns the order, and &pooled while the node is in a free list. Otherwise it
-// is the level at which the order rests.
+// is the level at which the order rests. A node may point to nothing but nodes and levels; see nodeSlab.
 type node struct {
 	order.Order
 	next, prev *node
 	level      *level
 	sameBucket *node  // see ids
-	book       *Book  // that acquired it last
+	book       uint64 // the number of the one that acquired it last
 	place      uint64 // ascends along a queue, and is never reused in a book
 }
 
@@ -67,7 +68,8 @@ func New() *Book { return NewArena().NewBook() }
 
 // NewBook returns an empty book. To give its memory back, release its orders.
 func (a *Arena) NewBook() *Book {
-	b := &Book{arena: a}
+	a.books++
+	b := &Book{arena: a, number: a.books}
 	b.half(record.Buy).flip = -1
 	return b
 }

@@ -36,7 +36,7 @@ func (b *Book) checkIDs() error {
 				if n.level == nil || n.level == &pooled || x.bucket(n.ID) != &buckets[i] {
 					return fmt.Errorf("order %d does not belong in bucket %d", n.ID, i)
 				}
-				if chained++; n.book == b {
+				if chained++; n.book == b.number {
 					own++
 				}
 			}

@@ -106,7 +106,7 @@ func (x *ids) grow() {
 // Find returns the resting order with an id, or nil.
 func (b *Book) Find(id uint64) *order.Order {
 	for n := *b.arena.ids.bucket(id); n != nil; n = n.sameBucket {
-		if n.ID == id && n.book == b {
+		if n.ID == id && n.book == b.number {
 			return &n.Order
 		}
 	}

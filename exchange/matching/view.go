@@ -104,7 +104,7 @@ func (b *Book) Of(n int, whose func(*order.Order) bool) (own []*order.Order) {
 func (b *Book) scan(yield func(*order.Order) bool) {
 	for _, slab := range b.arena.slabs {
 		for i := range slab {
-			if n := &slab[i]; n.book == b && n.level != nil && n.level != &pooled && !yield(&n.Order) {
+			if n := &slab[i]; n.book == b.number && n.level != nil && n.level != &pooled && !yield(&n.Order) {
 				return
 			}
 		}
