@@ -183,19 +183,19 @@ func (o *ownedSet) holds(sym record.Symbol) bool {
 func (s *Shard) Holdings() *storagepb.ShardHoldings {
 	set := s.owned.Load()
 	h := &storagepb.ShardHoldings{Index: set.moves.state.GetIndex(), Elsewhere: Elsewhere(set.moves.state)}
-	note := func(sym record.Symbol) {
+	note := func(sym record.Symbol, held bool) {
 		if set.moves.frozen(sym) {
 			h.Frozen = append(h.Frozen, sym.String())
-		} else if set.holds(sym) {
+		} else if held {
 			h.Held = append(h.Held, sym.String())
 		}
 	}
 	for _, in := range set.listed {
-		note(in.sym)
+		note(in.sym, set.holds(in.sym))
 	}
 	for _, stub := range set.stubs {
 		if set.bySymbol[stub.Instrument] == nil {
-			note(stub.Instrument)
+			note(stub.Instrument, true)
 		}
 	}
 	return h

@@ -53,7 +53,19 @@ func (q Quiet) Intact() bool {
 // appendList appends a list of n streams to b.
 func appendList(b []byte, n int, at func(int) Quiet) []byte {
 	out := bytes.NewBuffer(b)
-	w, _ := flate.NewWriter(out, flate.BestSpeed) // the level is valid, and writes to a buffer cannot fail
+	w := newListWriter(out)
+	writeEntries(w, n, at)
+	_ = w.Close()
+	return out.Bytes()
+}
+
+// newListWriter returns a writer that cannot fail.
+func newListWriter(out *bytes.Buffer) *flate.Writer {
+	w, _ := flate.NewWriter(out, flate.BestSpeed) // the level is valid
+	return w
+}
+
+func writeEntries(w *flate.Writer, n int, at func(int) Quiet) {
 	var entry []byte
 	for i := range n {
 		q := at(i)
@@ -66,8 +78,6 @@ func appendList(b []byte, n int, at func(int) Quiet) []byte {
 		_, _ = w.Write(entry)
 		_, _ = w.Write(record.SliceBytes(q.Records))
 	}
-	_ = w.Close()
-	return out.Bytes()
 }
 
 // parseList is the inverse of appendList, for at most limit streams. Errors wrap record.ErrCorrupt.

@@ -1,7 +1,9 @@
 package sharddir
 
 import (
+	"bytes"
 	"fmt"
+	"hash/crc32"
 	"slices"
 
 	"github.com/countinghouse/countinghouse/record"
@@ -55,25 +57,54 @@ func (s Stubs) With(newer []*Manifest) Stubs {
 }
 
 // Append appends the stubs to b as a list; see Quiet.
-func (s Stubs) Append(b []byte) []byte {
-	return appendList(b, len(s), func(i int) Quiet { return Quiet{Manifest: s[i]} })
+func (s Stubs) Append(b []byte) []byte { return new(StubList).append(b, s) }
+
+// pieceStubs is the mean number of stubs that are compressed together.
+const pieceStubs = 128
+
+// StubList remembers the list that was last appended, in pieces that are compressed one by one. So a release or a
+// snapshot compresses only the pieces with new stubs, however old the shard is. It is not safe for concurrent use;
+// nil remembers nothing.
+type StubList struct {
+	pieces map[*Manifest]piece // by their first stub
 }
 
-// StubList is the list of the stubs that were last appended. Compressing it again would be the largest cost of a
-// snapshot that grows with a shard's age. It is not safe for concurrent use; nil remembers nothing.
-type StubList struct {
-	stubs Stubs
-	list  []byte
+type piece struct {
+	stubs      Stubs
+	compressed []byte
 }
 
 func (l *StubList) append(b []byte, s Stubs) []byte {
 	if l == nil {
-		return s.Append(b)
+		l = new(StubList)
 	}
-	if l.list == nil || !slices.Equal(l.stubs, s) {
-		l.stubs, l.list = s, s.Append(nil)
+	var out bytes.Buffer
+	w, pieces := newListWriter(&out), make(map[*Manifest]piece, len(l.pieces))
+	for len(s) > 0 {
+		stubs := s.firstPiece()
+		p := l.pieces[stubs[0]]
+		if !slices.Equal(p.stubs, stubs) {
+			writeEntries(w, len(stubs), func(i int) Quiet { return Quiet{Manifest: stubs[i]} })
+			_ = w.Flush() // it ends at a byte, so another piece may follow
+			p.compressed = bytes.Clone(out.Bytes())
+			out.Reset()
+			w.Reset(&out)
+		}
+		pieces[stubs[0]], b, s = piece{stubs, p.compressed}, append(b, p.compressed...), s[len(stubs):]
 	}
-	return append(b, l.list...)
+	_ = w.Close()
+	l.pieces = pieces
+	return append(b, out.Bytes()...)
+}
+
+// firstPiece cuts by the names alone, so that a new stub changes no piece but its own.
+func (s Stubs) firstPiece() Stubs {
+	for i, stub := range s {
+		if crc32.Checksum(stub.Instrument[:], record.Castagnoli)%pieceStubs == 0 {
+			return s[:i+1]
+		}
+	}
+	return s
 }
 
 // ParseStubs is the inverse of Append. Errors wrap record.ErrCorrupt.
