@@ -136,7 +136,7 @@ func (a *members) held(ctx context.Context) ([]string, error) {
 }
 
 func (a *members) ended(ctx context.Context) (names []string, err error) {
-	listed, err := a.c.Instruments(ctx, a.shard, client.Replica{})
+	listed, err := a.c.Listed(ctx, a.shard)
 	for _, st := range listed.GetInstruments() {
 		if st.Ended && !st.Released {
 			names = append(names, st.Instrument)

@@ -182,7 +182,7 @@ func (x *Exchange) ownedBy(shard *client.Shard) (map[string]uint64, error) {
 	if err := x.client.Writable(ctx, *shard); err != nil {
 		return nil, err
 	}
-	answer, err := x.client.Instruments(ctx, shard.Name, client.Replica{})
+	answer, err := x.client.Listed(ctx, shard.Name)
 	owned := make(map[string]uint64, len(answer.GetInstruments()))
 	for _, st := range answer.GetInstruments() {
 		if !st.Released {

@@ -78,6 +78,8 @@ type Trimmer struct {
 	metrics *meters
 	history lineage.Name // of lake and shards in this round
 	kept    *saved       // the checkpoint that was read or written last, or nil
+
+	savedBytes int // of the last one written; a buffer that doubles would take three times that
 }
 
 // saved is a checkpoint of the lake, ready to take the records after it.
@@ -330,7 +332,7 @@ func (t *Trimmer) held(ctx context.Context) (held map[record.Symbol]*stream, err
 func (t *Trimmer) heldBy(ctx context.Context, shards []client.Shard) (map[record.Symbol]*stream, error) {
 	held := make(map[record.Symbol]*stream)
 	for _, shard := range shards {
-		answer, err := t.Client.Instruments(ctx, shard.Name, client.Replica{})
+		answer, err := t.Client.Listed(ctx, shard.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -483,10 +485,11 @@ func (t *Trimmer) save(ctx context.Context, s *core.Snapshot) (uint64, error) {
 	if earlier, _, err := t.load(ctx, s.GlobalSeq); err == nil { // a round before the naming, or before a branch
 		s.History = earlier.History
 	}
-	var content bytes.Buffer
-	if err := checkpoint.Write(&content, t.Client.Map().Cluster, s); err != nil {
+	content := bytes.NewBuffer(make([]byte, 0, t.savedBytes+t.savedBytes/8))
+	if err := checkpoint.Write(content, t.Client.Map().Cluster, s); err != nil {
 		return 0, err
 	}
+	t.savedBytes = content.Len()
 	path := t.Lake.CheckpointPath(s.GlobalSeq)
 	if err := t.Lake.PutCheckpoint(ctx, s.GlobalSeq, content.Bytes()); err != nil {
 		return 0, fmt.Errorf("write %s: %w", path, err)

@@ -151,7 +151,7 @@ func (c *Client) liveStreams(ctx context.Context, shards []string) map[string][]
 	live := make(map[string][]string)
 	for _, name := range shards {
 		asking, cancel := context.WithTimeout(ctx, surveyWait)
-		held, err := c.DurableInstruments(asking, name)
+		held, err := c.durableInstruments(asking, name, false)
 		if cancel(); err != nil {
 			continue
 		}

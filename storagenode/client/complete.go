@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -35,9 +36,16 @@ func (c *Client) complete(ctx context.Context, sym record.Symbol, through uint64
 
 // DurableInstruments is Instruments from the leader, but LastSeq, LastGlobalSeq and LastTime also count the durable records
 // that have not reached the shard yet.
-func (c *Client) DurableInstruments(ctx context.Context, shardName string) (held *storagepb.InstrumentsResponse, err error) {
+func (c *Client) DurableInstruments(ctx context.Context, shardName string) (*storagepb.InstrumentsResponse, error) {
+	return c.durableInstruments(ctx, shardName, true)
+}
+
+// durableInstruments without allStubs may omit the released instruments that have no later records.
+func (c *Client) durableInstruments(ctx context.Context, shardName string, allStubs bool) (held *storagepb.InstrumentsResponse, err error) {
 	ask := func() (err error) {
-		held, err = c.Instruments(ctx, shardName, Replica{})
+		if held, err = c.Listed(ctx, shardName); err == nil && allStubs {
+			err = c.addStubs(ctx, shardName, Replica{}, held)
+		}
 		return err
 	}
 	if err := ask(); err != nil {
@@ -53,6 +61,9 @@ func (c *Client) DurableInstruments(ctx context.Context, shardName string) (held
 		}
 		return nil
 	})
+	if err == nil && !allStubs {
+		err = c.addStubsOf(ctx, shardName, slices.Collect(maps.Keys(newest)), held)
+	}
 	if err != nil {
 		return nil, err
 	}

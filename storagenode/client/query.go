@@ -177,7 +177,12 @@ func (c *Client) Get(ctx context.Context, sym record.Symbol, id ByID, from Repli
 
 // Instruments returns the state of each instrument of a shard, including the released ones that the map still gives it.
 func (c *Client) Instruments(ctx context.Context, shardName string, from Replica) (*storagepb.InstrumentsResponse, error) {
-	return c.instruments(ctx, shardName, from, &storagepb.InstrumentsRequest{Stale: from.stale()})
+	return c.withStubs(ctx, shardName, from, &storagepb.InstrumentsRequest{Stale: from.stale()})
+}
+
+// Listed is Instruments from the leader, but may omit released ones. Its cost does not grow with their number.
+func (c *Client) Listed(ctx context.Context, shardName string) (*storagepb.InstrumentsResponse, error) {
+	return c.instruments(ctx, shardName, Replica{}, new(storagepb.InstrumentsRequest))
 }
 
 // News says what AwaitInstruments waits for, and what it may omit.
@@ -189,7 +194,7 @@ type News struct {
 
 // AwaitInstruments is a long-polling Instruments, from the leader.
 func (c *Client) AwaitInstruments(ctx context.Context, shardName string, n News) (*storagepb.InstrumentsResponse, error) {
-	return c.instruments(ctx, shardName, Replica{}, &storagepb.InstrumentsRequest{
+	return c.withStubs(ctx, shardName, Replica{}, &storagepb.InstrumentsRequest{
 		AfterIndex: n.AfterIndex, WaitMillis: uint32(min(n.Wait, c.o.AttemptTimeout/2).Milliseconds()), FromGlobalSeq: n.FromGlobalSeq,
 	})
 }
@@ -208,7 +213,12 @@ func (c *Client) instruments(ctx context.Context, shardName string, from Replica
 	if err == nil && !from.stale() {
 		err = c.noteMoves(ctx, shardName, answer.MovesIndex)
 	}
-	if err == nil && req.Instrument == "" && req.FromGlobalSeq == 0 {
+	return answer, err
+}
+
+func (c *Client) withStubs(ctx context.Context, shardName string, from Replica, req *storagepb.InstrumentsRequest) (*storagepb.InstrumentsResponse, error) {
+	answer, err := c.instruments(ctx, shardName, from, req)
+	if err == nil && req.FromGlobalSeq == 0 {
 		err = c.addStubs(ctx, shardName, from, answer)
 	}
 	return answer, err

@@ -132,16 +132,37 @@ func (c *Client) mappedStubs(ctx context.Context, shardName string, from Replica
 
 // addStubs adds mappedStubs to the list of all instruments of a shard.
 func (c *Client) addStubs(ctx context.Context, shardName string, from Replica, to *storagepb.InstrumentsResponse) error {
-	if !slices.ContainsFunc(to.Instruments, (*storagepb.InstrumentStats).GetReleased) {
+	answered, hasStubs := namesIn(to)
+	if !hasStubs {
 		return nil
-	}
-	answered := make(map[string]bool, len(to.Instruments))
-	for _, st := range to.Instruments {
-		answered[st.Instrument] = true
 	}
 	found, err := c.mappedStubs(ctx, shardName, from, answered)
 	to.Instruments = append(to.Instruments, found.GetInstruments()...)
 	return err
+}
+
+// addStubsOf is addStubs for some names only.
+func (c *Client) addStubsOf(ctx context.Context, shardName string, names []string, to *storagepb.InstrumentsResponse) error {
+	answered, hasStubs := namesIn(to)
+	if !hasStubs {
+		return nil
+	}
+	routes := c.m.Load()
+	found, err := c.Stubs(ctx, shardName, Replica{}, slices.DeleteFunc(names, func(name string) bool { return answered[name] || routes.owner(name) != shardName }))
+	to.Instruments = append(to.Instruments, found.GetInstruments()...)
+	return err
+}
+
+// namesIn returns the names in a shard's answer, if the shard has stubs. It then answers with at least one.
+func namesIn(answer *storagepb.InstrumentsResponse) (names map[string]bool, hasStubs bool) {
+	if !slices.ContainsFunc(answer.Instruments, (*storagepb.InstrumentStats).GetReleased) {
+		return nil, false
+	}
+	names = make(map[string]bool, len(answer.Instruments))
+	for _, st := range answer.Instruments {
+		names[st.Instrument] = true
+	}
+	return names, true
 }
 
 // addLastOfStubs adds mappedStubs to a shard's position.
@@ -183,7 +204,7 @@ func (c *Client) awaited(ctx context.Context, shardName string, instruments []st
 	if c.JournalShard() == nil {
 		return nil, nil
 	}
-	held, err := c.Instruments(ctx, shardName, Replica{})
+	held, err := c.Listed(ctx, shardName)
 	leaving := make(map[string]bool)
 	for _, st := range held.GetInstruments() {
 		if !isLive(st) && !st.Released && st.Instrument != RestoreStream {
@@ -196,7 +217,7 @@ func (c *Client) awaited(ctx context.Context, shardName string, instruments []st
 	if err != nil || len(leaving) == 0 {
 		return nil, err
 	}
-	held, err = c.DurableInstruments(ctx, shardName)
+	held, err = c.durableInstruments(ctx, shardName, false)
 	for _, st := range held.GetInstruments() {
 		if leaving[st.Instrument] && isLive(st) && cmp.Or(c.Locate(ctx, record.MustSymbol(st.Instrument)), shardName) == shardName {
 			names = append(names, st.Instrument)
@@ -210,7 +231,7 @@ func (c *Client) assignWhatCan(ctx context.Context, shardName string, instrument
 	if e := rpcerr.FromError(refusal); e == nil || e.Code != storagepb.Code_CODE_INVALID || e.LastSeq == 0 {
 		return refusal
 	}
-	held, err := c.Instruments(ctx, shardName, Replica{})
+	held, err := c.Listed(ctx, shardName)
 	if err != nil {
 		return errors.Join(refusal, err)
 	}
