@@ -124,12 +124,20 @@ func (a *List) restore(chunk []Answer, k int) {
 
 // Append adds an answer to chunks, which it cuts so that Memory.Restore need not copy them.
 func Append(chunks [][]Answer, a Answer) [][]Answer {
+	chunks, added := Extend(chunks)
+	*added = a
+	return chunks
+}
+
+// Extend is Append for a caller that sets every field of the answer itself.
+func Extend(chunks [][]Answer) (_ [][]Answer, added *Answer) {
 	if n := len(chunks); n == 0 || len(chunks[n-1]) >= answersChunk {
 		chunks = append(chunks, make([]Answer, 0, min(n, 1)*answersChunk))
 	}
 	last := &chunks[len(chunks)-1]
-	*last = append(*last, a)
-	return chunks
+	n := len(*last)
+	*last = slices.Grow(*last, 1)[:n+1]
+	return chunks, &(*last)[n]
 }
 
 // Chunks returns all answers, oldest first. They share memory with the exchange and must not be modified. Several

@@ -30,7 +30,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/exchange/account"
-	"github.com/countinghouse/countinghouse/exchange/answers"
 	"github.com/countinghouse/countinghouse/exchange/calendar"
 	pb "github.com/countinghouse/countinghouse/exchange/checkpoint/checkpointpb"
 	"github.com/countinghouse/countinghouse/exchange/core"
@@ -167,12 +166,11 @@ type writer struct {
 	part  pb.Part
 	items int
 	text  []byte
-	names map[record.Symbol]uint32 // indexes into Names of the answers being written
 	err   error
 	pace  func()
 	spare []*pb.Order // the messages of earlier parts, for reuse
 
-	lastAnswers *pb.Answers
+	lists answerLists
 }
 
 // item counts one item of the part, and writes the part when it is full.
@@ -186,6 +184,7 @@ func (w *writer) flush() {
 	if w.err != nil {
 		return
 	}
+	w.lists.finish()
 	w.text, w.err = proto.MarshalOptions{Deterministic: true}.MarshalAppend(w.text[:0], &w.part)
 	if w.err == nil && len(w.text) > partBytes { // the file would replace a checkpoint that can be read
 		w.err = fmt.Errorf("checkpoint: a part has %d bytes, and at most %d can be read back; the previous checkpoint stays, so starts will replay more: "+
@@ -200,7 +199,7 @@ func (w *writer) flush() {
 	_, err2 := w.w.Write(w.text)
 	w.err = errors.Join(err, err2)
 	w.part.Reset()
-	w.items = 0
+	w.items, w.lists.text = 0, w.lists.text[:0]
 	w.pace()
 }
 
@@ -299,43 +298,6 @@ func (w *writer) order(market uint32, o *order.Stop) *pb.Order {
 
 func (w *writer) stop(market uint32, s *order.Stop) {
 	w.order(market, s).StopTrigger = &pb.StopTrigger{Trigger: uint32(s.Trigger), TriggerPrice: s.TriggerPrice, CancelOwn: s.CancelOwn, Elected: s.Elected}
-}
-
-func (w *writer) answers(to **pb.Answers, chunk []answers.Answer) {
-	for i := range chunk {
-		if *to == nil {
-			*to, w.names = w.emptyAnswers(), make(map[record.Symbol]uint32)
-		}
-		w.answer(*to, &chunk[i])
-		w.item()
-	}
-}
-
-// emptyAnswers returns a message without answers. The first in a part takes over the memory of the one before.
-func (w *writer) emptyAnswers() *pb.Answers {
-	if w.items > 0 || w.lastAnswers == nil {
-		w.lastAnswers = new(pb.Answers)
-	}
-	a := w.lastAnswers
-	*a = pb.Answers{
-		Account: a.Account[:0], Id: a.Id[:0], OrderId: a.OrderId[:0], Filled: a.Filled[:0], Remaining: a.Remaining[:0], Seq: a.Seq[:0], GlobalSeq: a.GlobalSeq[:0],
-		Request: a.Request[:0], Status: a.Status[:0], Terms: a.Terms[:0], Instrument: a.Instrument[:0], Turnover: a.Turnover[:0], Fees: a.Fees[:0],
-	}
-	return a
-}
-
-func (w *writer) answer(to *pb.Answers, a *answers.Answer) {
-	name, known := w.names[a.Instrument]
-	if !known {
-		name = uint32(len(to.Names))
-		w.names[a.Instrument] = name
-		to.Names = append(to.Names, a.Instrument.String())
-	}
-	to.Account, to.Id, to.OrderId = append(to.Account, a.Account), append(to.Id, a.ID), append(to.OrderId, a.OrderID)
-	to.Filled, to.Remaining = append(to.Filled, a.Filled), append(to.Remaining, a.Remaining)
-	to.Seq, to.GlobalSeq = append(to.Seq, a.Seq), append(to.GlobalSeq, a.GlobalSeq)
-	to.Request, to.Status, to.Terms = append(to.Request, uint32(a.Request)), append(to.Status, uint32(a.Status)), append(to.Terms, a.Terms)
-	to.Instrument, to.Turnover, to.Fees = append(to.Instrument, name), append(to.Turnover, a.Turnover), append(to.Fees, a.Fees)
 }
 
 // Read reads a checkpoint. Errors wrap record.ErrCorrupt or record.ErrVersion, or come from the io.Reader.
@@ -518,16 +480,12 @@ func (r *reader) answers() (err error) {
 
 // delisted adds the entries of a map of pb.Delisted.
 func (r *reader) delisted(entries [][]byte) error {
-	var entry rawFields
-	var f pb.Delisted
 	for _, text := range entries {
-		malformed := errors.Join(entry.all(text), proto.Unmarshal(entry.last(entryValue), &f))
-		sym, err := record.MakeSymbol(string(entry.last(entryKey)))
-		pair, err2 := decodePair(f.Pair)
-		if err = errors.Join(malformed, err, err2); err != nil {
+		sym, f, err := decodeDelisted(text)
+		if err != nil {
 			return fmt.Errorf("%w: %w", record.ErrCorrupt, err)
 		}
-		r.s.Former[sym] = core.Former{Seq: f.Seq, TickValue: f.TickValue, TickSize: f.TickSize, Decimals: uint8(f.Decimals), Pair: pair, LongName: f.LongName}
+		r.s.Former[sym] = f
 	}
 	return nil
 }

@@ -1,14 +1,13 @@
 package checkpoint
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/countinghouse/countinghouse/exchange/answers"
+	pb "github.com/countinghouse/countinghouse/exchange/checkpoint/checkpointpb"
+	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -20,11 +19,10 @@ const (
 	headDelisted                                  = 8
 	olderSpared                                   = 1
 	entryKey, entryValue                          = 1, 2 // of any map
-	answersNames                                  = 14
 )
 
 // rawFields holds the undecoded values of length-delimited fields, by field number.
-type rawFields [answersNames + 1][][]byte
+type rawFields [listNames + 1][][]byte
 
 // unmarshal decodes text into m, except for some fields, which it keeps in f.
 func (f *rawFields) unmarshal(text []byte, m proto.Message, except ...protowire.Number) error {
@@ -74,61 +72,71 @@ func (f *rawFields) last(num protowire.Number) []byte {
 	return nil
 }
 
-// columns reads the packed lists of a pb.Answers side by side.
-type columns struct {
-	lists [answersNames][]byte // by field number
-	at    [answersNames]int    // how far each list is read
-	short bool                 // a list has ended early
+// eachField passes on the fields of a message: a varint as n, and the content of a length-delimited one as value.
+func eachField(text []byte, field func(num protowire.Number, n uint64, value []byte)) error {
+	for len(text) > 0 {
+		num, typ, tag := protowire.ConsumeTag(text)
+		if tag < 0 {
+			return protowire.ParseError(tag)
+		}
+		var n uint64
+		var value []byte
+		var size int
+		switch typ {
+		case protowire.VarintType:
+			n, size = protowire.ConsumeVarint(text[tag:])
+		case protowire.BytesType:
+			value, size = protowire.ConsumeBytes(text[tag:])
+		default:
+			size = protowire.ConsumeFieldValue(num, typ, text[tag:])
+		}
+		if size < 0 {
+			return protowire.ParseError(size)
+		}
+		field(num, n, value)
+		text = text[tag+size:]
+	}
+	return nil
 }
 
-func (c *columns) varint(num int) (v uint64) {
-	list := c.lists[num]
-	for at, shift := c.at[num], uint(0); uint(at) < uint(len(list)) && shift < 64; at, shift = at+1, shift+7 {
-		if v |= uint64(list[at]&0x7f) << shift; list[at] < 0x80 {
-			c.at[num] = at + 1
-			return v
+// decodeDelisted decodes an entry of a map of pb.Delisted.
+func decodeDelisted(entry []byte) (sym record.Symbol, f core.Former, err error) {
+	var key, value, pair []byte
+	err = eachField(entry, func(num protowire.Number, _ uint64, content []byte) {
+		switch num {
+		case entryKey:
+			key = content
+		case entryValue:
+			value = content
+		}
+	})
+	if err != nil {
+		return sym, f, err
+	}
+	err = eachField(value, func(num protowire.Number, n uint64, content []byte) {
+		switch num { // as in checkpoint.proto
+		case 1:
+			f.Seq = n
+		case 2:
+			f.TickValue = int64(n)
+		case 3:
+			f.TickSize = uint32(n)
+		case 4:
+			f.Decimals = uint8(n)
+		case 5:
+			pair = content
+		case 6:
+			f.LongName = string(content)
+		}
+	})
+	if err == nil && pair != nil {
+		var assets pb.Pair
+		if err = proto.Unmarshal(pair, &assets); err == nil {
+			f.Pair, err = decodePair(&assets)
 		}
 	}
-	c.short = true
-	return 0
-}
-
-func (c *columns) fixed32(num int) uint32 {
-	v, n := protowire.ConsumeFixed32(c.lists[num][c.at[num]:])
-	c.at[num], c.short = c.at[num]+max(n, 0), c.short || n < 0
-	return v
-}
-
-// decodeAnswers appends the answers of a pb.Answers to decoded.
-func decodeAnswers(decoded [][]answers.Answer, text []byte) ([][]answers.Answer, error) {
-	var f rawFields
-	if err := f.all(text); err != nil {
-		return nil, err
+	if err == nil {
+		sym, err = record.MakeSymbol(string(key))
 	}
-	names := make([]record.Symbol, len(f[answersNames]))
-	for i, name := range f[answersNames] {
-		copy(names[i][:], name)
-	}
-	var c columns
-	for num := range c.lists {
-		c.lists[num] = f.last(protowire.Number(num))
-	}
-	for c.at[1] < len(c.lists[1]) && !c.short {
-		name := c.varint(11)
-		if name >= uint64(len(names)) {
-			return nil, fmt.Errorf("instrument %d of %d", name, len(names))
-		}
-		// The numbers are those of the fields in checkpoint.proto.
-		decoded = answers.Append(decoded, answers.Answer{
-			Account: c.varint(1), ID: c.varint(2), OrderID: c.varint(3), Filled: protowire.DecodeZigZag(c.varint(4)), Remaining: int64(c.varint(5)),
-			Seq: c.varint(6), GlobalSeq: c.varint(7), Request: record.Type(c.varint(8)), Status: uint8(c.varint(9)), Terms: c.fixed32(10),
-			Instrument: names[name], Turnover: int64(c.varint(12)), Fees: int64(c.varint(13)),
-		})
-	}
-	for num, list := range c.lists {
-		if c.short || c.at[num] < len(list) {
-			return nil, errors.New("the lists have different lengths")
-		}
-	}
-	return decoded, nil
+	return sym, f, err
 }

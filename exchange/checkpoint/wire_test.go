@@ -62,11 +62,35 @@ func TestAnswersComeBackWhole(t *testing.T) {
 	}
 }
 
+// asProtoReads returns what package proto makes of written answers.
+func asProtoReads(t *testing.T, all ...answers.Answer) *pb.Answers {
+	t.Helper()
+	w, read := new(writer), new(pb.Answers)
+	w.answers(&w.part.Answers, all)
+	w.lists.finish()
+	if err := proto.Unmarshal(w.part.Answers.ProtoReflect().GetUnknown(), read); err != nil {
+		t.Fatal(err)
+	}
+	return read
+}
+
+func TestAnswersAreWrittenAsTheSchemaSays(t *testing.T) {
+	got := asProtoReads(t, answers.Answer{}, answers.Answer{
+		Account: 1, ID: 1 << 60, OrderID: 3, Filled: -4, Remaining: -5, Seq: 6, GlobalSeq: 700, Request: 8, Status: 9, Terms: 10,
+		Instrument: record.MustSymbol("A"), Turnover: 12, Fees: 13,
+	})
+	want := &pb.Answers{
+		Account: []uint64{0, 1}, Id: []uint64{0, 1 << 60}, OrderId: []uint64{0, 3}, Filled: []int64{0, -4}, Remaining: []int64{0, -5},
+		Seq: []uint64{0, 6}, GlobalSeq: []uint64{0, 700}, Request: []uint32{0, 8}, Status: []uint32{0, 9}, Terms: []uint32{0, 10},
+		Instrument: []uint32{0, 1}, Turnover: []int64{0, 12}, Fees: []int64{0, 13}, Names: []string{"", "A"},
+	}
+	if !proto.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 func TestAnswersWithUnevenListsAreRefused(t *testing.T) {
-	whole := new(pb.Answers)
-	w := &writer{names: map[record.Symbol]uint32{}}
-	w.answer(whole, &answers.Answer{})
-	w.answer(whole, &answers.Answer{})
+	whole := asProtoReads(t, answers.Answer{}, answers.Answer{})
 	fields := whole.ProtoReflect().Descriptor().Fields()
 	for i := range fields.Len() {
 		cut := proto.CloneOf(whole)
