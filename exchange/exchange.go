@@ -316,7 +316,8 @@ func (x *Exchange) close() (out Closed, err error) {
 	case ex != nil:
 		s := ex.SparseSnapshot()
 		s.Time = ex.Gateway().Latest()
-		out.State = s.State()
+		s.AnswersHash = s.HashAnswers()
+		out.State = s.StateWith(s.AnswersHash)
 		err = x.note(out.State)
 		if out.Drained {
 			err = errors.Join(err, x.saveCheckpoint(s))

@@ -25,3 +25,14 @@ func (p *Replayer) FormerSeqs() (iter.Seq2[record.Symbol, uint64], int) {
 		}
 	}, len(p.e.former)
 }
+
+// VoidedSeqs returns the FormerSeq of each instrument that is not Delisted: a history cut has voided its listing.
+func (p *Replayer) VoidedSeqs() map[record.Symbol]uint64 {
+	last := make(map[record.Symbol]uint64)
+	for sym, f := range p.e.former {
+		if f.TickSize == 0 {
+			last[sym] = f.Seq
+		}
+	}
+	return last
+}

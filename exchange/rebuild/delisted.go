@@ -9,3 +9,14 @@ func (b *Rebuilder) Delisted(instrument record.Symbol) bool { return b.replay.De
 func (b *Rebuilder) Unlisted(instrument record.Symbol) bool {
 	return b.replay.FormerSeq(instrument) > 0
 }
+
+// UndelistedSeqs is LastSeqs without the instruments that are Delisted.
+func (b *Rebuilder) UndelistedSeqs() map[record.Symbol]uint64 {
+	last := b.replay.VoidedSeqs()
+	for sym, seq := range b.seqs {
+		if !b.Delisted(sym) {
+			last[sym] = *seq
+		}
+	}
+	return last
+}

@@ -28,9 +28,12 @@ type State struct {
 
 // State returns the state at the time of the copy. State files store a hash of its lines, so the format of the lines
 // must not change.
-func (s *Snapshot) State() State {
+func (s *Snapshot) State() State { return s.StateWith(s.HashAnswers()) }
+
+// StateWith is State for a caller that has the result of HashAnswers.
+func (s *Snapshot) StateWith(answersHash string) State {
 	state := State{GlobalSeq: s.GlobalSeq}
-	s.eachLine(s.HashAnswers(), func(line []byte) { state.Lines = append(state.Lines, string(line)) })
+	s.eachLine(answersHash, func(line []byte) { state.Lines = append(state.Lines, string(line)) })
 	return state
 }
 

@@ -92,7 +92,7 @@ type writtenGrant struct {
 
 // Write puts the grant into the outbox's directory. Its maps must not change afterwards.
 func (g *Grant) Write(dir string) error {
-	b, err := json.MarshalIndent(g, "", "  ")
+	b, err := json.Marshal(g)
 	if err == nil {
 		b = append(b, '\n')
 		lastWritten.Store(&writtenGrant{*g, b})

@@ -28,8 +28,8 @@ type base struct {
 func noBase() base { return base{Rebuilder: rebuild.New()} }
 
 // follow returns the reader of the records that b lacks.
-func (c *Config) follow(b base) *history.Follower {
-	f := c.source().FollowAfter(b.GlobalSeq(), b.LastSeqs())
+func (c *Config) follow(b base, lastSeqs map[record.Symbol]uint64) *history.Follower {
+	f := c.source().FollowAfter(b.GlobalSeq(), lastSeqs)
 	f.Expect(b.history)
 	return f
 }

@@ -120,7 +120,7 @@ func (m *Mirror) reload(ctx context.Context, w Wanted) error {
 	}
 	if err == nil && (m.follower == nil || b.GlobalSeq() > m.state.GlobalSeq()) {
 		m.use(b)
-		m.follower = m.follow(b)
+		m.follower = m.follow(b, b.LastSeqs())
 	}
 	return err
 }

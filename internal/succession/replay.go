@@ -61,10 +61,10 @@ func (s *start) replay(ctx context.Context) (err error) {
 	if !s.takeover {
 		s.Checkpoint = s.base
 	}
-	s.checkpointed.Store(new(journal.NewKnown(s.base, b.LastSeqs())))
-	before := b.Records()
+	before, lastSeqs := b.Records(), b.LastSeqs()
+	s.checkpointed.Store(new(journal.NewKnown(s.base, lastSeqs)))
 	run := func(ctx context.Context) error {
-		src, err := s.sources(ctx)
+		src, err := s.sources(ctx, lastSeqs)
 		if err != nil {
 			return err
 		}
@@ -103,11 +103,11 @@ func (s *start) replay(ctx context.Context) (err error) {
 // noteDelivered notes where the streams end in the delivered records. The outbox need not reach back to the checkpoint,
 // and a repair must notice if a shard loses records in between.
 func (s *start) noteDelivered(b *rebuild.Rebuilder) {
-	last := b.LastSeqs()
 	delivered, _ := s.outbox.Acknowledged()
 	if delivered <= s.base {
 		return
 	}
+	last := b.LastSeqs()
 	for g := b.GlobalSeq(); g > delivered; g-- {
 		r, has := s.outbox.At(g)
 		if !has {
@@ -124,16 +124,16 @@ func ErrGaps(ends history.Ends, published uint64) error {
 }
 
 // sources returns the stored records after the first state, and then the outbox's.
-func (s *start) sources(ctx context.Context) (*history.Reader, error) {
+func (s *start) sources(ctx context.Context, lastSeqs map[record.Symbol]uint64) (*history.Reader, error) {
 	if s.FromOutbox {
 		return s.source().Open(ctx, nil, &outboxSource{s.outbox, s.base}), nil
 	}
 	end := s.found.end()
 	own := &outboxSource{s.outbox, max(end, s.base, s.oldest)}
 	if s.plan.route == resume {
-		return s.follow(s.from).Until(ctx, end, own), nil
+		return s.follow(s.from, lastSeqs).Until(ctx, end, own), nil
 	}
-	parts, err := s.found.ends.After(s.from.LastSeqs())
+	parts, err := s.found.ends.After(lastSeqs)
 	if err != nil {
 		return nil, err
 	}
@@ -159,10 +159,11 @@ func (o *outboxSource) Next() (*record.Record, error) {
 // checkMapped returns an error if the shard map lacks a stream with records, or if its shard has entered the map during
 // a start without a journal. Nobody would deliver there.
 func (s *start) checkMapped(b *rebuild.Rebuilder) error {
-	for sym, seq := range b.LastSeqs() {
-		if s.plan.level >= feature.Journal && b.Delisted(sym) { // they outnumber the others within weeks
-			continue
-		}
+	streams := b.LastSeqs
+	if s.plan.level >= feature.Journal {
+		streams = b.UndelistedSeqs // the others outnumber them within weeks
+	}
+	for sym, seq := range streams() {
 		switch shard := s.Shards.ShardOf(sym.String()); {
 		case seq == 0 || s.plan.route == offline || shard == nil && b.Delisted(sym):
 		case shard == nil:
