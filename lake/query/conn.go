@@ -140,5 +140,5 @@ func (c *Conn) interruptible(ctx context.Context, call func() error) error {
 }
 
 func newError(message string) error {
-	return translated(&duckdb.Error{Msg: strings.ReplaceAll(message, constantPrefix, "")})
+	return translated(&duckdb.Error{Msg: message})
 }

@@ -66,6 +66,7 @@ func translated(err error) error {
 	if !errors.As(err, &database) {
 		return err
 	}
+	database.Msg = strings.ReplaceAll(database.Msg, constantPrefix, "") // see chooseViews
 	if _, why, found := strings.Cut(database.Msg, ErrTooLarge.Error()); found { // DuckDB keeps only the text of a scan's error
 		return fmt.Errorf("%w%s", ErrTooLarge, why)
 	}

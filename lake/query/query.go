@@ -8,6 +8,8 @@ import (
 	"regexp"
 
 	"github.com/duckdb/duckdb-go/v2"
+
+	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
 // ErrReadOnly means that a statement is not a query.
@@ -36,6 +38,9 @@ func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Ro
 	if err := s.check(query); err != nil {
 		return nil, err
 	}
+	tokens := sqltext.Tokens(query)
+	chooseViews(tokens)
+	query = sqltext.Join(tokens)
 	end, err := s.begin(ctx, query)
 	if err != nil {
 		return nil, err

@@ -54,6 +54,20 @@ func one[T any](t testing.TB, s *Session, query string, args ...any) (v T) {
 	return v
 }
 
+func TestASessionCallsTheViewsForConstants(t *testing.T) {
+	l, err := warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	q := openEngine(t, Config{Lake: l})
+	if ran := one[string](t, q, "SELECT current_query() FROM (SELECT count(*) FROM bars('1m'))"); !strings.Contains(ran, constantPrefix+"bars") {
+		t.Errorf("the period is checked for each trade: DuckDB ran %s", ran)
+	}
+	if _, err := q.Query(t.Context(), "SELECT nothing FROM bars('1m')"); err == nil || strings.Contains(err.Error(), constantPrefix) {
+		t.Errorf("got %v, want an error that quotes the query as it was sent", err)
+	}
+}
+
 func TestRowsAreCountedOnceWhileTheyMove(t *testing.T) {
 	s := laketest.StartShards(t, 1)
 	l, err := warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{})
