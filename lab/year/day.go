@@ -57,7 +57,7 @@ func Day(ctx context.Context, dir string, day uint32, records uint64, out io.Wri
 			err = closeErr
 		}
 	}()
-	enc, from := json.NewEncoder(out), x.Stats().Outbox.Published
+	enc, from := json.NewEncoder(out), x.Published()
 	if err := openAccounts(x); err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func Day(ctx context.Context, dir string, day uint32, records uint64, out io.Wri
 	if err != nil {
 		return err
 	}
-	for first, at := true, x.Stats(); at.Outbox.Published < from+records; first = false {
+	for first := true; x.Published() < from+records; first = false {
 		if _, _, err := flow.Step(uniqueIDs{x.Router(), uint64(day) << 32}); err != nil {
 			return err
 		}
@@ -74,8 +74,8 @@ func Day(ctx context.Context, dir string, day uint32, records uint64, out io.Wri
 				return err
 			}
 		}
-		if at = x.Stats(); at.Subscriber.LagRecords > lagMax {
-			if err := x.WaitDurable(ctx, at.Outbox.Published-lagMax/2); err != nil {
+		if at := x.Published(); at > x.Durable()+lagMax {
+			if err := x.WaitDurable(ctx, at-lagMax/2); err != nil {
 				return err
 			}
 		}
