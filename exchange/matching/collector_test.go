@@ -31,8 +31,8 @@ func TestTheCollectorDoesNotScanRestingOrders(t *testing.T) {
 	const orders = 100_000
 	before, b := scannedBytes(), New()
 	restMany(b, orders)
-	if each := (scannedBytes() - before) / orders; each > 64 {
-		t.Errorf("it scans %d bytes an order; the table of ids accounts for 16 to 48", each)
+	if each := (scannedBytes() - before) / orders; each > 2 {
+		t.Errorf("it scans %d bytes an order", each)
 	}
 	runtime.KeepAlive(b)
 }

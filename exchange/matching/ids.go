@@ -2,6 +2,8 @@ package matching
 
 import (
 	"math/bits"
+	"runtime"
+	"unsafe"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
 )
@@ -32,12 +34,14 @@ const (
 	// idBucketsMoved is how many buckets one step moves. Growth is complete long before the new table is half full.
 	idBucketsMoved = 32
 	// A table of more than idBucketsAtOnce buckets is allocated ahead, by another goroutine. The runtime takes
-	// milliseconds to clear it, and may make the caller help the garbage collector for longer.
+	// milliseconds to clear it, and may make the caller help the garbage collector.
 	idBucketsAtOnce = 1 << 17
 )
 
+// newTable hides the buckets from the garbage collector; see nodeSlab. Whoever reads one must keep the arena meanwhile.
 func newTable(buckets int) table {
-	return table{buckets: make([]*node, buckets), bits: uint8(bits.TrailingZeros(uint(buckets)))}
+	words := make([]uintptr, buckets)
+	return table{buckets: unsafe.Slice((**node)(unsafe.Pointer(&words[0])), buckets), bits: uint8(bits.TrailingZeros(uint(buckets)))}
 }
 
 // index gives consecutive ids consecutive buckets, so recent orders share cache lines and never collide. Each lap
@@ -105,7 +109,9 @@ func (x *ids) grow() {
 
 // Find returns the resting order with an id, or nil.
 func (b *Book) Find(id uint64) *order.Order {
-	for n := *b.arena.ids.bucket(id); n != nil; n = n.sameBucket {
+	n := *b.arena.ids.bucket(id)
+	runtime.KeepAlive(b) // see newTable
+	for ; n != nil; n = n.sameBucket {
 		if n.ID == id && n.book == b.number {
 			return &n.Order
 		}
