@@ -66,7 +66,8 @@ func translated(err error) error {
 	if !errors.As(err, &database) {
 		return err
 	}
-	database.Msg = strings.ReplaceAll(database.Msg, constantPrefix, "") // see chooseViews
+	// Users know the views without the prefix of chooseViews.
+	database.Msg = strings.ReplaceAll(database.Msg, constantPrefix, "")
 	if _, why, found := strings.Cut(database.Msg, ErrTooLarge.Error()); found { // DuckDB keeps only the text of a scan's error
 		return fmt.Errorf("%w%s", ErrTooLarge, why)
 	}
