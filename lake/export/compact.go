@@ -26,6 +26,8 @@ const (
 	// compactionFiles is how many files of about the same size are compacted into one. A
 	// row is rewritten once each time its file grows by the factor compactionFiles.
 	compactionFiles = 16
+	// A compaction leaves most of its processor to whatever shares the machine, unless behindFiles have piled up.
+	behindFiles = 4 * compactionFiles
 	// compactedBytesMax bounds a compacted file, and the memory that a compaction takes.
 	compactedBytesMax = 128 << 20
 	// statesKept is the default of Config.KeepSnapshots, and the longest pause between two expiries.
@@ -305,7 +307,11 @@ func (x *Exporter) compactGroup(ctx context.Context, t *tables.Table, group []wa
 		return err
 	}
 	var b bytes.Buffer
-	if _, err := t.Merge(&b, inputs, money); err != nil {
+	var pause func()
+	if len(group) < behindFiles {
+		pause = sleep.NewPacer(ctx).Pause
+	}
+	if _, err := t.MergePaced(&b, inputs, money, pause); err != nil {
 		return err
 	}
 	compacted, err := x.Lake.Write(ctx, loaded, dataPath(loaded, int64(group[0].Day), "compacted-"+uuid.NewString()), b.Bytes())

@@ -60,3 +60,14 @@ type counter int
 func (c *counter) Write(p []byte) (int, error) { *c += counter(len(p)); return len(p), nil }
 
 var _ io.Writer = new(counter)
+
+// BenchmarkMerge compacts sixteen files.
+func BenchmarkMerge(b *testing.B) {
+	files := orderFiles(b, 16, 10_000)
+	b.ReportAllocs()
+	for b.Loop() {
+		if _, err := OrderEvents.Merge(io.Discard, files, 2); err != nil {
+			b.Fatal(err)
+		}
+	}
+}

@@ -9,7 +9,7 @@ import (
 )
 
 // mergeFiles merges sorted files. It holds at most rowsAtOnce rows of each in memory.
-func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet.File) (int, error) {
+func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet.File, pause func()) (int, error) {
 	var heads sources[R, P]
 	for _, f := range files {
 		in, err := newReader[R](f)
@@ -17,6 +17,7 @@ func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet
 			return 0, err
 		}
 		defer in.Close()
+		in.pause = pause
 		s := &source[R]{in: in, left: f.NumRows()}
 		s.rows = make([]R, min(rowsAtOnce, s.left))
 		more, err := s.next()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/bits"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/parquet-go/parquet-go"
@@ -13,6 +14,7 @@ import (
 type reader[R any] struct {
 	*parquet.GenericReader[R]
 	bigEndian []bigEndian
+	pause     func() // if set, it is called between pieces
 }
 
 // bigEndian is a money column that is stored as big-endian bytes. Package parquet misreads them as the low bytes of a
@@ -43,9 +45,22 @@ func newReader[R any](f *parquet.File) (*reader[R], error) {
 	return r, nil
 }
 
+// pieceRows is how many rows package parquet is asked for at once. It first builds a list of values for each, column by
+// column, and these should stay in the processor's cache.
+const pieceRows = 64
+
 // Read is parquet.GenericReader.Read, with big-endian columns corrected.
-func (r *reader[R]) Read(rows []R) (int, error) {
-	n, err := r.GenericReader.Read(rows)
+func (r *reader[R]) Read(rows []R) (n int, err error) {
+	for piece := range slices.Chunk(rows, pieceRows) {
+		var got int
+		got, err = r.GenericReader.Read(piece)
+		if n += got; got < len(piece) || err != nil {
+			break
+		}
+		if r.pause != nil {
+			r.pause()
+		}
+	}
 	for _, column := range r.bigEndian {
 		for i := range rows[:n] {
 			v := reflect.ValueOf(&rows[i]).Elem().FieldByIndex(column.field)

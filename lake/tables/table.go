@@ -24,7 +24,7 @@ type Table struct {
 	row    reflect.Type
 	write  func(w io.Writer, groups []Group, money int) (int, error)
 	read   func(r io.ReaderAt, size int64, only string, yield func(*record.Record) error) error
-	merge  func(w io.Writer, files []*parquet.File, money int) (int, error)
+	merge  func(w io.Writer, files []*parquet.File, money int, pause func()) (int, error)
 	fields []field
 }
 
@@ -164,10 +164,10 @@ func newTable[R any, P row[R]](name string) *Table {
 		}
 		return nil
 	}
-	t.merge = func(w io.Writer, files []*parquet.File, money int) (int, error) {
+	t.merge = func(w io.Writer, files []*parquet.File, money int, pause func()) (int, error) {
 		out := idle.get(w, money)
 		defer idle.put(out, money)
-		return mergeFiles[R, P](out, files)
+		return mergeFiles[R, P](out, files, pause)
 	}
 	return t
 }
@@ -245,7 +245,12 @@ func (t *Table) ReadOnly(r io.ReaderAt, size int64, instrument string, yield fun
 // Merge writes the rows of several files of this table to one file and returns their
 // number. Input and output are sorted by symbol and seq.
 func (t *Table) Merge(w io.Writer, files []*parquet.File, money int) (int, error) {
-	n, err := t.merge(w, files, money)
+	return t.MergePaced(w, files, money, nil)
+}
+
+// MergePaced is Merge for work in the background. It calls pause often, unless that is nil.
+func (t *Table) MergePaced(w io.Writer, files []*parquet.File, money int, pause func()) (int, error) {
+	n, err := t.merge(w, files, money, pause)
 	if err != nil {
 		return n, fmt.Errorf("tables: merge files of %s: %w", t.Name, err)
 	}
