@@ -136,6 +136,12 @@ func TestDelistedStreamsLeave(t *testing.T) {
 	v.works(v.withoutNames()) // the names have left only the map
 	v.must(c.Reassign(ctx, "s2", nil))
 	v.works(c) // only the shard
+	all, err := c.Instruments(ctx, "s2", client.Replica{})
+	listed, listErr := c.Listed(ctx, "s2")
+	v.must(err, listErr)
+	if len(all.Instruments) != len(delisted) || len(listed.Instruments) != 1 {
+		t.Errorf("got %v and, as listed, %v; want each stub, and only the shard's last", all.Instruments, listed.Instruments)
+	}
 
 	config := v.config(v.withoutNames()) // both
 	standby, err := exchange.Follow(ctx, config)
