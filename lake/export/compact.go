@@ -26,7 +26,7 @@ const (
 	// compactionFiles is how many files of about the same size are compacted into one. A
 	// row is rewritten once each time its file grows by the factor compactionFiles.
 	compactionFiles = 16
-	// A compaction leaves most of its processor to whatever shares the machine, unless behindFiles have piled up.
+	// behindFiles is the size of a group from which its compaction runs at full speed. Smaller ones are paced.
 	behindFiles = 4 * compactionFiles
 	// compactedBytesMax bounds a compacted file, and the memory that a compaction takes.
 	compactedBytesMax = 128 << 20

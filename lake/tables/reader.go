@@ -45,8 +45,8 @@ func newReader[R any](f *parquet.File) (*reader[R], error) {
 	return r, nil
 }
 
-// pieceRows is how many rows package parquet is asked for at once. It first builds a list of values for each, column by
-// column, and these should stay in the processor's cache.
+// pieceRows is how many rows package parquet is asked for at once. It allocates a list of values for each, again
+// for every file.
 const pieceRows = 64
 
 // Read is parquet.GenericReader.Read, with big-endian columns corrected.
