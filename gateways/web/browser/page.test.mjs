@@ -102,6 +102,7 @@ test('an order lives, and an account cancels', async () => {
   const page = await open({ viewport: { width: 1280, height: 800 } })
   const order = { instrument: 'IF2501', account: where.account, side: 'SIDE_BUY', offset: 'OFFSET_OPEN', price: '3600', volume: 3 }
   const answer = await (await fetch(`${where.http}/v1/orders`, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(order) })).json()
+  await page.route('**/watch/orders/**', route => route.fulfill({ status: 404, json: { message: 'nothing is stored' } }), { times: 1 }) // a shard that lags
   await page.fill('#life input', answer.orderId)
   await page.keyboard.press('Enter')
   await page.waitForFunction(() => document.querySelector('#life ol').textContent.includes('came in: 3 at 3600.0'))

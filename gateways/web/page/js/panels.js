@@ -12,19 +12,30 @@ export async function life(instrument, order) {
 export async function lookUp(instrument, text, account) {
   if (!account && /^\d+$/.test(text)) return showLife(instrument, text)
   account ||= $('#ticket [name=account]').value
-  $('#life ol').replaceChildren()
+  const mine = newSearch()
   if (!account) return answer('#life', 'A client order id needs its account.', true)
   try {
     const found = await call(`watch/orders/${encodeURIComponent(instrument)}?${new URLSearchParams({ account, clientOrderId: text })}`)
-    await showLife(found.instrument, found.orderId)
-  } catch (e) { answer('#life', e.message, true) }
+    if (mine === search) await showLife(found.instrument, found.orderId)
+  } catch (e) { if (mine === search) answer('#life', e.message, true) }
 }
 
-async function showLife(instrument, order) {
+let search = 0 // only the latest search shows its result
+
+function newSearch() {
   $('#life ol').replaceChildren()
-  answer('#life', `Reading order ${order} of ${instrument} …`)
+  return ++search
+}
+
+// An order is answered before its records reach the shard, so one that is not found is asked for again, once a second.
+const lifeAttempts = 30
+
+async function showLife(instrument, order, attempts = lifeAttempts) {
+  const mine = newSearch()
+  if (attempts === lifeAttempts) answer('#life', `Reading order ${order} of ${instrument} …`)
   try {
     const steps = await call(`watch/orders/${encodeURIComponent(instrument)}/${order}`)
+    if (mine !== search) return
     const first = steps[0].time
     answer('#life', `Order ${order} of ${instrument}: ${steps.length === 1 ? 'one record' : `${steps.length} records`}, on the disks of a quorum.`)
     list($('#life ol'), steps, () => make('li', {}, make('time'), make('span'), make('br'), make('small')), (li, s, i) => {
@@ -32,7 +43,11 @@ async function showLife(instrument, order) {
       set(li.children[1], s.price ? `${s.what}: ${count(s.volume)} at ${s.price}` : s.what)
       set(li.children[3], s.more)
     })
-  } catch (e) { answer('#life', e.message, true) }
+  } catch (e) {
+    if (mine !== search) return
+    answer('#life', e.message, true)
+    if (e.status === 404 && attempts > 1) setTimeout(() => mine === search && showLife(instrument, order, attempts - 1), 1000)
+  }
 }
 
 function after(ns) {
