@@ -2,6 +2,7 @@ package warehouse
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -211,10 +212,14 @@ func (s *Survey) publish(ctx context.Context, t *tables.Table, metadata table.Me
 	v := s.versions[t.Name]
 	next := versionFile{number: v.files[0].number + 1}
 	next.path = s.catalog.versionPath(ID(t), next.number)
+	text, err := json.Marshal(metadata)
+	if err != nil {
+		return err
+	}
 	io := s.catalog.open(ctx)
 	highest, err := s.catalog.listed(io, ID(t)) // after a long verification, that version may have come and gone
 	if err == nil && highest < next.number {
-		err = s.catalog.createVersion(io, next.path, metadata)
+		err = s.catalog.createVersion(io, next.path, text)
 	}
 	if highest >= next.number || errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s has changed meanwhile: stop the exporter and whatever copies to this lake, and adopt it again", v.location())

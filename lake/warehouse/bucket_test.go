@@ -48,8 +48,10 @@ func withVersions(t *testing.T, l *Lake, versions ...int) (*ownCatalog, *table.T
 	made, err := l.Make(t.Context(), tables.Trades, 2)
 	must(t, err)
 	c := l.Catalog.(*ownCatalog)
+	text, err := l.Get(t.Context(), made.MetadataLocation())
+	must(t, err)
 	for _, v := range versions {
-		must(t, c.createVersion(l.open(t.Context()), c.versionPath(made.Identifier(), v), made.Metadata()))
+		must(t, c.createVersion(l.open(t.Context()), c.versionPath(made.Identifier(), v), text))
 	}
 	must(t, l.Remove(t.Context(), made.MetadataLocation()))
 	return c, made
@@ -72,7 +74,7 @@ func TestDoubtDeletesNoVersion(t *testing.T) {
 		if _, err := l.open(t.Context()).Stat(c.versionPath(made.Identifier(), 301)); errors.Is(err, fs.ErrNotExist) != (status == 404) {
 			t.Errorf("status %d: %v", status, err)
 		}
-		location, err := c.write(t.Context(), made.Identifier(), made.Metadata(), 302)
+		_, location, err := c.write(t.Context(), made.Identifier(), made.Metadata(), 302)
 		if err == nil || errors.Is(err, table.ErrCommitFailed) {
 			t.Errorf("status %d: the outcome is unknown, but the error is %v", status, err)
 		}
@@ -85,7 +87,7 @@ func TestDoubtDeletesNoVersion(t *testing.T) {
 func TestAPausedWriterRemovesItsObsoleteVersion(t *testing.T) {
 	l := open(t, t.TempDir())
 	c, made := withVersions(t, l, 2*versionsKept)
-	location, err := c.write(t.Context(), made.Identifier(), made.Metadata(), 7)
+	_, location, err := c.write(t.Context(), made.Identifier(), made.Metadata(), 7)
 	if err == nil || errors.Is(err, table.ErrCommitFailed) {
 		t.Errorf("the outcome is unknown, but the error is %v", err)
 	}

@@ -175,6 +175,10 @@ func (c *ownCatalog) read(io fullIO, id table.Identifier, location string) (tabl
 	if err != nil {
 		return nil, err
 	}
+	return c.parse(id, text, location)
+}
+
+func (c *ownCatalog) parse(id table.Identifier, text []byte, location string) (table.Metadata, error) {
 	known, _ := c.parsed.Load(c.tableRoot(id))
 	if v, ok := known.(*parsedVersion); ok && bytes.Equal(v.text, text) && !isAhead(v.metadata) {
 		return v.metadata, nil
@@ -239,7 +243,7 @@ func (c *ownCatalog) CreateTable(ctx context.Context, id table.Identifier, schem
 	if err != nil {
 		return nil, err
 	}
-	location, err := c.write(ctx, id, metadata, 1)
+	metadata, location, err := c.write(ctx, id, metadata, 1)
 	if errors.Is(err, fs.ErrExist) {
 		return nil, fmt.Errorf("table %s: %w", c.tableRoot(id), catalog.ErrTableAlreadyExists)
 	}
@@ -310,7 +314,7 @@ func (c *ownCatalog) commit(ctx context.Context, id table.Identifier, requiremen
 	if err := check(current, after); err != nil {
 		return nil, "", err
 	}
-	location, err := c.write(ctx, id, next, version+1)
+	next, location, err := c.write(ctx, id, next, version+1)
 	if errors.Is(err, fs.ErrExist) {
 		err = fmt.Errorf("%w: another writer made %s", table.ErrCommitFailed, location)
 	}
@@ -331,30 +335,34 @@ func keepsThrough(before, after *table.Table) error {
 	return err
 }
 
-// write writes a version of the table's metadata if that version does not exist.
-func (c *ownCatalog) write(ctx context.Context, id table.Identifier, metadata table.Metadata, version int) (location string, err error) {
+// write writes a version of the table's metadata if that version does not exist. It returns the metadata as a load would:
+// in iceberg-go a new snapshot points into its transaction, and so would keep all earlier versions in memory.
+func (c *ownCatalog) write(ctx context.Context, id table.Identifier, metadata table.Metadata, version int) (stored table.Metadata, location string, err error) {
 	io := c.open(ctx)
 	location = c.versionPath(id, version)
-	if err := c.createVersion(io, location, metadata); err != nil {
-		return location, err
+	text, err := json.Marshal(metadata)
+	if err == nil {
+		stored, err = c.parse(id, text, location)
+	}
+	if err == nil {
+		err = c.createVersion(io, location, text)
+	}
+	if err != nil {
+		return nil, location, err
 	}
 	if version > 1 {
 		if err := c.checkFollows(io, id, version); err != nil {
-			return location, err
+			return nil, location, err
 		}
 	}
 	_ = io.WriteFile(c.hintPath(id), []byte(strconv.Itoa(version))) // an older hint, or none, does no harm
 	if version%versionsKept == 0 {
 		c.trim(io, id, version-versionsKept)
 	}
-	return location, nil
+	return stored, location, nil
 }
 
-func (c *ownCatalog) createVersion(io fullIO, location string, metadata table.Metadata) error {
-	text, err := json.Marshal(metadata)
-	if err != nil {
-		return err
-	}
+func (c *ownCatalog) createVersion(io fullIO, location string, text []byte) error {
 	if err := c.checkStorage(io); err != nil {
 		return err
 	}
