@@ -26,10 +26,12 @@ const (
 	// compactionFiles is how many files of about the same size are compacted into one. A
 	// row is rewritten once each time its file grows by the factor compactionFiles.
 	compactionFiles = 16
-	// behindFiles is the size of a group from which its compaction runs at full speed. Smaller ones are paced.
+	// behindFiles is how many small files of a kind must pile up for compactions to run at full speed. Otherwise they are paced.
 	behindFiles = 4 * compactionFiles
-	// compactedBytesMax bounds a compacted file, and the memory that a compaction takes.
+	// compactedBytesMax bounds a compacted file. A compaction holds it in memory, and as much of its inputs.
 	compactedBytesMax = 128 << 20
+	// pageRows is about the number of rows in a page of a column. A compaction also holds a page of each input's columns.
+	pageRows = 1 << 15
 	// statesKept is the default of Config.KeepSnapshots, and the longest pause between two expiries.
 	statesKept = 5 * time.Minute
 	// olderStatesMax bounds a table's snapshots that are older than statesKept. Each adds up to a kilobyte to the metadata,
@@ -199,11 +201,12 @@ func (x *Exporter) Compact(ctx context.Context, t *tables.Table) (replaced int, 
 			return replaced, errors.Join(damage, err)
 		}
 		files = slices.DeleteFunc(files, func(f warehouse.File) bool { return damaged[f.Path] })
-		group := smallFiles(files, tables.DayOf(time.Now().UnixNano()))
-		if group == nil {
+		small := smallFiles(files, tables.DayOf(time.Now().UnixNano()))
+		if small == nil {
 			return replaced, damage
 		}
-		if err := x.compactGroup(ctx, t, group); err != nil {
+		group, paced := nextMerge(small)
+		if err := x.compactGroup(ctx, t, group, paced); err != nil {
 			left, listErr := x.Lake.Files(ctx, t)
 			if listErr == nil && !hasAll(left, group) {
 				continue // another writer has compacted some of them
@@ -285,7 +288,19 @@ func fitting(files []warehouse.File) []warehouse.File {
 	return files
 }
 
-func (x *Exporter) compactGroup(ctx context.Context, t *tables.Table, group []warehouse.File) error {
+// nextMerge returns the first of the small files, as many as take the memory of compactionFiles large ones, and whether
+// there is time to merge them slowly.
+func nextMerge(small []warehouse.File) (group []warehouse.File, paced bool) {
+	n := 0
+	for room := int64(compactionFiles * pageRows); n < len(small); n++ {
+		if room -= min(small[n].Rows, pageRows); room < 0 {
+			break
+		}
+	}
+	return small[:n], len(small) < behindFiles
+}
+
+func (x *Exporter) compactGroup(ctx context.Context, t *tables.Table, group []warehouse.File, paced bool) error {
 	var inputs []*parquet.File
 	for _, f := range group {
 		b, err := x.Lake.ReadFile(ctx, f)
@@ -308,7 +323,7 @@ func (x *Exporter) compactGroup(ctx context.Context, t *tables.Table, group []wa
 	}
 	var b bytes.Buffer
 	var pause func()
-	if len(group) < behindFiles {
+	if paced {
 		pause = sleep.NewPacer(ctx).Pause
 	}
 	if _, err := t.MergePaced(&b, inputs, money, pause); err != nil {

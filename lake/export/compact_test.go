@@ -26,6 +26,26 @@ func TestLateRowsStayApartFromTheirDaysFile(t *testing.T) {
 	}
 }
 
+func TestAMergeTakesBoundedMemoryAndHurriesOnlyWhenFilesPileUp(t *testing.T) {
+	for _, c := range []struct {
+		files  int
+		rows   int64
+		merged int
+		paced  bool
+	}{
+		{2, 1 << 20, 2, true},
+		{behindFiles - 1, 1 << 20, compactionFiles, true},
+		{behindFiles, 1 << 20, compactionFiles, false},
+		{behindFiles, pageRows / 2, 2 * compactionFiles, false},
+		{1000, 10, 1000, false},
+	} {
+		group, paced := nextMerge(slices.Repeat([]warehouse.File{{Rows: c.rows}}, c.files))
+		if len(group) != c.merged || paced != c.paced {
+			t.Errorf("%+v: %d files are merged, paced: %t", c, len(group), paced)
+		}
+	}
+}
+
 func TestFilesThatASweepMayTakeAreNotCommitted(t *testing.T) {
 	var w written
 	w.add(warehouse.File{})

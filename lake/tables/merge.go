@@ -8,7 +8,10 @@ import (
 	"github.com/parquet-go/parquet-go"
 )
 
-// mergeFiles merges sorted files. It holds at most rowsAtOnce rows of each in memory.
+// sourceRows is how many rows of each file a merge holds, beside one page of each column.
+const sourceRows = 4 * pieceRows
+
+// mergeFiles merges sorted files.
 func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet.File, pause func()) (int, error) {
 	var heads sources[R, P]
 	for _, f := range files {
@@ -19,7 +22,7 @@ func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet
 		defer in.Close()
 		in.pause = pause
 		s := &source[R]{in: in, left: f.NumRows()}
-		s.rows = make([]R, min(rowsAtOnce, s.left))
+		s.rows = make([]R, min(sourceRows, s.left))
 		more, err := s.next()
 		if err != nil {
 			return 0, err
