@@ -12,7 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/history"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/internal/succession"
 )
@@ -60,7 +60,7 @@ func (x *Exchange) verify(ctx context.Context, from uint64, to claim) error {
 		return err
 	}
 	to.collect()
-	src := streams.FollowAfter(x.client, b.GlobalSeq(), b.LastSeqs()).Until(ctx, to.globalSeq)
+	src := history.Source{Shards: x.client, Gentle: true}.FollowAfter(b.GlobalSeq(), b.LastSeqs()).Until(ctx, to.globalSeq)
 	defer src.Close()
 	err = succession.Replay(ctx, b, src, nil, func(uint64) { pacer.Pause() })
 	if err = cmp.Or(err, b.End()); err != nil {

@@ -30,4 +30,6 @@ type Shards interface {
 type Source struct {
 	Shards Shards
 	Host   task.Host
+	// Gentle makes a reader of the merged shards fetch little at a time, for work that runs beside orders.
+	Gentle bool
 }

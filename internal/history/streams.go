@@ -264,6 +264,9 @@ const (
 	portionRecordsMin = 1024
 	// scansMax bounds the scans that wait for their first message. It is well below the default of a node's --queries-max.
 	scansMax = 64
+	// A gentle reader has this fraction of inFlightRecordsMax and scansMax. Unpacking them all would take every processor
+	// for a tenth of a second.
+	gentleDivisor = 32
 	// searchesMax bounds the binary searches that run at once.
 	searchesMax = 16
 )
@@ -281,8 +284,12 @@ type Reader struct {
 // must close the Reader.
 func (s Source) Open(ctx context.Context, parts []Part, extra ...rebuild.Source) *Reader {
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p Part) bool { return p.First > p.Seq })
-	share := uint64(max(inFlightRecordsMax/max(len(parts), 1), 1))
-	scans := make(chan struct{}, scansMax)
+	divisor := 1
+	if s.Gentle {
+		divisor = gentleDivisor
+	}
+	share := uint64(max(inFlightRecordsMax/divisor/max(len(parts), 1), 1))
+	scans := make(chan struct{}, scansMax/divisor)
 	return s.merge(ctx, extra, len(parts), func(ctx context.Context, i int, yield client.Yield) error {
 		return s.readPart(ctx, parts[i], share, scans, yield)
 	})

@@ -167,3 +167,20 @@ func TestEmptyPartsTakeNoReadAhead(t *testing.T) {
 		}
 	})
 }
+
+func TestAGentleReaderFetchesLittleAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const streams, length = 100, 3000
+		n, c, parts := startNode(t, streams, length)
+		in := Source{Shards: c, Gentle: true}.Open(t.Context(), parts)
+		defer in.Close()
+		if synctest.Wait(); n.running.Load() != 2 {
+			t.Errorf("%d scans run at once", n.running.Load())
+		}
+		close(n.answers)
+		if synctest.Wait(); n.requested.Load() > 1<<15 {
+			t.Errorf("%d records were requested before the first was read", n.requested.Load())
+		}
+		expect(t, in, 1, streams*length)
+	})
+}

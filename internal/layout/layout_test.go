@@ -158,7 +158,7 @@ var allowed = map[string][]string{
 		"storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"exchange/held":               {"internal/history", "internal/succession", "internal/placement", "record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
-	"exchange":                    {"internal/succession", "internal/journal/direct", "internal/placement", "internal/journal", "internal/atomicfile", "internal/hugepages", "internal/presence", "internal/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
+	"exchange":                    {"internal/history", "internal/succession", "internal/journal/direct", "internal/placement", "internal/journal", "internal/atomicfile", "internal/hugepages", "internal/presence", "internal/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
 	"internal/succession/pairing": {"exchange/exchangepb", "exchange/listing", "exchange/loss", "exchange/rebuild", "internal/journal", "internal/pairrules", "internal/presence", "internal/succession", "storagenode/rpcerr"},
 
 	"exchange/pair":   {"exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/loss", "exchange/router", "exchange/server", "identity", "internal/atomicfile", "internal/succession/pairing", "storagenode/hosts"},
