@@ -13,11 +13,13 @@ const (
 	// commit waits.
 	turnBytes = 64 << 10
 	// paceStepBytes is how much is written between two checks of the pace.
-	paceStepBytes = 1 << 20
+	paceStepBytes = 256 << 10
 	// paceRest is how long a writer that is ahead of the pace sleeps between checks.
 	paceRest = time.Millisecond
-	// paceRateMin is the minimum pace in bytes per second. It applies when the append rate is low.
-	paceRateMin = 64 << 20
+	// These are the minimum paces in bytes per second. They apply when the append rate is low. A compaction has the higher
+	// one, because it may be freeing a disk, and never hurries.
+	flushRateMin      = 8 << 20
+	compactionRateMin = 64 << 20
 	// A flush must be faster than the appends, or memory would run out. A compaction
 	// must be faster still, because a record is compacted up to twice, see
 	// compactionRange.
@@ -32,6 +34,7 @@ const (
 type pace struct {
 	shard    *Shard
 	factor   float64 // bytes to write for each byte appended
+	rateMin  float64
 	hurry    func() bool
 	began    time.Time
 	appended uint64 // value of metrics.records at the start
@@ -40,15 +43,15 @@ type pace struct {
 	looked   int64 // value of written at the last check
 }
 
-func (s *Shard) paceOfFlush() *pace { return s.newPace(flushPace, s.hasToFlush) }
+func (s *Shard) paceOfFlush() *pace { return s.newPace(flushPace, flushRateMin, s.hasToFlush) }
 
 // paceOfCompaction returns a pace that never hurries: when memory runs low, the flushes need the disk.
 func (s *Shard) paceOfCompaction() *pace {
-	return s.newPace(compactionPace, func() bool { return false })
+	return s.newPace(compactionPace, compactionRateMin, func() bool { return false })
 }
 
-func (s *Shard) newPace(factor float64, hurry func() bool) *pace {
-	return &pace{shard: s, factor: factor, hurry: hurry, began: time.Now(), appended: s.metrics.records.Load()}
+func (s *Shard) newPace(factor, rateMin float64, hurry func() bool) *pace {
+	return &pace{shard: s, factor: factor, rateMin: rateMin, hurry: hurry, began: time.Now(), appended: s.metrics.records.Load()}
 }
 
 // wrote counts n bytes of records, and sleeps while the writer is ahead of the pace.
@@ -72,7 +75,7 @@ func (p *pace) wrote(n int) {
 // ahead reports whether the writer is ahead of the pace. after is the time since it
 // began, appended the current value of metrics.records.
 func (p *pace) ahead(after time.Duration, appended uint64) bool {
-	due := max(p.factor*float64(appended-p.appended)*record.Size, after.Seconds()*paceRateMin)
+	due := max(p.factor*float64(appended-p.appended)*record.Size, after.Seconds()*p.rateMin)
 	return float64(p.written) > due
 }
 

@@ -19,12 +19,12 @@ func TestAWriterIsAheadOfThePace(t *testing.T) {
 		want     bool
 	}{
 		{"at the begin", mib, 0, 0, true},
-		{"nothing is appended: slower than the least rate", 63 * mib, time.Second, 0, false},
-		{"nothing is appended: faster than the least rate", 65 * mib, time.Second, 0, true},
+		{"nothing is appended: slower than the least rate", 7 * mib, time.Second, 0, false},
+		{"nothing is appended: faster than the least rate", 9 * mib, time.Second, 0, true},
 		{"much is appended: behind", 124 * mib, time.Second, 100 * mib, false},
 		{"much is appended: ahead", 126 * mib, time.Second, 100 * mib, true},
 	} {
-		p := &pace{factor: flushPace, appended: 1000, written: c.written}
+		p := &pace{factor: flushPace, rateMin: flushRateMin, appended: 1000, written: c.written}
 		if got := p.ahead(c.after, 1000+c.appended/record.Size); got != c.want {
 			t.Errorf("%s: %t", c.name, got)
 		}
