@@ -3,6 +3,7 @@ package rebuild
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -93,6 +94,11 @@ func TestCutHistory(t *testing.T) {
 				if err := b.Add(&cut[i]); err != nil {
 					t.Fatalf("seed %d, round %d: %v", seed, round, err)
 				}
+			}
+			listed := b.LastSeqs()
+			maps.DeleteFunc(listed, func(sym record.Symbol, _ uint64) bool { return b.Delisted(sym) })
+			if got := b.UndelistedSeqs(); !maps.Equal(got, listed) {
+				t.Fatalf("seed %d, round %d: the streams that are not delisted end at %v, want %v", seed, round, got, listed)
 			}
 			all, kept = append(stored, cut...), len(stored)
 			f.sink = newSink(b.GlobalSeq())

@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/order"
@@ -23,6 +26,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // venue is a cluster in which both instruments of shard s2 are delisted.
@@ -50,6 +54,22 @@ func (v *venue) withoutNames() *client.Client {
 	m.Shards = slices.Clone(m.Shards)
 	m.Shard("s2").Instruments = nil
 	c, err := client.New(&m, client.Options{})
+	v.must(err)
+	v.Cleanup(func() { c.Close() })
+	return c
+}
+
+// lagging returns a client to which s2 repeats an earlier list of its instruments.
+func (v *venue) lagging(earlier *storagepb.InstrumentsResponse) *client.Client {
+	repeat := func(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, o ...grpc.CallOption) error {
+		err := invoke(ctx, method, req, reply, conn, o...)
+		if got, is := reply.(*storagepb.InstrumentsResponse); is && slices.ContainsFunc(got.Instruments, func(st *storagepb.InstrumentStats) bool { return st.Instrument == delisted[0] }) {
+			proto.Reset(got)
+			proto.Merge(got, earlier)
+		}
+		return err
+	}
+	c, err := client.New(v.shards.Map(), client.Options{Dial: []grpc.DialOption{grpc.WithChainUnaryInterceptor(repeat)}})
 	v.must(err)
 	v.Cleanup(func() { c.Close() })
 	return c
@@ -167,13 +187,18 @@ func TestDelistedStreamsLeave(t *testing.T) {
 	}
 	v.works(v.withoutNames())
 
-	v.must(c.Reassign(ctx, "s2", delisted)) // the names are listed again
+	listed, err = c.Listed(ctx, "s2")
+	v.must(err, c.Reassign(ctx, "s2", delisted)) // the names are listed again
 	config = v.config(c)
 	config.Instruments, err = laketest.Instruments()
 	v.must(err)
 	x, err = exchange.Open(ctx, config)
 	v.must(err)
 	laketest.Trade(t, x, 1)
+	v.must(x.WaitDrained(ctx))
+	if left := v.lagging(listed).Adopt(ctx, v.withoutNames().Map()); !slices.Equal(left.Instruments, delisted) {
+		t.Errorf("of the names whose new records are only in the journal, the map keeps %v", left.Instruments)
+	}
 	v.finish(x, c)
 	if err := c.Reassign(ctx, "s2", nil); !errors.Is(err, rpcerr.ErrInvalid) {
 		t.Errorf("a release of instruments that are trimmed, but listed: %v", err)
