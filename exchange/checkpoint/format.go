@@ -26,6 +26,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync"
 
 	"google.golang.org/protobuf/proto"
 
@@ -93,16 +94,20 @@ func Write(to io.Writer, cluster string, s *core.Snapshot) error {
 func (w *writer) head(cluster string, s *core.Snapshot) {
 	w.part.Head = &pb.Head{
 		Cluster: cluster, GlobalSeq: s.GlobalSeq, Time: s.Time, LastOrderId: s.LastOrderID, LastTradeId: s.LastTradeID, Orders: s.Orders, Trades: s.Trades,
-		AccountSeq: s.AccountSeq, Day: s.Day, Currency: s.Money.Name.String(), CurrencyDecimals: uint32(s.Money.Decimals), Delisted: make(map[string]*pb.Delisted, len(s.Former)),
+		AccountSeq: s.AccountSeq, Day: s.Day, Currency: s.Money.Name.String(), CurrencyDecimals: uint32(s.Money.Decimals),
 		FirstRelease: s.FirstRelease, History: s.History, AnswersHash: s.AnswersHash,
 	}
-	for sym, f := range s.Former {
-		w.part.Head.Delisted[sym.String()] = &pb.Delisted{Seq: f.Seq, TickValue: f.TickValue, TickSize: f.TickSize, Decimals: uint32(f.Decimals), Pair: encodePair(&f.Pair), LongName: f.LongName}
+	names := slices.SortedFunc(maps.Keys(s.Former), record.Symbol.Compare)
+	var entries []byte
+	for _, sym := range names {
+		entries = appendDelisted(entries, headDelisted, sym, s.Former[sym])
 	}
+	w.part.Head.ProtoReflect().SetUnknown(entries)
 	v, size := uint32(version), proto.Size(&w.part)
-	var later map[string]*pb.Delisted
+	var later []record.Symbol
 	if size > partBytes {
-		v, later, w.part.Head.Delisted = versionLong, w.part.Head.Delisted, nil
+		v, later = versionLong, names
+		w.part.Head.ProtoReflect().SetUnknown(nil)
 	}
 	if hasLongNames(s) {
 		v = versionNames
@@ -111,11 +116,9 @@ func (w *writer) head(cluster string, s *core.Snapshot) {
 	if size > partBytes/2 {
 		w.flush()
 	}
-	for _, name := range slices.Sorted(maps.Keys(later)) {
-		if w.part.Delisted == nil {
-			w.part.Delisted = make(map[string]*pb.Delisted, partItems)
-		}
-		w.part.Delisted[name] = later[name]
+	for _, sym := range later {
+		part := w.part.ProtoReflect()
+		part.SetUnknown(appendDelisted(part.GetUnknown(), partDelisted, sym, s.Former[sym]))
 		w.item()
 	}
 }
@@ -327,6 +330,9 @@ func readPaced(from io.Reader, pause func()) (cluster string, s *core.Snapshot, 
 	if _, err := r.r.ReadByte(); !errors.Is(err, io.EOF) {
 		return "", nil, fmt.Errorf("%w: bytes follow the last part", record.ErrCorrupt)
 	}
+	if r.s.Former, err = r.former(); err != nil {
+		return "", nil, err
+	}
 	return r.cluster, &r.s, nil
 }
 
@@ -338,6 +344,9 @@ type reader struct {
 	text    []byte
 	cluster string
 	s       core.Snapshot
+	// former waits for the head's delisted instruments. They are decoded beside the other parts, so that a start hardly
+	// takes longer as they accumulate.
+	former func() (map[record.Symbol]core.Former, error)
 }
 
 func (r *reader) begin() error {
@@ -400,13 +409,19 @@ func (r *reader) head(text []byte) error {
 	r.cluster = h.Cluster
 	r.s = core.Snapshot{
 		GlobalSeq: h.GlobalSeq, Time: h.Time, LastOrderID: h.LastOrderId, LastTradeID: h.LastTradeId, Orders: h.Orders, Trades: h.Trades,
-		AccountSeq: h.AccountSeq, Day: h.Day, Former: make(map[record.Symbol]core.Former, len(raw[headDelisted])), FirstRelease: h.FirstRelease, History: h.History,
+		AccountSeq: h.AccountSeq, Day: h.Day, FirstRelease: h.FirstRelease, History: h.History,
 		AnswersHash: h.AnswersHash,
 	}
 	if r.s.Money, err = decodeAsset(h.Currency, h.CurrencyDecimals); err != nil {
 		return fmt.Errorf("%w: currency: %w", record.ErrCorrupt, err)
 	}
-	return r.delisted(raw[headDelisted])
+	r.text = nil // raw points into it
+	r.former = sync.OnceValues(func() (map[record.Symbol]core.Former, error) {
+		former := make(map[record.Symbol]core.Former, len(raw[headDelisted]))
+		return former, addDelisted(former, raw[headDelisted])
+	})
+	go func() { _, _ = r.former() }()
+	return nil
 }
 
 func (r *reader) take() error {
@@ -478,16 +493,16 @@ func (r *reader) answers() (err error) {
 	return nil
 }
 
-// delisted adds the entries of a map of pb.Delisted.
+// delisted adds the delisted instruments that follow the head.
 func (r *reader) delisted(entries [][]byte) error {
-	for _, text := range entries {
-		sym, f, err := decodeDelisted(text)
-		if err != nil {
-			return fmt.Errorf("%w: %w", record.ErrCorrupt, err)
-		}
-		r.s.Former[sym] = f
+	if len(entries) == 0 {
+		return nil
 	}
-	return nil
+	former, err := r.former()
+	if err != nil {
+		return err
+	}
+	return addDelisted(former, entries)
 }
 
 // positions adds the positions of a part.

@@ -5,10 +5,6 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
-
-	pb "github.com/countinghouse/countinghouse/exchange/checkpoint/checkpointpb"
-	"github.com/countinghouse/countinghouse/exchange/core"
-	"github.com/countinghouse/countinghouse/record"
 )
 
 // A checkpoint has orders, answers and delisted names by the hundred thousand. The reader takes these fields one by one,
@@ -18,7 +14,6 @@ const (
 	partOlderAnswers, partOlderCash, partDelisted = 11, 12, 13
 	headDelisted                                  = 8
 	olderSpared                                   = 1
-	entryKey, entryValue                          = 1, 2 // of any map
 )
 
 // rawFields holds the undecoded values of length-delimited fields, by field number.
@@ -97,46 +92,4 @@ func eachField(text []byte, field func(num protowire.Number, n uint64, value []b
 		text = text[tag+size:]
 	}
 	return nil
-}
-
-// decodeDelisted decodes an entry of a map of pb.Delisted.
-func decodeDelisted(entry []byte) (sym record.Symbol, f core.Former, err error) {
-	var key, value, pair []byte
-	err = eachField(entry, func(num protowire.Number, _ uint64, content []byte) {
-		switch num {
-		case entryKey:
-			key = content
-		case entryValue:
-			value = content
-		}
-	})
-	if err != nil {
-		return sym, f, err
-	}
-	err = eachField(value, func(num protowire.Number, n uint64, content []byte) {
-		switch num { // as in checkpoint.proto
-		case 1:
-			f.Seq = n
-		case 2:
-			f.TickValue = int64(n)
-		case 3:
-			f.TickSize = uint32(n)
-		case 4:
-			f.Decimals = uint8(n)
-		case 5:
-			pair = content
-		case 6:
-			f.LongName = string(content)
-		}
-	})
-	if err == nil && pair != nil {
-		var assets pb.Pair
-		if err = proto.Unmarshal(pair, &assets); err == nil {
-			f.Pair, err = decodePair(&assets)
-		}
-	}
-	if err == nil {
-		sym, err = record.MakeSymbol(string(key))
-	}
-	return sym, f, err
 }

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -13,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/answers"
 	pb "github.com/countinghouse/countinghouse/exchange/checkpoint/checkpointpb"
 	"github.com/countinghouse/countinghouse/exchange/core"
+	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -86,6 +88,19 @@ func TestAnswersAreWrittenAsTheSchemaSays(t *testing.T) {
 	}
 	if !proto.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestDelistedNamesAreWrittenAsTheSchemaSays(t *testing.T) {
+	sym := record.MustSymbol
+	pair := order.Pair{Base: order.Asset{Name: sym("BTC"), Decimals: 8}, Quote: order.Asset{Name: sym("USD"), Decimals: 2}, BaseLot: 7}
+	full := core.Former{Seq: 1, TickValue: -2, TickSize: 3, Decimals: 4, Pair: pair, LongName: strings.Repeat("x", 200)}
+	got, want := new(pb.Head), &pb.Head{Delisted: map[string]*pb.Delisted{
+		"A": {}, "B": {Seq: 1, TickValue: -2, TickSize: 3, Decimals: 4, Pair: encodePair(&pair), LongName: full.LongName},
+	}}
+	err := proto.Unmarshal(appendDelisted(appendDelisted(nil, headDelisted, sym("A"), core.Former{}), headDelisted, sym("B"), full), got)
+	if err != nil || !proto.Equal(got, want) {
+		t.Errorf("got %v, want %v: %v", got, want, err)
 	}
 }
 
