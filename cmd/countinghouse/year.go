@@ -99,7 +99,7 @@ func (s *settings) year(cmd *cobra.Command, c year.Config, keep string) (err err
 			{"restored", verdictWord(p, r.RestoredIdentical, "new shards and an exchange are identical to the old ones", "DIFFERS from what it was")},
 		}
 		for _, f := range r.Faults {
-			rows = append(rows, []string{"", f})
+			rows = append(rows, []string{"FAILED", f})
 		}
 		p.Table([]string{"", ""}, rows)
 	}
