@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -46,16 +47,20 @@ func appendBytes(to []byte, field protowire.Number, value []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(to, field, protowire.BytesType), value)
 }
 
-// addDelisted decodes the entries of a map of pb.Delisted.
-func addDelisted(to map[record.Symbol]core.Former, entries [][]byte) error {
-	for _, text := range entries {
-		sym, f, err := decodeDelisted(text)
-		if err != nil {
-			return fmt.Errorf("%w: delisted instruments: %w", record.ErrCorrupt, err)
+// decodeAllDelisted decodes the entries of a map of pb.Delisted.
+func decodeAllDelisted(entries [][]byte, pace func()) (map[record.Symbol]core.Former, error) {
+	all := make(map[record.Symbol]core.Former, len(entries))
+	for part := range slices.Chunk(entries, partItems) {
+		for _, text := range part {
+			sym, f, err := decodeDelisted(text)
+			if err != nil {
+				return nil, fmt.Errorf("%w: delisted instruments: %w", record.ErrCorrupt, err)
+			}
+			all[sym] = f
 		}
-		to[sym] = f
+		pace()
 	}
-	return nil
+	return all, nil
 }
 
 // decodeDelisted decodes an entry of a map of pb.Delisted.

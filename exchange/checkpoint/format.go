@@ -26,7 +26,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"sync"
 
 	"google.golang.org/protobuf/proto"
 
@@ -330,7 +329,7 @@ func readPaced(from io.Reader, pause func()) (cluster string, s *core.Snapshot, 
 	if _, err := r.r.ReadByte(); !errors.Is(err, io.EOF) {
 		return "", nil, fmt.Errorf("%w: bytes follow the last part", record.ErrCorrupt)
 	}
-	if r.s.Former, err = r.former(); err != nil {
+	if r.s.Former, err = decodeAllDelisted(r.delisted, r.s.Pace); err != nil {
 		return "", nil, err
 	}
 	return r.cluster, &r.s, nil
@@ -344,9 +343,8 @@ type reader struct {
 	text    []byte
 	cluster string
 	s       core.Snapshot
-	// former waits for the head's delisted instruments. They are decoded beside the other parts, so that a start hardly
-	// takes longer as they accumulate.
-	former func() (map[record.Symbol]core.Former, error)
+	// delisted is decoded last. Each garbage collection during the other parts would scan the result.
+	delisted [][]byte
 }
 
 func (r *reader) begin() error {
@@ -415,12 +413,7 @@ func (r *reader) head(text []byte) error {
 	if r.s.Money, err = decodeAsset(h.Currency, h.CurrencyDecimals); err != nil {
 		return fmt.Errorf("%w: currency: %w", record.ErrCorrupt, err)
 	}
-	r.text = nil // raw points into it
-	r.former = sync.OnceValues(func() (map[record.Symbol]core.Former, error) {
-		former := make(map[record.Symbol]core.Former, len(raw[headDelisted]))
-		return former, addDelisted(former, raw[headDelisted])
-	})
-	go func() { _, _ = r.former() }()
+	r.delisted, r.text = raw[headDelisted], nil // the entries point into the text
 	return nil
 }
 
@@ -430,8 +423,8 @@ func (r *reader) take() error {
 			return err
 		}
 	}
-	if err := r.delisted(r.raw[partDelisted]); err != nil {
-		return err
+	if more := r.raw[partDelisted]; len(more) > 0 {
+		r.delisted, r.text = append(r.delisted, more...), nil
 	}
 	if len(r.part.Accounts) > 0 && len(r.s.Markets) > 0 {
 		return fmt.Errorf("%w: accounts follow the markets", record.ErrCorrupt)
@@ -491,18 +484,6 @@ func (r *reader) answers() (err error) {
 		return fmt.Errorf("%w: answers: %w", record.ErrCorrupt, err)
 	}
 	return nil
-}
-
-// delisted adds the delisted instruments that follow the head.
-func (r *reader) delisted(entries [][]byte) error {
-	if len(entries) == 0 {
-		return nil
-	}
-	former, err := r.former()
-	if err != nil {
-		return err
-	}
-	return addDelisted(former, entries)
 }
 
 // positions adds the positions of a part.
