@@ -264,8 +264,8 @@ const (
 	portionRecordsMin = 1024
 	// scansMax bounds the scans that wait for their first message. It is well below the default of a node's --queries-max.
 	scansMax = 64
-	// A gentle reader has this fraction of inFlightRecordsMax and scansMax. Unpacking them all would take every processor
-	// for a tenth of a second.
+	// A gentle reader divides inFlightRecordsMax and scansMax by gentleDivisor. Unpacking 128 MiB at once keeps orders from
+	// the processors for a tenth of a second.
 	gentleDivisor = 32
 	// searchesMax bounds the binary searches that run at once.
 	searchesMax = 16

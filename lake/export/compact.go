@@ -288,8 +288,8 @@ func fitting(files []warehouse.File) []warehouse.File {
 	return files
 }
 
-// nextMerge returns the first of the small files, as many as take the memory of compactionFiles large ones, and whether
-// there is time to merge them slowly.
+// nextMerge picks the small files to merge next. Their pages take no more memory than those of compactionFiles large
+// files. The merge is paced unless behindFiles have piled up.
 func nextMerge(small []warehouse.File) (group []warehouse.File, paced bool) {
 	n := 0
 	for room := int64(compactionFiles * pageRows); n < len(small); n++ {
