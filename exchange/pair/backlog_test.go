@@ -105,13 +105,19 @@ func TestAChangeOfRolesThatLeavesABacklogIsUndone(t *testing.T) {
 	w.nodes[active].driver.Resign() // as if delivery had failed just after the checks
 	resumes()
 
-	config := exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}
-	config.ExternalSubscriber = true
-	config.Yield = func(context.Context, time.Time) error { return context.Canceled } // a takeover that fails after its fence
-	if _, err := exchange.Open(t.Context(), config); !errors.Is(err, context.Canceled) {
-		t.Fatal(err)
+	config := exchange.Config{Shards: w.direct, Instruments: w.set, SegmentRecords: 4096, QuotaBytes: 64 << 20, ExternalSubscriber: true}
+	config.OnFence = w.nodes[1-active].driver.OnFence // it stands in for the partner; the pair would wait a minute for a stranger
+	failAfterFence := func(meanwhile func()) {
+		t.Helper()
+		config.OutboxDir = filepath.Join(t.TempDir(), "outbox")
+		config.Yield = func(context.Context, time.Time) error { meanwhile(); return context.Canceled }
+		if _, err := exchange.Open(t.Context(), config); !errors.Is(err, context.Canceled) {
+			t.Fatal(err)
+		}
 	}
+	failAfterFence(func() {})
 	resumes()
+	failAfterFence(resumes) // a slow takeover still announces itself
 
 	earlier := newNode(t, "127.0.0.1:1")
 	earlier.base = config
