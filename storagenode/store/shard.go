@@ -46,7 +46,8 @@ type Shard struct {
 	stateMu      sync.Mutex
 	state        *sharddir.State
 	stateWritten sharddir.ListedFile
-	stubList     sharddir.StubList
+
+	stubList sharddir.StubList // for the file SHARD, here and in snapshots
 
 	// quietMu guards the file QUIET. Lock order: quietMu before an instrument's locks.
 	quietMu      sync.Mutex

@@ -145,7 +145,7 @@ func (c *Snapshot) persistQuiet(cuts []*cut, dir string) ([]sharddir.ListedFile,
 // finish writes SHARD, and SNAPSHOT once everything else is durable.
 func (c *Snapshot) finish(dir string, files []sharddir.ListedFile) (sharddir.Listing, error) {
 	fs := c.shard.fs
-	state := &sharddir.State{OwnedIndex: c.ownedIndex, Covered: c.index, Stubs: c.set.stubs, Moves: c.set.moves.encoded, Identity: c.set.identity.encoded}
+	state := &sharddir.State{OwnedIndex: c.ownedIndex, Covered: c.index, Stubs: c.set.stubs, Moves: c.set.moves.encoded, Identity: c.set.identity.encoded, Earlier: &c.shard.stubList}
 	for _, cut := range c.cuts {
 		state.Instruments = append(state.Instruments, sharddir.Instrument{Symbol: cut.in.sym, Since: cut.in.since, DurableSeq: cut.v.lastSeq})
 	}

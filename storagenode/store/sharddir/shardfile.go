@@ -62,7 +62,7 @@ type State struct {
 	Identity    []byte       // a storagepb.Identity; empty until the shard is named
 	// Quiet has the state of the instruments without a directory. Only Open sets it, and it is not part of this file.
 	Quiet map[record.Symbol]Quiet
-	// Earlier may be shared by the states that are written one after the other.
+	// Earlier may be shared by the states of one shard and its snapshots.
 	Earlier *StubList
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"sync"
 
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -63,9 +64,10 @@ func (s Stubs) Append(b []byte) []byte { return new(StubList).append(b, s) }
 const pieceStubs = 128
 
 // StubList remembers the list that was last appended, in pieces that are compressed one by one. So a release or a
-// snapshot compresses only the pieces with new stubs, however old the shard is. It is not safe for concurrent use;
+// snapshot compresses only the pieces with new stubs, however old the shard is. It is safe for concurrent use;
 // nil remembers nothing.
 type StubList struct {
+	mu     sync.Mutex
 	pieces map[*Manifest]piece // by their first stub
 }
 
@@ -78,6 +80,8 @@ func (l *StubList) append(b []byte, s Stubs) []byte {
 	if l == nil {
 		l = new(StubList)
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	var out bytes.Buffer
 	w, pieces := newListWriter(&out), make(map[*Manifest]piece, len(l.pieces))
 	for len(s) > 0 {
