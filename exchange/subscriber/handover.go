@@ -92,9 +92,8 @@ type writtenGrant struct {
 
 // Write puts the grant into the outbox's directory. Its maps must not change afterwards.
 func (g *Grant) Write(dir string) error {
-	b, err := json.Marshal(g)
+	b, err := g.line()
 	if err == nil {
-		b = append(b, '\n')
 		lastWritten.Store(&writtenGrant{*g, b})
 		err = atomicfile.WriteUnsynced(filepath.Join(dir, grantName), b, 0o644)
 	}
@@ -102,6 +101,20 @@ func (g *Grant) Write(dir string) error {
 		return fmt.Errorf("subscriber: %s: %w", grantName, err)
 	}
 	return nil
+}
+
+// line returns the grant as a line of JSON. Known has every name that was ever listed, so it bypasses package json, which
+// would parse its text again.
+func (g *Grant) line() ([]byte, error) {
+	known, err := g.Known.MarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	others, err := json.Marshal(struct {
+		*Grant
+		Known struct{} `json:"known,omitzero"` // hides that of Grant
+	}{Grant: g})
+	return slices.Concat(bytes.TrimSuffix(others, []byte("}")), []byte(`,"known":`), known, []byte("}\n")), err
 }
 
 // ReadGrant reads the grant in the outbox's directory. The error wraps

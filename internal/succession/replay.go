@@ -130,7 +130,10 @@ func (s *start) sources(ctx context.Context, lastSeqs map[record.Symbol]uint64) 
 	}
 	end := s.found.end()
 	own := &outboxSource{s.outbox, max(end, s.base, s.oldest)}
-	if s.plan.route == resume {
+	switch {
+	case s.plan.route == resume && s.base >= end: // as after a clean stop
+		return s.source().Open(ctx, nil, own), nil
+	case s.plan.route == resume:
 		return s.follow(s.from, lastSeqs).Until(ctx, end, own), nil
 	}
 	parts, err := s.found.ends.After(lastSeqs)
