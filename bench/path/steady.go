@@ -37,7 +37,7 @@ type steady struct {
 }
 
 func (s *steady) run(ctx context.Context, b *measure.Bench) error {
-	return runRigs(ctx, b, s.length, slices.Concat(s.besideThePeer(), s.overTime(), s.layouts(), []*rig{s.atTheStandby(), s.afterAHandover(), s.overANetwork()}), nil)
+	return runRigs(ctx, b, s.length, slices.Concat(s.besideThePeer(), s.overTime(), s.layouts(), []*rig{s.atTheStandby()}, s.afterAHandover(), []*rig{s.overANetwork()}), nil)
 }
 
 func (s *steady) venue() *venue {
@@ -151,20 +151,19 @@ func (s *steady) atTheStandby() *rig {
 	return r
 }
 
-// afterAHandover has no TLS, because the gateways' clients here speak none. Trader comes last: its orders rest, and
-// those of the gateways must match nothing.
-func (s *steady) afterAHandover() *rig {
-	v := s.venue()
-	v.secure = false
-	r := &rig{start: v.start, stop: v.stop}
-	add := func(client string, connect func(handOver bool) connector) {
-		l := &load{name: client + results.ClientRate, window: 64}
-		r.trials = slices.Concat(r.trials, trials(ours(results.AtActive), connect(false), l), trials(ours(results.AfterHandover), connect(true), l))
+// afterAHandover has no TLS, because the gateways' clients here speak none. Each client gets a new venue, and each trial
+// spans several exports. Otherwise the venue's periodic work falls on the same side of a ratio in every run.
+func (s *steady) afterAHandover() []*rig {
+	of := func(client string, connect func(v *venue, handOver bool) connector) *rig {
+		v, l := s.venue(), &load{name: client + results.ClientRate, window: 64, times: 3}
+		v.secure = false
+		return &rig{v.start, v.stop, slices.Concat(trials(ours(results.AtActive), connect(v, false), l), trials(ours(results.AfterHandover), connect(v, true), l))}
 	}
-	add("FIX", func(handOver bool) connector { return v.throughGateway(overFIX, handOver) })
-	add("futures API", func(handOver bool) connector { return v.throughGateway(overFutures, handOver) })
-	add("Trader", v.trader)
-	return r
+	return []*rig{
+		of("FIX", func(v *venue, handOver bool) connector { return v.throughGateway(overFIX, handOver) }),
+		of("futures API", func(v *venue, handOver bool) connector { return v.throughGateway(overFutures, handOver) }),
+		of("Trader", (*venue).trader),
+	}
 }
 
 func (s *steady) overANetwork() *rig {
