@@ -332,10 +332,6 @@ func handOver(t *testing.T, delay time.Duration) {
 					Instrument: "IF2501", Account: 1 + id%2, ClientOrderId: 2*id + uint64(i), Side: pb.Side(1 + id%2), Offset: pb.Offset_OFFSET_OPEN, PriceTicks: 19600 + int64(id%7), Volume: 1,
 				}
 				out, err := pb.NewOrderEntryClient(conn).Submit(ctx, r)
-				for err == nil && out.RejectReason == risk.Uncertain.String() { // a stalled machine can let the lease expire
-					r.Resend = true
-					out, err = pb.NewOrderEntryClient(conn).Submit(ctx, r)
-				}
 				if err != nil || out.State == pb.OrderState_ORDER_STATE_REJECTED && out.RejectReason != risk.SelfTrade.String() && out.RejectReason != risk.PositionLimit.String() {
 					t.Errorf("exchange %s: order %d: %v, %v", names[i], id, out, err)
 					return

@@ -205,11 +205,27 @@ func (r *Router) RefuseChange(instrument record.Symbol, account, id uint64, why 
 	return res
 }
 
-// sure turns OK into Uncertain if the lease expired during the request. Another exchange may have taken over without
-// knowing of the request.
+// sure turns OK into Uncertain if the lease expired during the request, and is not renewed. Another exchange may have
+// taken over without knowing of the request. It may release the lock for a while, so it is a request's last step.
 func (r *Router) sure(why *risk.Reason) {
-	if *why == risk.OK && !r.lease.Holds() {
+	if *why == risk.OK && !r.lease.Holds() && !r.awaitRenewal() {
 		*why = risk.Uncertain
+	}
+}
+
+// renewalWaitMax is shorter than the 5 s that a standby waits for the answer to a forwarded request.
+const renewalWaitMax = 3 * time.Second
+
+// awaitRenewal reports whether the lease becomes valid again. An executed request is then as safe as a new one.
+func (r *Router) awaitRenewal() bool {
+	renewal := r.lease.renewal()
+	r.mu.Unlock()
+	defer r.mu.Lock()
+	select {
+	case renewed := <-renewal:
+		return renewed
+	case <-time.After(renewalWaitMax):
+		return false
 	}
 }
 
