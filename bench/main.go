@@ -175,7 +175,7 @@ func (o *options) draw(stderr io.Writer) error {
 	var svg bytes.Buffer
 	err = picture.Draw(&svg, reports)
 	if errors.Is(err, picture.ErrMissing) {
-		_, err = fmt.Fprintf(stderr, "no picture yet: %v\n", err)
+		_, err = fmt.Fprintf(stderr, "performance.svg needs suites that have not run: %v\n", err)
 		return err
 	}
 	if err != nil {

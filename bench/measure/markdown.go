@@ -25,14 +25,14 @@ func (r *Report) Markdown() string {
 
 func markdownCase(b *strings.Builder, points []Point) {
 	ours := firstOurs(points)
-	rows := [][]string{{points[0].Case, points[0].Unit, "min–max", "ours/it", "p50", "p99", "p99.9", "max", "samples", "also"}}
+	rows := [][]string{{points[0].Case, points[0].heading(), "min–max", "ours/it", "p50", "p99", "p99.9", "max", "samples", "also"}}
 	for i := range points {
 		p := &points[i]
 		latency := make([]string, 5)
 		if l := p.Latency; l != nil {
 			latency = []string{Span(l.P50), Span(l.P99), Span(l.P999), Span(l.Max), Number(float64(l.Samples))}
 		}
-		row := []string{p.System, Number(p.Value), Number(p.Min()) + "–" + Number(p.Max()), ratio(ours, p)}
+		row := []string{p.System, p.cell(p.Value), p.cell(p.Min()) + "–" + p.cell(p.Max()), ratio(ours, p)}
 		rows = append(rows, append(append(row, latency...), more(p)))
 	}
 	lines, rule := make([]string, len(rows)), ""

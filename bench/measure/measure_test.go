@@ -43,6 +43,19 @@ func TestAFigureIsTheMedianOfItsRuns(t *testing.T) {
 	}
 }
 
+func TestTablesShowTimesAsDurations(t *testing.T) {
+	r := report(t, Case{Name: "c", Unit: "ns", LowerIsBetter: true}, runs("ours", true, 75e6, 1.5e9, 2.25e9))
+	var out strings.Builder
+	if err := r.Print(&out); err != nil {
+		t.Fatal(err)
+	}
+	for _, table := range []string{out.String(), r.Markdown()} {
+		if !strings.Contains(table, "1.50s") || !strings.Contains(table, "75ms–2.25s") || strings.Contains(table, " ns ") {
+			t.Error(table)
+		}
+	}
+}
+
 func TestADifferenceWithinTheSpreadIsNotDecided(t *testing.T) {
 	r := report(t, Case{Name: "c", Unit: "ns", LowerIsBetter: true}, runs("ours", true, 1, 2, 6), runs("peer", false, 5, 5, 7))
 	c := r.Comparisons[0]

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -128,14 +129,30 @@ func firstOurs(points []Point) *Point {
 	return nil
 }
 
+// heading names the column of a point's figure.
+func (p *Point) heading() string {
+	if p.Unit == "ns" {
+		return "time"
+	}
+	return p.Unit
+}
+
+// cell prints a value in that column.
+func (p *Point) cell(v float64) string {
+	if p.Unit == "ns" {
+		return Span(int64(math.Round(v)))
+	}
+	return Number(v)
+}
+
 func printCase(w io.Writer, points []Point) error {
 	ours := firstOurs(points)
 	_, _ = fmt.Fprintf(w, "\n  %s\n", points[0].Case)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintf(t, "  \t%s\tmin–max\tours/it\tp50\tp99\tp99.9\tmax\t\n", points[0].Unit)
+	_, _ = fmt.Fprintf(t, "  \t%s\tmin–max\tours/it\tp50\tp99\tp99.9\tmax\t\n", points[0].heading())
 	for i := range points {
 		p := &points[i]
-		_, _ = fmt.Fprintf(t, "  %s\t%s\t%s–%s\t%s\t%s\n", p.System, Number(p.Value), Number(p.Min()), Number(p.Max()), ratio(ours, p), latencies(p.Latency))
+		_, _ = fmt.Fprintf(t, "  %s\t%s\t%s–%s\t%s\t%s\n", p.System, p.cell(p.Value), p.cell(p.Min()), p.cell(p.Max()), ratio(ours, p), latencies(p.Latency))
 	}
 	if err := t.Flush(); err != nil {
 		return err

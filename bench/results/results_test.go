@@ -38,7 +38,7 @@ func TestPageOfARun(t *testing.T) {
 		"| a\\|b | records/s | min–max | ours/it |\n|---|---|---|---|\n| ours | 2k | 1k–3k |  |\n| theirs | 1k | 900–1.10k | ~2.00 |\n",
 		"- **ours**: on a quorum\n",
 		"## reads\n",
-		"| ours | 5 | 5–5 | 5ns | 1.50µs | 1.60µs | 2ms | 7 | misses 3 |\n",
+		"| ours | 5ns | 5ns–5ns | 5ns | 1.50µs | 1.60µs | 2ms | 7 | misses 3 |\n",
 	} {
 		_, after, found := strings.Cut(rest, want)
 		if !found {
