@@ -361,7 +361,7 @@ func (d *Driver) renewLease(ctx context.Context, x Active) error {
 		d.Lease.End()
 		return err
 	case d.Lease.Left() <= 0 && ctx.Err() == nil:
-		d.Log.Error("requests are rejected: neither the standby nor the shards answer", "error", err)
+		d.Log.Error("trading pauses: neither the standby nor the shards answer", "error", err)
 	}
 	return nil
 }
