@@ -157,6 +157,8 @@ func (c *cluster) createKind(t *testing.T) {
 	if err := c.kind.Create(clusterName, options...); err != nil {
 		t.Fatalf("create the kind cluster: %v", err)
 	}
+	// The control plane's node also runs the exchange and the trader, and does as much work as the three others together.
+	c.node(t, "update --cpu-shares=3072", clusterName+"-control-plane")
 	c.loadImages(t)
 }
 

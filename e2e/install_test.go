@@ -85,13 +85,14 @@ func withExchange(t *testing.T, pause string) func(map[string]any) {
 	// The trader never stops, so lift the position limit. All instruments get the same reference price.
 	terms := regexp.MustCompile(`position_limit: \d+`).ReplaceAllString(string(text), "position_limit: 0")
 	terms = regexp.MustCompile(`reference_price: "[^"]*"`).ReplaceAllString(terms, `reference_price: "3900.0"`)
+	// On a busy machine, requests decide who runs. With less, orders wait behind the API server.
 	return func(v map[string]any) {
 		v["exchange"] = map[string]any{
 			"enabled": true, "init": true, "standby": false, "instruments": terms, "quota": "512MiB", "closeWait": pause,
 			"storage":   map[string]any{"size": "1Gi"},
-			"resources": map[string]any{"requests": map[string]any{"cpu": "50m", "memory": "128Mi"}},
+			"resources": map[string]any{"requests": map[string]any{"cpu": "300m", "memory": "128Mi"}},
 
-			"subscriberResources": map[string]any{"requests": map[string]any{"cpu": "50m", "memory": "64Mi"}},
+			"subscriberResources": map[string]any{"requests": map[string]any{"cpu": "200m", "memory": "64Mi"}},
 			"nodeSelector":        map[string]any{controlPlane: ""},
 			"tolerations":         []map[string]any{{"key": controlPlane, "operator": "Exists"}},
 		}

@@ -3,15 +3,20 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
 const (
 	lagEvery  = 50 * time.Millisecond
+	lagRetry  = time.Second // for most of a run the standby does not exist, and each attempt asks DNS several times
 	lagMetric = "countinghouse_subscriber_lag_age_seconds{shard=\""
 )
 
@@ -20,12 +25,14 @@ const (
 func (t *trader) watchLag(ctx context.Context, url string) {
 	tick := time.NewTicker(lagEvery)
 	defer tick.Stop()
-	h := &http.Client{Timeout: time.Second}
+	h := &http.Client{Timeout: time.Second, Transport: &http.Transport{DisableCompression: true}}
 	for {
 		select {
 		case <-tick.C:
 			// A failed scrape is skipped: the next one shows the wait.
-			_ = lagOf(ctx, h, url, t.steps.waited)
+			if _, absent := errors.AsType[*net.DNSError](lagOf(ctx, h, url, t.steps.waited)); absent {
+				sleep.For(ctx, lagRetry)
+			}
 		case <-ctx.Done():
 			return
 		}
