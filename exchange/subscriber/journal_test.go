@@ -258,6 +258,24 @@ func TestARepairWaitsForAForeignShard(t *testing.T) {
 	v.mustHoldAll()
 }
 
+func TestARepairShowsAForeignJournal(t *testing.T) {
+	nodes := startNodes(t)
+	volume, _ := leftover(t, nodes, otherName, "s1", 5)
+	v := newVenue(t, nodes, ownName).deliver()
+	for range 8 { // files of the outbox
+		v.trade(128)
+	}
+	right := v.swap("s1", "")
+	v.await(0, func(s Stats) bool { return s.State == StateMissing })
+	v.swap("s1", volume)
+	if v.await(0, isForeign); v.p.Senders()[1].State == StateForeign {
+		t.Error("the other shard is called foreign too")
+	}
+	v.swap("s1", right)
+	v.trade(1)
+	v.mustHoldAll()
+}
+
 // The shard's last records have left the journal, so only a checkpoint can vouch for it.
 func TestAnEmptyOverlapIsNoEvidence(t *testing.T) {
 	v := newVenue(t, startNodes(t), "").deliver()

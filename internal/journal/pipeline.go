@@ -136,7 +136,7 @@ func (p *Pipeline) repair(ctx context.Context, cause error) error {
 			err = p.Seal(ctx)
 		}
 		if err != nil && !errors.Is(err, ErrNotOpen) {
-			return err
+			return ofShard(p.Storage.Owner(accountStream), err)
 		}
 		short = false
 		return p.Establish(ctx, Establishment{
