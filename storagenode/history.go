@@ -91,34 +91,43 @@ func incoming(ctx context.Context, key string) string {
 	return ""
 }
 
-// checkHistory refuses a member of another Raft group, and a caller of another history.
-func (s *Server) checkHistory(ctx context.Context, method string) error {
+// checkHistory refuses a member of another Raft group, and a caller of another history. It returns recheck if entries
+// that this member has yet to apply could change the verdict.
+func (s *Server) checkHistory(ctx context.Context, method string) (recheck func() error, err error) {
 	if group := incoming(ctx, transport.MetadataGroup); group != "" {
-		return s.replica.AdmitGroup(group)
+		return nil, s.replica.AdmitGroup(group)
 	}
 	if method == storagepb.Identities_Name_FullMethodName || method == storagepb.Admin_Verify_FullMethodName {
-		return nil
+		return nil, nil
 	}
 	text := incoming(ctx, client.HistoryKey)
 	if err := s.replica.CheckBelongs(); err != nil {
 		if text == "" { // clients of earlier releases would not try another member
-			return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "%v", err)
+			return nil, rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "%v", err)
 		}
-		return err
+		return nil, err
 	}
 	if text == "" || s.replica.History().Continues(lineage.Name(text)) {
-		return nil
+		return nil, nil
 	}
-	return s.compareHistory(ctx, text)
+	if s.replica.IsLeader() {
+		return nil, s.compareHistory(ctx, text, true)
+	}
+	recheck = func() error {
+		if s.replica.History().Continues(lineage.Name(text)) {
+			return nil
+		}
+		return asStatus(s.compareHistory(ctx, text, false))
+	}
+	return recheck, recheck()
 }
 
 // compareHistory refuses a caller unless its history has all records of the shard.
-func (s *Server) compareHistory(ctx context.Context, text string) error {
+func (s *Server) compareHistory(ctx context.Context, text string, leads bool) error {
 	own, err := lineage.FromText(text)
 	if err != nil {
 		return rpcerr.New(storagepb.Code_CODE_INVALID, "metadata %q: %v", client.HistoryKey, err)
 	}
-	leads := s.replica.IsLeader()
 	view, err := s.replica.Read(ctx, !leads) // a new leader may not have applied its name or its last records yet
 	if err != nil {
 		return err

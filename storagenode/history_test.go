@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/identity"
@@ -78,6 +79,71 @@ func TestAShardRefusesAnotherHistory(t *testing.T) {
 		if st, err := cl.Leader(ctx, shardName); st.GetIdentity().Name() != own {
 			t.Errorf("the status for a caller of %q: %v, %v", caller, st, err)
 		}
+	}
+}
+
+// A member that has yet to apply its name looks empty, as after a crash.
+func TestACallThatCameBeforeTheNameIsRefusedAfterIt(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	open(t, c.leader(), "A", 1)
+	behind, applied := c.followers()[0], c.leader().own().AppliedIndex
+	eventually(t, "the follower has its instruments", func() bool { return behind.own().AppliedIndex >= applied })
+	behind.stop()
+	succeeds(t, c.clientOf("").NameShard(t.Context(), shardName, naming("", theirs)))
+	last := write(t, c.leader(), "A", 2, 3, 3)
+	epoch := open(t, c.leader(), "A", 1<<20).Epoch
+	applied = c.leader().own().AppliedIndex
+	for _, m := range c.members {
+		m.stop()
+	}
+	behind.restart()
+
+	ctx := metadata.AppendToOutgoingContext(testContext(t), client.HistoryKey, string(ours))
+	polled := make(chan error, 1)
+	go func() {
+		for {
+			got, err := behind.query().Instruments(ctx, &storagepb.InstrumentsRequest{Stale: true, AfterIndex: applied - 1, WaitMillis: 60_000})
+			if err != nil || got.AppliedIndex >= applied {
+				polled <- err
+				return
+			}
+		}
+	}()
+	tail, err := behind.query().Tail(ctx, &storagepb.TailRequest{Instrument: "A", FromSeq: 1, Stale: true})
+	succeeds(t, err)
+	got, err := tail.Recv()
+	succeeds(t, err)
+	appends, err := behind.ingest().Append(ctx)
+	succeeds(t, err)
+	appendOne := func() error {
+		succeeds(t, appends.Send(&storagepb.AppendRequest{Batch: batch(t, "A", epoch, last+1, 1)}))
+		answer, err := appends.Recv()
+		if answer.GetError() != nil {
+			return firstRefusal([]*storagepb.AppendResponse{answer})
+		}
+		return err
+	}
+	wantRefusal(t, appendOne(), rpcerr.ErrNotLeader)
+
+	for _, m := range c.members {
+		if m != behind {
+			m.restart()
+		}
+	}
+	for err == nil && len(got.GetData()) == 0 {
+		got, err = tail.Recv()
+	}
+	eventually(t, "the member leads", func() bool {
+		_, _ = c.leader().admin().TransferLeadership(testContext(t), &storagepb.TransferLeadershipRequest{Id: behind.id})
+		return behind.leads()
+	})
+	for call, err := range map[string]error{"tail": err, "poll": <-polled, "append": appendOne()} {
+		if e := rpcerr.FromError(err); e == nil || !errors.Is(e, rpcerr.ErrForeign) {
+			t.Errorf("%s: %v", call, err)
+		}
+	}
+	if now, err := c.clientOf(theirs).LastSeq(t.Context(), record.MustSymbol("A"), client.Replica{}); now != last {
+		t.Errorf("the foreign shard has %d records, and had %d: %v", now, last, err)
 	}
 }
 

@@ -1,6 +1,7 @@
 package storagenode
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
@@ -18,15 +20,17 @@ const guardedPrefix = "/countinghouse.storage.v1."
 
 // identityGuard refuses calls for another cluster, shard or member. Such calls arrive when an address is reassigned to
 // another node.
+//
+// If history returns recheck, the member serves that call only as a follower, and runs recheck before each answer.
 type identityGuard struct {
 	cluster, shard, id string
 	timeline           func() uint64
-	history            func(ctx context.Context, method string) error
+	history            func(ctx context.Context, method string) (recheck func() error, err error)
 }
 
-func (g identityGuard) check(ctx context.Context, method string) error {
+func (g identityGuard) check(ctx context.Context, method string) (recheck func() error, err error) {
 	if !strings.HasPrefix(method, guardedPrefix) {
-		return nil // the health service
+		return nil, nil // the health service
 	}
 	md, _ := metadata.FromIncomingContext(ctx)
 	for _, m := range []struct{ key, want string }{
@@ -35,21 +39,21 @@ func (g identityGuard) check(ctx context.Context, method string) error {
 		got := md.Get(m.key)
 		switch {
 		case len(got) == 0:
-			return rpcerr.New(storagepb.Code_CODE_WRONG_CLUSTER, "the call has no metadata %q; member %s expects %q", m.key, g.id, m.want)
+			return nil, rpcerr.New(storagepb.Code_CODE_WRONG_CLUSTER, "the call has no metadata %q; member %s expects %q", m.key, g.id, m.want)
 		case got[0] != m.want:
-			return rpcerr.New(storagepb.Code_CODE_WRONG_CLUSTER, "%s is %q, but member %s belongs to %q: correct the address or the name", m.key, got[0], g.id, m.want)
+			return nil, rpcerr.New(storagepb.Code_CODE_WRONG_CLUSTER, "%s is %q, but member %s belongs to %q: correct the address or the name", m.key, got[0], g.id, m.want)
 		}
 	}
 	if got := md.Get(transport.MetadataMember); len(got) > 0 && got[0] != g.id {
-		return rpcerr.New(storagepb.Code_CODE_WRONG_CLUSTER, "the message is for member %s, but this is member %s: the name resolves to another node's address", got[0], g.id)
+		return nil, rpcerr.New(storagepb.Code_CODE_WRONG_CLUSTER, "the message is for member %s, but this is member %s: the name resolves to another node's address", got[0], g.id)
 	}
 	if method == storagepb.Admin_Status_FullMethodName {
-		return nil // even an abandoned member shows its status
+		return nil, nil // even an abandoned member shows its status
 	}
-	if err := g.history(ctx, method); err != nil { // first, because timelines of two histories do not compare
-		return asStatus(err)
+	if recheck, err = g.history(ctx, method); err != nil { // first, because timelines of two histories do not compare
+		return nil, asStatus(err)
 	}
-	return g.checkTimeline(md)
+	return recheck, g.checkTimeline(md)
 }
 
 // metadataGeneration is the key under which clients of release 715613b send the timeline.
@@ -72,15 +76,44 @@ func (g identityGuard) checkTimeline(md metadata.MD) error {
 }
 
 func (g identityGuard) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-	if err := g.check(ctx, info.FullMethod); err != nil {
+	recheck, err := g.check(ctx, info.FullMethod)
+	if err != nil {
 		return nil, err
 	}
-	return handler(ctx, req)
+	if recheck == nil {
+		return handler(ctx, req)
+	}
+	answer, err := handler(replica.AsFollower(ctx), req)
+	return answer, cmp.Or(recheck(), err)
 }
 
 func (g identityGuard) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
-	if err := g.check(ss.Context(), info.FullMethod); err != nil {
+	ctx := ss.Context()
+	recheck, err := g.check(ctx, info.FullMethod)
+	if err != nil {
 		return err
 	}
-	return handler(srv, ss)
+	if recheck == nil {
+		return handler(srv, ss)
+	}
+	err = handler(srv, provisionalStream{ss, replica.AsFollower(ctx), recheck})
+	return cmp.Or(recheck(), err)
+}
+
+// provisionalStream sends a message only if recheck succeeds.
+type provisionalStream struct {
+	grpc.ServerStream
+	ctx     context.Context
+	recheck func() error
+}
+
+// Context implements grpc.ServerStream.
+func (s provisionalStream) Context() context.Context { return s.ctx }
+
+// SendMsg implements grpc.ServerStream.
+func (s provisionalStream) SendMsg(m any) error {
+	if err := s.recheck(); err != nil {
+		return err
+	}
+	return s.ServerStream.SendMsg(m)
 }

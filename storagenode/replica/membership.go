@@ -22,6 +22,16 @@ const (
 // IsLeader reports whether this node believes that it is the leader.
 func (r *Replica) IsLeader() bool { return r.state() == raft.Leader }
 
+type followerKey struct{}
+
+// AsFollower makes a context's proposals, membership changes and linearizable reads fail with CODE_NOT_LEADER, even if
+// the member is elected meanwhile.
+func AsFollower(ctx context.Context) context.Context {
+	return context.WithValue(ctx, followerKey{}, true)
+}
+
+func onlyFollows(ctx context.Context) bool { return ctx.Value(followerKey{}) != nil }
+
 // Leader returns the leader's id and address, or "" if no leader is known.
 func (r *Replica) Leader() (id, address string) {
 	a, i := r.raft().LeaderWithID()

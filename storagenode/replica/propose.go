@@ -146,6 +146,9 @@ func (r *Replica) propose(ctx context.Context, entry raft.Log, bytes int64) *Pro
 	if err := r.mayPropose(&entry); err != nil {
 		return &Proposal{r: r, err: err}
 	}
+	if onlyFollows(ctx) {
+		return &Proposal{r: r, err: r.notLeader()}
+	}
 	// A batch larger than the whole budget may pass, but alone. A small entry costs Raft
 	// more memory than its data.
 	bytes = min(max(bytes, proposalBytesMin), r.budget)

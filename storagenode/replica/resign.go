@@ -80,7 +80,7 @@ func (r *Replica) resign(ctx context.Context, term uint64, to raft.Server) error
 // whileInOffice runs wait on a leader, and interrupts it if the leader resigns.
 func (r *Replica) whileInOffice(ctx context.Context, wait func(context.Context) error) error {
 	office := r.resignation.office.Load().ctx
-	if !r.IsLeader() {
+	if !r.IsLeader() || onlyFollows(ctx) {
 		return r.notLeader()
 	}
 	ctx, cancel := context.WithCancel(ctx)
