@@ -56,7 +56,7 @@ func Resume(ctx context.Context, c *client.Client, name lineage.Name, through ui
 	f.terms = terms
 	f.Expect(name)
 	if err := f.check(ctx, last, true); err != nil {
-		if errors.Is(err, lineage.ErrForeign) || errors.Is(err, ErrOtherExchange) {
+		if c.History() != name && (errors.Is(err, lineage.ErrForeign) || errors.Is(err, ErrOtherExchange)) {
 			c.Expect("") // the lake decides: the client may have met the wrong volumes first
 		}
 		return nil, err

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"errors"
 	"maps"
 	"os"
 	"strings"
@@ -64,6 +65,21 @@ func TestALakeOfAnotherHistoryIsRefused(t *testing.T) {
 	within := atEnd + "/" + lineage.New(2, uint64(s.lateEnd))
 	name(t, s.shards, atEnd, within)
 	refused(s.dir, ours, within)
+}
+
+func TestAnExporterKeepsItsHistoryWhileTheShardsAreForeign(t *testing.T) {
+	s := newSite(t)
+	name(t, s.shards, "", ours)
+	running := export.New(export.Config{Client: s.shards.Client, Lake: open(t, s.dir)})
+	_, err := running.Once(t.Context())
+	must(t, err)
+	name(t, s.shards, ours, theirs)
+	for range 4 {
+		_, err := running.Once(t.Context())
+		if e, is := errors.AsType[*lineage.ForeignError](err); !is || e.Own != ours || e.Found != theirs {
+			t.Fatalf("got %v", err)
+		}
+	}
 }
 
 func TestOneLakeCopiedOverAnotherIsFound(t *testing.T) {
