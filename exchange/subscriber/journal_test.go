@@ -276,6 +276,20 @@ func TestARepairShowsAForeignJournal(t *testing.T) {
 	v.mustHoldAll()
 }
 
+// The first volume has seen more writers than the one that a repair has filled.
+func TestAJournalMayReturnAfterARepair(t *testing.T) {
+	v := newVenue(t, startNodes(t), ownName).deliver()
+	v.trade(5)
+	must(t, v.stop())
+	v.deliver().trade(5)
+	first := v.swap("s1", "")
+	v.trade(5)
+	v.trade(5) // through the new journal
+	v.swap("s1", first)
+	v.trade(5)
+	v.mustHoldAll()
+}
+
 // The shard's last records have left the journal, so only a checkpoint can vouch for it.
 func TestAnEmptyOverlapIsNoEvidence(t *testing.T) {
 	v := newVenue(t, startNodes(t), "").deliver()

@@ -51,6 +51,8 @@ type Pipeline struct {
 	Observer Observer
 
 	feed Feed
+	// epoch is the last Writer's. The next begins above it even in an emptied journal, whose old volume may return.
+	epoch uint64
 }
 
 // Run delivers until ctx ends, or an error is permanent. It establishes the journal whenever that is not open, or has
@@ -85,8 +87,9 @@ func (p *Pipeline) report(err error) { p.Observer.Report("", err) }
 func (p *Pipeline) deliver(ctx context.Context) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	w := &Writer{Config: p.Config, Outbox: p.Outbox, Feed: &p.feed, Report: p.report}
+	w := &Writer{Config: p.Config, Outbox: p.Outbox, Feed: &p.feed, Report: p.report, epoch: p.epoch}
 	p.withSenders(ctx, func() { stop(w.Run(ctx)) }, func(_ int, err error) { stop(err) })
+	p.epoch = w.epoch
 	return context.Cause(ctx)
 }
 
