@@ -46,7 +46,7 @@ func (e *Exchange) snapshot(globalSeq uint64) *Snapshot {
 // copyListed begins a snapshot with the parts that no order changes.
 func (e *Exchange) copyListed() *Snapshot {
 	s := &Snapshot{
-		AccountSeq: e.accounts.Seq, Day: e.day, Money: e.money, Participants: e.participants.All(),
+		Day: e.day, Money: e.money, Participants: e.participants.All(),
 		States:  append(e.participants.States(), e.countdowns.Records()...),
 		Markets: make([]Market, len(e.markets)), Former: maps.Clone(e.former),
 	}
@@ -60,6 +60,7 @@ func (e *Exchange) copyListed() *Snapshot {
 // copyCounters also shares the remembered answers with s.
 func (e *Exchange) copyCounters(s *Snapshot, globalSeq uint64) {
 	s.GlobalSeq, s.LastOrderID, s.LastTradeID, s.Orders, s.Trades = globalSeq, e.lastOrderID, e.lastTradeID, e.orders, e.trades
+	s.AccountSeq = e.accounts.Seq // a rejected order may leave a note there
 	s.Answers, s.Cash = e.answers.Recent().Chunks(), e.cash.Recent().Chunks()
 }
 

@@ -52,6 +52,26 @@ func TestACopyInStepsShowsOneMoment(t *testing.T) {
 	}
 }
 
+// Requests run beside NewCopier. A rejection in an unlisted instrument then writes to the account stream.
+func TestACopyShowsWhatCameJustBeforeItsBeginning(t *testing.T) {
+	f := newFlow(t, 1)
+	c := core.NewCopier(f.ex)
+	for range 20 {
+		f.submit()
+	}
+	if f.ex.Note(f.now, record.MustSymbol("UNLISTED"), (&record.Act{Author: "desk"}).Notes()) == 0 {
+		t.Fatal("no note was written")
+	}
+	c.Begin()
+	defer c.End()
+	for more := true; more; {
+		more = c.Step()
+	}
+	if want, s := f.ex.State(), c.Snapshot(); s.Hash() != want.Hash() {
+		t.Errorf("%q", want.Diff(s.State()))
+	}
+}
+
 func (f *flow) copyWhileTrading() *core.Snapshot {
 	c, all := core.NewCopier(f.ex), f.symbols
 	c.Begin()
