@@ -63,7 +63,7 @@ func (c *trader) run(ctx context.Context) {
 		case c.answers <- sent:
 		default:
 		}
-		if out.Durable && c.rng.IntN(8) == 0 {
+		if out.Durable && (c.rng.IntN(8) == 0 || c.repeated == 0) {
 			c.repeat(ctx, order, out)
 		}
 	}
