@@ -41,16 +41,16 @@ playground: build ## an exchange with a market that moves, and a page to watch i
 	@$(BIN)/countinghouse playground
 
 test: ## test every package of the product in minutes, with fault sweeps as samples (SWEEP_SEED=TEXT: other samples)
-	@$(GO) run ./internal/testrun $(TEST_ARGS)
+	@$(GO) run ./internal/testkit/testrun $(TEST_ARGS)
 
 test-all: ## what test leaves out: test-ci and test-rest
-	@$(GO) run ./internal/testrun -all -shards $(SHARDS) $(TEST_ARGS)
+	@$(GO) run ./internal/testkit/testrun -all -shards $(SHARDS) $(TEST_ARGS)
 
 test-ci: ## the race detector on the concurrent packages, a real API server with SHARDS shards, chart and alerts
-	@$(GO) run ./internal/testrun -ci -shards $(SHARDS) $(TEST_ARGS)
+	@$(GO) run ./internal/testkit/testrun -ci -shards $(SHARDS) $(TEST_ARGS)
 
 test-rest: ## what CI leaves out: full sweeps, the rest of the race run, upgrades of running releases, S3 server, benchmarks' tests
-	@$(GO) run ./internal/testrun -rest $(TEST_ARGS)
+	@$(GO) run ./internal/testkit/testrun -rest $(TEST_ARGS)
 
 browser: build ## the page in a real browser (needs node, npm and chromium; pictures in bin/page)
 	cd gateways/web/browser && npm ci --no-audit --no-fund && node --test page.test.mjs
@@ -85,10 +85,10 @@ gateways/fix/jspurefix/node_modules/.package-lock.json: gateways/fix/jspurefix/p
 	cd gateways/fix/jspurefix && npm ci --ignore-scripts --no-audit --no-fund
 
 test-hard: ## repeat tests for TIME with the race detector, under load: run it after changing concurrent code (PKG="./storagenode/wal ./lake/export" TEST_ARGS=-stall=250ms)
-	@$(GO) run ./internal/testrun -hard $(TIME) $(TEST_ARGS) $(PKG)
+	@$(GO) run ./internal/testkit/testrun -hard $(TIME) $(TEST_ARGS) $(PKG)
 
 kube: ## the Kubernetes API server and etcd that tests run against, from Go modules (minutes the first time)
-	$(GO) run ./internal/apiserver/build
+	$(GO) run ./internal/testkit/apiserver/build
 
 check: chart compat ## formatting, lint (which vets), the chart, compatibility, stale generated code
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt-ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
@@ -104,10 +104,10 @@ check: chart compat ## formatting, lint (which vets), the chart, compatibility, 
 
 .PHONY: compat compat-add
 compat: ## check Go API, protobuf, HTTP routes, flags, CRD and chart values against the releases (needs the git history)
-	$(GO) run ./internal/compat -release $(RELEASE_COMMIT)
+	$(GO) run ./internal/checks/compat -release $(RELEASE_COMMIT)
 
 compat-add: ## add RELEASE_COMMIT to the releases that compat checks
-	$(GO) run ./internal/compat -release $(RELEASE_COMMIT) -add
+	$(GO) run ./internal/checks/compat -release $(RELEASE_COMMIT) -add
 
 generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC from controllers/, metrics, flags and benchmark tables for the docs
 	$(TOOL) buf lint
@@ -118,7 +118,7 @@ generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC
 	cp config/crd/countinghouse.io_instrumentshards.yaml $(CHART)/crds/instrumentshards.yaml
 	cp config/rbac/role.yaml config/admission/*policy.yaml config/admission/*binding.yaml $(CHART)/files/
 	$(GO) test ./gateways/fix/internal/standard -run TestTheTableIsThatOfTheStandard -rewrite
-	$(GO) test ./internal/docs -run 'Page$$' -rewrite
+	$(GO) test ./internal/checks/docs -run 'Page$$' -rewrite
 	$(GO) -C bench run ./results/generate
 
 helm: ## Helm 3 and 4 in bin/, built from Go modules (minutes the first time)
@@ -143,10 +143,10 @@ bench-quick: ## three minutes of bench, one run of the most telling cases: bench
 
 .PHONY: simulate plant-bugs
 simulate: ## the journal and the pair under faults, for a range of SEEDS; one seed prints its trace
-	$(GO) run ./internal/sim/simulate -seeds $(SEEDS)
+	$(GO) run ./internal/testkit/sim/simulate -seeds $(SEEDS)
 
 plant-bugs: ## check that the simulator finds bugs that are planted in the real code
-	$(GO) run ./internal/sim/simulate -plant
+	$(GO) run ./internal/testkit/sim/simulate -plant
 
 fuzz: ## every fuzz target for FUZZTIME each
 	@for pkg in $$($(GO) list ./...); do \

@@ -9,7 +9,7 @@ import (
 	"log/slog"
 
 	"github.com/countinghouse/countinghouse/feedpb"
-	"github.com/countinghouse/countinghouse/internal/feed"
+	"github.com/countinghouse/countinghouse/internal/calls/feed"
 )
 
 // Positions for FollowOptions.After.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/connect"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/resend"
+	"github.com/countinghouse/countinghouse/internal/calls/resend"
 )
 
 // DialOptions say where a Trader trades.

@@ -16,8 +16,8 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/internal/engine"
-	"github.com/countinghouse/countinghouse/internal/feature"
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
@@ -67,7 +67,7 @@ type Writer struct {
 	mu sync.Mutex // never held while waiting for storage
 	encoder
 	sequence uint64 // the engine's number of the last transaction
-	unmarked int    // records since the last sequence mark; see package internal/engine
+	unmarked int    // records since the last sequence mark; see package internal/writer/engine
 	lastMark record.Record
 	latest   int64 // time of the last transaction
 	refused  uint64

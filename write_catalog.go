@@ -3,7 +3,7 @@
 package countinghouse
 
 import (
-	"github.com/countinghouse/countinghouse/internal/catalog"
+	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 )
 
 const (
@@ -15,7 +15,7 @@ const (
 	restateStep = 1 << 13
 )
 
-// restatement is the writer's progress with the catalog; see package internal/catalog.
+// restatement is the writer's progress with the catalog; see package internal/writer/catalog.
 type restatement struct {
 	described []*stream // the instruments in the catalog, which only grows
 	restated  uint64    // seq of the account stream at which the last complete restatement begins, 0 for none

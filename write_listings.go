@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/catalog"
-	"github.com/countinghouse/countinghouse/internal/engine"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/writer/catalog"
+	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/record"
 )
 

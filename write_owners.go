@@ -5,7 +5,7 @@ package countinghouse
 import (
 	"fmt"
 
-	"github.com/countinghouse/countinghouse/internal/engine"
+	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/record"
 )
 

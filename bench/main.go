@@ -34,7 +34,7 @@ import (
 	"github.com/countinghouse/countinghouse/bench/recovery"
 	"github.com/countinghouse/countinghouse/bench/results"
 	"github.com/countinghouse/countinghouse/bench/waiting"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 // suites in the order in which they run.

@@ -347,7 +347,7 @@ func TestArgumentsAreFlags(t *testing.T) {
 		"operator": {"../cmd/operator"}, "exchange": {"../exchange/command"}, "countinghouse": {"../cmd/countinghouse"}, "gateway": {"../gateways/command"},
 		"exporter": {"../lake/cmd/exporter", "../lake/reach"}, "countinghouse-sql": {"../lake/cmd/countinghouse-sql", "../lake/reach"},
 	} {
-		for _, dir := range append(dirs, "../exchange/launch", "../internal/program") {
+		for _, dir := range append(dirs, "../exchange/launch", "../internal/cli/program") {
 			err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 				if err == nil && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
 					sources[program] += string(read(t, path))

@@ -20,7 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
-	"github.com/countinghouse/countinghouse/internal/apiserver"
+	"github.com/countinghouse/countinghouse/internal/testkit/apiserver"
 	"github.com/countinghouse/countinghouse/storagenode/node"
 )
 

@@ -3,8 +3,8 @@ package controllers
 import (
 	"slices"
 
-	"github.com/countinghouse/countinghouse/internal/feature"
-	"github.com/countinghouse/countinghouse/internal/placement"
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/shards/placement"
 )
 
 // holdLongNames keeps a shard's first long names out of its status until all members say that they can read their

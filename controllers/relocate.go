@@ -12,7 +12,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
-	"github.com/countinghouse/countinghouse/internal/move"
+	"github.com/countinghouse/countinghouse/internal/shards/move"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )

@@ -7,7 +7,7 @@ import (
 
 	built "github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/revocation"
+	"github.com/countinghouse/countinghouse/internal/calls/revocation"
 )
 
 func TestARevokedCertificateIsReplacedAndListedUntilItExpires(t *testing.T) {

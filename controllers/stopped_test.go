@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
-	"github.com/countinghouse/countinghouse/internal/sweep"
+	"github.com/countinghouse/countinghouse/internal/testkit/sweep"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/wallclock"
+	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

@@ -5,7 +5,7 @@
 //
 // Open brings an exchange back to its last state. It loads a checkpoint, compares outbox and storage, fences all earlier
 // exchanges, replays the later records, and checks the result against the state file. Then it lists new instruments,
-// records changed terms, and delists what Config.InstrumentFile no longer names. Package internal/succession decides each
+// records changed terms, and delists what Config.InstrumentFile no longer names. Package internal/recovery/succession decides each
 // step, by the table in ARCHITECTURE.md.
 //
 // A start needs only the journal's shard, unless the journal is not open or the checkpoint is older than it. Open fails

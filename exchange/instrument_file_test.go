@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
 )
 

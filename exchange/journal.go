@@ -5,10 +5,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/countinghouse/countinghouse/internal/feature"
-	"github.com/countinghouse/countinghouse/internal/history/lineage"
-	"github.com/countinghouse/countinghouse/internal/sleep"
-	"github.com/countinghouse/countinghouse/internal/succession"
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
 // ErrNotUpgraded means that the journal cannot begin, because a program is of a release without it, or does not answer.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
-	"github.com/countinghouse/countinghouse/internal/move"
-	"github.com/countinghouse/countinghouse/internal/succession"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	"github.com/countinghouse/countinghouse/internal/shards/move"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/placement"
+	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 )

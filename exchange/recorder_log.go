@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"strings"
 
-	"github.com/countinghouse/countinghouse/internal/journal"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 )
 
 // recorderLog words the log of a Recorder like its errors; see journal.ForWriter.

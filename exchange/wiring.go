@@ -10,11 +10,11 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/internal/feature"
-	"github.com/countinghouse/countinghouse/internal/journal"
-	"github.com/countinghouse/countinghouse/internal/journal/direct"
-	"github.com/countinghouse/countinghouse/internal/presence"
-	"github.com/countinghouse/countinghouse/internal/succession"
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
+	"github.com/countinghouse/countinghouse/internal/recovery/presence"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 	"weak"
 
-	"github.com/countinghouse/countinghouse/internal/revocation"
+	"github.com/countinghouse/countinghouse/internal/calls/revocation"
 )
 
 // drainTime is how long calls under way may go on after their peer's certificate has expired or lost its authority.

@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/countinghouse/countinghouse/internal/atomicfile"
-	"github.com/countinghouse/countinghouse/internal/revocation"
+	"github.com/countinghouse/countinghouse/internal/calls/revocation"
+	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 )
 
 // revoked is the immutable content of the list of revoked certificates at one time. The list is loaded apart from the

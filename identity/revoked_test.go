@@ -17,7 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
-	"github.com/countinghouse/countinghouse/internal/revocation"
+	"github.com/countinghouse/countinghouse/internal/calls/revocation"
 )
 
 // party is a process with a certificate directory.

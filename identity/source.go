@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/atomicfile"
-	"github.com/countinghouse/countinghouse/internal/revocation"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/calls/revocation"
+	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
 // DefaultPoll is how often Run checks the files.

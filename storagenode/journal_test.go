@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/journal"
-	"github.com/countinghouse/countinghouse/internal/journal/frame"
-	"github.com/countinghouse/countinghouse/internal/journal/journaltest"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal/journaltest"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/replica"

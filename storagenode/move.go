@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/countinghouse/countinghouse/internal/move/pull"
+	"github.com/countinghouse/countinghouse/internal/shards/move/pull"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/statemachine"

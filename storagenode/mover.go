@@ -8,9 +8,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/countinghouse/countinghouse/internal/move/pull"
-	"github.com/countinghouse/countinghouse/internal/sleep"
-	"github.com/countinghouse/countinghouse/internal/task"
+	"github.com/countinghouse/countinghouse/internal/recovery/task"
+	"github.com/countinghouse/countinghouse/internal/shards/move/pull"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"

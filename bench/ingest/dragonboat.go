@@ -16,7 +16,7 @@ import (
 	"github.com/lni/dragonboat/v4/plugin/tan"
 	"github.com/lni/dragonboat/v4/statemachine"
 
-	"github.com/countinghouse/countinghouse/internal/ports"
+	"github.com/countinghouse/countinghouse/internal/system/ports"
 )
 
 const (

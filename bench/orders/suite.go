@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/countinghouse/countinghouse/bench/measure"
-	"github.com/countinghouse/countinghouse/internal/hugepages"
+	"github.com/countinghouse/countinghouse/internal/system/hugepages"
 )
 
 // Suite returns the suite "orders", which measures orders in process and over gRPC.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/bench/measure"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
 const (

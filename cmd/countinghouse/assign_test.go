@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/ports"
+	"github.com/countinghouse/countinghouse/internal/system/ports"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/internal/output"
-	"github.com/countinghouse/countinghouse/internal/program"
-	"github.com/countinghouse/countinghouse/internal/twosites"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/twosites"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/connect"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/desk"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/desk"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 // newDesk returns the commands that run a market.

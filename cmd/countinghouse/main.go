@@ -13,9 +13,9 @@ import (
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/participants"
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/processes"
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/subscribercmd"
-	"github.com/countinghouse/countinghouse/internal/output"
-	"github.com/countinghouse/countinghouse/internal/program"
-	"github.com/countinghouse/countinghouse/internal/sidecar"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 	"github.com/countinghouse/countinghouse/lab/torture"
 	"github.com/countinghouse/countinghouse/version"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 // execute runs the command line in this process and returns what it printed.

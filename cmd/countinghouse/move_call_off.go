@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/countinghouse/countinghouse/internal/move"
-	"github.com/countinghouse/countinghouse/internal/program"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/shards/move"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 

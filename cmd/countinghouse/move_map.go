@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/mapedit"
-	"github.com/countinghouse/countinghouse/internal/move"
-	"github.com/countinghouse/countinghouse/internal/placement"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/shards/mapedit"
+	"github.com/countinghouse/countinghouse/internal/shards/move"
+	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

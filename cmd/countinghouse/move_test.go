@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/journal/journaltest"
-	"github.com/countinghouse/countinghouse/internal/mapedit"
-	"github.com/countinghouse/countinghouse/internal/move"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal/journaltest"
+	"github.com/countinghouse/countinghouse/internal/shards/mapedit"
+	"github.com/countinghouse/countinghouse/internal/shards/move"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"

@@ -8,8 +8,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
-	"github.com/countinghouse/countinghouse/internal/program"
-	"github.com/countinghouse/countinghouse/internal/revocation"
+	"github.com/countinghouse/countinghouse/internal/calls/revocation"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 func TestRevoke(t *testing.T) {

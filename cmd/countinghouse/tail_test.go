@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse"
-	"github.com/countinghouse/countinghouse/internal/journal/frame"
-	"github.com/countinghouse/countinghouse/internal/journal/journaltest"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal/journaltest"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/internal/output"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
 )
 
 // outboxState is the state of an outbox, which verify reports along with its findings.

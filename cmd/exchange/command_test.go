@@ -19,7 +19,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/command"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 // A bad command line gives an error that names the flag, and creates nothing.

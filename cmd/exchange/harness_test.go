@@ -20,8 +20,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/subscribercmd"
 	"github.com/countinghouse/countinghouse/exchange/command"
-	"github.com/countinghouse/countinghouse/internal/program"
-	"github.com/countinghouse/countinghouse/internal/testlog"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/testlog"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/node"

@@ -7,7 +7,7 @@ import (
 	"os"
 
 	"github.com/countinghouse/countinghouse/exchange/command"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 func main() {

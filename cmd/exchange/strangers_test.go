@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 const occupied = "another exchange or engine is writing"

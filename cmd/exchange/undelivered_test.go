@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 // Its standby does not give the records up, not even after a restart. They are delivered when the exchange is back.

@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"github.com/countinghouse/countinghouse/gateways/command"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 func main() {

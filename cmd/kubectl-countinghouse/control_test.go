@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 func TestTheCommandsOfATradingDay(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/connlimit"
-	"github.com/countinghouse/countinghouse/internal/output"
+	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
 )
 
 // exchangePort is where the chart's exchanges listen.

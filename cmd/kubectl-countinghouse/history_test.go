@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/history/lineage"
-	"github.com/countinghouse/countinghouse/internal/output"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
 )
 

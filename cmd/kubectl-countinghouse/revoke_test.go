@@ -13,7 +13,7 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
-	"github.com/countinghouse/countinghouse/internal/revocation"
+	"github.com/countinghouse/countinghouse/internal/calls/revocation"
 )
 
 func TestRevoke(t *testing.T) {

@@ -22,8 +22,8 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/web"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
-	"github.com/countinghouse/countinghouse/internal/apiserver"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/apiserver"
 )
 
 func TestMain(m *testing.M) {

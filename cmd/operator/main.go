@@ -5,7 +5,7 @@ import (
 	"context"
 	"os"
 
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 func main() {

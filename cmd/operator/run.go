@@ -35,8 +35,8 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/shardmap"
 	"github.com/countinghouse/countinghouse/controllers/shardmetrics"
-	"github.com/countinghouse/countinghouse/internal/ownership"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/ownership"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 // leaseName returns the name of the leader election lease. Operators that watch different namespaces get different

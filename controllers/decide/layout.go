@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
-	"github.com/countinghouse/countinghouse/internal/placement"
+	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/record"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
 const (

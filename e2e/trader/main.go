@@ -29,7 +29,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 type config struct {

@@ -20,7 +20,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/resend"
+	"github.com/countinghouse/countinghouse/internal/calls/resend"
 )
 
 const (

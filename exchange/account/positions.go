@@ -5,7 +5,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/countinghouse/countinghouse/internal/prefetch"
+	"github.com/countinghouse/countinghouse/internal/system/prefetch"
 )
 
 // The positions in all instruments are rows of one array. An account gets a row in an instrument with its first

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
-	"github.com/countinghouse/countinghouse/internal/prefetch"
+	"github.com/countinghouse/countinghouse/internal/system/prefetch"
 	"github.com/countinghouse/countinghouse/record"
 )
 

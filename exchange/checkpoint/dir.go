@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/countinghouse/countinghouse/exchange/core"
-	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 )
 
 // kept is how many checkpoints a directory holds. If the newest is damaged, the previous one is used.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/core"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
 // Source fetches another process's newest checkpoint. It returns nil unless that is newer than

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange"
-	"github.com/countinghouse/countinghouse/internal/program"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
 func TestAStuckStartNamesItsFlag(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 const useShardMap = "the exchange no longer reads the Kubernetes API: mount the operator's ConfigMap CLUSTER-shards, and give its shards.yaml as --shards"

@@ -12,10 +12,10 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/pair"
 	"github.com/countinghouse/countinghouse/exchange/server"
-	"github.com/countinghouse/countinghouse/internal/sites"
-	"github.com/countinghouse/countinghouse/internal/sites/host"
-	"github.com/countinghouse/countinghouse/internal/sleep"
-	"github.com/countinghouse/countinghouse/internal/succession"
+	"github.com/countinghouse/countinghouse/internal/recovery/sites"
+	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
 // followPause is the pause before a replica's standby begins again.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 )
 
 // Cache parses each version of an instrument file once, because a large one takes seconds. It is safe for concurrent

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/countinghouse/countinghouse/internal/succession"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )

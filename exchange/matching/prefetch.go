@@ -5,7 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/internal/prefetch"
+	"github.com/countinghouse/countinghouse/internal/system/prefetch"
 )
 
 // PrefetchPlace starts to load what an incoming order needs first: the best levels, and the index entry for its price.

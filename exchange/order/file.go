@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/calendar"
-	"github.com/countinghouse/countinghouse/internal/yamlfile"
+	"github.com/countinghouse/countinghouse/internal/cli/yamlfile"
 	"github.com/countinghouse/countinghouse/record"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
-	"github.com/countinghouse/countinghouse/internal/kernel"
+	"github.com/countinghouse/countinghouse/internal/system/kernel"
 	"github.com/countinghouse/countinghouse/record"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/outbox/seal"
-	"github.com/countinghouse/countinghouse/internal/kernel"
+	"github.com/countinghouse/countinghouse/internal/system/kernel"
 )
 
 const (

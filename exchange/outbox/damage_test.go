@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
-	"github.com/countinghouse/countinghouse/internal/kernel"
+	"github.com/countinghouse/countinghouse/internal/system/kernel"
 
 	"github.com/countinghouse/countinghouse/record"
 )

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
-	"github.com/countinghouse/countinghouse/internal/kernel"
+	"github.com/countinghouse/countinghouse/internal/system/kernel"
 )
 
 // Identity distinguishes one Open of an outbox from the next.

@@ -5,7 +5,7 @@ import (
 	"hash/crc32"
 	"runtime"
 
-	"github.com/countinghouse/countinghouse/internal/kernel"
+	"github.com/countinghouse/countinghouse/internal/system/kernel"
 	"github.com/countinghouse/countinghouse/record"
 )
 

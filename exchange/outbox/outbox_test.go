@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/kernel"
+	"github.com/countinghouse/countinghouse/internal/system/kernel"
 
 	"github.com/countinghouse/countinghouse/record"
 )

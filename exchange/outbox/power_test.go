@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
-	"github.com/countinghouse/countinghouse/internal/sweep"
+	"github.com/countinghouse/countinghouse/internal/testkit/sweep"
 	"github.com/countinghouse/countinghouse/record"
 )
 

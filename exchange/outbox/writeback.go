@@ -4,7 +4,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 )
 
 // Left alone, the kernel writes half a minute's pages at once, and syncs on the same disk wait behind them. So a filled

@@ -20,7 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/server"
-	"github.com/countinghouse/countinghouse/internal/succession/pairing"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/record"

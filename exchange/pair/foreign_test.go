@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange"
-	"github.com/countinghouse/countinghouse/internal/history/lineage"
-	"github.com/countinghouse/countinghouse/internal/succession/pairing"
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
 )
 
 // One exchange has the files of an earlier installation, which outrank its partner's empty disk, and note a backlog.

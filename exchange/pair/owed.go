@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/countinghouse/countinghouse/internal/atomicfile"
-	"github.com/countinghouse/countinghouse/internal/history/lineage"
-	"github.com/countinghouse/countinghouse/internal/succession/pairing"
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
+	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 )
 
 // owedPath names the file that holds the position of pairrules.Remember, in decimal, and then the name of its history if

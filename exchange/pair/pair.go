@@ -2,7 +2,7 @@
 // it, and takes over when it falls silent.
 //
 // Both are never active at once, and a standby does not give up records that were undelivered for more than a second
-// unless a person says so. Package internal/pairrules has these rules and the reasons. Package internal/succession/pairing
+// unless a person says so. Package internal/recovery/pairrules has these rules and the reasons. Package internal/recovery/succession/pairing
 // drives them, and a Node connects that driver to gRPC and to package exchange.
 package pair
 
@@ -27,8 +27,8 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/feature"
-	"github.com/countinghouse/countinghouse/internal/succession/pairing"
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/internal/history/whole"
+	"github.com/countinghouse/countinghouse/internal/recovery/history/whole"
 	"github.com/countinghouse/countinghouse/record"
 )
 

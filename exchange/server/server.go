@@ -34,8 +34,8 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/server/quota"
 	_ "github.com/countinghouse/countinghouse/feedpb" // gateways serve the feed, and forward reflection to the exchange
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/connlimit"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
 // Backend is the part of an exchange that the server needs; *exchange.Exchange is one.

@@ -1,6 +1,6 @@
 // Package subscriber delivers the outbox's records to the shards that own them, exactly once.
 //
-// It connects the outbox's files to a Pipeline of internal/journal. A writer makes all records durable in the journal, in
+// It connects the outbox's files to a Pipeline of internal/recovery/journal. A writer makes all records durable in the journal, in
 // order, and a sender for each shard copies them on. The outbox then has one position, which all shards' cursors repeat.
 //
 // # Without a journal
@@ -42,7 +42,7 @@ package subscriber
 import (
 	"errors"
 
-	"github.com/countinghouse/countinghouse/internal/journal"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 )
 
 // Why a sender stops for good; test with errors.Is. Every other error is retried.

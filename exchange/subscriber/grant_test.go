@@ -8,7 +8,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/feature"
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 )
 
 func TestAnotherProcessReadsTheWholeGrant(t *testing.T) {

@@ -22,8 +22,8 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/dirwatch"
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/outbox/wakeup"
-	"github.com/countinghouse/countinghouse/internal/journal"
-	"github.com/countinghouse/countinghouse/internal/journal/direct"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
 	"github.com/countinghouse/countinghouse/record"
 )
 

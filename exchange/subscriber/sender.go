@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/internal/journal"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 )
 
 // sender is a shard's cursor, and the statistics of its journal.Sender.

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"weak"
 
-	"github.com/countinghouse/countinghouse/internal/journal/direct"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )

@@ -8,7 +8,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/prices"
 	"github.com/countinghouse/countinghouse/gateways/listed"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
 // bookPause is the minimum time between two messages about a book.

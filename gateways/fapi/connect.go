@@ -18,7 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/listenkey"
 	"github.com/countinghouse/countinghouse/gateways/fapi/socket"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
 // encode marshals a message. That cannot fail for the types used here.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/gateways/fapi/params"
 	"github.com/countinghouse/countinghouse/gateways/fapi/prices"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
 // There is no index and no funding. The index price is the mark price, and the rates are 0.

@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/gateways/internal/earned"
 	"github.com/countinghouse/countinghouse/gateways/listed"
-	"github.com/countinghouse/countinghouse/internal/resend"
+	"github.com/countinghouse/countinghouse/internal/calls/resend"
 	"github.com/countinghouse/countinghouse/record"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/internal/final"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/tape"
-	"github.com/countinghouse/countinghouse/internal/author"
+	"github.com/countinghouse/countinghouse/internal/calls/author"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/sent"
 	"github.com/countinghouse/countinghouse/gateways/fix/unread"
 	"github.com/countinghouse/countinghouse/gateways/names"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/faults"
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
-	"github.com/countinghouse/countinghouse/internal/resend"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/calls/resend"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
 // Cancel on disconnect is a countdown in the exchange for each account of a connection. The gateway renews it while the

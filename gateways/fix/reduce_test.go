@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/ports"
+	"github.com/countinghouse/countinghouse/internal/system/ports"
 )
 
 func TestReduceOnly(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/ports"
+	"github.com/countinghouse/countinghouse/internal/system/ports"
 )
 
 func TestAHubCanPassEveryAnswerOn(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/ports"
+	"github.com/countinghouse/countinghouse/internal/system/ports"
 )
 
 // flooded is an exchange to which every resend is too old.

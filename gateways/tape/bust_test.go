@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/history"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/record"
 )
 

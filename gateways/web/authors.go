@@ -5,7 +5,7 @@ import (
 	"crypto/tls"
 
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/author"
+	"github.com/countinghouse/countinghouse/internal/calls/author"
 	"github.com/countinghouse/countinghouse/record"
 )
 

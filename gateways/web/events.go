@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/httpapi"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/calls/httpapi"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
 // aliveEvery is the interval between keep-alive comments in an event stream.

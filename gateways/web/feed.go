@@ -9,7 +9,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/feed"
+	"github.com/countinghouse/countinghouse/internal/calls/feed"
 )
 
 // viewer returns what a caller sees of the feed. That is never more than the gateway's own certificate allows.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
-	"github.com/countinghouse/countinghouse/internal/feed"
+	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

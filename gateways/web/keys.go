@@ -17,7 +17,7 @@ import (
 	"strings"
 
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 )
 
 // Keys authenticate people and bots without a certificate. The file has one line per key: a name, a role such as reader

@@ -13,7 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/clientid"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/web/watch"
-	"github.com/countinghouse/countinghouse/internal/httpapi"
+	"github.com/countinghouse/countinghouse/internal/calls/httpapi"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )

@@ -11,7 +11,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
-	"github.com/countinghouse/countinghouse/internal/revocation"
+	"github.com/countinghouse/countinghouse/internal/calls/revocation"
 )
 
 func TestARevokedCertificateLosesItsSession(t *testing.T) {

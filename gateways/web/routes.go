@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"github.com/countinghouse/countinghouse/internal/httpapi"
+	"github.com/countinghouse/countinghouse/internal/calls/httpapi"
 )
 
 // route is a method of the exchange that REST clients can call.

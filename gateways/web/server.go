@@ -37,8 +37,8 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/tape"
 	"github.com/countinghouse/countinghouse/gateways/web/page"
 	"github.com/countinghouse/countinghouse/gateways/web/watch"
-	"github.com/countinghouse/countinghouse/internal/feed"
-	"github.com/countinghouse/countinghouse/internal/httpapi"
+	"github.com/countinghouse/countinghouse/internal/calls/feed"
+	"github.com/countinghouse/countinghouse/internal/calls/httpapi"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/httpapi"
+	"github.com/countinghouse/countinghouse/internal/calls/httpapi"
 )
 
 // seesAll reports whether the caller may read all records, and the state of the cluster.

@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/countinghouse/countinghouse/internal/atomicfile"
-	"github.com/countinghouse/countinghouse/internal/ports"
+	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/system/ports"
 )
 
 // addressFile stores the members' addresses. They are part of the Raft group's state, so

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/placement"
-	"github.com/countinghouse/countinghouse/internal/ports"
+	"github.com/countinghouse/countinghouse/internal/shards/placement"
+	"github.com/countinghouse/countinghouse/internal/system/ports"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

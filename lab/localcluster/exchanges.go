@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/ports"
+	"github.com/countinghouse/countinghouse/internal/system/ports"
 )
 
 // Exchanges is an active/standby pair of exchange processes, or a single exchange.

@@ -3,7 +3,7 @@ package localcluster
 import (
 	"context"
 
-	"github.com/countinghouse/countinghouse/internal/ports"
+	"github.com/countinghouse/countinghouse/internal/system/ports"
 )
 
 // PagePreferred is the gateway's preferred address, used if it is free.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/ports"
+	"github.com/countinghouse/countinghouse/internal/system/ports"
 )
 
 const (

@@ -3,7 +3,7 @@ package orderflow
 import (
 	"fmt"
 
-	"github.com/countinghouse/countinghouse/internal/table"
+	"github.com/countinghouse/countinghouse/internal/cli/table"
 )
 
 // ErrNumber means that a field of a recorded flow is not a valid number.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"io"
 
-	"github.com/countinghouse/countinghouse/internal/table"
+	"github.com/countinghouse/countinghouse/internal/cli/table"
 )
 
 // Lines reads a recorded flow line by line: gzipped or plain, in UTF-8 or UTF-16, with the line ends of any system. It

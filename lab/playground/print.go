@@ -3,7 +3,7 @@ package playground
 import (
 	"fmt"
 
-	"github.com/countinghouse/countinghouse/internal/output"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
 )
 
 // running is a process that can be killed.

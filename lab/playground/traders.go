@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/internal/output"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lab/orderflow/player"
 	"github.com/countinghouse/countinghouse/lab/orderflow/recorded"
 	"github.com/countinghouse/countinghouse/lab/orderflow/synthetic"

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/resend"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/calls/resend"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
 // orderEvery is the pause between the orders of a client.

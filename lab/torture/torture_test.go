@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/command"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 // The test binary also serves as a storage node and as an exchange.

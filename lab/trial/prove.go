@@ -7,7 +7,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/core"
-	"github.com/countinghouse/countinghouse/internal/output"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/lab/audit"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/lab/outage"
 	"github.com/countinghouse/countinghouse/storagenode/client"

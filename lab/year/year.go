@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )

@@ -29,7 +29,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"

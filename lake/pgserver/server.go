@@ -20,7 +20,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lake/pgserver/access"
 	"github.com/countinghouse/countinghouse/lake/query"
 )

@@ -7,7 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 

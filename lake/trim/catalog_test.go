@@ -11,9 +11,9 @@ import (
 	"time"
 
 	ch "github.com/countinghouse/countinghouse"
-	"github.com/countinghouse/countinghouse/internal/catalog"
-	"github.com/countinghouse/countinghouse/internal/feed"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/calls/feed"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/countinghouse/countinghouse/internal/catalog"
+	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record"
@@ -39,7 +39,7 @@ func (t *Trimmer) isForeign(ctx context.Context, contents *readback.Contents, ac
 
 // stepForeign is step for a foreign engine. Its records cannot be replayed, and it starts without a checkpoint. Instead,
 // the shards keep all from the last sequence mark on, and the account stream from the catalog on; see package
-// internal/catalog.
+// internal/writer/catalog.
 func (t *Trimmer) stepForeign(ctx context.Context, contents *readback.Contents, limit readback.Point, held map[record.Symbol]*stream) (uint64, error) {
 	after, kept, err := t.trimmedThrough(ctx, held)
 	if err == nil {

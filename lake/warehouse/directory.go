@@ -11,7 +11,7 @@ import (
 
 	iceio "github.com/apache/iceberg-go/io"
 
-	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 )
 
 // syncedFS is the local file system. The library does not sync the manifests that it writes, so after a power failure

@@ -12,8 +12,8 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/countinghouse/countinghouse/internal/placement"
-	"github.com/countinghouse/countinghouse/internal/yamlfile"
+	"github.com/countinghouse/countinghouse/internal/cli/yamlfile"
+	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/record"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/placement"
+	"github.com/countinghouse/countinghouse/internal/shards/placement"
 )
 
 const option = "BTC-27DEC24-100000-C"

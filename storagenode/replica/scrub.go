@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
 	"github.com/countinghouse/countinghouse/storagenode/internal/scrub"
 	"github.com/countinghouse/countinghouse/storagenode/store"

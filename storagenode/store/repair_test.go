@@ -12,7 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	released "github.com/countinghouse/countinghouse/internal/samples"
+	released "github.com/countinghouse/countinghouse/internal/testkit/samples"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
 	"github.com/countinghouse/countinghouse/storagenode/internal/scrub"

@@ -17,9 +17,9 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/connect"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/desk"
-	"github.com/countinghouse/countinghouse/internal/output"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/desk"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
 // command has the flags that all commands take.

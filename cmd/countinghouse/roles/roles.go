@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/output"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
 )
 
 // Header names the columns of Row.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/kernel"
+	"github.com/countinghouse/countinghouse/internal/system/kernel"
 )
 
 // Mappings follow the machine's page size, and the files' format does not.

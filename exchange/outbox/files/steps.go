@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 )
 
 // Step names an operation whose order matters for recovery: a store to mapped memory, or a file system call.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/gateways/fix/session"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
-	"github.com/countinghouse/countinghouse/internal/placement"
+	"github.com/countinghouse/countinghouse/internal/shards/placement"
 )
 
 // heldMax bounds the reports that are held back during a replay.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/countinghouse/countinghouse/gateways/names"
-	"github.com/countinghouse/countinghouse/internal/history"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"

@@ -3,7 +3,7 @@ package l3
 import (
 	"io"
 
-	"github.com/countinghouse/countinghouse/internal/table"
+	"github.com/countinghouse/countinghouse/internal/cli/table"
 	"github.com/countinghouse/countinghouse/record"
 )
 

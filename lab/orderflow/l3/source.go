@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/table"
+	"github.com/countinghouse/countinghouse/internal/cli/table"
 	"github.com/countinghouse/countinghouse/lab/orderflow"
 	"github.com/countinghouse/countinghouse/record"
 )

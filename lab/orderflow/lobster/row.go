@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/countinghouse/countinghouse/internal/table"
+	"github.com/countinghouse/countinghouse/internal/cli/table"
 	"github.com/countinghouse/countinghouse/lab/orderflow"
 	"github.com/countinghouse/countinghouse/record"
 )

@@ -11,7 +11,7 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/table"
+	"github.com/countinghouse/countinghouse/internal/cli/table"
 	"github.com/countinghouse/countinghouse/lab/orderflow"
 	"github.com/countinghouse/countinghouse/lab/orderflow/internal/databento"
 	"github.com/countinghouse/countinghouse/lab/orderflow/l3"

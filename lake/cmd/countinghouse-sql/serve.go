@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/lake/flightserver"
 	"github.com/countinghouse/countinghouse/lake/pgserver"
 	"github.com/countinghouse/countinghouse/lake/pgserver/access"

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/lake/reach"
 	"github.com/countinghouse/countinghouse/lake/restcatalog"
 	"github.com/countinghouse/countinghouse/lake/warehouse"

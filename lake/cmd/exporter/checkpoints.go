@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/lake/trim"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )

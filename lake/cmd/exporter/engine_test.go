@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse"
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 )
 

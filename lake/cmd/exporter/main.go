@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/countinghouse/countinghouse/internal/output"
-	"github.com/countinghouse/countinghouse/internal/program"
-	"github.com/countinghouse/countinghouse/internal/wallclock"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/internal/backup"
 	"github.com/countinghouse/countinghouse/lake/reach"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 )
 

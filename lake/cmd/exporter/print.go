@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/countinghouse/countinghouse/internal/output"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
 )
 
 func (f *flags) print(cmd *cobra.Command, r *result) error {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/table"
+	"github.com/countinghouse/countinghouse/internal/cli/table"
 )
 
 // Level is one price of a book.

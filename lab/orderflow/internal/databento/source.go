@@ -19,7 +19,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/countinghouse/countinghouse/internal/table"
+	"github.com/countinghouse/countinghouse/internal/cli/table"
 	"github.com/countinghouse/countinghouse/lab/orderflow"
 	"github.com/countinghouse/countinghouse/record"
 )

@@ -1,0 +1,185 @@
+package feed
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
+)
+
+const (
+	// The pause after a failure doubles from resumePauseMin to resumePauseMax, until the position moves.
+	resumePauseMin = 50 * time.Millisecond
+	resumePauseMax = 2 * time.Second
+	// silenceMax is how long a client waits for a message. A live server sends one, or gives up on storage, before that.
+	silenceMax = answerWait + 2*reportEvery
+)
+
+// Client follows the feed through failures. One goroutine may use it.
+type Client struct {
+	read  func(context.Context, *feedpb.FollowRequest, Yield) error
+	close func()
+	log   *slog.Logger
+}
+
+// OfShards returns a client that reads the shards of a map, and follows changes of that file. source may be nil.
+func OfShards(path string, source *identity.Source, log *slog.Logger) (*Client, error) {
+	file := &mapfile.File{Path: path, Log: log}
+	m, err := file.Read()
+	if err != nil {
+		return nil, err
+	}
+	storage, err := client.New(m, client.Options{TLS: source})
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	go file.Follow(ctx, storage)
+	return &Client{read: Source{Storage: storage}.Read, log: log, close: func() {
+		cancel()
+		_ = storage.Close() // it has only read
+	}}, nil
+}
+
+// OfServers returns a client that asks gateways or sidecars, the next one after each failure. source may be nil.
+func OfServers(addresses []string, source *identity.Source, log *slog.Logger) (*Client, error) {
+	for _, address := range addresses {
+		if _, _, err := net.SplitHostPort(address); err != nil {
+			return nil, err
+		}
+	}
+	transport, failures := transportOf(source), 0
+	return &Client{log: log, close: func() {}, read: func(ctx context.Context, req *feedpb.FollowRequest, yield Yield) error {
+		conn, err := grpc.NewClient("passthrough:///"+addresses[failures%len(addresses)], grpc.WithTransportCredentials(transport))
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		if err = receive(ctx, conn, req, yield); err != nil {
+			failures++
+		}
+		return err
+	}}, nil
+}
+
+// transportOf accepts the identities that gateways and sidecars have, except those of other traders.
+func transportOf(source *identity.Source) credentials.TransportCredentials {
+	if source == nil {
+		return insecure.NewCredentials()
+	}
+	self := source.Self()
+	config := source.ClientConfig(self)
+	config.ServerName = "countinghouse.invalid" // for its host names, a gateway shows a certificate without an identity
+	isSelf := config.VerifyConnection
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		for _, role := range []identity.Role{identity.Reader, identity.Operator, identity.Exchange} {
+			if source.ClientConfig(identity.Identity{Cluster: self.Cluster, Role: role}).VerifyConnection(state) == nil {
+				return nil
+			}
+		}
+		return isSelf(state)
+	}
+	return source.Credentials(config)
+}
+
+// receive makes one call, and joins the parts of large transactions.
+func receive(ctx context.Context, conn *grpc.ClientConn, req *feedpb.FollowRequest, yield Yield) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	silence := time.AfterFunc(silenceMax, cancel)
+	defer silence.Stop()
+	stream, err := feedpb.NewFeedClient(conn).Follow(ctx, req)
+	var events []*feedpb.Event
+	for err == nil {
+		silence.Reset(silenceMax)
+		t, failed := stream.Recv()
+		silence.Stop()
+		switch {
+		case errors.Is(failed, io.EOF) && req.UntilNow:
+			return nil
+		case errors.Is(failed, io.EOF), ctx.Err() != nil:
+			return status.Error(codes.Unavailable, "the server has stopped sending")
+		case failed != nil:
+			return fromStatus(failed)
+		}
+		if events = append(events, t.Events...); !t.More {
+			t.Events, events = events, nil
+			err = yield(t)
+		}
+	}
+	return err
+}
+
+// Close ends the client's connections.
+func (c *Client) Close() { c.close() }
+
+// Follow is Source.Read, but resumes after temporary failures, without gaps or duplicates.
+func (c *Client) Follow(ctx context.Context, req *feedpb.FollowRequest, yield Yield) error {
+	req = proto.CloneOf(req)
+	after, answered, logged := req.After, false, ""
+	for pause := resumePauseMin; ; pause = min(2*pause, resumePauseMax) {
+		var refused error
+		err := c.read(ctx, req, func(t *feedpb.Transaction) error {
+			after, answered, logged = t.Position, true, ""
+			refused = yield(t)
+			return refused
+		})
+		switch {
+		case err == nil, refused != nil:
+			return refused
+		case ctx.Err() != nil && !answered:
+			return fmt.Errorf("%w before the feed began: %s", ctx.Err(), status.Convert(err).Message())
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case !temporary(err):
+			return err
+		case after != req.After:
+			req.After, pause = after, resumePauseMin
+		}
+		if why := status.Convert(err).Message(); why != logged {
+			c.log.Warn("the feed is interrupted, and will resume", "after", after, "error", why)
+			logged = why
+		}
+		if !sleep.For(ctx, pause) {
+			return ctx.Err()
+		}
+	}
+}
+
+// Resolve checks a position, and returns it. Oldest and Now become global sequence numbers.
+func (c *Client) Resolve(ctx context.Context, after string) (string, error) {
+	resolved := errors.New("resolved")
+	err := c.Follow(ctx, &feedpb.FollowRequest{After: after}, func(first *feedpb.Transaction) error {
+		after = first.Position
+		return resolved
+	})
+	if errors.Is(err, resolved) {
+		return after, nil
+	}
+	return "", err
+}
+
+func temporary(err error) bool {
+	switch status.Code(err) {
+	case codes.Unavailable, codes.ResourceExhausted, codes.Canceled, codes.DeadlineExceeded, codes.Internal: // Internal: a proxy has reset the stream
+		return true
+	}
+	return false
+}

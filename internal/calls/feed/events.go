@@ -1,0 +1,272 @@
+package feed
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/countinghouse/countinghouse/exchange/clientid"
+	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/writer/catalog"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// converter turns the records of one transaction into events.
+type converter struct {
+	units *units
+	names map[uint64]*record.OrderNamed // by order
+	named bool                          // the last record was such a name
+	finer map[record.Symbol]*scale      // by the transaction's PriceUnit records
+
+	// The units of the present record.
+	*scale
+	money *order.Asset // of balances
+	quote *order.Asset // of margins and fees
+
+	// Of the present record, if a foreign engine has written it.
+	terms catalog.Terms
+	details
+}
+
+// learn must see each record of the transaction before it is converted.
+func (c *converter) learn(r *record.Record) {
+	if c.units.foreign != nil && !c.named { // its name is for the next record only, because ids may count per instrument
+		clear(c.names)
+	}
+	switch c.named = r.Type == record.TypeOrderNamed && !r.IsNote(); {
+	case c.named:
+		c.name(r.OrderNamed())
+	case r.Type == record.TypePriceUnit:
+		if c.finer == nil {
+			c.finer = make(map[record.Symbol]*scale)
+		}
+		c.finer[r.Instrument] = &scale{tick: int64(r.PriceUnit().Size), decimals: r.PriceUnit().Decimals}
+	}
+}
+
+func (c *converter) name(b *record.OrderNamed) {
+	if c.names == nil {
+		c.names = make(map[uint64]*record.OrderNamed)
+	}
+	c.names[b.OrderID] = b
+}
+
+// text returns the text of a client order id, or "" if the client gave a number or the transaction does not state it.
+func (c *converter) text(orderID, id uint64) string {
+	if b := c.names[orderID]; b != nil && b.ClientOrderID == id {
+		return valid(b.Text())
+	}
+	return encodedText(id)
+}
+
+// encodedText returns the text that a client order id itself encodes, or "".
+func encodedText(id uint64) string {
+	if text, _ := clientid.Text(id); text != strconv.FormatUint(id, 10) {
+		return text
+	}
+	return ""
+}
+
+// findUnits looks up only what r needs: listings and settlements can precede the first record with a currency.
+func (c *converter) findUnits(ctx context.Context, r *record.Record) (err error) {
+	if f := c.units.foreign; f != nil && r.Instrument != accountStream {
+		if c.terms, err = f.termsOf(ctx, r.Instrument); err != nil {
+			return err
+		}
+	}
+	switch r.Type {
+	case record.TypeInstrumentListed, record.TypeTradingState, record.TypeAssetEntry:
+	case record.TypeSettlement:
+		c.scale, err = c.units.scale(ctx, r.Instrument)
+	case record.TypeAccountOpened, record.TypeParticipantState:
+		c.money, err = c.units.money(ctx)
+	case record.TypeDeposit, record.TypeWithdraw, record.TypeCashAdjusted:
+		if name := r.CashMove().Asset; name != (record.Symbol{}) {
+			c.money, err = c.units.asset(ctx, name)
+		} else {
+			c.money, err = c.units.money(ctx)
+		}
+	default:
+		if c.scale = c.finer[r.Instrument]; c.scale == nil {
+			if c.scale, err = c.units.scale(ctx, r.Instrument); err != nil {
+				return err
+			}
+		}
+		c.money, err = c.units.money(ctx)
+		if c.quote = &c.Quote; c.InCurrency() {
+			c.quote = c.money
+		}
+	}
+	return err
+}
+
+// event converts the first record. The others are the rest of its transaction.
+func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts) (e *feedpb.Event, err error) {
+	r := rs[0]
+	if err := c.findUnits(ctx, r); err != nil {
+		return nil, err
+	}
+	e, c.details = &feedpb.Event{Type: typeOf(r), GlobalSeq: r.GlobalSeq, Time: r.Time, Seq: r.Seq}, detailsOf(rs[1:])
+	if r.Instrument != accountStream {
+		if e.Instrument, err = c.units.name(ctx, r.Instrument); err != nil {
+			return nil, err
+		}
+	}
+	switch r.Type {
+	case record.TypeTradeExecuted:
+		e.Body = &feedpb.Event_Trade{Trade: c.trade(e.Instrument, r.TradeExecuted(), shown)}
+	case record.TypeTradeBusted:
+		e.Body = &feedpb.Event_Bust{Bust: c.trade(e.Instrument, r.TradeExecuted(), shown)}
+	case record.TypeCashAdjusted:
+		e.Body = &feedpb.Event_Adjustment{Adjustment: c.adjustment(r, shown)}
+	case record.TypeOrderInsert:
+		e.Body = &feedpb.Event_Order{Order: c.order(r.OrderInsert())}
+	case record.TypeOrderTriggered:
+		e.Body = &feedpb.Event_Trigger{Trigger: c.order(r.OrderInsert())}
+	case record.TypeOrderAmend:
+		e.Body = &feedpb.Event_Amend{Amend: c.amend(r.OrderAmend())}
+	case record.TypeOrderCancel:
+		e.Body = &feedpb.Event_Cancel{Cancel: c.cancel(r.OrderCancel())}
+	case record.TypeAccountUpdate:
+		e.Body = &feedpb.Event_AccountUpdate{AccountUpdate: c.update(r.AccountUpdate())}
+	case record.TypeAccountOpened:
+		b := r.AccountOpened()
+		e.Body = &feedpb.Event_AccountOpened{AccountOpened: &feedpb.AccountOpened{Account: b.Account, Participant: b.Participant.String(), Currency: c.money.Name.String()}}
+	case record.TypeDeposit:
+		e.Body = &feedpb.Event_Deposit{Deposit: c.transfer(r.CashMove())}
+	case record.TypeWithdraw:
+		e.Body = &feedpb.Event_Withdrawal{Withdrawal: c.transfer(r.CashMove())}
+	case record.TypeAssetEntry:
+		c.assetEntry(e, r.AssetEntry())
+	case record.TypeParticipantState:
+		if b := r.Countdown(); r.IsCountdown() {
+			var scope string
+			scope, err = c.units.name(ctx, b.Scope)
+			e.Body = &feedpb.Event_Countdown{Countdown: &feedpb.Countdown{Account: b.Account, Scope: scope, Key: b.Key, TimeoutMillis: b.Millis}}
+		} else {
+			e.Body = &feedpb.Event_Restriction{Restriction: c.restriction(r.ParticipantState())}
+		}
+	case record.TypeInstrumentListed:
+		b := r.InstrumentListed()
+		e.Body = &feedpb.Event_Listing{Listing: &feedpb.Listing{
+			Tick: decimal(int64(b.TickSize), b.Decimals), TickValueMinorUnits: b.TickValue, Base: c.terms.Base, Quote: c.terms.Quote, Lot: c.terms.Lot,
+		}}
+	case record.TypeTradingState:
+		e.Body = &feedpb.Event_TradingState{TradingState: tradingState(r.TradingState())}
+	case record.TypeSettlement:
+		e.Body = &feedpb.Event_Settlement{Settlement: c.settlement(r.Settlement())}
+	}
+	return e, err
+}
+
+func (c *converter) trade(instrument string, b *record.TradeExecuted, shown parts) *feedpb.Trade {
+	t := &feedpb.Trade{
+		TradeId: b.TradeID, TradeText: c.texts[record.TopicTradeText], Price: c.price(b.Price), Volume: b.Volume, TakerSide: feedpb.Side(b.TakerSide), Currency: c.quote.Name.String(),
+	}
+	if c.units.foreign != nil {
+		t.Currency, t.Quantity = priceAsset(instrument, c.terms.Quote, t.Currency), quantity(b.Volume, c.terms.Lot)
+	} else if c.Paired() {
+		t.Quantity = c.Base.Format(b.Volume * c.BaseLot)
+	}
+	if shown.maker {
+		t.MakerOrderId, t.MakerAccount, t.MakerOffset = b.MakerOrderID, b.MakerAccount, feedpb.Offset(b.MakerOffset)
+		t.MakerOrderText, t.MakerAccountText = c.texts[record.TopicMakerOrderText], c.texts[record.TopicMakerAccountText]
+		t.MakerFee, t.MakerFeeAsset = c.fee(b.MakerFee, c.makerFee, t.Currency)
+	}
+	if shown.taker {
+		t.TakerOrderId, t.TakerAccount, t.TakerOffset = b.TakerOrderID, b.TakerAccount, feedpb.Offset(b.TakerOffset)
+		t.TakerOrderText, t.TakerAccountText = c.texts[record.TopicTakerOrderText], c.texts[record.TopicTakerAccountText]
+		t.TakerFee, t.TakerFeeAsset = c.fee(b.TakerFee, c.takerFee, t.Currency)
+	}
+	return t
+}
+
+func (c *converter) order(b *record.OrderInsert) *feedpb.Order {
+	o := &feedpb.Order{
+		OrderId: b.OrderID, ClientOrderId: b.ClientOrderID, ClientOrderText: c.text(b.OrderID, b.ClientOrderID), Account: b.Account,
+		OrderText: c.texts[record.TopicOrderText], AccountText: c.texts[record.TopicAccountText],
+		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.price(b.Price), Volume: b.Volume,
+		Kind: feedpb.Kind(b.Kind), TimeInForce: feedpb.TimeInForce(b.TimeInForce), ValidUntil: b.ValidUntil, Display: b.Iceberg(), Forced: b.Forced(),
+		FrozenMargin: c.quote.Format(b.FrozenMargin), FrozenFee: c.quote.Format(b.FrozenFee),
+	}
+	if b.Trigger != 0 {
+		o.Trigger, o.TriggerPrice = feedpb.Trigger(b.Trigger), c.price(b.TriggerPrice)
+	}
+	return o
+}
+
+func (c *converter) amend(b *record.OrderAmend) *feedpb.Amend {
+	return &feedpb.Amend{
+		OrderId: b.OrderID, ClientOrderId: b.ClientOrderID, ClientOrderText: c.text(b.OrderID, b.ClientOrderID), Account: b.Account,
+		OrderText: c.texts[record.TopicOrderText], AccountText: c.texts[record.TopicAccountText],
+		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.price(b.Price), Volume: b.Volume,
+		OldPrice: c.price(b.OldPrice), OldVolume: b.OldVolume, KeptPriority: b.KeptPriority != 0,
+		FrozenMargin: c.quote.Format(b.FrozenMargin), FrozenFee: c.quote.Format(b.FrozenFee),
+	}
+}
+
+func (c *converter) cancel(b *record.OrderCancel) *feedpb.Cancel {
+	return &feedpb.Cancel{
+		OrderId: b.OrderID, ClientOrderId: b.ClientOrderID, ClientOrderText: c.text(b.OrderID, b.ClientOrderID), Account: b.Account,
+		OrderText: c.texts[record.TopicOrderText], AccountText: c.texts[record.TopicAccountText],
+		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.price(b.Price), Volume: b.Volume, Reason: feedpb.CancelReason(b.Reason),
+		ReleasedMargin: c.quote.Format(b.ReleasedMargin), ReleasedFee: c.quote.Format(b.ReleasedFee),
+	}
+}
+
+func (c *converter) update(b *record.AccountUpdate) *feedpb.AccountUpdate {
+	u := &feedpb.AccountUpdate{
+		Account: b.Account, Balance: c.money.Format(b.Balance), Frozen: c.money.Format(b.Frozen), Margin: c.money.Format(b.Margin),
+		Realised: c.money.Format(b.Realised), Fees: c.money.Format(b.Fees), AccountText: c.texts[record.TopicAccountText],
+	}
+	if !c.Paired() {
+		u.Long, u.Short, u.LongToday, u.ShortToday = b.LongToday+b.LongHistory, b.ShortToday+b.ShortHistory, b.LongToday, b.ShortToday
+		return u
+	}
+	u.Assets = append(u.Assets, assetBalance(&c.Base, b.LongToday, b.LongHistory))
+	if !c.InCurrency() {
+		u.Assets = append(u.Assets, assetBalance(&c.Quote, b.ShortToday, b.ShortHistory))
+	}
+	return u
+}
+
+func assetBalance(a *order.Asset, balance, locked int64) *feedpb.AssetBalance {
+	return &feedpb.AssetBalance{Asset: a.Name.String(), Balance: a.Format(balance), Locked: a.Format(locked)}
+}
+
+func (c *converter) transfer(b *record.CashMove) *feedpb.Transfer {
+	amount, balance, lots := b.Amount, b.Balance, b.Volume
+	if b.Asset != (record.Symbol{}) {
+		amount, balance, lots = b.Volume, b.AssetBalance, 0
+	}
+	return &feedpb.Transfer{
+		Account: b.Account, Reference: b.Reference, Asset: c.money.Name.String(), Amount: c.money.Format(amount), Balance: c.money.Format(balance), Volume: lots,
+	}
+}
+
+func (c *converter) adjustment(r *record.Record, shown parts) *feedpb.Adjustment {
+	t := c.transfer(r.CashMove())
+	a := &feedpb.Adjustment{Account: t.Account, Reference: t.Reference, Asset: t.Asset, Amount: t.Amount, Balance: t.Balance, TradeId: r.CashAdjusted().TradeID}
+	if shown == everything {
+		a.Counterparty = r.CashAdjusted().Counterparty
+	}
+	return a
+}
+
+func (c *converter) restriction(b *record.ParticipantState) *feedpb.Restriction {
+	return &feedpb.Restriction{
+		Participant: b.Participant.String(), Account: b.Account, Own: feedpb.Trading(b.Own + 1), Operator: feedpb.Trading(b.Operator + 1),
+		Requests: b.Requests, OrderLots: b.OrderLots, OrderValue: c.money.Format(b.OrderValue), Margin: c.money.Format(b.Margin),
+	}
+}
+
+func tradingState(b *record.TradingState) *feedpb.TradingState {
+	return &feedpb.TradingState{Halted: b.Halted != 0, Delisted: b.Delisted != 0, Phase: feedpb.Phase(b.Phase + 1), PhaseEnds: b.PhaseEnds, LastTradingDay: b.LastDay}
+}
+
+func (c *converter) settlement(b *record.Settlement) *feedpb.Settlement {
+	if b.Final != 0 {
+		return &feedpb.Settlement{Day: b.Day, Price: decimal(b.FinalPrice, b.FinalDecimals), Final: true}
+	}
+	return &feedpb.Settlement{Day: b.Day, Price: c.price(b.Price), UpperLimit: c.price(b.UpperLimit), LowerLimit: c.price(b.LowerLimit)}
+}

@@ -1,0 +1,220 @@
+package feed
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"math/big"
+	"slices"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/writer/catalog"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+)
+
+// A consumer that begins in the middle reads back to a sequence mark: first lookBackMin records, and then
+// lookBackFactor times as many, up to lookBackMax. A writer leaves fewer records than that between two marks.
+const (
+	lookBackMin    = 1 << 8
+	lookBackFactor = 16
+	lookBackMax    = 1 << 20
+)
+
+// foreign is what a consumer knows of another engine than the exchange; see package internal/writer/engine.
+type foreign struct {
+	Source
+	sequence uint64 // the engine's number of the last transaction
+	numbered bool   // a mark has passed, so sequence is known
+	terms    map[record.Symbol]catalog.Terms
+	pieces   catalog.Reader
+}
+
+// isForeign reports whether another engine than the exchange has written the records.
+func (s Source) isForeign(ctx context.Context) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	first, err := s.record(ctx, accountStream, 1)
+	return first.IsSequenceMark(), unlessTrimmed(err)
+}
+
+// beginForeign prepares for a consumer's first record. It returns nil for the exchange. If the record is inside a
+// transaction, head has the ones before it.
+func (s Source) beginForeign(ctx context.Context, first *record.Record) (f *foreign, head []*record.Record, err error) {
+	if is, err := s.isForeign(ctx); !is || err != nil {
+		return nil, nil, err
+	}
+	f = &foreign{Source: s, terms: make(map[record.Symbol]catalog.Terms)}
+	at, oldest := first.GlobalSeq-1, uint64(0)
+	for back := uint64(lookBackMin); ; {
+		from := max(oldest, at-min(at, back))
+		head, err = f.replay(ctx, from, at)
+		switch {
+		case errors.Is(err, rpcerr.ErrTrimmed):
+			if oldest, err = s.oldestAfter(ctx, from); err != nil {
+				return nil, nil, err
+			}
+		case err != nil, f.numbered, from == oldest, back == lookBackMax:
+			return f, head, err
+		default:
+			back *= lookBackFactor
+		}
+	}
+}
+
+// oldestAfter returns the lowest position that can be followed, after a read from a lower one has failed.
+func (s Source) oldestAfter(ctx context.Context, trimmed uint64) (uint64, error) {
+	p, _, err := s.resolve(ctx, Oldest)
+	if err == nil && p.globalSeq <= trimmed {
+		err = fmt.Errorf("record %d is being trimmed", trimmed+1)
+	}
+	return p.globalSeq, err
+}
+
+// replay counts the transactions between two positions. It returns the records of the one that is not complete there.
+func (f *foreign) replay(ctx context.Context, from, to uint64) (head []*record.Record, err error) {
+	if f.numbered = false; from >= to {
+		return nil, nil
+	}
+	reached := errors.New("reached the position")
+	_, err = streams.Follow(f.Storage, from).Read(ctx, func(t streams.Transactions) error {
+		last := t.Records[len(t.Records)-1].GlobalSeq
+		if last > to {
+			head = slices.DeleteFunc(slices.Clone(t.Records), func(r *record.Record) bool { return r.GlobalSeq > to })
+			return reached
+		}
+		if f.count(t.Records); last == to {
+			return reached
+		}
+		return nil
+	})
+	if errors.Is(err, reached) {
+		return head, nil
+	}
+	return nil, cmp.Or(err, fmt.Errorf("the shards lack record %d", to))
+}
+
+func (f *foreign) count(transaction []*record.Record) {
+	if last := transaction[len(transaction)-1]; last.IsSequenceMark() {
+		f.sequence, f.numbered = last.AccountOpened().Sequence, true
+	} else {
+		f.sequence++
+	}
+}
+
+// learn takes the next transaction. It returns the engine's number of it, or 0 for a listing or an unknown number.
+func (f *foreign) learn(transaction []*record.Record) uint64 {
+	f.count(transaction)
+	known := f.numbered
+	for _, r := range transaction {
+		if instrument, terms, complete := f.pieces.Terms(r); complete {
+			f.terms[instrument] = terms
+		}
+		if known = known && r.Type != record.TypeInstrumentListed; r.Type == record.TypeInstrumentListed && r.Seq == 1 {
+			f.terms[r.Instrument] = catalog.Terms{} // if it has more, they follow
+		}
+	}
+	if !known {
+		return 0
+	}
+	return f.sequence
+}
+
+func (f *foreign) termsOf(ctx context.Context, instrument record.Symbol) (t catalog.Terms, err error) {
+	t, known := f.terms[instrument]
+	if known {
+		return t, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	if t, err = catalog.Find(ctx, f.Storage, instrument); err == nil {
+		f.terms[instrument] = t
+	}
+	return t, err
+}
+
+// details is what the records after an event's own say about it.
+type details struct {
+	texts              map[record.Topic]string
+	makerFee, takerFee *record.AssetEntry // nil unless the fee names its asset
+}
+
+// detailsOf reads the records that follow an event.
+func detailsOf(following []*record.Record) (d details) {
+	for i, r := range following {
+		switch back, fee := uint32(i+1), r.AssetEntry(); {
+		case r.IsNote() && r.Note().Topic.OfEvent() && r.Note().Before == back:
+			if d.texts == nil {
+				d.texts = make(map[record.Topic]string)
+			}
+			d.texts[r.Note().Topic] += valid(r.Note().Piece())
+		case r.Type != record.TypeAssetEntry || fee.Back != back:
+			return d
+		case fee.Kind == record.AssetMakerFee:
+			d.makerFee = fee
+		default:
+			d.takerFee = fee
+		}
+	}
+	return d
+}
+
+func (d *details) data() ([]byte, error) {
+	if d.texts[record.TopicData] == "" {
+		return nil, nil
+	}
+	data, err := base64.StdEncoding.DecodeString(d.texts[record.TopicData])
+	if err != nil {
+		return nil, fmt.Errorf("%w: the data of an event: %w", record.ErrCorrupt, err)
+	}
+	return data, nil
+}
+
+// priceAsset returns the asset of a foreign instrument's prices. If the engine has stated none, that is the currency,
+// unless the name suggests another.
+func priceAsset(name, quote, currency string) string {
+	if quote != "" || strings.Contains(name, "/") && !strings.HasSuffix(name, "/"+currency) {
+		return quote
+	}
+	return currency
+}
+
+// fee returns the amount of a trade's fee, and its asset unless that is the one of the price.
+func (c *converter) fee(inTrade int64, named *record.AssetEntry, priceAsset string) (amount, asset string) {
+	if named != nil {
+		return decimal(named.Amount, named.Decimals), named.Asset.String()
+	}
+	if own := c.quote.Name.String(); inTrade != 0 && own != priceAsset {
+		asset = own
+	}
+	return c.quote.Format(inTrade), asset
+}
+
+// quantity returns a volume times a decimal lot, which may exceed 64 bits. Without a lot it returns "".
+func quantity(volume int64, lot string) string {
+	size, stated := new(big.Rat).SetString(lot)
+	if !stated {
+		return ""
+	}
+	return size.Mul(size, big.NewRat(volume, 1)).FloatString(int(decimalsOf(lot)))
+}
+
+func (c *converter) assetEntry(e *feedpb.Event, b *record.AssetEntry) {
+	amount, account := decimal(b.Amount, b.Decimals), c.texts[record.TopicAccountText]
+	if b.Kind == record.AssetBalance {
+		e.Body = &feedpb.Event_Balance{Balance: &feedpb.Balance{
+			Account: b.Account, AccountText: account, Asset: b.Asset.String(), Total: amount, Locked: decimal(b.Locked, b.LockedDecimals),
+		}}
+		return
+	}
+	t := &feedpb.Transfer{
+		Account: b.Account, AccountText: account, Asset: b.Asset.String(), Amount: amount, Reference: b.Reference, ReferenceText: c.texts[record.TopicReferenceText],
+	}
+	if e.Body = (&feedpb.Event_Deposit{Deposit: t}); b.Kind == record.AssetWithdrawal {
+		e.Body = &feedpb.Event_Withdrawal{Withdrawal: t}
+	}
+}

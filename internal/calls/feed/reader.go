@@ -1,0 +1,129 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+)
+
+// step is a transaction and the position after it.
+type step struct {
+	records []*record.Record
+	to      position
+}
+
+// reader checks a consumer's position, and reads the valid transactions after it.
+type reader struct {
+	Source
+	headerOnly bool      // see positionAfter
+	steps      chan step // the first has no records, and confirms the consumer's position
+
+	at        position
+	journal   *storagepb.JournalState // when the read began
+	confirmed bool
+}
+
+func (r *reader) run(ctx context.Context, req *feedpb.FollowRequest) (err error) {
+	if r.at, r.journal, err = r.resolve(ctx, req.After); err == nil {
+		err = r.follow(ctx, req.UntilNow)
+	}
+	if errors.Is(err, rpcerr.ErrTrimmed) && r.at.checked && !r.confirmed { // perhaps only the record to compare is gone
+		r.at = position{globalSeq: r.at.globalSeq}
+		err = r.follow(ctx, req.UntilNow)
+	}
+	lastValid, voided := streams.LastValid(err)
+	switch {
+	case voided:
+		return errVoided(r.at, lastValid)
+	case errors.Is(err, client.ErrRewritten): // its text has records, which a trader must not see
+		return errRewritten(r.at, "its record is gone")
+	case errors.Is(err, rpcerr.ErrTrimmed):
+		return r.errTrimmed(ctx, r.at.globalSeq)
+	}
+	return err
+}
+
+func (r *reader) follow(ctx context.Context, untilNow bool) error {
+	after := r.at.globalSeq
+	if r.at.checked {
+		after-- // to compare the position's record
+	}
+	f := streams.Follow(r.Storage, after)
+	f.Expect(r.journal.GetIdentity().Name())
+	take := func(t streams.Transactions) error { return r.take(ctx, t, f.History()) }
+	stored, err := f.Read(ctx, take)
+	switch {
+	case err != nil:
+		return err
+	case !r.confirmed && r.at.checked, untilNow && f.Through() < stored && r.hasJournal(ctx):
+		return fmt.Errorf("the shards lack record %d or the rest of its transaction", f.Through()+1)
+	}
+	if err := r.confirm(ctx); err != nil || untilNow {
+		return err
+	}
+	return f.Tail(ctx, take)
+}
+
+// hasJournal reports whether all stored records are final. Without a journal, the newest ones often follow a gap.
+func (r *reader) hasJournal(ctx context.Context) bool {
+	state, err := r.Storage.Journal(ctx)
+	return err != nil || state.IsOpen()
+}
+
+func (r *reader) take(ctx context.Context, t streams.Transactions, name lineage.Name) error {
+	rs := t.Valid()
+	if !r.confirmed {
+		if err := r.check(ctx, t); err != nil {
+			return err
+		}
+		if r.at.checked {
+			rs = rs[1:]
+		}
+	}
+	if err := r.confirm(ctx); err != nil || len(rs) == 0 {
+		return err
+	}
+	r.at = positionAfter(rs[len(rs)-1], r.headerOnly)
+	r.at.history = author(name, r.at.globalSeq)
+	return r.send(ctx, slices.Clone(rs))
+}
+
+// check compares the consumer's position with the first record that was read.
+func (r *reader) check(ctx context.Context, t streams.Transactions) error {
+	first := t.Records[t.Voids]
+	switch {
+	case r.at.checked && t.Cut() != nil:
+		return t.Cut()
+	case r.at.checked && !r.at.isAfter(first):
+		return errRewritten(r.at, "another record has its number")
+	case r.at.globalSeq == 0, r.journal.IsOpen() && r.at.globalSeq >= r.journal.Start: // the journal has no void records
+		return nil
+	}
+	return r.checkNotVoid(ctx, first)
+}
+
+func (r *reader) confirm(ctx context.Context) error {
+	if r.confirmed {
+		return nil
+	}
+	r.confirmed = true
+	return r.send(ctx, nil)
+}
+
+func (r *reader) send(ctx context.Context, rs []*record.Record) error {
+	select {
+	case r.steps <- step{rs, r.at}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,306 @@
+package feed
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
+	"github.com/countinghouse/countinghouse/internal/writer/catalog"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+)
+
+const (
+	// shardWait is how long a shard has to answer before the exchange is asked instead.
+	shardWait = 2 * time.Second
+	// pageInstruments is the size of a page of the exchange's list. Orders wait while the exchange copies one.
+	pageInstruments = 2000
+)
+
+// scale has the units of an instrument's records. They never change for a name, not even after a delisting. A foreign
+// engine that changes a tick says in each transaction what its prices count; see record.PriceUnit.
+type scale struct {
+	tick     int64
+	decimals uint8
+	order.Pair
+}
+
+func (s *scale) price(ticks int64) string { return decimal(ticks*s.tick, s.decimals) }
+
+func decimal(units int64, decimals uint8) string {
+	return (&order.Asset{Decimals: decimals}).Format(units)
+}
+
+// units knows what ticks and minor units are worth. It learns from the records that pass, and looks up what came before
+// them. A shard keeps the first and the last record of a trimmed stream, and the first states the tick or the currency.
+type units struct {
+	Source
+	scales   map[record.Symbol]*scale // of the listed instruments
+	assets   map[record.Symbol]*order.Asset
+	currency *order.Asset
+	names    record.Names
+	foreign  *foreign // nil for the exchange
+}
+
+func newUnits(s Source) *units {
+	return &units{Source: s, scales: make(map[record.Symbol]*scale), assets: make(map[record.Symbol]*order.Asset)}
+}
+
+// mayBePair reports whether the TradingState after a stream's first listing may name assets.
+func mayBePair(b *record.InstrumentListed) bool {
+	return b.Rules.Options().Has(record.Spot) && b.Rules.Closing() == record.CloseHistoryFirst && (b.Seq > 1 || b.Flags&record.FlagLast == 0)
+}
+
+// learn must see all of a transaction before any of it is converted.
+func (u *units) learn(r *record.Record) {
+	switch r.Type {
+	case record.TypeInstrumentListed:
+		if b := r.InstrumentListed(); r.Seq == 1 || !mayBePair(b) && u.foreign == nil {
+			u.scales[r.Instrument] = &scale{tick: int64(b.TickSize), decimals: b.Decimals}
+		}
+	case record.TypeTradingState:
+		u.learnPair(r.Instrument, order.FromState(r.TradingState()).Pair)
+		if r.TradingState().Delisted != 0 {
+			delete(u.scales, r.Instrument)
+		}
+	case record.TypeOrderNamed:
+		u.names.Learn(r)
+	case record.TypeAccountOpened:
+		if b := r.AccountOpened(); u.currency == nil && b.Currency[0] != 0 {
+			u.currency = assetOf(string(bytes.TrimRight(b.Currency[:], "\x00")), b.Decimals)
+		}
+	}
+}
+
+func (u *units) learnPair(instrument record.Symbol, p order.Pair) {
+	if s := u.scales[instrument]; s != nil {
+		s.Pair = p
+	}
+	u.assets[p.Base.Name], u.assets[p.Quote.Name] = &p.Base, &p.Quote
+}
+
+func assetOf(name string, decimals uint8) *order.Asset {
+	a := &order.Asset{Decimals: decimals}
+	copy(a.Name[:], name)
+	return a
+}
+
+func (u *units) scale(ctx context.Context, instrument record.Symbol) (*scale, error) {
+	return find(ctx, u, instrument, func() *scale { return u.scales[instrument] }, u.readScale)
+}
+
+func (u *units) asset(ctx context.Context, name record.Symbol) (*order.Asset, error) {
+	return find(ctx, u, name, func() *order.Asset { return u.assets[name] }, u.readAsset)
+}
+
+func (u *units) money(ctx context.Context) (*order.Asset, error) {
+	return find(ctx, u, accountStream, func() *order.Asset { return u.currency }, u.readCurrency)
+}
+
+// name returns the name of an instrument.
+func (u *units) name(ctx context.Context, instrument record.Symbol) (string, error) {
+	if name, known := u.names.Of(instrument); known {
+		return name, nil
+	}
+	name, err := find(ctx, u, instrument, func() *string {
+		if name, known := u.names.Of(instrument); known {
+			return &name
+		}
+		return nil
+	}, u.readName)
+	if err != nil {
+		return "", err
+	}
+	return *name, nil
+}
+
+// find returns what known returns. While that is nil, it reads the shards, and then asks the exchange.
+func find[T any](ctx context.Context, u *units, name record.Symbol, known func() *T, read func(context.Context, record.Symbol) error) (*T, error) {
+	if v := known(); v != nil {
+		return v, nil
+	}
+	wait := answerWait
+	if u.Exchange != nil {
+		wait = shardWait
+	}
+	reading, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	err := unlessTrimmed(read(reading, name))
+	if known() == nil && u.Exchange != nil {
+		err = errors.Join(err, u.askExchange(ctx))
+	}
+	switch {
+	case known() != nil:
+		return known(), nil
+	case err != nil:
+		return nil, fmt.Errorf("the terms of %s: %w", name, err)
+	}
+	return nil, status.Errorf(codes.FailedPrecondition, "the shards have no record that states the decimals or the name of %s: follow through a gateway of the exchange (Servers in Go, --server for tail), or read the lake", name)
+}
+
+func unlessTrimmed(err error) error {
+	if errors.Is(err, rpcerr.ErrTrimmed) {
+		return nil
+	}
+	return err
+}
+
+// record returns one record of a stream, or the zero record if it has not been written.
+func (s Source) record(ctx context.Context, stream record.Symbol, seq uint64) (r record.Record, err error) {
+	err = s.Storage.Scan(ctx, stream, client.Range{FromSeq: seq, ToSeq: seq}, client.Replica{}, func(rs []record.Record) error {
+		r = rs[0]
+		return nil
+	})
+	return r, err
+}
+
+// firstValid returns a stream's first record that no history cut voids.
+func (u *units) firstValid(ctx context.Context, stream record.Symbol) (record.Record, error) {
+	cuts, err := history.ReadCuts(ctx, u.Storage, stream)
+	if err != nil {
+		return record.Record{}, err
+	}
+	return u.record(ctx, stream, cuts.First())
+}
+
+func (u *units) readScale(ctx context.Context, instrument record.Symbol) error {
+	first, err := u.firstValid(ctx, instrument)
+	if err != nil || first.Type != record.TypeInstrumentListed {
+		return err
+	}
+	listed := first.InstrumentListed()
+	var state record.Record
+	if mayBePair(listed) {
+		if state, err = u.readState(ctx, instrument, first.Seq+1); err != nil {
+			return err
+		}
+	}
+	u.scales[instrument] = &scale{tick: int64(listed.TickSize), decimals: listed.Decimals}
+	if state.Type == record.TypeTradingState {
+		u.learnPair(instrument, order.FromState(state.TradingState()).Pair)
+	}
+	return nil
+}
+
+// readState returns the record after a listing. If that is trimmed, the delisting serves too: the exchange knows only the
+// listed instruments.
+func (u *units) readState(ctx context.Context, instrument record.Symbol, seq uint64) (record.Record, error) {
+	state, trimmed := u.record(ctx, instrument, seq)
+	if !errors.Is(trimmed, rpcerr.ErrTrimmed) {
+		return state, trimmed
+	}
+	last, err := u.Storage.LastSeq(ctx, instrument, client.Replica{})
+	if err != nil {
+		return state, err
+	}
+	if state, err = u.record(ctx, instrument, last); err == nil && state.Type != record.TypeTradingState {
+		err = trimmed
+	}
+	return state, err
+}
+
+// readName reads a long name from the instrument's stream, or from the catalog of a foreign engine.
+func (u *units) readName(ctx context.Context, instrument record.Symbol) (err error) {
+	var terms catalog.Terms
+	if u.foreign != nil {
+		terms, err = u.foreign.termsOf(ctx, instrument)
+	} else {
+		terms.Name, err = history.ReadName(ctx, u.Storage, instrument, client.Replica{})
+	}
+	if len(terms.Name) > record.SymbolSize {
+		_, err = u.names.Add(terms.Name)
+	}
+	return err
+}
+
+// readAsset searches the instruments for one that exchanges the asset.
+func (u *units) readAsset(ctx context.Context, name record.Symbol) error {
+	ends, err := streams.ReadEnds(ctx, u.Storage, nil)
+	for instrument := range ends {
+		if err == nil && u.assets[name] == nil && u.scales[instrument] == nil {
+			err = unlessTrimmed(u.readScale(ctx, instrument))
+		}
+	}
+	return err
+}
+
+// readCurrency needs more than the first record only if release 715613b wrote that, which stated no currency.
+func (u *units) readCurrency(ctx context.Context, stream record.Symbol) error {
+	first, err := u.firstValid(ctx, stream)
+	if u.learn(&first); err != nil || u.currency != nil {
+		return err
+	}
+	held, err := u.Storage.Instrument(ctx, stream, client.Replica{})
+	if err != nil {
+		return err
+	}
+	return u.Storage.Scan(ctx, stream, client.Range{FromSeq: held.TrimmedSeq + 1}, client.Replica{}, func(rs []record.Record) error {
+		for i := range rs {
+			u.learn(&rs[i])
+		}
+		return nil
+	})
+}
+
+// askExchange learns the units of all listed instruments.
+func (u *units) askExchange(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	req := &pb.InstrumentsRequest{Limit: pageInstruments}
+	for more := true; more; {
+		page, err := pb.NewMarketDataClient(u.Exchange).Instruments(ctx, req)
+		if err != nil {
+			return err
+		}
+		for _, in := range page.Instruments {
+			if err := u.learnListed(in, page.Currency); err != nil {
+				return err
+			}
+			req.AfterInstrument = in.Name
+		}
+		more = page.More
+	}
+	return nil
+}
+
+func (u *units) learnListed(in *pb.Instrument, currency string) error {
+	instrument, err := u.names.Add(in.Name)
+	if err != nil {
+		return err
+	}
+	tick, err := order.ParseTick(in.Tick)
+	if err != nil {
+		return err
+	}
+	var p order.Pair
+	if in.Base != "" {
+		p.Base = *assetOf(in.Base, decimalsOf(in.Lot))
+		if p.BaseLot, err = p.Base.Parse(in.Lot); err != nil {
+			return err
+		}
+	}
+	if in.Quote != "" && in.Quote != currency {
+		p.Quote = *assetOf(in.Quote, decimalsOf(in.TickValueDecimal)) // a quote asset has the decimals of the currency
+	} else {
+		u.currency = assetOf(currency, decimalsOf(in.TickValueDecimal))
+	}
+	u.scales[instrument] = &scale{tick: int64(tick.TickSize), decimals: tick.Decimals}
+	u.learnPair(instrument, p)
+	return nil
+}
+
+func decimalsOf(amount string) uint8 {
+	_, fraction, _ := strings.Cut(amount, ".")
+	return uint8(len(fraction))
+}

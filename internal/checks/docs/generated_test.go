@@ -1,0 +1,207 @@
+package docs
+
+import (
+	"flag"
+	"fmt"
+	"go/ast"
+	"go/constant"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+var rewrite = flag.Bool("rewrite", false, "write the generated pages anew")
+
+// checkPage compares a page with the text generated from the code, or rewrites it.
+func checkPage(t *testing.T, page, want string) {
+	t.Helper()
+	path := filepath.Join(root, page)
+	if *rewrite {
+		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := os.ReadFile(path); err != nil || string(got) != want {
+		t.Errorf("%s is stale (%v): run go test ./internal/checks/docs -run %s -rewrite", page, err, t.Name())
+	}
+}
+
+// cell escapes a text for a table cell.
+func cell(s string) string {
+	return strings.NewReplacer("|", `\|`, "`", "", "<", `\<`, "\n", " ").Replace(s)
+}
+
+const metricsHead = `# Metrics
+
+Every metric of the servers, beside those of the Go runtime and the process. Each server has them at ` + "`/metrics`" + ` of its ` + "`--metrics-listen`" + `.
+[bounds.md](bounds.md) says which metric shows which bound. This page is written by ` + "`go test ./internal/checks/docs -run TestMetricsPage -rewrite`" + `.
+`
+
+// metricSections lists the page's sections, each with the prefixes of its metrics.
+var metricSections = []struct {
+	title, text string
+	prefixes    []string
+}{
+	{"Exchange", "", []string{"countinghouse_exchange_"}},
+	{"From the outbox to the shards", "Where the subscriber is a process of its own, that process has these metrics, and they count from each start of the exchange on. " +
+		"The exchange then has only `countinghouse_subscriber_lag_records` and `countinghouse_subscriber_lost_records_total`; " +
+		"after a start without the shards also `countinghouse_subscriber_lag_age_seconds`, `countinghouse_subscriber_errors_total` and " +
+		"`countinghouse_subscriber_state`, until they are back.", []string{"countinghouse_subscriber_"}},
+	{"Journal", "The active exchange has these.", []string{"countinghouse_journal_"}},
+	{"Exchange and its shard map", "", []string{"countinghouse_shards_"}},
+	{"Two exchanges", "An exchange with `--partner` has the first ones, and one that stands by the others.", []string{"countinghouse_pair_", "countinghouse_standby_"}},
+	{"Two sites", "An exchange or a sidecar with `--other-site` has these.", []string{"countinghouse_site_"}},
+	{"Gateway", "", []string{"countinghouse_gateway_"}},
+	{"Operator", "Beside those of controller-runtime.", []string{"countinghouse_shard_", "countinghouse_operator_"}},
+	{"Storage node", "", []string{"countinghouse_node_", "countinghouse_replica_", "countinghouse_raft_"}},
+	{"Storage node: log on disk", "", []string{"countinghouse_wal_"}},
+	{"Storage node: store", "", []string{"countinghouse_store_"}},
+	{"Certificates", "Servers with `--tls-dir` have these.", []string{"countinghouse_tls_"}},
+	{"Exporter and Iceberg catalog", "", []string{"countinghouse_exporter_", "countinghouse_catalog_"}},
+	{"SQL server", "", []string{"countinghouse_sql_"}},
+}
+
+func TestMetricsPage(t *testing.T) {
+	all, page := allMetrics(t), strings.Builder{}
+	inOrder := slices.SortedFunc(maps.Keys(all), func(a, b string) int { return all[a].place - all[b].place })
+	page.WriteString(metricsHead)
+	for _, s := range metricSections {
+		fmt.Fprintf(&page, "\n## %s\n\n", s.title)
+		if s.text != "" {
+			page.WriteString(s.text + "\n\n")
+		}
+		page.WriteString("| Metric | Type | Labels | Shows |\n|---|---|---|---|\n")
+		for _, name := range inOrder {
+			if m := all[name]; slices.ContainsFunc(s.prefixes, func(p string) bool { return strings.HasPrefix(name, p) }) {
+				fmt.Fprintf(&page, "| `%s` | %s | %s | %s |\n", name, m.kind, m.labels, cell(m.help))
+				delete(all, name)
+			}
+		}
+	}
+	if len(all) > 0 {
+		t.Errorf("no section for %v", sortedKeys(all))
+	}
+	checkPage(t, "docs/metrics.md", page.String())
+}
+
+const flagsHead = `# Flags
+
+The flags of the servers, with their defaults. ` + "`--help`" + ` of each program prints the same. An empty default is none, zero or false, or what the text says.
+[bounds.md](bounds.md) says what happens at the bounds among them. This page is written by ` + "`go test ./internal/checks/docs -run TestFlagsPage -rewrite`" + `.
+`
+
+// programs lists the programs on the page, with the packages that bind their flags.
+var programs = []struct {
+	name     string
+	packages []string
+}{
+	{"exchange", []string{"/exchange/command", "/exchange/launch", "/internal/recovery/sites/host", "/internal/cli/program"}},
+	{"storagenode", []string{"/storagenode/node", "/internal/cli/program"}},
+	{"countinghouse subscriber", []string{"/cmd/countinghouse/subscribercmd", "/exchange/launch", "/internal/cli/program"}},
+	{"countinghouse sidecar", []string{"/internal/writer/sidecar", "/internal/recovery/sites/host", "/internal/cli/program"}},
+	{"gateway", []string{"/gateways/command", "/internal/cli/program"}},
+	{"operator", []string{"/cmd/operator", "/internal/cli/program"}},
+	{"exporter", []string{"/lake/cmd/exporter", "/lake/reach", "/internal/cli/program"}},
+	{"countinghouse-sql", []string{"/lake/cmd/countinghouse-sql", "/lake/reach", "/internal/cli/program"}},
+}
+
+func TestFlagsPage(t *testing.T) {
+	c, page := theCode(t), strings.Builder{}
+	page.WriteString(flagsHead)
+	for _, p := range programs {
+		all := map[string]boundFlag{}
+		for _, path := range p.packages {
+			for _, f := range c.boundFlags(module + path) {
+				all[f.name] = f
+			}
+		}
+		if len(all) < 5 {
+			t.Errorf("%s has only %d flags", p.name, len(all))
+		}
+		fmt.Fprintf(&page, "\n## %s\n\n| Flag | Default | What it sets |\n|---|---|---|\n", p.name)
+		for _, name := range sortedKeys(all) {
+			fmt.Fprintf(&page, "| `--%s` | %s | %s |\n", name, all[name].byDefault(), cell(all[name].usage))
+		}
+	}
+	checkPage(t, "docs/flags.md", page.String())
+}
+
+// boundFlag is a flag as a call such as fs.IntVar(&x, "name", 1, "usage") or fs.String("name", "", "usage") binds it.
+type boundFlag struct {
+	name, usage string
+	binds       string         // the method, such as IntVar
+	value       constant.Value // the default; nil if it is not a constant
+}
+
+// boundFlags returns the flags that a package binds.
+func (c *code) boundFlags(path string) (all []boundFlag) {
+	for _, f := range c.files[path] {
+		ast.Inspect(f, func(n ast.Node) bool {
+			call, ok := n.(*ast.CallExpr)
+			if !ok || len(call.Args) < 3 {
+				return true
+			}
+			fun, ok := call.Fun.(*ast.SelectorExpr)
+			if !ok {
+				return true
+			}
+			args := call.Args
+			if strings.HasSuffix(fun.Sel.Name, "Var") {
+				args = args[1:]
+			} else if fun.Sel.Name != "String" {
+				return true
+			}
+			if len(args) != 3 {
+				return true
+			}
+			if name, usage := c.info.Types[args[0]].Value, c.info.Types[args[2]].Value; name != nil && usage != nil {
+				all = append(all, boundFlag{constant.StringVal(name), constant.StringVal(usage), fun.Sel.Name, c.info.Types[args[1]].Value})
+			}
+			return true
+		})
+	}
+	return all
+}
+
+var zeroDefault = regexp.MustCompile(`^(0|false|)$`)
+
+// byDefault formats the default as a user would type it.
+func (f boundFlag) byDefault() string {
+	if f.value == nil {
+		return ""
+	}
+	s := f.value.ExactString()
+	if f.value.Kind() == constant.String {
+		s = constant.StringVal(f.value)
+	}
+	n, _ := strconv.ParseInt(s, 10, 64)
+	switch {
+	case zeroDefault.MatchString(s):
+		return ""
+	case f.binds == "DurationVar":
+		return "`" + shortDuration(time.Duration(n)) + "`"
+	case f.binds == "BytesVar" && n%(1<<30) == 0:
+		return fmt.Sprintf("`%dGiB`", n>>30)
+	case f.binds == "BytesVar" && n%(1<<20) == 0:
+		return fmt.Sprintf("`%dMiB`", n>>20)
+	}
+	return "`" + s + "`"
+}
+
+// shortDuration returns 1m instead of 1m0s.
+func shortDuration(d time.Duration) string {
+	s := d.String()
+	if strings.HasSuffix(s, "m0s") {
+		s = strings.TrimSuffix(s, "0s")
+	}
+	if strings.HasSuffix(s, "h0m") {
+		s = strings.TrimSuffix(s, "0m")
+	}
+	return s
+}

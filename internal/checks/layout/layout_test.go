@@ -1,0 +1,471 @@
+package layout
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const module = "github.com/countinghouse/countinghouse/"
+
+// public is the name of the module's root package in the table.
+const public = "."
+
+// everywhere may be imported by all packages.
+var everywhere = []string{"internal/system/sleep", "internal/recovery/task", "internal/recovery/feature", "internal/recovery/history/lineage"}
+
+// allowed lists, for each of our packages, which others of ours its code (not its
+// tests) may import. A name that ends in "/" stands for all below it.
+var allowed = map[string][]string{
+	"version":                           {},
+	"internal/checks/layout":            {},
+	"internal/checks/compat":            {},
+	"internal/checks/docs":              {},
+	"internal/testkit/apiserver":        {"internal/testkit/apiserver/binaries"},
+	"internal/testkit/apiserver/":       {"internal/testkit/apiserver/binaries"},
+	"internal/calls/revocation":         {},
+	"internal/cli/output":               {},
+	"internal/recovery/task":            {},
+	"internal/recovery/feature":         {},
+	"internal/recovery/history/lineage": {},
+	"internal/system/sleep":             {},
+	"internal/calls/connlimit":          {"identity"},
+	"internal/recovery/pairrules":       {},
+	"internal/cli/desk":                 {"internal/shards/placement", "internal/cli/table", "exchange/exchangepb", "identity", "internal/cli/output", "internal/cli/program"},
+	"internal/recovery/presence":        {"storagenode/storagepb"},
+	"internal/system/hugepages":         {},
+	"internal/system/wallclock":         {},
+	"internal/shards/mapedit":           {"internal/system/atomicfile", "internal/cli/yamlfile", "storagenode/client"},
+	"internal/writer/catalog":           {"record", "storagenode/client", "storagenode/rpcerr"},
+	"internal/shards/placement":         {"record"},
+	"internal/system/prefetch":          {},
+	"internal/system/ports":             {},
+	"internal/testkit/testlog":          {},
+	"internal/cli/program":              {},
+	"internal/system/atomicfile":        {},
+	"internal/cli/table":                {},
+	"internal/cli/yamlfile":             {},
+	"internal/testkit/testrun":          {"internal/cli/output", "internal/cli/program"},
+	"record":                            {},
+	"identity":                          {"internal/calls/revocation", "internal/system/atomicfile"},
+	"identity/identitytest":             {"identity", "controllers/certificates"},
+	"storagenode/storagepb":             {},
+	"storagenode/rpcerr":                {"storagenode/storagepb"},
+	"storagenode/codec":                 {"record", "storagenode/storagepb"},
+	"storagenode/hosts":                 {},
+	"storagenode/durable":               {"internal/system/atomicfile", "record"},
+	"storagenode/directio":              {},
+	"storagenode/wal":                   {"record", "storagenode/directio"},
+	"storagenode/stablestore":           {"record", "internal/system/atomicfile"},
+	"storagenode/sstable":               {"record", "storagenode/directio", "storagenode/durable"},
+	"storagenode/store/memtable":        {"record", "storagenode/sstable"},
+	"storagenode/store/sharddir":        {"record", "storagenode/durable", "storagenode/sstable"},
+	"storagenode/store":                 {"storagenode/internal/scrub", "record", "storagenode/durable", "storagenode/rpcerr", "storagenode/sstable", "storagenode/storagepb", "storagenode/store/memtable", "storagenode/store/sharddir"},
+	"storagenode/datadir":               {"record", "storagenode/durable", "storagenode/store/sharddir"},
+	"storagenode/disk":                  {"storagenode/durable"},
+	"storagenode/raftlogger":            {},
+	"storagenode/raftlog":               {"record", "storagenode/disk", "storagenode/durable", "storagenode/wal"},
+	"storagenode/snapshots":             {"storagenode/internal/scrub", "record", "storagenode/disk", "storagenode/durable", "storagenode/rpcerr", "storagenode/storagepb", "storagenode/store", "storagenode/store/sharddir"},
+	"storagenode/statemachine":          {"storagenode/storagepb", "record", "storagenode/datadir", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/store", "storagenode/store/sharddir", "storagenode/store/memtable"},
+	"storagenode/transport":             {"internal/calls/connlimit", "storagenode/hosts", "storagenode/codec", "storagenode/raftlog", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/storagepb"},
+	"storagenode/replica":               {"storagenode/internal/scrub", "storagenode/durable", "storagenode/store/sharddir", "storagenode/internal/leadrule", "storagenode/internal/boltlog", "storagenode/sharedcall", "record", "storagenode/datadir", "storagenode/disk", "storagenode/raftlog", "storagenode/raftlogger", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/stablestore", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/transport", "storagenode/verify", "storagenode/wal"},
+	"storagenode/sharedcall":            {},
+	"storagenode/verify":                {"record", "storagenode/internal/boltlog", "storagenode/datadir", "storagenode/raftlog", "storagenode/snapshots", "storagenode/stablestore", "storagenode/store/sharddir", "storagenode/wal"},
+	"storagenode":                       {"storagenode/internal/tunnel", "internal/shards/move/pull", "storagenode/client", "internal/calls/connlimit", "internal/recovery/journal/frame", "identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/replica", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/store/memtable", "storagenode/store/sharddir", "storagenode/transport"},
+	"storagenode/node":                  {"internal/cli/program", "identity", "record", "storagenode", "storagenode/datadir", "storagenode/replica", "version"},
+	"storagenode/client":                {"storagenode/internal/leadrule", "storagenode/internal/tunnel", "internal/shards/placement", "internal/recovery/journal/frame", "internal/cli/yamlfile", "storagenode/hosts", "identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/storagepb"},
+	"storagenode/client/mapfile":        {"internal/shards/placement", "internal/system/atomicfile", "storagenode/client"},
+
+	"storagenode/internal/leadrule":         {},
+	"storagenode/internal/tunnel":           {"storagenode/storagepb"},
+	"storagenode/internal/scrub":            {"record", "storagenode/directio", "storagenode/durable"},
+	"storagenode/internal/boltlog":          {"record", "storagenode/datadir", "storagenode/durable", "storagenode/raftlog", "storagenode/statemachine", "storagenode/wal"},
+	"exchange/internal/firstrelease":        {"record", "exchange/account", "exchange/order", "exchange/snapshot"},
+	"internal/recovery/journal/frame":       {"record"},
+	"internal/recovery/journal/journaltest": {"internal/recovery/journal", "internal/recovery/journal/direct", "record", "storagenode/client"},
+	"internal/recovery/journal/direct":      {"internal/recovery/journal", "internal/shards/placement", "internal/recovery/task", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"internal/recovery/journal":             {"internal/recovery/task", "storagenode/rpcerr", "internal/recovery/journal/frame", "record", "storagenode/client", "storagenode/storagepb"},
+	"internal/shards/move/pull":             {"record", "storagenode/rpcerr", "storagenode/storagepb"},
+	"internal/shards/move":                  {"record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"internal/testkit/sim":                  {"internal/recovery/sites", "exchange/checkpoint", "exchange/core", "exchange/exchangepb", "exchange/gateway", "exchange/loss", "exchange/order", "exchange/rebuild", "exchange/statefile", "internal/recovery/history", "internal/recovery/journal", "internal/recovery/journal/direct", "internal/recovery/journal/frame", "internal/shards/move/pull", "internal/recovery/pairrules", "internal/recovery/presence", "internal/recovery/succession", "internal/recovery/succession/pairing", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"internal/recovery/sites":               {"exchange/exchangepb", "internal/recovery/history", "internal/recovery/history/whole", "internal/recovery/journal", "internal/recovery/journal/frame", "internal/recovery/presence", "internal/recovery/succession", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"internal/recovery/sites/host":          {"exchange", "exchange/exchangepb", "exchange/streams", "feedpb", "identity", "internal/calls/author", "internal/calls/feed", "internal/recovery/presence", "internal/cli/program", "internal/recovery/sites", "internal/recovery/succession", "record", "storagenode/client", "storagenode/client/mapfile", "storagenode/storagepb"},
+	"internal/testkit/twosites":             {public, "exchange/exchangepb", "feedpb", "internal/system/ports", "internal/recovery/sites/host", "lab/localcluster", "lab/netfault", "record"},
+	"internal/testkit/sim/simulate":         {"internal/cli/program", "internal/testkit/sim"},
+	"exchange/internal/closing":             {"record", "storagenode/client", "storagenode/rpcerr"},
+	"exchange/internal/rejections":          {"record", "exchange/core", "exchange/risk", "exchange/router"},
+	"internal/calls/author":                 {"identity", "record"},
+	"exchange/internal/countdown":           {"record"},
+	"internal/recovery/history/whole":       {"record"},
+	"internal/testkit/samples":              {},
+	"internal/testkit/sweep":                {},
+
+	"exchange/internal/bust":          {"record", "exchange/order"},
+	"exchange/internal/bust/busttest": {"record", "exchange/internal/bust"},
+
+	"exchange/exchangepb":      {},
+	"exchange/access":          {"exchange/exchangepb", "identity"},
+	"exchange/venues":          {},
+	"exchange/calendar":        {"record"},
+	"exchange/order":           {"internal/cli/yamlfile", "record", "exchange/calendar"},
+	"exchange/matching":        {"record", "exchange/order", "internal/system/prefetch"},
+	"exchange/internal/cow":    {},
+	"exchange/account":         {"record", "exchange/internal/cow", "exchange/order", "internal/system/prefetch"},
+	"exchange/risk":            {"record", "exchange/order", "exchange/account"},
+	"exchange/frozen":          {"exchange/account", "exchange/matching", "exchange/order"},
+	"exchange/outbox/files":    {"record", "internal/system/atomicfile", "internal/system/kernel"},
+	"exchange/outbox":          {"record", "exchange/outbox/files", "exchange/outbox/bell", "internal/system/atomicfile", "internal/system/kernel", "exchange/outbox/seal"},
+	"exchange/outbox/seal":     {"record"},
+	"exchange/outbox/dirwatch": {},
+	"exchange/outbox/wakeup":   {},
+	"exchange/outbox/bell":     {},
+	"internal/system/kernel":   {},
+	"exchange/gateway":         {"record", "exchange/calendar", "exchange/order"},
+	"exchange/answers":         {"record", "exchange/internal/cow", "exchange/order", "internal/system/prefetch"},
+	"exchange/connect":         {"exchange/exchangepb", "identity", "storagenode/hosts"},
+	"exchange/trigger":         {"record", "exchange/order"},
+	"exchange/participant":     {"record"},
+	"exchange/snapshot":        {"record", "exchange/account", "exchange/answers", "exchange/calendar", "exchange/order"},
+	"exchange/request":         {"record", "exchange/account", "exchange/answers", "exchange/calendar", "exchange/gateway", "exchange/matching", "exchange/order", "exchange/risk"},
+	"exchange/recorded":        {"record", "exchange/market", "exchange/matching", "exchange/order", "exchange/risk"},
+	"exchange/market":          {"record", "exchange/account", "exchange/calendar", "exchange/gateway", "exchange/matching", "exchange/order", "exchange/request", "exchange/risk", "exchange/snapshot", "exchange/trigger"},
+	"exchange/core": {
+		"record", "exchange/answers", "exchange/order", "exchange/account", "exchange/risk", "exchange/matching", "exchange/gateway", "exchange/snapshot",
+		"exchange/calendar", "exchange/frozen", "exchange/market", "exchange/participant", "exchange/recorded", "exchange/request", "exchange/trigger", "exchange/internal/firstrelease", "exchange/internal/countdown", "exchange/internal/bust",
+	},
+	"exchange/phases":                  {"record", "exchange/calendar", "exchange/core", "exchange/order", "exchange/risk", "exchange/router"},
+	"exchange/router":                  {"internal/system/wallclock", "record", "exchange/account", "exchange/answers", "exchange/calendar", "exchange/core", "exchange/gateway", "exchange/order", "exchange/risk"},
+	"exchange/listing":                 {"internal/system/atomicfile", "record", "exchange/core", "exchange/order", "exchange/risk"},
+	"exchange/checkpoint/checkpointpb": {},
+	"exchange/checkpoint":              {"internal/system/atomicfile", "record", "exchange/order", "exchange/account", "exchange/answers", "exchange/calendar", "exchange/core", "exchange/checkpoint/checkpointpb"},
+	"exchange/rebuild": {
+		"internal/recovery/history/whole", "record", "exchange/order", "exchange/account", "exchange/risk", "exchange/matching", "exchange/gateway", "exchange/core",
+	},
+	"exchange/loss":             {"internal/recovery/succession", "record", "storagenode/client"},
+	"exchange/statefile":        {"internal/system/atomicfile", "record", "exchange/rebuild"},
+	"exchange/streams":          {"internal/recovery/history", "record", "exchange/rebuild", "storagenode/client"},
+	"internal/recovery/history": {"internal/shards/placement", "internal/recovery/history/", "internal/recovery/task", "record", "exchange/rebuild", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"exchange/subscriber": {
+		"internal/shards/placement", "internal/recovery/journal", "internal/recovery/journal/direct", "internal/recovery/task", "internal/system/atomicfile", "record", "exchange/outbox", "exchange/outbox/files", "exchange/outbox/dirwatch", "exchange/outbox/wakeup", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
+	},
+	"internal/recovery/succession": {
+		"internal/recovery/history", "internal/recovery/journal", "internal/recovery/presence", "record", "exchange/checkpoint", "exchange/core", "exchange/gateway", "exchange/outbox", "exchange/rebuild", "exchange/statefile",
+		"storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
+	},
+	"exchange/held":                        {"internal/recovery/history", "internal/recovery/succession", "internal/shards/placement", "record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
+	"exchange":                             {"internal/recovery/history", "internal/recovery/succession", "internal/recovery/journal/direct", "internal/shards/placement", "internal/recovery/journal", "internal/system/atomicfile", "internal/system/hugepages", "internal/recovery/presence", "internal/system/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
+	"internal/recovery/succession/pairing": {"exchange/exchangepb", "exchange/listing", "exchange/loss", "exchange/rebuild", "internal/recovery/journal", "internal/recovery/pairrules", "internal/recovery/presence", "internal/recovery/succession", "storagenode/rpcerr"},
+
+	"exchange/pair":   {"exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/loss", "exchange/router", "exchange/server", "identity", "internal/system/atomicfile", "internal/recovery/succession/pairing", "storagenode/hosts"},
+	"exchange/launch": {"exchange/subscriber", "identity", "internal/cli/program"},
+	"exchange/command": {
+		"internal/recovery/sites", "internal/recovery/sites/host", "internal/recovery/succession", "internal/calls/connlimit", "identity", "internal/cli/program", "internal/system/wallclock", "record", "exchange", "exchange/checkpoint", "exchange/core", "exchange/gateway", "exchange/launch", "exchange/order", "exchange/pair", "exchange/server",
+		"storagenode/client", "storagenode/client/mapfile", "version",
+	},
+	"exchange/server":         {"internal/calls/author", "feedpb", "internal/calls/connlimit", "identity", "record", "exchange", "exchange/", "version", "storagenode/client"},
+	"exchange/clientid":       {},
+	"exchange/server/quota":   {},
+	"exchange/server/typos":   {"exchange/calendar", "exchange/core", "exchange/order", "record"},
+	"exchange/server/costs":   {"exchange/exchangepb", "exchange/order", "record"},
+	"exchange/server/metrics": {"identity", "exchange", "exchange/exchangepb"},
+
+	"gateways/internal/rest":         {},
+	"gateways/internal/earned":       {"exchange/order", "record"},
+	"gateways/internal/rest/openapi": {"gateways/internal/rest"},
+	"internal/calls/resend":          {"exchange/exchangepb"},
+
+	"feedpb":                 {},
+	"internal/calls/httpapi": {},
+	"internal/calls/feed": {
+		"internal/writer/catalog", "internal/recovery/history", "storagenode/client/mapfile", "internal/calls/resend", "feedpb", "identity", "internal/calls/httpapi", "record", "exchange/clientid", "exchange/exchangepb", "exchange/order", "exchange/streams",
+		"storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
+	},
+
+	"gateways/web/page":        {},
+	"gateways/web/watch":       {"gateways/internal/search", "internal/recovery/history", "exchange/exchangepb", "exchange/order", "gateways/listed", "gateways/names", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"gateways/internal/final":  {"storagenode/storagepb", "internal/recovery/history", "record", "storagenode/client", "storagenode/rpcerr"},
+	"gateways/tape":            {"internal/recovery/history", "gateways/internal/final", "record", "storagenode/client", "storagenode/rpcerr"},
+	"gateways/fapi/oneway":     {"exchange/exchangepb", "gateways/fapi/decimal", "gateways/fapi/errcode", "gateways/fapi/params"},
+	"gateways/fapi/socket":     {},
+	"gateways/fapi/listenkey":  {},
+	"gateways/names":           {"exchange/clientid", "record"},
+	"gateways/fapi/kinds":      {"exchange/exchangepb"},
+	"gateways/fapi/decimal":    {},
+	"gateways/fapi/errcode":    {"exchange/exchangepb"},
+	"gateways/fapi/params":     {"gateways/fapi/errcode"},
+	"gateways/fapi/signature":  {"gateways/fapi/errcode"},
+	"gateways/fapi/span":       {"gateways/fapi/errcode", "gateways/fapi/params", "record"},
+	"gateways/fapi/prices":     {"exchange/exchangepb", "exchange/order", "exchange/trigger", "gateways/fapi/decimal", "gateways/fapi/kinds", "gateways/listed", "record"},
+	"gateways/fapi":            {"internal/calls/author", "internal/calls/resend", "gateways/internal/", "exchange/exchangepb", "exchange/order", "gateways/fapi/decimal", "gateways/fapi/errcode", "exchange/clientid", "gateways/fapi/listenkey", "gateways/fapi/kinds", "gateways/fapi/oneway", "gateways/fapi/params", "gateways/fapi/prices", "gateways/fapi/signature", "gateways/fapi/socket", "gateways/fapi/span", "gateways/listed", "gateways/names", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr"},
+	"gateways/fix/wire":        {},
+	"gateways/fix/session":     {"gateways/fix/internal/standard", "gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire"},
+	"gateways/fix/tags":        {},
+	"gateways/fix/sent":        {},
+	"gateways/fix/journal":     {"record", "internal/system/kernel", "gateways/fix/wire", "internal/system/atomicfile"},
+	"gateways/fix/unread":      {},
+	"gateways/fix/books":       {"exchange/exchangepb"},
+	"gateways/fix/faults":      {"exchange/exchangepb"},
+	"gateways/internal/search": {"record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"gateways/listed":          {"record", "exchange/exchangepb", "exchange/order"},
+	"gateways/fix/outlet":      {"internal/shards/placement", "gateways/fix/session", "gateways/fix/wire"},
+	"gateways/fix/terms":       {"exchange/exchangepb", "gateways/fix/faults", "gateways/fix/tags", "gateways/fix/wire", "record"},
+	"gateways/fix/received":    {"internal/shards/placement", "internal/system/wallclock", "gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire", "record"},
+	"gateways/fix/reports":     {"gateways/internal/orders", "exchange/exchangepb", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/wire", "gateways/listed", "gateways/names", "record"},
+	"gateways/fix/internal/standard": {
+		"gateways/fix/tags", "gateways/fix/wire",
+	},
+	"gateways/fix/quotes": {
+		"exchange/exchangepb", "gateways/fix/books", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/wire", "gateways/listed", "gateways/tape", "internal/system/sleep", "record",
+	},
+	"gateways/fix/past": {
+		"internal/shards/placement", "internal/recovery/history", "exchange/exchangepb", "exchange/order", "gateways/fix/received", "gateways/fix/reports", "gateways/fix/unread", "gateways/listed", "gateways/names", "internal/system/sleep", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
+	},
+	"gateways/fix": {
+		"internal/shards/placement", "internal/calls/author", "internal/recovery/history", "internal/calls/resend", "exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/internal/", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
+		"storagenode/rpcerr",
+	},
+	"gateways/internal/orders": {
+		"exchange/exchangepb", "gateways/listed", "gateways/names", "record",
+	},
+	"gateways/gatewaytest": {"exchange", "exchange/exchangepb", "exchange/order", "exchange/server", "gateways/tape", "internal/system/ports", "lab/localcluster", "record", "storagenode/client", "storagenode/node"},
+	"gateways/web": {
+		"internal/calls/author", "feedpb", "internal/calls/feed", "internal/calls/httpapi", "gateways/internal/rest", "record", "exchange/clientid", "exchange/exchangepb", "gateways/fapi", "gateways/fix", "gateways/tape", "gateways/web/page", "gateways/web/watch", "identity", "internal/system/atomicfile", "internal/cli/program", "storagenode/client", "storagenode/rpcerr",
+	},
+	"gateways/command": {
+		"exchange/access", "exchange/connect", "gateways/fix", "gateways/tape", "gateways/web", "gateways/web/watch", "identity", "internal/cli/program", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "version",
+	},
+
+	"api/v1":                   {},
+	"config/crd":               {},
+	"controllers":              {"controllers/internal/topology", "internal/shards/placement", "internal/calls/revocation", "controllers/internal/note", "internal/shards/move", "record", "internal/calls/connlimit", "storagenode/hosts", "api/v1", "controllers/certificates", "controllers/decide", "controllers/podstate", "controllers/reclaim", "controllers/resource", "controllers/retry", "identity", "storagenode/client", "storagenode/storagepb"},
+	"controllers/certificates": {"identity"},
+	"controllers/resource":     {"api/v1", "record"},
+	"controllers/decide":       {"internal/shards/move", "internal/shards/placement", "record", "api/v1", "controllers/podstate", "controllers/resource", "storagenode/client", "storagenode/storagepb"},
+	"controllers/departure":    {"api/v1", "internal/system/sleep"},
+	"controllers/hold":         {"controllers/podstate", "controllers/resource", "controllers/retry"},
+	"controllers/podstate":     {"controllers/resource"},
+	"controllers/readers":      {"controllers/podstate", "controllers/resource", "controllers/retry"},
+	"controllers/reclaim":      {"controllers/internal/note", "controllers/retry", "api/v1", "controllers/resource"},
+	"controllers/retry":        {},
+	"controllers/shardmap":     {"controllers/decide", "controllers/internal/note", "api/v1", "controllers/resource", "controllers/retry", "storagenode/client"},
+	"controllers/shardmetrics": {"api/v1", "controllers/resource"},
+
+	"controllers/internal/note":     {},
+	"controllers/internal/topology": {"api/v1", "controllers/resource"},
+	"internal/cli/ownership":        {"api/v1", "controllers/retry"},
+
+	"charts": {},
+
+	"sidecarpb":               {},
+	"examples/":               {public},
+	"internal/writer/engine":  {"internal/writer/catalog", "exchange/outbox", "exchange/outbox/files", "exchange/streams", "internal/system/atomicfile", "internal/system/ports", "record", "storagenode/client", "storagenode/node", "storagenode/rpcerr"},
+	"internal/writer/sidecar": {"exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", public, "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
+
+	public: {
+		"internal/writer/catalog", "exchange/clientid", "exchange/connect", "exchange/exchangepb", "feedpb", "internal/calls/feed", "internal/calls/resend",
+		"exchange", "exchange/launch", "exchange/outbox", "exchange/subscriber", "internal/calls/connlimit", "internal/writer/engine", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "storagenode/rpcerr",
+		"identity", "record",
+	},
+
+	// Deprecated import paths, which only forward.
+	"cmd/countinghouse/audit":   {"lab/audit", "storagenode/client"},
+	"cmd/countinghouse/carrier": {"cmd/countinghouse/subscribercmd"},
+	"cmd/countinghouse/output":  {"internal/cli/output", "internal/cli/program"},
+	"cmd/countinghouse/torture": {"lab/torture", "lab/workload"},
+	"cmd/countinghouse/trial":   {"lab/trial"},
+	"localcluster":              {"lab/localcluster"},
+	"localcluster/netfault":     {"lab/netfault"},
+	"orderflow":                 {"lab/orderflow"},
+	"orderflow/l3":              {"lab/orderflow", "lab/orderflow/l3"},
+	"orderflow/lobster":         {"lab/orderflow/lobster"},
+	"orderflow/player":          {"exchange/order", "lab/orderflow/player", "lab/orderflow/synthetic"},
+	"orderflow/reproduce":       {"lab/orderflow", "lab/orderflow/reproduce"},
+	"orderflow/synthetic":       {"lab/orderflow/synthetic"},
+	"storagenode/diskfault":     {"lab/diskfault"},
+	"storagenode/refusal":       {"storagenode/rpcerr", "storagenode/storagepb"},
+
+	"lake/":                   {},
+	"lake/tables":             {"record"},
+	"lake/warehouse":          {"internal/system/atomicfile", "lake/tables", "record"},
+	"lake/warehouse/s3test":   {"internal/system/ports"},
+	"lake/history":            {"exchange/streams", "lake/tables", "record", "storagenode/client", "storagenode/storagepb"},
+	"lake/readback":           {"exchange/rebuild", "lake/tables", "lake/warehouse", "record"},
+	"lake/restcatalog":        {"lake/metrics", "lake/tables", "lake/warehouse"},
+	"lake/internal/custody":   {"storagenode/client", "storagenode/storagepb"},
+	"lake/internal/corrected": {"record"},
+	"lake/export":             {"lake/internal/custody", "exchange/streams", "lake/history", "lake/metrics", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
+	"lake/internal/sqlshape":  {"lake/query/sqltext"},
+	"lake/query":              {"lake/internal/sqlshape", "exchange/clientid", "exchange/order", "exchange/streams", "lake/history", "lake/metrics", "lake/query/internal/", "lake/query/sqltext", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
+	"lake/pgserver/access":    {"identity"},
+	"lake/query/internal/":    {"lake/query/internal/clock"},
+	"lake/pgserver":           {"lake/internal/sqlshape", "lake/metrics", "lake/pgserver/access", "lake/query", "lake/query/sqltext", "lake/tables"},
+	"lake/flightserver":       {"lake/metrics", "lake/pgserver/access", "lake/query"},
+	"lake/reach":              {"exchange/outbox", "exchange/streams", "identity", "internal/writer/engine", "internal/cli/program", "lab/localcluster", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile", "storagenode/node"},
+	"lake/restore":            {"exchange/checkpoint", "storagenode/sstable", "exchange/order", "exchange/subscriber", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"lake/restore/command":    {"internal/cli/output", "internal/cli/program", "lab/localcluster", "lake/reach", "lake/readback", "lake/restore", "lake/warehouse", "record", "storagenode/client"},
+	"lake/internal/backup":    {"lake/internal/custody", "exchange/checkpoint", "internal/cli/output", "internal/cli/program", "lake/history", "lake/reach", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/storagepb"},
+	"lake/trim": {
+		"internal/writer/catalog", "exchange/access", "exchange/checkpoint", "exchange/core", "exchange/exchangepb", "exchange/rebuild", "identity", "internal/system/wallclock", "lake/history", "lake/internal/custody", "lake/metrics", "lake/readback",
+		"lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
+	},
+	"lake/cmd/": {
+		"exchange/exchangepb", "lake/readback", "record", "identity", "internal/cli/output", "internal/cli/program", "internal/system/wallclock", "lake/export", "lake/flightserver", "lake/pgserver", "lake/pgserver/access", "lake/query", "lake/query/sqltext",
+		"lake/internal/backup", "lake/reach", "lake/restcatalog", "lake/restore/command", "lake/tables", "lake/trim", "lake/warehouse", "storagenode/client", "version",
+	},
+
+	// Test tools. Only cmd/countinghouse imports them, for commands such as demo, torture and verify, and the lake's
+	// programs import localcluster for the flag --data-dir.
+	"lake/laketest":          {"exchange", "exchange/", "lab/", "record", "storagenode/client", "storagenode/node"},
+	"lab/":                   {"lab/", "internal/system/atomicfile", "internal/cli/output", "internal/cli/program", "record", "exchange", "exchange/", "storagenode/", "version"},
+	"lab/diskfault":          {},
+	"lab/netfault":           {},
+	"lab/localcluster":       {"internal/shards/placement", "exchange/exchangepb", "internal/system/atomicfile", "internal/system/ports", "storagenode/client", "storagenode/node"},
+	"lab/takeover":           {"internal/calls/resend", "internal/system/atomicfile", "lab/localcluster", "record", "exchange", "exchange/exchangepb", "exchange/order", "exchange/risk", "exchange/server", "storagenode/client"},
+	"lab/playground":         {"internal/calls/resend", "lab/", "internal/cli/output", "record", "exchange/", "gateways/web"},
+	"lab/orderflow":          {"internal/cli/table", "record"},
+	"lab/orderflow/":         {"record", "lab/orderflow", "internal/cli/table"},
+	"lab/orderflow/recorded": {"internal/cli/table", "record", "exchange/matching", "lab/orderflow", "lab/orderflow/internal/", "lab/orderflow/l3", "lab/orderflow/lobster", "exchange/order", "exchange/risk", "exchange/core"},
+	"lab/orderflow/player":   {"record", "lab/orderflow", "lab/orderflow/synthetic", "exchange/order", "exchange/risk", "exchange/gateway", "exchange/core"},
+
+	"cmd/storagenode":   {"storagenode/node", "version"},
+	"cmd/exchange":      {"internal/cli/program", "exchange/command"},
+	"cmd/gateway":       {"gateways/command", "internal/cli/program"},
+	"cmd/operator":      {"internal/cli/ownership", "internal/cli/program", "api/v1", "config/crd", "controllers", "controllers/departure", "controllers/hold", "controllers/readers", "controllers/reclaim", "controllers/resource", "controllers/shardmap", "controllers/shardmetrics", "version"},
+	"cmd/countinghouse": {"internal/recovery/sites/host", "internal/testkit/twosites", "internal/recovery/history", "internal/system/atomicfile", "internal/calls/revocation", "internal/recovery/succession", "internal/writer/sidecar", "internal/shards/placement", "internal/shards/move", "feedpb", "internal/calls/feed", "internal/cli/desk", "internal/shards/mapedit", "internal/calls/connlimit", "cmd/countinghouse/", "internal/cli/output", "internal/cli/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
+	"cmd/kubectl-countinghouse": {
+		"internal/shards/placement", "internal/calls/revocation", "internal/cli/yamlfile", "internal/cli/desk", "internal/calls/connlimit", "internal/system/sleep", "record", "internal/cli/output", "internal/cli/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
+		"identity", "storagenode/client", "storagenode/storagepb", "version",
+	},
+	"cmd/countinghouse/instruments":   {"exchange/order", "exchange/venues", "internal/cli/output", "internal/cli/program"},
+	"cmd/countinghouse/processes":     {"exchange/command", "gateways/command", "storagenode/node"},
+	"cmd/countinghouse/subscribercmd": {"internal/calls/connlimit", "exchange/launch", "exchange/subscriber", "internal/cli/program", "storagenode/client", "storagenode/client/mapfile"},
+	"cmd/countinghouse/roles":         {"exchange/exchangepb", "internal/cli/output"},
+	"cmd/countinghouse/":              {"record", "storagenode/client", "storagenode/storagepb"},
+	"cmd/countinghouse/participants":  {"internal/cli/desk", "exchange/connect", "exchange/exchangepb", "identity", "internal/cli/output", "internal/cli/program"},
+}
+
+func TestImportsRunDownward(t *testing.T) {
+	for _, p := range listPackages(t) {
+		name, _ := ourName(p.ImportPath)
+		rule, ok := ruleFor(name)
+		if !ok {
+			t.Errorf("package %s stands in no row of the table: say what it may import", name)
+			continue
+		}
+		for _, imp := range p.Imports {
+			ours, is := ourName(imp)
+			if is && !slices.Contains(everywhere, ours) && !matches(rule, ours) {
+				t.Errorf("%s must not import %s", name, ours)
+			}
+		}
+	}
+}
+
+// The programs that trade and store must build without what the lake needs.
+func TestLakeIsAModuleOfItsOwn(t *testing.T) {
+	file, err := os.ReadFile("../../../go.mod")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, of := range []string{module + "lake", "duckdb", "iceberg"} {
+		if strings.Contains(string(file), of) {
+			t.Errorf("go.mod requires %s: only lake/go.mod may", of)
+		}
+	}
+}
+
+// kubernetes lists the packages that may import those of Kubernetes. A name that
+// ends in "/" stands for all below it.
+var kubernetes = []string{"api/v1", "config/crd", "controllers", "controllers/", "internal/testkit/apiserver", "internal/cli/ownership", "cmd/operator", "cmd/kubectl-countinghouse"}
+
+// isKubernetes reports whether an import is one of Kubernetes; sigs.k8s.io/yaml has
+// nothing to do with it.
+func isKubernetes(imp string) bool {
+	return strings.HasPrefix(imp, "k8s.io/") || strings.HasPrefix(imp, "sigs.k8s.io/") && imp != "sigs.k8s.io/yaml"
+}
+
+func TestKubernetesStaysWhereItBelongs(t *testing.T) {
+	for _, p := range listPackages(t) {
+		name, _ := ourName(p.ImportPath)
+		if i := slices.IndexFunc(p.Imports, isKubernetes); i >= 0 && !matches(kubernetes, name) {
+			t.Errorf("%s must not import %s", name, p.Imports[i])
+		}
+	}
+}
+
+func TestPublicPackageNeedsNeitherKubernetesNorDuckDB(t *testing.T) {
+	out, err := exec.CommandContext(t.Context(), "go", "-C", "../../..", "list", "-deps", public).Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	for imp := range strings.FieldsSeq(string(out)) {
+		if isKubernetes(imp) || strings.Contains(imp, "duckdb") {
+			t.Errorf("the public package depends on %s", imp)
+		}
+	}
+}
+
+// ourName returns a package's name in the table, and whether the package is ours.
+func ourName(importPath string) (string, bool) {
+	if importPath+"/" == module {
+		return public, true
+	}
+	return strings.CutPrefix(importPath, module)
+}
+
+type listed struct {
+	ImportPath string
+	Imports    []string
+}
+
+// listPackages returns the packages of this module and of the lake.
+func listPackages(t *testing.T) []listed {
+	t.Helper()
+	return slices.Concat(listModule(t, "../../.."), listModule(t, "../../../lake"))
+}
+
+func listModule(t *testing.T, dir string) []listed {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), "go", "-C", dir, "list", "-json=ImportPath,Imports", "./...").Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	var ps []listed
+	for dec := json.NewDecoder(strings.NewReader(string(out))); ; {
+		var p listed
+		if err := dec.Decode(&p); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		ps = append(ps, p)
+	}
+	if len(ps) < 5 {
+		t.Fatalf("go list found %d packages only", len(ps))
+	}
+	return ps
+}
+
+// ruleFor returns the row of the package itself, or that of the nearest folder.
+func ruleFor(name string) ([]string, bool) {
+	if rule, ok := allowed[name]; ok {
+		return rule, true
+	}
+	for i := strings.LastIndexByte(name, '/'); i >= 0; i = strings.LastIndexByte(name[:i], '/') {
+		if rule, ok := allowed[name[:i+1]]; ok {
+			return rule, true
+		}
+	}
+	return nil, false
+}
+
+func matches(rule []string, imp string) bool {
+	return slices.ContainsFunc(rule, func(r string) bool {
+		return imp == r || strings.HasSuffix(r, "/") && strings.HasPrefix(imp, r)
+	})
+}

@@ -1,0 +1,110 @@
+package host
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"google.golang.org/protobuf/encoding/protojson"
+
+	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/calls/feed"
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/recovery/presence"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+)
+
+// The files of a directory with abandoned records.
+const (
+	recordsFile = "records"
+	// EventsFile has the feed's transactions as JSON, one a line.
+	EventsFile = "events.jsonl"
+)
+
+// keeping is sites.Program.
+type keeping struct {
+	Program
+	site *Site
+}
+
+// Keep writes a directory beside the outbox. A repeated call writes the same files again.
+func (k keeping) Keep(ctx context.Context, a *storagepb.Abandonment) error {
+	dir := fmt.Sprintf("%s.abandoned-%s-%d", k.site.outboxDir, lineage.Name(a.History).ID(), a.Fork)
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		return err
+	}
+	if err := writeSynced(filepath.Join(dir, recordsFile), func(w io.Writer) error { return k.copyRecords(ctx, a, w) }); err != nil {
+		return err
+	}
+	if err := writeSynced(filepath.Join(dir, EventsFile), func(w io.Writer) error { return k.copyEvents(ctx, a, w) }); err != nil {
+		return err
+	}
+	a.Kept = presence.Name(dir)
+	return errors.Join(syncPath(dir), syncPath(filepath.Dir(dir)))
+}
+
+// copyRecords also counts them. It fails unless it reaches the last one.
+func (k keeping) copyRecords(ctx context.Context, a *storagepb.Abandonment, to io.Writer) error {
+	from := streams.Follow(k.site.client, a.Fork).Until(ctx, a.Last)
+	defer from.Close()
+	for {
+		r, err := from.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		switch r.Type {
+		case record.TypeOrderInsert:
+			a.Orders++
+		case record.TypeTradeExecuted:
+			a.Trades++
+		case record.TypeDeposit, record.TypeWithdraw, record.TypeCashAdjusted, record.TypeTradeBusted:
+			a.Transfers++
+		}
+		if _, err := to.Write(r.Bytes()); err != nil {
+			return err
+		}
+	}
+}
+
+func (k keeping) copyEvents(ctx context.Context, a *storagepb.Abandonment, to io.Writer) error {
+	request := &feedpb.FollowRequest{After: strconv.FormatUint(a.Fork, 10), UntilNow: true, Corrections: true}
+	return feed.Source{Storage: k.site.client}.Read(ctx, request, func(t *feedpb.Transaction) error {
+		if len(t.Events) == 0 {
+			return nil
+		}
+		line, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(t)
+		if err == nil {
+			_, err = to.Write(append(line, '\n'))
+		}
+		return err
+	})
+}
+
+func writeSynced(path string, write func(io.Writer) error) error {
+	f, err := os.OpenFile(path+".tmp", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o640)
+	if err != nil {
+		return err
+	}
+	w := bufio.NewWriterSize(f, 1<<20)
+	if err := errors.Join(write(w), w.Flush(), f.Sync(), f.Close()); err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return os.Rename(f.Name(), path)
+}
+
+func syncPath(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}

@@ -1,0 +1,150 @@
+package succession
+
+import (
+	"fmt"
+
+	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal"
+)
+
+// facts is all that a start decides by.
+type facts struct {
+	init, acceptLoss bool
+	takeover         bool
+	engine           bool // see Config.Engine
+	dir              string
+
+	label             Label
+	oldest, published uint64 // the outbox keeps the records after oldest
+	crashed           bool   // the outbox may lack its end
+	noStateFile       bool
+
+	// The state that the replay starts from: a checkpoint's, or the standby's.
+	base        uint64
+	baseHistory lineage.Name
+
+	stored *stored // nil if storage does not answer
+}
+
+// stored is what a survey has found.
+type stored struct {
+	sound     bool // the journal is open, and nothing casts doubt on it
+	history   lineage.Name
+	level     feature.Level
+	end       uint64 // the highest position stored
+	final     uint64 // the highest position that storage knows to have been durable
+	unwritten bool   // no exchange has written to the shards: they are empty, or restored
+	replica   bool
+	promoted  bool // by force, and the history has not branched since
+}
+
+// route is the way from the facts to the first order.
+type route int
+
+const (
+	offline   route = iota // replay the outbox, trade, and fence when storage is back
+	resume                 // fence in the journal, and replay it
+	establish              // fence, bring all shards to one end, and begin the journal there
+)
+
+// plan is a decision.
+type plan struct {
+	route    route
+	history  lineage.Name // empty if there is none yet
+	level    feature.Level
+	cuts     bool // stored records after a gap may be voided
+	branches bool // final records may be abandoned, so the history goes on under a new id
+}
+
+// decide is the start's decision table. ARCHITECTURE.md has it in words.
+func (f *facts) decide() (plan, error) {
+	s := f.stored
+	if s == nil {
+		if why := f.needsStorage(); why != "" {
+			return plan{}, errNeeded(why)
+		}
+		return plan{route: offline, history: f.label.History, level: f.label.Level}, nil
+	}
+	name, err := f.history()
+	p, left := plan{route: establish, history: name, level: s.level}, max(s.end, f.published)
+	if !f.label.Provisional {
+		p.level = max(p.level, f.label.Level)
+	}
+	switch {
+	case err != nil:
+		return p, err
+	case s.replica:
+		return p, ErrReplica
+	case s.end > 0 && f.published == 0 && f.init:
+		return p, refuse("--init declares a first start, but the shards hold records up to global sequence number %d: start without it to continue from there", s.end)
+	case s.end > f.published && f.published > 0 && !f.crashed:
+		return p, refuse("the shards hold records up to global sequence number %d, the outbox %s ends with %d although the machine did not go down: "+
+			journal.AnotherHasWritten+"; "+journal.AdviceMoveOutbox, s.end, f.dir, f.published)
+	case max(s.final, f.base) > left && !f.acceptLoss:
+		return p, refuse("%w: records %d to %d were durable, and are lost: bring back the outbox that has them, correct the shard map, or restore the shard's data "+
+			"from its volumes or the lake. Only if no copy is left, "+journal.AdviceAcceptLoss, rebuild.ErrGap, left+1, max(s.final, f.base))
+	case s.sound:
+		p.route = resume
+		return p, nil
+	}
+	// Without a journal, nothing after a gap was durable. With one, all of it was final.
+	p.cuts = f.acceptLoss || f.takeover && p.level < feature.Journal
+	// Only the last writer's whole outbox proves that no final record is left behind.
+	p.branches = s.promoted || s.final > left || (left > 0 || s.history != "") && (f.crashed || f.published == 0 || f.label.History == "")
+	return p, nil
+}
+
+// history returns the name of the history that the start continues. Storage decides. Where it has no name, the outbox's
+// counts, once the records are compared.
+func (f *facts) history() (lineage.Name, error) {
+	own, there := f.label.History, f.stored.history
+	switch {
+	case there == "":
+		return own, nil
+	case own.Continues(there) && f.label.Provisional: // this outbox was about to branch
+		return there, nil
+	case own.Continues(there) && !f.stored.sound: // the journal's volume is from before the branch
+		return own, nil
+	}
+	return there, foreignOutbox(there.Check("the outbox "+f.dir, own, f.published))
+}
+
+func foreignOutbox(err error) error {
+	if err == nil {
+		return nil
+	}
+	return refuse("%w: what the shards hold is not what the outbox has; put back the right volume, "+journal.AdviceMoveOutbox+", or "+journal.AdviceOwnShards, err)
+}
+
+const emptyOutbox = "the outbox is empty; if this is the cluster's first start and nothing is stored, declare it with --init"
+
+// needsStorage returns why the exchange's own files are not enough, or "".
+func (f *facts) needsStorage() string {
+	switch {
+	case f.engine:
+		return "only they know how far the engine has got"
+	case f.crashed:
+		return "the machine went down since the outbox was last checked, and only the shards know what it lost"
+	case f.published == 0 && !f.init:
+		return emptyOutbox
+	case f.noStateFile && f.published > 0:
+		return "the state file is missing, which would say whether the machine went down"
+	case f.oldest > f.base:
+		return fmt.Sprintf("the outbox holds no records before %d any more", f.oldest+1)
+	case f.published < f.base:
+		return fmt.Sprintf("the outbox ends with record %d, before the checkpoint of record %d", f.published, f.base)
+	case f.base > f.label.History.Shared(f.baseHistory) && (f.baseHistory != "" || f.base > f.label.History.NamedAfter()):
+		return fmt.Sprintf("the checkpoint is of history %s, and the outbox of history %s", f.baseHistory.ID(), f.label.History.ID())
+	}
+	return ""
+}
+
+func errNeeded(why string) error {
+	return fmt.Errorf("%w, and this start needs them: %s", ErrShards, why)
+}
+
+func refuse(format string, args ...any) error {
+	return fmt.Errorf("%w: %w", journal.ErrDiverged, fmt.Errorf(format, args...))
+}

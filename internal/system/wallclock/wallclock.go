@@ -1,0 +1,117 @@
+// Package wallclock tells the system's time, except after a large jump ahead.
+//
+// Record times never go back, so an exchange that followed a wrong jump would stand still for as long as the jump was
+// large, whereas a clock that is behind can be corrected at any time. So after a jump of more than StepMax, this clock
+// goes on as before. It follows once the jump has lasted for as long as it is large, or for as long as the process had
+// run before it. The latter is for a machine that synchronizes its clock only after its programs have started.
+//
+// Steps back are followed at once. Sleeping, as a laptop does, is not a jump, but pausing a virtual machine usually is.
+package wallclock
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
+)
+
+// StepMax is the largest step ahead that is followed at once. It is NTP's panic threshold (RFC 5905, PANICT).
+const StepMax = 1000 * time.Second
+
+// process is the only guard, so that all parts of a process agree, whenever they were started.
+var process = newGuard(readSystem)
+
+// Now returns the time, without a monotonic reading. It is safe for concurrent use.
+func Now() time.Time {
+	system, refused := process.now()
+	return system.Round(0).Add(-refused)
+}
+
+// Refused returns how far the system's clock is ahead of Now. It is safe for concurrent use.
+func Refused() time.Duration {
+	_, refused := process.now()
+	return refused
+}
+
+// watchEvery is how late a process that does not ask for the time notices a jump.
+const watchEvery = 10 * time.Second
+
+// Watch reads the clock until ctx ends, and logs each jump that is not followed. Without it, a jump would count only
+// from the next reading, which for a standby may be its takeover.
+func Watch(ctx context.Context, log *slog.Logger) { process.watch(ctx, log) }
+
+func (g *guard) watch(ctx context.Context, log *slog.Logger) {
+	g.mu.Lock()
+	g.log = log
+	g.mu.Unlock()
+	for sleep.Together(ctx, watchEvery) {
+		g.now()
+	}
+}
+
+// readSystem returns the system's time, and then the time since the machine started. Unlike Go's monotonic clock, that
+// includes sleep. In this order, a pause between the two looks like a step back, which is harmless.
+func readSystem() (now time.Time, uptime time.Duration) {
+	// time.Now reads the system's clock, then the monotonic one. An interrupt in between would make Fast lag until the
+	// next reading, so a reading that took long is repeated.
+	now = time.Now()
+	for range 3 {
+		before := now
+		if now = time.Now(); now.Sub(before) < time.Microsecond {
+			break
+		}
+	}
+	var t unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &t) // fails only for an unknown clock
+	return now, time.Duration(t.Nano())
+}
+
+// guard notices steps of the system's clock by their effect on the time at which the machine seems to have started.
+type guard struct {
+	read  func() (now time.Time, uptime time.Duration)
+	began time.Duration // uptime at the first reading
+
+	mu      sync.Mutex
+	log     *slog.Logger
+	boot    time.Time     // the machine's start, by the last reading that was followed
+	highest time.Time     // the latest boot so far: undoing a step back is no jump
+	jumped  time.Time     // the machine's start, by the jump that is not followed; zero without one
+	since   time.Duration // uptime at which that jump was noticed
+}
+
+func newGuard(read func() (time.Time, time.Duration)) *guard {
+	now, uptime := read()
+	boot := now.Round(0).Add(-uptime)
+	return &guard{read: read, began: uptime, log: slog.New(slog.DiscardHandler), boot: boot, highest: boot}
+}
+
+// now returns the system's time, and how much of it is due to a jump that is not followed. It logs in the background,
+// because an order may be waiting for it.
+func (g *guard) now() (system time.Time, refused time.Duration) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	system, uptime := g.read()
+	boot := system.Round(0).Add(-uptime)
+	if step := boot.Sub(g.boot); boot.Sub(g.highest) > StepMax {
+		if boot.Sub(g.jumped).Abs() > StepMax {
+			g.jumped, g.since = boot, uptime
+			go g.log.Warn("the system clock has jumped ahead, and is not followed for now: correct it, or restart this program if it is right",
+				"by", step.Round(time.Second), "followed_in", min(step, uptime-g.began).Round(time.Second))
+		}
+		if uptime-g.since < min(step, g.since-g.began) {
+			return system, step
+		}
+	}
+	if !g.jumped.IsZero() {
+		go g.log.Info("the system clock is followed again")
+	}
+	g.boot, g.jumped = boot, time.Time{}
+	if boot.After(g.highest) {
+		g.highest = boot
+	}
+	return system, 0
+}

@@ -1,0 +1,196 @@
+package sim
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/recovery/task"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+)
+
+const (
+	latencyMax  = 2 * time.Millisecond
+	callTimeout = 200 * time.Millisecond
+	lateMax     = 5 * callTimeout
+	// retryPause is the pause of the modelled programs after an error.
+	retryPause = 50 * time.Millisecond
+)
+
+var (
+	errTimeout = errors.New("no answer")
+	errBroken  = errors.New("the connection broke")
+)
+
+// path says until when each direction of a link is cut: out, and back.
+type path [2]time.Duration
+
+// transmit carries a message one way. A partition that lasts until cutUntil drops it, or holds it back.
+func (w *world) transmit(cutUntil time.Duration, arrive func()) {
+	delay := w.upTo(latencyMax)
+	switch cut, unlucky := cutUntil > w.now, w.lossyUntil > w.now && w.oneIn(8); {
+	case (cut || unlucky) && w.oneIn(2):
+		return
+	case cut:
+		delay += cutUntil - w.now
+	case unlucky:
+		delay += w.upTo(lateMax)
+	}
+	w.after(delay, arrive)
+}
+
+// connection leads to one process of a shard.
+type connection struct {
+	from  *process
+	ctx   context.Context
+	shard *shard
+	to    leader
+}
+
+// call runs serve on the shard. After an error, serve may have run, or may still run.
+func call[T any](c connection, what string, serve func(*shard) (T, error)) (T, error) {
+	return post(c, what, serve)()
+}
+
+// post begins a call, and returns the function that waits for its answer.
+func post[T any](c connection, what string, serve func(*shard) (T, error)) func() (T, error) {
+	var none T
+	if err := c.ctx.Err(); err != nil {
+		return func() (T, error) { return none, err }
+	}
+	p, s, answered, answer, err := c.from, c.shard, false, none, errBroken
+	take := func() {
+		if s.downUntil <= p.now && s.leader == c.to {
+			answer, err = serve(s)
+		}
+		if p.hash(p.name, what, s.applied) {
+			p.print("%s > %s %s: %v", p.name, s.name, what, cmp.Or(err, errors.New("ok")))
+		}
+		p.transmit(p.links[s.index][1], func() { answered = true })
+	}
+	p.transmit(p.links[s.index][0], func() {
+		if s.busyUntil > p.now {
+			p.after(p.upTo(callTimeout*9/8), take)
+		} else {
+			take()
+		}
+	})
+	return func() (T, error) {
+		if !p.await(c.ctx, callTimeout, func() bool { return answered }) {
+			return none, errTimeout
+		}
+		if err != nil {
+			return none, err
+		}
+		return answer, nil
+	}
+}
+
+// link is journal.Link.
+type link[Message any] struct {
+	connection
+	what  string
+	serve func(*shard, Message) error
+}
+
+func (l link[Message]) Send(m Message) error {
+	_, err := call(l.connection, l.what, func(s *shard) (any, error) { return nil, l.serve(s, m) })
+	return err
+}
+
+func (link[Message]) Close() {}
+
+// frameLink is journal.Frames. As on a stream, no message overtakes another.
+type frameLink struct {
+	link[[][]byte]
+	last func() error // serves the last message and all before it, once
+}
+
+func (l *frameLink) Post(frames [][]byte) func() error {
+	earlier := l.last
+	serve := sync.OnceValue(func() error {
+		if earlier != nil {
+			_ = earlier() // its own call reports the error
+		}
+		return l.serve(l.shard, frames)
+	})
+	l.last = serve
+	answer := post(l.connection, l.what, func(*shard) (any, error) { return nil, serve() })
+	return func() error {
+		_, err := answer()
+		return err
+	}
+}
+
+// appender is direct.Stream.
+type appender struct {
+	connection
+	acks chan client.Ack
+}
+
+func (a appender) Send(batch []byte) error {
+	ack, err := call(a.connection, "append batch", func(s *shard) (client.Ack, error) { return s.appendBatch(batch) })
+	if err == nil {
+		task.Send(a.ctx, a.from.host, a.acks, ack)
+	}
+	return err
+}
+
+func (a appender) Recv() (client.Ack, error) {
+	ack, _ := task.Receive(a.ctx, a.from.host, task.Forever, a.acks)
+	return ack, a.ctx.Err()
+}
+
+func (appender) Close() {}
+
+// askPartner runs serve in the other exchange's process.
+func askPartner[T any](ctx context.Context, x *exchange, serve func(to *exchange) (T, error)) (none T, _ error) {
+	to, answered, answer, err := x.partner(), false, none, status.Error(codes.Unavailable, "connection refused")
+	reply := func() { x.transmit(x.apart[to.index], func() { answered = true }) }
+	x.transmit(x.apart[x.index], func() {
+		if to.dead || to.driver == nil {
+			reply()
+			return
+		}
+		to.Go(func() {
+			answer, err = serve(to)
+			reply()
+		})
+	})
+	if !x.await(ctx, lateMax, func() bool { return answered }) {
+		return none, status.Error(codes.DeadlineExceeded, "no answer")
+	}
+	return answer, err
+}
+
+// partnerLink is pairing.Partner.
+type partnerLink struct{ x *exchange }
+
+func (l partnerLink) Ask(ctx context.Context, r *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
+	return askPartner(ctx, l.x, func(to *exchange) (*pb.HeartbeatResponse, error) {
+		answer, err := to.driver.Heartbeat(context.Background(), r)
+		if to.hash(to.name, "heartbeat", r.BacklogThrough) {
+			to.print("%s > %s heartbeat: %v owing %d, to %v", l.x.name, to.name, r.Role, r.BacklogThrough, answer.GetRole())
+		}
+		return answer, err
+	})
+}
+
+func (l partnerLink) Beat(ctx context.Context, r *pb.HeartbeatRequest, timeout time.Duration) (*pb.HeartbeatResponse, error) {
+	ctx, cancel := l.x.WithTimeout(ctx, timeout)
+	defer cancel()
+	return l.Ask(ctx, r)
+}
+
+func (partnerLink) Rest() {}
+
+func (l partnerLink) Takes(ctx context.Context) bool {
+	takes, _ := askPartner(ctx, l.x, func(to *exchange) (bool, error) { return to.leased(), nil })
+	return takes
+}

@@ -1,0 +1,108 @@
+package sim
+
+import (
+	"context"
+	"flag"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/sweep"
+)
+
+var (
+	firstSeed = flag.Int("first", 1, "the first seed of TestInvariantsHold")
+	lastSeed  = flag.Int("last", 200, "its last seed")
+)
+
+func TestInvariantsHold(t *testing.T) {
+	sample, counts := sweep.OneIn(t, 4), map[string]int{}
+	for i := range sample.Below(*lastSeed + 1 - *firstSeed) {
+		r := Run(uint64(*firstSeed+i), nil)
+		if r.Err != nil {
+			t.Fatalf("seed %d: %v\nmake simulate SEEDS=%[1]d", *firstSeed+i, r.Err)
+		}
+		for what, n := range r.Counts {
+			counts[what] += n
+		}
+	}
+	wanted := []string{
+		"taken over", "trimmed", "sealed", "unfinished transaction", "giant transaction", "kill in a blast", "stale journal", "upgrades from level",
+		"restores from the lake", "accepts the loss of stored records", "records are voided", "retracts", "starting without the shards",
+		"sets a foreign outbox aside", "a checkpoint is set aside", "streams have arrived", "calls the move off", "holds",
+	}
+	for _, faults := range [][]fault{shardFaults, damages, otherFaults} {
+		for _, f := range faults {
+			wanted = append(wanted, f.name)
+		}
+	}
+	for _, what := range wanted {
+		if sample.Full() && counts[what] == 0 {
+			t.Errorf("no run had the event %q", what)
+		}
+	}
+	t.Log(counts)
+}
+
+func TestSeedReproducesRun(t *testing.T) {
+	seen := map[uint32]bool{}
+	for seed := range uint64(6) {
+		var first, second strings.Builder
+		hash := Run(seed, nil).Hash
+		if Run(seed, &first).Hash != hash || Run(seed, &second).Hash != hash || first.String() != second.String() {
+			t.Errorf("seed %d: the runs differ", seed)
+		}
+		if seen[hash] || first.Len() == 0 {
+			t.Errorf("seed %d has no trace of its own", seed)
+		}
+		seen[hash] = true
+	}
+}
+
+func TestTwoSitesSwitchAndAreLost(t *testing.T) {
+	counts := map[string]int{}
+	for seed := range uint64(*siteSeeds) {
+		w := newWorld(seed, nil)
+		w.addSite()
+		if w.play((*person).migrate); w.result.Err != nil {
+			t.Errorf("variant %d: %v", seed, w.result.Err)
+		}
+		for what, n := range w.result.Counts {
+			counts[what] += n
+		}
+	}
+	for _, what := range []string{"this site has handed over to the other one", "takes over from the other site", "an operator has promoted this site", "emptied", "trimmed"} {
+		if t.Log(what, counts[what]); counts[what] == 0 {
+			t.Errorf("no run had the event %q", what)
+		}
+	}
+}
+
+var siteSeeds = flag.Int("site-seeds", 12, "runs with two sites")
+
+// Few storms end in a history cut, so these begin with a loss that needs one.
+func TestAReplicaCopiesAHistoryCut(t *testing.T) {
+	cuts := 0
+	for seed := range uint64(*siteSeeds) {
+		w := newWorld(seed, nil)
+		w.retention.Keep = time.Millisecond
+		w.play(func(p *person, ctx context.Context) {
+			p.awaitTrading(ctx)
+			p.lake.frozenUntil = p.now + faultsFor
+			p.sleep(ctx, 2*time.Second)
+			for _, s := range p.shards[:2] {
+				s.goBack(s.copies, 1)
+			}
+			for _, x := range p.pair {
+				p.aim(x, 0, time.Second).replaceDisk(new(disk))
+			}
+			p.seedLate(ctx)
+		})
+		if cuts += w.result.Counts["seeds a replica with a history cut"]; w.result.Err != nil {
+			t.Errorf("variant %d: %v", seed, w.result.Err)
+		}
+	}
+	if t.Log(cuts, "cuts"); cuts == 0 {
+		t.Error("no history had a cut")
+	}
+}

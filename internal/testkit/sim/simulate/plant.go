@@ -1,0 +1,98 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/sim"
+)
+
+// bug replaces one piece of a file below internal/.
+type bug struct{ name, file, right, wrong string }
+
+var bugs = []bug{
+	{"the writer ignores a failed send", "recovery/journal/writer.go", "if failed != nil {", "if failed != nil && false {"},
+	{"an answer counts for all frames in flight", "recovery/journal/writer.go", "err = w.commit(f, 1)", "if err = w.commit(f, 1); err == nil { w.Outbox.SetDurable(frames.End) }"},
+	{"half a transaction is durable", "recovery/journal/frame/encode.go", "if isLast(last) {", "if true {"},
+	{"the decoder keeps an unfinished tail", "recovery/journal/frame/decode.go", "d.pending = rs\n", "d.pending = append(d.pending, rs...)\n"},
+	{"a fenced writer opens the journal again", "recovery/journal/epoch.go", "other > c.Incarnation", "false"},
+	{"a sender overlooks what a restored shard lacks", "recovery/journal/sender.go", "if s.lacks != nil {", "if false {"},
+	{"a sender trusts an old checkpoint", "recovery/journal/sender.go", "d.silent = !s.canCheck(d, state)", "d.silent = false"},
+	{"a sealed journal is not salvaged", "recovery/journal/establish.go", "if d.read >= state.End {", "if true {"},
+	{"a trim forgets the shards", "recovery/journal/retention.go", "min(h.Shards, h.Checkpoint,", "min(h.Checkpoint,"},
+	{"a takeover ignores the lease from storage", "recovery/pairrules/machine.go", "fenced.Add(withDrift(t.StorageLease()))", "fenced"},
+	{"a takeover ignores what is owed", "recovery/pairrules/standby.go", "case stored < owed:", "case false:"},
+	{"a sender names a shard without evidence", "recovery/journal/foreign.go", "proven, err := d.sharesLast(ctx, w)", "proven, err := true, error(nil)"},
+	{"a repair does not fill the shards", "recovery/journal/establish.go", "d.fill(x.Outbox, x.base)", "error(nil)"},
+	{"a start does not compare its outbox", "recovery/succession/start.go", "err = s.compare(ctx)", "err = nil"},
+	{"a start trusts a foreign checkpoint", "recovery/succession/load.go", "err != nil || foreign == nil", "true"},
+	{"a start never branches", "recovery/succession/start.go", "!s.plan.branches", "true"},
+	{"an outbox is deleted with its lost records", "recovery/succession/retire.go", "Verdict{Lost: covered + 1}", "Verdict{}"},
+	{"an upgrade does not wait for the partner", "recovery/succession/level.go", "err == nil && level < wanted", "err == nil && level < 0"},
+	{"the reader does not advance in the journal", "recovery/history/journal.go", "f.advance(whole)", ""},
+	{"the reader overlooks a branch", "recovery/history/rewritten.go", "case position > own.Shared(found):", "case false:"},
+	{"the driver renews its lease unasked", "recovery/succession/pairing/roles.go", "err = x.Writes(asking)", "err = nil"},
+	{"the driver waits for a foreign backlog", "recovery/succession/pairing/standby.go", "d.forgetForeign(s.History())", ""},
+	{"a move ends without comparing chains", "shards/move/pull/pull.go", "t.prove(ctx); err != nil", "t.prove(ctx); false"},
+	{"a late call-off drops the only copy", "shards/move/pull/answers.go", "leaving == nil && s.dropped(req.Id) != nil", "false"},
+}
+
+func (b bug) path() string { return filepath.Join("internal", b.file) }
+
+// source returns the file with the bug.
+func (b bug) source() ([]byte, error) {
+	text, err := os.ReadFile(b.path())
+	if n := strings.Count(string(text), b.right); err == nil && n != 1 {
+		err = fmt.Errorf("%s has %q %d times, not once: adapt internal/testkit/sim/simulate/plant.go", b.path(), b.right, n)
+	}
+	return []byte(strings.Replace(string(text), b.right, b.wrong, 1)), err
+}
+
+var failedSeed = regexp.MustCompile(`seed (\d+): .*`)
+
+// hunt runs the simulator's test with the bug laid over the source, and returns the first failure of a seed that
+// passes without the bug.
+func (b bug) hunt(dir string) ([]byte, error) {
+	source, err := b.source()
+	if err != nil {
+		return nil, err
+	}
+	planted, overlay := filepath.Join(dir, "planted.go"), filepath.Join(dir, "overlay.json")
+	replace, err := json.Marshal(map[string]map[string]string{"Replace": {b.path(): planted}})
+	if err := errors.Join(err, os.WriteFile(planted, source, 0o600), os.WriteFile(overlay, replace, 0o600)); err != nil {
+		return nil, err
+	}
+	for seed := uint64(1); ; seed++ {
+		test := exec.Command("go", "test", "-overlay", overlay, "-vet=off", "-count=1", "-run=TestInvariantsHold", "./internal/testkit/sim", fmt.Sprint("-first=", seed), "-last=3000")
+		out, _ := test.CombinedOutput() // it should fail
+		found := failedSeed.FindSubmatch(out)
+		if found == nil {
+			return nil, fmt.Errorf("no seed has found that %s: %s", b.name, out)
+		}
+		if seed, err = strconv.ParseUint(string(found[1]), 10, 64); err != nil || sim.Run(seed, nil).Err == nil {
+			return found[0], err
+		}
+	}
+}
+
+// plant fails unless the simulator finds each bug. It must run in the module's root.
+func plant(out io.Writer) (missed error) {
+	dir, err := os.MkdirTemp("", "planted")
+	if err != nil {
+		return err
+	}
+	for _, b := range bugs {
+		found, err := b.hunt(dir)
+		fmt.Fprintf(out, "%-48s %s\n", b.name, found)
+		missed = errors.Join(missed, err)
+	}
+	return errors.Join(missed, os.RemoveAll(dir))
+}

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+)
+
+// jobsPerProcessor is above 1 because most tests wait for timeouts and for the disk.
+const jobsPerProcessor = 3
+
+// run is one run of a target.
+type run struct {
+	out *screen
+
+	mu          sync.Mutex
+	sum         tally
+	now         []*reader
+	done, total int // jobs
+}
+
+// runAll builds what the steps need, runs all their jobs, even after a failure, and prints the totals. It compiles
+// first, so that the compiler starves no test.
+func runAll(ctx context.Context, out *screen, all []step) error {
+	r, began := &run{out: out}, time.Now()
+	defer out.while(func() string { return clock(time.Since(began)) + "  " + r.doing() })()
+	out.Line("Building. The first time on a machine this downloads and compiles for minutes.")
+	var together, alone []job
+	for i := range all {
+		jobs, err := r.build(ctx, &all[i])
+		switch {
+		case ctx.Err() != nil:
+		case err != nil:
+			return err
+		case all[i].alone:
+			alone = append(alone, jobs...)
+		default:
+			together = append(together, batched(jobs)...)
+		}
+	}
+	out.Line("Built after %s.", clock(time.Since(began)))
+	slices.SortStableFunc(together, func(a, b job) int { return cmp.Compare(b.size, a.size) })
+	r.work(ctx, together, jobsPerProcessor*runtime.GOMAXPROCS(0))
+	r.work(ctx, alone, 1)
+	if ctx.Err() != nil {
+		return program.Exit(program.ExitInterrupted, ctx.Err())
+	}
+	return r.sum.print(out, time.Since(began))
+}
+
+// buildAll fills the build cache for a later runAll.
+func buildAll(ctx context.Context, out *screen, all []step) error {
+	r, began := &run{out: out}, time.Now()
+	for i := range all {
+		if _, err := r.build(ctx, &all[i]); err != nil {
+			return err
+		}
+	}
+	if r.sum.failed > 0 {
+		return r.sum.print(out, time.Since(began))
+	}
+	return ctx.Err()
+}
+
+// build builds the step's tool, or compiles its packages and returns their jobs. A package that does not compile fails
+// in its job.
+func (r *run) build(ctx context.Context, s *step) ([]job, error) {
+	if s.needs != nil {
+		r.call(ctx, s, "building "+s.what, s.needs)
+		return nil, nil
+	}
+	jobs, err := s.jobs(ctx)
+	if len(jobs) == 0 {
+		return nil, err
+	}
+	args := append(s.list(), "-export", "-test", "-f={{/**/}}")
+	for _, j := range jobs {
+		args = append(args, j.pkg)
+	}
+	r.call(ctx, s, fmt.Sprintf("building ./%s (%s)", s.dir, s.what), args)
+	r.locked(func() { r.total += len(jobs) })
+	return jobs, nil
+}
+
+// work starts the jobs in order, and runs so many at a time.
+func (r *run) work(ctx context.Context, jobs []job, atOnce int) {
+	var running sync.WaitGroup
+	slots := make(chan struct{}, atOnce)
+	for _, j := range jobs {
+		slots <- struct{}{}
+		running.Go(func() {
+			r.call(ctx, j.step, j.name(), j.goArgs())
+			r.locked(func() { r.done += 1 + len(j.more) })
+			<-slots
+		})
+	}
+	running.Wait()
+}
+
+// call runs the go tool, and adds its results to the totals.
+func (r *run) call(ctx context.Context, s *step, name string, args []string) {
+	read := newReader(s, name, r.out)
+	r.locked(func() { r.now = append(r.now, read) })
+	cmd := goCommand(ctx, args...)
+	events, said := &lines{each: read.event}, &lines{each: read.tell}
+	cmd.Stdout, cmd.Stderr = events, said
+	err := cmd.Run()
+	events.end()
+	said.end()
+	if ctx.Err() == nil {
+		read.end(args, err)
+	}
+	r.locked(func() {
+		r.now = slices.DeleteFunc(r.now, func(other *reader) bool { return other == read })
+		r.sum.add(read.tally)
+	})
+}
+
+func (r *run) locked(do func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	do()
+}
+
+// doing says what the run does at present.
+func (r *run) doing() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	names := make([]string, len(r.now))
+	for i, read := range r.now {
+		names[i] = read.doing()
+	}
+	if r.done == 0 {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%d of %d packages done; running: %s", r.done, r.total, strings.Join(names, ", "))
+}

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var everything = []string{"./..."}
+
+// quickSteps is `make test`: every package of the product, with sweeps as samples.
+func quickSteps() []step {
+	short, picks := []string{"-short"}, func(t test) bool { return !t.needsTool() }
+	return []step{
+		{what: "quick", flags: short, packages: everything, picks: picks, keeps: true},
+		{what: "quick", dir: "lake", flags: short, packages: everything, picks: picks, keeps: true},
+	}
+}
+
+var race = []string{"-race", "-short"}
+
+// ciSteps is `make test-ci`: the part of `make test-all` that every change must pass.
+func ciSteps(shards int) []step {
+	return []step{
+		{what: "a Kubernetes API server and etcd", needs: []string{"run", "./internal/testkit/apiserver/build"}},
+		{what: "Helm", needs: []string{"tool", "-modfile=tools/helm/go.mod", "helm", "version", "--short"}},
+		{what: "race detector", flags: race, packages: everything, picks: test.racesInCI},
+		{what: "API server, Helm", packages: everything, picks: func(t test) bool { return t.needsTool() && t.name != manyShards && t.name != upgrade }},
+		{what: "Prometheus", dir: "charts/alerts", packages: everything},
+		{
+			what: fmt.Sprint(shards, " shards"), packages: []string{"./controllers"}, picks: named(manyShards),
+			args: []string{fmt.Sprint("-shards=", shards)}, alone: true,
+		},
+	}
+}
+
+// restSteps is `make test-rest`: the other part of `make test-all`.
+func restSteps() []step {
+	sweeps := func(t test) bool { return t.sweeps && !t.needsTool() }
+	return []step{
+		{what: "versitygw, an S3 server", needs: []string{"tool", "-modfile=tools/versitygw/go.mod", "-n", "versitygw"}},
+		{what: "full sweeps", packages: everything, picks: sweeps},
+		{what: "full sweeps", dir: "lake", packages: everything, picks: sweeps},
+		{what: "race detector", flags: race, packages: everything, picks: func(t test) bool { return t.mayRace() && !t.racesInCI() && t.name != underFire }},
+		{what: "race detector, alone", flags: race, packages: []string{"./lab/fire"}, picks: named(underFire), alone: true},
+		{what: "race detector", dir: "lake", flags: race, packages: everything, picks: test.mayRace},
+		{what: "programs, S3 server, npm", dir: "lake", packages: everything, picks: test.needsTool},
+		{what: "benchmarks", dir: "bench", packages: everything},
+		{what: "earlier releases", packages: []string{"./internal/testkit/samples"}, picks: named(upgrade), alone: true},
+	}
+}
+
+// allSteps is `make test-all`.
+func allSteps(shards int) []step { return append(ciSteps(shards), restSteps()...) }
+
+func named(name string) func(test) bool { return func(t test) bool { return t.name == name } }
+
+// upgrade builds earlier releases from the git history.
+const upgrade = "TestUpgradeUnderLoad"
+
+// underFire has elections in real time. Under the race detector and beside other tests, hardly one succeeds.
+const underFire = "TestClusterUnderFire"
+
+const manyShards = "TestAPIServerManyShards"
+
+// needsTool reports whether the test needs a program that is slow to build, or comes from npm. Two tests of the exporter
+// build all of our own.
+func (t test) needsTool() bool {
+	return t.pkg == "charts" || t.pkg == "lake/readers" || strings.HasPrefix(t.name, "TestAPIServer") || strings.HasSuffix(t.name, "Versitygw") ||
+		t.name == upgrade || t.pkg == "lake/cmd/exporter" && (t.name == "TestDemo" || t.name == "TestYear")
+}
+
+// single are packages whose tests compute in one goroutine. The race detector would find nothing, and take ten times as
+// long.
+var single = []string{"controllers", "exchange/account", "exchange/core", "exchange/matching", "exchange/order", "exchange/rebuild", "internal/recovery/journal/frame", "internal/checks/layout", "internal/testkit/sim", "internal/testkit/sim/simulate"}
+
+// exhaustive matches the tests that inject every fault at every point. The race detector sees the same code in other tests.
+var exhaustive = regexp.MustCompile("EveryFlip|AtEvery|PowerFailure|EveryRequest|AtAnyMessage")
+
+func (t test) mayRace() bool {
+	return !t.needsTool() && !slices.Contains(single, t.pkg) && !exhaustive.MatchString(t.name) && t.name != "TestEachTestBelongsToATarget"
+}
+
+// concurrent are the packages whose main job is to share memory between goroutines. Packages that mostly translate
+// requests, or start whole programs, meet the race detector in `make test-rest`.
+var concurrent = []string{
+	"exchange", "exchange/connect", "exchange/gateway", "exchange/outbox", "exchange/outbox/seal", "exchange/outbox/wakeup", "exchange/pair",
+	"exchange/router", "exchange/subscriber",
+	"gateways/fapi/socket", "gateways/fix/session", "gateways/internal/final", "gateways/tape",
+	"internal/calls/connlimit", "internal/calls/feed", "internal/recovery/history", "internal/recovery/journal", "internal/writer/sidecar", "internal/recovery/succession",
+	"storagenode/client", "storagenode/disk", "storagenode/replica", "storagenode/statemachine", "storagenode/store", "storagenode/transport", "storagenode/wal",
+}
+
+func (t test) racesInCI() bool { return t.mayRace() && !t.sweeps && slices.Contains(concurrent, t.pkg) }

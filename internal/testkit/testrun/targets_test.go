@@ -1,0 +1,86 @@
+package main
+
+import (
+	"go/build"
+	"io/fs"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// picked returns the tests that the steps run, and whether each runs without -short.
+func picked(t *testing.T, steps []step) map[[2]string]bool {
+	whole := map[[2]string]bool{}
+	for _, s := range steps {
+		if s.needs != nil {
+			continue
+		}
+		jobs, err := s.jobs(t.Context())
+		if err != nil || len(jobs) == 0 {
+			t.Fatalf("step %q in ./%s: %d jobs, %v", s.what, s.dir, len(jobs), err)
+		}
+		for _, j := range jobs {
+			for _, test := range j.tests {
+				key := [2]string{test.pkg, test.name}
+				whole[key] = whole[key] || !slices.Contains(s.flags, "-short")
+			}
+		}
+	}
+	return whole
+}
+
+// Every test function in the repository runs in `make test` or `make test-all`, whatever its module or build tags, and
+// every sweep runs in full. `make e2e` runs all of e2e.
+func TestEachTestBelongsToATarget(t *testing.T) {
+	t.Chdir("../../..")
+	quick, rest, tests := picked(t, quickSteps()), picked(t, allSteps(1)), 0
+	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && slices.Contains([]string{".git", "bin", "e2e", "node_modules", "testdata"}, d.Name()):
+			return fs.SkipDir
+		case path == "gateways/fapi/gobinance": // make ccxt runs all its tests against a playground
+			return fs.SkipDir
+		case !strings.HasSuffix(path, "_test.go") || forAnotherProcessor(path):
+			return nil
+		}
+		return eachFunction(path, func(name string, text []byte) {
+			key := [2]string{filepath.Dir(path), name}
+			_, inQuick := quick[key]
+			whole, inRest := rest[key]
+			switch {
+			case shortens.Match(text) && !whole:
+				t.Errorf("%s: %s does less under -short, and no target runs it in full: decide that in the test function itself", path, name)
+			case isTest(name) && !inQuick && !inRest:
+				t.Errorf("%s: no target runs %s", path, name)
+			case isTest(name):
+				tests++
+			}
+		})
+	})
+	if err != nil || tests < len(quick) {
+		t.Errorf("%d tests were found, and make test has %d: %v", tests, len(quick), err)
+	}
+}
+
+// A package that moves must not drop out of the race run unnoticed.
+func TestConcurrentPackagesHaveTests(t *testing.T) {
+	for _, pkg := range concurrent {
+		if files, err := filepath.Glob(filepath.Join("../../..", pkg, "*_test.go")); len(files) == 0 {
+			t.Errorf("%s has no tests (%v): correct the list in targets.go", pkg, err)
+		}
+	}
+}
+
+func forAnotherProcessor(path string) bool {
+	builds := func(arch string) bool {
+		c := build.Default
+		c.GOARCH = arch
+		ok, _ := c.MatchFile(filepath.Split(path))
+		return ok
+	}
+	return !builds(runtime.GOARCH) && (builds("amd64") || builds("arm64"))
+}

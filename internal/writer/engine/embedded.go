@@ -1,0 +1,112 @@
+package engine
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/node"
+)
+
+// embeddedName is the name of an embedded node, of its shard and of its directory. Its cluster's name begins with it.
+const embeddedName = "embedded"
+
+// Embedded is a cluster of one storage node in this process. It listens on loopback and owns all instruments.
+type Embedded struct {
+	MapPath string
+	// Running ends when the node has stopped, with the reason as its cause.
+	Running context.Context
+
+	stop  context.CancelFunc
+	lock  *os.File
+	ports ports.Set
+}
+
+const mapFile = "shards.yaml"
+
+// HasEmbedded reports whether the cluster in dir is an embedded node. If dir has none, the error wraps fs.ErrNotExist.
+func HasEmbedded(dir string) (bool, error) {
+	m, err := client.LoadMap(filepath.Join(dir, mapFile))
+	return err == nil && isEmbedded(m), err
+}
+
+func isEmbedded(m *client.Map) bool {
+	return len(m.Shards) == 1 && m.Shards[0].Members[0].ID == embeddedName
+}
+
+// StartEmbedded starts the node in dir, and writes its shard map there. It does not wait for the node.
+func StartEmbedded(dir string) (*Embedded, error) {
+	lock, err := files.LockSigned(filepath.Join(dir, embeddedName+".lock"), outbox.ErrLocked)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", dir, err)
+	}
+	e := &Embedded{MapPath: filepath.Join(dir, mapFile), lock: lock}
+	m, err := e.writeMap()
+	if err != nil {
+		return nil, errors.Join(err, e.release())
+	}
+	c := node.Default()
+	c.Cluster, c.Shard, c.ID, c.DataDir = m.Cluster, embeddedName, embeddedName, filepath.Join(dir, embeddedName)
+	c.Listen, c.Instruments = m.Shards[0].Members[0].Address, []string{record.AccountStream}
+	c.Peers = []string{c.ID + "=" + c.Listen}
+	c.HeartbeatTimeout, c.StopGrace, c.Log.Level = 50*time.Millisecond, 0, "error" // it waits for no other member
+	ctx, stop := context.WithCancel(context.Background())
+	running, stopped := context.WithCancelCause(context.Background())
+	e.Running, e.stop = running, stop
+	go func() { stopped(node.Run(ctx, c)) }()
+	return e, nil
+}
+
+// writeMap keeps the cluster's name and, if it is free, the address of the last run.
+func (e *Embedded) writeMap() (*client.Map, error) {
+	m, err := client.LoadMap(e.MapPath)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		m = &client.Map{Cluster: embeddedName + "-" + strings.ToLower(rand.Text()[:8]), Shards: []client.Shard{{
+			Name: embeddedName, Instruments: []string{record.AccountStream}, Patterns: []string{"*"}, Members: []client.Member{{ID: embeddedName}},
+		}}}
+	case err != nil:
+		return nil, err
+	case !isEmbedded(m):
+		return nil, fmt.Errorf("%s is not the map of an embedded node: name it as the shard map, or use another directory", e.MapPath)
+	case e.ports.Claim(m.Shards[0].Members[0].Address):
+		return m, nil
+	}
+	free, err := e.ports.Free(1)
+	if err != nil {
+		return nil, err
+	}
+	m.Shards[0].Members[0].Address = free[0]
+	text, err := m.YAML()
+	if err != nil {
+		return nil, err
+	}
+	return m, atomicfile.Write(e.MapPath, text)
+}
+
+// Close stops the node. It returns the node's error if that has failed.
+func (e *Embedded) Close() error {
+	e.stop()
+	<-e.Running.Done()
+	if err := context.Cause(e.Running); !errors.Is(err, context.Canceled) {
+		return errors.Join(fmt.Errorf("embedded node: %w", err), e.release())
+	}
+	return e.release()
+}
+
+func (e *Embedded) release() error {
+	e.ports.Release()
+	return e.lock.Close()
+}

@@ -1,0 +1,255 @@
+package sidecar
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/health"
+
+	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/exchange"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
+	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
+	pb "github.com/countinghouse/countinghouse/sidecarpb"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
+)
+
+type flags struct {
+	countinghouse.WriterOptions
+	minorUnit   string
+	instruments []string
+	listen      map[string]*string // by flag
+	log         program.Log
+	site        host.Flags
+	exporter    string
+}
+
+// Command returns the command "sidecar".
+func Command(format *output.Format) *cobra.Command {
+	var f flags
+	cmd := &cobra.Command{
+		Use:   "sidecar [--dir DIR] [--shards FILE]",
+		Short: "Store the transactions of your own matching engine, and serve them as a feed",
+		Long: "Store the transactions of your own matching engine, and serve them as a feed.\n\n" +
+			"The engine calls the gRPC service of sidecar.proto, and consumers that of feed.proto, both at --listen.\n" +
+			"Without --shards, one storage node runs in this process, and DIR/shards.yaml names it. Without --dir, the\n" +
+			"sidecar serves only the feed, for example of an engine that writes with the Go package.",
+		Example: "  countinghouse sidecar --dir data --instrument ABC=0.01\n  countinghouse sidecar --shards shards.yaml --http-listen 127.0.0.1:7071",
+		Args:    program.FlagsOnly,
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if f.Log, err = f.log.Logger(cmd.ErrOrStderr()); err != nil {
+				return err
+			}
+			if err := f.complete(); err != nil {
+				return fmt.Errorf("%w: %w", program.ErrUsage, err)
+			}
+			return f.run(cmd.Context(), output.New(*format, cmd.OutOrStdout(), cmd.ErrOrStderr()))
+		},
+	}
+	fs, sizes := cmd.Flags(), program.Sizes{FlagSet: cmd.Flags()}
+	fs.StringVar(&f.Dir, "dir", "", "local `directory` for the records that are not durable yet")
+	fs.StringVar(&f.Shards, "shards", "", "shard map `file` (YAML), which may change at any time")
+	fs.StringVar(&f.TLSDir, "tls-dir", "", "`directory` with tls.crt, tls.key and ca.crt of the role exchange; all callers then need a certificate")
+	fs.StringSliceVar(&f.instruments, "instrument", nil, "an instrument to list, as `NAME=TICK` or NAME=TICK:BASE:QUOTE:LOT; may be repeated")
+	fs.StringVar(&f.Currency, "currency", "", "currency of the amounts that name no asset (default: the cluster's, or USD)")
+	fs.StringVar(&f.minorUnit, "minor-unit", "", "its smallest `amount` (default: the cluster's, or 0.01)")
+	fs.BoolVar(&f.Displace, "displace", false, "take over from another engine's writer that is alive, and lose what it has not made durable")
+	sizes.BytesVar(&f.BacklogBytes, "backlog-bytes", 1<<30, "bound of the records in --dir")
+	sizes.BytesVar(&f.JournalBytes, "journal-bytes", exchange.DefaultJournalBytes, "bound of the journal, which grows while a shard is down")
+	fs.DurationVar(&f.JournalKeep, "journal-keep", exchange.DefaultJournalKeep, "how long the journal keeps records that all shards have")
+	fs.StringVar(&f.exporter, "exporter", "", "host:port of the --checkpoint-listen of this cluster's exporter: nothing begins on empty shards unless its lake is empty; it also serves trimmed records for a replica (default: none)")
+	f.site.Bind(fs)
+	f.listen = map[string]*string{
+		"listen":         fs.String("listen", "127.0.0.1:7070", "host:port for gRPC; port 0 takes a free one; without --tls-dir only loopback addresses"),
+		"http-listen":    fs.String("http-listen", "", "the same for the feed as server-sent events, at /v1/feed (default: none)"),
+		"metrics-listen": fs.String("metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)"),
+	}
+	f.log.Bind(fs)
+	return cmd
+}
+
+func (f *flags) complete() (err error) {
+	switch {
+	case f.Dir == "" && (f.Shards == "" || len(f.instruments) > 0 || f.Currency+f.minorUnit != "" || f.Displace):
+		return errors.New("--dir: name a directory to store records, or give only --shards to serve their feed")
+	case *f.listen["listen"] == "":
+		return errors.New("--listen: give host:port")
+	case f.changesRoles() && (f.Dir == "" || f.Shards == ""):
+		return errors.New("--other-site and --exporter need --dir and --shards")
+	}
+	if err := f.site.Check(); err != nil {
+		return fmt.Errorf("--other-site: %w", err)
+	}
+	for _, flag := range []string{"listen", "http-listen"} {
+		if address := *f.listen[flag]; address != "" && f.TLSDir == "" && !isLoopback(address) {
+			return fmt.Errorf("--%s %s can be reached from other machines: give --tls-dir, or listen on 127.0.0.1", flag, address)
+		}
+	}
+	if f.minorUnit != "" {
+		if f.MinorUnit, err = countinghouse.ParseDecimal(f.minorUnit); err != nil || f.MinorUnit.Units == 0 {
+			return fmt.Errorf("--minor-unit %s: write it like 0.01", f.minorUnit)
+		}
+	}
+	for _, given := range f.instruments {
+		name, text, _ := strings.Cut(given, "=")
+		var parts [4]string
+		copy(parts[:], strings.SplitN(text, ":", len(parts)))
+		pair, err := pairOf(&pb.Listing{Instrument: name, Tick: parts[0], Base: parts[1], Quote: parts[2], Lot: parts[3]})
+		if err != nil {
+			return fmt.Errorf("--instrument %s: give the name and the tick, like ABC=0.01, and perhaps base, quote and lot, like ETH/BTC=0.00001:ETH:BTC:0.0001", given)
+		}
+		f.Pairs = append(f.Pairs, pair)
+	}
+	return nil
+}
+
+// run listens first, so that a sidecar that cannot serve fences nobody.
+func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
+	listeners := make(map[string]net.Listener)
+	for flag, address := range f.listen {
+		if *address == "" {
+			continue
+		}
+		if listeners[flag], err = program.Listen(flag, *address); err != nil {
+			return err
+		}
+		defer listeners[flag].Close()
+	}
+	s, registry := &server{log: f.Log, healthy: health.NewServer()}, program.Registry()
+	announce := func() error { return f.printReady(p, s, listeners) }
+	if f.Dir != "" {
+		s.engine = &seat{flags: f, server: s, registry: registry, announce: announce}
+	}
+	run := func(ctx context.Context) error {
+		<-ctx.Done()
+		return nil
+	}
+	if f.Dir != "" && !f.changesRoles() {
+		if err := s.engine.open(ctx); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, s.engine.close()) }()
+		f.Shards, run = s.engine.writer().Shards(), s.engine.await
+	}
+	disconnect, err := f.connect(ctx, s)
+	if err != nil {
+		return fmt.Errorf("%w: %w", program.ErrUsage, err)
+	}
+	defer disconnect()
+	registry.MustRegister(s.site)
+	if l := listeners["metrics-listen"]; l != nil {
+		defer program.Probes{Metrics: program.Handler(registry), Ready: http.HandlerFunc(s.serveReady)}.Serve(l, f.Log).Close()
+	}
+	if f.changesRoles() {
+		run = s.site.Run
+	} else if err := announce(); err != nil {
+		return err
+	}
+	return s.serve(ctx, listeners["listen"], listeners["http-listen"], run)
+}
+
+// changesRoles reports whether the sidecar serves before it has a writer.
+func (f *flags) changesRoles() bool { return f.site.Other != "" || f.exporter != "" }
+
+func (f *flags) openWriter(ctx context.Context) (*countinghouse.Writer, error) {
+	f.Log.Info("asking the shards, and delivering what the last run has left", "dir", f.Dir)
+	w, err := countinghouse.OpenWriter(ctx, f.WriterOptions)
+	switch {
+	case errors.Is(err, countinghouse.ErrInvalid), errors.Is(err, countinghouse.ErrConflict):
+		err = program.Exit(program.ExitUsage, renamedError{err})
+	case errors.Is(err, exchange.ErrShards):
+		err = program.Exit(program.ExitUnavailable, err)
+	case err != nil:
+		err = renamedError{err}
+	}
+	return w, err
+}
+
+// connect gives the server its certificates and the feed's connection to the shards, and keeps both up to date.
+func (f *flags) connect(ctx context.Context, s *server) (disconnect func(), err error) {
+	file := &mapfile.File{Path: f.Shards, Log: f.Log}
+	m, err := file.Read()
+	if err != nil {
+		return nil, fmt.Errorf("--shards: %w", err)
+	}
+	if file.Cluster = m.Cluster; f.TLSDir != "" {
+		if s.tls, err = identity.Open(f.TLSDir, identity.Options{Logger: f.Log}); err != nil {
+			return nil, fmt.Errorf("--tls-dir: %w", err)
+		}
+	}
+	if s.storage, err = client.New(m, client.Options{TLS: s.tls}); err != nil {
+		return nil, err
+	}
+	if err := f.connectSite(s, m); err != nil {
+		return nil, errors.Join(err, s.storage.Close())
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var following sync.WaitGroup
+	following.Go(func() { file.Follow(ctx, s.storage) })
+	if s.tls != nil {
+		following.Go(func() { s.tls.Run(ctx) })
+	}
+	return func() {
+		cancel()
+		following.Wait()
+		s.site.Close()
+		s.storage.Close()
+	}, nil
+}
+
+func (f *flags) connectSite(s *server, m *client.Map) (err error) {
+	config := exchange.Config{
+		Shards: m, OutboxDir: filepath.Join(f.Dir, foreign.OutboxName), JournalKeep: f.JournalKeep, JournalBytes: f.JournalBytes,
+		Client: client.Options{TLS: s.tls}, Log: f.Log,
+	}.ForEngine()
+	if s.site, err = host.New(host.Options{Flags: f.site, Exporter: f.exporter, Client: config.Client, Log: f.Log, Program: s.engine}); err != nil {
+		return err
+	}
+	if s.engine != nil {
+		s.engine.files = config
+	}
+	if err := s.site.Connect(config, f.Shards); err != nil {
+		return errors.Join(err, s.site.Close())
+	}
+	return nil
+}
+
+// ready is what the command prints once it answers.
+type ready struct {
+	GRPC     string  `json:"grpc"`
+	HTTP     string  `json:"http,omitempty"`
+	Shards   string  `json:"shards"`
+	Sequence *uint64 `json:"sequence,omitempty,string"`
+	Replica  bool    `json:"replica,omitempty"`
+}
+
+func (f *flags) printReady(p *output.Printer, s *server, listeners map[string]net.Listener) error {
+	r := ready{GRPC: listeners["listen"].Addr().String(), Shards: f.Shards}
+	text := fmt.Sprintf("sidecar of %s listens on %s", r.Shards, r.GRPC)
+	if l := listeners["http-listen"]; l != nil {
+		r.HTTP = l.Addr().String()
+		text += ", and for HTTP on " + r.HTTP
+	}
+	if w := s.engine.writer(); w != nil {
+		r.Sequence = new(w.Sequence())
+		text += fmt.Sprintf("; the engine continues after sequence %d", *r.Sequence)
+	} else if r.Replica = s.engine != nil; r.Replica {
+		text += "; this site is a replica"
+	}
+	if p.Format == output.JSON {
+		return p.JSON(r)
+	}
+	p.Line("%s", text)
+	return nil
+}

@@ -1,0 +1,183 @@
+package sidecar
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+
+	"golang.org/x/net/netutil"
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/status"
+
+	"github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
+	"github.com/countinghouse/countinghouse/internal/calls/feed"
+	"github.com/countinghouse/countinghouse/internal/calls/httpapi"
+	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	pb "github.com/countinghouse/countinghouse/sidecarpb"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+)
+
+const (
+	connectionsMax = 1024 // of each listener
+	callsMax       = 256  // of a connection
+	// verifyEvery is how often the certificate of an HTTP stream is checked again. Package identity does that for gRPC.
+	verifyEvery = 2 * time.Second
+	// stopGrace is how long running calls may take at a stop.
+	stopGrace = 5 * time.Second
+)
+
+var everybody = []identity.Role{identity.Exchange, identity.Operator, identity.Reader, identity.Exporter, identity.Trader}
+
+// access says which roles may call which method. The engine has the role exchange.
+var access = identity.Access{
+	pb.Sidecar_Publish_FullMethodName:   {identity.Exchange},
+	pb.Sidecar_List_FullMethodName:      {identity.Exchange},
+	pb.Sidecar_GetStatus_FullMethodName: {identity.Exchange, identity.Operator, identity.Reader},
+	feedpb.Feed_Follow_FullMethodName:   everybody,
+
+	exchangepb.Sites_Status_FullMethodName:  {identity.Exchange, identity.Operator, identity.Reader},
+	exchangepb.Sites_Read_FullMethodName:    {identity.Exchange, identity.Operator, identity.Reader},
+	exchangepb.Sites_Switch_FullMethodName:  {identity.Operator},
+	exchangepb.Sites_Promote_FullMethodName: {identity.Operator},
+
+	healthpb.Health_Check_FullMethodName: everybody,
+	healthpb.Health_List_FullMethodName:  everybody,
+	healthpb.Health_Watch_FullMethodName: everybody,
+}
+
+// server is a running sidecar.
+type server struct {
+	engine  *seat // nil if it serves only the feed
+	site    *host.Site
+	healthy *health.Server
+	storage *client.Client
+	tls     *identity.Source // nil for none
+	log     *slog.Logger
+}
+
+// serve answers until ctx is done or run returns. httpOn may be nil.
+func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run func(context.Context) error) error {
+	events := feed.NewServer(feed.Source{Storage: s.storage}, s.viewer)
+	limit := connlimit.New(connectionsMax, "sidecar")
+	calls := grpc.NewServer(append(s.grpcOptions(), limit.ServerOption())...)
+	feedpb.RegisterFeedServer(calls, events)
+	exchangepb.RegisterSitesServer(calls, s.site)
+	healthpb.RegisterHealthServer(calls, s.healthy) // the whole server, under the empty name, is serving already
+	s.healthy.SetServingStatus(feedpb.Feed_ServiceDesc.ServiceName, healthpb.HealthCheckResponse_SERVING)
+	if s.engine != nil {
+		calls.RegisterService(withOwnLimit(pb.Sidecar_ServiceDesc), s.engine)
+	}
+	g, serving := errgroup.WithContext(ctx)
+	g.Go(func() error { return calls.Serve(limit.Listen(grpcOn)) })
+	web := &http.Server{Handler: s.handler(events), ReadHeaderTimeout: stopGrace, IdleTimeout: time.Minute, ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug)}
+	if httpOn != nil {
+		if httpOn = netutil.LimitListener(httpOn, connectionsMax); s.tls != nil {
+			config := s.tls.ServerConfig()
+			config.NextProtos = []string{"http/1.1"}
+			httpOn = tls.NewListener(httpOn, config)
+		}
+		g.Go(func() error { return web.Serve(httpOn) })
+	}
+	failure := run(serving)
+	s.healthy.Shutdown()
+	s.site.Stop()
+	events.Stop()
+	defer time.AfterFunc(stopGrace, calls.Stop).Stop()
+	calls.GracefulStop()
+	web.Close()
+	switch err := g.Wait(); {
+	case failure != nil:
+		return failure
+	case ctx.Err() == nil:
+		return err
+	}
+	return nil
+}
+
+// serveReady fails once the writer has stopped.
+func (s *server) serveReady(w http.ResponseWriter, _ *http.Request) {
+	if writer := s.engine.writer(); writer != nil && writer.Err() != nil {
+		http.Error(w, writer.Err().Error(), http.StatusServiceUnavailable)
+	}
+}
+
+func (s *server) grpcOptions() []grpc.ServerOption {
+	options := []grpc.ServerOption{
+		grpc.MaxRecvMsgSize(requestBytesMax), grpc.MaxConcurrentStreams(callsMax),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
+	}
+	if s.tls == nil {
+		return options
+	}
+	gate := identity.Gate{Access: access, Refused: func(method string, role identity.Role) { s.log.Debug("refused", "method", method, "role", role) }}
+	return append(options, grpc.Creds(s.tls.Server()), grpc.ChainUnaryInterceptor(gate.Unary), grpc.ChainStreamInterceptor(gate.Stream))
+}
+
+// callerKey is the context key of an HTTP caller's identity.
+type callerKey struct{}
+
+func (s *server) viewer(ctx context.Context) (feed.Viewer, error) {
+	if s.tls == nil {
+		return feed.Viewer{All: true}, nil
+	}
+	id, known := ctx.Value(callerKey{}).(identity.Identity)
+	if !known {
+		id, _ = identity.FromContext(ctx) // ViewerOf refuses the zero value
+	}
+	return feed.ViewerOf(id)
+}
+
+func (s *server) handler(events http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc(feed.Pattern, func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case s.tls != nil:
+			s.serveVerified(events, w, r)
+		case isLoopback(r.Host):
+			events.ServeHTTP(w, r)
+		default: // a web page could read the feed through a name that it points at this machine
+			httpapi.Refuse(w, status.Errorf(codes.PermissionDenied, "host %q: without certificates the sidecar answers to localhost only", r.Host))
+		}
+	})
+	return mux
+}
+
+// serveVerified serves a request for as long as its certificate is valid.
+func (s *server) serveVerified(events http.Handler, w http.ResponseWriter, r *http.Request) {
+	verify, state := s.tls.ServerConfig().VerifyConnection, *r.TLS
+	id, err := identity.Of(state.PeerCertificates[0])
+	if err = cmp.Or(err, verify(state)); err != nil {
+		httpapi.Refuse(w, status.Error(codes.Unauthenticated, err.Error()))
+		return
+	}
+	ctx, cancel := context.WithCancel(context.WithValue(r.Context(), callerKey{}, id))
+	defer cancel()
+	go func() {
+		for sleep.For(ctx, verifyEvery) {
+			if verify(state) != nil {
+				cancel()
+			}
+		}
+	}()
+	events.ServeHTTP(w, r.WithContext(ctx))
+}
+
+// isLoopback takes a host, with or without a port.
+func isLoopback(address string) bool {
+	host := (&url.URL{Host: address}).Hostname()
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
