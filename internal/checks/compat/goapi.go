@@ -136,7 +136,7 @@ func (l *loader) check(p goPackage) error {
 		files = append(files, f)
 	}
 	config := types.Config{Importer: l, IgnoreFuncBodies: true, FakeImportC: true}
-	checked, err := config.Check(p.ImportPath, l.files, files, nil)
+	checked, err := config.Check(regrouped(os.DirFS("."), p.ImportPath), l.files, files, nil)
 	if err != nil {
 		return fmt.Errorf("type-checking %s: %w", p.ImportPath, err)
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"go/types"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -33,6 +34,24 @@ func movedBreaks(released, current *apidiff.Module) (breaks []string) {
 	}
 	return breaks
 }
+
+// regrouped returns the import path that a release's package has in today's tree. Up to v0.4, the packages under internal were
+// in no groups. Users reach some of their types through released names, and these must be compared with today's.
+func regrouped(today fs.FS, importPath string) string {
+	rest, internal := strings.CutPrefix(importPath, internalPrefix)
+	if !internal {
+		return importPath
+	}
+	if here, _ := fs.Glob(today, "internal/"+rest+"/*.go"); len(here) > 0 {
+		return importPath
+	}
+	if found, _ := fs.Glob(today, "internal/*/"+rest); len(found) == 1 {
+		return internalPrefix + strings.TrimPrefix(found[0], "internal/")
+	}
+	return importPath
+}
+
+const internalPrefix = "github.com/countinghouse/countinghouse/internal/"
 
 // members returns the types of the exported fields and methods, without the names of packages and parameters.
 func members(t types.Type) map[string]string {
