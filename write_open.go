@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/exchange"
-	"github.com/countinghouse/countinghouse/exchange/launch"
+	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
@@ -136,6 +136,18 @@ func (o *WriterOptions) check() error {
 	return nil
 }
 
+// certificates returns nil without TLSDir.
+func (o *WriterOptions) certificates(cluster string, log *slog.Logger) (*identity.Source, error) {
+	if o.TLSDir == "" {
+		return nil, nil
+	}
+	s, err := identity.Open(o.TLSDir, identity.Options{Accept: identity.Expect(identity.Identity{Cluster: cluster, Role: identity.Exchange}), Logger: log})
+	if err != nil {
+		return nil, fmt.Errorf("%w: TLSDir: %w", ErrInvalid, err)
+	}
+	return s, nil
+}
+
 func (o *WriterOptions) exchangeConfig(shards string) (exchange.Config, error) {
 	file := &mapfile.File{Path: shards, Log: cmp.Or(o.Log, slog.New(slog.DiscardHandler))}
 	m, err := file.Read()
@@ -145,7 +157,7 @@ func (o *WriterOptions) exchangeConfig(shards string) (exchange.Config, error) {
 	if file.Cluster = m.Cluster; m.ShardOf(record.AccountStream) == nil {
 		return exchange.Config{}, fmt.Errorf("%w: %s: no shard owns %s: add it to one shard's instruments", ErrInvalid, shards, record.AccountStream)
 	}
-	tls, err := launch.Certificates(o.TLSDir, m.Cluster, file.Log)
+	tls, err := o.certificates(m.Cluster, file.Log)
 	return exchange.Config{
 		Shards: m, OutboxDir: filepath.Join(o.Dir, engine.OutboxName), QuotaBytes: o.BacklogBytes, JournalKeep: o.JournalKeep, JournalBytes: o.JournalBytes,
 		Client: client.Options{TLS: tls, Dial: []grpc.DialOption{connlimit.Reserved()}}, Log: o.Log,

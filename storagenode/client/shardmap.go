@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/countinghouse/countinghouse/internal/cli/yamlfile"
 	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/record"
@@ -113,7 +111,7 @@ func (m *Map) YAML() ([]byte, error) {
 			s.Instruments[k] = m.NameOf(stream)
 		}
 	}
-	return yaml.Marshal(named)
+	return yamlfile.Encode(named)
 }
 
 // Check returns the first error in the map. Names must be non-empty and unique, each instrument must be in only one

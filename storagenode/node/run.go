@@ -1,38 +1,27 @@
 package node
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net"
-	"net/http"
 	"os"
 
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/shards/member"
 	"github.com/countinghouse/countinghouse/storagenode"
-	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/version"
 )
 
-// node holds everything that Run has started.
+// node turns a command line into the starts of a member.
 type node struct {
-	cfg      Config
-	log      *slog.Logger
-	listener net.Listener
-	replica  *replica.Replica
-	server   *storagenode.Server
-	metrics  *http.Server
-	probes   net.Listener     // of metrics
-	tls      *identity.Source // nil: no TLS
-	unfollow context.CancelFunc
-	fatal    chan error    // receives at most one error
-	reopen   chan struct{} // closed on replica.ErrReopen
-	served   chan error    // receives the result of the server's Serve
+	cfg Config
+	log *slog.Logger
 }
 
 // Run runs a node until ctx is done or the node cannot continue. Errors name the remedy.
@@ -53,152 +42,72 @@ func Run(ctx context.Context, c Config) error {
 	if err := c.Validate(); err != nil {
 		return fmt.Errorf("%w: %w", program.ErrUsage, err)
 	}
-	for {
-		n := &node{cfg: c, log: log.With("member", c.ID), fatal: make(chan error, 1), served: make(chan error, 1), reopen: make(chan struct{})}
-		if again, err := n.run(ctx); err != nil || !again {
-			return err
-		}
-		c.ready = io.Discard
-		if host, port, _ := net.SplitHostPort(c.Listen); port == "0" {
-			_, port, _ = net.SplitHostPort(n.listener.Addr().String())
-			c.Listen = net.JoinHostPort(host, port)
-		}
-	}
+	n := &node{cfg: c, log: log.With("member", c.ID)}
+	return member.Run(ctx, member.Config{ID: c.ID, Log: n.log, StopGrace: c.StopGrace, Prepare: n.prepare})
 }
 
-// run reports whether a repair needs another start.
-func (n *node) run(ctx context.Context) (again bool, err error) {
-	if err := n.unlessFatal(n.start); err != nil {
-		return false, err
-	}
-	select {
-	case <-ctx.Done():
-		return false, n.unlessFatal(n.stop)
-	case <-n.reopen:
-		return ctx.Err() == nil, n.unlessFatal(n.stop)
-	case err := <-n.fatal:
-		return false, n.ended(err)
-	case err := <-n.served:
-		return false, errors.Join(err, n.unlessFatal(n.stop))
-	}
-}
-
-// unlessFatal runs do and returns its error. If the node fails meanwhile, it returns at
-// once, because do may wait for a hung disk.
-func (n *node) unlessFatal(do func() error) error {
-	done := make(chan error, 1)
-	go func() { done <- do() }()
-	select {
-	case err := <-done:
-		return err
-	case err := <-n.fatal:
-		return n.ended(err)
-	}
-}
-
-func (n *node) ended(err error) error {
-	return fmt.Errorf("member %s cannot continue: %w", n.cfg.ID, err)
-}
-
-// start opens the port before the data directory. The replica needs the address, and a
-// second node on the same port must leave no trace.
-func (n *node) start() error {
+// prepare opens the port and the certificates. A later start takes the same port.
+func (n *node) prepare() (s member.Start, err error) {
 	l, err := program.Listen("listen", n.cfg.Listen)
 	if err != nil {
-		return err
+		return s, err
 	}
-	n.listener = l
-	if n.tls, err = n.cfg.certificates(n.log); err != nil {
-		l.Close()
-		return err
+	if host, port, _ := net.SplitHostPort(n.cfg.Listen); port == "0" {
+		_, port, _ = net.SplitHostPort(l.Addr().String())
+		n.cfg.Listen = net.JoinHostPort(host, port)
 	}
-	address := n.cfg.Advertise
-	if address == "" {
-		address = l.Addr().String()
+	address := cmp.Or(n.cfg.Advertise, l.Addr().String())
+	tls, err := n.cfg.certificates(n.log)
+	if err == nil {
+		s.Replica, err = n.cfg.replicaConfig(address)
 	}
-	rc, err := n.cfg.replicaConfig(address)
 	if err != nil {
 		l.Close()
-		return err
+		return s, err
 	}
-	rc.Logger, rc.OnFatal = n.log, n.onFatal
-	if n.tls != nil {
-		rc.Transport.DialOptions = append(rc.Transport.DialOptions, grpc.WithTransportCredentials(n.tls.Client(n.cfg.identity())))
+	if tls != nil {
+		s.Replica.Transport.DialOptions = append(s.Replica.Transport.DialOptions, grpc.WithTransportCredentials(tls.Client(n.cfg.identity())))
 	}
-	if n.replica, err = replica.OpenOrRepair(rc); err != nil {
-		l.Close()
-		return err
+	s.Listener, s.Server = l, n.cfg.serverOptions()
+	s.Server.Version, s.Server.TLS = version.String(), tls
+	s.Beside = func(server *storagenode.Server) (func(), error) { return n.beside(server, tls, address) }
+	return s, nil
+}
+
+// beside serves the metrics, and reloads the certificates when they change. After the first start it prints the ready line.
+func (n *node) beside(server *storagenode.Server, tls *identity.Source, address string) (stop func(), err error) {
+	stopMetrics, err := n.serveMetrics(server, tls)
+	if err != nil {
+		return nil, err
 	}
-	options := n.cfg.serverOptions()
-	options.Version, options.TLS = version.String(), n.tls
-	n.server = storagenode.New(n.replica, options)
-	if err := n.serveMetrics(); err != nil {
-		l.Close()
-		return errors.Join(err, n.replica.Close())
+	ctx, unfollow := context.WithCancel(context.Background())
+	if tls != nil {
+		go tls.Run(ctx)
 	}
-	n.followCertificates()
-	go func() { n.served <- n.server.Serve(l) }()
 	fmt.Fprintf(n.cfg.ready, "storagenode %s of shard %s in cluster %s listens on %s\n", n.cfg.ID, n.cfg.Shard, n.cfg.Cluster, address)
-	return nil
+	n.cfg.ready = io.Discard
+	return func() {
+		unfollow()
+		stopMetrics()
+	}, nil
 }
 
-// followCertificates reloads the certificates when they change, until stop.
-func (n *node) followCertificates() {
-	var ctx context.Context
-	ctx, n.unfollow = context.WithCancel(context.Background())
-	if n.tls != nil {
-		go n.tls.Run(ctx)
-	}
-}
-
-func (n *node) onFatal(err error) {
-	if errors.Is(err, replica.ErrReopen) {
-		close(n.reopen)
-		return
-	}
-	select {
-	case n.fatal <- err:
-	default:
-	}
-}
-
-func (n *node) serveMetrics() error {
+func (n *node) serveMetrics(server *storagenode.Server, tls *identity.Source) (stop func(), err error) {
 	if n.cfg.MetricsListen == "" {
-		return nil
+		return func() {}, nil
 	}
 	l, err := program.Listen("metrics-listen", n.cfg.MetricsListen)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	n.probes = l
 	registry := program.Registry()
-	registry.MustRegister(n.server)
-	if n.tls != nil {
-		registry.MustRegister(n.tls)
+	registry.MustRegister(server)
+	if tls != nil {
+		registry.MustRegister(tls)
 	}
-	n.metrics = program.Probes{Metrics: program.Handler(registry), Alive: n.server.Health(""), Ready: n.server.Health(storagenode.ReadyService)}.Serve(l, n.log)
-	return nil
-}
-
-// stop transfers leadership, so that the shard does not have to wait for an election, and closes everything.
-func (n *node) stop() error {
-	if n.replica.IsLeader() && n.cfg.StopGrace > 0 {
-		ctx, cancel := context.WithTimeout(context.Background(), n.cfg.StopGrace)
-		if id, err := n.replica.TransferLeadership(ctx, ""); err != nil {
-			n.log.Info("leadership was not handed over", "reason", err)
-		} else {
-			n.log.Info("leadership handed over", "to", id)
-		}
-		cancel()
-	}
-	n.server.Stop()
-	n.listener.Close() // Serve may not have taken it yet
-	n.unfollow()
-	if n.metrics != nil {
-		n.metrics.Close()
-		n.probes.Close()
-	}
-	err := n.replica.Close()
-	n.log.Info("stopped")
-	return err
+	metrics := program.Probes{Metrics: program.Handler(registry), Alive: server.Health(""), Ready: server.Health(storagenode.ReadyService)}.Serve(l, n.log)
+	return func() {
+		metrics.Close()
+		l.Close()
+	}, nil
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,11 +15,15 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/internal/shards/member"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/node"
+	"github.com/countinghouse/countinghouse/storagenode/datadir"
+	"github.com/countinghouse/countinghouse/storagenode/replica"
+	"github.com/countinghouse/countinghouse/version"
 )
 
 // embeddedName is the name of an embedded node, of its shard and of its directory. Its cluster's name begins with it.
@@ -57,16 +63,26 @@ func StartEmbedded(dir string) (*Embedded, error) {
 	if err != nil {
 		return nil, errors.Join(err, e.release())
 	}
-	c := node.Default()
-	c.Cluster, c.Shard, c.ID, c.DataDir = m.Cluster, embeddedName, embeddedName, filepath.Join(dir, embeddedName)
-	c.Listen, c.Instruments = m.Shards[0].Members[0].Address, []string{record.AccountStream}
-	c.Peers = []string{c.ID + "=" + c.Listen}
-	c.HeartbeatTimeout, c.StopGrace, c.Log.Level = 50*time.Millisecond, 0, "error" // it waits for no other member
+	c := member.Config{
+		ID:      embeddedName,
+		Log:     slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})).With("member", embeddedName),
+		Prepare: func() (member.Start, error) { return prepareEmbedded(dir, m) },
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	running, stopped := context.WithCancelCause(context.Background())
 	e.Running, e.stop = running, stop
-	go func() { stopped(node.Run(ctx, c)) }()
+	go func() { stopped(member.Run(ctx, c)) }()
 	return e, nil
+}
+
+func prepareEmbedded(dir string, m *client.Map) (member.Start, error) {
+	address := m.Shards[0].Members[0].Address
+	l, err := net.Listen("tcp", address)
+	return member.Start{Listener: l, Server: storagenode.Options{Version: version.String()}, Replica: replica.Config{
+		Cluster: m.Cluster, Shard: embeddedName, ID: embeddedName, Address: address, DataDir: filepath.Join(dir, embeddedName),
+		Peers: []datadir.Peer{{ID: embeddedName, Address: address}}, Instruments: []record.Symbol{record.MustSymbol(record.AccountStream)},
+		HeartbeatTimeout: 50 * time.Millisecond, // it waits for no other member
+	}}, err
 }
 
 // writeMap keeps the cluster's name and, if it is free, the address of the last run.

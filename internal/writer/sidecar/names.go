@@ -13,7 +13,7 @@ var (
 	otherNames = strings.NewReplacer(
 		"countinghouse: sequence", "sequence", " entries, not ", " events, not ", ": Tick ", ": tick ",
 		": Lot ", ": lot ", `: Base "`, `: base "`, `: Quote "`, `: quote "`, `: IDText "`, `: its own text id "`,
-		"invalid: BacklogBytes ", "--backlog-bytes ", "invalid: TLSDir needs Shards", "--tls-dir needs --shards",
+		"invalid: BacklogBytes ", "--backlog-bytes ", "invalid: TLSDir needs Shards", "--tls-dir needs --shards", "invalid: TLSDir: ", "--tls-dir: ",
 		"invalid: Currency ", "--currency ", "invalid: MinorUnit ", "--minor-unit ",
 		"JournalKeep: ", "--journal-keep: ", "JournalBytes: ", "--journal-bytes: ", "the option Displace (--displace)", "--displace",
 	)
