@@ -12,6 +12,9 @@ import (
 // listenState is TCP_LISTEN in /proc/net/tcp.
 const listenState = "0A"
 
+// lineBytes is room for one line of that table.
+const lineBytes = 192
+
 // listens reports whether the process itself listens on the port of the address.
 // Connecting to the port would not show this: another process may listen there, and this
 // one is about to fail.
@@ -20,40 +23,51 @@ func listens(pid int, address string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	sockets := map[string]bool{}
-	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
-		if err := listeners(table, ap.Port(), sockets); err != nil && !os.IsNotExist(err) {
-			return false, err
-		}
-	}
 	links, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
 	if err != nil {
 		return false, err
 	}
+	sockets := map[string]bool{} // by inode
 	for _, link := range links {
-		if target, err := os.Readlink(link); err == nil && sockets[target] {
-			return true, nil
+		target, _ := os.Readlink(link) // the process may have closed it
+		if inode, is := strings.CutPrefix(target, "socket:["); is {
+			sockets[strings.TrimSuffix(inode, "]")] = true
+		}
+	}
+	if len(sockets) == 0 {
+		return false, nil
+	}
+	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
+		if found, err := listensIn(table, ap.Port(), sockets); found || err != nil && !os.IsNotExist(err) {
+			return found, err
 		}
 	}
 	return false, nil
 }
 
-// listeners adds the sockets that listen on the port, in the form in which links in /proc
-// name them.
-func listeners(table string, port uint16, sockets map[string]bool) error {
+// listensIn reports whether one of the sockets listens on the port.
+//
+// Linux lists the listening sockets first. For the others it walks a large hash table, which takes tens of
+// milliseconds. So listensIn reads a line at a time, and stops before that.
+func listensIn(table string, port uint16, sockets map[string]bool) (bool, error) {
 	f, err := os.Open(table)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer f.Close()
 	suffix := fmt.Sprintf(":%04X", port)
 	lines := bufio.NewScanner(f)
+	lines.Buffer(make([]byte, lineBytes), bufio.MaxScanTokenSize)
+	lines.Scan() // the heading
 	for lines.Scan() {
 		// sl local_address rem_address st queues timer retransmits uid timeout inode …
 		fields := strings.Fields(lines.Text())
-		if len(fields) > 9 && strings.HasSuffix(fields[1], suffix) && fields[3] == listenState {
-			sockets["socket:["+fields[9]+"]"] = true
+		if len(fields) <= 9 || fields[3] != listenState {
+			break
+		}
+		if strings.HasSuffix(fields[1], suffix) && sockets[fields[9]] {
+			return true, nil
 		}
 	}
-	return lines.Err()
+	return false, lines.Err()
 }
