@@ -60,8 +60,8 @@ type cluster struct {
 	lakeImage   string
 	out         string
 
-	// The suite installs older, and upgrades from both. Without E2E_OLDER_RELEASE they are the same.
-	older, released build
+	// The suite installs the first of the releases, and upgrades from each.
+	releases []build
 }
 
 // build is the image and the chart of one commit.
@@ -69,14 +69,21 @@ type build struct{ image, chart string }
 
 func (c *cluster) today() build { return build{c.image, chart} }
 
+func (c *cluster) oldest() build { return c.releases[0] }
+
+// list returns the words of an environment variable, which commas or spaces separate.
+func list(variable string) []string {
+	return strings.Fields(strings.ReplaceAll(os.Getenv(variable), ",", " "))
+}
+
 // newCluster creates a kind cluster with the images on its nodes, or uses an existing cluster.
-func newCluster(t *testing.T) *cluster {
+func newCluster(t *testing.T, chosen choice) *cluster {
 	t.Helper()
 	c := &cluster{kubeconfig: os.Getenv("E2E_KUBECONFIG"), out: os.Getenv("E2E_OUT")}
 	if c.out == "" {
 		c.out = "out"
 	}
-	run(t, "..", nil, "make", "build")
+	run(t, "..", nil, "make", "build", "helm")
 	var err error
 	if c.out, err = filepath.Abs(c.out); err != nil {
 		t.Fatal(err)
@@ -85,14 +92,14 @@ func newCluster(t *testing.T) *cluster {
 		t.Fatal(err)
 	}
 	if c.kubeconfig == "" {
+		c.buildImages(t, chosen)
 		c.createKind(t)
 	} else {
 		c.image, c.traderImage, c.lakeImage = required(t, "E2E_IMAGE"), required(t, "E2E_TRADER_IMAGE"), required(t, "E2E_LAKE_IMAGE")
-		c.released = c.today()
+		c.releases = []build{c.today()}
 		if image := os.Getenv("E2E_RELEASE_IMAGE"); image != "" {
-			c.released = build{image, filepath.Join(releasedSource(t, os.Getenv("E2E_RELEASE")), chart)}
+			c.releases[0] = build{image, filepath.Join(releasedSource(t, os.Getenv("E2E_RELEASE")), chart)}
 		}
-		c.older = c.released
 	}
 	if c.rest, err = clientcmd.BuildConfigFromFlags("", c.kubeconfig); err != nil {
 		t.Fatal(err)
@@ -123,8 +130,6 @@ func required(t *testing.T, name string) string {
 
 func (c *cluster) createKind(t *testing.T) {
 	t.Helper()
-	c.image, c.traderImage, c.lakeImage = "countinghouse:e2e", "countinghouse-trader:e2e", "countinghouse-lake:e2e"
-	c.buildImages(t)
 	c.kind = kind.NewProvider(kind.ProviderWithDocker())
 	c.kubeconfig = filepath.Join(t.TempDir(), "kubeconfig")
 	options := []kind.CreateOption{
@@ -162,17 +167,22 @@ func (c *cluster) createKind(t *testing.T) {
 	c.loadImages(t)
 }
 
-// buildImages builds what runs in the cluster: the project's image, those of
+// buildImages builds what the chosen steps run in the cluster: the project's image, those of
 // the releases, the lake's and the trader's.
-func (c *cluster) buildImages(t *testing.T) {
+func (c *cluster) buildImages(t *testing.T, chosen choice) {
 	t.Helper()
+	c.image, c.traderImage = "countinghouse:e2e", "countinghouse-trader:e2e"
 	run(t, "..", nil, "make", "images", "IMAGE="+c.image)
-	c.released = buildRelease(t, os.Getenv("E2E_RELEASE"), "countinghouse:e2e-released")
-	c.older = c.released
-	if commit := os.Getenv("E2E_OLDER_RELEASE"); commit != "" {
-		c.older = buildRelease(t, commit, "countinghouse:e2e-older")
+	if chosen[earlierReleases] {
+		for _, commit := range list("E2E_OLDER_RELEASE") {
+			c.releases = append(c.releases, buildRelease(t, commit))
+		}
 	}
-	run(t, "..", nil, "make", "lake-image", "LAKE_IMAGE="+c.lakeImage)
+	c.releases = append(c.releases, buildRelease(t, os.Getenv("E2E_RELEASE")))
+	if chosen["history"] {
+		c.lakeImage = "countinghouse-lake:e2e"
+		run(t, "..", nil, "make", "lake-image", "LAKE_IMAGE="+c.lakeImage)
+	}
 	dir := t.TempDir()
 	run(t, ".", []string{"CGO_ENABLED=0"}, "go", "build", "-trimpath", "-ldflags", "-s -w", "-o", filepath.Join(dir, "trader"), "./trader")
 	if err := os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte("FROM scratch\nCOPY trader /\nUSER 65532:65532\nENTRYPOINT [\"/trader\"]\n"), 0o644); err != nil {
@@ -193,8 +203,14 @@ func (c *cluster) loadImages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	loadOn(t, all, slices.Compact([]string{c.image, c.released.image, c.older.image, c.traderImage})...)
-	loadOn(t, []nodes.Node{first}, c.lakeImage)
+	images := []string{c.image, c.traderImage}
+	for _, r := range c.releases {
+		images = append(images, r.image)
+	}
+	loadOn(t, all, images...)
+	if c.lakeImage != "" {
+		loadOn(t, []nodes.Node{first}, c.lakeImage)
+	}
 }
 
 func loadOn(t *testing.T, on []nodes.Node, images ...string) {

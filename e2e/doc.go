@@ -4,12 +4,14 @@
 //
 // The tests create a kind cluster, or use the one of E2E_KUBECONFIG. Their environment variables:
 //
+//	E2E_STEPS        run only these steps of steps_test.go, beside installation, upgrade, trading and a failover
+//	E2E_SAMPLE       as E2E_STEPS, with a sample of the steps for this seed, which is any text
 //	E2E_KUBECONFIG   an existing cluster; the tests do not stop or pause its nodes
 //	E2E_IMAGE        an image that this cluster can pull, instead of building one
 //	E2E_TRADER_IMAGE as E2E_IMAGE, for the program in trader
 //	E2E_LAKE_IMAGE   as E2E_IMAGE, for exporter and SQL server
 //	E2E_RELEASE      the commit that the suite upgrades from (make e2e: the last release)
-//	E2E_OLDER_RELEASE on kind, a commit without a journal that the suite upgrades from before that
+//	E2E_OLDER_RELEASE on kind, the commits of earlier releases, oldest first, for the step earlier-releases
 //	E2E_RELEASE_IMAGE as E2E_IMAGE, for that commit; without it, an existing cluster runs E2E_IMAGE from the start
 //	KIND_NODE_IMAGE  the node image of the kind cluster
 //	E2E_CLUSTER      the name of the kind cluster, default countinghouse-e2e; an existing one is reused and kept

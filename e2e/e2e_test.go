@@ -39,67 +39,32 @@ const (
 	controlPlane = "node-role.kubernetes.io/control-plane"
 )
 
-// TestEverything runs the steps in order. Each starts from the state that the previous one left, and the first failure
-// ends the run.
+// TestEverything runs the chosen steps in order. The first failure ends the run.
 func TestEverything(t *testing.T) {
-	s := &suite{cluster: newCluster(t), out: map[string]any{}}
+	chosen, err := choose(list("E2E_STEPS"), os.Getenv("E2E_SAMPLE"))
+	if err != nil {
+		t.Fatal("E2E_STEPS: ", err)
+	}
+	if left := chosen.leftOut(); len(left) > 0 {
+		t.Logf("this run leaves out: %s", strings.Join(left, ", "))
+	}
+	s := &suite{cluster: newCluster(t, chosen), out: map[string]any{}}
 	s.trader = &trader{c: s.cluster, namespace: namespace, shards: []string{"accounts", "futures", "index"}}
 	t.Cleanup(func() {
 		if t.Failed() {
 			s.collect()
 		}
 	})
-	for _, step := range []struct {
-		name string
-		run  func(*testing.T)
-		// quiet steps are before or after trading, or do not touch it.
-		quiet bool
-	}{
-		{"install", s.install, true},
-		{"shards", s.createShards, true},
-		{"exchange", s.startExchange, true},
-		{"upgrade", s.upgradeRelease, false},
-		{"last-release", s.viaLastRelease, false},
-		{"image", s.rolloutImage, false}, // from here on nothing runs an earlier release
-		{"upgraded", s.upgradeEnds, false},
-		{"calm", s.trader.trades, false},
-		{"rotate", s.beginRotation, true}, // it waits for minutes, so the steps that restart no member run meanwhile
-		{"second-release", s.installSecond, true},
-		{"invalid", s.invalid, false},
-		{"plugin", s.looks, false},
-		{"cluster-wide", s.upgrade, false},
-		{"outage status", s.outageStatus, false},
-		{"history", s.exportHistory, false}, // with namespaced roles again
-		{"shard-added", s.addShard, true},
-		{"operator-stopped", s.stopOperator, false},
-		{"exchange-restarted", s.restartExchange, false},
-		{"reshaped", s.reshape, false},
-		{"rotated", s.endRotation, false},
-		{"shard-restored", s.restoreShard, false},
-		{"leader-killed", s.killLeaders, false},
-		{"without-dns", s.withoutDNS, false},
-		{"scale", s.scale, false},
-		{"standby", s.takeOver, false}, // from here on every shard survives the loss of a node
-		{"operator-killed", s.killOperator, false},
-		{"claim-deleted", s.deleteClaim, false},
-		{"quorum-lost", s.loseQuorum, false},
-		{"node-drained", s.drainNode, false},
-		{"node-paused", s.pauseNode, false},
-		{"node-stopped", s.stopNode, false},
-		{"shards-deleted", s.deleteShards, true},
-		{"uninstall", s.uninstall, true},
-		{"namespace-deleted", s.deleteNamespace, true},
-		{"first-trade", s.firstTrade, true}, // in a new namespace of the same name
-		{"end-of-day", s.endDay, true},
-		{"second-site", s.switchSites, true},
-		{"unsafe-to-stop", s.holdExchanges, true},
-	} {
+	for _, step := range steps {
+		if !chosen[step.name] {
+			continue
+		}
 		began := time.Now()
 		ok := t.Run(step.name, func(t *testing.T) {
 			if !step.quiet {
 				s.trader.step(t, step.name)
 			}
-			step.run(t)
+			step.run(s, t)
 			if !step.quiet {
 				s.healthy(t)
 				s.trader.check(t)
@@ -276,9 +241,9 @@ func (s *suite) figures(t *testing.T) []figures {
 	return all
 }
 
-// scale goes from one member to five and back to three.
-func (s *suite) scale(t *testing.T) {
-	for _, n := range []int32{3, 5, 3} {
+// scale gives a shard each of these numbers of members in turn.
+func (s *suite) scale(t *testing.T, members ...int32) {
+	for _, n := range members {
 		s.change(t, namespace, "index", func(x *v1.InstrumentShard) { x.Spec.Replicas = n })
 		shard := s.settled(t, namespace, "index")
 		if got := voters(shard); len(got) != int(n) {

@@ -41,8 +41,7 @@ func quantity(s string) resource.Quantity { return resource.MustParse(s) }
 // helm runs the pinned Helm in the repository's root.
 func (s *suite) helm(t *testing.T, args ...string) string {
 	t.Helper()
-	return run(t, "..", []string{"KUBECONFIG=" + s.kubeconfig}, "go",
-		append([]string{"tool", "-modfile=tools/helm/go.mod", "helm", "--namespace=" + namespace}, args...)...)
+	return run(t, "..", []string{"KUBECONFIG=" + s.kubeconfig}, "bin/helm", append([]string{"--namespace=" + namespace}, args...)...)
 }
 
 // values of the release; change edits them.
@@ -99,14 +98,14 @@ func withExchange(t *testing.T, pause string) func(map[string]any) {
 	}
 }
 
-// install installs the older release's chart, in a namespace that admits restricted pods only.
+// install installs the oldest release's chart, in a namespace that admits restricted pods only.
 func (s *suite) install(t *testing.T) {
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace, Labels: map[string]string{"pod-security.kubernetes.io/enforce": "restricted"}}}
 	if err := s.Create(t.Context(), ns); err != nil {
 		t.Fatal(err)
 	}
-	s.installed = s.older.image
-	s.helm(t, "install", release, s.older.chart, "--values="+s.values(t, nil), "--wait", "--timeout=3m")
+	s.installed = s.oldest().image
+	s.helm(t, "install", release, s.oldest().chart, "--values="+s.values(t, nil), "--wait", "--timeout=3m")
 	s.helm(t, "test", release)
 }
 
@@ -147,7 +146,7 @@ func (s *suite) endRotation(t *testing.T) {
 
 // startExchange upgrades the release to one with an exchange, and starts the trader.
 func (s *suite) startExchange(t *testing.T) {
-	s.helm(t, "upgrade", release, s.older.chart, "--values="+s.values(t, withExchange(t, "10s")), "--wait", "--timeout=3m")
+	s.helm(t, "upgrade", release, s.oldest().chart, "--values="+s.values(t, withExchange(t, "10s")), "--wait", "--timeout=3m")
 	s.helm(t, "test", release)
 	delivers := func(pod int) string { // a sidecar of each exchange
 		return fmt.Sprintf("http://%s-%d.%s-pods.%s.svc:7072/metrics", exchangeName, pod, exchangeName, namespace)

@@ -29,9 +29,9 @@ func releasedSource(t *testing.T, commit string) string {
 	return dir
 }
 
-func buildRelease(t *testing.T, commit, image string) build {
+func buildRelease(t *testing.T, commit string) build {
 	t.Helper()
-	source := releasedSource(t, commit)
+	source, image := releasedSource(t, commit), "countinghouse:e2e-"+commit
 	run(t, source, nil, "make", "images", "IMAGE="+image, "GIT_DESC="+commit)
 	return build{image, filepath.Join(source, chart)}
 }
@@ -49,22 +49,24 @@ func (s *suite) upgradeRelease(t *testing.T) {
 	}
 	s.switchTo(t, s.today(), before)
 	for _, name := range s.trader.shards {
-		haveImage(t, s.older.image, s.pods(t, namespace, name)...)
+		haveImage(t, s.oldest().image, s.pods(t, namespace, name)...)
 	}
 }
 
-// viaLastRelease makes the cluster one of the last release, and upgrades from that too. It first rolls operator and exchange back,
-// which works because the older members have kept the journal from beginning. One shard skips the last release, so
-// that today's members meet those of both.
-func (s *suite) viaLastRelease(t *testing.T) {
-	if s.older == s.released {
+// viaLaterReleases makes the cluster one of each later release in turn, and upgrades from that too. It first rolls operator and
+// exchange back, which works because the older members have kept the feature level from rising. One shard skips these
+// releases, so that today's members meet those of all.
+func (s *suite) viaLaterReleases(t *testing.T) {
+	if len(s.releases) == 1 {
 		t.Skip("E2E_OLDER_RELEASE is not set, or the cluster was given")
 	}
-	s.switchTo(t, s.released, s.podUIDs(t))
-	s.roll(t, map[string]string{"accounts": s.released.image, "index": s.released.image, "futures": s.image})
-	s.journalBegins(t)
-	s.trader.trades(t)
-	s.switchTo(t, s.today(), s.podUIDs(t))
+	for _, r := range s.releases[1:] {
+		s.switchTo(t, r, s.podUIDs(t))
+		s.roll(t, map[string]string{"accounts": r.image, "index": r.image, "futures": s.image})
+		s.journalBegins(t)
+		s.trader.trades(t)
+		s.switchTo(t, s.today(), s.podUIDs(t))
+	}
 }
 
 // switchTo gives operator and exchange another build. The members must keep the pods that they had before.
@@ -86,7 +88,7 @@ func (s *suite) switchTo(t *testing.T, b build, before map[string]string) {
 
 // rolloutImage gives all shards today's image.
 func (s *suite) rolloutImage(t *testing.T) {
-	if s.released.image == s.image {
+	if s.oldest().image == s.image {
 		t.Log("E2E_RELEASE_IMAGE is not set: limits are changed in place of the image")
 	}
 	s.roll(t, map[string]string{"accounts": s.image, "index": s.image, "futures": s.image})
@@ -97,7 +99,7 @@ func (s *suite) roll(t *testing.T, images map[string]string) {
 	t.Helper()
 	for name, image := range images {
 		s.change(t, namespace, name, func(x *v1.InstrumentShard) {
-			if x.Spec.Image = image; s.released.image == s.image {
+			if x.Spec.Image = image; s.oldest().image == s.image {
 				x.Spec.Limits.Queries++
 			}
 		})
