@@ -25,6 +25,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
@@ -247,14 +248,10 @@ func TestTheJournalTakesNoUsedSeq(t *testing.T) {
 
 func TestWriterRestartsWithoutAnInstrumentsShard(t *testing.T) {
 	t.Parallel()
-	self, err := os.Executable()
-	noError(t, err)
-	v, err := localcluster.StartVenue(t.Context(), localcluster.Options{
-		Cluster: "test", Dir: t.TempDir(), Command: []string{self, "storagenode"}, Args: []string{"--heartbeat-timeout=100ms", "--segment-bytes=4MiB"},
+	v := testcluster.StartWith(t, localcluster.Options{
+		Args:   []string{"--heartbeat-timeout=100ms"},
 		Shards: []localcluster.Shard{{Name: "s1", Instruments: []string{record.AccountStream}, Replicas: 1}, {Name: "s2", Instruments: []string{"ABC"}, Replicas: 1}},
 	})
-	noError(t, err)
-	t.Cleanup(v.Close)
 	o := writerOptions(t, v.MapPath)
 	listings := o.Instruments
 	o.Instruments = nil

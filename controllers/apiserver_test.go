@@ -21,14 +21,13 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/internal/testkit/apiserver"
-	"github.com/countinghouse/countinghouse/storagenode/node"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 )
 
 // The test binary stands in for the storage nodes of a venue.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == "storagenode" {
-		os.Exit(node.Execute(context.Background(), os.Args[2:]))
-	}
+	testcluster.RunIfNode()
 	os.Exit(apiserver.Main(m))
 }
 
@@ -122,17 +121,7 @@ func clientOf(t *testing.T, config *rest.Config) client.WithWatch {
 	return c
 }
 
-// await polls until a condition is true.
-func await(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	ticker := time.NewTicker(20 * time.Millisecond)
-	defer ticker.Stop()
-	for deadline := time.Now().Add(time.Minute); !is(); <-ticker.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("a minute on it is still not so that %s", what)
-		}
-	}
-}
+var await = wait.Limit(time.Minute).Until
 
 // newServedWorld returns a world with its own namespace in a real API server. The
 // operator has exactly the rights that it requests.

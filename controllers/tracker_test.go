@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"reflect"
+	"strconv"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -119,4 +120,27 @@ func (t tracker) list(ctx context.Context, c client.WithWatch, into client.Objec
 	}
 	reflect.ValueOf(into).Elem().SetZero()
 	return meta.SetList(into, kept)
+}
+
+// updateStatus replaces the fake client's update of a status, which converts the object five times.
+func (t tracker) updateStatus(ctx context.Context, c client.Client, sub string, o client.Object, opts ...client.SubResourceUpdateOption) error {
+	_, gvr, err := t.kind(o)
+	if err != nil {
+		return err
+	}
+	found, err := t.Get(gvr, o.GetNamespace(), o.GetName())
+	stored, _ := found.(client.Object)
+	if err != nil || sub != "status" || len(opts) > 0 || stored.GetResourceVersion() != o.GetResourceVersion() {
+		return c.SubResource(sub).Update(ctx, o, opts...) // it knows the right error
+	}
+	version, err := strconv.ParseUint(stored.GetResourceVersion(), 10, 64)
+	if err != nil {
+		return err
+	}
+	stored.SetResourceVersion(strconv.FormatUint(version+1, 10))
+	reflect.ValueOf(stored).Elem().FieldByName("Status").Set(reflect.ValueOf(o).Elem().FieldByName("Status"))
+	if err := t.Update(gvr, stored, o.GetNamespace()); err != nil {
+		return err
+	}
+	return t.get(ctx, nil, client.ObjectKeyFromObject(o), o)
 }

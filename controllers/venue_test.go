@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -25,6 +24,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
@@ -50,16 +50,8 @@ var venueStreams = []string{"IC2501", "IF2501", "IH2501", record.AccountStream}
 
 func newVenue(t *testing.T, replicas int) *venue {
 	v := &venue{t: t, w: newWorld(t), listed: venueStreams[:3]}
-	self, err := os.Executable()
-	v.must(err)
 	shards := []localcluster.Shard{{Name: "a", Instruments: venueStreams, Replicas: replicas}, {Name: "b", Replicas: replicas}}
-	v.nodes, err = localcluster.Start(t.Context(), localcluster.Options{
-		Cluster: "demo", Dir: t.TempDir(), Command: []string{self, "storagenode"}, Shards: shards,
-		Args: []string{"--heartbeat-timeout=500ms", "--ballast-bytes=-1", "--disk-reserve-bytes=-1", "--segment-bytes=4194304", "--log-cache-bytes=8388608"},
-	})
-	v.must(err)
-	t.Cleanup(v.nodes.Close)
-	v.must(v.nodes.AwaitLeaders(t.Context()))
+	v.nodes = testcluster.StartWith(t, localcluster.Options{Cluster: "demo", Shards: shards}).Cluster
 	v.w.tls = v1.TLSOff
 	for _, s := range shards {
 		v.w.name.Name = s.Name

@@ -119,7 +119,7 @@ func newWorld(t *testing.T) *world {
 	objects := tracker{clienttesting.NewObjectTracker(scheme, serializer.NewCodecFactory(scheme).UniversalDecoder()), scheme}
 	c := fake.NewClientBuilder().WithScheme(scheme).WithObjectTracker(objects).WithStatusSubresource(&v1.InstrumentShard{}, &corev1.Pod{}).Build()
 	w.client = w.watched(interceptor.NewClient(c, interceptor.Funcs{
-		Get: objects.get, List: objects.list,
+		Get: objects.get, List: objects.list, SubResourceUpdate: objects.updateStatus,
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
 			if pod, ok := o.(*corev1.Pod); ok && w.admit != nil {
 				w.admit(pod)

@@ -121,11 +121,7 @@ func TestAStandbySplicesNoHistories(t *testing.T) {
 	lost := rest(5)
 	caughtUp(t, s, lost.GlobalSeq)
 	await := func(what string, holds func() bool) {
-		for ctx := bounded(t); !holds(); time.Sleep(time.Millisecond) {
-			if ctx.Err() != nil {
-				t.Fatalf("the standby never %s", what)
-			}
-		}
+		until(t, "the standby "+what, holds)
 	}
 	await("saves its state", func() bool { return s.Stats().Checkpoint.Newest == lost.GlobalSeq })
 	up = down(t, storage, "s1")

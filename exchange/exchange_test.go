@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -340,10 +341,8 @@ func TestDropPolicy(t *testing.T) {
 		}
 		return known
 	}
-	for deadline := time.Now().Add(20 * time.Second); noted().Dropped == 0; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the drops are not noted while the exchange runs")
-		}
+	if !wait.Holds(20*time.Second, func() bool { return noted().Dropped != 0 }) {
+		t.Fatal("the drops are not noted while the exchange runs")
 	}
 	trade(x, rng, 100)
 	lost := x.Stats().Subscriber.Lost

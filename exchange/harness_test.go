@@ -1,7 +1,6 @@
 package exchange
 
 import (
-	"context"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -15,19 +14,14 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/node"
 )
 
 // The test binary stands in for a storage node.
-func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == "storagenode" {
-		os.Exit(node.Execute(context.Background(), os.Args[2:]))
-	}
-	os.Exit(m.Run())
-}
+func TestMain(m *testing.M) { testcluster.Main(m) }
 
 // testShards are two shards, so that streams must be merged.
 func testShards(replicas int) []localcluster.Shard {
@@ -50,26 +44,7 @@ func startShards(t *testing.T, shards []localcluster.Shard, args ...string) *loc
 
 func startShardsIn(t *testing.T, dir string, shards []localcluster.Shard, args ...string) *localcluster.Cluster {
 	t.Helper()
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, err := localcluster.Start(t.Context(), localcluster.Options{
-		Cluster: "test", Dir: dir, Command: []string{self, "storagenode"},
-		Args: append([]string{
-			"--heartbeat-timeout", "500ms", "--ballast-bytes", "-1", "--disk-reserve-bytes", "-1",
-			"--segment-bytes", "4194304", "--log-cache-bytes", "8388608",
-		}, args...),
-		Shards: shards,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	if err := c.AwaitLeaders(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	return c
+	return testcluster.StartWith(t, localcluster.Options{Dir: dir, Shards: shards, Args: args}).Cluster
 }
 
 // noStorage returns a shard map whose nodes are not running.
@@ -93,7 +68,7 @@ func testConfig(t *testing.T, m *client.Map) Config {
 	}
 	return Config{
 		Shards: m, Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"),
-		SegmentRecords: 4096, QuotaBytes: 64 << 20,
+		SegmentRecords: 4096, QuotaBytes: 24 << 20,
 		StorageWait: 10 * time.Second, OfflineAfter: 5 * time.Second, CloseWait: 10 * time.Second,
 		Client: client.Options{AttemptTimeout: 2 * time.Second},
 	}

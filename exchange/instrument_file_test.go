@@ -9,17 +9,15 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // awaitStats polls until the statistics of an exchange or standby are as wanted.
 func awaitStats(t *testing.T, stats func() Stats, wanted func(Stats) bool) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); !wanted(stats()); sleep.For(t.Context(), 10*time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("still %+v", stats())
-		}
+	if !wait.Holds(time.Minute, func() bool { return wanted(stats()) }) {
+		t.Fatalf("still %+v", stats())
 	}
 }
 

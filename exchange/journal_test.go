@@ -15,7 +15,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -23,15 +23,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// until waits for a condition that no event announces.
-func until(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for ctx := bounded(t); !holds(); {
-		if !sleep.For(ctx, askEvery) {
-			t.Fatalf("never: %s", what)
-		}
-	}
-}
+var until = wait.Limit(30 * time.Second).Until
 
 func journalState(t *testing.T, x *Exchange) *storagepb.JournalState {
 	t.Helper()

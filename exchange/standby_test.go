@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -34,10 +35,8 @@ func follow(t *testing.T, c Config) *Standby {
 // caughtUp waits until the standby has applied a record.
 func caughtUp(t *testing.T, s *Standby, globalSeq uint64) core.State {
 	t.Helper()
-	for end := time.Now().Add(20 * time.Second); s.Stats().Outbox.Published < globalSeq; time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("the standby is at %+v, not at %d", s.Stats(), globalSeq)
-		}
+	if !wait.Holds(20*time.Second, func() bool { return s.Stats().Outbox.Published >= globalSeq }) {
+		t.Fatalf("the standby is at %+v, not at %d", s.Stats(), globalSeq)
 	}
 	got, err := s.State()
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/system/ports"
 	"github.com/countinghouse/countinghouse/internal/testkit/testlog"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode"
 	"github.com/countinghouse/countinghouse/storagenode/codec"
@@ -237,15 +238,7 @@ func testContext(t testing.TB) context.Context {
 	return transport.WithIdentity(ctx, clusterName, shardName)
 }
 
-// eventually waits until the condition holds.
-func eventually(t testing.TB, what string, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(testTimeout); !condition(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %s: %s", testTimeout, what)
-		}
-	}
-}
+var eventually = wait.Limit(testTimeout).Until
 
 // leader waits until a leader owns the instruments, and returns it.
 func (c *cluster) leader() *member {

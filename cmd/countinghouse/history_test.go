@@ -7,7 +7,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -19,15 +19,8 @@ func TestCommandsReportAForeignShard(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	command, err := ownCommand("node")
-	must(err)
-	cluster, err := localcluster.Start(t.Context(), localcluster.Options{
-		Cluster: "test", Dir: t.TempDir(), Command: command, Args: []string{"--segment-bytes", "4194304"}, Shards: spread([]string{"A", "B"}, 2, 1),
-	})
-	must(err)
-	defer cluster.Close()
-	file, err := cluster.WriteMap()
-	must(err)
+	cluster := testcluster.Start(t, spread([]string{"A", "B"}, 2, 1)...)
+	file := cluster.MapPath
 	c, err := client.New(cluster.Map(), client.Options{})
 	must(err)
 	defer c.Close()

@@ -12,6 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/journaltest"
 	"github.com/countinghouse/countinghouse/internal/shards/mapedit"
 	"github.com/countinghouse/countinghouse/internal/shards/move"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -24,19 +25,13 @@ func TestMove(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	command, err := ownCommand("node")
-	must(err)
-	cluster, err := localcluster.Start(t.Context(), localcluster.Options{
-		Cluster: "test", Dir: t.TempDir(), Command: command, Args: []string{"--segment-bytes", "4194304", "--heartbeat-timeout", "500ms"},
-		Shards: []localcluster.Shard{{Name: "s1", Instruments: []string{"IF2501", "EMPTY", record.AccountStream}, Replicas: 1}, {Name: "s2", Replicas: 1}},
-	})
-	must(err)
-	defer cluster.Close()
-	path, err := cluster.WriteMap()
-	must(errors.Join(err, cluster.AwaitLeaders(t.Context()), mapedit.Edit(path, func(m *client.Map) error {
+	cluster := testcluster.Start(t,
+		localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "EMPTY", record.AccountStream}, Replicas: 1}, localcluster.Shard{Name: "s2", Replicas: 1})
+	path := cluster.MapPath
+	must(mapedit.Edit(path, func(m *client.Map) error {
 		m.Shards[0].Patterns = []string{"IO*"}
 		return nil
-	})))
+	}))
 	fill(t, cluster.Map())
 	run := func(args, says, target string) {
 		t.Helper()

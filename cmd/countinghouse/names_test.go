@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/internal/shards/mapedit"
 	"github.com/countinghouse/countinghouse/internal/shards/placement"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -31,21 +32,10 @@ func TestLongNames(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	command, err := ownCommand("node")
-	must(err)
 	dir := t.TempDir()
-	cluster, err := localcluster.Start(t.Context(), localcluster.Options{
-		Cluster: "test", Dir: filepath.Join(dir, "nodes"), Command: command, Args: []string{"--segment-bytes", "4194304", "--heartbeat-timeout", "500ms"},
-		Shards: []localcluster.Shard{
-			{Name: "s1", Instruments: []string{record.AccountStream}, Patterns: []string{"BTC*"}, Replicas: 1},
-			{Name: "s2", Instruments: []string{longest}, Replicas: 1},
-		},
-	})
-	must(err)
-	defer cluster.Close()
-	must(cluster.AwaitLeaders(t.Context()))
-	shards, err := cluster.WriteMap()
-	must(err)
+	shards := testcluster.Start(t,
+		localcluster.Shard{Name: "s1", Instruments: []string{record.AccountStream}, Patterns: []string{"BTC*"}, Replicas: 1},
+		localcluster.Shard{Name: "s2", Instruments: []string{longest}, Replicas: 1}).MapPath
 	write := func(name, text string) string {
 		must(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 		return filepath.Join(dir, name)

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 )
 
 // commandLine is a command that runs until it is interrupted.
@@ -100,10 +101,8 @@ func volumeAt(t *testing.T, where opened) int64 {
 // trades waits until enough accepts the traded volume.
 func (c *commandLine) trades(where opened, enough func(volume int64) bool) {
 	c.t.Helper()
-	for until := time.Now().Add(time.Minute); !enough(volumeAt(c.t, where)); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(until) {
-			c.t.Fatalf("too little is traded: %d lots", volumeAt(c.t, where))
-		}
+	if !wait.Holds(time.Minute, func() bool { return enough(volumeAt(c.t, where)) }) {
+		c.t.Fatalf("too little is traded: %d lots", volumeAt(c.t, where))
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/audit"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
@@ -25,6 +26,7 @@ import (
 
 // The test binary runs itself as a storage node, an exchange or a part of restart-check.
 func TestMain(m *testing.M) {
+	testcluster.RunIfNode()
 	if len(os.Args) > 1 && os.Args[1] == "node" {
 		os.Exit(node.Execute(context.Background(), os.Args[2:]))
 	}
@@ -40,28 +42,9 @@ const testRecords = 500
 // IF2501, and returns it with its shard map's file.
 func startCluster(t *testing.T) (*localcluster.Cluster, string) {
 	t.Helper()
-	command, err := ownCommand("node")
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, err := localcluster.Start(t.Context(), localcluster.Options{
-		Cluster: "test", Dir: t.TempDir(), Command: command,
-		Args:   []string{"--segment-bytes", "4194304", "--heartbeat-timeout", "500ms"},
-		Shards: []localcluster.Shard{{Name: "s1", Instruments: []string{"IF2501"}, Replicas: 3}},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	path, err := c.WriteMap()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := c.AwaitLeaders(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	fill(t, c.Map())
-	return c, path
+	v := testcluster.Start(t, localcluster.Shard{Name: "s1", Instruments: []string{"IF2501"}, Replicas: 3})
+	fill(t, v.Map())
+	return v.Cluster, v.MapPath
 }
 
 func inserts(sym record.Symbol, n int) []record.Record {

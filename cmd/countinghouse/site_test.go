@@ -20,8 +20,9 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
-	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/testkit/twosites"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/sidecarpb"
@@ -57,7 +58,7 @@ func siteOptions(t *testing.T) localcluster.Options {
 
 func TestAnOperatorSwitchesPromotesAndReadsWhatWasLost(t *testing.T) {
 	ctx := t.Context()
-	r := given(twosites.Start(ctx, twosites.Options{Options: siteOptions(t), Exchange: given(ownCommand("exchange")), Alone: true}))
+	r := given(twosites.Start(ctx, twosites.Options{Options: siteOptions(t), Exchange: append(given(ownCommand("exchange")), "--quota=64MiB"), Alone: true}))
 	defer r.Close()
 	says := func(at *twosites.Site, line string, exit int, want string) string {
 		t.Helper()
@@ -115,15 +116,7 @@ func TestAnOperatorSwitchesPromotesAndReadsWhatWasLost(t *testing.T) {
 	}
 }
 
-// eventually repeats a call until it succeeds.
-func eventually(t *testing.T, what string, call func() error) {
-	t.Helper()
-	for began, err := time.Now(), call(); err != nil; err = call() {
-		if time.Since(began) > 2*time.Minute || !sleep.For(t.Context(), 20*time.Millisecond) {
-			t.Fatalf("%s: %v", what, err)
-		}
-	}
-}
+var eventually = wait.Limit(2 * time.Minute).NoError
 
 func TestAnotherEnginesRecordsSwitchSites(t *testing.T) {
 	ctx := t.Context()
@@ -133,8 +126,7 @@ func TestAnotherEnginesRecordsSwitchSites(t *testing.T) {
 	var engines []sidecarpb.SidecarClient
 	for i, role := range [][]string{nil, {"--replica"}} {
 		o := siteOptions(t)
-		v := given(localcluster.StartVenue(ctx, o))
-		defer v.Close()
+		v := testcluster.StartWith(t, o)
 		command := append(given(ownCommand("sidecar")), "--dir", filepath.Join(o.Dir, "engine"), "--shards", v.MapPath, "--backlog-bytes", "35MiB",
 			"--instrument", "ABC=0.01", "--other-site", addresses[1-i])
 		defer given(v.StartProgram(ctx, "sidecar", addresses[i], append(command, role...)...)).Stop()

@@ -11,6 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/journaltest"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -83,15 +84,7 @@ func undelivered(t *testing.T, rs []record.Record) string {
 			t.Fatal(err)
 		}
 	}
-	command, err := ownCommand("node")
-	must(err)
-	cluster, err := localcluster.Start(t.Context(), localcluster.Options{
-		Cluster: "test", Dir: t.TempDir(), Command: command, Args: []string{"--segment-bytes", "4194304"},
-		Shards: []localcluster.Shard{{Name: "s1", Instruments: []string{rs[0].Instrument.String(), record.AccountStream}, Replicas: 1}},
-	})
-	must(err)
-	t.Cleanup(cluster.Close)
-	must(cluster.AwaitLeaders(t.Context()))
+	cluster := testcluster.Start(t, localcluster.Shard{Name: "s1", Instruments: []string{rs[0].Instrument.String(), record.AccountStream}, Replicas: 1})
 	c, err := client.New(cluster.Map(), client.Options{AttemptTimeout: time.Minute})
 	must(err)
 	defer c.Close()
@@ -108,9 +101,7 @@ func undelivered(t *testing.T, rs []record.Record) string {
 	batch, _, err := e.Encode(state.Epoch, rs)
 	must(err)
 	must(link.Send([][]byte{batch}))
-	path, err := cluster.WriteMap()
-	must(err)
-	return path
+	return cluster.MapPath
 }
 
 func TestTailCountsBackFromTheDurableEnd(t *testing.T) {

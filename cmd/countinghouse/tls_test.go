@@ -7,6 +7,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -20,27 +21,11 @@ func TestCommandsWithCertificates(t *testing.T) {
 		return d.Path
 	}
 	role := func(r identity.Role) identity.Identity { return identity.Identity{Cluster: "test", Role: r} }
-	command, err := ownCommand("node")
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, err := localcluster.Start(t.Context(), localcluster.Options{
-		Cluster: "test", Dir: t.TempDir(), Command: command,
-		Args:   []string{"--segment-bytes", "4194304", "--tls-dir", dirOf(identity.Identity{Cluster: "test", Role: identity.Node, Shard: "s1"})},
+	shards := testcluster.StartWith(t, localcluster.Options{
+		Args:   []string{"--tls-dir", dirOf(identity.Identity{Cluster: "test", Role: identity.Node, Shard: "s1"})},
 		Shards: []localcluster.Shard{{Name: "s1", Instruments: []string{"IF2501"}, Replicas: 1}},
 		Client: client.Options{TLS: identitytest.Source(t, ca, role(identity.Operator))},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	shards, err := c.WriteMap()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := c.AwaitLeaders(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	}).MapPath
 	reader, operator := dirOf(role(identity.Reader)), dirOf(role(identity.Operator))
 	for _, args := range [][]string{
 		{"stats", "--tls-dir", reader}, {"scan", "IF2501", "--tls-dir", reader}, {"verify", "--tls-dir", operator},

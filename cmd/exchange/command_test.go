@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/command"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 )
 
 // A bad command line gives an error that names the flag, and creates nothing.
@@ -245,9 +246,7 @@ func TestShardsThatComeLater(t *testing.T) {
 // awaitLog waits until the program has logged a text.
 func (p *process) awaitLog(t *testing.T, text string) {
 	t.Helper()
-	for end := time.Now().Add(30 * time.Second); !strings.Contains(p.log.String(), text); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("no %q is logged: %s", text, p.log)
-		}
+	if !wait.Holds(30*time.Second, func() bool { return strings.Contains(p.log.String(), text) }) {
+		t.Fatalf("no %q is logged: %s", text, p.log)
 	}
 }

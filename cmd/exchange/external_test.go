@@ -14,6 +14,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -55,10 +56,8 @@ func (w *twoProcesses) carry(t *testing.T, more ...string) *process {
 // await waits until the program has logged words.
 func (p *process) await(t *testing.T, words string) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); !strings.Contains(p.log.String(), words); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("it does not log %q: %s", words, p.log)
-		}
+	if !wait.Holds(time.Minute, func() bool { return strings.Contains(p.log.String(), words) }) {
+		t.Fatalf("it does not log %q: %s", words, p.log)
 	}
 }
 
@@ -130,6 +129,7 @@ func TestEitherProcessIsKilled(t *testing.T) {
 // The exchange trades while no subscriber runs and all storage is stopped. Its records are delivered later,
 // in whichever order the processes come back.
 func TestTradesWithoutSubscriberAndStorage(t *testing.T) {
+	t.Parallel()
 	w := newTwoProcesses(t, "--init")
 	p := mustStart(t, w.exchange...)
 	fund(t, p)
@@ -180,6 +180,7 @@ func tradeFor(t *testing.T, p *process, d time.Duration) []ack {
 
 // Published records are delivered while the exchange is down.
 func TestCarriesWithoutTheExchange(t *testing.T) {
+	t.Parallel()
 	w := newTwoProcesses(t)
 	p := mustStart(t, w.exchange...)
 	fund(t, p)
@@ -194,25 +195,21 @@ func TestCarriesWithoutTheExchange(t *testing.T) {
 	for _, a := range acks {
 		last[a.instrument] = max(last[a.instrument], a.seq)
 	}
-	for end := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) {
-		held, lacks := stored(t, w.client), ""
+	wait.Limit(20*time.Second).NoError(t, "the shards have all records", func() error {
+		held := stored(t, w.client)
 		for name, seq := range last {
 			if held[name] < seq {
-				lacks = fmt.Sprintf("%s holds %d of %d", name, held[name], seq)
+				return fmt.Errorf("%s holds %d of %d", name, held[name], seq)
 			}
 		}
-		if lacks == "" {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatal(lacks)
-		}
-	}
+		return nil
+	})
 }
 
 // A paused subscriber locks a second one out, which takes over once the first is dead. No external
 // subscriber delivers while the exchange does so itself.
 func TestOneSubscriberAtATime(t *testing.T) {
+	t.Parallel()
 	w := newTwoProcesses(t)
 	p := mustStart(t, w.exchange...)
 	first := w.carry(t)

@@ -21,18 +21,17 @@ import (
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/subscribercmd"
 	"github.com/countinghouse/countinghouse/exchange/command"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/testkit/testlog"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/node"
 )
 
 // The test binary stands in for the exchange's and a storage node's program.
 func TestMain(m *testing.M) {
+	testcluster.RunIfNode()
 	if len(os.Args) > 1 {
 		switch os.Args[1] {
-		case "storagenode":
-			os.Exit(node.Execute(context.Background(), os.Args[2:]))
 		case "subscriber":
 			os.Exit(carry(os.Args[2:]))
 		case "exchange":
@@ -64,26 +63,10 @@ func self(t *testing.T) string {
 // storage starts two shards, and returns them with the shard map's file.
 func storage(t *testing.T) (*localcluster.Cluster, string) {
 	t.Helper()
-	c, err := localcluster.Start(t.Context(), localcluster.Options{
-		Cluster: "test", Dir: filepath.Join(t.TempDir(), "nodes"), Command: []string{self(t), "storagenode"},
-		Args: []string{"--heartbeat-timeout", "500ms", "--ballast-bytes", "-1", "--disk-reserve-bytes", "-1", "--segment-bytes", "4194304"},
-		Shards: []localcluster.Shard{
-			{Name: "s1", Instruments: []string{"IF2501", record.AccountStream}, Replicas: 1},
-			{Name: "s2", Instruments: []string{"IC2501", "IH2501"}, Replicas: 1},
-		},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	if err := c.AwaitLeaders(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	path, err := c.WriteMap()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c, path
+	v := testcluster.Start(t,
+		localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", record.AccountStream}, Replicas: 1},
+		localcluster.Shard{Name: "s2", Instruments: []string{"IC2501", "IH2501"}, Replicas: 1})
+	return v.Cluster, v.MapPath
 }
 
 // noStorage writes a shard map whose nodes are not running.

@@ -12,6 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -228,26 +229,25 @@ func answered(t *testing.T, list ...*trader) {
 func mustEqualReplay(t *testing.T, c *client.Client, p *process) (records, globalSeq uint64) {
 	t.Helper()
 	control := pb.NewControlClient(p.dial(t))
-	reached := uint64(0) // by the shards
-	for end := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) {
+	wait.Limit(20*time.Second).NoError(t, "the stores have all records", func() error {
 		st, err := control.State(t.Context(), &pb.StateRequest{}) // each time: it may still publish listings
 		if err != nil {
 			t.Fatal(err)
 		}
 		built, err := exchange.Rebuild(t.Context(), c, exchange.RebuildOptions{})
-		if err == nil && built.GlobalSeq == st.GlobalSeq { // otherwise records are still in flight
-			if hash := built.State.Hash(); hash != st.Hash {
-				t.Fatalf("the exchange after its start is %s, the replay of %d records %s", st.Hash, built.Records, hash)
-			}
-			return built.Records, built.GlobalSeq
+		if err != nil {
+			return err
 		}
-		if err == nil {
-			reached = built.GlobalSeq
+		if built.GlobalSeq != st.GlobalSeq { // records are still in flight
+			return fmt.Errorf("they are at record %d of %d", built.GlobalSeq, st.GlobalSeq)
 		}
-		if time.Now().After(end) {
-			t.Fatalf("the stores do not get up to record %d, but to %d: %v", st.GlobalSeq, reached, err)
+		if hash := built.State.Hash(); hash != st.Hash {
+			t.Fatalf("the exchange after its start is %s, the replay of %d records %s", st.Hash, built.Records, hash)
 		}
-	}
+		records, globalSeq = built.Records, built.GlobalSeq
+		return nil
+	})
+	return records, globalSeq
 }
 
 // stored returns the last seq of every stream in its shard.

@@ -22,6 +22,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -107,6 +108,7 @@ func spawnLines(t *testing.T, s *said, args ...string) *process {
 // One exchange of a pair takes orders. If it is killed or paused, the other takes over and no durable record is lost. With an
 // external subscriber, a kill of the exchange loses nothing at all.
 func TestPair(t *testing.T) {
+	t.Parallel()
 	for _, external := range []bool{false, true} {
 		t.Run(fmt.Sprintf("external subscriber %t", external), func(t *testing.T) { testPair(t, external) })
 	}
@@ -199,10 +201,8 @@ func mustCount(t *testing.T, c *client.Client, acks map[ack]bool) {
 
 func awaitStandby(t *testing.T, m *member) {
 	t.Helper()
-	for end := time.Now().Add(30 * time.Second); !strings.Contains(m.said.get(), "stands by"); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("it does not stand by: %s", m.p.log)
-		}
+	if !wait.Holds(30*time.Second, func() bool { return strings.Contains(m.said.get(), "stands by") }) {
+		t.Fatalf("it does not stand by: %s", m.p.log)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -42,23 +43,11 @@ func TestTradingWithCertificates(t *testing.T) {
 	}
 	role := func(r identity.Role) identity.Identity { return identity.Identity{Cluster: "test", Role: r} }
 	nodeDir := dirOf(identity.Identity{Cluster: "test", Role: identity.Node, Shard: "s1"})
-	c, err := localcluster.Start(t.Context(), localcluster.Options{
-		Cluster: "test", Dir: filepath.Join(t.TempDir(), "nodes"), Command: []string{self(t), "storagenode"},
-		Args:   []string{"--heartbeat-timeout", "500ms", "--ballast-bytes", "-1", "--disk-reserve-bytes", "-1", "--segment-bytes", "4194304", "--tls-dir", nodeDir},
+	shards := testcluster.StartWith(t, localcluster.Options{
+		Args:   []string{"--tls-dir", nodeDir},
 		Shards: []localcluster.Shard{{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream}, Replicas: 3}},
 		Client: client.Options{TLS: identitytest.Source(t, ca, role(identity.Reader))},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	if err := c.AwaitLeaders(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	shards, err := c.WriteMap()
-	if err != nil {
-		t.Fatal(err)
-	}
+	}).MapPath
 	metrics := ports.For(t)
 	outbox := filepath.Join(t.TempDir(), "outbox")
 	wrong := start(t, "--shards", shards, "--outbox", outbox, "--init", "--tls-dir", dirOf(role(identity.Reader)))

@@ -24,12 +24,11 @@ import (
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/testkit/apiserver"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 )
 
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == "storagenode" {
-		gatewaytest.Main(m)
-	}
+	testcluster.RunIfNode()
 	os.Exit(apiserver.Main(m))
 }
 

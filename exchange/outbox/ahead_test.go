@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -35,15 +36,7 @@ func (h *hang) end() {
 	close(h.over)
 }
 
-// await yields to other goroutines until the condition is true.
-func await(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !is(); runtime.Gosched() {
-		if time.Now().After(end) {
-			t.Fatalf("%s: not within 10 s", what)
-		}
-	}
-}
+var await = wait.Limit(10 * time.Second).Until
 
 // The preallocator's file system calls hang. Publishing continues for the prepared segments, a quarter of the quota, and to
 // the end of the quota once the calls return.
@@ -101,7 +94,7 @@ func TestSegmentsAheadAreAQuarterOfTheQuota(t *testing.T) {
 // writer, a store does not fault.
 func TestPagesAheadOfTheWriterAreKept(t *testing.T) {
 	const n = 2048
-	w, err := openWriter(filepath.Join(t.TempDir(), "outbox"), Options{
+	w, err := openWriter(filepath.Join(diskDir(t), "outbox"), Options{
 		Cluster: "test", SegmentRecords: n, QuotaBytes: 60 * segmentBytes(n), AheadSegments: 28, BootID: testBoot, Cursors: []string{"r"},
 	})
 	must(t, err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/system/kernel"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -236,10 +237,8 @@ func TestBacklogGivesItsDiskSpaceBack(t *testing.T) {
 	}
 	r := openReader(t, dir, "a")
 	r.SetCursor(w.Published())
-	for end := time.Now().Add(5 * time.Second); w.Stats().Segments > 6; time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%+v", w.Stats())
-		}
+	if !wait.Holds(5*time.Second, func() bool { return w.Stats().Segments <= 6 }) {
+		t.Fatalf("%+v", w.Stats())
 	}
 	publish(t, w, 60)
 	if n := readAll(t, r); n != 60 {

@@ -25,9 +25,21 @@ func dirtyBytes(t *testing.T, dir string, number uint64) int64 {
 	return int64(pages.Dirty) * int64(os.Getpagesize())
 }
 
+// diskDir is t.TempDir for a test that watches the kernel write pages back, which it never does in memory.
+func diskDir(t *testing.T) string {
+	var fs unix.Statfs_t
+	if dir := t.TempDir(); unix.Statfs(dir, &fs) == nil && fs.Type != unix.TMPFS_MAGIC {
+		return dir
+	}
+	dir, err := os.MkdirTemp("/var/tmp", "outbox")
+	must(t, err)
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
+}
+
 // Zeros are not written, and a filled segment leaves nothing for the kernel to write in a burst.
 func TestOnlyRecordsGoToTheDisk(t *testing.T) {
-	dir := t.TempDir()
+	dir := diskDir(t)
 	w, err := openWriter(dir, Options{Cluster: "test", AheadSegments: 3, QuotaBytes: 1 << 30, BootID: "boot"})
 	if err != nil {
 		t.Fatal(err)

@@ -21,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/record"
@@ -132,10 +133,8 @@ func TestAnExchangeEndsOnceTheOtherCanTakeOver(t *testing.T) {
 		time.Sleep(50 * time.Millisecond)
 	}
 	heal()
-	for end := time.Now().Add(20 * time.Second); w.current[1-active].Load() == nil; time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the other exchange does not take over")
-		}
+	if !wait.Holds(20*time.Second, func() bool { return w.current[1-active].Load() != nil }) {
+		t.Fatal("the other exchange does not take over")
 	}
 	if a, _ := w.current[1-active].Load().Router().Account(1); a.Balance != balance {
 		t.Errorf("the other exchange has a balance of %d, the first one had %d", a.Balance, balance)
@@ -317,10 +316,8 @@ func TestAStopLetsATakeoverFinish(t *testing.T) {
 		}
 	}))
 	defer w.net.Impose(netfault.Fault{Blackhole: true}, slices.Concat(netfault.Both(names[active], store), netfault.Both(names[0], names[1]))...)()
-	for end := time.Now().Add(20 * time.Second); finished() == before; time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("the takeover is not finished:\n%s", w.logs[1-active])
-		}
+	if !wait.Holds(20*time.Second, func() bool { return finished() != before }) {
+		t.Fatalf("the takeover is not finished:\n%s", w.logs[1-active])
 	}
 }
 

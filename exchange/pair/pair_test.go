@@ -26,13 +26,13 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/server"
-	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/testkit/testlog"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/node"
 )
 
 var (
@@ -41,12 +41,7 @@ var (
 )
 
 // The test binary stands in for a storage node.
-func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == "storagenode" {
-		os.Exit(node.Execute(context.Background(), os.Args[2:]))
-	}
-	os.Exit(m.Run())
-}
+func TestMain(m *testing.M) { testcluster.Main(m) }
 
 const store = "store"
 
@@ -88,25 +83,11 @@ func newWorld(t *testing.T, seed uint64) *world {
 
 // newWorldOf returns a world with shards of one member each. Faults of store affect the first one.
 func newWorldOf(t *testing.T, seed uint64, shards ...localcluster.Shard) *world {
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, err := localcluster.Start(t.Context(), localcluster.Options{
-		Cluster: "test", Dir: filepath.Join(t.TempDir(), "nodes"), Command: []string{self, "storagenode"},
-		Args:   []string{"--heartbeat-timeout", "500ms", "--ballast-bytes", "-1", "--disk-reserve-bytes", "-1", "--segment-bytes", "4194304"},
-		Shards: shards,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	if err := c.AwaitLeaders(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	c := testcluster.Start(t, shards...).Cluster
 	w := &world{t: t, net: netfault.New(seed), cluster: c, direct: c.Map(), logs: [2]*testlog.Buffer{{}, {}}, closeWait: 500 * time.Millisecond}
 	w.takeoverAfter = 300 * time.Millisecond
 	t.Cleanup(w.net.Close)
+	var err error
 	if w.set, err = order.DefaultSet(); err != nil {
 		t.Fatal(err)
 	}
@@ -195,12 +176,8 @@ func (w *world) run() {
 // until waits for a condition.
 func (w *world) until(what string, holds func() bool) {
 	w.t.Helper()
-	ctx, cancel := context.WithTimeout(w.t.Context(), 30*time.Second)
-	defer cancel()
-	for !holds() {
-		if !sleep.For(ctx, time.Millisecond) {
-			w.t.Fatalf("%s: never\n%s\n\n%s", what, w.logs[0], w.logs[1])
-		}
+	if !wait.Holds(30*time.Second, holds) {
+		w.t.Fatalf("%s: never\n%s\n\n%s", what, w.logs[0], w.logs[1])
 	}
 }
 

@@ -92,7 +92,7 @@ func startEmpty(t *testing.T, o Options, change func(*exchange.Config)) *fixture
 			Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream},
 			Members: []client.Member{{ID: "a", Address: "127.0.0.1:1"}},
 		}}},
-		Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 8192,
+		Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 8192, QuotaBytes: 16 << 20,
 		Init: true, OfflineAfter: 20 * time.Millisecond, CloseWait: time.Millisecond,
 	}
 	if change != nil {

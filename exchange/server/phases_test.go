@@ -10,6 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/calendar"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/phases"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -53,10 +54,8 @@ func TestClientsSeeThePhase(t *testing.T) {
 		t.Errorf("%v", out)
 	}
 	clock.Store(at(1, 30))
-	for end := time.Now().Add(20 * time.Second); phase().Phase != pb.Phase_PHASE_CONTINUOUS; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("continuous trading does not begin")
-		}
+	if !wait.Holds(20*time.Second, func() bool { return phase().Phase == pb.Phase_PHASE_CONTINUOUS }) {
+		t.Fatal("continuous trading does not begin")
 	}
 	if in := phase(); in.Volume != 2 || in.LastPrice != "3900.0" {
 		t.Errorf("after the auction: %v", in)

@@ -19,21 +19,16 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
-	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/node"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // The test binary stands in for a storage node.
-func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == "storagenode" {
-		os.Exit(node.Execute(context.Background(), os.Args[2:]))
-	}
-	os.Exit(m.Run())
-}
+func TestMain(m *testing.M) { testcluster.Main(m) }
 
 // venue is a rig whose shards are real nodes.
 type venue struct {
@@ -56,20 +51,11 @@ func must(t *testing.T, err error) {
 func startNodes(t *testing.T) *localcluster.Cluster {
 	t.Helper()
 	t.Parallel()
-	self, err := os.Executable()
-	must(t, err)
-	o := localcluster.Options{
-		Cluster: "test", Dir: filepath.Join(t.TempDir(), "nodes"), Command: []string{self, "storagenode"},
-		Args: []string{"--heartbeat-timeout", "200ms", "--ballast-bytes", "-1", "--disk-reserve-bytes", "-1", "--segment-bytes", "4194304", "--log-cache-bytes", "8388608"},
-	}
+	o := localcluster.Options{Args: []string{"--heartbeat-timeout=200ms"}}
 	for _, s := range testMap().Shards {
 		o.Shards = append(o.Shards, localcluster.Shard{Name: s.Name, Instruments: s.Instruments, Replicas: 1})
 	}
-	nodes, err := localcluster.Start(t.Context(), o)
-	must(t, err)
-	t.Cleanup(nodes.Close)
-	must(t, nodes.AwaitLeaders(t.Context()))
-	return nodes
+	return testcluster.StartWith(t, o).Cluster
 }
 
 func newVenue(t *testing.T, nodes *localcluster.Cluster, name lineage.Name) *venue {
@@ -125,13 +111,11 @@ func (v *venue) trade(transactions int) {
 
 func (v *venue) await(shard int, holds func(Stats) bool) Stats {
 	v.rig.t.Helper()
-	for ctx := bounded(v.rig.t); sleep.For(ctx, 5*time.Millisecond); {
-		if all := v.p.Senders(); all != nil && holds(all[shard]) {
-			return all[shard]
-		}
+	var all []Stats
+	if !wait.Holds(20*time.Second, func() bool { all = v.p.Senders(); return all != nil && holds(all[shard]) }) {
+		v.rig.t.Fatalf("sender %d: %+v", shard, all)
 	}
-	v.rig.t.Fatalf("sender %d: %+v", shard, v.p.Senders())
-	return Stats{}
+	return all[shard]
 }
 
 // swap restarts a shard on another volume, "" for an empty one, and returns the old volume.

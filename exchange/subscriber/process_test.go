@@ -24,6 +24,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/wakeup"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -81,10 +82,8 @@ func (r *running) ended() error {
 // awaitWord returns once the process reports that it is waiting, with these words.
 func (r *running) awaitWord(words string) {
 	r.t.Helper()
-	for end := time.Now().Add(10 * time.Second); !strings.Contains(r.p.Waits(), words) || words == "" && r.p.Waits() != ""; time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			r.t.Fatalf("it waits for %q, not for %q", r.p.Waits(), words)
-		}
+	if !wait.Holds(10*time.Second, func() bool { return strings.Contains(r.p.Waits(), words) && (words != "" || r.p.Waits() == "") }) {
+		r.t.Fatalf("it waits for %q, not for %q", r.p.Waits(), words)
 	}
 }
 

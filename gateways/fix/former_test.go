@@ -13,6 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/outlet"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -193,10 +194,8 @@ func TestTheTailOfAnExpiredContractEnds(t *testing.T) {
 	}
 	awaitEnd := func() {
 		t.Helper()
-		for end := time.Now().Add(20 * time.Second); tailed(); time.Sleep(time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatal("the stream is still read")
-			}
+		if !wait.Holds(20*time.Second, func() bool { return !tailed() }) {
+			t.Fatal("the stream is still read")
 		}
 	}
 	awaitEnd()

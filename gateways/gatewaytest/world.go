@@ -2,11 +2,9 @@
 package gatewaytest
 
 import (
-	"context"
 	"errors"
 	"log/slog"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -22,19 +20,14 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/gateways/tape"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/node"
 )
 
 // Main runs a package's tests. TestMain must call it: the test binary stands in for a storage node.
-func Main(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == "storagenode" {
-		os.Exit(node.Execute(context.Background(), os.Args[2:]))
-	}
-	os.Exit(m.Run())
-}
+func Main(m *testing.M) { testcluster.Main(m) }
 
 // World is an exchange with the well-funded accounts 1 and 2, and its shard s1.
 type World struct {
@@ -81,16 +74,8 @@ func must(t *testing.T, err error) {
 
 func start(t *testing.T, deferJournal bool, shards ...localcluster.Shard) *World {
 	t.Helper()
-	self, err := os.Executable()
-	must(t, err)
-	w := &World{Address: ports.For(t), deferJournal: deferJournal}
-	w.Cluster, err = localcluster.Start(t.Context(), localcluster.Options{
-		Cluster: "test", Dir: filepath.Join(t.TempDir(), "nodes"), Command: []string{self, "storagenode"}, Shards: shards,
-		Args: []string{"--heartbeat-timeout", "500ms", "--ballast-bytes", "-1", "--disk-reserve-bytes", "-1", "--segment-bytes", "4194304"},
-	})
-	must(t, err)
-	t.Cleanup(w.Cluster.Close)
-	must(t, w.Cluster.AwaitLeaders(t.Context()))
+	w := &World{Address: ports.For(t), deferJournal: deferJournal, Cluster: testcluster.Start(t, shards...).Cluster}
+	var err error
 	w.Storage, err = client.New(w.Cluster.Map(), client.Options{})
 	must(t, err)
 	t.Cleanup(func() { w.Storage.Close() })
@@ -113,7 +98,7 @@ func start(t *testing.T, deferJournal bool, shards ...localcluster.Shard) *World
 func (w *World) open(t *testing.T, acceptLoss bool) {
 	t.Helper()
 	x, err := exchange.Open(t.Context(), exchange.Config{
-		Shards: w.Cluster.Map(), Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, CloseWait: time.Second,
+		Shards: w.Cluster.Map(), Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 16 << 20, CloseWait: time.Second,
 		AcceptLoss: acceptLoss, DeferJournal: w.deferJournal,
 	})
 	must(t, err)

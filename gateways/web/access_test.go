@@ -125,7 +125,7 @@ func TestDistrustEndsOpenConnections(t *testing.T) {
 		t.Fatal(code, text)
 	}
 	dir.Put(identitytest.Pair(t, s.ca, reader), identitytest.Bundle(identitytest.Authority(t, "test")))
-	eventually(t.Context(), t, "the caller is refused", func() bool {
+	eventually(t, "the caller is refused", func() bool {
 		code, text := g.call("GET", "/v1/instruments", "")
 		return code == http.StatusUnauthorized && strings.Contains(text, `"code":16`)
 	})

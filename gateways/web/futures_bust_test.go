@@ -15,7 +15,7 @@ func TestABotSeesWhatAnOperatorDoes(t *testing.T) {
 	b, entry := startFuturesWith(t, Options{Exchange: w.Exchange, Storage: w.Storage, Tapes: w.Tapes})
 	feed := final.Open(w.Storage, discard)
 	defer feed.Close()
-	eventually(t.Context(), t, "the gateway follows the journal", feed.Live)
+	eventually(t, "the gateway follows the journal", feed.Live)
 	check := func(_ any, err error) {
 		t.Helper()
 		if err != nil {

@@ -226,7 +226,7 @@ func TestFuturesConditionalOrders(t *testing.T) {
 	b.order("side=SELL&type=LIMIT&quantity=1&price=3900")
 	for want, path := range map[string]string{`"algoStatus":"FINISHED"`: "algoOrder?clientAlgoId=loss", `"status":"FILLED"`: "order?origClientOrderId=loss", `"status":"EXPIRED"`: "order?origClientOrderId=rests"} {
 		call, params, _ := strings.Cut(path, "?")
-		eventually(t.Context(), t, want, func() bool { return strings.Contains(ask("GET", call, params), want) })
+		eventually(t, want, func() bool { return strings.Contains(ask("GET", call, params), want) })
 	}
 	if got := b.position(); got != "none" {
 		t.Errorf("the position is %s", got)
@@ -579,7 +579,7 @@ func TestFuturesSocketsAreBounded(t *testing.T) {
 	if got := closeReason(t, c); !strings.Contains(got, "StatusMessageTooBig") {
 		t.Errorf("a huge message ends with %s", got)
 	}
-	eventually(t.Context(), t, "all connections have gone", func() bool { return b.futures.Sockets() == 0 })
+	eventually(t, "all connections have gone", func() bool { return b.futures.Sockets() == 0 })
 }
 
 // closeReason returns with what a connection ends.

@@ -27,7 +27,7 @@ func TestFuturesTellTrueValues(t *testing.T) {
 	b, entry := startFuturesWith(t, Options{Exchange: w.Exchange, Storage: w.Storage, Tapes: w.Tapes})
 	feed := final.Open(w.Storage, discard)
 	defer feed.Close()
-	eventually(t.Context(), t, "the gateway follows the journal", feed.Live)
+	eventually(t, "the gateway follows the journal", feed.Live)
 	check := func(_ any, err error) {
 		t.Helper()
 		if err != nil {
@@ -63,7 +63,7 @@ func TestFuturesTellTrueValues(t *testing.T) {
 	until(t, c, `"m":"WITHDRAW"`, `"bc":"-2.00"`)
 	check(pb.NewControlClient(w.Exchange).Settle(t.Context(), &pb.SettleRequest{Day: 20250102, Prices: map[string]string{"IF2501": "3920", "IC2501": "5800", "IH2501": "2600"}}))
 	until(t, c, `"m":"ADJUSTMENT"`, `"cr":"13500.00"`, `"ep":"3920.0"`)
-	eventually(t.Context(), t, "the new day opens at the last price", func() bool {
+	eventually(t, "the new day opens at the last price", func() bool {
 		day, _ := b.ask("GET", "/fapi/v1/ticker/24hr", "symbol=IF2501")
 		return day["volume"] == "0" && day["openPrice"] == day["lastPrice"]
 	})

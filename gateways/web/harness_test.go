@@ -1,7 +1,6 @@
 package web
 
 import (
-	"context"
 	"io"
 	"log/slog"
 	"net"
@@ -22,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -42,7 +42,7 @@ func startExchange(t *testing.T, source *identity.Source) string {
 			Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream},
 			Members: []client.Member{{ID: "a", Address: "127.0.0.1:1"}},
 		}}},
-		Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 8192,
+		Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 8192, QuotaBytes: 16 << 20,
 		Init: true, OfflineAfter: 20 * time.Millisecond, CloseWait: time.Millisecond,
 	})
 	if err != nil {
@@ -160,14 +160,4 @@ func buy(volume int64) *pb.SubmitRequest {
 
 const order1 = `{"instrument":"IF2501","account":1,"side":"SIDE_BUY","offset":"OFFSET_OPEN","price":"3921.4","volume":1}`
 
-// eventually waits until a condition holds.
-func eventually(ctx context.Context, t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for !holds() {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("never: %s", what)
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
-}
+var eventually = wait.Limit(2 * time.Minute).Until

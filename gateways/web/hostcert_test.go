@@ -50,7 +50,7 @@ func TestBrowsersSeeTheCertificateForTheirHostName(t *testing.T) {
 	}
 	dir.PutFiles(map[string][]byte{"tls.crt": []byte("half"), "tls.key": nil})
 	time.AfterFunc(2*pollEvery, func() { put(next) })
-	eventually(t.Context(), t, "the next certificate is shown", func() bool {
+	eventually(t, "the next certificate is shown", func() bool {
 		before, now := trusts(public), trusts(next)
 		if now != nil && before != nil {
 			t.Fatalf("neither certificate is shown: %v, %v", now, before)

@@ -76,7 +76,7 @@ func TestKeysStandForCertificates(t *testing.T) {
 		t.Errorf("a key as a password: %d %s", code, text)
 	}
 	write(t, file, "")
-	eventually(t.Context(), t, "a key that was taken out is refused", func() bool {
+	eventually(t, "a key that was taken out is refused", func() bool {
 		code, _ := g.call("GET", "/v1/role", "", "Authorization: Bearer "+keys[0])
 		return code == http.StatusUnauthorized
 	})

@@ -60,7 +60,7 @@ func TestThePageShowsATraderOnlyTheMarketAndOwnOrders(t *testing.T) {
 	own, other := submit(7, pb.Side_SIDE_BUY), submit(2, pb.Side_SIDE_SELL)
 	hub := watch.New(watch.Config{Exchange: w.Exchange, Storage: w.Storage, Tapes: w.Tapes, Log: discard})
 	go hub.Run(t.Context())
-	eventually(t.Context(), t, "the hub knows the instrument", func() bool { return hub.Knows("IF2501") })
+	eventually(t, "the hub knows the instrument", func() bool { return hub.Knows("IF2501") })
 	source := identitytest.Source(t, s.ca, alice)
 	g := startWith(t, Options{Exchange: dial(t, s.exchange, source.Client(exchangeID)), Access: Access{TLS: source}, Watch: hub})
 	as := func(id identity.Identity) *gateway {

@@ -312,7 +312,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 	for _, c := range open {
 		c.Close()
 	}
-	eventually(t.Context(), t, "closed connections make room", func() bool { return g.connections.open() == 0 })
+	eventually(t, "closed connections make room", func() bool { return g.connections.open() == 0 })
 	if code, text := g.call("GET", "/v1/role", ""); code != http.StatusOK {
 		t.Errorf("afterwards: %d %s", code, text)
 	}
@@ -345,7 +345,7 @@ func TestSlowReadersAreLetGo(t *testing.T) {
 			}
 		}
 	}()
-	eventually(t.Context(), t, "the reader is gone", func() bool {
+	eventually(t, "the reader is gone", func() bool {
 		for range 200 {
 			if err := s.Send(&pb.SessionRequest{Request: &pb.SessionRequest_Cancel{Cancel: &pb.CancelRequest{Instrument: "IF2501", Account: 1, OrderId: 77}}}); err != nil {
 				t.Fatal(err)
@@ -417,7 +417,7 @@ func TestASessionEndsWithItsClient(t *testing.T) {
 		t.Fatal(out, err)
 	}
 	conn.Close()
-	eventually(t.Context(), t, "the order is cancelled", func() bool {
+	eventually(t, "the order is cancelled", func() bool {
 		_, text := g.call("GET", "/v1/accounts/1/orders", "")
 		return strings.Contains(text, `"orders":[]`)
 	})

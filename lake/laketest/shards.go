@@ -3,23 +3,17 @@ package laketest
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/node"
 )
 
 // Main runs a package's tests. The test binary also serves as a storage node.
-func Main(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == "storagenode" {
-		os.Exit(node.Execute(context.Background(), os.Args[2:]))
-	}
-	os.Exit(m.Run())
-}
+func Main(m *testing.M) { testcluster.Main(m) }
 
 // Shards are two shards, so that readers must merge streams of both.
 type Shards struct {
@@ -37,11 +31,7 @@ func StartShards(t testing.TB, replicas int) *Shards {
 // StartShardsWith is StartShards with more instruments.
 func StartShardsWith(t testing.TB, replicas int, instruments ...string) *Shards {
 	t.Helper()
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	s, err := open(context.Background(), filepath.Join(t.TempDir(), "nodes"), []string{self, "storagenode"}, replicas, instruments)
+	s, err := open(context.Background(), filepath.Join(t.TempDir(), "nodes"), nil, replicas, instruments)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,9 +47,8 @@ func Open(ctx context.Context, dir string, command []string, replicas int) (*Sha
 }
 
 func open(ctx context.Context, dir string, command []string, replicas int, more []string) (*Shards, error) {
-	c, err := localcluster.StartVenue(ctx, localcluster.Options{
-		Cluster: "test", Dir: dir, Command: command,
-		Args: []string{"--heartbeat-timeout", "500ms", "--ballast-bytes", "-1", "--disk-reserve-bytes", "-1", "--segment-bytes", "4194304"},
+	c, err := testcluster.Open(ctx, localcluster.Options{
+		Dir: dir, Command: command,
 		Shards: []localcluster.Shard{
 			{Name: "s1", Instruments: []string{"IF2501", record.AccountStream}, Replicas: replicas},
 			{Name: "s2", Instruments: append([]string{"IC2501", "IH2501"}, more...), Replicas: replicas},

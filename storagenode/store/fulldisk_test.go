@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
@@ -47,10 +48,8 @@ func appendBatches(t *testing.T, s *Shard, from, n uint64, records int) {
 
 func awaitDurable(t *testing.T, s *Shard, sym record.Symbol, seq uint64) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); s.find0(sym).durableSeq.Load() < seq; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("seq %d is not flushed, only %d", seq, s.find0(sym).durableSeq.Load())
-		}
+	if !wait.Holds(20*time.Second, func() bool { return s.find0(sym).durableSeq.Load() >= seq }) {
+		t.Fatalf("seq %d is not flushed, only %d", seq, s.find0(sym).durableSeq.Load())
 	}
 }
 
@@ -146,10 +145,8 @@ func TestAFullDiskIsWaitedFor(t *testing.T) {
 
 func awaitStall(t *testing.T, s *Shard) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); s.metrics.stalls.Load() == 0; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("no append waits")
-		}
+	if !wait.Holds(20*time.Second, func() bool { return s.metrics.stalls.Load() != 0 }) {
+		t.Fatal("no append waits")
 	}
 }
 

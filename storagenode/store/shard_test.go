@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -225,16 +226,7 @@ func TestCompactionKeepsTablesFew(t *testing.T) {
 	mustClose(t, s)
 }
 
-// waitFor polls until a background goroutine has done something that signals no event.
-func waitFor(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !done(); {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain for %s", what)
-		}
-		time.Sleep(time.Millisecond)
-	}
-}
+var waitFor = wait.Limit(20 * time.Second).Until
 
 func TestCompactionRange(t *testing.T) {
 	sizes := func(mib ...int64) (ts []*table) {

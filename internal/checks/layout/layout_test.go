@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -77,7 +79,7 @@ var allowed = map[string][]string{
 	"storagenode/sharedcall":            {},
 	"storagenode/verify":                {"record", "storagenode/internal/boltlog", "storagenode/datadir", "storagenode/raftlog", "storagenode/snapshots", "storagenode/stablestore", "storagenode/store/sharddir", "storagenode/wal"},
 	"storagenode":                       {"storagenode/internal/tunnel", "internal/shards/move/pull", "storagenode/client", "internal/calls/connlimit", "internal/recovery/journal/frame", "identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/replica", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/store/memtable", "storagenode/store/sharddir", "storagenode/transport"},
-	"storagenode/node":                  {"internal/cli/program", "identity", "record", "storagenode", "storagenode/datadir", "storagenode/replica", "version"},
+	"storagenode/node":                  {"internal/cli/program", "identity", "record", "storagenode", "storagenode/datadir", "storagenode/replica", "version", "internal/shards/member"},
 	"storagenode/client":                {"storagenode/internal/leadrule", "storagenode/internal/tunnel", "internal/shards/placement", "internal/recovery/journal/frame", "internal/cli/yamlfile", "storagenode/hosts", "identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/storagepb"},
 	"storagenode/client/mapfile":        {"internal/shards/placement", "internal/system/atomicfile", "storagenode/client"},
 
@@ -103,6 +105,9 @@ var allowed = map[string][]string{
 	"exchange/internal/countdown":           {"record"},
 	"internal/recovery/history/whole":       {"record"},
 	"internal/testkit/samples":              {},
+	"internal/testkit/wait":                 {},
+	"internal/testkit/testcluster":          {"lab/localcluster", "storagenode/node"},
+	"internal/shards/member":                {"storagenode", "storagenode/replica"},
 	"internal/testkit/sweep":                {},
 
 	"exchange/internal/bust":          {"record", "exchange/order"},
@@ -232,7 +237,7 @@ var allowed = map[string][]string{
 	"gateways/internal/orders": {
 		"exchange/exchangepb", "gateways/listed", "gateways/names", "record",
 	},
-	"gateways/gatewaytest": {"exchange", "exchange/exchangepb", "exchange/order", "exchange/server", "gateways/tape", "internal/system/ports", "lab/localcluster", "record", "storagenode/client", "storagenode/node"},
+	"gateways/gatewaytest": {"exchange", "exchange/exchangepb", "exchange/order", "exchange/server", "gateways/tape", "internal/system/ports", "lab/localcluster", "record", "storagenode/client", "internal/testkit/testcluster"},
 	"gateways/web": {
 		"internal/calls/author", "feedpb", "internal/calls/feed", "internal/calls/httpapi", "gateways/internal/rest", "record", "exchange/clientid", "exchange/exchangepb", "gateways/fapi", "gateways/fix", "gateways/tape", "gateways/web/page", "gateways/web/watch", "identity", "internal/system/atomicfile", "internal/cli/program", "storagenode/client", "storagenode/rpcerr",
 	},
@@ -263,12 +268,12 @@ var allowed = map[string][]string{
 
 	"sidecarpb":               {},
 	"examples/":               {public},
-	"internal/writer/engine":  {"internal/writer/catalog", "exchange/outbox", "exchange/outbox/files", "exchange/streams", "internal/system/atomicfile", "internal/system/ports", "record", "storagenode/client", "storagenode/node", "storagenode/rpcerr"},
+	"internal/writer/engine":  {"internal/writer/catalog", "exchange/outbox", "exchange/outbox/files", "exchange/streams", "internal/system/atomicfile", "internal/system/ports", "record", "storagenode/client", "storagenode/rpcerr", "internal/shards/member", "storagenode", "storagenode/datadir", "storagenode/replica", "version"},
 	"internal/writer/sidecar": {"exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", public, "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
 
 	public: {
 		"internal/writer/catalog", "exchange/clientid", "exchange/connect", "exchange/exchangepb", "feedpb", "internal/calls/feed", "internal/calls/resend",
-		"exchange", "exchange/launch", "exchange/outbox", "exchange/subscriber", "internal/calls/connlimit", "internal/writer/engine", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "storagenode/rpcerr",
+		"exchange", "exchange/outbox", "exchange/subscriber", "internal/calls/connlimit", "internal/writer/engine", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "storagenode/rpcerr",
 		"identity", "record",
 	},
 
@@ -320,7 +325,7 @@ var allowed = map[string][]string{
 
 	// Test tools. Only cmd/countinghouse imports them, for commands such as demo, torture and verify, and the lake's
 	// programs import localcluster for the flag --data-dir.
-	"lake/laketest":          {"exchange", "exchange/", "lab/", "record", "storagenode/client", "storagenode/node"},
+	"lake/laketest":          {"exchange", "exchange/", "lab/", "record", "storagenode/client", "internal/testkit/testcluster"},
 	"lab/":                   {"lab/", "internal/system/atomicfile", "internal/cli/output", "internal/cli/program", "record", "exchange", "exchange/", "storagenode/", "version"},
 	"lab/diskfault":          {},
 	"lab/netfault":           {},
@@ -398,13 +403,14 @@ func TestKubernetesStaysWhereItBelongs(t *testing.T) {
 	}
 }
 
-func TestPublicPackageNeedsNeitherKubernetesNorDuckDB(t *testing.T) {
+func TestPublicPackageNeedsNeitherKubernetesNorDuckDBNorCobra(t *testing.T) {
+	dependOnSources(t)
 	out, err := exec.CommandContext(t.Context(), "go", "-C", "../../..", "list", "-deps", public).Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
 	for imp := range strings.FieldsSeq(string(out)) {
-		if isKubernetes(imp) || strings.Contains(imp, "duckdb") {
+		if isKubernetes(imp) || strings.Contains(imp, "duckdb") || strings.Contains(imp, "spf13") || imp == "sigs.k8s.io/yaml" {
 			t.Errorf("the public package depends on %s", imp)
 		}
 	}
@@ -426,7 +432,23 @@ type listed struct {
 // listPackages returns the packages of this module and of the lake.
 func listPackages(t *testing.T) []listed {
 	t.Helper()
+	dependOnSources(t)
 	return slices.Concat(listModule(t, "../../.."), listModule(t, "../../../lake"))
+}
+
+// dependOnSources makes Go's cache run the test again when a source file changes. The cache sees the directories that a
+// test reads itself, but not what the go tool reads for it.
+func dependOnSources(t *testing.T) {
+	t.Helper()
+	err := filepath.WalkDir("../../..", func(_ string, d fs.DirEntry, err error) error {
+		if err == nil && slices.Contains([]string{".git", "bin", "node_modules"}, d.Name()) && d.IsDir() {
+			return fs.SkipDir
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 func listModule(t *testing.T, dir string) []listed {

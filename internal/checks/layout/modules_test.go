@@ -9,6 +9,7 @@ import (
 
 // If the modules that import the product differ in one library's version, everything above it compiles twice.
 func TestModulesPinTheSameVersions(t *testing.T) {
+	dependOnSources(t)
 	type pin struct{ file, version string }
 	first := map[string]pin{}
 	for _, file := range []string{"go.mod", "lake/go.mod", "bench/go.mod", "e2e/go.mod"} {

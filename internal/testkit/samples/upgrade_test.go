@@ -14,7 +14,8 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
-	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/audit"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/takeover"
@@ -31,7 +32,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 	for _, release := range []struct {
 		commit string
 		level  feature.Level
-	}{{"f7594b1", feature.Direct}, {"155ac92", feature.Journal}} {
+	}{{"f7594b1", feature.Direct}, {"155ac92", feature.Journal}, {"c0d6e99", feature.Named}} {
 		t.Run(release.commit, func(t *testing.T) {
 			old := buildRelease(t, release.commit)
 			r := startRollout(t, old)
@@ -90,14 +91,13 @@ func startRollout(t *testing.T, from string) *rollout {
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	t.Cleanup(cancel)
 	r, dir := &rollout{t: t, ctx: ctx, links: t.TempDir()}, t.ArtifactDir() // -artifacts keeps the logs
-	r.Venue = must(localcluster.StartVenue(ctx, localcluster.Options{
-		Cluster: "upgrade", Dir: dir, Command: []string{r.link("storagenode", from)}, Args: []string{"--segment-bytes=4194304", "--ballast-bytes=-1"},
+	r.Venue = testcluster.StartWith(t, localcluster.Options{
+		Cluster: "upgrade", Dir: dir, Command: []string{r.link("storagenode", from)}, Args: []string{"--heartbeat-timeout=1s"},
 		Shards: []localcluster.Shard{
 			{Name: "s1", Replicas: 3, Instruments: []string{record.AccountStream, "IC2501"}},
 			{Name: "s2", Replicas: 3, Instruments: []string{"IF2501"}},
 		},
-	}))(t)
-	t.Cleanup(r.Close)
+	})
 	r.shards = must(client.New(r.Map(), client.Options{}))(t)
 	t.Cleanup(func() { r.shards.Close() })
 	terms := filepath.Join(dir, "instruments.yaml")
@@ -133,11 +133,7 @@ func (r *rollout) await(what string, condition func(context.Context) error) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.ctx, time.Minute)
 	defer cancel()
-	for err := condition(ctx); err != nil; err = condition(ctx) {
-		if !sleep.For(ctx, 20*time.Millisecond) {
-			r.t.Fatalf("waiting until %s: %v", what, err)
-		}
-	}
+	wait.Limit(time.Minute).NoError(r.t, what, func() error { return condition(ctx) })
 }
 
 // trades waits for more answers. Every second order of a client is durable.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 )
 
@@ -62,11 +63,7 @@ func TestDemo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nodes, err := localcluster.Start(t.Context(), localcluster.Options{Cluster: cluster, Dir: data, Command: []string{filepath.Join(bin, "countinghouse"), "node"}, Shards: shards})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(nodes.Close)
+	nodes := testcluster.StartWith(t, localcluster.Options{Cluster: cluster, Dir: data, Command: []string{filepath.Join(bin, "countinghouse"), "node"}, Shards: shards})
 	set, err := order.DefaultSet()
 	if err != nil {
 		t.Fatal(err)

@@ -9,14 +9,18 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/exchange/command"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 )
 
-// The test binary also serves as the program itself.
+// The test binary also serves as the program itself, and as an exchange.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && (os.Args[1] == "restore" || os.Args[1] == "node") {
+	if len(os.Args) > 1 && (os.Args[1] == "restore" || os.Args[1] == "node" || os.Args[1] == "--shards") {
 		os.Exit(program.Run(context.Background(), newCommand(), os.Args[1:], os.Stdout, os.Stderr))
+	}
+	if len(os.Args) > 1 && os.Args[1] == "exchange" {
+		os.Exit(program.Run(context.Background(), command.New(), os.Args[2:], os.Stdout, os.Stderr))
 	}
 	laketest.Main(m)
 }

@@ -1,56 +1,67 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
-	"fmt"
+	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+
+	"github.com/countinghouse/countinghouse/exchange/connect"
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/cli/desk"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
-	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 func TestTheLakeSeedsAReplicaAndKeepsANewVenueOut(t *testing.T) {
-	ctx, bin := t.Context(), build(t)
-	program := filepath.Join(bin, "countinghouse")
+	ctx := t.Context()
+	self, err := os.Executable()
+	check(t, err)
 	var free ports.Set
 	defer free.Release()
 	exporter, err := free.Free(1)
 	check(t, err)
 	start := func(args ...string) *localcluster.Venue {
-		v, err := localcluster.StartVenue(ctx, localcluster.Options{
-			Cluster: "test", Dir: t.TempDir(), Command: []string{program, "node"}, Args: []string{"--segment-bytes", "4194304"},
-			Shards: []localcluster.Shard{{Name: "s1", Instruments: []string{record.AccountStream}, Patterns: []string{"*"}, Replicas: 1}},
-		})
-		check(t, err)
-		t.Cleanup(v.Close)
-		check(t, v.RunExchanges([]string{program, "exchange"}, false, args...))
+		v := testcluster.Start(t, localcluster.Shard{Name: "s1", Instruments: []string{record.AccountStream}, Patterns: []string{"*"}, Replicas: 1})
+		check(t, v.RunExchanges([]string{self, "exchange", "--quota=64MiB"}, false, args...))
 		return v
 	}
 	ask := func(v *localcluster.Venue, line string) string {
-		out, err := exec.CommandContext(ctx, program, append(strings.Fields(line), "--exchange", v.Exchanges.Addresses[0])...).CombinedOutput()
-		return fmt.Sprint(string(out), err)
+		format, timeout := output.Human, 10*time.Second
+		d := &desk.Desk{Format: &format, Timeout: &timeout, Dial: func(ctx context.Context, _ identity.Role) (*grpc.ClientConn, error) {
+			return connect.Dial(ctx, v.Exchanges.Addresses[:1], nil)
+		}}
+		root, out := new(cobra.Command), new(strings.Builder)
+		root.PersistentFlags().VarP(&format, "output", "o", "")
+		root.AddCommand(d.Account(), d.Order(), d.Site())
+		program.Run(ctx, root, strings.Fields(line), out, out)
+		return out.String()
 	}
 	until := func(v *localcluster.Venue, line, want string, done func() bool) {
 		t.Helper()
-		for began, out := time.Now(), ask(v, line); !strings.Contains(out, want) || !done(); out = ask(v, line) {
-			if time.Since(began) > 3*time.Minute || !sleep.For(ctx, 200*time.Millisecond) {
-				t.Fatalf("%s: want %q: %s\n%s", line, want, out, v.Exchanges.LogTail(0))
-			}
+		var out string
+		if !wait.Holds(3*time.Minute, func() bool { out = ask(v, line); return strings.Contains(out, want) && done() }) {
+			t.Fatalf("%s: want %q: %s\n%s", line, want, out, v.Exchanges.LogTail(0))
 		}
 	}
 	always := func() bool { return true }
 
 	first := start("--exporter", exporter[0], "--journal-keep", "1s", "--checkpoint-every", "1s")
 	until(first, "account open 1", "says that it has no records", always)
-	export := exec.CommandContext(ctx, filepath.Join(bin, "exporter"), "--shards", first.MapPath, "--lake", t.TempDir(), "--interval", "200ms",
+	export := exec.CommandContext(ctx, self, "--shards", first.MapPath, "--lake", t.TempDir(), "--interval", "200ms",
 		"--keep-hot", "1s", "--checkpoint-listen", exporter[0])
 	check(t, export.Start())
 	defer func() {
