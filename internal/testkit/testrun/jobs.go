@@ -7,10 +7,13 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -21,71 +24,90 @@ type test struct {
 	sweeps bool // it does less under -short
 }
 
-// job is the tests of one package that one step picks.
+// suite is the tests of one package, as a step divides them.
+type suite struct {
+	pkg            string // import path
+	picked, others []test
+}
+
+// job is packages of a step that one go command tests. Each go command loads and hashes all dependencies, which takes
+// longer than most packages' tests.
 type job struct {
-	step  *step
-	pkg   string // import path
-	tests []test
-	size  int // bytes of the package's test files, as a guess at how long it takes
-
-	partial bool     // the step leaves out some of the package's tests
-	more    []string // further packages, which the same go command tests one after the other
+	step     *step
+	number   int // among the step's jobs
+	packages []string
+	picked   map[string]bool // for the name of each test in the packages: whether it runs
 }
 
-const (
-	smallBytesMax    = 16 << 10 // of the tests of a package that shares a go command
-	batchPackagesMax = 10
-)
-
-// batched merges the jobs of small packages of one step. Each go command loads and hashes all dependencies, which takes
-// longer than most of these tests.
-func batched(jobs []job) []job {
-	var small, own []job
-	names := map[string]bool{} // go cannot put two binaries of one name into a directory
-	for _, j := range jobs {
-		if name := filepath.Base(j.pkg); j.partial || j.size > smallBytesMax || names[name] {
-			own = append(own, j)
-		} else {
-			small, names[name] = append(small, j), true
-		}
-	}
-	// Neighbours go to different batches, because slow packages stand together.
-	batches := (len(small) + batchPackagesMax - 1) / batchPackagesMax
-	for i, j := range small[batches:] {
-		b := &small[i%batches]
-		b.more, b.size = append(b.more, j.pkg), b.size+smallBytesMax
-	}
-	return append(own, small[:batches]...)
-}
-
-func (j *job) name() string {
-	if len(j.more) == 0 {
-		return short(j.pkg)
-	}
-	return fmt.Sprintf("%s and %d more", short(j.pkg), len(j.more))
-}
-
-// jobs returns a job for each package in which the step picks a test.
+// jobs returns as few jobs as can run the step. Their slowest packages come first.
 func (s *step) jobs(ctx context.Context) ([]job, error) {
+	suites, err := s.suites(ctx)
+	slices.SortStableFunc(suites, func(a, b suite) int { return cmp.Compare(rank(a.pkg), rank(b.pkg)) })
+	var jobs []job
+	for _, su := range suites {
+		i := slices.IndexFunc(jobs, func(j job) bool { return j.fits(su) })
+		if i < 0 {
+			i, jobs = len(jobs), append(jobs, job{step: s, number: len(jobs), picked: map[string]bool{}})
+		}
+		jobs[i].add(su)
+	}
+	return jobs, err
+}
+
+// rank returns a package's place among the slowest.
+func rank(pkg string) int {
+	if i := slices.Index(slowest, short(pkg)); i >= 0 {
+		return i
+	}
+	return len(slowest)
+}
+
+// fits reports whether the job agrees with the suite about every name. A go command selects tests by name alone, and
+// names a kept binary after the last part of its package's path.
+func (j *job) fits(su suite) bool {
+	if j.step.keeps && slices.ContainsFunc(j.packages, func(pkg string) bool { return path.Base(pkg) == path.Base(su.pkg) }) {
+		return false
+	}
+	differs := func(tests []test, runs bool) bool {
+		return slices.ContainsFunc(tests, func(t test) bool {
+			picked, known := j.picked[t.name]
+			return known && picked != runs
+		})
+	}
+	return !differs(su.picked, true) && !differs(su.others, false)
+}
+
+func (j *job) add(su suite) {
+	j.packages = append(j.packages, su.pkg)
+	for _, t := range su.picked {
+		j.picked[t.name] = true
+	}
+	for _, t := range su.others {
+		j.picked[t.name] = false
+	}
+}
+
+// suites returns the packages in which the step picks a test.
+func (s *step) suites(ctx context.Context) ([]suite, error) {
 	const format = "{{.ImportPath}}\t{{.Dir}}{{range .TestGoFiles}}\t{{.}}{{end}}{{range .XTestGoFiles}}\t{{.}}{{end}}"
 	listed, err := goCommand(ctx, slices.Concat(s.list(), []string{"-find", "-f", format}, s.packages)...).Output()
 	if err != nil {
 		return nil, commandError("list packages", err)
 	}
-	var jobs []job
+	var suites []suite
 	for line := range strings.Lines(string(listed)) {
 		fields := strings.Split(strings.TrimSpace(line), "\t")
-		j := job{step: s, pkg: fields[0]}
+		su := suite{pkg: fields[0]}
 		for _, file := range fields[2:] {
-			if err := j.add(filepath.Join(fields[1], file)); err != nil {
+			if err := su.add(filepath.Join(fields[1], file), s.picks); err != nil {
 				return nil, err
 			}
 		}
-		if len(j.tests) > 0 {
-			jobs = append(jobs, j)
+		if len(su.picked) > 0 {
+			suites = append(suites, su)
 		}
 	}
-	return jobs, nil
+	return suites, nil
 }
 
 // list returns the arguments of a go list that sees the packages as the step builds them.
@@ -102,15 +124,16 @@ var (
 	shortens = regexp.MustCompile(`\b(sweep\.OneIn|testing\.Short)\(`)
 )
 
-// add adds the tests in a file that the job's step picks.
-func (j *job) add(path string) error {
+// add adds the tests in a file. If picks is nil, it picks all.
+func (su *suite) add(path string, picks func(test) bool) error {
 	return eachFunction(path, func(name string, text []byte) {
-		j.size += len(text)
-		t := test{pkg: short(j.pkg), name: name, sweeps: shortens.Match(text)}
-		if isTest(name) && (j.step.picks == nil || j.step.picks(t)) {
-			j.tests = append(j.tests, t)
-		} else if isTest(name) {
-			j.partial = true
+		if !isTest(name) {
+			return
+		}
+		if t := (test{pkg: short(su.pkg), name: name, sweeps: shortens.Match(text)}); picks == nil || picks(t) {
+			su.picked = append(su.picked, t)
+		} else {
+			su.others = append(su.others, t)
 		}
 	})
 }
@@ -135,22 +158,31 @@ func eachFunction(path string, each func(name string, text []byte)) error {
 	return nil
 }
 
-// goArgs returns the arguments of go that run the job. `make check` vets.
+// goArgs returns the arguments of go that run the job. `make check` vets, and a stack trace needs no symbol table.
 func (j *job) goArgs() []string {
-	args := []string{"-C=" + cmp.Or(j.step.dir, "."), "test", "-json", "-count=1", "-vet=off", "-timeout=30m", "-p=1"}
-	if j.partial {
-		names := make([]string, len(j.tests))
-		for i, t := range j.tests {
-			names[i] = t.name
-		}
-		args = append(args, "-run=^("+strings.Join(names, "|")+")$")
+	args := []string{"-C=" + cmp.Or(j.step.dir, "."), "test", "-json", "-vet=off", "-ldflags=-s", "-timeout=30m", fmt.Sprint("-p=", j.step.atOnce())}
+	if !j.step.cached {
+		args = append(args, "-count=1")
 	}
-	home := short(j.pkg)
-	if len(j.more) > 0 {
-		home = filepath.Join(j.step.dir, "small")
+	if dir, err := filepath.Abs(filepath.Join("bin", "tests", j.step.dir, strconv.Itoa(j.number))); err == nil && j.step.keeps {
+		args = append(args, "-o="+dir+"/")
 	}
-	if dir, err := filepath.Abs(filepath.Join("bin", "tests", home)); err == nil && j.step.keeps {
-		args = append(args, "-ldflags=-s", "-o="+dir+"/")
+	return slices.Concat(args, j.selection(), j.step.flags, j.packages, j.step.args)
+}
+
+// selection returns the flag that leaves out the tests which are not picked. It names the fewer of the two kinds, because
+// Go's cache keeps a result only for the same flags.
+func (j *job) selection() []string {
+	names := map[bool][]string{}
+	for _, name := range slices.Sorted(maps.Keys(j.picked)) {
+		names[j.picked[name]] = append(names[j.picked[name]], name)
 	}
-	return slices.Concat(args, j.step.flags, []string{j.pkg}, j.more, j.step.args)
+	switch run, skip := names[true], names[false]; {
+	case len(skip) == 0:
+		return nil
+	case len(skip) <= len(run):
+		return []string{"-skip=^(" + strings.Join(skip, "|") + ")$"}
+	default:
+		return []string{"-run=^(" + strings.Join(run, "|") + ")$"}
+	}
 }

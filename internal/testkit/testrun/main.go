@@ -23,7 +23,7 @@ func main() {
 	ci := flag.Bool("ci", false, "run the part of -all that CI runs")
 	rest := flag.Bool("rest", false, "run the part of -all that CI leaves out")
 	buildOnly := flag.Bool("build", false, "only compile the tests, and build the programs that they need")
-	flag.Bool("fresh", true, "has no effect: results are never cached")
+	fresh := flag.Bool("fresh", false, "also run the quick tests that have passed before, and that no change affects")
 	hard := flag.Duration("hard", 0, "instead of running every test once, repeat those of the packages named (default all) for this `long`")
 	seed := flag.Uint64("seed", uint64(time.Now().UnixNano()), "with -hard: decides the order of the tests")
 	stall := flag.Duration("stall", 0, "with -hard: stop each test for this `long` at random instants, as an overloaded host does")
@@ -34,7 +34,7 @@ func main() {
 	defer stop()
 	_, terminal := output.Width(os.Stderr)
 	s := &screen{Printer: output.New(output.Human, os.Stdout, os.Stderr), terminal: terminal}
-	steps := quickSteps()
+	steps := quickSteps(!*fresh)
 	switch {
 	case *all, *ci && *rest:
 		steps = allSteps(*shards)

@@ -24,10 +24,11 @@ type event struct {
 
 // tally counts top-level tests. Subtests are not counted separately.
 type tally struct {
-	passed, failed int
-	skipped        []string // with the reason
-	again          []string // for each failure its name and the command that repeats it
-	times          []timed
+	passed, failed   int
+	packages, cached int      // that have ended, and those of them whose result Go had kept
+	skipped          []string // with the reason
+	again            []string // for each failure its name and the command that repeats it
+	times            []timed
 }
 
 // timed is a test and how many seconds it took.
@@ -38,6 +39,7 @@ type timed struct {
 
 func (t *tally) add(o tally) {
 	t.passed, t.failed = t.passed+o.passed, t.failed+o.failed
+	t.packages, t.cached = t.packages+o.packages, t.cached+o.cached
 	t.skipped, t.again, t.times = append(t.skipped, o.skipped...), append(t.again, o.again...), append(t.times, o.times...)
 }
 
@@ -47,9 +49,14 @@ func (t *tally) print(out *screen, took time.Duration) error {
 		out.Line("skipped: %s", s)
 	}
 	slices.SortStableFunc(t.times, func(a, b timed) int { return cmp.Compare(b.seconds, a.seconds) })
-	out.Line("The slowest tests:")
+	if len(t.times) > 0 {
+		out.Line("The slowest tests:")
+	}
 	for _, slow := range t.times[:min(20, len(t.times))] {
 		out.Line("  %6.1f s  %s", slow.seconds, slow.test)
+	}
+	if t.cached > 0 {
+		out.Line("%d of %d packages have not changed since they passed. To run them too: make test TEST_ARGS=-fresh", t.cached, t.packages)
 	}
 	out.Line("%d passed, %d failed, %d skipped", t.passed, t.failed, len(t.skipped))
 	if t.failed == 0 {
@@ -81,20 +88,31 @@ type running struct {
 	tests  map[string]*strings.Builder // output, by test; "" has the package's own
 	passed int
 	failed int
+	times  []timed
 }
 
 func newReader(s *step, name string, out *screen) *reader {
 	return &reader{step: s, name: name, out: out, running: make(map[string]*running), built: make(map[string]string)}
 }
 
-// doing says what the call does at present.
-func (r *reader) doing() string {
+// doing says what the call does at present, and how many packages it has finished.
+func (r *reader) doing() (what string, packages int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.last != "" {
-		return r.name + ": " + r.last
+	var names []string
+	for pkg := range r.running {
+		names = append(names, short(pkg))
 	}
-	return r.name
+	slices.Sort(names)
+	switch {
+	case len(names) > 0:
+		what = strings.Join(names, ", ")
+	case r.last != "":
+		what = r.name + ": " + r.last
+	default:
+		what = r.name
+	}
+	return what, r.tally.packages
 }
 
 func short(pkg string) string {
@@ -167,7 +185,7 @@ func (r *reader) testEnded(p *running, e *event) {
 	default:
 		return
 	}
-	r.tally.times = append(r.tally.times, timed{short(e.Package) + " " + e.Test + " (" + r.step.what + ")", e.Elapsed})
+	p.times = append(p.times, timed{short(e.Package) + " " + e.Test + " (" + r.step.what + ")", e.Elapsed})
 	delete(p.tests, e.Test)
 }
 
@@ -193,6 +211,12 @@ func (r *reader) failed(pkg, test, text string) {
 func (r *reader) packageEnded(p *running, e *event) {
 	delete(r.running, e.Package)
 	r.tally.passed += p.passed
+	r.tally.packages++
+	if strings.Contains(text(p.tests[""]), "\t(cached)") {
+		r.tally.cached++
+		return
+	}
+	r.tally.times = append(r.tally.times, p.times...)
 	if e.Action == "fail" {
 		// Tests were still running when the process died, or the race detector found something outside of any test.
 		own := r.built[e.Package+" ["+e.Package+".test]"] + r.built[e.Package] + text(p.tests[""])

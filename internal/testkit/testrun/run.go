@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -13,17 +12,17 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
-// jobsPerProcessor is above 1 because most tests wait for timeouts and for the disk.
-const jobsPerProcessor = 3
+// jobsAtOnce is how many go commands run at a time. Each tests several packages at once.
+const jobsAtOnce = 3
 
 // run is one run of a target.
 type run struct {
 	out *screen
 
-	mu          sync.Mutex
-	sum         tally
-	now         []*reader
-	done, total int // jobs
+	mu    sync.Mutex
+	sum   tally
+	now   []*reader
+	total int // packages
 }
 
 // runAll builds what the steps need, runs all their jobs, even after a failure, and prints the totals. It compiles
@@ -42,12 +41,12 @@ func runAll(ctx context.Context, out *screen, all []step) error {
 		case all[i].alone:
 			alone = append(alone, jobs...)
 		default:
-			together = append(together, batched(jobs)...)
+			together = append(together, jobs...)
 		}
 	}
 	out.Line("Built after %s.", clock(time.Since(began)))
-	slices.SortStableFunc(together, func(a, b job) int { return cmp.Compare(b.size, a.size) })
-	r.work(ctx, together, jobsPerProcessor*runtime.GOMAXPROCS(0))
+	slices.SortStableFunc(together, func(a, b job) int { return cmp.Compare(rank(a.packages[0]), rank(b.packages[0])) })
+	r.work(ctx, together, jobsAtOnce)
 	r.work(ctx, alone, 1)
 	if ctx.Err() != nil {
 		return program.Exit(program.ExitInterrupted, ctx.Err())
@@ -82,10 +81,10 @@ func (r *run) build(ctx context.Context, s *step) ([]job, error) {
 	}
 	args := append(s.list(), "-export", "-test", "-f={{/**/}}")
 	for _, j := range jobs {
-		args = append(args, j.pkg)
+		args = append(args, j.packages...)
+		r.locked(func() { r.total += len(j.packages) })
 	}
 	r.call(ctx, s, fmt.Sprintf("building ./%s (%s)", s.dir, s.what), args)
-	r.locked(func() { r.total += len(jobs) })
 	return jobs, nil
 }
 
@@ -96,8 +95,7 @@ func (r *run) work(ctx context.Context, jobs []job, atOnce int) {
 	for _, j := range jobs {
 		slots <- struct{}{}
 		running.Go(func() {
-			r.call(ctx, j.step, j.name(), j.goArgs())
-			r.locked(func() { r.done += 1 + len(j.more) })
+			r.call(ctx, j.step, j.step.what, j.goArgs())
 			<-slots
 		})
 	}
@@ -109,6 +107,7 @@ func (r *run) call(ctx context.Context, s *step, name string, args []string) {
 	read := newReader(s, name, r.out)
 	r.locked(func() { r.now = append(r.now, read) })
 	cmd := goCommand(ctx, args...)
+	cmd.Env = append(cmd.Env, s.env...)
 	events, said := &lines{each: read.event}, &lines{each: read.tell}
 	cmd.Stdout, cmd.Stderr = events, said
 	err := cmd.Run()
@@ -133,12 +132,14 @@ func (r *run) locked(do func()) {
 func (r *run) doing() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	names := make([]string, len(r.now))
+	names, done := make([]string, len(r.now)), r.sum.packages
 	for i, read := range r.now {
-		names[i] = read.doing()
+		var ended int
+		names[i], ended = read.doing()
+		done += ended
 	}
-	if r.done == 0 {
+	if done == 0 {
 		return strings.Join(names, ", ")
 	}
-	return fmt.Sprintf("%d of %d packages done; running: %s", r.done, r.total, strings.Join(names, ", "))
+	return fmt.Sprintf("%d of %d packages done; running: %s", done, r.total, strings.Join(names, ", "))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,17 +23,32 @@ type step struct {
 	packages []string
 	picks    func(test) bool // nil for all
 	args     []string        // of the tests themselves
+	env      []string        // further variables of go test
 	keeps    bool            // its binaries stay in bin/tests, so that go links them again only after a change
+	cached   bool            // a package that has passed runs again only if Go's cache finds a change
 	alone    bool            // it measures, so nothing else runs meanwhile
+}
+
+// atOnce returns how many of the step's packages one go command tests at a time. The main module has the most packages, and
+// many of its tests wait for timeouts.
+func (s *step) atOnce() int {
+	if s.dir == "" {
+		return runtime.GOMAXPROCS(0) * 3 / 2
+	}
+	return runtime.GOMAXPROCS(0)
 }
 
 // repeat returns the command that reruns one test of the step, or the whole package if none is
 // named.
 func (s *step) repeat(pkg, test string) string {
-	words := []string{"go"}
+	var words []string
 	if seed := os.Getenv("SWEEP_SEED"); seed != "" && slices.Contains(s.flags, "-short") {
-		words = []string{"SWEEP_SEED=" + strconv.Quote(seed), "go"}
+		words = append(words, "SWEEP_SEED="+strconv.Quote(seed))
 	}
+	if flags := os.Getenv("GOFLAGS"); flags != "" { // with others, go would compile everything again
+		words = append(words, "GOFLAGS="+strconv.Quote(flags))
+	}
+	words = append(words, "go")
 	if s.dir != "" {
 		words = append(words, "-C", s.dir)
 	}

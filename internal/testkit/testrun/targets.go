@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,12 +11,23 @@ import (
 var everything = []string{"./..."}
 
 // quickSteps is `make test`: every package of the product, with sweeps as samples.
-func quickSteps() []step {
+func quickSteps(cached bool) []step {
 	short, picks := []string{"-short"}, func(t test) bool { return !t.needsTool() }
+	node, _ := filepath.Abs("bin/tests/storagenode") // without a working directory, the build says so
+	env := append(slices.Concat(lessGarbageCollection(), filesInMemory()), "TEST_STORAGENODE="+node)
 	return []step{
-		{what: "quick", flags: short, packages: everything, picks: picks, keeps: true},
-		{what: "quick", dir: "lake", flags: short, packages: everything, picks: picks, keeps: true},
+		{what: "a storage node", needs: []string{"build", "-ldflags=-s", "-o", node, "./cmd/storagenode"}},
+		{what: "quick", flags: short, packages: everything, picks: picks, env: env, keeps: true, cached: cached},
+		{what: "quick", dir: "lake", flags: short, packages: everything, picks: picks, env: env, keeps: true, cached: cached},
 	}
+}
+
+// slowest are the packages that take longest, in that order. They start first, so that no long one is left at the end.
+// Each run prints the packages' times.
+var slowest = []string{
+	"lake/query", "lake/pgserver", "lake/export", "lake/restore", "lake/cmd/exporter", "lake/trim", "lake/internal/backup", "lake/cmd/countinghouse-sql",
+	"exchange", "controllers", "cmd/exchange", "storagenode", "gateways/fix", "exchange/pair", "cmd/countinghouse", "storagenode/replica",
+	"exchange/rebuild", "exchange/outbox", "lab/torture", "internal/testkit/sim", "gateways/web", "exchange/server", "gateways/fapi", "lab/trial",
 }
 
 var race = []string{"-race", "-short"}
@@ -24,8 +36,8 @@ var race = []string{"-race", "-short"}
 func ciSteps(shards int) []step {
 	return []step{
 		{what: "a Kubernetes API server and etcd", needs: []string{"run", "./internal/testkit/apiserver/build"}},
-		{what: "Helm", needs: []string{"tool", "-modfile=tools/helm/go.mod", "helm", "version", "--short"}},
-		{what: "race detector", flags: race, packages: everything, picks: test.racesInCI},
+		{what: "Helm", needs: []string{"build", "-modfile=tools/helm/go.mod", "-o", "bin/helm", "helm.sh/helm/v3/cmd/helm"}},
+		{what: "race detector", flags: race, packages: everything, picks: test.racesInCI, env: lessGarbageCollection()},
 		{what: "API server, Helm", packages: everything, picks: func(t test) bool { return t.needsTool() && t.name != manyShards && t.name != upgrade }},
 		{what: "Prometheus", dir: "charts/alerts", packages: everything},
 		{
@@ -65,10 +77,11 @@ const underFire = "TestClusterUnderFire"
 const manyShards = "TestAPIServerManyShards"
 
 // needsTool reports whether the test needs a program that is slow to build, or comes from npm. Two tests of the exporter
-// build all of our own.
+// build all of our own, and those of test-hard build with the race detector.
 func (t test) needsTool() bool {
 	return t.pkg == "charts" || t.pkg == "lake/readers" || strings.HasPrefix(t.name, "TestAPIServer") || strings.HasSuffix(t.name, "Versitygw") ||
-		t.name == upgrade || t.pkg == "lake/cmd/exporter" && (t.name == "TestDemo" || t.name == "TestYear")
+		t.name == upgrade || t.pkg == "lake/cmd/exporter" && (t.name == "TestDemo" || t.name == "TestYear") ||
+		t.pkg == "internal/testkit/testrun" && strings.HasPrefix(t.name, "TestHard")
 }
 
 // single are packages whose tests compute in one goroutine. The race detector would find nothing, and take ten times as

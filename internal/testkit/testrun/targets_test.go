@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"go/build"
 	"io/fs"
 	"path/filepath"
@@ -11,21 +12,29 @@ import (
 )
 
 // picked returns the tests that the steps run, and whether each runs without -short.
-func picked(t *testing.T, steps []step) map[[2]string]bool {
+// listed keeps each listing of tests for the steps that would repeat it.
+func picked(t *testing.T, steps []step, listed map[string][]suite) map[[2]string]bool {
 	whole := map[[2]string]bool{}
 	for _, s := range steps {
 		if s.needs != nil {
 			continue
 		}
-		jobs, err := s.jobs(t.Context())
-		if err != nil || len(jobs) == 0 {
-			t.Fatalf("step %q in ./%s: %d jobs, %v", s.what, s.dir, len(jobs), err)
-		}
-		for _, j := range jobs {
-			for _, test := range j.tests {
-				key := [2]string{test.pkg, test.name}
-				whole[key] = whole[key] || !slices.Contains(s.flags, "-short")
+		from, all, found := fmt.Sprint(s.list(), s.packages), s, false
+		if all.picks = nil; listed[from] == nil {
+			var err error
+			if listed[from], err = all.suites(t.Context()); err != nil {
+				t.Fatal(err)
 			}
+		}
+		for _, su := range listed[from] {
+			for _, test := range su.picked {
+				if key := [2]string{test.pkg, test.name}; s.picks == nil || s.picks(test) {
+					whole[key], found = whole[key] || !slices.Contains(s.flags, "-short"), true
+				}
+			}
+		}
+		if !found {
+			t.Fatalf("step %q in ./%s has no tests", s.what, s.dir)
 		}
 	}
 	return whole
@@ -35,7 +44,8 @@ func picked(t *testing.T, steps []step) map[[2]string]bool {
 // every sweep runs in full. `make e2e` runs all of e2e.
 func TestEachTestBelongsToATarget(t *testing.T) {
 	t.Chdir("../../..")
-	quick, rest, tests := picked(t, quickSteps()), picked(t, allSteps(1)), 0
+	listed := map[string][]suite{}
+	quick, rest, tests := picked(t, quickSteps(false), listed), picked(t, allSteps(1), listed), 0
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -66,9 +76,9 @@ func TestEachTestBelongsToATarget(t *testing.T) {
 	}
 }
 
-// A package that moves must not drop out of the race run unnoticed.
-func TestConcurrentPackagesHaveTests(t *testing.T) {
-	for _, pkg := range concurrent {
+// A package that moves must not drop out of the race run, or lose its early start, unnoticed.
+func TestListedPackagesHaveTests(t *testing.T) {
+	for _, pkg := range slices.Concat(concurrent, slowest) {
 		if files, err := filepath.Glob(filepath.Join("../../..", pkg, "*_test.go")); len(files) == 0 {
 			t.Errorf("%s has no tests (%v): correct the list in targets.go", pkg, err)
 		}

@@ -40,6 +40,7 @@ func capture() (*screen, *bytes.Buffer) {
 const header = "package x\n\nimport \"testing\"\n\n"
 
 func TestCountsAndSaysHowToRepeat(t *testing.T) {
+	t.Setenv("GOFLAGS", "")
 	dir := writeModule(t, map[string]string{
 		"good/x_test.go": header + `func TestA(t *testing.T) { t.Run("one", func(*testing.T) {}); t.Run("two", func(*testing.T) {}) }
 func TestB(t *testing.T) { t.Skip("not on a Sunday") }
@@ -93,25 +94,59 @@ func TestEverythingPasses(t *testing.T) {
 	}
 }
 
-// Packages that share a go command run exactly the picked tests, also if two have the same name.
-func TestSmallPackagesShareACommand(t *testing.T) {
+// Packages that share a go command run exactly the picked tests, also if two packages or two tests have the same name.
+func TestPackagesShareACommand(t *testing.T) {
 	const good = header + "func TestA(t *testing.T) {}\n"
 	t.Chdir(writeModule(t, map[string]string{
 		"a/x_test.go": good, "b/x_test.go": good, "b/a/x_test.go": good, "c/x_test.go": good + "func TestB(t *testing.T) { t.Error() }\n",
+		"d/x_test.go": header + "func TestA(t *testing.T) { t.Error() }\nfunc TestB(t *testing.T) {}\n",
 	}))
-	s := step{what: "all", packages: everything, picks: named("TestA"), keeps: true}
-	if jobs, err := s.jobs(t.Context()); err != nil || len(batched(jobs)) != 3 {
-		t.Errorf("%+v, %v", batched(jobs), err)
+	s := step{what: "all", packages: everything, picks: func(t test) bool { return (t.name == "TestA") != (t.pkg == "d") }, keeps: true}
+	if jobs, err := s.jobs(t.Context()); err != nil || len(jobs) != 3 {
+		t.Errorf("%+v, %v", jobs, err)
 	}
 	out, said := capture()
-	if err := runAll(t.Context(), out, []step{s}); err != nil || !strings.Contains(said.String(), "\n4 passed, 0 failed") {
+	if err := runAll(t.Context(), out, []step{s}); err != nil || !strings.Contains(said.String(), "\n5 passed, 0 failed") {
 		t.Errorf("%v\n%s", err, said)
+	}
+}
+
+func TestASecondRunTestsOnlyWhatHasChanged(t *testing.T) {
+	t.Chdir(writeModule(t, map[string]string{
+		"lib/x.go":    "package lib\n\nconst N = 1\n",
+		"a/x_test.go": header + "import \"" + module + "/lib\"\n\nfunc TestA(t *testing.T) {\n\tif lib.N != 1 {\n\t\tt.Error()\n\t}\n}\n",
+		"b/x_test.go": header + "func TestB(t *testing.T) {}\n",
+	}))
+	run := func(cached bool) string {
+		out, said := capture()
+		_ = runAll(t.Context(), out, []step{{what: "all", packages: everything, keeps: true, cached: cached}})
+		return said.String()
+	}
+	run(true)
+	if err := os.WriteFile("lib/x.go", []byte("package lib\n\nconst N = 2\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if said := run(true); !strings.Contains(said, "1 of 2 packages have not changed") || !strings.Contains(said, "\n1 passed, 1 failed") {
+		t.Errorf("after a change of what one package imports:\n%s", said)
+	}
+	if said := run(false); strings.Contains(said, "have not changed") {
+		t.Errorf("a fresh run:\n%s", said)
+	}
+}
+
+func TestTheSlowestPackagesStartFirst(t *testing.T) {
+	const good = header + "func TestA(t *testing.T) {}\n"
+	t.Chdir(writeModule(t, map[string]string{"a/x_test.go": good, slowest[1] + "/x_test.go": good, slowest[0] + "/x_test.go": good}))
+	jobs, err := (&step{packages: everything}).jobs(t.Context())
+	if want := []string{module + "/" + slowest[0], module + "/" + slowest[1], module + "/a"}; err != nil || !slices.Equal(jobs[0].packages, want) {
+		t.Errorf("%+v, %v", jobs, err)
 	}
 }
 
 func TestARepeatTriesTheSameSample(t *testing.T) {
 	t.Setenv("SWEEP_SEED", "abc")
-	if got := quickSteps()[0].repeat(module+"/record", ""); got != `SWEEP_SEED="abc" go test -count=1 -short ./record` {
+	t.Setenv("GOFLAGS", "-trimpath")
+	if got := quickSteps(false)[1].repeat(module+"/record", ""); got != `SWEEP_SEED="abc" GOFLAGS="-trimpath" go test -count=1 -short ./record` {
 		t.Error(got)
 	}
 }
