@@ -1,6 +1,12 @@
 # Countinghouse. `make help` lists what there is.
 
 GO        ?= go
+# Tests, programs and images are built in one way, so that a library is compiled once for all of them, and for every checkout.
+# The tags make net and os/user the same with and without cgo. Debug information would cost a tenth of the time.
+ONE_BUILD := -trimpath -tags=netgo,osusergo -gcflags=all=-dwarf=false
+export GOFLAGS := $(ONE_BUILD) $(filter-out $(ONE_BUILD),$(shell $(GO) env GOFLAGS))
+# The compiler is faster if it collects its garbage less often.
+BUILD     := GOGC=400 $(GO) build
 TOOL      := $(GO) tool -modfile=tools/generate/go.mod
 LINT      := $(GO) tool -modfile=tools/lint/go.mod golangci-lint
 CHART     := charts/countinghouse
@@ -21,11 +27,11 @@ TEST_ARGS ?=
 TIME      ?= 10m
 PKG       ?= ./...
 E2E_KILLS ?= 4
-RELEASE_COMMIT := 155ac92
-E2E_RELEASES := E2E_OLDER_RELEASE=f7594b1 E2E_RELEASE=$(RELEASE_COMMIT)
+RELEASE_COMMIT := c0d6e99
+E2E_RELEASES := E2E_OLDER_RELEASE=f7594b1,155ac92 E2E_RELEASE=$(RELEASE_COMMIT)
 GIT_DESC  := $(shell git describe --always --dirty 2>/dev/null || echo unknown)
 STAMP     := -X github.com/countinghouse/countinghouse/version.Build=$(GIT_DESC)
-LDFLAGS   := -ldflags "$(STAMP)"
+LDFLAGS   := -ldflags "-w $(STAMP)"
 
 .DEFAULT_GOAL := help
 .PHONY: help demo playground browser ccxt fix own-engine python test test-all test-ci test-rest test-hard kube check chart helm generate bench bench-quick build lake images lake-image release test-arm64 e2e e2e-long kind-up kind-down fuzz clean
@@ -34,13 +40,13 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 demo: ## trade on one machine while a storage leader, a shard and an exchange are killed and a bit is flipped, and prove that nothing durable was lost
-	$(GO) build $(LDFLAGS) -o $(BIN)/ ./cmd/countinghouse
+	$(BUILD) $(LDFLAGS) -o $(BIN)/ ./cmd/countinghouse
 	@$(BIN)/countinghouse demo $(DEMO_ARGS)
 
 playground: build ## an exchange with a market that moves, and a page to watch it, until Ctrl-C
 	@$(BIN)/countinghouse playground
 
-test: ## test every package of the product in minutes, with fault sweeps as samples (SWEEP_SEED=TEXT: other samples)
+test: ## test the packages that have changed since they passed, with fault sweeps as samples (TEST_ARGS=-fresh: all; SWEEP_SEED=TEXT: other samples)
 	@$(GO) run ./internal/testkit/testrun $(TEST_ARGS)
 
 test-all: ## what test leaves out: test-ci and test-rest
@@ -90,9 +96,9 @@ test-hard: ## repeat tests for TIME with the race detector, under load: run it a
 kube: ## the Kubernetes API server and etcd that tests run against, from Go modules (minutes the first time)
 	$(GO) run ./internal/testkit/apiserver/build
 
-check: chart compat ## formatting, lint (which vets), the chart, compatibility, stale generated code
+check: chart compat test-import ## formatting, lint (which vets), the chart, compatibility, the import in a new module, stale generated code
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt-ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
-	GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 $(GO) build -trimpath . ./cmd/kubectl-countinghouse
+	GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 $(BUILD) . ./cmd/kubectl-countinghouse
 	$(LINT) run --allow-parallel-runners ./...
 	cd e2e && $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
 	cd lake && $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
@@ -124,8 +130,8 @@ generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC
 helm: ## Helm 3 and 4 in bin/, built from Go modules (minutes the first time)
 	@mkdir -p $(BIN)
 	@echo "building Helm: the first time this takes minutes, and names each package"
-	@$(GO) build -v -modfile=tools/helm/go.mod -o $(HELM) helm.sh/helm/v3/cmd/helm
-	@$(GO) build -v -modfile=tools/helm4/go.mod -o $(HELM4) helm.sh/helm/v4/cmd/helm
+	@$(BUILD) -v -modfile=tools/helm/go.mod -o $(HELM) helm.sh/helm/v3/cmd/helm
+	@$(BUILD) -v -modfile=tools/helm4/go.mod -o $(HELM4) helm.sh/helm/v4/cmd/helm
 
 chart: helm ## lint the Helm chart and render it with Helm 3 and 4, which must agree except for empty lines
 	@mkdir -p $(BIN)/chart
@@ -158,16 +164,16 @@ fuzz: ## every fuzz target for FUZZTIME each
 
 build: ## the programs, in bin/
 	@mkdir -p $(BIN)
-	$(GO) build $(LDFLAGS) -o $(BIN)/ ./cmd/...
+	$(BUILD) $(LDFLAGS) -o $(BIN)/ ./cmd/...
 
 lake: ## exporter and countinghouse-sql, in bin/: history in columns, and SQL over it (downloads DuckDB)
 	@mkdir -p $(BIN)
-	$(GO) -C lake build $(LDFLAGS) -o ../$(BIN)/ ./cmd/...
+	$(BUILD) -C lake $(LDFLAGS) -o ../$(BIN)/ ./cmd/...
 
 images: ## the container image IMAGE: static programs, from scratch
 	@mkdir -p $(BIN)/image
 	@echo "building the programs (minutes the first time); go names each package"
-	CGO_ENABLED=0 $(GO) build -v -trimpath -ldflags "-s -w $(STAMP)" -o $(BIN)/image/ $(PROGRAMS)
+	CGO_ENABLED=0 $(BUILD) -v -ldflags "-s -w $(STAMP)" -o $(BIN)/image/ $(PROGRAMS)
 	DOCKER_BUILDKIT=0 docker build --quiet --tag $(IMAGE) --file Dockerfile $(BIN)/image
 
 lake-image: ## the container image LAKE_IMAGE, of exporter and SQL server, from scratch (downloads DuckDB, 32 MB)
@@ -194,7 +200,7 @@ release: ## both images for amd64 and arm64, reproducible, with SBOMs, in bin/re
 VERSION   :=
 PLATFORMS := linux/$(shell $(GO) env GOHOSTARCH) darwin/arm64
 
-.PHONY: tag dist test-dist
+.PHONY: tag dist test-dist test-import
 tag: ## tag HEAD as VERSION, so that go install finds all programs
 	@tools/dist/tag $(VERSION)
 
@@ -208,12 +214,15 @@ dist: ## archives of all programs for PLATFORMS, the packaged chart and checksum
 test-dist: dist ## outside the checkout, run the demo and a query from the archive, and after go install from a clone
 	@tools/dist/try $(BIN)/dist
 
+test-import: ## in a new module, go get HEAD from a git URL, tidy, and build the example engine
+	@tools/dist/import
+
 # Two tests need the page faults and madvise of a real kernel.
 test-arm64: ## the tests of formats, log and outbox as arm64 programs, emulated (qemu-aarch64-static)
 	CGO_ENABLED=0 GOARCH=arm64 TEST_EMULATOR=qemu-aarch64-static $(GO) test -count 1 -exec qemu-aarch64-static -skip 'TestFaultInMapping|TestPagesAhead' ./record ./storagenode/codec ./storagenode/sstable ./storagenode/wal ./exchange/outbox
 
-e2e: ## on a kind cluster that it creates: install, trade, and inject faults (Docker; KIND_NODE_IMAGE, see e2e/doc.go)
-	$(E2E_RELEASES) E2E_KILLS=$(E2E_KILLS) $(GO) -C e2e test -v -count 1 -timeout 40m .
+e2e: ## on a kind cluster that it creates: install, trade, and inject faults (Docker; E2E_STEPS=a,b or E2E_SAMPLE=TEXT: fewer steps; see e2e/doc.go)
+	$(E2E_RELEASES) E2E_KILLS=$(E2E_KILLS) $(GO) -C e2e test -v -count 1 -timeout 60m .
 
 e2e-long: ## e2e with ten trials of each kill and takeover (an hour and more)
 	$(E2E_RELEASES) E2E_KILLS=20 E2E_TAKEOVERS=10 $(GO) -C e2e test -v -count 1 -timeout 120m .

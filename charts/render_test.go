@@ -31,10 +31,9 @@ const (
 
 // helm is the pinned program's path.
 var helm = sync.OnceValues(func() (string, error) {
-	out, err := exec.Command("go", "tool", "-n", "-modfile=../tools/helm/go.mod", "helm").Output()
-	path := strings.TrimSpace(string(out))
+	path, err := filepath.Abs("../bin/helm")
 	if err == nil {
-		return path, nil
+		err = exec.Command("go", "-C", "..", "build", "-modfile=tools/helm/go.mod", "-o", path, "helm.sh/helm/v3/cmd/helm").Run()
 	}
 	return path, err
 })

@@ -115,10 +115,11 @@ func build(ctx context.Context, root string, pin pinned, name string, progress i
 	}
 	fmt.Fprintf(progress, "building %s of Kubernetes v%s from Go modules (minutes the first time)\n", name, pin.version)
 	const version = "k8s.io/component-base/version."
-	cmd := exec.CommandContext(ctx, "go", "build", "-modfile="+modFile, "-trimpath",
+	cmd := exec.CommandContext(ctx, "go", "build", "-modfile="+modFile, "-trimpath", "-gcflags=all=",
 		"-ldflags=-s -w -X "+version+"gitVersion=v"+pin.version+" -X "+version+"gitMajor="+pin.major+" -X "+version+"gitMinor="+pin.minor,
 		"-o", path, packages[name])
-	// Build without cgo: the binary is static, and its build cache entries are the same on every machine.
+	// Build without cgo: the binary is static, and its build cache entries are the same on every machine. The
+	// default compiler flags share these entries with other builds of Kubernetes, such as that of a kind node.
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
 	var output bytes.Buffer
 	cmd.Stdout, cmd.Stderr = progress, io.MultiWriter(progress, &output)
