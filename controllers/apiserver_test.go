@@ -4,6 +4,7 @@ package controllers
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -121,7 +122,16 @@ func clientOf(t *testing.T, config *rest.Config) client.WithWatch {
 	return c
 }
 
-var await = wait.Limit(time.Minute).Until
+// await polls a condition at a pace that suits an API server.
+func await(t *testing.T, what string, is func() bool) {
+	t.Helper()
+	wait.Limit(time.Minute).NoError(t, what, func() error {
+		if !is() {
+			return errors.New("it is not so")
+		}
+		return nil
+	})
+}
 
 // newServedWorld returns a world with its own namespace in a real API server. The
 // operator has exactly the rights that it requests.

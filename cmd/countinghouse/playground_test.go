@@ -101,9 +101,12 @@ func volumeAt(t *testing.T, where opened) int64 {
 // trades waits until enough accepts the traded volume.
 func (c *commandLine) trades(where opened, enough func(volume int64) bool) {
 	c.t.Helper()
-	if !wait.Holds(time.Minute, func() bool { return enough(volumeAt(c.t, where)) }) {
-		c.t.Fatalf("too little is traded: %d lots", volumeAt(c.t, where))
-	}
+	wait.Limit(time.Minute).NoError(c.t, "enough is traded", func() error {
+		if lots := volumeAt(c.t, where); !enough(lots) {
+			return fmt.Errorf("%d lots", lots)
+		}
+		return nil
+	})
 }
 
 // end interrupts the command, and checks that everything ends.

@@ -6,15 +6,21 @@ import (
 	"time"
 )
 
-// The pause between two polls is a share of the time waited so far. A short wait thus ends soon, and a long one costs little.
 const (
+	// The pause between two polls is a share of the time waited so far. A short wait thus ends soon, and a long one costs little.
 	pauseDivisor = 16
 	pauseMin     = time.Millisecond
-	pauseMax     = 50 * time.Millisecond
+	// conditionPauseMax is short, because some conditions hold only for a moment.
+	conditionPauseMax = 2 * time.Millisecond
+	callPauseMax      = 50 * time.Millisecond
 )
 
 // Holds polls a condition for at most limit, and reports whether it came true.
 func Holds(limit time.Duration, condition func() bool) bool {
+	return poll(limit, conditionPauseMax, condition)
+}
+
+func poll(limit, pauseMax time.Duration, condition func() bool) bool {
 	for began := time.Now(); !condition(); {
 		waited := time.Since(began)
 		if waited > limit {
@@ -36,11 +42,11 @@ func (l Limit) Until(t testing.TB, what string, condition func() bool) {
 	}
 }
 
-// NoError repeats a call until it succeeds, or fails the test with its last error.
+// NoError repeats a call until it succeeds, or fails the test with its last error. It asks less often than Until.
 func (l Limit) NoError(t testing.TB, what string, call func() error) {
 	t.Helper()
 	var err error
-	if !Holds(time.Duration(l), func() bool { err = call(); return err == nil }) {
+	if !poll(time.Duration(l), callPauseMax, func() bool { err = call(); return err == nil }) {
 		t.Fatalf("not within %s: %s: %v", time.Duration(l), what, err)
 	}
 }

@@ -12,7 +12,7 @@ func TestHoldsEndsSoonAfterTheConditionOrTheLimit(t *testing.T) {
 		for _, comes := range []time.Duration{0, 3 * time.Millisecond, time.Second, limit, time.Hour} {
 			began := time.Now()
 			held := Holds(limit, func() bool { return time.Since(began) >= comes })
-			if late := time.Since(began) - min(comes, limit); held != (comes <= limit) || late < 0 || late > pauseMax {
+			if late := time.Since(began) - min(comes, limit); held != (comes <= limit) || late < 0 || late > conditionPauseMax {
 				t.Errorf("a condition that comes after %s: %t, and %s late", comes, held, late)
 			}
 		}

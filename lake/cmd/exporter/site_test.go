@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"strings"
@@ -52,10 +53,12 @@ func TestTheLakeSeedsAReplicaAndKeepsANewVenueOut(t *testing.T) {
 	}
 	until := func(v *localcluster.Venue, line, want string, done func() bool) {
 		t.Helper()
-		var out string
-		if !wait.Holds(3*time.Minute, func() bool { out = ask(v, line); return strings.Contains(out, want) && done() }) {
-			t.Fatalf("%s: want %q: %s\n%s", line, want, out, v.Exchanges.LogTail(0))
-		}
+		wait.Limit(3*time.Minute).NoError(t, line, func() error {
+			if out := ask(v, line); !strings.Contains(out, want) || !done() {
+				return fmt.Errorf("want %q: %s\n%s", want, out, v.Exchanges.LogTail(0))
+			}
+			return nil
+		})
 	}
 	always := func() bool { return true }
 
