@@ -2,10 +2,10 @@
 
 GO        ?= go
 # Tests, programs and images are built in one way, so that a library is compiled once for all of them, and for every checkout.
-# The tags make net and os/user the same with and without cgo. Debug information would cost a tenth of the time.
+# The tags make net and os/user the same with and without cgo. Debug information would slow compiler and linker.
 ONE_BUILD := -trimpath -tags=netgo,osusergo -gcflags=all=-dwarf=false
 export GOFLAGS := $(ONE_BUILD) $(filter-out $(ONE_BUILD),$(shell $(GO) env GOFLAGS))
-# The compiler is faster if it collects its garbage less often.
+# Building is faster if the Go tools collect their garbage less often.
 BUILD     := GOGC=400 $(GO) build
 TOOL      := $(GO) tool -modfile=tools/generate/go.mod
 LINT      := $(GO) tool -modfile=tools/lint/go.mod golangci-lint

@@ -9,11 +9,9 @@ import (
 	"go/token"
 	"maps"
 	"os"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -34,7 +32,6 @@ type suite struct {
 // longer than most packages' tests.
 type job struct {
 	step     *step
-	number   int // among the step's jobs
 	packages []string
 	picked   map[string]bool // for the name of each test in the packages: whether it runs
 }
@@ -47,7 +44,7 @@ func (s *step) jobs(ctx context.Context) ([]job, error) {
 	for _, su := range suites {
 		i := slices.IndexFunc(jobs, func(j job) bool { return j.fits(su) })
 		if i < 0 {
-			i, jobs = len(jobs), append(jobs, job{step: s, number: len(jobs), picked: map[string]bool{}})
+			i, jobs = len(jobs), append(jobs, job{step: s, picked: map[string]bool{}})
 		}
 		jobs[i].add(su)
 	}
@@ -62,12 +59,8 @@ func rank(pkg string) int {
 	return len(slowest)
 }
 
-// fits reports whether the job agrees with the suite about every name. A go command selects tests by name alone, and
-// names a kept binary after the last part of its package's path.
+// fits reports whether the job agrees with the suite about every name. A go command selects tests by name alone.
 func (j *job) fits(su suite) bool {
-	if j.step.keeps && slices.ContainsFunc(j.packages, func(pkg string) bool { return path.Base(pkg) == path.Base(su.pkg) }) {
-		return false
-	}
 	differs := func(tests []test, runs bool) bool {
 		return slices.ContainsFunc(tests, func(t test) bool {
 			picked, known := j.picked[t.name]
@@ -163,9 +156,6 @@ func (j *job) goArgs() []string {
 	args := []string{"-C=" + cmp.Or(j.step.dir, "."), "test", "-json", "-vet=off", "-ldflags=-s", "-timeout=30m", fmt.Sprint("-p=", j.step.atOnce())}
 	if !j.step.cached {
 		args = append(args, "-count=1")
-	}
-	if dir, err := filepath.Abs(filepath.Join("bin", "tests", j.step.dir, strconv.Itoa(j.number))); err == nil && j.step.keeps {
-		args = append(args, "-o="+dir+"/")
 	}
 	return slices.Concat(args, j.selection(), j.step.flags, j.packages, j.step.args)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -13,7 +14,7 @@ import (
 )
 
 // jobsAtOnce is how many go commands run at a time. Each tests several packages at once.
-const jobsAtOnce = 3
+const jobsAtOnce = 2
 
 // run is one run of a target.
 type run struct {
@@ -73,6 +74,7 @@ func buildAll(ctx context.Context, out *screen, all []step) error {
 func (r *run) build(ctx context.Context, s *step) ([]job, error) {
 	if s.needs != nil {
 		r.call(ctx, s, "building "+s.what, s.needs)
+		undate(s.started)
 		return nil, nil
 	}
 	jobs, err := s.jobs(ctx)
@@ -86,6 +88,12 @@ func (r *run) build(ctx context.Context, s *step) ([]job, error) {
 	}
 	r.call(ctx, s, fmt.Sprintf("building ./%s (%s)", s.dir, s.what), args)
 	return jobs, nil
+}
+
+// undate gives a program a fixed modification time. go build touches it even if nothing has changed, and Go's cache would
+// then repeat every test that starts it. Those tests import the program's code, so they still see a real change.
+func undate(path string) {
+	_ = os.Chtimes(path, time.Time{}, time.Unix(1, 0)) // without the file, the build has failed and said so
 }
 
 // work starts the jobs in order, and runs so many at a time.

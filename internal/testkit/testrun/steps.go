@@ -15,8 +15,9 @@ const module = "github.com/countinghouse/countinghouse"
 
 // step is tests that run with the same flags, or the build of a tool that tests need.
 type step struct {
-	what  string
-	needs []string // arguments of go that build the tool
+	what    string
+	needs   []string // arguments of go that build the tool
+	started string   // the tool, if cached tests start it; see undate
 
 	dir      string   // directory of another module, or ""
 	flags    []string // of go test
@@ -24,7 +25,6 @@ type step struct {
 	picks    func(test) bool // nil for all
 	args     []string        // of the tests themselves
 	env      []string        // further variables of go test
-	keeps    bool            // its binaries stay in bin/tests, so that go links them again only after a change
 	cached   bool            // a package that has passed runs again only if Go's cache finds a change
 	alone    bool            // it measures, so nothing else runs meanwhile
 }
@@ -33,7 +33,7 @@ type step struct {
 // many of its tests wait for timeouts.
 func (s *step) atOnce() int {
 	if s.dir == "" {
-		return runtime.GOMAXPROCS(0) * 3 / 2
+		return 2 * runtime.GOMAXPROCS(0)
 	}
 	return runtime.GOMAXPROCS(0)
 }

@@ -16,9 +16,9 @@ func quickSteps(cached bool) []step {
 	node, _ := filepath.Abs("bin/tests/storagenode") // without a working directory, the build says so
 	env := append(slices.Concat(lessGarbageCollection(), filesInMemory()), "TEST_STORAGENODE="+node)
 	return []step{
-		{what: "a storage node", needs: []string{"build", "-ldflags=-s", "-o", node, "./cmd/storagenode"}},
-		{what: "quick", flags: short, packages: everything, picks: picks, env: env, keeps: true, cached: cached},
-		{what: "quick", dir: "lake", flags: short, packages: everything, picks: picks, env: env, keeps: true, cached: cached},
+		{what: "a storage node", needs: []string{"build", "-ldflags=-s", "-o", node, "./cmd/storagenode"}, started: node},
+		{what: "quick", flags: short, packages: everything, picks: picks, env: env, cached: cached},
+		{what: "quick", dir: "lake", flags: short, packages: everything, picks: picks, env: env, cached: cached},
 	}
 }
 

@@ -101,8 +101,8 @@ func TestPackagesShareACommand(t *testing.T) {
 		"a/x_test.go": good, "b/x_test.go": good, "b/a/x_test.go": good, "c/x_test.go": good + "func TestB(t *testing.T) { t.Error() }\n",
 		"d/x_test.go": header + "func TestA(t *testing.T) { t.Error() }\nfunc TestB(t *testing.T) {}\n",
 	}))
-	s := step{what: "all", packages: everything, picks: func(t test) bool { return (t.name == "TestA") != (t.pkg == "d") }, keeps: true}
-	if jobs, err := s.jobs(t.Context()); err != nil || len(jobs) != 3 {
+	s := step{what: "all", packages: everything, picks: func(t test) bool { return (t.name == "TestA") != (t.pkg == "d") }}
+	if jobs, err := s.jobs(t.Context()); err != nil || len(jobs) != 2 {
 		t.Errorf("%+v, %v", jobs, err)
 	}
 	out, said := capture()
@@ -119,7 +119,7 @@ func TestASecondRunTestsOnlyWhatHasChanged(t *testing.T) {
 	}))
 	run := func(cached bool) string {
 		out, said := capture()
-		_ = runAll(t.Context(), out, []step{{what: "all", packages: everything, keeps: true, cached: cached}})
+		_ = runAll(t.Context(), out, []step{{what: "all", packages: everything, cached: cached}})
 		return said.String()
 	}
 	run(true)
