@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/countinghouse/countinghouse/internal/calls/patience"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -99,12 +100,12 @@ func (t *Tape) without(ctx context.Context, b Bar, e *record.TradeExecuted) (Bar
 	}
 	if drawn.Trades != rest.Trades { // the tape has forgotten some
 		drawn = Bar{}
-		err := t.storage.Scan(ctx, e.Instrument, client.Range{FromTime: b.Time, ToTime: b.Time + BarNanos, ToSeq: e.Seq}, client.Replica{}, t.cuts.Valid(func(r *record.Record) {
+		err := t.storage.Scan(patience.With(ctx, lostAfter), e.Instrument, client.Range{FromTime: b.Time, ToTime: b.Time + BarNanos, ToSeq: e.Seq}, client.Replica{}, t.cuts.Valid(func(r *record.Record) {
 			if r.Type == record.TypeTradeExecuted {
 				draw(r.TradeExecuted())
 			}
 		}))
-		if err != nil && !errors.Is(err, rpcerr.ErrTrimmed) {
+		if err != nil && !errors.Is(err, rpcerr.ErrTrimmed) && !errors.Is(err, patience.ErrOver) {
 			return b, err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/countinghouse/countinghouse/internal/calls/patience"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -109,7 +110,7 @@ func (c *Client) ReadJournal(ctx context.Context, r JournalRange, yield Yield) (
 	if r.Follow {
 		within = tailQuietMax
 	}
-	err := c.onJournal(ctx, func(ctx context.Context, j storagepb.JournalClient) error {
+	attempt := func(ctx context.Context, j storagepb.JournalClient) error {
 		ctx, quiet := watchQuiet(ctx, within)
 		defer quiet.stop()
 		stream, err := j.Read(ctx, &storagepb.JournalReadRequest{After: d.After, Follow: r.Follow, Sealed: r.Sealed, Overlap: d.Last.GlobalSeq != 0})
@@ -119,7 +120,8 @@ func (c *Client) ReadJournal(ctx context.Context, r JournalRange, yield Yield) (
 		d.Restart()
 		carriers := resume{sym: frame.Stream}
 		return carriers.drain(quiet.watch(frames{stream, &state, r.History, &c.pin}), func(rs []record.Record) error { return d.Add(rs, yield) }, false)
-	})
+	}
+	err := patience.Read(ctx, func(ctx context.Context) error { return c.onJournal(ctx, attempt) })
 	return state, err
 }
 

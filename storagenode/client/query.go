@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/countinghouse/countinghouse/internal/calls/patience"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/codec"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -50,6 +51,10 @@ func (e errYield) Unwrap() error { return e.error }
 // Scan reads a range of an instrument's records in seq order, resuming after leader changes.
 // If some were trimmed, it returns a rpcerr.ErrTrimmed that says where they are.
 func (c *Client) Scan(ctx context.Context, sym record.Symbol, r Range, from Replica, yield Yield) error {
+	return patience.Read(ctx, func(ctx context.Context) error { return c.scan(ctx, sym, r, from, yield) })
+}
+
+func (c *Client) scan(ctx context.Context, sym record.Symbol, r Range, from Replica, yield Yield) error {
 	progress := resume{sym: sym, next: max(r.FromSeq, 1), limit: r.Limit}
 	dense := r.FromTime == 0 && r.ToTime == 0
 	read := c.reading(ctx, sym, from, func(ctx context.Context, conn *grpc.ClientConn) error {

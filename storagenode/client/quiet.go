@@ -2,11 +2,14 @@ package client
 
 import (
 	"context"
+	"errors"
+	"io"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/countinghouse/countinghouse/internal/calls/patience"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -23,6 +26,7 @@ type quiet struct {
 	timer  *time.Timer
 	cancel context.CancelCauseFunc
 	ctx    context.Context
+	whole  *patience.Watch // of the read, of which this stream is one attempt
 }
 
 var errQuiet = status.Error(codes.DeadlineExceeded, "the node sent nothing in time")
@@ -30,7 +34,9 @@ var errQuiet = status.Error(codes.DeadlineExceeded, "the node sent nothing in ti
 // watchQuiet starts the timer and returns the context for the stream. The timeout covers opening the stream too.
 func watchQuiet(ctx context.Context, within time.Duration) (context.Context, *quiet) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	return ctx, &quiet{within: within, ctx: ctx, cancel: cancel, timer: time.AfterFunc(within, func() { cancel(errQuiet) })}
+	whole := patience.Of(ctx)
+	whole.Waits(true)
+	return ctx, &quiet{whole: whole, within: within, ctx: ctx, cancel: cancel, timer: time.AfterFunc(within, func() { cancel(errQuiet) })}
 }
 
 func (q *quiet) stop() {
@@ -46,8 +52,10 @@ func (q *quiet) watch(r receiver) *quiet {
 // Recv returns the next message, or errQuiet when it took too long.
 func (q *quiet) Recv() (*storagepb.Records, error) {
 	q.timer.Reset(q.within)
+	q.whole.Waits(true)
 	m, err := q.receiver.Recv()
 	q.timer.Stop()
+	q.whole.Waits(err != nil && !errors.Is(err, io.EOF))
 	if err != nil && context.Cause(q.ctx) == errQuiet { //nolint:errorlint // the very value
 		return nil, errQuiet
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -216,6 +217,9 @@ func (c *Client) awaited(ctx context.Context, shardName string, instruments []st
 	}
 	if err != nil || len(leaving) == 0 {
 		return nil, err
+	}
+	if _, err := c.Journal(ctx); err != nil { // the next call would go on without it
+		return nil, fmt.Errorf("only the journal knows whether the instruments that leave shard %s have records: %w", shardName, err)
 	}
 	held, err = c.durableInstruments(ctx, shardName, false)
 	for _, st := range held.GetInstruments() {

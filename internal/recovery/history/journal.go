@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/internal/calls/patience"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -55,7 +56,11 @@ func (f *Follower) flush() error {
 var errAtJournal = errors.New("the journal has the rest")
 
 func (f *Follower) readAll(ctx context.Context, follow bool, yield func(Transactions) error) (stored uint64, err error) {
+	ctx = patience.With(ctx, answerTimeout)
 	defer func() {
+		if errors.Is(err, patience.ErrOver) {
+			err = noAnswer(err)
+		}
 		f.lost = f.lost || errors.Is(err, client.ErrRewritten)
 		f.doubts = f.doubts || f.lost
 	}()
