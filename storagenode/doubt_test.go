@@ -200,7 +200,7 @@ func TestAMemberKeepsDamagedFilesUntilTheOthersHaveALeader(t *testing.T) {
 	c, leader, victim, _ := selfHealing(t)
 	victim.stop()
 	leader.stop()
-	victim.spoilLog(func(b []byte) { b[30] ^= 1 })
+	victim.spoilLog(spoilHeader)
 	victim.restart()
 	c.awaitLogged("the repair waits")
 	_, err := scan(t, victim, &storagepb.ScanRequest{Instrument: "A", Stale: true})
@@ -213,7 +213,8 @@ func TestAMemberKeepsDamagedFilesUntilTheOthersHaveALeader(t *testing.T) {
 	leader.restart()
 	c.awaitSound()
 	c.same("A", 10)
-	if aside, _ := filepath.Glob(filepath.Join(victim.dir, "aside*")); len(aside) > 0 || !strings.Contains(victim.ownStatus().Repaired, "reseeded") {
+	// Nobody knows where that log ends, so it stays.
+	if aside := fmt.Sprint(victim.asides()); aside != "[aside-differs-1]" || !strings.Contains(victim.ownStatus().Repaired, "reseeded") {
 		t.Errorf("%v, %v", aside, victim.ownStatus())
 	}
 }

@@ -2,11 +2,16 @@ package storagenode_test
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
+	"slices"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -71,5 +76,32 @@ func TestTheSiteMovesWithTheJournal(t *testing.T) {
 	}
 	if err := w.writer.NameShard(t.Context(), "s1", withSite(ours, &storagepb.Site{Revision: 2, Replica: true})); err == nil {
 		t.Error("the shard that the journal has left takes a role")
+	}
+}
+
+// The other site may be lost before this one has copied its records again.
+func TestAnEmptiedShardCanBePutBack(t *testing.T) {
+	c, cl, storage := journalCluster(t)
+	before := writeJournal(t, storage, transaction("A", 1, 3))
+	branch, _ := ours.Branch(7, 2)
+	empty := naming(ours, branch)
+	empty.Empty = true
+	succeeds(t, cl.NameShard(t.Context(), shardName, naming("", ours)),
+		cl.NameShard(t.Context(), shardName, withSite(ours, &storagepb.Site{Revision: 1, Replica: true})), cl.NameShard(t.Context(), shardName, empty))
+	for _, m := range c.members {
+		eventually(t, m.id+" has kept its files", func() bool { return slices.Equal(m.asides(), []string{"aside-until-2"}) })
+	}
+	for _, m := range c.members {
+		m.stop()
+		succeeds(t, os.Rename(m.dir, m.dir+".emptied"), os.Rename(filepath.Join(m.dir+".emptied", "aside-until-2"), m.dir))
+	}
+	c.members[0].config.Recover = "the-other-site-is-lost"
+	c.members[0].restart()
+	restarted, err := client.New(cl.Map(), client.Options{AttemptTimeout: time.Minute})
+	succeeds(t, err)
+	defer restarted.Close()
+	state, err := restarted.Journal(t.Context())
+	if err != nil || state.End != before.End || state.GetIdentity().Name() != ours {
+		t.Errorf("%v: %v", state, err)
 	}
 }

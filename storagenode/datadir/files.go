@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -60,14 +61,11 @@ func SetLiveStore(fs vfs.FS, dataDir, name string) error {
 // new store would then drop these records. A crash during the first start can leave an
 // empty store without CURRENT, which is no error.
 func CheckNoStore(fs vfs.FS, dataDir string) error {
-	names, err := fs.List(dataDir)
+	names, err := Stores(fs, dataDir)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		if !strings.HasPrefix(name, storePrefix) {
-			continue
-		}
 		used, err := sharddir.Used(fs, fs.PathJoin(dataDir, name))
 		if used && err == nil {
 			err = fmt.Errorf("%s holds records", name)
@@ -77,6 +75,12 @@ func CheckNoStore(fs vfs.FS, dataDir string) error {
 		}
 	}
 	return nil
+}
+
+// Stores returns the names of all stores, live or not.
+func Stores(fs vfs.FS, dataDir string) ([]string, error) {
+	names, err := fs.List(dataDir)
+	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, storePrefix) }), err
 }
 
 // NextStore returns the name of the store after name. "" gives the name of the first
@@ -91,12 +95,12 @@ func NextStore(name string) string {
 
 // DropOtherStores deletes all stores except the live one.
 func DropOtherStores(fs vfs.FS, dataDir, live string) error {
-	names, err := fs.List(dataDir)
+	names, err := Stores(fs, dataDir)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		if strings.HasPrefix(name, storePrefix) && name != live {
+		if name != live {
 			if err := fs.RemoveAll(fs.PathJoin(dataDir, name)); err != nil {
 				return err
 			}

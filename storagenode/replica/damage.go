@@ -33,6 +33,7 @@ func (r *Replica) damage() error {
 func (r *Replica) watchDamage() {
 	failures := 0
 	for rest := damageCheckInterval; r.standIn == nil && sleep.Together(r.ctx, rest); {
+		r.dropOnceCopied()
 		err := r.damage()
 		if err != nil {
 			if failures == 0 {

@@ -8,14 +8,17 @@ import (
 	"os"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/fact"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/wal"
 )
 
@@ -86,27 +89,54 @@ func (r *Replica) doubt() string {
 }
 
 // Supports implements transport.Witness. A member whose log may lack its end supports only a candidate that is known to
-// have what is missing. DESIGN.md has the argument.
+// have what is missing.
 func (p peers) Supports(candidate raftlog.EntryID) error {
 	r, d := p.r, p.r.abstention.doubt.Load()
-	if d == nil || !d.Tail || d.Index != 0 && compareEntries(candidate, raftlog.EntryID{Index: d.Index, Term: d.Term}) >= 0 {
+	if d == nil || !d.Tail {
 		return nil
 	}
 	if r.raft() == nil {
 		return status.Error(codes.Unavailable, "the node is starting")
 	}
-	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.Transport.VoteTimeout/2)
-	defer cancel()
+	var f voteFacts
+	if d.Index != 0 {
+		f.hasLostEntry = fact.Of(compareEntries(candidate, raftlog.EntryID{Index: d.Index, Term: d.Term}) >= 0)
+	}
 	others := r.otherVoters()
-	for i, st := range r.askAll(ctx, others) {
-		switch id := string(others[i].ID); {
-		case st.GetId() != id:
-			return status.Errorf(codes.FailedPrecondition, "member %s does not vote until %s answers, because %s: %s", r.cfg.ID, id, d.Reason, recoverAdvice)
-		case r.foreign(st) != "":
-			return status.Errorf(codes.FailedPrecondition, "member %s does not vote while %s is foreign, because %s: %s", r.cfg.ID, id, d.Reason, recoverAdvice)
-		case st.LastIndex > 0 && st.LastTerm == 0, compareEntries(candidate, raftlog.EntryID{Index: st.LastIndex, Term: st.LastTerm}) < 0:
-			return status.Errorf(codes.FailedPrecondition, "member %s does not vote for a log that may be worse than that of %s, because %s", r.cfg.ID, id, d.Reason)
+	if f.hasLostEntry != fact.Yes { // otherwise the vote need not wait for the answers
+		ctx, cancel := context.WithTimeout(r.ctx, r.cfg.Transport.VoteTimeout/2)
+		defer cancel()
+		for i, st := range r.askAll(ctx, others) {
+			f.others = append(f.others, r.voterFacts(others[i].ID, st, candidate))
 		}
 	}
+	if o, i := f.decide(); o != noObjection {
+		return status.Errorf(codes.FailedPrecondition, objections[o], r.cfg.ID, others[i].ID, d.Reason)
+	}
 	return nil
+}
+
+// objections are formats for this member, the other voter, and the reason of the doubt.
+var objections = map[objection]string{
+	voterSilent:  "member %s does not vote until %s answers, because %s: " + recoverAdvice,
+	voterForeign: "member %s does not vote while %s is foreign, because %s: " + recoverAdvice,
+	voterCannotOpen: "member %s does not vote while %[2]s cannot open its files, because %[3]s. %[2]s may have the only copy of acknowledged records: " +
+		"put its damaged file right, or give those records up with 'countinghouse recover' on another member",
+	voterEmptied:    "member %s does not vote while %s has lost its log, because %s. Both may have lost the same records: " + recoverAdvice,
+	voterMayBeAhead: "member %s does not vote for a log that may be worse than that of %s, because %s",
+}
+
+func (r *Replica) voterFacts(id raft.ServerID, st *storagepb.StatusResponse, candidate raftlog.EntryID) (v voterFacts) {
+	if st.GetId() != string(id) {
+		return v
+	}
+	v.answers, v.sameGroup = fact.Yes, fact.Of(r.foreign(st) == "")
+	v.opensLog = fact.Of(st.State != stateName(raft.Shutdown))
+	firstElection := candidate.Index <= bootstrapIndex && st.LastIndex == bootstrapIndex
+	emptied := st.StartedEmpty || st.LastIndex == 0 // earlier releases lack the field
+	v.keptLog = fact.Of(firstElection || !emptied)
+	if st.LastTerm != 0 {
+		v.noBetter = fact.Of(compareEntries(candidate, raftlog.EntryID{Index: st.LastIndex, Term: st.LastTerm}) >= 0)
+	}
+	return v
 }

@@ -79,6 +79,9 @@ type Replica struct {
 	leadMu   sync.Mutex
 	leadEnds chan struct{} // closed when the node stops leading; guarded by leadMu
 
+	// snapshotBefore is the last entry of the snapshot before the newest.
+	snapshotBefore atomic.Pointer[raftlog.EntryID]
+
 	repaired  atomic.Pointer[repaired] // the last repair, or nil
 	repairing atomic.Bool              // watchDamage is making its first attempt
 	scrubbed  atomic.Int64             // when the last full scrub ended, in Unix nanoseconds
@@ -279,7 +282,7 @@ func (r *Replica) openWAL(newest *snapshots.Meta) (*wal.WAL, error) {
 func (r *Replica) openSnapshots() (newest *snapshots.Meta, err error) {
 	r.snapshots, err = snapshots.Open(snapshots.Options{
 		FS: r.fs, Dir: r.path(datadir.SnapshotsDir), Cluster: r.cfg.Cluster, Shard: r.cfg.Shard, ReserveBytes: r.cfg.DiskReserveBytes,
-		Now: r.cfg.WallClock, Damaged: func() bool { return r.damage() != nil }, OnNewest: r.noteNewest, Logger: r.cfg.Logger,
+		Now: r.cfg.WallClock, Damaged: func() bool { return r.damage() != nil }, OnNewest: r.noteNewest, Terms: r.termsUpTo, Logger: r.cfg.Logger,
 	})
 	if err != nil {
 		return nil, err
@@ -292,7 +295,7 @@ func (r *Replica) openStore(newest *snapshots.Meta) (err error) {
 	r.machine, err = statemachine.Open(statemachine.Options{
 		FS: r.fs, DataDir: r.cfg.DataDir, Store: r.storeOptions(), Snapshots: r.snapshots, SnapshotBytes: r.cfg.SnapshotBytes,
 		AwaitDurable: r.beforeApply, WantSnapshot: r.wantSnapshot, OnMembers: r.setMembers,
-		KeepLost: r.keepLost, OnFatal: r.cannotApply, Logger: r.cfg.Logger,
+		KeepLost: r.keepLost, Continues: r.continuedBy, BeforeEmpty: r.keepUntilCopied, OnFatal: r.cannotApply, Logger: r.cfg.Logger,
 	})
 	if err != nil {
 		return err
@@ -324,6 +327,7 @@ func (r *Replica) storeOptions() store.Options {
 
 // noteNewest tells the log where the newest snapshot ends.
 func (r *Replica) noteNewest(m *raft.SnapshotMeta) {
+	r.snapshotBefore.Store(new(r.logs.SnapshotEntry()))
 	r.logs.SetSnapshotEntry(raftlog.EntryID{Index: m.Index, Term: m.Term})
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/fact"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
@@ -22,8 +23,8 @@ import (
 // open it again.
 var ErrReopen = errors.New("the member starts again to repair itself")
 
-// Where a member sets its files aside. Damaged files stay until the member has a checked copy of the leader's. Files that
-// differ may hold records that nobody else has, so only a person deletes them.
+// Where a member sets its files aside. Files go to asideDamaged only if the leader was seen to have all that they hold, and
+// stay until the member has a checked copy. All others may hold records that nobody else has, so only a person deletes them.
 const (
 	asideDamaged = "aside-damaged"
 	asideDiffers = "aside-differs-%d"
@@ -63,25 +64,24 @@ func (r *Replica) withdraw(d datadir.Doubt) {
 // reseed is the last resort of a running member: it gives up its files, and gets the leader's. It returns false while
 // the other voters cannot do without them. The files are kept, because the other members' records did not fit them.
 func (r *Replica) reseed(why error) bool {
-	_, err := r.canBeSpared(r.otherVoters())
-	if err == nil {
+	shard, _ := r.askShard(r.otherVoters())
+	_, waits := shard.obstacle()
+	if !waits {
 		r.differs(withoutAdvice(why))
 	}
-	return err == nil
+	return !waits
 }
 
-// canBeSpared returns the leader's term if the other voters are a quorum of sound members. It finds the leader through
-// the given members.
-func (r *Replica) canBeSpared(known []raft.Server) (term uint64, err error) {
+// askShard finds the leader through the given members, and asks its voters. leader is nil if there is none.
+func (r *Replica) askShard(known []raft.Server) (f shardFacts, leader *storagepb.StatusResponse) {
 	answers := r.askAll(r.ctx, known)
 	i := slices.IndexFunc(answers, func(st *storagepb.StatusResponse) bool { return st.GetState() == "leader" })
 	if i < 0 {
-		return 0, errors.New("the other members have no leader: " + recoverAdvice)
+		return f, nil
 	}
 	leader, sound := answers[i], 0
-	if !slices.ContainsFunc(leader.Members, func(m *storagepb.Member) bool { return m.Id == r.cfg.ID }) {
-		return 0, errors.New("the member is not part of the shard")
-	}
+	f.hasLeader = fact.Yes
+	f.listsMember = fact.Of(slices.ContainsFunc(leader.Members, func(m *storagepb.Member) bool { return m.Id == r.cfg.ID }))
 	var voters []raft.Server
 	for _, m := range leader.Members {
 		if m.Voter {
@@ -93,13 +93,11 @@ func (r *Replica) canBeSpared(known []raft.Server) (term uint64, err error) {
 			sound++
 		}
 	}
-	if sound <= len(voters)/2 {
-		return 0, errors.New("the other voters are not a quorum of sound members")
-	}
-	return leader.Term, nil
+	f.soundQuorum = fact.Of(sound > len(voters)/2)
+	return f, leader
 }
 
-// nextAside names a directory for files that differ.
+// nextAside names a directory that only a person deletes.
 func nextAside(fs vfs.FS, dir string) (string, error) {
 	for n := 1; n <= asidesMax; n++ {
 		name := fmt.Sprintf(asideDiffers, n)
@@ -121,8 +119,8 @@ func (r *Replica) keepLost(s *store.Shard) error {
 	if _, err := kept.Persist(r.path(name)); err != nil {
 		return err
 	}
-	r.cfg.Logger.Error(setAsideMessage, "directory", r.path(name), "reason", "the leader's snapshot lacks some of its records")
-	r.noteRepaired("member", "it differed from the leader's snapshot, and has kept its records in "+name)
+	r.cfg.Logger.Error(setAsideMessage, "directory", r.path(name), "reason", "the leader's snapshot may lack some of its records")
+	r.noteRepaired("member", "the leader's snapshot may lack some of its records, which it has kept in "+name)
 	return nil
 }
 
@@ -142,7 +140,7 @@ func (r *Replica) setAside() error {
 	if err := r.moveFiles(aside); err != nil {
 		return err
 	}
-	if d.Differs {
+	if d.Aside != asideDamaged {
 		id, err := durable.ReadSealed(r.fs, r.path(datadir.IdentityFile)) // with it, the directory can be opened
 		if err != nil {
 			return err
@@ -153,7 +151,7 @@ func (r *Replica) setAside() error {
 		r.cfg.Logger.Error(setAsideMessage, "directory", aside, "reason", d.Reason)
 	} else {
 		r.cfg.Logger.Warn("the member's files were set aside", "directory", aside, "reason", d.Reason)
-		if !r.hasRoomBeside(aside) {
+		if hasRoomBeside(r.fs, aside, r.cfg.DiskReserveBytes) == fact.No {
 			r.dropDamaged()
 		}
 	}
@@ -189,13 +187,16 @@ func (r *Replica) moveFiles(to string) error {
 	return errors.Join(durable.SyncDir(r.fs, to), durable.SyncDir(r.fs, r.cfg.DataDir))
 }
 
-// hasRoomBeside reports whether the disk can hold a second copy of a directory.
-func (r *Replica) hasRoomBeside(dir string) bool {
-	usage, err := r.fs.GetDiskUsage(dir)
-	return err != nil || usage.AvailBytes > uint64(bytesIn(r.fs, dir)+max(r.cfg.DiskReserveBytes, 0))
+// hasRoomBeside says whether the disk can hold a second copy of a directory.
+func hasRoomBeside(fs vfs.FS, dir string, reserveBytes int64) fact.Truth {
+	usage, err := fs.GetDiskUsage(dir)
+	if err != nil {
+		return fact.Unknown
+	}
+	return fact.Of(usage.AvailBytes > uint64(bytesIn(fs, dir)+max(reserveBytes, 0)))
 }
 
-// bytesIn leaves out snapshots, which share their tables with the store.
+// bytesIn leaves out snapshots, which share their tables with the store, and what was set aside earlier.
 func bytesIn(fs vfs.FS, path string) (n int64) {
 	info, err := fs.Stat(path)
 	if err != nil || info.Name() == datadir.SnapshotsDir {
@@ -206,7 +207,9 @@ func bytesIn(fs vfs.FS, path string) (n int64) {
 	}
 	names, _ := fs.List(path) // an estimate will do
 	for _, name := range names {
-		n += bytesIn(fs, fs.PathJoin(path, name))
+		if !strings.HasPrefix(name, "aside-") && name != "BALLAST" {
+			n += bytesIn(fs, fs.PathJoin(path, name))
+		}
 	}
 	return n
 }
@@ -231,8 +234,9 @@ func (r *Replica) resumeReseed(d *datadir.Doubt) error {
 
 // describeHealing adds doubt and reseeding to a status.
 func (r *Replica) describeHealing(st *storagepb.StatusResponse) {
-	st.Doubt = r.doubt()
-	if d := r.abstention.doubt.Load(); d != nil && d.Reseed != 0 {
+	d := r.abstention.doubt.Load()
+	st.Doubt, st.StartedEmpty = r.doubt(), d != nil && !d.Tail
+	if d != nil && d.Reseed != 0 {
 		st.Doubt, st.Repair = "it has set its files aside: "+d.Reason, "it is reseeded from the leader"
 	}
 	if s := r.standIn; s != nil {

@@ -11,25 +11,26 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/fact"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
-	"github.com/countinghouse/countinghouse/storagenode/snapshots"
 	"github.com/countinghouse/countinghouse/storagenode/stablestore"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/wal"
 )
 
 // standIn holds the files of a member that cannot be opened. It belongs to an empty replica in memory, which takes no part
 // in the shard, but shows a status and metrics, and talks to the other members.
 type standIn struct {
-	fs      vfs.FS
-	dir     string
-	cause   error
-	members []raft.Server // as far as the files tell
-	gaps    []wal.Gap
-	reading sync.Mutex // bounds the memory for reading the log
+	remains
+	fs           vfs.FS
+	dir          string
+	cause        error
+	reserveBytes int64
+	reading      sync.Mutex // bounds the memory for reading the log
 
 	leader  atomic.Pointer[raft.Server] // the last one that has called
 	waiting atomic.Pointer[error]       // why the repair cannot go on
@@ -49,7 +50,7 @@ func OpenOrRepair(cfg Config) (*Replica, error) {
 	if err != nil {
 		return nil, errors.Join(cause, err)
 	}
-	s := &standIn{fs: cfg.FS, dir: cfg.DataDir, cause: errors.New(withoutAdvice(cause))}
+	s := &standIn{fs: cfg.FS, dir: cfg.DataDir, reserveBytes: cfg.DiskReserveBytes, cause: errors.New(withoutAdvice(cause))}
 	if s.survey(&cfg); len(s.members) == 1 && string(s.members[0].ID) == cfg.ID {
 		return nil, errors.Join(fmt.Errorf("%w; no other member has a copy: keep the directory, and restore the shard from the lake", cause), lock.Close())
 	}
@@ -81,31 +82,10 @@ type memoryOn struct {
 // GetDiskUsage implements vfs.FS.
 func (m memoryOn) GetDiskUsage(string) (vfs.DiskUsage, error) { return m.disk.GetDiskUsage(m.dir) }
 
-// survey finds the gaps in the log, and the last membership that can be read.
-func (s *standIn) survey(cfg *Config) {
-	for _, p := range cfg.Peers {
-		s.members = append(s.members, raft.Server{ID: raft.ServerID(p.ID), Address: raft.ServerAddress(p.Address)})
-	}
-	var since uint64
-	o := snapshots.Options{FS: s.fs, Dir: s.fs.PathJoin(s.dir, datadir.SnapshotsDir), Cluster: cfg.Cluster, Shard: cfg.Shard, Logger: cfg.Logger}
-	if all, err := snapshots.Open(o); err == nil {
-		if newest, _ := all.Newest(); newest != nil {
-			s.members, since = newest.Raft.Configuration.Servers, newest.Raft.Index
-		}
-		all.Close()
-	}
-	s.gaps = s.readLog(func(l *raft.Log) {
-		if l.Type == raft.LogConfiguration && l.Index > since {
-			s.members = raft.DecodeConfiguration(l.Data).Servers
-		}
-	})
-}
-
-func (s *standIn) readLog(each func(*raft.Log)) []wal.Gap {
+func (s *standIn) readLog(each func(*raft.Log)) ([]wal.Gap, error) {
 	s.reading.Lock()
 	defer s.reading.Unlock()
-	gaps, _ := wal.Salvage(s.fs, s.fs.PathJoin(s.dir, datadir.WalDir), each) // a log that cannot be read is reseeded
-	return gaps
+	return wal.Salvage(s.fs, s.fs.PathJoin(s.dir, datadir.WalDir), each)
 }
 
 func (s *standIn) run(r *Replica) {
@@ -130,7 +110,7 @@ func (s *standIn) repair(r *Replica) error {
 	if leader := s.leader.Load(); leader != nil && !slices.Contains(others, *leader) {
 		others = append(others, *leader)
 	}
-	term, err := r.canBeSpared(others) // first, so that a reseed follows only an attempt that could reach the others
+	shard, leader := r.askShard(others) // first, so that a reseed follows only an attempt that could reach the others
 	gaps := len(s.gaps)
 	was, _ := datadir.ReadDoubt(s.fs, s.dir)
 	s.gaps = slices.DeleteFunc(s.gaps, func(g wal.Gap) bool {
@@ -140,17 +120,57 @@ func (s *standIn) repair(r *Replica) error {
 	if len(s.gaps) < gaps {
 		return nil
 	}
-	if err != nil {
-		return err
+	if _, waits := shard.obstacle(); waits && s.mendCurrent(r) {
+		return nil
 	}
-	d := datadir.Doubt{Reason: s.cause.Error(), Aside: asideDamaged, Reseed: term}
+	return s.planReseed(r, shard, leader, was)
+}
+
+// planReseed records what the next start does with the files, or returns why they must stay.
+func (s *standIn) planReseed(r *Replica, shard shardFacts, leader *storagepb.StatusResponse, was datadir.Doubt) error {
+	name, noName := nextAside(s.fs, s.dir)
+	f := reseedFacts{
+		shard: shard, differs: was.Differs, logEndIsRead: s.logEndIsRead, storeFitsLog: s.storeFitsLog,
+		hasFreeName: fact.Of(noName == nil), hasRoom: hasRoomBeside(s.fs, s.dir, s.reserveBytes),
+	}
+	if leader != nil {
+		f.leaderHasEnd = s.leaderHasEnd(r, leader)
+	}
+	d := datadir.Doubt{Reason: s.cause.Error(), Differs: was.Differs, Reseed: leader.GetTerm()}
 	if was.Differs {
-		d.Reason, d.Differs = was.Reason, true
-		if d.Aside, err = nextAside(s.fs, s.dir); err != nil {
-			return err
-		}
+		d.Reason = was.Reason
+	}
+	switch step := f.decide(); step {
+	case replaceFiles:
+		d.Aside = asideDamaged
+	case keepFiles:
+		d.Aside = name
+	case awaitFreeName:
+		return noName
+	default:
+		return errors.New(reseedWaits[step])
 	}
 	return d.Write(s.fs, s.dir)
+}
+
+var reseedWaits = map[reseedStep]string{
+	awaitLeader:     "the other members have no leader, and these files may have records that they lack: keep them; " + recoverAdvice,
+	awaitMembership: "the member is not part of the shard",
+	awaitQuorum:     "the other voters are not a quorum of sound members",
+	awaitRoom: "its files may have records that the shard lacks, and the disk has no room for a second copy: " +
+		"grow the disk, or stop the member and move its files away",
+}
+
+// mendCurrent names the live store again if that file is damaged, and there is only one store. A reseed would mend it
+// too, but the others may be waiting for this member's log.
+func (s *standIn) mendCurrent(r *Replica) bool {
+	_, err := datadir.LiveStore(s.fs, s.dir)
+	stores, _ := datadir.Stores(s.fs, s.dir)
+	if !errors.Is(err, record.ErrCorrupt) || len(stores) != 1 || datadir.SetLiveStore(s.fs, s.dir, stores[0]) != nil {
+		return false
+	}
+	r.cfg.Logger.Warn("the name of the live store was damaged, and is written again: check the disk", "store", stores[0])
+	return true
 }
 
 const reasonFilled = "entries of its log were damaged"
@@ -185,7 +205,7 @@ func (p peers) Entries(first, last uint64) (entries []*raft.Log) {
 		return true
 	}
 	if r.standIn != nil {
-		r.standIn.readLog(func(l *raft.Log) { add(l) })
+		_, _ = r.standIn.readLog(func(l *raft.Log) { add(l) }) // the caller checks what it gets
 		return entries
 	}
 	var l raft.Log

@@ -60,6 +60,9 @@ func (r *Replica) status(brief bool) *storagepb.StatusResponse {
 	}
 	if newest, err := r.snapshots.Newest(); err == nil && newest != nil {
 		out.SnapshotIndex = newest.Raft.Index
+		if leaderID == r.cfg.ID {
+			out.SnapshotTerms = termsProto(newest.Terms)
+		}
 	}
 	if view, err := r.Read(context.Background(), true); err == nil {
 		if !brief {

@@ -51,7 +51,7 @@ func (e *Error) Unwrap() error {
 // Foreign returns the refusal of a shard of the history found to a caller of the history own.
 func Foreign(shard string, own, found lineage.Name) *Error {
 	e := &Error{Code: storagepb.Code_CODE_FOREIGN, Where: shard, History: string(found), CallerHistory: string(own)}
-	e.Message = fmt.Sprintf("%v: start its members on this venue's volumes, or restore it onto empty ones", e.Unwrap())
+	e.Message = fmt.Sprintf("%v: either its volumes are the wrong ones, or those of the journal's shard: \"countinghouse journal\" asks all shards", e.Unwrap())
 	return e
 }
 

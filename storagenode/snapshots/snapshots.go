@@ -23,6 +23,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
+	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/store"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
@@ -45,9 +46,14 @@ type Meta struct {
 	// above the snapshot's own index. It can be below, because that index also counts
 	// entries that change no data: see statemachine.Machine.Snapshot.
 	Covers uint64 `json:"covers"`
+	// Terms are those of the entries that the snapshot replaces. Snapshots of earlier releases have none.
+	Terms raftlog.Terms `json:"terms,omitempty"`
 }
 
-// Options configure a Store. All fields except ReserveBytes are required.
+// NewMeta describes a snapshot that has no data yet.
+func NewMeta(m raft.SnapshotMeta) *Meta { return &Meta{Version: metaVersion, Raft: m} }
+
+// Options configure a Store. All fields except ReserveBytes and Terms are required.
 type Options struct {
 	FS  vfs.FS
 	Dir string
@@ -63,7 +69,9 @@ type Options struct {
 	Damaged func() bool
 	// OnNewest is called whenever a snapshot becomes the newest.
 	OnNewest func(*raft.SnapshotMeta)
-	Logger   *slog.Logger
+	// Terms returns Meta.Terms for a snapshot of this member's own log.
+	Terms  func(last raftlog.EntryID) raftlog.Terms
+	Logger *slog.Logger
 }
 
 // Store keeps snapshots as directories, "<id>/META" and "<id>/data/…". Most of their files are hard links to those of the
@@ -293,13 +301,10 @@ func (s *Store) linkFile(from, to string, file sharddir.ListedFile, dirs map[str
 
 // Create implements raft.SnapshotStore.
 func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration, configurationIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
-	return &Sink{s: s, meta: Meta{
-		Version: metaVersion,
-		Raft: raft.SnapshotMeta{
-			Version: version, ID: s.id(term, index),
-			Index: index, Term: term, Configuration: configuration, ConfigurationIndex: configurationIndex,
-		},
-	}}, nil
+	return &Sink{s: s, meta: *NewMeta(raft.SnapshotMeta{
+		Version: version, ID: s.id(term, index),
+		Index: index, Term: term, Configuration: configuration, ConfigurationIndex: configurationIndex,
+	})}, nil
 }
 
 // Open implements raft.SnapshotStore. The snapshot stays until the reader is closed.
@@ -325,6 +330,7 @@ func (s *Store) open(id string) (*raft.SnapshotMeta, *streamReader, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	h.Terms = m.Terms
 	head, err := h.Encode()
 	if err != nil {
 		return nil, nil, err
@@ -472,6 +478,9 @@ func (k *Sink) Write(p []byte) (int, error) {
 
 // Persist writes the state of the shard in cut as the snapshot's data.
 func (k *Sink) Persist(cut *store.Snapshot) error {
+	if terms := k.s.o.Terms; terms != nil && !k.rewrites {
+		k.meta.Terms = terms(raftlog.EntryID{Index: k.meta.Raft.Index, Term: k.meta.Raft.Term})
+	}
 	k.name = k.s.unfinished(tmpPrefix)
 	if err := k.s.o.FS.MkdirAll(k.s.path(k.name), durable.DirMode); err != nil {
 		return err
@@ -519,10 +528,11 @@ func (k *Sink) adopt() error {
 		return nil
 	}
 	name := k.s.unfinished(tmpPrefix)
-	if err := k.s.staging.adopt(k.token, name); err != nil {
+	terms, err := k.s.staging.adopt(k.token, name)
+	if err != nil {
 		return err
 	}
-	k.name, k.staged = name, true
+	k.name, k.staged, k.meta.Terms = name, true, terms
 	return nil
 }
 

@@ -189,11 +189,11 @@ func TestATokenIsOfUseOnce(t *testing.T) {
 		return token, release, sent
 	}
 	token, release, _ := receive()
-	if err := to.staging.adopt([]byte("CHSTAGED77"), "tmp-77"); err == nil {
+	if _, err := to.staging.adopt([]byte("CHSTAGED77"), "tmp-77"); err == nil {
 		t.Error("a token that was never given was taken")
 	}
 	release()
-	if err := to.staging.adopt(token, "tmp-77"); err == nil {
+	if _, err := to.staging.adopt(token, "tmp-77"); err == nil {
 		t.Error("a token was taken after its transfer")
 	}
 	token, release, sent := receive()
@@ -201,10 +201,10 @@ func TestATokenIsOfUseOnce(t *testing.T) {
 	if sent != 0 {
 		t.Errorf("%d bytes were sent again", sent)
 	}
-	if err := to.staging.adopt(token, "tmp-78"); err != nil {
+	if _, err := to.staging.adopt(token, "tmp-78"); err != nil {
 		t.Fatal(err)
 	}
-	if err := to.staging.adopt(token, "tmp-79"); err == nil {
+	if _, err := to.staging.adopt(token, "tmp-79"); err == nil {
 		t.Error("a token was taken twice")
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/disk"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
+	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
@@ -46,8 +47,9 @@ type staging struct {
 	mu     sync.Mutex
 	closed bool
 	serial int
-	token  string      // of a snapshot that can be adopted, else ""
-	expiry *time.Timer // deletes the files of an interrupted transfer
+	token  string        // of a snapshot that can be adopted, else ""
+	terms  raftlog.Terms // of that snapshot
+	expiry *time.Timer   // deletes the files of an interrupted transfer
 
 	checked map[string]File // complete files whose CRC was right, by path; guarded by busy
 	syncs   durable.Syncer  // of staged files, awaited before stage returns; guarded by busy
@@ -100,7 +102,7 @@ func (g *staging) stage(r io.Reader, size int64, want func(held []Held, size int
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.serial++
-	g.token = fmt.Sprintf("%s%d", tokenMagic, g.serial)
+	g.token, g.terms = fmt.Sprintf("%s%d", tokenMagic, g.serial), h.Terms
 	return []byte(g.token), g.release, nil
 }
 
@@ -150,14 +152,14 @@ func (g *staging) release() {
 }
 
 // adopt moves the staged directory that the token stands for to the given name.
-func (g *staging) adopt(token []byte, name string) error {
+func (g *staging) adopt(token []byte, name string) (raftlog.Terms, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.token == "" || string(token) != g.token {
-		return errors.New(sinkTokenUsage)
+		return nil, errors.New(sinkTokenUsage)
 	}
 	g.token = ""
-	return g.s.o.FS.Rename(g.path(), g.s.path(name))
+	return g.terms, g.s.o.FS.Rename(g.path(), g.s.path(name))
 }
 
 // undoAdopt undoes adopt after a later step has failed, so that the next transfer can use

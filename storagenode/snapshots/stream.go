@@ -15,6 +15,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
+	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 )
 
 // A snapshot is sent as one stream of bytes:
@@ -38,6 +39,8 @@ type Header struct {
 	Shard   string `json:"shard"`
 	ID      string `json:"id"` // the sender's id for the snapshot
 	Files   []File `json:"files"`
+	// Terms is Meta.Terms.
+	Terms raftlog.Terms `json:"terms,omitempty"`
 }
 
 // File is one file of a snapshot.

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -39,9 +40,21 @@ func parseIdentity(l *raft.Log) (apply func(*Machine) error, err error) {
 	return func(m *Machine) error {
 		if c.Name.GetEmpty() {
 			m.bytes = m.o.SnapshotBytes // force a snapshot: the current one still links the dropped files
+			m.beforeEmpty(raftlog.EntryID{Index: l.Index, Term: l.Term}, c)
 		}
 		return m.Shard().ChangeIdentity(l.Index, c)
 	}, nil
+}
+
+func (m *Machine) beforeEmpty(entry raftlog.EntryID, c *storagepb.IdentityChange) {
+	shard := m.Shard()
+	was := shard.Identity().Name()
+	next, refused := shard.PlanIdentity(entry.Index, c)
+	isReplay := entry.Index <= shard.HighestIndex()
+	if m.o.BeforeEmpty == nil || refused != nil || isReplay || was == "" || next.Name() == was {
+		return
+	}
+	m.o.BeforeEmpty(shard, entry, was.Shared(next.Name()))
 }
 
 func parseOfLake(l *raft.Log) (apply func(*Machine) error, err error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
+	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/snapshots"
 	"github.com/countinghouse/countinghouse/storagenode/store"
@@ -34,8 +35,12 @@ type Options struct {
 	WantSnapshot func()
 	// OnMembers is called with each new membership. It must not block.
 	OnMembers func([]raft.Server)
-	// KeepLost, which is optional, is called before a snapshot replaces a store that has records that the snapshot lacks.
+	// KeepLost, which is optional, is called before a snapshot replaces a store that has records that the snapshot may lack.
 	KeepLost func(*store.Shard) error
+	// Continues, which is optional, reports whether a snapshot is known to follow from this member's log up to an index.
+	Continues func(index uint64, s *snapshots.Meta) bool
+	// BeforeEmpty, which is optional, is called before an entry drops all records for a branch that shares them up to fork.
+	BeforeEmpty func(s *store.Shard, entry raftlog.EntryID, fork uint64)
 	// OnFatal is called if an entry cannot be applied. The member must then stop, or it would diverge from the others.
 	OnFatal func(error)
 	Logger  *slog.Logger

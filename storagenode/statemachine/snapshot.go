@@ -116,6 +116,19 @@ func (m *Machine) Restore(r io.ReadCloser) error {
 	return nil
 }
 
+// supersedes reports whether the old store may be deleted in favour of a snapshot's. A trim or a move takes records away
+// only after its own proof, so there it is enough that the snapshot continues the same log.
+func (m *Machine) supersedes(meta *snapshots.Meta, next, old *store.Shard) bool {
+	switch next.Compare(old) {
+	case store.Holding:
+		return true
+	case store.Departed:
+		return m.o.Continues != nil && m.o.Continues(old.HighestIndex(), meta)
+	default:
+		return false
+	}
+}
+
 // adopt makes a snapshot's data the live store. After a crash, either the old store or
 // the new one is live: the new directory is complete and on disk before CURRENT names it.
 func (m *Machine) adopt(meta *snapshots.Meta) error {
@@ -132,7 +145,7 @@ func (m *Machine) adopt(meta *snapshots.Meta) error {
 	if err != nil {
 		return err
 	}
-	if m.o.KeepLost != nil && shard.Lacks(old.shard) {
+	if m.o.KeepLost != nil && !m.supersedes(meta, shard, old.shard) {
 		if err := m.o.KeepLost(old.shard); err != nil {
 			return errors.Join(err, shard.Close())
 		}

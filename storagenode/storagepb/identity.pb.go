@@ -149,9 +149,13 @@ type Site struct {
 	// The last forced promotion.
 	Promotion *Promotion `protobuf:"bytes,8,opt,name=promotion,proto3" json:"promotion,omitempty"`
 	// What this site last had to give up.
-	Abandonment   *Abandonment `protobuf:"bytes,9,opt,name=abandonment,proto3" json:"abandonment,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Abandonment *Abandonment `protobuf:"bytes,9,opt,name=abandonment,proto3" json:"abandonment,omitempty"`
+	// The other site's last record when this one began to copy. A promotion below it must name its position.
+	Held uint64 `protobuf:"varint,10,opt,name=held,proto3" json:"held,omitempty"`
+	// The time of the other site's last promotion that this one has followed, or has overruled.
+	KnowsPromotion int64 `protobuf:"varint,11,opt,name=knows_promotion,json=knowsPromotion,proto3" json:"knows_promotion,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Site) Reset() {
@@ -247,15 +251,35 @@ func (x *Site) GetAbandonment() *Abandonment {
 	return nil
 }
 
+func (x *Site) GetHeld() uint64 {
+	if x != nil {
+		return x.Held
+	}
+	return 0
+}
+
+func (x *Site) GetKnowsPromotion() int64 {
+	if x != nil {
+		return x.KnowsPromotion
+	}
+	return 0
+}
+
 type Promotion struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The next start branches, if the history still has this name.
 	History string `protobuf:"bytes,1,opt,name=history,proto3" json:"history,omitempty"`
 	// Who has asked for it, and why.
-	Author        string `protobuf:"bytes,2,opt,name=author,proto3" json:"author,omitempty"`
-	Credential    string `protobuf:"bytes,3,opt,name=credential,proto3" json:"credential,omitempty"`
-	Via           string `protobuf:"bytes,4,opt,name=via,proto3" json:"via,omitempty"`
-	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	Author     string `protobuf:"bytes,2,opt,name=author,proto3" json:"author,omitempty"`
+	Credential string `protobuf:"bytes,3,opt,name=credential,proto3" json:"credential,omitempty"`
+	Via        string `protobuf:"bytes,4,opt,name=via,proto3" json:"via,omitempty"`
+	Reason     string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// By this site's clock, in Unix nanoseconds; 0 in earlier releases. It also identifies the promotion.
+	Time int64 `protobuf:"varint,6,opt,name=time,proto3" json:"time,omitempty"`
+	// The person has named the last record.
+	Named bool `protobuf:"varint,7,opt,name=named,proto3" json:"named,omitempty"`
+	// The records that the site had from the other one.
+	Shared        uint64 `protobuf:"varint,8,opt,name=shared,proto3" json:"shared,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -323,6 +347,27 @@ func (x *Promotion) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *Promotion) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *Promotion) GetNamed() bool {
+	if x != nil {
+		return x.Named
+	}
+	return false
+}
+
+func (x *Promotion) GetShared() uint64 {
+	if x != nil {
+		return x.Shared
+	}
+	return 0
 }
 
 // Abandonment describes the records that a site had after the fork of another site's branch.
@@ -640,7 +685,7 @@ const file_storagenode_storagepb_identity_proto_rawDesc = "" +
 	"\x05group\x18\x06 \x01(\x04R\x05group\x12\x1f\n" +
 	"\vgroup_index\x18\a \x01(\x04R\n" +
 	"groupIndex\x122\n" +
-	"\x04site\x18\b \x01(\v2\x1e.countinghouse.storage.v1.SiteR\x04site\"\xc1\x02\n" +
+	"\x04site\x18\b \x01(\v2\x1e.countinghouse.storage.v1.SiteR\x04site\"\xfe\x02\n" +
 	"\x04Site\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x18\n" +
@@ -650,8 +695,11 @@ const file_storagenode_storagepb_identity_proto_rawDesc = "" +
 	"\x04heir\x18\x06 \x01(\x04R\x04heir\x12\x15\n" +
 	"\x03end\x18\a \x01(\x04H\x00R\x03end\x88\x01\x01\x12A\n" +
 	"\tpromotion\x18\b \x01(\v2#.countinghouse.storage.v1.PromotionR\tpromotion\x12G\n" +
-	"\vabandonment\x18\t \x01(\v2%.countinghouse.storage.v1.AbandonmentR\vabandonmentB\x06\n" +
-	"\x04_end\"\x87\x01\n" +
+	"\vabandonment\x18\t \x01(\v2%.countinghouse.storage.v1.AbandonmentR\vabandonment\x12\x12\n" +
+	"\x04held\x18\n" +
+	" \x01(\x04R\x04held\x12'\n" +
+	"\x0fknows_promotion\x18\v \x01(\x03R\x0eknowsPromotionB\x06\n" +
+	"\x04_end\"\xc9\x01\n" +
 	"\tPromotion\x12\x18\n" +
 	"\ahistory\x18\x01 \x01(\tR\ahistory\x12\x16\n" +
 	"\x06author\x18\x02 \x01(\tR\x06author\x12\x1e\n" +
@@ -659,7 +707,10 @@ const file_storagenode_storagepb_identity_proto_rawDesc = "" +
 	"credential\x18\x03 \x01(\tR\n" +
 	"credential\x12\x10\n" +
 	"\x03via\x18\x04 \x01(\tR\x03via\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xb1\x01\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x12\n" +
+	"\x04time\x18\x06 \x01(\x03R\x04time\x12\x14\n" +
+	"\x05named\x18\a \x01(\bR\x05named\x12\x16\n" +
+	"\x06shared\x18\b \x01(\x04R\x06shared\"\xb1\x01\n" +
 	"\vAbandonment\x12\x18\n" +
 	"\ahistory\x18\x01 \x01(\tR\ahistory\x12\x12\n" +
 	"\x04fork\x18\x02 \x01(\x04R\x04fork\x12\x12\n" +

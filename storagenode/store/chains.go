@@ -1,11 +1,8 @@
 package store
 
 import (
-	"cmp"
 	"encoding/binary"
-	"errors"
 	"hash/fnv"
-	"slices"
 
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -23,32 +20,58 @@ func (s *Shard) ChainSum() uint64 {
 	return sum.Sum64()
 }
 
-// lacksChecked bounds the streams whose chains Lacks computes, since each may cost the read of a table.
-const lacksChecked = 4
+// Comparison says whether a later state of a shard has the records of an earlier one. The zero value proves nothing.
+type Comparison int
 
-// Lacks reports whether s, a later state of the shard, lacks records of the earlier one or is damaged there. What a shard
-// can forget is its last entries, so of the streams that have grown, Lacks reads those that changed last. FSM goroutine only.
-func (s *Shard) Lacks(earlier *Shard) bool {
-	if s.Moves().GetIndex() != earlier.Moves().GetIndex() { // a stream may have left, and be on its way back
-		return false
-	}
-	var ends []Stats
+// The comparisons, from the worst to the best.
+const (
+	Unreadable Comparison = iota // a stream cannot be read
+	Lacking                      // a stream is shorter, or has other records
+	Departed                     // all that is still here is the same, but some records were trimmed or have moved
+	Holding                      // every record is here
+)
+
+// Compare compares every stream of an earlier state of the shard with s. For each that has grown, it reads one table.
+// FSM goroutine only.
+func (s *Shard) Compare(earlier *Shard) Comparison {
+	worst := Holding
 	for _, in := range earlier.owned.Load().sorted {
-		if st := in.stats(); st.LastSeq > 0 && s.owned.Load().bySymbol[in.sym] != nil {
-			ends = append(ends, st)
+		if end := in.view.Load(); end.lastSeq > 0 && worst > Lacking {
+			worst = min(worst, s.compareStream(in.sym, end, earlier.Moves().GetIndex()))
 		}
 	}
-	slices.SortFunc(ends, func(a, b Stats) int { return cmp.Compare(b.Index, a.Index) })
-	reads := 0
-	return slices.ContainsFunc(ends, func(end Stats) bool {
-		in := s.owned.Load().bySymbol[end.Instrument]
-		if v := in.view.Load(); v.lastSeq <= end.LastSeq {
-			return v.lastSeq < end.LastSeq || v.chain != end.Chain
-		}
-		if reads++; reads > lacksChecked {
-			return false
-		}
-		at, err := in.describe(end.LastSeq)
-		return errors.Is(err, record.ErrCorrupt) || err == nil && at.Seq == end.LastSeq && at.Chain != end.Chain
-	})
+	return worst
 }
+
+func (s *Shard) compareStream(sym record.Symbol, end *view, movesIndex uint64) Comparison {
+	set, v := s.owned.Load(), new(view)
+	if in := set.bySymbol[sym]; in != nil {
+		v = in.view.Load()
+	} else if stub := set.stubs.Find(sym); stub != nil {
+		v = viewOf(stub, nil)
+	}
+	chain, err := v.chain, error(nil)
+	switch moved := s.Moves().GetIndex() != movesIndex; {
+	case v.lastSeq < end.lastSeq && moved: // it may have left, and be on its way back
+		return Departed
+	case v.lastSeq < end.lastSeq:
+		return Lacking
+	case v.lastSeq == end.lastSeq:
+	case v.trimmed() > end.lastSeq:
+		return Departed
+	case v.trimmed() == end.lastSeq:
+		chain = v.trim.Chain
+	default:
+		chain, err = v.chainAt(end.lastSeq, func([]record.Record) {})
+	}
+	switch {
+	case err != nil:
+		return Unreadable
+	case chain != end.chain:
+		return Lacking
+	}
+	return Holding
+}
+
+// Lacks reports whether s, a later state of the shard, may lack records of the earlier one; see Compare.
+func (s *Shard) Lacks(earlier *Shard) bool { return s.Compare(earlier) != Holding }

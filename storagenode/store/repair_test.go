@@ -321,3 +321,45 @@ func TestADamagedLaterStateDoesNotReplaceAnEarlierOne(t *testing.T) {
 		t.Error("a damaged one lacks nothing")
 	}
 }
+
+func TestATrimProvesNothingAboutTheRecordsThatItTook(t *testing.T) {
+	later := trimmable(t, vfs.NewMem())
+	defer mustClose(t, later)
+	noError(t, later.Trim(14, []StreamTrim{trimOf(sym, 35)}))
+	for end, want := range map[int]Comparison{34: Departed, 35: Holding, 110: Holding, 111: Lacking} {
+		earlier := opened(t, vfs.NewMem(), "shard", Options{})
+		mustAppend(t, earlier, 3, 1, end)
+		if got := later.Compare(earlier); got != want || later.Lacks(earlier) != (want != Holding) {
+			t.Errorf("with %d records: %d, want %d", end, got, want)
+		}
+		mustClose(t, earlier)
+	}
+}
+
+func TestEveryStreamThatHasGrownIsCompared(t *testing.T) {
+	var syms []record.Symbol
+	for i := range 9 {
+		syms = append(syms, record.MustSymbol(fmt.Sprint("S", i)))
+	}
+	holding := func(n int, firstTime int64) *Shard {
+		s := mustOpen(t, vfs.NewMem(), "shard", Options{})
+		t.Cleanup(func() { mustClose(t, s) })
+		noError(t, s.SetOwned(1, syms))
+		for i, sym := range syms {
+			rs := makeRecords(sym, 1, n)
+			if i == 0 { // the stream that changed first
+				rs[0].Time = firstTime
+			}
+			encoded, err := record.AppendBatch(nil, 5, rs)
+			b, parseErr := record.ParseBatch(encoded)
+			_, openErr := s.OpenStream(uint64(2+2*i), sym, 5)
+			_, appendErr := s.Append(uint64(3+2*i), b)
+			noError(t, errors.Join(err, parseErr, openErr, appendErr))
+		}
+		return s
+	}
+	later := holding(20, 1)
+	if same, other := later.Compare(holding(10, 1)), later.Compare(holding(10, 2)); same != Holding || other != Lacking {
+		t.Errorf("the same records: %d; another one: %d", same, other)
+	}
+}

@@ -123,6 +123,15 @@ func Used(fs vfs.FS, dir string) (bool, error) {
 	return len(names) > 0 || err != nil, err
 }
 
+// ReadIdentity returns State.Identity of the shard in dir. It changes nothing.
+func ReadIdentity(fs vfs.FS, dir string) ([]byte, error) {
+	state, err := readShard(fs, dir)
+	if err != nil {
+		return nil, err
+	}
+	return state.Identity, nil
+}
+
 // removeListing deletes the file that marks the directory as a snapshot. Once the shard is open, its files change and
 // no longer match that listing.
 func removeListing(fs vfs.FS, dir string) error {
