@@ -66,15 +66,16 @@ type Exchange struct {
 	promotion  *storagepb.Promotion // that the start has completed, or nil
 	leaving    atomic.Bool          // all is durable, and a successor may fence this exchange
 
-	known       *statefile.State // owned by the recovery, then by keepState, then by Close
-	checkpoints checkpoint.Dir
-	saved       *checkpoint.Newest
-	phases      phases.Scheduler
-	reloaded    atomic.Pointer[order.Set] // the instrument file as last read; nil before that
-	faultyFile  atomic.Bool               // see fileWatch
-	verifying   atomic.Bool
-	verified    atomic.Uint64 // global sequence number of the last verified checkpoint
-	mismatches  atomic.Uint64 // checkpoints that failed verification
+	known          *statefile.State // owned by the recovery, then by keepState, then by Close
+	checkpoints    checkpoint.Dir
+	saved          *checkpoint.Newest
+	phases         phases.Scheduler
+	upkeepFailures atomic.Uint64
+	reloaded       atomic.Pointer[order.Set] // the instrument file as last read; nil before that
+	faultyFile     atomic.Bool               // see fileWatch
+	verifying      atomic.Bool
+	verified       atomic.Uint64 // global sequence number of the last verified checkpoint
+	mismatches     atomic.Uint64 // checkpoints that failed verification
 
 	alive      context.Context // for the background goroutines
 	end        context.CancelFunc
@@ -368,6 +369,8 @@ type Checkpoints struct {
 	Time       int64  // of the newest one, Unix nanoseconds
 	Verified   uint64 // the last one verified by a replay from its predecessor
 	Mismatches uint64 // how many failed that verification
+	// Failures counts the checkpoints that could not be written or verified, and the journal's trims that failed.
+	Failures uint64
 }
 
 // Stats returns the current statistics; it is meant for a metrics scrape or a progress line.
@@ -382,7 +385,7 @@ func (x *Exchange) Stats() Stats {
 
 func (x *Exchange) checkpointStats() Checkpoints {
 	c := Checkpoints{Newest: x.saved.GlobalSeq(), Time: x.saved.Time()}
-	c.Verified, c.Mismatches = x.verified.Load(), x.mismatches.Load()
+	c.Verified, c.Mismatches, c.Failures = x.verified.Load(), x.mismatches.Load(), x.upkeepFailures.Load()
 	return c
 }
 

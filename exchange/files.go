@@ -7,6 +7,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/held"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	outboxfiles "github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
@@ -40,7 +41,9 @@ func (c *Config) outboxOptions() outbox.Options {
 	}
 }
 
-func (f *files) StoreState(s *statefile.State) error { return s.Store() }
+func (f *files) StoreState(s *statefile.State) error {
+	return outboxfiles.WithRoom(f.config.OutboxDir, s.Store)
+}
 
 func (f *files) OpenOutbox(after uint64, crashed func() error) (_ succession.Outbox, err error) {
 	dir, log := f.config.OutboxDir, f.config.Log
@@ -61,7 +64,7 @@ func (f *files) OpenOutbox(after uint64, crashed func() error) (_ succession.Out
 		f.report = found
 	}
 	if found.CutRecords > 0 {
-		log.Warn("the outbox lost its last records when the machine went down; those that no shard has are lost", "records", found.CutRecords, "after", found.Published)
+		log.Warn("the outbox lost its last records when the machine or its volume went down; those that no shard has are lost", "records", found.CutRecords, "after", found.Published)
 	}
 	if f.locks && f.hold == nil {
 		if f.hold, err = subscriber.TakeHold(dir); errors.Is(err, subscriber.ErrSubscribed) {

@@ -37,7 +37,7 @@ func (x *Exchange) complete() bool { return x.Level() >= feature.Named }
 
 // keepJournal runs the succession.Keeper.
 func (x *Exchange) keepJournal() {
-	k := &succession.Keeper{Writer: x.writer, HoldOrders: x.gateway.Load().HoldOrders}
+	k := &succession.Keeper{Writer: x.writer, HoldOrders: x.gateway.Load().HoldOrders, Failures: &x.upkeepFailures}
 	for ; x.alive.Err() == nil; sleep.Together(x.alive, pollEvery) {
 		for _, shard := range x.client.Map().Shards { // a move lists nothing in its target, whose cursor counts while the journal is repaired
 			if x.UsesJournal() {

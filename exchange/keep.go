@@ -69,6 +69,7 @@ func (x *Exchange) keepState() {
 		}
 		copied.AnswersHash = copied.HashAnswers()
 		if err := x.noteHash(copied.GlobalSeq, copied.HashWith(copied.AnswersHash)); err != nil {
+			x.upkeepFailures.Add(1)
 			x.config.Log.Warn("writing the state file failed", "error", err)
 		}
 		globalSeq, earliest = copied.GlobalSeq, last.Add(max(cost.pauseAfter(copying), checkpointDivisor*pacer.Worked()))
@@ -108,6 +109,7 @@ func (x *Exchange) save(s *core.Snapshot) time.Duration {
 	pacer, before := sleep.NewPacer(x.alive), x.saved.GlobalSeq()
 	s.Pause = pacer.Pause
 	if err := x.saveCheckpoint(s); err != nil {
+		x.upkeepFailures.Add(1)
 		x.config.Log.Warn("writing a checkpoint failed", "error", err)
 	} else {
 		x.verifyLater(before, s)

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	outboxfiles "github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
@@ -62,5 +63,7 @@ func (f *files) SetLabel(label succession.Label) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Write(filepath.Join(f.config.OutboxDir, labelName), append(b, '\n'))
+	return outboxfiles.WithRoom(f.config.OutboxDir, func() error {
+		return atomicfile.Write(filepath.Join(f.config.OutboxDir, labelName), append(b, '\n'))
+	})
 }

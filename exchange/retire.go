@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/held"
@@ -66,7 +69,7 @@ func Retire(ctx context.Context, config Config) (lost loss.Loss, err error) {
 			}
 		case lost.Records > 0:
 			lost.Kept = dir + ".lost-" + now
-			err = errors.Join(os.Rename(dir, lost.Kept), loss.Prune(dir))
+			err = keepLost(dir, &lost)
 		default:
 			err = outbox.Remove(dir)
 		}
@@ -78,6 +81,33 @@ func Retire(ctx context.Context, config Config) (lost loss.Loss, err error) {
 		err = errors.Join(err, removeErr)
 	}
 	return lost, err
+}
+
+// lostBytesMax bounds the outboxes with lost records together. Each keeps only the files that have such records.
+const lostBytesMax = 2 << 30
+
+// keepLost sets an outbox aside. At the bound it fails: an older one may have the only copy of its records.
+func keepLost(dir string, lost *loss.Loss) error {
+	if used := bytesOfLost(dir); used >= lostBytesMax {
+		*lost = loss.Loss{}
+		return fmt.Errorf("the outbox has records that storage lacks, and the directories %s.lost-* with earlier ones take %d MiB: "+
+			"move those away, or delete the ones that you have dealt with", dir, used>>20)
+	}
+	if err := os.Rename(dir, lost.Kept); err != nil {
+		return err
+	}
+	return outbox.Shrink(lost.Kept, lost.Records)
+}
+
+func bytesOfLost(dir string) (bytes int64) {
+	parent := os.DirFS(filepath.Dir(dir))
+	names, _ := fs.Glob(parent, "*.lost-*/*") // the pattern is well-formed
+	for _, name := range names {
+		if info, err := fs.Stat(parent, name); err == nil && strings.HasPrefix(name, filepath.Base(dir)+".lost-") {
+			bytes += info.Size()
+		}
+	}
+	return bytes
 }
 
 // judge also counts the records that are lost.

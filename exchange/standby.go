@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	outboxfiles "github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
@@ -86,7 +87,10 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 		o.Cursors = append(o.Cursors, recoveryCursor)
 		var spare *outbox.Spare
 		spare, err = outbox.NewSpare(config.OutboxDir, o)
-		s.spare.Store(spare)
+		if s.spare.Store(spare); outboxfiles.IsFull(err) {
+			config.Log.Error("the disk is full: this standby can take over only once it has room for an outbox", "error", err)
+			err = nil
+		}
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("standby of exchange %s: %w", config.Shards.Cluster, err), c.Close())

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
+	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -166,6 +167,16 @@ func TestComesBackAfterItsLastRecordsHaveLeft(t *testing.T) {
 	// kept.
 	if yes, err := Succeeded(t.Context(), retired); !yes || err != nil {
 		t.Fatal(yes, err)
+	}
+	earlier := filepath.Join(retired.OutboxDir+".lost-20260101T", "segment")
+	if err := errors.Join(os.Mkdir(filepath.Dir(earlier), 0o700), os.WriteFile(earlier, nil, 0o600), os.Truncate(earlier, lostBytesMax)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Retire(t.Context(), retired); err == nil || !outbox.Is(retired.OutboxDir) {
+		t.Errorf("at the bound of what is set aside: %v", err)
+	}
+	if err := os.Truncate(earlier, 1); err != nil {
+		t.Fatal(err)
 	}
 	lost, err := Retire(t.Context(), retired)
 	if err != nil || lost.Records == 0 || lost.Kept == "" {

@@ -63,6 +63,9 @@ func (x *Exchange) verify(ctx context.Context, from uint64, to claim) error {
 	src := history.Source{Shards: x.client, Gentle: true}.FollowAfter(b.GlobalSeq(), b.LastSeqs()).Until(ctx, to.globalSeq)
 	defer src.Close()
 	err = succession.Replay(ctx, b, src, nil, func(uint64) { pacer.Pause() })
+	if errors.Is(err, rebuild.ErrGap) { // storage lacks records, and this checkpoint may be what shows that they were final
+		return err
+	}
 	if err = cmp.Or(err, b.End()); err != nil {
 		return succession.Diverged(err)
 	}
@@ -115,6 +118,7 @@ func (x *Exchange) verifyLater(from uint64, s *core.Snapshot) {
 				x.config.Log.Error("removing the wrong checkpoint failed", "error", err)
 			}
 		case x.alive.Err() == nil:
+			x.upkeepFailures.Add(1)
 			x.config.Log.Warn("a checkpoint could not be verified", "checkpoint", to.globalSeq, "error", err)
 		}
 	})

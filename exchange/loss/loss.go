@@ -28,8 +28,7 @@ type Loss struct {
 
 const (
 	sampleMax = 100
-	// kept is how many outboxes with lost records are kept. Each may be as large as the
-	// quota.
+	// kept is how many outboxes with lost records Prune keeps.
 	kept = 2
 )
 
@@ -58,6 +57,8 @@ func (l *Loss) Add(r *record.Record) {
 }
 
 // Prune removes the oldest outboxes with lost records.
+//
+// Deprecated: They may hold the only copy of their records, so the exchange leaves that to a person.
 func Prune(dir string) error {
 	all, err := os.ReadDir(filepath.Dir(dir)) // sorted, and so by time
 	all = slices.DeleteFunc(all, func(e os.DirEntry) bool { return !strings.HasPrefix(e.Name(), filepath.Base(dir)+".lost-") })

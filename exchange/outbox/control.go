@@ -142,27 +142,36 @@ func createControl(dir string, h header) error {
 
 // writeHeader replaces the older copy and waits until it is on disk.
 func (c *control) writeHeader(h header) error {
-	c.storeHeader(h)
+	if err := c.storeHeader(h); err != nil {
+		return err
+	}
 	return c.sync()
 }
 
-func (c *control) storeHeader(h header) {
+func (c *control) storeHeader(h header) error {
 	h.generation = c.header.generation + 1
 	off := 0
 	if h.generation%2 == 0 {
 		off = headerCopyB
 	}
 	files.Storing(files.StepHeader)
-	copy(c.data[off:], h.encode())
 	c.header = h
+	return files.Put(c.path, c.data, off, h.encode())
 }
 
 func (c *control) sync() error { return files.SyncMap(c.path, c.data) }
 
 // publish sets the counter outside of the trading path.
-func (c *control) publish(globalSeq uint64) {
+func (c *control) publish(globalSeq uint64) error {
 	files.Storing(files.StepPublish)
-	c.published.Store(globalSeq)
+	return files.PutWord(c.path, c.data, publishedOffset, globalSeq)
+}
+
+func (c *control) publishSynced(globalSeq uint64) error {
+	if err := c.publish(globalSeq); err != nil {
+		return err
+	}
+	return c.sync()
 }
 
 // number returns the segment of a global sequence number, and slot its index in that segment.

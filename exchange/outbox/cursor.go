@@ -226,16 +226,30 @@ func mapCursor(f *os.File) (*openCursor, error) {
 	return c, nil
 }
 
+// set leaves the file behind if the disk has no room even for that. The next call tries again.
 func (c *openCursor) set(globalSeq uint64) {
 	off := cursorA
 	if c.turn {
 		off = cursorB
 	}
 	files.Storing(files.StepCursor)
-	kernel.Word(c.data, off).Store(globalSeq)
+	c.value = globalSeq
+	if !c.put(off, globalSeq) {
+		return
+	}
 	files.Storing(files.StepCursorCheck)
-	kernel.Word(c.data, off+8).Store(seal.Number(globalSeq))
-	c.turn, c.value = !c.turn, globalSeq
+	if c.put(off+8, seal.Number(globalSeq)) {
+		c.turn = !c.turn
+	}
+}
+
+// put reports whether the disk had room for a word. Any other error ends the process, as the refused store would have.
+func (c *openCursor) put(off int, v uint64) bool {
+	err := files.PutWord(c.file.Name(), c.data, off, v)
+	if err != nil && !files.IsFull(err) {
+		panic(fmt.Errorf("outbox: %w", err))
+	}
+	return err == nil
 }
 
 // back moves the cursor backwards. The higher intact value counts, so both are replaced. A crash in between leaves the

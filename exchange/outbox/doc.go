@@ -12,9 +12,10 @@
 //	control              one page: identity, open count, published counter
 //	segment-<number>     records; number counts from 0, 20 decimal digits
 //	cursor-<name>        one page per reader: everything up to here is done
+//	reserve              disk space that is freed in pieces when the disk is full
 //	spare-<number>       a segment being created or recycled; safe to delete
 //
-// Package exchange/subscriber also keeps the files "grant" and "LOCK.subscriber" and two sockets there.
+// Package exchange/subscriber also keeps the files "grant", "epoch" and "LOCK.subscriber" and two sockets there.
 //
 // All integers are little-endian. A file whose length differs from that given here is damaged.
 //
@@ -26,7 +27,11 @@
 //	   512  256  header, copy B
 //	   768  256  zero
 //	  1024    8  published: the last global sequence number that readers may see
-//	  1032 3064  zero
+//	  1032 1016  zero
+//	  2048    8  id of the last writer's witness: /dev/shm/countinghouse-outbox-<16 hex digits>, a copy of published
+//	  2056    8  the open count of that writer
+//	  2064    8  once that writer has synced all records and stopped: seal.Number(id ^ published)
+//	  2072 2024  zero
 //
 // Each Open writes the next generation over the older copy, and syncs it before it writes a record. If one copy is
 // damaged, the other counts and the open count rises by one, because the damaged copy may have been newer. Every

@@ -15,8 +15,8 @@ type Identity struct {
 	Cluster string
 	// OpenCount is how many times a writer opened the outbox.
 	OpenCount uint64
-	// ThisBoot is true if the machine has not rebooted since a writer last opened the outbox. Published records may
-	// then be read without waiting for a recovery.
+	// ThisBoot is true if the machine has not rebooted since a writer last opened the outbox, and the volume is not known to
+	// have lost records. Published records may then be read without waiting for a recovery.
 	ThisBoot bool
 }
 
@@ -39,5 +39,9 @@ func Identify(dir string) (Identity, error) {
 	if err != nil {
 		return Identity{}, err
 	}
-	return Identity{Cluster: h.cluster, OpenCount: h.openCount, ThisBoot: h.bootID == boot}, nil
+	published, _ := witnessed(witnessOf(page, &h))
+	if page, err = files.ReadPage(path); err != nil { // after the witness, which a live writer sets second
+		return Identity{}, err
+	}
+	return Identity{Cluster: h.cluster, OpenCount: h.openCount, ThisBoot: h.bootID == boot && word(page, publishedOffset) >= published}, nil
 }

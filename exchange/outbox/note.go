@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 	"runtime"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/internal/system/kernel"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -23,10 +24,11 @@ const NoteMax = pageBytes - noteText
 // keeps the first NoteMax bytes. The note is part of the cursor's file, so it can be written when the disk is full.
 // One other goroutine may call SetNote while the reader is in use.
 func (r *Reader) SetNote(openCount uint64, note []byte) {
-	page := r.cursor.data
-	note = note[:copy(page[noteText:], note)]
-	kernel.Word(page, noteSum).Store(sumNote(note))
-	kernel.Word(page, noteOpenCount).Store(openCount)
+	c := r.cursor
+	note = note[:min(len(note), NoteMax)]
+	if files.Put(c.file.Name(), c.data, noteText, note) == nil && c.put(noteSum, sumNote(note)) {
+		c.put(noteOpenCount, openCount)
+	}
 }
 
 // Note returns the reader's note for an OpenCount. It returns nil, at the cost of one load, if there is none, and also if

@@ -51,11 +51,15 @@ type Options struct {
 	// TemporaryCursors lists cursors that do not outlive the writer's process. Open removes them first.
 	TemporaryCursors []string
 	// BootID identifies the current boot of the machine. If it differs from that of the last Open, the machine went
-	// down in between. Default: the kernel's boot id.
+	// down in between. A caller that sets it vouches that an equal id means that nothing was lost. Default: the kernel's
+	// boot id, and then Open also needs evidence that the volume has lost nothing.
 	BootID string
-	// BootChanged, if set, is called if the machine went down since the last Open, before Open stores the new boot id.
+	// BootChanged, if set, is called if the outbox may have lost records since the last Open, before Open forgets that.
 	// So the caller can persist that fact first. If it returns an error, Open fails.
 	BootChanged func() error
+
+	witnessed bool // BootID is the kernel's
+	staged    bool // see stage; tests set it on any file system
 }
 
 func (o *Options) complete() error {
@@ -78,6 +82,7 @@ func (o *Options) complete() error {
 	}
 	var err error
 	o.BootID, err = kernel.BootID()
+	o.witnessed = true
 	return err
 }
 
@@ -115,6 +120,12 @@ func (o *Options) fit(existing uint64) error {
 			o.QuotaBytes, o.AheadSegments+2, o.segmentBytes(), least)
 	}
 	return nil
+}
+
+// reserveBytes returns the size of the file files.ReserveName. A tiny outbox has none.
+func (o *Options) reserveBytes() int64 {
+	const least, most = 1 << 20, 8 << 20
+	return min(o.QuotaBytes/2/least*least, most)
 }
 
 func (o *Options) segmentBytes() int64 { return segmentBytes(uint64(o.SegmentRecords)) }

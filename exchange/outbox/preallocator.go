@@ -62,6 +62,9 @@ type preallocator struct {
 	created, recycled atomic.Uint64
 	segments          atomic.Int64
 
+	reserveBytes int64 // when it is whole
+	reserveLeft  atomic.Int64
+
 	mu         sync.Mutex
 	prepareErr error
 	freshErr   error
@@ -85,17 +88,32 @@ func newPreallocator(dir string, o *Options, rec *recovered) (*preallocator, err
 		k.offer(k.live[n-1])
 	}
 	k.segments.Store(int64(len(k.live)))
+	k.reserveBytes = o.reserveBytes()
 	hasSegments := len(k.live) > 0 // then it opens on a full disk too, because only delivery frees them
-	if !k.prepareUpTo(min(k.ahead, AheadMin)) && k.lastError() != nil && (!hasSegments || !errors.Is(k.lastError(), unix.ENOSPC)) {
+	if !k.prepareUpTo(min(k.ahead, AheadMin)) && k.lastError() != nil && (!hasSegments || !isRefusal(k.lastError())) {
 		k.unmapAll()
 		return nil, k.lastError()
 	}
-	if !k.freshen(k.public.Load()) { // recovery maps the current segment without prefaulting it
+	// Recovery maps the current segment without prefaulting it. A staged writer can do without that.
+	if !k.freshen(k.public.Load()) && !o.staged {
 		k.unmapAll()
 		return nil, k.lastError()
 	}
+	k.fillReserve()
 	return k, nil
 }
+
+// isRefusal reports whether the disk had no room for a file, or for a page of a mapping.
+func isRefusal(err error) bool { return files.IsFull(err) || errors.Is(err, unix.EFAULT) }
+
+func (k *preallocator) fillReserve() {
+	if k.reserveBytes > 0 {
+		k.reserveLeft.Store(files.FillReserve(k.dir, k.reserveBytes))
+	}
+}
+
+// isShort reports whether a write has needed the reserve, and the disk has had no room since.
+func (k *preallocator) isShort() bool { return k.reserveLeft.Load() < k.reserveBytes }
 
 // ready returns the segment of that number, or nil when it is not ready.
 func (k *preallocator) ready(number uint64) *segment {
@@ -149,6 +167,7 @@ func (k *preallocator) run(grown func(uint64) <-chan struct{}) {
 		ok = k.prepare() && ok
 		if now := time.Now(); now.Sub(trimmed) >= trimEvery {
 			k.trim()
+			k.fillReserve()
 			trimmed = now
 		}
 		tick, last = k.nextTick(tick, last, ok)
@@ -158,7 +177,7 @@ func (k *preallocator) run(grown func(uint64) <-chan struct{}) {
 
 // settled reports whether the preallocator has nothing to do until a record follows published.
 func (k *preallocator) settled(published uint64) bool {
-	return k.freshAt == published && !k.full.Load() && k.lastError() == nil && k.room.Load() >= k.h.last(k.writing.Load()+k.ahead) && !k.surplus()
+	return k.freshAt == published && !k.full.Load() && k.lastError() == nil && !k.isShort() && k.room.Load() >= k.h.last(k.writing.Load()+k.ahead) && !k.surplus()
 }
 
 // nextTick returns the next polling interval and the current published counter. tick is the previous interval, and last
@@ -264,6 +283,9 @@ func (k *preallocator) refresh() bool {
 	p := k.public.Load()
 	if p == k.freshAt || p < k.freshAt+freshRecords/2 && time.Since(k.freshSince) < k.freshFor {
 		return true
+	}
+	if k.freshErr != nil && !files.HasRoom(k.dir, k.reserveBytes) { // it would use up what the reserve frees
+		return false
 	}
 	return k.freshen(p)
 }
@@ -379,10 +401,9 @@ func (k *preallocator) free(oldest Cursor, published uint64) uint64 {
 	return end - min(end, published)
 }
 
-func (k *preallocator) close() {
+func (k *preallocator) halt() {
 	close(k.stop)
 	<-k.done
-	k.unmapAll()
 }
 
 func (k *preallocator) unmapAll() {

@@ -52,8 +52,7 @@ func (r *recovered) rebase(globalSeq uint64) error {
 	if err := r.control.writeHeader(h); err != nil {
 		return err
 	}
-	r.control.publish(globalSeq)
-	return nil
+	return r.control.publish(globalSeq)
 }
 
 // moveCursor sets a cursor that no reader has open.
@@ -78,8 +77,7 @@ func (r *recovered) fillVoids(from, to uint64) error {
 	if err := r.writeVoids(from, to); err != nil {
 		return err
 	}
-	r.control.publish(to)
-	return r.control.sync()
+	return r.control.publishSynced(to)
 }
 
 // writeVoids writes and syncs a void for each sequence number in (from, to].
@@ -94,11 +92,10 @@ func (r *recovered) writeVoids(from, to uint64) error {
 			}
 			r.segments = append(r.segments, s)
 		}
-		i := h.slot(g)
-		files.Storing(files.StepRecord)
-		s.slots[i] = record.Record{Header: record.Header{GlobalSeq: g, Flags: record.FlagLast}}
-		files.Storing(files.StepCheck)
-		s.checks[i] = seal.Word(&s.slots[i])
+		void := []record.Record{{Header: record.Header{GlobalSeq: g, Flags: record.FlagLast}}}
+		if err := s.put(r.dir, h.slot(g), void, []uint64{seal.Word(&void[0])}); err != nil {
+			return err
+		}
 	}
 	for n := h.number(from + 1); n <= h.number(to); n++ {
 		if err := files.SyncMap(segmentPath(r.dir, n), r.segment(n).data); err != nil {

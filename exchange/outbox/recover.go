@@ -10,13 +10,14 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/internal/recovery/fact"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // RecoveryReport says what Open found and did.
 type RecoveryReport struct {
 	Fresh bool // the outbox was created
-	// BootChanged means that the machine went down since the last Open, so that
+	// BootChanged means that the machine or the volume may have gone down since the last Open, so that
 	// the records were checked again.
 	BootChanged bool
 	// PublishedBefore is the counter as found in the control file. Published is its value after recovery, including
@@ -39,6 +40,7 @@ type recovered struct {
 	segments []*segment
 	cursors  []Cursor
 	report   RecoveryReport
+	witness  *witness // set by begin
 }
 
 func recoverDir(dir string, o *Options) (*recovered, error) {
@@ -48,7 +50,9 @@ func recoverDir(dir string, o *Options) (*recovered, error) {
 		err = r.recover()
 	}
 	if err != nil {
-		r.unmapAll()
+		if r.unmapAll(); r.witness != nil {
+			r.witness.close(true)
+		}
 		return nil, r.advise(err)
 	}
 	return r, nil
@@ -130,13 +134,19 @@ func (r *recovered) recover() error {
 			return fmt.Errorf("outbox: %w", err)
 		}
 	}
-	r.report.BootChanged = r.control.header.bootID != r.options.BootID
+	vouched := r.report.Fresh || !r.options.witnessed || r.control.hasStopped()
+	sameBoot := r.control.header.bootID == r.options.BootID
+	isWhole := vouched || r.control.reachesWitness() == fact.Yes
+	r.report.BootChanged = !sameBoot || !isWhole
 	r.report.PublishedBefore = r.control.published.Load()
 	if r.cursors, err = ListCursors(r.dir); err != nil {
 		return err
 	}
 	if err := r.mapSegments(); err != nil {
 		return err
+	}
+	if !r.report.BootChanged && !vouched {
+		r.report.BootChanged = r.hasUnwrittenPage()
 	}
 	if r.report.BootChanged {
 		err = r.revalidate()
@@ -169,11 +179,18 @@ func (r *recovered) begin() error {
 		}
 	}
 	h := r.control.header
+	earlier := witnessOf(r.control.data, &h)
 	h.openCount++
 	h.bootID = r.options.BootID
+	if r.witness = newWitness(r.report.Published, r.options.witnessed); r.options.witnessed {
+		if err := r.control.noteWitness(r.witness.id, h.openCount); err != nil {
+			return err
+		}
+	}
 	if err := r.control.writeHeader(h); err != nil {
 		return err
 	}
+	dropWitness(earlier)
 	if err := files.SyncDir(r.dir); err != nil {
 		return fmt.Errorf("outbox %s: %w", r.dir, err)
 	}
@@ -241,7 +258,7 @@ func (r *recovered) trust() error {
 		from = max(from, r.control.header.first(r.segments[0].number)-1)
 	}
 	if whole, _ := r.walk(from); whole > from {
-		r.control.publish(whole)
+		return r.control.publish(whole)
 	}
 	return nil
 }
@@ -265,8 +282,7 @@ func (r *recovered) walk(g uint64) (whole, last uint64) {
 func (r *recovered) checkPublished() error {
 	h, published := &r.control.header, r.control.published.Load()
 	if published < h.base && len(r.segments) == 0 {
-		r.control.publish(h.base) // rebase was interrupted before its last step
-		return nil
+		return r.control.publish(h.base) // rebase was interrupted before its last step
 	}
 	if published < h.base {
 		return fmt.Errorf("outbox: %s: %w: offset %d: published %d is below the base %d", r.control.path, ErrDamaged, publishedOffset, published, h.base)
@@ -315,8 +331,7 @@ func (r *recovered) revalidate() error {
 		}
 	}
 	r.report.CutRecords = max(before, last) - whole
-	r.control.publish(whole)
-	return r.control.sync()
+	return r.control.publishSynced(whole)
 }
 
 // voidLost gives up the kept records up to the last one, at or before g, that is not intact. The kernel may have written

@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -75,6 +76,14 @@ func encodeSegmentHeader(b []byte, h *header, number uint64) {
 	binary.LittleEndian.PutUint32(b[32:], crc32.Checksum(b[:32], record.Castagnoli))
 }
 
+// putSegmentHeader stores the header of a segment in data, the mapping of the file at path.
+func putSegmentHeader(path string, data []byte, h *header, number uint64) error {
+	var b [36]byte
+	encodeSegmentHeader(b[:], h, number)
+	files.Storing(files.StepHeader)
+	return files.Put(path, data, 0, b[:])
+}
+
 func checkSegmentHeader(b []byte, h *header, number uint64) error {
 	if string(b[:8]) != segmentMagic {
 		return fmt.Errorf("%w: offset 0: magic %q, not %q", ErrDamaged, b[:8], segmentMagic)
@@ -116,9 +125,10 @@ func createSegment(dir string, h *header, number uint64, clean bool) (*segment, 
 	spare, size := sparePath(dir, number), segmentBytes(h.segmentRecords)
 	data, err := createSpare(spare, size, clean)
 	if err == nil {
-		files.Storing(files.StepHeader)
-		encodeSegmentHeader(data, h, number)
-		if err = files.Rename(spare, segmentPath(dir, number)); err == nil {
+		if err = putSegmentHeader(spare, data, h, number); err == nil {
+			err = files.Rename(spare, segmentPath(dir, number))
+		}
+		if err == nil {
 			return overlay(number, data, h.segmentRecords), nil
 		}
 		files.Unmap(data)
@@ -166,8 +176,9 @@ func (s *segment) recycle(dir string, h *header, number uint64, clean bool) (*se
 		return nil, fmt.Errorf("outbox: %w", err)
 	}
 	if err = s.zero(spare, clean); err == nil {
-		files.Storing(files.StepHeader)
-		encodeSegmentHeader(s.data, h, number)
+		err = putSegmentHeader(spare, s.data, h, number)
+	}
+	if err == nil {
 		err = files.Rename(spare, segmentPath(dir, number))
 	}
 	if err != nil {
@@ -185,7 +196,9 @@ func (s *segment) zero(path string, clean bool) error {
 			return err
 		}
 	}
-	clearInPieces(s.data[segmentHeader:])
+	if files.Faults(func() { clearInPieces(s.data[segmentHeader:]) }) {
+		return fmt.Errorf("clear %s: %w", path, unix.ENOSPC)
+	}
 	return nil
 }
 
@@ -220,11 +233,30 @@ func (s *segment) prefault(dir string, i, end uint64) error {
 // clearFrom zeroes the slots from index i on and syncs them, so that the remains of an unfinished or cut transaction
 // are never read.
 func (s *segment) clearFrom(dir string, i uint64) error {
+	path, checks := segmentPath(dir, s.number), int(slotOffset(uint64(len(s.slots))))
+	if err := s.clearBytes(path, int(slotOffset(i)), checks); err != nil {
+		return err
+	}
+	if err := s.clearBytes(path, checks+int(i)*checkBytes, len(s.data)); err != nil {
+		return err
+	}
+	return files.SyncMap(path, s.data)
+}
+
+// clearBytes leaves zeros alone, because a store to them may need room on the disk.
+func (s *segment) clearBytes(path string, from, to int) error {
+	var zeros [pageBytes]byte
 	files.Storing(files.StepClear)
-	clear(s.slots[i:])
-	files.Storing(files.StepClear)
-	clear(s.checks[i:])
-	return files.SyncMap(segmentPath(dir, s.number), s.data)
+	for from < to {
+		n := min(to-from, pageBytes-from%pageBytes)
+		if !bytes.Equal(s.data[from:from+n], zeros[:n]) {
+			if err := files.Put(path, s.data, from, zeros[:n]); err != nil {
+				return err
+			}
+		}
+		from += n
+	}
+	return nil
 }
 
 // listSegments returns the numbers of the segment files in dir, ascending.

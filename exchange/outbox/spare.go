@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 )
@@ -79,13 +80,15 @@ func (s *Spare) renumber(base uint64, cursors []string) error {
 	for _, name := range w.options.Cursors {
 		syncs.Go(func() error { return overwriteCursor(w.dir, name, base) })
 	}
-	w.control.publish(base)
-	w.control.storeHeader(h) // both copies: either may have to stand in for the other
-	if err := errors.Join(w.control.writeHeader(h), syncs.Wait()); err != nil {
+	*w.witness.counter = base
+	// Both copies of the header: either may have to stand in for the other.
+	if err := errors.Join(w.control.publish(base), w.control.storeHeader(h), w.control.writeHeader(h), syncs.Wait()); err != nil {
 		return err
 	}
 	for _, seg := range w.preallocator.live {
-		encodeSegmentHeader(seg.data, &h, seg.number)
+		if err := putSegmentHeader(segmentPath(w.dir, seg.number), seg.data, &h, seg.number); err != nil {
+			return err
+		}
 		w.preallocator.offer(seg)
 	}
 	for _, name := range cursors {
@@ -114,7 +117,30 @@ func overwriteCursor(dir, name string, globalSeq uint64) error {
 func (s *Spare) Discard() error {
 	s.stopFilling()
 	s.w.preallocator.unmapAll()
+	s.w.witness.close(true)
 	return errors.Join(s.w.lock.Close(), os.RemoveAll(s.w.dir))
+}
+
+// Shrink frees the space of an outbox that is kept only for its last records. It removes the reserve, and the segments
+// that have neither one of those, nor one that a cursor has not passed.
+func Shrink(dir string, records uint64) error {
+	c, err := openControl(dir, unix.PROT_READ)
+	if err != nil {
+		return err
+	}
+	cursors, cursorsErr := ListCursors(dir)
+	numbers, err := listSegments(dir)
+	if err = errors.Join(err, cursorsErr, os.RemoveAll(filepath.Join(dir, files.ReserveName))); err != nil {
+		return err
+	}
+	published := c.published.Load()
+	after := min(published-min(records, published), slowest(cursors).GlobalSeq)
+	for _, n := range numbers {
+		if c.header.last(n) <= after || c.header.first(n) > published {
+			err = errors.Join(err, files.Remove(segmentPath(dir, n)))
+		}
+	}
+	return err
 }
 
 // Remove deletes the outbox in dir atomically: neither a subscriber nor the next start sees a partial one.

@@ -31,6 +31,8 @@ type Writer struct {
 	bell      bell.Bell
 	earlier   []part // the open transaction's slots in segments before this one
 	current   uint64 // number of the segment being written
+	stage     *stage // nil if slots are those of the file
+	witness   *witness
 
 	refusedQuota, refusedRoom atomic.Uint64
 
@@ -75,6 +77,10 @@ func openWriter(dir string, opts Options) (*Writer, error) {
 	if err := files.MakeDir(dir); err != nil {
 		return nil, err
 	}
+	if !files.OverwritesInPlace(dir) {
+		opts.staged = true
+		files.DisableCopyOnWrite(dir)
+	}
 	lock, err := lockWriter(dir)
 	if err != nil {
 		return nil, err
@@ -92,9 +98,10 @@ func (w *Writer) open() error {
 	if err != nil {
 		return err
 	}
-	w.control, w.report = rec.control, rec.report
+	w.control, w.report, w.witness = rec.control, rec.report, rec.witness
 	w.preallocator, err = newPreallocator(w.dir, &w.options, rec)
 	if err != nil {
+		w.witness.close(false)
 		return err
 	}
 	h := &w.control.header
@@ -102,7 +109,9 @@ func (w *Writer) open() error {
 	w.committed = w.published.Load()
 	w.globalSeq = w.committed
 	w.current = h.number(w.globalSeq+1) - 1 // wraps before segment 0
-	if at := int(h.slot(w.globalSeq + 1)); at > 0 {
+	if w.options.staged {
+		w.stage = new(stage)
+	} else if at := int(h.slot(w.globalSeq + 1)); at > 0 {
 		seg := w.preallocator.ready(w.current + 1)
 		w.slots, w.checks, w.at = seg.slots, seg.checks, at
 		w.current++
@@ -140,7 +149,9 @@ func (w *Writer) Reserve(n int) bool {
 //
 //go:noinline
 func (w *Writer) look(need uint64) bool {
-	w.room = w.preallocator.room.Load()
+	if w.room = w.preallocator.room.Load(); w.stage != nil {
+		w.room = min(w.room, w.affordable())
+	}
 	if need <= w.room {
 		return true
 	}
@@ -173,6 +184,9 @@ func (w *Writer) Upcoming() []record.Record { return w.slots[w.at:] }
 
 // turn goes on to the next segment, if that is ready.
 func (w *Writer) turn() bool {
+	if w.stage != nil {
+		return w.turnStage()
+	}
 	seg := w.preallocator.ready(w.current + 1)
 	if seg == nil {
 		return false
@@ -193,6 +207,10 @@ func (w *Writer) Commit() {
 	if n == 0 {
 		return
 	}
+	if w.stage != nil {
+		w.commitStage(n)
+		return
+	}
 	last := w.at - 1
 	files.Storing(files.StepLast)
 	w.slots[last].SetLast()
@@ -204,6 +222,7 @@ func (w *Writer) Commit() {
 	w.committed = w.globalSeq
 	files.Storing(files.StepPublish)
 	seal.Release(w.published, w.globalSeq, w.ahead(n), min(n, prefetchAhead))
+	*w.witness.counter = w.globalSeq
 	w.bell.Ring()
 }
 
@@ -255,13 +274,15 @@ func (w *Writer) Recovery() RecoveryReport { return w.report }
 // Dir returns the outbox's directory.
 func (w *Writer) Dir() string { return w.dir }
 
-// Close stops the writer and releases the outbox. What was not committed is
+// Close stops the writer, syncs the records and releases the outbox. What was not committed is
 // gone. The slots that Next returned must not be touched any more.
 func (w *Writer) Close() error {
 	if w.closed.Swap(true) {
 		return fmt.Errorf("outbox %s: %w", w.dir, ErrClosed)
 	}
-	w.preallocator.close()
+	w.preallocator.halt()
+	w.witness.close(w.options.witnessed && w.markStopped() == nil) // without the mark, the next Open needs the witness
+	w.preallocator.unmapAll()
 	return w.lock.Close()
 }
 

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/shards/placement"
@@ -95,7 +96,7 @@ func (g *Grant) Write(dir string) error {
 	b, err := g.line()
 	if err == nil {
 		lastWritten.Store(&writtenGrant{*g, b})
-		err = atomicfile.WriteUnsynced(filepath.Join(dir, grantName), b, 0o644)
+		err = files.WithRoom(dir, func() error { return atomicfile.WriteUnsynced(filepath.Join(dir, grantName), b, 0o644) })
 	}
 	if err != nil {
 		return fmt.Errorf("subscriber: %s: %w", grantName, err)

@@ -398,3 +398,18 @@ func TestANewStreamAheadOfTheOutboxIsDiverged(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestARestartDuringARepairSupersedesNobody(t *testing.T) {
+	v := newVenue(t, startNodes(t), ownName)
+	for range 3 { // each has a higher epoch
+		v.deliver().trade(2)
+		must(t, v.stop())
+	}
+	first := v.swap("s1", "")
+	v.deliver().publish("A", "C")
+	v.mustDrain(v.tracker)
+	v.trade(5) // through the new journal
+	v.swap("s1", first)
+	v.trade(5)
+	v.mustHoldAll()
+}

@@ -163,7 +163,7 @@ func (p *Process) look() (grant *Grant, waits string, err error) {
 	g, err := ReadGrant(dir)
 	switch {
 	case !id.ThisBoot:
-		return nil, "the machine went down since the exchange ran; its start recovers the outbox", nil
+		return nil, "the machine or the volume went down since the exchange ran; its start recovers the outbox", nil
 	case p.cause != nil && id == p.failed:
 		return nil, "delivery has failed; waiting for the exchange to restart: " + p.cause.Error(), nil
 	case errors.Is(err, fs.ErrNotExist), err == nil && g.OpenCount != id.OpenCount:

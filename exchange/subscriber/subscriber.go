@@ -92,7 +92,8 @@ func (s *Subscriber) run(ctx context.Context, grant *Grant, c *client.Client) er
 			Level:  grant.Level, History: grant.History, Incarnation: s.config.Incarnation, Log: s.config.Log,
 			BatchRecords: o.BatchRecords, Linger: o.Linger, Window: o.Window, CheckEvery: o.AckTimeout, RetryMin: o.RetryMin, RetryMax: o.RetryMax,
 		},
-		Shards: journal.ShardNames(s.config.Shards), Ahead: s.config.Ahead, Observer: watch, Known: func() Known { return s.config.Known },
+		Shards: journal.ShardNames(s.config.Shards), Ahead: s.config.Ahead, Observer: watch, Epochs: epochFile(s.config.OutboxDir),
+		Known: func() Known { return s.config.Known },
 		Cursor: func(shard string) journal.Outbox {
 			sd := watch.byShard[shard]
 			sd.own = s.position([]*sender{sd}, sd.reader)

@@ -137,7 +137,8 @@ func Lock(path string) (*os.File, error) {
 func WriteWhole(path string, data []byte) error {
 	// Recovery removes spares. The name is random because several processes may create a cursor.
 	temporary := filepath.Join(filepath.Dir(path), "spare-tmp-"+rand.Text())
-	if err := atomicfile.Replace(steppedFS{}, path, temporary, atomicfile.Bytes(data)); err != nil {
+	replace := func() error { return atomicfile.Replace(steppedFS{}, path, temporary, atomicfile.Bytes(data)) }
+	if err := WithRoom(filepath.Dir(path), replace); err != nil {
 		return fmt.Errorf("outbox: write %s: %w", path, err)
 	}
 	return nil
@@ -182,7 +183,7 @@ func LockSigned(path string, taken error) (*os.File, error) {
 		err = fmt.Errorf("%w: process %s", taken, strings.TrimSpace(string(pid)))
 	}
 	if err == nil {
-		err = signLock(f)
+		err = WithRoom(filepath.Dir(path), func() error { return signLock(f) })
 	}
 	if err != nil {
 		f.Close()
@@ -202,7 +203,7 @@ func signLock(f *os.File) error {
 	if err := calling(StepWrite, f.Name()); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintln(f, os.Getpid())
+	_, err := f.WriteAt(fmt.Appendln(nil, os.Getpid()), 0)
 	return err
 }
 

@@ -134,6 +134,7 @@ var (
 	replayDesc       = desc("unsaved_records", "Records since the newest checkpoint, which the next start replays.")
 	ageDesc          = desc("checkpoint_age_seconds", "Age of the last record in the newest checkpoint; 0 before the first.")
 	unverifiedDesc   = desc("unverified_records", "Records since the newest checkpoint that a replay has confirmed.")
+	upkeepDesc       = desc("upkeep_failures_total", "Checkpoints that could not be written or verified, and trims of the journal that failed.")
 	mismatchesDesc   = desc("checkpoint_mismatches_total", "Checkpoints that differ from a replay of their records.")
 	clockDesc        = desc("clock_offset_seconds", "Exchange time minus system time: positive after the system clock went back, negative after it jumped ahead.")
 	backlogDesc      = desc("backlog_refused_total", "Requests refused because the outbox had no room.")
@@ -158,7 +159,7 @@ func (x Exchange) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		ordersDesc, tradesDesc, publishedDesc, droppedDesc, backlogDesc, outboxFreeDesc, outboxUsedDesc,
 		outboxFilesDesc, quotaRefusedDesc, roomRefusedDesc, waitsDesc, subscribersDesc,
-		accountsDesc, stoppedDesc, instrumentsDesc, faultyFileDesc, missedDesc, liveOrdersDesc, waitingDesc, replayDesc, ageDesc, unverifiedDesc, mismatchesDesc, clockDesc,
+		accountsDesc, stoppedDesc, instrumentsDesc, faultyFileDesc, missedDesc, liveOrdersDesc, waitingDesc, replayDesc, ageDesc, unverifiedDesc, mismatchesDesc, upkeepDesc, clockDesc,
 	} {
 		ch <- d
 	}
@@ -198,6 +199,7 @@ func (x Exchange) Collect(ch chan<- prometheus.Metric) {
 		{replayDesc, prometheus.GaugeValue, float64(st.Outbox.Published - min(st.Outbox.Published, st.Checkpoint.Newest))},
 		{ageDesc, prometheus.GaugeValue, CheckpointAge(&st)},
 		{unverifiedDesc, prometheus.GaugeValue, float64(st.Outbox.Published - min(st.Outbox.Published, st.Checkpoint.Verified))},
+		{upkeepDesc, prometheus.CounterValue, float64(st.Checkpoint.Failures)},
 		{mismatchesDesc, prometheus.CounterValue, float64(st.Checkpoint.Mismatches)},
 		{clockDesc, prometheus.GaugeValue, st.ClockOffset.Seconds()},
 		{waitsDesc, prometheus.GaugeValue, float64(x.Waits())},

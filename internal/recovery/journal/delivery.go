@@ -134,14 +134,19 @@ func (d *delivery) add(r *record.Record) (err error) {
 
 // meet returns the stream that r is the first record of in this connection, or nil if it is not this shard's.
 func (d *delivery) meet(r *record.Record) (s *stream, err error) {
-	switch owner := d.owner(r.Instrument, r.Seq > 1); owner {
-	case "": // the exchange may know a newer shard map than this process
-		if d.hasEnded(r) {
-			return nil, nil
-		}
-		if d.hasHolder(r.Instrument) {
-			break
-		}
+	owner := d.owner(r.Instrument, r.Seq > 1)
+	switch { // the exchange may know a newer shard map than this process
+	case owner != "":
+	case d.hasEnded(r):
+		return nil, nil
+	case d.hasHolder(r.Instrument):
+		d.streams[r.Instrument] = nil
+		return nil, nil
+	case d.Adopt != nil:
+		owner = d.Adopt(r.Instrument)
+	}
+	switch owner {
+	case "":
 		return nil, fmt.Errorf("%w: %s seq %d waits; add the instrument to a shard", ErrUnowned, r.Instrument, r.Seq)
 	case d.shard:
 		held := d.held[r.Instrument]

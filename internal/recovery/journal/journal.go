@@ -139,6 +139,8 @@ type Config struct {
 	History     lineage.Name // of the outbox
 	Incarnation uint64
 	Follower    bool // the journal is a replica's, and the Outbox has the records of another site
+	// Adopt, if set, may find a shard for a stream that no map has any more. It returns "" if it does not.
+	Adopt func(record.Symbol) string
 	// A Sender delivers once it has BatchRecords records of one instrument, and before any has waited longer than Linger.
 	// The rest after its last delivery comes first; see restFactor.
 	BatchRecords int

@@ -37,6 +37,12 @@ type Observer interface {
 	Stopped(shard string, err error)
 }
 
+// Epochs keeps the first epoch of a Writer's last tenure.
+type Epochs interface {
+	Last() uint64
+	Store(uint64) error
+}
+
 // Pipeline delivers an outbox at one feature level. Set the exported fields, and call Run once.
 type Pipeline struct {
 	*Config
@@ -49,6 +55,8 @@ type Pipeline struct {
 	// Known returns the newest checkpoint's ends.
 	Known    func() Known
 	Observer Observer
+	// Epochs, if set, keeps the Writer's epoch for the next Pipeline of this incarnation.
+	Epochs Epochs
 
 	feed Feed
 	// epoch is the last Writer's. The next begins above it even in an emptied journal, whose old volume may return.
@@ -64,6 +72,11 @@ func (p *Pipeline) Run(ctx context.Context) (err error) {
 			errs[i] = p.stopped(ctx, p.Shards[i], fmt.Errorf("subscriber: shard %s: %w", p.Shards[i], err))
 		})
 		return errors.Join(errs...)
+	}
+	if p.Epochs != nil {
+		if last := p.Epochs.Last(); IncarnationOf(last) == p.Incarnation {
+			p.epoch = last
+		}
 	}
 	for err == nil {
 		if err = p.deliver(ctx); errors.Is(err, ErrNotOpen) || errors.Is(err, ErrShort) {
@@ -87,7 +100,7 @@ func (p *Pipeline) report(err error) { p.Observer.Report("", err) }
 func (p *Pipeline) deliver(ctx context.Context) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	w := &Writer{Config: p.Config, Outbox: p.Outbox, Feed: &p.feed, Report: p.report, epoch: p.epoch}
+	w := &Writer{Config: p.Config, Outbox: p.Outbox, Feed: &p.feed, Report: p.report, epoch: p.epoch, epochs: p.Epochs}
 	p.withSenders(ctx, func() { stop(w.Run(ctx)) }, func(_ int, err error) { stop(err) })
 	p.epoch = w.epoch
 	return context.Cause(ctx)

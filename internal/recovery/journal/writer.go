@@ -24,6 +24,7 @@ type Writer struct {
 
 	epoch   uint64 // the last one that was tried
 	tenured bool   // the journal was opened in the tenure of epoch
+	epochs  Epochs // may be nil
 
 	lastSeqs map[record.Symbol]uint64 // of the streams that this process has written to
 }
@@ -124,6 +125,7 @@ func (w *Writer) resume(ctx context.Context) (*frame.Encoder, error) {
 	}
 	if w.epoch++; !w.tenured {
 		w.epoch = w.NextTenure(max(w.epoch, state.Epoch))
+		w.storeEpoch()
 	}
 	frames, err := w.open(ctx, w.epoch, state)
 	if err != nil {
@@ -140,6 +142,16 @@ func (w *Writer) resume(ctx context.Context) (*frame.Encoder, error) {
 	w.Feed.skipTo(state.End, durable)
 	w.lastSeqs = w.Feed.LastSeqs()
 	return frames, nil
+}
+
+// storeEpoch does not hold up delivery, which frees room on a full disk.
+func (w *Writer) storeEpoch() {
+	if w.epochs == nil {
+		return
+	}
+	if err := w.epochs.Store(w.epoch); err != nil {
+		w.log().Warn("the journal's epoch cannot be noted", "error", err)
+	}
 }
 
 // post sends as many frames as the window has room for. rs and the result are the sent records after the encoder's end.

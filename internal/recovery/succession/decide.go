@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/internal/recovery/fact"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
@@ -58,7 +59,7 @@ type plan struct {
 	branches bool // final records may be abandoned, so the history goes on under a new id
 }
 
-// decide is the start's decision table. ARCHITECTURE.md has it in words.
+// decide gathers the conditions of the start's decision tables, and puts their outcome into words.
 func (f *facts) decide() (plan, error) {
 	s := f.stored
 	if s == nil {
@@ -68,32 +69,47 @@ func (f *facts) decide() (plan, error) {
 		return plan{route: offline, history: f.label.History, level: f.label.Level}, nil
 	}
 	name, err := f.history()
-	p, left := plan{route: establish, history: name, level: s.level}, max(s.end, f.published)
+	p := plan{route: establish, history: name, level: s.level}
 	if !f.label.Provisional {
 		p.level = max(p.level, f.label.Level)
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return p, err
-	case s.replica:
+	}
+	left, final := max(s.end, f.published), max(s.final, f.base)
+	c := conditions{
+		init: f.init, acceptLoss: f.acceptLoss, takeover: f.takeover, hasJournal: p.level >= feature.Journal,
+		isReplica: s.replica, isPromoted: s.promoted, storageHasRecords: s.end > 0, storageHasName: s.history != "",
+		outboxHasRecords: f.published > 0, outboxHasName: f.label.History != "", storageIsAhead: s.end > f.published,
+		outboxIsWhole: f.isWhole(), journalIsSound: fact.Of(s.sound),
+		hasFinalRecords: fact.Of(final <= left), hasAllThatStorageKnew: fact.Of(s.final <= left),
+	}
+	switch c.refusal() {
+	case isReplica:
 		return p, ErrReplica
-	case s.end > 0 && f.published == 0 && f.init:
+	case isNoFirstStart:
 		return p, refuse("--init declares a first start, but the shards hold records up to global sequence number %d: start without it to continue from there", s.end)
-	case s.end > f.published && f.published > 0 && !f.crashed:
+	case wasSucceeded:
 		return p, refuse("the shards hold records up to global sequence number %d, the outbox %s ends with %d although the machine did not go down: "+
 			journal.AnotherHasWritten+"; "+journal.AdviceMoveOutbox, s.end, f.dir, f.published)
-	case max(s.final, f.base) > left && !f.acceptLoss:
+	case lacksFinalRecords:
 		return p, refuse("%w: records %d to %d were durable, and are lost: bring back the outbox that has them, correct the shard map, or restore the shard's data "+
-			"from its volumes or the lake. Only if no copy is left, "+journal.AdviceAcceptLoss, rebuild.ErrGap, left+1, max(s.final, f.base))
-	case s.sound:
+			"from its volumes or the lake. Only if no copy is left, "+journal.AdviceAcceptLoss, rebuild.ErrGap, left+1, final)
+	}
+	if c.journalIsSound == fact.Yes {
 		p.route = resume
 		return p, nil
 	}
-	// Without a journal, nothing after a gap was durable. With one, all of it was final.
-	p.cuts = f.acceptLoss || f.takeover && p.level < feature.Journal
-	// Only the last writer's whole outbox proves that no final record is left behind.
-	p.branches = s.promoted || s.final > left || (left > 0 || s.history != "") && (f.crashed || f.published == 0 || f.label.History == "")
+	p.cuts, p.branches = c.mayCut(), c.mustBranch()
 	return p, nil
+}
+
+// isWhole is never No: an outbox cannot know what it has lost.
+func (f *facts) isWhole() fact.Truth {
+	if f.crashed {
+		return fact.Unknown
+	}
+	return fact.Yes
 }
 
 // history returns the name of the history that the start continues. Storage decides. Where it has no name, the outbox's
@@ -122,20 +138,26 @@ const emptyOutbox = "the outbox is empty; if this is the cluster's first start a
 
 // needsStorage returns why the exchange's own files are not enough, or "".
 func (f *facts) needsStorage() string {
-	switch {
-	case f.engine:
+	isUnnamedPart := f.baseHistory == "" && f.base <= f.label.History.NamedAfter()
+	c := ownFiles{
+		engine: f.engine, init: f.init, outboxHasRecords: f.published > 0, outboxIsWhole: f.isWhole(), hasStateFile: fact.Of(!f.noStateFile),
+		outboxBeginsInTime: fact.Of(f.oldest <= f.base), outboxReachesCheckpoint: fact.Of(f.published >= f.base),
+		checkpointIsOwn: fact.Of(isUnnamedPart || f.base <= f.label.History.Shared(f.baseHistory)),
+	}
+	switch c.need() {
+	case forEngine:
 		return "only they know how far the engine has got"
-	case f.crashed:
-		return "the machine went down since the outbox was last checked, and only the shards know what it lost"
-	case f.published == 0 && !f.init:
+	case forLostEnd:
+		return "the machine went down since the outbox was last checked, or its volume may have, and only the shards know what it lost"
+	case forEmptyOutbox:
 		return emptyOutbox
-	case f.noStateFile && f.published > 0:
+	case forStateFile:
 		return "the state file is missing, which would say whether the machine went down"
-	case f.oldest > f.base:
+	case forOlderRecords:
 		return fmt.Sprintf("the outbox holds no records before %d any more", f.oldest+1)
-	case f.published < f.base:
+	case forShortOutbox:
 		return fmt.Sprintf("the outbox ends with record %d, before the checkpoint of record %d", f.published, f.base)
-	case f.base > f.label.History.Shared(f.baseHistory) && (f.baseHistory != "" || f.base > f.label.History.NamedAfter()):
+	case forOtherCheckpoint:
 		return fmt.Sprintf("the checkpoint is of history %s, and the outbox of history %s", f.baseHistory.ID(), f.label.History.ID())
 	}
 	return ""

@@ -1,8 +1,10 @@
 package succession
 
 import (
+	"cmp"
 	"context"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
@@ -44,6 +46,8 @@ type Keeper struct {
 	*Writer
 	// HoldOrders refuses new orders or ends that, and returns the previous setting.
 	HoldOrders func(bool) bool
+	// Failures, if set, counts the trims that have failed.
+	Failures *atomic.Uint64
 
 	trimmedAt int64 // the journal's time
 	waitsFor  string
@@ -93,6 +97,7 @@ func (k *Keeper) tend(ctx context.Context) *journal.State {
 		if trimmed, err := k.trim(ctx, state); err == nil {
 			state, k.trimmedAt = trimmed, state.Time
 		} else if k.alive.Err() == nil {
+			cmp.Or(k.Failures, new(atomic.Uint64)).Add(1)
 			k.Log.Warn("trimming the journal failed", "error", err)
 		}
 	}

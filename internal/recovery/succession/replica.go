@@ -9,8 +9,8 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
 )
 
-// isPromoted reports whether a person has promoted the site, and no start has branched since.
-func isPromoted(state *journal.State) bool {
+// IsPromoted reports whether a person has promoted the site, and no start has branched since.
+func IsPromoted(state *journal.State) bool {
 	was := state.Site().GetPromotion().GetHistory()
 	return was != "" && was == state.GetIdentity().GetHistory() && !state.Site().Replica
 }

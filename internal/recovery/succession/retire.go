@@ -103,7 +103,9 @@ func (c *Config) inShards(ctx context.Context, own Records, after, through uint6
 			}
 		}
 		for _, sym := range slices.SortedFunc(maps.Keys(runs), record.Symbol.Compare) {
-			missing, err := FirstMissing(ctx, c.Shards, runs[sym])
+			asking, cancel := c.Host.WithTimeout(ctx, max(c.StorageWait, callWait))
+			missing, err := FirstMissing(asking, c.Shards, runs[sym])
+			cancel()
 			if err != nil {
 				return 0, err
 			}

@@ -30,7 +30,7 @@ func (c *Config) survey(ctx context.Context, wait time.Duration, doubt func(cont
 	ctx, cancel := c.Host.WithTimeout(ctx, wait)
 	defer cancel()
 	s = new(survey)
-	if s.journal, err = c.Shards.Journal(ctx); err == nil && (!s.journal.IsOpen() || isPromoted(s.journal) || doubt != nil && doubt(ctx, s.journal)) {
+	if s.journal, err = c.Shards.Journal(ctx); err == nil && (!s.journal.IsOpen() || IsPromoted(s.journal) || doubt != nil && doubt(ctx, s.journal)) {
 		if s.ends, err = c.source().ReadEnds(ctx, nil); err == nil {
 			err = s.checkNamed()
 		}
@@ -136,7 +136,7 @@ func (s *survey) facts() *stored {
 	f := &stored{
 		sound: s.journal.IsOpen() && s.ends == nil, history: s.journal.GetIdentity().Name(), level: s.journal.Level(),
 		end: s.end(), final: s.journal.End, unwritten: !s.journal.IsOpen(),
-		replica: s.journal.Site().GetReplica(), promoted: isPromoted(s.journal),
+		replica: s.journal.Site().GetReplica(), promoted: IsPromoted(s.journal),
 	}
 	var inherited lineage.Name
 	for _, end := range s.ends {
