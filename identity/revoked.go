@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/countinghouse/countinghouse/internal/calls/revocation"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
@@ -18,6 +19,13 @@ type revoked struct {
 	keys    revocation.List
 	seen    os.FileInfo // nil if there was no file
 	problem error
+}
+
+// Revoked returns the lines of the list of revoked certificates, without those that have expired.
+func (s *Source) Revoked() []string {
+	keys := maps.Clone(s.revoked.Load().keys)
+	keys.DropExpired(time.Now())
+	return keys.Lines()
 }
 
 // reload returns the list in a directory, or r if that is unchanged. A file with a problem can only add keys.

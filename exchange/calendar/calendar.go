@@ -4,6 +4,7 @@ package calendar
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 	_ "time/tzdata" // machines and images may have no time zones
@@ -31,6 +32,11 @@ type Calendar struct {
 	weekends bool   // Saturdays and Sundays are trading days, too
 	eves     bool   // night sessions are on the calendar day before each trading day, even a holiday
 	last     uint32 // see Through
+}
+
+// Outline returns a text that is the same for equal calendars.
+func (c *Calendar) Outline() string {
+	return fmt.Sprint(c.zone, c.sessions, c.off, c.weekends, c.eves, c.last)
 }
 
 // session is an auction or a period of continuous trading. Times are in minutes after midnight of the date on which the

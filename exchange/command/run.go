@@ -80,7 +80,8 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.C
 	shards := f.mapFile(config.Log)
 	config.Follow = shards.Follow
 	v := &venue{flags: f, cmd: cmd, l: l}
-	site, err := host.New(host.Options{Flags: f.site, Exporter: f.exporter, Init: f.init, Client: config.Client, Log: config.Log, Program: v})
+	v.rulebook.open(config.InstrumentFile, config.Instruments)
+	site, err := host.New(host.Options{Flags: f.site, Exporter: f.exporter, Init: f.init, Client: config.Client, Log: config.Log, Program: v, Rulebook: v.sums})
 	if err != nil {
 		return err
 	}

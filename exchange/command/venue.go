@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // followPause is the pause before a replica's standby begins again.
@@ -30,6 +31,8 @@ type venue struct {
 	config  exchange.Config
 	server  *server.Server
 	pair    *pair.Node // nil without a partner
+
+	rulebook rulebook
 
 	mu    sync.Mutex
 	warm  *exchange.Standby // nil unless the site is a replica, or has just been one
@@ -148,7 +151,24 @@ func (v *venue) Warm() sites.Warm {
 	if s == nil {
 		return sites.Warm{Obstacle: errors.Join(errors.New("its exchange has no state yet"), fault)}
 	}
-	return sites.Warm{History: s.History(), Applied: s.Published(), Checkpoint: s.Stats().Checkpoint.Newest, Ends: s.Ends, Obstacle: s.Obstacle()}
+	stats := s.Stats()
+	warm := sites.Warm{
+		History: s.History(), Applied: s.Published(), Checkpoint: stats.Checkpoint.Newest, Ends: s.Ends, Obstacle: s.Obstacle(),
+		Delisted: func(sym record.Symbol) bool { _, is := s.Router().FormerTick(sym); return is },
+	}
+	if _, _, warm.Fault = v.rulebook.read(); warm.Fault == nil && stats.FaultyFile {
+		warm.Fault = errors.New("it does not fit the listed instruments or the shard map: see the exchange's log")
+	}
+	if warm.Fault == nil {
+		warm.Changes = func() error { return v.rulebook.compare(s.Router()) }
+	}
+	return warm
+}
+
+// sums is host.Options.Rulebook.
+func (v *venue) sums() (terms, calendar uint64) {
+	terms, calendar, _ = v.rulebook.read()
+	return terms, calendar
 }
 
 func (v *venue) close() error {

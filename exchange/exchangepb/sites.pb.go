@@ -22,7 +22,9 @@ const (
 )
 
 type SiteStatusRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// If set, the answer has only the field released.
+	Stream        string `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -55,6 +57,13 @@ func (x *SiteStatusRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use SiteStatusRequest.ProtoReflect.Descriptor instead.
 func (*SiteStatusRequest) Descriptor() ([]byte, []int) {
 	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *SiteStatusRequest) GetStream() string {
+	if x != nil {
+		return x.Stream
+	}
+	return ""
 }
 
 type SiteStatus struct {
@@ -90,7 +99,22 @@ type SiteStatus struct {
 	// What this site last had to give up.
 	Abandoned *AbandonedRecords `protobuf:"bytes,19,opt,name=abandoned,proto3" json:"abandoned,omitempty"`
 	// Of the last record, in Unix nanoseconds.
-	Time          int64 `protobuf:"varint,20,opt,name=time,proto3" json:"time,omitempty"`
+	Time int64 `protobuf:"varint,20,opt,name=time,proto3" json:"time,omitempty"`
+	// At a replica that has fewer records than it had, or was to copy: that number.
+	Held uint64 `protobuf:"varint,21,opt,name=held,proto3" json:"held,omitempty"`
+	// At a replica: all that differs from a site that is ready to trade, including obstacle and difference.
+	Warnings []string   `protobuf:"bytes,22,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Rules    *SiteRules `protobuf:"bytes,23,opt,name=rules,proto3" json:"rules,omitempty"`
+	// Of the messages Site and Promotion in identity.proto.
+	PromotedAt     int64 `protobuf:"varint,24,opt,name=promoted_at,json=promotedAt,proto3" json:"promoted_at,omitempty"`
+	PromotionNamed bool  `protobuf:"varint,25,opt,name=promotion_named,json=promotionNamed,proto3" json:"promotion_named,omitempty"`
+	KnowsPromotion int64 `protobuf:"varint,26,opt,name=knows_promotion,json=knowsPromotion,proto3" json:"knows_promotion,omitempty"`
+	// This process's time, in Unix nanoseconds.
+	Clock int64 `protobuf:"varint,27,opt,name=clock,proto3" json:"clock,omitempty"`
+	// The stream of the request has records, and needs no place in this site's shard map any more.
+	Released bool `protobuf:"varint,28,opt,name=released,proto3" json:"released,omitempty"`
+	// At a replica: a rule by which it would trade otherwise than the other site. Like obstacle, it stops a switch.
+	Difference    string `protobuf:"bytes,29,opt,name=difference,proto3" json:"difference,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -265,6 +289,140 @@ func (x *SiteStatus) GetTime() int64 {
 	return 0
 }
 
+func (x *SiteStatus) GetHeld() uint64 {
+	if x != nil {
+		return x.Held
+	}
+	return 0
+}
+
+func (x *SiteStatus) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+func (x *SiteStatus) GetRules() *SiteRules {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
+func (x *SiteStatus) GetPromotedAt() int64 {
+	if x != nil {
+		return x.PromotedAt
+	}
+	return 0
+}
+
+func (x *SiteStatus) GetPromotionNamed() bool {
+	if x != nil {
+		return x.PromotionNamed
+	}
+	return false
+}
+
+func (x *SiteStatus) GetKnowsPromotion() int64 {
+	if x != nil {
+		return x.KnowsPromotion
+	}
+	return 0
+}
+
+func (x *SiteStatus) GetClock() int64 {
+	if x != nil {
+		return x.Clock
+	}
+	return 0
+}
+
+func (x *SiteStatus) GetReleased() bool {
+	if x != nil {
+		return x.Released
+	}
+	return false
+}
+
+func (x *SiteStatus) GetDifference() string {
+	if x != nil {
+		return x.Difference
+	}
+	return ""
+}
+
+// SiteRules is what both sites must have in common, and the records do not carry.
+type SiteRules struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Checksums of the instrument file's terms and calendars; 0 without one.
+	Terms    uint64 `protobuf:"varint,1,opt,name=terms,proto3" json:"terms,omitempty"`
+	Calendar uint64 `protobuf:"varint,2,opt,name=calendar,proto3" json:"calendar,omitempty"`
+	// The SHA-256 of each trusted authority, and the lines of revoked.txt.
+	Authorities   []string `protobuf:"bytes,3,rep,name=authorities,proto3" json:"authorities,omitempty"`
+	Revoked       []string `protobuf:"bytes,4,rep,name=revoked,proto3" json:"revoked,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SiteRules) Reset() {
+	*x = SiteRules{}
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SiteRules) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SiteRules) ProtoMessage() {}
+
+func (x *SiteRules) ProtoReflect() protoreflect.Message {
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SiteRules.ProtoReflect.Descriptor instead.
+func (*SiteRules) Descriptor() ([]byte, []int) {
+	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *SiteRules) GetTerms() uint64 {
+	if x != nil {
+		return x.Terms
+	}
+	return 0
+}
+
+func (x *SiteRules) GetCalendar() uint64 {
+	if x != nil {
+		return x.Calendar
+	}
+	return 0
+}
+
+func (x *SiteRules) GetAuthorities() []string {
+	if x != nil {
+		return x.Authorities
+	}
+	return nil
+}
+
+func (x *SiteRules) GetRevoked() []string {
+	if x != nil {
+		return x.Revoked
+	}
+	return nil
+}
+
 // AbandonedRecords are those that only one site had when the other was promoted.
 type AbandonedRecords struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -282,7 +440,7 @@ type AbandonedRecords struct {
 
 func (x *AbandonedRecords) Reset() {
 	*x = AbandonedRecords{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[2]
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -294,7 +452,7 @@ func (x *AbandonedRecords) String() string {
 func (*AbandonedRecords) ProtoMessage() {}
 
 func (x *AbandonedRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[2]
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -307,7 +465,7 @@ func (x *AbandonedRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbandonedRecords.ProtoReflect.Descriptor instead.
 func (*AbandonedRecords) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{2}
+	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *AbandonedRecords) GetFirst() uint64 {
@@ -363,7 +521,7 @@ type SiteReadRequest struct {
 
 func (x *SiteReadRequest) Reset() {
 	*x = SiteReadRequest{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[3]
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -375,7 +533,7 @@ func (x *SiteReadRequest) String() string {
 func (*SiteReadRequest) ProtoMessage() {}
 
 func (x *SiteReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[3]
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -388,7 +546,7 @@ func (x *SiteReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteReadRequest.ProtoReflect.Descriptor instead.
 func (*SiteReadRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{3}
+	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *SiteReadRequest) GetAfter() uint64 {
@@ -416,7 +574,7 @@ type SiteRecords struct {
 
 func (x *SiteRecords) Reset() {
 	*x = SiteRecords{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[4]
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -428,7 +586,7 @@ func (x *SiteRecords) String() string {
 func (*SiteRecords) ProtoMessage() {}
 
 func (x *SiteRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[4]
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -441,7 +599,7 @@ func (x *SiteRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteRecords.ProtoReflect.Descriptor instead.
 func (*SiteRecords) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{4}
+	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SiteRecords) GetData() []byte {
@@ -468,7 +626,7 @@ type SwitchRequest struct {
 
 func (x *SwitchRequest) Reset() {
 	*x = SwitchRequest{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[5]
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -480,7 +638,7 @@ func (x *SwitchRequest) String() string {
 func (*SwitchRequest) ProtoMessage() {}
 
 func (x *SwitchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[5]
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -493,7 +651,7 @@ func (x *SwitchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SwitchRequest.ProtoReflect.Descriptor instead.
 func (*SwitchRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{5}
+	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SwitchRequest) GetReason() string {
@@ -515,7 +673,7 @@ type SwitchResponse struct {
 
 func (x *SwitchResponse) Reset() {
 	*x = SwitchResponse{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[6]
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -527,7 +685,7 @@ func (x *SwitchResponse) String() string {
 func (*SwitchResponse) ProtoMessage() {}
 
 func (x *SwitchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[6]
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -540,7 +698,7 @@ func (x *SwitchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SwitchResponse.ProtoReflect.Descriptor instead.
 func (*SwitchResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{6}
+	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SwitchResponse) GetEnd() uint64 {
@@ -560,14 +718,16 @@ func (x *SwitchResponse) GetTerm() uint64 {
 type PromoteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in HaltRequest.
-	Reason        string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The last record that counts. It is needed if the site has had more.
+	AtRecord      *uint64 `protobuf:"varint,2,opt,name=at_record,json=atRecord,proto3,oneof" json:"at_record,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[7]
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -579,7 +739,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[7]
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -592,7 +752,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{7}
+	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *PromoteRequest) GetReason() string {
@@ -600,6 +760,13 @@ func (x *PromoteRequest) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *PromoteRequest) GetAtRecord() uint64 {
+	if x != nil && x.AtRecord != nil {
+		return *x.AtRecord
+	}
+	return 0
 }
 
 type PromoteResponse struct {
@@ -611,7 +778,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[8]
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -623,7 +790,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[8]
+	mi := &file_exchange_exchangepb_sites_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -636,7 +803,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{8}
+	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PromoteResponse) GetTerm() uint64 {
@@ -650,8 +817,9 @@ var File_exchange_exchangepb_sites_proto protoreflect.FileDescriptor
 
 const file_exchange_exchangepb_sites_proto_rawDesc = "" +
 	"\n" +
-	"\x1fexchange/exchangepb/sites.proto\x12\x19countinghouse.exchange.v1\"\x13\n" +
-	"\x11SiteStatusRequest\"\x84\x05\n" +
+	"\x1fexchange/exchangepb/sites.proto\x12\x19countinghouse.exchange.v1\"+\n" +
+	"\x11SiteStatusRequest\x12\x16\n" +
+	"\x06stream\x18\x01 \x01(\tR\x06stream\"\xb5\a\n" +
 	"\n" +
 	"SiteStatus\x12\x18\n" +
 	"\ahistory\x18\x01 \x01(\tR\ahistory\x12\x10\n" +
@@ -676,9 +844,26 @@ const file_exchange_exchangepb_sites_proto_rawDesc = "" +
 	"\x05other\x18\x11 \x01(\v2%.countinghouse.exchange.v1.SiteStatusR\x05other\x12'\n" +
 	"\x0fsilence_seconds\x18\x12 \x01(\x01R\x0esilenceSeconds\x12I\n" +
 	"\tabandoned\x18\x13 \x01(\v2+.countinghouse.exchange.v1.AbandonedRecordsR\tabandoned\x12\x12\n" +
-	"\x04time\x18\x14 \x01(\x03R\x04timeB\f\n" +
+	"\x04time\x18\x14 \x01(\x03R\x04time\x12\x12\n" +
+	"\x04held\x18\x15 \x01(\x04R\x04held\x12\x1a\n" +
+	"\bwarnings\x18\x16 \x03(\tR\bwarnings\x12:\n" +
+	"\x05rules\x18\x17 \x01(\v2$.countinghouse.exchange.v1.SiteRulesR\x05rules\x12\x1f\n" +
+	"\vpromoted_at\x18\x18 \x01(\x03R\n" +
+	"promotedAt\x12'\n" +
+	"\x0fpromotion_named\x18\x19 \x01(\bR\x0epromotionNamed\x12'\n" +
+	"\x0fknows_promotion\x18\x1a \x01(\x03R\x0eknowsPromotion\x12\x14\n" +
+	"\x05clock\x18\x1b \x01(\x03R\x05clock\x12\x1a\n" +
+	"\breleased\x18\x1c \x01(\bR\breleased\x12\x1e\n" +
 	"\n" +
-	"_final_end\"\x9e\x01\n" +
+	"difference\x18\x1d \x01(\tR\n" +
+	"differenceB\f\n" +
+	"\n" +
+	"_final_end\"y\n" +
+	"\tSiteRules\x12\x14\n" +
+	"\x05terms\x18\x01 \x01(\x04R\x05terms\x12\x1a\n" +
+	"\bcalendar\x18\x02 \x01(\x04R\bcalendar\x12 \n" +
+	"\vauthorities\x18\x03 \x03(\tR\vauthorities\x12\x18\n" +
+	"\arevoked\x18\x04 \x03(\tR\arevoked\"\x9e\x01\n" +
 	"\x10AbandonedRecords\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\x04R\x04last\x12\x16\n" +
@@ -696,9 +881,12 @@ const file_exchange_exchangepb_sites_proto_rawDesc = "" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\"6\n" +
 	"\x0eSwitchResponse\x12\x10\n" +
 	"\x03end\x18\x01 \x01(\x04R\x03end\x12\x12\n" +
-	"\x04term\x18\x02 \x01(\x04R\x04term\"(\n" +
+	"\x04term\x18\x02 \x01(\x04R\x04term\"X\n" +
 	"\x0ePromoteRequest\x12\x16\n" +
-	"\x06reason\x18\x01 \x01(\tR\x06reason\"%\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12 \n" +
+	"\tat_record\x18\x02 \x01(\x04H\x00R\batRecord\x88\x01\x01B\f\n" +
+	"\n" +
+	"_at_record\"%\n" +
 	"\x0fPromoteResponse\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term2\x85\x03\n" +
 	"\x05Sites\x12]\n" +
@@ -719,34 +907,36 @@ func file_exchange_exchangepb_sites_proto_rawDescGZIP() []byte {
 	return file_exchange_exchangepb_sites_proto_rawDescData
 }
 
-var file_exchange_exchangepb_sites_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_exchange_exchangepb_sites_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_exchange_exchangepb_sites_proto_goTypes = []any{
 	(*SiteStatusRequest)(nil), // 0: countinghouse.exchange.v1.SiteStatusRequest
 	(*SiteStatus)(nil),        // 1: countinghouse.exchange.v1.SiteStatus
-	(*AbandonedRecords)(nil),  // 2: countinghouse.exchange.v1.AbandonedRecords
-	(*SiteReadRequest)(nil),   // 3: countinghouse.exchange.v1.SiteReadRequest
-	(*SiteRecords)(nil),       // 4: countinghouse.exchange.v1.SiteRecords
-	(*SwitchRequest)(nil),     // 5: countinghouse.exchange.v1.SwitchRequest
-	(*SwitchResponse)(nil),    // 6: countinghouse.exchange.v1.SwitchResponse
-	(*PromoteRequest)(nil),    // 7: countinghouse.exchange.v1.PromoteRequest
-	(*PromoteResponse)(nil),   // 8: countinghouse.exchange.v1.PromoteResponse
+	(*SiteRules)(nil),         // 2: countinghouse.exchange.v1.SiteRules
+	(*AbandonedRecords)(nil),  // 3: countinghouse.exchange.v1.AbandonedRecords
+	(*SiteReadRequest)(nil),   // 4: countinghouse.exchange.v1.SiteReadRequest
+	(*SiteRecords)(nil),       // 5: countinghouse.exchange.v1.SiteRecords
+	(*SwitchRequest)(nil),     // 6: countinghouse.exchange.v1.SwitchRequest
+	(*SwitchResponse)(nil),    // 7: countinghouse.exchange.v1.SwitchResponse
+	(*PromoteRequest)(nil),    // 8: countinghouse.exchange.v1.PromoteRequest
+	(*PromoteResponse)(nil),   // 9: countinghouse.exchange.v1.PromoteResponse
 }
 var file_exchange_exchangepb_sites_proto_depIdxs = []int32{
 	1, // 0: countinghouse.exchange.v1.SiteStatus.other:type_name -> countinghouse.exchange.v1.SiteStatus
-	2, // 1: countinghouse.exchange.v1.SiteStatus.abandoned:type_name -> countinghouse.exchange.v1.AbandonedRecords
-	0, // 2: countinghouse.exchange.v1.Sites.Status:input_type -> countinghouse.exchange.v1.SiteStatusRequest
-	3, // 3: countinghouse.exchange.v1.Sites.Read:input_type -> countinghouse.exchange.v1.SiteReadRequest
-	5, // 4: countinghouse.exchange.v1.Sites.Switch:input_type -> countinghouse.exchange.v1.SwitchRequest
-	7, // 5: countinghouse.exchange.v1.Sites.Promote:input_type -> countinghouse.exchange.v1.PromoteRequest
-	1, // 6: countinghouse.exchange.v1.Sites.Status:output_type -> countinghouse.exchange.v1.SiteStatus
-	4, // 7: countinghouse.exchange.v1.Sites.Read:output_type -> countinghouse.exchange.v1.SiteRecords
-	6, // 8: countinghouse.exchange.v1.Sites.Switch:output_type -> countinghouse.exchange.v1.SwitchResponse
-	8, // 9: countinghouse.exchange.v1.Sites.Promote:output_type -> countinghouse.exchange.v1.PromoteResponse
-	6, // [6:10] is the sub-list for method output_type
-	2, // [2:6] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	3, // 1: countinghouse.exchange.v1.SiteStatus.abandoned:type_name -> countinghouse.exchange.v1.AbandonedRecords
+	2, // 2: countinghouse.exchange.v1.SiteStatus.rules:type_name -> countinghouse.exchange.v1.SiteRules
+	0, // 3: countinghouse.exchange.v1.Sites.Status:input_type -> countinghouse.exchange.v1.SiteStatusRequest
+	4, // 4: countinghouse.exchange.v1.Sites.Read:input_type -> countinghouse.exchange.v1.SiteReadRequest
+	6, // 5: countinghouse.exchange.v1.Sites.Switch:input_type -> countinghouse.exchange.v1.SwitchRequest
+	8, // 6: countinghouse.exchange.v1.Sites.Promote:input_type -> countinghouse.exchange.v1.PromoteRequest
+	1, // 7: countinghouse.exchange.v1.Sites.Status:output_type -> countinghouse.exchange.v1.SiteStatus
+	5, // 8: countinghouse.exchange.v1.Sites.Read:output_type -> countinghouse.exchange.v1.SiteRecords
+	7, // 9: countinghouse.exchange.v1.Sites.Switch:output_type -> countinghouse.exchange.v1.SwitchResponse
+	9, // 10: countinghouse.exchange.v1.Sites.Promote:output_type -> countinghouse.exchange.v1.PromoteResponse
+	7, // [7:11] is the sub-list for method output_type
+	3, // [3:7] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_exchange_exchangepb_sites_proto_init() }
@@ -755,13 +945,14 @@ func file_exchange_exchangepb_sites_proto_init() {
 		return
 	}
 	file_exchange_exchangepb_sites_proto_msgTypes[1].OneofWrappers = []any{}
+	file_exchange_exchangepb_sites_proto_msgTypes[8].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_exchange_exchangepb_sites_proto_rawDesc), len(file_exchange_exchangepb_sites_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

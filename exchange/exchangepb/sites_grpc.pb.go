@@ -40,7 +40,7 @@ type SitesClient interface {
 	// and Status then tells when the other one trades. It fails with FAILED_PRECONDITION while the replica is not ready.
 	Switch(ctx context.Context, in *SwitchRequest, opts ...grpc.CallOption) (*SwitchResponse, error)
 	// Promote makes a replica trade, on a branch after its last record. It fails with FAILED_PRECONDITION while the other
-	// site answers and trades. If both sites trade in the same term, it makes the other one give way.
+	// site trades and is heard, or if this one could not trade. At a site that trades, it declares that this one counts.
 	Promote(ctx context.Context, in *PromoteRequest, opts ...grpc.CallOption) (*PromoteResponse, error)
 }
 
@@ -116,7 +116,7 @@ type SitesServer interface {
 	// and Status then tells when the other one trades. It fails with FAILED_PRECONDITION while the replica is not ready.
 	Switch(context.Context, *SwitchRequest) (*SwitchResponse, error)
 	// Promote makes a replica trade, on a branch after its last record. It fails with FAILED_PRECONDITION while the other
-	// site answers and trades. If both sites trade in the same term, it makes the other one give way.
+	// site trades and is heard, or if this one could not trade. At a site that trades, it declares that this one counts.
 	Promote(context.Context, *PromoteRequest) (*PromoteResponse, error)
 	mustEmbedUnimplementedSitesServer()
 }

@@ -1,6 +1,7 @@
 package desk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,8 @@ import (
 const (
 	// takeoverWait is how long a command waits until a site trades.
 	takeoverWait = 2 * time.Minute
+	// stuckWait is how long it waits while a site reports a problem.
+	stuckWait = 20 * time.Second
 	// lateSeconds is the lag of a replica, or the silence of the other site, from which the status calls it a problem.
 	lateSeconds = 10
 )
@@ -52,7 +55,7 @@ func (d *Desk) siteStatus() *cobra.Command {
 }
 
 func hasProblem(at *pb.SiteStatus) bool {
-	return at.GetProblem() != "" || at.GetObstacle() != "" || max(at.GetLagSeconds(), at.GetSilenceSeconds()) > lateSeconds
+	return at.GetProblem() != "" || at.GetObstacle() != "" || len(at.GetWarnings()) > 0 || max(at.GetLagSeconds(), at.GetSilenceSeconds()) > lateSeconds
 }
 
 func describeSites(at *pb.SiteStatus) string {
@@ -82,8 +85,17 @@ func describeSite(at *pb.SiteStatus) string {
 	if at.Problem != "" {
 		lines = append(lines, "problem: "+at.Problem)
 	}
-	if at.Obstacle != "" {
-		lines = append(lines, "not ready for a switch: "+at.Obstacle)
+	refusal := cmp.Or(at.Obstacle, at.Difference)
+	if refusal != "" {
+		lines = append(lines, "not ready for a switch: "+refusal)
+	}
+	for _, warning := range at.Warnings {
+		if warning != refusal {
+			lines = append(lines, "warning: "+warning)
+		}
+	}
+	if at.Held > at.End {
+		lines = append(lines, fmt.Sprintf("it is still copying: it lacks records %d to %d, which it has had, or which were there when it began", at.End+1, at.Held))
 	}
 	if a := at.Abandoned; a != nil {
 		lines = append(lines, fmt.Sprintf("has given up records %d to %d, with %d orders, %d trades and %d transfers or corrections; they are kept in %s",
@@ -99,24 +111,42 @@ func describeEnd(at *pb.SiteStatus) string {
 	return fmt.Sprintf("last record %d of %s", at.End, time.Unix(0, at.Time).UTC().Format("2006-01-02 15:04:05.000 UTC"))
 }
 
-// awaitSite asks until done says so, and shows what the sites wait for meanwhile.
-func (s *session) awaitSite(ctx context.Context, what string, done func(*pb.SiteStatus) bool) (at *pb.SiteStatus, err error) {
-	for began, shown := time.Now(), time.Now(); sleep.For(ctx, 20*time.Millisecond); {
-		if at, err = s.siteStatus(ctx); err == nil && done(at) {
+// awaitSite asks until done says so, and shows what the sites wait for meanwhile. It gives up early if a problem lasts.
+func (s *session) awaitSite(ctx context.Context, what string, done func(*pb.SiteStatus) bool) (*pb.SiteStatus, error) {
+	began := time.Now()
+	for shown, changed := began, began; sleep.For(ctx, 20*time.Millisecond); {
+		at, err := s.siteStatus(ctx)
+		if err == nil && done(at) {
 			return at, nil
 		}
-		if time.Since(began) > takeoverWait {
-			return nil, program.Exit(program.ExitUnavailable, errors.Join(fmt.Errorf("%s has not happened after %v: see \"site status\" and the logs of both sites", what, takeoverWait), err))
+		why := hindrance(at, err)
+		if why == "" {
+			changed = time.Now()
+		}
+		if time.Since(began) > takeoverWait || time.Since(changed) > stuckWait {
+			return nil, program.Exit(program.ExitUnavailable, fmt.Errorf("%s has not happened after %v: %s. The sites keep trying: see \"site status\" and their logs",
+				what, time.Since(began).Round(time.Second), cmp.Or(why, "no site reports a problem")))
 		}
 		if time.Since(shown) > 5*time.Second {
 			shown = time.Now()
-			if s.Note("waiting for %s", what); err != nil {
-				s.Note("this site does not answer, so ask the other one for its status: %v", err)
-			}
+			s.Note("%s", strings.TrimSuffix("waiting for "+what+": "+why, ": "))
 		}
 	}
 	return nil, ctx.Err()
 }
+
+// hindrance returns why a takeover does not go on, or "" if it may just take long.
+func hindrance(at *pb.SiteStatus, err error) string {
+	if err != nil {
+		return fmt.Sprintf("this site does not answer, so ask the other one for its status: %v", err)
+	}
+	if at.Replica {
+		return cmp.Or(at.Problem, at.Other.GetProblem())
+	}
+	return "" // the site that was lost is no problem of a promotion
+}
+
+func tradesIn(at *pb.SiteStatus, term uint64) bool { return at.GetTrades() && at.Term >= term }
 
 func (d *Desk) siteSwitch() *cobra.Command {
 	var reason string
@@ -129,9 +159,11 @@ func (d *Desk) siteSwitch() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return d.run(cmd, identity.Operator, func(ctx context.Context, s *session) error {
 			s.ifUnsure = "look at \"site status\""
-			if at, err := s.siteStatus(ctx); err != nil {
+			before, err := s.siteStatus(ctx)
+			if err != nil {
 				return err
-			} else if at.Replica {
+			}
+			if before.Replica {
 				return program.Exit(program.ExitFailed, errors.New("this site is the replica: ask the one that trades"))
 			}
 			began := time.Now()
@@ -139,28 +171,39 @@ func (d *Desk) siteSwitch() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			at, err := s.awaitSite(ctx, "the other site's takeover", func(at *pb.SiteStatus) bool { return at.Other.GetTrades() && at.Other.Term >= ended.Term })
+			_, err = s.awaitSite(ctx, "the other site's takeover", func(at *pb.SiteStatus) bool {
+				return tradesIn(at.Other, ended.Term) || tradesIn(at, ended.Term) // --exchange may list both sites
+			})
 			if err != nil {
 				return err
 			}
 			took := time.Since(began).Seconds()
-			return s.result(map[string]any{"last_record": ended.End, "seconds": took, "trades_at": at.OtherAddress}, false,
-				fmt.Sprintf("switched in %.1f s: %s trades after record %d, and this site is its replica", took, at.OtherAddress, ended.End))
+			return s.result(map[string]any{"last_record": ended.End, "seconds": took, "trades_at": before.OtherAddress}, false,
+				fmt.Sprintf("switched in %.1f s: %s trades after record %d, and this site is its replica", took, before.OtherAddress, ended.End))
 		})
 	}
 	return cmd
 }
 
+// isUndisputed reports whether a site that trades knows no other, or is followed by it right now.
+func isUndisputed(at *pb.SiteStatus) bool {
+	isFollowed := at.Other.GetReplica() && at.Other.History == at.History
+	return at.OtherAddress == "" || isFollowed && at.SilenceSeconds < 2
+}
+
 func (d *Desk) sitePromote() *cobra.Command {
 	var reason string
 	var accepted bool
+	var atRecord uint64
 	cmd := &cobra.Command{
 		Use: "promote --accept-loss", Short: "Make this replica trade, because the other site is lost", Args: program.FlagsOnly,
 		Long: "Make this replica trade, because the other site is lost.\n\n" +
-			"Records that only the other site has no longer count. Without --accept-loss, the command only shows what this site has.",
+			"Records that only the other site has no longer count. Without --accept-loss, the command only shows what this site has.\n" +
+			"At a site that trades, it declares that this one counts, also if the other site was promoted before.",
 	}
 	BindReason(cmd.Flags(), &reason)
 	cmd.Flags().BoolVar(&accepted, "accept-loss", false, "give up the records that only the other site has")
+	cmd.Flags().Uint64Var(&atRecord, "at-record", 0, "the `number` of the last record that counts; needed only if both sites once had more")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return d.run(cmd, identity.Operator, func(ctx context.Context, s *session) error {
 			s.ifUnsure = "look at \"site status\""
@@ -168,7 +211,7 @@ func (d *Desk) sitePromote() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if before.Trades && !before.Other.GetTrades() {
+			if before.Trades && isUndisputed(before) {
 				return program.Exit(program.ExitFailed, errors.New("this site is no replica: it trades already"))
 			}
 			if !accepted {
@@ -176,13 +219,21 @@ func (d *Desk) sitePromote() *cobra.Command {
 					usage("%s: a promotion gives up all that the other site has after record %d: confirm with --accept-loss", nothingChanged, before.End))
 			}
 			s.Note("%s", describeSites(before))
-			promoted, err := pb.NewSitesClient(s).Promote(ctx, &pb.PromoteRequest{Reason: reason})
+			request := &pb.PromoteRequest{Reason: reason}
+			if cmd.Flags().Changed("at-record") {
+				request.AtRecord = &atRecord
+			}
+			promoted, err := pb.NewSitesClient(s).Promote(ctx, request)
 			if err != nil {
 				return err
 			}
-			at, err := s.awaitSite(ctx, "this site's takeover", func(at *pb.SiteStatus) bool { return at.Trades && at.Term >= promoted.Term })
+			at, err := s.awaitSite(ctx, "this site's takeover", func(at *pb.SiteStatus) bool { return tradesIn(at, promoted.Term) })
 			if err != nil {
 				return err
+			}
+			if before.Trades {
+				return s.result(map[string]any{"last_record": at.End, "missing_records_at_least": 0, "history": at.History}, false,
+					"promoted: this site counts, and goes on; the other one gives way, and lists the records that only it has")
 			}
 			kept := min(lineage.Name(at.History).Shared(lineage.Name(before.History)), at.End)
 			missing := max(before.Other.GetEnd(), kept) - kept

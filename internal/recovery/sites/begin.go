@@ -50,7 +50,7 @@ func (d *Driver) awaitBeginning(ctx context.Context) (follows bool) {
 	defer d.report(beginProblem, nil)
 	for ; ctx.Err() == nil; d.Host.Sleep(ctx, tradeEvery/2) {
 		own, _ := d.look(ctx) // the start reports silent storage
-		if mustFollow(own, d.lastOther(), d.label(), false) {
+		if d.mustFollow(own, false) {
 			return true
 		}
 		if own.GetEnd() > 0 || d.MayBegin(ctx) == nil {

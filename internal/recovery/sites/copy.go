@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,11 +45,10 @@ func (s *session) copyOnce(ctx context.Context) error {
 	switch next := s.successor(); {
 	case other == nil || !other.Open && nameOf(other) != s.name || other.Replica && other.End <= end:
 		return nil // it has nothing to send yet
-	case next != "" && (end <= s.name.Shared(next) || other.Term > s.lastOwn().Site().GetTerm()):
+	case next != "" && end <= s.name.Shared(next):
 		return errAgain
 	case next != "":
-		return fmt.Errorf("the other site has given up records %d to %d, which this replica has: stop that site and promote this one, or give this one empty volumes",
-			s.name.Shared(next)+1, end)
+		return cmp.Or(s.hindrance(s.lastOwn(), next), errAgain)
 	case nameOf(other) != s.name:
 		return fmt.Errorf("the other site has history %s, and this replica %s: correct --other-site, or give this replica empty volumes", nameOf(other).ID(), s.name.ID())
 	}
@@ -98,7 +98,7 @@ func (s *session) read(ctx context.Context, yield func(rs []record.Record, cut b
 	take := func(rs []record.Record) error {
 		if len(rs) > 0 && after < tracker.Through {
 			if rs[0] != *shared {
-				return fmt.Errorf("the other site has %s in place of %s: promote this site, or give it empty volumes", &rs[0], shared)
+				return fmt.Errorf("the other site has %s in place of %s, and only you know which is right: stop that site and promote this one, or give this one empty volumes", &rs[0], shared)
 			}
 			s.report(copyProblem, nil)
 			rs, after = rs[1:], tracker.Through
@@ -129,6 +129,7 @@ func (s *session) read(ctx context.Context, yield func(rs []record.Record, cut b
 		return err
 	}
 	err := s.Other.Read(ctx, after, s.name, func(rs []record.Record) error {
+		s.locked(func() { s.received = s.Host.Now() })
 		failed = take(rs)
 		return failed
 	})

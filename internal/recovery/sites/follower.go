@@ -125,7 +125,7 @@ func (s *session) prepare(ctx context.Context, own *journal.State) (begun bool, 
 	if next := s.successor(); next != "" {
 		if fork := s.name.Shared(next); stored <= fork {
 			s.name = next
-		} else if s.lastOther().Term > own.Site().Term {
+		} else if s.hindrance(own, next) == nil {
 			return true, s.abandon(ctx, own, next, stored)
 		}
 	}
@@ -174,6 +174,7 @@ func (s *session) warmEnds(warm Warm, stored uint64) journal.Known {
 func (s *session) journal() *journal.Config {
 	j := s.storage.Journal(answerWait)
 	j.Incarnation, j.Level, j.History, j.Follower = s.incarnation, feature.Newest, s.name, true
+	j.Adopt = s.Adopt
 	return j
 }
 

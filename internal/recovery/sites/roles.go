@@ -13,7 +13,6 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -21,25 +20,6 @@ import (
 // A site that takes over skips incarnations, whose ranges of ids the other site may have used. After a switch it knows
 // the other site's last one, and skips only those with which its own follower may still fence.
 const skippedAfterSwitch, skippedAfterLoss = 4, 100
-
-// mustFollow reports whether a site may not trade. own and other are nil if they have never answered. undecided is the
-// answer for storage that is silent, or has neither a role nor a journal.
-func mustFollow(own *journal.State, other *pb.SiteStatus, label succession.Label, undecided bool) bool {
-	switch {
-	case own.Site().GetReplica(), isOutranked(own, other, label):
-		return true
-	case own.Site() == nil && !own.IsOpen():
-		return undecided
-	}
-	return false
-}
-
-// isOutranked reports whether the other site has taken this one's place.
-func isOutranked(own *journal.State, other *pb.SiteStatus, label succession.Label) bool {
-	name := cmp.Or(own.GetIdentity().Name(), label.History)
-	blank := name == "" && label.Level == 0 && !own.IsOpen()
-	return !other.GetReplica() && other.GetTerm() > own.Site().GetTerm() && (blank || name.Root() == nameOf(other).Root())
-}
 
 // isHeir reports whether the other site has handed over to this one, which has its last record.
 func isHeir(own *journal.State, other *pb.SiteStatus) bool {
@@ -64,24 +44,31 @@ func (d *Driver) settle(ctx context.Context) error {
 	site, other := own.Site(), d.lastOther()
 	leads := nameOf(other) != "" && !other.Replica
 	switch {
-	case !site.GetReplica() && !mustFollow(own, other, d.label(), true):
+	case !site.GetReplica() && !d.mustFollow(own, true):
 	case !site.GetReplica() && leads:
 		return d.demote(ctx, own, other)
 	case !site.GetReplica():
-		return errors.New("this site has no role yet, and waits until the other one trades: if neither does, promote the one with more records")
+		return errors.New("this site's shards are new or restored, so it has no role, and waits until the other site trades. " +
+			"If neither does, only you know whose records count: promote that site. After a restore that was to undo something, it is this one")
 	case site.Heir != 0 && site.End == nil:
 		return d.end(ctx, own)
 	case isHeir(own, other):
 		return d.change(ctx, own, func(s *storagepb.Site) {
-			s.Replica, s.Term, s.Heir, s.End = false, other.Term, 0, nil
+			s.Replica, s.Term, s.Heir, s.End, s.Held = false, other.Term, 0, nil, 0
 			s.Incarnation = max(s.Incarnation, own.Incarnation(), other.Incarnation) + skippedAfterSwitch
 		})
-	case leads && other.Open && nameOf(other) == own.GetIdentity().Name() && (other.Term > site.Term || other.Incarnation > site.Incarnation):
+	case leads && other.Open && nameOf(other) == own.GetIdentity().Name() && hasNews(other, site):
 		return d.change(ctx, own, func(s *storagepb.Site) {
 			s.Term, s.Incarnation, s.Heir, s.End = max(s.Term, other.Term), max(s.Incarnation, other.Incarnation), 0, nil
+			s.KnowsPromotion = other.PromotedAt
 		})
 	}
 	return nil
+}
+
+// hasNews reports whether the site that a replica follows has something that the replica must remember.
+func hasNews(other *pb.SiteStatus, site *storagepb.Site) bool {
+	return other.Term > site.Term || other.Incarnation > site.Incarnation || other.PromotedAt != site.KnowsPromotion
 }
 
 // demote makes this site a replica of the other one, and fences its last writer.
@@ -103,7 +90,11 @@ func (d *Driver) demote(ctx context.Context, own *journal.State, other *pb.SiteS
 	if own.IsOpen() {
 		d.Log.Error("this site stops trading, because the other one has taken its place", "term", own.Site().GetTerm(), "other_term", other.Term)
 	}
-	r := d.request(own, func(s *storagepb.Site) { s.Replica, s.Heir, s.End = true, 0, nil })
+	r := d.request(own, func(s *storagepb.Site) {
+		if s.Replica, s.Heir, s.End = true, 0, nil; name == "" { // it may have had all these records on its lost volumes
+			s.Held = other.End
+		}
+	})
 	r.History = string(cmp.Or(name, nameOf(other)))
 	if err := d.store(ctx, r); err != nil || own.Epoch == 0 {
 		return err

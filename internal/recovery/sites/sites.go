@@ -15,6 +15,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -43,6 +44,9 @@ type Source interface {
 	Read(ctx context.Context, after uint64, name lineage.Name, yield func([]record.Record) error) error
 }
 
+// receiver is a Source that knows when the last bytes of a Read have arrived, even those of an unfinished message.
+type receiver interface{ Received() time.Time }
+
 // Lake is the exporter of this site's lake.
 type Lake struct {
 	Source
@@ -68,6 +72,16 @@ type Warm struct {
 	Applied, Checkpoint uint64
 	Ends                func() journal.Known // nil if there is no state
 	Obstacle            error                // why it could not take over
+
+	// The rest is optional.
+
+	Changes  func() error // says what a takeover would do to the listed instruments
+	Fault    error        // of the instrument file
+	Delisted func(record.Symbol) bool
+}
+
+func (w *Warm) hasDelisted(stream string) bool {
+	return w.Delisted != nil && w.Delisted(record.MustSymbol(stream))
 }
 
 // Config is what a Driver runs on.
@@ -85,16 +99,25 @@ type Config struct {
 	Replica bool
 	// Init lets a venue begin although Other or Lake is silent.
 	Init bool
+	// Rules and Adopt are optional; see journal.Config.Adopt.
+	Rules func() *pb.SiteRules
+	Adopt func(record.Symbol) string
 }
 
 // Driver takes one process through the roles of its site. It is safe for concurrent use.
 type Driver struct {
 	Config
 
+	unanswered atomic.Uint64
+
 	mu       sync.Mutex
 	own      *journal.State // nil until storage has answered
-	other    *pb.SiteStatus // nil until the other site has answered
+	other    answer         // without a status until the other site has answered
 	heard    time.Time
+	received time.Time // when records of the other site last arrived here or at a partner
+	highest  shared    // the most that this site was seen to have
+	shared   shared    // and the other one
+	shards   []shardState
 	progress progress
 	follows  bool
 	problems map[string]error
@@ -121,7 +144,7 @@ func (d *Driver) Run(ctx context.Context) (err error) {
 		asked := d.Host.Go(func() { _, _ = d.askOther(ctx) }) // a site never waits long for the other one
 		own, _ := d.look(ctx)
 		d.Host.Join(asked)
-		follows = mustFollow(own, d.lastOther(), d.label(), d.Replica && d.label().History == "")
+		follows = d.mustFollow(own, d.Replica && d.label().History == "")
 		watching, stop := context.WithCancel(ctx)
 		defer d.Host.Join(d.Host.Go(func() { d.watchOther(watching) }))
 		if d.Lake != nil {
@@ -148,11 +171,12 @@ func (d *Driver) trade(ctx context.Context) (follows bool, err error) {
 	defer stop()
 	d.locked(func() { d.stop = stop })
 	guarded := d.Host.Go(func() {
-		if d.awaitDemotion(trading) {
+		if d.guard(trading) {
 			d.locked(func() { d.follows = true })
 			stop()
 			d.report(roleProblem, d.settle(ctx))
 		}
+		stop()
 	})
 	err = d.Program.Trade(trading, func() { d.handOver(ctx) })
 	stopped := trading.Err() != nil
@@ -181,11 +205,25 @@ func (d *Driver) isReplica(ctx context.Context) bool {
 	return own.Site().GetReplica()
 }
 
-// awaitDemotion returns true once this site must stop trading, and false if ctx ends first.
-func (d *Driver) awaitDemotion(ctx context.Context) bool {
-	for d.Other != nil && d.Host.Sleep(ctx, tradeEvery) {
-		if own, _ := d.look(ctx); ctx.Err() == nil && mustFollow(own, d.lastOther(), d.label(), false) {
+// guard returns true once this site must follow the other. It returns false if ctx ends, or if a person has declared that
+// this site counts: the program must then start again, to begin a branch.
+func (d *Driver) guard(ctx context.Context) (follows bool) {
+	if d.Other == nil {
+		d.Host.Wait(ctx, task.Forever, nil)
+		return false
+	}
+	for began := promotedAt(d.lastOwn()); d.Host.Sleep(ctx, tradeEvery); {
+		own, err := d.look(ctx)
+		switch {
+		case ctx.Err() != nil:
+		case d.mustFollow(own, false):
 			return true
+		case promotedAt(own) != began && succession.IsPromoted(own):
+			return false
+		case err == nil:
+			if err = d.outbid(ctx, own); !isRace(err) {
+				d.report(roleProblem, err)
+			}
 		}
 	}
 	return false
@@ -202,17 +240,19 @@ func (d *Driver) replicate(ctx context.Context) error {
 		failure = d.Program.StandBy(following)
 	})
 	copying := d.Host.Go(func() { (&follower{Driver: d}).run(following) })
+	probing := d.Host.Go(func() { d.watchShards(following) })
 	for ; following.Err() == nil; d.Host.Sleep(following, followEvery) {
 		err := d.settle(following)
 		if isRace(err) {
 			continue
 		}
-		if d.report(roleProblem, err); err == nil && !mustFollow(d.lastOwn(), d.lastOther(), d.label(), true) {
+		if d.report(roleProblem, err); err == nil && !d.mustFollow(d.lastOwn(), true) {
 			d.Log.Warn("this site trades from now on", "term", d.lastOwn().Site().GetTerm())
 			break
 		}
 	}
 	stop()
+	d.Host.Join(probing)
 	d.Host.Join(copying)
 	d.Host.Join(standing)
 	d.locked(func() { clear(d.problems) })

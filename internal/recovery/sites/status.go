@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,10 +62,31 @@ func (d *Driver) look(ctx context.Context) (*journal.State, error) {
 	}
 	d.locked(func() {
 		if state.Site() == nil || state.Site().Revision >= d.own.Site().GetRevision() || state.Site().Id != d.own.Site().GetId() {
-			d.own = state // an answer may overtake another
+			d.noteOwn(state) // an answer may overtake another
 		}
 	})
 	return state, nil
+}
+
+// noteOwn takes an answer of storage. The caller holds mu.
+func (d *Driver) noteOwn(state *journal.State) {
+	name := state.GetIdentity().Name()
+	if state.End > d.highest.of(name) {
+		d.highest = shared{name, state.End}
+	}
+	if wasCopying := d.own.Site().GetReplica() && d.own.IsOpen(); wasCopying && state.End > d.own.End {
+		d.received = d.Host.Now()
+	}
+	d.own = state
+}
+
+// lastRecords returns when records of the other site last arrived. They prove that it is alive.
+func (d *Driver) lastRecords() (at time.Time) {
+	d.locked(func() { at = d.received })
+	if r, is := d.Other.(receiver); is && r.Received().After(at) {
+		return r.Received()
+	}
+	return at
 }
 
 func (d *Driver) lastOwn() (own *journal.State) {
@@ -72,10 +94,12 @@ func (d *Driver) lastOwn() (own *journal.State) {
 	return own
 }
 
-func (d *Driver) lastOther() (other *pb.SiteStatus) {
+func (d *Driver) lastAnswer() (other answer) {
 	d.locked(func() { other = d.other })
 	return other
 }
+
+func (d *Driver) lastOther() *pb.SiteStatus { return d.lastAnswer().SiteStatus }
 
 func (d *Driver) askOther(ctx context.Context) (*pb.SiteStatus, error) {
 	if d.Other == nil {
@@ -93,28 +117,35 @@ func (d *Driver) askOther(ctx context.Context) (*pb.SiteStatus, error) {
 	}
 	if err != nil {
 		if ctx.Err() == nil {
+			d.unanswered.Add(1)
+		}
+		if ctx.Err() == nil && d.lastRecords().Before(asked.Add(tradeEvery)) { // on a slow link, records may hold the answer up
 			d.report(linkProblem, fmt.Errorf("the other site, %s, does not answer: %s", d.Address, status.Convert(err).Message()))
 		}
 		return nil, err
 	}
 	other.OtherAddress, other.Other, other.SilenceSeconds = "", nil, 0
 	d.locked(func() {
-		if asked.Before(d.heard) && d.other != nil {
+		if asked.Before(d.heard) && d.other.SiteStatus != nil {
 			return
 		}
-		if d.other, d.heard = other, asked; nameOf(other) != "" && nameOf(other) == d.own.GetIdentity().Name() {
+		name := d.own.GetIdentity().Name()
+		if d.other, d.heard = (answer{other, asked, d.Host.Now()}), asked; name != "" && nameOf(other) == name {
 			d.progress.note(d.own.End, other.End, asked)
 		}
+		if now := (shared{nameOf(other), other.End}); now.of(name) > d.shared.of(name) {
+			d.shared = now
+		}
 	})
-	if d.report(linkProblem, nil); bothTrade(d.lastOwn(), other) {
-		d.report(linkProblem, fmt.Errorf("both sites trade: stop one, and promote the other, or correct --other-site %s", d.Address))
+	if d.report(linkProblem, nil); d.bothTrade(d.lastOwn(), other) {
+		d.report(linkProblem, fmt.Errorf("both sites trade, and only you know which should: promote that one, or correct --other-site %s", d.Address))
 	}
 	return other, nil
 }
 
 // bothTrade reports whether the other site trades on this history too, and does not outrank this one.
-func bothTrade(own *journal.State, other *pb.SiteStatus) bool {
-	return own.IsOpen() && !own.Site().GetReplica() && other.GetTrades() && other.Term <= own.Site().GetTerm() &&
+func (d *Driver) bothTrade(own *journal.State, other *pb.SiteStatus) bool {
+	return own.IsOpen() && !own.Site().GetReplica() && other.GetTrades() && d.rank(own) == goOn &&
 		own.GetIdentity().Name() != "" && nameOf(other).Root() == own.GetIdentity().Name().Root()
 }
 
@@ -165,12 +196,17 @@ func (d *Driver) Status(ctx context.Context) (*pb.SiteStatus, error) {
 	if err != nil {
 		return nil, refuse("this site's storage does not answer: %v", err)
 	}
-	return d.describe(own), nil
+	s := d.describe(own)
+	s.Rules = d.rules()
+	return s, nil
 }
+
+// Unanswered returns how many questions to the other site have failed.
+func (d *Driver) Unanswered() uint64 { return d.unanswered.Load() }
 
 // LastStatus is Status by the last answer of storage. It also reports whether both sites trade.
 func (d *Driver) LastStatus() (_ *pb.SiteStatus, both bool) {
-	return d.describe(d.lastOwn()), bothTrade(d.lastOwn(), d.lastOther())
+	return d.describe(d.lastOwn()), d.bothTrade(d.lastOwn(), d.lastOther())
 }
 
 func (d *Driver) describe(own *journal.State) *pb.SiteStatus {
@@ -178,6 +214,8 @@ func (d *Driver) describe(own *journal.State) *pb.SiteStatus {
 	s := &pb.SiteStatus{
 		History: own.GetIdentity().GetHistory(), End: own.GetEnd(), Open: own.IsOpen(), Incarnation: own.Incarnation(), Time: own.GetTime(),
 		Replica: site.GetReplica() || d.Follows() && site == nil, Id: site.GetId(), Term: site.GetTerm(), Heir: site.GetHeir(), OtherAddress: d.Address,
+		PromotedAt: promotedAt(own), PromotionNamed: site.GetPromotion().GetNamed(), KnowsPromotion: site.GetKnowsPromotion(),
+		Clock: d.Host.Now().UnixNano(),
 	}
 	s.Trades = !s.Replica && s.Open && s.Incarnation > site.GetIncarnation() && site.GetPromotion().GetHistory() != s.History
 	if site != nil {
@@ -186,9 +224,10 @@ func (d *Driver) describe(own *journal.State) *pb.SiteStatus {
 	if a := site.GetAbandonment(); a != nil {
 		s.Abandoned = &pb.AbandonedRecords{First: a.Fork + 1, Last: a.Last, Orders: a.Orders, Trades: a.Trades, Transfers: a.Transfers, Kept: a.Kept}
 	}
+	received := d.lastRecords()
 	d.locked(func() {
 		if d.Other != nil {
-			s.Other, s.SilenceSeconds = proto.CloneOf(d.other), d.Host.Since(d.heard).Seconds()
+			s.Other, s.SilenceSeconds = proto.CloneOf(d.other.SiteStatus), min(d.Host.Since(d.heard), d.Host.Since(received)).Seconds()
 		}
 		if s.Replica {
 			s.LagRecords, s.LagSeconds = max(d.other.GetEnd(), s.End)-s.End, d.Host.Since(d.progress.upToDate).Seconds()
@@ -198,16 +237,27 @@ func (d *Driver) describe(own *journal.State) *pb.SiteStatus {
 		}
 	})
 	if s.Replica {
+		if held := d.held(own); held > s.End && own.IsOpen() {
+			s.Held = held
+		}
 		d.describeWarmth(s)
 	}
 	return s
 }
 
 func (d *Driver) describeWarmth(s *pb.SiteStatus) {
+	for _, f := range d.fitness(d.lastShards()) {
+		switch s.Warnings = append(s.Warnings, f.text); f.atSwitch {
+		case stopsTrading:
+			s.Obstacle = cmp.Or(s.Obstacle, f.text)
+		case changesRules:
+			s.Difference = cmp.Or(s.Difference, f.text)
+		case harmless:
+		}
+	}
 	warm := d.Program.Warm()
 	switch s.Applied = warm.Applied; {
-	case warm.Obstacle != nil:
-		s.Obstacle = warm.Obstacle.Error()
+	case s.Obstacle != "":
 	case s.Other == nil || s.SilenceSeconds > answerWait.Seconds():
 		s.Obstacle = "it does not reach the site that it follows"
 	case s.Other.Replica:

@@ -12,7 +12,6 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/task"
-	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -77,6 +76,8 @@ func (d *Driver) awaitReady(ctx context.Context, own *journal.State) (*pb.SiteSt
 			return nil, refuse("this site goes on, because %s does not follow it yet: see the status there", d.Address)
 		case other.Obstacle != "":
 			return nil, refuse("this site goes on, because the replica could not take over: %s", other.Obstacle)
+		case other.Difference != "":
+			return nil, refuse("this site goes on, because the replica would trade by other rules: %s", other.Difference)
 		case min(other.End, other.Applied) >= own.End:
 			return other, nil
 		case d.Host.Since(began) > catchUpMax:
@@ -127,54 +128,4 @@ func (d *Driver) endOrder(cause error) {
 		o.err = refuse("this site goes on, because its last records did not become durable: %v", cmp.Or(cause, errors.New("see its log")))
 		close(o.done)
 	}
-}
-
-// Promote is Sites.Promote.
-func (d *Driver) Promote(ctx context.Context, by record.Act) (*pb.PromoteResponse, error) {
-	other, silence := d.askOther(ctx)
-	own, err := d.look(ctx)
-	if err != nil {
-		return nil, refuse("this site's storage does not answer: %v", err)
-	}
-	if err := d.checkPromotion(own, other, silence); err != nil {
-		return nil, err
-	}
-	// Two above, because the other site may have begun a switch of which this one has not heard.
-	term := max(own.Site().GetTerm(), d.lastOther().GetTerm()) + 2
-	err = d.change(ctx, own, func(s *storagepb.Site) {
-		if s.Term = term; !s.Replica && own.IsOpen() { // it trades already
-			return
-		}
-		s.Replica, s.Heir, s.End = false, 0, nil
-		s.Incarnation = max(s.Incarnation, own.Incarnation(), d.lastOther().GetIncarnation()) + skippedAfterLoss
-		s.Promotion = &storagepb.Promotion{History: own.GetIdentity().GetHistory(), Author: by.Author, Credential: by.Credential, Via: by.Via, Reason: by.Reason}
-	})
-	if err != nil {
-		return nil, status.Error(codes.Unavailable, err.Error())
-	}
-	d.Log.Warn("an operator has promoted this site", "author", by.Author, "credential", by.Credential, "reason", by.Reason, "records", own.End, "term", term)
-	return &pb.PromoteResponse{Term: term}, nil
-}
-
-// checkPromotion takes the other site's answer, or why there is none.
-func (d *Driver) checkPromotion(own *journal.State, other *pb.SiteStatus, silence error) error {
-	site, name := own.Site(), own.GetIdentity().Name()
-	related := other != nil && nameOf(other).Root() == name.Root()
-	switch code := status.Code(silence); {
-	case name == "":
-		return refuse("this site has no records to go on from")
-	case !d.Follows() && related && !other.Replica && other.Term == site.GetTerm() && nameOf(other) != name:
-		return nil
-	case !d.Follows() || site != nil && !site.Replica:
-		return refuse("this site is no replica")
-	case site.GetAbandonment().GetHistory() == string(name):
-		return refuse("this site is giving up the records that only it has, and needs the other site for that")
-	case silence != nil && code != codes.Unavailable && code != codes.DeadlineExceeded:
-		return refuse("the other site, %s, still answers: stop its exchanges first. It says: %s", d.Address, status.Convert(silence).Message())
-	case related && !other.Replica:
-		return refuse("the other site, %s, still answers: a switch there loses nothing. If it cannot switch, stop its exchanges first", d.Address)
-	case related && other.End > own.End && nameOf(other).Continues(name):
-		return refuse("the other site, %s, is a replica with %d more records: wait until this site has them, or promote that one", d.Address, other.End-own.End)
-	}
-	return nil
 }

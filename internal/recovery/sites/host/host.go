@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/spf13/pflag"
+	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -61,6 +62,8 @@ type Options struct {
 	Client   client.Options // for this site's shards and exporter
 	Log      *slog.Logger
 	Program  Program
+	// Rulebook, if set, returns the checksums of the instrument file; see pb.SiteRules.
+	Rulebook func() (terms, calendar uint64)
 }
 
 // Site is a process's part in the sites of a venue. It is a pb.SitesServer and a prometheus.Collector.
@@ -76,14 +79,15 @@ type Site struct {
 	alive      context.Context
 	stop       context.CancelFunc
 	background sync.WaitGroup
-	remotes    []*remote
+	other      *remote // nil if there is no other site
+	conns      []*grpc.ClientConn
 }
 
 // New returns a site that answers Unavailable until Connect.
 func New(o Options) (*Site, error) {
 	s := &Site{options: o, readers: make(chan struct{}, readersMax)}
 	s.alive, s.stop = context.WithCancel(context.Background())
-	s.driver = sites.New(sites.Config{Log: o.Log, Program: keeping{o.Program, s}, Address: o.Other, Replica: o.Replica, Init: o.Init})
+	s.driver = sites.New(sites.Config{Log: o.Log, Program: keeping{o.Program, s}, Address: o.Other, Replica: o.Replica, Init: o.Init, Rules: s.rules, Adopt: s.adopt})
 	if err := s.dialAll(); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -114,8 +118,19 @@ func (s *Site) dialAll() error {
 	if err != nil {
 		return fmt.Errorf("%w: --other-site: %w", program.ErrUsage, err)
 	}
-	s.driver.Other = other
+	s.driver.Other, s.other = other, other
 	return nil
+}
+
+func (s *Site) rules() *pb.SiteRules {
+	r := new(pb.SiteRules)
+	if s.options.Rulebook != nil {
+		r.Terms, r.Calendar = s.options.Rulebook()
+	}
+	if tls := s.options.Client.TLS; tls != nil {
+		r.Authorities, r.Revoked = tls.Trusted(), tls.Revoked()
+	}
+	return r
 }
 
 // Connect gives the site its storage. It follows the file of the shard map from the first use on.
@@ -153,8 +168,8 @@ func (s *Site) Stop() { s.stop() }
 func (s *Site) Close() (err error) {
 	s.stop()
 	s.background.Wait()
-	for _, r := range s.remotes {
-		err = errors.Join(err, r.conn.Close())
+	for _, conn := range s.conns {
+		err = errors.Join(err, conn.Close())
 	}
 	if s.client != nil {
 		err = errors.Join(err, s.client.Close())

@@ -7,12 +7,14 @@ var (
 	lagRecordsDesc = prometheus.NewDesc("countinghouse_site_lag_records", "Records that a replica lacks of those that the other site last had.", nil, nil)
 	lagSecondsDesc = prometheus.NewDesc("countinghouse_site_lag_seconds", "Time since a replica was last seen to have all records of the other site. It is sampled five times a second.", nil, nil)
 	silenceDesc    = prometheus.NewDesc("countinghouse_site_silence_seconds", "Time since the other site last answered.", nil, nil)
+	warningsDesc   = prometheus.NewDesc("countinghouse_site_warnings", "Reasons why a replica might not trade as the other site does. The command site status lists them.", nil, nil)
+	unansweredDesc = prometheus.NewDesc("countinghouse_site_unanswered_total", "Questions to the other site that failed or timed out.", nil, nil)
 	bothDesc       = prometheus.NewDesc("countinghouse_site_both_trade", "1 while the other site trades too, and this one does not give way.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (*Site) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{replicaDesc, lagRecordsDesc, lagSecondsDesc, silenceDesc, bothDesc} {
+	for _, d := range []*prometheus.Desc{replicaDesc, lagRecordsDesc, lagSecondsDesc, silenceDesc, warningsDesc, unansweredDesc, bothDesc} {
 		ch <- d
 	}
 }
@@ -29,6 +31,8 @@ func (s *Site) Collect(ch chan<- prometheus.Metric) {
 	gauge(lagRecordsDesc, float64(at.LagRecords))
 	gauge(lagSecondsDesc, at.LagSeconds)
 	gauge(silenceDesc, at.SilenceSeconds)
+	gauge(warningsDesc, float64(len(at.Warnings)))
+	ch <- prometheus.MustNewConstMetric(unansweredDesc, prometheus.CounterValue, float64(s.driver.Unanswered()))
 	gauge(bothDesc, flag[both && at.SilenceSeconds < staleSeconds])
 }
 

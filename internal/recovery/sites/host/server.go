@@ -25,9 +25,12 @@ func (s *Site) checkConnected() error {
 }
 
 // Status serves pb.SitesServer.
-func (s *Site) Status(ctx context.Context, _ *pb.SiteStatusRequest) (*pb.SiteStatus, error) {
+func (s *Site) Status(ctx context.Context, r *pb.SiteStatusRequest) (*pb.SiteStatus, error) {
 	if err := s.checkConnected(); err != nil {
 		return nil, err
+	}
+	if r.GetStream() != "" {
+		return &pb.SiteStatus{Released: s.hasReleased(ctx, r.Stream)}, nil
 	}
 	return s.driver.Status(ctx)
 }
@@ -75,5 +78,5 @@ func (s *Site) Promote(ctx context.Context, r *pb.PromoteRequest) (*pb.PromoteRe
 	}
 	by := author.Of(ctx, false)
 	by.Reason = r.Reason
-	return s.driver.Promote(ctx, by)
+	return s.driver.Promote(ctx, by, r.AtRecord)
 }
