@@ -54,6 +54,7 @@ func (x *Exporter) keepCompact(ctx context.Context) {
 	for {
 		if time.Since(checked) >= checkEvery {
 			if err := x.Check(ctx); err != nil && ctx.Err() == nil {
+				x.metrics.upkeepFailures.Inc()
 				x.Log.Error("queries fail or lack rows", "error", err)
 			}
 			checked = time.Now()
@@ -73,6 +74,7 @@ func (x *Exporter) keepCompact(ctx context.Context) {
 				err = errors.Join(err, x.sweep(ctx, t, time.Now()))
 			}
 			if err != nil && ctx.Err() == nil {
+				x.metrics.upkeepFailures.Inc()
 				x.Log.Warn("a table was not compacted", "table", t.Name, "error", err)
 			}
 		}

@@ -40,6 +40,7 @@ func (x *Exporter) noteExported(ctx context.Context) {
 	switch {
 	case err == nil || ctx.Err() != nil:
 	case !errors.Is(err, custody.ErrNotBackup):
+		x.metrics.upkeepFailures.Inc()
 		x.Log.Warn("the journal was not told how far the lake is complete; the next export tells it", "through", x.batch.After, "error", err)
 	case x.continuous && !x.notBackup:
 		x.notBackup = true

@@ -12,6 +12,7 @@ type meters struct {
 	through, stored, stuck, lastTime, damaged prometheus.Gauge
 	records, bytes                            prometheus.Counter
 	commits, retries, failures, compacted     prometheus.Counter
+	upkeepFailures                            prometheus.Counter
 }
 
 func newMeters() *meters {
@@ -27,6 +28,7 @@ func newMeters() *meters {
 	m.commits = s.Counter("commits_total", "Commits to tables.")
 	m.retries = s.Counter("commit_retries_total", "Attempts to commit that failed, or lost against another writer, and were repeated.")
 	m.failures = s.Counter("failures_total", "Exports that failed in spite of retries.")
+	m.upkeepFailures = s.Counter("upkeep_failures_total", "Compactions, clean-ups and checks of a table that failed, and reports to the journal.")
 	m.compacted = s.Counter("compacted_files_total", "Data files that a compaction has replaced by larger ones.")
 	return m
 }

@@ -121,7 +121,9 @@ func (r *run) stampShard(ctx context.Context, shard client.Shard, was lineage.Na
 	for _, m := range shard.Members {
 		asking, cancel := context.WithTimeout(ctx, witnessWait)
 		st, err := r.Client.BriefStatus(asking, shard.Name, m.ID)
-		if cancel(); err == nil && (st.Knows() < feature.Named || st.HoldsStreams && was == "" && !compared) {
+		cancel()
+		isOld, mayHoldRecords := err == nil && st.Knows() < feature.Named, err != nil || st.HoldsStreams
+		if isOld || mayHoldRecords && was == "" && !compared {
 			return nil
 		}
 	}

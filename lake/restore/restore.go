@@ -274,6 +274,8 @@ func (r *run) compareFirst(ctx context.Context, sym record.Symbol) error {
 	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
 	return r.Client.Scan(ctx, sym, client.Range{FromSeq: 1, ToSeq: 1}, client.Replica{}, func(rs []record.Record) error {
 		if rs[0] != firsts[sym] {
 			return fmt.Errorf("%w: %s begins with another record: restore to empty shards", ErrNotEmpty, sym)
@@ -377,7 +379,9 @@ func (r *run) openShard(ctx context.Context, shard string, epoch uint64) error {
 		}
 	}
 	for len(syms) > 0 {
-		opened, err := r.Client.OpenStreams(ctx, syms, epoch)
+		asking, cancel := context.WithTimeout(ctx, answerTimeout)
+		opened, err := r.Client.OpenStreams(asking, syms, epoch)
+		cancel()
 		if by := fence(err); by >= epoch {
 			epoch = by + 1 // the response to our last attempt was lost, or another run was faster
 		} else if err != nil {

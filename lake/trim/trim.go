@@ -51,6 +51,8 @@ const (
 	// trimStreamsMax is how many streams a shard trims in one call.
 	trimStreamsMax = 1024
 	answerTimeout  = 15 * time.Second
+	// trimTimeout bounds one such call, for which the shard reads a table of each stream.
+	trimTimeout = 5 * time.Minute
 	// aheadMax is how far in the future a record's time is believed. Otherwise a clock that was once years ahead would stop
 	// trimming for years.
 	aheadMax = 24 * time.Hour
@@ -514,7 +516,9 @@ func (t *Trimmer) trim(ctx context.Context, held map[record.Symbol]*stream) erro
 	}
 	for shard, streams := range byShard {
 		for part := range slices.Chunk(streams, trimStreamsMax) {
-			err := t.Client.Trim(ctx, shard, part)
+			bounded, cancel := context.WithTimeout(ctx, trimTimeout)
+			err := t.Client.Trim(bounded, shard, part)
+			cancel()
 			if errors.Is(err, rpcerr.ErrCorrupt) {
 				return fmt.Errorf("lake %s has other records than shard %s, which keeps them: compare its members with \"countinghouse verify\": %w", t.Lake.Root(), shard, err)
 			}

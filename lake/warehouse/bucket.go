@@ -27,7 +27,7 @@ const (
 )
 
 // bucketFS is a bucket of S3. It replaces Iceberg's own file system, which takes any error with "301" in its text for a
-// missing file. Here a file is missing only if the storage has answered 404.
+// missing file. Here a file is missing only if the storage has answered NoSuchKey: a bare 404 may be a proxy's.
 type bucketFS struct {
 	ctx    context.Context // Iceberg's interfaces take none
 	client *s3.Client
@@ -46,8 +46,7 @@ func statusOf(err error) int {
 func readError(name string, err error) error {
 	answer, ok := errors.AsType[smithy.APIError](err)
 	switch {
-	case ok && answer.ErrorCode() == "NoSuchBucket":
-	case statusOf(err) == http.StatusNotFound:
+	case ok && answer.ErrorCode() == "NoSuchKey":
 		err = fs.ErrNotExist
 	case statusOf(err) == http.StatusForbidden:
 		err = fmt.Errorf("%w: check the key, and that it has s3:GetObject and s3:ListBucket", err)
@@ -71,9 +70,21 @@ func (b bucketFS) Stat(name string) (fs.FileInfo, error) {
 		return nil, err
 	}
 	out, err := b.client.HeadObject(b.ctx, &s3.HeadObjectInput{Bucket: &b.name, Key: &key})
+	if statusOf(err) == http.StatusNotFound { // the answer to a HEAD has no body that could say more
+		return b.statByGet(name, key)
+	}
 	if err != nil {
 		return nil, readError(name, err)
 	}
+	return objectInfo{name, aws.ToInt64(out.ContentLength), aws.ToTime(out.LastModified)}, nil
+}
+
+func (b bucketFS) statByGet(name, key string) (fs.FileInfo, error) {
+	out, err := b.client.GetObject(b.ctx, &s3.GetObjectInput{Bucket: &b.name, Key: &key})
+	if err != nil {
+		return nil, readError(name, err)
+	}
+	defer out.Body.Close()
 	return objectInfo{name, aws.ToInt64(out.ContentLength), aws.ToTime(out.LastModified)}, nil
 }
 
@@ -192,6 +203,9 @@ func (b bucketFS) each(prefix string, delimiter *string, visit func(objectInfo) 
 	pages := s3.NewListObjectsV2Paginator(b.client, &s3.ListObjectsV2Input{Bucket: &b.name, Prefix: &key, Delimiter: delimiter})
 	for pages.HasMorePages() {
 		page, err := pages.NextPage(b.ctx)
+		if err == nil && page.Name == nil && page.IsTruncated == nil { // the library reads any page as an empty listing
+			err = errors.New("the answer is no listing of a bucket: check the endpoint, and any proxy before it")
+		}
 		if err != nil {
 			return &fs.PathError{Op: "list", Path: prefix, Err: err}
 		}

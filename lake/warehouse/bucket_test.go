@@ -61,7 +61,7 @@ func TestDoubtDeletesNoVersion(t *testing.T) {
 	const reset = 0
 	for _, status := range []int{reset, 301, 403, 404, 503} {
 		l := intercepted(t, func(w http.ResponseWriter, r *http.Request) bool {
-			if !strings.Contains(r.URL.Path, "/v301.") || r.Method != http.MethodHead {
+			if !strings.Contains(r.URL.Path, "/v301.") || r.Method == http.MethodPut {
 				return false
 			}
 			if status == reset {
@@ -71,7 +71,7 @@ func TestDoubtDeletesNoVersion(t *testing.T) {
 			return true
 		})
 		c, made := withVersions(t, l, 301)
-		if _, err := l.open(t.Context()).Stat(c.versionPath(made.Identifier(), 301)); errors.Is(err, fs.ErrNotExist) != (status == 404) {
+		if _, err := l.open(t.Context()).Stat(c.versionPath(made.Identifier(), 301)); err == nil || errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("status %d: %v", status, err)
 		}
 		_, location, err := c.write(t.Context(), made.Identifier(), made.Metadata(), 302)

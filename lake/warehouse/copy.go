@@ -157,7 +157,7 @@ func (f *files) checkNotCopied(ctx context.Context, t *table.Table) error {
 	if len(names) > 0 {
 		return fmt.Errorf("the catalog has its table at %s, so open %s without --catalog-url: %w", t.Location(), f.root, ErrMoved)
 	}
-	if statusOf(err) != 0 { // the catalog may be the only one with rights to the storage
+	if isForbidden(err) {
 		return nil
 	}
 	return err

@@ -54,7 +54,7 @@ func (l *Lake) head(ctx context.Context, last *table.Table) (s State, err error)
 
 func (l *Lake) checkUnmixed(ctx context.Context, id string) error {
 	names, err := l.open(ctx).list(l.root+idsDir, "")
-	if _, remote := l.Catalog.(remoteCatalog); remote && statusOf(err) != 0 { // see checkNotCopied
+	if _, remote := l.Catalog.(remoteCatalog); remote && isForbidden(err) {
 		return nil
 	}
 	for _, name := range names {

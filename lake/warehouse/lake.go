@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog"
@@ -39,7 +40,8 @@ type Catalog interface {
 type Lake struct {
 	files
 	Catalog
-	own bool
+	own  bool
+	seen sync.Map // the tables that have existed, by name
 }
 
 // Options say which catalog manages the lake.
@@ -75,7 +77,7 @@ func Open(ctx context.Context, location string, o Options) (*Lake, error) {
 		l.Catalog, l.own = &ownCatalog{files: l.files, log: o.Log}, true
 		return l, nil
 	}
-	var options []rest.Option
+	options := []rest.Option{rest.WithCustomTransport(newCatalogTransport())}
 	if o.Token != "" {
 		options = append(options, rest.WithOAuthToken(o.Token))
 	}
@@ -173,18 +175,46 @@ func (f *files) fsOf(ctx context.Context) (iceio.IO, error) { return f.open(ctx)
 // ID returns the identifier of a table.
 func ID(t *tables.Table) table.Identifier { return table.Identifier{Namespace, t.Name} }
 
-// Table loads a table. It returns nil without an error if the table does not exist.
+// Table loads a table. It returns nil without an error if the table is known not to exist.
 func (l *Lake) Table(ctx context.Context, t *tables.Table) (*table.Table, error) {
 	loaded, err := l.LoadTable(ctx, ID(t))
 	if errors.Is(err, catalog.ErrNoSuchTable) {
-		return nil, nil
-	}
-	if err == nil && !l.own {
-		if err := l.checkNotCopied(ctx, loaded); err != nil {
-			return nil, err
+		doubt := l.checkAbsent(ctx, t)
+		if doubt == nil {
+			return nil, nil
+		}
+		if loaded, err = l.LoadTable(ctx, ID(t)); errors.Is(err, catalog.ErrNoSuchTable) { // it may just have been created
+			return nil, doubt
 		}
 	}
-	return loaded, err
+	if err == nil && !l.own {
+		err = l.checkNotCopied(ctx, loaded)
+	}
+	if err != nil {
+		return nil, err
+	}
+	l.seen.Store(t.Name, true)
+	return loaded, nil
+}
+
+// checkAbsent returns an error if a table that the catalog does not know has existed. A new table in its place would hide
+// its rows, and a sweep would remove its files.
+func (l *Lake) checkAbsent(ctx context.Context, t *tables.Table) error {
+	root := l.tableRoot(ID(t))
+	if _, seen := l.seen.Load(t.Name); seen {
+		return fmt.Errorf("table %s has vanished: bring back its volume, bucket or catalog; if the lake was emptied on purpose, restart this program", root)
+	}
+	if _, remote := l.Catalog.(remoteCatalog); !remote { // see whyAbsent
+		return nil
+	}
+	names, err := l.open(ctx).list(root+"/metadata", "")
+	if len(names) > 0 {
+		return fmt.Errorf("the catalog does not know table %s, which has files: name the catalog that manages this lake, or none, or begin a new lake in an empty place", root)
+	}
+	if isForbidden(err) {
+		return nil
+	}
+	return err
 }
 
 // Make loads a table and creates it if it does not exist. money is the number of decimals of a new table's money

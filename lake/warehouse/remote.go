@@ -1,0 +1,60 @@
+package warehouse
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+)
+
+// catalogAnswerBytesMax bounds an answer of a REST catalog. The largest is a table's metadata.
+const catalogAnswerBytesMax = 256 << 20
+
+// catalogTransport bounds each call of a REST catalog, and lets only the catalog itself say that something is absent. The
+// library takes any 404 for that, also one of a proxy that has lost its route.
+type catalogTransport struct{ http.RoundTripper }
+
+func newCatalogTransport() catalogTransport {
+	return catalogTransport{http.DefaultTransport.(*http.Transport).Clone()}
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t catalogTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
+	defer cancel()
+	answer, err := t.RoundTripper.RoundTrip(r.WithContext(ctx))
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	body, err := io.ReadAll(http.MaxBytesReader(nil, answer.Body, catalogAnswerBytesMax))
+	if err != nil {
+		return nil, err
+	}
+	// The answer to a HEAD cannot say who has sent it. Only Open makes one, and goes on with a call that can.
+	if answer.StatusCode == http.StatusNotFound && r.Method != http.MethodHead && !saysAbsent(body) {
+		return nil, fmt.Errorf("%w: 404 Not Found without its word for a missing table: check the URL, and any proxy before it: %.200q", ErrCatalog, body)
+	}
+	answer.Body = io.NopCloser(bytes.NewReader(body))
+	return answer, nil
+}
+
+// absentType matches the protocol's NoSuchTableException and NoSuchNamespaceException, and other spellings of the two.
+var absentType = regexp.MustCompile(`NoSuch\w*(Table|Namespace)|(Table|Namespace)\w*NotFound`)
+
+func saysAbsent(body []byte) bool {
+	var answer struct {
+		Type  string
+		Error struct{ Type string }
+	}
+	return json.Unmarshal(body, &answer) == nil && absentType.MatchString(answer.Error.Type+" "+answer.Type)
+}
+
+// isForbidden reports whether a bucket has refused this process's key. A catalog may be the only one with rights to it.
+func isForbidden(err error) bool {
+	status := statusOf(err)
+	return status == http.StatusUnauthorized || status == http.StatusForbidden
+}

@@ -1,0 +1,87 @@
+package warehouse
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/countinghouse/countinghouse/lake/tables"
+)
+
+const noSuchTable = `{"error": {"message": "no such table", "type": "NoSuchTableException", "code": 404}}`
+
+// behindCatalog opens a lake whose catalog answers each request for a table by a handler.
+func behindCatalog(t *testing.T, dir string, table http.HandlerFunc) *Lake {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case strings.Contains(r.URL.Path, "/tables/"):
+			table(w, r)
+		case r.Method == http.MethodHead:
+			w.WriteHeader(http.StatusNoContent)
+		default:
+			fmt.Fprint(w, `{"defaults": {}, "overrides": {}}`)
+		}
+	}))
+	t.Cleanup(server.Close)
+	l, err := Open(t.Context(), dir, Options{CatalogURL: server.URL})
+	must(t, err)
+	return l
+}
+
+func notFound(body string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, http.StatusNotFound) }
+}
+
+func TestOnlyTheCatalogSaysThatATableIsAbsent(t *testing.T) {
+	for body, isAbsent := range map[string]bool{
+		noSuchTable: true, "": false, "<html>Not Found</html>": false, `{"message": "no Route matched"}`: false,
+		`{"error": {"message": "NoSuchTable", "type": "NotFoundException", "code": 404}}`: false,
+	} {
+		if table, err := behindCatalog(t, t.TempDir(), notFound(body)).Table(t.Context(), tables.Trades); table != nil || (err == nil) != isAbsent {
+			t.Errorf("%s: %v", body, err)
+		}
+	}
+}
+
+func TestATableThatHasExistedIsNotAbsent(t *testing.T) {
+	dir := t.TempDir()
+	own := open(t, dir)
+	_, err := own.Make(t.Context(), tables.Trades, 2)
+	must(t, err)
+	if _, err := behindCatalog(t, dir, notFound(noSuchTable)).Table(t.Context(), tables.Trades); !strings.Contains(fmt.Sprint(err), "which has files") {
+		t.Errorf("a catalog that has forgotten it: %v", err)
+	}
+	_, err = own.Table(t.Context(), tables.Trades)
+	must(t, err, os.RemoveAll(dir), os.Mkdir(dir, 0o700))
+	if _, err := own.Table(t.Context(), tables.Trades); !strings.Contains(fmt.Sprint(err), "has vanished") {
+		t.Errorf("a volume that is gone: %v", err)
+	}
+}
+
+func TestARequestThatTheCatalogNeverAnswersEnds(t *testing.T) {
+	l := behindCatalog(t, t.TempDir(), func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	defer func(d time.Duration) { answerTimeout = d }(answerTimeout)
+	answerTimeout = 50 * time.Millisecond
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if _, err := l.Table(ctx, tables.Trades); err == nil || ctx.Err() != nil {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestAProxysPageIsNoEmptyBucket(t *testing.T) {
+	for _, status := range []int{http.StatusOK, http.StatusNotFound} {
+		l := intercepted(t, func(w http.ResponseWriter, _ *http.Request) bool {
+			http.Error(w, "<html><body>Welcome</body></html>", status)
+			return true
+		})
+		if table, err := l.Table(t.Context(), tables.Trades); table != nil || err == nil {
+			t.Errorf("status %d: %v", status, err)
+		}
+	}
+}
