@@ -38,7 +38,11 @@ type foreign struct {
 func (s Source) isForeign(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
-	first, err := s.record(ctx, accountStream, 1)
+	var first record.Record
+	err := s.search(ctx, func() (_ bool, err error) {
+		first, err = s.record(ctx, accountStream, 1)
+		return first.Seq != 0, err
+	})
 	return first.IsSequenceMark(), unlessTrimmed(err)
 }
 
@@ -131,7 +135,11 @@ func (f *foreign) termsOf(ctx context.Context, instrument record.Symbol) (t cata
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
-	if t, err = catalog.Find(ctx, f.Storage, instrument); err == nil {
+	err = f.search(ctx, func() (_ bool, err error) {
+		t, err = catalog.Find(ctx, f.Storage, instrument)
+		return t != catalog.Terms{}, err
+	})
+	if err == nil {
 		f.terms[instrument] = t
 	}
 	return t, err

@@ -131,9 +131,12 @@ func (s *sight) lookUp(ctx context.Context, account uint64) (since uint64, err e
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
 	found, opened := false, false
-	err = s.Storage.GetValid(ctx, accountStream, client.ByID{Account: account, Limit: 1}, client.Replica{}, func(rs []record.Record) error {
-		found, opened, since = true, rs[0].Type == record.TypeAccountOpened, s.sinceOpening(&rs[0])
-		return nil
+	err = s.search(ctx, func() (bool, error) {
+		err := s.Storage.GetValid(ctx, accountStream, client.ByID{Account: account, Limit: 1}, client.Replica{}, func(rs []record.Record) error {
+			found, opened, since = true, rs[0].Type == record.TypeAccountOpened, s.sinceOpening(&rs[0])
+			return nil
+		})
+		return opened, err
 	})
 	if opened {
 		return since, nil

@@ -136,7 +136,10 @@ func find[T any](ctx context.Context, u *units, name record.Symbol, known func()
 	}
 	reading, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	err := unlessTrimmed(read(reading, name))
+	err := unlessTrimmed(u.search(reading, func() (bool, error) {
+		err := read(reading, name)
+		return known() != nil, err
+	}))
 	if known() == nil && u.Exchange != nil {
 		err = errors.Join(err, u.askExchange(ctx))
 	}
