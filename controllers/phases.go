@@ -393,12 +393,20 @@ func (p *pass) enlist(ctx context.Context) error {
 	return p.remember(ctx)
 }
 
+// firstMembership is the Raft index of the membership with which a group forms.
+const firstMembership = 1
+
 // forget deletes the pods and volumes of members that are no longer in the Raft group. It
 // skips members that have not joined yet, unless they are lost.
 func (p *pass) forget(ctx context.Context) error {
 	for i := 0; i < len(p.status().Members); i++ {
 		m := &p.status().Members[i]
 		if p.raft.Members[m.ID] != nil || m.Role == v1.RoleJoining {
+			continue
+		}
+		if hasJoined := m.Role == v1.RoleLeader || m.Role == v1.RoleFollower; hasJoined && p.raft.Index <= firstMembership {
+			p.stall("leader %s has never known member %s, so it may have begun anew on an emptied volume: nothing is deleted; "+
+				"if its data is gone, stop it and replace it", p.raft.Leader, m.ID)
 			continue
 		}
 		gone, failed := p.clear(ctx, m)

@@ -3,6 +3,7 @@ package controllers
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +18,7 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // lose deletes a member's volume and pod, as if its node was lost.
@@ -523,5 +525,25 @@ func TestMemberWhoseRemovalIsNotCommittedKeepsItsVolume(t *testing.T) {
 	w.expect()
 	if got := len(w.shard().Status.Members); got != 3 {
 		t.Errorf("%d members", got)
+	}
+}
+
+// A first member that begins anew on an emptied volume leads a group of one. The others have the only copy of the records.
+func TestALeaderThatHasBegunAnewDeletesNoVolume(t *testing.T) {
+	w := newWorld(t)
+	w.createShard(3)
+	w.converge()
+	maps.DeleteFunc(w.members, func(id string, _ *storagepb.Member) bool { return id != w.leader })
+	w.index = firstMembership
+	for range 3 {
+		if err := w.reconcile(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.expectStalled("may have begun anew")
+	for _, id := range []string{"futures-0", "futures-1", "futures-2"} {
+		if claim := w.claimOf(id); !claim.DeletionTimestamp.IsZero() {
+			t.Errorf("the volume of %s is deleted", id)
+		}
 	}
 }

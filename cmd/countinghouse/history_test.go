@@ -32,5 +32,12 @@ func TestCommandsReportAForeignShard(t *testing.T) {
 		if program.ExitCode(err) != code || !strings.Contains(fmt.Sprint(out, err), ours.Check("shard s2", theirs, 0).Error()) {
 			t.Errorf("%s: %v\n%s", words, err, out)
 		}
+		if words == "journal" && (strings.Contains(out, "restore it") || !strings.Contains(out, "may be the journal's shard")) {
+			t.Errorf("two shards cannot tell which is right: %s", out)
+		}
+	}
+	cluster.KillShard("s2")
+	if _, _, err := execute(t, "stats", "--shards", file, "--timeout", "2s"); program.ExitCode(err) != program.ExitFailed || !strings.Contains(err.Error(), "no leader: s2") {
+		t.Errorf("without a leader: %v", err)
 	}
 }

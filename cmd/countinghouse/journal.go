@@ -106,7 +106,10 @@ func askJournal(ctx context.Context, c *client.Client) (*journalReport, error) {
 				mu.Unlock()
 			}
 			if r.Shards[i] = (shardPosition{Shard: shard.Name, Through: at.GetCompleteThrough()}); err != nil {
-				r.Shards[i].Error, r.Shards[i].Foreign = err.Error(), errors.Is(err, lineage.ErrForeign)
+				r.Shards[i].Error = err.Error()
+				if foreign, is := errors.AsType[*lineage.ForeignError](err); is {
+					r.Shards[i].Error, r.Shards[i].Foreign = foreign.Error(), true
+				}
 			} else if state.IsOpen() && at.CompleteThrough < state.Start {
 				r.Shards[i].Gap = fmt.Sprintf("it is not known to have its records from %d to %d, which the journal has dropped: "+
 					"unless a running exchange mends that, restore it from the lake", at.CompleteThrough+1, state.Start)
@@ -116,6 +119,11 @@ func askJournal(ctx context.Context, c *client.Client) (*journalReport, error) {
 	asking.Wait()
 	if err := heard.Lost(2); err != nil {
 		r.Contested = err.Error()
+	}
+	for i := range r.Shards {
+		if s := &r.Shards[i]; s.Foreign {
+			s.Error += ": " + lineage.Advice(heard.Agreed)
+		}
 	}
 	return r, nil
 }

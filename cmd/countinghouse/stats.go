@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -77,12 +78,26 @@ func newStats(s *settings) *cobra.Command {
 			if err == nil && !slices.ContainsFunc(all, func(m memberStats) bool { return m.Status != nil }) {
 				err = program.Exit(program.ExitUnavailable, fmt.Errorf("no member answers: %s", all[0].Error))
 			}
+			if shards := leaderless(all, t.replica != ""); err == nil && len(shards) > 0 {
+				err = program.Exit(program.ExitFailed, fmt.Errorf("these shards have no leader: %s", strings.Join(shards, ", ")))
+			}
 			return err
 		},
 	}
 	t.bind(cmd)
 	cmd.Flags().StringSliceVar(&exchanges, "exchange", nil, "`host:port` of an exchange to ask as well; may be repeated")
 	return cmd
+}
+
+// leaderless returns the shards of which no member says that it leads. If only one member was asked, it is enough that
+// it knows a leader.
+func leaderless(all []memberStats, askedOne bool) (shards []string) {
+	led := make(map[string]bool)
+	for _, m := range all {
+		led[m.Shard] = led[m.Shard] || m.Status.GetState() == "leader" || askedOne && m.Status.GetLeaderId() != ""
+	}
+	maps.DeleteFunc(led, func(_ string, is bool) bool { return is })
+	return slices.Sorted(maps.Keys(led))
 }
 
 func collectStats(ctx context.Context, c *client.Client, only string) []memberStats {

@@ -284,8 +284,11 @@ func noteForeign(reports []report) {
 	}
 	for i := range reports {
 		r := &reports[i]
+		thirdAgrees := slices.ContainsFunc(reports, func(third report) bool {
+			return third.Cluster == r.Cluster && !slices.Contains(third.Instruments, record.AccountStream) && third.History.Root() == own[r.Cluster].Root()
+		})
 		if err := own[r.Cluster].Check("the shard", r.History, 0); err != nil {
-			r.Healthy, r.Foreign = false, err.Error()+": give it this venue's volumes, or restore it onto empty ones"
+			r.Healthy, r.Foreign = false, err.Error()+": "+lineage.Advice(thirdAgrees)
 		}
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/config"
+	ctrlconfig "sigs.k8s.io/controller-runtime/pkg/config"
 	"sigs.k8s.io/controller-runtime/pkg/healthz"
 	"sigs.k8s.io/controller-runtime/pkg/metrics"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
@@ -38,6 +39,9 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/ownership"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
+
+// reconcileMax bounds a reconciliation, so that a silent API server holds no worker for ever. Each step can be repeated.
+const reconcileMax = 2 * time.Minute
 
 // leaseName returns the name of the leader election lease. Operators that watch different namespaces get different
 // leases, so they can be active in the same namespace.
@@ -152,6 +156,7 @@ func (f *flags) manager(rc *rest.Config) (ctrl.Manager, error) {
 		LeaderElectionNamespace:       f.namespace,
 		LeaderElectionReleaseOnCancel: true,
 		GracefulShutdownTimeout:       &f.stopGrace,
+		Controller:                    ctrlconfig.Controller{ReconciliationTimeout: reconcileMax},
 	})
 	if err != nil {
 		return nil, err

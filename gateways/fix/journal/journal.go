@@ -197,17 +197,23 @@ func checkVersion(first []byte) error {
 func (d *Dir) adopt() error {
 	closed := filepath.Join(d.path, closedName)
 	_, notClosed := os.Stat(closed)
+	if notClosed != nil && !errors.Is(notClosed, os.ErrNotExist) {
+		return notClosed
+	}
 	own, err := json.Marshal(line{Version: version, Boot: d.boot})
 	if err != nil {
 		return err
 	}
 	err = d.each(func(name string) error {
 		content, err := os.ReadFile(name)
+		if err != nil {
+			return err
+		}
 		first, _, _ := bytes.Cut(content, []byte("\n"))
 		if bytes.Equal(first, own) {
 			return nil
 		}
-		if err = cmp.Or(err, checkVersion(first), notClosed); err == nil {
+		if err = cmp.Or(checkVersion(first), notClosed); err == nil {
 			return rewrite(name, slices.Concat(own, content[len(first):])) // after a failure, the next start tries again
 		}
 		d.log.Warn("a FIX session from another boot, machine or version is reset", "file", name, "error", err)
@@ -253,9 +259,11 @@ func (d *Dir) clean(kept time.Duration, most int) error {
 	}
 	written := map[string]time.Time{}
 	for _, name := range names {
-		if info, err := os.Stat(name); err == nil {
-			written[name] = info.ModTime()
+		info, err := os.Stat(name)
+		if err != nil {
+			return err
 		}
+		written[name] = info.ModTime()
 	}
 	slices.SortFunc(names, func(a, b string) int { return written[b].Compare(written[a]) })
 	for i, name := range names {
@@ -304,18 +312,31 @@ type File struct {
 	bytes int
 }
 
-// Load returns the saved session, or nil if there is none.
+// Load is Read for a caller that takes a file that cannot be read for none.
 func (f *File) Load() *State {
+	s, err := f.Read()
+	if err != nil {
+		f.dir.log.Warn("a FIX session is not known any more", "error", err)
+	}
+	return s
+}
+
+// Read returns the saved session, or nil if there is none or it is damaged. After an error, the file may be intact.
+func (f *File) Read() (*State, error) {
 	if f == nil {
-		return nil
+		return nil, nil
 	}
 	content, err := os.ReadFile(f.path)
-	if err != nil {
-		if !errors.Is(err, os.ErrNotExist) {
-			f.dir.log.Warn("a FIX session is not known any more", "error", err)
-		}
-		return nil
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil
 	}
+	if err != nil {
+		return nil, err
+	}
+	return f.parse(content), nil
+}
+
+func (f *File) parse(content []byte) *State {
 	var s *State
 	lines := bytes.Split(content, []byte("\n"))
 	for i, text := range lines[:len(lines)-1] { // a torn last line is safe to drop: its message was never sent

@@ -202,3 +202,16 @@ func TestASessionThatCannotBeAdoptedYetStays(t *testing.T) {
 		t.Errorf("the session is gone: %v", err)
 	}
 }
+
+func TestASessionThatCannotBeReadIsNotTakenForNone(t *testing.T) {
+	d := open(t, t.TempDir())
+	f := d.File("one")
+	if err := os.Mkdir(f.path, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	_, readErr := f.Read()
+	adoptErr := d.adopt()
+	if _, err := os.Stat(f.path); readErr == nil || adoptErr == nil || err != nil {
+		t.Errorf("read: %v; adopt: %v; the file: %v", readErr, adoptErr, err)
+	}
+}

@@ -350,7 +350,12 @@ func (s *Server) open(login *Login, client string) (*Session, error) {
 		return nil, err
 	}
 	one := &Session{server: s, owner: login.Name, client: client, coming: 1, file: s.config.Sessions.File(key)}
-	one.resume()
+	was, err := one.file.Read()
+	if err != nil { // a new session would overwrite it
+		s.config.Log.Error("a FIX session cannot be read, so its logon is refused", "error", err)
+		return nil, errors.New("the gateway cannot read this session now: log on again later")
+	}
+	one.resume(was)
 	one.enter(s.history)
 	one.app = s.config.Begin(one)
 	s.sessions[key] = one

@@ -476,8 +476,7 @@ func (s *Session) state() *journal.State {
 }
 
 // resume restores the session from its file.
-func (s *Session) resume() {
-	was := s.file.Load()
+func (s *Session) resume(was *journal.State) {
 	if was == nil || was.In == 0 {
 		return
 	}

@@ -113,6 +113,16 @@ func (n Name) Check(part string, found Name, position uint64) error {
 	return &ForeignError{Part: part, Own: n, Found: found}
 }
 
+// Advice says what to do about a shard of another history than the journal's. That shard is the wrong one only if a
+// third shard agrees with the journal.
+func Advice(thirdAgrees bool) string {
+	if thirdAgrees {
+		return "give it this venue's volumes, or restore it onto empty ones"
+	}
+	return "but no other shard confirms the journal, so it may be the journal's shard that has the wrong volumes. " +
+		"Change neither until you know: the file \"history\" in the exchange's outbox names the right history"
+}
+
 // ErrForeign is what a ForeignError wraps.
 var ErrForeign = errors.New("it belongs to another history")
 
