@@ -57,8 +57,17 @@ func (in *incident) spoil(ctx context.Context, harm func(localcluster.Member) bo
 	return harm(m) && in.awaitSound(ctx, m)
 }
 
-// awaitSound waits until a member follows a leader, has caught up, and finds no damage in its files.
+// awaitSound waits until a member follows a leader, has caught up, and finds no damage in its files. Then it deletes the
+// files that the member has kept for a person: the run's ledger shows if they had a record that is missing now.
 func (in *incident) awaitSound(ctx context.Context, m localcluster.Member) bool {
+	if !in.awaitHealed(ctx, m) {
+		return false
+	}
+	kept, _ := fs.Glob(os.DirFS(m.DataDir), "aside-differs-*") // the pattern is well-formed
+	return !slices.ContainsFunc(kept, func(name string) bool { return !in.worked(os.RemoveAll(filepath.Join(m.DataDir, name))) })
+}
+
+func (in *incident) awaitHealed(ctx context.Context, m localcluster.Member) bool {
 	return in.retry(ctx, "healing of "+m.ID, func(ctx context.Context, c *client.Client) error {
 		leader, err := c.Leader(ctx, m.Shard)
 		if err != nil {

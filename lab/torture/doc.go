@@ -8,6 +8,9 @@
 // One member of a shard at a time is alive and wrong: it has a flipped bit in any of its files, starts from an old copy of its
 // directory, syncs slowly, or has silent links to the clients. It must heal without help.
 //
+// Up to three faults overlap. Some kinds are combinations themselves: the only member with the last records cannot open its
+// files, or a member repairs itself while any answer may become an error or a time-out.
+//
 // The clients keep a ledger of what was answered as durable; see lab/workload and lab/takeover.
 // At the end all faults are healed, all
 // nodes are killed and restarted, and every record is read from every replica.

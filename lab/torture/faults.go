@@ -68,6 +68,8 @@ var badMembers = []fault{
 	{"old_copy", 5, (*incident).oldCopy},
 	{"slow_sync", 5, (*incident).slowSync},
 	{"silent_link", 5, (*incident).silentLink},
+	{"lone_copy", 5, (*incident).loneCopy},
+	{"spoiled_answers", 5, (*incident).spoiledAnswers},
 }
 
 // firstWithExchanges begins each run that has exchanges, however short.

@@ -19,7 +19,7 @@ const module = "github.com/countinghouse/countinghouse/"
 const public = "."
 
 // everywhere may be imported by all packages.
-var everywhere = []string{"internal/system/sleep", "internal/recovery/task", "internal/recovery/feature", "internal/recovery/history/lineage"}
+var everywhere = []string{"internal/system/sleep", "internal/calls/patience", "internal/recovery/task", "internal/recovery/fact", "internal/recovery/feature", "internal/recovery/history/lineage"}
 
 // allowed lists, for each of our packages, which others of ours its code (not its
 // tests) may import. A name that ends in "/" stands for all below it.
@@ -33,6 +33,9 @@ var allowed = map[string][]string{
 	"internal/calls/revocation":         {},
 	"internal/cli/output":               {},
 	"internal/recovery/task":            {},
+	"internal/calls/patience":           {},
+	"internal/recovery/fact":            {},
+	"internal/testkit/combinations":     {},
 	"internal/recovery/feature":         {},
 	"internal/recovery/history/lineage": {},
 	"internal/system/sleep":             {},
@@ -72,8 +75,8 @@ var allowed = map[string][]string{
 	"storagenode/disk":                  {"storagenode/durable"},
 	"storagenode/raftlogger":            {},
 	"storagenode/raftlog":               {"record", "storagenode/disk", "storagenode/durable", "storagenode/wal"},
-	"storagenode/snapshots":             {"storagenode/internal/scrub", "record", "storagenode/disk", "storagenode/durable", "storagenode/rpcerr", "storagenode/storagepb", "storagenode/store", "storagenode/store/sharddir"},
-	"storagenode/statemachine":          {"storagenode/storagepb", "record", "storagenode/datadir", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/store", "storagenode/store/sharddir", "storagenode/store/memtable"},
+	"storagenode/snapshots":             {"storagenode/raftlog", "storagenode/internal/scrub", "record", "storagenode/disk", "storagenode/durable", "storagenode/rpcerr", "storagenode/storagepb", "storagenode/store", "storagenode/store/sharddir"},
+	"storagenode/statemachine":          {"storagenode/raftlog", "storagenode/storagepb", "record", "storagenode/datadir", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/store", "storagenode/store/sharddir", "storagenode/store/memtable"},
 	"storagenode/transport":             {"internal/calls/connlimit", "storagenode/hosts", "storagenode/codec", "storagenode/raftlog", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/storagepb"},
 	"storagenode/replica":               {"storagenode/internal/scrub", "storagenode/durable", "storagenode/store/sharddir", "storagenode/internal/leadrule", "storagenode/internal/boltlog", "storagenode/sharedcall", "record", "storagenode/datadir", "storagenode/disk", "storagenode/raftlog", "storagenode/raftlogger", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/stablestore", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/transport", "storagenode/verify", "storagenode/wal"},
 	"storagenode/sharedcall":            {},

@@ -32,6 +32,10 @@ type transaction struct {
 	wasFinal bool
 	kept     bool // a site that gives it up has copied it
 	lost     bool // a fault has destroyed the last copy in storage, or a person has given it up: it may be abandoned
+
+	atBothSites bool
+	harmed      bool // a fault has hit a shard that had it, or was to get it
+	named       bool // a person has named its loss
 }
 
 func (t *transaction) isCut() bool { return t.records.last().Type == record.TypeHistoryCut }
@@ -200,7 +204,9 @@ func (s *shard) checkBegun(end uint64) {
 	s.begunAt = end
 	s.frames.last, s.unnoted, s.rewoundFrom, s.journaled = t, s.lastTime, 0, true
 	for _, t := range s.final {
-		t.lost = !s.inShards(t)
+		if t.lost = !s.inShards(t); t.lost {
+			s.checkCopy("the journal's begin", t)
+		}
 	}
 	for _, other := range s.shards {
 		s.checkShard(other)
@@ -244,9 +250,20 @@ func (w *world) checkTrim(from uint64, tight bool) {
 	for _, t := range w.finalAfter(from) {
 		if t.end <= w.journal().Start && !w.inShards(t) {
 			w.require(w.damaged || tight && t.end <= w.lake.last().end, "trim", "the journal drops record %d, which its shard lacks", t.end)
+			w.checkCopy("a trim", t)
 			t.lost, w.damaged = true, true
 		}
 	}
+}
+
+// checkCopy runs when a program has left a final transaction in neither journal nor shards. No program can know of a
+// fault that has just destroyed the copy on which it relies.
+func (w *world) checkCopy(act string, t *transaction) {
+	if t.harmed || t.named || t.kept || w.other != nil && w.other.isFinal(t) {
+		return
+	}
+	w.require(t.depth <= len(w.lake.backup()), "copy", "%s drops the last copy of record %d", act, t.end)
+	t.harmed = true // only a fault, or a person, takes it from the lake
 }
 
 // missing returns the final transactions that neither journal nor shards have.
@@ -270,6 +287,7 @@ func (w *world) missing() (all []*transaction) {
 func (w *world) noteLosses() {
 	for _, t := range w.missing() {
 		w.require(w.damaged, "move", "record %d is in no shard", t.end)
+		w.checkCopy("a move", t)
 		t.lost = true
 	}
 }

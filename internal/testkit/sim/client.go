@@ -9,6 +9,9 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
@@ -60,6 +63,9 @@ func ask[T any](ctx context.Context, c *caller, at **shard, what string, serve f
 			return serve(s)
 		})
 		if err == nil || rpcerr.FromError(err) != nil && !errors.Is(err, rpcerr.ErrUnavailable) {
+			return answer, err
+		}
+		if code := status.Code(err); code == codes.Internal || code == codes.NotFound { // the client gives up at some errors
 			return answer, err
 		}
 		if !c.sleep(ctx, pause) {

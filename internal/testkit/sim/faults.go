@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sort"
 	"sync"
@@ -71,6 +72,7 @@ var (
 		{name: "one-way pair", inject: func(t target) { t.extend(&t.apart[t.rand.IntN(2)]) }},
 		{name: "isolate", inject: func(t target) { t.cut(&t.apart); t.cut(&t.x.links[t.owners[accounts].index]) }},
 		{name: "lossy network", inject: func(t target) { t.extend(&t.lossyUntil) }},
+		{name: "spoiled answers", inject: func(t target) { t.extend(&t.spoiledUntil) }},
 	}
 )
 
@@ -104,6 +106,15 @@ func (w *world) inject(faults []fault, shards ...*shard) {
 		f.inject(t)
 		w.healedAt = max(w.healedAt, w.now+t.lasts)
 	}
+}
+
+// injectSome injects one, two or three faults at the same instant.
+func (w *world) injectSome(faults []fault, shards ...*shard) {
+	n := max(w.rand.IntN(5)-1, 1)
+	for range n {
+		w.inject(faults, shards...)
+	}
+	w.note("fault", fmt.Sprint(n, " at once"), 0)
 }
 
 // active returns an exchange that serves, if there is one.
@@ -223,5 +234,8 @@ func (s *shard) damage(with volume) {
 	s.journaled = slices.ContainsFunc(s.shards[:], func(s *shard) bool { return s.delivered.epoch > 0 || s.identity != nil })
 	s.unbranched = s.unbranched || s.journal().Seq == 0 && !slices.ContainsFunc(s.shards[:], func(s *shard) bool { return s.newest() > 0 })
 	s.reroute()
+	for _, t := range s.final {
+		t.harmed = t.harmed || !s.inShards(t)
+	}
 	s.noteLosses()
 }

@@ -45,6 +45,21 @@ func (w *world) transmit(cutUntil time.Duration, arrive func()) {
 	w.after(delay, arrive)
 }
 
+// spoiledCodes are what a proxy, a library or a dying process may make of any answer.
+var spoiledCodes = []codes.Code{codes.DeadlineExceeded, codes.Unavailable, codes.Unknown, codes.Internal, codes.Unimplemented, codes.NotFound}
+
+// spoil returns the error that takes the place of an answer, if any. The other side has done what was asked.
+func (p *process) spoil(ctx context.Context) error {
+	if p.spoiledUntil <= p.now || !p.oneIn(4) {
+		return nil
+	}
+	code := pick(p.world, spoiledCodes)
+	if code == codes.DeadlineExceeded {
+		p.sleep(ctx, p.upTo(lateMax))
+	}
+	return status.Error(code, "a spoiled answer")
+}
+
 // connection leads to one process of a shard.
 type connection struct {
 	from  *process
@@ -85,7 +100,7 @@ func post[T any](c connection, what string, serve func(*shard) (T, error)) func(
 		if !p.await(c.ctx, callTimeout, func() bool { return answered }) {
 			return none, errTimeout
 		}
-		if err != nil {
+		if err := cmp.Or(p.spoil(c.ctx), err); err != nil {
 			return none, err
 		}
 		return answer, nil
@@ -165,6 +180,9 @@ func askPartner[T any](ctx context.Context, x *exchange, serve func(to *exchange
 	})
 	if !x.await(ctx, lateMax, func() bool { return answered }) {
 		return none, status.Error(codes.DeadlineExceeded, "no answer")
+	}
+	if spoiled := x.spoil(ctx); spoiled != nil {
+		return none, spoiled
 	}
 	return answer, err
 }

@@ -36,8 +36,8 @@ func (p *person) storm(ctx context.Context) {
 		faults = append(faults, damages...)
 	}
 	for pause := 300*time.Millisecond + p.upTo(2*time.Second); p.sleep(ctx, p.upTo(pause)) && p.now < faultsFor; {
-		for more := true; more; more = p.oneIn(3) && p.sleep(ctx, p.upTo(orderEvery)) {
-			p.inject(faults, append(p.shards[:], p.owners[accounts])...)
+		for more := true; more; more = p.oneIn(4) && p.sleep(ctx, p.upTo(orderEvery)) {
+			p.injectSome(faults, append(p.shards[:], p.owners[accounts])...)
 		}
 	}
 }
@@ -242,7 +242,7 @@ func (p *person) startAnew(missing []*transaction) {
 	p.note(p.name, "accepts the loss of stored records", uint64(len(missing)))
 	if len(missing) > 0 {
 		for _, t := range p.final[missing[0].depth:] {
-			t.lost = true
+			t.lost, t.named = true, true
 		}
 	}
 	p.endMoves()

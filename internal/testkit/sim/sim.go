@@ -59,9 +59,9 @@ type world struct {
 	lake   *exporter
 	pieces []piece
 
-	apart                path // from x0 to x1
-	lossyUntil, healedAt time.Duration
-	closed               bool // no more orders come
+	apart                              path // from x0 to x1
+	lossyUntil, spoiledUntil, healedAt time.Duration
+	closed                             bool // no more orders come
 }
 
 // settings differ from run to run.

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"flag"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -29,7 +30,7 @@ func TestInvariantsHold(t *testing.T) {
 	wanted := []string{
 		"taken over", "trimmed", "sealed", "unfinished transaction", "giant transaction", "kill in a blast", "stale journal", "upgrades from level",
 		"restores from the lake", "accepts the loss of stored records", "records are voided", "retracts", "starting without the shards",
-		"sets a foreign outbox aside", "a checkpoint is set aside", "streams have arrived", "calls the move off", "holds",
+		"sets a foreign outbox aside", "a checkpoint is set aside", "streams have arrived", "calls the move off", "holds", "2 at once", "3 at once",
 	}
 	for _, faults := range [][]fault{shardFaults, damages, otherFaults} {
 		for _, f := range faults {
@@ -74,6 +75,27 @@ func TestTwoSitesSwitchAndAreLost(t *testing.T) {
 	for _, what := range []string{"this site has handed over to the other one", "takes over from the other site", "an operator has promoted this site", "emptied", "trimmed"} {
 		if t.Log(what, counts[what]); counts[what] == 0 {
 			t.Errorf("no run had the event %q", what)
+		}
+	}
+}
+
+func TestDisastersKeepWhatBothSitesHad(t *testing.T) {
+	for i, event := range []string{"loses a site", "loses a site while the other copies", "declares that a site counts", "doubts a slow link"} {
+		count := 0
+		for seed := range uint64(*siteSeeds / 4) {
+			w := newWorld(seed, nil)
+			w.giantDue, w.retention.BytesMax = false, math.MaxInt64
+			w.addSite()
+			w.play(func(p *person, ctx context.Context) {
+				p.sleep(ctx, 2*time.Second)
+				disasters[i](p, ctx)
+			})
+			if count += w.result.Counts[event]; w.result.Err != nil {
+				t.Errorf("%s, variant %d: %v", event, seed, w.result.Err)
+			}
+		}
+		if count == 0 {
+			t.Errorf("no run had the event %q", event)
 		}
 	}
 }

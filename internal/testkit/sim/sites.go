@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -30,8 +31,10 @@ type siteTruth struct {
 	siteName string
 	second   bool          // it is declared a replica
 	cutUntil time.Duration // its calls to the other site get no answer
-	forced   bool          // a person has asked for a promotion
-	usedIDs  []uint64      // incarnations
+	// congestedUntil is like cutUntil, but only for questions: they wait behind the records.
+	congestedUntil time.Duration
+	forced         bool     // a person has asked for a promotion
+	usedIDs        []uint64 // incarnations
 }
 
 func (w *world) addSite() {
@@ -157,10 +160,13 @@ func (l siteLink) Status(ctx context.Context) (answer *pb.SiteStatus, err error)
 	answered := false
 	to.Go(func() {
 		answer, err = to.site.Status(context.Background())
-		to.after(distance+max(l.x.cutUntil-to.now, 0), func() { answered = true })
+		to.after(distance+max(l.x.cutUntil-to.now, l.x.congestedUntil-to.now, 0), func() { answered = true })
 	})
 	if !l.x.await(ctx, forever, func() bool { return answered }) {
 		return nil, status.Error(codes.DeadlineExceeded, "no answer")
+	}
+	if spoiled := l.x.spoil(ctx); spoiled != nil {
+		return nil, spoiled
 	}
 	return answer, err
 }
@@ -187,7 +193,7 @@ func (l siteLink) Read(ctx context.Context, after uint64, name lineage.Name, yie
 			n = 1 + x.rand.IntN(n)
 		}
 		switch x.sleep(ctx, distance); {
-		case x.cutUntil > x.now || to.dead || n == 0:
+		case x.cutUntil > x.now || to.dead || n == 0 || x.spoil(ctx) != nil:
 			return errors.Join(errBroken, ended)
 		case ctx.Err() == nil:
 			if err := yield(slices.Clone(sent[:n])); err != nil {
@@ -213,6 +219,9 @@ func (s *shard) copied(after uint64) (rs run) {
 	for _, r := range rs {
 		t := s.byTime[r.Time]
 		s.require(t != nil && t.wasFinal && slices.Contains(t.records, r), "sites", "the replica takes record %d, which was not final", r.GlobalSeq)
+		if t != nil {
+			t.atBothSites = true
+		}
 	}
 	return rs
 }
@@ -223,6 +232,7 @@ func (s *shard) empty() {
 	s.require(s.forced, "sites", "shard %s is emptied, and nobody has promoted a site", s.name)
 	for _, t := range s.final {
 		s.require(t.kept || s.other.isFinal(t), "sites", "shard %s is emptied, and record %d is kept nowhere", s.name, t.end)
+		s.require(!t.atBothSites || t.named || s.other.isFinal(t), "copy", "shard %s gives up record %d, which both sites had", s.name, t.end)
 	}
 	for i := range s.streams {
 		s.streams[i] = stream{listed: s.streams[i].listed}
@@ -250,7 +260,7 @@ func (x *exchange) checkSuccession(a *active) {
 // siteFaults destroy no record.
 var siteFaults = slices.Concat(
 	slices.DeleteFunc(slices.Concat(shardFaults, otherFaults), func(f fault) bool {
-		return !slices.Contains([]string{"shard down", "slow shard", "new leader", "cut from shard", "kill", "stop", "hand over", "freeze", "cut pair", "lossy network"}, f.name)
+		return !slices.Contains([]string{"shard down", "slow shard", "new leader", "cut from shard", "kill", "stop", "hand over", "freeze", "cut pair", "lossy network", "spoiled answers"}, f.name)
 	}),
 	[]fault{{name: "cut sites", inject: func(t target) { t.extend(&t.cutUntil) }}},
 )
@@ -263,9 +273,9 @@ func (w *world) trading() (first, second *world) {
 	return w, w.other
 }
 
-// migrate switches sites during faults at both. In half of the runs it then promotes the replica, while the other site is
-// dead or only cut off.
+// migrate switches sites during faults at both. Most runs then end with a disaster.
 func (p *person) migrate(ctx context.Context) {
+	p.retention.BytesMax, p.other.retention.BytesMax = math.MaxInt64, math.MaxInt64 // a full journal would need a restore
 	p.awaitTrading(ctx)
 	for until := p.now + faultsFor; p.sleep(ctx, p.upTo(time.Second)) && p.now < until; {
 		if first, _ := p.trading(); p.oneIn(2) && first.active().leased() {
@@ -277,11 +287,11 @@ func (p *person) migrate(ctx context.Context) {
 			p.sleep(ctx, p.upTo(10*distance))
 		}
 		if w := pick(p.world, []*world{p.world, p.other}); p.oneIn(2) {
-			w.inject(siteFaults, w.shards[:]...)
+			w.injectSome(siteFaults, w.shards[:]...)
 		}
 	}
-	if p.oneIn(2) {
-		p.loseSite(ctx)
+	if !p.oneIn(4) {
+		pick(p.world, disasters)(p, ctx)
 	}
 }
 
@@ -299,27 +309,6 @@ func (p *person) seedLate(ctx context.Context) {
 	p.closed = false
 	for _, x := range p.pair {
 		x.restart(x.disk, 0)
-	}
-}
-
-func (p *person) loseSite(ctx context.Context) {
-	const lasts = 8 * time.Second
-	lost, left := p.trading()
-	p.note(p.name, "loses a site", lost.tip().end)
-	lost.cutUntil, left.cutUntil, p.healedAt = p.now+lasts, p.now+lasts, p.now+lasts
-	if p.sleep(ctx, p.upTo(time.Second)); p.oneIn(2) {
-		for _, x := range lost.pair {
-			x.restart(x.disk, lasts)
-		}
-	}
-	for _, w := range []*world{lost, left} {
-		w.forced, w.damaged = true, true // a promotion seals the journal, and readers at the lost site are retracted
-	}
-	if x := pick(p.world, left.pair[:]); x.site != nil {
-		x.Go(func() {
-			_, err := x.site.Promote(ctx, record.Act{})
-			x.noteError(x.name+" is promoted", errors.Join(errors.New("answered"), err))
-		})
 	}
 }
 

@@ -41,6 +41,11 @@ var bugs = []bug{
 	{"the reader overlooks a branch", "recovery/history/rewritten.go", "case position > own.Shared(found):", "case false:"},
 	{"the driver renews its lease unasked", "recovery/succession/pairing/roles.go", "err = x.Writes(asking)", "err = nil"},
 	{"the driver waits for a foreign backlog", "recovery/succession/pairing/standby.go", "d.forgetForeign(s.History())", ""},
+	{"a remounted outbox is taken for whole", "recovery/succession/decide.go", "return fact.Unknown", "return fact.Yes"},
+	{"a failed question is taken for a stored record", "recovery/succession/retire.go", "cancel()\n\t\t\tif err != nil {", "if cancel(); false {"},
+	{"a slow answer is taken for a lost site", "recovery/sites/promote.go", "ctx.Err() == nil && !isReceiving", "isReceiving || true"},
+	{"a half-copied site is taken for a whole one", "recovery/sites/promote.go", "fact.Of(p.end >= p.held)", "fact.Yes"},
+	{"a higher term is taken for the later promotion", "recovery/sites/rank.go", "return ownIsNew && otherIsNew", "return ownIsNew && otherIsNew && false"},
 	{"a move ends without comparing chains", "shards/move/pull/pull.go", "t.prove(ctx); err != nil", "t.prove(ctx); false"},
 	{"a late call-off drops the only copy", "shards/move/pull/answers.go", "leaving == nil && s.dropped(req.Id) != nil", "false"},
 }
