@@ -247,7 +247,7 @@ func (c *openCursor) set(globalSeq uint64) {
 func (c *openCursor) put(off int, v uint64) bool {
 	err := files.PutWord(c.file.Name(), c.data, off, v)
 	if err != nil && !files.IsFull(err) {
-		panic(fmt.Errorf("outbox: %w", err))
+		panic(fmt.Errorf("outbox: %w", err)) //nolint:forbidigo // an I/O error under a mapping, which was a SIGBUS
 	}
 	return err == nil
 }

@@ -99,7 +99,7 @@ func (w *Writer) copyStage() {
 func (w *Writer) insist() {
 	for err := w.writeStage(); err != nil; err = w.writeStage() {
 		if !files.IsFull(err) {
-			panic(fmt.Errorf("outbox %s: %w", w.dir, err))
+			panic(fmt.Errorf("outbox %s: %w", w.dir, err)) //nolint:forbidigo // a transaction that has taken effect cannot fail
 		}
 		time.Sleep(roomRetry)
 	}

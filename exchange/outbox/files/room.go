@@ -99,7 +99,7 @@ func Faults(store func()) (faulted bool) {
 	defer func() {
 		if r := recover(); r != nil {
 			if _, faulted = r.(interface{ Addr() uintptr }); !faulted {
-				panic(r)
+				panic(r) //nolint:forbidigo // it is not ours
 			}
 		}
 	}()

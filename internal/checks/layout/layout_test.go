@@ -172,7 +172,7 @@ var allowed = map[string][]string{
 	"exchange/pair":   {"exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/loss", "exchange/router", "exchange/server", "identity", "internal/system/atomicfile", "internal/recovery/succession/pairing", "storagenode/hosts"},
 	"exchange/launch": {"exchange/subscriber", "identity", "internal/cli/program"},
 	"exchange/command": {
-		"internal/recovery/sites", "internal/recovery/sites/host", "internal/recovery/succession", "internal/calls/connlimit", "identity", "internal/cli/program", "internal/system/wallclock", "record", "exchange", "exchange/checkpoint", "exchange/core", "exchange/gateway", "exchange/launch", "exchange/order", "exchange/pair", "exchange/server",
+		"internal/recovery/sites", "internal/recovery/sites/host", "internal/recovery/succession", "internal/calls/connlimit", "identity", "internal/cli/program", "internal/system/wallclock", "record", "exchange", "exchange/checkpoint", "exchange/core", "exchange/listing", "exchange/gateway", "exchange/launch", "exchange/order", "exchange/pair", "exchange/server",
 		"storagenode/client", "storagenode/client/mapfile", "version",
 	},
 	"exchange/server":         {"internal/calls/author", "feedpb", "internal/calls/connlimit", "identity", "record", "exchange", "exchange/", "version", "storagenode/client"},

@@ -39,7 +39,8 @@ func TestAPromotionNeedsProof(t *testing.T) {
 		isAway := f.silent == fact.Yes || f.stranger == fact.Yes
 		isEqual := f.isReplica == fact.Yes && f.isBehind == fact.Yes
 		hasAll := f.isUnemptied == fact.Yes && (f.hasAllHeld == fact.Yes || f.namesEnd)
-		if !f.hasRecords || f.canTrade != fact.Yes || !f.trades && !(hasAll && (isAway || isEqual)) {
+		mayLeave := hasAll && (isAway || isEqual)
+		if !f.hasRecords || f.canTrade != fact.Yes || !f.trades && !mayLeave {
 			t.Errorf("it is promoted with %+v", f)
 		}
 		return 1
