@@ -2,6 +2,7 @@ package storagenode_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -79,11 +81,11 @@ func TestTheSiteMovesWithTheJournal(t *testing.T) {
 	}
 }
 
-// The other site may be lost before this one has copied its records again.
-func TestAnEmptiedShardCanBePutBack(t *testing.T) {
+// emptiedShard has given up the third of its records, for a branch.
+func emptiedShard(t *testing.T) (c *cluster, cl *client.Client, before *journal.State, branch lineage.Name) {
 	c, cl, storage := journalCluster(t)
-	before := writeJournal(t, storage, transaction("A", 1, 3))
-	branch, _ := ours.Branch(7, 2)
+	before = writeJournal(t, storage, transaction("A", 1, 3))
+	branch, _ = ours.Branch(7, 2)
 	empty := naming(ours, branch)
 	empty.Empty = true
 	succeeds(t, cl.NameShard(t.Context(), shardName, naming("", ours)),
@@ -91,6 +93,29 @@ func TestAnEmptiedShardCanBePutBack(t *testing.T) {
 	for _, m := range c.members {
 		eventually(t, m.id+" has kept its files", func() bool { return slices.Equal(m.asides(), []string{"aside-until-2"}) })
 	}
+	return c, cl, before, branch
+}
+
+func TestTheFilesOfAnEmptiedShardGoOnlyWhenItHasTheirRecords(t *testing.T) {
+	for fork, want := range map[uint64][]string{1: {"aside-differs-1"}, 2: nil} {
+		t.Run(fmt.Sprint("promoted at ", fork), func(t *testing.T) {
+			t.Parallel()
+			c, cl, _, branch := emptiedShard(t)
+			promoted, _ := branch.Branch(8, fork)
+			succeeds(t, cl.NameShard(t.Context(), shardName, naming(branch, promoted)))
+			to, err := cl.Deliver(t.Context(), shardName)
+			succeeds(t, err)
+			succeeds(t, to.Send(&storagepb.Delivery{Epoch: to.Position.Epoch + 1, Before: 5, Through: 5}))
+			for _, m := range c.members {
+				eventually(t, fmt.Sprint(m.id, " keeps ", want), func() bool { return slices.Equal(m.asides(), want) })
+			}
+		})
+	}
+}
+
+// The other site may be lost before this one has copied its records again.
+func TestAnEmptiedShardCanBePutBack(t *testing.T) {
+	c, cl, before, _ := emptiedShard(t)
 	for _, m := range c.members {
 		m.stop()
 		succeeds(t, os.Rename(m.dir, m.dir+".emptied"), os.Rename(filepath.Join(m.dir+".emptied", "aside-until-2"), m.dir))

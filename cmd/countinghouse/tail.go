@@ -82,6 +82,7 @@ func (f *feedTail) run(cmd *cobra.Command, t *target, req *feedpb.FollowRequest,
 	}
 	defer c.Close()
 	ctx, started := untilFirst(cmd.Context(), t.timeout.orDefault())
+	c.StuckMax = t.timeout.orDefault()
 	end := uint64(math.MaxUint64)
 	if req.After == "" {
 		req.After, end, err = beforeEnd(ctx, c, req, last, cmd.ErrOrStderr(), started)

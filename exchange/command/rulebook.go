@@ -3,10 +3,12 @@ package command
 import (
 	"fmt"
 	"hash/fnv"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/order"
 )
@@ -70,17 +72,43 @@ func (b *rulebook) compare(listed listing.List) error {
 	}
 	c, keeps := listing.Difference(listed, b.set.Instruments, b.file.Path != "")
 	if b.changes = nil; keeps == nil && len(c.List)+len(c.Delist) > 0 {
-		b.changes = fmt.Errorf("would %s", describeChanges(&c))
+		b.changes = fmt.Errorf("would %s", describeChanges(&c, listed))
 	}
 	b.next = began.Add(compareDivisor * time.Since(began))
 	return b.changes
 }
 
-func describeChanges(c *listing.Changes) string {
+// changedKeys returns the keys of the instrument file in which two terms differ.
+func changedKeys(have, want *order.Instrument) (keys []string) {
+	for key, differs := range map[string]bool{
+		"long_margin":      have.LongMargin != want.LongMargin,
+		"short_margin":     have.ShortMargin != want.ShortMargin,
+		"fees":             have.FeeOpen != want.FeeOpen || have.FeeClose != want.FeeClose || have.FeeCloseToday != want.FeeCloseToday,
+		"price_limit":      have.PriceLimit != want.PriceLimit,
+		"max_order_volume": have.MaxOrderVolume != want.MaxOrderVolume,
+		"position_limit":   have.PositionLimit != want.PositionLimit,
+	} {
+		if differs {
+			keys = append(keys, key)
+		}
+	}
+	if slices.Sort(keys); len(keys) == 0 {
+		return []string{"the terms"}
+	}
+	return keys
+}
+
+func describeChanges(c *listing.Changes, listed listing.List) string {
 	const shown = 5
+	views := listed.Instruments()
 	var parts []string
 	for i := range c.List[:min(len(c.List), shown)] {
-		parts = append(parts, "list or change "+c.List[i].Name())
+		want := &c.List[i]
+		if at := slices.IndexFunc(views, func(v core.InstrumentView) bool { return v.Terms.Symbol == want.Symbol }); at >= 0 {
+			parts = append(parts, fmt.Sprintf("change %s of %s", strings.Join(changedKeys(&views[at].Terms, want), " and "), want.Name()))
+		} else {
+			parts = append(parts, "list "+want.Name())
+		}
 	}
 	for _, sym := range c.Delist[:min(len(c.Delist), shown)] {
 		parts = append(parts, "delist "+sym.String())

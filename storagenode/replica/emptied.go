@@ -5,12 +5,15 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/fact"
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/snapshots"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store"
 )
 
@@ -80,32 +83,44 @@ func (r *Replica) emptiedFork() (fork uint64, has bool) {
 	return 0, false
 }
 
-// dropOnceCopied deletes asideEmptied when the shard has all its records up to the fork again.
+// dropOnceCopied deletes asideEmptied when the shard has all its records up to the fork again. If the history has branched
+// before that, they never return, and the directory is left to a person.
 func (r *Replica) dropOnceCopied() {
 	fork, has := r.emptiedFork()
 	if !has {
 		return
 	}
-	dir := r.path(fmt.Sprintf(asideEmptied, fork))
-	if !r.wasEmptiedSince(dir) {
-		return
+	dir, shard := r.path(fmt.Sprintf(asideEmptied, fork)), r.machine.Shard()
+	was := r.nameBeforeEmptied(dir)
+	complete, _ := shard.Mark(store.Delivered) // before the name, which changes first
+	switch {
+	case was == "":
+	case shard.Identity().Name().Shared(was) < fork:
+		if name, err := nextAside(r.fs, r.cfg.DataDir); err == nil {
+			r.cfg.Logger.Error(setAsideMessage, "directory", r.path(name), "reason", "its site was promoted before it had copied them again", "error", r.fs.Rename(dir, r.path(name)))
+		}
+	case complete >= fork:
+		draft := r.path(asideDraft) // a half-deleted directory must not keep its name
+		err := errors.Join(r.fs.RemoveAll(draft), r.fs.Rename(dir, draft), r.fs.RemoveAll(draft))
+		r.cfg.Logger.Warn("deleting the files from before the shard was emptied: it has their records again", "error", err)
 	}
-	if complete, _ := r.machine.Shard().Mark(store.Delivered); complete < fork {
-		return
-	}
-	draft := r.path(asideDraft) // a half-deleted directory must not keep its name
-	err := errors.Join(r.fs.RemoveAll(draft), r.fs.Rename(dir, draft), r.fs.RemoveAll(draft))
-	r.cfg.Logger.Info("deleting the files from before the shard was emptied: it has their records again", "error", err)
 }
 
-// wasEmptiedSince reports whether the live store is later than the one in dir. It is not while the entry is being applied.
-func (r *Replica) wasEmptiedSince(dir string) bool {
+// nameBeforeEmptied returns the history of the store in dir. It is "" if that is unknown, or while the entry that empties the
+// live store is being applied.
+func (r *Replica) nameBeforeEmptied(dir string) lineage.Name {
 	all, err := snapshots.Open(snapshots.Options{FS: r.fs, Dir: r.fs.PathJoin(dir, datadir.SnapshotsDir), Logger: r.cfg.Logger})
 	if err != nil {
-		return false
+		return ""
 	}
 	defer all.Close()
 	kept, _ := all.Newest()
-	applied, _ := r.machine.Applied()
-	return kept != nil && applied > kept.Raft.Index
+	if applied, _ := r.machine.Applied(); kept == nil || applied <= kept.Raft.Index {
+		return ""
+	}
+	var id storagepb.Identity
+	if encoded, err := all.Identity(kept.Raft.ID); errors.Join(err, proto.Unmarshal(encoded, &id)) != nil {
+		return ""
+	}
+	return id.Name()
 }

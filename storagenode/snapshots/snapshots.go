@@ -299,6 +299,11 @@ func (s *Store) linkFile(from, to string, file sharddir.ListedFile, dirs map[str
 	return s.o.FS.Link(source, target)
 }
 
+// Identity returns the encoded identity of a snapshot's shard.
+func (s *Store) Identity(id string) ([]byte, error) {
+	return sharddir.ReadIdentity(s.o.FS, s.path(id, dataDir))
+}
+
 // Create implements raft.SnapshotStore.
 func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration, configurationIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	return &Sink{s: s, meta: *NewMeta(raft.SnapshotMeta{

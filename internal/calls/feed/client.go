@@ -34,6 +34,9 @@ const (
 
 // Client follows the feed through failures. One goroutine may use it.
 type Client struct {
+	// StuckMax, if set, ends a request with UntilNow whose attempts have failed at one position for that long.
+	StuckMax time.Duration
+
 	read  func(context.Context, *feedpb.FollowRequest, Yield) error
 	close func()
 	log   *slog.Logger
@@ -133,11 +136,14 @@ func (c *Client) Close() { c.close() }
 // Follow is Source.Read, but resumes after temporary failures, without gaps or duplicates.
 func (c *Client) Follow(ctx context.Context, req *feedpb.FollowRequest, yield Yield) error {
 	req = proto.CloneOf(req)
-	after, answered, logged := req.After, false, ""
+	after, answered, logged, moved := req.After, false, "", time.Now()
 	for pause := resumePauseMin; ; pause = min(2*pause, resumePauseMax) {
 		var refused error
 		err := c.read(ctx, req, func(t *feedpb.Transaction) error {
-			after, answered, logged = t.Position, true, ""
+			if t.Position != after {
+				logged = ""
+			}
+			after, answered = t.Position, true
 			refused = yield(t)
 			return refused
 		})
@@ -151,7 +157,9 @@ func (c *Client) Follow(ctx context.Context, req *feedpb.FollowRequest, yield Yi
 		case !temporary(err):
 			return err
 		case after != req.After:
-			req.After, pause = after, resumePauseMin
+			req.After, pause, moved = after, resumePauseMin, time.Now()
+		case req.UntilNow && c.StuckMax > 0 && time.Since(moved) > c.StuckMax:
+			return err
 		}
 		if why := status.Convert(err).Message(); why != logged {
 			c.log.Warn("the feed is interrupted, and will resume", "after", after, "error", why)

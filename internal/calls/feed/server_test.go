@@ -1,12 +1,16 @@
 package feed
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
 	"net"
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -96,4 +100,19 @@ func TestTheFeedKnowsAllTypesAndValues(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestAReadUntilNowEndsWhenItIsStuck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &Client{StuckMax: time.Minute, log: slog.New(slog.DiscardHandler), read: func(_ context.Context, _ *feedpb.FollowRequest, yield Yield) error {
+			return cmp.Or(yield(&feedpb.Transaction{Position: "5"}), status.Error(codes.Unavailable, "shard t2 is foreign"))
+		}}
+		for _, untilNow := range []bool{true, false} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+			if err := c.Follow(ctx, &feedpb.FollowRequest{UntilNow: untilNow}, func(*feedpb.Transaction) error { return nil }); untilNow != (status.Code(err) == codes.Unavailable) {
+				t.Errorf("until now: %t: %v", untilNow, err)
+			}
+			cancel()
+		}
+	})
 }

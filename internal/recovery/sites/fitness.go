@@ -54,7 +54,9 @@ func (d *Driver) fitness(shards []shardState) (all []finding) {
 	}
 	if warm.Changes != nil && !isSame(ours.GetTerms(), theirs.GetTerms()) {
 		if err := warm.Changes(); err != nil {
-			add(changesRules, true, "its instrument file %v: give it the file of the other site", err)
+			add(changesRules, true, "its instrument file %v: give both sites the same file. If the other one is lost, /v1/instruments?current=false at a gateway shows the recorded terms", err)
+		} else if differs(ours.GetTerms(), theirs.GetTerms()) {
+			add(changesRules, false, "the instrument files differ, so a change that waits at the other site would never take effect: give both sites the same file")
 		}
 	}
 	if warm.Fault != nil {

@@ -33,6 +33,7 @@ func TestWhatKeepsASiteFromTrading(t *testing.T) {
 		{same, Warm{Changes: changes}, shardState{}, "", true, true}, // the other site has yet to apply the same file
 		{like(1, 1, "another"), Warm{}, shardState{}, "", true, true},
 		{like(2, 1, "ca", "ab12"), Warm{Changes: changes}, shardState{}, "would change A", false, false},
+		{like(2, 1, "ca", "ab12"), Warm{Changes: func() error { return nil }}, shardState{}, "would never take effect", false, true},
 		{like(1, 2, "ca", "ab12"), Warm{}, shardState{}, "other trading hours", false, true},
 		{like(1, 1, "ca"), Warm{}, shardState{}, "ab12 trader", false, false},
 		{same, Warm{Fault: errors.New("line 3")}, shardState{}, "line 3", true, true},

@@ -57,6 +57,9 @@ func (d *Driver) storePromotion(s *storagepb.Site, p *promotion, term uint64, by
 		History: string(name), Author: by.Author, Credential: by.Credential, Via: by.Via, Reason: by.Reason,
 		Time: max(d.Host.Now().UnixNano(), promotedAt(p.own)+1), Named: p.namesEnd,
 	}
+	if s.GetAbandonment().GetHistory() == string(name) { // it was about to give up records, which count after all
+		s.Abandonment = nil
+	}
 	if !p.trades {
 		s.Replica, s.Heir, s.End, s.Held, s.Promotion.Shared = false, 0, nil, 0, p.end
 		s.Incarnation = max(s.Incarnation, p.own.Incarnation(), other.GetIncarnation()) + skippedAfterLoss

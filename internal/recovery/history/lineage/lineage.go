@@ -120,7 +120,7 @@ func Advice(thirdAgrees bool) string {
 		return "give it this venue's volumes, or restore it onto empty ones"
 	}
 	return "but no other shard confirms the journal, so it may be the journal's shard that has the wrong volumes. " +
-		"Change neither until you know: the file \"history\" in the exchange's outbox names the right history"
+		"Change neither until you know: an exchange that has traded names the right history in its log, and in the file \"history\" of its outbox"
 }
 
 // ErrForeign is what a ForeignError wraps.
