@@ -22,6 +22,7 @@ type setup struct {
 	secure   bool     // TLS everywhere
 	distant  bool     // a proxy in front of each member, for delays
 	follows  []string // the flags of a replica's exchanges; nil for a site that trades
+	bare     bool     // only the shards
 	traders  int      // pairs of accounts besides buyer and seller
 }
 
@@ -72,7 +73,7 @@ func (v *venue) startExporter() error {
 	if err != nil {
 		return err
 	}
-	return v.startHelper("exporter", identity.Reader, command)
+	return v.startHelper("exporter", identity.Exporter, command)
 }
 
 func (v *venue) startHelper(name string, role identity.Role, command []string) error {
@@ -124,15 +125,19 @@ func (v *venue) upkeep(ctx context.Context) (map[string]float64, error) {
 		return nil, err
 	}
 	counts := map[string]float64{results.Trimmed: float64(journal.GetStart()), results.Checkpointed: float64(role.GlobalSeq) - float64(role.UnsavedRecords)}
+	counts[results.Unexported] = float64(journal.GetEnd()) - float64(journal.GetExported())
 	for _, address := range v.metrics {
 		if err := addMetrics(ctx, address, counts); err != nil {
 			return nil, err
 		}
 	}
+	counts[results.Commits] /= members
 	return counts, nil
 }
 
-var upkeepMetrics = map[string]string{"countinghouse_store_flushes_total": results.Flushes, "countinghouse_replica_snapshots_total": results.Snapshots}
+var upkeepMetrics = map[string]string{
+	"countinghouse_wal_entries_total": results.Commits, "countinghouse_store_flushes_total": results.Flushes, "countinghouse_replica_snapshots_total": results.Snapshots,
+}
 
 func addMetrics(ctx context.Context, address string, counts map[string]float64) error {
 	page, err := get(ctx, address, "/metrics")

@@ -1,6 +1,7 @@
 package path
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/bench/measure"
+	"github.com/countinghouse/countinghouse/bench/results"
 )
 
 // A connection is a client of one system. One goroutine may send while another receives, except through a gateway.
@@ -31,12 +33,27 @@ type connection struct {
 	sent int
 }
 
+// sendAll sends a number of orders, and waits for their answers.
+func (c *connection) sendAll(orders int) (err error) {
+	const window = 512
+	for i := 0; i < orders+window && err == nil; i++ {
+		if i < orders {
+			err = c.send(i)
+		}
+		if i >= window && err == nil {
+			_, err = c.receive()
+		}
+	}
+	return err
+}
+
 type connector func(context.Context) (*connection, error)
 
 // A load keeps a number of orders in flight, or offers a rate. With a rate or one order its figure is the latency,
 // otherwise the rate.
 type load struct {
 	name      string
+	unit      string // of its rate, unless that counts orders
 	window    int
 	sustained bool // it runs twice as long, and the time to drain the backlog counts
 	times     int  // if not 0, it runs so many times as long
@@ -50,7 +67,7 @@ func (l *load) asCase() measure.Case {
 	if l.window == 1 || l.rate != nil {
 		return measure.Case{Name: l.name, Unit: "ns", LowerIsBetter: true}
 	}
-	return measure.Case{Name: l.name, Unit: "orders/s"}
+	return measure.Case{Name: l.name, Unit: cmp.Or(l.unit, "orders/s")}
 }
 
 func (l *load) measure(c *connection, length time.Duration) (s measure.Sample, err error) {
@@ -87,6 +104,11 @@ func (l *load) measure(c *connection, length time.Duration) (s measure.Sample, e
 	}
 	for name, count := range after.counts {
 		s.More[name] = count - before.counts[name]
+	}
+	if commits := s.More[results.Commits]; commits > 0 {
+		for _, role := range []string{"subscriber", "leader", "followers"} {
+			s.More[results.PerCommit] += s.More[role+measure.PerOrder] * orders / commits
+		}
 	}
 	return s, err
 }

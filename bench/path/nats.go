@@ -132,7 +132,7 @@ func (n *natsCluster) createStream(ctx context.Context, address string) error {
 	defer js.Conn().Close()
 	ctx, cancel := context.WithTimeout(ctx, natsAttempt)
 	defer cancel()
-	stream, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: natsSubject, Replicas: members, Storage: jetstream.FileStorage})
+	stream, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: natsSubject, Replicas: members, Storage: jetstream.FileStorage, AllowBatchPublish: true})
 	if err != nil {
 		return err
 	}
@@ -164,16 +164,20 @@ func (n *natsCluster) stop() {
 	n.ports.Release()
 }
 
-func (n *natsCluster) connect(ctx context.Context) (*connection, error) {
-	js, err := n.dial(n.leader)
-	if err != nil {
-		return nil, err
-	}
+func (n *natsCluster) roles() map[int]string {
 	roles := map[int]string{}
 	for _, s := range n.servers {
 		roles[s.Process.Pid] = "followers"
 	}
 	roles[n.servers[n.leader].Process.Pid] = "leader"
+	return roles
+}
+
+func (n *natsCluster) connect(ctx context.Context) (*connection, error) {
+	js, err := n.dial(n.leader)
+	if err != nil {
+		return nil, err
+	}
 	flying := make(chan jetstream.PubAckFuture, 2*flyingMax) // a stream acknowledges in order
 	message, acknowledged := make([]byte, record.Size), 0
 	return &connection{
@@ -195,6 +199,6 @@ func (n *natsCluster) connect(ctx context.Context) (*connection, error) {
 			}
 		},
 		close: js.Conn().Close,
-		roles: roles,
+		roles: n.roles(),
 	}, nil
 }

@@ -21,7 +21,7 @@ func SteadySuite() measure.Suite {
 		Run: func(ctx context.Context, b *measure.Bench) error {
 			s := &steady{length: 4 * time.Second, resting: 500_000, traders: 499, large: layout{1000, 4}}
 			if b.Quick {
-				return runRigs(ctx, b, s.length/10, s.besideThePeer(), nil)
+				return runRigs(ctx, b, s.length/10, s.atRates(), nil)
 			}
 			return s.run(ctx, b)
 		},
@@ -32,12 +32,13 @@ func SteadySuite() measure.Suite {
 type steady struct {
 	length  time.Duration // of the shortest trials
 	resting int
+	history int // orders before the first trial beside the peer
 	traders int
 	large   layout
 }
 
 func (s *steady) run(ctx context.Context, b *measure.Bench) error {
-	return runRigs(ctx, b, s.length, slices.Concat(s.besideThePeer(), s.overTime(), s.layouts(), []*rig{s.atTheStandby()}, s.afterAHandover(), []*rig{s.overANetwork()}), nil)
+	return runRigs(ctx, b, s.length, slices.Concat(s.atRates(), s.overTime(), s.layouts(), []*rig{s.atTheStandby()}, s.afterAHandover(), []*rig{s.overANetwork()}), nil)
 }
 
 func (s *steady) venue() *venue {
@@ -53,25 +54,14 @@ var deployed = measure.Contestant{System: results.Deployed, Ours: true, Durable:
 
 func fixed(perSecond int) func() int { return func() int { return perSecond } }
 
-// besideThePeer offers both systems the same rates. Our heaviest loads come last, because the exporter may fall behind.
-func (s *steady) besideThePeer() []*rig {
+// atRates offers both systems the same rising rates.
+func (s *steady) atRates() []*rig {
 	n, v := &natsCluster{secure: true}, s.venue()
-	top := &load{name: results.TopRate, window: 1024, times: 3}
-	peerTop := trials(natsPeer, n.connect, top)[0]
-	half := &load{name: results.HalfRate, times: 16, needs: peerTop, rate: func() int { return int(peerTop.samples[len(peerTop.samples)-1].Value/2) + 1 }}
-	var light, heavy []*load
+	var rising []*load
 	for _, rate := range results.Rates {
-		if l := (&load{name: results.AtRate(rate), rate: fixed(rate)}); rate <= 10_000 {
-			light = append(light, l)
-		} else {
-			heavy = append(heavy, l)
-		}
+		rising = append(rising, &load{name: results.AtRate(rate), rate: fixed(rate)})
 	}
-	rising := slices.Concat(light, []*load{half}, heavy)
-	return []*rig{
-		{n.start, n.stop, append([]*trial{peerTop}, trials(natsPeer, n.connect, rising...)...)},
-		{v.start, v.stop, trials(deployed, v.session(v.crossing, true), append(rising, top)...)},
-	}
+	return []*rig{{n.start, n.stop, trials(natsPeer, n.connect, rising...)}, {v.start, v.stop, trials(deployed, v.session(v.crossing, true), rising...)}}
 }
 
 // overTime lasts for two checkpoints of a large state.
@@ -102,16 +92,7 @@ func (v *venue) rest(ctx context.Context, orders int) error {
 		return err
 	}
 	defer c.close()
-	const window = 512
-	for i := 0; i < orders+window && err == nil; i++ {
-		if i < orders {
-			err = c.send(i)
-		}
-		if i >= window && err == nil {
-			_, err = c.receive()
-		}
-	}
-	if err != nil {
+	if err := c.sendAll(orders); err != nil {
 		return err
 	}
 	return c.drain()

@@ -20,7 +20,7 @@ func TestSteadySuiteYieldsEveryAimAndBothPlots(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := b.Report(SteadySuite(), measure.Machine{}, time.Now())
-	if aims := results.Aims(&r); strings.Count(aims, "\n") != 2+20 || strings.Contains(aims, "NaN") {
+	if aims := results.Aims(&r); strings.Count(aims, "\n") != 2+17 || strings.Contains(aims, "NaN") {
 		t.Error(aims)
 	}
 	for _, p := range r.Points {
@@ -43,6 +43,20 @@ func TestSteadySuiteYieldsEveryAimAndBothPlots(t *testing.T) {
 	}
 	if err := measure.WriteJSON(filepath.Join(dir, "steady.json"), r); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestBothSuitesBesideThePeerYieldEveryAim(t *testing.T) {
+	const length = 10 * time.Millisecond
+	for aims, rigs := range map[int][]*rig{6: (&steady{traders: 2, history: 100}).besideThePeer(), 2: alone()} {
+		b := &measure.Bench{Runs: 1, Root: t.TempDir(), Progress: t.Output()}
+		if err := runRigs(t.Context(), b, length, rigs, nil); err != nil {
+			t.Fatal(err)
+		}
+		r := b.Report(PeerSuite(), measure.Machine{}, time.Now())
+		if table := results.PeerAims(&r); strings.Count(table, "\n") != 2+aims || strings.Contains(table, "NaN") {
+			t.Error(table)
+		}
 	}
 }
 

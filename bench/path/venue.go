@@ -97,7 +97,7 @@ func (v *venue) start(ctx context.Context, dir string) error {
 	if v.Venue, err = localcluster.StartVenue(ctx, o); err != nil {
 		return err
 	}
-	if v.storage, err = client.New(v.Map(), o.Client); err != nil {
+	if v.storage, err = client.New(v.Map(), o.Client); err != nil || v.bare {
 		return err
 	}
 	if err := v.startExchanges(); err != nil {

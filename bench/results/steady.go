@@ -99,9 +99,6 @@ func aims() (all []aim) {
 	return append(all,
 		aim{"Durable p50 against a round trip of 20 ms, " + AllFar, Distant, AllFar, "", trips, 2.5},
 		aim{"Durable p50 against a round trip of 20 ms, " + OneNear, Distant, OneNear, "", trips, 1.5},
-		aim{"Against NATS, at half of its top rate: durable p99", HalfRate, Deployed, nats, func(p *measure.Point) float64 { return float64(p.Latency.P99) }, 1},
-		aim{"Against NATS, at half of its top rate: durable p99.9", HalfRate, Deployed, nats, func(p *measure.Point) float64 { return float64(p.Latency.P999) }, 1},
-		aim{"Against NATS: top durable rate", TopRate, Deployed, nats, median, 2},
 		aim{"1,000 instruments on 4 shards against 1 on 1: durable orders/s", durableRate, large, small, median, 0.6},
 		aim{"1,000 instruments on 4 shards against 1 on 1: stored orders/s", storedRate, large, small, median, 0.6},
 	)
@@ -188,14 +185,10 @@ func writeSteady(b *strings.Builder, r *measure.Report) {
 	for _, p := range Plots(*r) {
 		fmt.Fprintf(b, "![%s](%s)\n\n", p.Title, p.File)
 	}
-	writeGrid(b, r, []string{Deployed, nats}, []column{
-		{"Top durable orders/s", TopRate, rate}, {"Offered for a minute", HalfRate, further(Offered)}, {"Answered", HalfRate, further(Answered)},
-		{"p50", HalfRate, figure}, {"p99", HalfRate, p99}, {"p99.9", HalfRate, func(p *measure.Point) string { return measure.Span(p.Latency.P999) }},
-	})
 	if p := find(r, OverTime, Deployed); p != nil {
-		fmt.Fprintf(b, "\nDuring the plot over time, the members made %s flushes and %s snapshots. Checkpoints advanced by %s records, and the journal was trimmed by %s.\n",
+		fmt.Fprintf(b, "During the plot over time, the members made %s flushes and %s snapshots. Checkpoints advanced by %s records, and the journal was trimmed by %s.\n",
 			further(Flushes)(p), further(Snapshots)(p), further(Checkpointed)(p), further(Trimmed)(p))
 	}
 	b.WriteString("\n" + Aims(r))
-	fmt.Fprintf(b, "\nFrom `make bench BENCH_ARGS=%s`, with %d cores for all processes: [machine, date and all cases](../bench/RESULTS.md#%[1]s).\n", SteadySuite, r.Machine.Cores)
+	writeSource(b, r)
 }

@@ -24,8 +24,11 @@ type row struct {
 }
 
 var tables = []table{
-	{SteadySuite, "As deployed", "A pair of exchanges with external subscribers, a shard of three members, an exporter, and TLS. Orders are sent at a fixed rate, whether or not\n" +
-		"earlier ones are answered. NATS JetStream has three servers with TLS, and syncs each write.", nil},
+	{PeerSuite, "The venue beside NATS", "A pair of exchanges with external subscribers, a shard of three members, an exporter, and TLS. NATS JetStream has three servers with TLS, and\n" +
+		"syncs each write. Both first get 500,000 orders. Each case then lasts a minute: the top rate with 1,024 orders in flight, and half and four fifths of that of NATS,\n" +
+		"offered whether or not earlier orders are answered. The time per commit is that of subscriber and members.", nil},
+	{AloneSuite, "The storage alone", "[Another engine](own-engine.md) publishes trades of 128 bytes to three members, with TLS and 8,192 in flight, for a minute.", nil},
+	{SteadySuite, "As deployed", "The same venue and peer as above, at fixed rates.", nil},
 	{SitesSuite, "A second site", "Two such venues, 50 ms apart. Both share the machine, so the replica takes processors and disk from the site that trades.", nil},
 	{PathSuite, "The whole path", "From a client to the disks, with real processes, three members a shard and default settings. An order is **durable** once the\n" +
 		"[journal](journal.md) has it, and **stored** once its instrument's shard has it too.", nil},
@@ -69,7 +72,7 @@ const (
 )
 
 // Summarize replaces the generated part of docs/performance.md with a table for each suite. It fails if the page lacks
-// the two comments around that part, or the reports lack a figure of a part, or a suite other than SteadySuite and SitesSuite.
+// the two comments around that part, or the reports lack a figure of a part, or a suite other than those of a deployed venue.
 func Summarize(page string, reports []measure.Report) (string, error) {
 	before, rest, _ := strings.Cut(page, summaryBegin)
 	_, after, found := strings.Cut(rest, summaryEnd)
@@ -79,7 +82,7 @@ func Summarize(page string, reports []measure.Report) (string, error) {
 	var b strings.Builder
 	for _, t := range tables {
 		i := slices.IndexFunc(reports, func(r measure.Report) bool { return r.Suite == t.suite })
-		if i < 0 && (t.suite == SteadySuite || t.suite == SitesSuite) {
+		if i < 0 && slices.Contains([]string{PeerSuite, AloneSuite, SteadySuite, SitesSuite}, t.suite) {
 			continue
 		}
 		if i < 0 {
@@ -87,6 +90,10 @@ func Summarize(page string, reports []measure.Report) (string, error) {
 		}
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n", t.title, t.about)
 		switch t.suite {
+		case PeerSuite:
+			writePeer(&b, &reports[i])
+		case AloneSuite:
+			writeAlone(&b, &reports[i])
 		case SteadySuite:
 			writeSteady(&b, &reports[i])
 		case SitesSuite:

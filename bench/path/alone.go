@@ -1,0 +1,140 @@
+package path
+
+import (
+	"context"
+	"math/rand/v2"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/bench/child"
+	"github.com/countinghouse/countinghouse/bench/measure"
+	"github.com/countinghouse/countinghouse/bench/results"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/calls/resend"
+	"github.com/countinghouse/countinghouse/sidecarpb"
+)
+
+// AloneSuite returns the suite "alone".
+func AloneSuite() measure.Suite {
+	return measure.Suite{
+		Name:  results.AloneSuite,
+		About: "the storage alone beside NATS JetStream, a minute a case: another engine's trades of 128 bytes, three members, TLS",
+		Run: func(ctx context.Context, b *measure.Bench) error {
+			if b.Quick {
+				return runRigs(ctx, b, 100*time.Millisecond, alone(), nil)
+			}
+			return runRigs(ctx, b, 4*time.Second, alone(), nil)
+		},
+	}
+}
+
+// alone gives each system new processes.
+func alone() []*rig {
+	top, packed := &load{name: results.TopRecords, unit: "records/s", window: flyingMax, times: minute}, natsPeer
+	packed.System, packed.Note = results.PackedNATS, "sync_interval: always; NATS neither sorts nor indexes the records in a message"
+	n, v := &natsCluster{secure: true}, &venue{layout: layout{100, 1}, setup: setup{deployed: true, secure: true, bare: true}}
+	engine := func(system, note string) measure.Contestant {
+		return measure.Contestant{System: system, Ours: true, Durable: quorum, Note: "one trade in each transaction, in 100 instruments; " + note}
+	}
+	return []*rig{
+		{v.start, v.stop, trials(engine(results.OwnWriter, "in the engine's process"), v.writer, top)},
+		{n.start, n.stop, trials(packed, n.packed, top)},
+		{v.start, v.stop, trials(engine(results.OwnSidecar, "one call of Publish at a time"), v.sidecar, top)},
+		{n.start, n.stop, trials(natsPeer, n.connect, top)},
+	}
+}
+
+// trade returns the trade of a transaction.
+func (v *venue) trade(sequence uint64) countinghouse.Trade {
+	r := rand.Uint64()
+	return countinghouse.Trade{
+		Instrument: v.names[r%uint64(len(v.names))], ID: sequence, Price: countinghouse.Decimal{Units: 990 + int64(r>>60)}, Volume: 1, TakerSide: countinghouse.Buy,
+		MakerOrderID: 2 * sequence, TakerOrderID: 2*sequence + 1, MakerAccount: 1 + r>>32&1023, TakerAccount: 1 + r>>42&1023,
+	}
+}
+
+func (v *venue) writer(ctx context.Context) (*connection, error) {
+	certificates, err := v.authority.issue(identity.Exchange, "")
+	if err != nil {
+		return nil, err
+	}
+	keep, _ := time.ParseDuration(journalKeep)
+	o := countinghouse.WriterOptions{Dir: filepath.Join(v.dir, "engine"), Shards: v.MapPath, TLSDir: certificates, JournalKeep: keep}
+	for _, name := range v.names {
+		o.Instruments = append(o.Instruments, countinghouse.Listing{Instrument: name, Tick: countinghouse.MustDecimal("1")})
+	}
+	w, err := countinghouse.OpenWriter(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	roles, err := v.roles(ctx)
+	var published, durable uint64
+	return inBulk(roles, func(n int) (err error) {
+		for ; n > 0 && err == nil; n-- {
+			published++
+			err = w.Publish(published, v.trade(published))
+		}
+		return err
+	}, func() (int, error) {
+		more := int(published - durable)
+		durable = published
+		return more, w.WaitDurable(ctx)
+	}, func() { _ = w.Close() }), err
+}
+
+func (v *venue) sidecar(ctx context.Context) (*connection, error) {
+	conn, err := v.startSidecar(ctx)
+	if err != nil {
+		return nil, err
+	}
+	roles, err := v.roles(ctx)
+	request, sequence := &sidecarpb.PublishRequest{Durable: true}, uint64(0)
+	return inBulk(roles, func(n int) error {
+		for request.Transactions = request.Transactions[:0]; n > 0; n-- {
+			sequence++
+			t := v.trade(sequence)
+			body := &sidecarpb.Event_Trade{Trade: &sidecarpb.Trade{
+				TradeId: t.ID, Price: strconv.FormatInt(t.Price.Units, 10), Volume: t.Volume, TakerSide: 1,
+				MakerOrderId: t.MakerOrderID, TakerOrderId: t.TakerOrderID, MakerAccount: t.MakerAccount, TakerAccount: t.TakerAccount,
+			}}
+			request.Transactions = append(request.Transactions, &sidecarpb.Transaction{Sequence: sequence, Events: []*sidecarpb.Event{{Instrument: t.Instrument, Body: body}}})
+		}
+		return nil
+	}, func() (int, error) {
+		_, err := sidecarpb.NewSidecarClient(conn).Publish(ctx, request)
+		return len(request.Transactions), err
+	}, func() { _ = conn.Close() }), err
+}
+
+func (v *venue) startSidecar(ctx context.Context) (*grpc.ClientConn, error) {
+	address, err := v.FreeAddress()
+	if err != nil {
+		return nil, err
+	}
+	command, err := child.Command("sidecar", "--dir", filepath.Join(v.dir, "engine"), "--listen", address, "--journal-keep", journalKeep)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range v.names {
+		command = append(command, "--instrument", name+"=1")
+	}
+	if err := v.startHelper("sidecar", identity.Exchange, command); err != nil {
+		return nil, err
+	}
+	conn, err := v.authority.dial(address, identity.Exchange)
+	if err != nil {
+		return nil, err
+	}
+	return conn, resend.Loop{}.Do(ctx, func(ctx context.Context) error {
+		if err := v.helpers["sidecar"].check(); err != nil {
+			return err
+		}
+		conn.ResetConnectBackoff()
+		_, err := sidecarpb.NewSidecarClient(conn).GetStatus(ctx, new(sidecarpb.StatusRequest))
+		return err
+	})
+}
