@@ -208,7 +208,7 @@ func (d *delivery) flush() error {
 		if d.acked != nil {
 			d.acked[s.run[0].Instrument] = max(d.acked[s.run[0].Instrument], s.next-1)
 		}
-		if s.run = s.run[:0]; len(d.streams) > streamsBuffered {
+		if s.run = s.run[:0]; len(d.streams) > streamsBuffered && cap(s.run)*len(d.streams) > recordsBuffered {
 			s.run = nil
 		}
 	}
@@ -249,6 +249,9 @@ func (d *delivery) sendEntry() error {
 
 // streamsBuffered is the most instruments for which a delivery keeps the memory of their runs, which may be 1 MiB each.
 const streamsBuffered = 16
+
+// recordsBuffered bounds that memory for more instruments, in records. Each keeps its share.
+const recordsBuffered = 32768
 
 func (d *delivery) pack(m *storagepb.Delivery) (err error) {
 	for _, s := range d.filled {

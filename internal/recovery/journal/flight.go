@@ -59,6 +59,11 @@ func (f *flight) next() (time.Duration, bool) {
 	return min(f.took[len(f.took)-1], 2*fastest)/depth - f.host.Since(f.messages[len(f.messages)-1].sent), true
 }
 
+// isIdleAndNear reports whether nothing is in flight, and the journal is too near for a second message.
+func (f *flight) isIdleAndNear() bool {
+	return len(f.messages) == 0 && slices.Min(f.took) < 2*f.spacing
+}
+
 // watch returns a context that ends when the oldest message has its answer.
 func (f *flight) watch() context.Context {
 	m := f.messages[0]

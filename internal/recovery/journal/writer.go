@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
 	"github.com/countinghouse/countinghouse/record"
@@ -13,7 +14,7 @@ import (
 )
 
 // Writer copies an outbox to the journal by group commit: it sends what there is, without a linger, and sends again when
-// that is stored. If the journal is far away, it sends again earlier; see flight.
+// that is stored. If the journal is far away, it sends again earlier; see flight. Under load it sends later; see gather.
 // Set the exported fields, and call Run once.
 type Writer struct {
 	*Config
@@ -58,7 +59,10 @@ func (w *Writer) write(ctx context.Context, link Frames, frames *frame.Encoder) 
 				return cmp.Or(w.commit(f, len(f.messages)), err) // the records before a bad one are stored first
 			}
 		case len(f.messages) > 0:
-			err = w.commit(f, 1)
+			sent := f.messages[0].sent
+			if err = w.commit(f, 1); err == nil && f.isIdleAndNear() {
+				w.gather(ctx, sent, frames.End, f.spacing)
+			}
 		default:
 			_, err = w.check(ctx)
 		}
@@ -80,6 +84,23 @@ func (w *Writer) awaitTurn(ctx context.Context, f *flight, sent uint64) bool {
 	}
 	w.Outbox.Await(ctx, sent, w.CheckEvery)
 	return ctx.Err() == nil && w.Outbox.Published() > sent
+}
+
+// gatherSteps is the longest time from one commit to the next under load, in halves of Config.Spacing.
+const gatherSteps = 8
+
+// gather delays the next commit while records keep arriving. A commit costs far more processor time than its records, and
+// a writer that commits as often as it can takes that time from the orders. It waits only if records have arrived during
+// the last commit, and only while more do, so a lone order waits for nothing.
+func (w *Writer) gather(ctx context.Context, lastSent time.Time, stored uint64, spacing time.Duration) {
+	step := spacing / 2
+	for seen := stored; w.Host.Since(lastSent) < gatherSteps*step; {
+		published := w.Outbox.Published()
+		if published == seen || published-stored >= frame.RecordsMax || !w.Host.Sleep(ctx, step) {
+			return
+		}
+		seen = published
+	}
 }
 
 // commit waits for the oldest messages. The durable position follows their answers, never the encoder, which is ahead.

@@ -77,6 +77,42 @@ func (j *distantJournal) Post([][]byte) func() error {
 	}
 }
 
+// loneOutbox publishes the next transaction a moment after the last one is durable.
+type loneOutbox struct {
+	steadyOutbox
+	published uint64
+}
+
+func (o *loneOutbox) Published() uint64 { return o.published }
+
+func (o *loneOutbox) Await(_ context.Context, after uint64, _ time.Duration) {
+	time.Sleep(publishEvery)
+	o.published = after + 1
+}
+
+func (o *loneOutbox) Read(after uint64, _ int) (rs []record.Record, err error) {
+	rs, err = o.steadyOutbox.Read(after, 0)
+	o.read = o.published
+	return rs[:o.published-after], err
+}
+
+func TestCommitsAreSpacedOnlyUnderLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		period := func(outbox Outbox, steady *steadyOutbox) time.Duration {
+			link := &distantJournal{outbox: steady, first: time.Millisecond, takes: time.Millisecond}
+			w := &Writer{Config: &Config{Window: 8, CheckEvery: time.Second}, Outbox: outbox, Feed: new(Feed), epoch: 1, lastSeqs: map[record.Symbol]uint64{}}
+			if err := w.write(t.Context(), link, new(frame.Encoder)); !errors.Is(err, errLinkBroke) {
+				t.Fatal(err)
+			}
+			return link.due[100].Sub(link.due[0]) / 100
+		}
+		busy, lone := &steadyOutbox{began: time.Now()}, &loneOutbox{steadyOutbox: steadyOutbox{began: time.Now()}}
+		if loaded, alone := period(busy, busy), period(lone, &lone.steadyOutbox); loaded != 8*time.Millisecond || alone != time.Millisecond+publishEvery {
+			t.Errorf("a commit every %v under load, and every %v for lone orders", loaded, alone)
+		}
+	})
+}
+
 func TestADistantJournalGetsSeveralMessagesAtOnce(t *testing.T) {
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {
@@ -84,7 +120,7 @@ func TestADistantJournalGetsSeveralMessagesAtOnce(t *testing.T) {
 		inFlight     int
 		meanWaitMax  time.Duration
 	}{
-		"near":          {ms, ms, 1, 2 * ms},
+		"near":          {ms, ms, 1, 5 * ms},
 		"near and busy": {ms, 10 * ms, 1, 15 * ms},
 		"20 ms":         {20 * ms, 20 * ms, 8, 22 * ms},
 		"40 ms":         {40 * ms, 40 * ms, 8, 44 * ms},

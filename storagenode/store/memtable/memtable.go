@@ -18,11 +18,14 @@ const RunRecords = sstable.BlockRecords
 // batchOverhead is about what a batch needs in memory besides its bytes.
 const batchOverhead = 64
 
-// ParsePacked checks a packed batch for a memtable. A batch that fills a run stays packed, in the memory that the log
-// holds anyway. A smaller one is unpacked, because every search reads all open batches. Errors wrap record.ErrCorrupt
+// packedMin is the least number of records for which a batch gets a run of its own.
+const packedMin = 16
+
+// ParsePacked checks a packed batch for a memtable. It stays packed, in the memory that the log
+// holds anyway. Only a small one is unpacked, because every search looks at all runs. Errors wrap record.ErrCorrupt
 // or record.ErrVersion.
 func ParsePacked(packed []byte) (record.Batch, error) {
-	if record.PackedLen(packed) < RunRecords {
+	if record.PackedLen(packed) < packedMin {
 		return record.UnpackBatch(packed)
 	}
 	return record.CheckPacked(packed)
