@@ -17,6 +17,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/connect"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/calls/batch"
 	"github.com/countinghouse/countinghouse/internal/calls/resend"
 )
 
@@ -42,7 +43,8 @@ type RejectedError struct {
 func (e *RejectedError) Error() string { return e.Reason + ": " + e.Message }
 
 // Trader sends requests to the exchange. If an answer is lost, it fails over and resends the request, which the exchange
-// executes only once. It tries until the context ends, or for 10 s if that has no deadline. It is safe for concurrent use.
+// executes only once. It tries until the context ends, or for 10 s if that has no deadline. It is safe for concurrent use,
+// and sends concurrent requests in batches.
 type Trader struct {
 	conn    *grpc.ClientConn
 	entry   pb.OrderEntryClient
@@ -76,7 +78,7 @@ func Dial(o DialOptions) (*Trader, error) {
 		stop()
 		return nil, fmt.Errorf("countinghouse: %w", err)
 	}
-	return &Trader{conn: conn, entry: pb.NewOrderEntryClient(conn), stop: stop}, nil
+	return &Trader{conn: conn, entry: pb.NewOrderEntryClient(batch.Over(conn)), stop: stop}, nil
 }
 
 // Conn returns the connection for the other calls of package exchangepb, such as books and accounts. They fail over too,

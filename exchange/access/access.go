@@ -27,6 +27,7 @@ var Methods = identity.Access{
 	pb.OrderEntry_Cancel_FullMethodName:  {identity.Trader, identity.Operator, identity.Exchange},
 	pb.OrderEntry_Amend_FullMethodName:   traders,
 	pb.OrderEntry_Session_FullMethodName: traders,
+	pb.BatchEntry_Batches_FullMethodName: traders,
 	// Stopping an account includes cancelling its orders.
 	pb.OrderEntry_CancelAll_FullMethodName: {identity.Trader, identity.Operator, identity.Exchange},
 	// After an interruption the operator checks resting orders, like their owner.

@@ -125,7 +125,7 @@ func (r *route) probe(conn grpc.ClientConnInterface) (active bool) {
 // Pick implements balancer.Picker.
 func (r *route) Pick(call balancer.PickInfo) (balancer.PickResult, error) {
 	picked := r.picked
-	if call.FullMethodName == exchangepb.OrderEntry_Session_FullMethodName {
+	if call.FullMethodName == exchangepb.OrderEntry_Session_FullMethodName || call.FullMethodName == exchangepb.BatchEntry_Batches_FullMethodName {
 		if r.holds.Load() {
 			return balancer.PickResult{}, balancer.ErrNoSubConnAvailable
 		}

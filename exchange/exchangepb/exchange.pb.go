@@ -2219,6 +2219,94 @@ func (x *SessionResponse) GetResponse() *OrderResponse {
 	return nil
 }
 
+type SessionBatch struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Requests      []*SessionRequest      `protobuf:"bytes,1,rep,name=requests,proto3" json:"requests,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SessionBatch) Reset() {
+	*x = SessionBatch{}
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SessionBatch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SessionBatch) ProtoMessage() {}
+
+func (x *SessionBatch) ProtoReflect() protoreflect.Message {
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SessionBatch.ProtoReflect.Descriptor instead.
+func (*SessionBatch) Descriptor() ([]byte, []int) {
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *SessionBatch) GetRequests() []*SessionRequest {
+	if x != nil {
+		return x.Requests
+	}
+	return nil
+}
+
+type SessionAnswers struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Answers       []*SessionResponse     `protobuf:"bytes,1,rep,name=answers,proto3" json:"answers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SessionAnswers) Reset() {
+	*x = SessionAnswers{}
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SessionAnswers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SessionAnswers) ProtoMessage() {}
+
+func (x *SessionAnswers) ProtoReflect() protoreflect.Message {
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SessionAnswers.ProtoReflect.Descriptor instead.
+func (*SessionAnswers) Descriptor() ([]byte, []int) {
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *SessionAnswers) GetAnswers() []*SessionResponse {
+	if x != nil {
+		return x.Answers
+	}
+	return nil
+}
+
 // Account, instrument and name together identify a countdown.
 type CancelAfterRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -2235,7 +2323,7 @@ type CancelAfterRequest struct {
 
 func (x *CancelAfterRequest) Reset() {
 	*x = CancelAfterRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[14]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2247,7 +2335,7 @@ func (x *CancelAfterRequest) String() string {
 func (*CancelAfterRequest) ProtoMessage() {}
 
 func (x *CancelAfterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[14]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2260,7 +2348,7 @@ func (x *CancelAfterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAfterRequest.ProtoReflect.Descriptor instead.
 func (*CancelAfterRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{14}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CancelAfterRequest) GetAccount() uint64 {
@@ -2303,7 +2391,7 @@ type CancelAfterResponse struct {
 
 func (x *CancelAfterResponse) Reset() {
 	*x = CancelAfterResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[15]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2315,7 +2403,7 @@ func (x *CancelAfterResponse) String() string {
 func (*CancelAfterResponse) ProtoMessage() {}
 
 func (x *CancelAfterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[15]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2328,7 +2416,7 @@ func (x *CancelAfterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAfterResponse.ProtoReflect.Descriptor instead.
 func (*CancelAfterResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{15}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CancelAfterResponse) GetWasRunning() bool {
@@ -2365,7 +2453,7 @@ type InstrumentsRequest struct {
 
 func (x *InstrumentsRequest) Reset() {
 	*x = InstrumentsRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[16]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2377,7 +2465,7 @@ func (x *InstrumentsRequest) String() string {
 func (*InstrumentsRequest) ProtoMessage() {}
 
 func (x *InstrumentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[16]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2390,7 +2478,7 @@ func (x *InstrumentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InstrumentsRequest.ProtoReflect.Descriptor instead.
 func (*InstrumentsRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{16}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *InstrumentsRequest) GetCurrent() bool {
@@ -2473,7 +2561,7 @@ type Instrument struct {
 
 func (x *Instrument) Reset() {
 	*x = Instrument{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[17]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2485,7 +2573,7 @@ func (x *Instrument) String() string {
 func (*Instrument) ProtoMessage() {}
 
 func (x *Instrument) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[17]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2498,7 +2586,7 @@ func (x *Instrument) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Instrument.ProtoReflect.Descriptor instead.
 func (*Instrument) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{17}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Instrument) GetName() string {
@@ -2696,7 +2784,7 @@ type Costs struct {
 
 func (x *Costs) Reset() {
 	*x = Costs{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[18]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2708,7 +2796,7 @@ func (x *Costs) String() string {
 func (*Costs) ProtoMessage() {}
 
 func (x *Costs) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[18]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2721,7 +2809,7 @@ func (x *Costs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Costs.ProtoReflect.Descriptor instead.
 func (*Costs) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{18}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Costs) GetLongMargin() string {
@@ -2791,7 +2879,7 @@ type Fee struct {
 
 func (x *Fee) Reset() {
 	*x = Fee{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[19]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2803,7 +2891,7 @@ func (x *Fee) String() string {
 func (*Fee) ProtoMessage() {}
 
 func (x *Fee) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[19]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2816,7 +2904,7 @@ func (x *Fee) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fee.ProtoReflect.Descriptor instead.
 func (*Fee) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{19}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Fee) GetShare() string {
@@ -2850,7 +2938,7 @@ type InstrumentsResponse struct {
 
 func (x *InstrumentsResponse) Reset() {
 	*x = InstrumentsResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[20]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2862,7 +2950,7 @@ func (x *InstrumentsResponse) String() string {
 func (*InstrumentsResponse) ProtoMessage() {}
 
 func (x *InstrumentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[20]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2875,7 +2963,7 @@ func (x *InstrumentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InstrumentsResponse.ProtoReflect.Descriptor instead.
 func (*InstrumentsResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{20}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *InstrumentsResponse) GetInstruments() []*Instrument {
@@ -2926,7 +3014,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[21]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2938,7 +3026,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[21]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2951,7 +3039,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{21}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *BookRequest) GetInstrument() string {
@@ -2988,7 +3076,7 @@ type Level struct {
 
 func (x *Level) Reset() {
 	*x = Level{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[22]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3000,7 +3088,7 @@ func (x *Level) String() string {
 func (*Level) ProtoMessage() {}
 
 func (x *Level) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[22]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3013,7 +3101,7 @@ func (x *Level) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Level.ProtoReflect.Descriptor instead.
 func (*Level) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{22}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Level) GetPrice() int64 {
@@ -3060,7 +3148,7 @@ type Auction struct {
 
 func (x *Auction) Reset() {
 	*x = Auction{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[23]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3072,7 +3160,7 @@ func (x *Auction) String() string {
 func (*Auction) ProtoMessage() {}
 
 func (x *Auction) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[23]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3085,7 +3173,7 @@ func (x *Auction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Auction.ProtoReflect.Descriptor instead.
 func (*Auction) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{23}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Auction) GetPrice() int64 {
@@ -3131,7 +3219,7 @@ type BookSnapshot struct {
 
 func (x *BookSnapshot) Reset() {
 	*x = BookSnapshot{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[24]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3143,7 +3231,7 @@ func (x *BookSnapshot) String() string {
 func (*BookSnapshot) ProtoMessage() {}
 
 func (x *BookSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[24]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3156,7 +3244,7 @@ func (x *BookSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookSnapshot.ProtoReflect.Descriptor instead.
 func (*BookSnapshot) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{24}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *BookSnapshot) GetInstrument() string {
@@ -3205,7 +3293,7 @@ type BookUpdate struct {
 
 func (x *BookUpdate) Reset() {
 	*x = BookUpdate{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[25]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3217,7 +3305,7 @@ func (x *BookUpdate) String() string {
 func (*BookUpdate) ProtoMessage() {}
 
 func (x *BookUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[25]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3230,7 +3318,7 @@ func (x *BookUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookUpdate.ProtoReflect.Descriptor instead.
 func (*BookUpdate) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{25}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *BookUpdate) GetBook() *BookSnapshot {
@@ -3266,7 +3354,7 @@ type ExecutionsRequest struct {
 
 func (x *ExecutionsRequest) Reset() {
 	*x = ExecutionsRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[26]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3278,7 +3366,7 @@ func (x *ExecutionsRequest) String() string {
 func (*ExecutionsRequest) ProtoMessage() {}
 
 func (x *ExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[26]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3291,7 +3379,7 @@ func (x *ExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{26}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ExecutionsRequest) GetInstrument() string {
@@ -3366,7 +3454,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[27]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3378,7 +3466,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[27]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3391,7 +3479,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{27}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Execution) GetInstrument() string {
@@ -3598,7 +3686,7 @@ type OrderEvent struct {
 
 func (x *OrderEvent) Reset() {
 	*x = OrderEvent{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[28]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3610,7 +3698,7 @@ func (x *OrderEvent) String() string {
 func (*OrderEvent) ProtoMessage() {}
 
 func (x *OrderEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[28]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3623,7 +3711,7 @@ func (x *OrderEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrderEvent.ProtoReflect.Descriptor instead.
 func (*OrderEvent) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{28}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *OrderEvent) GetOrderId() uint64 {
@@ -3808,7 +3896,7 @@ type OpenAccountRequest struct {
 
 func (x *OpenAccountRequest) Reset() {
 	*x = OpenAccountRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[29]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3820,7 +3908,7 @@ func (x *OpenAccountRequest) String() string {
 func (*OpenAccountRequest) ProtoMessage() {}
 
 func (x *OpenAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[29]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3833,7 +3921,7 @@ func (x *OpenAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenAccountRequest.ProtoReflect.Descriptor instead.
 func (*OpenAccountRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{29}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *OpenAccountRequest) GetAccount() uint64 {
@@ -3888,7 +3976,7 @@ type CashRequest struct {
 
 func (x *CashRequest) Reset() {
 	*x = CashRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[30]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3900,7 +3988,7 @@ func (x *CashRequest) String() string {
 func (*CashRequest) ProtoMessage() {}
 
 func (x *CashRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[30]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3913,7 +4001,7 @@ func (x *CashRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CashRequest.ProtoReflect.Descriptor instead.
 func (*CashRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{30}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CashRequest) GetAccount() uint64 {
@@ -4003,7 +4091,7 @@ type AccountRequest struct {
 
 func (x *AccountRequest) Reset() {
 	*x = AccountRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[31]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4015,7 +4103,7 @@ func (x *AccountRequest) String() string {
 func (*AccountRequest) ProtoMessage() {}
 
 func (x *AccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[31]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4028,7 +4116,7 @@ func (x *AccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountRequest.ProtoReflect.Descriptor instead.
 func (*AccountRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{31}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AccountRequest) GetAccount() uint64 {
@@ -4087,7 +4175,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[32]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4099,7 +4187,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[32]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4112,7 +4200,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{32}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Position) GetInstrument() string {
@@ -4265,7 +4353,7 @@ type AccountResponse struct {
 
 func (x *AccountResponse) Reset() {
 	*x = AccountResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[33]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4277,7 +4365,7 @@ func (x *AccountResponse) String() string {
 func (*AccountResponse) ProtoMessage() {}
 
 func (x *AccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[33]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4290,7 +4378,7 @@ func (x *AccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountResponse.ProtoReflect.Descriptor instead.
 func (*AccountResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{33}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AccountResponse) GetAccount() uint64 {
@@ -4420,7 +4508,7 @@ type AssetBalance struct {
 
 func (x *AssetBalance) Reset() {
 	*x = AssetBalance{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[34]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4432,7 +4520,7 @@ func (x *AssetBalance) String() string {
 func (*AssetBalance) ProtoMessage() {}
 
 func (x *AssetBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[34]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4445,7 +4533,7 @@ func (x *AssetBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssetBalance.ProtoReflect.Descriptor instead.
 func (*AssetBalance) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{34}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AssetBalance) GetAsset() string {
@@ -4490,7 +4578,7 @@ type SetTradingRequest struct {
 
 func (x *SetTradingRequest) Reset() {
 	*x = SetTradingRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[35]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4502,7 +4590,7 @@ func (x *SetTradingRequest) String() string {
 func (*SetTradingRequest) ProtoMessage() {}
 
 func (x *SetTradingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[35]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4515,7 +4603,7 @@ func (x *SetTradingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTradingRequest.ProtoReflect.Descriptor instead.
 func (*SetTradingRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{35}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SetTradingRequest) GetParticipant() string {
@@ -4559,7 +4647,7 @@ type SetTradingResponse struct {
 
 func (x *SetTradingResponse) Reset() {
 	*x = SetTradingResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[36]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4571,7 +4659,7 @@ func (x *SetTradingResponse) String() string {
 func (*SetTradingResponse) ProtoMessage() {}
 
 func (x *SetTradingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[36]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4584,7 +4672,7 @@ func (x *SetTradingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTradingResponse.ProtoReflect.Descriptor instead.
 func (*SetTradingResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{36}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SetTradingResponse) GetRestriction() *Restriction {
@@ -4629,7 +4717,7 @@ type SetLimitsRequest struct {
 
 func (x *SetLimitsRequest) Reset() {
 	*x = SetLimitsRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[37]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4641,7 +4729,7 @@ func (x *SetLimitsRequest) String() string {
 func (*SetLimitsRequest) ProtoMessage() {}
 
 func (x *SetLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[37]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4654,7 +4742,7 @@ func (x *SetLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLimitsRequest.ProtoReflect.Descriptor instead.
 func (*SetLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{37}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SetLimitsRequest) GetParticipant() string {
@@ -4710,7 +4798,7 @@ type SetLimitsResponse struct {
 
 func (x *SetLimitsResponse) Reset() {
 	*x = SetLimitsResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[38]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4722,7 +4810,7 @@ func (x *SetLimitsResponse) String() string {
 func (*SetLimitsResponse) ProtoMessage() {}
 
 func (x *SetLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[38]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4735,7 +4823,7 @@ func (x *SetLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLimitsResponse.ProtoReflect.Descriptor instead.
 func (*SetLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{38}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SetLimitsResponse) GetRestriction() *Restriction {
@@ -4774,7 +4862,7 @@ type Restriction struct {
 
 func (x *Restriction) Reset() {
 	*x = Restriction{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[39]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4786,7 +4874,7 @@ func (x *Restriction) String() string {
 func (*Restriction) ProtoMessage() {}
 
 func (x *Restriction) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[39]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4799,7 +4887,7 @@ func (x *Restriction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restriction.ProtoReflect.Descriptor instead.
 func (*Restriction) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{39}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Restriction) GetParticipant() string {
@@ -4877,7 +4965,7 @@ type RestrictionsRequest struct {
 
 func (x *RestrictionsRequest) Reset() {
 	*x = RestrictionsRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[40]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4889,7 +4977,7 @@ func (x *RestrictionsRequest) String() string {
 func (*RestrictionsRequest) ProtoMessage() {}
 
 func (x *RestrictionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[40]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4902,7 +4990,7 @@ func (x *RestrictionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestrictionsRequest.ProtoReflect.Descriptor instead.
 func (*RestrictionsRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{40}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RestrictionsRequest) GetParticipant() string {
@@ -4931,7 +5019,7 @@ type RestrictionsResponse struct {
 
 func (x *RestrictionsResponse) Reset() {
 	*x = RestrictionsResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[41]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4943,7 +5031,7 @@ func (x *RestrictionsResponse) String() string {
 func (*RestrictionsResponse) ProtoMessage() {}
 
 func (x *RestrictionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[41]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4956,7 +5044,7 @@ func (x *RestrictionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestrictionsResponse.ProtoReflect.Descriptor instead.
 func (*RestrictionsResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{41}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RestrictionsResponse) GetRestrictions() []*Restriction {
@@ -4985,7 +5073,7 @@ type CloseOutsRequest struct {
 
 func (x *CloseOutsRequest) Reset() {
 	*x = CloseOutsRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[42]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4997,7 +5085,7 @@ func (x *CloseOutsRequest) String() string {
 func (*CloseOutsRequest) ProtoMessage() {}
 
 func (x *CloseOutsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[42]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5010,7 +5098,7 @@ func (x *CloseOutsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseOutsRequest.ProtoReflect.Descriptor instead.
 func (*CloseOutsRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{42}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CloseOutsRequest) GetAfterAccount() uint64 {
@@ -5039,7 +5127,7 @@ type CloseOut struct {
 
 func (x *CloseOut) Reset() {
 	*x = CloseOut{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[43]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5051,7 +5139,7 @@ func (x *CloseOut) String() string {
 func (*CloseOut) ProtoMessage() {}
 
 func (x *CloseOut) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[43]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5064,7 +5152,7 @@ func (x *CloseOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseOut.ProtoReflect.Descriptor instead.
 func (*CloseOut) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{43}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *CloseOut) GetAccount() uint64 {
@@ -5099,7 +5187,7 @@ type CloseOutsResponse struct {
 
 func (x *CloseOutsResponse) Reset() {
 	*x = CloseOutsResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[44]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5111,7 +5199,7 @@ func (x *CloseOutsResponse) String() string {
 func (*CloseOutsResponse) ProtoMessage() {}
 
 func (x *CloseOutsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[44]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5124,7 +5212,7 @@ func (x *CloseOutsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseOutsResponse.ProtoReflect.Descriptor instead.
 func (*CloseOutsResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{44}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *CloseOutsResponse) GetAccounts() []*CloseOut {
@@ -5149,7 +5237,7 @@ type RoleRequest struct {
 
 func (x *RoleRequest) Reset() {
 	*x = RoleRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[45]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5161,7 +5249,7 @@ func (x *RoleRequest) String() string {
 func (*RoleRequest) ProtoMessage() {}
 
 func (x *RoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[45]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5174,7 +5262,7 @@ func (x *RoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoleRequest.ProtoReflect.Descriptor instead.
 func (*RoleRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{45}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{47}
 }
 
 type RoleResponse struct {
@@ -5207,7 +5295,7 @@ type RoleResponse struct {
 
 func (x *RoleResponse) Reset() {
 	*x = RoleResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[46]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5219,7 +5307,7 @@ func (x *RoleResponse) String() string {
 func (*RoleResponse) ProtoMessage() {}
 
 func (x *RoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[46]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5232,7 +5320,7 @@ func (x *RoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoleResponse.ProtoReflect.Descriptor instead.
 func (*RoleResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{46}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RoleResponse) GetActive() bool {
@@ -5326,7 +5414,7 @@ type HaltRequest struct {
 
 func (x *HaltRequest) Reset() {
 	*x = HaltRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[47]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5338,7 +5426,7 @@ func (x *HaltRequest) String() string {
 func (*HaltRequest) ProtoMessage() {}
 
 func (x *HaltRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[47]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5351,7 +5439,7 @@ func (x *HaltRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HaltRequest.ProtoReflect.Descriptor instead.
 func (*HaltRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{47}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *HaltRequest) GetInstrument() string {
@@ -5386,7 +5474,7 @@ type HaltResponse struct {
 
 func (x *HaltResponse) Reset() {
 	*x = HaltResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[48]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5398,7 +5486,7 @@ func (x *HaltResponse) String() string {
 func (*HaltResponse) ProtoMessage() {}
 
 func (x *HaltResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[48]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5411,7 +5499,7 @@ func (x *HaltResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HaltResponse.ProtoReflect.Descriptor instead.
 func (*HaltResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{48}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *HaltResponse) GetNotDurable() bool {
@@ -5439,7 +5527,7 @@ type SettleRequest struct {
 
 func (x *SettleRequest) Reset() {
 	*x = SettleRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[49]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5451,7 +5539,7 @@ func (x *SettleRequest) String() string {
 func (*SettleRequest) ProtoMessage() {}
 
 func (x *SettleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[49]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5464,7 +5552,7 @@ func (x *SettleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleRequest.ProtoReflect.Descriptor instead.
 func (*SettleRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{49}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SettleRequest) GetDay() uint32 {
@@ -5516,7 +5604,7 @@ type SettleResponse struct {
 
 func (x *SettleResponse) Reset() {
 	*x = SettleResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[50]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5528,7 +5616,7 @@ func (x *SettleResponse) String() string {
 func (*SettleResponse) ProtoMessage() {}
 
 func (x *SettleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[50]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5541,7 +5629,7 @@ func (x *SettleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleResponse.ProtoReflect.Descriptor instead.
 func (*SettleResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{50}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SettleResponse) GetCloseOut() []uint64 {
@@ -5600,7 +5688,7 @@ type BustRequest struct {
 
 func (x *BustRequest) Reset() {
 	*x = BustRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[51]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5612,7 +5700,7 @@ func (x *BustRequest) String() string {
 func (*BustRequest) ProtoMessage() {}
 
 func (x *BustRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[51]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5625,7 +5713,7 @@ func (x *BustRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BustRequest.ProtoReflect.Descriptor instead.
 func (*BustRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{51}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *BustRequest) GetInstrument() string {
@@ -5672,7 +5760,7 @@ type BustResponse struct {
 
 func (x *BustResponse) Reset() {
 	*x = BustResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[52]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5684,7 +5772,7 @@ func (x *BustResponse) String() string {
 func (*BustResponse) ProtoMessage() {}
 
 func (x *BustResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[52]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5697,7 +5785,7 @@ func (x *BustResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BustResponse.ProtoReflect.Descriptor instead.
 func (*BustResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{52}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *BustResponse) GetTrade() *Execution {
@@ -5751,7 +5839,7 @@ type AdjustCashRequest struct {
 
 func (x *AdjustCashRequest) Reset() {
 	*x = AdjustCashRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[53]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5763,7 +5851,7 @@ func (x *AdjustCashRequest) String() string {
 func (*AdjustCashRequest) ProtoMessage() {}
 
 func (x *AdjustCashRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[53]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5776,7 +5864,7 @@ func (x *AdjustCashRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdjustCashRequest.ProtoReflect.Descriptor instead.
 func (*AdjustCashRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{53}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *AdjustCashRequest) GetAccount() uint64 {
@@ -5847,7 +5935,7 @@ type AdjustCashResponse struct {
 
 func (x *AdjustCashResponse) Reset() {
 	*x = AdjustCashResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[54]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5859,7 +5947,7 @@ func (x *AdjustCashResponse) String() string {
 func (*AdjustCashResponse) ProtoMessage() {}
 
 func (x *AdjustCashResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[54]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5872,7 +5960,7 @@ func (x *AdjustCashResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdjustCashResponse.ProtoReflect.Descriptor instead.
 func (*AdjustCashResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{54}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *AdjustCashResponse) GetAccount() *AccountResponse {
@@ -5906,7 +5994,7 @@ type ProposedPrice struct {
 
 func (x *ProposedPrice) Reset() {
 	*x = ProposedPrice{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[55]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5918,7 +6006,7 @@ func (x *ProposedPrice) String() string {
 func (*ProposedPrice) ProtoMessage() {}
 
 func (x *ProposedPrice) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[55]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5931,7 +6019,7 @@ func (x *ProposedPrice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposedPrice.ProtoReflect.Descriptor instead.
 func (*ProposedPrice) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{55}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ProposedPrice) GetInstrument() string {
@@ -5995,7 +6083,7 @@ type SettlementPreview struct {
 
 func (x *SettlementPreview) Reset() {
 	*x = SettlementPreview{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[56]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6007,7 +6095,7 @@ func (x *SettlementPreview) String() string {
 func (*SettlementPreview) ProtoMessage() {}
 
 func (x *SettlementPreview) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[56]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6020,7 +6108,7 @@ func (x *SettlementPreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettlementPreview.ProtoReflect.Descriptor instead.
 func (*SettlementPreview) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{56}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SettlementPreview) GetDay() uint32 {
@@ -6080,7 +6168,7 @@ type StateRequest struct {
 
 func (x *StateRequest) Reset() {
 	*x = StateRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[57]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6092,7 +6180,7 @@ func (x *StateRequest) String() string {
 func (*StateRequest) ProtoMessage() {}
 
 func (x *StateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[57]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6105,7 +6193,7 @@ func (x *StateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateRequest.ProtoReflect.Descriptor instead.
 func (*StateRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{57}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{59}
 }
 
 type StateResponse struct {
@@ -6124,7 +6212,7 @@ type StateResponse struct {
 
 func (x *StateResponse) Reset() {
 	*x = StateResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[58]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6136,7 +6224,7 @@ func (x *StateResponse) String() string {
 func (*StateResponse) ProtoMessage() {}
 
 func (x *StateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[58]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6149,7 +6237,7 @@ func (x *StateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateResponse.ProtoReflect.Descriptor instead.
 func (*StateResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{58}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *StateResponse) GetHash() string {
@@ -6204,7 +6292,7 @@ type AcceptLossRequest struct {
 
 func (x *AcceptLossRequest) Reset() {
 	*x = AcceptLossRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[59]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6216,7 +6304,7 @@ func (x *AcceptLossRequest) String() string {
 func (*AcceptLossRequest) ProtoMessage() {}
 
 func (x *AcceptLossRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[59]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6229,7 +6317,7 @@ func (x *AcceptLossRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptLossRequest.ProtoReflect.Descriptor instead.
 func (*AcceptLossRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{59}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *AcceptLossRequest) GetReason() string {
@@ -6249,7 +6337,7 @@ type AcceptLossResponse struct {
 
 func (x *AcceptLossResponse) Reset() {
 	*x = AcceptLossResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[60]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6261,7 +6349,7 @@ func (x *AcceptLossResponse) String() string {
 func (*AcceptLossResponse) ProtoMessage() {}
 
 func (x *AcceptLossResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[60]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6274,7 +6362,7 @@ func (x *AcceptLossResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptLossResponse.ProtoReflect.Descriptor instead.
 func (*AcceptLossResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{60}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *AcceptLossResponse) GetRecords() uint64 {
@@ -6294,7 +6382,7 @@ type CheckpointRequest struct {
 
 func (x *CheckpointRequest) Reset() {
 	*x = CheckpointRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[61]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6306,7 +6394,7 @@ func (x *CheckpointRequest) String() string {
 func (*CheckpointRequest) ProtoMessage() {}
 
 func (x *CheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[61]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6319,7 +6407,7 @@ func (x *CheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointRequest.ProtoReflect.Descriptor instead.
 func (*CheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{61}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *CheckpointRequest) GetAfter() uint64 {
@@ -6338,7 +6426,7 @@ type CheckpointPart struct {
 
 func (x *CheckpointPart) Reset() {
 	*x = CheckpointPart{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[62]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6350,7 +6438,7 @@ func (x *CheckpointPart) String() string {
 func (*CheckpointPart) ProtoMessage() {}
 
 func (x *CheckpointPart) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[62]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6363,7 +6451,7 @@ func (x *CheckpointPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointPart.ProtoReflect.Descriptor instead.
 func (*CheckpointPart) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{62}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *CheckpointPart) GetContent() []byte {
@@ -6383,7 +6471,7 @@ type HandoverRequest struct {
 
 func (x *HandoverRequest) Reset() {
 	*x = HandoverRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[63]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6395,7 +6483,7 @@ func (x *HandoverRequest) String() string {
 func (*HandoverRequest) ProtoMessage() {}
 
 func (x *HandoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[63]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6408,7 +6496,7 @@ func (x *HandoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandoverRequest.ProtoReflect.Descriptor instead.
 func (*HandoverRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{63}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *HandoverRequest) GetReason() string {
@@ -6428,7 +6516,7 @@ type HandoverResponse struct {
 
 func (x *HandoverResponse) Reset() {
 	*x = HandoverResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[64]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6440,7 +6528,7 @@ func (x *HandoverResponse) String() string {
 func (*HandoverResponse) ProtoMessage() {}
 
 func (x *HandoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[64]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6453,7 +6541,7 @@ func (x *HandoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandoverResponse.ProtoReflect.Descriptor instead.
 func (*HandoverResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{64}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *HandoverResponse) GetMilliseconds() float64 {
@@ -6493,7 +6581,7 @@ type HeartbeatRequest struct {
 
 func (x *HeartbeatRequest) Reset() {
 	*x = HeartbeatRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[65]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6505,7 +6593,7 @@ func (x *HeartbeatRequest) String() string {
 func (*HeartbeatRequest) ProtoMessage() {}
 
 func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[65]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6518,7 +6606,7 @@ func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatRequest.ProtoReflect.Descriptor instead.
 func (*HeartbeatRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{65}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *HeartbeatRequest) GetCluster() string {
@@ -6619,7 +6707,7 @@ type HeartbeatResponse struct {
 
 func (x *HeartbeatResponse) Reset() {
 	*x = HeartbeatResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[66]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6631,7 +6719,7 @@ func (x *HeartbeatResponse) String() string {
 func (*HeartbeatResponse) ProtoMessage() {}
 
 func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[66]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6644,7 +6732,7 @@ func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{66}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *HeartbeatResponse) GetRole() PairRole {
@@ -6873,7 +6961,11 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x0fSessionResponse\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\x04R\trequestId\x12D\n" +
-	"\bresponse\x18\x02 \x01(\v2(.countinghouse.exchange.v1.OrderResponseR\bresponse\"\x89\x01\n" +
+	"\bresponse\x18\x02 \x01(\v2(.countinghouse.exchange.v1.OrderResponseR\bresponse\"U\n" +
+	"\fSessionBatch\x12E\n" +
+	"\brequests\x18\x01 \x03(\v2).countinghouse.exchange.v1.SessionRequestR\brequests\"V\n" +
+	"\x0eSessionAnswers\x12D\n" +
+	"\aanswers\x18\x01 \x03(\v2*.countinghouse.exchange.v1.SessionResponseR\aanswers\"\x89\x01\n" +
 	"\x12CancelAfterRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x1e\n" +
 	"\n" +
@@ -7401,7 +7493,10 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\tCancelAll\x12+.countinghouse.exchange.v1.CancelAllRequest\x1a,.countinghouse.exchange.v1.CancelAllResponse\x12i\n" +
 	"\n" +
 	"LiveOrders\x12,.countinghouse.exchange.v1.LiveOrdersRequest\x1a-.countinghouse.exchange.v1.LiveOrdersResponse\x12l\n" +
-	"\vOrderStatus\x12-.countinghouse.exchange.v1.OrderStatusRequest\x1a..countinghouse.exchange.v1.OrderStatusResponse2z\n" +
+	"\vOrderStatus\x12-.countinghouse.exchange.v1.OrderStatusRequest\x1a..countinghouse.exchange.v1.OrderStatusResponse2o\n" +
+	"\n" +
+	"BatchEntry\x12a\n" +
+	"\aBatches\x12'.countinghouse.exchange.v1.SessionBatch\x1a).countinghouse.exchange.v1.SessionAnswers(\x010\x012z\n" +
 	"\n" +
 	"Countdowns\x12l\n" +
 	"\vCancelAfter\x12-.countinghouse.exchange.v1.CancelAfterRequest\x1a..countinghouse.exchange.v1.CancelAfterResponse2\x91\x03\n" +
@@ -7458,7 +7553,7 @@ func file_exchange_exchangepb_exchange_proto_rawDescGZIP() []byte {
 }
 
 var file_exchange_exchangepb_exchange_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_exchange_exchangepb_exchange_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
+var file_exchange_exchangepb_exchange_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
 var file_exchange_exchangepb_exchange_proto_goTypes = []any{
 	(Side)(0),                    // 0: countinghouse.exchange.v1.Side
 	(Offset)(0),                  // 1: countinghouse.exchange.v1.Offset
@@ -7486,60 +7581,62 @@ var file_exchange_exchangepb_exchange_proto_goTypes = []any{
 	(*ErrorDetail)(nil),          // 23: countinghouse.exchange.v1.ErrorDetail
 	(*SessionRequest)(nil),       // 24: countinghouse.exchange.v1.SessionRequest
 	(*SessionResponse)(nil),      // 25: countinghouse.exchange.v1.SessionResponse
-	(*CancelAfterRequest)(nil),   // 26: countinghouse.exchange.v1.CancelAfterRequest
-	(*CancelAfterResponse)(nil),  // 27: countinghouse.exchange.v1.CancelAfterResponse
-	(*InstrumentsRequest)(nil),   // 28: countinghouse.exchange.v1.InstrumentsRequest
-	(*Instrument)(nil),           // 29: countinghouse.exchange.v1.Instrument
-	(*Costs)(nil),                // 30: countinghouse.exchange.v1.Costs
-	(*Fee)(nil),                  // 31: countinghouse.exchange.v1.Fee
-	(*InstrumentsResponse)(nil),  // 32: countinghouse.exchange.v1.InstrumentsResponse
-	(*BookRequest)(nil),          // 33: countinghouse.exchange.v1.BookRequest
-	(*Level)(nil),                // 34: countinghouse.exchange.v1.Level
-	(*Auction)(nil),              // 35: countinghouse.exchange.v1.Auction
-	(*BookSnapshot)(nil),         // 36: countinghouse.exchange.v1.BookSnapshot
-	(*BookUpdate)(nil),           // 37: countinghouse.exchange.v1.BookUpdate
-	(*ExecutionsRequest)(nil),    // 38: countinghouse.exchange.v1.ExecutionsRequest
-	(*Execution)(nil),            // 39: countinghouse.exchange.v1.Execution
-	(*OrderEvent)(nil),           // 40: countinghouse.exchange.v1.OrderEvent
-	(*OpenAccountRequest)(nil),   // 41: countinghouse.exchange.v1.OpenAccountRequest
-	(*CashRequest)(nil),          // 42: countinghouse.exchange.v1.CashRequest
-	(*AccountRequest)(nil),       // 43: countinghouse.exchange.v1.AccountRequest
-	(*Position)(nil),             // 44: countinghouse.exchange.v1.Position
-	(*AccountResponse)(nil),      // 45: countinghouse.exchange.v1.AccountResponse
-	(*AssetBalance)(nil),         // 46: countinghouse.exchange.v1.AssetBalance
-	(*SetTradingRequest)(nil),    // 47: countinghouse.exchange.v1.SetTradingRequest
-	(*SetTradingResponse)(nil),   // 48: countinghouse.exchange.v1.SetTradingResponse
-	(*SetLimitsRequest)(nil),     // 49: countinghouse.exchange.v1.SetLimitsRequest
-	(*SetLimitsResponse)(nil),    // 50: countinghouse.exchange.v1.SetLimitsResponse
-	(*Restriction)(nil),          // 51: countinghouse.exchange.v1.Restriction
-	(*RestrictionsRequest)(nil),  // 52: countinghouse.exchange.v1.RestrictionsRequest
-	(*RestrictionsResponse)(nil), // 53: countinghouse.exchange.v1.RestrictionsResponse
-	(*CloseOutsRequest)(nil),     // 54: countinghouse.exchange.v1.CloseOutsRequest
-	(*CloseOut)(nil),             // 55: countinghouse.exchange.v1.CloseOut
-	(*CloseOutsResponse)(nil),    // 56: countinghouse.exchange.v1.CloseOutsResponse
-	(*RoleRequest)(nil),          // 57: countinghouse.exchange.v1.RoleRequest
-	(*RoleResponse)(nil),         // 58: countinghouse.exchange.v1.RoleResponse
-	(*HaltRequest)(nil),          // 59: countinghouse.exchange.v1.HaltRequest
-	(*HaltResponse)(nil),         // 60: countinghouse.exchange.v1.HaltResponse
-	(*SettleRequest)(nil),        // 61: countinghouse.exchange.v1.SettleRequest
-	(*SettleResponse)(nil),       // 62: countinghouse.exchange.v1.SettleResponse
-	(*BustRequest)(nil),          // 63: countinghouse.exchange.v1.BustRequest
-	(*BustResponse)(nil),         // 64: countinghouse.exchange.v1.BustResponse
-	(*AdjustCashRequest)(nil),    // 65: countinghouse.exchange.v1.AdjustCashRequest
-	(*AdjustCashResponse)(nil),   // 66: countinghouse.exchange.v1.AdjustCashResponse
-	(*ProposedPrice)(nil),        // 67: countinghouse.exchange.v1.ProposedPrice
-	(*SettlementPreview)(nil),    // 68: countinghouse.exchange.v1.SettlementPreview
-	(*StateRequest)(nil),         // 69: countinghouse.exchange.v1.StateRequest
-	(*StateResponse)(nil),        // 70: countinghouse.exchange.v1.StateResponse
-	(*AcceptLossRequest)(nil),    // 71: countinghouse.exchange.v1.AcceptLossRequest
-	(*AcceptLossResponse)(nil),   // 72: countinghouse.exchange.v1.AcceptLossResponse
-	(*CheckpointRequest)(nil),    // 73: countinghouse.exchange.v1.CheckpointRequest
-	(*CheckpointPart)(nil),       // 74: countinghouse.exchange.v1.CheckpointPart
-	(*HandoverRequest)(nil),      // 75: countinghouse.exchange.v1.HandoverRequest
-	(*HandoverResponse)(nil),     // 76: countinghouse.exchange.v1.HandoverResponse
-	(*HeartbeatRequest)(nil),     // 77: countinghouse.exchange.v1.HeartbeatRequest
-	(*HeartbeatResponse)(nil),    // 78: countinghouse.exchange.v1.HeartbeatResponse
-	nil,                          // 79: countinghouse.exchange.v1.SettleRequest.PricesEntry
+	(*SessionBatch)(nil),         // 26: countinghouse.exchange.v1.SessionBatch
+	(*SessionAnswers)(nil),       // 27: countinghouse.exchange.v1.SessionAnswers
+	(*CancelAfterRequest)(nil),   // 28: countinghouse.exchange.v1.CancelAfterRequest
+	(*CancelAfterResponse)(nil),  // 29: countinghouse.exchange.v1.CancelAfterResponse
+	(*InstrumentsRequest)(nil),   // 30: countinghouse.exchange.v1.InstrumentsRequest
+	(*Instrument)(nil),           // 31: countinghouse.exchange.v1.Instrument
+	(*Costs)(nil),                // 32: countinghouse.exchange.v1.Costs
+	(*Fee)(nil),                  // 33: countinghouse.exchange.v1.Fee
+	(*InstrumentsResponse)(nil),  // 34: countinghouse.exchange.v1.InstrumentsResponse
+	(*BookRequest)(nil),          // 35: countinghouse.exchange.v1.BookRequest
+	(*Level)(nil),                // 36: countinghouse.exchange.v1.Level
+	(*Auction)(nil),              // 37: countinghouse.exchange.v1.Auction
+	(*BookSnapshot)(nil),         // 38: countinghouse.exchange.v1.BookSnapshot
+	(*BookUpdate)(nil),           // 39: countinghouse.exchange.v1.BookUpdate
+	(*ExecutionsRequest)(nil),    // 40: countinghouse.exchange.v1.ExecutionsRequest
+	(*Execution)(nil),            // 41: countinghouse.exchange.v1.Execution
+	(*OrderEvent)(nil),           // 42: countinghouse.exchange.v1.OrderEvent
+	(*OpenAccountRequest)(nil),   // 43: countinghouse.exchange.v1.OpenAccountRequest
+	(*CashRequest)(nil),          // 44: countinghouse.exchange.v1.CashRequest
+	(*AccountRequest)(nil),       // 45: countinghouse.exchange.v1.AccountRequest
+	(*Position)(nil),             // 46: countinghouse.exchange.v1.Position
+	(*AccountResponse)(nil),      // 47: countinghouse.exchange.v1.AccountResponse
+	(*AssetBalance)(nil),         // 48: countinghouse.exchange.v1.AssetBalance
+	(*SetTradingRequest)(nil),    // 49: countinghouse.exchange.v1.SetTradingRequest
+	(*SetTradingResponse)(nil),   // 50: countinghouse.exchange.v1.SetTradingResponse
+	(*SetLimitsRequest)(nil),     // 51: countinghouse.exchange.v1.SetLimitsRequest
+	(*SetLimitsResponse)(nil),    // 52: countinghouse.exchange.v1.SetLimitsResponse
+	(*Restriction)(nil),          // 53: countinghouse.exchange.v1.Restriction
+	(*RestrictionsRequest)(nil),  // 54: countinghouse.exchange.v1.RestrictionsRequest
+	(*RestrictionsResponse)(nil), // 55: countinghouse.exchange.v1.RestrictionsResponse
+	(*CloseOutsRequest)(nil),     // 56: countinghouse.exchange.v1.CloseOutsRequest
+	(*CloseOut)(nil),             // 57: countinghouse.exchange.v1.CloseOut
+	(*CloseOutsResponse)(nil),    // 58: countinghouse.exchange.v1.CloseOutsResponse
+	(*RoleRequest)(nil),          // 59: countinghouse.exchange.v1.RoleRequest
+	(*RoleResponse)(nil),         // 60: countinghouse.exchange.v1.RoleResponse
+	(*HaltRequest)(nil),          // 61: countinghouse.exchange.v1.HaltRequest
+	(*HaltResponse)(nil),         // 62: countinghouse.exchange.v1.HaltResponse
+	(*SettleRequest)(nil),        // 63: countinghouse.exchange.v1.SettleRequest
+	(*SettleResponse)(nil),       // 64: countinghouse.exchange.v1.SettleResponse
+	(*BustRequest)(nil),          // 65: countinghouse.exchange.v1.BustRequest
+	(*BustResponse)(nil),         // 66: countinghouse.exchange.v1.BustResponse
+	(*AdjustCashRequest)(nil),    // 67: countinghouse.exchange.v1.AdjustCashRequest
+	(*AdjustCashResponse)(nil),   // 68: countinghouse.exchange.v1.AdjustCashResponse
+	(*ProposedPrice)(nil),        // 69: countinghouse.exchange.v1.ProposedPrice
+	(*SettlementPreview)(nil),    // 70: countinghouse.exchange.v1.SettlementPreview
+	(*StateRequest)(nil),         // 71: countinghouse.exchange.v1.StateRequest
+	(*StateResponse)(nil),        // 72: countinghouse.exchange.v1.StateResponse
+	(*AcceptLossRequest)(nil),    // 73: countinghouse.exchange.v1.AcceptLossRequest
+	(*AcceptLossResponse)(nil),   // 74: countinghouse.exchange.v1.AcceptLossResponse
+	(*CheckpointRequest)(nil),    // 75: countinghouse.exchange.v1.CheckpointRequest
+	(*CheckpointPart)(nil),       // 76: countinghouse.exchange.v1.CheckpointPart
+	(*HandoverRequest)(nil),      // 77: countinghouse.exchange.v1.HandoverRequest
+	(*HandoverResponse)(nil),     // 78: countinghouse.exchange.v1.HandoverResponse
+	(*HeartbeatRequest)(nil),     // 79: countinghouse.exchange.v1.HeartbeatRequest
+	(*HeartbeatResponse)(nil),    // 80: countinghouse.exchange.v1.HeartbeatResponse
+	nil,                          // 81: countinghouse.exchange.v1.SettleRequest.PricesEntry
 }
 var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	0,  // 0: countinghouse.exchange.v1.SubmitRequest.side:type_name -> countinghouse.exchange.v1.Side
@@ -7560,117 +7657,121 @@ var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	13, // 15: countinghouse.exchange.v1.SessionRequest.cancel:type_name -> countinghouse.exchange.v1.CancelRequest
 	14, // 16: countinghouse.exchange.v1.SessionRequest.amend:type_name -> countinghouse.exchange.v1.AmendRequest
 	15, // 17: countinghouse.exchange.v1.SessionResponse.response:type_name -> countinghouse.exchange.v1.OrderResponse
-	6,  // 18: countinghouse.exchange.v1.Instrument.phase:type_name -> countinghouse.exchange.v1.Phase
-	6,  // 19: countinghouse.exchange.v1.Instrument.next_phase:type_name -> countinghouse.exchange.v1.Phase
-	30, // 20: countinghouse.exchange.v1.Instrument.costs:type_name -> countinghouse.exchange.v1.Costs
-	31, // 21: countinghouse.exchange.v1.Costs.open:type_name -> countinghouse.exchange.v1.Fee
-	31, // 22: countinghouse.exchange.v1.Costs.close:type_name -> countinghouse.exchange.v1.Fee
-	31, // 23: countinghouse.exchange.v1.Costs.close_today:type_name -> countinghouse.exchange.v1.Fee
-	31, // 24: countinghouse.exchange.v1.Costs.maker:type_name -> countinghouse.exchange.v1.Fee
-	31, // 25: countinghouse.exchange.v1.Costs.taker:type_name -> countinghouse.exchange.v1.Fee
-	29, // 26: countinghouse.exchange.v1.InstrumentsResponse.instruments:type_name -> countinghouse.exchange.v1.Instrument
-	34, // 27: countinghouse.exchange.v1.BookSnapshot.bids:type_name -> countinghouse.exchange.v1.Level
-	34, // 28: countinghouse.exchange.v1.BookSnapshot.asks:type_name -> countinghouse.exchange.v1.Level
-	35, // 29: countinghouse.exchange.v1.BookSnapshot.auction:type_name -> countinghouse.exchange.v1.Auction
-	36, // 30: countinghouse.exchange.v1.BookUpdate.book:type_name -> countinghouse.exchange.v1.BookSnapshot
-	0,  // 31: countinghouse.exchange.v1.Execution.taker_side:type_name -> countinghouse.exchange.v1.Side
-	7,  // 32: countinghouse.exchange.v1.Execution.kind:type_name -> countinghouse.exchange.v1.ExecutionKind
-	40, // 33: countinghouse.exchange.v1.Execution.order:type_name -> countinghouse.exchange.v1.OrderEvent
-	1,  // 34: countinghouse.exchange.v1.Execution.maker_offset:type_name -> countinghouse.exchange.v1.Offset
-	1,  // 35: countinghouse.exchange.v1.Execution.taker_offset:type_name -> countinghouse.exchange.v1.Offset
-	0,  // 36: countinghouse.exchange.v1.OrderEvent.side:type_name -> countinghouse.exchange.v1.Side
-	1,  // 37: countinghouse.exchange.v1.OrderEvent.offset:type_name -> countinghouse.exchange.v1.Offset
-	2,  // 38: countinghouse.exchange.v1.OrderEvent.kind:type_name -> countinghouse.exchange.v1.Kind
-	3,  // 39: countinghouse.exchange.v1.OrderEvent.time_in_force:type_name -> countinghouse.exchange.v1.TimeInForce
-	8,  // 40: countinghouse.exchange.v1.OrderEvent.cancel_reason:type_name -> countinghouse.exchange.v1.CancelReason
-	4,  // 41: countinghouse.exchange.v1.OrderEvent.trigger:type_name -> countinghouse.exchange.v1.Trigger
-	44, // 42: countinghouse.exchange.v1.AccountResponse.positions:type_name -> countinghouse.exchange.v1.Position
-	9,  // 43: countinghouse.exchange.v1.AccountResponse.trading:type_name -> countinghouse.exchange.v1.Trading
-	46, // 44: countinghouse.exchange.v1.AccountResponse.assets:type_name -> countinghouse.exchange.v1.AssetBalance
-	9,  // 45: countinghouse.exchange.v1.SetTradingRequest.trading:type_name -> countinghouse.exchange.v1.Trading
-	51, // 46: countinghouse.exchange.v1.SetTradingResponse.restriction:type_name -> countinghouse.exchange.v1.Restriction
-	51, // 47: countinghouse.exchange.v1.SetLimitsResponse.restriction:type_name -> countinghouse.exchange.v1.Restriction
-	9,  // 48: countinghouse.exchange.v1.Restriction.own:type_name -> countinghouse.exchange.v1.Trading
-	9,  // 49: countinghouse.exchange.v1.Restriction.operator:type_name -> countinghouse.exchange.v1.Trading
-	51, // 50: countinghouse.exchange.v1.RestrictionsResponse.restrictions:type_name -> countinghouse.exchange.v1.Restriction
-	55, // 51: countinghouse.exchange.v1.CloseOutsResponse.accounts:type_name -> countinghouse.exchange.v1.CloseOut
-	79, // 52: countinghouse.exchange.v1.SettleRequest.prices:type_name -> countinghouse.exchange.v1.SettleRequest.PricesEntry
-	39, // 53: countinghouse.exchange.v1.BustResponse.trade:type_name -> countinghouse.exchange.v1.Execution
-	45, // 54: countinghouse.exchange.v1.AdjustCashResponse.account:type_name -> countinghouse.exchange.v1.AccountResponse
-	10, // 55: countinghouse.exchange.v1.ProposedPrice.source:type_name -> countinghouse.exchange.v1.PriceSource
-	67, // 56: countinghouse.exchange.v1.SettlementPreview.prices:type_name -> countinghouse.exchange.v1.ProposedPrice
-	55, // 57: countinghouse.exchange.v1.SettlementPreview.close_outs:type_name -> countinghouse.exchange.v1.CloseOut
-	11, // 58: countinghouse.exchange.v1.HeartbeatRequest.role:type_name -> countinghouse.exchange.v1.PairRole
-	11, // 59: countinghouse.exchange.v1.HeartbeatResponse.role:type_name -> countinghouse.exchange.v1.PairRole
-	12, // 60: countinghouse.exchange.v1.OrderEntry.Submit:input_type -> countinghouse.exchange.v1.SubmitRequest
-	13, // 61: countinghouse.exchange.v1.OrderEntry.Cancel:input_type -> countinghouse.exchange.v1.CancelRequest
-	14, // 62: countinghouse.exchange.v1.OrderEntry.Amend:input_type -> countinghouse.exchange.v1.AmendRequest
-	24, // 63: countinghouse.exchange.v1.OrderEntry.Session:input_type -> countinghouse.exchange.v1.SessionRequest
-	16, // 64: countinghouse.exchange.v1.OrderEntry.CancelAll:input_type -> countinghouse.exchange.v1.CancelAllRequest
-	20, // 65: countinghouse.exchange.v1.OrderEntry.LiveOrders:input_type -> countinghouse.exchange.v1.LiveOrdersRequest
-	18, // 66: countinghouse.exchange.v1.OrderEntry.OrderStatus:input_type -> countinghouse.exchange.v1.OrderStatusRequest
-	26, // 67: countinghouse.exchange.v1.Countdowns.CancelAfter:input_type -> countinghouse.exchange.v1.CancelAfterRequest
-	28, // 68: countinghouse.exchange.v1.MarketData.Instruments:input_type -> countinghouse.exchange.v1.InstrumentsRequest
-	33, // 69: countinghouse.exchange.v1.MarketData.Book:input_type -> countinghouse.exchange.v1.BookRequest
-	33, // 70: countinghouse.exchange.v1.MarketData.Books:input_type -> countinghouse.exchange.v1.BookRequest
-	38, // 71: countinghouse.exchange.v1.MarketData.Executions:input_type -> countinghouse.exchange.v1.ExecutionsRequest
-	41, // 72: countinghouse.exchange.v1.Accounts.OpenAccount:input_type -> countinghouse.exchange.v1.OpenAccountRequest
-	42, // 73: countinghouse.exchange.v1.Accounts.Deposit:input_type -> countinghouse.exchange.v1.CashRequest
-	42, // 74: countinghouse.exchange.v1.Accounts.Withdraw:input_type -> countinghouse.exchange.v1.CashRequest
-	43, // 75: countinghouse.exchange.v1.Accounts.Account:input_type -> countinghouse.exchange.v1.AccountRequest
-	54, // 76: countinghouse.exchange.v1.Accounts.CloseOuts:input_type -> countinghouse.exchange.v1.CloseOutsRequest
-	47, // 77: countinghouse.exchange.v1.Participants.SetTrading:input_type -> countinghouse.exchange.v1.SetTradingRequest
-	49, // 78: countinghouse.exchange.v1.Participants.SetLimits:input_type -> countinghouse.exchange.v1.SetLimitsRequest
-	52, // 79: countinghouse.exchange.v1.Participants.Restrictions:input_type -> countinghouse.exchange.v1.RestrictionsRequest
-	59, // 80: countinghouse.exchange.v1.Control.Halt:input_type -> countinghouse.exchange.v1.HaltRequest
-	61, // 81: countinghouse.exchange.v1.Control.Settle:input_type -> countinghouse.exchange.v1.SettleRequest
-	69, // 82: countinghouse.exchange.v1.Control.State:input_type -> countinghouse.exchange.v1.StateRequest
-	57, // 83: countinghouse.exchange.v1.Control.Role:input_type -> countinghouse.exchange.v1.RoleRequest
-	63, // 84: countinghouse.exchange.v1.Operations.Bust:input_type -> countinghouse.exchange.v1.BustRequest
-	65, // 85: countinghouse.exchange.v1.Operations.AdjustCash:input_type -> countinghouse.exchange.v1.AdjustCashRequest
-	61, // 86: countinghouse.exchange.v1.Operations.PreviewSettlement:input_type -> countinghouse.exchange.v1.SettleRequest
-	77, // 87: countinghouse.exchange.v1.Pair.Heartbeat:input_type -> countinghouse.exchange.v1.HeartbeatRequest
-	77, // 88: countinghouse.exchange.v1.Pair.Heartbeats:input_type -> countinghouse.exchange.v1.HeartbeatRequest
-	75, // 89: countinghouse.exchange.v1.Pair.Handover:input_type -> countinghouse.exchange.v1.HandoverRequest
-	73, // 90: countinghouse.exchange.v1.Pair.Checkpoint:input_type -> countinghouse.exchange.v1.CheckpointRequest
-	71, // 91: countinghouse.exchange.v1.Takeover.AcceptLoss:input_type -> countinghouse.exchange.v1.AcceptLossRequest
-	15, // 92: countinghouse.exchange.v1.OrderEntry.Submit:output_type -> countinghouse.exchange.v1.OrderResponse
-	15, // 93: countinghouse.exchange.v1.OrderEntry.Cancel:output_type -> countinghouse.exchange.v1.OrderResponse
-	15, // 94: countinghouse.exchange.v1.OrderEntry.Amend:output_type -> countinghouse.exchange.v1.OrderResponse
-	25, // 95: countinghouse.exchange.v1.OrderEntry.Session:output_type -> countinghouse.exchange.v1.SessionResponse
-	17, // 96: countinghouse.exchange.v1.OrderEntry.CancelAll:output_type -> countinghouse.exchange.v1.CancelAllResponse
-	22, // 97: countinghouse.exchange.v1.OrderEntry.LiveOrders:output_type -> countinghouse.exchange.v1.LiveOrdersResponse
-	19, // 98: countinghouse.exchange.v1.OrderEntry.OrderStatus:output_type -> countinghouse.exchange.v1.OrderStatusResponse
-	27, // 99: countinghouse.exchange.v1.Countdowns.CancelAfter:output_type -> countinghouse.exchange.v1.CancelAfterResponse
-	32, // 100: countinghouse.exchange.v1.MarketData.Instruments:output_type -> countinghouse.exchange.v1.InstrumentsResponse
-	36, // 101: countinghouse.exchange.v1.MarketData.Book:output_type -> countinghouse.exchange.v1.BookSnapshot
-	37, // 102: countinghouse.exchange.v1.MarketData.Books:output_type -> countinghouse.exchange.v1.BookUpdate
-	39, // 103: countinghouse.exchange.v1.MarketData.Executions:output_type -> countinghouse.exchange.v1.Execution
-	45, // 104: countinghouse.exchange.v1.Accounts.OpenAccount:output_type -> countinghouse.exchange.v1.AccountResponse
-	45, // 105: countinghouse.exchange.v1.Accounts.Deposit:output_type -> countinghouse.exchange.v1.AccountResponse
-	45, // 106: countinghouse.exchange.v1.Accounts.Withdraw:output_type -> countinghouse.exchange.v1.AccountResponse
-	45, // 107: countinghouse.exchange.v1.Accounts.Account:output_type -> countinghouse.exchange.v1.AccountResponse
-	56, // 108: countinghouse.exchange.v1.Accounts.CloseOuts:output_type -> countinghouse.exchange.v1.CloseOutsResponse
-	48, // 109: countinghouse.exchange.v1.Participants.SetTrading:output_type -> countinghouse.exchange.v1.SetTradingResponse
-	50, // 110: countinghouse.exchange.v1.Participants.SetLimits:output_type -> countinghouse.exchange.v1.SetLimitsResponse
-	53, // 111: countinghouse.exchange.v1.Participants.Restrictions:output_type -> countinghouse.exchange.v1.RestrictionsResponse
-	60, // 112: countinghouse.exchange.v1.Control.Halt:output_type -> countinghouse.exchange.v1.HaltResponse
-	62, // 113: countinghouse.exchange.v1.Control.Settle:output_type -> countinghouse.exchange.v1.SettleResponse
-	70, // 114: countinghouse.exchange.v1.Control.State:output_type -> countinghouse.exchange.v1.StateResponse
-	58, // 115: countinghouse.exchange.v1.Control.Role:output_type -> countinghouse.exchange.v1.RoleResponse
-	64, // 116: countinghouse.exchange.v1.Operations.Bust:output_type -> countinghouse.exchange.v1.BustResponse
-	66, // 117: countinghouse.exchange.v1.Operations.AdjustCash:output_type -> countinghouse.exchange.v1.AdjustCashResponse
-	68, // 118: countinghouse.exchange.v1.Operations.PreviewSettlement:output_type -> countinghouse.exchange.v1.SettlementPreview
-	78, // 119: countinghouse.exchange.v1.Pair.Heartbeat:output_type -> countinghouse.exchange.v1.HeartbeatResponse
-	78, // 120: countinghouse.exchange.v1.Pair.Heartbeats:output_type -> countinghouse.exchange.v1.HeartbeatResponse
-	76, // 121: countinghouse.exchange.v1.Pair.Handover:output_type -> countinghouse.exchange.v1.HandoverResponse
-	74, // 122: countinghouse.exchange.v1.Pair.Checkpoint:output_type -> countinghouse.exchange.v1.CheckpointPart
-	72, // 123: countinghouse.exchange.v1.Takeover.AcceptLoss:output_type -> countinghouse.exchange.v1.AcceptLossResponse
-	92, // [92:124] is the sub-list for method output_type
-	60, // [60:92] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	24, // 18: countinghouse.exchange.v1.SessionBatch.requests:type_name -> countinghouse.exchange.v1.SessionRequest
+	25, // 19: countinghouse.exchange.v1.SessionAnswers.answers:type_name -> countinghouse.exchange.v1.SessionResponse
+	6,  // 20: countinghouse.exchange.v1.Instrument.phase:type_name -> countinghouse.exchange.v1.Phase
+	6,  // 21: countinghouse.exchange.v1.Instrument.next_phase:type_name -> countinghouse.exchange.v1.Phase
+	32, // 22: countinghouse.exchange.v1.Instrument.costs:type_name -> countinghouse.exchange.v1.Costs
+	33, // 23: countinghouse.exchange.v1.Costs.open:type_name -> countinghouse.exchange.v1.Fee
+	33, // 24: countinghouse.exchange.v1.Costs.close:type_name -> countinghouse.exchange.v1.Fee
+	33, // 25: countinghouse.exchange.v1.Costs.close_today:type_name -> countinghouse.exchange.v1.Fee
+	33, // 26: countinghouse.exchange.v1.Costs.maker:type_name -> countinghouse.exchange.v1.Fee
+	33, // 27: countinghouse.exchange.v1.Costs.taker:type_name -> countinghouse.exchange.v1.Fee
+	31, // 28: countinghouse.exchange.v1.InstrumentsResponse.instruments:type_name -> countinghouse.exchange.v1.Instrument
+	36, // 29: countinghouse.exchange.v1.BookSnapshot.bids:type_name -> countinghouse.exchange.v1.Level
+	36, // 30: countinghouse.exchange.v1.BookSnapshot.asks:type_name -> countinghouse.exchange.v1.Level
+	37, // 31: countinghouse.exchange.v1.BookSnapshot.auction:type_name -> countinghouse.exchange.v1.Auction
+	38, // 32: countinghouse.exchange.v1.BookUpdate.book:type_name -> countinghouse.exchange.v1.BookSnapshot
+	0,  // 33: countinghouse.exchange.v1.Execution.taker_side:type_name -> countinghouse.exchange.v1.Side
+	7,  // 34: countinghouse.exchange.v1.Execution.kind:type_name -> countinghouse.exchange.v1.ExecutionKind
+	42, // 35: countinghouse.exchange.v1.Execution.order:type_name -> countinghouse.exchange.v1.OrderEvent
+	1,  // 36: countinghouse.exchange.v1.Execution.maker_offset:type_name -> countinghouse.exchange.v1.Offset
+	1,  // 37: countinghouse.exchange.v1.Execution.taker_offset:type_name -> countinghouse.exchange.v1.Offset
+	0,  // 38: countinghouse.exchange.v1.OrderEvent.side:type_name -> countinghouse.exchange.v1.Side
+	1,  // 39: countinghouse.exchange.v1.OrderEvent.offset:type_name -> countinghouse.exchange.v1.Offset
+	2,  // 40: countinghouse.exchange.v1.OrderEvent.kind:type_name -> countinghouse.exchange.v1.Kind
+	3,  // 41: countinghouse.exchange.v1.OrderEvent.time_in_force:type_name -> countinghouse.exchange.v1.TimeInForce
+	8,  // 42: countinghouse.exchange.v1.OrderEvent.cancel_reason:type_name -> countinghouse.exchange.v1.CancelReason
+	4,  // 43: countinghouse.exchange.v1.OrderEvent.trigger:type_name -> countinghouse.exchange.v1.Trigger
+	46, // 44: countinghouse.exchange.v1.AccountResponse.positions:type_name -> countinghouse.exchange.v1.Position
+	9,  // 45: countinghouse.exchange.v1.AccountResponse.trading:type_name -> countinghouse.exchange.v1.Trading
+	48, // 46: countinghouse.exchange.v1.AccountResponse.assets:type_name -> countinghouse.exchange.v1.AssetBalance
+	9,  // 47: countinghouse.exchange.v1.SetTradingRequest.trading:type_name -> countinghouse.exchange.v1.Trading
+	53, // 48: countinghouse.exchange.v1.SetTradingResponse.restriction:type_name -> countinghouse.exchange.v1.Restriction
+	53, // 49: countinghouse.exchange.v1.SetLimitsResponse.restriction:type_name -> countinghouse.exchange.v1.Restriction
+	9,  // 50: countinghouse.exchange.v1.Restriction.own:type_name -> countinghouse.exchange.v1.Trading
+	9,  // 51: countinghouse.exchange.v1.Restriction.operator:type_name -> countinghouse.exchange.v1.Trading
+	53, // 52: countinghouse.exchange.v1.RestrictionsResponse.restrictions:type_name -> countinghouse.exchange.v1.Restriction
+	57, // 53: countinghouse.exchange.v1.CloseOutsResponse.accounts:type_name -> countinghouse.exchange.v1.CloseOut
+	81, // 54: countinghouse.exchange.v1.SettleRequest.prices:type_name -> countinghouse.exchange.v1.SettleRequest.PricesEntry
+	41, // 55: countinghouse.exchange.v1.BustResponse.trade:type_name -> countinghouse.exchange.v1.Execution
+	47, // 56: countinghouse.exchange.v1.AdjustCashResponse.account:type_name -> countinghouse.exchange.v1.AccountResponse
+	10, // 57: countinghouse.exchange.v1.ProposedPrice.source:type_name -> countinghouse.exchange.v1.PriceSource
+	69, // 58: countinghouse.exchange.v1.SettlementPreview.prices:type_name -> countinghouse.exchange.v1.ProposedPrice
+	57, // 59: countinghouse.exchange.v1.SettlementPreview.close_outs:type_name -> countinghouse.exchange.v1.CloseOut
+	11, // 60: countinghouse.exchange.v1.HeartbeatRequest.role:type_name -> countinghouse.exchange.v1.PairRole
+	11, // 61: countinghouse.exchange.v1.HeartbeatResponse.role:type_name -> countinghouse.exchange.v1.PairRole
+	12, // 62: countinghouse.exchange.v1.OrderEntry.Submit:input_type -> countinghouse.exchange.v1.SubmitRequest
+	13, // 63: countinghouse.exchange.v1.OrderEntry.Cancel:input_type -> countinghouse.exchange.v1.CancelRequest
+	14, // 64: countinghouse.exchange.v1.OrderEntry.Amend:input_type -> countinghouse.exchange.v1.AmendRequest
+	24, // 65: countinghouse.exchange.v1.OrderEntry.Session:input_type -> countinghouse.exchange.v1.SessionRequest
+	16, // 66: countinghouse.exchange.v1.OrderEntry.CancelAll:input_type -> countinghouse.exchange.v1.CancelAllRequest
+	20, // 67: countinghouse.exchange.v1.OrderEntry.LiveOrders:input_type -> countinghouse.exchange.v1.LiveOrdersRequest
+	18, // 68: countinghouse.exchange.v1.OrderEntry.OrderStatus:input_type -> countinghouse.exchange.v1.OrderStatusRequest
+	26, // 69: countinghouse.exchange.v1.BatchEntry.Batches:input_type -> countinghouse.exchange.v1.SessionBatch
+	28, // 70: countinghouse.exchange.v1.Countdowns.CancelAfter:input_type -> countinghouse.exchange.v1.CancelAfterRequest
+	30, // 71: countinghouse.exchange.v1.MarketData.Instruments:input_type -> countinghouse.exchange.v1.InstrumentsRequest
+	35, // 72: countinghouse.exchange.v1.MarketData.Book:input_type -> countinghouse.exchange.v1.BookRequest
+	35, // 73: countinghouse.exchange.v1.MarketData.Books:input_type -> countinghouse.exchange.v1.BookRequest
+	40, // 74: countinghouse.exchange.v1.MarketData.Executions:input_type -> countinghouse.exchange.v1.ExecutionsRequest
+	43, // 75: countinghouse.exchange.v1.Accounts.OpenAccount:input_type -> countinghouse.exchange.v1.OpenAccountRequest
+	44, // 76: countinghouse.exchange.v1.Accounts.Deposit:input_type -> countinghouse.exchange.v1.CashRequest
+	44, // 77: countinghouse.exchange.v1.Accounts.Withdraw:input_type -> countinghouse.exchange.v1.CashRequest
+	45, // 78: countinghouse.exchange.v1.Accounts.Account:input_type -> countinghouse.exchange.v1.AccountRequest
+	56, // 79: countinghouse.exchange.v1.Accounts.CloseOuts:input_type -> countinghouse.exchange.v1.CloseOutsRequest
+	49, // 80: countinghouse.exchange.v1.Participants.SetTrading:input_type -> countinghouse.exchange.v1.SetTradingRequest
+	51, // 81: countinghouse.exchange.v1.Participants.SetLimits:input_type -> countinghouse.exchange.v1.SetLimitsRequest
+	54, // 82: countinghouse.exchange.v1.Participants.Restrictions:input_type -> countinghouse.exchange.v1.RestrictionsRequest
+	61, // 83: countinghouse.exchange.v1.Control.Halt:input_type -> countinghouse.exchange.v1.HaltRequest
+	63, // 84: countinghouse.exchange.v1.Control.Settle:input_type -> countinghouse.exchange.v1.SettleRequest
+	71, // 85: countinghouse.exchange.v1.Control.State:input_type -> countinghouse.exchange.v1.StateRequest
+	59, // 86: countinghouse.exchange.v1.Control.Role:input_type -> countinghouse.exchange.v1.RoleRequest
+	65, // 87: countinghouse.exchange.v1.Operations.Bust:input_type -> countinghouse.exchange.v1.BustRequest
+	67, // 88: countinghouse.exchange.v1.Operations.AdjustCash:input_type -> countinghouse.exchange.v1.AdjustCashRequest
+	63, // 89: countinghouse.exchange.v1.Operations.PreviewSettlement:input_type -> countinghouse.exchange.v1.SettleRequest
+	79, // 90: countinghouse.exchange.v1.Pair.Heartbeat:input_type -> countinghouse.exchange.v1.HeartbeatRequest
+	79, // 91: countinghouse.exchange.v1.Pair.Heartbeats:input_type -> countinghouse.exchange.v1.HeartbeatRequest
+	77, // 92: countinghouse.exchange.v1.Pair.Handover:input_type -> countinghouse.exchange.v1.HandoverRequest
+	75, // 93: countinghouse.exchange.v1.Pair.Checkpoint:input_type -> countinghouse.exchange.v1.CheckpointRequest
+	73, // 94: countinghouse.exchange.v1.Takeover.AcceptLoss:input_type -> countinghouse.exchange.v1.AcceptLossRequest
+	15, // 95: countinghouse.exchange.v1.OrderEntry.Submit:output_type -> countinghouse.exchange.v1.OrderResponse
+	15, // 96: countinghouse.exchange.v1.OrderEntry.Cancel:output_type -> countinghouse.exchange.v1.OrderResponse
+	15, // 97: countinghouse.exchange.v1.OrderEntry.Amend:output_type -> countinghouse.exchange.v1.OrderResponse
+	25, // 98: countinghouse.exchange.v1.OrderEntry.Session:output_type -> countinghouse.exchange.v1.SessionResponse
+	17, // 99: countinghouse.exchange.v1.OrderEntry.CancelAll:output_type -> countinghouse.exchange.v1.CancelAllResponse
+	22, // 100: countinghouse.exchange.v1.OrderEntry.LiveOrders:output_type -> countinghouse.exchange.v1.LiveOrdersResponse
+	19, // 101: countinghouse.exchange.v1.OrderEntry.OrderStatus:output_type -> countinghouse.exchange.v1.OrderStatusResponse
+	27, // 102: countinghouse.exchange.v1.BatchEntry.Batches:output_type -> countinghouse.exchange.v1.SessionAnswers
+	29, // 103: countinghouse.exchange.v1.Countdowns.CancelAfter:output_type -> countinghouse.exchange.v1.CancelAfterResponse
+	34, // 104: countinghouse.exchange.v1.MarketData.Instruments:output_type -> countinghouse.exchange.v1.InstrumentsResponse
+	38, // 105: countinghouse.exchange.v1.MarketData.Book:output_type -> countinghouse.exchange.v1.BookSnapshot
+	39, // 106: countinghouse.exchange.v1.MarketData.Books:output_type -> countinghouse.exchange.v1.BookUpdate
+	41, // 107: countinghouse.exchange.v1.MarketData.Executions:output_type -> countinghouse.exchange.v1.Execution
+	47, // 108: countinghouse.exchange.v1.Accounts.OpenAccount:output_type -> countinghouse.exchange.v1.AccountResponse
+	47, // 109: countinghouse.exchange.v1.Accounts.Deposit:output_type -> countinghouse.exchange.v1.AccountResponse
+	47, // 110: countinghouse.exchange.v1.Accounts.Withdraw:output_type -> countinghouse.exchange.v1.AccountResponse
+	47, // 111: countinghouse.exchange.v1.Accounts.Account:output_type -> countinghouse.exchange.v1.AccountResponse
+	58, // 112: countinghouse.exchange.v1.Accounts.CloseOuts:output_type -> countinghouse.exchange.v1.CloseOutsResponse
+	50, // 113: countinghouse.exchange.v1.Participants.SetTrading:output_type -> countinghouse.exchange.v1.SetTradingResponse
+	52, // 114: countinghouse.exchange.v1.Participants.SetLimits:output_type -> countinghouse.exchange.v1.SetLimitsResponse
+	55, // 115: countinghouse.exchange.v1.Participants.Restrictions:output_type -> countinghouse.exchange.v1.RestrictionsResponse
+	62, // 116: countinghouse.exchange.v1.Control.Halt:output_type -> countinghouse.exchange.v1.HaltResponse
+	64, // 117: countinghouse.exchange.v1.Control.Settle:output_type -> countinghouse.exchange.v1.SettleResponse
+	72, // 118: countinghouse.exchange.v1.Control.State:output_type -> countinghouse.exchange.v1.StateResponse
+	60, // 119: countinghouse.exchange.v1.Control.Role:output_type -> countinghouse.exchange.v1.RoleResponse
+	66, // 120: countinghouse.exchange.v1.Operations.Bust:output_type -> countinghouse.exchange.v1.BustResponse
+	68, // 121: countinghouse.exchange.v1.Operations.AdjustCash:output_type -> countinghouse.exchange.v1.AdjustCashResponse
+	70, // 122: countinghouse.exchange.v1.Operations.PreviewSettlement:output_type -> countinghouse.exchange.v1.SettlementPreview
+	80, // 123: countinghouse.exchange.v1.Pair.Heartbeat:output_type -> countinghouse.exchange.v1.HeartbeatResponse
+	80, // 124: countinghouse.exchange.v1.Pair.Heartbeats:output_type -> countinghouse.exchange.v1.HeartbeatResponse
+	78, // 125: countinghouse.exchange.v1.Pair.Handover:output_type -> countinghouse.exchange.v1.HandoverResponse
+	76, // 126: countinghouse.exchange.v1.Pair.Checkpoint:output_type -> countinghouse.exchange.v1.CheckpointPart
+	74, // 127: countinghouse.exchange.v1.Takeover.AcceptLoss:output_type -> countinghouse.exchange.v1.AcceptLossResponse
+	95, // [95:128] is the sub-list for method output_type
+	62, // [62:95] is the sub-list for method input_type
+	62, // [62:62] is the sub-list for extension type_name
+	62, // [62:62] is the sub-list for extension extendee
+	0,  // [0:62] is the sub-list for field type_name
 }
 
 func init() { file_exchange_exchangepb_exchange_proto_init() }
@@ -7683,18 +7784,18 @@ func file_exchange_exchangepb_exchange_proto_init() {
 		(*SessionRequest_Cancel)(nil),
 		(*SessionRequest_Amend)(nil),
 	}
-	file_exchange_exchangepb_exchange_proto_msgTypes[37].OneofWrappers = []any{}
-	file_exchange_exchangepb_exchange_proto_msgTypes[65].OneofWrappers = []any{}
-	file_exchange_exchangepb_exchange_proto_msgTypes[66].OneofWrappers = []any{}
+	file_exchange_exchangepb_exchange_proto_msgTypes[39].OneofWrappers = []any{}
+	file_exchange_exchangepb_exchange_proto_msgTypes[67].OneofWrappers = []any{}
+	file_exchange_exchangepb_exchange_proto_msgTypes[68].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_exchange_exchangepb_exchange_proto_rawDesc), len(file_exchange_exchangepb_exchange_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   68,
+			NumMessages:   70,
 			NumExtensions: 0,
-			NumServices:   9,
+			NumServices:   10,
 		},
 		GoTypes:           file_exchange_exchangepb_exchange_proto_goTypes,
 		DependencyIndexes: file_exchange_exchangepb_exchange_proto_depIdxs,

@@ -361,6 +361,122 @@ var OrderEntry_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
+	BatchEntry_Batches_FullMethodName = "/countinghouse.exchange.v1.BatchEntry/Batches"
+)
+
+// BatchEntryClient is the client API for BatchEntry service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// BatchEntry takes many orders in one message. An earlier exchange answers UNIMPLEMENTED, and has executed nothing.
+type BatchEntryClient interface {
+	// Batches is OrderEntry.Session with up to 1,024 requests or answers in each message. Send the requests that are
+	// waiting, and never wait for more. The exchange sends its headers as soon as it has accepted the call.
+	//
+	// A batch is no transaction. Its requests run in order, between those of other clients, and each has its own id,
+	// limits and answer. Answers are grouped as they become ready, so a plain one never waits for a durable one.
+	//
+	// A batch that is too long, or is no list of messages, ends the call, and none of it runs. An invalid request ends it
+	// after the earlier ones are answered.
+	Batches(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[SessionBatch, SessionAnswers], error)
+}
+
+type batchEntryClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewBatchEntryClient(cc grpc.ClientConnInterface) BatchEntryClient {
+	return &batchEntryClient{cc}
+}
+
+func (c *batchEntryClient) Batches(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[SessionBatch, SessionAnswers], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &BatchEntry_ServiceDesc.Streams[0], BatchEntry_Batches_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[SessionBatch, SessionAnswers]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type BatchEntry_BatchesClient = grpc.BidiStreamingClient[SessionBatch, SessionAnswers]
+
+// BatchEntryServer is the server API for BatchEntry service.
+// All implementations must embed UnimplementedBatchEntryServer
+// for forward compatibility.
+//
+// BatchEntry takes many orders in one message. An earlier exchange answers UNIMPLEMENTED, and has executed nothing.
+type BatchEntryServer interface {
+	// Batches is OrderEntry.Session with up to 1,024 requests or answers in each message. Send the requests that are
+	// waiting, and never wait for more. The exchange sends its headers as soon as it has accepted the call.
+	//
+	// A batch is no transaction. Its requests run in order, between those of other clients, and each has its own id,
+	// limits and answer. Answers are grouped as they become ready, so a plain one never waits for a durable one.
+	//
+	// A batch that is too long, or is no list of messages, ends the call, and none of it runs. An invalid request ends it
+	// after the earlier ones are answered.
+	Batches(grpc.BidiStreamingServer[SessionBatch, SessionAnswers]) error
+	mustEmbedUnimplementedBatchEntryServer()
+}
+
+// UnimplementedBatchEntryServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedBatchEntryServer struct{}
+
+func (UnimplementedBatchEntryServer) Batches(grpc.BidiStreamingServer[SessionBatch, SessionAnswers]) error {
+	return status.Error(codes.Unimplemented, "method Batches not implemented")
+}
+func (UnimplementedBatchEntryServer) mustEmbedUnimplementedBatchEntryServer() {}
+func (UnimplementedBatchEntryServer) testEmbeddedByValue()                    {}
+
+// UnsafeBatchEntryServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to BatchEntryServer will
+// result in compilation errors.
+type UnsafeBatchEntryServer interface {
+	mustEmbedUnimplementedBatchEntryServer()
+}
+
+func RegisterBatchEntryServer(s grpc.ServiceRegistrar, srv BatchEntryServer) {
+	// If the following call panics, it indicates UnimplementedBatchEntryServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&BatchEntry_ServiceDesc, srv)
+}
+
+func _BatchEntry_Batches_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(BatchEntryServer).Batches(&grpc.GenericServerStream[SessionBatch, SessionAnswers]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type BatchEntry_BatchesServer = grpc.BidiStreamingServer[SessionBatch, SessionAnswers]
+
+// BatchEntry_ServiceDesc is the grpc.ServiceDesc for BatchEntry service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var BatchEntry_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "countinghouse.exchange.v1.BatchEntry",
+	HandlerType: (*BatchEntryServer)(nil),
+	Methods:     []grpc.MethodDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "Batches",
+			Handler:       _BatchEntry_Batches_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
+		},
+	},
+	Metadata: "exchange/exchangepb/exchange.proto",
+}
+
+const (
 	Countdowns_CancelAfter_FullMethodName = "/countinghouse.exchange.v1.Countdowns/CancelAfter"
 )
 

@@ -1,6 +1,6 @@
 package exchangepb
 
-// InOrderKey is a metadata key of a Session, with any value. The exchange then ends the session with Unavailable after
+// InOrderKey is a metadata key of Session or Batches, with any value. The exchange then ends the session with Unavailable after
 // the first rejection as unavailable or uncertain, and executes no later request. So no request overtakes one that the
 // client must send again. Release f7594b1 ignores the key.
 //

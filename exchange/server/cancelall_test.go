@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"testing"
+
+	"google.golang.org/protobuf/proto"
 	"time"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -134,7 +136,8 @@ func TestSessionBoundsUnknownAccounts(t *testing.T) {
 	for account := uint64(2 * unknownAccountsMax); account > 0; account-- { // only 1 and 2 are open
 		r := buy()
 		r.Account, r.Volume = account, 0
-		if err := s.take(&pb.SessionRequest{Request: &pb.SessionRequest_Submit{Submit: r}, CancelOnDisconnect: true}); err != nil {
+		encoded, _ := proto.Marshal(&pb.SessionRequest{Request: &pb.SessionRequest_Submit{Submit: r}, CancelOnDisconnect: true})
+		if err := s.takeAll([][]byte{encoded}); err != nil {
 			t.Fatal(err)
 		}
 	}

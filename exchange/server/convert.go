@@ -128,22 +128,27 @@ func clientID(number uint64, text string) (id uint64, name string, bad *reject) 
 // newOrder converts r as far as possible, and returns what is wrong with it. The caller must still submit the order to
 // the router, unless it is malformed.
 func (s *Server) newOrder(r *pb.SubmitRequest) (*core.NewOrder, *reject) {
+	n := new(core.NewOrder)
+	return n, s.fillOrder(n, r)
+}
+
+func (s *Server) fillOrder(n *core.NewOrder, r *pb.SubmitRequest) *reject {
 	sym, terms, unknown := s.termsOf(r.Instrument)
-	n := &core.NewOrder{Instrument: sym, Account: r.Account, Volume: r.Volume, Resend: r.Resend, SentAfter: r.SentAfterGlobalSeq, CancelOwn: r.CancelOwn, ValidUntil: r.ValidUntil, Display: r.Display}
+	*n = core.NewOrder{Instrument: sym, Account: r.Account, Volume: r.Volume, Resend: r.Resend, SentAfter: r.SentAfterGlobalSeq, CancelOwn: r.CancelOwn, ValidUntil: r.ValidUntil, Display: r.Display}
 	var unnamed *reject
 	if n.ClientOrderID, n.Name, unnamed = clientID(r.ClientOrderId, r.ClientOrderText); unnamed != nil {
-		return n, unnamed
+		return unnamed
 	}
 	if bad := form(n, r, terms != nil && terms.Spot()); bad != nil {
-		return n, bad
+		return bad
 	}
 	switch priced := r.Price != "" || r.PriceTicks != 0; {
 	case !n.Kind.Priced() && priced:
-		return n, malformed("price: a %s order has none; leave price and price_ticks unset", n.Kind)
+		return malformed("price: a %s order has none; leave price and price_ticks unset", n.Kind)
 	case n.Kind.Priced() && !priced:
-		return n, malformed("price: missing; a limit order needs price or price_ticks")
+		return malformed("price: missing; a limit order needs price or price_ticks")
 	case unknown != nil:
-		return n, unknown
+		return unknown
 	}
 	var bad *reject
 	if n.Price, bad = ticks(terms, "price", r.Price, r.PriceTicks); bad == nil && n.Trigger != 0 {
@@ -152,7 +157,7 @@ func (s *Server) newOrder(r *pb.SubmitRequest) (*core.NewOrder, *reject) {
 	if bad != nil {
 		n.PriceFault = bad.why
 	}
-	return n, bad
+	return bad
 }
 
 // trigger returns a stop order's trigger, or 0 for other orders.
@@ -266,7 +271,11 @@ func (s *Server) amendOrder(r *pb.AmendRequest) (*core.AmendOrder, *reject) {
 // response converts the result of a request for an instrument. If it was refused for the reason in
 // bad, the message of bad is used.
 func (s *Server) response(instrument string, res *core.Result, bad *reject) *pb.OrderResponse {
-	out := &pb.OrderResponse{
+	return s.fillResponse(new(pb.OrderResponse), instrument, res, bad)
+}
+
+func (s *Server) fillResponse(out *pb.OrderResponse, instrument string, res *core.Result, bad *reject) *pb.OrderResponse {
+	*out = pb.OrderResponse{
 		OrderId: res.OrderID, ClientOrderId: res.ClientOrderID, State: pb.OrderState(res.Status) + pb.OrderState_ORDER_STATE_REJECTED,
 		Filled: res.Filled, Remaining: res.Remaining, Seq: res.Seq, GlobalSeq: res.GlobalSeq, Fees: res.Fees,
 	}

@@ -13,26 +13,35 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/exchange/server/metrics"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 type orderEntry struct {
 	pb.UnimplementedOrderEntryServer
+	pb.UnimplementedBatchEntryServer
 	*Server
 }
 
 type request struct {
 	name    string // for the metrics
 	durable bool
-	by      *act                                 // nil for a trader's own request
-	enter   func(by *act) (core.Result, *reject) // passes the request to the router
+	by      *act // nil for a trader's own request
 	method  string
 	in      proto.Message
 	// instrument and account identify the request's target.
 	instrument string
 	account    uint64
 	deadline   time.Time // see startWaiting
+	reused     *reused   // nil unless a session runs the request at once
+}
+
+// reused is what the requests of a session use in turn, so that none of them allocates.
+type reused struct {
+	order  core.NewOrder
+	answer pb.OrderResponse
+	tally  metrics.Tally
 }
 
 // startWaiting returns until when the request may wait for an exchange to accept it. The first call sets that.
@@ -44,51 +53,59 @@ func (r *request) startWaiting() time.Time {
 }
 
 func (e *orderEntry) submit(r *pb.SubmitRequest) request {
-	return request{
-		name: "submit", durable: r.Durable, method: pb.OrderEntry_Submit_FullMethodName, in: r, instrument: r.Instrument, account: r.Account,
-		enter: func(by *act) (core.Result, *reject) {
-			n, bad := e.newOrder(r)
-			if isMalformed(bad) {
-				return e.x.Router().Refuse(n, bad.why), bad
-			}
-			if by != nil {
-				return e.orderAs(by, n.Instrument, core.Result{ClientOrderID: n.ClientOrderID}, func(now int64, x *core.Exchange) core.Result { return x.Submit(now, n) }), bad
-			}
-			return e.x.Router().Submit(n), bad
-		},
-	}
+	return request{name: "submit", durable: r.Durable, method: pb.OrderEntry_Submit_FullMethodName, in: r, instrument: r.Instrument, account: r.Account}
 }
 
 func (e *orderEntry) cancel(r *pb.CancelRequest) request {
-	return request{
-		name: "cancel", durable: r.Durable, method: pb.OrderEntry_Cancel_FullMethodName, in: r, instrument: r.Instrument, account: r.Account,
-		enter: func(by *act) (core.Result, *reject) {
-			sym, _, bad := e.termsOf(r.Instrument)
-			id, name, unnamed := clientID(r.ClientOrderId, r.ClientOrderText)
-			if unnamed != nil {
-				return e.x.Router().RefuseChange(sym, r.Account, r.OrderId, unnamed.why), unnamed
-			}
-			c := &core.CancelOrder{Instrument: sym, Account: r.Account, OrderID: r.OrderId, ClientOrderID: id, Name: name}
-			if by != nil {
-				return e.orderAs(by, sym, core.Result{OrderID: c.OrderID}, func(now int64, x *core.Exchange) core.Result { return x.Cancel(now, c) }), bad
-			}
-			return e.x.Router().Cancel(c), bad
-		},
-	}
+	return request{name: "cancel", durable: r.Durable, method: pb.OrderEntry_Cancel_FullMethodName, in: r, instrument: r.Instrument, account: r.Account}
 }
 
 func (e *orderEntry) amend(r *pb.AmendRequest) request {
-	return request{
-		name: "amend", durable: r.Durable, method: pb.OrderEntry_Amend_FullMethodName, in: r, instrument: r.Instrument, account: r.Account,
-		enter: func(*act) (core.Result, *reject) {
-			a, bad := e.amendOrder(r)
-			if isMalformed(bad) {
-				sym, _, _ := e.termsOf(r.Instrument)
-				return e.x.Router().RefuseChange(sym, r.Account, r.OrderId, bad.why), bad
-			}
-			return e.x.Router().Amend(a), bad
-		},
+	return request{name: "amend", durable: r.Durable, method: pb.OrderEntry_Amend_FullMethodName, in: r, instrument: r.Instrument, account: r.Account}
+}
+
+// enter passes a request to the router.
+func (e *orderEntry) enter(r *request, with *reused) (core.Result, *reject) {
+	switch in := r.in.(type) {
+	case *pb.SubmitRequest:
+		return e.enterOrder(in, r.by, &with.order)
+	case *pb.CancelRequest:
+		return e.enterCancel(in, r.by)
 	}
+	return e.enterAmend(r.in.(*pb.AmendRequest))
+}
+
+func (e *orderEntry) enterOrder(r *pb.SubmitRequest, by *act, n *core.NewOrder) (core.Result, *reject) {
+	bad := e.fillOrder(n, r)
+	if isMalformed(bad) {
+		return e.x.Router().Refuse(n, bad.why), bad
+	}
+	if by != nil {
+		return e.orderAs(by, n.Instrument, core.Result{ClientOrderID: n.ClientOrderID}, func(now int64, x *core.Exchange) core.Result { return x.Submit(now, n) }), bad
+	}
+	return e.x.Router().Submit(n), bad
+}
+
+func (e *orderEntry) enterCancel(r *pb.CancelRequest, by *act) (core.Result, *reject) {
+	sym, _, bad := e.termsOf(r.Instrument)
+	id, name, unnamed := clientID(r.ClientOrderId, r.ClientOrderText)
+	if unnamed != nil {
+		return e.x.Router().RefuseChange(sym, r.Account, r.OrderId, unnamed.why), unnamed
+	}
+	c := &core.CancelOrder{Instrument: sym, Account: r.Account, OrderID: r.OrderId, ClientOrderID: id, Name: name}
+	if by != nil {
+		return e.orderAs(by, sym, core.Result{OrderID: c.OrderID}, func(now int64, x *core.Exchange) core.Result { return x.Cancel(now, c) }), bad
+	}
+	return e.x.Router().Cancel(c), bad
+}
+
+func (e *orderEntry) enterAmend(r *pb.AmendRequest) (core.Result, *reject) {
+	a, bad := e.amendOrder(r)
+	if isMalformed(bad) {
+		sym, _, _ := e.termsOf(r.Instrument)
+		return e.x.Router().RefuseChange(sym, r.Account, r.OrderId, bad.why), bad
+	}
+	return e.x.Router().Amend(a), bad
 }
 
 func isMalformed(bad *reject) bool { return bad != nil && bad.why == risk.Malformed }
@@ -177,14 +194,18 @@ func (e *orderEntry) runHere(who caller, r *request) *pb.OrderResponse {
 		}
 		return e.refused(who, r, why, nil)
 	}
-	began := time.Now()
-	res, bad := r.enter(r.by)
-	took := time.Since(began)
+	with := r.reused
+	if with == nil {
+		with = new(reused)
+		defer e.metrics.Count(&with.tally)
+	}
+	with.tally.Begin()
+	res, bad := e.enter(r, with)
 	if res.Reason != risk.OK {
 		e.recordRejection(who, r, res.Reason)
 	}
-	out := e.response(r.instrument, &res, bad)
-	e.metrics.Answered(r.name, out, took)
+	out := e.fillResponse(&with.answer, r.instrument, &res, bad)
+	with.tally.Add(r.name, out)
 	return out
 }
 
@@ -203,27 +224,28 @@ func (s *Server) reserveWait() bool {
 	return true
 }
 
-// whenDurable calls done once the records of the answered request are durable on a
-// quorum, or once it is known that they will not be while the exchange runs. It
-// releases the slot that reserveWait reserved.
-func (s *Server) whenDurable(out *pb.OrderResponse, done func()) {
-	finish := func(err error) {
-		s.durableWaits.Add(-1)
-		out.Durable = err == nil
-		if err != nil {
-			out.Message = notDurable(err)
-		}
-		done()
-	}
-	if out.GlobalSeq == 0 {
-		finish(errDropped)
+// whenDurable calls done once the records of some answered requests, up to globalSeq, are durable on a quorum, or once it
+// is known that they will not be while the exchange runs. It releases the slots that reserveWait reserved.
+func (s *Server) whenDurable(globalSeq uint64, requests int, done func(error)) {
+	if globalSeq == 0 {
+		s.durableWaits.Add(int64(-requests))
+		done(errDropped)
 		return
 	}
 	began := time.Now()
-	s.x.OnDurable(out.GlobalSeq, func(err error) {
+	s.x.OnDurable(globalSeq, func(err error) {
 		s.metrics.Durable(time.Since(began))
-		finish(err)
+		s.durableWaits.Add(int64(-requests))
+		done(err)
 	})
+}
+
+// setDurability adds the outcome of whenDurable to an answer.
+func setDurability(out *pb.OrderResponse, err error) *pb.OrderResponse {
+	if out.Durable = err == nil; err != nil {
+		out.Message = notDurable(err)
+	}
+	return out
 }
 
 // notDurable explains what becomes of an order whose records were not stored.
@@ -246,11 +268,11 @@ func (e *orderEntry) unary(ctx context.Context, who caller, r request) (*pb.Orde
 		e.durableWaits.Add(-1)
 		return out, nil
 	}
-	done := make(chan struct{})
-	e.whenDurable(out, func() { close(done) })
+	done := make(chan error, 1)
+	e.whenDurable(out.GlobalSeq, 1, func(err error) { done <- err })
 	select {
-	case <-done:
-		return out, nil
+	case err := <-done:
+		return setDurability(out, err), nil
 	case <-ctx.Done():
 		return nil, status.FromContextError(ctx.Err()).Err()
 	}

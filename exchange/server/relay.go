@@ -1,14 +1,18 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/calls/batch"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
@@ -22,7 +26,7 @@ const (
 )
 
 // A relay forwards one caller's orders, amends and cancels to the other exchange, without waiting for each answer. It is
-// a Session with pb.InOrderKey, so the partner executes a prefix of the requests. When the partner stops accepting
+// a session with pb.InOrderKey, so the partner executes a prefix of the requests. When the partner stops accepting
 // them, the relay halts and returns the rest. A request that may have been executed is never returned.
 //
 // A relay begins with an empty request. Earlier releases reject that, and get no relay: they may end a session without
@@ -35,7 +39,7 @@ type relay struct {
 	busy   chan struct{} // signalled when a request is added
 
 	sending sync.Mutex // keeps the stream in the order of the ids
-	stream  pb.OrderEntry_SessionClient
+	stream  *batch.Stream
 
 	mu      sync.Mutex
 	flying  []*parcel // flying[i] has the id first+i, or is nil once it is settled. Invariant: flying[0] != nil.
@@ -126,11 +130,12 @@ func (l *relay) run(ctx context.Context) error {
 	}
 	go l.watch(ctx)
 	for {
-		answer, err := l.stream.Recv()
-		if err != nil {
+		answer, err := l.stream.Receive()
+		out := new(pb.OrderResponse)
+		if err := cmp.Or(err, proto.Unmarshal(answer.Message, out)); err != nil {
 			return err
 		}
-		l.answered(answer.RequestId, answer.Response)
+		l.answered(answer.ID, out)
 	}
 }
 
@@ -139,17 +144,26 @@ func (l *relay) open(ctx context.Context) error {
 	defer done()
 	go l.server.cancelOnTakeover(opening, l.close)
 	defer time.AfterFunc(forwardWaitMax, l.close).Stop()
-	stream, err := pb.NewOrderEntryClient(l.server.options.Partner).Session(ctx)
-	if err != nil {
-		return err
+	stream, err := l.begin(ctx, false)
+	if status.Code(err) == codes.Unimplemented {
+		stream, err = l.begin(ctx, true)
 	}
-	_ = stream.Send(new(pb.SessionRequest)) // Recv returns the error
-	if _, err := stream.Recv(); err != nil {
+	if err != nil {
 		return err
 	}
 	l.stream = stream
 	close(l.opened)
 	return nil
+}
+
+func (l *relay) begin(ctx context.Context, singly bool) (*batch.Stream, error) {
+	stream, err := batch.Open(ctx, l.server.options.Partner, singly)
+	if err != nil {
+		return nil, err
+	}
+	_ = stream.Send(0, nil) // there is nothing to encode
+	_, err = stream.Receive()
+	return stream, err
 }
 
 // send forwards a request. It returns false, without sending or settling it, if the relay has halted or ctx has ended.
@@ -166,31 +180,18 @@ func (l *relay) send(ctx context.Context, p *parcel) bool {
 		l.mu.Unlock()
 		return false
 	}
-	in := sessionRequest(l.first+uint64(len(l.flying)), p.in)
+	id := l.first + uint64(len(l.flying))
 	p.due, l.flying, l.writing = time.Now().Add(forwardWaitMax), append(l.flying, p), p
 	l.mu.Unlock()
 	select {
 	case l.busy <- struct{}{}:
 	default:
 	}
-	_ = l.stream.Send(in) // run gets the error
+	_ = l.stream.Send(id, p.in) // what was decoded can be encoded
 	l.mu.Lock()
 	l.writing = nil
 	l.mu.Unlock()
 	return true
-}
-
-func sessionRequest(id uint64, in proto.Message) *pb.SessionRequest {
-	r := &pb.SessionRequest{RequestId: id}
-	switch in := in.(type) {
-	case *pb.SubmitRequest:
-		r.Request = &pb.SessionRequest_Submit{Submit: in}
-	case *pb.CancelRequest:
-		r.Request = &pb.SessionRequest_Cancel{Cancel: in}
-	case *pb.AmendRequest:
-		r.Request = &pb.SessionRequest_Amend{Amend: in}
-	}
-	return r
 }
 
 func (l *relay) hasHalted() bool {

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -28,6 +29,7 @@ type wire struct {
 	held           chan func()
 	called         chan struct{}                      // closed by the first single call
 	cut            atomic.Pointer[context.CancelFunc] // breaks the newest relay
+	singly         atomic.Bool                        // the partner takes no batches
 	old            atomic.Bool                        // the partner rejects an empty request, as earlier releases do
 	calls, streams atomic.Int64
 }
@@ -40,6 +42,10 @@ func (w *wire) Invoke(ctx context.Context, method string, in, out any, options .
 }
 
 func (w *wire) NewStream(ctx context.Context, d *grpc.StreamDesc, method string, options ...grpc.CallOption) (grpc.ClientStream, error) {
+	isBatches := method == pb.BatchEntry_Batches_FullMethodName
+	if isBatches && w.singly.Load() {
+		return w.ClientConnInterface.NewStream(ctx, d, method+"Unknown", options...)
+	}
 	w.streams.Add(1)
 	if w.old.Load() {
 		ctx = metadata.NewOutgoingContext(ctx, nil)
@@ -47,20 +53,36 @@ func (w *wire) NewStream(ctx context.Context, d *grpc.StreamDesc, method string,
 	ctx, cancel := context.WithCancel(ctx)
 	w.cut.Store(&cancel)
 	stream, err := w.ClientConnInterface.NewStream(ctx, d, method, options...)
-	return heldStream{stream, w}, err
+	return heldStream{stream, w, isBatches}, err
 }
 
 type heldStream struct {
 	grpc.ClientStream
-	w *wire
+	w         *wire
+	isBatches bool
 }
 
 func (s heldStream) SendMsg(m any) error {
-	if m.(*pb.SessionRequest).Request == nil {
-		return s.ClientStream.SendMsg(m)
+	sent := &pb.SessionBatch{Requests: []*pb.SessionRequest{{}}}
+	encoded, into := m.(proto.Message).ProtoReflect().GetUnknown(), proto.Message(sent.Requests[0])
+	if s.isBatches {
+		into = sent
 	}
-	s.w.held <- func() { s.ClientStream.SendMsg(m) }
+	if err := proto.Unmarshal(encoded, into); err != nil || sent.Requests[0].Request == nil {
+		return errors.Join(err, s.ClientStream.SendMsg(m))
+	}
+	for _, r := range sent.Requests {
+		if s.isBatches {
+			s.w.held <- func() { s.ClientStream.SendMsg(&pb.SessionBatch{Requests: []*pb.SessionRequest{r}}) }
+		} else {
+			s.w.held <- func() { s.ClientStream.SendMsg(r) }
+		}
+	}
 	return nil
+}
+
+func sessionRequest(id uint64, r *pb.SubmitRequest) *pb.SessionRequest {
+	return &pb.SessionRequest{RequestId: id, Request: &pb.SessionRequest_Submit{Submit: r}}
 }
 
 // hold waits until n requests are on the wire.

@@ -164,7 +164,7 @@ type Server struct {
 var services = []string{
 	"", pb.OrderEntry_ServiceDesc.ServiceName, pb.MarketData_ServiceDesc.ServiceName,
 	pb.Accounts_ServiceDesc.ServiceName, pb.Participants_ServiceDesc.ServiceName, pb.Control_ServiceDesc.ServiceName, pb.Upgrade_ServiceDesc.ServiceName,
-	pb.Countdowns_ServiceDesc.ServiceName, pb.Operations_ServiceDesc.ServiceName,
+	pb.Countdowns_ServiceDesc.ServiceName, pb.Operations_ServiceDesc.ServiceName, pb.BatchEntry_ServiceDesc.ServiceName,
 }
 
 // New returns a server that has no exchange yet.
@@ -207,6 +207,7 @@ func (s *Server) serving(age time.Duration) *grpc.Server {
 		grpc.ChainStreamInterceptor(s.sizeStream, s.admitStream), measuringCodec(),
 	)...)
 	pb.RegisterOrderEntryServer(g, &orderEntry{Server: s})
+	pb.RegisterBatchEntryServer(g, &orderEntry{Server: s})
 	pb.RegisterCountdownsServer(g, &countdowns{Server: s})
 	pb.RegisterUpgradeServer(g, &upgrade{Server: s})
 	pb.RegisterMarketDataServer(g, &marketData{Server: s})
@@ -261,10 +262,15 @@ func (s *Server) admit(method string) error {
 	case !t.active && queries[method] && service != pb.Control_ServiceDesc.ServiceName && t.stale(): // Control describes this process
 		return newStatus(codes.Unavailable, risk.Unavailable.String(),
 			fmt.Sprintf("this replica has not been up to date for %v, because it lags or storage does not answer: ask the active exchange", ageMax))
-	case t.active || queries[method] || service == pb.OrderEntry_ServiceDesc.ServiceName && s.options.Partner != nil:
+	case t.active || queries[method] || takesOrders(method) && s.options.Partner != nil:
 		return nil
 	}
 	return statusOf(risk.Unavailable, "this exchange stands by")
+}
+
+// takesOrders reports whether a method belongs to the order entry, which forwards requests by itself.
+func takesOrders(method string) bool {
+	return strings.HasPrefix(method, "/"+pb.OrderEntry_ServiceDesc.ServiceName+"/") || method == pb.BatchEntry_Batches_FullMethodName
 }
 
 // unavailable is the status of a call that only an active exchange answers.

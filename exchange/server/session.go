@@ -7,22 +7,26 @@ import (
 	"io"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/calls/batch"
 )
 
-// session is one Session stream. One goroutine runs or forwards its requests in the order in which
+// session is one stream of Session or Batches. One goroutine runs or forwards its requests in the order in which
 // they arrive. Another sends the answers.
 type session struct {
 	e       *orderEntry
-	stream  grpc.BidiStreamingServer[pb.SessionRequest, pb.SessionResponse]
+	stream  grpc.ServerStream
+	singly  bool // each request and answer is a message
 	who     caller
 	inOrder bool // see pb.InOrderKey
 	began   bool // the first request has come; used only by receive
@@ -31,18 +35,23 @@ type session struct {
 	turn     sync.Mutex // held while a request is run or forwarded
 	relay    *relay     // while it is set, every request goes there; guarded by turn
 	returned []*job     // belongs to relay until that has halted
+	current  lastRead   // guarded by turn
+	gathered gathered   // guarded by turn
+
+	waiting  atomic.Int64 // requests that wait for durability here
+	dropping atomic.Bool  // gone or failure is set, so the requests that have not been executed are dropped
 
 	mu           sync.Mutex
 	changed      *sync.Cond
-	answers      []*pb.SessionResponse // not sent yet
-	owed         int                   // requests that were taken, and are not in answers yet
-	waiting      int                   // requests that wait for durability here
-	relayedBytes int                   // of the requests that relays have, or have returned
-	ended        bool                  // no more requests are taken
-	gone         bool                  // nobody receives the answers
-	stopped      bool                  // the server has ended the session
-	failure      error                 // why a session with inOrder executes nothing more
-	accounts     map[uint64]bool       // accounts for cancel_on_disconnect, nil without it
+	answers      []byte          // a list of those that are not sent yet
+	unsent       int             // their number
+	owed         int             // requests that were taken, and are not in answers yet
+	relayedBytes int             // of the requests that relays have, or have returned
+	ended        bool            // no more requests are taken
+	gone         bool            // nobody receives the answers
+	stopped      bool            // the server has ended the session
+	failure      error           // why a session with inOrder executes nothing more
+	accounts     map[uint64]bool // accounts for cancel_on_disconnect, nil without it
 }
 
 // A job is a request of a session.
@@ -53,10 +62,31 @@ type job struct {
 	added bool // it has added its account to session.accounts
 }
 
-// Session serves a stream of requests. It ends when the client has closed its side and
-// received all answers.
+// lastRead is the request that a session has just read. The next one overwrites it.
+type lastRead struct {
+	job    job
+	submit pb.SubmitRequest
+	cancel pb.CancelRequest
+	amend  pb.AmendRequest
+	reused
+}
+
+// Session serves a stream of single requests.
 func (e *orderEntry) Session(stream grpc.BidiStreamingServer[pb.SessionRequest, pb.SessionResponse]) error {
-	s := &session{e: e, stream: stream, who: callerOf(stream.Context())}
+	return e.serve(stream, true)
+}
+
+// Batches serves a stream of batches.
+func (e *orderEntry) Batches(stream grpc.BidiStreamingServer[pb.SessionBatch, pb.SessionAnswers]) error {
+	if err := stream.SendHeader(nil); err != nil {
+		return err
+	}
+	return e.serve(stream, false)
+}
+
+// serve runs a session. It ends when the client has closed its side and received all answers.
+func (e *orderEntry) serve(stream grpc.ServerStream, singly bool) error {
+	s := &session{e: e, stream: stream, singly: singly, who: callerOf(stream.Context())}
 	s.inOrder = len(metadata.ValueFromIncomingContext(stream.Context(), pb.InOrderKey)) > 0
 	s.changed = sync.NewCond(&s.mu)
 	ctx, cancel := e.streaming(stream.Context())
@@ -99,10 +129,15 @@ func (e *orderEntry) Session(stream grpc.BidiStreamingServer[pb.SessionRequest, 
 // receive runs requests until the client closes its side, which is no error, or until
 // the stream fails or a request is invalid.
 func (s *session) receive() error {
+	var in batch.Carrier
+	var requests [][]byte
 	for {
-		in, err := s.stream.Recv()
+		message, err := in.Receive(s.stream)
 		if err == nil {
-			err = s.take(in)
+			requests, err = s.split(message, requests[:0])
+		}
+		if err == nil {
+			err = s.takeAll(requests)
 		}
 		if err != nil {
 			s.end(false)
@@ -112,6 +147,21 @@ func (s *session) receive() error {
 			return err
 		}
 	}
+}
+
+// split appends the requests of a message to into.
+func (s *session) split(message []byte, into [][]byte) ([][]byte, error) {
+	if s.singly {
+		return append(into, message), nil
+	}
+	requests, err := batch.Split(message, into)
+	switch {
+	case err != nil:
+		return nil, invalid("requests", "the batch cannot be decoded: %v", err)
+	case len(requests) > batch.ElementsMax:
+		return nil, invalid("requests", "the batch has too many; send up to %d in one message", batch.ElementsMax)
+	}
+	return requests, nil
 }
 
 // leave implements cancel_on_disconnect: it cancels all orders of the session's accounts, unless the server has ended
@@ -164,30 +214,42 @@ func (s *session) cancelAll(account uint64) bool {
 // unknownAccountsMax bounds the unopened accounts that a session remembers for cancel_on_disconnect.
 const unknownAccountsMax = 1024
 
-func (s *session) take(in *pb.SessionRequest) error {
+// takeAll runs the requests of one message, up to the first invalid one.
+func (s *session) takeAll(requests [][]byte) error {
+	if !s.admit(len(requests)) {
+		return nil
+	}
+	s.turn.Lock()
+	defer s.turn.Unlock()
+	defer s.flush()
+	for i, encoded := range requests {
+		if err := s.take(encoded); err != nil {
+			s.gathered.settled += len(requests) - i
+			return err
+		}
+	}
+	return nil
+}
+
+// take runs one request. The caller holds turn.
+func (s *session) take(encoded []byte) error {
 	first := !s.began
 	s.began = true
+	in, err := s.decode(encoded)
+	if err != nil {
+		return err
+	}
 	if first && in.CancelOnDisconnect {
 		s.accounts = make(map[uint64]bool)
 	}
-	j := &job{id: in.RequestId}
-	switch k := in.Request.(type) {
-	case *pb.SessionRequest_Submit:
-		if k.Submit.GetForced() {
-			return invalid("forced", "is set in request_id %d; send a forced close with Submit, not in a session", in.RequestId)
-		}
-		j.request = s.e.submit(k.Submit)
-	case *pb.SessionRequest_Cancel:
-		j.request = s.e.cancel(k.Cancel)
-	case *pb.SessionRequest_Amend:
-		j.request = s.e.amend(k.Amend)
-	default:
-		if !first || !isForwarded(s.stream.Context()) {
-			return invalid("request", "missing in request_id %d; set submit, cancel or amend", in.RequestId)
-		}
-		if s.admit() {
-			s.finish(j, new(pb.OrderResponse)) // a relay begins
-		}
+	j := &s.current.job
+	switch {
+	case in.Kind == batch.Submit && s.current.submit.Forced:
+		return invalid("forced", "is set in request_id %d; send a forced close with Submit, not in a session", in.ID)
+	case in.Kind == 0 && (!first || !isForwarded(s.stream.Context())):
+		return invalid("request", "missing in request_id %d; set submit, cancel or amend", in.ID)
+	case in.Kind == 0:
+		s.gather(j, new(pb.OrderResponse)) // a relay begins
 		return nil
 	}
 	if s.accounts != nil && s.e.mayUse(s.who, j.account) != risk.NotYourAccount {
@@ -197,44 +259,76 @@ func (s *session) take(in *pb.SessionRequest) error {
 		}
 		s.mu.Unlock()
 	}
-	if s.admit() {
-		s.turn.Lock()
-		defer s.turn.Unlock()
-		s.execute(j, true)
-	}
+	s.execute(j, true)
 	return nil
 }
 
-// execute runs or forwards a request, and sees to it that finish is called. The caller holds turn.
+// decode makes a request the current one.
+func (s *session) decode(encoded []byte) (batch.Element, error) {
+	if err := s.e.checkBytes(len(encoded)); err != nil {
+		return batch.Element{}, err
+	}
+	in, err := batch.Parse(encoded)
+	c := &s.current
+	switch c.job = (job{id: in.ID}); {
+	case err != nil:
+	case in.Kind == batch.Submit:
+		err = proto.Unmarshal(in.Message, &c.submit)
+		c.job.request = s.e.submit(&c.submit)
+	case in.Kind == batch.Cancel:
+		err = proto.Unmarshal(in.Message, &c.cancel)
+		c.job.request = s.e.cancel(&c.cancel)
+	case in.Kind == batch.Amend:
+		err = proto.Unmarshal(in.Message, &c.amend)
+		c.job.request = s.e.amend(&c.amend)
+	}
+	if c.job.reused = &c.reused; err != nil {
+		return in, invalid("request", "request_id %d cannot be decoded: %v", in.ID, err)
+	}
+	return in, nil
+}
+
+// detach returns a request in a form that outlasts the next one, and may take its time. The answers so far go first.
+func (s *session) detach(j *job) *job {
+	if s.flush(); j.reused == nil {
+		return j
+	}
+	own := *j
+	own.in, own.reused = proto.Clone(j.in), nil
+	return &own
+}
+
+// execute runs or forwards a request, and sees to it that it is settled. The caller holds turn, and flushes.
 func (s *session) execute(j *job, mayRelay bool) {
-	for s.relay != nil && !s.abandoned() {
-		if s.pass(j) {
+	for s.relay != nil && !s.dropping.Load() {
+		if j = s.detach(j); s.pass(j) {
 			return
 		}
 	}
-	ctx, durable := s.stream.Context(), j.durable
+	durable := j.durable
 	switch {
-	case s.abandoned():
-		s.finish(j, nil)
+	case s.dropping.Load():
+		s.gather(j, nil)
 		return
 	case durable && !s.reserveWait():
-		s.finish(j, s.e.overloaded(s.who, &j.request))
+		s.gather(j, s.e.overloaded(s.who, &j.request))
 		return
 	}
 	out := s.e.runLimited(s.who, &j.request)
-	if refusedBy(out) && s.e.mayForward(ctx) {
+	if refusedBy(out) && s.e.mayForward(s.stream.Context()) {
+		j = s.detach(j)
 		out = s.forward(j, mayRelay)
 	}
 	if out != nil && waits(&j.request, out) {
-		s.e.whenDurable(out, func() { s.releaseWait(); s.finish(j, out) })
+		s.gatherDurable(j, out)
 		return
 	}
 	if durable {
 		s.e.durableWaits.Add(-1)
-		s.releaseWait()
+		s.waiting.Add(-1)
 	}
 	if out != nil {
-		s.finish(j, out)
+		s.gather(j, out)
 	}
 }
 
@@ -248,47 +342,14 @@ func (s *session) forward(j *job, mayRelay bool) *pb.OrderResponse {
 	return s.e.runAtEither(s.stream.Context(), s.who, &j.request)
 }
 
-// abandoned reports whether the requests that have not been executed must be dropped.
-func (s *session) abandoned() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.gone || s.failure != nil
-}
-
 // reserveWait takes a slot for a request that waits for durability: one of the session's
-// and one of the server's.
+// and one of the server's. The caller holds turn.
 func (s *session) reserveWait() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.waiting >= s.e.options.SessionDurableWaitsMax || !s.e.reserveWait() {
+	if s.waiting.Load() >= int64(s.e.options.SessionDurableWaitsMax) || !s.e.reserveWait() {
 		return false
 	}
-	s.waiting++
+	s.waiting.Add(1)
 	return true
-}
-
-// releaseWait releases the session's slot.
-func (s *session) releaseWait() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.waiting--
-}
-
-// finish queues the answer to a request that admit has counted. With nil, the request gets none.
-func (s *session) finish(j *job, out *pb.OrderResponse) {
-	if s.accounts != nil {
-		s.noteAccount(j, out)
-	}
-	s.mu.Lock()
-	s.owed--
-	if out != nil && !s.gone {
-		s.answers = append(s.answers, &pb.SessionResponse{RequestId: j.id, Response: out})
-	}
-	if s.inOrder && s.failure == nil && out.Inconclusive(false) {
-		s.ended, s.failure = true, statusOf(risk.Unavailable, "a request must be sent again, so the later ones were not executed")
-	}
-	s.mu.Unlock()
-	s.changed.Broadcast()
 }
 
 // noteAccount applies unknownAccountsMax. Only a rejection shows that a request left no order: a standby may not know the
@@ -309,16 +370,16 @@ func (s *session) noteAccount(j *job, out *pb.OrderResponse) {
 	}
 }
 
-// admit waits until there is room for another request, and counts it: the session does not end before its answer. It
+// admit waits until there is room for more requests, and counts them: the session does not end before their answers. It
 // returns false if the session has ended.
-func (s *session) admit() bool {
+func (s *session) admit(requests int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for !s.ended && (len(s.answers) >= s.e.options.SessionAnswersMax || s.relayedBytes >= relayedBytesMax) {
+	for !s.ended && (s.unsent >= s.e.options.SessionAnswersMax || s.relayedBytes >= relayedBytesMax) {
 		s.changed.Wait()
 	}
 	if !s.ended {
-		s.owed++
+		s.owed += requests
 	}
 	return !s.ended
 }
@@ -328,36 +389,17 @@ func (s *session) end(now bool) {
 	s.mu.Lock()
 	s.ended = true
 	if now {
-		s.gone, s.answers = true, nil
+		s.gone, s.answers, s.unsent = true, nil, 0
+		s.dropping.Store(true)
 	}
 	s.mu.Unlock()
 	s.changed.Broadcast()
 }
 
-// send sends answers until the session has ended and all are sent.
-func (s *session) send() error {
-	for {
-		batch := s.next()
-		if batch == nil {
-			return nil
-		}
-		for _, answer := range batch {
-			if err := s.stream.Send(answer); err != nil {
-				s.end(true)
-				return err
-			}
-		}
-	}
-}
-
-func (s *session) next() []*pb.SessionResponse {
+// fail ends the session after the answers so far. It executes nothing more.
+func (s *session) fail(why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(s.answers) == 0 && !s.gone && (!s.ended || s.owed > 0) {
-		s.changed.Wait()
-	}
-	batch := s.answers
-	s.answers = nil
-	s.changed.Broadcast()
-	return batch
+	s.ended, s.failure = true, why
+	s.dropping.Store(true)
 }

@@ -60,9 +60,7 @@ func (s *session) lose(j *job, why error) {
 		s.finish(j, failedAnswer(&j.request, why))
 		return
 	}
-	s.mu.Lock()
-	s.ended, s.failure = true, newStatus(codes.Unavailable, risk.Uncertain.String(), "unanswered requests may have been executed: "+status.Convert(why).Message())
-	s.mu.Unlock()
+	s.fail(newStatus(codes.Unavailable, risk.Uncertain.String(), "unanswered requests may have been executed: "+status.Convert(why).Message()))
 	s.finish(j, nil)
 }
 
@@ -89,6 +87,7 @@ func (s *session) rerun(l *relay) {
 	for i, j := range returned {
 		bytes := j.bytes
 		s.execute(j, i > 0)
+		s.flush()
 		s.addRelayed(-bytes)
 	}
 }

@@ -36,7 +36,10 @@ func (s *Server) sizeUnary(ctx context.Context, request any, _ *grpc.UnaryServer
 	return next(ctx, request)
 }
 
-func (s *Server) sizeStream(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+func (s *Server) sizeStream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+	if info.IsClientStream && takesOrders(info.FullMethod) { // a session checks each request
+		return next(srv, stream)
+	}
 	return next(srv, &sizedStream{ServerStream: stream, server: s})
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/tape"
 	"github.com/countinghouse/countinghouse/internal/calls/author"
+	"github.com/countinghouse/countinghouse/internal/calls/batch"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -69,7 +70,7 @@ type Server struct {
 // New returns a server. Stop ends its streams.
 func New(o Options) *Server {
 	s := &Server{
-		options: o, entry: pb.NewOrderEntryClient(o.Exchange), market: pb.NewMarketDataClient(o.Exchange), accounts: pb.NewAccountsClient(o.Exchange),
+		options: o, entry: pb.NewOrderEntryClient(batch.Over(o.Exchange)), market: pb.NewMarketDataClient(o.Exchange), accounts: pb.NewAccountsClient(o.Exchange),
 	}
 	s.listed = listed.New(s.market, o.Log, strings.ToLower) // streams have names in lower case only
 	s.running, s.stop = context.WithCancel(context.Background())

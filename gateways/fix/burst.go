@@ -4,7 +4,9 @@ import (
 	"context"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fix/sent"
@@ -15,8 +17,7 @@ import (
 // New orders that have arrived together go to the exchange together, as a burst. So a busy client pays one round trip
 // for all of them. No order waits for another to arrive: the session calls Flush before it reads from the connection.
 
-// burstMax bounds the orders of a burst. The gateway sends all before it reads an answer, so the exchange must be able
-// to queue as many answers.
+// burstMax bounds the orders of a burst, which is one batch.
 const burstMax = 128
 
 // placement is a checked order on its way to the exchange.
@@ -46,8 +47,7 @@ func (t *trader) Flush() {
 		p.keepRoute(p.owner.id, p.order.ClientOrderId)
 		p.noted = p.owner.expect(p.order.ClientOrderId, p.order.Instrument, p.refuseOrder)
 	}
-	// A cluster without a journal may have an exchange that does not know pb.InOrderKey.
-	if len(burst) > 1 && t.server.feed.Live() {
+	if len(burst) > 1 {
 		t.sendTogether(burst)
 	}
 	for _, p := range burst {
@@ -71,23 +71,38 @@ func (t *trader) sendTogether(burst []*placement) {
 	}
 	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(t.server.running, pb.InOrderKey, "1"), left)
 	defer cancel()
-	stream, err := t.server.entry.Session(ctx)
+	stream, err := pb.NewBatchEntryClient(t.server.options.Exchange).Batches(ctx)
 	if err != nil {
 		return
 	}
+	orders := new(pb.SessionBatch)
 	for i, p := range burst {
+		orders.Requests = append(orders.Requests, &pb.SessionRequest{RequestId: uint64(i), Request: &pb.SessionRequest_Submit{Submit: p.order}})
+	}
+	_ = stream.Send(orders)                                                            // Recv has the error
+	if err := receiveInOrder(stream, burst); status.Code(err) == codes.Unimplemented { // an earlier exchange has executed none
+		return
+	}
+	for _, p := range burst {
 		p.sent = true
-		if stream.Send(&pb.SessionRequest{RequestId: uint64(i), Request: &pb.SessionRequest_Submit{Submit: p.order}}) != nil {
-			break // the answers so far can still be read
+	}
+}
+
+// receiveInOrder takes the answers to a burst, up to the first that leaves its order undecided.
+func receiveInOrder(stream pb.BatchEntry_BatchesClient, burst []*placement) error {
+	for i := 0; i < len(burst); {
+		message, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		for _, answer := range message.Answers {
+			if i == len(burst) || answer.RequestId != uint64(i) || answer.Response.Inconclusive(false) {
+				return nil
+			}
+			burst[i].got, i = answer.Response, i+1
 		}
 	}
-	for i, p := range burst {
-		answer, err := stream.Recv()
-		if err != nil || answer.RequestId != uint64(i) || answer.Response.Inconclusive(false) {
-			return
-		}
-		p.got = answer.Response
-	}
+	return nil
 }
 
 func (p *placement) sendAlone() (*pb.OrderResponse, error) {

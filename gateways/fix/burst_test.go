@@ -91,6 +91,7 @@ func bids(ids string) (all []string) {
 type brittle struct {
 	grpc.ClientConnInterface
 	breaks         atomic.Bool
+	isEarlier      atomic.Bool // it knows no batches
 	bursts, single atomic.Int64
 }
 
@@ -102,30 +103,34 @@ func (x *brittle) Invoke(ctx context.Context, method string, in, out any, option
 }
 
 func (x *brittle) NewStream(ctx context.Context, d *grpc.StreamDesc, method string, options ...grpc.CallOption) (grpc.ClientStream, error) {
+	if method == pb.BatchEntry_Batches_FullMethodName && x.isEarlier.Load() {
+		method += "Unknown"
+	}
 	stream, err := x.ClientConnInterface.NewStream(ctx, d, method, options...)
 	if md, _ := metadata.FromOutgoingContext(ctx); len(md[pb.InOrderKey]) > 0 {
 		if x.bursts.Add(1); x.breaks.Load() {
-			stream = brokenSession{stream}
+			stream = &brokenSession{ClientStream: stream}
 		}
 	}
 	return stream, err
 }
 
-type brokenSession struct{ grpc.ClientStream }
-
-func (s brokenSession) SendMsg(m any) error {
-	if m.(*pb.SessionRequest).RequestId >= 3 {
-		return nil
-	}
-	return s.ClientStream.SendMsg(m)
+type brokenSession struct {
+	grpc.ClientStream
+	hasAnswered bool
 }
 
-func (s brokenSession) RecvMsg(m any) error {
-	if err := s.ClientStream.RecvMsg(m); err != nil || m.(*pb.SessionResponse).RequestId == 0 {
-		return err
+func (s *brokenSession) SendMsg(m any) error {
+	return s.ClientStream.SendMsg(&pb.SessionBatch{Requests: m.(*pb.SessionBatch).Requests[:3]})
+}
+
+func (s *brokenSession) RecvMsg(m any) error {
+	if s.hasAnswered {
+		return status.Error(codes.Unavailable, "error reading from server: EOF")
 	}
-	s.ClientStream.RecvMsg(m)
-	return status.Error(codes.Unavailable, "error reading from server: EOF")
+	err, got := s.ClientStream.RecvMsg(m), m.(*pb.SessionAnswers)
+	s.hasAnswered, got.Answers = true, got.Answers[:min(len(got.Answers), 1)]
+	return err
 }
 
 func TestOrdersThatArriveTogetherAreExecutedOnceAndInOrder(t *testing.T) {
@@ -158,11 +163,16 @@ func TestOrdersThatArriveTogetherAreExecutedOnceAndInOrder(t *testing.T) {
 	h.expect("i j k l m", "")
 	x.breaks.Store(false)
 
+	x.isEarlier.Store(true)
+	h.Write(h.frames(bids("p q p")...))
+	h.expect("p q", "p")
+	x.isEarlier.Store(false)
+
 	h.Write(h.frames(append(bids("n o"), "35=5|")...))
 	for h.next().Get(tags.MsgType) != "5" {
 	}
 	live, err := f.entry.LiveOrders(t.Context(), &pb.LiveOrdersRequest{Account: 1})
-	if !slices.EqualFunc(live.GetOrders(), strings.Fields("alone a b c torn d e f h i j k l m n o"), func(o *pb.LiveOrder, name string) bool {
+	if !slices.EqualFunc(live.GetOrders(), strings.Fields("alone a b c torn d e f h i j k l m p q n o"), func(o *pb.LiveOrder, name string) bool {
 		number, _ := clientid.Of(name)
 		return o.ClientOrderId == number
 	}) {

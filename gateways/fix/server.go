@@ -26,6 +26,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/internal/final"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/tape"
+	"github.com/countinghouse/countinghouse/internal/calls/batch"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -114,7 +115,7 @@ func New(o Options) (*Server, error) {
 		return nil, errors.New("execution reports are made from the records of the shards: give the gateway --shards")
 	}
 	s := &Server{
-		options: o, entry: pb.NewOrderEntryClient(o.Exchange), market: pb.NewMarketDataClient(o.Exchange), accounts: pb.NewAccountsClient(o.Exchange),
+		options: o, entry: pb.NewOrderEntryClient(batch.Over(o.Exchange)), market: pb.NewMarketDataClient(o.Exchange), accounts: pb.NewAccountsClient(o.Exchange),
 		endsWait: endsMax, recallWait: recallMax,
 	}
 	if o.Sessions != "" {

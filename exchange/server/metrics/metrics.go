@@ -35,12 +35,12 @@ func NewServer() *Server {
 		}, []string{"request", "result"}),
 		latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "countinghouse_exchange_request_latency_seconds",
-			Help:    "Time from a decoded request to its result, without the wait for durability.",
+			Help:    "Time from a decoded request to its result, without the wait for durability. A batch is observed once for each kind of result, with its mean.",
 			Buckets: prometheus.ExponentialBuckets(250e-9, 2, 20), // 250 ns to 131 ms
 		}, []string{"request"}),
 		durables: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "countinghouse_exchange_durable_wait_seconds",
-			Help:    "Time that durable requests waited for a quorum after they were executed.",
+			Help:    "Time that durable requests waited for a quorum after they were executed. Those of one batch are observed once.",
 			Buckets: prometheus.ExponentialBuckets(100e-6, 2, 18), // 100 µs to 13 s
 		}),
 		Sessions: prometheus.NewGauge(prometheus.GaugeOpts{
@@ -71,14 +71,64 @@ var results = map[pb.OrderState]string{
 
 // Answered counts an answer to an order, a cancel or an amend, and how long it took.
 func (m *Server) Answered(name string, out *pb.OrderResponse, took time.Duration) {
-	result := results[out.State]
+	m.count(tallied{name, out.State, out.RejectReason, 1}, took)
+}
+
+func (m *Server) count(t tallied, took time.Duration) {
+	result := results[t.state]
 	if result == "" {
-		m.Called(name, out.RejectReason, took)
+		m.requests.WithLabelValues(t.name, t.reason).Add(float64(t.answers))
+		m.latency.WithLabelValues(t.name).Observe(took.Seconds())
 		return
 	}
-	s := m.seriesOf(name, result)
-	s.requests.Inc()
+	s := m.seriesOf(t.name, result)
+	s.requests.Add(float64(t.answers))
 	s.latency.Observe(took.Seconds())
+}
+
+// Tally counts the answers to requests that run one after the other. It belongs to one goroutine.
+type Tally struct {
+	began   time.Time
+	kinds   []tallied
+	answers int
+}
+
+type tallied struct {
+	name    string
+	state   pb.OrderState
+	reason  string
+	answers int
+}
+
+// Begin is called before each request.
+func (t *Tally) Begin() {
+	if t.answers == 0 {
+		t.began = time.Now()
+	}
+}
+
+// Add counts an answer.
+func (t *Tally) Add(name string, out *pb.OrderResponse) {
+	t.answers++
+	for i := range t.kinds {
+		if k := &t.kinds[i]; k.state == out.State && k.name == name && k.reason == out.RejectReason {
+			k.answers++
+			return
+		}
+	}
+	t.kinds = append(t.kinds, tallied{name, out.State, out.RejectReason, 1})
+}
+
+// Count adds a tally to the metrics, and empties it. Its mean time is observed once for each kind of answer.
+func (m *Server) Count(t *Tally) {
+	if t.answers == 0 {
+		return
+	}
+	mean := time.Since(t.began) / time.Duration(t.answers)
+	for _, k := range t.kinds {
+		m.count(k, mean)
+	}
+	t.kinds, t.answers = t.kinds[:0], 0
 }
 
 // series are the metrics of accepted requests with one name and result.

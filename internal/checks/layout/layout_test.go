@@ -175,7 +175,7 @@ var allowed = map[string][]string{
 		"internal/recovery/sites", "internal/recovery/sites/host", "internal/recovery/succession", "internal/calls/connlimit", "identity", "internal/cli/program", "internal/system/wallclock", "record", "exchange", "exchange/checkpoint", "exchange/core", "exchange/listing", "exchange/gateway", "exchange/launch", "exchange/order", "exchange/pair", "exchange/server",
 		"storagenode/client", "storagenode/client/mapfile", "version",
 	},
-	"exchange/server":         {"internal/calls/author", "feedpb", "internal/calls/connlimit", "identity", "record", "exchange", "exchange/", "version", "storagenode/client"},
+	"exchange/server":         {"internal/calls/batch", "internal/calls/author", "feedpb", "internal/calls/connlimit", "identity", "record", "exchange", "exchange/", "version", "storagenode/client"},
 	"exchange/clientid":       {},
 	"exchange/server/quota":   {},
 	"exchange/server/typos":   {"exchange/calendar", "exchange/core", "exchange/order", "record"},
@@ -186,6 +186,7 @@ var allowed = map[string][]string{
 	"gateways/internal/earned":       {"exchange/order", "record"},
 	"gateways/internal/rest/openapi": {"gateways/internal/rest"},
 	"internal/calls/resend":          {"exchange/exchangepb"},
+	"internal/calls/batch":           {"exchange/exchangepb", "internal/calls/resend"},
 
 	"feedpb":                 {},
 	"internal/calls/httpapi": {},
@@ -209,7 +210,7 @@ var allowed = map[string][]string{
 	"gateways/fapi/signature":  {"gateways/fapi/errcode"},
 	"gateways/fapi/span":       {"gateways/fapi/errcode", "gateways/fapi/params", "record"},
 	"gateways/fapi/prices":     {"exchange/exchangepb", "exchange/order", "exchange/trigger", "gateways/fapi/decimal", "gateways/fapi/kinds", "gateways/listed", "record"},
-	"gateways/fapi":            {"internal/calls/author", "internal/calls/resend", "gateways/internal/", "exchange/exchangepb", "exchange/order", "gateways/fapi/decimal", "gateways/fapi/errcode", "exchange/clientid", "gateways/fapi/listenkey", "gateways/fapi/kinds", "gateways/fapi/oneway", "gateways/fapi/params", "gateways/fapi/prices", "gateways/fapi/signature", "gateways/fapi/socket", "gateways/fapi/span", "gateways/listed", "gateways/names", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr"},
+	"gateways/fapi":            {"internal/calls/batch", "internal/calls/author", "internal/calls/resend", "gateways/internal/", "exchange/exchangepb", "exchange/order", "gateways/fapi/decimal", "gateways/fapi/errcode", "exchange/clientid", "gateways/fapi/listenkey", "gateways/fapi/kinds", "gateways/fapi/oneway", "gateways/fapi/params", "gateways/fapi/prices", "gateways/fapi/signature", "gateways/fapi/socket", "gateways/fapi/span", "gateways/listed", "gateways/names", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr"},
 	"gateways/fix/wire":        {},
 	"gateways/fix/session":     {"gateways/fix/internal/standard", "gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire"},
 	"gateways/fix/tags":        {},
@@ -234,7 +235,7 @@ var allowed = map[string][]string{
 		"internal/shards/placement", "internal/recovery/history", "exchange/exchangepb", "exchange/order", "gateways/fix/received", "gateways/fix/reports", "gateways/fix/unread", "gateways/listed", "gateways/names", "internal/system/sleep", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"gateways/fix": {
-		"internal/shards/placement", "internal/calls/author", "internal/recovery/history", "internal/calls/resend", "exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/internal/", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
+		"internal/calls/batch", "internal/shards/placement", "internal/calls/author", "internal/recovery/history", "internal/calls/resend", "exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/internal/", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
 		"storagenode/rpcerr",
 	},
 	"gateways/internal/orders": {
@@ -275,7 +276,7 @@ var allowed = map[string][]string{
 	"internal/writer/sidecar": {"exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", public, "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
 
 	public: {
-		"internal/writer/catalog", "exchange/clientid", "exchange/connect", "exchange/exchangepb", "feedpb", "internal/calls/feed", "internal/calls/resend",
+		"internal/calls/batch", "internal/writer/catalog", "exchange/clientid", "exchange/connect", "exchange/exchangepb", "feedpb", "internal/calls/feed", "internal/calls/resend",
 		"exchange", "exchange/outbox", "exchange/subscriber", "internal/calls/connlimit", "internal/writer/engine", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "storagenode/rpcerr",
 		"identity", "record",
 	},
