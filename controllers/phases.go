@@ -302,6 +302,11 @@ func (p *pass) membership(ctx context.Context) error {
 		p.later("waiting for a membership change to commit")
 		return nil
 	}
+	if id := p.unknownToLeader(); id != "" {
+		p.stall("leader %s has never known member %s, so it may have begun anew on an emptied volume: nothing is changed; "+
+			"if its data is gone, stop it and replace it", p.raft.Leader, id)
+		return nil
+	}
 	if err := p.recognise(ctx); err != nil {
 		return err
 	}
@@ -396,17 +401,22 @@ func (p *pass) enlist(ctx context.Context) error {
 // firstMembership is the Raft index of the membership with which a group forms.
 const firstMembership = 1
 
+// unknownToLeader returns a voter that the leader's group lacks although it has never removed anybody, or "".
+func (p *pass) unknownToLeader() string {
+	for _, m := range p.status().Members {
+		if hasVoted := m.Role == v1.RoleLeader || m.Role == v1.RoleFollower; hasVoted && p.raft.Members[m.ID] == nil && p.raft.Index <= firstMembership {
+			return m.ID
+		}
+	}
+	return ""
+}
+
 // forget deletes the pods and volumes of members that are no longer in the Raft group. It
 // skips members that have not joined yet, unless they are lost.
 func (p *pass) forget(ctx context.Context) error {
 	for i := 0; i < len(p.status().Members); i++ {
 		m := &p.status().Members[i]
 		if p.raft.Members[m.ID] != nil || m.Role == v1.RoleJoining {
-			continue
-		}
-		if hasJoined := m.Role == v1.RoleLeader || m.Role == v1.RoleFollower; hasJoined && p.raft.Index <= firstMembership {
-			p.stall("leader %s has never known member %s, so it may have begun anew on an emptied volume: nothing is deleted; "+
-				"if its data is gone, stop it and replace it", p.raft.Leader, m.ID)
 			continue
 		}
 		gone, failed := p.clear(ctx, m)

@@ -31,19 +31,19 @@ func serveCatalog(t testing.TB, l *warehouse.Lake, token string) (url string) {
 	handle := func(pattern string, serve func(r *http.Request) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			answer, err := serve(r)
-			code := http.StatusOK
+			code, kind := http.StatusOK, "Exception"
 			switch {
 			case r.Header.Get("Authorization") != "Bearer "+token:
 				code = http.StatusUnauthorized
 			case errors.Is(err, catalog.ErrNoSuchTable), errors.Is(err, catalog.ErrNoSuchNamespace):
-				code = http.StatusNotFound
+				code, kind = http.StatusNotFound, "NoSuchTableException"
 			case errors.Is(err, catalog.ErrTableAlreadyExists), errors.Is(err, table.ErrCommitFailed):
 				code = http.StatusConflict
 			case err != nil:
 				code = http.StatusInternalServerError
 			}
 			if code != http.StatusOK {
-				answer = map[string]any{"error": map[string]any{"message": http.StatusText(code), "type": "Exception", "code": code}}
+				answer = map[string]any{"error": map[string]any{"message": http.StatusText(code), "type": kind, "code": code}}
 			}
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(code)

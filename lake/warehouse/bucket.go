@@ -73,6 +73,9 @@ func (b bucketFS) Stat(name string) (fs.FileInfo, error) {
 	if statusOf(err) == http.StatusNotFound { // the answer to a HEAD has no body that could say more
 		return b.statByGet(name, key)
 	}
+	if err == nil && out.ETag == nil { // a search for the newest version would never end
+		err = errors.New("the answer describes no object of a bucket: check the endpoint, and any proxy before it")
+	}
 	if err != nil {
 		return nil, readError(name, err)
 	}

@@ -41,7 +41,7 @@ type Lake struct {
 	files
 	Catalog
 	own  bool
-	seen sync.Map // the tables that have existed, by name
+	seen *sync.Map // the tables that have existed, by name; nil unless Options.OnlySource
 }
 
 // Options say which catalog manages the lake.
@@ -51,6 +51,8 @@ type Options struct {
 	CatalogURL string
 	// Token authenticates to that catalog, if it requires one.
 	Token string
+	// OnlySource says that the caller has no shards to fall back on. A table that it has seen then never counts as absent.
+	OnlySource bool
 	// Log, if set, is warned when a torn copy is read.
 	Log *slog.Logger
 }
@@ -73,6 +75,9 @@ func Open(ctx context.Context, location string, o Options) (*Lake, error) {
 		return nil, err
 	}
 	l := &Lake{files: f}
+	if o.OnlySource {
+		l.seen = new(sync.Map)
+	}
 	if o.CatalogURL == "" {
 		l.Catalog, l.own = &ownCatalog{files: l.files, log: o.Log}, true
 		return l, nil
@@ -193,15 +198,24 @@ func (l *Lake) Table(ctx context.Context, t *tables.Table) (*table.Table, error)
 	if err != nil {
 		return nil, err
 	}
-	l.seen.Store(t.Name, true)
+	if l.seen != nil {
+		l.seen.Store(t.Name, true)
+	}
 	return loaded, nil
+}
+
+func (l *Lake) hasSeen(t *tables.Table) (seen bool) {
+	if l.seen != nil {
+		_, seen = l.seen.Load(t.Name)
+	}
+	return seen
 }
 
 // checkAbsent returns an error if a table that the catalog does not know has existed. A new table in its place would hide
 // its rows, and a sweep would remove its files.
 func (l *Lake) checkAbsent(ctx context.Context, t *tables.Table) error {
 	root := l.tableRoot(ID(t))
-	if _, seen := l.seen.Load(t.Name); seen {
+	if l.hasSeen(t) {
 		return fmt.Errorf("table %s has vanished: bring back its volume, bucket or catalog; if the lake was emptied on purpose, restart this program", root)
 	}
 	if _, remote := l.Catalog.(remoteCatalog); !remote { // see whyAbsent

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"strings"
 )
 
 // catalogAnswerBytesMax bounds an answer of a REST catalog. The largest is a table's metadata.
@@ -34,8 +35,9 @@ func (t catalogTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The answer to a HEAD cannot say who has sent it. Only Open makes one, and goes on with a call that can.
-	if answer.StatusCode == http.StatusNotFound && r.Method != http.MethodHead && !saysAbsent(body) {
+	// Open asks for the namespace only to create it, which fails behind a proxy that has lost its route.
+	asksNamespace := strings.HasSuffix(r.URL.Path, "/namespaces/"+Namespace)
+	if answer.StatusCode == http.StatusNotFound && !asksNamespace && !saysAbsent(body) {
 		return nil, fmt.Errorf("%w: 404 Not Found without its word for a missing table: check the URL, and any proxy before it: %.200q", ErrCatalog, body)
 	}
 	answer.Body = io.NopCloser(bytes.NewReader(body))

@@ -50,8 +50,9 @@ func TestOnlyTheCatalogSaysThatATableIsAbsent(t *testing.T) {
 
 func TestATableThatHasExistedIsNotAbsent(t *testing.T) {
 	dir := t.TempDir()
-	own := open(t, dir)
-	_, err := own.Make(t.Context(), tables.Trades, 2)
+	own, err := Open(t.Context(), dir, Options{OnlySource: true})
+	must(t, err)
+	_, err = own.Make(t.Context(), tables.Trades, 2)
 	must(t, err)
 	if _, err := behindCatalog(t, dir, notFound(noSuchTable)).Table(t.Context(), tables.Trades); !strings.Contains(fmt.Sprint(err), "which has files") {
 		t.Errorf("a catalog that has forgotten it: %v", err)

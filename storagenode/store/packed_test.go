@@ -31,8 +31,8 @@ func TestLargeBatchesStayPacked(t *testing.T) {
 	s := opened(t, vfs.NewMem(), "shard", Options{})
 	defer mustClose(t, s)
 	last := uint64(0)
-	for _, n := range []int{3, 1000, memtable.RunRecords, memtable.RunRecords - 1, record.MaxBatchRecords, 7} {
-		if b := appendPacked(t, s, last+1, n); b.Packed() != (n >= memtable.RunRecords) {
+	for _, n := range []int{3, 1000, memtable.RunRecords, 16, 15, record.MaxBatchRecords, 7} {
+		if b := appendPacked(t, s, last+1, n); b.Packed() != (n >= 16) {
 			t.Errorf("%d records: packed %t", n, b.Packed())
 		}
 		last += uint64(n)

@@ -33,6 +33,9 @@ type promotion struct {
 // Promote is Sites.Promote. atRecord is nil unless the person has named the last record.
 func (d *Driver) Promote(ctx context.Context, by record.Act, atRecord *uint64) (*pb.PromoteResponse, error) {
 	p, err := d.survey(ctx)
+	if err == nil && p.other == nil && p.silent == fact.No && d.fallsSilent(ctx) {
+		p, err = d.survey(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -48,6 +51,16 @@ func (d *Driver) Promote(ctx context.Context, by record.Act, atRecord *uint64) (
 	}
 	d.Log.Warn("an operator has promoted this site", "author", by.Author, "credential", by.Credential, "reason", by.Reason, "records", p.own.End, "term", term)
 	return &pb.PromoteResponse{Term: term}, nil
+}
+
+// fallsSilent waits until the other site's last records are too old to show that it lives. It reports whether no more have come.
+func (d *Driver) fallsSilent(ctx context.Context) bool {
+	for began := d.Host.Now(); d.Host.Since(d.lastRecords()) < answerWait; {
+		if d.lastRecords().After(began.Add(tradeEvery)) || !d.Host.Sleep(ctx, followEvery) { // until then, this site stores those that it has
+			return false
+		}
+	}
+	return true
 }
 
 func (d *Driver) storePromotion(s *storagepb.Site, p *promotion, term uint64, by record.Act) {

@@ -158,6 +158,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 	ctx := cmd.Context()
 	if f.lake != "" {
 		f.catalog.Log = log
+		f.catalog.OnlySource = !f.shards.Given()
 		if config.Lake, err = reach.OpenLake(ctx, f.lake, f.catalog); err != nil {
 			return err
 		}
