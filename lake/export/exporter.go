@@ -92,6 +92,7 @@ type Exporter struct {
 	labelled   bool        // see warehouse.Lake.Label
 	continuous bool        // Run was called
 	notBackup  bool        // that was logged
+	pause      func()      // of the export that runs
 	recordsMax int         // of a batch; see export
 	orphans    orphans
 	noted      map[*tables.Table]time.Time // see expire
@@ -118,7 +119,7 @@ func New(c Config) *Exporter {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	return &Exporter{
-		Config: c, metrics: newMeters(), withTimeout: warehouse.WithStallTimeout, recordsMax: batchRecordsMax,
+		Config: c, metrics: newMeters(), withTimeout: warehouse.WithStallTimeout, recordsMax: batchRecordsMax, pause: func() {},
 		tables: make(map[*tables.Table]*table.Table), noted: make(map[*tables.Table]time.Time), clock: [2]time.Time{time.Now(), time.Now()},
 	}
 }
@@ -314,7 +315,12 @@ func permanent(err error) bool {
 // record does not.
 func (x *Exporter) export(ctx context.Context) error {
 	x.batch.Reset(x.follower.Through())
+	if x.continuous { // its share of a processor rises with the lake's lag, up to all of one after two intervals
+		pacer, began := sleep.NewPacer(ctx), time.Now()
+		pacer.Urgency, x.pause = func() float64 { return float64(time.Since(began)) / float64(2*x.Interval) }, pacer.Pause
+	}
 	stored, err := x.follower.Read(ctx, func(t streams.Transactions) error {
+		x.pause()
 		if x.batch.Records >= x.recordsMax || x.batch.Records > 0 && tables.DayOf(t.Records[0].Time) > x.batch.Day {
 			if err := x.commit(ctx); err != nil {
 				return err
@@ -583,7 +589,7 @@ func (x *Exporter) write(ctx context.Context, t *tables.Table, loaded *table.Tab
 			rows += len(groups[i].Records)
 		}
 		b := bytes.NewBuffer(make([]byte, 0, rows*usualBytesPerRow))
-		if _, err := t.Write(b, groups, money); err != nil {
+		if _, err := t.WritePaced(b, groups, money, x.pause); err != nil {
 			return err
 		}
 		f, err := x.Lake.Write(ctx, loaded, dataPath(loaded, day, fmt.Sprintf("%d-%d-%s", after+1, x.batch.Through, uuid.New())), b.Bytes())

@@ -22,7 +22,7 @@ type Table struct {
 	Name string
 
 	row    reflect.Type
-	write  func(w io.Writer, groups []Group, money int) (int, error)
+	write  func(w io.Writer, groups []Group, money int, pause func()) (int, error)
 	read   func(r io.ReaderAt, size int64, only string, yield func(*record.Record) error) error
 	merge  func(w io.Writer, files []*parquet.File, money int, pause func()) (int, error)
 	fields []field
@@ -99,7 +99,7 @@ func newTable[R any, P row[R]](name string) *Table {
 	t := &Table{Name: name, row: reflect.TypeFor[R]()}
 	t.fields = fieldsOf(t.row)
 	idle := &writers[R]{options: t.options}
-	t.write = func(w io.Writer, groups []Group, money int) (int, error) {
+	t.write = func(w io.Writer, groups []Group, money int, pause func()) (int, error) {
 		out := idle.get(w, money)
 		defer idle.put(out, money)
 		total, rows := 0, make([]R, 0, rowsAtOnce)
@@ -117,6 +117,7 @@ func newTable[R any, P row[R]](name string) *Table {
 					return total, err
 				}
 				rs, total = rs[n:], total+n
+				pause()
 			}
 		}
 		return total, out.Close()
@@ -221,7 +222,12 @@ func restore[R any, P row[R]](row P, yield func(*record.Record) error) error {
 // Write writes the groups as a Parquet file and returns its number of rows. money is the number of decimals of the
 // money columns. The groups should be sorted by symbol.
 func (t *Table) Write(w io.Writer, groups []Group, money int) (int, error) {
-	n, err := t.write(w, groups, money)
+	return t.WritePaced(w, groups, money, func() {})
+}
+
+// WritePaced is Write, and calls pause often.
+func (t *Table) WritePaced(w io.Writer, groups []Group, money int, pause func()) (int, error) {
+	n, err := t.write(w, groups, money, pause)
 	if err != nil {
 		return n, fmt.Errorf("tables: write %s: %w", t.Name, err)
 	}

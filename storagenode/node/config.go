@@ -232,11 +232,11 @@ func (c *Config) replicaConfig(address string) (replica.Config, error) {
 		Peers: peers, Join: c.Join, Recover: c.Recover, Instruments: instruments,
 		HeartbeatTimeout: c.HeartbeatTimeout, ElectionTimeout: c.ElectionTimeout,
 		LeaderLease: c.LeaderLease, CommitTimeout: c.CommitTimeout, HungDiskTimeout: c.HungDiskTimeout,
-		SnapshotEntries: c.SnapshotEntries, SnapshotBytes: c.SnapshotBytes, TrailingEntries: c.TrailingEntries,
+		SnapshotEntries: c.SnapshotEntries, SnapshotBytes: stagger(c.SnapshotBytes, c.ID), TrailingEntries: c.TrailingEntries,
 		InFlightBytes: c.InFlightBytes, DiskReserveBytes: c.DiskReserveBytes, BallastBytes: c.BallastBytes,
 	}
 	out.WAL.SegmentBytes, out.WAL.CacheBytes = c.SegmentBytes, c.LogCacheBytes
-	out.Store.MemtableBytesMax = c.MemtableBytes
+	out.Store.MemtableBytesMax = stagger(c.MemtableBytes, c.ID)
 	out.Transport.SnapshotBytesPerSecond = c.SnapshotSendBytes
 	if c.DialFrom != "" {
 		d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(c.DialFrom)}}

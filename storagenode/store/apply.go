@@ -3,6 +3,7 @@ package store
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -91,7 +92,7 @@ func (s *Shard) append(index uint64, b *record.Batch, opens bool) (lastSeq uint6
 // grew counts the new bytes of a memtable, and starts a flush if one is due.
 func (s *Shard) grew(in *instrument, before, after int64) {
 	total := s.memBytes.Add(after - before)
-	if after >= s.opts.MemtableBytesMax {
+	if s.work.lastGrown.Store(time.Now().UnixNano()); after >= s.opts.MemtableBytesMax {
 		s.work.flush(in)
 	} else if total >= s.opts.flushAtBytes() {
 		s.work.flushLargest()

@@ -2,6 +2,7 @@ package store
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -9,54 +10,29 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-func TestAWriterIsAheadOfThePace(t *testing.T) {
-	const mib = 1 << 20
-	for _, c := range []struct {
-		name     string
-		written  int64
-		after    time.Duration
-		appended uint64 // bytes since it began
-		want     bool
-	}{
-		{"at the begin", mib, 0, 0, true},
-		{"nothing is appended: slower than the least rate", 7 * mib, time.Second, 0, false},
-		{"nothing is appended: faster than the least rate", 9 * mib, time.Second, 0, true},
-		{"much is appended: behind", 124 * mib, time.Second, 100 * mib, false},
-		{"much is appended: ahead", 126 * mib, time.Second, 100 * mib, true},
-	} {
-		p := &pace{factor: flushPace, rateMin: flushRateMin, appended: 1000, written: c.written}
-		if got := p.ahead(c.after, 1000+c.appended/record.Size); got != c.want {
-			t.Errorf("%s: %t", c.name, got)
-		}
-	}
-}
-
-// A flush that is far ahead of the pace must not sleep while somebody waits. Here it
-// would sleep for months.
 func TestNobodyWaitsForThePace(t *testing.T) {
-	const farAhead = 1 << 50
-	for name, hurry := range map[string]func(*Shard){
-		"a flush that was asked for":     func(s *Shard) { s.work.hurried.Add(1) },
-		"memtables are over their bound": func(s *Shard) { s.memBytes.Store(s.opts.MemtableTotalBytesMax) },
-		"the node ends":                  func(s *Shard) { s.Interrupt() },
-		"the shard is out of service":    func(s *Shard) { s.fail(record.ErrCorrupt) },
+	const written = 125 << 20
+	for name, c := range map[string]struct {
+		change  func(*Shard)
+		urgency float64
+	}{
+		"ahead of the appends":           {func(s *Shard) { s.metrics.records.Add(99 << 20 / record.Size) }, 0},
+		"memtables are at their bound":   {func(s *Shard) { s.memBytes.Store(s.opts.MemtableTotalBytesMax) }, 0},
+		"behind the appends":             {func(s *Shard) { s.metrics.records.Add(101 << 20 / record.Size) }, 1},
+		"nothing is appended":            {func(*Shard) { time.Sleep(idleAfter) }, 1},
+		"a flush that was asked for":     {func(s *Shard) { s.work.hurried.Add(1) }, 1},
+		"memtables are over their bound": {func(s *Shard) { s.memBytes.Store(s.opts.MemtableTotalBytesMax * 9 / 8) }, 1},
+		"the node ends":                  {func(s *Shard) { s.Interrupt() }, 1},
+		"the shard is out of service":    {func(s *Shard) { s.fail(record.ErrCorrupt) }, 1},
 	} {
-		t.Run(name, func(t *testing.T) {
-			o := smallOptions(t)
-			o.OnFatal = nil
-			s := mustOpen(t, vfs.NewMem(), "shard", o)
-			defer mustClose(t, s)
+		synctest.Test(t, func(t *testing.T) {
+			s := opened(t, vfs.NewMem(), "shard", Options{})
+			defer s.Close()
+			mustAppend(t, s, 3, 1, 1)
 			p := s.paceOfFlush()
-			done := make(chan struct{})
-			go func() {
-				defer close(done)
-				p.wrote(farAhead)
-			}()
-			hurry(s)
-			select {
-			case <-done:
-			case <-time.After(20 * time.Second):
-				t.Fatal("still rests")
+			p.written = written
+			if c.change(s); p.urgency() != c.urgency {
+				t.Errorf("%s: urgency %v", name, p.urgency())
 			}
 		})
 	}

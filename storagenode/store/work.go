@@ -17,6 +17,7 @@ type work struct {
 	largest     bool // the memtables together exceed their limit
 	ended       atomic.Bool
 	hurried     atomic.Int32 // callers that wait for a flush
+	lastGrown   atomic.Int64 // when a memtable last grew, in Unix nanoseconds
 	wg          sync.WaitGroup
 
 	interrupted   chan struct{} // closed by interrupt
