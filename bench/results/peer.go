@@ -37,8 +37,10 @@ func tail(p *measure.Point) float64    { return float64(p.Latency.P99) }
 func farTail(p *measure.Point) float64 { return float64(p.Latency.P999) }
 
 // PeerAims returns a Markdown table of the aims whose figures a report of PeerSuite or AloneSuite has.
-func PeerAims(r *measure.Report) string {
-	return tableOf(r, []aim{
+func PeerAims(r *measure.Report) string { return tableOf(r, peerAims()) }
+
+func peerAims() []aim {
+	return []aim{
 		{"Top rate, Trader against NATS", TopRate, ThroughTrader, nats, median, 2},
 		{"Top rate, Session against NATS", TopRate, ThroughSession, nats, median, 1.3},
 		{"At half of the peer's top rate: p99", HalfRate, ThroughTrader, nats, tail, 1},
@@ -47,7 +49,7 @@ func PeerAims(r *measure.Report) string {
 		{"At four fifths: p99.9", FourFifths, ThroughTrader, nats, farTail, 1},
 		{"Writer against NATS with packed messages", TopRecords, OwnWriter, PackedNATS, median, 1},
 		{"Sidecar against Writer", TopRecords, OwnSidecar, OwnWriter, median, 0.6},
-	})
+	}
 }
 
 // processorTime is that of all processes for one order or record.
@@ -79,6 +81,7 @@ func writePeer(b *strings.Builder, r *measure.Report) {
 		{"Offered", HalfRate, further(Offered)}, {"p50", HalfRate, figure}, {"p99", HalfRate, p99}, {"p99.9", HalfRate, p999},
 		{"Offered", FourFifths, further(Offered)}, {"p50", FourFifths, figure}, {"p99", FourFifths, p99}, {"p99.9", FourFifths, p999},
 	})
+	writeQuotients(b, r, peerAims())
 	writeSource(b, r)
 }
 
@@ -87,6 +90,7 @@ func writeAlone(b *strings.Builder, r *measure.Report) {
 		{"Durable records/s", TopRecords, rate}, {"p99", TopRecords, p99},
 		{"Longest wait", TopRecords, func(p *measure.Point) string { return measure.Span(p.Latency.Max) }}, {"Processor time per record", TopRecords, processorTime},
 	})
+	writeQuotients(b, r, peerAims())
 	writeSource(b, r)
 }
 

@@ -1,7 +1,6 @@
 package results
 
 import (
-	"fmt"
 	"strings"
 	"time"
 
@@ -28,12 +27,14 @@ const (
 )
 
 // SiteAims is Aims for a report of SitesSuite.
-func SiteAims(r *measure.Report) string {
-	return tableOf(r, []aim{
+func SiteAims(r *measure.Report) string { return tableOf(r, siteAims()) }
+
+func siteAims() []aim {
+	return []aim{
 		{"The replica's lag against the round trip: p99", SiteLag, WithReplica, "", func(p *measure.Point) float64 { return p.Value / float64(SitesApart) }, 2},
 		{"With a replica against with a feed reader: durable p50", SiteLatency, WithReplica, WithReader, median, 1.1},
 		{"While the link is down against with a feed reader: durable p50", SiteLatency, LinkDown, WithReader, median, 1.1},
-	})
+	}
 }
 
 func writeSites(b *strings.Builder, r *measure.Report) {
@@ -41,6 +42,6 @@ func writeSites(b *strings.Builder, r *measure.Report) {
 		{"Top durable orders/s", TopRate, rate}, {"Offered", SiteLatency, further(Offered)}, {"Durable p50", SiteLatency, figure}, {"p99", SiteLatency, p99},
 		{"Lag, p99", SiteLag, figure},
 	})
-	b.WriteString("\n" + SiteAims(r))
-	fmt.Fprintf(b, "\nFrom `make bench BENCH_ARGS=%s`, with %d cores for all processes: [machine, date and all cases](../bench/RESULTS.md#%[1]s).\n", SitesSuite, r.Machine.Cores)
+	writeQuotients(b, r, siteAims())
+	writeSource(b, r)
 }

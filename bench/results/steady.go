@@ -107,27 +107,46 @@ func aims() (all []aim) {
 // Aims returns a Markdown table of the aims whose figures a report of SteadySuite has.
 func Aims(r *measure.Report) string { return tableOf(r, aims()) }
 
+// ratio reports false if the report lacks a figure.
+func (a aim) ratio(r *measure.Report) (float64, bool) {
+	ours, other := find(r, a.inCase, a.system), find(r, a.inCase, a.against)
+	switch {
+	case ours == nil || other == nil && a.against != "":
+		return 0, false
+	case other == nil:
+		return a.of(ours), true
+	}
+	return a.of(ours) / a.of(other), true
+}
+
 func tableOf(r *measure.Report, aims []aim) string {
 	var b strings.Builder
 	b.WriteString("| | Ratio | Aim | Met |\n|---|---|---|---|\n")
 	for _, a := range aims {
-		ours, other := find(r, a.inCase, a.system), find(r, a.inCase, a.against)
-		if ours == nil || other == nil && a.against != "" {
+		ratio, has := a.ratio(r)
+		if !has {
 			continue
 		}
-		ratio, sign, met := a.of(ours), "≥", "no"
-		if other != nil {
-			ratio /= a.of(other)
-		}
-		if ours.LowerIsBetter {
+		lowerIsBetter, sign, met := find(r, a.inCase, a.system).LowerIsBetter, "≥", "no"
+		if lowerIsBetter {
 			sign = "≤"
 		}
-		if ratio == a.bound || ours.LowerIsBetter == (ratio < a.bound) {
+		if ratio == a.bound || lowerIsBetter == (ratio < a.bound) {
 			met = "yes"
 		}
 		fmt.Fprintf(&b, "| %s | %.2f × | %s %v × | %s |\n", a.label, ratio, sign, a.bound, met)
 	}
 	return b.String()
+}
+
+// writeQuotients writes the ratios without their aims, for the manual.
+func writeQuotients(b *strings.Builder, r *measure.Report, aims []aim) {
+	b.WriteString("\n| | Ratio |\n|---|---|\n")
+	for _, a := range aims {
+		if ratio, has := a.ratio(r); has {
+			fmt.Fprintf(b, "| %s | %.2f × |\n", a.label, ratio)
+		}
+	}
 }
 
 // Plots returns the plots for which the reports have figures.
@@ -189,6 +208,6 @@ func writeSteady(b *strings.Builder, r *measure.Report) {
 		fmt.Fprintf(b, "During the plot over time, the members made %s flushes and %s snapshots. Checkpoints advanced by %s records, and the journal was trimmed by %s.\n",
 			further(Flushes)(p), further(Snapshots)(p), further(Checkpointed)(p), further(Trimmed)(p))
 	}
-	b.WriteString("\n" + Aims(r))
+	writeQuotients(b, r, aims())
 	writeSource(b, r)
 }

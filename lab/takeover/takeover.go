@@ -15,6 +15,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/server"
+	"github.com/countinghouse/countinghouse/internal/calls/batch"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 )
@@ -61,6 +62,7 @@ const (
 type Traffic struct {
 	config  Config
 	conns   [2]*grpc.ClientConn
+	entries [2]pb.OrderEntryClient // put the orders of all clients into batches
 	clients []*trader
 	answers chan time.Time // send times of answered orders
 	stop    context.CancelFunc
@@ -81,7 +83,7 @@ func Start(ctx context.Context, c Config) (*Traffic, error) {
 		if err != nil {
 			return nil, errors.Join(err, t.Close())
 		}
-		t.conns[i] = conn
+		t.conns[i], t.entries[i] = conn, pb.NewOrderEntryClient(batch.Over(conn))
 	}
 	if _, err := t.Active(ctx); err != nil {
 		return nil, errors.Join(err, t.Close())

@@ -91,7 +91,7 @@ func (c *trader) send(ctx context.Context, order *pb.SubmitRequest) *pb.OrderRes
 		return true
 	}
 	out, _ := resend.Loop{Timeout: callWait, Pause: pollEvery, Again: tryOther}.Order(ctx, &order.Resend, func(ctx context.Context) (*pb.OrderResponse, error) {
-		return pb.NewOrderEntryClient(c.conns[c.to]).Submit(ctx, order)
+		return c.entries[c.to].Submit(ctx, order)
 	})
 	return out
 }
@@ -101,7 +101,7 @@ func (c *trader) count(ctx context.Context, active int, r *Report) error {
 	r.Repeated += c.repeated
 	r.Changed += c.changed
 	for _, o := range c.orders {
-		found, err := pb.NewOrderEntryClient(c.conns[active]).OrderStatus(ctx, &pb.OrderStatusRequest{Account: c.account, ClientOrderId: o.own})
+		found, err := c.entries[active].OrderStatus(ctx, &pb.OrderStatusRequest{Account: c.account, ClientOrderId: o.own})
 		if err != nil && status.Code(err) != codes.NotFound {
 			return err
 		}

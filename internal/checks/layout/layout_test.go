@@ -334,7 +334,7 @@ var allowed = map[string][]string{
 	"lab/diskfault":          {},
 	"lab/netfault":           {},
 	"lab/localcluster":       {"internal/shards/placement", "exchange/exchangepb", "internal/system/atomicfile", "internal/system/ports", "storagenode/client", "storagenode/node"},
-	"lab/takeover":           {"internal/calls/resend", "internal/system/atomicfile", "lab/localcluster", "record", "exchange", "exchange/exchangepb", "exchange/order", "exchange/risk", "exchange/server", "storagenode/client"},
+	"lab/takeover":           {"internal/calls/batch", "internal/calls/resend", "internal/system/atomicfile", "lab/localcluster", "record", "exchange", "exchange/exchangepb", "exchange/order", "exchange/risk", "exchange/server", "storagenode/client"},
 	"lab/playground":         {"internal/calls/resend", "lab/", "internal/cli/output", "record", "exchange/", "gateways/web"},
 	"lab/orderflow":          {"internal/cli/table", "record"},
 	"lab/orderflow/":         {"record", "lab/orderflow", "internal/cli/table"},
