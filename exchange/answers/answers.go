@@ -34,6 +34,8 @@ type Answer struct {
 	Request record.Type
 	Status  uint8  // a core.Status
 	Terms   uint32 // hash of an order's terms
+	// About is one more than the trade id of a cash adjustment. It is 0 in checkpoints of v0.4, and no part of the state's hash.
+	About uint64
 }
 
 // List finds the last answers by account and id. It is not safe for concurrent use. The

@@ -27,12 +27,13 @@ const (
 	listTurnover
 	listFees
 	listNames
+	listAbout // only of cash adjustments
 )
 
 // answerLists encodes one pb.Answers at a time.
 type answerLists struct {
 	to    *pb.Answers // nil between two
-	lists [listNames + 1][]byte
+	lists [listAbout + 1][]byte
 	names map[record.Symbol]uint64 // their positions
 	text  []byte                   // the finished messages of a part
 }
@@ -73,6 +74,9 @@ func (l *answerLists) add(a *answers.Answer) {
 	l.put(listInstrument, name)
 	l.put(listTurnover, uint64(a.Turnover))
 	l.put(listFees, uint64(a.Fees))
+	if a.Request == record.TypeCashAdjusted {
+		l.put(listAbout, a.About)
+	}
 }
 
 func (l *answerLists) put(num int, v uint64) {
@@ -93,6 +97,10 @@ func (l *answerLists) finish() {
 		l.lists[num] = l.lists[num][:0]
 	}
 	text = append(text, l.lists[listNames]...)
+	if about := l.lists[listAbout]; len(about) > 0 {
+		text = protowire.AppendBytes(protowire.AppendTag(text, listAbout, protowire.BytesType), about)
+		l.lists[listAbout] = about[:0]
+	}
 	l.to.ProtoReflect().SetUnknown(text[begin:])
 	l.to, l.lists[listNames], l.text = nil, l.lists[listNames][:0], text
 	clear(l.names)
@@ -117,6 +125,8 @@ func decodeAnswers(decoded [][]answers.Answer, text []byte) ([][]answers.Answer,
 	for num := listAccount; num < listNames; num++ {
 		lists[num] = f.last(protowire.Number(num))
 	}
+	about := f.last(listAbout)
+	hasAbout := len(about) > 0
 	var v [listNames][rowsAtOnce]uint64
 	for len(lists[listTerms]) >= 4 {
 		rows := min(len(lists[listTerms])/4, rowsAtOnce)
@@ -136,10 +146,17 @@ func decodeAnswers(decoded [][]answers.Answer, text []byte) ([][]answers.Answer,
 			a.Seq, a.GlobalSeq, a.Instrument = v[listSeq][i], v[listGlobalSeq][i], names[v[listInstrument][i]]
 			a.Turnover, a.Fees = int64(v[listTurnover][i]), int64(v[listFees][i])
 			a.Request, a.Status, a.Terms = record.Type(v[listRequest][i]), uint8(v[listStatus][i]), le.Uint32(lists[listTerms][4*i:])
+			if hasAbout && a.Request == record.TypeCashAdjusted {
+				var value [1]uint64
+				if !takeVarints(&about, value[:]) {
+					return nil, errLengths
+				}
+				a.About = value[0]
+			}
 		}
 		lists[listTerms] = lists[listTerms][4*rows:]
 	}
-	for _, rest := range lists {
+	for _, rest := range append(lists[:], about) {
 		if len(rest) > 0 {
 			return nil, errLengths
 		}

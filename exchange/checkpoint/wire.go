@@ -17,7 +17,7 @@ const (
 )
 
 // rawFields holds the undecoded values of length-delimited fields, by field number.
-type rawFields [listNames + 1][][]byte
+type rawFields [listAbout + 1][][]byte
 
 // unmarshal decodes text into m, except for some fields, which it keeps in f.
 func (f *rawFields) unmarshal(text []byte, m proto.Message, except ...protowire.Number) error {

@@ -54,7 +54,8 @@ func TestAnswersComeBackWhole(t *testing.T) {
 		Account: math.MaxUint64, ID: 2, OrderID: 3, Filled: math.MinInt64, Remaining: -5, Seq: 127, GlobalSeq: 128,
 		Turnover: math.MaxInt64, Fees: -9, Request: record.TypeWithdraw, Status: 200, Terms: math.MaxUint32,
 	}
-	s.Cash, s.OlderAnswers.Spared, s.OlderCash.Spared = [][]answers.Answer{{extreme}}, s.Answers[1:], [][]answers.Answer{{extreme, {}}}
+	adjusted := answers.Answer{Account: 1, ID: 3, Request: record.TypeCashAdjusted, About: 300}
+	s.Cash, s.OlderAnswers.Spared, s.OlderCash.Spared = [][]answers.Answer{{extreme, adjusted}}, s.Answers[1:], [][]answers.Answer{{extreme, {}}}
 	var out bytes.Buffer
 	if err := Write(&out, "test", s); err != nil {
 		t.Fatal(err)
@@ -91,6 +92,18 @@ func TestAnswersAreWrittenAsTheSchemaSays(t *testing.T) {
 	}
 }
 
+func TestAdjustmentsWithoutTheirTradesAreRead(t *testing.T) {
+	earlier := asProtoReads(t, answers.Answer{ID: 3, Request: record.TypeCashAdjusted, About: 9})
+	if !slices.Equal(earlier.About, []uint64{9}) {
+		t.Errorf("written: %v", earlier)
+	}
+	earlier.About = nil
+	text, _ := proto.Marshal(earlier)
+	if got, err := decodeAnswers(nil, text); err != nil || got[0][0] != (answers.Answer{ID: 3, Request: record.TypeCashAdjusted}) {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
+
 func TestDelistedNamesAreWrittenAsTheSchemaSays(t *testing.T) {
 	sym := record.MustSymbol
 	pair := order.Pair{Base: order.Asset{Name: sym("BTC"), Decimals: 8}, Quote: order.Asset{Name: sym("USD"), Decimals: 2}, BaseLot: 7}
@@ -105,7 +118,7 @@ func TestDelistedNamesAreWrittenAsTheSchemaSays(t *testing.T) {
 }
 
 func TestAnswersWithUnevenListsAreRefused(t *testing.T) {
-	whole := asProtoReads(t, answers.Answer{}, answers.Answer{})
+	whole := asProtoReads(t, answers.Answer{Request: record.TypeCashAdjusted}, answers.Answer{Request: record.TypeCashAdjusted})
 	fields := whole.ProtoReflect().Descriptor().Fields()
 	for i := range fields.Len() {
 		cut := proto.CloneOf(whole)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/countinghouse/countinghouse/exchange/account"
+	"github.com/countinghouse/countinghouse/exchange/answers"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/recorded"
 	"github.com/countinghouse/countinghouse/exchange/risk"
@@ -15,7 +16,7 @@ import (
 // balances of a. Unlike a withdrawal, it may leave an account owing money. The reference is as in Deposit.
 func (e *Exchange) AdjustCash(now int64, a record.CashAdjusted) Receipt {
 	if res, known := e.movedBefore(record.TypeCashAdjusted, adjustedIn(&a), a.Account, a.Amount+a.Volume, a.Reference); known {
-		if i, _ := e.ledger.Find(a.Account); res.Reason == risk.OK && e.cash.Find(i, a.Account, a.Reference).OrderID != a.Counterparty {
+		if i, _ := e.ledger.Find(a.Account); res.Reason == risk.OK && !repeats(&a, e.cash.Find(i, a.Account, a.Reference)) {
 			return Receipt{Reason: risk.DuplicateID}
 		}
 		return res
@@ -41,6 +42,12 @@ func (e *Exchange) AdjustCash(now int64, a record.CashAdjusted) Receipt {
 	}
 	a.Seq, a.GlobalSeq = e.accounts.Seq, e.gw.End()
 	return e.rememberAdjustment(&a)
+}
+
+// repeats reports whether an adjustment has the counterparty and the trade of the first one with its reference.
+func repeats(a *record.CashAdjusted, first *answers.Answer) bool {
+	isOtherTrade := first.About != 0 && first.About != a.TradeID+1
+	return first.OrderID == a.Counterparty && !isOtherTrade
 }
 
 func adjustedIn(a *record.CashAdjusted) record.Symbol {
@@ -88,7 +95,7 @@ func (e *Exchange) adjust(a *record.CashAdjusted) (balance, assetBalance int64) 
 func (e *Exchange) rememberAdjustment(a *record.CashAdjusted) Receipt {
 	res := Receipt{Balance: a.Balance, Seq: a.Seq, GlobalSeq: a.GlobalSeq}
 	if kept := e.rememberCash(record.TypeCashAdjusted, adjustedIn(a), a.Account, a.Amount+a.Volume, a.Reference, &res); kept != nil {
-		kept.OrderID = a.Counterparty
+		kept.OrderID, kept.About = a.Counterparty, a.TradeID+1
 	}
 	return res
 }

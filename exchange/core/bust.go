@@ -47,6 +47,8 @@ func (e *Exchange) Bust(now int64, t *bust.Trade, dryRun bool) (res Busted) {
 		return noBust(risk.TradeSettled, "trade %d", t.TradeID)
 	case !e.finish(now):
 		return noBust(risk.BacklogFull, "trade %d", t.TradeID)
+	case t.LastTrimmed && m.Traffic.Volume == t.Day.Volume:
+		return noBust(risk.BadPrices, "the last price without trade %d is that of an earlier trade, which is trimmed; find it in the lake, and give it as last_price (--last-price)", t.TradeID)
 	}
 	basis := e.basisOf(m, t)
 	sides, res := e.checkBust(m, &t.TradeExecuted, &basis)

@@ -19,11 +19,14 @@ func (s *script) findTrade(name string, id, trimmed uint64) (*bust.Trade, error)
 	return bust.Find(stream, day, id)
 }
 
-// bust reads: bust X 7 [last trimmed seq].
+// bust reads: bust X 7 [last trimmed seq [last price]].
 func (s *script) bust(f []string) string {
 	t, err := s.findTrade(f[1], num[uint64](s.t, f[2]), num[uint64](s.t, append(f, "0")[3]))
 	if err != nil {
 		return "refused: " + err.Error()
+	}
+	if len(f) > 4 {
+		t.Last, t.LastTrimmed = num[int64](s.t, f[4]), false
 	}
 	res := s.e.Bust(s.now, t, false)
 	return fmt.Sprintf("%s canceled=%d already=%t", receipt(res.Receipt), res.OrdersCanceled, t.Busted)
@@ -101,4 +104,32 @@ func TestTodayCanFollowAMistypedDay(t *testing.T) {
 		t.Errorf("listing the expired contract again: %s", out)
 	}
 	s.checkReplay()
+}
+
+func TestBustInventsNoLastPrice(t *testing.T) {
+	for meanwhile, want := range map[string]risk.Reason{"open 3": risk.BadPrices, "buy X 1 open 1 @1010; sell X 2 open 1 @1010": risk.OK} {
+		s := newScript(t)
+		s.runAll(oneTrade + "; buy X 1 open 1 @1090; sell X 2 open 1 @1090")
+		trade, err := s.findTrade("X", 2, 6)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.runAll(meanwhile)
+		last := s.e.marks[0]
+		if res := s.e.Bust(s.now, trade, false); res.Reason != want || s.e.marks[0] != last {
+			t.Errorf("after %s: %+v, last price %d instead of %d", meanwhile, res, s.e.marks[0], last)
+		}
+	}
+}
+
+func TestAReferenceStandsForOneTrade(t *testing.T) {
+	s := newScript(t)
+	s.runAll(oneTrade)
+	adjust := func(reference, trade uint64) risk.Reason {
+		return s.e.AdjustCash(s.now, record.CashAdjusted{Account: 1, Amount: 5, Reference: reference, TradeID: trade}).Reason
+	}
+	got := [...]risk.Reason{adjust(7, 1), adjust(7, 1), adjust(7, 2), adjust(7, 0), adjust(8, 0), adjust(8, 1)}
+	if want := [...]risk.Reason{risk.OK, risk.OK, risk.DuplicateID, risk.DuplicateID, risk.OK, risk.DuplicateID}; got != want {
+		t.Errorf("got %v, want %v", got, want)
+	}
 }

@@ -5681,7 +5681,10 @@ type BustRequest struct {
 	// As in HaltRequest.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Only find the trade, and check that it can be busted.
-	DryRun        bool `protobuf:"varint,4,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	DryRun bool `protobuf:"varint,4,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// The decimal price of the instrument's last trade that stands without this one. It is needed only if that trade is
+	// trimmed. Otherwise it is checked.
+	LastPrice     string `protobuf:"bytes,5,opt,name=last_price,json=lastPrice,proto3" json:"last_price,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5742,6 +5745,13 @@ func (x *BustRequest) GetDryRun() bool {
 		return x.DryRun
 	}
 	return false
+}
+
+func (x *BustRequest) GetLastPrice() string {
+	if x != nil {
+		return x.LastPrice
+	}
+	return ""
 }
 
 type BustResponse struct {
@@ -7296,14 +7306,16 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\aexpired\x18\x04 \x03(\tR\aexpired\x12&\n" +
 	"\x0fmore_close_outs\x18\x05 \x01(\bR\rmoreCloseOuts\x12\x1f\n" +
 	"\vnot_durable\x18\x06 \x01(\bR\n" +
-	"notDurable\"y\n" +
+	"notDurable\"\x98\x01\n" +
 	"\vBustRequest\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
 	"instrument\x12\x19\n" +
 	"\btrade_id\x18\x02 \x01(\x04R\atradeId\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x17\n" +
-	"\adry_run\x18\x04 \x01(\bR\x06dryRun\"\xbb\x01\n" +
+	"\adry_run\x18\x04 \x01(\bR\x06dryRun\x12\x1d\n" +
+	"\n" +
+	"last_price\x18\x05 \x01(\tR\tlastPrice\"\xbb\x01\n" +
 	"\fBustResponse\x12:\n" +
 	"\x05trade\x18\x01 \x01(\v2$.countinghouse.exchange.v1.ExecutionR\x05trade\x12%\n" +
 	"\x0ealready_busted\x18\x02 \x01(\bR\ralreadyBusted\x12'\n" +

@@ -12,6 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/internal/bust"
+	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -22,19 +23,44 @@ type operations struct {
 	*Server
 }
 
-// operationMax bounds a bust or a preview, which read from storage.
-const operationMax = time.Minute
+const (
+	// operationMax bounds a bust or a preview, which read from storage.
+	operationMax = time.Minute
+	// shardWait is how long they wait for a shard's first answer. It outlasts an election.
+	shardWait = 5 * time.Second
+)
 
-// inTurn waits until no other bust or preview runs. So a bust finds all earlier ones, and the state is copied only once.
-func (o *operations) inTurn(ctx context.Context) (_ context.Context, done func(), err error) {
+// previews stands for an instrument in inTurn.
+var previews record.Symbol
+
+// inTurn waits until no other bust of an instrument runs, so that a bust finds all earlier ones. Previews take turns so
+// that the state is copied only once.
+func (o *operations) inTurn(ctx context.Context, of record.Symbol) (_ context.Context, done func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, operationMax)
-	select {
-	case o.operating <- struct{}{}:
-		return ctx, func() { cancel(); <-o.operating }, nil
-	case <-ctx.Done():
-		defer cancel()
-		return nil, nil, status.FromContextError(ctx.Err()).Err()
+	ended := make(chan struct{})
+	for {
+		other, isTaken := o.operating.LoadOrStore(of, ended)
+		if !isTaken {
+			return ctx, func() { cancel(); o.operating.Delete(of); close(ended) }, nil
+		}
+		select {
+		case <-other.(chan struct{}):
+		case <-ctx.Done():
+			defer cancel()
+			return nil, nil, status.FromContextError(ctx.Err()).Err()
+		}
 	}
+}
+
+// trimmed returns the last seq of an instrument that cannot be read. It fails soon if the instrument's shard is down.
+func trimmed(ctx context.Context, c *client.Client, sym record.Symbol) (uint64, error) {
+	ctx, cancel := context.WithTimeout(ctx, shardWait)
+	defer cancel()
+	stats, err := c.Instrument(ctx, sym, client.Replica{})
+	if err != nil {
+		return 0, err
+	}
+	return stats.TrimmedSeq, nil
 }
 
 // storage returns the client of the shards, once it can read all that the backend has published.
@@ -52,21 +78,33 @@ func (o *operations) Bust(ctx context.Context, r *pb.BustRequest) (*pb.BustRespo
 	if err != nil {
 		return nil, err
 	}
-	ctx, done, err := o.inTurn(ctx)
+	sym, terms, bad := o.termsOf(r.Instrument)
+	if bad != nil {
+		return nil, statusOf(bad.why, bad.message)
+	}
+	ctx, done, err := o.inTurn(ctx, sym)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
 	x := o.x.Load().backend // another backend may have another history
-	t, err := o.findTrade(ctx, x, r)
+	t, err := o.findTrade(ctx, x, sym, r)
 	if err != nil {
 		return nil, err
+	}
+	if r.LastPrice != "" && !t.Busted && !t.Settled {
+		if err := takeLastPrice(t, terms, r.LastPrice); err != nil {
+			return nil, err
+		}
 	}
 	var res core.Busted
 	why := x.Router().Control(by.sign(func(now int64, e *core.Exchange) core.Receipt {
 		res = e.Bust(now, t, r.DryRun)
 		return res.Receipt
 	})).Reason
+	if why == risk.BadPrices { // its usual text is about settlements
+		return nil, newStatus(codes.FailedPrecondition, why.String(), res.Detail)
+	}
 	if why != risk.OK {
 		return nil, statusOf(why, res.Detail)
 	}
@@ -81,11 +119,22 @@ func (o *operations) Bust(ctx context.Context, r *pb.BustRequest) (*pb.BustRespo
 	}, nil
 }
 
-func (o *operations) findTrade(ctx context.Context, x Backend, r *pb.BustRequest) (t *bust.Trade, err error) {
-	sym, _, bad := o.termsOf(r.Instrument)
-	if bad != nil {
-		return nil, statusOf(bad.why, bad.message)
+// takeLastPrice completes a trade with the operator's price, or checks that against the stored one.
+func takeLastPrice(t *bust.Trade, terms *order.Instrument, text string) error {
+	price, bad := ticks(terms, "last_price", text, 0)
+	switch {
+	case bad != nil:
+		return statusOf(bad.why, bad.message)
+	case !t.LastTrimmed && price != t.Last:
+		return invalid("last_price", "the records say %s; leave it out", terms.FormatPrice(t.Last))
+	case t.LastTrimmed && (price < t.Day.Terms.LowerLimit || price > t.Day.Terms.UpperLimit):
+		return invalid("last_price", "%s is outside the day's limits", text)
 	}
+	t.Last, t.LastTrimmed = price, false
+	return nil
+}
+
+func (o *operations) findTrade(ctx context.Context, x Backend, sym record.Symbol, r *pb.BustRequest) (t *bust.Trade, err error) {
 	var day bust.Day
 	why := x.Router().Control(func(_ int64, e *core.Exchange) (res core.Receipt) {
 		var listed bool
@@ -120,7 +169,7 @@ func (o *operations) stream(ctx context.Context, x Backend, sym record.Symbol, t
 		return s, err
 	}
 	leader := client.Replica{}
-	stats, err := c.Instrument(ctx, sym, leader)
+	gone, err := trimmed(ctx, c, sym)
 	if err != nil {
 		return s, err
 	}
@@ -131,7 +180,7 @@ func (o *operations) stream(ctx context.Context, x Backend, sym record.Symbol, t
 		return s, fmt.Errorf("storage has %d of the %d records of %s", last, through, o.nameOf(sym))
 	}
 	voids, err := c.Voids(ctx, sym, leader)
-	return bust.Stream{Trimmed: stats.TrimmedSeq, Read: func(id record.ID, from, to uint64, more func(*record.Record) bool) (err error) {
+	return bust.Stream{Trimmed: gone, Read: func(id record.ID, from, to uint64, more func(*record.Record) bool) (err error) {
 		yield := func(rs []record.Record) error {
 			for i := range rs {
 				if rs[i].Seq > to || voids.CutOf(rs[i].Seq) == nil && !more(&rs[i]) {

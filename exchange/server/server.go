@@ -153,7 +153,7 @@ type Server struct {
 	waiting      sleep.Crowd // requests that wait for either exchange to become active
 	relays       relays
 	strangers    strangers
-	operating    chan struct{} // full while a bust or a preview runs
+	operating    sync.Map // by instrument, a channel that is closed when its running bust ends
 
 	stopping chan struct{} // closed to end the streams that would not end by themselves
 	stop     sync.Once
@@ -173,7 +173,6 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{options: o, metrics: metrics.NewServer(), stopping: make(chan struct{}), health: health.NewServer()}
-	s.operating = make(chan struct{}, 1)
 	s.relays.shared = make(map[caller]*relay)
 	s.registry, s.limit = s.metrics.Register(), connlimit.New(o.ConnectionsMax, "exchange")
 	s.registry.MustRegister(s.limit)

@@ -111,7 +111,7 @@ const (
 
 // PreviewSettlement implements pb.OperationsServer. It settles a copy of the exchange.
 func (o *operations) PreviewSettlement(ctx context.Context, r *pb.SettleRequest) (*pb.SettlementPreview, error) {
-	ctx, done, err := o.inTurn(ctx)
+	ctx, done, err := o.inTurn(ctx, previews)
 	if err != nil {
 		return nil, err
 	}
@@ -192,6 +192,9 @@ func (o *operations) propose(ctx context.Context, x Backend, r *pb.SettleRequest
 			reads.Go(func() error {
 				var average int64
 				c, err := storage()
+				if err == nil {
+					_, err = trimmed(ctx, c, t.Symbol)
+				}
 				if err == nil {
 					average, p.Lots, err = closing.Average(ctx, c, t.Symbol, v.Seq)
 				}

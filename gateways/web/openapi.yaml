@@ -1145,6 +1145,11 @@ components:
                 dryRun:
                     type: boolean
                     description: Only find the trade, and check that it can be busted.
+                lastPrice:
+                    type: string
+                    description: |-
+                        The decimal price of the instrument's last trade that stands without this one. It is needed only if that trade is
+                         trimmed. Otherwise it is checked.
         BustResponse:
             type: object
             properties:

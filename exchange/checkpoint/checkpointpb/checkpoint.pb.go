@@ -1199,10 +1199,12 @@ type Answers struct {
 	Status    []uint32               `protobuf:"varint,9,rep,packed,name=status,proto3" json:"status,omitempty"`
 	Terms     []uint32               `protobuf:"fixed32,10,rep,packed,name=terms,proto3" json:"terms,omitempty"`
 	// Position in names.
-	Instrument    []uint32 `protobuf:"varint,11,rep,packed,name=instrument,proto3" json:"instrument,omitempty"`
-	Turnover      []int64  `protobuf:"varint,12,rep,packed,name=turnover,proto3" json:"turnover,omitempty"`
-	Fees          []int64  `protobuf:"varint,13,rep,packed,name=fees,proto3" json:"fees,omitempty"`
-	Names         []string `protobuf:"bytes,14,rep,name=names,proto3" json:"names,omitempty"`
+	Instrument []uint32 `protobuf:"varint,11,rep,packed,name=instrument,proto3" json:"instrument,omitempty"`
+	Turnover   []int64  `protobuf:"varint,12,rep,packed,name=turnover,proto3" json:"turnover,omitempty"`
+	Fees       []int64  `protobuf:"varint,13,rep,packed,name=fees,proto3" json:"fees,omitempty"`
+	Names      []string `protobuf:"bytes,14,rep,name=names,proto3" json:"names,omitempty"`
+	// One value for each cash adjustment among the answers, or none at all: its trade id plus one, or 0 if that is unknown.
+	About         []uint64 `protobuf:"varint,15,rep,packed,name=about,proto3" json:"about,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1331,6 +1333,13 @@ func (x *Answers) GetFees() []int64 {
 func (x *Answers) GetNames() []string {
 	if x != nil {
 		return x.Names
+	}
+	return nil
+}
+
+func (x *Answers) GetAbout() []uint64 {
+	if x != nil {
+		return x.About
 	}
 	return nil
 }
@@ -1726,7 +1735,7 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	"\x04late\x18\v \x01(\bR\x04late\"1\n" +
 	"\x03Leg\x12\x16\n" +
 	"\x06volume\x18\x01 \x01(\x03R\x06volume\x12\x12\n" +
-	"\x04cost\x18\x02 \x01(\x12R\x04cost\"\xe3\x02\n" +
+	"\x04cost\x18\x02 \x01(\x12R\x04cost\"\xf9\x02\n" +
 	"\aAnswers\x12\x18\n" +
 	"\aaccount\x18\x01 \x03(\x04R\aaccount\x12\x0e\n" +
 	"\x02id\x18\x02 \x03(\x04R\x02id\x12\x19\n" +
@@ -1745,7 +1754,8 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	"instrument\x12\x1a\n" +
 	"\bturnover\x18\f \x03(\x03R\bturnover\x12\x12\n" +
 	"\x04fees\x18\r \x03(\x03R\x04fees\x12\x14\n" +
-	"\x05names\x18\x0e \x03(\tR\x05names\"\xb3\x04\n" +
+	"\x05names\x18\x0e \x03(\tR\x05names\x12\x14\n" +
+	"\x05about\x18\x0f \x03(\x04R\x05about\"\xb3\x04\n" +
 	"\x05Order\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x0fclient_order_id\x18\x02 \x01(\x04R\rclientOrderId\x12\x16\n" +

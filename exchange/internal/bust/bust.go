@@ -38,6 +38,8 @@ type Trade struct {
 	// The other fields are set if it is neither.
 	Sides [2]Side // maker, taker
 	Last  int64   // ticks, of the day's last other trade that stands, or else of the settlement
+	// LastTrimmed means that another trade of the day stands, but cannot be read. Last is then unknown.
+	LastTrimmed bool
 }
 
 // Side is what a trade did to one of its accounts.
@@ -104,12 +106,13 @@ func (t *Trade) findLast(s Stream) error {
 		return nil
 	}
 	busted := map[uint64]bool{t.TradeID: true}
+	t.LastTrimmed = s.Trimmed > t.Day.After
 	return s.back(record.ID{}, t.Day.After, t.Day.Through, func(r *record.Record) bool {
 		switch other := r.TradeExecuted(); {
 		case r.Type == record.TypeTradeBusted:
 			busted[other.TradeID] = true
 		case r.Type == record.TypeTradeExecuted && !busted[other.TradeID]:
-			t.Last = other.Price
+			t.Last, t.LastTrimmed = other.Price, false
 			return false
 		}
 		return true

@@ -95,6 +95,7 @@ func (d *Desk) bust() *cobra.Command {
 			"TRADE is the trade's id. For a trade that is settled already, use \"account adjust\".",
 	}
 	BindReason(cmd.Flags(), &r.Reason)
+	cmd.Flags().StringVar(&r.LastPrice, "last-price", "", "`price` of the last trade that stands without this one; needed only if that trade is trimmed")
 	c := bindConsent(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		r.Instrument = args[1]
