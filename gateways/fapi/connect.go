@@ -7,7 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -86,13 +86,31 @@ func socketError(err error) any {
 	return errcode.Of(err)
 }
 
+func isStream(name string) bool { return listenkey.Is(name) || strings.ContainsAny(name, "@!") }
+
+// endsStream matches the last part of a stream's name, or a whole listen key.
+var endsStream = regexp.MustCompile(`[@!]|\.[0-9a-f]{32}/$`)
+
+// splitStreams cuts a list at the slashes that end a stream's name. The others belong to an instrument's name.
+func splitStreams(list string) (names []string) {
+	name := ""
+	for part := range strings.SplitAfterSeq(list, "/") {
+		if name += part; endsStream.MatchString(part) || name == "/" {
+			names, name = append(names, strings.TrimSuffix(name, "/")), ""
+		}
+	}
+	return slices.DeleteFunc(append(names, name), func(name string) bool { return name == "" })
+}
+
 // streamsOf returns which streams a connection's URL names, and its listen key.
 func streamsOf(r *http.Request) (names []string, listenKey string) {
 	query := r.URL.Query()
-	names = strings.FieldsFunc(query.Get("listenKey")+"/"+query.Get("streams"), func(c rune) bool { return c == '/' })
-	name := cmp.Or(r.PathValue("name"), path.Base(r.URL.Path)) // KeyOf is called before routing
-	if listenkey.Is(name) || strings.ContainsAny(name, "@!") { // any other name only labels the connection
-		names = append(names, name)
+	names = slices.Concat(splitStreams(query.Get("listenKey")), splitStreams(query.Get("streams")))
+	_, inPath, _ := strings.Cut(r.URL.Path, "/ws/") // KeyOf is called before routing
+	for _, name := range splitStreams(inPath) {
+		if isStream(name) { // any other name only labels the connection
+			names = append(names, name)
+		}
 	}
 	if i := slices.IndexFunc(names, listenkey.Is); i >= 0 {
 		listenKey = names[i]

@@ -93,9 +93,10 @@ func (s *Server) flows(r *request, p *span.Trades, only, kind string, rows int) 
 		return nil, err
 	}
 	cash, held := kind == incomeTransfer || kind == incomeAdjusted, heldBy(a)
-	traded := slices.DeleteFunc(slices.Clone(all.All), func(in *instrument) bool {
-		return cash || cmp.Or(only, in.Name) != in.Name || in.Base == "" && held[in.Name].Position == nil // pairs of assets leave no position
-	})
+	traded := slices.DeleteFunc(slices.Clone(all.All), func(in *instrument) bool { return cash || cmp.Or(only, in.Name) != in.Name })
+	if len(traded) > searchedMax { // pairs of assets leave no position, and neither does a bust of the only trade
+		traded = slices.DeleteFunc(traded, func(in *instrument) bool { return in.Base == "" && held[in.Name].Position == nil })
+	}
 	if len(traded) > searchedMax {
 		return nil, errWhichSymbol
 	}

@@ -2,6 +2,7 @@ package fapi
 
 import (
 	"context"
+	"strings"
 
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/listed"
@@ -16,10 +17,23 @@ func (s *Server) instrument(ctx context.Context, name string) (*instrument, erro
 		return nil, errcode.Fail(errcode.Missing, "symbol: is required")
 	}
 	in, err := s.listed.Find(ctx, name)
-	if err == nil && in == nil {
-		err = errcode.Fail(errcode.Symbol, "Invalid symbol: %.64q is not listed", name)
+	if err != nil || in != nil {
+		return in, err
 	}
-	return in, err
+	if twin, _ := s.listed.Folded(ctx, name); twin != nil { // it only words the refusal
+		return nil, errcode.Fail(errcode.Symbol, "Invalid symbol: %.64q differs from %q only in case, and this API serves only the latter", name, twin.Name)
+	}
+	return nil, errcode.Fail(errcode.Symbol, "Invalid symbol: %.64q is not listed", name)
+}
+
+// ofStream is instrument for the name of a stream, which is in lower case.
+func (s *Server) ofStream(ctx context.Context, name string) (*instrument, error) {
+	if name == strings.ToLower(name) {
+		if in, err := s.listed.Folded(ctx, name); err != nil || in != nil {
+			return in, err
+		}
+	}
+	return s.instrument(ctx, name)
 }
 
 // now returns an instrument with its current prices.

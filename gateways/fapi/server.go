@@ -216,7 +216,7 @@ func (s *Server) Calls(add func(pattern string, h http.Handler)) {
 // Streams passes the pattern and handler of each WebSocket endpoint to add.
 func (s *Server) Streams(add func(pattern string, h http.Handler)) {
 	for _, category := range []string{"", "/public", "/market", "/private"} { // newer clients use these prefixes; each serves all streams
-		for _, path := range []string{"/ws", "/ws/{name}", "/stream"} {
+		for _, path := range []string{"/ws", "/ws/{name...}", "/stream"} {
 			add("GET "+category+path, http.HandlerFunc(s.connect))
 		}
 	}

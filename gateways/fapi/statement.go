@@ -1,6 +1,7 @@
 package fapi
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -19,10 +20,11 @@ type statement struct {
 	watch  *final.Watch
 	began  *listed.Known // a feed that has just opened repeats older records
 
-	mu      sync.Mutex              // taken before trader.mu
-	cashSeq uint64                  // the last record of the accounts' stream that is accounted for; guarded by mu, like what follows
-	books   map[string]*earned.Book // by instrument
-	trades  []earned.Entry          // whose events have not come yet, oldest first; at most queuedEventsMax
+	mu      sync.Mutex                    // taken before trader.mu
+	cashSeq uint64                        // the last record of the accounts' stream that is accounted for; guarded by mu, like what follows
+	books   map[string]*earned.Book       // by instrument
+	met     map[record.Symbol]*instrument // those of books
+	trades  []earned.Entry                // whose events have not come yet, oldest first; at most queuedEventsMax
 }
 
 // openStatement follows the account's records until ctx ends, and calls failed if it misses some. It returns nil
@@ -41,7 +43,7 @@ func (t *trader) openStatement(ctx context.Context, failed func()) (*statement, 
 	if err != nil {
 		return nil, err
 	}
-	s := &statement{trader: t, watch: watch, began: all, cashSeq: a.Seq, books: map[string]*earned.Book{}}
+	s := &statement{trader: t, watch: watch, began: all, cashSeq: a.Seq, books: map[string]*earned.Book{}, met: map[record.Symbol]*instrument{}}
 	for _, p := range a.Positions {
 		s.books[p.Instrument] = &earned.Book{Account: t.account, Before: &earned.Totals{
 			Long: p.LongToday + p.LongHistory, Short: p.ShortToday + p.ShortHistory, Realised: p.Realised, Fees: p.Fees,
@@ -87,18 +89,20 @@ func (s *statement) take(ctx context.Context, r *record.Record) error {
 	if was := s.began.Of(r.Instrument); was != nil && r.Seq <= was.LastSeq || name == record.AccountStream && r.Seq <= s.cashSeq {
 		return nil
 	}
-	if reason := cashReasons[r.Type]; reason != "" {
-		s.notify(reason, name, r)
-	}
+	reason := cashReasons[r.Type]
 	if name == record.AccountStream {
-		s.cashSeq = r.Seq
+		if s.cashSeq = r.Seq; reason != "" {
+			s.notify(reason, name, r)
+		}
 		return nil
 	}
 	in, err := s.trader.listed.Of(ctx, r.Instrument)
-	if in == nil {
+	if in = cmp.Or(in, s.met[r.Instrument], s.began.Of(r.Instrument)); in == nil || err != nil { // it may have been delisted since
 		return err
 	}
-	name = in.Name
+	if name, s.met[r.Instrument] = in.Name, in; reason != "" {
+		s.notify(reason, name, r)
+	}
 	if s.books[name] == nil {
 		s.books[name] = bookOf(in, s.trader.account)
 	}

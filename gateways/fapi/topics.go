@@ -157,7 +157,7 @@ func (s *Server) source(ctx context.Context, stream string) (name string, from s
 	if strings.HasPrefix(kind, "continuousKline_") {
 		symbol, contractType = cutContractType(symbol)
 	}
-	in, err := s.instrument(ctx, symbol)
+	in, err := s.ofStream(ctx, symbol)
 	if err != nil {
 		return "", nil, nil, err
 	}

@@ -1,6 +1,7 @@
 package fapi
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi/kinds"
 	"github.com/countinghouse/countinghouse/gateways/fapi/oneway"
 	"github.com/countinghouse/countinghouse/gateways/listed"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // orderEvent is an ORDER_TRADE_UPDATE. Each order makes several, so it is a struct: a map costs more to fill and to encode.
@@ -92,6 +94,16 @@ func (o *state) conditionalEvent() object {
 	return object{"e": "ALGO_UPDATE", "E": time.Now().UnixMilli(), "T": o.Last / 1e6, "o": body}
 }
 
+// ended returns the instruments of a notice of which the account has nothing left, or that are delisted.
+func ended(a *pb.AccountResponse, all *listed.Known, n notice) []string {
+	held := heldBy(a)
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(n.instruments)), func(name string) bool {
+		in := all.Find(name)
+		isPair := in != nil && in.Base != ""
+		return name == record.AccountStream || isPair || held[name].Position != nil
+	})
+}
+
 // accountEvent returns an ACCOUNT_UPDATE: an account's balances, and its positions in the instruments that have changed.
 func (s *Server) accountEvent(a *pb.AccountResponse, all *listed.Known, n notice) object {
 	changed := []object{}
@@ -101,6 +113,9 @@ func (s *Server) accountEvent(a *pb.AccountResponse, all *listed.Known, n notice
 				"s": p.Instrument, "pa": decimalInt(h.Net()), "ep": h.Entry(), "bep": breakEven(in, h), "cr": p.RealisedDecimal, "up": p.FloatingDecimal, "mt": "cross", "iw": "0", "ps": "BOTH",
 			})
 		}
+	}
+	for _, name := range ended(a, all, n) {
+		changed = append(changed, object{"s": name, "pa": "0", "ep": "0", "bep": "0", "cr": "0", "up": "0", "mt": "cross", "iw": "0", "ps": "BOTH"})
 	}
 	var balances []object
 	for _, w := range s.wallets(a) {

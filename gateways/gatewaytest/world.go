@@ -197,9 +197,19 @@ func (w *World) ListNew(t *testing.T, terms order.Instrument) {
 // StartWith starts a world whose shard has one member, and owns a further name.
 func StartWith(t *testing.T, name string) *World {
 	t.Helper()
-	symbol, err := record.InstrumentSymbol(name)
-	must(t, err)
-	return start(t, false, localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", symbol.String(), record.AccountStream}, Replicas: 1})
+	return StartWithAll(t, []string{name})
+}
+
+// StartWithAll is StartWith for several names.
+func StartWithAll(t *testing.T, names []string) *World {
+	t.Helper()
+	owned := []string{"IF2501", "IC2501", "IH2501"}
+	for _, name := range names {
+		symbol, err := record.InstrumentSymbol(name)
+		must(t, err)
+		owned = append(owned, symbol.String())
+	}
+	return start(t, false, localcluster.Shard{Name: "s1", Instruments: append(owned, record.AccountStream), Replicas: 1})
 }
 
 // Drain waits until all shards have the records so far.

@@ -81,8 +81,16 @@ type Known struct {
 	fold     func(string) string
 }
 
-// Find returns the instrument of a name, nil if it is not listed.
+// Find returns the instrument of a name, nil if it is not listed. The exact name of one that cannot be used finds no other.
 func (k *Known) Find(name string) *Instrument {
+	if k.unusable[name] {
+		return nil
+	}
+	return k.Folded(name)
+}
+
+// Folded is Find for a name that has lost its case.
+func (k *Known) Folded(name string) *Instrument {
 	if i, listed := k.byName[k.fold(name)]; listed {
 		return k.All[i]
 	}
@@ -91,10 +99,14 @@ func (k *Known) Find(name string) *Instrument {
 
 // Of returns the instrument whose records have a symbol, nil if it is not listed.
 func (k *Known) Of(symbol record.Symbol) *Instrument {
+	name := symbol.String()
 	if symbol.Derived() {
-		return k.Find(k.long[symbol])
+		name = k.long[symbol]
 	}
-	return k.Find(symbol.String())
+	if in := k.Find(name); in != nil && in.Name == name {
+		return in
+	}
+	return nil
 }
 
 // New returns an empty cache. Names are compared after applying fold.
@@ -192,7 +204,7 @@ func (l *List) merge(base *Known, changes *pb.InstrumentsResponse) *Known {
 	if k.Currency, k.version = changes.Currency, changes.Version; len(changes.Instruments) > 0 {
 		k.All = slices.Clone(k.All)
 	}
-	isNew := func(in *pb.Instrument) bool { return base.Find(in.Name) == nil }
+	isNew := func(in *pb.Instrument) bool { return base.Folded(in.Name) == nil }
 	if base.byName == nil || slices.ContainsFunc(changes.Instruments, isNew) {
 		k.byName = make(map[string]int, changes.Listed)
 		maps.Copy(k.byName, base.byName)
@@ -242,7 +254,20 @@ func Read(in *pb.Instrument, currency string) (*Instrument, error) {
 
 // Find returns the instrument of a name, nil if it is not listed.
 func (l *List) Find(ctx context.Context, name string) (*Instrument, error) {
-	return l.find(ctx, func(k *Known) *Instrument { return k.Find(name) })
+	in, err := l.find(ctx, func(k *Known) *Instrument { return k.Find(name) })
+	if in == nil || in.Name == name {
+		return in, err
+	}
+	k, err := l.Known(ctx, Fresh) // an instrument of just that name may have been listed
+	if err != nil {
+		return nil, err
+	}
+	return k.Find(name), nil
+}
+
+// Folded is Find for a name that has lost its case.
+func (l *List) Folded(ctx context.Context, name string) (*Instrument, error) {
+	return l.find(ctx, func(k *Known) *Instrument { return k.Folded(name) })
 }
 
 // Of returns the instrument whose records have a symbol, nil if it is not listed.

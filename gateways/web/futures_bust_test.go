@@ -60,3 +60,20 @@ func TestABotSeesWhatAnOperatorDoes(t *testing.T) {
 	check(entry.Cancel(t.Context(), &pb.CancelRequest{Instrument: "IF2501", Account: 1, OrderId: uint64(stop["algoId"].(float64)), Forced: true}))
 	until(t, c, `"ALGO_UPDATE"`, `"X":"CANCELED"`)
 }
+
+func TestABotIsToldThatItsOnlyTradeIsBusted(t *testing.T) {
+	w := gatewaytest.Start(t, 1)
+	b, entry := startFuturesWith(t, Options{Exchange: w.Exchange, Storage: w.Storage, Tapes: w.Tapes})
+	key, _ := b.ask("POST", "/fapi/v1/listenKey", "")
+	c := b.listen(fmt.Sprint("/ws/", key["listenKey"]))
+	if _, err := entry.Submit(t.Context(), &pb.SubmitRequest{Instrument: "IF2501", Account: 2, Side: pb.Side_SIDE_SELL, Offset: pb.Offset_OFFSET_OPEN, Price: "3900", Volume: 4}); err != nil {
+		t.Fatal(err)
+	}
+	b.order("side=BUY&type=LIMIT&quantity=4&price=3900")
+	until(t, c, "ACCOUNT_UPDATE", `"pa":"4"`)
+	w.Bust(t, 0)
+	until(t, c, `"m":"ADJUSTMENT"`, `"s":"IF2501"`, `"pa":"0"`)
+	for _, query := range []string{"", "symbol=IF2501"} {
+		b.wants("GET", "v1/income", query, `"info":"TRADE"`, `"info":"BUST"`)
+	}
+}

@@ -2,6 +2,8 @@ package web
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -83,4 +85,51 @@ func TestLongNames(t *testing.T) {
 		}
 	}
 	until(t, own, shown, `"rp":"6000.00"`)
+}
+
+// A name reaches its own instrument on each route, or is refused.
+func TestOddNamesReachNoOtherInstrument(t *testing.T) {
+	names := []string{"ETH/USD", "USD", "ag2712", "AG2712", "a//b", "x/", "a.b-c_d", "book", "A/halt"}
+	for rng := rand.New(rand.NewPCG(1, 2)); len(names) < 16; {
+		name := "n"
+		for range 1 + rng.IntN(24) {
+			name += string("aB3.-_/"[rng.IntN(7)])
+		}
+		names = append(names, name)
+	}
+	set, err := order.DefaultSet()
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := gatewaytest.StartWithAll(t, names)
+	for _, name := range names {
+		terms := set.Instruments[0]
+		if err := terms.SetName(name); err != nil {
+			t.Fatal(err)
+		}
+		w.ListNew(t, terms)
+	}
+	b, _ := startFuturesWith(t, Options{Exchange: w.Exchange, Storage: w.Storage, Tapes: w.Tapes})
+	served := 0
+	for _, name := range names {
+		shown, path := `"`+name+`"`, "/v1/instruments/"+url.PathEscape(name)
+		if _, text := b.call("GET", path+"/book", ""); !strings.Contains(text, shown) {
+			t.Errorf("the book of %s: %s", name, text)
+		}
+		_, text := b.ask("POST", "/fapi/v1/order", "symbol="+url.QueryEscape(name)+"&side=BUY&type=LIMIT&timeInForce=GTC&quantity=1&price=3900")
+		switch {
+		case strings.EqualFold(name, "ag2712") && strings.Contains(text, "only in case"):
+			continue
+		case !strings.Contains(text, shown):
+			t.Errorf("an order for %s: %s", name, text)
+		}
+		served++
+		until(t, b.listen("/stream?streams="+strings.ToLower(name)+"@depth5"), shown)
+		until(t, b.listen("/ws/"+url.PathEscape(strings.ToLower(name))+"@depth10"), shown)
+		b.wants("DELETE", "v1/allOpenOrders", "symbol="+url.QueryEscape(name), `"code":200`)
+	}
+	if served != len(names)-1 {
+		t.Errorf("%d of %d names are served", served, len(names))
+	}
+	until(t, b.listen("/ws/eth/usd@depth20"), `"ETH/USD"`)
 }

@@ -135,6 +135,17 @@ func fieldOf(of protoreflect.MessageDescriptor, name string) protoreflect.FieldD
 	return of.Fields().ByJSONName(name)
 }
 
+// stillEscaped returns a request whose path is as it was sent. The transcoder splits the path before it unescapes the parts,
+// and a name may have a slash.
+func stillEscaped(from *http.Request) *http.Request {
+	if from.URL.RawPath == "" {
+		return from
+	}
+	escaped := from.Clone(from.Context())
+	escaped.URL.Path, escaped.URL.RawPath = from.URL.EscapedPath(), ""
+	return escaped
+}
+
 // checked validates a request before the transcoder next, whose errors are less clear.
 func (r *route) checked(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, from *http.Request) {
@@ -158,6 +169,6 @@ func (r *route) checked(next http.Handler) http.Handler {
 			return
 		}
 		r.ask(from)
-		next.ServeHTTP(w, from)
+		next.ServeHTTP(w, stillEscaped(from))
 	})
 }

@@ -46,6 +46,7 @@ async function open(options) {
   await page.waitForSelector('#link.live')
   await page.waitForSelector('#book .bids tr')
   await page.waitForSelector('#tape tbody tr')
+  assert.match(await page.textContent('#tape tbody small'), /^trade [1-9]\d*$/)
   return page
 }
 

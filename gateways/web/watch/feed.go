@@ -26,6 +26,7 @@ const (
 // trade is a trade as the page shows it.
 type trade struct {
 	Seq    uint64 `json:"seq"`
+	ID     uint64 `json:"id"`
 	Time   int64  `json:"time"` // Unix milliseconds
 	Price  string `json:"price"`
 	Volume int64  `json:"volume"`
@@ -210,7 +211,7 @@ func (v *view) unseen() (trades []trade, bars []bar, anew bool) {
 	for i := range last {
 		e := &last[i]
 		trades = append(trades, trade{
-			Seq: e.Seq, Time: e.Time / 1e6, Price: t.price(e.Price), Volume: e.Volume, Side: e.TakerSide.String(), Maker: e.MakerOrderID, Taker: e.TakerOrderID,
+			Seq: e.Seq, ID: e.TradeID, Time: e.Time / 1e6, Price: t.price(e.Price), Volume: e.Volume, Side: e.TakerSide.String(), Maker: e.MakerOrderID, Taker: e.TakerOrderID,
 		})
 	}
 	drawn := of.Bars(tape.BarNanos, v.bar*1e6)

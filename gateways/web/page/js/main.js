@@ -104,10 +104,12 @@ function showTrades(trades) {
   now.trades = [...trades.filter(t => t.seq > last).reverse(), ...now.trades].slice(0, 24)
   list($('#tape tbody'), now.trades, () => {
     const tr = row(4)()
+    tr.children[0].append(make('span', {}), make('small', { title: "The trade's id, which a bust needs" }))
     tr.children[3].append(make('button', { type: 'button', title: "This order's life", onclick: e => life(now.chosen, e.target.textContent) }))
     return tr
   }, (tr, t) => {
-    set(tr.children[0], clock(t.time))
+    set(tr.children[0].firstChild, clock(t.time))
+    set(tr.children[0].lastChild, `trade ${t.id}`)
     set(tr.children[1], (t.side === 'buy' ? '▲ ' : '▼ ') + t.price)
     tr.children[1].className = t.side
     set(tr.children[2], count(t.volume))
