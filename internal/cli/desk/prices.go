@@ -10,21 +10,38 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/table"
 )
 
-var priceFormat = table.Format{Err: errors.New("invalid prices"), Pairs: true, Columns: []string{
-	"instrument|instrument_id|symbol|contract|ticker|code|name|合约代码|合约",
-	"settlement_price|settle_price|settlement|settle|price|今结算|结算价",
-}}
+var priceFormat = table.Format{
+	Err: errors.New("invalid prices"), Pairs: true, Clean: plainLine,
+	Columns: []string{"instrument|instrument_id|symbol|contract|ticker|code|name|合约代码|合约|合约名称", settlementNames + "|price"},
+	Skip:    func(cells []string, filled int) bool { return isRemark(cells[0], cells[1], filled) },
+}
+
+// priceFile is what a file of prices says.
+type priceFile struct {
+	prices map[string]string
+	column string // the heading of the prices, if there is one
+}
 
 // readPrices reads a table of instruments and their prices.
-func readPrices(r io.Reader) (map[string]string, error) {
+func readPrices(r io.Reader) (priceFile, error) {
 	const instrument, price = 0, 1
 	t, err := table.Open(r, priceFormat)
 	if err != nil {
-		return nil, err
+		return priceFile{}, err
 	}
-	prices, size := map[string]string{}, 0
+	prices, column, size, sum := map[string]string{}, t.Heading(price), 0, 0.0
 	for t.Next() {
-		name, value := t.Text(instrument), t.Amount(price).String()
+		name, amount := t.Text(instrument), t.Amount(price)
+		if isSum(name, amount, len(prices), sum) {
+			continue
+		}
+		for heading, other := range t.OtherNumbers() {
+			if isRival(column, amount, heading, other) {
+				t.FailRow("the settlement price may be in the column %.40q or %.40q: name the right one \"settlement price\", and rename the other", column, heading)
+			}
+		}
+		value := amount.String()
+		sum += asFloat(amount)
 		switch size += len(name) + len(value); {
 		case name == "":
 			t.Fail(instrument, "the cell is empty")
@@ -38,7 +55,7 @@ func readPrices(r io.Reader) (map[string]string, error) {
 		prices[name] = value
 	}
 	if t.Err() == nil && len(prices) == 0 {
-		return nil, fmt.Errorf("%w: the file has only a header", priceFormat.Err)
+		return priceFile{}, fmt.Errorf("%w: the file has only a header", priceFormat.Err)
 	}
-	return prices, t.Err()
+	return priceFile{prices, column}, t.Err()
 }

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"strings"
 	"testing"
+
+	"golang.org/x/text/encoding/simplifiedchinese"
 )
 
 func TestPricesAreReadAsPeopleSaveThem(t *testing.T) {
@@ -16,33 +18,59 @@ func TestPricesAreReadAsPeopleSaveThem(t *testing.T) {
 		"IF2501   4020,2\n000001  -0,05\nB 100\n",
 		"\ufeffsep=;\r\nDay;20250102\r\n\r\nSymbol;Price;Settlement Price;\r\nIF2501;1;4.020,20;\r\n;;;\r\n 000001 ;1;-0,05;\r\nB;1;100;\r\n",
 		",price,contract\n0,\"4,020.2\",IF2501\n1,-0.05000000000000001,000001\n2,100,B\n",
+		"Symbol,Price,SettlPrice\nIF2501,1,4020.2\n000001,1,-0.05\nB,1,100\n",
+		"Symbol,Price,SETTLE_PR,Prev. Settle\nIF2501,1,4020.2,4000\n000001,1,-0.05,0\nB,1,100,99\n",
+		"Symbol,Price,Volume,Previous Settlement\nIF2501,4020.2,4000,4000\n000001,-0.05,1,0\nB,100,99,99\nTotal,,4100\n",
+		"Symbol,Sett. Price (USD)\nUnit,dollars\nIF2501,4020.2\n000001,-0.05\nB,100\nTOTAL,4120.15\nAll prices are final.\n",
+		"合约代码，今结算（元）\nＩＦ２５０１，４０２０．２\n000001，－０．０５\nB，100\n",
+		gbk(t, "合约代码,今收盘,今结算,前结算\r\n,元,元,元\r\nIF2501,1,4020.2,2\r\n小计,1,4020.2\r\n000001,1,-0.05,2\r\nB,1,100,2\r\n合计,,,\r\n注:价格单位为点\r\n"),
 		"合约代码\t今结算\nIF2501\t4020.2\n000001\t-.05\nB\t100\n",
 	} {
-		if got, err := readPrices(strings.NewReader(text)); err != nil || !maps.Equal(got, want) {
+		if got, err := readPrices(strings.NewReader(text)); err != nil || !maps.Equal(got.prices, want) {
 			t.Errorf("%q: %v, %v", text, got, err)
 		}
+	}
+}
+
+func gbk(t *testing.T, text string) string {
+	t.Helper()
+	encoded, err := simplifiedchinese.GBK.NewEncoder().String(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return encoded
+}
+
+func TestAnInstrumentMayBeNamedTotal(t *testing.T) {
+	got, err := readPrices(strings.NewReader("Symbol,Last,Settle\nA,1,2\nB,1,3\nTOTAL,1,60\n"))
+	if err != nil || got.prices["TOTAL"] != "60" || got.column != "Settle" {
+		t.Errorf("%v, %v", got, err)
 	}
 }
 
 func TestDoubtfulPricesAreRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                 "empty",
-		"instrument,price\n":               "only a header",
-		"instrument,close\nA,1":            "expected the columns instrument, settlement_price",
-		"instrument,price,price\nA,1,2":    "two columns",
-		"instrument;price\nA;4.020":        "decimals or thousands",
-		"instrument;price\nA;-400,020":     "decimals or thousands",
-		"instrument,price\nA,4020,2":       "line 2",
-		"instrument,price,\nA,4020,2":      "line 2",
-		"A,1,\nB,4020,2":                   "line 2",
-		"A,4020,2":                         "expected the columns",
-		"A,1\ninstrument,price\nB,2":       "line 1",
-		"instrument,price\nA,":             "line 2, column price",
-		"instrument,price\n,1":             "line 2, column instrument",
-		"instrument,price\nA,0x10":         "write it like",
-		"instrument,price\nA,1\nA,2":       "the prices 1 and 2",
-		"instrument,price\nA\xe9,1":        "UTF-8",
-		"PK\x03\x04 and the rest of a zip": "save it as CSV",
+		"symbol,price,Final Settl.\nA,1,9": `"price" or "Final Settl."`,
+		"symbol,price,Abrechnungspreis\nA,100,101": `"price" or "Abrechnungspreis"`,
+		"symbol,settle,settlement\nA,1,9":          `"settlement" or "settle"`,
+		"instrument,price\nA,n/a":                  "line 2, column price",
+		"instrument,price\n":                       "only a header",
+		"instrument,close\nA,1":                    "expected the columns instrument, settlement_price",
+		"instrument,price,price\nA,1,2":            "two columns",
+		"instrument;price\nA;4.020":                "decimals or thousands",
+		"instrument;price\nA;-400,020":             "decimals or thousands",
+		"instrument,price\nA,4020,2":               "line 2",
+		"instrument,price,\nA,4020,2":              "line 2",
+		"A,1,\nB,4020,2":                           "line 2",
+		"A,4020,2":                                 "expected the columns",
+		"A,1\ninstrument,price\nB,2":               "line 1",
+		"instrument,price\nA,":                     "line 2, column price",
+		"instrument,price\n,1":                     "line 2, column instrument",
+		"instrument,price\nA,0x10":                 "write it like",
+		"instrument,price\nA,1\nA,2":               "the prices 1 and 2",
+		"instrument,price\nA\xe9,1":                "UTF-8",
+		"PK\x03\x04 and the rest of a zip":         "save it as CSV",
 	} {
 		if got, err := readPrices(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, %v; want %q", text, got, err, want)

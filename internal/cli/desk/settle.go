@@ -40,13 +40,15 @@ func (d *Desk) settle() *cobra.Command {
 		if file == "-" && c.asks() {
 			return usage("--prices: standard input cannot confirm too: add --yes or --dry-run")
 		}
-		if r.Prices, err = pricesIn(cmd, file); err != nil {
+		given, err := pricesIn(cmd, file)
+		if err != nil {
 			return usage("--prices %s: %w", file, err)
 		}
+		r.Prices = given.prices
 		if err := override(r.Prices, typed); err != nil {
 			return err
 		}
-		return d.runFinal(cmd, c, func(ctx context.Context, s *session) error { return s.settle(ctx, r, c) })
+		return d.runFinal(cmd, c, func(ctx context.Context, s *session) error { return s.settle(ctx, r, given.column, c) })
 	}
 	return cmd
 }
@@ -61,16 +63,16 @@ func parseDay(text string) (uint32, error) {
 	return 0, usage("DAY: %q: write it like 2025-01-17 or 20250117", text)
 }
 
-func pricesIn(cmd *cobra.Command, file string) (map[string]string, error) {
+func pricesIn(cmd *cobra.Command, file string) (priceFile, error) {
 	switch {
 	case !cmd.Flags().Changed("prices"): // an empty name, as from an unset variable, is an error
-		return map[string]string{}, nil
+		return priceFile{prices: map[string]string{}}, nil
 	case file == "-":
-		return interruptible(cmd.Context(), func() (map[string]string, error) { return readPrices(cmd.InOrStdin()) })
+		return interruptible(cmd.Context(), func() (priceFile, error) { return readPrices(cmd.InOrStdin()) })
 	}
 	f, err := os.Open(file)
 	if err != nil {
-		return nil, err
+		return priceFile{}, err
 	}
 	defer f.Close()
 	return readPrices(f)
@@ -97,20 +99,21 @@ func override(prices map[string]string, typed []string) error {
 type settlement struct {
 	Preview *pb.SettlementPreview `json:"preview"`
 	Settled *pb.SettleResponse    `json:"settled,omitempty"`
+	Column  string                `json:"price_column,omitempty"` // in the file of prices
 }
 
 // settle previews a settlement, and then makes it with exactly the day and the prices that it has shown.
-func (s *session) settle(ctx context.Context, r *pb.SettleRequest, c *consent) error {
+func (s *session) settle(ctx context.Context, r *pb.SettleRequest, column string, c *consent) error {
 	preview, err := pb.NewOperationsClient(s).PreviewSettlement(ctx, r, readOnly{}, grpc.MaxCallRecvMsgSize(pb.AnswerBytesMax))
 	if err != nil {
 		return err
 	}
 	day := fmt.Sprintf("%04d-%02d-%02d", preview.Day/10_000, preview.Day/100%100, preview.Day%100)
 	if !s.json {
-		s.printPreview(day, preview)
+		s.printPreview(day, column, preview)
 	}
 	if c.dryRun {
-		return s.result(settlement{Preview: preview}, false, nothingChanged)
+		return s.result(settlement{Preview: preview, Column: column}, false, nothingChanged)
 	}
 	if err := c.confirm(ctx, s, "Settle "+day); err != nil {
 		return err
@@ -125,7 +128,7 @@ func (s *session) settle(ctx context.Context, r *pb.SettleRequest, c *consent) e
 	if err != nil {
 		return err
 	}
-	return s.result(settlement{preview, done}, done.NotDurable, "settled "+day+": "+effects(done))
+	return s.result(settlement{preview, done, column}, done.NotDurable, "settled "+day+": "+effects(done))
 }
 
 func effects(r *pb.SettleResponse) string {
@@ -142,7 +145,7 @@ func effects(r *pb.SettleResponse) string {
 	return text
 }
 
-func (s *session) printPreview(day string, v *pb.SettlementPreview) {
+func (s *session) printPreview(day, column string, v *pb.SettlementPreview) {
 	rows := make([][]string, len(v.Prices))
 	for i, p := range v.Prices {
 		rows[i] = []string{p.Instrument, p.Previous, p.Price, source(p)}
@@ -151,6 +154,9 @@ func (s *session) printPreview(day string, v *pb.SettlementPreview) {
 		}
 	}
 	s.Table([]string{"instrument", "previous", "price", "source"}, rows)
+	if column != "" {
+		s.Line("\nthe file's prices are from its column %.40q", column)
+	}
 	s.Line("\nsettling %s: gains %s, losses %s; orders to cancel: %s; accounts to close out: %s",
 		day, v.Gains, v.Losses, output.Count(v.OrdersCanceled), output.Count(v.CloseOutCount))
 	if len(v.CloseOuts) > 0 {

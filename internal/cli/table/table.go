@@ -3,10 +3,12 @@
 package table
 
 import (
+	"cmp"
 	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 	"strings"
 )
@@ -32,6 +34,10 @@ type Format struct {
 	Pairs bool
 	// OneBook refuses a table in which a further column, such as symbol, names several books.
 	OneBook bool
+	// Clean, if set, rewrites each line before it is read.
+	Clean func(line string) string
+	// Skip, if set, reports whether a row is none of the table's. It gets the cells of Columns, and counts the filled ones of all.
+	Skip func(cells []string, filled int) bool
 }
 
 // Reader reads a table row by row. It keeps the first error, so a caller reads all cells of a row, and then asks Err.
@@ -57,10 +63,13 @@ func Open(r io.Reader, f Format) (*Reader, error) {
 
 // OpenLines is Open for a caller that has taken the line first from lines already.
 func OpenLines(lines *Lines, first []byte, f Format) (*Reader, error) {
+	if f.Clean == nil {
+		f.Clean = func(line string) string { return line }
+	}
 	var head []line
 	for text, ok := first, true; ok; text, ok = lines.Next() {
 		if len(text) > 0 {
-			head = append(head, line{string(text), lines.Number()})
+			head = append(head, line{f.Clean(string(text)), lines.Number()})
 		}
 		if len(head) == headLinesMax {
 			break
@@ -69,7 +78,7 @@ func OpenLines(lines *Lines, first []byte, f Format) (*Reader, error) {
 	if err := lines.Err(); err != nil {
 		return nil, fmt.Errorf("%w: %w", f.Err, err)
 	}
-	t := &Reader{format: f, feed: feed{lines: lines}}
+	t := &Reader{format: f, feed: feed{lines: lines, clean: f.Clean}}
 	var err error
 	if t.layout, t.feed.ahead, err = f.find(head); err != nil {
 		return nil, err
@@ -102,7 +111,7 @@ func (t *Reader) Next() bool {
 			t.FailRow("%w", syntax.Err)
 		case err != nil:
 			t.err = fmt.Errorf("%w: %w", t.format.Err, err)
-		case filled(row) == 0:
+		case filled(row) == 0 || t.skips(row):
 		case filled(row) > t.most && t.separator == ' ' && strings.Contains(strings.Join(row, ""), ":"):
 			t.FailRow("spaces separate the columns, and seem to split a date from its time: put the times in quotes, or save the file with commas")
 		case len(row) < t.least || filled(row) > t.most:
@@ -115,6 +124,43 @@ func (t *Reader) Next() bool {
 	}
 	return false
 }
+
+func (t *Reader) skips(row []string) bool {
+	if t.format.Skip == nil {
+		return false
+	}
+	cells := make([]string, len(t.at))
+	for column, i := range t.at {
+		if i >= 0 && i < len(row) {
+			cells[column] = strings.TrimSpace(row[i])
+		}
+	}
+	return t.format.Skip(cells, filled(row))
+}
+
+// Heading returns a column's name as the file spells it, or "" if the file has no header.
+func (t *Reader) Heading(column int) string {
+	if !t.Headed() {
+		return ""
+	}
+	return t.name(column)
+}
+
+// OtherNumbers yields the numbers of the row that are in no column of the format, each with its heading.
+func (t *Reader) OtherNumbers() iter.Seq2[string, Number] {
+	return func(yield func(string, Number) bool) {
+		for i, heading := range t.header[:min(len(t.header), len(t.row))] {
+			cell := strings.TrimSpace(t.row[i])
+			n, isNumber := parse(cell, cmp.Or(markOf(cell), t.mark, '.'))
+			if isNumber && !slices.Contains(t.at, i) && !yield(strings.TrimSpace(heading), n) {
+				return
+			}
+		}
+	}
+}
+
+// Key reduces a column's name to what counts.
+func Key(name string) string { return key(name) }
 
 // filled returns the number of cells up to the last one that is not blank.
 func filled(row []string) int {
@@ -191,6 +237,7 @@ type line struct {
 type feed struct {
 	ahead    []line // taken from lines already
 	lines    *Lines
+	clean    func(string) string
 	rest     string
 	rowLine  int
 	rowBytes int
@@ -221,7 +268,7 @@ func (f *feed) next() (next line, err error) {
 		return next, nil
 	}
 	if text, ok := f.lines.Next(); ok {
-		return line{string(text), f.lines.Number()}, nil
+		return line{f.clean(string(text)), f.lines.Number()}, nil
 	}
 	if err := f.lines.Err(); err != nil {
 		return next, err
