@@ -59,7 +59,7 @@ func (w *recordWriter) yield(rs []record.Record) error {
 		}
 		w.line(&b, r)
 	}
-	_, err := io.WriteString(w.out, b.String())
+	_, err := io.WriteString(w.out, output.Visible(b.String()))
 	return err
 }
 

@@ -159,7 +159,7 @@ func printTransaction(out io.Writer, tx *feedpb.Transaction, format output.Forma
 	if format == output.JSON {
 		text, err := feed.JSON(protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true}, tx)
 		if err == nil {
-			_, err = out.Write(append(text, '\n'))
+			_, err = fmt.Fprintln(out, output.Visible(string(text)))
 		}
 		return err
 	}
@@ -171,6 +171,6 @@ func printTransaction(out io.Writer, tx *feedpb.Transaction, format output.Forma
 	for _, e := range tx.Events {
 		fmt.Fprintf(&b, line, e.GlobalSeq, clock(e.Time), e.Instrument, e.Type, feed.Fields(e))
 	}
-	_, err := io.WriteString(out, b.String())
+	_, err := io.WriteString(out, output.Visible(b.String()))
 	return err
 }

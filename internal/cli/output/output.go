@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -92,7 +93,7 @@ func (p *Printer) JSON(v any) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.endProgress()
-	_, err = fmt.Fprintf(p.out, "%s\n", b)
+	_, err = fmt.Fprintln(p.out, Visible(string(b)))
 	return err
 }
 
@@ -101,7 +102,7 @@ func (p *Printer) Line(format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.endProgress()
-	fmt.Fprintf(p.out, format+"\n", args...)
+	fmt.Fprintln(p.out, Visible(fmt.Sprintf(format, args...)))
 }
 
 // progressEvery is the minimum interval between progress lines of the same format on a non-terminal.
@@ -136,7 +137,7 @@ func (p *Printer) Note(format string, args ...any) {
 		return
 	}
 	p.endProgress()
-	fmt.Fprintf(p.live, format+"\n", args...)
+	fmt.Fprintln(p.live, Visible(fmt.Sprintf(format, args...)))
 }
 
 // Done clears the progress line. Call it before other output.
@@ -173,6 +174,10 @@ func (p *Printer) Table(header []string, rows [][]string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.endProgress()
+	rows = slices.Clone(rows)
+	for i := range rows {
+		rows[i] = AllVisible(rows[i])
+	}
 	widths, right := measure(header, rows)
 	write := func(cells []string) {
 		var b strings.Builder

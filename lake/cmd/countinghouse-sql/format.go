@@ -12,6 +12,7 @@ import (
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
+	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/lake/pgserver"
 	"github.com/countinghouse/countinghouse/lake/query"
 )
@@ -186,7 +187,7 @@ func writeQuoted(w *bufio.Writer, s string) {
 			end--
 		}
 		quoted, _ := json.Marshal(s[:end]) // a string never fails
-		_, _ = w.Write(quoted[1 : len(quoted)-1])
+		_, _ = w.WriteString(output.Visible(string(quoted[1 : len(quoted)-1])))
 		s = s[end:]
 	}
 	_ = w.WriteByte('"')
@@ -236,9 +237,10 @@ func writeTable(w *bufio.Writer, r *query.Result) error {
 		waiting, bytes = waiting[:0], 0
 		return nil
 	}
-	widen(names(r))
-	waiting = append(waiting, names(r))
+	waiting = append(waiting, output.AllVisible(names(r)))
+	widen(waiting[0])
 	err := eachRow(r, "", func(values []string) error {
+		values = output.AllVisible(values)
 		widen(values)
 		for _, v := range values {
 			bytes += len(v)

@@ -83,6 +83,12 @@ func TestFormats(t *testing.T) {
 		}
 	}
 	t.Run("csv", func(t *testing.T) { testCSV(t, lake) })
+	for _, format := range []string{"table", "json", "svg"} {
+		out, err := execute(t, "", "--lake", lake, "-o", format, "-c", "select now() as t, chr(8238) || 'abc' || chr(65534) as name, 1 as n")
+		if err != nil || !strings.Contains(out, `\u202eabc\ufffe`) {
+			t.Errorf("invisible characters as %s: %q, %v", format, out, err)
+		}
+	}
 	const counted = "select count(*) as n, max(price) as price, null as nothing, 'a \"b\"' as text, true as yes from trades"
 	out, err := execute(t, "", "--lake", lake, "-c", counted, "-o", "json")
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/lake/query"
 )
 
@@ -137,7 +138,7 @@ func drawPanel(w io.Writer, name string, points []point, labels []string, candle
 	span := max(last-first, 1e-6)
 	x := func(p point) float64 { return marginLeft + step + (p.at-first)/span*(panelWidth-2*step) }
 	y := func(v float64) float64 { return float64(top) + panelHeight*(high-v)/(high-low) }
-	fmt.Fprintf(w, `<text x="%d" y="%d" font-weight="bold">%s</text>`+"\n", marginLeft, top-8, html.EscapeString(name))
+	fmt.Fprintf(w, `<text x="%d" y="%d" font-weight="bold">%s</text>`+"\n", marginLeft, top-8, html.EscapeString(output.Visible(name)))
 	for i := range 5 {
 		v := low + (high-low)*float64(i)/4
 		fmt.Fprintf(w, `<line x1="%d" x2="%d" y1="%.1f" y2="%.1f" stroke="#ddd"/><text x="%d" y="%.1f" text-anchor="end">%s</text>`+"\n",
@@ -173,7 +174,7 @@ func drawPanel(w io.Writer, name string, points []point, labels []string, candle
 			}
 		}
 		fmt.Fprintf(w, `<polyline points="%s" fill="none" stroke="%s"/><text x="%d" y="%d" fill="%s" text-anchor="end">%s</text>`+"\n",
-			path.String(), colour, marginLeft+panelWidth-k*90, top-8, colour, html.EscapeString(label))
+			path.String(), colour, marginLeft+panelWidth-k*90, top-8, colour, html.EscapeString(output.Visible(label)))
 	}
 }
 
