@@ -61,11 +61,12 @@ SELECT oid::BIGINT AS oid, typname, 11::BIGINT AS typnamespace, 10::BIGINT AS ty
        CASE category WHEN 'P' THEN 'p' ELSE 'b' END AS typtype, category AS typcategory, oid IN (16, 25, 701, 1184, 1186) AS typispreferred, true AS typisdefined,
        ',' AS typdelim, 0::BIGINT AS typrelid, CASE WHEN element > 0 THEN 'array_subscript_handler' ELSE '-' END AS typsubscript, element::BIGINT AS typelem,
        array_oid::BIGINT AS typarray, CASE WHEN element > 0 THEN 'array_in' ELSE typname || 'in' END AS typinput, typname || 'out' AS typoutput,
-       typname || 'recv' AS typreceive, typname || 'send' AS typsend, '-' AS typmodin, '-' AS typmodout, '-' AS typanalyze, 'i' AS typalign, 'p' AS typstorage,
+       stem || 'recv' AS typreceive, stem || 'send' AS typsend, '-' AS typmodin, '-' AS typmodout, '-' AS typanalyze, 'i' AS typalign, 'p' AS typstorage,
        false AS typnotnull, 0::BIGINT AS typbasetype, -1 AS typtypmod, 0 AS typndims, 0::BIGINT AS typcollation, NULL::VARCHAR AS typdefaultbin,
        NULL::VARCHAR AS typdefault, NULL::VARCHAR[] AS typacl
-FROM (SELECT oid, name AS typname, size, category, array_oid, 0 AS element FROM postgres.types
-      UNION ALL SELECT array_oid, '_' || name, -1, 'A', 0, oid FROM postgres.types WHERE array_oid > 0);
+FROM (SELECT oid, name AS typname, size, category, array_oid, 0 AS element,
+             name || if(category IN ('D', 'T', 'P') OR name IN ('numeric', 'uuid', 'json', 'jsonb', 'bit', 'varbit'), '_', '') AS stem FROM postgres.types
+      UNION ALL SELECT array_oid, '_' || name, -1, 'A', 0, oid, 'array_' FROM postgres.types WHERE array_oid > 0);
 
 CREATE OR REPLACE VIEW postgres.functions AS
 SELECT postgres.number_of(function_name) AS oid, function_name AS name, parameters, macro_definition AS definition

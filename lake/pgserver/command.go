@@ -18,7 +18,10 @@ type command struct {
 	columns []query.Column
 	formats []int16 // of the columns
 	run     func() error
-	rows    func() [][]string
+	fetch   func(formats []int16) error // in place of run; formats are those that the client has bound
+	// cursor is set for DECLARE, whose parameters are those of its query.
+	cursor *cursor
+	rows   func() [][]string
 }
 
 // commandOf returns the command for a statement, or nil if the engine must run it.
@@ -32,7 +35,10 @@ func (c *session) commandOf(tokens []sqltext.Token) (*command, error) {
 	nothing := func(tag string) (*command, error) { return &command{tag: tag}, nil }
 	switch first := word(0); first {
 	case "begin", "start":
-		return c.transaction("BEGIN", inTransaction), nil
+		return &command{tag: "BEGIN", run: func() error {
+			c.enter(inTransaction, false)
+			return c.setLevel(isolation, levelIn(tokens))
+		}}, nil
 	case "commit", "end":
 		return c.commit(), nil
 	case "rollback", "abort":
@@ -41,7 +47,7 @@ func (c *session) commandOf(tokens []sqltext.Token) (*command, error) {
 		}
 		return c.transaction("ROLLBACK", idle), nil
 	case "declare":
-		return c.declare(tokens[1:])
+		return declare(tokens[1:])
 	case "fetch":
 		return c.fetch(tokens[1:])
 	case "close":
@@ -56,6 +62,9 @@ func (c *session) commandOf(tokens []sqltext.Token) (*command, error) {
 		return &command{tag: "DISCARD " + strings.ToUpper(word(1)), run: func() error {
 			clear(c.statements)
 			c.settings.reset("all")
+			if word(1) == "all" {
+				c.closeEveryPortal()
+			}
 			return nil
 		}}, nil
 	case "deallocate":
@@ -109,7 +118,11 @@ func (c *session) set(tokens []sqltext.Token) (*command, error) {
 	}
 	name, value := tokens[0].Name(), tokens[1:]
 	switch name {
-	case "transaction", "characteristics", "authorization", "role", "constraints":
+	case "transaction":
+		return &command{tag: "SET", run: func() error { return c.setLevel(isolation, levelIn(tokens)) }}, nil
+	case "characteristics":
+		return &command{tag: "SET", run: func() error { return c.setLevel(defaultIsolation, levelIn(tokens)) }}, nil
+	case "authorization", "role", "constraints":
 		return nothing, nil // they have no effect here
 	case "time": // SET TIME ZONE
 		name, value = "timezone", tokens[2:]
@@ -193,12 +206,17 @@ func (c *session) show(tokens []sqltext.Token) *command {
 	return &command{tag: "SHOW", columns: text(name), rows: func() [][]string { return [][]string{{c.settings.get(name)}} }}
 }
 
-func (c *session) runCommand(k *command) error {
+func (c *session) runCommand(k *command, formats []int16) error {
 	if c.state == failed && !k.ends {
 		return errFailed
 	}
 	if k.run != nil {
 		if err := k.run(); err != nil {
+			return err
+		}
+	}
+	if k.fetch != nil {
+		if err := k.fetch(formats); err != nil {
 			return err
 		}
 	}

@@ -9,44 +9,75 @@ import (
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
-// An SQL cursor is a named portal. It stays open until it is closed or the transaction ends.
+// An SQL cursor is a named portal. It stays open until it is closed or the transaction ends; WITH HOLD outlasts a commit.
+
+// cursor is what a DECLARE says.
+type cursor struct {
+	name    string
+	query   []sqltext.Token
+	of      *statement // that query, once it is prepared
+	formats []int16
+	holds   bool
+}
 
 // declare handles DECLARE name … CURSOR … FOR query.
-func (c *session) declare(tokens []sqltext.Token) (*command, error) {
-	query := 0
-	for i, t := range tokens {
-		if i > 0 && t.Is("hold") && !tokens[i-1].Is("without") {
-			return nil, &failure{code: featureNotSupported, message: "a cursor ends with its transaction", hint: "Leave out WITH HOLD."}
-		}
-		if t.Is("for") {
-			query = i + 1
-			break
-		}
-	}
+func declare(tokens []sqltext.Token) (*command, error) {
+	query := 1 + slices.IndexFunc(tokens, func(t sqltext.Token) bool { return t.Is("for") })
 	if query < 3 || tokens[0].Name() == "" || query == len(tokens) {
 		return nil, &failure{code: syntaxError, message: "DECLARE needs a name, CURSOR FOR, and a query"}
 	}
-	var formats []int16
+	k := &cursor{name: tokens[0].Name(), query: tokens[query:], holds: tokens[query-3].Is("with") && tokens[query-2].Is("hold")}
 	if tokens[1].Is("binary") {
-		formats = []int16{1}
+		k.formats = []int16{1}
 	}
-	name, of := tokens[0].Name(), tokens[query:]
-	return &command{tag: "DECLARE CURSOR", run: func() error {
-		if c.state == idle {
-			return &failure{code: "25P01", message: "a cursor needs a transaction", hint: "Begin one with BEGIN."}
+	return &command{tag: "DECLARE CURSOR", cursor: k}, nil
+}
+
+// prepareCursor prepares the query of a DECLARE.
+func (c *session) prepareCursor(k *command, parameters []uint32) (_ *statement, err error) {
+	errNoQuery := &failure{code: syntaxError, message: "a cursor needs a query"}
+	if k.cursor.query[0].Is("declare") {
+		return nil, errNoQuery
+	}
+	if k.cursor.of, err = c.prepare(k.cursor.query, parameters); err != nil {
+		return nil, err
+	}
+	if k.cursor.of.query == nil || k.cursor.of.copy != nil {
+		return nil, errNoQuery
+	}
+	return &statement{command: k, parameters: k.cursor.of.parameters}, nil
+}
+
+// openCursor runs a DECLARE.
+func (c *session) openCursor(k *cursor, values []*string) error {
+	switch {
+	case c.state == failed:
+		return errFailed
+	case c.state == idle && !k.holds:
+		return &failure{code: "25P01", message: "a cursor needs a transaction", hint: "Begin one with BEGIN."}
+	case c.portals[k.name] != nil:
+		return &failure{code: "42P03", message: "cursor " + quoteName(k.name) + " exists already"}
+	}
+	p := c.newPortal(k.of, values, k.formats)
+	p.holds, p.isHeld = k.holds, k.holds && c.state == idle
+	if err := c.open(k.name, p); err != nil || !k.holds {
+		return err
+	}
+	err := c.timed(p.ctx, p.cancel, p.start) // with the state of this transaction
+	if err != nil {
+		c.closePortal(k.name)
+	}
+	return err
+}
+
+// endCursors keeps a transaction's cursors WITH HOLD if it commits, and closes them otherwise.
+func (c *session) endCursors(commit bool) {
+	for name, p := range c.portals {
+		if p.holds && !p.isHeld && !commit {
+			c.closePortal(name)
 		}
-		if c.portals[name] != nil {
-			return &failure{code: "42P03", message: "cursor " + quoteName(name) + " exists already"}
-		}
-		s, err := c.prepare(of, nil)
-		if err != nil {
-			return err
-		}
-		if s.query == nil || s.copy != nil || len(s.parameters) > 0 {
-			return &failure{code: syntaxError, message: "a cursor needs a query without parameters"}
-		}
-		return c.open(name, c.newPortal(s, nil, formats))
-	}}, nil
+		p.isHeld = p.holds
+	}
 }
 
 // fetch handles FETCH, which may say how many rows it wants and from where: FETCH FORWARD 100 FROM name.
@@ -74,7 +105,7 @@ func (c *session) fetch(tokens []sqltext.Token) (*command, error) {
 		}
 	}
 	k := &command{columns: p.columns(), formats: p.formats}
-	k.run = func() error {
+	k.fetch = func(formats []int16) error {
 		p, err := c.portal(name) // a prepared FETCH outlives its cursor
 		if err != nil {
 			return err
@@ -82,6 +113,7 @@ func (c *session) fetch(tokens []sqltext.Token) (*command, error) {
 		if !reflect.DeepEqual(p.columns(), k.columns) || !slices.Equal(p.formats, k.formats) {
 			return &failure{code: featureNotSupported, message: "cursor " + quoteName(name) + " has other columns than when FETCH was prepared", hint: "Prepare it again."}
 		}
+		p.fetchedAs = formats
 		sent, err := p.fetch(rows)
 		k.tag = "FETCH " + strconv.Itoa(sent)
 		return err
@@ -96,7 +128,7 @@ func (c *session) closeCursors(tokens []sqltext.Token) (*command, error) {
 	}
 	return &command{tag: "CLOSE CURSOR", run: func() error {
 		if tokens[0].Is("all") {
-			c.closePortals()
+			c.closeEveryPortal()
 			return nil
 		}
 		if _, err := c.portal(tokens[0].Name()); err != nil {

@@ -27,6 +27,10 @@ type portal struct {
 	of      *statement
 	values  []*string
 	formats []int16
+	// fetchedAs, unless it is empty, has the formats of the running FETCH, which override those of a cursor.
+	fetchedAs []int16
+	// holds is set for a cursor WITH HOLD, and isHeld once its transaction has committed.
+	holds, isHeld bool
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -92,8 +96,13 @@ func (p *portal) close() {
 func (p *portal) execute(rowsMax int) error {
 	c := p.session
 	switch {
+	case p.of.command != nil && p.of.command.cursor != nil:
+		if err := c.openCursor(p.of.command.cursor, p.values); err != nil {
+			return err
+		}
+		fallthrough
 	case p.of.command != nil:
-		return c.runCommand(p.of.command)
+		return c.runCommand(p.of.command, p.formats)
 	case p.of.query == nil:
 		c.backend.Send(&pgproto3.EmptyQueryResponse{})
 		return nil
@@ -151,6 +160,7 @@ func (p *portal) send(rowsMax int) (sent int, err error) {
 			return 0, err
 		}
 	}
+	p.chooseEncoders()
 	begun := time.Now()
 	defer func() { p.session.server.metrics.seconds.Observe(time.Since(begun).Seconds()) }()
 	for rowsMax == 0 || sent < rowsMax {
@@ -181,6 +191,17 @@ func (p *portal) send(rowsMax int) (sent int, err error) {
 	return sent, nil
 }
 
+func (p *portal) chooseEncoders() {
+	formats := p.formats
+	if len(p.fetchedAs) > 0 {
+		formats = p.fetchedAs
+	}
+	p.encoders = p.encoders[:0]
+	for i, column := range p.result.Columns {
+		p.encoders = append(p.encoders, encoderOf(column.Type, formatOf(formats, i)))
+	}
+}
+
 func (p *portal) start() (err error) {
 	if p.conn, err = p.session.engine(); err != nil {
 		return err
@@ -188,7 +209,11 @@ func (p *portal) start() (err error) {
 	if err := p.conn.SetZone(p.ctx, p.session.settings.zones.now); err != nil {
 		return err
 	}
-	if p.result, err = p.conn.Run(p.ctx, p.of.query, p.values); err != nil {
+	at, err := p.session.pin(p.ctx)
+	if err != nil {
+		return err
+	}
+	if p.result, err = p.conn.RunAt(p.ctx, at, p.of.query, p.values); err != nil {
 		return err
 	}
 	p.session.server.metrics.running.Inc()
@@ -199,7 +224,6 @@ func (p *portal) start() (err error) {
 		if typeOf(column.Type).oid != typeOf(p.of.query.Columns[i].Type).oid {
 			return p.typeChanged(i)
 		}
-		p.encoders = append(p.encoders, encoderOf(column.Type, formatOf(p.formats, i)))
 	}
 	if p.of.copy != nil {
 		p.copier = p.of.copy.begin(p.session.backend, p.of.query.Columns)

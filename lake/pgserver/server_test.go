@@ -114,7 +114,7 @@ func TestServer(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *query.Engine){
 		"sessions": testSessions, "recordings": testRecordings, "psql": testPsql, "types": testTypes, "parameters": testParameters, "errors": testErrors,
 		"bounds": testBounds, "idle": testIdle, "cursors": testCursors, "cursors of SQL": testCursorsOfSQL, "access": testAccess, "prepared statements": testPreparedStatements,
-		"zones": testZones, "values of Go": testValuesOfGo,
+		"zones": testZones, "meanings": testMeanings, "values of Go": testValuesOfGo,
 		"numeric parameters": testNumericParameters, "numeric texts": testNumericTexts, "numeric arithmetic": testNumericArithmetic,
 		"copy formats": testCopyFormats, "copy refusals": testCopyRefusals, "copy streams": testCopyStreams, "copy extended": testCopyExtended,
 		"panic": testPanic, "hostile texts": testHostileTexts, "no descriptors": testNoDescriptors, "silent strangers": testSilentStrangers, "long login": testLongLogin, "answers without sync": testAnswersWithoutSync,

@@ -44,6 +44,7 @@ type session struct {
 
 	settings   *settings
 	state      byte
+	pinned     *query.Pinned // what the transaction reads, if it reads one state
 	statements map[string]*statement
 	portals    map[string]*portal
 	spare      []*query.Conn // connections to the engine without a portal
@@ -165,13 +166,23 @@ func (c *session) fail(err error) {
 
 // release closes the session's portals and connections to the engine.
 func (c *session) release() {
-	c.closePortals()
+	c.closeEveryPortal()
+	c.unpin()
 	for _, conn := range c.spare {
 		conn.Close()
 	}
 }
 
+// closePortals closes the portals that end with a transaction.
 func (c *session) closePortals() {
+	for name, p := range c.portals {
+		if !p.isHeld {
+			c.closePortal(name)
+		}
+	}
+}
+
+func (c *session) closeEveryPortal() {
 	for name := range c.portals {
 		c.closePortal(name)
 	}
@@ -226,7 +237,9 @@ func (c *session) prepare(tokens []sqltext.Token, parameters []uint32) (*stateme
 	if len(tokens) == 0 {
 		return &statement{}, nil
 	}
-	if known, err := c.commandOf(tokens); known != nil || err != nil {
+	if known, err := c.commandOf(tokens); known != nil && known.cursor != nil {
+		return c.prepareCursor(known, parameters)
+	} else if known != nil || err != nil {
 		return &statement{command: known}, err
 	}
 	if c.state == failed {

@@ -22,7 +22,7 @@ var reportedSettings = []string{
 	"is_superuser", "server_encoding", "server_version", "session_authorization", "standard_conforming_strings", "TimeZone",
 }
 
-// settings are what SHOW shows and SET changes. Only statement_timeout and timezone have an effect. The
+// settings are what SHOW shows and SET changes. Only statement_timeout, timezone and the isolation levels have an effect. The
 // others exist because clients expect them.
 type settings struct {
 	config  Config

@@ -14,9 +14,9 @@ import (
 )
 
 // translate returns a statement in DuckDB's dialect. It changes only references to
-// PostgreSQL's catalogs, types and settings, the aliases of functions in FROM, and numbers with an exponent.
+// PostgreSQL's catalogs, types and settings, the aliases of functions in FROM, numbers with an exponent, and the forms of meanings.go.
 func (c *session) translate(tokens []sqltext.Token) string {
-	t := translator{session: c, catalog: c.server.catalog, in: tokens, clauses: []string{""}}
+	t := translator{session: c, catalog: c.server.catalog, in: withEscapes(tokens), clauses: []string{""}}
 	for t.at < len(t.in) {
 		t.step()
 	}
@@ -30,6 +30,7 @@ type translator struct {
 	at      int // next token of in
 	// clauses holds the keyword of the current clause for each level of brackets.
 	clauses []string
+	formats int // directives translated so far
 }
 
 func (t *translator) peek(i int) sqltext.Token {
@@ -86,7 +87,7 @@ func (t *translator) step() {
 			return
 		}
 	case next.Kind == sqltext.Number:
-		if t.exponent() {
+		if t.exponent() || t.noFunction() {
 			return
 		}
 	case next.Is("::") && len(t.out) > 0:
@@ -187,6 +188,8 @@ func (t *translator) function(name string) bool {
 			return true
 		}
 		t.put(t.call(), literal(t.settings.get(plain(argument))))
+		return true
+	case name == "format" && t.format():
 		return true
 	case name == "cast":
 		return t.castCall()
@@ -387,7 +390,7 @@ func (t *translator) exponent() bool {
 	return true
 }
 
-var catalogCall = regexp.MustCompile(`^(?:` + catalogSchema + `\.)?(\w+)\(`)
+var catalogCall = regexp.MustCompile(`^(?:` + catalogSchema + `\.)?"?(\w+)"?\(`)
 
 // columnName names columns without an alias as PostgreSQL does: a function call gets the
 // name of its function.

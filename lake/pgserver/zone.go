@@ -81,6 +81,12 @@ func zoneText(value []sqltext.Token) string {
 // enter changes the state of the transaction. Its end undoes SET LOCAL of the time zone, and a rollback also SET.
 func (c *session) enter(state byte, commit bool) {
 	s := c.settings
+	if c.state == idle || state == idle {
+		c.unpin()
+	}
+	if c.state != idle && state == idle {
+		c.endCursors(commit)
+	}
 	switch {
 	case c.state == idle:
 		s.zones.committed = s.zones.lasting

@@ -4,6 +4,7 @@ package query
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -56,6 +57,21 @@ func TestAnotherEnginesDataComesBack(t *testing.T) {
 			defer shards.Close()
 			checkEngine(t, e, shards)
 		})
+	}
+}
+
+func TestAnAccountWithOnlyTradesHasAStatement(t *testing.T) {
+	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Currency: currency, MinorUnit: ch.MustDecimal("0.01")}))
+	defer w.Close()
+	trade := ch.Trade{Instrument: "A", ID: 1, Price: ch.MustDecimal("5"), Volume: 1, TakerSide: ch.Buy, MakerAccount: 1, TakerAccount: 2, TakerFee: ch.MustDecimal("0.25")}
+	if err := errors.Join(w.ListPairs(t.Context(), ch.Pair{Instrument: "A", Tick: ch.MustDecimal("5")}), w.Publish(1, trade), w.WaitDurable(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	shards := must(client.New(must((&mapfile.File{Path: w.Shards()}).Read()), client.Options{}))
+	defer shards.Close()
+	got := answer(t, connectTo(t, Config{Client: shards}), "select a.id, fees, closing is null from range(1, 4) a(id), statement(a.id) order by 1")
+	if want := "1 0.00 true; 2 0.25 true"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
@@ -522,7 +538,11 @@ func (m *model) statement(account uint64) []row {
 			}
 		}
 	}
-	return each(own(m.balances(m.end())), func(r row) row {
+	balances := own(m.balances(m.end()))
+	if len(balances) == 0 && exchanged == nil {
+		balances = []row{{}}
+	}
+	return each(balances, func(r row) row {
 		return row{
 			"opening": 0, "deposits": moved("deposit"), "withdrawals": moved("withdraw"), "profit": sum(positions, "realised"), "fees": fees,
 			"exchanged": exchanged, "adjustments": 0, "closing": r["balance"], "busted_trades": len(busts),

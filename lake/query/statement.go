@@ -325,11 +325,16 @@ func (c *Conn) ColumnsFor(ctx context.Context, s *Statement, args []*string) ([]
 // Run runs a statement over the newest cut. Each argument is a value as text, nil for
 // null. ctx must last until the result is closed.
 func (c *Conn) Run(ctx context.Context, s *Statement, args []*string) (*Result, error) {
+	return c.RunAt(ctx, nil, s, args)
+}
+
+// RunAt is Run over a pinned state, unless that is nil.
+func (c *Conn) RunAt(ctx context.Context, at *Pinned, s *Statement, args []*string) (*Result, error) {
 	text, args, err := s.withNumbers(args)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.refresh(ctx); err != nil {
+	if err := c.moveTo(ctx, at); err != nil {
 		return nil, err
 	}
 	fetching, cancel := context.WithCancel(ctx)

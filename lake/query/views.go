@@ -26,8 +26,11 @@ type window struct {
 }
 
 // refresh makes the connection see the newest cut.
-func (w *window) refresh(ctx context.Context) error {
-	c, err := w.engine.take(ctx)
+func (w *window) refresh(ctx context.Context) error { return w.moveTo(ctx, nil) }
+
+// moveTo makes the connection see a pinned cut, or the newest if that is nil.
+func (w *window) moveTo(ctx context.Context, at *Pinned) error {
+	c, err := w.engine.takeAt(ctx, at)
 	if err != nil {
 		return err
 	}

@@ -300,7 +300,10 @@ WITH days AS (
   ) s ANTI JOIN own USING (instrument) WHERE s.account = CAST(id AS UBIGINT)
 {{- end}}
 ), closing AS (
-  SELECT day, arg_max(balance, global_seq) AS closing, max(global_seq) AS through FROM (SELECT day, balance, global_seq FROM updates UNION ALL SELECT day, balance, global_seq FROM moves) GROUP BY day
+  SELECT day, arg_max(balance, global_seq) AS closing, max(global_seq) AS through FROM (
+    SELECT day, balance, global_seq FROM updates UNION ALL SELECT day, balance, global_seq FROM moves
+    {{- if .Foreign}} UNION ALL SELECT NULL, NULL, 0 FROM unstated WHERE paid IS NOT NULL{{end}}
+  ) GROUP BY day
 )
 SELECT closing.day, coalesce(lag(closing) OVER (ORDER BY through), 0) AS opening,
        coalesce(deposits, 0) AS deposits, coalesce(withdrawals, 0) AS withdrawals, coalesce(profit, 0) AS profit,

@@ -1,0 +1,89 @@
+package pgserver
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/countinghouse/countinghouse/lake/laketest"
+	"github.com/countinghouse/countinghouse/lake/query"
+)
+
+func testMeanings(t *testing.T, e *query.Engine) {
+	_, address := serve(t, e, Config{})
+	conn := connect(t, address)
+	for text, want := range map[string]any{
+		`'BTC_USD' LIKE 'BTC\_%'`:                                          true,
+		`'BTCUSD' ILIKE 'btc\_%'`:                                          false,
+		`'a_b' NOT LIKE '%\_%' OR false`:                                   false,
+		`'a%' LIKE lower('A') || '\%'::text AS like`:                       true,
+		`CASE WHEN 'a_' LIKE CASE WHEN true THEN 'a\_' END THEN 'yes' END`: "yes",
+		`'a\b' LIKE 'a\_' ESCAPE '!'`:                                      true,
+		`format('%s=%L, 100%% %1$I', 'a b', lower('It''s'))`:               `a b='it''s', 100% "a b"`,
+		`format('[%s|%L]', NULL, NULL)`:                                    "[|NULL]",
+		`format('{} %s', 1)`:                                               "1 %s",
+		`count(*) > 0 FROM pg_type WHERE typreceive != 0 AND typreceive::TEXT = 'timestamptz_recv'`: true,
+		`count(*) > 0 FROM pg_type WHERE typmodin <> 0`:                                             false,
+	} {
+		if got, err := one(t, conn, "SELECT "+text); err != nil || got != want {
+			t.Errorf("%s: %v, %v; want %v", text, got, err, want)
+		}
+	}
+	if got, err := one(t, conn, "SELECT 'a_' LIKE $1", `a\_`); err != nil || got != true {
+		t.Errorf("a pattern in a parameter: %v, %v", got, err)
+	}
+	if s, err := conn.Prepare(t.Context(), "", "select version()"); err != nil || s.Fields[0].Name != "version" {
+		t.Errorf("the column of version: %+v, %v", s, err)
+	}
+}
+
+func TestATransactionReadsOneStateIfItAsks(t *testing.T) {
+	shards, records := laketest.StartShards(t, 1), laketest.Day(t, 1, 2_000)
+	e, err := query.Open(query.Config{Client: shards.Client})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { e.Close() })
+	_, address := serve(t, e, Config{})
+	conn := connect(t, address)
+	run := func(text string, args ...any) string {
+		t.Helper()
+		rows, _ := conn.Query(t.Context(), text, append([]any{pgx.QueryExecModeDescribeExec}, args...)...)
+		got, err := pgx.CollectRows(rows, pgx.RowTo[any])
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		return fmt.Sprint(got)
+	}
+	grow := func() {
+		shards.Store(t, records[:200])
+		records = records[200:]
+	}
+	const last = "SELECT max(global_seq) FROM order_events"
+	grow()
+	for _, c := range []struct {
+		begin   []string
+		isFixed bool
+	}{
+		{[]string{"BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY"}, true},
+		{[]string{"BEGIN"}, false},
+		{[]string{"BEGIN", "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE"}, true},
+		{[]string{"SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL REPEATABLE READ", "BEGIN"}, true},
+		{[]string{"SET default_transaction_isolation = 'read committed'", "BEGIN"}, false},
+	} {
+		for _, text := range c.begin {
+			run(text)
+		}
+		first := run(last)
+		grow()
+		second := run(last)
+		run("DECLARE c CURSOR WITH HOLD FOR "+last+" WHERE global_seq > $1", 0)
+		run("COMMIT")
+		grow()
+		if held, after := run("FETCH ALL FROM c"), run(last); (first == second) != c.isFixed || held != second || after == second {
+			t.Errorf("%s: %s, then %s, in a cursor %s, and afterwards %s", c.begin, first, second, held, after)
+		}
+		run("CLOSE c")
+	}
+}
