@@ -47,10 +47,12 @@ type Lake struct {
 // Options say which catalog manages the lake.
 type Options struct {
 	// CatalogURL is the URL of an Iceberg REST catalog. If empty, the lake manages its
-	// tables itself.
+	// tables itself. It may name a warehouse, as in https://host/catalog?warehouse=venue.
 	CatalogURL string
 	// Token authenticates to that catalog, if it requires one.
 	Token string
+	// TokenFile, if set besides Token, is read before each request, so that the token can be rotated.
+	TokenFile string
 	// OnlySource says that the caller has no shards to fall back on. A table that it has seen then never counts as absent.
 	OnlySource bool
 	// Log, if set, is warned when a torn copy is read.
@@ -82,11 +84,12 @@ func Open(ctx context.Context, location string, o Options) (*Lake, error) {
 		l.Catalog, l.own = &ownCatalog{files: l.files, log: o.Log}, true
 		return l, nil
 	}
-	options := []rest.Option{rest.WithCustomTransport(newCatalogTransport())}
+	base, warehouse := cutWarehouse(o.CatalogURL)
+	options := []rest.Option{rest.WithCustomTransport(newCatalogTransport(o.TokenFile)), rest.WithWarehouseLocation(warehouse)}
 	if o.Token != "" {
 		options = append(options, rest.WithOAuthToken(o.Token))
 	}
-	remote, err := rest.NewCatalog(ctx, "countinghouse", o.CatalogURL, append(options, rest.WithAdditionalProps(l.props))...)
+	remote, err := rest.NewCatalog(ctx, "countinghouse", base, append(options, rest.WithAdditionalProps(l.props))...)
 	if err != nil {
 		return nil, fmt.Errorf("%w %s: %w", ErrCatalog, o.CatalogURL, err)
 	}

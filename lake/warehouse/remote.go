@@ -2,11 +2,15 @@ package warehouse
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
+	"os"
 	"regexp"
 	"strings"
 )
@@ -16,17 +20,28 @@ const catalogAnswerBytesMax = 256 << 20
 
 // catalogTransport bounds each call of a REST catalog, and lets only the catalog itself say that something is absent. The
 // library takes any 404 for that, also one of a proxy that has lost its route.
-type catalogTransport struct{ http.RoundTripper }
+type catalogTransport struct {
+	http.RoundTripper
+	tokenFile string
+}
 
-func newCatalogTransport() catalogTransport {
-	return catalogTransport{http.DefaultTransport.(*http.Transport).Clone()}
+func newCatalogTransport(tokenFile string) catalogTransport {
+	return catalogTransport{http.DefaultTransport.(*http.Transport).Clone(), tokenFile}
 }
 
 // RoundTrip implements http.RoundTripper.
 func (t catalogTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
 	defer cancel()
-	answer, err := t.RoundTripper.RoundTrip(r.WithContext(ctx))
+	r = r.Clone(ctx)
+	if t.tokenFile != "" {
+		token, err := os.ReadFile(t.tokenFile)
+		if token = bytes.TrimSpace(token); err != nil || len(token) == 0 {
+			return nil, fmt.Errorf("the catalog's token in %s: %w", t.tokenFile, cmp.Or(err, errors.New("the file is empty")))
+		}
+		r.Header.Set("Authorization", "Bearer "+string(token))
+	}
+	answer, err := t.RoundTripper.RoundTrip(r)
 	if err != nil {
 		return nil, err
 	}
@@ -42,6 +57,19 @@ func (t catalogTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	answer.Body = io.NopCloser(bytes.NewReader(body))
 	return answer, nil
+}
+
+// cutWarehouse takes the parameter warehouse out of a catalog's URL. The protocol has it only in the request for the configuration.
+func cutWarehouse(catalogURL string) (base, warehouse string) {
+	u, err := url.Parse(catalogURL)
+	if err != nil || !u.Query().Has("warehouse") { // the library reports a bad URL
+		return catalogURL, ""
+	}
+	query := u.Query()
+	warehouse = query.Get("warehouse")
+	query.Del("warehouse")
+	u.RawQuery = query.Encode()
+	return u.String(), warehouse
 }
 
 // absentType matches the protocol's NoSuchTableException and NoSuchNamespaceException, and other spellings of the two.

@@ -6,7 +6,9 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -84,5 +86,37 @@ func TestAProxysPageIsNoEmptyBucket(t *testing.T) {
 		if table, err := l.Table(t.Context(), tables.Trades); table != nil || err == nil {
 			t.Errorf("status %d: %v", status, err)
 		}
+	}
+}
+
+func TestACatalogGetsItsWarehouseAndTheCurrentToken(t *testing.T) {
+	var token atomic.Value
+	file := filepath.Join(t.TempDir(), "token")
+	rotate := func(next string) {
+		if token.Store(next); os.WriteFile(file, []byte(next+"\n"), 0o600) != nil {
+			t.Fatal("no file")
+		}
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch isConfig := r.URL.Path == "/v1/config"; {
+		case r.Header.Get("Authorization") != fmt.Sprint("Bearer ", token.Load()):
+			w.WriteHeader(http.StatusUnauthorized)
+		case isConfig != (r.URL.Query().Get("warehouse") == "venue"):
+			w.WriteHeader(http.StatusBadRequest)
+		case strings.Contains(r.URL.Path, "/tables/"):
+			notFound(noSuchTable)(w, r)
+		default:
+			fmt.Fprint(w, `{"defaults": {}, "overrides": {}}`)
+		}
+	}))
+	defer server.Close()
+	rotate("first")
+	l, err := Open(t.Context(), t.TempDir(), Options{CatalogURL: server.URL + "?warehouse=venue", Token: "first", TokenFile: file})
+	if err != nil {
+		t.Fatal(err)
+	}
+	rotate("second")
+	if table, err := l.Table(t.Context(), tables.Trades); table != nil || err != nil {
+		t.Errorf("%v, %v", table, err)
 	}
 }

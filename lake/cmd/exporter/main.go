@@ -41,7 +41,6 @@ type flags struct {
 	log           program.Log
 	lake          string
 	catalog       warehouse.Options
-	tokenFile     string
 	once          bool
 	format        output.Format
 	interval      time.Duration
@@ -76,7 +75,7 @@ func newCommand() *cobra.Command {
 	fs := cmd.Flags()
 	fs.StringVar(&f.lake, "lake", "", "`directory or URL` (s3://BUCKET/PREFIX) of the lake, which is created if missing")
 	fs.StringVar(&f.catalog.CatalogURL, "catalog-url", "", "`URL` of an Iceberg REST catalog that is to manage the tables (default: the lake is its own catalog)")
-	fs.StringVar(&f.tokenFile, "catalog-token-file", "", "`file` with the bearer token for --catalog-url")
+	fs.StringVar(&f.catalog.TokenFile, "catalog-token-file", "", "`file` with the bearer token for --catalog-url")
 	fs.BoolVar(&f.once, "once", false, "export what the shards hold now, and end")
 	fs.VarP(&f.format, "output", "o", "with --once: \"table\" for people, \"json\" for machines")
 	fs.DurationVar(&f.interval, "interval", 3*time.Second, "`time` between two commits while records come")
@@ -103,13 +102,13 @@ func (f *flags) check() error {
 		return fmt.Errorf("%w: --keep-hot: cannot be combined with --once", program.ErrUsage)
 	case f.catalogToken != "" && f.catalogListen == "":
 		return fmt.Errorf("%w: --catalog-listen-token-file: needs --catalog-listen", program.ErrUsage)
-	case f.tokenFile != "" && f.catalog.CatalogURL == "":
+	case f.catalog.TokenFile != "" && f.catalog.CatalogURL == "":
 		return fmt.Errorf("%w: --catalog-token-file: needs --catalog-url", program.ErrUsage)
 	case f.format == output.JSON && !f.once:
 		return fmt.Errorf("%w: --output: needs --once", program.ErrUsage)
 	}
 	var err error
-	if f.catalog.Token, err = reach.ReadToken("catalog-token-file", f.tokenFile); err != nil {
+	if f.catalog.Token, err = reach.ReadToken("catalog-token-file", f.catalog.TokenFile); err != nil {
 		return err
 	}
 	if _, err := warehouse.Location(f.lake); err != nil {

@@ -29,7 +29,6 @@ type flags struct {
 	log       program.Log
 	lake      string
 	catalog   warehouse.Options
-	tokenFile string
 	at        point
 	shard     string
 	allowTorn bool
@@ -60,7 +59,7 @@ func New() *cobra.Command {
 	fs.BoolVar(&f.allowTorn, "allow-torn", false, "restore a copy whose newest commits are incomplete, as far as it is whole")
 	fs.StringVar(&f.shard, "shard", "", "restore only the shard with this `name`, which has lost the journal, or lacks records that the journal has dropped, or which the Kubernetes operator has prepared; the exchange keeps using the others")
 	fs.StringVar(&f.catalog.CatalogURL, "catalog-url", "", "`URL` of the Iceberg REST catalog that manages the tables (default: the lake is its own catalog)")
-	fs.StringVar(&f.tokenFile, "catalog-token-file", "", "`file` with the bearer token for --catalog-url")
+	fs.StringVar(&f.catalog.TokenFile, "catalog-token-file", "", "`file` with the bearer token for --catalog-url")
 	fs.VarP(&f.format, "output", "o", `"table" for people, "json" for machines`)
 	return cmd
 }
@@ -75,7 +74,7 @@ func (f *flags) run(cmd *cobra.Command) (err error) {
 	if f.shard != "" && f.shards.File == "" {
 		return fmt.Errorf("%w: --shard: name the shard map of the whole cluster with --shards", program.ErrUsage)
 	}
-	if f.catalog.Token, err = reach.ReadToken("catalog-token-file", f.tokenFile); err != nil {
+	if f.catalog.Token, err = reach.ReadToken("catalog-token-file", f.catalog.TokenFile); err != nil {
 		return err
 	}
 	log, err := f.log.Logger(cmd.ErrOrStderr())
