@@ -1,6 +1,6 @@
 // node consumer.mjs ADDRESS FILE
 //
-// Copies all trades from the feed to FILE, a line for each transaction. A line also has the position, so the trades and
+// Copies all trades and busts from the feed to FILE, a line for each transaction. A line also has the position, so the trades and
 // the place to resume from are saved together. With a database, write both in one transaction.
 import fs from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -16,8 +16,10 @@ let after = JSON.parse(saved.split('\n').at(-2) ?? '{}').position
 for (;; await pause(100)) {
   try {
     let trades = []
-    for await (const { position, events, more } of feed.follow({ after, types: ['trade'] })) {
-      trades.push(...events.map(({ instrument, trade }) => ({ id: trade.tradeId, instrument, price: trade.price })))
+    for await (const { position, events, more } of feed.follow({ after, types: ['trade'], corrections: true })) {
+      for (const { instrument, trade, bust } of events) {
+        trades.push(bust ? { id: bust.tradeId, instrument, busted: true } : { id: trade.tradeId, instrument, price: trade.price })
+      }
       if (more) continue
       fs.appendFileSync(file, JSON.stringify({ position, trades }) + '\n')
       after = position
