@@ -8,7 +8,10 @@ import (
 )
 
 // PeerSuite and AloneSuite measure the venue, and the storage alone, beside NATS.
-const PeerSuite, AloneSuite = "peer", "alone"
+const (
+	PeerSuite  = "peer"
+	AloneSuite = "alone"
+)
 
 // Their cases, besides TopRate and HalfRate.
 const (

@@ -28,7 +28,8 @@ var tables = []table{
 		"syncs each write. Both first get 500,000 orders. Each case then lasts a minute: the top rate with 1,024 orders in flight, and half and four fifths of that of NATS,\n" +
 		"offered whether or not earlier orders are answered. The time per commit is that of subscriber and members.", nil},
 	{AloneSuite, "The storage alone", "[Another engine](own-engine.md) publishes trades of 128 bytes to three members, with TLS and 8,192 in flight, for a minute.", nil},
-	{SteadySuite, "As deployed", "The same venue and peer as above, at fixed rates.", nil},
+	{SteadySuite, "As deployed", "A pair of exchanges with external subscribers, a shard of three members, an exporter, and TLS. Orders are sent at a fixed rate, whether or not\n" +
+		"earlier ones are answered. NATS JetStream has three servers with TLS, and syncs each write.", nil},
 	{SitesSuite, "A second site", "Two such venues, 50 ms apart. Both share the machine, so the replica takes processors and disk from the site that trades.", nil},
 	{PathSuite, "The whole path", "From a client to the disks, with real processes, three members a shard and default settings. An order is **durable** once the\n" +
 		"[journal](journal.md) has it, and **stored** once its instrument's shard has it too.", nil},

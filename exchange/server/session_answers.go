@@ -48,8 +48,9 @@ func (s *session) appendAnswer(list []byte, j *job, out *pb.OrderResponse) (_ []
 
 // gather settles a request with the next flush. With nil, it gets no answer. The caller holds turn.
 func (s *session) gather(j *job, out *pb.OrderResponse) {
-	g, has := &s.gathered, false
-	if g.plain, has = s.appendAnswer(g.plain, j, out); has {
+	g := &s.gathered
+	list, has := s.appendAnswer(g.plain, j, out)
+	if g.plain = list; has {
 		g.answered++
 	} else {
 		g.settled++

@@ -25,8 +25,10 @@ const (
 const (
 	listField, idField, disconnectField protowire.Number = 1, 1, 5
 
-	Submit, Cancel, Amend protowire.Number = 2, 3, 4
-	Answer                protowire.Number = 2
+	Submit protowire.Number = 2
+	Cancel protowire.Number = 3
+	Amend  protowire.Number = 4
+	Answer protowire.Number = 2
 )
 
 // Carrier sends and receives messages as they are encoded. Protobuf keeps the fields that a message does not know.
