@@ -302,7 +302,7 @@ WITH days AS (
 ), closing AS (
   SELECT day, arg_max(balance, global_seq) AS closing, max(global_seq) AS through FROM (
     SELECT day, balance, global_seq FROM updates UNION ALL SELECT day, balance, global_seq FROM moves
-    {{- if .Foreign}} UNION ALL SELECT NULL, NULL, 0 FROM unstated WHERE paid IS NOT NULL{{end}}
+    {{- if .Foreign}} UNION ALL SELECT NULL, NULL, 0 FROM unstated WHERE paid IS NOT NULL AND CAST(id AS UBIGINT) <> 0{{end}}
   ) GROUP BY day
 )
 SELECT closing.day, coalesce(lag(closing) OVER (ORDER BY through), 0) AS opening,
