@@ -92,7 +92,10 @@ func (s *Shard) append(index uint64, b *record.Batch, opens bool) (lastSeq uint6
 // grew counts the new bytes of a memtable, and starts a flush if one is due.
 func (s *Shard) grew(in *instrument, before, after int64) {
 	total := s.memBytes.Add(after - before)
-	if s.work.lastGrown.Store(time.Now().UnixNano()); after >= s.opts.MemtableBytesMax {
+	if last := s.work.lastGrown.Load(); last == nil || time.Since(*last) >= time.Millisecond { // not an allocation for each batch
+		s.work.lastGrown.Store(new(time.Now()))
+	}
+	if after >= s.opts.MemtableBytesMax {
 		s.work.flush(in)
 	} else if total >= s.opts.flushAtBytes() {
 		s.work.flushLargest()

@@ -59,7 +59,8 @@ func (p *pace) wrote(n int) {
 func (p *pace) urgency() float64 {
 	s := p.shard
 	isBehind := float64(p.written) < p.factor*float64(s.metrics.records.Load()-p.appended)*record.Size
-	isIdle := time.Since(time.Unix(0, s.work.lastGrown.Load())) >= idleAfter
+	grown := s.work.lastGrown.Load()
+	isIdle := grown == nil || time.Since(*grown) >= idleAfter
 	if isBehind || isIdle || p.hurry() || s.work.isInterrupted() {
 		return 1
 	}

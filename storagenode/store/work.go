@@ -16,8 +16,8 @@ type work struct {
 	compactions map[*instrument]bool
 	largest     bool // the memtables together exceed their limit
 	ended       atomic.Bool
-	hurried     atomic.Int32 // callers that wait for a flush
-	lastGrown   atomic.Int64 // when a memtable last grew, in Unix nanoseconds
+	hurried     atomic.Int32              // callers that wait for a flush
+	lastGrown   atomic.Pointer[time.Time] // when a memtable last grew, to a millisecond; nil before
 	wg          sync.WaitGroup
 
 	interrupted   chan struct{} // closed by interrupt
