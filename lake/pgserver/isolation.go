@@ -44,7 +44,7 @@ func (c *session) setLevel(name, level string) error {
 // pin returns the state that the transaction reads, or nil if each statement reads the newest. Nobody writes, so one state
 // is serializable too.
 func (c *session) pin(ctx context.Context) (_ *query.Pinned, err error) {
-	level := c.settings.get(isolation)
+	level := strings.ToLower(c.settings.get(isolation))
 	if c.pinned == nil && c.state != idle && (level == "repeatable read" || level == "serializable") {
 		c.pinned, err = c.server.engine.Pin(ctx)
 	}

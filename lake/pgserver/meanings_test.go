@@ -39,7 +39,7 @@ func testMeanings(t *testing.T, e *query.Engine) {
 }
 
 func TestATransactionReadsOneStateIfItAsks(t *testing.T) {
-	shards, records := laketest.StartShards(t, 1), laketest.Day(t, 1, 2_000)
+	shards, records := laketest.StartShards(t, 1), laketest.Day(t, 1, 3_000)
 	e, err := query.Open(query.Config{Client: shards.Client})
 	if err != nil {
 		t.Fatal(err)
@@ -71,6 +71,7 @@ func TestATransactionReadsOneStateIfItAsks(t *testing.T) {
 		{[]string{"BEGIN", "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE"}, true},
 		{[]string{"SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL REPEATABLE READ", "BEGIN"}, true},
 		{[]string{"SET default_transaction_isolation = 'read committed'", "BEGIN"}, false},
+		{[]string{"SET default_transaction_isolation = 'REPEATABLE READ'", "BEGIN"}, true},
 	} {
 		for _, text := range c.begin {
 			run(text)
