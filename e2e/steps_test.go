@@ -49,7 +49,7 @@ var steps = []step{
 	{name: "shard-added", run: (*suite).addShard, quiet: true, seconds: 20},
 	{name: "operator-stopped", run: (*suite).stopOperator, seconds: 30},
 	{name: "exchange-restarted", run: (*suite).restartExchange, seconds: 30},
-	{name: "reshaped", run: (*suite).reshape, seconds: 90},
+	{name: "reshaped", run: (*suite).reshape, needs: "cluster-wide", seconds: 90}, // which installs the admission policies
 	{name: "rotated", run: (*suite).endRotation, ends: "rotate", seconds: 300},
 	{name: "shard-restored", run: (*suite).restoreShard, ends: "history", seconds: 90},
 	{name: "leader-killed", run: (*suite).killLeaders, always: true},
@@ -63,7 +63,7 @@ var steps = []step{
 	{name: "node-drained", run: (*suite).drainNode, needs: "replicated", seconds: 45},
 	{name: "node-paused", run: (*suite).pauseNode, needs: "replicated", seconds: 45},
 	{name: "node-stopped", run: (*suite).stopNode, needs: "replicated", seconds: 60},
-	{name: "shards-deleted", run: (*suite).deleteShards, quiet: true, seconds: 30},
+	{name: "shards-deleted", run: (*suite).deleteShards, needs: "cluster-wide", quiet: true, seconds: 30},
 	{name: "uninstall", run: (*suite).uninstall, needs: "shards-deleted", quiet: true, seconds: 40},
 	{name: "namespace-deleted", run: (*suite).deleteNamespace, needs: "uninstall", quiet: true, seconds: 30},
 	{name: "first-trade", run: (*suite).firstTrade, needs: "namespace-deleted", quiet: true, seconds: 50}, // in a new namespace of the same name
