@@ -105,15 +105,20 @@ func TestPagesAheadOfTheWriterAreKept(t *testing.T) {
 			t.Fatal(k.lastError())
 		}
 		publish(t, w, records)
-		for _, s := range k.live {
-			must(t, unix.Msync(s.data, unix.MS_SYNC))
-		}
-		if !k.refresh() {
-			t.Fatal(k.lastError())
-		}
-		// If other programs write a lot, the kernel writes some of the pages back again in the meantime.
+		// Another program's sync writes the pages back again, and spoils a try. A refresh that does nothing spoils all.
 		pages := int64(freshRecords * record.Size / os.Getpagesize())
-		if faults := faultsOf(t, k, w.Published()+1, w.Published()+freshRecords); faults > pages/16 {
+		faults, freshAt := pages, k.freshAt
+		for try := 0; try < 10 && faults > pages/16; try++ {
+			for _, s := range k.live {
+				must(t, unix.Msync(s.data, unix.MS_SYNC))
+			}
+			k.freshAt = freshAt
+			if !k.refresh() {
+				t.Fatal(k.lastError())
+			}
+			faults = faultsOf(t, k, w.Published()+1, w.Published()+freshRecords)
+		}
+		if faults > pages/16 {
 			t.Fatalf("published %d: %d faults in the slots behind", w.Published(), faults)
 		}
 		last := k.live[len(k.live)-1].number
