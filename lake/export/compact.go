@@ -331,7 +331,7 @@ func (x *Exporter) compactGroup(ctx context.Context, t *tables.Table, group []wa
 	if _, err := t.MergePaced(&b, inputs, money, pause); err != nil {
 		return err
 	}
-	compacted, err := x.Lake.Write(ctx, loaded, dataPath(loaded, int64(group[0].Day), "compacted-"+uuid.NewString()), b.Bytes())
+	compacted, err := x.Lake.WriteRows(ctx, t, loaded, dataPath(loaded, int64(group[0].Day), "compacted-"+uuid.NewString()), b.Bytes())
 	if err != nil {
 		return err
 	}

@@ -592,7 +592,7 @@ func (x *Exporter) write(ctx context.Context, t *tables.Table, loaded *table.Tab
 		if _, err := t.WritePaced(b, groups, money, x.pause); err != nil {
 			return err
 		}
-		f, err := x.Lake.Write(ctx, loaded, dataPath(loaded, day, fmt.Sprintf("%d-%d-%s", after+1, x.batch.Through, uuid.New())), b.Bytes())
+		f, err := x.Lake.WriteRows(ctx, t, loaded, dataPath(loaded, day, fmt.Sprintf("%d-%d-%s", after+1, x.batch.Through, uuid.New())), b.Bytes())
 		if err != nil {
 			return err
 		}

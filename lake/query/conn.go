@@ -51,15 +51,24 @@ type Conn struct {
 
 // Connect opens a connection. The caller closes it.
 func (e *Engine) Connect() (*Conn, error) {
+	c, err := e.connectBare()
+	if err != nil {
+		return nil, err
+	}
+	if err := c.execute(context.Background(), numericMacros); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// connectBare opens a connection for the engine's own queries.
+func (e *Engine) connectBare() (*Conn, error) {
 	c := &Conn{}
 	if bindings.Connect(e.native, &c.conn) == bindings.StateError {
 		return nil, errors.New("DuckDB opens no more connections")
 	}
 	c.window = window{engine: e, key: rand.Text(), zone: e.zone, exec: c.execute, text: c.queryText}
-	if err := c.execute(context.Background(), numericMacros); err != nil {
-		c.Close()
-		return nil, err
-	}
 	return c, nil
 }
 

@@ -44,6 +44,7 @@ type cut struct {
 	lake     map[*tables.Table][]warehouse.File
 	live     []*ownFile
 	money    map[*tables.Table]int // decimals of the stored sums of money
+	wide     map[*tables.Table]bool
 	facts    *facts
 	days     settledDays
 	users    int // connections, sessions and the engine itself; guarded by the engine's mutex
@@ -60,6 +61,7 @@ type lakeState struct {
 	history  lineage.Name
 	files    map[*tables.Table][]warehouse.File // oldest first
 	money    map[*tables.Table]int              // of the tables that have files
+	wide     map[*tables.Table]bool             // see warehouse.IsWide
 	facts    *facts
 	read     map[string]*facts // of the files that learn had to read, by URL
 }
@@ -108,7 +110,7 @@ func (e *Engine) take(ctx context.Context) (*cut, error) {
 		}
 		return nil, err
 	}
-	next := &cut{complete: e.lake.complete, through: e.lake.complete, loaded: e.lake.loaded, lake: e.lake.files,
+	next := &cut{complete: e.lake.complete, through: e.lake.complete, loaded: e.lake.loaded, lake: e.lake.files, wide: e.lake.wide,
 		live: slices.Clone(e.live.files)}
 	if e.live.follower != nil {
 		next.through = e.live.follower.Through()
@@ -220,6 +222,7 @@ func (e *Engine) refreshLake(ctx context.Context) error {
 	}
 	state := lakeState{metadata: t.MetadataLocation(), loaded: time.Now(), checked: began}
 	state.files, state.money = make(map[*tables.Table][]warehouse.File), make(map[*tables.Table]int)
+	state.wide = make(map[*tables.Table]bool)
 	now, loaded, err := e.Lake.Contents(ctx, t)
 	if err != nil {
 		return err
@@ -243,7 +246,7 @@ func (e *Engine) refreshLake(ctx context.Context) error {
 			continue
 		}
 		slices.SortStableFunc(files[i], func(a, b warehouse.File) int { return cmp.Compare(a.First, b.First) })
-		state.files[table] = files[i]
+		state.files[table], state.wide[table] = files[i], warehouse.IsWide(loaded[i])
 		if state.money[table], err = warehouse.Money(loaded[i]); err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ package query
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -15,8 +16,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// topicClientText is the topic that internal_texts gives to the text of a client order id.
-const topicClientText = 'C'
+// topicClientText is the topic that textCompanions gives to the text of a client order id.
+const topicClientText = '#'
 
 func textColumn(name string, topic record.Topic) string {
 	return fmt.Sprintf("internal_text(pieces, '%c') AS %s", topic, name)
@@ -54,7 +55,7 @@ func (s shape) extend(t *tables.Table) string {
 	var joins string
 	switch t {
 	case tables.Trades, tables.Busts:
-		joins = lots + " LEFT JOIN internal_fees() USING (time, instrument, global_seq)"
+		joins = lots
 		columns = []string{
 			quantity, s.feeColumns("maker"), s.feeColumns("taker"), textColumn("trade_text", record.TopicTradeText),
 			textColumn("maker_order_text", record.TopicMakerOrderText), textColumn("taker_order_text", record.TopicTakerOrderText),
@@ -71,20 +72,53 @@ func (s shape) extend(t *tables.Table) string {
 	default:
 		columns = []string{account}
 	}
-	return fmt.Sprintf("CREATE OR REPLACE TEMP VIEW %s AS SELECT t.*, %s, from_base64(internal_text(pieces, '%c')) AS data "+
-		"FROM %s t%s LEFT JOIN internal_texts() USING (time, instrument, global_seq)", t.Name, strings.Join(columns, ", "), record.TopicData, s.Stored(t.Name), joins)
+	return fmt.Sprintf("CREATE OR REPLACE TEMP VIEW %s AS SELECT t.* EXCLUDE (pieces, fee_pieces), %s, from_base64(internal_text(pieces, '%c')) AS data "+
+		"FROM (SELECT *, internal_texts(instrument, global_seq) AS pieces, internal_fees(instrument, global_seq) AS fee_pieces FROM %s) t%s",
+		t.Name, strings.Join(columns, ", "), record.TopicData, s.Stored(t.Name), joins)
+}
+
+// lookUps returns the macros over the functions of companions.go. key is that of the window. A history without such
+// records gets constants.
+func (s shape) lookUps(key string) []string {
+	if !s.Foreign {
+		return nil
+	}
+	texts, fees, may := "NULL::VARCHAR", "NULL::VARCHAR", "true"
+	if s.Notes {
+		texts = "internal_text_pieces(instrument, seq, " + quote(key) + ")"
+		// With a constant text the optimizer makes a list of this, and the scan skips row groups by its ends.
+		may = fmt.Sprintf("seq BETWEEN coalesce(list_min(%[1]s), 0) AND coalesce(list_max(%[1]s), %[2]d) AND coalesce(list_contains(%[1]s, seq), true)",
+			"CAST(internal_bearers(topics, CAST(sought AS VARCHAR), "+quote(key)+") AS BIGINT[])", math.MaxInt64)
+	}
+	if s.Assets {
+		fees = "internal_fee_pieces(instrument, seq, " + quote(key) + ")"
+	}
+	return []string{
+		"CREATE OR REPLACE TEMP MACRO internal_texts(instrument, seq) AS " + texts,
+		"CREATE OR REPLACE TEMP MACRO internal_fees(instrument, seq) AS " + fees,
+		"CREATE OR REPLACE TEMP MACRO internal_may_have(seq, topics, sought) AS " + may,
+		"CREATE OR REPLACE TEMP MACRO internal_has_text(instrument, seq, topic, sought) AS " +
+			"CASE WHEN internal_may_have(seq, topic, sought) THEN internal_text(internal_texts(instrument, seq), topic) = CAST(sought AS VARCHAR) END",
+		fmt.Sprintf("CREATE OR REPLACE TEMP MACRO internal_fee_asset(pieces, role) AS coalesce(internal_text(pieces, role), %s)", s.Currency),
+		fmt.Sprintf("CREATE OR REPLACE TEMP MACRO internal_fee_amount(pieces, role, fee) AS "+
+			"coalesce(CAST(internal_text(pieces, upper(role)) AS DECIMAL(38, %[1]d)), CAST(fee AS DECIMAL(38, %[1]d)))", record.AssetDecimalsMax),
+	}
 }
 
 // feeColumns returns the asset and the amount of one side's fee. The asset is the currency unless the engine has named one.
 func (s shape) feeColumns(side string) string {
-	return fmt.Sprintf("coalesce(%[1]s_asset, %[2]s) AS %[1]s_fee_asset, coalesce(%[1]s_amount, CAST(%[1]s_fee AS DECIMAL(38, %[3]d))) AS %[1]s_fee_amount",
-		side, s.Currency, record.AssetDecimalsMax)
+	return fmt.Sprintf("internal_fee_asset(fee_pieces, '%[2]s') AS %[1]s_fee_asset, internal_fee_amount(fee_pieces, '%[2]s', %[1]s_fee) AS %[1]s_fee_amount", side, side[:1])
 }
 
-// placeDigits is the length of the number with which each piece of internal_texts begins. Its topic follows.
-const placeDigits = 4
+// appendPiece adds a topic and its piece to those of an event. Each begins with its place in two bytes, and ends with a zero.
+func appendPiece(pieces []byte, place int64, piece []byte) []byte {
+	const digit = '0'
+	return append(append(append(pieces, digit+byte(place>>6&63), digit+byte(place&63)), piece...), 0)
+}
 
-// eventTexts returns the text of a topic, or null. Its first argument has pieces in any order, between zero bytes.
+const placeBytes = 2
+
+// eventTexts returns the text of a topic, or null. Its first argument has an event's pieces in any order.
 func eventTexts(arguments []Vector, rows int, out bindings.Vector) error {
 	lists, topics, results := &arguments[0], &arguments[1], writable(out)
 	var pieces [][]byte
@@ -92,14 +126,14 @@ func eventTexts(arguments []Vector, rows int, out bindings.Vector) error {
 	for row := range rows {
 		if pieces, text = pieces[:0], text[:0]; !lists.Null(row) && !topics.Null(row) {
 			for piece := range bytes.SplitSeq(lists.Bytes(row), []byte{0}) {
-				if len(piece) > placeDigits && bytes.Equal(piece[placeDigits:placeDigits+1], topics.Bytes(row)) {
+				if len(piece) > placeBytes && bytes.Equal(piece[placeBytes:placeBytes+1], topics.Bytes(row)) {
 					pieces = append(pieces, piece)
 				}
 			}
 		}
 		slices.SortFunc(pieces, bytes.Compare)
 		for _, piece := range pieces {
-			text = append(text, piece[placeDigits+1:]...)
+			text = append(text, piece[placeBytes+1:]...)
 		}
 		if len(text) == 0 || !utf8.Valid(text) {
 			results.setNull(row)

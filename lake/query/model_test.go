@@ -648,6 +648,7 @@ func (m *model) answers() map[string][]row {
 		answers["select time from trades where instrument = '"+changing+"'"] = where(m.of(end, "trades"), func(r row) bool { return r.is("instrument", changing) })
 		answers["from statement(text_id('"+uuid+"'))"] = m.statement(ch.TextID(uuid))
 		for _, text := range []string{longText, "007"} {
+			answers[stored+", price_ticks) from trades where taker_order_text = "+quote(text)] = where(m.of(end, "trades"), func(r row) bool { return r.is("taker_order_text", text) })
 			answers[life+"("+quote(text)+")"], answers["from find_order("+quote(text)+")"] = m.life(text, true), m.found(text)
 		}
 	}

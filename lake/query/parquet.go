@@ -25,7 +25,7 @@ func (e *Engine) WriteParquet(ctx context.Context, query, path string) (rows int
 		return 0, err
 	}
 	if len(query) <= TextBytesMax {
-		tokens, err := exactCasts(sqltext.Tokens(query), nil)
+		tokens, err := exactCasts(s.searchTexts(sqltext.Tokens(query)), nil)
 		if err = cmp.Or(err, s.exec(ctx, numericMacros)); err != nil {
 			return 0, err
 		}

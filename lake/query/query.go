@@ -38,7 +38,7 @@ func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Ro
 	if err := s.check(query); err != nil {
 		return nil, err
 	}
-	tokens := sqltext.Tokens(query)
+	tokens := s.searchTexts(sqltext.Tokens(query))
 	chooseViews(tokens)
 	query = sqltext.Join(tokens)
 	end, err := s.begin(ctx, query)

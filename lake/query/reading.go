@@ -21,6 +21,9 @@ type reading struct {
 	needed   map[*tables.Table]selection // of a remote lake; a missing table is needed whole
 	planning bool                        // the statement is only planned; see standIn
 
+	searches  searches
+	stretches stretches
+
 	rows, rowsDone atomic.Int64 // in the files of the scans that have begun
 }
 

@@ -42,7 +42,11 @@ func (e *Engine) source(table, key string) (*source, error) {
 }
 
 func (c *cut) storedColumns(t *tables.Table) (columns []Column) {
-	for _, f := range t.Schema(c.money[t]).Fields() {
+	schema := t.Schema(c.money[t])
+	if c.wide[t] {
+		schema = tables.MoneyAs(tables.WideDigits, schema)
+	}
+	for _, f := range schema.Fields() {
 		columns = append(columns, Column{f.Name, storedType(f.Type)})
 	}
 	return columns
@@ -138,7 +142,7 @@ func (r *fileReader) open(s *scan, f *warehouse.File) (err error) {
 	if r.done, err = s.engine.use(ctx, f); err != nil {
 		return err
 	}
-	if r.conn, err = s.engine.Connect(); err != nil {
+	if r.conn, err = s.engine.connectBare(); err != nil {
 		return err
 	}
 	r.file = f

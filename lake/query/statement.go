@@ -73,6 +73,7 @@ func (c *Conn) Prepare(ctx context.Context, text string, types []string) (*State
 		return nil, err
 	}
 	announced := typeArguments(tokens, types)
+	tokens = c.searchTexts(tokens)
 	chooseViews(tokens)
 	c.typeLists(ctx, tokens, types)
 	s, err := c.prepareTyped(ctx, tokens, slices.Clone(types))

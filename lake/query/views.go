@@ -106,7 +106,7 @@ func (w *window) defineViews(ctx context.Context, c *cut) error {
 		return err
 	}
 	views, _ := definitions(script)
-	return execAll(ctx, w.exec, slices.Concat(statements, companions, extensions, views))
+	return execAll(ctx, w.exec, slices.Concat(statements, s.lookUps(w.key), companions, extensions, views))
 }
 
 func unreadable(t *tables.Table, why error) error {
@@ -157,7 +157,8 @@ func (w *window) rowsOf(t *tables.Table, c *cut) string {
 	if len(lake) > 0 && e.remote {
 		parts = append(parts, fmt.Sprintf("SELECT * FROM %s(%s, %s)", scanFunction, quote(t.Name), quote(w.key)))
 	} else if len(lake) > 0 {
-		parts = append(parts, fmt.Sprintf("SELECT * FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq <= %d", list(e.paths(lake)), c.complete))
+		parts = append(parts, fmt.Sprintf("SELECT * FROM read_parquet(%s, hive_partitioning = false, union_by_name = %t) WHERE global_seq <= %d",
+			list(e.paths(lake)), c.wide[t], c.complete))
 	}
 	if len(live) > 0 {
 		parts = append(parts, fmt.Sprintf("SELECT * FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq > %d", list(live), c.complete))

@@ -59,13 +59,13 @@ CREATE OR REPLACE TEMP MACRO exec_seq(id) AS try_cast(regexp_extract(CAST(id AS 
 CREATE OR REPLACE TEMP MACRO find_order(id) AS TABLE
 WITH found AS (
   SELECT 'order_id' AS id_kind, order_id, account, instrument, time FROM order_events
-  WHERE order_id = id_number(id){{if .Foreign}} OR order_text = CAST(id AS VARCHAR){{end}}
+  WHERE order_id = id_number(id){{if .Foreign}} OR internal_has_text(instrument, global_seq, 'o', id){{end}}
   UNION ALL
   SELECT 'client_order_id', order_id, account, instrument, time FROM order_events
-  WHERE is_client_id(client_order_id, id){{if .Foreign}} OR client_order_text = CAST(id AS VARCHAR){{end}}
+  WHERE is_client_id(client_order_id, id){{if .Foreign}} OR internal_has_text(instrument, global_seq, '#', id){{end}}
   UNION ALL
   SELECT 'trade_id', unnest([maker_order_id, taker_order_id]), unnest([maker_account, taker_account]), instrument, time FROM trades
-  WHERE trade_id = id_number(id){{if .Foreign}} OR trade_text = CAST(id AS VARCHAR){{end}}
+  WHERE trade_id = id_number(id){{if .Foreign}} OR internal_has_text(instrument, global_seq, 't', id){{end}}
   UNION ALL
   SELECT 'exec_id', order_id, account, instrument, time FROM {{.Stored "order_events"}} WHERE seq = exec_seq(id) AND instrument || '-' || seq = CAST(id AS VARCHAR)
   UNION ALL
@@ -217,13 +217,13 @@ CREATE OR REPLACE TEMP MACRO internal_sides(source) AS TABLE
 SELECT time, global_seq, instrument, trade_id, price, volume, fee_asset AS asset, maker_account AS account, maker_order_id AS order_id,
        if(taker_side = 'buy', 'sell', 'buy') AS side, maker_fee AS fee, internal_role(taker_side, 'maker') || maker_position_effect AS detail
 {{- if .Foreign}},
-       quantity, trade_text, maker_order_text AS order_text, maker_account_text AS account_text, maker_fee_asset AS fee_asset, maker_fee_amount AS fee_amount
+       quantity, trade_text, maker_order_text AS order_text, maker_account_text AS account_text, maker_fee_asset AS fee_asset, maker_fee_amount AS fee_amount, 'm' AS role
 {{- end}} FROM query_table(source)
 UNION ALL
 SELECT time, global_seq, instrument, trade_id, price, volume, fee_asset, taker_account, taker_order_id,
        if(taker_side = 'buy', 'buy', 'sell'), taker_fee, internal_role(taker_side, 'taker') || taker_position_effect
 {{- if .Foreign}},
-       quantity, trade_text, taker_order_text, taker_account_text, taker_fee_asset, taker_fee_amount
+       quantity, trade_text, taker_order_text, taker_account_text, taker_fee_asset, taker_fee_amount, 't'
 {{- end}} FROM query_table(source);
 
 -- All that happened to an order. remaining is what was left of its volume afterwards, fee
@@ -233,14 +233,14 @@ SELECT time, global_seq, instrument, trade_id, price, volume, fee_asset, taker_a
 CREATE OR REPLACE TEMP MACRO order_life(id) AS TABLE
 WITH events AS NOT MATERIALIZED (
   SELECT order_id, global_seq, time, instrument, event, account, side, price, volume, fee_asset AS asset,
-         coalesce(reason, if(forced, 'forced', NULL), trigger || ' to ' || shown(trigger_price)) AS reason{{if .Foreign}}, order_text, quantity{{end}},
-         id_is_text(id) AND (is_client_id(client_order_id, id){{if .Foreign}} OR CAST(id AS VARCHAR) IN (order_text, client_order_text){{end}}) AS named FROM order_events
+         coalesce(reason, if(forced, 'forced', NULL), trigger || ' to ' || shown(trigger_price)) AS reason{{if .Foreign}}, quantity{{end}},
+         id_is_text(id) AND (is_client_id(client_order_id, id){{if .Foreign}} OR internal_has_text(instrument, global_seq, 'o', id) OR internal_has_text(instrument, global_seq, '#', id){{end}}) AS named FROM order_events
 ), fills AS NOT MATERIALIZED (
   SELECT *, 'trade' AS event FROM internal_sides('temp.main.trades')
   UNION ALL BY NAME
-  SELECT * REPLACE (-fee AS fee{{if .Foreign}}, -fee_amount AS fee_amount{{end}}), 'bust' AS event, 'trade ' || trade_id AS reason FROM internal_sides('temp.main.busts')
+  SELECT * REPLACE (-fee AS fee), 'bust' AS event, 'trade ' || trade_id AS reason FROM internal_sides('temp.main.busts')
 ), steps AS NOT MATERIALIZED (
-  FROM events UNION ALL BY NAME SELECT *{{if .Foreign}}, id_is_text(id) AND order_text = CAST(id AS VARCHAR) AS named{{end}} FROM fills
+  FROM events UNION ALL BY NAME SELECT *{{if .Foreign}}, id_is_text(id) AND if(role = 'm', internal_has_text(instrument, global_seq, 'm', id), internal_has_text(instrument, global_seq, 'k', id)) AS named{{end}} FROM fills
 ), meant AS (
   SELECT id_number(id) AS order_id UNION SELECT order_id FROM {{if .Foreign}}steps{{else}}events{{end}} WHERE named
 ), since AS (
@@ -251,7 +251,12 @@ WITH events AS NOT MATERIALIZED (
 SELECT time, instrument, event, account, side, price, volume,
        if(version = 0, NULL, greatest(0, first_value(volume) OVER w - coalesce(sum(volume) FILTER (event IN ('trade', 'cancel')) OVER w, 0)))::BIGINT AS remaining,
        if(asset IS NULL, fee, NULL) AS fee, reason, global_seq, CAST(if(asset IS NULL, NULL, fee) AS DECIMAL(32, 12)) AS quote_fee, order_id
-{{- if .Foreign}}, order_text, quantity, fee_asset, fee_amount{{end}}
+{{- if .Foreign}},
+       -- Only now, for few rows.
+       internal_text(internal_texts(instrument, global_seq), CASE role WHEN 'm' THEN 'm' WHEN 't' THEN 'k' ELSE 'o' END) AS order_text, quantity,
+       if(role IS NULL, NULL, internal_fee_asset(internal_fees(instrument, global_seq), role)) AS fee_asset,
+       if(event = 'bust', -internal_fee_amount(internal_fees(instrument, global_seq), role, -fee), internal_fee_amount(internal_fees(instrument, global_seq), role, fee)) AS fee_amount
+{{- end}}
 FROM since WINDOW w AS (PARTITION BY instrument, order_id, version ORDER BY global_seq)
 QUALIFY order_id = id_number(id) OR bool_or(named) OVER (PARTITION BY instrument, order_id, life) ORDER BY order_id, instrument, global_seq;
 

@@ -1,13 +1,15 @@
 package tables
 
 import (
+	"errors"
 	"fmt"
-	"math/bits"
 	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/parquet-go/parquet-go"
+
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // reader reads the rows of a file. It also handles the column encodings of other engines, which may compact the lake.
@@ -17,11 +19,10 @@ type reader[R any] struct {
 	pause     func() // if set, it is called between pieces
 }
 
-// bigEndian is a money column that is stored as big-endian bytes. Package parquet misreads them as the low bytes of a
-// little-endian number.
+// bigEndian is a money column that is stored as big-endian bytes, which package parquet misreads.
 type bigEndian struct {
-	field []int // index in the row's type
-	shift int   // bits of an int64 that the column lacks
+	field  []int // index in the row's type
+	values parquet.ColumnChunkValueReader
 }
 
 func newReader[R any](f *parquet.File) (*reader[R], error) {
@@ -29,20 +30,38 @@ func newReader[R any](f *parquet.File) (*reader[R], error) {
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[R]()) {
 		name, _, _ := strings.Cut(field.Tag.Get("parquet"), ",")
 		column, there := f.Schema().Lookup(name)
-		if field.Tag.Get("money") == "" || !there {
+		if field.Tag.Get("money") == "" || !there || f.NumRows() == 0 {
 			continue
 		}
-		stored := column.Node.Type()
-		switch {
-		case stored.Kind() == parquet.Int64:
-		case stored.Kind() == parquet.FixedLenByteArray && stored.Length() <= 8:
-			r.bigEndian = append(r.bigEndian, bigEndian{field.Index, 64 - 8*stored.Length()})
+		switch stored := column.Node.Type(); stored.Kind() {
+		case parquet.Int64:
+		case parquet.FixedLenByteArray:
+			chunk := parquet.MultiRowGroup(f.RowGroups()...).ColumnChunks()[column.ColumnIndex]
+			r.bigEndian = append(r.bigEndian, bigEndian{field.Index, parquet.NewColumnChunkValueReader(chunk)})
 		default:
 			r.Close()
-			return nil, fmt.Errorf("column %s is stored as %s: use an engine that stores decimals of 18 digits in 8 bytes", name, stored)
+			return nil, fmt.Errorf("column %s is stored as %s: use an engine that stores decimals as integers, or in a fixed number of bytes", name, stored)
 		}
 	}
 	return r, nil
+}
+
+// SeekToRow is that of parquet.GenericReader.
+func (r *reader[R]) SeekToRow(row int64) error {
+	err := r.GenericReader.SeekToRow(row)
+	for _, column := range r.bigEndian {
+		err = errors.Join(err, column.values.SeekToRow(row))
+	}
+	return err
+}
+
+// Close is that of parquet.GenericReader.
+func (r *reader[R]) Close() error {
+	err := r.GenericReader.Close()
+	for _, column := range r.bigEndian {
+		err = errors.Join(err, column.values.Close())
+	}
+	return err
 }
 
 // pieceRows is how many rows package parquet is asked for at once. It allocates a list of values for each, again
@@ -63,9 +82,30 @@ func (r *reader[R]) Read(rows []R) (n int, err error) {
 	}
 	for _, column := range r.bigEndian {
 		for i := range rows[:n] {
-			v := reflect.ValueOf(&rows[i]).Elem().FieldByIndex(column.field)
-			v.SetInt(int64(bits.ReverseBytes64(uint64(v.Int()))) >> column.shift)
+			units, readErr := column.next()
+			if readErr != nil {
+				return 0, readErr
+			}
+			reflect.ValueOf(&rows[i]).Elem().FieldByIndex(column.field).SetInt(units)
 		}
 	}
 	return n, err
+}
+
+func (c bigEndian) next() (units int64, err error) {
+	var one [1]parquet.Value
+	if _, err := c.values.ReadValues(one[:]); err != nil {
+		return 0, fmt.Errorf("a money column: %v: %w", err, record.ErrCorrupt) //nolint:errorlint // its end must not pass for the file's
+	}
+	for i, b := range one[0].ByteArray() {
+		switch {
+		case i == 0:
+			units = int64(int8(b))
+		case units != units<<8>>8:
+			return 0, fmt.Errorf("an amount has more than 64 bits: %w", record.ErrCorrupt)
+		default:
+			units = units<<8 | int64(b)
+		}
+	}
+	return units, nil
 }

@@ -266,18 +266,24 @@ func (t *Table) MergePaced(w io.Writer, files []*parquet.File, money int, pause 
 // options returns how the table's files are written: the struct tags of its row, with
 // field ids, and with the currency's decimals for sums of money.
 func (t *Table) options(money int) []parquet.WriterOption {
-	options := []parquet.WriterOption{
-		parquet.Compression(&zstd.Codec{Level: zstd.SpeedFastest}), parquet.MaxRowsPerRowGroup(rowGroupRows),
-		parquet.CreatedBy("countinghouse", "1", ""),
-	}
-	var blooms []parquet.BloomFilterColumn
+	options := t.fileOptions()
 	for i, f := range t.fields {
 		options = append(options, parquet.StructTag(reflect.StructTag(`parquet:"`+f.tag(i+1, money)+`"`), f.goName).(parquet.WriterOption))
-		if strings.HasSuffix(f.name, "order_id") || f.name == "trade_id" {
+	}
+	return options
+}
+
+func (t *Table) fileOptions() []parquet.WriterOption {
+	var blooms []parquet.BloomFilterColumn
+	for _, f := range t.fields {
+		if strings.HasSuffix(f.name, "order_id") || f.name == "trade_id" || f.name == "client_order_text" {
 			blooms = append(blooms, parquet.SplitBlockFilter(8, f.name))
 		}
 	}
-	return append(options, parquet.BloomFilters(blooms...))
+	return []parquet.WriterOption{
+		parquet.Compression(&zstd.Codec{Level: zstd.SpeedFastest}), parquet.MaxRowsPerRowGroup(rowGroupRows),
+		parquet.CreatedBy("countinghouse", "1", ""), parquet.BloomFilters(blooms...),
+	}
 }
 
 // field is a column, as the struct tag of the row defines it.
@@ -308,7 +314,7 @@ func fieldsOf(t reflect.Type) (fields []field) {
 func (f *field) tag(id, money int) string {
 	tag := fmt.Sprintf("%s,id(%d)", f.base, id)
 	if f.money {
-		tag += fmt.Sprintf(",decimal(%d:18)", money)
+		tag += fmt.Sprintf(",decimal(%d:%d)", money, MoneyDigits)
 	}
 	return tag
 }

@@ -66,6 +66,10 @@ func fileOf(fields *iceberg.Schema, d iceberg.DataFile) File {
 // Write writes a data file of a table. Its path is name, which must be unique, followed by the content's CRC32C and
 // ".parquet". The file is durable when Write returns nil. It belongs to the table once it is committed.
 func (l *Lake) Write(ctx context.Context, t *table.Table, name string, content []byte) (File, error) {
+	return l.write(ctx, t, tables.MoneyAs(tables.MoneyDigits, t.Schema()), name, content)
+}
+
+func (l *Lake) write(ctx context.Context, t *table.Table, schema *iceberg.Schema, name string, content []byte) (File, error) {
 	if err := CheckLive(ctx, t); err != nil {
 		return File{}, err
 	}
@@ -76,7 +80,7 @@ func (l *Lake) Write(ctx context.Context, t *table.Table, name string, content [
 	}
 	defer reader.Close()
 	data, err := table.DataFileFromMetadata(table.DataFileArgs{
-		Schema: t.Schema(), Spec: t.Spec(), Format: iceberg.ParquetFile, Metadata: reader.MetaData(), FilePath: name,
+		Schema: schema, Spec: t.Spec(), Format: iceberg.ParquetFile, Metadata: reader.MetaData(), FilePath: name,
 		FileSize: int64(len(content)), Content: iceberg.EntryContentData, FormatVersion: t.Metadata().Version(), Properties: t.Properties(),
 	})
 	if err != nil {

@@ -32,7 +32,11 @@ func (l *Lake) shorten(ctx context.Context, t *tables.Table, loaded *table.Table
 		return File{}, err
 	}
 	dir, _ := path.Split(f.Path)
-	return l.Write(ctx, loaded, dir+"adopted-"+uuid.NewString(), b.Bytes())
+	needsWide, err := t.NeedsWide(b.Bytes())
+	if err != nil {
+		return File{}, err
+	}
+	return l.writeFitted(ctx, t, loaded, dir+"adopted-"+uuid.NewString(), b.Bytes(), needsWide && IsWide(loaded))
 }
 
 func rowsThrough(content []byte, through uint64) (*parquet.File, error) {

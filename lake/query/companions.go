@@ -1,0 +1,313 @@
+package query
+
+// Another engine's texts and fees are records beside their event, and so rows of other tables. A join would read all of
+// those before it yields one event. These functions fetch them for a vector of events at a time.
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	bindings "github.com/duckdb/duckdb-go-bindings"
+
+	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// companionDistanceMax bounds how many records lie between an event and its companions. The writer adds at most 20.
+const companionDistanceMax = 128
+
+// Events are fetched together unless more than gapMax records lie between them. sparseMax is the most records for each
+// event at which reading ahead pays.
+const (
+	gapMax    = 1 << 18
+	sparseMax = 1 << 10
+)
+
+// notedEvent is the global_seq of the event that a row of order_names belongs to.
+const notedEvent = "CASE order_id WHEN 0 THEN global_seq - (client_order_id >> 32) ELSE global_seq + 1 END"
+
+// companions says how a table's rows become the pieces that internal_text reads.
+type companions struct {
+	table *tables.Table
+	// columns are the event's global_seq, the piece's place in its text, and the topic followed by the piece.
+	columns, where string
+}
+
+var (
+	textCompanions = &companions{
+		tables.OrderNames,
+		fmt.Sprintf("%s, if(order_id = 0, client_order_id >> 32, 0), if(order_id = 0, client_order_text, '%c' || client_order_text)", notedEvent, topicClientText),
+		"true",
+	}
+	feeCompanions = &companions{
+		tables.AssetEntries,
+		"event_global_seq, 0::BIGINT, unnest([event[1] || asset, upper(event[1]) || amount])",
+		"event IN ('maker-fee', 'taker-fee')",
+	}
+)
+
+// piecesOf is the SQL function (instrument, global_seq, key of a window) that returns all pieces of an event.
+func (e *Engine) piecesOf(c *companions) func([]Vector, int, bindings.Vector) error {
+	return func(arguments []Vector, rows int, out bindings.Vector) error {
+		names, seqs, keys, results := &arguments[0], &arguments[1], &arguments[2], writable(out)
+		var wanted []int // rows
+		for row := range rows {
+			if names.Null(row) || seqs.Null(row) || keys.Null(row) {
+				results.setNull(row)
+			} else {
+				wanted = append(wanted, row)
+			}
+		}
+		seqOf := func(i int) int64 { return At[int64](seqs, wanted[i]) }
+		slices.SortFunc(wanted, func(a, b int) int { return cmp.Compare(At[int64](seqs, a), At[int64](seqs, b)) })
+		for len(wanted) > 0 {
+			n := 1
+			for n < len(wanted) && seqOf(n)-seqOf(n-1) <= gapMax {
+				n++
+			}
+			asked := stretch{of: c, instruments: instrumentsIn(names, wanted[:n]), first: seqOf(0), last: seqOf(n - 1)}
+			pieces, err := e.fetch(string(keys.Bytes(wanted[0])), asked, n)
+			if err != nil {
+				return err
+			}
+			for i, row := range wanted[:n] {
+				if found := pieces[seqOf(i)]; found == nil {
+					results.setNull(row)
+				} else {
+					bindings.VectorAssignStringElement(out, bindings.IdxT(row), string(found))
+				}
+			}
+			wanted = wanted[n:]
+		}
+		return nil
+	}
+}
+
+// instrumentsIn returns the names in some rows as a list in SQL.
+func instrumentsIn(names *Vector, rows []int) string {
+	seen := make(map[string]bool)
+	var quoted []string
+	for _, row := range rows {
+		if name := names.Bytes(row); !seen[string(name)] {
+			seen[string(name)], quoted = true, append(quoted, quote(string(name)))
+		}
+	}
+	slices.Sort(quoted)
+	return strings.Join(quoted, ", ")
+}
+
+// stretch is the companions of the events of some instruments with a global_seq from first to last.
+type stretch struct {
+	of          *companions
+	instruments string
+	first, last int64
+	pieces      map[int64][]byte // by event; it does not change
+	ahead       int64            // how many times as much was read as was asked for
+}
+
+// A scan that goes on where it has left off gets twice as much each time, up to aheadMax vectors.
+const (
+	aheadMax     = 16
+	stretchesMax = 8
+)
+
+// stretches is what a statement has fetched last.
+type stretches struct {
+	mu   sync.Mutex
+	kept []stretch
+}
+
+// find returns a stretch that covers another, or else what to fetch.
+func (s *stretches) find(asked stretch, events int) (_ stretch, covers bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	span := asked.last - asked.first + 1
+	for i, k := range s.kept {
+		if k.of != asked.of || k.instruments != asked.instruments || asked.first < k.first {
+			continue
+		}
+		if asked.last <= k.last {
+			return k, true
+		}
+		if goesOn := asked.first <= k.last+span; goesOn && span <= int64(events)*sparseMax {
+			asked.ahead, s.kept = min(2*max(k.ahead, 1), aheadMax), slices.Delete(s.kept, i, i+1)
+			asked.last = asked.first + asked.ahead*span
+			break
+		}
+	}
+	return asked, false
+}
+
+func (s *stretches) keep(fetched stretch) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.kept = append(s.kept[max(0, len(s.kept)+1-stretchesMax):], fetched)
+}
+
+// fetch returns the pieces of at least the events that are asked for.
+func (e *Engine) fetch(key string, asked stretch, events int) (map[int64][]byte, error) {
+	r, err := e.readingOf(key)
+	if err != nil {
+		return nil, err
+	}
+	s, covers := r.stretches.find(asked, events)
+	if covers {
+		return s.pieces, nil
+	}
+	s.pieces = make(map[int64][]byte, events)
+	var event int64
+	var pieces []byte // of that event, whose rows mostly follow each other
+	where := fmt.Sprintf("instrument IN (%s) AND %s", s.instruments, s.of.where)
+	err = e.eachRow(r, s.of.table, s.first-1, s.last+companionDistanceMax, s.of.columns, where, func(v []Vector, row int) bool {
+		if next := At[int64](&v[0], row); next != event {
+			s.pieces[event], event = bytes.Clone(pieces), next
+			pieces = append(pieces[:0], s.pieces[next]...)
+		}
+		pieces = appendPiece(pieces, At[int64](&v[1], row), v[2].Bytes(row))
+		return true
+	})
+	if s.pieces[event] = pieces; err == nil {
+		r.stretches.keep(s)
+	}
+	return s.pieces, err
+}
+
+// eachRow selects from a table's rows with a global_seq from first to last, until yield returns false.
+func (e *Engine) eachRow(r *reading, t *tables.Table, first, last int64, columns, where string, yield func(columns []Vector, row int) bool) error {
+	conn, err := e.connectBare()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	more := true
+	read := func(paths []string, first, last int64) error {
+		result, err := conn.stream(r.ctx, fmt.Sprintf("SELECT %s FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq BETWEEN %d AND %d AND (%s)",
+			columns, list(paths), first, last, where))
+		if err == nil {
+			defer result.Close()
+			more, err = yieldRows(result, yield)
+		}
+		if err != nil && r.ctx.Err() == nil {
+			return unreadable(t, reason(paths, err))
+		}
+		return err
+	}
+	complete := int64(r.cut.complete)
+	for i := range r.cut.lake[t] {
+		f := &r.cut.lake[t][i]
+		if int64(f.Last) < first || int64(f.First) > last {
+			continue
+		}
+		done, err := e.use(r.ctx, f)
+		if err != nil {
+			return unreadable(t, err)
+		}
+		err = read([]string{e.pathOf(f)}, first, min(last, complete))
+		if done(); err != nil || !more {
+			return err
+		}
+	}
+	var live []string
+	for _, f := range r.cut.live {
+		if f.table == t && int64(f.last) >= first && last > complete {
+			live = append(live, f.path)
+		}
+	}
+	if len(live) == 0 {
+		return nil
+	}
+	return read(live, max(first, complete+1), last)
+}
+
+func yieldRows(result *Result, yield func(columns []Vector, row int) bool) (more bool, err error) {
+	for {
+		vectors, rows, err := result.Next()
+		if err != nil || rows == 0 {
+			return true, err
+		}
+		for row := range rows {
+			if !yield(vectors, row) {
+				return false, nil
+			}
+		}
+	}
+}
+
+// A statement that searches for more texts, or for a more frequent one, looks at the texts of all events.
+const (
+	searchesMax = 64
+	bearersMax  = 4096
+)
+
+// searches remembers the results of search for one statement.
+type searches struct {
+	mu    sync.Mutex
+	found map[[2]string]string // by topics and text
+}
+
+// bearers is the SQL function (topics, text, key of a window). It returns a list with the global_seq of every event that
+// has the text under one of the topics, and perhaps others. It returns null for all events.
+func (e *Engine) bearers(arguments []Vector, rows int, out bindings.Vector) error {
+	topics, texts, keys, results := &arguments[0], &arguments[1], &arguments[2], writable(out)
+	for row := range rows {
+		found := "[0]"
+		if !topics.Null(row) && !texts.Null(row) && !keys.Null(row) {
+			r, err := e.readingOf(string(keys.Bytes(row)))
+			if err == nil {
+				found, err = e.search(r, string(topics.Bytes(row)), string(texts.Bytes(row)))
+			}
+			if err != nil {
+				return err
+			}
+		}
+		if found == "" {
+			results.setNull(row)
+		} else {
+			bindings.VectorAssignStringElement(out, bindings.IdxT(row), found)
+		}
+	}
+	return nil
+}
+
+// search looks for a text's first piece, which the files' Bloom filters know.
+func (e *Engine) search(r *reading, topics, text string) (string, error) {
+	s := &r.searches
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if found, ok := s.found[[2]string{topics, text}]; ok || len(s.found) == searchesMax {
+		return found, nil
+	}
+	var seqs []string
+	for _, topic := range topics {
+		notes := record.AppendNotes(nil, record.Topic(topic), text)
+		if len(notes) == 0 || strings.ContainsRune(text, 0) {
+			break // no event has such a text
+		}
+		where := "order_id = 0 AND client_order_text = " + quote(string(topic)+notes[0].Piece())
+		if topic == topicClientText {
+			where = "order_id <> 0 AND client_order_text = " + quote(text)
+		}
+		err := e.eachRow(r, tables.OrderNames, 0, math.MaxInt64, notedEvent, where, func(v []Vector, row int) bool {
+			seqs = append(seqs, strconv.FormatInt(At[int64](&v[0], row), 10))
+			return len(seqs) <= bearersMax
+		})
+		if err != nil {
+			return "", err
+		}
+	}
+	found := "[" + cmp.Or(strings.Join(seqs, ","), "0") + "]"
+	if len(seqs) > bearersMax {
+		found = ""
+	}
+	if s.found == nil {
+		s.found = make(map[[2]string]string)
+	}
+	s.found[[2]string{topics, text}] = found
+	return found, nil
+}
