@@ -31,8 +31,11 @@ const (
 type bucketFS struct {
 	ctx    context.Context // Iceberg's interfaces take none
 	client *s3.Client
+	keys   *vendedKeys
 	name   string
 }
+
+type s3Option = func(*s3.Options)
 
 func statusOf(err error) int {
 	var answer interface{ HTTPStatusCode() int }
@@ -69,7 +72,9 @@ func (b bucketFS) Stat(name string) (fs.FileInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, err := b.client.HeadObject(b.ctx, &s3.HeadObjectInput{Bucket: &b.name, Key: &key})
+	out, err := with(b.ctx, b.keys, name, func(o ...s3Option) (*s3.HeadObjectOutput, error) {
+		return b.client.HeadObject(b.ctx, &s3.HeadObjectInput{Bucket: &b.name, Key: &key}, o...)
+	})
 	if statusOf(err) == http.StatusNotFound { // the answer to a HEAD has no body that could say more
 		return b.statByGet(name, key)
 	}
@@ -82,8 +87,14 @@ func (b bucketFS) Stat(name string) (fs.FileInfo, error) {
 	return objectInfo{name, aws.ToInt64(out.ContentLength), aws.ToTime(out.LastModified)}, nil
 }
 
+func (b bucketFS) get(name, key string) (*s3.GetObjectOutput, error) {
+	return with(b.ctx, b.keys, name, func(o ...s3Option) (*s3.GetObjectOutput, error) {
+		return b.client.GetObject(b.ctx, &s3.GetObjectInput{Bucket: &b.name, Key: &key}, o...)
+	})
+}
+
 func (b bucketFS) statByGet(name, key string) (fs.FileInfo, error) {
-	out, err := b.client.GetObject(b.ctx, &s3.GetObjectInput{Bucket: &b.name, Key: &key})
+	out, err := b.get(name, key)
 	if err != nil {
 		return nil, readError(name, err)
 	}
@@ -97,7 +108,7 @@ func (b bucketFS) stream(name string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, err := b.client.GetObject(b.ctx, &s3.GetObjectInput{Bucket: &b.name, Key: &key})
+	out, err := b.get(name, key)
 	if err != nil {
 		return nil, readError(name, err)
 	}
@@ -137,7 +148,9 @@ func (b bucketFS) put(name string, content []byte, ifNoneMatch *string) error {
 	if err != nil {
 		return err
 	}
-	_, err = b.client.PutObject(b.ctx, &s3.PutObjectInput{Bucket: &b.name, Key: &key, Body: bytes.NewReader(content), IfNoneMatch: ifNoneMatch})
+	_, err = with(b.ctx, b.keys, name, func(o ...s3Option) (*s3.PutObjectOutput, error) {
+		return b.client.PutObject(b.ctx, &s3.PutObjectInput{Bucket: &b.name, Key: &key, Body: bytes.NewReader(content), IfNoneMatch: ifNoneMatch}, o...)
+	})
 	if err != nil {
 		return &fs.PathError{Op: "write", Path: name, Err: err}
 	}
@@ -175,7 +188,9 @@ func (b bucketFS) Remove(name string) error {
 	if err != nil {
 		return err
 	}
-	_, err = b.client.DeleteObject(b.ctx, &s3.DeleteObjectInput{Bucket: &b.name, Key: &key})
+	_, err = with(b.ctx, b.keys, name, func(o ...s3Option) (*s3.DeleteObjectOutput, error) {
+		return b.client.DeleteObject(b.ctx, &s3.DeleteObjectInput{Bucket: &b.name, Key: &key}, o...)
+	})
 	if err != nil && statusOf(err) != http.StatusNotFound {
 		return &fs.PathError{Op: "remove", Path: name, Err: err}
 	}
@@ -205,7 +220,7 @@ func (b bucketFS) each(prefix string, delimiter *string, visit func(objectInfo) 
 	}
 	pages := s3.NewListObjectsV2Paginator(b.client, &s3.ListObjectsV2Input{Bucket: &b.name, Prefix: &key, Delimiter: delimiter})
 	for pages.HasMorePages() {
-		page, err := pages.NextPage(b.ctx)
+		page, err := with(b.ctx, b.keys, prefix, func(o ...s3Option) (*s3.ListObjectsV2Output, error) { return pages.NextPage(b.ctx, o...) })
 		if err == nil && page.Name == nil && page.IsTruncated == nil { // the library reads any page as an empty listing
 			err = errors.New("the answer is no listing of a bucket: check the endpoint, and any proxy before it")
 		}

@@ -19,6 +19,7 @@ type files struct {
 	root  string            // see Location; without a slash at the end
 	props map[string]string // for Iceberg's package io
 	aws   *aws.Config       // nil for a directory
+	keys  *vendedKeys
 }
 
 // checkDir returns an error if the location of a lake names something other than a directory

@@ -84,12 +84,13 @@ func Open(ctx context.Context, location string, o Options) (*Lake, error) {
 		l.Catalog, l.own = &ownCatalog{files: l.files, log: o.Log}, true
 		return l, nil
 	}
+	l.keys = &vendedKeys{byLocation: make(map[string]vendedKey)}
 	base, warehouse := cutWarehouse(o.CatalogURL)
-	options := []rest.Option{rest.WithCustomTransport(newCatalogTransport(o.TokenFile)), rest.WithWarehouseLocation(warehouse)}
+	options := []rest.Option{rest.WithCustomTransport(newCatalogTransport(o.TokenFile, l.keys)), rest.WithWarehouseLocation(warehouse)}
 	if o.Token != "" {
 		options = append(options, rest.WithOAuthToken(o.Token))
 	}
-	remote, err := rest.NewCatalog(ctx, "countinghouse", base, append(options, rest.WithAdditionalProps(l.props))...)
+	remote, err := rest.NewCatalog(ctx, "countinghouse", base, options...)
 	if err != nil {
 		return nil, fmt.Errorf("%w %s: %w", ErrCatalog, o.CatalogURL, err)
 	}
@@ -102,6 +103,10 @@ func Open(ctx context.Context, location string, o Options) (*Lake, error) {
 		}
 	}
 	l.Catalog = remoteCatalog{remote, l.fsOf}
+	l.keys.load = func(ctx context.Context, name string) error {
+		_, err := remote.LoadTable(ctx, table.Identifier{Namespace, name})
+		return err
+	}
 	return l, nil
 }
 
@@ -115,11 +120,7 @@ func (c remoteCatalog) own(t *table.Table, err error) (*table.Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	open := t.FS                                                                           // for S3, the catalog may hand out credentials
-	if _, local := LocalPath(t.Location()); local || libraryName(t.Location(), "") == "" { // the library opens only URLs
-		open = c.fs
-	}
-	return newTable(t.Identifier(), t.Metadata(), t.MetadataLocation(), open, c), nil
+	return newTable(t.Identifier(), t.Metadata(), t.MetadataLocation(), c.fs, c), nil
 }
 
 func (c remoteCatalog) LoadTable(ctx context.Context, id table.Identifier) (*table.Table, error) {

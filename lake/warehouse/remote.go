@@ -23,10 +23,11 @@ const catalogAnswerBytesMax = 256 << 20
 type catalogTransport struct {
 	http.RoundTripper
 	tokenFile string
+	keys      *vendedKeys
 }
 
-func newCatalogTransport(tokenFile string) catalogTransport {
-	return catalogTransport{http.DefaultTransport.(*http.Transport).Clone(), tokenFile}
+func newCatalogTransport(tokenFile string, keys *vendedKeys) catalogTransport {
+	return catalogTransport{http.DefaultTransport.(*http.Transport).Clone(), tokenFile, keys}
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -55,6 +56,7 @@ func (t catalogTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if answer.StatusCode == http.StatusNotFound && !asksNamespace && !saysAbsent(body) {
 		return nil, fmt.Errorf("%w: 404 Not Found without its word for a missing table: check the URL, and any proxy before it: %.200q", ErrCatalog, body)
 	}
+	t.keys.note(body)
 	answer.Body = io.NopCloser(bytes.NewReader(body))
 	return answer, nil
 }

@@ -120,3 +120,34 @@ func TestACatalogGetsItsWarehouseAndTheCurrentToken(t *testing.T) {
 		t.Errorf("%v, %v", table, err)
 	}
 }
+
+func TestTheKeysOfACatalogAreUsedAndRenewed(t *testing.T) {
+	var accepted atomic.Value // the only key that S3 takes for the table's files
+	own := intercepted(t, func(w http.ResponseWriter, r *http.Request) bool {
+		key, _ := accepted.Load().(string)
+		isVended := strings.Contains(r.Header.Get("Authorization"), "Credential=vended")
+		if key == "" || !strings.Contains(r.URL.String(), "trades") && !isVended || strings.Contains(r.URL.String(), "trades") && strings.Contains(r.Header.Get("Authorization"), "Credential="+key+"/") {
+			return false
+		}
+		http.Error(w, "<Error><Code>AccessDenied</Code></Error>", http.StatusForbidden)
+		return true
+	})
+	made, err := own.Make(t.Context(), tables.Trades, 2)
+	must(t, err)
+	metadata, err := own.Get(t.Context(), made.MetadataLocation())
+	must(t, err)
+	l := behindCatalog(t, own.Root(), func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"metadata-location": %q, "metadata": %s, "config": {"s3.access-key-id": "vended-config"}, "storage-credentials": [
+			{"prefix": %q, "config": {"s3.access-key-id": %q, "s3.secret-access-key": "s", "s3.session-token-expires-at-ms": "1"}},
+			{"prefix": "s3", "config": {"s3.access-key-id": "vended-wide"}}]}`, made.MetadataLocation(), metadata, made.Location(), accepted.Load())
+	})
+	accepted.Store("vended-1")
+	_, err = l.Table(t.Context(), tables.Trades)
+	must(t, err)
+	for _, key := range []string{"vended-1", "vended-2"} {
+		accepted.Store(key)
+		_, err = l.Get(t.Context(), made.MetadataLocation())
+		must(t, err, l.open(t.Context()).createNew(made.Location()+"/data/"+key, []byte("rows")))
+	}
+	must(t, l.Label(t.Context(), "beside the tables, with its own key"))
+}

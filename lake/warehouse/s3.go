@@ -12,7 +12,6 @@ import (
 
 	iceio "github.com/apache/iceberg-go/io"
 	ices3 "github.com/apache/iceberg-go/io/gocloud/s3"
-	"github.com/aws/aws-sdk-go-v2/aws"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
@@ -57,9 +56,6 @@ func newFiles(ctx context.Context, root string) (files, error) {
 	config.HTTPClient = &http.Client{
 		Transport:     reporting{shared},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
-	if config.RequestChecksumCalculation == aws.RequestChecksumCalculationWhenRequired {
-		f.props[iceio.S3CompatMode] = "true" // the tables of a REST catalog use Iceberg's client, which knows only this switch
 	}
 	f.aws = config
 	return f, nil
@@ -110,7 +106,7 @@ func (f *files) pathStyle() bool {
 
 func (f *files) bucket(ctx context.Context) bucketFS {
 	name, _, _ := strings.Cut(strings.TrimPrefix(f.root, "s3://"), "/")
-	return bucketFS{ctx: ctx, name: name, client: s3.NewFromConfig(*f.aws, func(o *s3.Options) {
+	return bucketFS{ctx: ctx, name: name, keys: f.keys, client: s3.NewFromConfig(*f.aws, func(o *s3.Options) {
 		if endpoint := f.props[iceio.S3EndpointURL]; endpoint != "" {
 			o.BaseEndpoint = &endpoint
 		}
