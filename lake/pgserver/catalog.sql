@@ -181,6 +181,12 @@ CREATE OR REPLACE MACRO postgres.current_setting(x) AS (SELECT any_value(s.setti
 CREATE OR REPLACE MACRO postgres.current_database() AS 'countinghouse';
 CREATE OR REPLACE MACRO postgres.current_schema() AS 'public';
 CREATE OR REPLACE MACRO postgres.current_schemas(implicit) AS CASE WHEN implicit THEN ['pg_catalog', 'public'] ELSE ['public'] END;
+-- PostgreSQL's sum of bigints is a numeric, which / does not truncate.
+CREATE OR REPLACE MACRO postgres.summand(x BIGINT) AS x::DECIMAL(19, 0), (x INTEGER) AS x, (x) AS x;
+CREATE OR REPLACE MACRO postgres.continuous(x INTERVAL) AS x, (x TIMESTAMPTZ) AS x, (x) AS x::DOUBLE;
+CREATE OR REPLACE MACRO postgres.series_rows(a, b) AS unnest(generate_series(a, b)), (a, b, step) AS unnest(generate_series(a, b, step));
+CREATE OR REPLACE MACRO postgres.btrim(x) AS trim(x), (x, letters) AS trim(x, letters);
+CREATE OR REPLACE MACRO postgres.date_bin(width, x, origin) AS time_bucket(width::INTERVAL, x, cast_to_type(origin, x));
 CREATE OR REPLACE MACRO postgres.quote_ident(name) AS
   CASE WHEN regexp_full_match(name, '[a-z_][a-z0-9_]*') THEN name ELSE '"' || replace(name, '"', '""') || '"' END;
 CREATE OR REPLACE MACRO postgres.quote_literal(x) AS '''' || replace(x::VARCHAR, '''', '''''') || '''';

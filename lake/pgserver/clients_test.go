@@ -70,7 +70,7 @@ func testTypes(t *testing.T, e *query.Engine) {
 		want any
 	}{
 		{"true", true}, {"1::TINYINT", int16(1)}, {"-2::SMALLINT", int16(-2)}, {"3::INTEGER", int32(3)}, {"4::BIGINT", int64(4)}, {"5::UINTEGER", int64(5)},
-		{"1.5::FLOAT", float32(1.5)}, {"-0.1::DOUBLE", -0.1}, {"'é'", "é"}, {"'a longer text than twelve'", "a longer text than twelve"}, {"'\\xAA\\x00'::BLOB", []byte{0xaa, 0}},
+		{"1.5::REAL", float32(1.5)}, {"16777217::FLOAT", 16777217.0}, {"-0.1::DOUBLE", -0.1}, {"'é'", "é"}, {"'a longer text than twelve'", "a longer text than twelve"}, {"'\\xAA\\x00'::BLOB", []byte{0xaa, 0}},
 		{"'a'::ENUM('b', 'a')", "a"}, {"DATE '2026-12-14'", day}, {"DATE '1969-12-31'", time.Date(1969, 12, 31, 0, 0, 0, 0, time.UTC)},
 		{"TIMESTAMPTZ '2026-12-14 01:02:03.000456Z'", day.Add(time.Hour + 2*time.Minute + 3*time.Second + 456*time.Microsecond)},
 		{"TIMESTAMP '2026-12-14'", day}, {"'2026-12-14'::TIMESTAMP_NS", day}, {"'infinity'::TIMESTAMPTZ", pgtype.Infinity},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"maps"
 	"net"
 	"runtime/debug"
 	"strings"
@@ -112,6 +113,7 @@ func (c *session) login(m *pgproto3.StartupMessage) error {
 			return err
 		}
 	}
+	c.settings.login = maps.Clone(c.settings.values)
 	z := &c.settings.zones
 	z.login, z.reported = z.now, z.now
 	if !c.server.add(c) {

@@ -14,10 +14,13 @@ import (
 
 // withEscapes gives each LIKE and ILIKE the backslash as its escape character, unless it names one.
 func withEscapes(tokens []sqltext.Token) []sqltext.Token {
-	isLike := func(t sqltext.Token) bool { return t.Is("like") || t.Is("ilike") }
+	isLike := func(t sqltext.Token) bool {
+		return t.Is("like") || t.Is("ilike") || t.Kind == sqltext.Symbol && likeOperators[t.Text] != ""
+	}
 	if !slices.ContainsFunc(tokens, isLike) {
 		return tokens
 	}
+	tokens = slices.Clone(tokens)
 	groups, ends := sqlshape.Groups(tokens), map[int]bool{}
 	for i, t := range tokens {
 		if !isLike(t) || i == 0 || tokens[i-1].Is(".") || tokens[i-1].Is("as") || tokens[i-1].Is("*") {
@@ -27,6 +30,9 @@ func withEscapes(tokens []sqltext.Token) []sqltext.Token {
 		isPlain := last == i+1 && tokens[last].Kind == sqltext.String && !strings.Contains(tokens[last].Text, `\`) // it lets DuckDB skip files
 		namesEscape := last+1 < len(tokens) && tokens[last+1].Is("escape")
 		ends[last] = last > i && !isPlain && !namesEscape
+		if ends[last] && t.Kind == sqltext.Symbol {
+			tokens[i].Text = likeOperators[t.Text]
+		}
 	}
 	var out []sqltext.Token
 	for i, t := range tokens {
@@ -35,6 +41,32 @@ func withEscapes(tokens []sqltext.Token) []sqltext.Token {
 		}
 	}
 	return out
+}
+
+var likeOperators = map[string]string{"~~": " LIKE ", "!~~": " NOT LIKE ", "~~*": " ILIKE ", "!~~*": " NOT ILIKE "}
+
+// floatType translates the type float, which has 4 bytes in DuckDB and 8 in PostgreSQL.
+func (t *translator) floatType() bool {
+	isType := t.last().Is("::") || t.last().Is("as") && t.clauses[len(t.clauses)-1] == "" && (t.peek(1).Is(")") || t.peek(1).Is("["))
+	if !isType || t.peek(1).Is("(") { // both read a precision alike
+		return false
+	}
+	t.put(1, "float8")
+	return true
+}
+
+var hexLiteral = regexp.MustCompile(`^'\\x((?:[[:xdigit:]]{2})*)'$`)
+
+// hexBytes translates bytes as PostgreSQL writes them, if they are cast or compared with the column data. DuckDB would
+// read one byte, and then text.
+func (t *translator) hexBytes() bool {
+	isBytes := t.peek(1).Is("::") && t.peek(2).Is("bytea") || len(t.out) > 1 && t.last().Kind == sqltext.Symbol && t.out[len(t.out)-2].Name() == "data"
+	m := hexLiteral.FindStringSubmatch(t.peek(0).Text)
+	if !isBytes || m == nil {
+		return false
+	}
+	t.put(1, "from_hex('"+m[1]+"')")
+	return true
 }
 
 // patternEnd returns the last token of values that begin at first and are joined by ||, or first-1 if there are none.

@@ -33,6 +33,20 @@ func testMeanings(t *testing.T, e *query.Engine) {
 	if got, err := one(t, conn, "SELECT 'a_' LIKE $1", `a\_`); err != nil || got != true {
 		t.Errorf("a pattern in a parameter: %v, %v", got, err)
 	}
+	const both = `SELECT concat_ws(' ', 7 / 2, sum(x) / 2, 'ab' SIMILAR TO 'a%', array_agg(x ORDER BY x DESC)[1] IS NULL) FROM (VALUES (7::bigint), (NULL)) v(x)`
+	chosen, err := pgx.Connect(t.Context(), url(address)+"&options=-c%20dialect%3Dpostgresql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer chosen.Close(t.Context())
+	if _, err := chosen.Exec(t.Context(), "DISCARD ALL"); err != nil { // as a pool does
+		t.Fatal(err)
+	}
+	for c, want := range map[*pgx.Conn]string{conn: "3.5 3.5 false false", chosen: "3 3.5 true true"} {
+		if got, err := one(t, c, both); err != nil || got != want {
+			t.Errorf("%v, %v; want %s", got, err, want)
+		}
+	}
 	if s, err := conn.Prepare(t.Context(), "", "select version()"); err != nil || s.Fields[0].Name != "version" {
 		t.Errorf("the column of version: %+v, %v", s, err)
 	}

@@ -22,11 +22,12 @@ var reportedSettings = []string{
 	"is_superuser", "server_encoding", "server_version", "session_authorization", "standard_conforming_strings", "TimeZone",
 }
 
-// settings are what SHOW shows and SET changes. Only statement_timeout, timezone and the isolation levels have an effect. The
+// settings are what SHOW shows and SET changes. Only statement_timeout, timezone, dialect and the isolation levels have an effect. The
 // others exist because clients expect them.
 type settings struct {
 	config  Config
 	values  map[string]string // by their names in lower case
+	login   map[string]string // what the connection began with, and RESET returns to
 	timeout time.Duration
 	zones   zones
 }
@@ -37,7 +38,7 @@ var defaultSettings = map[string]string{
 	"integer_datetimes": "on", "intervalstyle": "postgres", "is_superuser": "off", "jit": "off", "lc_collate": "C", "lc_ctype": "C", "max_identifier_length": "63",
 	"max_index_keys": "32", "row_security": "on", "search_path": `"$user", public`, "server_encoding": "UTF8", "server_version": serverVersion,
 	"server_version_num": serverVersionNum, "session_authorization": "", "standard_conforming_strings": "on", "timezone": "UTC",
-	"transaction_isolation": "read committed", "transaction_read_only": "on",
+	"transaction_isolation": "read committed", "transaction_read_only": "on", dialect: ownDialect,
 }
 
 // fixedSettings cannot be changed, because values are always sent in these formats.
@@ -48,7 +49,7 @@ var fixedSettings = map[string]string{
 }
 
 func newSettings(c Config, zone func(name string) (*time.Location, error)) *settings {
-	s := &settings{config: c, values: maps.Clone(defaultSettings), zones: zones{named: zone}}
+	s := &settings{config: c, values: maps.Clone(defaultSettings), login: defaultSettings, zones: zones{named: zone}}
 	s.zones.login, _ = zone("") // the default never fails
 	s.setZone(s.zones.login)
 	s.setTimeout(c.StatementTimeout)
@@ -88,6 +89,11 @@ func (s *settings) set(name, value string) error {
 		s.setZone(z)
 		return nil
 	}
+	if name == dialect {
+		if value = strings.ToLower(value); value != ownDialect && value != postgresDialect {
+			return &failure{code: invalidValue, message: "there is no dialect " + quoteName(value), hint: "Use postgresql or duckdb."}
+		}
+	}
 	if name == "client_encoding" {
 		if !isUTF8(value) {
 			return &failure{code: invalidValue, message: "the encoding " + value + " is not supported", hint: fixedSettings[name]}
@@ -107,9 +113,9 @@ func isUTF8(encoding string) bool {
 // reset restores the default of one setting, or of all.
 func (s *settings) reset(name string) {
 	name = strings.ToLower(name)
-	switch value, ok := defaultSettings[name]; {
+	switch value, ok := s.login[name]; {
 	case name == "all":
-		s.values = maps.Clone(defaultSettings)
+		s.values = maps.Clone(s.login)
 		s.setTimeout(s.config.StatementTimeout)
 		s.setZone(s.zones.login)
 	case name == "timezone", name == "time": // RESET TIME ZONE

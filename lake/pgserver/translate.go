@@ -14,8 +14,11 @@ import (
 )
 
 // translate returns a statement in DuckDB's dialect. It changes only references to
-// PostgreSQL's catalogs, types and settings, the aliases of functions in FROM, numbers with an exponent, and the forms of meanings.go.
+// PostgreSQL's catalogs, types and settings, the aliases of functions in FROM, numbers with an exponent, and the forms of meanings.go and dialect.go.
 func (c *session) translate(tokens []sqltext.Token) string {
+	if c.settings.get(dialect) == postgresDialect {
+		tokens = inPostgresDialect(tokens)
+	}
 	t := translator{session: c, catalog: c.server.catalog, in: withEscapes(tokens), clauses: []string{""}}
 	for t.at < len(t.in) {
 		t.step()
@@ -78,10 +81,14 @@ func (t *translator) step() {
 		t.put(6, t.peek(4).Text) // such as OPERATOR(pg_catalog.~)
 		t.out[len(t.out)-1].Kind = sqltext.Symbol
 		return
+	case next.Is("float") && t.floatType():
+		return
 	case next.Is("collate"):
 		if t.collation() {
 			return
 		}
+	case next.Kind == sqltext.String && t.hexBytes():
+		return
 	case next.Kind == sqltext.String && t.last().Is("("):
 		if t.array() {
 			return
@@ -202,6 +209,9 @@ func (t *translator) function(name string) bool {
 	}
 	inFrom := t.clauses[len(t.clauses)-1] == "from" || t.clauses[len(t.clauses)-1] == "join"
 	if begins := t.last().Is("from") || t.last().Is(",") || t.last().Is("join") || t.last().Is("lateral"); inFrom && begins && t.functionInFrom(name) {
+		return true
+	}
+	if name == "generate_series" && t.seriesAsRows() {
 		return true
 	}
 	if at, ok := t.catalog.names[name]; ok && !t.catalog.views[name] {

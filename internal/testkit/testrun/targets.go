@@ -57,7 +57,7 @@ func restSteps() []step {
 		{what: "race detector", flags: race, packages: everything, picks: func(t test) bool { return t.mayRace() && !t.racesInCI() && t.name != underFire }},
 		{what: "race detector, alone", flags: race, packages: []string{"./lab/fire"}, picks: named(underFire), alone: true},
 		{what: "race detector", dir: "lake", flags: race, packages: everything, picks: test.mayRace},
-		{what: "programs, S3 server, npm", dir: "lake", packages: everything, picks: test.needsTool},
+		{what: "programs, S3 server, PostgreSQL, npm", dir: "lake", packages: everything, picks: test.needsTool},
 		{what: "benchmarks", dir: "bench", packages: everything},
 		{what: "earlier releases", packages: []string{"./internal/testkit/samples"}, picks: named(upgrade), alone: true},
 	}
@@ -80,6 +80,7 @@ const manyShards = "TestAPIServerManyShards"
 // build all of our own, and those of test-hard build with the race detector.
 func (t test) needsTool() bool {
 	return t.pkg == "charts" || t.pkg == "lake/readers" || strings.HasPrefix(t.name, "TestAPIServer") || strings.HasSuffix(t.name, "Versitygw") ||
+		t.name == "TestAnswersAreThoseOfPostgreSQL" ||
 		t.name == upgrade || t.pkg == "lake/cmd/exporter" && (t.name == "TestDemo" || t.name == "TestYear") ||
 		t.pkg == "internal/testkit/testrun" && strings.HasPrefix(t.name, "TestHard")
 }

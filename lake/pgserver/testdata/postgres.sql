@@ -1,0 +1,134 @@
+7 / 2, -7 / 2, 7.0 / 2, 7 / 2.0, 7::float / 2, 1 / 3::numeric
+sum(volume) / count(*), count(*) / 7, max(volume) / 2, sum(price * volume) / sum(volume), avg(price), avg(volume) from trades
+sum(case when taker_side = 'buy' then 1 else 0 end) / count(*), 100 * sum(distinct volume) / 7 from trades
+sum(volume) filter (where taker_side = 'buy') / 7, sum(maker_fee) / 3 from trades
+sum(volume) over (order by global_seq) / 3 from trades order by global_seq limit 5
+interval '1 hour' * 1.5
+7 % 3, -7 % 3, 7.5 % 2, mod(-7, 3)
+power(2, 0.5), -2 ^ 2
+2 ^ 3, power(2, 10), sqrt(2), exp(1), ln(10), log(100), log(2, 8), cbrt(27)
+round(2.5), round(-2.5), round(2.345, 2), round(1234.5, -2), trunc(2.7), ceil(-2.5), floor(-2.5), sign(-3), abs(-3)
+2.5::int, 3.5::int, 2.5::float8::int, (-2.5)::int
+trunc(2.789, 2)
+5 & 3, 5 | 3, 1 << 4, 256 >> 2, ~5
+greatest(1, null, 3), least(1, null, 3), coalesce(null, 2), nullif(1, 1)
+reason from order_events group by 1 order by reason desc
+reason from order_events group by 1 order by reason
+reason from order_events group by 1 order by reason desc nulls last
+reason, row_number() over (order by reason desc) from order_events group by 1 order by 2
+array_agg(x order by x desc) from (values (1), (null), (2)) v(x)
+string_agg(x, ',' order by x desc) from (values ('a'), (null), ('B')) v(x)
+distinct on (instrument) instrument, price from trades order by instrument, global_seq desc
+instrument, count(*), min(price), max(price) from trades group by rollup (instrument) order by 1
+stddev(price), variance(volume), stddev_pop(volume), corr(price, volume) from trades
+percentile_cont(0.5) within group (order by volume), percentile_disc(0.9) within group (order by price) from trades
+percentile_cont(0.37) within group (order by x) from (values (1.0), (2.1), (4.3)) v(x)
+percentile_disc(0.5) within group (order by x) from (values (1), (2), (3), (4)) v(x)
+bool_and(volume > 0), bool_or(volume > 1000000), count(distinct instrument), count(old_volume) from order_events
+sum(volume), max(volume), avg(volume), array_agg(volume), string_agg(instrument, ',') from trades where false
+lag(price) over w, lead(price, 2, 0) over w, ntile(3) over w, rank() over w, first_value(price) over w from trades window w as (order by global_seq) order by global_seq limit 5
+global_seq from trades order by 1 offset 3 rows fetch first 2 rows only
+count(*) from trades t where exists (select 1 from order_events e where e.order_id = t.maker_order_id)
+1 in (2, null), 1 not in (2, null), 1 = any(array[1, 2]), 1 <> all(array[2, 3]), null is distinct from 1
+1 = any(array[2, null])
+(1, 2) < (1, 3), (1, 2) = (1, 2), (1, 2) in ((1, 2), (3, 4))
+'BTC_USD' like 'BTC\_%', 'BTCUSD' ilike 'btc\_%', 'a%' like 'a!%' escape '!', 'a' ~~ 'a', 'A' ~~* 'a'
+'BTCUSD' ~~ 'BTC\_%', 'BTC_USD' ~~ 'BTC\_%'
+'abc' similar to 'a%', 'abc' similar to 'a.c', 'abc' similar to '%(b|d)_', 'a_' similar to '[a_]+', 'abc' not similar to 'b%', 'a%' similar to 'a\%'
+'abc' ~ 'b', 'abc' !~ 'b', 'abc' ~ '^b'
+'ABC' ~* 'b', 'ABC' !~* 'b'
+regexp_replace('a1b22', '\d+', '#'), regexp_replace('a1b22', '\d+', '#', 'g'), regexp_replace('ab', '(a)(b)', '\2\1')
+regexp_split_to_array('a, b', ',\s*'), string_to_array('a,b', ','), array_to_string(array['a', null, 'b'], ',')
+substring('abcdef' from 2 for 3), substr('abcdef', 3), left('abc', -1), right('abc', -1), left('abc', 2)
+substr('abcdef', 0, 3)
+position('c' in 'abc'), strpos('abc', 'x'), length('涨停'), char_length('ab'), upper('a'), lower('A')
+split_part('a-b-c', '-', 2), split_part('a-b', '-', 5), split_part('a-b-c', '-', -1), replace('aa', 'a', 'b'), translate('abc', 'ab', 'x')
+trim(' a '), trim(both 'x' from 'xax'), ltrim('xxa', 'x'), lpad('7', 3, '0'), rpad('abcd', 2, 'x'), repeat('a', 3), reverse('ab')
+btrim('xax', 'x')
+'a' || null, 'a' || 1, concat('a', null, 1), concat_ws('-', 'a', null, 'b'), md5('a'), ascii('a'), chr(65), starts_with('ab', 'a')
+true::text, 'a' || true
+format('%s=%L, 100%% %1$I', 'a b', 'it''s'), quote_literal('a''b'), quote_ident('A')
+E'a\nb', 'a\nb', $$a'b$$
+'B' < 'a', 'a' = 'A', 'a ' = 'a'
+to_timestamp(1700000000), to_timestamp(1700000000.5)
+date '2026-12-14' + 1, date '2026-12-14' - date '2026-01-01', date '2026-01-31' + interval '1 month'
+timestamp '2026-12-14 10:30' - timestamp '2026-10-01 12:00', age(timestamp '2026-12-14', timestamp '2025-01-31')
+extract(epoch from timestamptz '2026-12-14 10:30:05.25Z'), extract(dow from date '2026-12-13'), extract(isodow from date '2026-12-13'), extract(week from date '2027-01-01'), extract(doy from date '2026-12-14'), extract(quarter from date '2026-12-14')
+extract(second from timestamp '2026-12-14 10:30:05.25')
+date_part('second', timestamp '2026-12-14 10:30:05.25'), date_part('hour', timestamp '2026-12-14 10:30:05.25')
+extract(milliseconds from timestamp '2026-12-14 10:30:05.25025'), extract(microseconds from timestamp '2026-12-14 10:30:05.25')
+extract(epoch from interval '1 day 2 seconds'), extract(hour from interval '30 hours'), extract(day from interval '30 hours')
+extract(epoch from interval '1 year'), extract(epoch from interval '1 month')
+extract(hour from time) / 2, extract(minute from time) / 7 from trades order by global_seq limit 3
+extract(year from date '2026-12-14') / 10, date_part('month', date '2026-12-14') / 5
+date_trunc('hour', time), date_trunc('week', time), date_trunc('month', time), time::date from trades order by global_seq limit 1
+date_trunc('month', timestamp '2026-12-14 10:30'), date_trunc('day', timestamp '2026-12-14 10:30')
+date_bin('15 minutes', timestamp '2026-12-14 10:37', timestamp '2001-01-01')
+timestamptz '2026-12-14 10:30Z' at time zone 'Asia/Shanghai', timestamp '2026-12-14 10:30' at time zone 'America/New_York', timezone('UTC', timestamptz '2026-12-14 10:30+08')
+timestamptz '2026-07-14 10:30Z' at time zone 'EST'
+timestamp '2026-12-14 10:30+08', '2026-12-14T10:30:00Z'::timestamptz, '2026-12-14 10:30+08'::timestamptz
+'2026-12-14T10:30:00+08:00'::timestamp
+interval '1m', interval '1 mon', interval '90 seconds', interval '1.5 hours', interval '1 day' = interval '24 hours', '1 week'::interval
+make_date(2026, 12, 14), make_timestamp(2026, 12, 14, 1, 2, 3.5)
+time '10:30' + interval '15 hours', (timestamp '2026-12-14 10:30:05.678')::timestamp(0)
+* from generate_series(1, 7, 3)
+* from generate_series(timestamptz '2026-12-14', timestamptz '2026-12-16', interval '1 day')
+generate_series(1, 3)
+unnest(array[1, 2]), (array[1, 2, 3])[2], (array[1, 2, 3])[2:3], array_length(array[1, 2], 1), array[1] || array[2], array[1, 2] @> array[1]
+cardinality(array[1, 2])
+array_position(array[1, 2], 3), array_append(array[1], 2), array_cat(array[1], array[2])
+'{"a": {"b": 1}}'::json -> 'a' ->> 'b', json_build_object('a', 1) ->> 'a'
+'1'::int + 1, ' 1 '::int, 't'::boolean, 'yes'::boolean, 1::boolean, true::int
+1.50, 1.5 * 1.25, 1e3, 0.1 + 0.2, 0.1::float8 + 0.2::float8, 1.005::numeric(10, 2), 12345.6789::numeric, '1.23456'::numeric
+1.5::float, 16777217::float, cast(16777217 as float), 16777217::real
+1.50::text, 1e20::float8::text, 100::float8::text, (1.0 * 100)::text
+gcd(12, 18)
+'\x4142'::bytea, '\x4142'
+case when null then 1 else 2 end, case 1 when 1 then 'a' end, null and false, null or true, not null::boolean
+with recursive n(i) as (select 1 union all select i + 1 from n where i < 4) select sum(i) from n
+x from (select 1 x union select 1 union all select 2 except select 3) u order by 1
+t.instrument, l.price from (select distinct instrument from trades) t, lateral (select price from trades u where u.instrument = t.instrument order by global_seq desc limit 1) l order by 1
+"price" from "public"."trades" order by global_seq limit 1
+count(*) from trades where price = (select max(price) from trades) and time > now() - interval '100 years'
+percentile_cont(0.37) within group (order by price desc), percentile_cont(0.5) within group (order by volume) from trades
+-- fail
+1 / 0
+1.0 / 0
+1 % 0
+2147483647 + 1
+'x'::int
+(select x from (values (1), (2)) v(x))
+-- differ
+round(2.5::float8), round(3.5::float8)
+(1, null) = (1, null)
+regexp_matches('a1b22', '(\d)(b)')
+substr('abcdef', -2)
+substr('abcdef', -1, 4)
+substring('IF2501', '25')
+'abcdef'::varchar(3), cast('abcdef' as char(2))
+date_trunc('month', date '2026-12-14')
+date_trunc('century', timestamp '2026-12-14 10:30')
+timestamptz '2026-12-14 10:30Z' at time zone 'UTC+8'
+timestamptz '2026-07-14 10:30Z' at time zone 'CST'
+(array[1, 2, 3])[-1]
+'1.5'::int
+sqrt(-1)
+ln(0)
+concat(true, false)
+-- refused
+3 between symmetric 5 and 1
+'abc' like any(array['x%', 'a%'])
+regexp_match('a1b22', '\d+')
+substring('IF2501' from '[0-9]+')
+initcap('ab cd')
+to_char(timestamp '2026-12-14 10:30:05', 'YYYY-MM-DD HH24:MI:SS')
+to_char(1234.5, 'FM9999.00')
+to_date('2026-12-14', 'YYYY-MM-DD')
+date_trunc('day', timestamptz '2026-12-14 20:30Z', 'Asia/Shanghai')
+timestamptz '2026-12-14 10:30Z' at time zone '+08'
+make_interval(days => 2)
+'{"a": [5, 6]}'::jsonb #>> '{a,1}'
+json_agg(x) ->> 1 from (values (1), (2)) v(x)
+width_bucket(5.35, 0, 10, 5)
+encode('ab'::bytea, 'hex')
+interval '1 day' / 2
