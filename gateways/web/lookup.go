@@ -22,12 +22,12 @@ import (
 func (s *Server) lookUp(find func(ctx context.Context, instrument string, r *http.Request) (any, error)) http.Handler {
 	return s.watchers(func(w http.ResponseWriter, r *http.Request) {
 		instrument := r.PathValue("instrument")
-		if !s.options.Watch.Knows(instrument) {
-			httpapi.Refuse(w, status.Errorf(codes.NotFound, "instrument: %q is not listed", instrument))
-			return
-		}
 		ctx, cancel := context.WithTimeout(r.Context(), s.options.Limits.CallMax)
 		defer cancel()
+		if err := s.options.Watch.Check(ctx, instrument); err != nil {
+			httpapi.Refuse(w, err)
+			return
+		}
 		found, err := find(ctx, instrument, r)
 		if err != nil {
 			httpapi.Refuse(w, err)

@@ -32,7 +32,7 @@ func TestLongNames(t *testing.T) {
 	b, entry := startFuturesWith(t, Options{Exchange: w.Exchange, Storage: w.Storage, Tapes: w.Tapes, Watch: hub})
 	feed := final.Open(w.Storage, discard)
 	defer feed.Close()
-	eventually(t, "the gateway follows the journal, and knows the name", func() bool { return feed.Live() && hub.Knows(name) })
+	eventually(t, "the gateway follows the journal", feed.Live)
 	copied, err := pb.NewMarketDataClient(w.Exchange).Executions(t.Context(), &pb.ExecutionsRequest{Instrument: name})
 	if err == nil {
 		_, err = copied.Header()

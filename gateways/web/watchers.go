@@ -51,11 +51,13 @@ func (s *Server) greeting(r *http.Request) hello {
 // news sends a page everything that changes.
 func (s *Server) news(w http.ResponseWriter, r *http.Request) {
 	instrument := r.URL.Query().Get("instrument")
-	switch {
-	case instrument != "" && !s.options.Watch.Knows(instrument):
-		httpapi.Refuse(w, status.Errorf(codes.NotFound, "instrument: %q is not listed, or the exchange has not answered yet", instrument))
-		return
-	case s.options.Watch.Watchers() >= s.options.Limits.WatchersMax:
+	if instrument != "" {
+		if err := s.options.Watch.Check(r.Context(), instrument); err != nil {
+			httpapi.Refuse(w, err)
+			return
+		}
+	}
+	if s.options.Watch.Watchers() >= s.options.Limits.WatchersMax {
 		s.refuse(w, "watchers", http.StatusServiceUnavailable, status.Errorf(codes.ResourceExhausted, "%d pages are open already", s.options.Limits.WatchersMax))
 		return
 	}

@@ -5,6 +5,10 @@ import (
 	"errors"
 	"fmt"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/record"
@@ -44,6 +48,23 @@ func (h *Hub) Knows(instrument string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.terms[instrument] != nil
+}
+
+// Check returns a gRPC status error unless an instrument is listed. If the hub has not seen it yet, it asks the exchange.
+func (h *Hub) Check(ctx context.Context, instrument string) error {
+	if h.Knows(instrument) {
+		return nil
+	}
+	known, err := h.listed.Known(ctx, listed.Fresh)
+	if err != nil {
+		return err
+	}
+	in := known.Find(instrument)
+	if in == nil || in.Name != instrument {
+		return status.Errorf(codes.NotFound, "instrument: %q is not listed", instrument)
+	}
+	h.learn(in)
+	return nil
 }
 
 // Life returns an order's history, or nil if nothing is stored of it. If its records may have been trimmed, the error

@@ -13,19 +13,40 @@ import (
 var priceFormat = table.Format{
 	Err: errors.New("invalid prices"), Pairs: true, Clean: plainLine,
 	Columns: []string{"instrument|instrument_id|symbol|contract|ticker|code|name|合约代码|合约|合约名称", settlementNames + "|price"},
-	Skip:    func(cells []string, filled int) bool { return isRemark(cells[0], cells[1], filled) },
 }
 
 // priceFile is what a file of prices says.
 type priceFile struct {
 	prices map[string]string
 	column string // the heading of the prices, if there is one
+	// remarks are the first cells of rows that were taken for totals or units. An instrument may have such a name.
+	remarks map[string]bool
+}
+
+const remarksMax = 10_000
+
+// check returns an error if a row that was taken for a remark has the name of an instrument that got no other price.
+func (f priceFile) check(preview *pb.SettlementPreview) error {
+	for _, p := range preview.Prices {
+		if f.remarks[p.Instrument] && f.prices[p.Instrument] == "" {
+			return usage("--prices: the row %q looks like a total or a line of units, but is an instrument too: give --price %[1]s=PRICE, or take the row out", p.Instrument)
+		}
+	}
+	return nil
 }
 
 // readPrices reads a table of instruments and their prices.
 func readPrices(r io.Reader) (priceFile, error) {
 	const instrument, price = 0, 1
-	t, err := table.Open(r, priceFormat)
+	format, remarks := priceFormat, map[string]bool{}
+	format.Skip = func(cells []string, filled int) bool {
+		skips := isRemark(cells[instrument], cells[price], filled)
+		if skips && len(cells[instrument]) <= len("grand_totals") && len(remarks) < remarksMax {
+			remarks[cells[instrument]] = true
+		}
+		return skips
+	}
+	t, err := table.Open(r, format)
 	if err != nil {
 		return priceFile{}, err
 	}
@@ -33,6 +54,7 @@ func readPrices(r io.Reader) (priceFile, error) {
 	for t.Next() {
 		name, amount := t.Text(instrument), t.Amount(price)
 		if isSum(name, amount, len(prices), sum) {
+			remarks[name] = true
 			continue
 		}
 		for heading, other := range t.OtherNumbers() {
@@ -57,5 +79,5 @@ func readPrices(r io.Reader) (priceFile, error) {
 	if t.Err() == nil && len(prices) == 0 {
 		return priceFile{}, fmt.Errorf("%w: the file has only a header", priceFormat.Err)
 	}
-	return priceFile{prices, column}, t.Err()
+	return priceFile{prices, column, remarks}, t.Err()
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"golang.org/x/text/encoding/simplifiedchinese"
+
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 )
 
 func TestPricesAreReadAsPeopleSaveThem(t *testing.T) {
@@ -74,6 +76,22 @@ func TestDoubtfulPricesAreRefused(t *testing.T) {
 	} {
 		if got, err := readPrices(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, %v; want %q", text, got, err, want)
+		}
+	}
+}
+
+func TestAnInstrumentIsNotTakenForATotal(t *testing.T) {
+	for _, text := range []string{"symbol,price\nA,1\nTOTAL,n/a\n", "symbol,price\nA,1\nB,2\nTOTAL,3\n"} {
+		file, err := readPrices(strings.NewReader(text))
+		listed := &pb.SettlementPreview{Prices: []*pb.ProposedPrice{{Instrument: "A"}}}
+		if err != nil || file.check(listed) != nil {
+			t.Fatalf("%q: %v, %v", text, err, file.check(listed))
+		}
+		if listed.Prices[0].Instrument = "TOTAL"; file.check(listed) == nil {
+			t.Errorf("%q: TOTAL is settled at another price", text)
+		}
+		if file.prices["TOTAL"] = "3"; file.check(listed) != nil {
+			t.Errorf("%q: with --price: %v", text, file.check(listed))
 		}
 	}
 }

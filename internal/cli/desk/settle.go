@@ -48,7 +48,7 @@ func (d *Desk) settle() *cobra.Command {
 		if err := override(r.Prices, typed); err != nil {
 			return err
 		}
-		return d.runFinal(cmd, c, func(ctx context.Context, s *session) error { return s.settle(ctx, r, given.column, c) })
+		return d.runFinal(cmd, c, func(ctx context.Context, s *session) error { return s.settle(ctx, r, given, c) })
 	}
 	return cmd
 }
@@ -103,11 +103,15 @@ type settlement struct {
 }
 
 // settle previews a settlement, and then makes it with exactly the day and the prices that it has shown.
-func (s *session) settle(ctx context.Context, r *pb.SettleRequest, column string, c *consent) error {
+func (s *session) settle(ctx context.Context, r *pb.SettleRequest, file priceFile, c *consent) error {
 	preview, err := pb.NewOperationsClient(s).PreviewSettlement(ctx, r, readOnly{}, grpc.MaxCallRecvMsgSize(pb.AnswerBytesMax))
 	if err != nil {
 		return err
 	}
+	if err := file.check(preview); err != nil {
+		return err
+	}
+	column := file.column
 	day := fmt.Sprintf("%04d-%02d-%02d", preview.Day/10_000, preview.Day/100%100, preview.Day%100)
 	if !s.json {
 		s.printPreview(day, column, preview)
