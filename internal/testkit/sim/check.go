@@ -332,7 +332,12 @@ func (w *world) checkState(who string, b *rebuild.Rebuilder, reached bool) *tran
 // checkDeleted runs when an outbox is deleted, and not set aside.
 func (w *world) checkDeleted(o *outbox) {
 	o.change()
-	if r, has := o.At(o.Published()); has && !w.over {
+	w.checkStored(o, o.Published())
+}
+
+// checkStored runs for the last record of an outbox that is given up without being called lost.
+func (w *world) checkStored(o *outbox, globalSeq uint64) {
+	if r, has := o.At(globalSeq); has && !w.over {
 		w.require(!slices.Contains(w.byTime[r.Time].stored, false), "final", "%s deletes the only copy of record %d", o.name, r.GlobalSeq)
 	}
 }

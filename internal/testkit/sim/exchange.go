@@ -170,6 +170,7 @@ func (x *exchange) Retire(ctx context.Context) (lost loss.Loss, err error) {
 			x.note(x.name, "sets a foreign outbox aside", o.Published())
 		case v.Lost > 0:
 			lost.Records = o.Published() + 1 - v.Lost
+			x.checkStored(o, v.Lost-1)
 		default:
 			x.checkDeleted(o)
 		}

@@ -111,6 +111,38 @@ func (p *person) rewind(ctx context.Context) {
 	}
 }
 
+// strand cuts the active exchange off until the journal has dropped its last records. It returns to spoiled answers,
+// and must ask the shards whether its outbox may go.
+func (p *person) strand(ctx context.Context) {
+	p.awaitTrading(ctx)
+	p.sleep(ctx, takeoverAfter+p.upTo(time.Second))
+	t := target{p.world, p.active(), p.shards[0], 2*takeoverAfter + outageMax}
+	p.note("fault "+t.x.name, "stranded", 0)
+	t.cut(&p.apart)
+	for i := range t.x.links {
+		t.cut(&t.x.links[i])
+	}
+	p.sleep(ctx, t.lasts)
+	t.lasts = outageMax
+	t.extend(&p.spoiledUntil)
+	p.healedAt = p.now + t.lasts
+}
+
+// hollow takes records from a shard after a tight journal has dropped them, and a restart has forgotten them. No
+// checkpoint has them yet.
+func (p *person) hollow(ctx context.Context) {
+	for p.sleep(ctx, time.Second+p.upTo(time.Second)) && p.now < faultsFor {
+		s := pick(p.world, p.shards[1:])
+		before := s.volume
+		p.sleep(ctx, time.Second+p.upTo(time.Second))
+		if x := p.active(); x.trading != nil {
+			p.note("fault "+s.name, "hollowed", 0)
+			x.trading.restartSubscriber()
+			s.goBack([]volume{before, before, before}, 0)
+		}
+	}
+}
+
 // settle waits until all faults are over, and the cluster has traded again and converged.
 func (p *person) settle(ctx context.Context) {
 	p.sleep(ctx, max(p.healedAt-p.now, 0)+lateMax)

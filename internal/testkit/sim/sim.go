@@ -93,6 +93,10 @@ func Run(seed uint64, trace io.Writer) Result {
 		w.addSite()
 	case 11:
 		faults = (*person).seedLate
+	case 12:
+		faults, w.retention.Keep = (*person).strand, time.Millisecond
+	case 13:
+		faults, w.checkpointEvery, w.retention.BytesMax = (*person).hollow, faultsFor, max(8<<10, 16*w.segmentRecords)
 	}
 	w.play(faults)
 	return w.result

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"go/parser"
+	"go/token"
 	"io"
 	"strings"
 	"testing"
@@ -9,8 +11,12 @@ import (
 func TestBugsCanBePlanted(t *testing.T) {
 	t.Chdir("../../../..")
 	for _, b := range bugs {
-		if _, err := b.source(); err != nil {
-			t.Error(err)
+		source, err := b.source()
+		if err == nil {
+			_, err = parser.ParseFile(token.NewFileSet(), b.file, source, 0)
+		}
+		if err != nil {
+			t.Error(b.name, err)
 		}
 	}
 }

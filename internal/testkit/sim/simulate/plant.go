@@ -20,7 +20,7 @@ type bug struct{ name, file, right, wrong string }
 
 var bugs = []bug{
 	{"the writer ignores a failed send", "recovery/journal/writer.go", "if failed != nil {", "if failed != nil && false {"},
-	{"an answer counts for all frames in flight", "recovery/journal/writer.go", "err = w.commit(f, 1)", "if err = w.commit(f, 1); err == nil { w.Outbox.SetDurable(frames.End) }"},
+	{"an answer counts for all frames in flight", "recovery/journal/writer.go", "if err = w.commit(f, 1); err", "if err = w.commit(f, 1); err == nil { w.Outbox.SetDurable(frames.End) }\nif err"},
 	{"half a transaction is durable", "recovery/journal/frame/encode.go", "if isLast(last) {", "if true {"},
 	{"the decoder keeps an unfinished tail", "recovery/journal/frame/decode.go", "d.pending = rs\n", "d.pending = append(d.pending, rs...)\n"},
 	{"a fenced writer opens the journal again", "recovery/journal/epoch.go", "other > c.Incarnation", "false"},
@@ -96,6 +96,9 @@ func plant(out io.Writer) (missed error) {
 	}
 	for _, b := range bugs {
 		found, err := b.hunt(dir)
+		if err != nil {
+			found = []byte("MISSED")
+		}
 		fmt.Fprintf(out, "%-48s %s\n", b.name, found)
 		missed = errors.Join(missed, err)
 	}
