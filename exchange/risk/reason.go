@@ -173,7 +173,7 @@ var names = [reasonLimit]struct{ name, message string }{
 	BadDay:               {"bad-day", "the day is not a date (yyyymmdd) after the day settled last"},
 	BadPrices:            {"bad-prices", "every listed instrument needs one settlement price within its daily limits"},
 	BadTerms:             {"bad-terms", "the instrument's terms cannot be traded on, or cannot replace those it has"},
-	DuplicateID:          {"duplicate-id", "an earlier request of the account had this id; to get its answer again, send the same request, an order with resend"},
+	DuplicateID:          {"duplicate-id", "an earlier request of the account had this id; to get its answer again, send the same request; an order also needs resend"},
 	BookFull:             {"book-full", "the instrument has reached its limit of live orders, or the account its limit of stop orders or reduce-only orders"},
 	BacklogFull:          {"backlog-full", "the outbox or the journal has no room left; storage is behind, try again later"},
 	Unavailable:          {"unavailable", "the exchange is starting or stopping, or another one is active"},

@@ -392,11 +392,12 @@ func (s *Server) listOrders(ctx context.Context, account uint64, instrument stri
 			return nil, errNotFinal
 		}
 		for _, l := range got.Orders {
-			in, err := s.instrument(ctx, l.Instrument)
-			if err != nil {
+			if in, err := s.instrument(ctx, l.Instrument); err == nil {
+				all = append(all, resting(l, account, in))
+			} else if !s.listed.Excludes(l.Instrument) {
 				return nil, err
 			}
-			all, after = append(all, resting(l, account, in)), l.OrderId
+			after = l.OrderId
 		}
 		if !got.More {
 			return all, nil

@@ -376,11 +376,11 @@ func (t *trader) take(ctx context.Context, e *pb.Execution) error {
 		return nil
 	}
 	in, err := t.instrument(ctx, e.Instrument)
-	if err != nil {
+	if err != nil && !t.listed.Excludes(e.Instrument) {
 		return err
 	}
 	globalSeq, err := t.confirm(ctx, e)
-	if err != nil {
+	if err != nil || in == nil {
 		return err
 	}
 	var profit int64

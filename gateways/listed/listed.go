@@ -265,6 +265,13 @@ func (l *List) Find(ctx context.Context, name string) (*Instrument, error) {
 	return k.Find(name), nil
 }
 
+// Excludes reports whether an instrument is known to be listed, but cannot be used here.
+func (l *List) Excludes(name string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.known.unusable[name]
+}
+
 // Folded is Find for a name that has lost its case.
 func (l *List) Folded(ctx context.Context, name string) (*Instrument, error) {
 	return l.find(ctx, func(k *Known) *Instrument { return k.Folded(name) })

@@ -110,6 +110,14 @@ func TestOddNamesReachNoOtherInstrument(t *testing.T) {
 		w.ListNew(t, terms)
 	}
 	b, _ := startFuturesWith(t, Options{Exchange: w.Exchange, Storage: w.Storage, Tapes: w.Tapes})
+	if code, text := b.call("GET", "/v1/instruments/book/../USD/book", ""); code != 400 {
+		t.Errorf("a path with dots: %d %s", code, text)
+	}
+	for _, twin := range []string{"ag2712", "AG2712"} { // an order in the one that is not served holds up no other
+		if _, text := b.call("POST", "/v1/orders", `{"instrument": "`+twin+`", "account": 1, "side": "SIDE_BUY", "offset": "OFFSET_OPEN", "price": "3899", "volume": 1}`); !strings.Contains(text, "orderId") {
+			t.Errorf("an order in %s: %s", twin, text)
+		}
+	}
 	served := 0
 	for _, name := range names {
 		shown, path := `"`+name+`"`, "/v1/instruments/"+url.PathEscape(name)

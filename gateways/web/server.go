@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -308,6 +309,10 @@ func (s *Server) guard(next *http.ServeMux) http.Handler {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		if why := foreign(r, s.options.Access.TLS != nil); why != "" {
 			s.refuse(w, "origin", http.StatusForbidden, status.Error(codes.PermissionDenied, why))
+			return
+		}
+		if steps := strings.Split(r.URL.EscapedPath(), "/"); slices.Contains(steps, "..") || slices.Contains(steps, ".") { // a redirect would lead to another instrument
+			httpapi.Refuse(w, status.Error(codes.InvalidArgument, "the path has a step of dots: in a name, write %2E for a dot and %2F for a slash"))
 			return
 		}
 		_, pattern := next.Handler(r)
