@@ -12,7 +12,7 @@ import (
 
 var priceFormat = table.Format{
 	Err: errors.New("invalid prices"), Pairs: true, Clean: plainLine,
-	Columns: []string{"instrument|instrument_id|symbol|contract|ticker|code|name|合约代码|合约|合约名称", settlementNames + "|price"},
+	Columns: []string{"instrument|instrument_id|symbol|contract|ticker|code|name|合约代码|合约|合约名称|契約|tckr_symb", settlementNames + "|price"},
 }
 
 // priceFile is what a file of prices says.

@@ -18,7 +18,7 @@ import (
 // What exchanges put into their daily files, besides the prices. Patterns match a table.Key.
 
 const settlementNames = "settlement_price|settle_price|settl_price|sett_price|settle_pr|settle_px|settl_px|settlement_px|sttlm_pric|daily_settlement_price|daily_settlement|" +
-	"settlement|settle|sett|今结算|今结算价|今日结算价|当日结算价|结算价|結算價|清算値段"
+	"settlement|settle|sett|d_settle|今结算|今结算价|今日结算价|当日结算价|结算价|結算價|清算値段"
 
 var (
 	aboutSettlement = regexp.MustCompile(`sett|sttl|结算|結算|清算`)
@@ -50,7 +50,8 @@ func isRemark(name, price string, filled int) bool {
 	isWords := strings.ContainsFunc(name, func(r rune) bool { return r == ' ' || r >= utf8.RuneSelf && r != utf8.RuneError })
 	isTotal := totalRow.MatchString(table.Key(name))
 	isUnits := unitRow.MatchString(table.Key(name)) && price != "" && !hasDigit(price)
-	return isUnits || isWords && (filled == 1 || isTotal) || isTotal && !hasDigit(price)
+	isSubtotal := name == "" && price == "" // its label stands in another column
+	return isSubtotal || isUnits || isWords && (filled == 1 || isTotal) || isTotal && !hasDigit(price)
 }
 
 func asFloat(n table.Number) float64 {
