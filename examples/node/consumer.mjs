@@ -18,7 +18,7 @@ for (;; await pause(100)) {
     let trades = []
     for await (const { position, events, more } of feed.follow({ after, types: ['trade'], corrections: true })) {
       for (const { instrument, trade, bust } of events) {
-        trades.push(bust ? { id: bust.tradeId, instrument, busted: true } : { id: trade.tradeId, instrument, price: trade.price })
+        trades.push(bust ? { id: bust.tradeId, instrument, price: bust.price, busted: true } : { id: trade.tradeId, instrument, price: trade.price })
       }
       if (more) continue
       fs.appendFileSync(file, JSON.stringify({ position, trades }) + '\n')

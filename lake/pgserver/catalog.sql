@@ -54,7 +54,7 @@ SELECT postgres.number_of(table_name) AS attrelid, column_name AS attname, postg
        '' AS attgenerated, false AS attisdropped, true AS attislocal, 0 AS attinhcount, 0::BIGINT AS attcollation, NULL::VARCHAR[] AS attacl,
        NULL::VARCHAR[] AS attoptions, NULL::VARCHAR[] AS attfdwoptions, NULL::VARCHAR AS attmissingval
 FROM duckdb_columns() JOIN postgres.types t ON t.oid = postgres.type_number(data_type) WHERE database_name = 'temp' AND NOT internal
-  AND table_name IN (SELECT name FROM postgres.relations);
+  AND table_name IN (SELECT name FROM postgres.relations) ORDER BY attrelid, attnum;
 
 CREATE OR REPLACE VIEW postgres.pg_type AS
 SELECT oid::BIGINT AS oid, typname, 11::BIGINT AS typnamespace, 10::BIGINT AS typowner, size::SMALLINT AS typlen, size IN (1, 2, 4, 8) AS typbyval,
@@ -143,7 +143,7 @@ SELECT 'countinghouse' AS table_catalog, 'public' AS table_schema, r.name AS tab
        CASE WHEN a.atttypmod > 0 THEN (a.atttypmod - 4) & 65535 WHEN t.category = 'N' THEN 0 END::INTEGER AS numeric_scale,
        CASE WHEN t.category = 'D' THEN 6 END::INTEGER AS datetime_precision, 'countinghouse' AS udt_catalog, 'pg_catalog' AS udt_schema, t.name AS udt_name,
        a.attnum::VARCHAR AS dtd_identifier, 'NO' AS is_identity, 'NEVER' AS is_generated, 'NO' AS is_updatable
-FROM postgres.relations r JOIN postgres.pg_attribute a ON a.attrelid = r.oid JOIN postgres.types t ON t.oid = a.atttypid;
+FROM postgres.relations r JOIN postgres.pg_attribute a ON a.attrelid = r.oid JOIN postgres.types t ON t.oid = a.atttypid ORDER BY table_name, ordinal_position;
 
 CREATE OR REPLACE VIEW postgres.information_routines AS
 SELECT 'countinghouse' AS specific_catalog, 'public' AS specific_schema, name AS specific_name, 'countinghouse' AS routine_catalog, 'public' AS routine_schema,
@@ -183,6 +183,8 @@ CREATE OR REPLACE MACRO postgres.current_schema() AS 'public';
 CREATE OR REPLACE MACRO postgres.current_schemas(implicit) AS CASE WHEN implicit THEN ['pg_catalog', 'public'] ELSE ['public'] END;
 -- PostgreSQL's sum of bigints is a numeric, which / does not truncate.
 CREATE OR REPLACE MACRO postgres.summand(x BIGINT) AS x::DECIMAL(19, 0), (x INTEGER) AS x, (x) AS x;
+CREATE OR REPLACE MACRO postgres.not_integer(x BIGINT) AS x::DECIMAL(19, 0), (x INTEGER) AS x::DECIMAL(19, 0), (x TINYINT) AS x::DECIMAL(19, 0), (x) AS x;
+CREATE OR REPLACE MACRO postgres.to_hex(x) AS lower(hex(x));
 CREATE OR REPLACE MACRO postgres.continuous(x INTERVAL) AS x, (x TIMESTAMPTZ) AS x, (x) AS x::DOUBLE;
 CREATE OR REPLACE MACRO postgres.series_rows(a, b) AS unnest(generate_series(a, b)), (a, b, step) AS unnest(generate_series(a, b, step));
 CREATE OR REPLACE MACRO postgres.btrim(x) AS trim(x), (x, letters) AS trim(x, letters);

@@ -40,12 +40,12 @@ func (c *session) commandOf(tokens []sqltext.Token) (*command, error) {
 			return c.setLevel(isolation, levelIn(tokens))
 		}}, nil
 	case "commit", "end":
-		return c.commit(), nil
+		return c.chained(c.commit(), tokens), nil
 	case "rollback", "abort":
 		if word(1) == "to" || word(2) == "to" {
 			return c.transaction("ROLLBACK", inTransaction), nil
 		}
-		return c.transaction("ROLLBACK", idle), nil
+		return c.chained(c.transaction("ROLLBACK", idle), tokens), nil
 	case "declare":
 		return declare(tokens[1:])
 	case "fetch":
@@ -91,6 +91,23 @@ func (c *session) commandOf(tokens []sqltext.Token) (*command, error) {
 
 func (c *session) transaction(tag string, state byte) *command {
 	return &command{tag: tag, ends: tag == "ROLLBACK", run: func() error { c.enter(state, false); return nil }}
+}
+
+// chained begins another transaction of the same level after a statement that ends with AND CHAIN.
+func (c *session) chained(k *command, tokens []sqltext.Token) *command {
+	if n := len(tokens); n < 3 || !tokens[n-2].Is("and") || !tokens[n-1].Is("chain") {
+		return k
+	}
+	end := k.run
+	k.run = func() error {
+		level := c.settings.get(isolation)
+		if err := end(); err != nil {
+			return err
+		}
+		c.enter(inTransaction, false)
+		return c.setLevel(isolation, level)
+	}
+	return k
 }
 
 // commit ends a transaction. One that has failed is rolled back.
@@ -147,7 +164,7 @@ func (c *session) set(tokens []sqltext.Token) (*command, error) {
 		before := c.settings.get(name)
 		if strings.EqualFold(text, "default") {
 			c.settings.reset(name)
-		} else if err := c.settings.set(name, text); err != nil {
+		} else if err := c.settings.setFor(local && c.state != idle, name, text); err != nil {
 			return err
 		}
 		i := slices.IndexFunc(reportedSettings, func(s string) bool { return strings.EqualFold(s, name) })

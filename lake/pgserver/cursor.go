@@ -60,10 +60,10 @@ func (c *session) openCursor(k *cursor, values []*string) error {
 	}
 	p := c.newPortal(k.of, values, k.formats)
 	p.holds, p.isHeld = k.holds, k.holds && c.state == idle
-	if err := c.open(k.name, p); err != nil || !k.holds {
+	if err := c.open(k.name, p); err != nil {
 		return err
 	}
-	err := c.timed(p.ctx, p.cancel, p.start) // with the state of this transaction
+	err := c.timed(p.ctx, p.cancel, p.start) // with the state of this moment
 	if err != nil {
 		c.closePortal(k.name)
 	}

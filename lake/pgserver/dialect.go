@@ -13,6 +13,9 @@ import (
 
 const dialect, ownDialect, postgresDialect = "dialect", "duckdb", "postgresql"
 
+// dialects says what the dialect becomes when the transaction ends. An empty committing keeps it.
+type dialects struct{ committing, rollingBack string }
+
 // inPostgresDialect rewrites those forms.
 func inPostgresDialect(tokens []sqltext.Token) []sqltext.Token {
 	tokens = slices.Clone(tokens)
@@ -36,6 +39,9 @@ func inPostgresDialect(tokens []sqltext.Token) []sqltext.Token {
 			}
 			tokens[first].Space += " " + catalogSchema + ".summand("
 			tokens[groups[i+1]].Space += ")"
+		case (t.Is("round") || t.Is("trunc") || t.Is("sign")) && divides && !isName && groups[i+1] > i+2:
+			tokens[i].Space += " " + catalogSchema + ".not_integer("
+			tokens[groups[i+1]].Text += ")"
 		case (t.Is("extract") || t.Is("date_part")) && !isName && groups[i+1] > i+2:
 			asNumeric(tokens[i : groups[i+1]+1])
 		case t.Is("percentile_cont") && groups[i+1] > 0 && at(groups[i+1]+1).Is("within") && groups[groups[i+1]+3] > groups[i+1]+6:

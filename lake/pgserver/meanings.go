@@ -21,6 +21,11 @@ func withEscapes(tokens []sqltext.Token) []sqltext.Token {
 		return tokens
 	}
 	tokens = slices.Clone(tokens)
+	for i := 0; i+5 < len(tokens); i++ { // OPERATOR(pg_catalog.~~)
+		if tokens[i].Is("operator") && tokens[i+3].Is(".") && isLike(tokens[i+4]) {
+			tokens = slices.Replace(tokens, i, i+6, sqltext.Token{Kind: sqltext.Symbol, Text: tokens[i+4].Text, Space: " "})
+		}
+	}
 	groups, ends := sqlshape.Groups(tokens), map[int]bool{}
 	for i, t := range tokens {
 		if !isLike(t) || i == 0 || tokens[i-1].Is(".") || tokens[i-1].Is("as") || tokens[i-1].Is("*") {
@@ -101,7 +106,14 @@ var directive = regexp.MustCompile(`%(?:(\d+)\$)?(-?[\d*$]*)([sIL%])`)
 func (t *translator) format() bool {
 	n, pattern := t.call(), plain(t.peek(2))
 	isLiteral := t.peek(2).Kind == sqltext.String && strings.HasPrefix(t.peek(2).Text, "'")
-	if !isLiteral || !t.peek(n-1).Is(")") || !directive.MatchString(pattern) || duckField.MatchString(pattern) {
+	isPostgres := t.settings.get(dialect) == postgresDialect
+	switch {
+	case !t.peek(n - 1).Is(")"):
+		return false
+	case isPostgres && (!isLiteral || !t.peek(3).Is(",") && !t.peek(3).Is(")")):
+		t.put(n, "error('format takes its pattern in quotes')")
+		return true
+	case !isPostgres && (!isLiteral || !directive.MatchString(pattern) || duckField.MatchString(pattern)):
 		return false
 	}
 	arguments := splitArguments(t.in[t.at+2 : t.at+n-1])

@@ -47,6 +47,15 @@ func testMeanings(t *testing.T, e *query.Engine) {
 			t.Errorf("%v, %v; want %s", got, err, want)
 		}
 	}
+	for text, want := range map[string]string{
+		"BEGIN; SET LOCAL dialect = postgresql; COMMIT": ownDialect, "BEGIN; SET dialect = postgresql; ROLLBACK": ownDialect,
+		"BEGIN; SET LOCAL statement_timeout = 900000; SET dialect = postgresql; COMMIT": postgresDialect,
+	} {
+		_, err := conn.Exec(t.Context(), "RESET ALL; "+text)
+		if got, _ := one(t, conn, "SHOW dialect"); err != nil || got != want {
+			t.Errorf("%s: %v, %v", text, got, err)
+		}
+	}
 	if s, err := conn.Prepare(t.Context(), "", "select version()"); err != nil || s.Fields[0].Name != "version" {
 		t.Errorf("the column of version: %+v, %v", s, err)
 	}
@@ -76,11 +85,19 @@ func TestATransactionReadsOneStateIfItAsks(t *testing.T) {
 	}
 	const last = "SELECT max(global_seq) FROM order_events"
 	grow()
+	declared := run(last)
+	run("BEGIN")
+	run("DECLARE early CURSOR FOR " + last)
+	if grow(); run("FETCH early") != declared {
+		t.Error("a cursor has rows from after its DECLARE")
+	}
+	run("COMMIT")
 	for _, c := range []struct {
 		begin   []string
 		isFixed bool
 	}{
 		{[]string{"BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY"}, true},
+		{[]string{"BEGIN ISOLATION LEVEL REPEATABLE READ", "COMMIT AND CHAIN"}, true},
 		{[]string{"BEGIN"}, false},
 		{[]string{"BEGIN", "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE"}, true},
 		{[]string{"SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL REPEATABLE READ", "BEGIN"}, true},

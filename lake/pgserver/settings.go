@@ -25,11 +25,12 @@ var reportedSettings = []string{
 // settings are what SHOW shows and SET changes. Only statement_timeout, timezone, dialect and the isolation levels have an effect. The
 // others exist because clients expect them.
 type settings struct {
-	config  Config
-	values  map[string]string // by their names in lower case
-	login   map[string]string // what the connection began with, and RESET returns to
-	timeout time.Duration
-	zones   zones
+	config   Config
+	values   map[string]string // by their names in lower case
+	login    map[string]string // what the connection began with, and RESET returns to
+	timeout  time.Duration
+	zones    zones
+	dialects dialects
 }
 
 var defaultSettings = map[string]string{

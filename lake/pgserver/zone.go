@@ -1,6 +1,7 @@
 package pgserver
 
 import (
+	"cmp"
 	"regexp"
 	"strconv"
 	"strings"
@@ -33,10 +34,13 @@ func (s *settings) setZone(z *time.Location) {
 
 // setFor is set. If local, a time zone lasts only until the end of the transaction.
 func (s *settings) setFor(local bool, name, value string) error {
-	lasting := s.zones.lasting
+	lasting, before := s.zones.lasting, s.get(dialect)
 	err := s.set(name, value)
-	if local {
-		s.zones.lasting = lasting
+	switch {
+	case local:
+		s.zones.lasting, s.dialects.committing = lasting, cmp.Or(s.dialects.committing, before)
+	case strings.EqualFold(name, dialect):
+		s.dialects.committing = ""
 	}
 	return err
 }
@@ -78,7 +82,7 @@ func zoneText(value []sqltext.Token) string {
 	return text.String()
 }
 
-// enter changes the state of the transaction. Its end undoes SET LOCAL of the time zone, and a rollback also SET.
+// enter changes the state of the transaction. Its end undoes SET LOCAL of time zone and dialect, and a rollback also SET.
 func (c *session) enter(state byte, commit bool) {
 	s := c.settings
 	if c.state == idle || state == idle {
@@ -89,11 +93,13 @@ func (c *session) enter(state byte, commit bool) {
 	}
 	switch {
 	case c.state == idle:
-		s.zones.committed = s.zones.lasting
+		s.zones.committed, s.dialects = s.zones.lasting, dialects{rollingBack: s.get(dialect)}
 	case state == idle && commit:
 		s.setZone(s.zones.lasting)
+		s.values[dialect] = cmp.Or(s.dialects.committing, s.get(dialect))
 	case state == idle:
 		s.setZone(s.zones.committed)
+		s.values[dialect] = s.dialects.rollingBack
 	}
 	c.state = state
 }

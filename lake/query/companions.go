@@ -7,9 +7,9 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -37,18 +37,19 @@ type companions struct {
 	table *tables.Table
 	// columns are the event's global_seq, the piece's place in its text, and the topic followed by the piece.
 	columns, where string
+	event          string // the first of them
 }
 
 var (
 	textCompanions = &companions{
 		tables.OrderNames,
 		fmt.Sprintf("%s, if(order_id = 0, client_order_id >> 32, 0), if(order_id = 0, client_order_text, '%c' || client_order_text)", notedEvent, topicClientText),
-		"true",
+		"true", notedEvent,
 	}
 	feeCompanions = &companions{
 		tables.AssetEntries,
 		"event_global_seq, 0::BIGINT, unnest([event[1] || asset, upper(event[1]) || amount])",
-		"event IN ('maker-fee', 'taker-fee')",
+		"event IN ('maker-fee', 'taker-fee')", "event_global_seq",
 	}
 )
 
@@ -72,7 +73,9 @@ func (e *Engine) piecesOf(c *companions) func([]Vector, int, bindings.Vector) er
 				n++
 			}
 			asked := stretch{of: c, instruments: instrumentsIn(names, wanted[:n]), first: seqOf(0), last: seqOf(n - 1)}
-			pieces, err := e.fetch(string(keys.Bytes(wanted[0])), asked, n)
+			pieces, err := e.fetch(string(keys.Bytes(wanted[0])), asked, n, func(is func(int64) bool) bool {
+				return !slices.ContainsFunc(wanted[:n], func(row int) bool { return !is(At[int64](seqs, row)) })
+			})
 			if err != nil {
 				return err
 			}
@@ -150,32 +153,58 @@ func (s *stretches) keep(fetched stretch) {
 	s.kept = append(s.kept[max(0, len(s.kept)+1-stretchesMax):], fetched)
 }
 
-// fetch returns the pieces of at least the events that are asked for.
-func (e *Engine) fetch(key string, asked stretch, events int) (map[int64][]byte, error) {
+// fetch returns the pieces of at least the events that are asked for. all reports whether a condition holds for each.
+func (e *Engine) fetch(key string, asked stretch, events int, all func(func(seq int64) bool) bool) (map[int64][]byte, error) {
 	r, err := e.readingOf(key)
 	if err != nil {
 		return nil, err
+	}
+	if pieces, found, err := e.piecesOfBearers(r, asked.of, all); found || err != nil {
+		return pieces, err
 	}
 	s, covers := r.stretches.find(asked, events)
 	if covers {
 		return s.pieces, nil
 	}
-	s.pieces = make(map[int64][]byte, events)
+	if s.pieces, err = e.readPieces(r, s, "instrument IN ("+s.instruments+")"); err == nil {
+		r.stretches.keep(s)
+	}
+	return s.pieces, err
+}
+
+// piecesOfBearers reads the pieces of all events that the searches have found in one pass, because those lie far apart.
+func (e *Engine) piecesOfBearers(r *reading, of *companions, all func(func(int64) bool) bool) (_ map[int64][]byte, found bool, err error) {
+	s := &r.searches
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.bearers) < bearersMany || !all(func(seq int64) bool { return s.bearers[seq] }) {
+		return nil, false, nil
+	}
+	if s.pieces[of] == nil {
+		seqs := slices.Sorted(maps.Keys(s.bearers))
+		pieces, err := e.readPieces(r, stretch{of: of, first: seqs[0], last: seqs[len(seqs)-1]}, of.event+" IN ("+commas(seqs)+")")
+		if err != nil {
+			return nil, false, err
+		}
+		s.pieces[of] = pieces
+	}
+	return s.pieces[of], true, nil
+}
+
+func (e *Engine) readPieces(r *reading, s stretch, where string) (map[int64][]byte, error) {
+	all := make(map[int64][]byte)
 	var event int64
 	var pieces []byte // of that event, whose rows mostly follow each other
-	where := fmt.Sprintf("instrument IN (%s) AND %s", s.instruments, s.of.where)
-	err = e.eachRow(r, s.of.table, s.first-1, s.last+companionDistanceMax, s.of.columns, where, func(v []Vector, row int) bool {
+	err := e.eachRow(r, s.of.table, s.first-1, s.last+companionDistanceMax, s.of.columns, where+" AND "+s.of.where, func(v []Vector, row int) bool {
 		if next := At[int64](&v[0], row); next != event {
-			s.pieces[event], event = bytes.Clone(pieces), next
-			pieces = append(pieces[:0], s.pieces[next]...)
+			all[event], event = bytes.Clone(pieces), next
+			pieces = append(pieces[:0], all[next]...)
 		}
 		pieces = appendPiece(pieces, At[int64](&v[1], row), v[2].Bytes(row))
 		return true
 	})
-	if s.pieces[event] = pieces; err == nil {
-		r.stretches.keep(s)
-	}
-	return s.pieces, err
+	all[event] = pieces
+	return all, err
 }
 
 // eachRow selects from a table's rows with a global_seq from first to last, until yield returns false.
@@ -245,10 +274,15 @@ const (
 	bearersMax  = 4096
 )
 
+// bearersMany is how many events are too many to fetch one by one.
+const bearersMany = 32
+
 // searches remembers the results of search for one statement.
 type searches struct {
-	mu    sync.Mutex
-	found map[[2]string]string // by topics and text
+	mu      sync.Mutex
+	found   map[[2]string]string             // by topics and text
+	bearers map[int64]bool                   // of all of them
+	pieces  map[*companions]map[int64][]byte // of the bearers, once they are asked for
 }
 
 // bearers is the SQL function (topics, text, key of a window). It returns a list with the global_seq of every event that
@@ -283,7 +317,7 @@ func (e *Engine) search(r *reading, topics, text string) (string, error) {
 	if found, ok := s.found[[2]string{topics, text}]; ok || len(s.found) == searchesMax {
 		return found, nil
 	}
-	var seqs []string
+	var seqs []int64
 	for _, topic := range topics {
 		notes := record.AppendNotes(nil, record.Topic(topic), text)
 		if len(notes) == 0 || strings.ContainsRune(text, 0) {
@@ -294,20 +328,27 @@ func (e *Engine) search(r *reading, topics, text string) (string, error) {
 			where = "order_id <> 0 AND client_order_text = " + quote(text)
 		}
 		err := e.eachRow(r, tables.OrderNames, 0, math.MaxInt64, notedEvent, where, func(v []Vector, row int) bool {
-			seqs = append(seqs, strconv.FormatInt(At[int64](&v[0], row), 10))
+			seqs = append(seqs, At[int64](&v[0], row))
 			return len(seqs) <= bearersMax
 		})
 		if err != nil {
 			return "", err
 		}
 	}
-	found := "[" + cmp.Or(strings.Join(seqs, ","), "0") + "]"
-	if len(seqs) > bearersMax {
-		found = ""
-	}
 	if s.found == nil {
-		s.found = make(map[[2]string]string)
+		s.found, s.bearers = make(map[[2]string]string), make(map[int64]bool)
+	}
+	found := ""
+	if len(seqs) <= bearersMax {
+		found, s.pieces = "["+cmp.Or(commas(seqs), "0")+"]", make(map[*companions]map[int64][]byte)
+		for _, seq := range seqs {
+			s.bearers[seq] = true
+		}
 	}
 	s.found[[2]string{topics, text}] = found
 	return found, nil
+}
+
+func commas(seqs []int64) string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(seqs), "[]"), " ", ",")
 }

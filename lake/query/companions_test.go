@@ -26,6 +26,7 @@ func TestAQueryReadsOnlyTheTextsOfItsRows(t *testing.T) {
 	common := strings.Repeat("x", 60) // more than a piece
 	for id := uint64(1); id <= 3*perFile; id++ {
 		trade := ch.Trade{Instrument: "A", ID: id, IDText: fmt.Sprint("t", id), MakerOrderText: fmt.Sprint(common, id), Price: ch.MustDecimal("5"), Volume: 1, TakerSide: ch.Buy}
+		trade.MakerAccountText = fmt.Sprint("a", id%10)
 		if must(0, w.Publish(id, trade)); id%perFile == 0 {
 			must(0, w.WaitDurable(t.Context()))
 			must(export.New(export.Config{Client: shards, Lake: lake}).Once(t.Context()))
@@ -36,6 +37,8 @@ func TestAQueryReadsOnlyTheTextsOfItsRows(t *testing.T) {
 		"select trade_id from trades where trade_text = 't7'":                                                       "7",
 		"select trade_id from trades t where (t.trade_text = 't7' or maker_order_text = '" + common + "450')":       "7; 450",
 		"select count(*) from trades where maker_order_text = '" + common[:54] + "' or trade_text = ''":             "0",
+		"select trade_id, maker_order_text[61:] from trades where trade_text in ('t599', 't2', 'none')":             "2 2; 599 599",
+		"select count(distinct trade_text), max(trade_text) from trades where maker_account_text = 'a3'":            "60 t93",
 		"select count(*) from trades where not (trade_text = 't7' or false)":                                        "599",
 		"with trades as (select 't7' trade_text, 0 global_seq) select count(*) from trades where trade_text = 't7'": "1",
 	} {
@@ -79,6 +82,8 @@ func TestOnlyCertainComparisonsSearchForAText(t *testing.T) {
 		`from trades t where exists (from busts where t.trade_text = 'a')`:                        0,
 		`from trades where exists (from orders where trade_text = 'a')`:                           0,
 		`from trades where trade_text = 'a' or volume = 1`:                                        0,
+		`from trades where trade_text in ('a', $1)`:                                               2,
+		`from trades where trade_text in ('a', instrument)`:                                       0,
 		`from audit_trail where order_text = 'a'`:                                                 0,
 	} {
 		if got := sqltext.Join(w.searchTexts(sqltext.Tokens(query))); strings.Count(got, "internal_may_have") != searches {

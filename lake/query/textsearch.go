@@ -136,17 +136,34 @@ func (s *textSearch) impliedByAll(begin, end int) string {
 	return strings.Join(slices.DeleteFunc(terms, func(t string) bool { return t == "" }), " AND ")
 }
 
-// impliedByComparison is implied for "[table.]column = value".
+// impliedByComparison is implied for "[table.]column = value", or IN with a list.
 func (s *textSearch) impliedByComparison(begin, end int) string {
 	column := begin
 	if s.at(begin).Name() == s.table && s.at(begin+1).Is(".") {
 		column += 2
 	}
-	topic, value := topicsOfColumns[s.at(column).Name()], s.at(column+2)
-	isConstant := value.Kind == sqltext.String || value.Kind == sqltext.Parameter && value.Text != "?"
-	isCast := column+5 == end && s.at(column+3).Is("::") && (s.at(column+4).Is("text") || s.at(column+4).Is("varchar"))
-	if !strings.ContainsRune(s.topics, rune(topic)) || !s.at(column+1).Is("=") || !isConstant || column+3 != end && !isCast {
+	topic := topicsOfColumns[s.at(column).Name()]
+	first := column + 2
+	switch {
+	case !strings.ContainsRune(s.topics, rune(topic)):
+		return ""
+	case s.at(column+1).Is("in") && s.at(first).Is("(") && s.groups[first] == end-1:
+		first, end = first+1, end-1
+	case !s.at(column + 1).Is("="):
 		return ""
 	}
-	return fmt.Sprintf("internal_may_have(global_seq, '%c', %s)", topic, value.Text)
+	var each []string
+	for first < end {
+		value, last := s.at(first), s.next(first, end, ",")
+		isConstant := value.Kind == sqltext.String || value.Kind == sqltext.Parameter && value.Text != "?"
+		isCast := first+3 == last && s.at(first+1).Is("::") && (s.at(first+2).Is("text") || s.at(first+2).Is("varchar"))
+		if !isConstant || first+1 != last && !isCast || len(each) == searchesMax {
+			return ""
+		}
+		each, first = append(each, fmt.Sprintf("internal_may_have(global_seq, '%c', %s)", topic, value.Text)), last+1
+	}
+	if len(each) == 0 {
+		return ""
+	}
+	return "(" + strings.Join(each, " OR ") + ")"
 }

@@ -245,7 +245,7 @@ WITH events AS NOT MATERIALIZED (
   SELECT id_number(id) AS order_id UNION SELECT order_id FROM {{if .Foreign}}steps{{else}}events{{end}} WHERE named
 ), since AS (
   SELECT *, count(*) FILTER (event = 'insert') OVER o AS life, count(*) FILTER (event IN ('insert', 'amend', 'trigger')) OVER o AS version
-  FROM steps SEMI JOIN meant USING (order_id) WHERE order_id <> 0 AND (id_is_text(id) OR order_id = id_number(id)) -- which skips files
+  FROM steps {{if .Foreign}}WHERE list_contains((SELECT list(order_id) FROM meant), order_id) AND{{else}}SEMI JOIN meant USING (order_id) WHERE{{end}} order_id <> 0 AND (id_is_text(id) OR order_id = id_number(id)) -- which skips files
   WINDOW o AS (PARTITION BY instrument, order_id ORDER BY global_seq)
 )
 SELECT time, instrument, event, account, side, price, volume,

@@ -91,6 +91,8 @@ t.instrument, l.price from (select distinct instrument from trades) t, lateral (
 "price" from "public"."trades" order by global_seq limit 1
 count(*) from trades where price = (select max(price) from trades) and time > now() - interval '100 years'
 percentile_cont(0.37) within group (order by price desc), percentile_cont(0.5) within group (order by volume) from trades
+round(7) / 2, trunc(7) / 2, sign(7) / 2, round(price, 1) / 2, to_hex(255) from trades order by global_seq limit 1
+'a_c' operator(pg_catalog.~~) 'a\_c', format('{} %s', 'a')
 -- fail
 1 / 0
 1.0 / 0
@@ -115,7 +117,15 @@ timestamptz '2026-07-14 10:30Z' at time zone 'CST'
 sqrt(-1)
 ln(0)
 concat(true, false)
+format('%I', 'select')
+E'\u0041'
+E'a\nb' ~ 'a.b'
+string_to_array('', ',')
+array_length(array[]::int[], 1)
+row(1, null) is not null
+'x' || 1.0::float8::text
 -- refused
+format(instrument, 1) from trades limit 1
 3 between symmetric 5 and 1
 'abc' like any(array['x%', 'a%'])
 regexp_match('a1b22', '\d+')
