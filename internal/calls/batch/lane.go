@@ -19,8 +19,9 @@ import (
 const (
 	// openMax bounds the wait for the exchange's headers.
 	openMax = 2 * time.Second
-	// laneCallsMax bounds the unanswered requests of a lane, well below a session's bound.
-	laneCallsMax = 4096
+	// laneCallsMax bounds the unanswered requests of a lane, below a session's bound. At half of that it gets a successor:
+	// single calls cost three times as much, so a client that fell back on them after a stall would never catch up.
+	laneCallsMax = 16_000
 )
 
 // lane is a Stream that many calls share.
@@ -111,7 +112,9 @@ func (l *lane) add(w *waiter) uint64 {
 		return 0
 	}
 	l.lastID, l.unanswered = l.lastID+1, l.unanswered+1
-	l.waiting[l.lastID] = w
+	if l.waiting[l.lastID] = w; l.unanswered == laneCallsMax/2 {
+		l.isOld.Store(true)
+	}
 	return l.lastID
 }
 
