@@ -47,16 +47,17 @@ type Replica struct {
 	stable    *raftlog.Stable
 	closers   []io.Closer // everything that Open has opened, in order
 	// recoveries lists the completed recoveries, oldest first. It does not change after Open.
-	recoveries    []datadir.Recovery
-	fs            vfs.FS // cfg.FS, watched by disk
-	disk          *disk.Disk
-	health        atomic.Pointer[health] // never nil after Open
-	metrics       *metrics
-	inFlight      *semaphore.Weighted
-	check         leaderCheck
-	abstention    abstention
-	budget        int64 // size of inFlight, in bytes
-	wantsSnapshot chan struct{}
+	recoveries     []datadir.Recovery
+	fs             vfs.FS // cfg.FS, watched by disk
+	disk           *disk.Disk
+	health         atomic.Pointer[health] // never nil after Open
+	metrics        *metrics
+	inFlight       *semaphore.Weighted
+	check          leaderCheck
+	abstention     abstention
+	budget         int64 // size of inFlight, in bytes
+	wantsSnapshot  chan struct{}
+	snapshotWanted atomic.Pointer[time.Time] // last
 
 	ctx         context.Context // done after Close
 	cancel      context.CancelFunc
@@ -294,7 +295,7 @@ func (r *Replica) openSnapshots() (newest *snapshots.Meta, err error) {
 func (r *Replica) openStore(newest *snapshots.Meta) (err error) {
 	r.machine, err = statemachine.Open(statemachine.Options{
 		FS: r.fs, DataDir: r.cfg.DataDir, Store: r.storeOptions(), Snapshots: r.snapshots, SnapshotBytes: r.cfg.SnapshotBytes,
-		AwaitDurable: r.beforeApply, WantSnapshot: r.wantSnapshot, OnMembers: r.setMembers,
+		AwaitDurable: r.beforeApply, WantSnapshot: r.wantSnapshot, TrimMayWait: r.trimMayWait, OnMembers: r.setMembers,
 		KeepLost: r.keepLost, Continues: r.continuedBy, BeforeEmpty: r.keepUntilCopied, OnFatal: r.cannotApply, Logger: r.cfg.Logger,
 	})
 	if err != nil {
@@ -394,10 +395,19 @@ func (r *Replica) setMembers(members []raft.Server) {
 
 // wantSnapshot requests a snapshot soon. Pending requests are coalesced.
 func (r *Replica) wantSnapshot() {
+	r.snapshotWanted.Store(new(time.Now()))
 	select {
 	case r.wantsSnapshot <- struct{}{}:
 	default:
 	}
+}
+
+// trimMayWait spares a journal that is trimmed often a snapshot each time, which would flush every stream.
+func (r *Replica) trimMayWait() bool {
+	last := r.snapshotWanted.Load()
+	isRecent := last != nil && time.Since(*last) < r.cfg.SnapshotInterval
+	hasRoom := r.disk.FreeBytes() > 8*uint64(r.cfg.SnapshotBytes)
+	return isRecent && hasRoom
 }
 
 func (r *Replica) takeWantedSnapshots() {

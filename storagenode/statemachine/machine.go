@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -33,6 +34,8 @@ type Options struct {
 	AwaitDurable func(ctx context.Context, index uint64) error
 	// WantSnapshot requests a snapshot. It must not block.
 	WantSnapshot func()
+	// TrimMayWait, if set, reports whether the snapshot that frees the files of a trimmed journal may be put off.
+	TrimMayWait func() bool
 	// OnMembers is called with each new membership. It must not block.
 	OnMembers func([]raft.Server)
 	// KeepLost, which is optional, is called before a snapshot replaces a store that has records that the snapshot may lack.
@@ -61,7 +64,8 @@ type Machine struct {
 	// turn lets RewriteSnapshot stand in for the library's goroutine. It guards the fields up to mu.
 	turn sync.Mutex
 
-	bytes int64 // bytes of batches applied since the last snapshot
+	bytes          int64 // bytes of batches applied since the last snapshot
+	journalTrimmed bool  // since the last snapshot
 	// handed is the index up to which the current Raft instance has handed over entries.
 	// After a start it is behind the store.
 	handed uint64
@@ -261,6 +265,9 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	m.handed = logs[len(logs)-1].Index
 	m.advance(m.handed)
 	m.noteReplay()
+	if m.journalTrimmed && (m.o.TrimMayWait == nil || !m.o.TrimMayWait()) {
+		m.bytes, m.journalTrimmed = m.o.SnapshotBytes, false
+	}
 	if m.o.SnapshotBytes > 0 && m.bytes >= m.o.SnapshotBytes {
 		m.bytes = 0
 		m.o.WantSnapshot()
@@ -332,7 +339,11 @@ func (m *Machine) command(l *raft.Log) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		m.bytes = m.o.SnapshotBytes // force a snapshot: the current one still links the trimmed files
+		if len(trims) == 1 && trims[0].Instrument.String() == record.JournalStream {
+			m.journalTrimmed = true
+		} else {
+			m.bytes = m.o.SnapshotBytes // force a snapshot: the current one still links the trimmed files
+		}
 		return nil, shard.Trim(l.Index, trims)
 	default:
 		instruments, err := parseOwned(l)

@@ -15,7 +15,7 @@ import (
 const (
 	// journalIdleEvery is how often an idle exchange asks for the journal's size.
 	journalIdleEvery = time.Minute
-	// trimsPerKeep is how often the journal is trimmed within Retention.Keep. Each trim costs its shard a snapshot.
+	// trimsPerKeep is how often the journal is trimmed within Retention.Keep. A trim costs its shard a snapshot, unless one is recent.
 	trimsPerKeep = 10
 )
 
