@@ -376,8 +376,11 @@ type BatchEntryClient interface {
 	// A batch is no transaction. Its requests run in order, between those of other clients, and each has its own id,
 	// limits and answer. Answers are grouped as they become ready, so a plain one never waits for a durable one.
 	//
-	// A batch that is too long, or is no list of messages, ends the call, and none of it runs. An invalid request ends it
-	// after the earlier ones are answered.
+	// A batch of over 1,024 requests ends the call, and none of it runs. A request that cannot be decoded, has no kind or
+	// has over 256 KiB ends it too. In both cases the earlier requests are answered first. But a message that is no
+	// protobuf, or has over 4 MiB, ends the call at once: unanswered requests may have run, so send them again with resend.
+	//
+	// The metadata countinghouse-in-order applies as in a Session.
 	Batches(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[SessionBatch, SessionAnswers], error)
 }
 
@@ -414,8 +417,11 @@ type BatchEntryServer interface {
 	// A batch is no transaction. Its requests run in order, between those of other clients, and each has its own id,
 	// limits and answer. Answers are grouped as they become ready, so a plain one never waits for a durable one.
 	//
-	// A batch that is too long, or is no list of messages, ends the call, and none of it runs. An invalid request ends it
-	// after the earlier ones are answered.
+	// A batch of over 1,024 requests ends the call, and none of it runs. A request that cannot be decoded, has no kind or
+	// has over 256 KiB ends it too. In both cases the earlier requests are answered first. But a message that is no
+	// protobuf, or has over 4 MiB, ends the call at once: unanswered requests may have run, so send them again with resend.
+	//
+	// The metadata countinghouse-in-order applies as in a Session.
 	Batches(grpc.BidiStreamingServer[SessionBatch, SessionAnswers]) error
 	mustEmbedUnimplementedBatchEntryServer()
 }

@@ -29,24 +29,24 @@ func parseDecimal(s string) (decimal, error) {
 	body, negative := strings.CutPrefix(s, "-")
 	whole, fraction, pointed := strings.Cut(body, ".")
 	if whole == "" || pointed && fraction == "" {
-		return decimal{}, fmt.Errorf("%q: %w; write it like \"12.5\"", s, ErrDecimal)
+		return decimal{}, fmt.Errorf("%.60q: %w; write it like \"12.5\"", s, ErrDecimal)
 	}
 	fraction = strings.TrimRight(fraction, "0")
 	digits := whole + fraction
 	if len(digits) > maxDecimalDigits {
-		return decimal{}, fmt.Errorf("%q: %w of at most %d digits", s, ErrDecimal, maxDecimalDigits)
+		return decimal{}, fmt.Errorf("%.60q: %w of at most %d digits", s, ErrDecimal, maxDecimalDigits)
 	}
 	for _, c := range []byte(body) {
 		if c != '.' && (c < '0' || c > '9') {
-			return decimal{}, fmt.Errorf("%q: %w; write it like \"12.5\"", s, ErrDecimal)
+			return decimal{}, fmt.Errorf("%.60q: %w; write it like \"12.5\"", s, ErrDecimal)
 		}
 	}
 	if strings.Contains(fraction, ".") {
-		return decimal{}, fmt.Errorf("%q: %w; write it like \"12.5\"", s, ErrDecimal)
+		return decimal{}, fmt.Errorf("%.60q: %w; write it like \"12.5\"", s, ErrDecimal)
 	}
 	coef, err := strconv.ParseInt(digits, 10, 64)
 	if err != nil {
-		return decimal{}, fmt.Errorf("%q: %w", s, ErrDecimal)
+		return decimal{}, fmt.Errorf("%.60q: %w", s, ErrDecimal)
 	}
 	if negative {
 		coef = -coef
@@ -115,7 +115,7 @@ func ParseTick(tick string) (Instrument, error) {
 	_, fraction, _ := strings.Cut(tick, ".")
 	units, ok := d.scaled(len(fraction))
 	if !ok || units < 1 || units > math.MaxUint32 || len(fraction) > maxDecimals {
-		return Instrument{}, fmt.Errorf("%q: %w that can be a tick", tick, ErrDecimal)
+		return Instrument{}, fmt.Errorf("%.60q: %w that can be a tick", tick, ErrDecimal)
 	}
 	return Instrument{TickSize: uint32(units), Decimals: uint8(len(fraction))}, nil
 }

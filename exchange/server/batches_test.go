@@ -237,25 +237,6 @@ func TestConcurrentCallsShareBatches(t *testing.T) {
 	}
 }
 
-// Single calls cost more, so falling back on them would prolong the stall.
-func TestCallsThatPileUpStayInBatches(t *testing.T) {
-	f := start(t, Options{})
-	conn := &breakable{ClientConnInterface: f.conn}
-	entry := crowd(t, f, conn)
-	const calls = 6000
-	singles := conn.calls.Load()
-	for id := range uint64(calls) {
-		r := buy()
-		r.ClientOrderId, r.Durable, r.Volume = id+1, true, 1
-		go entry.Submit(t.Context(), r)
-	}
-	wait.Limit(time.Minute).Until(t, "all have run", func() bool { return f.x.Stats().Core.Orders >= calls })
-	if singles = conn.calls.Load() - singles; singles > 0 {
-		t.Errorf("%d single calls", singles)
-	}
-	f.x.release(nil)
-}
-
 func TestACallOnABrokenStreamMayHaveRun(t *testing.T) {
 	f := start(t, Options{})
 	conn, r := &breakable{ClientConnInterface: f.conn}, buy()

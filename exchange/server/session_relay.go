@@ -13,7 +13,7 @@ import (
 
 const (
 	// relayedBytesMax bounds a session's forwarded requests that have no answer yet.
-	relayedBytesMax = 4 << 20
+	relayedBytesMax = 16 << 20
 	// jobBytes is about the memory that such a request needs besides its message.
 	jobBytes = 512
 )
