@@ -45,6 +45,7 @@ func PeerAims(r *measure.Report) string { return tableOf(r, peerAims()) }
 func peerAims() []aim {
 	return []aim{
 		{"Top rate, Trader against NATS", TopRate, ThroughTrader, nats, median, 2},
+		{"Top rate, Trader against fast batch publish", TopRate, ThroughTrader, FastNATS, median, 1},
 		{"Top rate, Session against NATS", TopRate, ThroughSession, nats, median, 1.3},
 		{"At half of the peer's top rate: p99", HalfRate, ThroughTrader, nats, tail, 1},
 		{"At half of the peer's top rate: p99.9", HalfRate, ThroughTrader, nats, farTail, 1},
@@ -77,12 +78,12 @@ func p999(p *measure.Point) string { return measure.Span(p.Latency.P999) }
 
 func writePeer(b *strings.Builder, r *measure.Report) {
 	writeGrid(b, r, []string{ThroughTrader, ThroughSession, nats, FastNATS}, []column{
-		{"Top durable orders/s", TopRate, rate}, {"Processor time per order", TopRate, processorTime}, {"Per commit", TopRate, commitTime},
+		{"Top durable orders/s", TopRate, rate}, {"p99", TopRate, p99}, {"Processor time per order", TopRate, processorTime}, {"Per commit", TopRate, commitTime},
 	})
 	b.WriteString("\n")
 	writeGrid(b, r, []string{ThroughTrader, nats}, []column{
-		{"Offered", HalfRate, further(Offered)}, {"p50", HalfRate, figure}, {"p99", HalfRate, p99}, {"p99.9", HalfRate, p999},
-		{"Offered", FourFifths, further(Offered)}, {"p50", FourFifths, figure}, {"p99", FourFifths, p99}, {"p99.9", FourFifths, p999},
+		{"Half: offered", HalfRate, further(Offered)}, {"p50", HalfRate, figure}, {"p99", HalfRate, p99}, {"p99.9", HalfRate, p999},
+		{"Four fifths: offered", FourFifths, further(Offered)}, {"p50", FourFifths, figure}, {"p99", FourFifths, p99}, {"p99.9", FourFifths, p999},
 	})
 	writeQuotients(b, r, peerAims())
 	writeSource(b, r)

@@ -26,10 +26,11 @@ type row struct {
 var tables = []table{
 	{PeerSuite, "The venue beside NATS", "A pair of exchanges with external subscribers, a shard of three members, an exporter, and TLS. NATS JetStream has three servers with TLS, and\n" +
 		"syncs each write. Both first get 500,000 orders. Each case then lasts a minute: the top rate with 1,024 orders in flight, and half and four fifths of that of NATS,\n" +
-		"offered whether or not earlier orders are answered. The time per commit is that of subscriber and members.", nil},
-	{AloneSuite, "The storage alone", "[Another engine](own-engine.md) publishes trades of 128 bytes to three members, with TLS and 8,192 in flight, for a minute.", nil},
-	{SteadySuite, "As deployed", "A pair of exchanges with external subscribers, a shard of three members, an exporter, and TLS. Orders are sent at a fixed rate, whether or not\n" +
-		"earlier ones are answered. NATS JetStream has three servers with TLS, and syncs each write.", nil},
+		"offered whether or not earlier orders are answered. The time per commit is that of subscriber and members.\n\n" +
+		"[Trader](go-client.md) sends [batches](orders.md), with a goroutine for each order. A Session has one order in each message. With fast batch publish, NATS\n" +
+		"acknowledges only every 256th message.", nil},
+	{AloneSuite, "The storage alone", "[Another engine](own-engine.md) publishes trades of 128 bytes to three members, with TLS and 8,192 in flight, for a minute. The Writer is the Go package, and the sidecar takes gRPC.", nil},
+	{SteadySuite, "As deployed", "The venue of the first section, as of v0.4. Orders are sent at a fixed rate, whether or not earlier ones are answered.", nil},
 	{SitesSuite, "A second site", "Two such venues, 50 ms apart. Both share the machine, so the replica takes processors and disk from the site that trades.", nil},
 	{PathSuite, "The whole path", "From a client to the disks, with real processes, three members a shard and default settings. An order is **durable** once the\n" +
 		"[journal](journal.md) has it, and **stored** once its instrument's shard has it too.", nil},
