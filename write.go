@@ -169,7 +169,7 @@ func (w *Writer) commit(sequence uint64, at int64, marked bool) error {
 	if marked {
 		w.stageMark(sequence)
 	}
-	if w.recorder.JournalFull() || !w.outbox.Reserve(len(w.staged)) {
+	if w.recorder.JournalFull() || !w.outbox.Reserve(len(w.staged)) && !w.outbox.AwaitRoom(len(w.staged)) {
 		if sequence > w.sequence {
 			w.refused++
 		}

@@ -37,7 +37,7 @@ type files struct {
 func (c *Config) outboxOptions() outbox.Options {
 	return outbox.Options{
 		Cluster: c.Shards.Cluster, SegmentRecords: c.SegmentRecords, QuotaBytes: c.QuotaBytes, Keep: true, Cursors: subscriber.CursorNames(c.Shards),
-		TemporaryCursors: []string{recoveryCursor, fenceCursor},
+		TemporaryCursors: []string{recoveryCursor, fenceCursor}, Lean: c.isForeign(),
 	}
 }
 

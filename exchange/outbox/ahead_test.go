@@ -212,3 +212,23 @@ func TestTheKeeperLooksAsOftenAsTheWriterNeeds(t *testing.T) {
 		t.Errorf("all of what lies ready in %v: looks again after %v", preallocateTickMax, got)
 	}
 }
+
+func TestALeanOutboxGrowsWithItsRecords(t *testing.T) {
+	const segments, n = 40, 32
+	w, err := Open(filepath.Join(t.TempDir(), "outbox"), Options{
+		Cluster: "test", SegmentRecords: n, QuotaBytes: segments * segmentBytes(n), BootID: testBoot, Cursors: []string{"r"}, Lean: true,
+	})
+	must(t, err)
+	if got := w.Stats().Segments; got != AheadMin+1 || w.preallocator.wanted() != AheadMin {
+		t.Errorf("%d segments without a record", got)
+	}
+	for w.Published() < segments/4*n {
+		if !w.Reserve(1) && !w.AwaitRoom(1) {
+			t.Fatalf("a burst is refused after %d records", w.Published())
+		}
+		fill(w.Next())
+		w.Commit()
+	}
+	await(t, "a quarter of the quota is ready", func() bool { return w.Stats().Segments == segments/2 })
+	must(t, w.Close())
+}

@@ -36,6 +36,8 @@ type Options struct {
 	// sets how far the writer gets while the file system stalls. They count towards the quota, which can still be used
 	// in full. Default: a quarter of the quota, but at least AheadMin and at most AheadMax.
 	AheadSegments int
+	// Lean starts with AheadMin of them, and adds the rest as the first segments fill. Use Writer.AwaitRoom with it.
+	Lean bool
 	// Keep retains segments that every cursor has passed, up to a quarter of the quota, for Reader.Rewind. They are
 	// recycled before the quota would block the writer, except for Checkpoint.
 	Keep bool

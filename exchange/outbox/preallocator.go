@@ -36,6 +36,7 @@ type preallocator struct {
 	dir      string
 	h        *header
 	ahead    uint64
+	leanFrom uint64 // the number after this run's first segment, or 0 unless Options.Lean
 	quota    int
 	keep     int           // segments kept after every cursor has passed them; see Options.Keep
 	saved    func() uint64 // Options.Checkpoint
@@ -81,7 +82,9 @@ func newPreallocator(dir string, o *Options, rec *recovered) (*preallocator, err
 		kick: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
 	}
 	current := k.h.number(k.public.Load() + 1)
-	k.writing.Store(current)
+	if k.writing.Store(current); o.Lean {
+		k.leanFrom = current + 1
+	}
 	k.turnedTo, k.turnedAt, k.filled = current, time.Now(), make(chan uint64, writebackQueue)
 	k.room.Store(k.public.Load())
 	if n := len(k.live); n > 0 && k.live[n-1].number == current {
@@ -177,7 +180,7 @@ func (k *preallocator) run(grown func(uint64) <-chan struct{}) {
 
 // settled reports whether the preallocator has nothing to do until a record follows published.
 func (k *preallocator) settled(published uint64) bool {
-	return k.freshAt == published && !k.full.Load() && k.lastError() == nil && !k.isShort() && k.room.Load() >= k.h.last(k.writing.Load()+k.ahead) && !k.surplus()
+	return k.freshAt == published && !k.full.Load() && k.lastError() == nil && !k.isShort() && k.room.Load() >= k.h.last(k.writing.Load()+k.wanted()) && !k.surplus()
 }
 
 // nextTick returns the next polling interval and the current published counter. tick is the previous interval, and last
@@ -193,8 +196,19 @@ func (k *preallocator) nextTick(tick time.Duration, last uint64, ok bool) (time.
 	return min(max(tick, preallocateTickMin), preallocateTickMax), p
 }
 
-// prepare creates segments until k.ahead of them are ready, and reports whether it got there.
-func (k *preallocator) prepare() bool { return k.prepareUpTo(k.ahead) }
+// leanGrowth is how many segments a lean outbox adds to those ahead for each one that it has filled.
+const leanGrowth = 4
+
+// wanted returns how many segments should be ready now.
+func (k *preallocator) wanted() uint64 {
+	if k.leanFrom == 0 {
+		return k.ahead
+	}
+	return min(k.ahead, AheadMin+leanGrowth*(k.writing.Load()+1-k.leanFrom))
+}
+
+// prepare creates segments until the wanted ones are ready, and reports whether it got there.
+func (k *preallocator) prepare() bool { return k.prepareUpTo(k.wanted()) }
 
 // prepareUpTo creates segments until ahead of them are ready, or the preallocator stops. Between segments it refreshes the
 // pages in front of the writer.

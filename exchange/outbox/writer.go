@@ -145,6 +145,20 @@ func (w *Writer) Reserve(n int) bool {
 	return need <= w.room || w.look(need)
 }
 
+// AwaitRoom is for a lean outbox after Reserve has failed. It waits for segments that another outbox would have had
+// ready, so that a first burst is not refused.
+func (w *Writer) AwaitRoom(n int) bool {
+	const waitMax = 2 * time.Second
+	k := w.preallocator
+	isYoung := k.leanFrom != 0 && k.writing.Load() < k.leanFrom+k.ahead
+	for began := time.Now(); isYoung && !k.full.Load() && k.lastError() == nil && time.Since(began) < waitMax; time.Sleep(preallocateTickMin) {
+		if w.globalSeq+uint64(n) <= k.room.Load() {
+			return w.Reserve(n)
+		}
+	}
+	return false
+}
+
 // look is the slow path of Reserve: it reloads room from the preallocator. It is not inlined, so that Reserve is.
 //
 //go:noinline

@@ -23,6 +23,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
+	"github.com/countinghouse/countinghouse/storagenode/wal"
 	"github.com/countinghouse/countinghouse/version"
 )
 
@@ -39,6 +40,9 @@ type Embedded struct {
 	lock  *os.File
 	ports ports.Set
 }
+
+// embeddedSegmentBytes keeps a small store small. It is above the largest entry.
+const embeddedSegmentBytes = 8 << 20
 
 const mapFile = "shards.yaml"
 
@@ -82,6 +86,8 @@ func prepareEmbedded(dir string, m *client.Map) (member.Start, error) {
 		Cluster: m.Cluster, Shard: embeddedName, ID: embeddedName, Address: address, DataDir: filepath.Join(dir, embeddedName),
 		Peers: []datadir.Peer{{ID: embeddedName, Address: address}}, Instruments: []record.Symbol{record.MustSymbol(record.AccountStream)},
 		HeartbeatTimeout: 50 * time.Millisecond, // it waits for no other member
+		WAL:              wal.Options{SegmentBytes: embeddedSegmentBytes, RecycleFiles: wal.DefaultRecycleFiles * wal.DefaultSegmentBytes / embeddedSegmentBytes},
+		BallastBytes:     embeddedSegmentBytes,
 	}}, err
 }
 
