@@ -69,8 +69,8 @@ func (s *settings) year(cmd *cobra.Command, c year.Config, keep string) (err err
 		return err
 	}
 	c.DayCommand = []string{c.NodeCommand[0], "year", "day"}
-	if c.Exporter, err = beside("exporter"); err == nil {
-		c.SQL, err = beside("countinghouse-sql")
+	if c.Exporter, err = program.Beside("exporter"); err == nil {
+		c.SQL, err = program.Beside("countinghouse-sql")
 	}
 	if err != nil {
 		return program.Exit(program.ExitUsage, err)

@@ -272,8 +272,8 @@ var allowed = map[string][]string{
 
 	"sidecarpb":               {},
 	"examples/":               {public},
-	"internal/writer/engine":  {"internal/writer/catalog", "exchange/outbox", "exchange/outbox/files", "exchange/streams", "internal/system/atomicfile", "internal/system/ports", "record", "storagenode/client", "storagenode/rpcerr", "internal/shards/member", "storagenode", "storagenode/datadir", "storagenode/replica", "version"},
-	"internal/writer/sidecar": {"exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", public, "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
+	"internal/writer/engine":  {"storagenode/wal", "internal/writer/catalog", "exchange/outbox", "exchange/outbox/files", "exchange/streams", "internal/system/atomicfile", "internal/system/ports", "record", "storagenode/client", "storagenode/rpcerr", "internal/shards/member", "storagenode", "storagenode/datadir", "storagenode/replica", "version"},
+	"internal/writer/sidecar": {"internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", public, "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
 
 	public: {
 		"internal/calls/batch", "internal/writer/catalog", "exchange/clientid", "exchange/connect", "exchange/exchangepb", "feedpb", "internal/calls/feed", "internal/calls/resend",

@@ -11,6 +11,8 @@ import (
 	"sync"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/health"
 
 	"github.com/countinghouse/countinghouse"
@@ -33,6 +35,8 @@ type flags struct {
 	log         program.Log
 	site        host.Flags
 	exporter    string
+	// beside, if set, takes the place of the line that says ready. It runs while the sidecar serves, and ends first.
+	beside func(context.Context, ready) error
 }
 
 // Command returns the command "sidecar".
@@ -61,9 +65,7 @@ func Command(format *output.Format) *cobra.Command {
 	fs.StringVar(&f.Dir, "dir", "", "local `directory` for the records that are not durable yet")
 	fs.StringVar(&f.Shards, "shards", "", "shard map `file` (YAML), which may change at any time")
 	fs.StringVar(&f.TLSDir, "tls-dir", "", "`directory` with tls.crt, tls.key and ca.crt of the role exchange; all callers then need a certificate")
-	fs.StringSliceVar(&f.instruments, "instrument", nil, "an instrument to list, as `NAME=TICK` or NAME=TICK:BASE:QUOTE:LOT; may be repeated")
-	fs.StringVar(&f.Currency, "currency", "", "currency of the amounts that name no asset (default: the cluster's, or USD)")
-	fs.StringVar(&f.minorUnit, "minor-unit", "", "its smallest `amount` (default: the cluster's, or 0.01)")
+	f.bindTerms(fs)
 	fs.BoolVar(&f.Displace, "displace", false, "take over from another engine's writer that is alive, and lose what it has not made durable")
 	sizes.BytesVar(&f.BacklogBytes, "backlog-bytes", 1<<30, "bound of the records in --dir")
 	sizes.BytesVar(&f.JournalBytes, "journal-bytes", exchange.DefaultJournalBytes, "bound of the journal, which grows while a shard is down")
@@ -72,11 +74,17 @@ func Command(format *output.Format) *cobra.Command {
 	f.site.Bind(fs)
 	f.listen = map[string]*string{
 		"listen":         fs.String("listen", "127.0.0.1:7070", "host:port for gRPC; port 0 takes a free one; without --tls-dir only loopback addresses"),
-		"http-listen":    fs.String("http-listen", "", "the same for the feed as server-sent events, at /v1/feed (default: none)"),
+		"http-listen":    fs.String("http-listen", "", "the same for publishing as JSON, and the feed as server-sent events (default: none)"),
 		"metrics-listen": fs.String("metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)"),
 	}
 	f.log.Bind(fs)
 	return cmd
+}
+
+func (f *flags) bindTerms(fs *pflag.FlagSet) {
+	fs.StringSliceVar(&f.instruments, "instrument", nil, "an instrument to list, as `NAME=TICK` or NAME=TICK:BASE:QUOTE:LOT; may be repeated")
+	fs.StringVar(&f.Currency, "currency", "", "currency of the amounts that name no asset (default: the cluster's, or USD)")
+	fs.StringVar(&f.minorUnit, "minor-unit", "", "its smallest `amount` (default: the cluster's, or 0.01)")
 }
 
 func (f *flags) complete() (err error) {
@@ -153,6 +161,13 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 	}
 	if f.changesRoles() {
 		run = s.site.Run
+	} else if f.beside != nil {
+		run = func(ctx context.Context) error {
+			g, ctx := errgroup.WithContext(ctx)
+			g.Go(func() error { return f.beside(ctx, f.readyAt(s, listeners)) })
+			g.Go(func() error { return s.engine.await(ctx) })
+			return g.Wait()
+		}
 	} else if err := announce(); err != nil {
 		return err
 	}
@@ -234,17 +249,27 @@ type ready struct {
 	Replica  bool    `json:"replica,omitempty"`
 }
 
-func (f *flags) printReady(p *output.Printer, s *server, listeners map[string]net.Listener) error {
+func (f *flags) readyAt(s *server, listeners map[string]net.Listener) ready {
 	r := ready{GRPC: listeners["listen"].Addr().String(), Shards: f.Shards}
-	text := fmt.Sprintf("sidecar of %s listens on %s", r.Shards, r.GRPC)
 	if l := listeners["http-listen"]; l != nil {
 		r.HTTP = l.Addr().String()
-		text += ", and for HTTP on " + r.HTTP
 	}
 	if w := s.engine.writer(); w != nil {
 		r.Sequence = new(w.Sequence())
+	}
+	r.Replica = s.engine != nil && r.Sequence == nil
+	return r
+}
+
+func (f *flags) printReady(p *output.Printer, s *server, listeners map[string]net.Listener) error {
+	r := f.readyAt(s, listeners)
+	text := fmt.Sprintf("sidecar of %s listens on %s", r.Shards, r.GRPC)
+	if r.HTTP != "" {
+		text += ", and for HTTP on " + r.HTTP
+	}
+	if r.Sequence != nil {
 		text += fmt.Sprintf("; the engine continues after sequence %d", *r.Sequence)
-	} else if r.Replica = s.engine != nil; r.Replica {
+	} else if r.Replica {
 		text += "; this site is a replica"
 	}
 	if p.Format == output.JSON {

@@ -50,6 +50,11 @@ func receive(from wire, to proto.Message) error {
 	if err == nil {
 		err = proto.Unmarshal(body, to)
 	}
+	return malformed(err)
+}
+
+// malformed gives an error the code InvalidArgument, unless it has one.
+func malformed(err error) error {
 	if _, is := status.FromError(err); !is {
 		return status.Errorf(codes.InvalidArgument, "the request is malformed: %v", err)
 	}
@@ -74,7 +79,11 @@ func readMessage(from wire) ([]byte, error) {
 	if buffers.Free(); header[0] == 0 {
 		return body, nil
 	}
-	plain, err := gzip.NewReader(bytes.NewReader(body)) // the library has refused other encodings
+	return inflate(body) // the library has refused other encodings
+}
+
+func inflate(body []byte) ([]byte, error) {
+	plain, err := gzip.NewReader(bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}

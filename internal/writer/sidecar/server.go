@@ -1,7 +1,6 @@
 package sidecar
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"log/slog"
@@ -13,20 +12,16 @@ import (
 	"golang.org/x/net/netutil"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
-	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
-	"github.com/countinghouse/countinghouse/internal/calls/httpapi"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
-	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -139,41 +134,6 @@ func (s *server) viewer(ctx context.Context) (feed.Viewer, error) {
 		id, _ = identity.FromContext(ctx) // ViewerOf refuses the zero value
 	}
 	return feed.ViewerOf(id)
-}
-
-func (s *server) handler(events http.Handler) http.Handler {
-	mux := http.NewServeMux()
-	mux.HandleFunc(feed.Pattern, func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case s.tls != nil:
-			s.serveVerified(events, w, r)
-		case isLoopback(r.Host):
-			events.ServeHTTP(w, r)
-		default: // a web page could read the feed through a name that it points at this machine
-			httpapi.Refuse(w, status.Errorf(codes.PermissionDenied, "host %q: without certificates the sidecar answers to localhost only", r.Host))
-		}
-	})
-	return mux
-}
-
-// serveVerified serves a request for as long as its certificate is valid.
-func (s *server) serveVerified(events http.Handler, w http.ResponseWriter, r *http.Request) {
-	verify, state := s.tls.ServerConfig().VerifyConnection, *r.TLS
-	id, err := identity.Of(state.PeerCertificates[0])
-	if err = cmp.Or(err, verify(state)); err != nil {
-		httpapi.Refuse(w, status.Error(codes.Unauthenticated, err.Error()))
-		return
-	}
-	ctx, cancel := context.WithCancel(context.WithValue(r.Context(), callerKey{}, id))
-	defer cancel()
-	go func() {
-		for sleep.For(ctx, verifyEvery) {
-			if verify(state) != nil {
-				cancel()
-			}
-		}
-	}()
-	events.ServeHTTP(w, r.WithContext(ctx))
 }
 
 // isLoopback takes a host, with or without a port.

@@ -1,0 +1,138 @@
+package sidecar
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"io"
+	"mime"
+	"net/http"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/calls/feed"
+	"github.com/countinghouse/countinghouse/internal/calls/httpapi"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	pb "github.com/countinghouse/countinghouse/sidecarpb"
+)
+
+// The paths of the service Sidecar as JSON.
+const publishPath, listPath, statusPath = "/v1/publish", "/v1/list", "/v1/status"
+
+// bodyWait is how long a request's body may take.
+const bodyWait = time.Minute
+
+func (s *server) handler(events http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle(feed.Pattern, events)
+	if s.engine != nil {
+		mux.Handle("POST "+publishPath, asJSON(pb.Sidecar_Publish_FullMethodName, s.engine.Publish))
+		mux.Handle("POST "+listPath, asJSON(pb.Sidecar_List_FullMethodName, s.engine.List))
+		mux.Handle("GET "+statusPath, asJSON(pb.Sidecar_GetStatus_FullMethodName, s.engine.GetStatus))
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case s.tls != nil:
+			s.serveVerified(mux, w, r)
+		case isLoopback(r.Host):
+			mux.ServeHTTP(w, r)
+		default: // a web page could read the feed through a name that it points at this machine
+			httpapi.Refuse(w, status.Errorf(codes.PermissionDenied, "host %q: without certificates the sidecar answers to localhost only", r.Host))
+		}
+	})
+}
+
+// serveVerified serves a request for as long as its certificate is valid.
+func (s *server) serveVerified(next http.Handler, w http.ResponseWriter, r *http.Request) {
+	verify, state := s.tls.ServerConfig().VerifyConnection, *r.TLS
+	id, err := identity.Of(state.PeerCertificates[0])
+	if err = cmp.Or(err, verify(state)); err != nil {
+		httpapi.Refuse(w, status.Error(codes.Unauthenticated, err.Error()))
+		return
+	}
+	ctx, cancel := context.WithCancel(context.WithValue(r.Context(), callerKey{}, id))
+	defer cancel()
+	go func() {
+		for sleep.For(ctx, verifyEvery) {
+			if verify(state) != nil {
+				cancel()
+			}
+		}
+	}()
+	next.ServeHTTP(w, r.WithContext(ctx))
+}
+
+// asJSON serves a gRPC method with its messages in JSON.
+func asJSON[R any, P interface {
+	*R
+	proto.Message
+}](method string, call func(context.Context, P) (*pb.Status, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		request := P(new(R))
+		err := mayCall(r, method)
+		if err == nil && r.Method == http.MethodPost {
+			err = readJSON(w, r, request)
+		}
+		var answer *pb.Status
+		if err == nil {
+			answer, err = call(r.Context(), request)
+		}
+		switch status.Code(err) {
+		case codes.OK:
+			text, _ := protojson.MarshalOptions{EmitDefaultValues: true}.Marshal(answer) // it has no field that could fail
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = w.Write(append(text, '\n')) // the caller then sends its request again
+		case codes.Aborted: // clients repeat a request after status 500
+			httpapi.RefuseAs(w, http.StatusConflict, err)
+		default:
+			httpapi.Refuse(w, err)
+		}
+	}
+}
+
+// mayCall refuses a role that gRPC would refuse, and all web pages: a browser sends their requests from this machine, and
+// with its user's certificate.
+func mayCall(r *http.Request, method string) error {
+	id, hasCertificate := r.Context().Value(callerKey{}).(identity.Identity)
+	site := r.Header.Get("Sec-Fetch-Site")
+	switch {
+	case r.Header.Get("Origin") != "" || site != "" && site != "none":
+		return status.Error(codes.PermissionDenied, "a web page may not call the sidecar")
+	case hasCertificate && !slices.Contains(access[method], id.Role):
+		return status.Errorf(codes.PermissionDenied, "role %s may not call %s", id.Role, r.URL.Path)
+	}
+	return nil
+}
+
+func readJSON(w http.ResponseWriter, r *http.Request, to proto.Message) error {
+	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind != "application/json" { // a form cannot send it
+		return status.Error(codes.InvalidArgument, "send the header Content-Type: application/json")
+	}
+	if r.ContentLength > requestBytesMax {
+		return errTooLarge
+	}
+	deadline := http.NewResponseController(w)
+	_ = deadline.SetReadDeadline(time.Now().Add(bodyWait)) // if it fails, so does the read
+	body, err := io.ReadAll(io.LimitReader(r.Body, requestBytesMax+1))
+	switch encoding := r.Header.Get("Content-Encoding"); {
+	case err != nil:
+		return errBroken(err)
+	case len(body) > requestBytesMax:
+		return errTooLarge
+	case encoding == "gzip":
+		body, err = inflate(body)
+	case encoding != "" && encoding != "identity":
+		return status.Errorf(codes.InvalidArgument, "Content-Encoding %.20q: use gzip, or none", encoding)
+	}
+	_ = deadline.SetReadDeadline(time.Time{}) // or it would end a long wait for durability
+	if err == nil {
+		err = protojson.Unmarshal(bytes.TrimPrefix(body, []byte("\uFEFF")), to)
+	}
+	return malformed(err)
+}

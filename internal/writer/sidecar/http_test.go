@@ -1,0 +1,55 @@
+package sidecar
+
+import (
+	"bytes"
+	"compress/gzip"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/countinghouse/countinghouse/identity"
+)
+
+func TestPublishingAsJSON(t *testing.T) {
+	r := newRig(t)
+	first := `{"transactions": [` + numbered(1) + `], "durable": true}`
+	var packed bytes.Buffer
+	z := gzip.NewWriter(&packed)
+	must(z.Write([]byte("\uFEFF" + first)))
+	must(0, z.Close())
+	reader := identity.Identity{Role: identity.Reader}
+	for _, c := range []struct {
+		as                 identity.Identity
+		path, body, header string
+		code               int
+		answer             string
+	}{
+		{engine, publishPath, first, "Origin: https://example.org", 403, "web page"},
+		{engine, publishPath, first, "Sec-Fetch-Site: same-site", 403, "web page"},
+		{engine, publishPath, first, "Content-Type: text/plain", 400, "application/json"},
+		{reader, publishPath, first, "", 403, "role reader"},
+		{engine, publishPath, strings.Replace(first, "durable", "durabel", 1), "", 400, "durabel"},
+		{engine, publishPath, `{"transactions": [` + numbered(2) + `]}`, "", 400, "the last one is 0"},
+		{reader, statusPath, "", "", 200, `"sequence":"0"`},
+		{engine, publishPath, first, "", 200, `"sequence":"1"`},
+		{engine, publishPath, packed.String(), "Content-Encoding: gzip", 200, `"sequence":"1"`},
+		{engine, publishPath, strings.Replace(first, `"0"`, `"5"`, 1), "", 409, "sequence 1"},
+		{engine, publishPath, first + strings.Repeat(" ", requestBytesMax), "Expect: 100-continue", 400, "32 MiB"},
+		{engine, listPath, `{"listings": [{"instrument": "XYZ", "tick": "1"}]}`, "", 200, `"sequence":"1"`},
+	} {
+		request := must(http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+r.httpOn.Addr().String()+c.path, strings.NewReader(c.body)))
+		if request.Header.Set("Content-Type", "application/json; charset=utf-8"); c.path == statusPath {
+			request.Method = http.MethodGet
+		}
+		if name, value, has := strings.Cut(c.header, ": "); has {
+			request.Header.Set(name, value)
+		}
+		transport := &http.Transport{TLSClientConfig: r.certificate(c.as).ClientConfig(engine), ExpectContinueTimeout: bodyWait, DisableKeepAlives: true}
+		answer := must(transport.RoundTrip(request))
+		text := strings.ReplaceAll(string(must(io.ReadAll(answer.Body))), `": `, `":`)
+		if answer.Body.Close(); answer.StatusCode != c.code || !strings.Contains(text, c.answer) {
+			t.Errorf("%s %.60q with %q: %d %s", c.path, c.body, c.header, answer.StatusCode, text)
+		}
+	}
+}

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"bufio"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+)
+
+// The README's command, and those that it prints, lead to a queried trade. A second start goes on from the first.
+func TestUp(t *testing.T) {
+	bin, dir := build(t), t.TempDir()
+	readme, err := os.ReadFile("../../../README.md")
+	check(t, err)
+	check(t, os.Symlink(bin, filepath.Join(dir, "bin")))
+	shell := func(line string) *exec.Cmd {
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", "exec "+line)
+		cmd.Dir, cmd.Stderr, cmd.Env = dir, os.Stderr, append(os.Environ(), "no_proxy=127.0.0.1")
+		return cmd
+	}
+	start := func(line string) (*exec.Cmd, *bufio.Scanner) {
+		cmd := shell(line)
+		out, err := cmd.StdoutPipe()
+		check(t, err)
+		check(t, cmd.Start())
+		return cmd, bufio.NewScanner(out)
+	}
+	lineWith := func(lines *bufio.Scanner, text string) string {
+		for lines.Scan() {
+			if strings.Contains(lines.Text(), text) {
+				return lines.Text()
+			}
+		}
+		t.Fatalf("no line has %q", text)
+		return ""
+	}
+	for run := 1; run <= 2; run++ {
+		up, printed := start(regexp.MustCompile(`(?m)^bin/countinghouse up [^#\n]*`).FindString(string(readme)))
+		publish, follow, query := lineWith(printed, "/v1/publish"), lineWith(printed, "/v1/feed"), lineWith(printed, "psql ")
+		check(t, shell(publish).Run())
+		follower, events := start(follow)
+		lineWith(events, "100.25")
+		check(t, follower.Process.Kill())
+		_ = follower.Wait()
+		if rows, err := shell(query).Output(); err != nil || strings.Count(string(rows), "100.25") != run {
+			t.Errorf("run %d: %s, %v", run, rows, err)
+		}
+		wait.Limit(time.Minute).Until(t, "the lake has the trade", func() bool {
+			files, _ := filepath.Glob(filepath.Join(dir, "data/lake/exchange/trades/data/*/*.parquet"))
+			return len(files) >= run
+		})
+		check(t, up.Process.Signal(syscall.SIGINT))
+		check(t, up.Wait())
+	}
+	var used int64
+	check(t, filepath.Walk(filepath.Join(dir, "data"), func(_ string, info fs.FileInfo, err error) error {
+		if err == nil {
+			used += info.Sys().(*syscall.Stat_t).Blocks * 512
+		}
+		return err
+	}))
+	if used > 64<<20 {
+		t.Errorf("two trades take %d MiB", used>>20)
+	}
+}
