@@ -46,7 +46,10 @@ func TestPublishingAsJSON(t *testing.T) {
 			request.Header.Set(name, value)
 		}
 		transport := &http.Transport{TLSClientConfig: r.certificate(c.as).ClientConfig(engine), ExpectContinueTimeout: bodyWait, DisableKeepAlives: true}
-		answer := must(transport.RoundTrip(request))
+		answer, err := transport.RoundTrip(request)
+		if err != nil {
+			t.Fatal(err)
+		}
 		text := strings.ReplaceAll(string(must(io.ReadAll(answer.Body))), `": `, `":`)
 		if answer.Body.Close(); answer.StatusCode != c.code || !strings.Contains(text, c.answer) {
 			t.Errorf("%s %.60q with %q: %d %s", c.path, c.body, c.header, answer.StatusCode, text)
