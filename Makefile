@@ -29,9 +29,10 @@ PKG       ?= ./...
 E2E_KILLS ?= 4
 RELEASE_COMMIT := c0d6e99
 E2E_RELEASES := E2E_OLDER_RELEASE=f7594b1,155ac92 E2E_RELEASE=$(RELEASE_COMMIT)
-GIT_DESC  := $(shell git describe --always --dirty 2>/dev/null || echo unknown)
-STAMP     := -X github.com/countinghouse/countinghouse/version.Build=$(GIT_DESC)
-LDFLAGS   := -ldflags "-w $(STAMP)"
+# Only targets that need it ask git. That touches .git, and so would repeat the tests that read the whole tree.
+GIT_DESC   = $(shell git describe --always --dirty 2>/dev/null || echo unknown)
+STAMP      = -X github.com/countinghouse/countinghouse/version.Build=$(GIT_DESC)
+LDFLAGS    = -ldflags "-w $(STAMP)"
 
 .DEFAULT_GOAL := help
 .PHONY: help demo playground browser ccxt fix own-engine python test test-all test-ci test-rest test-hard kube check chart helm generate bench bench-quick build lake images lake-image release test-arm64 e2e e2e-long kind-up kind-down fuzz clean
@@ -182,7 +183,7 @@ lake-image: ## the container image LAKE_IMAGE, of exporter and SQL server, from 
 	DOCKER_BUILDKIT=0 docker build --quiet --tag $(LAKE_IMAGE) --file lake/Dockerfile $(BIN)/lake-image
 
 RELEASE := $(CURDIR)/$(BIN)/release
-PACK    := $(GO) -C tools/image run . --version $(GIT_DESC)
+PACK     = $(GO) -C tools/image run . --version $(GIT_DESC)
 
 release: ## both images for amd64 and arm64, reproducible, with SBOMs, in bin/release (PUSH=REFERENCE and LAKE_PUSH=REFERENCE push them; the lake needs g++ for both)
 	@for arch in amd64 arm64; do \
