@@ -174,3 +174,29 @@ func TestAFailedMemberIsUnavailable(t *testing.T) {
 		t.Errorf("it answers %v and ends with %v", answer, fatal)
 	}
 }
+
+func TestOnlyATrimOfTheJournalMayWaitForItsSnapshot(t *testing.T) {
+	wanted, mayWait, index := 0, true, uint64(0)
+	m, _ := openInMemory(t, Options{SnapshotBytes: 1 << 30, WantSnapshot: func() { wanted++ }, TrimMayWait: func() bool { return mayWait }})
+	apply := func(entry raft.Log, want int) {
+		t.Helper()
+		index++
+		entry.Index, entry.Type = index, raft.LogCommand
+		if m.ApplyBatch([]*raft.Log{&entry}); wanted != want {
+			t.Errorf("after entry %d: %d snapshots are wanted, not %d", index, wanted, want)
+		}
+	}
+	trimOf := func(name string) raft.Log {
+		trim := store.StreamTrim{Instrument: record.MustSymbol(name)}
+		trim.Seq, trim.Where = 1, "the lake"
+		return TrimEntry([]store.StreamTrim{trim})
+	}
+	owned := SetOwnedEntry([]record.Symbol{record.MustSymbol("A")})
+	apply(trimOf(record.JournalStream), 0)
+	apply(trimOf(record.JournalStream), 0)
+	mayWait = false
+	apply(owned, 1)
+	apply(owned, 1)
+	mayWait = true
+	apply(trimOf("A"), 2)
+}

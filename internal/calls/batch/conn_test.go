@@ -2,6 +2,7 @@ package batch
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -42,6 +43,7 @@ func (s stalledStream) RecvMsg(any) error {
 
 // Single calls cost more, so falling back on them would prolong a stall.
 func TestCallsThatPileUpStayInBatches(t *testing.T) {
+	waiters = sync.Pool{New: waiters.New} // the channels of an earlier run belong to its bubble
 	synctest.Test(t, func(t *testing.T) {
 		exchange := new(stalled)
 		entry := pb.NewOrderEntryClient(Over(exchange))
@@ -54,8 +56,8 @@ func TestCallsThatPileUpStayInBatches(t *testing.T) {
 			return exchange.singles.Load()
 		}
 		first := call(2)
-		for range 3 {
-			if singles := call(laneCallsMax*2/5) - first; singles > 0 {
+		for range 12 {
+			if singles := call(laneCallsMax/10) - first; singles > 0 {
 				t.Fatalf("%d single calls", singles)
 			}
 		}
