@@ -22,12 +22,9 @@ import (
 // companionDistanceMax bounds how many records lie between an event and its companions. The writer adds at most 20.
 const companionDistanceMax = 128
 
-// Events are fetched together unless more than gapMax records lie between them. sparseMax is the most records for each
-// event at which reading ahead pays.
-const (
-	gapMax    = 1 << 18
-	sparseMax = 1 << 10
-)
+// gapMax is the most records between two events that are fetched together. It also bounds the records whose pieces are
+// kept although nobody has asked for them.
+const gapMax = 1 << 18
 
 // notedEvent is the global_seq of the event that a row of order_names belongs to.
 const notedEvent = "CASE order_id WHEN 0 THEN global_seq - (client_order_id >> 32) ELSE global_seq + 1 END"
@@ -73,9 +70,11 @@ func (e *Engine) piecesOf(c *companions) func([]Vector, int, bindings.Vector) er
 				n++
 			}
 			asked := stretch{of: c, instruments: instrumentsIn(names, wanted[:n]), first: seqOf(0), last: seqOf(n - 1)}
-			pieces, err := e.fetch(string(keys.Bytes(wanted[0])), asked, n, func(is func(int64) bool) bool {
-				return !slices.ContainsFunc(wanted[:n], func(row int) bool { return !is(At[int64](seqs, row)) })
-			})
+			events := make([]int64, n)
+			for i := range events {
+				events[i] = seqOf(i)
+			}
+			pieces, err := e.fetch(string(keys.Bytes(wanted[0])), asked, events)
 			if err != nil {
 				return err
 			}
@@ -127,7 +126,7 @@ type stretches struct {
 }
 
 // find returns a stretch that covers another, or else what to fetch.
-func (s *stretches) find(asked stretch, events int) (_ stretch, covers bool) {
+func (s *stretches) find(asked stretch) (_ stretch, covers bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	span := asked.last - asked.first + 1
@@ -138,8 +137,8 @@ func (s *stretches) find(asked stretch, events int) (_ stretch, covers bool) {
 		if asked.last <= k.last {
 			return k, true
 		}
-		if goesOn := asked.first <= k.last+span; goesOn && span <= int64(events)*sparseMax {
-			asked.ahead, s.kept = min(2*max(k.ahead, 1), aheadMax), slices.Delete(s.kept, i, i+1)
+		if goesOn := asked.first <= k.last+span; goesOn {
+			asked.ahead, s.kept = min(2*max(k.ahead, 1), aheadMax, gapMax/span), slices.Delete(s.kept, i, i+1)
 			asked.last = asked.first + asked.ahead*span
 			break
 		}
@@ -153,31 +152,35 @@ func (s *stretches) keep(fetched stretch) {
 	s.kept = append(s.kept[max(0, len(s.kept)+1-stretchesMax):], fetched)
 }
 
-// fetch returns the pieces of at least the events that are asked for. all reports whether a condition holds for each.
-func (e *Engine) fetch(key string, asked stretch, events int, all func(func(seq int64) bool) bool) (map[int64][]byte, error) {
+// fetch returns the pieces of at least the events that are asked for.
+func (e *Engine) fetch(key string, asked stretch, events []int64) (map[int64][]byte, error) {
 	r, err := e.readingOf(key)
 	if err != nil {
 		return nil, err
 	}
-	if pieces, found, err := e.piecesOfBearers(r, asked.of, all); found || err != nil {
+	if pieces, found, err := e.piecesOfBearers(r, asked.of, events); found || err != nil {
 		return pieces, err
 	}
-	s, covers := r.stretches.find(asked, events)
+	where := "instrument IN (" + asked.instruments + ")"
+	if asked.last-asked.first >= gapMax {
+		return e.readPieces(r, asked, where+" AND "+asked.of.event+" IN ("+commas(events)+")")
+	}
+	s, covers := r.stretches.find(asked)
 	if covers {
 		return s.pieces, nil
 	}
-	if s.pieces, err = e.readPieces(r, s, "instrument IN ("+s.instruments+")"); err == nil {
+	if s.pieces, err = e.readPieces(r, s, where); err == nil {
 		r.stretches.keep(s)
 	}
 	return s.pieces, err
 }
 
 // piecesOfBearers reads the pieces of all events that the searches have found in one pass, because those lie far apart.
-func (e *Engine) piecesOfBearers(r *reading, of *companions, all func(func(int64) bool) bool) (_ map[int64][]byte, found bool, err error) {
+func (e *Engine) piecesOfBearers(r *reading, of *companions, events []int64) (_ map[int64][]byte, found bool, err error) {
 	s := &r.searches
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.bearers) < bearersMany || !all(func(seq int64) bool { return s.bearers[seq] }) {
+	if len(s.bearers) < bearersMany || slices.ContainsFunc(events, func(seq int64) bool { return !s.bearers[seq] }) {
 		return nil, false, nil
 	}
 	if s.pieces[of] == nil {

@@ -26,6 +26,8 @@ func TestPricesAreReadAsPeopleSaveThem(t *testing.T) {
 		"Symbol,Sett. Price (USD)\nUnit,dollars\nIF2501,4020.2\n000001,-0.05\nB,100\nTOTAL,4120.15\nAll prices are final.\n",
 		"合约代码，今结算（元）\nＩＦ２５０１，４０２０．２\n000001，－０．０５\nB，100\n",
 		gbk(t, "合约代码,今收盘,今结算,前结算\r\n,元,元,元\r\nIF2501,1,4020.2,2\r\n小计,1,4020.2\r\n000001,1,-0.05,2\r\nB,1,100,2\r\n合计,,,\r\n注:价格单位为点\r\n"),
+		"商品名称,合约名称,结算价\n铜,IF2501,4020.2\n铜小计,,\n铝,000001,-0.05\n铝,B,100\n",
+		"TckrSymb;Last price;D. Settle\nIF2501;1;4020,2\n000001;1;-0,05\nB;1;100\n",
 		"合约代码\t今结算\nIF2501\t4020.2\n000001\t-.05\nB\t100\n",
 	} {
 		if got, err := readPrices(strings.NewReader(text)); err != nil || !maps.Equal(got.prices, want) {
