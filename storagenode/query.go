@@ -373,9 +373,25 @@ func (q *query) Instruments(ctx context.Context, req *storagepb.InstrumentsReque
 			return nil, asStatus(err)
 		}
 		if out := q.instruments(view, moves, req, only); view.Shard.Moves() == moves {
+			if req.Account != 0 {
+				out.Instruments = slices.DeleteFunc(out.Instruments, func(st *storagepb.InstrumentStats) bool {
+					return st.LastTime < req.Since || lacksAccount(ctx, view.Shard, st.Instrument, req.Account)
+				})
+			}
 			return out, nil
 		}
 	}
+}
+
+// lacksAccount reports whether a stream is known to have no record of an account, apart from trimmed ones.
+func lacksAccount(ctx context.Context, shard *store.Shard, stream string, account uint64) bool {
+	found := false
+	query := store.GetQuery{Instrument: record.MustSymbol(stream), ID: record.ID{Kind: record.AccountID, Value: account}, Limit: 1}
+	err := shard.Get(ctx, query, func(rs []record.Record) error {
+		found = found || len(rs) > 0
+		return nil
+	})
+	return !found && (err == nil || errors.Is(err, rpcerr.ErrTrimmed))
 }
 
 // instruments returns an answer that holds unless moves has changed meanwhile.

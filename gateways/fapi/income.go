@@ -12,8 +12,10 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/span"
 	"github.com/countinghouse/countinghouse/gateways/internal/earned"
+	"github.com/countinghouse/countinghouse/gateways/internal/former"
 	"github.com/countinghouse/countinghouse/gateways/internal/search"
 	"github.com/countinghouse/countinghouse/gateways/listed"
+	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -48,6 +50,9 @@ type flow struct {
 // without it from the newest back.
 func (s *Server) income(r *request) (any, error) {
 	only, err := s.optionalSymbol(r)
+	if name := r.Values["symbol"]; err != nil && s.wasListed(r, name) {
+		only, err = name, nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -82,6 +87,16 @@ func (s *Server) income(r *request) (any, error) {
 	return append([]flow{}, found[from:to]...), nil
 }
 
+// wasListed reports whether a shard has the listing of an instrument of just this name.
+func (s *Server) wasListed(r *request, name string) bool {
+	all, err := s.listed.Known(r, listed.Kept)
+	if err != nil || s.options.Storage == nil || record.CheckName(name) != nil || s.options.Storage.ShardOf(name) == nil {
+		return false
+	}
+	in, _ := former.Read(r, s.options.Storage, all, name) // the caller has an error to report
+	return in != nil
+}
+
 // flows returns the first or last rows of an account's income of a type, oldest first. only names one instrument, or is
 // empty.
 func (s *Server) flows(r *request, p *span.Trades, only, kind string, rows int) (found []flow, err error) {
@@ -92,13 +107,12 @@ func (s *Server) flows(r *request, p *span.Trades, only, kind string, rows int) 
 	if err != nil {
 		return nil, err
 	}
-	cash, held := kind == incomeTransfer || kind == incomeAdjusted, heldBy(a)
-	traded := slices.DeleteFunc(slices.Clone(all.All), func(in *instrument) bool { return cash || cmp.Or(only, in.Name) != in.Name })
-	if len(traded) > searchedMax { // pairs of assets leave no position, and neither does a bust of the only trade
-		traded = slices.DeleteFunc(traded, func(in *instrument) bool { return in.Base == "" && held[in.Name].Position == nil })
-	}
-	if len(traded) > searchedMax {
-		return nil, errWhichSymbol
+	cash := kind == incomeTransfer || kind == incomeAdjusted
+	var traded []*instrument
+	if !cash {
+		if traded, err = s.earnedIn(r, p, only, a, all); err != nil {
+			return nil, err
+		}
 	}
 	add := func(name string, wanted func(*record.Record) bool, flowsOf func(*search.Stream, []record.Record) ([]flow, error)) error {
 		own, err := s.partOf(r, name, p, search.Money)
@@ -130,6 +144,46 @@ func (s *Server) flows(r *request, p *span.Trades, only, kind string, rows int) 
 		})
 	}
 	return found, err
+}
+
+// visitedMax bounds the instruments that are searched because the account has records there.
+const visitedMax = 10 * searchedMax
+
+// earnedIn returns the instruments in which an account may have had income in the time of a call. The exchange knows
+// nothing of delisted ones, nor of those whose trades were all busted, so the shards are asked too.
+func (s *Server) earnedIn(r *request, p *span.Trades, only string, a *pb.AccountResponse, all *listed.Known) ([]*instrument, error) {
+	if in := all.Find(only); in != nil {
+		return []*instrument{in}, nil
+	}
+	traded, held := slices.Clone(all.All), heldBy(a)
+	if len(traded) > searchedMax { // pairs of assets leave no position
+		traded = slices.DeleteFunc(traded, func(in *instrument) bool { return in.Base == "" && held[in.Name].Position == nil })
+	}
+	if only == "" && len(traded) > searchedMax {
+		return nil, errWhichSymbol
+	}
+	visited, err := s.options.Storage.StreamsOf(r, p.Account, p.From)
+	if err != nil {
+		return nil, err
+	}
+	if only != "" {
+		traded, visited = nil, slices.DeleteFunc(visited, func(stream string) bool { return stream != placement.Stream(only) })
+	}
+	if len(visited) > visitedMax {
+		return nil, errWhichSymbol
+	}
+	for _, stream := range visited {
+		in := all.Of(record.MustSymbol(stream))
+		if in == nil && !strings.HasPrefix(stream, "__") {
+			if in, err = former.Read(r, s.options.Storage, all, stream); err != nil {
+				return nil, err
+			}
+		}
+		if in != nil && !slices.Contains(traded, in) {
+			traded = append(traded, in)
+		}
+	}
+	return traded, nil
 }
 
 func cashFlows(a *pb.AccountResponse, all *listed.Known, moves []record.Record) (found []flow) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -188,6 +189,28 @@ func (c *Client) Instruments(ctx context.Context, shardName string, from Replica
 // Listed is Instruments from the leader, but may omit released ones. Its cost does not grow with their number.
 func (c *Client) Listed(ctx context.Context, shardName string) (*storagepb.InstrumentsResponse, error) {
 	return c.instruments(ctx, shardName, Replica{}, new(storagepb.InstrumentsRequest))
+}
+
+// StreamsOf returns the streams of all shards that may have records of an account, and end at or after a time in Unix
+// nanoseconds. A member of an earlier release names those without the account too.
+func (c *Client) StreamsOf(ctx context.Context, account uint64, since int64) (streams []string, err error) {
+	err = c.AskAll(ctx, func(shards []Shard) error {
+		streams = nil
+		for _, shard := range shards {
+			answer, err := c.instruments(ctx, shard.Name, Replica{}, &storagepb.InstrumentsRequest{Account: account, Since: since})
+			if err != nil {
+				return err
+			}
+			for _, st := range answer.Instruments {
+				if st.LastSeq > st.TrimmedSeq && st.LastTime >= since {
+					streams = append(streams, st.Instrument)
+				}
+			}
+		}
+		return nil
+	})
+	slices.Sort(streams)
+	return slices.Compact(streams), err
 }
 
 // News says what AwaitInstruments waits for, and what it may omit.

@@ -905,6 +905,10 @@ type InstrumentsRequest struct {
 	Instrument string `protobuf:"bytes,4,opt,name=instrument,proto3" json:"instrument,omitempty"`
 	// The answer may omit the instruments whose last record has a lower global sequence number.
 	FromGlobalSeq uint64 `protobuf:"varint,5,opt,name=from_global_seq,json=fromGlobalSeq,proto3" json:"from_global_seq,omitempty"`
+	// If not 0, the answer may omit the instruments in which the shard has no record of this account, and those whose last
+	// record is before since, in Unix nanoseconds. omitted_sum does not count them.
+	Account       uint64 `protobuf:"varint,6,opt,name=account,proto3" json:"account,omitempty"`
+	Since         int64  `protobuf:"varint,7,opt,name=since,proto3" json:"since,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -970,6 +974,20 @@ func (x *InstrumentsRequest) GetInstrument() string {
 func (x *InstrumentsRequest) GetFromGlobalSeq() uint64 {
 	if x != nil {
 		return x.FromGlobalSeq
+	}
+	return 0
+}
+
+func (x *InstrumentsRequest) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *InstrumentsRequest) GetSince() int64 {
+	if x != nil {
+		return x.Since
 	}
 	return 0
 }
@@ -3419,7 +3437,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"instrument\x12\x19\n" +
 	"\bfrom_seq\x18\x02 \x01(\x04R\afromSeq\x12\x14\n" +
 	"\x05stale\x18\x03 \x01(\bR\x05stale\x12\x16\n" +
-	"\x06packed\x18\x04 \x01(\bR\x06packed\"\xb4\x01\n" +
+	"\x06packed\x18\x04 \x01(\bR\x06packed\"\xe4\x01\n" +
 	"\x12InstrumentsRequest\x12\x14\n" +
 	"\x05stale\x18\x01 \x01(\bR\x05stale\x12\x1f\n" +
 	"\vwait_millis\x18\x02 \x01(\rR\n" +
@@ -3429,7 +3447,9 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"instrument\x18\x04 \x01(\tR\n" +
 	"instrument\x12&\n" +
-	"\x0ffrom_global_seq\x18\x05 \x01(\x04R\rfromGlobalSeq\"\xef\x02\n" +
+	"\x0ffrom_global_seq\x18\x05 \x01(\x04R\rfromGlobalSeq\x12\x18\n" +
+	"\aaccount\x18\x06 \x01(\x04R\aaccount\x12\x14\n" +
+	"\x05since\x18\a \x01(\x03R\x05since\"\xef\x02\n" +
 	"\x13InstrumentsResponse\x12K\n" +
 	"\vinstruments\x18\x01 \x03(\v2).countinghouse.storage.v1.InstrumentStatsR\vinstruments\x12#\n" +
 	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\x12\x1f\n" +

@@ -8,10 +8,9 @@ import (
 	"sync"
 	"time"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/gateways/fix/received"
 	"github.com/countinghouse/countinghouse/gateways/fix/reports"
+	"github.com/countinghouse/countinghouse/gateways/internal/former"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
@@ -250,43 +249,7 @@ func (r *Reader) Former(ctx context.Context, k *listed.Known, name string) (*lis
 	if err != nil || !r.hasShard(ctx, symbol) {
 		return nil, nil
 	}
-	in, terms, decimals := &pb.Instrument{Name: name, Expired: true}, order.Instrument{}, decimalsOf(k)
-	take := func(rs []record.Record) error {
-		switch {
-		case rs[0].Type == record.TypeInstrumentListed:
-			terms = order.FromListed(rs[0].InstrumentListed())
-		case rs[0].Type == record.TypeTradingState && rs[0].TradingState().Base != (record.Symbol{}):
-			b := rs[0].TradingState()
-			if in.Base = b.Base.String(); b.Quote != (record.Symbol{}) {
-				in.Quote, decimals = b.Quote.String(), int(b.QuoteDecimals)
-			}
-		}
-		return nil
-	}
-	if err := r.Storage.Scan(ctx, symbol, client.Range{FromSeq: 1, ToSeq: 1}, client.Replica{}, take); err != nil || terms.TickSize == 0 {
-		return nil, err
-	}
-	// The second record names the assets of a spot instrument. It may have been trimmed.
-	_ = r.Storage.Scan(ctx, symbol, client.Range{FromSeq: 2, ToSeq: 2}, client.Replica{}, take)
-	switch stated, err := history.ReadName(ctx, r.Storage, symbol, client.Replica{}); {
-	case err != nil:
-		return nil, err
-	case name == symbol.String():
-		in.Name = stated
-	case stated != name && stated != symbol.String(): // another name has this symbol
-		return nil, nil
-	}
-	money := order.Set{Decimals: decimals}
-	in.Tick, in.TickValue, in.TickValueDecimal = terms.FormatPrice(1), terms.TickValue, money.FormatMoney(terms.TickValue)
-	return listed.Read(in, k.Currency)
-}
-
-// decimalsOf returns the decimals of the exchange's currency, which every asset that pays for an instrument has too.
-func decimalsOf(k *listed.Known) int {
-	if len(k.All) == 0 {
-		return 2
-	}
-	return k.All[0].Money.Decimals
+	return former.Read(ctx, r.Storage, k, name)
 }
 
 // NextSeqs returns the next sequence number of each instrument's stream. It omits shards that do not answer within
