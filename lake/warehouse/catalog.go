@@ -311,6 +311,9 @@ func (c *ownCatalog) commit(ctx context.Context, id table.Identifier, requiremen
 	if err := keepsThrough(current, after); err != nil {
 		return nil, "", err
 	}
+	if lacksSchemaOfSnapshot(next) {
+		return nil, "", fmt.Errorf("%w: another writer has widened %s", table.ErrCommitFailed, c.tableRoot(id))
+	}
 	if err := check(current, after); err != nil {
 		return nil, "", err
 	}

@@ -65,3 +65,9 @@ func (l *Lake) widen(ctx context.Context, t *table.Table) error {
 	_, _, err := l.CommitTable(ctx, t.Identifier(), requirements, updates)
 	return err
 }
+
+// lacksSchemaOfSnapshot reports whether the current snapshot was made for a schema that widen has removed since.
+func lacksSchemaOfSnapshot(m table.Metadata) bool {
+	s := m.CurrentSnapshot()
+	return s != nil && s.SchemaID != nil && !slices.ContainsFunc(m.Schemas(), func(has *iceberg.Schema) bool { return has.ID == *s.SchemaID })
+}
