@@ -50,7 +50,9 @@ func capture(t testing.TB, dir string) image {
 			im[lockName] = nil
 			continue
 		}
-		if im[e.Name()], err = os.ReadFile(filepath.Join(dir, e.Name())); err != nil {
+		if im[e.Name()], err = os.ReadFile(filepath.Join(dir, e.Name())); os.IsNotExist(err) {
+			return capture(t, dir) // an open outbox has renamed a file meanwhile
+		} else if err != nil {
 			t.Fatal(err)
 		}
 	}
