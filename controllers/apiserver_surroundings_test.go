@@ -57,9 +57,8 @@ func (w *world) writesOf() int {
 
 func contents(o client.Object) any { return reflect.ValueOf(o).Elem().FieldByName("Spec").Interface() }
 
-// The operator creates a deleted object again. It leaves a changed object alone while its
-// annotation says that the operator built it, and corrects it otherwise. It keeps the API
-// server's defaults, and writes nothing twice.
+// The operator creates a deleted object again, and undoes an edit. It keeps the API server's defaults and the labels of
+// others, and writes nothing twice.
 func TestAPIServerObjectsThatOthersChange(t *testing.T) {
 	for name, a := range around {
 		t.Run(name, func(t *testing.T) {
@@ -79,24 +78,17 @@ func TestAPIServerObjectsThatOthersChange(t *testing.T) {
 
 			changed := made.DeepCopyObject().(client.Object)
 			a.change(changed)
-			changed.SetLabels(map[string]string{"countinghouse.io/shard": "futures", "theirs": "true"})
+			changed.SetLabels(map[string]string{"theirs": "true"})
 			if err := w.client.Update(t.Context(), changed); err != nil {
 				t.Fatal(err)
 			}
-			if n := w.writesOf(); n != 0 || reflect.DeepEqual(contents(w.read(a.name, a.empty())), contents(made)) {
-				t.Errorf("%d writes after it was changed", n)
-			}
-
-			changed.SetAnnotations(nil)
-			if err := w.client.Update(t.Context(), changed); err != nil {
-				t.Fatal(err)
-			}
-			if n := w.writesOf(); n != 1 {
-				t.Errorf("%d writes after it was replaced", n)
-			}
+			w.converge()
 			right := w.read(a.name, a.empty())
-			if !reflect.DeepEqual(contents(right), contents(made)) || !reflect.DeepEqual(right.GetLabels(), made.GetLabels()) {
+			if made.GetLabels()["theirs"] = "true"; !reflect.DeepEqual(contents(right), contents(made)) || !reflect.DeepEqual(right.GetLabels(), made.GetLabels()) {
 				t.Errorf("got  %+v\nwant %+v", right, made)
+			}
+			if n := w.writesOf(); n != 0 {
+				t.Errorf("%d more writes", n)
 			}
 		})
 	}

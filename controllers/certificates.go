@@ -66,7 +66,7 @@ func (p *pass) certificates(ctx context.Context) error {
 
 func (p *pass) policy() certificates.Policy {
 	tls := &p.shard.Spec.TLS
-	out := certificates.Policy{Authority: tls.AuthorityLifetime.Duration, Certificate: tls.CertificateLifetime.Duration}
+	out := certificates.Policy{Authority: tls.AuthorityLifetime.Duration, Certificate: tls.CertificateLifetime.Duration, Namespace: p.shard.Namespace}
 	if out.Authority <= 0 {
 		out.Authority = defaultAuthorityLifetime
 	}

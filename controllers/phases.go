@@ -200,6 +200,9 @@ func (p *pass) runPod(ctx context.Context, m *v1.MemberStatus) error {
 		}
 		p.later("member %s gets back into service", m.ID)
 		return p.delete(ctx, pod) // a fenced pod is idle, so it is safe to delete
+	case podstate.Unschedulable(pod):
+		p.later("%s", withoutNode(pod))
+		return p.correct(ctx, pod)
 	case !podstate.Ready(pod):
 		p.later("member %s is not ready", m.ID)
 		return p.correct(ctx, pod)
@@ -236,7 +239,7 @@ func (p *pass) markLeaving(ctx context.Context, pod *corev1.Pod) error {
 // formation says how a member starts. It has no effect on a member that has already
 // started once.
 func (p *pass) formation(m *v1.MemberStatus) resource.Formation {
-	f := resource.Formation{Recover: p.recoveryToken(m.ID), Fenced: p.getsFenced(m.ID)}
+	f := resource.Formation{Recover: p.recoveryToken(m.ID), Fenced: p.getsFenced(m.ID), HasVolume: p.hasVolume(m.ID)}
 	if !m.First || p.status().Bootstrapped { // by now the other first members may be gone, and it would form a shard of its own
 		return f
 	}
@@ -246,6 +249,10 @@ func (p *pass) formation(m *v1.MemberStatus) resource.Formation {
 		}
 	}
 	return f
+}
+
+func (p *pass) hasVolume(id string) bool {
+	return p.claims[id] != nil && p.claims[id].Spec.VolumeName != ""
 }
 
 // assign sends the shard the list of instruments that it owns.

@@ -269,11 +269,16 @@ func (p *pass) reconcile(ctx context.Context) error {
 		return client.IgnoreNotFound(p.report(ctx))
 	}
 	p.takeInventory(ctx)
-	if p.shard.Spec.Paused {
+	if field, value := p.shard.Spec.FirstUnreadable(); field != "" {
+		p.stall("spec.%s has a value that cannot be read, so the operator changes nothing: correct %s", field, value)
+	}
+	if p.isLeftAlone() {
 		if err := errors.Join(p.retain(ctx), p.certificates(ctx)); err != nil {
 			return err
 		}
-		p.later("the shard is paused")
+		if p.shard.Spec.Paused {
+			p.later("the shard is paused")
+		}
 		return p.report(ctx)
 	}
 	phases := []func(context.Context) error{p.accept, p.surround, p.certify, p.bootstrap, p.storage}
@@ -289,6 +294,9 @@ func (p *pass) reconcile(ctx context.Context) error {
 	}
 	return p.report(ctx)
 }
+
+// isLeftAlone reports whether the operator may change nothing but retention and certificates.
+func (p *pass) isLeftAlone() bool { return p.shard.Spec.Paused || len(p.shard.Spec.Unreadable) > 0 }
 
 // surround applies the shard's supporting objects and volume retention. It runs early, because a drain or deletion can
 // come at any time and depends on them. A rejected write stops neither the other writes nor the members.

@@ -69,6 +69,8 @@ func (p *pass) differs(ctx context.Context, pod *corev1.Pod) (bool, error) {
 		return true, nil
 	case !trouble:
 		return false, nil
+	case podstate.Unschedulable(pod) && p.hasVolume(pod.Name) && resource.DemandsSpread(p.shard, pod):
+		return true, nil
 	case pod.Annotations[resource.AnnotationBuilt] != want.Annotations[resource.AnnotationBuilt]:
 		return true, nil
 	}

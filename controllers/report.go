@@ -127,7 +127,7 @@ func (p *pass) describe(m *v1.MemberStatus) {
 // because the kubelet rejects each. A changed spec gets the full time again.
 func (p *pass) timeStart(m *v1.MemberStatus, pod *corev1.Pod) {
 	switch {
-	case p.shard.Spec.Hibernated || p.shard.Spec.Paused || !decide.Stays(m) || pod != nil && pod.Status.Phase == corev1.PodRunning:
+	case p.shard.Spec.Hibernated || p.isLeftAlone() || !decide.Stays(m) || pod != nil && pod.Status.Phase == corev1.PodRunning:
 		m.WaitingSince = nil
 	case m.WaitingSince == nil || p.before.ObservedGeneration != p.shard.Generation:
 		m.WaitingSince = new(metav1.NewTime(p.now().Truncate(time.Second)))
@@ -147,7 +147,7 @@ func (p *pass) conditions() {
 	case p.hibernates():
 		p.condition(v1.ConditionAvailable, false, v1.ReasonHibernated, "the shard takes no records while spec.hibernated is set")
 	case st.Leader == "":
-		p.condition(v1.ConditionAvailable, false, "NoLeader", "no member leads the shard")
+		p.condition(v1.ConditionAvailable, false, "NoLeader", "no member leads the shard"+p.unscheduled())
 	case ready < resource.Quorum(voters):
 		p.tooFewReady(v1.ConditionAvailable, ready, voters)
 	case decide.Restoring(p.shard):
@@ -167,7 +167,7 @@ func (p *pass) conditions() {
 				message += "; taken out of service: " + m.ID
 			}
 		}
-		p.condition(v1.ConditionDegraded, true, "MembersMissing", message)
+		p.condition(v1.ConditionDegraded, true, "MembersMissing", message+p.unscheduled())
 	} else if problems := cmp.Or(p.raft.Problems(), unsound); problems != "" {
 		p.condition(v1.ConditionDegraded, true, "MembersImpaired", problems)
 	} else {
@@ -195,7 +195,21 @@ func (p *pass) conditions() {
 }
 
 func (p *pass) tooFewReady(kind string, ready, voters int32) {
-	p.condition(kind, false, "TooFewReady", fmt.Sprintf("%d of %d members that vote are ready, a quorum is %d", ready, voters, resource.Quorum(voters)))
+	p.condition(kind, false, "TooFewReady", fmt.Sprintf("%d of %d members that vote are ready, a quorum is %d", ready, voters, resource.Quorum(voters))+p.unscheduled())
+}
+
+// unscheduled returns the scheduler's reason for the first pod without a node, as the end of a message, or "".
+func (p *pass) unscheduled() string {
+	for _, id := range slices.Sorted(maps.Keys(p.pods)) {
+		if pod := p.pods[id]; podstate.Unschedulable(pod) {
+			return "; " + withoutNode(pod)
+		}
+	}
+	return ""
+}
+
+func withoutNode(pod *corev1.Pod) string {
+	return fmt.Sprintf("member %s has no node: %s", pod.Name, podstate.Failure(pod))
 }
 
 // warn marks the shard unavailable as soon as its pods show it, because asking the members may
@@ -218,7 +232,7 @@ func (p *pass) warn(ctx context.Context) error {
 // hibernates reports whether the shard is deliberately out of service. A shard that was paused
 // first keeps running.
 func (p *pass) hibernates() bool {
-	return p.shard.Spec.Hibernated && (!p.shard.Spec.Paused || len(p.pods) == 0)
+	return p.shard.Spec.Hibernated && (!p.isLeftAlone() || len(p.pods) == 0)
 }
 
 // summarize derives the conditions that tools wait for. Call it after the others are set.

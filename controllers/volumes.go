@@ -74,8 +74,10 @@ func (p *pass) storage(ctx context.Context) error {
 			if err := p.tolerate(ctx, "volume claim "+m.ID, p.remake(ctx, m, claim)); err != nil {
 				return err
 			}
-		case resource.ClaimGrows(p.shard, claim):
+		case resource.ClaimGrows(p.shard, claim) || resource.ClaimOverreaches(p.shard, claim):
 			small = append(small, claim)
+		case p.before.ObservedGeneration != p.shard.Generation && claim.Spec.Resources.Requests.Storage().Cmp(p.shard.Spec.Storage.Size) > 0:
+			p.event(corev1.EventTypeWarning, "VolumeLarger", "volume claim %s keeps its %s, but a new member would get %s", m.ID, claim.Spec.Resources.Requests.Storage(), &p.shard.Spec.Storage.Size)
 		}
 	}
 	if err := p.tolerate(ctx, "growth of volumes", p.growAll(ctx, small)); err != nil {
@@ -177,7 +179,7 @@ func (p *pass) growAll(ctx context.Context, small []*corev1.PersistentVolumeClai
 // grow requests a larger volume. If the API server rejects this, grow returns the reason.
 func (p *pass) grow(ctx context.Context, claim *corev1.PersistentVolumeClaim) (refusal string, err error) {
 	if err = p.resize(ctx, claim); retry.Refused(err) {
-		refusal = fmt.Sprintf("volume claim %s can not grow: %v", claim.Name, err)
+		refusal = fmt.Sprintf("volume claim %s can not grow to %s, so set spec.storage.size back, or remove the obstacle: %v", claim.Name, &p.shard.Spec.Storage.Size, err)
 		p.event(corev1.EventTypeWarning, "VolumeStays", "%s", refusal)
 		return refusal, nil
 	}

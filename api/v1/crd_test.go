@@ -202,6 +202,12 @@ func (c *ruleCase) judge(t *testing.T, err error) {
 	}
 }
 
+// strictShard refuses unknown fields of the spec, which the spec's own decoder passes over.
+type strictShard struct {
+	InstrumentShard
+	Spec plainSpec `json:"spec"`
+}
+
 // ruleCases returns a case for every rule of the CRD. An invalid case lists words of the error that names the field. A valid case
 // is just within the limit.
 func ruleCases() []ruleCase {
@@ -244,7 +250,8 @@ func ruleCases() []ruleCase {
 		{name: "size as a number", spec: "spec: {storage: {size: 5}}", refused: []string{"spec.storage.size", "1Gi or more"}},
 		{name: "size least", spec: "spec: {storage: {size: 1Gi}}"},
 		{name: "size nonsense", spec: "spec: {storage: {size: big}}", refused: []string{"spec.storage.size"}},
-		{name: "size lowered", old: "spec: {storage: {size: 20Gi}}", spec: "spec: {storage: {size: 19Gi}}", ran: true, refused: []string{"spec.storage.size", "smaller"}},
+		{name: "size lowered", old: "spec: {storage: {size: 20Gi}}", spec: "spec: {storage: {size: 19Gi}}", ran: true},
+		{name: "log level", spec: "spec: {logLevel: loud}", refused: []string{"spec.logLevel"}},
 		{name: "size corrected", old: "spec: {storage: {size: 20Ti}}", spec: "spec: {storage: {size: 20Gi}}"},
 		{name: "size raised", old: "spec: {storage: {size: 20Gi}}", spec: "spec: {storage: {size: 21Gi}}"},
 		{name: "class changed", old: "spec: {storage: {className: fast}}", spec: "spec: {storage: {className: slow}}", ran: true, refused: []string{"spec.storage.className", "can not be changed"}},
@@ -343,7 +350,7 @@ func TestSamplesAreAdmitted(t *testing.T) {
 				}
 				n++
 				obj = reencode(t, obj)
-				if err := yaml.UnmarshalStrict([]byte(doc), new(InstrumentShard)); err != nil {
+				if err := yaml.UnmarshalStrict([]byte(doc), new(strictShard)); err != nil {
 					t.Errorf("%s: %v", path, err)
 				}
 				if _, err := s.admit(obj, nil); err != nil {
@@ -352,7 +359,7 @@ func TestSamplesAreAdmitted(t *testing.T) {
 			}
 		}
 	}
-	if n != 4 {
+	if n != 5 {
 		t.Errorf("%d samples were tried", n)
 	}
 }

@@ -23,7 +23,6 @@ import (
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 // +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 40 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')",message="metadata.name: use up to 40 lower-case letters, digits and '-', beginning with a letter: members are named after it"
 // +kubebuilder:validation:XValidation:rule="!has(self.status) || !has(self.status.bootstrapped) || !self.status.bootstrapped || self.spec.storage.className == oldSelf.spec.storage.className",fieldPath=".spec.storage.className",message="the storage class can not be changed: volumes stay where they are; create another shard"
-// +kubebuilder:validation:XValidation:rule="!has(self.status) || !has(self.status.bootstrapped) || !self.status.bootstrapped || quantity(string(self.spec.storage.size)).compareTo(quantity(string(oldSelf.spec.storage.size))) >= 0",fieldPath=".spec.storage.size",message="a volume can not be made smaller; replace the members one by one instead"
 type InstrumentShard struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -131,6 +130,27 @@ type InstrumentShardSpec struct {
 	// +kubebuilder:default={requests: {cpu: "100m", memory: "512Mi"}}
 	Resources corev1.ResourceRequirements `json:"resources,omitzero"`
 
+	// LogLevel of the members; info when empty.
+	//
+	// +kubebuilder:validation:Enum=debug;info;warn;error
+	LogLevel string `json:"logLevel,omitempty"`
+
+	// Env is added to the members' environment. It replaces variables of the same name, such as GOMEMLIMIT.
+	//
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	Env []corev1.EnvVar `json:"env,omitempty"`
+
+	// DisruptionBudget keeps drains from evicting a quorum. The operator undoes edits to it.
+	//
+	// +optional
+	DisruptionBudget Switch `json:"disruptionBudget,omitzero"`
+
+	// NetworkPolicy lets only the cluster's own programs connect to the members. The operator undoes edits to it.
+	//
+	// +optional
+	NetworkPolicy Switch `json:"networkPolicy,omitzero"`
+
 	// Scheduling says where members may run.
 	//
 	// +kubebuilder:default={}
@@ -156,7 +176,20 @@ type InstrumentShardSpec struct {
 
 	// Hibernated deletes the members' pods and keeps their volumes. The shard accepts no records until this is unset.
 	Hibernated bool `json:"hibernated,omitempty"`
+
+	// Unreadable has the JSON of each field whose value passes the schema and cannot be decoded, by the field's name.
+	// Such a field is zero here, and is encoded as it was.
+	Unreadable map[string]string `json:"-"`
 }
+
+// Switch says whether the operator maintains an object.
+type Switch struct {
+	// Enabled is true unless it is set. With false, the operator deletes the object.
+	Enabled *bool `json:"enabled,omitempty"`
+}
+
+// IsOn reports whether the object is wanted.
+func (s Switch) IsOn() bool { return s.Enabled == nil || *s.Enabled }
 
 // RestoreSpec says which records a new shard gets from a lake.
 //
@@ -291,8 +324,8 @@ type TLSSpec struct {
 
 // StorageSpec describes the members' volumes.
 type StorageSpec struct {
-	// Size of a member's volume, at least 1Gi. It can be raised if the storage class allows it. It cannot be lowered
-	// once the shard has run.
+	// Size of a member's volume, at least 1Gi. Smaller volumes grow, if the storage class allows it. Larger ones stay as
+	// they are until their member is replaced.
 	//
 	// +kubebuilder:default="10Gi"
 	// +kubebuilder:validation:XValidation:rule="quantity(string(self)).compareTo(quantity('1Gi')) >= 0",message="use 1Gi or more: log and ballast take some hundred MiB"
@@ -411,9 +444,9 @@ type SchedulingSpec struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64
 	Tolerations []corev1.Toleration `json:"tolerations,omitempty"`
-	// TopologySpreadConstraints of the members' pods. When empty, no two members share
-	// a node, as far as there are nodes, and zones are filled evenly. With a constraint of your own that says
-	// DoNotSchedule, the operator restarts no member to spread the shard.
+	// TopologySpreadConstraints of the members' pods. When empty, no two new members share
+	// a node, as far as there are nodes, and zones are filled evenly. A constraint of your own that says
+	// DoNotSchedule can keep a member from its volume, and the operator then restarts no member to spread the shard.
 	//
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=8

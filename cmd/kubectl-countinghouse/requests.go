@@ -126,17 +126,25 @@ func annotate(shard *v1.InstrumentShard, key, value string) {
 	}
 }
 
-// outdated names a member whose pod is not ready or does not match the spec, or returns "".
+// outdated names the member whose pod is being replaced, or else those whose pods do not match the spec. It returns ""
+// if there are none.
 func outdated(v *view) string {
 	hash, err := resource.SpecHash(v.shard)
 	if err != nil {
 		return err.Error()
 	}
+	var old []string
 	for _, m := range v.shard.Status.Members {
 		pod := v.pods[m.ID]
-		if fenced := v.shard.Fenced(m.ID); pod == nil || pod.Annotations[resource.AnnotationSpecHash] != hash || isReady(pod) == fenced {
+		if pod == nil || !pod.DeletionTimestamp.IsZero() || isReady(pod) == v.shard.Fenced(m.ID) {
 			return "member " + m.ID + " is not ready with a new pod"
 		}
+		if pod.Annotations[resource.AnnotationSpecHash] != hash {
+			old = append(old, m.ID)
+		}
+	}
+	if len(old) > 0 {
+		return "old pods are left: " + strings.Join(old, ", ")
 	}
 	return ""
 }

@@ -61,7 +61,7 @@ func newStatus(s *settings) *cobra.Command {
 			}
 			err = printReports(s.printer(cmd), sess.namespace, reports, exchanges)
 			if len(args) == 0 {
-				err = errors.Join(err, sess.missingShards(cmd.Context(), found))
+				err = errors.Join(err, sess.noteWriters(cmd.Context(), s.printer(cmd)), sess.missingShards(cmd.Context(), found))
 			}
 			return err
 		},

@@ -40,6 +40,11 @@ func newDesk(s *settings) []*cobra.Command {
 		}
 		pod, err := v.pod(ctx, session, "exchange")
 		if err != nil {
+			if writer, none := v.pod(ctx, session, resource.ComponentWriter); none == nil { // it serves the commands of site
+				pod, err = writer, nil
+			}
+		}
+		if err != nil {
 			return nil, err
 		}
 		certificate, err := v.certificate(ctx, session, pod, role)

@@ -12,10 +12,11 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 )
 
-// Policy says how long certificates are valid.
+// Policy says how long certificates are valid, and for which host names.
 type Policy struct {
 	Authority   time.Duration // lifetime of an authority
 	Certificate time.Duration // lifetime of the certificates that it issues
+	Namespace   string        // whose Services the role exchange may answer for; none when empty
 }
 
 // Step is the progress of a CA rotation.
@@ -225,17 +226,31 @@ func ParseBundle(b []byte) (out []*x509.Certificate, err error) {
 // the certificate while it is good, and updates the bundle.
 func (s *State) Leaf(id identity.Identity, have map[string][]byte, now time.Time, p Policy) (map[string][]byte, error) {
 	pair := Pair{have[identity.CertFile], have[identity.KeyFile]}
-	if !s.good(pair, id, now) {
+	if !s.good(pair, id, now) || !hasHosts(pair, p.hosts(id)) {
 		by := s.Signing
 		if by == nil {
 			by = s.Next // a certificate that is not trusted everywhere is better than none
 		}
 		var err error
-		if pair, err = by.Issue(id, nil, now, p.Certificate); err != nil {
+		if pair, err = by.Issue(id, p.hosts(id), now, p.Certificate); err != nil {
 			return nil, err
 		}
 	}
 	return map[string][]byte{identity.CertFile: pair.Cert, identity.KeyFile: pair.Key, identity.TrustFile: s.Bundle()}, nil
+}
+
+// hosts returns the host names of an identity's certificate. Only the role exchange has some, so clients that cannot
+// verify a URI still know whom they talk to.
+func (p Policy) hosts(id identity.Identity) []string {
+	if id.Role != identity.Exchange || p.Namespace == "" {
+		return nil
+	}
+	return []string{"*." + p.Namespace + ".svc", "localhost"}
+}
+
+func hasHosts(p Pair, hosts []string) bool {
+	c, err := parsePair(p)
+	return err == nil && slices.Equal(c.DNSNames, hosts)
 }
 
 // good reports whether a certificate belongs to id, was issued by the current authority, and is not due for renewal.

@@ -1,4 +1,4 @@
-// Package hold marks the pod of an exchange while stopping it would lose records or interrupt trading.
+// Package hold marks the pod of an exchange or a writer while stopping it would lose records or interrupt trading.
 //
 // The exchange judges that itself, and one that runs but cannot be asked counts as unsafe. The chart gives a marked
 // pod a disruption budget of zero, and its admission policy keeps a rollout from deleting the pod.
@@ -47,11 +47,14 @@ type Reconciler struct {
 // SetupWithManager registers the reconciler for the pods of exchanges.
 func (r *Reconciler) SetupWithManager(m ctrl.Manager) error {
 	r.ask.Timeout = askTimeout
-	exchanges := predicate.NewPredicateFuncs(func(o client.Object) bool { return o.GetLabels()[resource.LabelComponent] == component })
+	exchanges := predicate.NewPredicateFuncs(func(o client.Object) bool { return isPublisher(o.GetLabels()[resource.LabelComponent]) })
 	exchanges.UpdateFunc = func(event.UpdateEvent) bool { return false } // pods are polled
 	return ctrl.NewControllerManagedBy(m).Named("hold").For(&corev1.Pod{}, builder.WithPredicates(exchanges)).
 		WithOptions(controller.Options{RateLimiter: retry.Delays(), MaxConcurrentReconciles: workers}).Complete(r)
 }
+
+// isPublisher takes the name of a component, or of a container.
+func isPublisher(name string) bool { return name == component || name == resource.ComponentWriter }
 
 // Reconcile asks one exchange, and marks or releases its pod.
 func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
@@ -98,7 +101,7 @@ func serves(pod *corev1.Pod) bool {
 	unready := func(c corev1.ContainerStatus) bool { return !c.Ready }
 	all := slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses)
 	return podstate.Ready(pod) || slices.ContainsFunc(all, unready) &&
-		slices.ContainsFunc(all, func(c corev1.ContainerStatus) bool { return c.Name == component && c.Ready })
+		slices.ContainsFunc(all, func(c corev1.ContainerStatus) bool { return isPublisher(c.Name) && c.Ready })
 }
 
 func (r *Reconciler) mark(ctx context.Context, pod *corev1.Pod, why string) error {

@@ -44,8 +44,7 @@ const (
 // If it differs from the current one, a rollout replaces the pod.
 const AnnotationSpecHash = "countinghouse.io/spec-hash"
 
-// AnnotationBuilt holds the hash of an object as the operator built it, before the API server added defaults. If the
-// hash has not changed, the object needs no update.
+// AnnotationBuilt holds the hash of an object as the operator built it, before the API server added defaults.
 const AnnotationBuilt = "countinghouse.io/built"
 
 // Container is the name of the storage node's container.
@@ -123,11 +122,21 @@ func ExchangeLabels() map[string]string {
 	return map[string]string{LabelName: nameValue, LabelComponent: "exchange"}
 }
 
-// Pods selects the pods of all shards, restores, exchanges and lakes.
-func Pods() labels.Selector { return components(componentValue, restoreValue, "exchange", "history") }
+// ComponentWriter is the LabelComponent of the writer for a user's engine, and the name of its container.
+const ComponentWriter = "writer"
 
-// Claims selects the volume claims of all shards, exchanges, lakes and gateways.
-func Claims() labels.Selector { return components(componentValue, "exchange", "history", "gateway") }
+// Publishers selects the pods that have an outbox: exchanges and writers.
+func Publishers() labels.Selector { return components("exchange", ComponentWriter) }
+
+// Pods selects the pods of all shards, restores, exchanges, writers and lakes.
+func Pods() labels.Selector {
+	return components(componentValue, restoreValue, "exchange", ComponentWriter, "history")
+}
+
+// Claims selects the volume claims of all shards, exchanges, writers, lakes and gateways.
+func Claims() labels.Selector {
+	return components(componentValue, "exchange", ComponentWriter, "history", "gateway")
+}
 
 func components(values ...string) labels.Selector {
 	name, _ := labels.NewRequirement(LabelName, selection.Equals, []string{nameValue})

@@ -3,6 +3,7 @@ package resource
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -29,6 +30,9 @@ type Formation struct {
 	Recover string
 	// Fenced takes the member out of service: its pod holds the volume and does nothing.
 	Fenced bool
+	// HasVolume says that the member's claim is bound. Its pod then only prefers an empty node, because the volume may
+	// be unable to follow it there.
+	HasVolume bool
 }
 
 // Claim returns a member's volume claim. It is deleted with the shard if the shard
@@ -94,22 +98,29 @@ func Pod(s *v1.InstrumentShard, member string, f Formation, d Defaults) (*corev1
 		p.Annotations[AnnotationFenced] = "true"
 		fence(&p.Spec.Containers[0])
 	}
+	if f.HasVolume && DemandsSpread(s, p) {
+		for i := range p.Spec.TopologySpreadConstraints {
+			p.Spec.TopologySpreadConstraints[i].WhenUnsatisfiable = corev1.ScheduleAnyway
+		}
+	}
 	steer(s, p)
 	decorate(s, p)
 	return p, nil
 }
 
-// steer makes the pod of the member in status.spreading prefer the nodes that are listed there. The pod's constraints
-// become preferences too: if those nodes have no room, it must be able to return to its old one.
+// DemandsSpread reports whether the operator's own constraints can keep a pod from a node.
+func DemandsSpread(s *v1.InstrumentShard, pod *corev1.Pod) bool {
+	return len(s.Spec.Scheduling.TopologySpreadConstraints) == 0 && slices.ContainsFunc(pod.Spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool {
+		return c.TopologyKey == corev1.LabelHostname && c.WhenUnsatisfiable == corev1.DoNotSchedule && c.LabelSelector != nil && c.LabelSelector.MatchLabels[LabelShard] == s.Name
+	})
+}
+
+// steer makes the pod of the member in status.spreading prefer the nodes that are listed there. If they have no room, it
+// returns to its old one.
 func steer(s *v1.InstrumentShard, pod *corev1.Pod) {
 	move := s.Status.Spreading
 	if move == nil || move.Member != pod.Name {
 		return
-	}
-	if len(s.Spec.Scheduling.TopologySpreadConstraints) == 0 {
-		for i := range pod.Spec.TopologySpreadConstraints {
-			pod.Spec.TopologySpreadConstraints[i].WhenUnsatisfiable = corev1.ScheduleAnyway
-		}
 	}
 	affinity := cmp.Or(pod.Spec.Affinity.DeepCopy(), new(corev1.Affinity))
 	affinity.NodeAffinity = cmp.Or(affinity.NodeAffinity, new(corev1.NodeAffinity))
@@ -141,6 +152,9 @@ func SpecHash(s *v1.InstrumentShard) (string, error) {
 	}
 	if t := template(s); !equality.Semantic.DeepEqual(t, new(v1.PodTemplate)) { // pods from before this field keep their hash
 		values = append(values, t)
+	}
+	if spec.LogLevel != "" || len(spec.Env) > 0 {
+		values = append(values, spec.LogLevel, spec.Env)
 	}
 	hash, err := Hash(values)
 	if err != nil {
@@ -223,7 +237,7 @@ func container(s *v1.InstrumentShard, member string, f Formation, d Defaults) co
 	}
 	return corev1.Container{
 		Name: Container, Image: image, ImagePullPolicy: s.Spec.ImagePullPolicy,
-		Command: []string{"/storagenode"}, Args: args(s, member, f), Env: environment(), Resources: s.Spec.Resources,
+		Command: []string{"/storagenode"}, Args: args(s, member, f), Env: overridden(environment(), s.Spec.Env), Resources: s.Spec.Resources,
 		Ports: []corev1.ContainerPort{
 			{Name: "grpc", ContainerPort: PortGRPC, Protocol: corev1.ProtocolTCP},
 			{Name: "metrics", ContainerPort: PortMetrics, Protocol: corev1.ProtocolTCP},
@@ -274,6 +288,9 @@ func args(s *v1.InstrumentShard, member string, f Formation) []string {
 		fmt.Sprintf("--disk-reserve-bytes=%d", l.DiskReserveBytes),
 		fmt.Sprintf("--snapshot-send-bytes-per-second=%d", l.SnapshotSendBytesPerSecond),
 	}
+	if s.Spec.LogLevel != "" {
+		out = append(out, "--log-level="+s.Spec.LogLevel)
+	}
 	if f.Recover != "" {
 		out = append(out, "--recover="+f.Recover)
 	}
@@ -305,6 +322,19 @@ func environment() []corev1.EnvVar {
 		{Name: "GOMEMLIMIT", ValueFrom: &corev1.EnvVarSource{ResourceFieldRef: &corev1.ResourceFieldSelector{Resource: "limits.memory"}}},
 		{Name: "GOMEMLIMIT_PERCENT", Value: memoryPercent},
 	}
+}
+
+// overridden returns both lists as one, in which the user's variables win.
+func overridden(own, users []corev1.EnvVar) []corev1.EnvVar {
+	return append(slices.DeleteFunc(own, func(o corev1.EnvVar) bool {
+		return slices.ContainsFunc(users, func(u corev1.EnvVar) bool { return u.Name == o.Name })
+	}), users...)
+}
+
+// ClaimOverreaches reports whether a claim requests more than the spec, and its volume still has less than that.
+func ClaimOverreaches(s *v1.InstrumentShard, c *corev1.PersistentVolumeClaim) bool {
+	has, isKnown := c.Status.Capacity[corev1.ResourceStorage]
+	return isKnown && has.Cmp(s.Spec.Storage.Size) < 0 && c.Spec.Resources.Requests.Storage().Cmp(s.Spec.Storage.Size) > 0
 }
 
 // ClaimGrows reports whether a claim requests less storage than the shard's spec.

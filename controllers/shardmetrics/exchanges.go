@@ -20,7 +20,7 @@ var (
 // collectExchanges reports what only the operator knows of the exchanges' pods.
 func (c *Collector) collectExchanges(ctx context.Context, ch chan<- prometheus.Metric) {
 	var pods corev1.PodList
-	if err := c.Shards.List(ctx, &pods, client.MatchingLabels(resource.ExchangeLabels()), client.UnsafeDisableDeepCopy); err != nil {
+	if err := c.Shards.List(ctx, &pods, client.MatchingLabelsSelector{Selector: resource.Publishers()}, client.UnsafeDisableDeepCopy); err != nil {
 		ch <- prometheus.NewInvalidMetric(unreachable, err)
 		return
 	}
