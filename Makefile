@@ -124,7 +124,7 @@ generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC
 	$(TOOL) controller-gen object crd paths=./api/... output:crd:dir=config/crd
 	$(TOOL) controller-gen rbac:roleName=countinghouse-operator paths=./controllers/... output:rbac:dir=config/rbac
 	cp config/crd/countinghouse.io_instrumentshards.yaml $(CHART)/crds/instrumentshards.yaml
-	cp config/rbac/role.yaml config/admission/*policy.yaml config/admission/*binding.yaml $(CHART)/files/
+	cp config/rbac/role.yaml config/rbac/users.yaml config/admission/*policy.yaml config/admission/*binding.yaml $(CHART)/files/
 	$(GO) test ./gateways/fix/internal/standard -run TestTheTableIsThatOfTheStandard -rewrite
 	$(GO) test ./internal/checks/docs -run 'Page$$' -rewrite
 	$(GO) -C bench run ./results/generate
@@ -139,6 +139,7 @@ chart: helm ## lint the Helm chart and render it with Helm 3 and 4, which must a
 	@mkdir -p $(BIN)/chart
 	$(HELM) lint --strict $(CHART) --values charts/testdata/values.yaml --kube-version v1.30.0
 	$(HELM4) lint --strict $(CHART) --values charts/testdata/values.yaml --kube-version v1.30.0
+	$(HELM4) lint --strict $(CHART) --values $(CHART)/values-engine.yaml --kube-version v1.30.0
 	@$(HELM) template x $(CHART) $(CHARTARGS) >$(BIN)/chart/helm3.yaml
 	@$(HELM4) template x $(CHART) $(CHARTARGS) >$(BIN)/chart/helm4.yaml
 	@diff -bB $(BIN)/chart/helm3.yaml $(BIN)/chart/helm4.yaml

@@ -266,6 +266,15 @@ func (w *Writer) WaitDurable(ctx context.Context) error {
 	return err
 }
 
+// Stoppable returns an error unless all that is published becomes durable before ctx ends, and storage would let
+// the next writer start. A writer that has stopped is stoppable.
+func (w *Writer) Stoppable(ctx context.Context) error {
+	if w.Err() != nil {
+		return nil
+	}
+	return w.recorder.Stoppable(ctx, w.Stats().Published)
+}
+
 // Done is closed when the writer has stopped for good, because it was closed or fenced, or storage has failed.
 func (w *Writer) Done() <-chan struct{} { return w.stopped }
 

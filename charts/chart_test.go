@@ -40,6 +40,7 @@ var valueSets = map[string]string{
 	"bare": "rbac: {create: false}\nserviceAccount: {create: false, name: mine}\n" +
 		"metrics: {service: {enabled: false}}\nexchange: {enabled: true}\noperator: {resources: {}}",
 	"gateway": "operator: {enabled: false}\ngateway: {enabled: true, replicas: 1, exchanges: 'a:1'}",
+	"engine":  withEngine,
 	"history": "history: {enabled: true, sql: {enabled: true}}",
 	"renamed": "fullnameOverride: records\nserviceAccount: {name: sa, annotations: {a: b}}\noperator: {storageImage: other:v2}",
 }
@@ -344,7 +345,7 @@ var flagOf = regexp.MustCompile(`^--([a-z-]+)`)
 func TestArgumentsAreFlags(t *testing.T) {
 	sources := map[string]string{}
 	for program, dirs := range map[string][]string{
-		"operator": {"../cmd/operator"}, "exchange": {"../exchange/command"}, "countinghouse": {"../cmd/countinghouse"}, "gateway": {"../gateways/command"},
+		"operator": {"../cmd/operator"}, "exchange": {"../exchange/command"}, "countinghouse": {"../cmd/countinghouse", "../internal/writer/sidecar", "../internal/recovery/sites/host"}, "gateway": {"../gateways/command"},
 		"exporter": {"../lake/cmd/exporter", "../lake/reach"}, "countinghouse-sql": {"../lake/cmd/countinghouse-sql", "../lake/reach"},
 	} {
 		for _, dir := range append(dirs, "../exchange/launch", "../internal/cli/program") {
@@ -362,6 +363,7 @@ func TestArgumentsAreFlags(t *testing.T) {
 	manifests := render(t, everything)
 	manifests = append(manifests, parse(t, string(read(t, "../config/manager/deployment.yaml")))...)
 	manifests = append(manifests, parse(t, string(read(t, "../config/samples/exchange.yaml")))...)
+	manifests = append(manifests, render(t, withEngine)...)
 	checked := 0
 	for _, o := range manifests {
 		spec, _ := pod(o)

@@ -61,9 +61,10 @@ func TestKustomizations(t *testing.T) {
 	}
 	restricted := api.LevelVersion{Level: api.LevelRestricted, Version: api.LatestVersion()}
 	for dir, kinds := range map[string]string{
-		"../config/default":      "ClusterRole ClusterRoleBinding CustomResourceDefinition Deployment Namespace ServiceAccount ValidatingAdmissionPolicy ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding ValidatingAdmissionPolicyBinding",
-		"../config/samples":      "InstrumentShard InstrumentShard PersistentVolumeClaim PodDisruptionBudget Service StatefulSet",
-		"../config/samples/kind": "InstrumentShard InstrumentShard",
+		"../config/default":        "ClusterRole ClusterRole ClusterRole ClusterRoleBinding CustomResourceDefinition Deployment Namespace ServiceAccount ValidatingAdmissionPolicy ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding ValidatingAdmissionPolicyBinding",
+		"../config/samples":        "InstrumentShard InstrumentShard PersistentVolumeClaim PodDisruptionBudget Service StatefulSet",
+		"../config/samples/kind":   "InstrumentShard InstrumentShard",
+		"../config/samples/engine": "InstrumentShard PodDisruptionBudget Service StatefulSet",
 	} {
 		var got []string
 		for _, o := range kustomize(t, dir) {

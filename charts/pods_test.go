@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/hold"
 	"github.com/countinghouse/countinghouse/exchange/order"
 )
@@ -104,5 +105,12 @@ func TestAnExchangeThatIsUnsafeToStopHasABudgetOfZero(t *testing.T) {
 		if !slices.Equal(got, []int{want}) {
 			t.Errorf("%v: budgets %v, want %d", has, got, want)
 		}
+	}
+}
+
+func TestPullSecretsReachTheShards(t *testing.T) {
+	got := find[v1.InstrumentShard](t, render(t, everything), "InstrumentShard", "futures").Spec.ImagePullSecrets
+	if !slices.Equal(got, []corev1.LocalObjectReference{{Name: "registry"}}) {
+		t.Error(got)
 	}
 }

@@ -137,6 +137,16 @@ func parse(t *testing.T, text string) []object {
 		if err := yaml.UnmarshalStrict([]byte(doc), o.typed); err != nil {
 			t.Fatalf("%s %s: %v\n%s", o.kind, o.name, err, doc)
 		}
+		if o.kind == "InstrumentShard" { // its spec has a decoder of its own, which is not strict
+			type plainSpec v1.InstrumentShardSpec
+			var strict struct {
+				v1.InstrumentShard
+				Spec plainSpec `json:"spec"`
+			}
+			if err := yaml.UnmarshalStrict([]byte(doc), &strict); err != nil {
+				t.Fatalf("%s %s: %v\n%s", o.kind, o.name, err, doc)
+			}
+		}
 		out = append(out, o)
 	}
 	return out

@@ -48,3 +48,15 @@ func TestADeadExchangeCanBeEvicted(t *testing.T) {
 		t.Errorf("the policy is %v", p)
 	}
 }
+
+func TestOnlyAServiceThatIsNotExposedHasMetrics(t *testing.T) {
+	for _, c := range []struct {
+		values, name string
+		want         bool
+	}{{everything, "x-exchange", true}, {"exchange: {enabled: true, service: {type: NodePort}}", "x-exchange", false}, {withEngine, "x-writer", false}} {
+		ports := find[corev1.Service](t, render(t, c.values), "Service", c.name).Spec.Ports
+		if slices.ContainsFunc(ports, func(p corev1.ServicePort) bool { return p.Name == "metrics" }) != c.want {
+			t.Errorf("%s: %+v", c.name, ports)
+		}
+	}
+}

@@ -138,11 +138,11 @@ func newShard(name string, instruments ...string) *v1.InstrumentShard {
 // invalid submits objects that the API server must reject with a message that names the field.
 func (s *suite) invalid(t *testing.T) {
 	for want, f := range map[string]func(*v1.InstrumentShard){
-		"spec.replicas":         func(x *v1.InstrumentShard) { x.Spec.Replicas = 2 },
-		"spec.instruments":      func(x *v1.InstrumentShard) { x.Spec.Instruments = []string{"A B"} },
-		"spec.storage.size":     func(x *v1.InstrumentShard) { x.Spec.Storage.Size = quantity("1Mi") },
-		"the cluster can not":   nil,
-		"can not be made small": nil,
+		"spec.replicas":             func(x *v1.InstrumentShard) { x.Spec.Replicas = 2 },
+		"spec.instruments":          func(x *v1.InstrumentShard) { x.Spec.Instruments = []string{"A B"} },
+		"spec.storage.size":         func(x *v1.InstrumentShard) { x.Spec.Storage.Size = quantity("1Mi") },
+		"the cluster can not":       nil,
+		"the storage class can not": nil,
 	} {
 		shard := newShard("invalid", "X1")
 		if f != nil {
@@ -157,7 +157,7 @@ func (s *suite) invalid(t *testing.T) {
 		if want == "the cluster can not" {
 			have.Spec.Cluster = "other"
 		} else {
-			have.Spec.Storage.Size = quantity("512Mi")
+			have.Spec.Storage.ClassName = "other"
 		}
 		if err := s.Patch(t.Context(), have, patch); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", want, err)
@@ -379,6 +379,13 @@ func (s *suite) plugin(t *testing.T, args ...string) (string, error) {
 // drainNode evicts the pods of a node, as kubectl drain does.
 func (s *suite) drainNode(t *testing.T) {
 	node := s.leader(t, namespace, "futures").Spec.NodeName
+	s.drain(t, namespace, node)
+	s.trader.trades(t) // while the node is empty
+	s.cordon(t, node, false)
+}
+
+// drain cordons a node, and evicts its pods of one namespace.
+func (s *suite) drain(t *testing.T, namespace, node string) {
 	s.cordon(t, node, true)
 	var pods corev1.PodList
 	if err := s.List(t.Context(), &pods, client.InNamespace(namespace)); err != nil {
@@ -394,8 +401,6 @@ func (s *suite) drainNode(t *testing.T) {
 		})
 		s.gone(t, &p)
 	}
-	s.trader.trades(t) // while the node is empty
-	s.cordon(t, node, false)
 }
 
 func (s *suite) cordon(t *testing.T, name string, yes bool) {

@@ -59,7 +59,7 @@ func (s *suite) exportHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := s.count(t, pod, "trades"); got != uint64(trades) || got == 0 {
+	if got := s.count(t, namespace, pod, "trades"); got != uint64(trades) || got == 0 {
 		t.Errorf("SQL counts %d trades, the exchange %.0f", got, trades)
 	}
 	if err := s.trader.call(t.Context(), "POST", "resume", nil, nil, nil); err != nil {
@@ -113,13 +113,13 @@ func (s *suite) restoreShard(t *testing.T) {
 // askGateway asks the gateway for trades, for which it needs both the exchange and the shards.
 func (s *suite) askGateway(t *testing.T) {
 	t.Helper()
-	secret := s.readerCertificate(t)
+	secret := s.readerCertificate(t, namespace)
 	source, err := identity.FromPEM(secret.Data["tls.crt"], secret.Data["tls.key"], secret.Data["ca.crt"], identity.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	browser := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{TLSClientConfig: source.ClientConfig(source.Self())}}
-	url := fmt.Sprintf("https://127.0.0.1:%d/fapi/v1/aggTrades?symbol=IF2501", s.forward(t, s.podOf(t, "gateway"), 8443))
+	url := fmt.Sprintf("https://127.0.0.1:%d/fapi/v1/aggTrades?symbol=IF2501", s.forward(t, namespace, s.podOf(t, namespace, "gateway"), 8443))
 	await(t, readyWait, "the gateway has trades", func(ctx context.Context) error {
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 		if err != nil {
@@ -140,11 +140,11 @@ func (s *suite) askGateway(t *testing.T) {
 
 func (s *suite) historyPod(t *testing.T) string {
 	t.Helper()
-	return s.podOf(t, "history")
+	return s.podOf(t, namespace, "history")
 }
 
 // podOf returns the only pod of a component.
-func (s *suite) podOf(t *testing.T, component string) string {
+func (s *suite) podOf(t *testing.T, namespace, component string) string {
 	t.Helper()
 	var pods corev1.PodList
 	if err := s.List(t.Context(), &pods, client.InNamespace(namespace), client.MatchingLabels{"app.kubernetes.io/component": component}); err != nil {
@@ -156,7 +156,7 @@ func (s *suite) podOf(t *testing.T, component string) string {
 	return pods.Items[0].Name
 }
 
-func (s *suite) readerCertificate(t *testing.T) *corev1.Secret {
+func (s *suite) readerCertificate(t *testing.T, namespace string) *corev1.Secret {
 	t.Helper()
 	secret := new(corev1.Secret)
 	if err := s.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: "countinghouse-reader-tls"}, secret); err != nil {
@@ -197,16 +197,16 @@ func (s *suite) metric(ctx context.Context, pod, name string) (float64, error) {
 }
 
 // count asks the SQL server for the number of a table's rows, with a reader's certificate.
-func (s *suite) count(t *testing.T, pod, table string) (rows uint64) {
+func (s *suite) count(t *testing.T, namespace, pod, table string) (rows uint64) {
 	t.Helper()
 	dir := t.TempDir()
-	for name, content := range s.readerCertificate(t).Data {
+	for name, content := range s.readerCertificate(t, namespace).Data {
 		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	conn, err := pgx.Connect(t.Context(), fmt.Sprintf("host=127.0.0.1 port=%d dbname=countinghouse user=e2e sslmode=verify-ca sslrootcert=%s sslcert=%s sslkey=%s",
-		s.forward(t, pod, 5432), filepath.Join(dir, "ca.crt"), filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key")))
+		s.forward(t, namespace, pod, 5432), filepath.Join(dir, "ca.crt"), filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key")))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -218,7 +218,7 @@ func (s *suite) count(t *testing.T, pod, table string) (rows uint64) {
 }
 
 // forward returns a local port that leads to a pod's until the test ends.
-func (s *suite) forward(t *testing.T, pod string, port int) uint16 {
+func (s *suite) forward(t *testing.T, namespace, pod string, port int) uint16 {
 	t.Helper()
 	transport, upgrader, err := spdy.RoundTripperFor(s.rest)
 	if err != nil {

@@ -29,6 +29,9 @@ type step struct {
 // earlierReleases is the step for which the suite installs the oldest release, and not the last one.
 const earlierReleases = "earlier-releases"
 
+// ownEngine is the step that runs the chart's writer.
+const ownEngine = "own-engine"
+
 // steps are in the order in which they run.
 var steps = []step{
 	{name: "install", run: (*suite).install, always: true, quiet: true},
@@ -45,6 +48,7 @@ var steps = []step{
 	{name: "plugin", run: (*suite).looks, seconds: 15},
 	{name: "cluster-wide", run: (*suite).upgrade, seconds: 30},
 	{name: "outage-status", run: (*suite).outageStatus, needs: "cluster-wide", seconds: 80},
+	{name: ownEngine, run: (*suite).publish, needs: "cluster-wide", quiet: true, seconds: 90},
 	{name: "history", run: (*suite).exportHistory, seconds: 70}, // with namespaced roles again
 	{name: "shard-added", run: (*suite).addShard, quiet: true, seconds: 20},
 	{name: "operator-stopped", run: (*suite).stopOperator, seconds: 30},

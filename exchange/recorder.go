@@ -117,6 +117,11 @@ func (r *Recorder) WaitDurable(ctx context.Context) error {
 	return r.reword(r.x.delivery.WaitDrained(ctx))
 }
 
+// Stoppable is Exchange.Stoppable.
+func (r *Recorder) Stoppable(ctx context.Context, published uint64) error {
+	return r.x.Stoppable(ctx, published)
+}
+
 // Delivery returns the statistics of all shard senders together.
 func (r *Recorder) Delivery() subscriber.Stats {
 	s := r.x.stats()

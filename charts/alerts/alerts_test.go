@@ -119,6 +119,8 @@ var examples = map[string]struct{ bad, good, says string }{
 	"CountinghouseInstrumentsIgnored": {`countinghouse_shards_ignored_instruments{pod="x-0"} 2`, `countinghouse_shards_ignored_instruments 0`, "2 instruments"},
 	"CountinghouseTermsFaulty":        {`countinghouse_exchange_instrument_file_faulty{pod="x-0"} 1`, `countinghouse_exchange_instrument_file_faulty 0`, "x-0 cannot use"},
 	"CountinghouseDayNotSettled":      {`countinghouse_exchange_settlement_missed{pod="x-0"} 1`, `countinghouse_exchange_settlement_missed 0`, "x-0 has begun"},
+	"CountinghouseWriterDown":         {`countinghouse_writer_ready{pod="w-0"} 1x500 _x220`, `countinghouse_writer_ready{pod="w-0"} 0x500 1x220`, "writer w-0"},
+	"CountinghouseWriterRefuses":      {`countinghouse_writer_refused_total{pod="w-0"} 0x710 1x10`, `countinghouse_writer_refused_total 5`, "writer w-0"},
 	"CountinghouseHistoryLags": {
 		`countinghouse_exporter_exported_global_seq 500; countinghouse_exchange_published_records{pod="x-0"} 0+100x720`,
 		`countinghouse_exporter_exported_global_seq 0+100x720; countinghouse_exchange_published_records{pod="x-0"} 0+100x720; countinghouse_exchange_published_records{pod="x-1"} 5`, "lake in trading",

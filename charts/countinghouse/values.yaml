@@ -18,7 +18,7 @@ image:
   # The chart's appVersion when empty.
   tag: ""
   pullPolicy: IfNotPresent
-# Names of image pull secrets.
+# Image pull secrets of every pod, those of the release's shards too, such as [{name: registry}].
 imagePullSecrets: []
 
 # Namespaces that the operator manages; all when empty. With a list it gets a Role in each (they
@@ -84,7 +84,7 @@ metrics:
     interval: 30s
     labels: {}
   podMonitor:
-    # Scrape storage nodes, in all namespaces that are watched, exchanges, gateways, and the history.
+    # Scrape storage nodes, in all namespaces that are watched, exchanges, writers, gateways, and the history.
     enabled: false
     interval: 15s
     labels: {}
@@ -163,7 +163,7 @@ exchange:
     secretName: ""
   service:
     type: ClusterIP
-    # Port of order entry.
+    # Port of order entry. Only a Service of the type ClusterIP also has the metrics, on 7071.
     port: 7070
     # For NodePort and LoadBalancer. Local keeps the clients' addresses.
     externalTrafficPolicy: ""
@@ -187,6 +187,69 @@ exchange:
   podAnnotations: {}
   nodeSelector: {}
   # Unless it has podAffinity or podAntiAffinity, the pods prefer different nodes and zones. So do gateways.
+  affinity: {}
+  tolerations: []
+  priorityClassName: ""
+
+# The writer for a matching engine of your own, in place of the exchange. The engine runs in another pod, and calls
+# <release>-writer with the certificate in engine.tls.secretName. values-engine.yaml is a whole release.
+engine:
+  # Run the writer.
+  enabled: false
+  # spec.cluster of the InstrumentShards; exchange.cluster when empty.
+  cluster: ""
+  # Instruments to list at the start, each as NAME=TICK or NAME=TICK:BASE:QUOTE:LOT. The engine can list more.
+  instruments: []
+  # Currency of the amounts that name no asset, and its smallest amount in quotes. The first start fixes both.
+  # USD and "0.01" when empty.
+  currency: ""
+  minorUnit: ""
+  # Bound of the records that wait for storage; the volume must be somewhat larger.
+  backlog: 1GiB
+  # As exchange.otherSite, with the address of the other site's writer.
+  otherSite:
+    address: ""
+    secretName: ""
+    replica: false
+  # debug, info, warn or error.
+  logLevel: info
+  # text or json.
+  logFormat: json
+  # Extra flags of countinghouse sidecar.
+  extraArgs: []
+  storage:
+    # Size of the volume. It cannot be changed. The claim survives an uninstall.
+    size: 4Gi
+    # The cluster's default when empty.
+    className: ""
+  tls:
+    # Secret with tls.crt, tls.key and ca.crt of the role exchange; <cluster>-exchange-tls when empty, which the
+    # operator issues.
+    secretName: ""
+  service:
+    type: ClusterIP
+    # Port of gRPC.
+    port: 7070
+    # Port of JSON over HTTPS.
+    httpPort: 7080
+    annotations: {}
+    # As in exchange.service.
+    externalTrafficPolicy: ""
+    loadBalancerSourceRanges: []
+    appProtocol: ""
+  serviceAccount:
+    annotations: {}
+  resources:
+    requests: {cpu: 200m, memory: 256Mi}
+    limits: {memory: 2Gi}
+  podDisruptionBudget:
+    # Keep drains from evicting the writer while that would strand records, or no successor could start.
+    enabled: true
+  # An existing service account for the pod.
+  serviceAccountName: ""
+  podLabels: {}
+  podAnnotations: {}
+  nodeSelector: {}
   affinity: {}
   tolerations: []
   priorityClassName: ""

@@ -147,6 +147,63 @@ rules:
 ---
 # Source: countinghouse/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: system-x-operator-view
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: x
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: countinghouse-0.1.0
+    rbac.authorization.k8s.io/aggregate-to-view: "true"
+  annotations:
+    # The CustomResourceDefinition outlives the operator, and kubectl get all needs this role for as long.
+    helm.sh/resource-policy: keep
+rules:
+  - apiGroups:
+    - countinghouse.io
+    resources:
+    - instrumentshards
+    - instrumentshards/status
+    - instrumentshards/scale
+    verbs:
+    - get
+    - list
+    - watch
+---
+# Source: countinghouse/templates/rbac.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: system-x-operator-edit
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: x
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: countinghouse-0.1.0
+    rbac.authorization.k8s.io/aggregate-to-edit: "true"
+  annotations:
+    # The CustomResourceDefinition outlives the operator, and kubectl get all needs this role for as long.
+    helm.sh/resource-policy: keep
+rules:
+  - apiGroups:
+    - countinghouse.io
+    resources:
+    - instrumentshards
+    - instrumentshards/scale
+    verbs:
+    - create
+    - update
+    - patch
+    - delete
+    - deletecollection
+---
+# Source: countinghouse/templates/rbac.yaml
+apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: system-x-operator
@@ -341,9 +398,9 @@ spec:
       || has(params.metadata.deletionTimestamp) || params.metadata.labels[?''countinghouse.io/cluster''].orValue(oldObject.spec.cluster)
       != oldObject.spec.cluster || oldObject.metadata.?annotations[?''countinghouse.io/allow-deletion''].orValue('''')
       == ''true'' || namespaceObject.status.phase == ''Terminating'''
-    message: 'the shard holds records that the exchange in this namespace needs: move
-      them with kubectl countinghouse drain, or uninstall the exchange first; to delete
-      the shard and create it again, annotate it with countinghouse.io/allow-deletion=true'
+    message: 'the shard holds records that the exchange or writer in this namespace
+      needs: move them with kubectl countinghouse drain, or uninstall that first; to
+      delete the shard and create it again, annotate it with countinghouse.io/allow-deletion=true'
     reason: Forbidden
 ---
 # Source: countinghouse/templates/admission.yaml
@@ -434,8 +491,13 @@ spec:
   paramRef:
     parameterNotFoundAction: Allow
     selector:
+      matchExpressions:
+      - key: app.kubernetes.io/component
+        operator: In
+        values:
+        - exchange
+        - writer
       matchLabels:
-        app.kubernetes.io/component: exchange
         app.kubernetes.io/name: countinghouse
   policyName: system-x-operator-records
   validationActions:

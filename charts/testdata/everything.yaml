@@ -45,6 +45,11 @@ spec:
             matchLabels:
               app.kubernetes.io/name: countinghouse
               app.kubernetes.io/component: exchange
+        - namespaceSelector: {}
+          podSelector:
+            matchLabels:
+              app.kubernetes.io/name: countinghouse
+              app.kubernetes.io/component: writer
       ports:
         - {protocol: TCP, port: 7071}
 ---
@@ -2962,6 +2967,8 @@ metadata:
     countinghouse.io/inherit-labels: "team"
 spec:
   cluster: demo
+  imagePullSecrets:
+  - name: registry
   instruments:
   - IF2501
   - __ACCOUNT__
@@ -3368,13 +3375,30 @@ spec:
           annotations:
             summary: "{{ $labels.pod }} has begun a trading day although an earlier one is not settled."
             runbook: docs/alerts.md#countinghousedaynotsettled
+    - name: countinghouse-writer
+      rules:
+        - alert: CountinghouseWriterDown
+          expr: >-
+            max by (namespace, pod) (last_over_time(countinghouse_writer_ready[1d]))
+            unless max by (namespace, pod) (countinghouse_writer_ready == 1)
+          for: 2m
+          labels: {severity: critical}
+          annotations:
+            summary: The writer {{ $labels.pod }} takes no transactions.
+            runbook: docs/alerts.md#countinghousewriterdown
+        - alert: CountinghouseWriterRefuses
+          expr: increase(countinghouse_writer_refused_total[5m]) > 0
+          labels: {severity: critical}
+          annotations:
+            summary: The writer {{ $labels.pod }} refuses transactions, since its backlog or the journal has no room.
+            runbook: docs/alerts.md#countinghousewriterrefuses
     - name: countinghouse-history
       rules:
         # If the exporter is gone, its last value counts for an hour.
         - alert: CountinghouseHistoryLags
           expr: >-
             max by (namespace) (last_over_time(countinghouse_exporter_exported_global_seq[1h]))
-            < max by (namespace) (countinghouse_exchange_published_records offset 5m)
+            < max by (namespace) (countinghouse_exchange_published_records offset 5m or countinghouse_writer_published_records offset 5m)
           for: 2m
           labels: {severity: warning}
           annotations:

@@ -4,3 +4,4 @@ resources:
   - role.yaml
   - service_account.yaml
   - role_binding.yaml
+  - users.yaml

@@ -84,6 +84,177 @@ spec:
                 - message: 'the cluster can not be changed: the data belongs to it;
                     create another shard'
                   rule: self == oldSelf
+              disruptionBudget:
+                description: DisruptionBudget keeps drains from evicting a quorum.
+                  The operator undoes edits to it.
+                properties:
+                  enabled:
+                    description: Enabled is true unless it is set. With false, the
+                      operator deletes the object.
+                    type: boolean
+                type: object
+              env:
+                description: Env is added to the members' environment. It replaces
+                  variables of the same name, such as GOMEMLIMIT.
+                items:
+                  description: EnvVar represents an environment variable present in
+                    a Container.
+                  properties:
+                    name:
+                      description: |-
+                        Name of the environment variable.
+                        May consist of any printable ASCII characters except '='.
+                      type: string
+                    value:
+                      description: |-
+                        Variable references $(VAR_NAME) are expanded
+                        using the previously defined environment variables in the container and
+                        any service environment variables. If a variable cannot be resolved,
+                        the reference in the input string will be unchanged. Double $$ are reduced
+                        to a single $, which allows for escaping the $(VAR_NAME) syntax: i.e.
+                        "$$(VAR_NAME)" will produce the string literal "$(VAR_NAME)".
+                        Escaped references will never be expanded, regardless of whether the variable
+                        exists or not.
+                        Defaults to "".
+                      type: string
+                    valueFrom:
+                      description: Source for the environment variable's value. Cannot
+                        be used if value is not empty.
+                      properties:
+                        configMapKeyRef:
+                          description: Selects a key of a ConfigMap.
+                          properties:
+                            key:
+                              description: |-
+                                The key to select from the ConfigMap's Data field.
+                                Keys in the BinaryData field are not currently propagated to container env vars.
+                              type: string
+                            name:
+                              default: ""
+                              description: |-
+                                Name of the referent.
+                                This field is effectively required, but due to backwards compatibility is
+                                allowed to be empty. Instances of this type with an empty value here are
+                                almost certainly wrong.
+                                More info: https://kubernetes.io/docs/concepts/overview/working-with-objects/names/#names
+                              type: string
+                            optional:
+                              description: Specify whether the ConfigMap or its key
+                                must be defined
+                              type: boolean
+                          required:
+                          - key
+                          type: object
+                          x-kubernetes-map-type: atomic
+                        fieldRef:
+                          description: |-
+                            Selects a field of the pod: supports metadata.name, metadata.namespace, `metadata.labels['<KEY>']`, `metadata.annotations['<KEY>']`,
+                            spec.nodeName, spec.serviceAccountName, status.hostIP, status.podIP, status.podIPs.
+                          properties:
+                            apiVersion:
+                              description: Version of the schema the FieldPath is
+                                written in terms of, defaults to "v1".
+                              type: string
+                            fieldPath:
+                              description: Path of the field to select in the specified
+                                API version.
+                              type: string
+                          required:
+                          - fieldPath
+                          type: object
+                          x-kubernetes-map-type: atomic
+                        fileKeyRef:
+                          description: |-
+                            FileKeyRef selects a key of the env file.
+                            Requires the EnvFiles feature gate to be enabled.
+                          properties:
+                            key:
+                              description: |-
+                                The key within the env file. An invalid key will prevent the pod from starting.
+                                The keys defined within a source may consist of any printable ASCII characters except '='.
+                                During Alpha stage of the EnvFiles feature gate, the key size is limited to 128 characters.
+                              type: string
+                            optional:
+                              default: false
+                              description: |-
+                                Specify whether the file or its key must be defined. If the file or key
+                                does not exist, then the env var is not published.
+                                If optional is set to true and the specified key does not exist,
+                                the environment variable will not be set in the Pod's containers.
+
+                                If optional is set to false and the specified key does not exist,
+                                an error will be returned during Pod creation.
+                              type: boolean
+                            path:
+                              description: |-
+                                The path within the volume from which to select the file.
+                                Must be relative and may not contain the '..' path or start with '..'.
+                              type: string
+                            volumeName:
+                              description: The name of the volume mount containing
+                                the env file.
+                              type: string
+                          required:
+                          - key
+                          - path
+                          - volumeName
+                          type: object
+                          x-kubernetes-map-type: atomic
+                        resourceFieldRef:
+                          description: |-
+                            Selects a resource of the container: only resources limits and requests
+                            (limits.cpu, limits.memory, limits.ephemeral-storage, requests.cpu, requests.memory and requests.ephemeral-storage) are currently supported.
+                          properties:
+                            containerName:
+                              description: 'Container name: required for volumes,
+                                optional for env vars'
+                              type: string
+                            divisor:
+                              anyOf:
+                              - type: integer
+                              - type: string
+                              description: Specifies the output format of the exposed
+                                resources, defaults to "1"
+                              pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                              x-kubernetes-int-or-string: true
+                            resource:
+                              description: 'Required: resource to select'
+                              type: string
+                          required:
+                          - resource
+                          type: object
+                          x-kubernetes-map-type: atomic
+                        secretKeyRef:
+                          description: Selects a key of a secret in the pod's namespace
+                          properties:
+                            key:
+                              description: The key of the secret to select from.  Must
+                                be a valid secret key.
+                              type: string
+                            name:
+                              default: ""
+                              description: |-
+                                Name of the referent.
+                                This field is effectively required, but due to backwards compatibility is
+                                allowed to be empty. Instances of this type with an empty value here are
+                                almost certainly wrong.
+                                More info: https://kubernetes.io/docs/concepts/overview/working-with-objects/names/#names
+                              type: string
+                            optional:
+                              description: Specify whether the Secret or its key must
+                                be defined
+                              type: boolean
+                          required:
+                          - key
+                          type: object
+                          x-kubernetes-map-type: atomic
+                      type: object
+                  required:
+                  - name
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
               hibernated:
                 description: Hibernated deletes the members' pods and keeps their
                   volumes. The shard accepts no records until this is unset.
@@ -207,6 +378,14 @@ spec:
                     minimum: 1048576
                     type: integer
                 type: object
+              logLevel:
+                description: LogLevel of the members; info when empty.
+                enum:
+                - debug
+                - info
+                - warn
+                - error
+                type: string
               moveBytesPerSecond:
                 description: |-
                   MoveBytesPerSecond limits the rate at which streams are copied from or to this shard. If both shards of a move
@@ -214,6 +393,15 @@ spec:
                 format: int64
                 minimum: 1024
                 type: integer
+              networkPolicy:
+                description: NetworkPolicy lets only the cluster's own programs connect
+                  to the members. The operator undoes edits to it.
+                properties:
+                  enabled:
+                    description: Enabled is true unless it is set. With false, the
+                      operator deletes the object.
+                    type: boolean
+                type: object
               patterns:
                 description: |-
                   Patterns give the shard every instrument whose name starts in a certain way, such as IO26*. A name in any shard's
@@ -1688,9 +1876,9 @@ spec:
                     x-kubernetes-list-type: atomic
                   topologySpreadConstraints:
                     description: |-
-                      TopologySpreadConstraints of the members' pods. When empty, no two members share
-                      a node, as far as there are nodes, and zones are filled evenly. With a constraint of your own that says
-                      DoNotSchedule, the operator restarts no member to spread the shard.
+                      TopologySpreadConstraints of the members' pods. When empty, no two new members share
+                      a node, as far as there are nodes, and zones are filled evenly. A constraint of your own that says
+                      DoNotSchedule can keep a member from its volume, and the operator then restarts no member to spread the shard.
                     items:
                       description: TopologySpreadConstraint specifies how to spread
                         matching pods among the given topology.
@@ -1905,8 +2093,8 @@ spec:
                     - type: string
                     default: 10Gi
                     description: |-
-                      Size of a member's volume, at least 1Gi. It can be raised if the storage class allows it. It cannot be lowered
-                      once the shard has run.
+                      Size of a member's volume, at least 1Gi. Smaller volumes grow, if the storage class allows it. Larger ones stay as
+                      they are until their member is replaced.
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
@@ -2447,12 +2635,6 @@ spec:
             are; create another shard'
           rule: '!has(self.status) || !has(self.status.bootstrapped) || !self.status.bootstrapped
             || self.spec.storage.className == oldSelf.spec.storage.className'
-        - fieldPath: .spec.storage.size
-          message: a volume can not be made smaller; replace the members one by one
-            instead
-          rule: '!has(self.status) || !has(self.status.bootstrapped) || !self.status.bootstrapped
-            || quantity(string(self.spec.storage.size)).compareTo(quantity(string(oldSelf.spec.storage.size)))
-            >= 0'
     served: true
     storage: true
     subresources:

@@ -9,5 +9,7 @@ spec:
   validationActions: [Deny]
   paramRef:
     selector:
-      matchLabels: {app.kubernetes.io/name: countinghouse, app.kubernetes.io/component: exchange}
+      matchLabels: {app.kubernetes.io/name: countinghouse}
+      matchExpressions:
+        - {key: app.kubernetes.io/component, operator: In, values: [exchange, writer]}
     parameterNotFoundAction: Allow

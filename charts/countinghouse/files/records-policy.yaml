@@ -1,5 +1,5 @@
 # An exchange needs every shard that has records, also those of delisted contracts. The parameters are the Services of
-# the exchanges in the shard's namespace, so the policy ends with their release, whether or not an operator runs.
+# the exchanges and writers in the shard's namespace, so the policy ends with their release, whether or not an operator runs.
 # The API server always watches Services. A watch that it starts for a policy is not restarted after a reinstall.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -22,6 +22,6 @@ spec:
         namespaceObject.status.phase == 'Terminating'
       reason: Forbidden
       message: >-
-        the shard holds records that the exchange in this namespace needs: move them with kubectl countinghouse drain,
-        or uninstall the exchange first; to delete the shard and create it again, annotate it with
+        the shard holds records that the exchange or writer in this namespace needs: move them with kubectl countinghouse drain,
+        or uninstall that first; to delete the shard and create it again, annotate it with
         countinghouse.io/allow-deletion=true

@@ -10,6 +10,19 @@
 {{- printf "%s-exchange" (include "countinghouse.fullname" .) -}}
 {{- end }}
 
+{{- define "countinghouse.writer" -}}
+{{- printf "%s-writer" (include "countinghouse.fullname" .) -}}
+{{- end }}
+
+{{/* Not empty if the release runs the writer. With --reuse-values, an earlier release's values lack engine. */}}
+{{- define "countinghouse.hasWriter" -}}
+{{- if (default dict .Values.engine).enabled }}true{{ end -}}
+{{- end }}
+
+{{- define "countinghouse.cluster" -}}
+{{- default .Values.exchange.cluster (and (include "countinghouse.hasWriter" .) .Values.engine.cluster) -}}
+{{- end }}
+
 {{- define "countinghouse.history" -}}
 {{- printf "%s-history" (include "countinghouse.fullname" .) -}}
 {{- end }}
@@ -28,6 +41,12 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- define "countinghouse.exchangeSelector" -}}
 app.kubernetes.io/name: countinghouse
 app.kubernetes.io/component: exchange
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "countinghouse.writerSelector" -}}
+app.kubernetes.io/name: countinghouse
+app.kubernetes.io/component: writer
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
@@ -60,6 +79,11 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 
 {{- define "countinghouse.exchangeLabels" -}}
 {{ include "countinghouse.exchangeSelector" . }}
+{{ include "countinghouse.labels" . }}
+{{- end }}
+
+{{- define "countinghouse.writerLabels" -}}
+{{ include "countinghouse.writerSelector" . }}
 {{ include "countinghouse.labels" . }}
 {{- end }}
 

@@ -62,7 +62,9 @@ spec:
     {{- include "countinghouse.exchangeSelector" . | nindent 4 }}
   ports:
     - {name: grpc, port: {{ $x.service.port }}, targetPort: grpc, protocol: TCP, appProtocol: {{ quote $protocol }}}
+    {{- if eq $x.service.type "ClusterIP" }}
     - {name: metrics, port: 7071, targetPort: metrics, protocol: TCP}
+    {{- end }}
 ---
 # For clients that only read. The operator keeps the exchange that takes orders out of it, as
 # long as another one stands by.

@@ -2,7 +2,7 @@
 {{- $name := include "countinghouse.history" . }}
 {{- $h := .Values.history }}
 {{- $lake := default "/lake" $h.lake }}
-{{- $tls := default (printf "%s-exporter-tls" .Values.exchange.cluster) $h.tls.secretName }}
+{{- $tls := default (printf "%s-exporter-tls" (include "countinghouse.cluster" .)) $h.tls.secretName }}
 {{- if and $h.sql.enabled (not $h.tls.enabled) }}
 {{- fail "history.sql.enabled: PostgreSQL clients are answered over TLS only: set history.tls.enabled, too" }}
 {{- end }}
@@ -262,7 +262,7 @@ spec:
       volumes:
         # The operator writes it when the shards are formed. The pod waits for it.
         - name: shards
-          configMap: {name: {{ .Values.exchange.cluster }}-shards}
+          configMap: {name: {{ include "countinghouse.cluster" . }}-shards}
         {{- if not $h.lake }}
         - name: lake
           persistentVolumeClaim:

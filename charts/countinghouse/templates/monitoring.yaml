@@ -68,6 +68,25 @@ spec:
     {{- end }}
 {{- end }}
 {{- end }}
+{{- if and .Values.metrics.podMonitor.enabled (include "countinghouse.hasWriter" .) }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ include "countinghouse.writer" . }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "countinghouse.writerLabels" . | nindent 4 }}
+    {{- with .Values.metrics.podMonitor.labels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "countinghouse.writerSelector" . | nindent 6 }}
+  podMetricsEndpoints:
+    - {port: metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}}
+{{- end }}
 {{- if and .Values.metrics.podMonitor.enabled .Values.gateway.enabled }}
 ---
 apiVersion: monitoring.coreos.com/v1

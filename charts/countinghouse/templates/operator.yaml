@@ -169,6 +169,11 @@ spec:
             matchLabels:
               app.kubernetes.io/name: countinghouse
               app.kubernetes.io/component: exchange
+        - namespaceSelector: {}
+          podSelector:
+            matchLabels:
+              app.kubernetes.io/name: countinghouse
+              app.kubernetes.io/component: writer
       ports:
         - {protocol: TCP, port: 7071}
 {{- end }}

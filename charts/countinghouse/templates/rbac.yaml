@@ -23,6 +23,21 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ .Rele
 subjects:
   - {kind: ServiceAccount, name: {{ $account | quote }}, namespace: {{ .Release.Namespace | quote }}}
 ---
+{{- range .Files.Get "files/users.yaml" | splitList "\n---\n" }}
+{{- $role := fromYaml . }}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ $.Release.Namespace }}-{{ $name }}-{{ trimPrefix "countinghouse-" $role.metadata.name }}
+  labels:
+    {{- merge (include "countinghouse.operatorLabels" $ | fromYaml) $role.metadata.labels | toYaml | nindent 4 }}
+  annotations:
+    # The CustomResourceDefinition outlives the operator, and kubectl get all needs this role for as long.
+    helm.sh/resource-policy: keep
+rules:
+  {{- toYaml $role.rules | nindent 2 }}
+---
+{{- end }}
 {{- end }}
 {{- range .Values.watchNamespaces }}
 apiVersion: rbac.authorization.k8s.io/v1

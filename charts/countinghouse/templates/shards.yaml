@@ -41,6 +41,9 @@ spec:
   {{- if eq (toString $spec.replicas) (dig "metadata" "annotations" "countinghouse.io/replicas-in-values" "" $now) }}
   {{- $_ := set $spec "replicas" $now.spec.replicas }}
   {{- end }}
+  {{- with $.Values.imagePullSecrets }}
+  {{- $_ := set $spec "imagePullSecrets" (concat (default list $spec.imagePullSecrets) . | uniq) }}
+  {{- end }}
   {{- with $.Values.commonAnnotations }}
   {{- $spec = merge $spec (dict "podTemplate" (dict "metadata" (dict "annotations" .))) }}
   {{- end }}

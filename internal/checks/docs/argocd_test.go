@@ -46,6 +46,10 @@ func TestArgoCDUnderstandsShards(t *testing.T) {
 		return metadata + `status = {checked = "` + time.Now().Add(-ago).UTC().Format(time.RFC3339) + `", `
 	}
 	recent := checked(v1.StatusLifetime - 30*time.Second)
+	unavailable := func(bootstrapped, reason string) string {
+		return recent + "observedGeneration = 3, bootstrapped = " + bootstrapped + ", conditions = {" + condition("Ready", "False") +
+			`, {type = "Available", status = "False", reason = "` + reason + `", message = "` + reason + `"}}}`
+	}
 	for _, c := range []struct{ object, status, message string }{
 		{metadata, "Progressing", "the operator has not seen the latest change"},
 		{metadata + "status = {}", "Progressing", "the operator has not seen the latest change"},
@@ -53,6 +57,11 @@ func TestArgoCDUnderstandsShards(t *testing.T) {
 		{recent + "observedGeneration = 3, conditions = {" + condition("Ready", "True") + "}}", "Healthy", "Ready says why"},
 		{recent + "observedGeneration = 3, conditions = {" + condition("Ready", "False") + ", " + condition("Stalled", "False") + "}}", "Progressing", "Ready says why"},
 		{recent + "observedGeneration = 3, conditions = {" + condition("Ready", "False") + ", " + condition("Stalled", "True") + "}}", "Degraded", "Stalled says why"},
+		{unavailable("true", "NoLeader"), "Degraded", "NoLeader"},
+		{unavailable("false", "NoLeader"), "Progressing", "Ready says why"},
+		{unavailable("true", string(v1.RestoreRunning)), "Progressing", "Ready says why"},
+		{unavailable("true", v1.ReasonHibernated), "Suspended", v1.ReasonHibernated},
+		{"spec = {paused = true}, " + recent + "observedGeneration = 3, conditions = {" + condition("Ready", "False") + "}}", "Suspended", "Ready says why"},
 		{checked(v1.StatusLifetime+2*time.Second) + "observedGeneration = 3, conditions = {" + condition("Ready", "True") + "}}", "Unknown", "no operator has looked for 5 minutes"},
 	} {
 		l := argoState(t)

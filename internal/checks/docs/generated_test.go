@@ -57,6 +57,7 @@ var metricSections = []struct {
 	{"Exchange and its shard map", "", []string{"countinghouse_shards_"}},
 	{"Two exchanges", "An exchange with `--partner` has the first ones, and one that stands by the others.", []string{"countinghouse_pair_", "countinghouse_standby_"}},
 	{"Two sites", "An exchange or a sidecar with `--other-site` has these.", []string{"countinghouse_site_"}},
+	{"Writer for your own engine", "A sidecar with `--dir` has these, and those of delivery and journal.", []string{"countinghouse_writer_"}},
 	{"Gateway", "", []string{"countinghouse_gateway_"}},
 	{"Operator", "Beside those of controller-runtime.", []string{"countinghouse_shard_", "countinghouse_operator_"}},
 	{"Storage node", "", []string{"countinghouse_node_", "countinghouse_replica_", "countinghouse_raft_"}},

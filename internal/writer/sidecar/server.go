@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/netutil"
@@ -62,6 +63,8 @@ type server struct {
 	storage *client.Client
 	tls     *identity.Source // nil for none
 	log     *slog.Logger
+
+	announced atomic.Bool // it has said that it is ready
 }
 
 // serve answers until ctx is done or run returns. httpOn may be nil.
@@ -101,13 +104,6 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run fun
 		return err
 	}
 	return nil
-}
-
-// serveReady fails once the writer has stopped.
-func (s *server) serveReady(w http.ResponseWriter, _ *http.Request) {
-	if writer := s.engine.writer(); writer != nil && writer.Err() != nil {
-		http.Error(w, writer.Err().Error(), http.StatusServiceUnavailable)
-	}
 }
 
 func (s *server) grpcOptions() []grpc.ServerOption {

@@ -1,4 +1,4 @@
-{{- if and .Values.tests.enabled (or .Values.exchange.enabled (and .Values.operator.enabled .Values.metrics.service.enabled)) }}
+{{- if and .Values.tests.enabled (or .Values.exchange.enabled (include "countinghouse.hasWriter" .) (and .Values.operator.enabled .Values.metrics.service.enabled)) }}
 apiVersion: v1
 kind: Pod
 metadata:
@@ -35,7 +35,11 @@ spec:
         - http://{{ include "countinghouse.operator" . }}-metrics.{{ .Release.Namespace }}.svc:8080/metrics
         {{- end }}
         {{- if .Values.exchange.enabled }}
-        - http://{{ include "countinghouse.exchange" . }}.{{ .Release.Namespace }}.svc:7071/readyz
+        {{- /* An exposed Service has no port for metrics. */}}
+        - http://{{ include "countinghouse.exchange" . }}{{ if ne .Values.exchange.service.type "ClusterIP" }}-pods{{ end }}.{{ .Release.Namespace }}.svc:7071/readyz
+        {{- end }}
+        {{- if include "countinghouse.hasWriter" . }}
+        - http://{{ include "countinghouse.writer" . }}-pods.{{ .Release.Namespace }}.svc:7071/readyz
         {{- end }}
       resources:
         requests: {cpu: 10m, memory: 32Mi}

@@ -1,0 +1,59 @@
+package main
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// publish stores transaction n with trade n, for n from 1 on, until a request is refused for good. It prints each number
+// that is durable. Like any engine, it uses only JSON and the usual check of a host name.
+func publish(writer, tlsDir string) error {
+	own, err := tls.LoadX509KeyPair(filepath.Join(tlsDir, "tls.crt"), filepath.Join(tlsDir, "tls.key"))
+	if err != nil {
+		return err
+	}
+	authority, err := os.ReadFile(filepath.Join(tlsDir, "ca.crt"))
+	if err != nil {
+		return err
+	}
+	config := &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: x509.NewCertPool()}
+	config.RootCAs.AppendCertsFromPEM(authority)
+	c := &http.Client{Timeout: 3 * time.Second, Transport: &http.Transport{TLSClientConfig: config}}
+	const request = `{"durable": true, "transactions": [{"sequence": "%d", "events": [{"instrument": "ABC", "trade": {"tradeId": "%[1]d", "price": "100.01", "volume": 1}}]}]}`
+	pace := time.Tick(20 * time.Millisecond)
+	for n := 1; ; <-pace {
+		switch code, text := post(c, writer+"/v1/publish", fmt.Sprintf(request, n)); {
+		case code == http.StatusOK && json.Valid(text):
+			fmt.Println("durable", n)
+			n++
+		case code >= http.StatusBadRequest && code < http.StatusInternalServerError:
+			return fmt.Errorf("transaction %d: %s", n, text)
+		default:
+			log.Printf("transaction %d is sent again: %s", n, text)
+			time.Sleep(200 * time.Millisecond)
+		}
+	}
+}
+
+// post returns the status code and the body, or 0 and the error.
+func post(c *http.Client, url, body string) (int, []byte) {
+	answer, err := c.Post(url, "application/json", strings.NewReader(body))
+	if err != nil {
+		return 0, []byte(err.Error())
+	}
+	defer answer.Body.Close()
+	text, err := io.ReadAll(answer.Body)
+	if err != nil {
+		return 0, []byte(err.Error())
+	}
+	return answer.StatusCode, text
+}

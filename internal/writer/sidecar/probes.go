@@ -1,0 +1,85 @@
+package sidecar
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+)
+
+// stoppableWait is how long storage may take to catch up before a stop counts as unsafe.
+const stoppableWait = time.Second
+
+func (s *server) probes(registry *prometheus.Registry) program.Probes {
+	if s.engine != nil {
+		registry.MustRegister(metrics{s})
+	}
+	return program.Probes{Metrics: program.Handler(registry), Ready: http.HandlerFunc(s.serveReady), Stoppable: http.HandlerFunc(s.serveStoppable)}
+}
+
+// unready returns why the sidecar does not do its job, or "".
+func (s *server) unready() string {
+	if writer := s.engine.writer(); writer != nil && writer.Err() != nil {
+		return writer.Err().Error()
+	}
+	if !s.announced.Load() {
+		return "it starts: its log says what it waits for"
+	}
+	return ""
+}
+
+func (s *server) serveReady(w http.ResponseWriter, _ *http.Request) {
+	if why := s.unready(); why != "" {
+		http.Error(w, why, http.StatusServiceUnavailable)
+	}
+}
+
+// serveStoppable answers like an exchange: 200 if the process can stop without harm, otherwise 409 and the reason.
+func (s *server) serveStoppable(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), stoppableWait)
+	defer cancel()
+	if writer := s.engine.writer(); writer != nil {
+		if err := writer.Stoppable(ctx); err != nil {
+			http.Error(w, err.Error(), http.StatusConflict)
+			return
+		}
+	}
+	fmt.Fprintln(w, "STOPPABLE")
+}
+
+var (
+	readyDesc     = prometheus.NewDesc("countinghouse_writer_ready", "1 while the sidecar takes transactions, or is the replica of another site.", nil, nil)
+	sequenceDesc  = prometheus.NewDesc("countinghouse_writer_sequence", "The engine's number of the last published transaction.", nil, nil)
+	publishedDesc = prometheus.NewDesc("countinghouse_writer_published_records", "Global sequence number of the last record.", nil, nil)
+	refusedDesc   = prometheus.NewDesc("countinghouse_writer_refused_total", "Transactions refused because the backlog or the journal had no room.", nil, nil)
+)
+
+// metrics reports on the writer of a sidecar.
+type metrics struct{ s *server }
+
+// Metrics returns the collector of a sidecar that has not started, for the list of all metrics.
+func Metrics() prometheus.Collector { return metrics{new(server)} }
+
+func (metrics) Describe(ch chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{readyDesc, sequenceDesc, publishedDesc, refusedDesc} {
+		ch <- d
+	}
+}
+
+func (m metrics) Collect(ch chan<- prometheus.Metric) {
+	ready := 0.0
+	if m.s.unready() == "" {
+		ready = 1
+	}
+	ch <- prometheus.MustNewConstMetric(readyDesc, prometheus.GaugeValue, ready)
+	if writer := m.s.engine.writer(); writer != nil {
+		stats := writer.Stats()
+		ch <- prometheus.MustNewConstMetric(sequenceDesc, prometheus.GaugeValue, float64(stats.Sequence))
+		ch <- prometheus.MustNewConstMetric(publishedDesc, prometheus.GaugeValue, float64(stats.Published))
+		ch <- prometheus.MustNewConstMetric(refusedDesc, prometheus.CounterValue, float64(stats.Refused))
+	}
+}
