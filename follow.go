@@ -36,6 +36,9 @@ type FollowOptions struct {
 	// Corrections says that you handle them. You then get busts with trades, and adjustments with deposits or withdrawals.
 	// Otherwise Follow ends with an error before such a correction, unless Types names it.
 	Corrections bool
+	// WideAmounts says that you read the fields whose names begin with Wide. Otherwise Follow ends with an error before
+	// an amount that needs one.
+	WideAmounts bool
 	// UntilNow ends the sequence after the transactions that are final now.
 	UntilNow bool
 	// Progress adds a transaction without events at the start, and after 5 s without one. Store these positions too if the
@@ -71,7 +74,7 @@ var errBreak = errors.New("the caller has left the loop")
 func Follow(ctx context.Context, o FollowOptions) iter.Seq2[Transaction, error] {
 	return func(yield func(Transaction, error) bool) {
 		err := o.follow(ctx, func(in *feedpb.Transaction) error {
-			t, err := transactionOf(in)
+			t, err := transactionOf(in, o.WideAmounts)
 			if err == nil && (len(t.Events) > 0 || o.Progress) && !yield(t, nil) {
 				return errBreak
 			}

@@ -2,6 +2,7 @@ package countinghouse
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/countinghouse/countinghouse/feedpb"
@@ -31,9 +32,9 @@ type Event struct {
 	Detail *feedpb.Event
 }
 
-func transactionOf(in *feedpb.Transaction) (Transaction, error) {
+func transactionOf(in *feedpb.Transaction, takesWide bool) (Transaction, error) {
 	t := Transaction{Position: in.Position, Events: make([]Event, len(in.Events)), Act: in.Act, Sequence: in.Sequence}
-	var d decimalReader
+	d := decimalReader{takesWide: takesWide}
 	for i, e := range in.Events {
 		t.Events[i] = eventOf(e, &d)
 	}
@@ -41,7 +42,22 @@ func transactionOf(in *feedpb.Transaction) (Transaction, error) {
 }
 
 // decimalReader reads the decimals of a message, and keeps the first error. An unset field is zero.
-type decimalReader struct{ err error }
+type decimalReader struct {
+	err       error
+	takesWide bool
+}
+
+// wide reads an amount of an asset. It returns the text instead if a Decimal cannot hold it.
+func (r *decimalReader) wide(text string) (Decimal, string) {
+	d, err := ParseDecimal(cmp.Or(text, "0"))
+	if err == nil {
+		return d.plain(), ""
+	}
+	if !r.takesWide {
+		r.err = cmp.Or(r.err, fmt.Errorf("countinghouse: follow: %w: set WideAmounts, and read the fields whose names begin with Wide", err))
+	}
+	return Decimal{}, text
+}
 
 func (r *decimalReader) read(text string) Decimal { return r.price(text).plain() }
 
@@ -56,22 +72,25 @@ func (r *decimalReader) transfer(in *feedpb.Event, b *feedpb.Transfer) *Deposit 
 	if b == nil {
 		return nil
 	}
-	return &Deposit{
-		Account: b.Account, Asset: b.Asset, Amount: r.read(b.Amount), Reference: b.Reference, AccountText: b.AccountText, ReferenceText: b.ReferenceText, Data: string(in.Data),
-	}
+	t := &Deposit{Account: b.Account, Asset: b.Asset, Reference: b.Reference, AccountText: b.AccountText, ReferenceText: b.ReferenceText, Data: string(in.Data)}
+	t.Amount, t.WideAmount = r.wide(b.Amount)
+	return t
 }
 
 func (r *decimalReader) trade(in *feedpb.Event, b *feedpb.Trade) *Trade {
 	if b == nil {
 		return nil
 	}
-	return &Trade{
+	t := &Trade{
 		Instrument: in.Instrument, ID: b.TradeId, Price: r.price(b.Price), Volume: b.Volume, TakerSide: Side(b.TakerSide),
-		MakerOrderID: b.MakerOrderId, MakerAccount: b.MakerAccount, MakerFee: r.read(b.MakerFee), MakerOffset: Offset(b.MakerOffset),
-		TakerOrderID: b.TakerOrderId, TakerAccount: b.TakerAccount, TakerFee: r.read(b.TakerFee), TakerOffset: Offset(b.TakerOffset),
+		MakerOrderID: b.MakerOrderId, MakerAccount: b.MakerAccount, MakerOffset: Offset(b.MakerOffset),
+		TakerOrderID: b.TakerOrderId, TakerAccount: b.TakerAccount, TakerOffset: Offset(b.TakerOffset),
 		MakerFeeAsset: b.MakerFeeAsset, MakerOrderText: b.MakerOrderText, MakerAccountText: b.MakerAccountText, IDText: b.TradeText,
 		TakerFeeAsset: b.TakerFeeAsset, TakerOrderText: b.TakerOrderText, TakerAccountText: b.TakerAccountText, Data: string(in.Data),
 	}
+	t.MakerFee, t.WideMakerFee = r.wide(b.MakerFee)
+	t.TakerFee, t.WideTakerFee = r.wide(b.TakerFee)
+	return t
 }
 
 func eventOf(in *feedpb.Event, d *decimalReader) Event {
@@ -109,7 +128,9 @@ func eventOf(in *feedpb.Event, d *decimalReader) Event {
 		}
 	}
 	if b := in.GetBalance(); b != nil {
-		e.Balance = &Balance{Account: b.Account, Asset: b.Asset, Total: d.read(b.Total), Locked: d.read(b.Locked), AccountText: b.AccountText, Data: string(in.Data)}
+		e.Balance = &Balance{Account: b.Account, Asset: b.Asset, AccountText: b.AccountText, Data: string(in.Data)}
+		e.Balance.Total, e.Balance.WideTotal = d.wide(b.Total)
+		e.Balance.Locked, e.Balance.WideLocked = d.wide(b.Locked)
 	}
 	return e
 }

@@ -66,8 +66,12 @@ func entriesIn(transaction []record.Record) (entries [][]record.Record, units ma
 			units[r.Instrument] = Decimal{int64(r.PriceUnit().Size), r.PriceUnit().Decimals}
 			continue
 		case record.TypeAssetEntry:
-			b.Amount, b.Decimals = shortest(b.Amount, b.Decimals)
-			b.Locked, b.LockedDecimals = shortest(b.Locked, b.LockedDecimals)
+			if b.AmountHigh == 0 { // a wider one has no trailing zeros
+				b.Amount, b.Decimals = shortest(b.Amount, b.Decimals)
+			}
+			if b.LockedHigh == 0 {
+				b.Locked, b.LockedDecimals = shortest(b.Locked, b.LockedDecimals)
+			}
 			follows = b.Back > 0
 		}
 		if named = r.Type == record.TypeOrderNamed && !r.IsNote(); !follows || entries == nil {

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
-	"math"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -22,8 +21,6 @@ const (
 	TextBytesMax = 100
 	// DataBytesMax is the maximum length of an entry's Data.
 	DataBytesMax = 256
-
-	assetRule = "use 1 to 16 letters, digits, '.', '-', '_' or '/'"
 )
 
 // more stages a record that the transaction's entries do not count. It may move the staged records.
@@ -127,7 +124,7 @@ func (e *encoder) stageTexts(field, orderText, accountText, data string) {
 
 func (t *Trade) hasDetails() bool {
 	return len(t.IDText)|len(t.MakerOrderText)|len(t.TakerOrderText)|len(t.MakerAccountText)|len(t.TakerAccountText)|
-		len(t.MakerFeeAsset)|len(t.TakerFeeAsset)|len(t.Data) != 0
+		len(t.MakerFeeAsset)|len(t.TakerFeeAsset)|len(t.WideMakerFee)|len(t.WideTakerFee)|len(t.Data) != 0
 }
 
 // stageDetails completes the trade that was staged last.
@@ -137,8 +134,8 @@ func (e *encoder) stageDetails(t *Trade) {
 	b.TradeID, b.MakerOrderID, b.TakerOrderID = idOf(t.ID, t.IDText), idOf(t.MakerOrderID, t.MakerOrderText), idOf(t.TakerOrderID, t.TakerOrderText)
 	b.MakerAccount, b.TakerAccount = idOf(t.MakerAccount, t.MakerAccountText), idOf(t.TakerAccount, t.TakerAccountText)
 	e.checkIDs(b.TradeID, b.MakerOrderID|b.TakerOrderID|b.MakerAccount|b.TakerAccount)
-	e.stageFee(event, record.AssetMakerFee, t.MakerFeeAsset, t.MakerFee)
-	e.stageFee(event, record.AssetTakerFee, t.TakerFeeAsset, t.TakerFee)
+	e.stageFee(event, record.AssetMakerFee, t.MakerFeeAsset, t.MakerFee, t.WideMakerFee)
+	e.stageFee(event, record.AssetTakerFee, t.TakerFeeAsset, t.TakerFee, t.WideTakerFee)
 	e.stageText(event, record.TopicTradeText, "IDText", t.IDText)
 	e.stageText(event, record.TopicMakerOrderText, "MakerOrderText", t.MakerOrderText)
 	e.stageText(event, record.TopicTakerOrderText, "TakerOrderText", t.TakerOrderText)
@@ -148,23 +145,31 @@ func (e *encoder) stageDetails(t *Trade) {
 }
 
 // stageFee puts a fee into its trade if it is in minor units of the currency. If it names its asset, it gets a record too.
-func (e *encoder) stageFee(event int, kind record.AssetKind, asset string, fee Decimal) {
+func (e *encoder) stageFee(event int, kind record.AssetKind, asset string, fee Decimal, wide string) {
 	trade := e.slots[event].TradeExecuted()
-	field, assetField, account, inCurrency := "MakerFee", "MakerFeeAsset", trade.MakerAccount, &trade.MakerFee
+	field, assetField, topic, account, inCurrency := "MakerFee", "MakerFeeAsset", record.TopicAsset, trade.MakerAccount, &trade.MakerFee
 	if kind == record.AssetTakerFee {
-		field, assetField, account, inCurrency = "TakerFee", "TakerFeeAsset", trade.TakerAccount, &trade.TakerFee
+		field, assetField, topic, account, inCurrency = "TakerFee", "TakerFeeAsset", record.TopicTakerAsset, trade.TakerAccount, &trade.TakerFee
 	}
-	if asset == "" {
+	if asset == "" && wide == "" {
 		*inCurrency = e.amount(field, fee)
 		return
 	}
-	if units, exact := rescale(fee, e.money.decimals); exact && asset == string(bytes.TrimRight(e.money.currency[:], "\x00")) {
+	amount := e.assetAmount(field, fee, wide)
+	if fee = (Decimal{amount.low, amount.decimals}); asset == "" {
+		if *inCurrency = e.amount(field, fee); amount.high != 0 {
+			e.refuse("%s %s: a fee of over %d digits must name its asset", field, strings.Clone(wide), digitsMax)
+		}
+		return
+	}
+	if units, exact := rescale(fee, e.money.decimals); exact && amount.high == 0 && asset == string(bytes.TrimRight(e.money.currency[:], "\x00")) {
 		*inCurrency = units
 	}
 	id := trade.TradeID
 	b := e.more(e.current, record.TypeAssetEntry).AssetEntry()
-	b.Kind, b.Account, b.Reference, b.Back, b.Asset = kind, account, id, uint32(len(e.staged)-1-event), e.asset(assetField, asset)
-	b.Amount, b.Decimals = e.assetAmount(field, fee)
+	b.Kind, b.Account, b.Reference, b.Back = kind, account, id, uint32(len(e.staged)-1-event)
+	b.Amount, b.AmountHigh, b.Decimals = amount.low, amount.high, amount.decimals
+	e.nameAsset(event, topic, assetField, asset)
 }
 
 func (e *encoder) transfer(t *Deposit, kind record.AssetKind) {
@@ -172,13 +177,14 @@ func (e *encoder) transfer(t *Deposit, kind record.AssetKind) {
 		return
 	}
 	event := len(e.staged)
-	b := e.stageAssetEntry(kind, idOf(t.Account, t.AccountText), t.Asset)
+	b := e.stageAssetEntry(kind, idOf(t.Account, t.AccountText))
 	b.Reference = idOf(t.Reference, t.ReferenceText)
 	e.checkIDs(b.Account, b.Reference)
-	if b.Amount, b.Decimals = e.assetAmount("Amount", t.Amount); b.Amount <= 0 {
-		e.refuse("Amount %s: use a positive number", t.Amount)
+	amount := e.assetAmount("Amount", t.Amount, t.WideAmount)
+	if b.Amount, b.AmountHigh, b.Decimals = amount.low, amount.high, amount.decimals; !amount.isPositive() {
+		e.refuse("Amount %s: use a positive number", cmp.Or(strings.Clone(t.WideAmount), t.Amount.String()))
 	}
-	e.stageTexts("", "", t.AccountText, t.Data)
+	e.finishAssetEntry(event, t.Asset, t.AccountText, t.Data)
 	e.stageText(event, record.TopicReferenceText, "ReferenceText", t.ReferenceText)
 }
 
@@ -186,43 +192,57 @@ func (e *encoder) balance(u *Balance) {
 	if u == nil {
 		return
 	}
-	b := e.stageAssetEntry(record.AssetBalance, idOf(u.Account, u.AccountText), u.Asset)
+	event := len(e.staged)
+	b := e.stageAssetEntry(record.AssetBalance, idOf(u.Account, u.AccountText))
 	e.checkIDs(b.Account, 0)
-	b.Amount, b.Decimals = e.assetAmount("Total", u.Total)
-	b.Locked, b.LockedDecimals = e.assetAmount("Locked", u.Locked)
-	e.stageTexts("", "", u.AccountText, u.Data)
+	total, locked := e.assetAmount("Total", u.Total, u.WideTotal), e.assetAmount("Locked", u.Locked, u.WideLocked)
+	b.Amount, b.AmountHigh, b.Decimals = total.low, total.high, total.decimals
+	b.Locked, b.LockedHigh, b.LockedDecimals = locked.low, locked.high, locked.decimals
+	e.finishAssetEntry(event, u.Asset, u.AccountText, u.Data)
 }
 
-func (e *encoder) stageAssetEntry(kind record.AssetKind, account uint64, asset string) *record.AssetEntry {
+func (e *encoder) stageAssetEntry(kind record.AssetKind, account uint64) *record.AssetEntry {
 	b := e.stage(e.accounts, record.TypeAssetEntry).AssetEntry()
-	if b.Kind, b.Account = kind, account; asset == "" {
-		copy(b.Asset[:], e.money.currency[:])
-	} else {
-		b.Asset = e.asset("Asset", asset)
-	}
+	b.Kind, b.Account = kind, account
 	e.inAccounts, e.recent, e.hasAssets = true, true, true
 	return b
 }
 
-func isAsset(name string) bool {
-	return len(name) <= record.SymbolSize && record.CheckName(name) == nil
+func (e *encoder) finishAssetEntry(event int, asset, accountText, data string) {
+	if asset == "" {
+		copy(e.slots[event].AssetEntry().Asset[:], e.money.currency[:])
+	} else {
+		e.nameAsset(event, record.TopicAsset, "Asset", asset)
+	}
+	e.stageText(event, record.TopicAccountText, "AccountText", accountText)
+	e.stageData(event, data)
 }
 
-func (e *encoder) asset(field, name string) (s record.Symbol) {
-	if copy(s[:], name); !isAsset(name) {
-		e.refuse("%s %.40q: %s", field, strings.Clone(name), assetRule)
+// nameAsset sets the asset of the AssetEntry that was staged last. It may move the staged records.
+func (e *encoder) nameAsset(event int, topic record.Topic, field, name string) {
+	symbol, isName := record.AssetSymbol(name)
+	if e.slots[len(e.staged)-1].AssetEntry().Asset = symbol; isName {
+		return
 	}
-	return s
+	if err := record.CheckPublishedName(name); err != nil {
+		e.refuse("%s %w", field, err)
+		return
+	}
+	e.stagePieces(event, topic, name)
 }
 
 // assetAmount keeps an amount's decimals, as far as they fit.
-func (e *encoder) assetAmount(field string, amount Decimal) (units int64, decimals uint8) {
+func (e *encoder) assetAmount(field string, amount Decimal, wide string) assetUnits {
 	d := amount.plain()
-	for d.Scale > 0 && d.Units%10 == 0 && (d.Scale > record.AssetDecimalsMax || max(d.Units, -d.Units) > unitsMax) {
-		d = Decimal{d.Units / 10, d.Scale - 1}
+	if wide == "" && d.Scale <= record.AssetDecimalsMax {
+		return assetUnits{low: d.Units, decimals: d.Scale}
 	}
-	if d.Scale > record.AssetDecimalsMax || d.Units == math.MinInt64 || max(d.Units, -d.Units) > unitsMax {
-		e.refuse("%s %s: use at most %d digits and %d decimals", field, amount, digitsMax, record.AssetDecimalsMax)
+	if wide != "" && d.Units != 0 {
+		e.refuse("%s and Wide%[1]s are both set: use one", field)
 	}
-	return d.Units, d.Scale
+	units, err := parseWide(cmp.Or(wide, d.String()))
+	if err != nil {
+		e.refuse("%s %w", field, err)
+	}
+	return units
 }

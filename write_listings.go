@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
@@ -21,7 +22,7 @@ import (
 
 // Listing describes an instrument.
 type Listing struct {
-	Instrument string  // 1 to 64 letters, digits, '.', '-', '_' or '/'
+	Instrument string  // 1 to 64 bytes of printable UTF-8
 	Tick       Decimal // the prices of new orders are multiples of it
 }
 
@@ -30,7 +31,7 @@ type Listing struct {
 type Pair struct {
 	Instrument string
 	Tick       Decimal
-	Base       string  // the asset that is bought and sold: 1 to 16 letters, digits, '.', '-', '_' or '/'
+	Base       string  // the asset that is bought and sold, named like an instrument
 	Quote      string  // the asset of prices
 	Lot        Decimal // how much of Base a volume of 1 is, such as 0.00000001
 }
@@ -46,8 +47,11 @@ func pairsOf(listings []Listing) []Pair {
 const (
 	// lotUnitsMax keeps any volume times a lot within the lake's 38 digits.
 	lotUnitsMax = 99_999_999
-	// listingsMax is the most listings of one transaction. Each takes up to 7 records.
+	// listingsMax is the most listings of one transaction. Each takes up to 10 records.
 	listingsMax = EntriesMax / 8
+	// paddedScaleMax is the most decimals with which a tick keeps its trailing zeros. They make prices look as the
+	// engine writes them, but take some of their digits.
+	paddedScaleMax = 4
 	// A cluster whose last member was just upgraded reaches the newest level within levelWait.
 	levelWait, levelPoll = 5 * time.Second, 50 * time.Millisecond
 )
@@ -72,21 +76,34 @@ type stream struct {
 	terms
 }
 
+// trimmed drops the trailing zeros that would narrow what fits.
+func (p Pair) trimmed() Pair {
+	if p.Tick.Units > 0 && (p.Tick.Scale > paddedScaleMax || p.Tick.Units > math.MaxUint32) {
+		p.Tick.Units, p.Tick.Scale = shortest(p.Tick.Units, p.Tick.Scale)
+	}
+	if p.Lot.Units > 0 && (p.Lot.Scale > decimalsMax || p.Lot.Units > lotUnitsMax) {
+		p.Lot.Units, p.Lot.Scale = shortest(p.Lot.Units, p.Lot.Scale)
+	}
+	return p
+}
+
 func (p Pair) check() (record.Symbol, error) {
-	symbol, err := record.InstrumentSymbol(p.Instrument)
-	switch err = cmp.Or(record.CheckName(p.Instrument), err); {
+	p = p.trimmed()
+	symbol, _ := record.PublishedSymbol(p.Instrument) // it takes every name that passes the check
+	err := record.CheckPublishedName(p.Instrument)
+	switch {
 	case err != nil:
-		return symbol, fmt.Errorf("%w: %w", ErrInvalid, err)
+		return symbol, fmt.Errorf("%w: instrument %w", ErrInvalid, err)
 	case strings.HasPrefix(p.Instrument, "__"):
 		err = errors.New("names that begin with __ are reserved")
 	case p.Tick.Units < 1 || p.Tick.Units > math.MaxUint32 || p.Tick.Scale > decimalsMax:
 		err = fmt.Errorf("Tick %s: use a positive number of at most 9 digits and %d decimals", p.Tick, decimalsMax)
 	case p.Lot != (Decimal{}) && (p.Lot.Units < 1 || p.Lot.Units > lotUnitsMax || p.Lot.Scale > decimalsMax):
 		err = fmt.Errorf("Lot %s: use a positive number of at most 8 digits and %d decimals", p.Lot, decimalsMax)
-	case p.Base != "" && !isAsset(p.Base):
-		err = fmt.Errorf("Base %.40q: %s", p.Base, assetRule)
-	case p.Quote != "" && !isAsset(p.Quote):
-		err = fmt.Errorf("Quote %.40q: %s", p.Quote, assetRule)
+	case p.Base != "" && record.CheckPublishedName(p.Base) != nil:
+		err = fmt.Errorf("Base %w", record.CheckPublishedName(p.Base))
+	case p.Quote != "" && record.CheckPublishedName(p.Quote) != nil:
+		err = fmt.Errorf("Quote %w", record.CheckPublishedName(p.Quote))
 	default:
 		return symbol, nil
 	}
@@ -115,7 +132,7 @@ func (t terms) with(p Pair) (terms, error) {
 			t.unit, t.finer = Decimal{common, scale}, true
 		}
 	}
-	if t.stated.Name != "" || t.tick != t.first || t.base+t.quote != "" || t.lot.Units != 0 || len(t.name) > record.SymbolSize {
+	if t.stated.Name != "" || t.tick != t.first || t.base+t.quote != "" || t.lot.Units != 0 || !record.IsSymbol(t.name) {
 		t.stated = catalog.Terms{Name: t.name, Tick: t.tick.String(), Unit: t.unit.String(), Base: t.base, Quote: t.quote}
 		if t.lot.Units != 0 {
 			t.stated.Lot = t.lot.String()
@@ -196,6 +213,7 @@ func (w *Writer) changesBy(pairs []Pair) (changes []*change, err error) {
 		if err != nil {
 			return nil, err
 		}
+		p = p.trimmed()
 		c := named[p.Instrument]
 		if c == nil {
 			s := cmp.Or(w.streams[p.Instrument], &stream{symbol: symbol, terms: firstTerms(p.Instrument, p.Tick)})
@@ -247,7 +265,7 @@ func (w *Writer) admit(ctx context.Context, changes []*change) error {
 			return fmt.Errorf("%w: %w", ErrInvalid, err)
 		}
 		if symbols = append(symbols, c.symbol); w.recorder.Client().ShardOf(c.name) == nil {
-			return fmt.Errorf("%w: no shard owns %s: add it to the instruments or patterns of a shard in %s", ErrInvalid, c.name, w.shards)
+			return fmt.Errorf("%w: no shard owns %s: add %s to the instruments of a shard in %s, or a pattern that matches", ErrInvalid, c.name, placement.Spelling(c.name), w.shards)
 		}
 	}
 	return w.recorder.Admit(symbols)

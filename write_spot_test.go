@@ -249,11 +249,11 @@ func TestWriterRefusesBadDetails(t *testing.T) {
 		"IDText":          Trade{Instrument: "ABC", IDText: strings.Repeat("x", 101), Price: one, Volume: 1},
 		"ClientOrderText": Order{Instrument: "ABC", ID: 1, Price: one, Volume: 1, Side: Buy, ClientOrderText: strings.Repeat("x", 57)},
 		"above":           Cancel{Instrument: "ABC", OrderID: 1, Volume: 1, Side: Buy, ClientOrderID: 1 << 63, ClientOrderText: "x"},
-		"MakerFeeAsset":   Bust{Instrument: "ABC", ID: 1, Price: one, Volume: 1, MakerFeeAsset: "a b"},
-		"Asset":           Balance{Account: 1, Asset: option},
+		"MakerFeeAsset":   Bust{Instrument: "ABC", ID: 1, Price: one, Volume: 1, MakerFeeAsset: "a\tb"},
+		"Asset":           Balance{Account: 1, Asset: strings.Repeat("x", 65)},
 		"Amount 0":        Withdrawal{Account: 1},
 		"Total":           Balance{Account: 1, Total: Decimal{1, 19}},
-		"Locked":          Balance{Account: 1, Locked: Decimal{1e18, 0}},
+		"Locked":          Balance{Account: 1, WideLocked: "100000000000000000000"},
 		"missing":         Deposit{Amount: one},
 		"nil":             (*Bust)(nil),
 	} {
@@ -263,8 +263,8 @@ func TestWriterRefusesBadDetails(t *testing.T) {
 	named.IDText = uuid
 	wantError(t, w.Publish(1, slices.Repeat([]Entry{named}, EntriesMax)...), ErrInvalid, "split it")
 	for want, p := range map[string]Pair{
-		"1 to 64": {Instrument: strings.Repeat("x", 65)}, "letters": {Instrument: "BTC-27DE~1234567"},
-		"Lot 0": {Instrument: "X", Lot: dec("0")}, "Base": {Instrument: "X", Base: "a b"}, "Quote": {Instrument: "X", Quote: option},
+		"1 to 64": {Instrument: strings.Repeat("x", 65)}, "stands for": {Instrument: "BTC-27DE~1234567"},
+		"Lot 0": {Instrument: "X", Lot: dec("0")}, "Base": {Instrument: "X", Base: "a\nb"}, "Quote": {Instrument: "X", Quote: "\xff"},
 	} {
 		p.Tick = one
 		wantError(t, w.ListPairs(t.Context(), p), ErrInvalid, want)

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"math"
+	"math/big"
 	"unsafe"
 )
 
@@ -49,12 +50,31 @@ type AssetEntry struct {
 	Amount         int64     // 56: units of 10^-Decimals; above 0 in a deposit or withdrawal
 	Locked         int64     // 64: units of 10^-LockedDecimals; the part of a balance that orders hold
 	Reference      uint64    // 72: the engine's id of a deposit or withdrawal, or the trade id of a fee
-	Asset          Symbol    // 80
+	Asset          Symbol    // 80: see AssetSymbol
 	Back           uint32    // 96: a fee's seq less that of its trade; 0 for other kinds
 	Kind           AssetKind // 100
 	Decimals       uint8     // 101
 	LockedDecimals uint8     // 102
-	_              [25]byte
+	_              byte
+	AmountHigh     int64 // 104: the amount has this many times 2^64 more units
+	LockedHigh     int64 // 112
+	_              [8]byte
+}
+
+// AssetWholeDigitsMax is the most digits before the point of an amount in an AssetEntry.
+const AssetWholeDigitsMax = 20
+
+// JoinUnits returns low + high × 2^64.
+func JoinUnits(low, high int64) *big.Int {
+	units := big.NewInt(high)
+	return units.Add(units.Lsh(units, 64), big.NewInt(low))
+}
+
+// SplitUnits is the inverse of JoinUnits for up to 38 digits. high is 0 if the units fit into low.
+func SplitUnits(units *big.Int) (low, high int64) {
+	low = int64(new(big.Int).And(units, new(big.Int).SetUint64(math.MaxUint64)).Uint64())
+	rest := new(big.Int).Sub(units, big.NewInt(low))
+	return low, rest.Rsh(rest, 64).Int64()
 }
 
 // PriceUnit views r, whose Type is TypePriceUnit.
@@ -64,10 +84,17 @@ func (r *Record) PriceUnit() *PriceUnit { return (*PriceUnit)(unsafe.Pointer(r))
 func (r *Record) AssetEntry() *AssetEntry { return (*AssetEntry)(unsafe.Pointer(r)) }
 
 func (b *AssetEntry) fields() []Field {
-	return []Field{
+	fields := []Field{
 		{"account", b.Account}, {"amount", b.Amount}, {"locked", b.Locked}, {"reference", b.Reference}, {"asset", b.Asset.String()},
 		{"back", uint64(b.Back)}, {"kind", b.Kind.String()}, {"decimals", uint64(b.Decimals)}, {"locked_decimals", uint64(b.LockedDecimals)},
 	}
+	if b.AmountHigh != 0 {
+		fields[1].Value = JoinUnits(b.Amount, b.AmountHigh).String()
+	}
+	if b.LockedHigh != 0 {
+		fields[2].Value = JoinUnits(b.Locked, b.LockedHigh).String()
+	}
+	return fields
 }
 
 var (
@@ -88,6 +115,8 @@ const (
 	TopicTakerAccountText Topic = 'c'
 	TopicReferenceText    Topic = 'r'
 	TopicData             Topic = 'd' // the engine's own bytes, in standard base64 with padding
+	TopicAsset            Topic = 'n' // the name of an asset that is no symbol, also of a maker's fee
+	TopicTakerAsset       Topic = 'q'
 )
 
 // OfEvent reports whether notes of the topic are about one event.
@@ -96,7 +125,7 @@ func (t Topic) OfEvent() bool { return t >= 'a' && t <= 'z' }
 // The topics of the catalog in AccountStream; see package internal/writer/catalog. Note.Before and After count the other pieces
 // of the same text.
 const (
-	TopicTerms    Topic = 'L' // "NAME TICK UNIT BASE QUOTE LOT"; the last three may be empty
+	TopicTerms    Topic = 'L' // "NAME TICK UNIT BASE QUOTE LOT"; the last three may be empty; U+001F stands for a space in a name
 	TopicOwner    Topic = 'O' // the participant of Note.Account, which was opened earlier
 	TopicRestated Topic = 'E' // the seq from which on the stream states all terms and owners
 )

@@ -1,7 +1,6 @@
 package record
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"strings"
 )
@@ -10,8 +9,8 @@ import (
 // from the name, and notes of TopicName state the name itself:
 //
 //	offset size  field
-//	     0    8  the name's first bytes, on which shard patterns match
-//	     8    1  '~', which no name has
+//	     0    8  the name's first bytes, on which shard patterns match; see filler
+//	     8    1  '~'
 //	     9    7  the first 7 bytes of the name's SHA-256, each modulo 64 as an index into digestLetters
 //
 // Whoever lists instruments must refuse a second name with the same symbol.
@@ -43,18 +42,10 @@ func InstrumentSymbol(name string) (Symbol, error) {
 	if name != "" && len(name) <= SymbolSize {
 		return MakeSymbol(name)
 	}
-	var s Symbol
 	if err := CheckName(name); err != nil {
-		return s, err
+		return Symbol{}, err
 	}
-	var text [NameBytesMax]byte // keeps the name off the heap
-	digest := sha256.Sum256(text[:copy(text[:], name)])
-	copy(s[:KeptPrefix], name)
-	s[KeptPrefix] = derivedMark
-	for i := range s[KeptPrefix+1:] {
-		s[KeptPrefix+1+i] = digestLetters[digest[i]%64]
-	}
-	return s, nil
+	return derive(name), nil
 }
 
 // Derived reports whether s stands for a longer name.
@@ -62,7 +53,7 @@ func (s Symbol) Derived() bool { return s[KeptPrefix] == derivedMark && s[Symbol
 
 // NameNotes returns the notes that state a long name, as AppendNotes does. A name that is its own symbol needs none.
 func NameNotes(name string) []Note {
-	if len(name) <= SymbolSize {
+	if name == "" || IsSymbol(name) {
 		return nil
 	}
 	return AppendNotes(nil, TopicName, name)
@@ -76,10 +67,10 @@ type Names struct {
 
 // Add keeps a name, and returns its symbol. It fails if the name is invalid, or if another one has the same symbol.
 func (n *Names) Add(name string) (Symbol, error) {
-	if err := CheckName(name); err != nil {
-		return Symbol{}, err
+	if isDerivedSymbol(name) {
+		return Symbol{}, CheckName(name)
 	}
-	s, err := InstrumentSymbol(name)
+	s, err := PublishedSymbol(name)
 	if err != nil || !s.Derived() {
 		return s, err
 	}
@@ -100,7 +91,7 @@ func (n *Names) Learn(r *Record) {
 	}
 	piece := r.Note().Piece()
 	for _, name := range [...]string{n.pending[r.Instrument] + piece, piece} {
-		if s, err := InstrumentSymbol(name); err == nil && s == r.Instrument {
+		if s, err := PublishedSymbol(name); err == nil && s == r.Instrument {
 			delete(n.pending, s)
 			_, _ = n.Add(name) // the first name of a symbol stays
 			return

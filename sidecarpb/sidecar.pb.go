@@ -723,7 +723,7 @@ type Trade struct {
 	TakerAccount uint64                 `protobuf:"varint,10,opt,name=taker_account,json=takerAccount,proto3" json:"taker_account,omitempty"`
 	TakerFee     string                 `protobuf:"bytes,11,opt,name=taker_fee,json=takerFee,proto3" json:"taker_fee,omitempty"`
 	TakerOffset  Offset                 `protobuf:"varint,12,opt,name=taker_offset,json=takerOffset,proto3,enum=countinghouse.sidecar.v1.Offset" json:"taker_offset,omitempty"`
-	// Empty for the cluster's currency. A fee that names its asset may have 18 decimals.
+	// Empty for the cluster's currency. A fee that names its asset may have 20 digits before the point and 18 after.
 	MakerFeeAsset    string `protobuf:"bytes,13,opt,name=maker_fee_asset,json=makerFeeAsset,proto3" json:"maker_fee_asset,omitempty"`
 	TakerFeeAsset    string `protobuf:"bytes,14,opt,name=taker_fee_asset,json=takerFeeAsset,proto3" json:"taker_fee_asset,omitempty"`
 	TradeText        string `protobuf:"bytes,15,opt,name=trade_text,json=tradeText,proto3" json:"trade_text,omitempty"`
@@ -1685,7 +1685,7 @@ func (x *ListRequest) GetListings() []*Listing {
 
 type Listing struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Up to 64 letters, digits, '.', '-', '_' or '/'.
+	// Up to 64 bytes of printable UTF-8, like base, quote and every other asset.
 	Instrument string `protobuf:"bytes,1,opt,name=instrument,proto3" json:"instrument,omitempty"`
 	// The prices of new orders are multiples of it. Trades, cancels and busts may also be on an earlier tick.
 	Tick string `protobuf:"bytes,2,opt,name=tick,proto3" json:"tick,omitempty"`

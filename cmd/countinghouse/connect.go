@@ -97,6 +97,6 @@ func reached(err error) error {
 
 // instrumentArg parses a command's instrument.
 func instrumentArg(name string) (record.Symbol, error) {
-	sym, err := record.InstrumentSymbol(name)
+	sym, err := record.PublishedSymbol(name)
 	return sym, program.Exit(program.ExitUsage, err)
 }

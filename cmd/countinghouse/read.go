@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -48,7 +49,8 @@ func (w *recordWriter) yield(rs []record.Record) error {
 			}
 			if r.Instrument.Derived() {
 				stream := r.Instrument.String()
-				js = bytes.Replace(js, []byte(stream), []byte(w.names.Of(stream)), 1)
+				name, _ := json.Marshal(w.names.Of(stream)) // a string cannot fail
+				js = bytes.Replace(js, []byte(`"`+stream+`"`), name, 1)
 			}
 			if w.voids.CutOf(r.Seq) != nil {
 				js = append(js[:len(js)-1], `,"void":true}`...)

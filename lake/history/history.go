@@ -35,13 +35,14 @@ type Follower struct {
 	terms  Terms // nil once they were read
 	scales map[record.Symbol]tables.Scale
 	names  *record.Names
+	assets *tables.AssetNames
 	money  int // decimals of the currency, -1 while unknown
 }
 
 // Follow returns a follower that begins after the global sequence number through, which
 // must be the last of a transaction, or 0.
 func Follow(c *client.Client, through uint64) *Follower {
-	return &Follower{Follower: streams.Follow(c, through), client: c, scales: make(map[record.Symbol]tables.Scale), names: new(record.Names), money: -1}
+	return &Follower{Follower: streams.Follow(c, through), client: c, scales: make(map[record.Symbol]tables.Scale), names: new(record.Names), assets: new(tables.AssetNames), money: -1}
 }
 
 // Continue is Follow after the end of a lake. It checks the lake's last record, which last names, as Check does. terms
@@ -69,6 +70,7 @@ func (f Follower) Read(ctx context.Context, yield func(streams.Transactions) err
 	return f.Follower.Read(ctx, func(t streams.Transactions) error {
 		for _, r := range t.Records {
 			f.learn(r)
+			f.assets.Learn(r)
 		}
 		return yield(t)
 	})
@@ -86,7 +88,7 @@ func (f *Follower) learn(r *record.Record) {
 // learned returns a scale, and whether it is complete.
 func (f *Follower) learned(sym record.Symbol) (tables.Scale, bool) {
 	s, listed := f.scales[sym]
-	if !sym.Derived() {
+	if s = s.WithAssets(f.assets); !sym.Derived() {
 		return s, listed
 	}
 	name, named := f.names.Of(sym)

@@ -19,7 +19,7 @@ CREATE OR REPLACE TEMP MACRO internal_price(ticks, place, first_tick, units) AS
 CREATE OR REPLACE TEMP MACRO internal_lots() AS TABLE
 {{- if .Notes}}
 SELECT f[1] AS instrument, max(nullif(f[4], '')) AS base, max(nullif(f[5], '')) AS quote, max(CAST(nullif(f[6], '') AS DECIMAL(20, 12))) AS lot FROM (
-  SELECT string_split(string_agg(piece, '' ORDER BY global_seq), ' ') AS f FROM internal_notes() WHERE instrument = '__ACCOUNT__' AND topic = 'L' GROUP BY first_global_seq
+  SELECT [replace(field, chr(31), ' ') FOR field IN string_split(string_agg(piece, '' ORDER BY global_seq), ' ')] AS f FROM internal_notes() WHERE instrument = '__ACCOUNT__' AND topic = 'L' GROUP BY first_global_seq
 ) GROUP BY f[1]
 {{- else}} SELECT NULL::VARCHAR AS instrument, NULL::VARCHAR AS base, NULL::VARCHAR AS quote, NULL::DECIMAL(20, 12) AS lot WHERE false
 {{- end}};

@@ -91,7 +91,7 @@ func symbols(arguments []Vector, rows int, out bindings.Vector) error {
 	for row := range rows {
 		if !names.Null(row) && name != string(names.Bytes(row)) {
 			name, symbol = string(names.Bytes(row)), ""
-			if s, err := record.InstrumentSymbol(name); err == nil {
+			if s, err := record.PublishedSymbol(name); err == nil {
 				symbol = s.String()
 			}
 		}

@@ -84,6 +84,7 @@ func checkEngine(t *testing.T, e *engine, shards *client.Client) {
 	}
 	if e.details { // the long names sort in another order than their symbols
 		e.list(pair(changing, "0.5"))
+		e.list(ch.Pair{Instrument: "M&M's  币安人生币安人生", Tick: ch.MustDecimal("0.01"), Base: "AAPL  C", Quote: chinese})
 		e.list(ch.Pair{Instrument: "BTC-27DEC24-" + strings.Repeat("9", 52), Tick: ch.MustDecimal("0.25"), Base: "BTC", Quote: "ETH", Lot: ch.MustDecimal("0.00000001")})
 	}
 	lake := must(warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{}))

@@ -90,6 +90,9 @@ func (e *engine) id() uint64 {
 
 func (e *engine) optionalID() uint64 { return pick(e, 0, e.id(), e.id()) }
 
+// chinese is the longest name. It needs two notes, and a bound in a file's statistics cuts a character of it.
+const chinese = "币安人生币安人生币安人生币安人生币安人生USDT"
+
 const uuid, longText = "3f2b8c1e-7a44-4d0b-9c55-0e6f1a2b3c4d", "订单 it's a text that needs two pieces, 订单订单订单订单订单订单 "
 
 // withText returns an id as a number, as a text, or as both.
@@ -116,7 +119,7 @@ func (e *engine) asset() string {
 	if !e.details {
 		return ""
 	}
-	return pick(e, "", "", currency, "BTC", "A-LONG-ASSET.016")
+	return pick(e, "", "", currency, "BTC", "A-LONG-ASSET.016", chinese)
 }
 
 func (e *engine) lots() int64 {

@@ -161,7 +161,7 @@ func appendGroups(out []Group, g Group, units []unit) []Group {
 		}
 		scale := g.Scale
 		if len(units) > 0 && units[0].from <= r.GlobalSeq {
-			scale = units[0].scale
+			scale = units[0].scale.WithAssets(g.Scale.assets)
 		}
 		if i == 0 || scale != out[len(out)-1].Scale {
 			out, begin = append(out, Group{Instrument: g.Instrument, Scale: scale}), i

@@ -2,7 +2,12 @@ package tables
 
 // Only a foreign engine's records become the rows of this file.
 
-import "github.com/countinghouse/countinghouse/record"
+import (
+	"math/big"
+	"sync"
+
+	"github.com/countinghouse/countinghouse/record"
+)
 
 // priceUnit is a row of the table price_units: what the ticks of its instrument count for the rest of its transaction.
 type priceUnit struct {
@@ -39,7 +44,7 @@ type assetEntry struct {
 	Locked         [16]byte `parquet:"locked,decimal(18:38)"`  // of a balance
 	Reference      int64    `parquet:"reference,delta"`        // of a fee, the trade's id
 	EventGlobalSeq int64    `parquet:"event_global_seq,delta"` // of a fee, that of its trade or bust; else its own
-	AmountUnits    int64    `parquet:"amount_units,delta"`
+	AmountUnits    int64    `parquet:"amount_units,delta"`     // 0 beyond 64 bits
 	AmountDecimals int32    `parquet:"amount_decimals,dict"`
 	LockedUnits    int64    `parquet:"locked_units,delta"`
 	LockedDecimals int32    `parquet:"locked_decimals,dict"`
@@ -51,20 +56,82 @@ var assetEvents = names{
 	record.AssetMakerFee: "maker-fee", record.AssetTakerFee: "taker-fee",
 }
 
-// assetAmount converts units of 10^-decimals to a decimal with record.AssetDecimalsMax digits after the point.
-func assetAmount(units int64, decimals uint8) [16]byte {
+// AssetNames holds the names of the assets whose entries have a digest. One goroutine may learn while others write tables.
+type AssetNames struct {
+	names  sync.Map      // by record.Symbol
+	sought record.Symbol // of the last entry, until its name is complete
+	pieces string
+}
+
+// Learn keeps the name that the notes after an entry state. Pass it all records in order.
+func (n *AssetNames) Learn(r *record.Record) {
+	switch {
+	case r.Type == record.TypeAssetEntry:
+		n.sought, n.pieces = r.AssetEntry().Asset, ""
+	case r.IsNote() && (r.Note().Topic == record.TopicAsset || r.Note().Topic == record.TopicTakerAsset):
+		n.pieces += r.Note().Piece()
+		if symbol, _ := record.AssetSymbol(n.pieces); symbol == n.sought {
+			n.names.LoadOrStore(symbol, n.pieces)
+		}
+	}
+}
+
+func (n *AssetNames) of(symbol record.Symbol) string {
+	if n != nil && symbol[0] == '~' {
+		if name, known := n.names.Load(symbol); known {
+			return name.(string)
+		}
+	}
+	return symbol.String()
+}
+
+// WithAssets returns the scale with the names of assets.
+func (s Scale) WithAssets(names *AssetNames) Scale {
+	s.assets = names
+	return s
+}
+
+// assetPower returns how many units of 10^-record.AssetDecimalsMax are in one of 10^-decimals.
+func assetPower(decimals uint8) uint64 {
 	power := uint64(1)
 	for ; decimals < record.AssetDecimalsMax; decimals++ {
 		power *= 10
 	}
-	return Scale{tick: 1, power: power}.price(units)
+	return power
 }
 
-func (a *assetEntry) set(r *record.Record, _ Scale) {
+// wrap is the range of a column of 128 bits, by which a negative number is raised.
+var wrap = new(big.Int).Lsh(big.NewInt(1), 128)
+
+// assetAmount converts units of 10^-decimals to a decimal with record.AssetDecimalsMax digits after the point. It also
+// returns the units if they fit into 64 bits, and else 0.
+func assetAmount(low, high int64, decimals uint8) (amount [16]byte, units int64) {
+	if high == 0 {
+		return Scale{tick: 1, power: assetPower(decimals)}.price(low), low
+	}
+	wide := record.JoinUnits(low, high)
+	wide.Mod(wide.Mul(wide, new(big.Int).SetUint64(assetPower(decimals))), wrap).FillBytes(amount[:])
+	return amount, 0
+}
+
+// assetUnits is the inverse of assetAmount.
+func assetUnits(amount [16]byte, units int64, decimals uint8) (low, high int64) {
+	if units != 0 || amount == [16]byte{} {
+		return units, 0
+	}
+	wide := new(big.Int).SetBytes(amount[:])
+	if isNegative := int8(amount[0]) < 0; isNegative {
+		wide.Sub(wide, wrap)
+	}
+	return record.SplitUnits(wide.Quo(wide, new(big.Int).SetUint64(assetPower(decimals))))
+}
+
+func (a *assetEntry) set(r *record.Record, s Scale) {
 	b := r.AssetEntry()
-	a.Event, a.Account, a.Asset = assetEvents.of(uint8(b.Kind)), int64(b.Account), b.Asset.String()
-	a.Amount, a.AmountUnits, a.AmountDecimals = assetAmount(b.Amount, b.Decimals), b.Amount, int32(b.Decimals)
-	a.Locked, a.LockedUnits, a.LockedDecimals = assetAmount(b.Locked, b.LockedDecimals), b.Locked, int32(b.LockedDecimals)
+	a.Event, a.Account, a.Asset = assetEvents.of(uint8(b.Kind)), int64(b.Account), s.assets.of(b.Asset)
+	a.Amount, a.AmountUnits = assetAmount(b.Amount, b.AmountHigh, b.Decimals)
+	a.Locked, a.LockedUnits = assetAmount(b.Locked, b.LockedHigh, b.LockedDecimals)
+	a.AmountDecimals, a.LockedDecimals = int32(b.Decimals), int32(b.LockedDecimals)
 	a.Reference, a.EventGlobalSeq = int64(b.Reference), a.GlobalSeq-int64(b.Back)
 }
 
@@ -77,6 +144,9 @@ func (a *assetEntry) restore(r *record.Record) error {
 	}
 	b := r.AssetEntry()
 	b.Kind, b.Account, b.Reference, b.Back = record.AssetKind(kind), uint64(a.Account), uint64(a.Reference), uint32(a.GlobalSeq-a.EventGlobalSeq)
-	b.Amount, b.Decimals, b.Locked, b.LockedDecimals = a.AmountUnits, uint8(a.AmountDecimals), a.LockedUnits, uint8(a.LockedDecimals)
-	return named(&b.Asset, a.Asset)
+	b.Decimals, b.LockedDecimals = uint8(a.AmountDecimals), uint8(a.LockedDecimals)
+	b.Amount, b.AmountHigh = assetUnits(a.Amount, a.AmountUnits, b.Decimals)
+	b.Locked, b.LockedHigh = assetUnits(a.Locked, a.LockedUnits, b.LockedDecimals)
+	b.Asset, _ = record.AssetSymbol(a.Asset)
+	return nil
 }

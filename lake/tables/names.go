@@ -15,11 +15,11 @@ type symbols struct{ name, symbol string }
 
 // of returns the text of a name's symbol. It returns an invalid name unchanged.
 func (s *symbols) of(name string) string {
-	if len(name) <= record.SymbolSize {
+	if record.IsSymbol(name) {
 		return name
 	}
 	if name != s.name {
-		symbol, err := record.InstrumentSymbol(name)
+		symbol, err := record.PublishedSymbol(name)
 		if err != nil {
 			return name
 		}
@@ -31,7 +31,7 @@ func (s *symbols) of(name string) string {
 // lowestName returns a text that sorts at or before every name with this symbol.
 func lowestName(symbol string) string {
 	if s, err := record.MakeSymbol(symbol); err == nil && s.Derived() {
-		return symbol[:record.KeptPrefix]
+		return s.SurePrefix()
 	}
 	return symbol
 }
@@ -43,7 +43,7 @@ func ReadTerms(r io.ReaderAt, size int64, yield func(*record.Record) error) erro
 	}
 	var names []string
 	if err := readColumns(r, size, func(k *key) bool {
-		if len(k.Instrument) > record.SymbolSize && (names == nil || names[len(names)-1] != k.Instrument) {
+		if !record.IsSymbol(k.Instrument) && (names == nil || names[len(names)-1] != k.Instrument) {
 			names = append(names, strings.Clone(k.Instrument))
 		}
 		return true
@@ -51,7 +51,7 @@ func ReadTerms(r io.ReaderAt, size int64, yield func(*record.Record) error) erro
 		return err
 	}
 	for _, name := range names {
-		symbol, _ := record.InstrumentSymbol(name) // Read has checked it
+		symbol, _ := record.PublishedSymbol(name) // Read has checked it
 		for _, note := range record.NameNotes(name) {
 			var n record.Record
 			note.Header = record.Header{Version: record.Version, Type: record.TypeOrderNamed, Instrument: symbol}

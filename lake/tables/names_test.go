@@ -15,7 +15,7 @@ import (
 func TestLongNamesAreStoredAndFound(t *testing.T) {
 	var names record.Names
 	var records []*record.Record
-	all := []string{"BTC-27DEC24", "BTC-27DE", "BTC-27DF"}
+	all := []string{"BTC-27DEC24", "BTC-27DE", "BTC-27DF", "BTC 27", "BTC:27", "币安", "M&M", "!"}
 	for strike := range 9 {
 		all = append(all, fmt.Sprintf("BTC-27DEC24-%d00000-C", strike))
 	}

@@ -221,6 +221,8 @@ type Scale struct {
 	tick  uint64 // tick size in units of 10^-decimals
 	power uint64 // units of 10^-PriceDecimals in one unit of 10^-decimals
 	name  string // of the instrument, if its symbol is derived
+
+	assets *AssetNames // nil for none
 }
 
 var powers = func() (p [PriceDecimals + 1]uint64) {

@@ -77,7 +77,7 @@ func (m *Map) withSymbols() *Map {
 	out := m
 	for i := range m.Shards {
 		for k, name := range m.Shards[i].Instruments {
-			if len(name) <= record.SymbolSize {
+			if record.IsSymbol(name) {
 				continue
 			}
 			if out == m {
@@ -159,8 +159,11 @@ func (s *Shard) checkInstruments(owners map[string]string, long *record.Names) e
 		if strings.HasSuffix(name, "*") {
 			return fmt.Errorf("shard map: shard %s: %s is no instrument: list it under patterns", s.Name, name)
 		}
-		sym, err := record.InstrumentSymbol(name)
-		if err == nil && len(name) > record.SymbolSize {
+		if spelling := placement.Spelling(name); spelling != name {
+			return fmt.Errorf("shard map: shard %s: instrument %q: give each name its own item; if this is one name, write it as %s", s.Name, name, spelling)
+		}
+		sym, err := record.PublishedSymbol(name)
+		if err == nil && !record.IsSymbol(name) {
 			_, err = long.Add(name)
 		}
 		if err != nil {

@@ -171,12 +171,12 @@ func (c *converter) trade(instrument string, b *record.TradeExecuted, shown part
 	if shown.maker {
 		t.MakerOrderId, t.MakerAccount, t.MakerOffset = b.MakerOrderID, b.MakerAccount, feedpb.Offset(b.MakerOffset)
 		t.MakerOrderText, t.MakerAccountText = c.texts[record.TopicMakerOrderText], c.texts[record.TopicMakerAccountText]
-		t.MakerFee, t.MakerFeeAsset = c.fee(b.MakerFee, c.makerFee, t.Currency)
+		t.MakerFee, t.MakerFeeAsset = c.fee(b.MakerFee, c.makerFee, record.TopicAsset, t.Currency)
 	}
 	if shown.taker {
 		t.TakerOrderId, t.TakerAccount, t.TakerOffset = b.TakerOrderID, b.TakerAccount, feedpb.Offset(b.TakerOffset)
 		t.TakerOrderText, t.TakerAccountText = c.texts[record.TopicTakerOrderText], c.texts[record.TopicTakerAccountText]
-		t.TakerFee, t.TakerFeeAsset = c.fee(b.TakerFee, c.takerFee, t.Currency)
+		t.TakerFee, t.TakerFeeAsset = c.fee(b.TakerFee, c.takerFee, record.TopicTakerAsset, t.Currency)
 	}
 	return t
 }

@@ -192,14 +192,27 @@ func priceAsset(name, quote, currency string) string {
 }
 
 // fee returns the amount of a trade's fee, and its asset unless that is the one of the price.
-func (c *converter) fee(inTrade int64, named *record.AssetEntry, priceAsset string) (amount, asset string) {
+func (c *converter) fee(inTrade int64, named *record.AssetEntry, topic record.Topic, priceAsset string) (amount, asset string) {
 	if named != nil {
-		return decimal(named.Amount, named.Decimals), named.Asset.String()
+		return wideDecimal(named.Amount, named.AmountHigh, named.Decimals), c.assetOf(named, topic)
 	}
 	if own := c.quote.Name.String(); inTrade != 0 && own != priceAsset {
 		asset = own
 	}
 	return c.quote.Format(inTrade), asset
+}
+
+// assetOf returns the name of an entry's asset.
+func (d *details) assetOf(b *record.AssetEntry, topic record.Topic) string {
+	return cmp.Or(d.texts[topic], b.Asset.String())
+}
+
+func wideDecimal(low, high int64, decimals uint8) string {
+	if high == 0 {
+		return decimal(low, decimals)
+	}
+	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(decimals)), nil)
+	return new(big.Rat).SetFrac(record.JoinUnits(low, high), unit).FloatString(int(decimals))
 }
 
 // quantity returns a volume times a decimal lot, which may exceed 64 bits. Without a lot it returns "".
@@ -212,15 +225,15 @@ func quantity(volume int64, lot string) string {
 }
 
 func (c *converter) assetEntry(e *feedpb.Event, b *record.AssetEntry) {
-	amount, account := decimal(b.Amount, b.Decimals), c.texts[record.TopicAccountText]
+	amount, asset, account := wideDecimal(b.Amount, b.AmountHigh, b.Decimals), c.assetOf(b, record.TopicAsset), c.texts[record.TopicAccountText]
 	if b.Kind == record.AssetBalance {
 		e.Body = &feedpb.Event_Balance{Balance: &feedpb.Balance{
-			Account: b.Account, AccountText: account, Asset: b.Asset.String(), Total: amount, Locked: decimal(b.Locked, b.LockedDecimals),
+			Account: b.Account, AccountText: account, Asset: asset, Total: amount, Locked: wideDecimal(b.Locked, b.LockedHigh, b.LockedDecimals),
 		}}
 		return
 	}
 	t := &feedpb.Transfer{
-		Account: b.Account, AccountText: account, Asset: b.Asset.String(), Amount: amount, Reference: b.Reference, ReferenceText: c.texts[record.TopicReferenceText],
+		Account: b.Account, AccountText: account, Asset: asset, Amount: amount, Reference: b.Reference, ReferenceText: c.texts[record.TopicReferenceText],
 	}
 	if e.Body = (&feedpb.Event_Deposit{Deposit: t}); b.Kind == record.AssetWithdrawal {
 		e.Body = &feedpb.Event_Withdrawal{Withdrawal: t}

@@ -130,7 +130,7 @@ func (s Source) selection(ctx context.Context, v Viewer, req *feedpb.FollowReque
 
 // instrument refuses a name that no shard takes, so that a typing error does not look like a quiet market.
 func (s Source) instrument(ctx context.Context, name string) (record.Symbol, error) {
-	sym, err := record.InstrumentSymbol(name)
+	sym, err := record.PublishedSymbol(name)
 	if err != nil {
 		return sym, status.Errorf(codes.InvalidArgument, "instruments: %.200v", err)
 	}

@@ -221,7 +221,7 @@ func (u *units) readName(ctx context.Context, instrument record.Symbol) (err err
 	} else {
 		terms.Name, err = history.ReadName(ctx, u.Storage, instrument, client.Replica{})
 	}
-	if len(terms.Name) > record.SymbolSize {
+	if terms.Name != "" && !record.IsSymbol(terms.Name) {
 		_, err = u.names.Add(terms.Name)
 	}
 	return err

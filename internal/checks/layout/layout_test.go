@@ -210,7 +210,7 @@ var allowed = map[string][]string{
 	"gateways/fapi/signature":  {"gateways/fapi/errcode"},
 	"gateways/fapi/span":       {"gateways/fapi/errcode", "gateways/fapi/params", "record"},
 	"gateways/fapi/prices":     {"exchange/exchangepb", "exchange/order", "exchange/trigger", "gateways/fapi/decimal", "gateways/fapi/kinds", "gateways/listed", "record"},
-	"gateways/fapi":            {"internal/calls/batch", "internal/calls/author", "internal/calls/resend", "gateways/internal/", "exchange/exchangepb", "exchange/order", "gateways/fapi/decimal", "gateways/fapi/errcode", "exchange/clientid", "gateways/fapi/listenkey", "gateways/fapi/kinds", "gateways/fapi/oneway", "gateways/fapi/params", "gateways/fapi/prices", "gateways/fapi/signature", "gateways/fapi/socket", "gateways/fapi/span", "gateways/listed", "gateways/names", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr"},
+	"gateways/fapi":            {"internal/shards/placement", "internal/calls/batch", "internal/calls/author", "internal/calls/resend", "gateways/internal/", "exchange/exchangepb", "exchange/order", "gateways/fapi/decimal", "gateways/fapi/errcode", "exchange/clientid", "gateways/fapi/listenkey", "gateways/fapi/kinds", "gateways/fapi/oneway", "gateways/fapi/params", "gateways/fapi/prices", "gateways/fapi/signature", "gateways/fapi/socket", "gateways/fapi/span", "gateways/listed", "gateways/names", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr"},
 	"gateways/fix/wire":        {},
 	"gateways/fix/session":     {"gateways/fix/internal/standard", "gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire"},
 	"gateways/fix/tags":        {},
@@ -219,6 +219,7 @@ var allowed = map[string][]string{
 	"gateways/fix/unread":      {},
 	"gateways/fix/books":       {"exchange/exchangepb"},
 	"gateways/fix/faults":      {"exchange/exchangepb"},
+	"gateways/internal/former": {"exchange/exchangepb", "exchange/order", "gateways/listed", "internal/recovery/history", "record", "storagenode/client"},
 	"gateways/internal/search": {"record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"gateways/listed":          {"record", "exchange/exchangepb", "exchange/order"},
 	"gateways/fix/outlet":      {"internal/shards/placement", "gateways/fix/session", "gateways/fix/wire"},
@@ -232,7 +233,7 @@ var allowed = map[string][]string{
 		"exchange/exchangepb", "gateways/fix/books", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/wire", "gateways/listed", "gateways/tape", "internal/system/sleep", "record",
 	},
 	"gateways/fix/past": {
-		"internal/shards/placement", "internal/recovery/history", "exchange/exchangepb", "exchange/order", "gateways/fix/received", "gateways/fix/reports", "gateways/fix/unread", "gateways/listed", "gateways/names", "internal/system/sleep", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
+		"gateways/internal/former", "internal/shards/placement", "internal/recovery/history", "exchange/exchangepb", "exchange/order", "gateways/fix/received", "gateways/fix/reports", "gateways/fix/unread", "gateways/listed", "gateways/names", "internal/system/sleep", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"gateways/fix": {
 		"internal/calls/batch", "internal/shards/placement", "internal/calls/author", "internal/recovery/history", "internal/calls/resend", "exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/internal/", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
@@ -276,7 +277,7 @@ var allowed = map[string][]string{
 	"internal/writer/sidecar": {"internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", public, "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
 
 	public: {
-		"internal/calls/batch", "internal/writer/catalog", "exchange/clientid", "exchange/connect", "exchange/exchangepb", "feedpb", "internal/calls/feed", "internal/calls/resend",
+		"internal/shards/placement", "internal/calls/batch", "internal/writer/catalog", "exchange/clientid", "exchange/connect", "exchange/exchangepb", "feedpb", "internal/calls/feed", "internal/calls/resend",
 		"exchange", "exchange/outbox", "exchange/subscriber", "internal/calls/connlimit", "internal/writer/engine", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "storagenode/rpcerr",
 		"identity", "record",
 	},

@@ -15,7 +15,7 @@ func NamesIn(lists ...[]string) Names {
 	n := Names{}
 	for _, list := range lists {
 		for _, name := range list {
-			if len(name) > record.SymbolSize {
+			if !record.IsSymbol(name) {
 				stream := Stream(name)
 				n[stream] = cmp.Or(n[stream], name)
 			}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -38,17 +39,26 @@ func CheckPattern(pattern string) error {
 
 // Stream returns the name under which shards know an instrument: its symbol. It returns any other text unchanged.
 func Stream(name string) string {
-	if len(name) > record.SymbolSize {
-		if sym, err := record.InstrumentSymbol(name); err == nil {
+	if !record.IsSymbol(name) {
+		if sym, err := record.PublishedSymbol(name); err == nil {
 			return sym.String()
 		}
 	}
 	return name
 }
 
+// Spelling returns how a list of instruments names one. That is its symbol if the name could be taken for several names,
+// or for a pattern.
+func Spelling(name string) string {
+	if strings.ContainsFunc(name, func(c rune) bool { return unicode.IsSpace(c) || c == ',' || c == '*' }) {
+		return Stream(name)
+	}
+	return name
+}
+
 // Streams is Stream for a list. If no name is long, it returns the list itself.
 func Streams(names []string) []string {
-	if !slices.ContainsFunc(names, func(name string) bool { return len(name) > record.SymbolSize }) {
+	if !slices.ContainsFunc(names, func(name string) bool { return !record.IsSymbol(name) }) {
 		return names
 	}
 	streams := make([]string, len(names))

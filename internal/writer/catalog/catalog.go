@@ -36,8 +36,15 @@ type Terms struct {
 
 // Notes returns the notes that state the terms, without their headers.
 func (t *Terms) Notes(instrument record.Symbol) []record.Note {
-	return notes(record.TopicTerms, termsKey(instrument), strings.Join([]string{t.Name, t.Tick, t.Unit, t.Base, t.Quote, t.Lot}, " "))
+	fields := []string{t.Name, t.Tick, t.Unit, t.Base, t.Quote, t.Lot}
+	for i, field := range fields {
+		fields[i] = strings.ReplaceAll(field, " ", spaceInName)
+	}
+	return notes(record.TopicTerms, termsKey(instrument), strings.Join(fields, " "))
 }
+
+// spaceInName stands for a space within a field. No name has it.
+const spaceInName = "\x1f"
 
 // Owner returns the note that restates an account's owner.
 func Owner(account uint64, participant record.Symbol) record.Note {
@@ -103,7 +110,10 @@ func (p *Reader) Terms(r *record.Record) (instrument record.Symbol, t Terms, com
 	}
 	var f [6]string
 	copy(f[:], strings.Split(p.text, " "))
-	instrument, err := record.InstrumentSymbol(f[0])
+	for i, field := range f {
+		f[i] = strings.ReplaceAll(field, spaceInName, " ")
+	}
+	instrument, err := record.PublishedSymbol(f[0])
 	return instrument, Terms{f[0], f[1], f[2], f[3], f[4], f[5]}, err == nil
 }
 

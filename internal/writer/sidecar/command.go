@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 
@@ -75,7 +75,7 @@ func Command(format *output.Format) *cobra.Command {
 	f.listen = map[string]*string{
 		"listen":         fs.String("listen", "127.0.0.1:7070", "host:port for gRPC; port 0 takes a free one; without --tls-dir only loopback addresses"),
 		"http-listen":    fs.String("http-listen", "", "the same for publishing as JSON, and the feed as server-sent events (default: none)"),
-		"metrics-listen": fs.String("metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)"),
+		"metrics-listen": fs.String("metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz, /readyz and /stoppable (default: none)"),
 	}
 	f.log.Bind(fs)
 	return cmd
@@ -86,6 +86,9 @@ func (f *flags) bindTerms(fs *pflag.FlagSet) {
 	fs.StringVar(&f.Currency, "currency", "", "currency of the amounts that name no asset (default: the cluster's, or USD)")
 	fs.StringVar(&f.minorUnit, "minor-unit", "", "its smallest `amount` (default: the cluster's, or 0.01)")
 }
+
+// listingFlag parts NAME=TICK at the first = that a number follows, because a name may have one too.
+var listingFlag = regexp.MustCompile(`^(.*?)=([0-9.]+(?::.*)?)$`)
 
 func (f *flags) complete() (err error) {
 	switch {
@@ -110,7 +113,10 @@ func (f *flags) complete() (err error) {
 		}
 	}
 	for _, given := range f.instruments {
-		name, text, _ := strings.Cut(given, "=")
+		name, text := given, ""
+		if found := listingFlag.FindStringSubmatch(given); found != nil {
+			name, text = found[1], found[2]
+		}
 		var parts [4]string
 		copy(parts[:], strings.SplitN(text, ":", len(parts)))
 		pair, err := pairOf(&pb.Listing{Instrument: name, Tick: parts[0], Base: parts[1], Quote: parts[2], Lot: parts[3]})
@@ -135,9 +141,15 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 		defer listeners[flag].Close()
 	}
 	s, registry := &server{log: f.Log, healthy: health.NewServer()}, program.Registry()
-	announce := func() error { return f.printReady(p, s, listeners) }
+	announce := func() error {
+		s.announced.Store(true)
+		return f.printReady(p, s, listeners)
+	}
 	if f.Dir != "" {
 		s.engine = &seat{flags: f, server: s, registry: registry, announce: announce}
+	}
+	if l := listeners["metrics-listen"]; l != nil { // a start may take long, and must not look like a dead process
+		defer s.probes(registry).Serve(l, f.Log).Close()
 	}
 	run := func(ctx context.Context) error {
 		<-ctx.Done()
@@ -156,9 +168,6 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 	}
 	defer disconnect()
 	registry.MustRegister(s.site)
-	if l := listeners["metrics-listen"]; l != nil {
-		defer program.Probes{Metrics: program.Handler(registry), Ready: http.HandlerFunc(s.serveReady)}.Serve(l, f.Log).Close()
-	}
 	if f.changesRoles() {
 		run = s.site.Run
 	} else if f.beside != nil {

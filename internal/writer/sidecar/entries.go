@@ -42,20 +42,33 @@ func pairOf(l *pb.Listing) (ch.Pair, error) {
 type parser struct{ err error }
 
 func (p *parser) trade(e *pb.Event, t *pb.Trade) ch.Trade {
-	return ch.Trade{
+	out := ch.Trade{
 		Instrument: e.Instrument, ID: t.TradeId, Price: p.required("price", t.Price), Volume: t.Volume, TakerSide: enum[ch.Side](t.TakerSide),
-		MakerOrderID: t.MakerOrderId, MakerAccount: t.MakerAccount, MakerFee: p.optional("maker_fee", t.MakerFee), MakerOffset: enum[ch.Offset](t.MakerOffset),
-		TakerOrderID: t.TakerOrderId, TakerAccount: t.TakerAccount, TakerFee: p.optional("taker_fee", t.TakerFee), TakerOffset: enum[ch.Offset](t.TakerOffset),
+		MakerOrderID: t.MakerOrderId, MakerAccount: t.MakerAccount, MakerOffset: enum[ch.Offset](t.MakerOffset),
+		TakerOrderID: t.TakerOrderId, TakerAccount: t.TakerAccount, TakerOffset: enum[ch.Offset](t.TakerOffset),
 		MakerFeeAsset: t.MakerFeeAsset, MakerOrderText: t.MakerOrderText, MakerAccountText: t.MakerAccountText, IDText: t.TradeText,
 		TakerFeeAsset: t.TakerFeeAsset, TakerOrderText: t.TakerOrderText, TakerAccountText: t.TakerAccountText, Data: string(e.Data),
 	}
+	out.MakerFee, out.WideMakerFee = wide(t.MakerFee)
+	out.TakerFee, out.WideTakerFee = wide(t.TakerFee)
+	return out
 }
 
 func (p *parser) transfer(e *pb.Event, t *pb.Transfer) ch.Deposit {
-	return ch.Deposit{
-		Account: t.Account, Asset: t.Asset, Amount: p.required("amount", t.Amount), Reference: t.Reference,
-		AccountText: t.AccountText, ReferenceText: t.ReferenceText, Data: string(e.Data),
+	out := ch.Deposit{Account: t.Account, Asset: t.Asset, Reference: t.Reference, AccountText: t.AccountText, ReferenceText: t.ReferenceText, Data: string(e.Data)}
+	if out.Amount, out.WideAmount = wide(t.Amount); t.Amount == "" {
+		p.required("amount", t.Amount)
 	}
+	return out
+}
+
+// wide reads an optional amount of an asset. It leaves to the writer a text that is no Decimal.
+func wide(text string) (ch.Decimal, string) {
+	d, err := ch.ParseDecimal(cmp.Or(text, "0"))
+	if err != nil {
+		return ch.Decimal{}, text
+	}
+	return d, ""
 }
 
 func (p *parser) entry(e *pb.Event) ch.Entry {
@@ -108,7 +121,10 @@ func (p *parser) accountEntry(e *pb.Event) ch.Entry {
 		return ch.Withdrawal(p.transfer(e, t))
 	}
 	if b := e.GetBalance(); b != nil {
-		return ch.Balance{Account: b.Account, Asset: b.Asset, Total: p.optional("total", b.Total), Locked: p.optional("locked", b.Locked), AccountText: b.AccountText, Data: string(e.Data)}
+		out := ch.Balance{Account: b.Account, Asset: b.Asset, AccountText: b.AccountText, Data: string(e.Data)}
+		out.Total, out.WideTotal = wide(b.Total)
+		out.Locked, out.WideLocked = wide(b.Locked)
+		return out
 	}
 	switch a := e.GetAccountOpened(); {
 	case a == nil:

@@ -1,0 +1,70 @@
+//go:build linux
+
+package countinghouse
+
+import (
+	"errors"
+	"strings"
+	"testing"
+)
+
+func TestRealNamesAndAmountsComeBack(t *testing.T) {
+	t.Parallel()
+	o := writerOptions(t, "")
+	w := openWriter(t, o)
+	names := []string{"BTC/USDT:USDT", "M&M", "M M", "AAPL  250117C00150000", "GC=F", strings.Repeat("币", 21) + "1", "'\"\\%~"}
+	most := strings.Repeat("9", 20) + "." + strings.Repeat("9", 18)
+	entriesOf := func(name string) []Entry {
+		return []Entry{
+			Trade{Instrument: name, ID: 1, Price: dec("20000000000.01"), Volume: 1, MakerFeeAsset: name, WideMakerFee: "-" + most, TakerFeeAsset: name, TakerFee: dec("0.5")},
+			Deposit{Account: 1, Asset: name, WideAmount: "18.446744073709551616"},
+			Balance{Account: 1, Asset: name, WideTotal: "12.345678901234567891", Locked: dec("-9.223372036854775808"), AccountText: "a"},
+		}
+	}
+	for i, name := range names {
+		noError(t, w.ListPairs(t.Context(), Pair{name, dec("0.01000000"), name, "US D", dec("1.00000000")}))
+		noError(t, w.Publish(uint64(i+1), entriesOf(name)...))
+	}
+	noError(t, w.Close())
+	w = openWriter(t, o)
+	for i, name := range names {
+		noError(t, w.Publish(uint64(i+1), entriesOf(name)...))
+		noError(t, w.ListPairs(t.Context(), Pair{name, dec("0.01"), name, "US D", dec("1")}))
+		trades := followed(t, w, FollowOptions{Instruments: []string{name}, Types: []string{"trade"}, WideAmounts: true})
+		if len(trades) != 1 || trades[0].Events[0].Instrument != name {
+			t.Fatalf("%s: %+v", name, trades)
+		}
+		all := followed(t, w, FollowOptions{Types: []string{"trade", "deposit", "balance"}, WideAmounts: true})[i].Events
+		all[0].Trade.MakerOffset, all[0].Trade.TakerOffset = 0, 0
+		for k, want := range entriesOf(name) {
+			if got := entryOf(all[k]); got != want {
+				t.Errorf("got  %+v\nwant %+v", got, want)
+			}
+		}
+	}
+
+	other := entriesOf(names[0])
+	other[1] = Deposit{Account: 1, Asset: names[0], WideAmount: "36.893488147419103232"} // the same low 64 bits
+	if err := w.Publish(1, other...); !errors.Is(err, ErrConflict) {
+		t.Errorf("another amount under the same number: %v", err)
+	}
+	for _, err := range Follow(t.Context(), FollowOptions{Shards: w.Shards(), UntilNow: true, Types: []string{"balance"}}) {
+		if err == nil || !strings.Contains(err.Error(), "WideAmounts") {
+			t.Errorf("a follower that reads only Total: %v", err)
+		}
+	}
+	for want, b := range map[string]Balance{
+		"20 digits":          {WideTotal: "1" + strings.Repeat("0", 20)},
+		"18 after":           {WideTotal: "0." + strings.Repeat("1", 19)},
+		"not a decimal":      {WideLocked: "1e5"},
+		"both set":           {Total: dec("1"), WideTotal: "1"},
+		"printable":          {Asset: "A\u202e"},
+		"64 bytes":           {Asset: strings.Repeat("A", 65)},
+		"stands for another": {Asset: "~ABCDEFGHIJKLMNO"},
+	} {
+		b.Account = 1
+		if err := w.Publish(100, b); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: %v", b, err)
+		}
+	}
+}
