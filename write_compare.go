@@ -65,7 +65,7 @@ func entriesIn(transaction []record.Record) (entries [][]record.Record, units ma
 		case record.TypePriceUnit:
 			units[r.Instrument] = Decimal{int64(r.PriceUnit().Size), r.PriceUnit().Decimals}
 			continue
-		case record.TypeAssetEntry:
+		case record.TypeAssetEntry, record.TypeWideAssetEntry:
 			if b.AmountHigh == 0 { // a wider one has no trailing zeros
 				b.Amount, b.Decimals = shortest(b.Amount, b.Decimals)
 			}

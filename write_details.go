@@ -211,6 +211,7 @@ func (e *encoder) stageAssetEntry(kind record.AssetKind, account uint64) *record
 func (e *encoder) finishAssetEntry(event int, asset, accountText, data string) {
 	if asset == "" {
 		copy(e.slots[event].AssetEntry().Asset[:], e.money.currency[:])
+		e.slots[event].AssetEntry().SetType()
 	} else {
 		e.nameAsset(event, record.TopicAsset, "Asset", asset)
 	}
@@ -218,10 +219,12 @@ func (e *encoder) finishAssetEntry(event int, asset, accountText, data string) {
 	e.stageData(event, data)
 }
 
-// nameAsset sets the asset of the AssetEntry that was staged last. It may move the staged records.
+// nameAsset sets the asset of the AssetEntry that was staged last, which has its amounts. It may move the staged records.
 func (e *encoder) nameAsset(event int, topic record.Topic, field, name string) {
 	symbol, isName := record.AssetSymbol(name)
-	if e.slots[len(e.staged)-1].AssetEntry().Asset = symbol; isName {
+	b := e.slots[len(e.staged)-1].AssetEntry()
+	b.Asset = symbol
+	if b.SetType(); isName {
 		return
 	}
 	if err := record.CheckPublishedName(name); err != nil {

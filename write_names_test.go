@@ -4,8 +4,12 @@ package countinghouse
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 func TestRealNamesAndAmountsComeBack(t *testing.T) {
@@ -66,5 +70,36 @@ func TestRealNamesAndAmountsComeBack(t *testing.T) {
 		if err := w.Publish(100, b); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v", b, err)
 		}
+	}
+}
+
+// Release v0.4 knows neither the high part of an amount nor an asset's digest, and stops only at an unknown type.
+func TestWhatAnEarlierReaderWouldMisreadHasItsOwnType(t *testing.T) {
+	t.Parallel()
+	w := openWriter(t, writerOptions(t, ""))
+	const wide = "20.000000000000000001"
+	noError(t, w.Publish(1,
+		Balance{Account: 1, Asset: "ETH", WideTotal: "1.000000000000000001"},
+		Balance{Account: 1, Asset: "ETH", WideTotal: wide},
+		Balance{Account: 1, Asset: "ETH", WideLocked: wide},
+		Deposit{Account: 1, Asset: "以太", Amount: dec("1")},
+	))
+	noError(t, w.WaitDurable(t.Context()))
+	m, err := client.LoadMap(w.Shards())
+	noError(t, err)
+	shards, err := client.New(m, client.Options{})
+	noError(t, err)
+	defer shards.Close()
+	var got []record.Type
+	noError(t, shards.Scan(t.Context(), record.MustSymbol(record.AccountStream), client.Range{}, client.Replica{}, func(rs []record.Record) error {
+		for _, r := range rs {
+			if r.Type.IsAssetEntry() {
+				got = append(got, r.Type)
+			}
+		}
+		return nil
+	}))
+	if want := []record.Type{record.TypeAssetEntry, record.TypeWideAssetEntry, record.TypeWideAssetEntry, record.TypeWideAssetEntry}; !slices.Equal(got, want) {
+		t.Errorf("types %v, want %v", got, want)
 	}
 }

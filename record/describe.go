@@ -155,7 +155,7 @@ func (r *Record) Fields() []Field {
 		return r.CashAdjusted().fields()
 	case TypePriceUnit:
 		return []Field{{"size", uint64(r.PriceUnit().Size)}, {"decimals", uint64(r.PriceUnit().Decimals)}}
-	case TypeAssetEntry:
+	case TypeAssetEntry, TypeWideAssetEntry:
 		return r.AssetEntry().fields()
 	case TypeAccountUpdate:
 		b := r.AccountUpdate()

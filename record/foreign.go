@@ -80,7 +80,18 @@ func SplitUnits(units *big.Int) (low, high int64) {
 // PriceUnit views r, whose Type is TypePriceUnit.
 func (r *Record) PriceUnit() *PriceUnit { return (*PriceUnit)(unsafe.Pointer(r)) }
 
-// AssetEntry views r, whose Type is TypeAssetEntry.
+// IsAssetEntry reports whether records of the type have the body AssetEntry.
+func (t Type) IsAssetEntry() bool { return t == TypeAssetEntry || t == TypeWideAssetEntry }
+
+// SetType chooses the type for the entry's content. An amount beyond 64 bits and an asset's digest need
+// TypeWideAssetEntry, so that a reader which knows neither stops before it shows a wrong balance.
+func (b *AssetEntry) SetType() {
+	if b.Type = TypeAssetEntry; b.AmountHigh != 0 || b.LockedHigh != 0 || b.Asset[0] == derivedMark {
+		b.Type = TypeWideAssetEntry
+	}
+}
+
+// AssetEntry views r, whose Type is TypeAssetEntry or TypeWideAssetEntry.
 func (r *Record) AssetEntry() *AssetEntry { return (*AssetEntry)(unsafe.Pointer(r)) }
 
 func (b *AssetEntry) fields() []Field {

@@ -20,6 +20,7 @@ func TestIDs(t *testing.T) {
 		TypeDeposit:        {{AccountID, 1}},
 		TypeCashAdjusted:   {{AccountID, 1}},
 		TypeAssetEntry:     {{AccountID, 1}},
+		TypeWideAssetEntry: {{AccountID, 1}},
 		TypeWithdraw:       {{AccountID, 1}},
 
 		TypeParticipantState: {{AccountID, 1}},

@@ -51,8 +51,9 @@ const (
 	TypeCashAdjusted     Type = 18
 	TypePriceUnit        Type = 19
 	TypeAssetEntry       Type = 20
+	TypeWideAssetEntry   Type = 21
 
-	typeLimit = 21
+	typeLimit = 22
 )
 
 var typeNames = [typeLimit]string{
@@ -76,6 +77,7 @@ var typeNames = [typeLimit]string{
 	TypeCashAdjusted:     "CashAdjusted",
 	TypePriceUnit:        "PriceUnit",
 	TypeAssetEntry:       "AssetEntry",
+	TypeWideAssetEntry:   "WideAssetEntry",
 }
 
 // Known reports whether t is a type of this version.

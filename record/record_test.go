@@ -51,10 +51,13 @@ func sample(t Type) Record {
 		b.TradeSeq, b.LastPrice, b.Maker, b.Taker = 1, -2, Reopened{3, 4, 5, 6}, Reopened{7, 8, 9, 10}
 	case TypePriceUnit:
 		r.PriceUnit().Size, r.PriceUnit().Decimals = 1, 2
-	case TypeAssetEntry:
+	case TypeAssetEntry, TypeWideAssetEntry:
 		b := r.AssetEntry()
 		b.Account, b.Amount, b.Locked, b.Reference, b.Asset = 1, -2, 3, 4, MustSymbol("BTC")
 		b.Back, b.Kind, b.Decimals, b.LockedDecimals = 6, AssetTakerFee, 7, 8
+		if t == TypeWideAssetEntry {
+			b.AmountHigh, b.LockedHigh = 9, 10
+		}
 	case TypeCashAdjusted:
 		b := r.CashAdjusted()
 		b.Account, b.Amount, b.Balance, b.Reference, b.Volume = 1, -2, 3, 4, -5
@@ -184,7 +187,7 @@ func TestCheckNamesWhatIsWrong(t *testing.T) {
 	}{
 		{"version", func(r *Record) { r.Version = 2 }, ErrVersion, "version 2"},
 		{"zeroed", func(r *Record) { *r = Record{} }, ErrVersion, "version 0"},
-		{"type", func(r *Record) { r.Type = typeLimit }, ErrVersion, "record type 21"},
+		{"type", func(r *Record) { r.Type = typeLimit }, ErrVersion, "record type 22"},
 		{"flags", func(r *Record) { r.Flags = 0x8000 }, ErrVersion, "flags 0x8000"},
 		{"seq", func(r *Record) { r.Seq = 0 }, ErrCorrupt, "start at 1"},
 		{"global sequence number", func(r *Record) { r.GlobalSeq = 0 }, ErrCorrupt, "start at 1"},

@@ -125,6 +125,9 @@ func (f *typesFlag) set() (map[record.Type]bool, error) {
 		}
 		only[t] = true
 	}
+	if only[record.TypeAssetEntry] {
+		only[record.TypeWideAssetEntry] = true
+	}
 	return only, nil
 }
 

@@ -48,7 +48,7 @@ func TestWideAmountsAreExactInSQLAndInTheLake(t *testing.T) {
 	var stored, restored []record.Record
 	for _, stream := range []string{"A", record.AccountStream} {
 		if err := shards.Scan(t.Context(), record.MustSymbol(stream), client.Range{}, client.Replica{}, func(rs []record.Record) error {
-			stored = append(stored, slices.DeleteFunc(rs, func(r record.Record) bool { return r.Type != record.TypeAssetEntry })...)
+			stored = append(stored, slices.DeleteFunc(rs, func(r record.Record) bool { return !r.Type.IsAssetEntry() })...)
 			return nil
 		}); err != nil {
 			t.Fatal(err)

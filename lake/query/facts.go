@@ -103,7 +103,7 @@ func (k *facts) addRecord(r *record.Record) {
 		k.notes = true
 	case record.TypeTradeBusted:
 		k.busts = true
-	case record.TypeAssetEntry:
+	case record.TypeAssetEntry, record.TypeWideAssetEntry:
 		k.assets = true
 	case record.TypePriceUnit:
 		k.units = true

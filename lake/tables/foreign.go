@@ -66,7 +66,7 @@ type AssetNames struct {
 // Learn keeps the name that the notes after an entry state. Pass it all records in order.
 func (n *AssetNames) Learn(r *record.Record) {
 	switch {
-	case r.Type == record.TypeAssetEntry:
+	case r.Type.IsAssetEntry():
 		n.sought, n.pieces = r.AssetEntry().Asset, ""
 	case r.IsNote() && (r.Note().Topic == record.TopicAsset || r.Note().Topic == record.TopicTakerAsset):
 		n.pieces += r.Note().Piece()
@@ -148,5 +148,6 @@ func (a *assetEntry) restore(r *record.Record) error {
 	b.Amount, b.AmountHigh = assetUnits(a.Amount, a.AmountUnits, b.Decimals)
 	b.Locked, b.LockedHigh = assetUnits(a.Locked, a.LockedUnits, b.LockedDecimals)
 	b.Asset, _ = record.AssetSymbol(a.Asset)
+	b.SetType()
 	return nil
 }

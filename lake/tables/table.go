@@ -64,7 +64,7 @@ var byType = [...]*Table{
 	record.TypeInstrumentListed: TermsTable, record.TypeTradingState: TradingStates, record.TypeSettlement: Settlements,
 	record.TypeHistoryCut: Voids, record.TypeParticipantState: ParticipantStates, record.TypeOrderNamed: OrderNames,
 	record.TypeTradeBusted: Busts, record.TypeBustBasis: BustBases, record.TypeCashAdjusted: Adjustments,
-	record.TypeAssetEntry: AssetEntries, record.TypePriceUnit: PriceUnits,
+	record.TypeAssetEntry: AssetEntries, record.TypeWideAssetEntry: AssetEntries, record.TypePriceUnit: PriceUnits,
 }
 
 // Of returns the table of a record type, nil for an unknown type. Void records belong to Voids, whatever their type.

@@ -75,7 +75,7 @@ func (c *converter) findUnits(ctx context.Context, r *record.Record) (err error)
 		}
 	}
 	switch r.Type {
-	case record.TypeInstrumentListed, record.TypeTradingState, record.TypeAssetEntry:
+	case record.TypeInstrumentListed, record.TypeTradingState, record.TypeAssetEntry, record.TypeWideAssetEntry:
 	case record.TypeSettlement:
 		c.scale, err = c.units.scale(ctx, r.Instrument)
 	case record.TypeAccountOpened, record.TypeParticipantState:
@@ -136,7 +136,7 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 		e.Body = &feedpb.Event_Deposit{Deposit: c.transfer(r.CashMove())}
 	case record.TypeWithdraw:
 		e.Body = &feedpb.Event_Withdrawal{Withdrawal: c.transfer(r.CashMove())}
-	case record.TypeAssetEntry:
+	case record.TypeAssetEntry, record.TypeWideAssetEntry:
 		c.assetEntry(e, r.AssetEntry())
 	case record.TypeParticipantState:
 		if b := r.Countdown(); r.IsCountdown() {

@@ -160,7 +160,7 @@ func detailsOf(following []*record.Record) (d details) {
 				d.texts = make(map[record.Topic]string)
 			}
 			d.texts[r.Note().Topic] += valid(r.Note().Piece())
-		case r.Type != record.TypeAssetEntry || fee.Back != back:
+		case !r.Type.IsAssetEntry() || fee.Back != back:
 			return d
 		case fee.Kind == record.AssetMakerFee:
 			d.makerFee = fee

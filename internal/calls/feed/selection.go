@@ -44,7 +44,7 @@ func typeOf(r *record.Record) string {
 	if r.IsCountdown() {
 		return countdownName
 	}
-	if r.Type == record.TypeAssetEntry {
+	if r.Type.IsAssetEntry() {
 		return assetNames[r.AssetEntry().Kind]
 	}
 	return typeNames[r.Type]
