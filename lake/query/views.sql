@@ -157,9 +157,10 @@ FROM (SELECT instrument, side, price, sum(volume) AS lots, count(*) AS orders FR
 -- What every account held at a time. Instruments that exchange assets have no positions: see assets_at.
 CREATE OR REPLACE TEMP MACRO positions_at(moment) AS TABLE
 WITH last AS (
-  SELECT account, instrument, max(global_seq) AS global_seq FROM account_updates WHERE time <= as_moment(moment) GROUP BY account, instrument
+  SELECT account, instrument, max(global_seq) AS global_seq{{if .Foreign}}, max(account_text) AS account_text{{end}}
+  FROM account_updates WHERE time <= as_moment(moment) GROUP BY account, instrument
 )
-SELECT account, instrument, long_today, long_history, short_today, short_history, realised, fees{{if .Foreign}}, account_text{{end}}
+SELECT account, instrument, long_today, long_history, short_today, short_history, realised, fees{{if .Foreign}}, last.account_text{{end}}
 FROM account_updates JOIN last USING (account, instrument, global_seq)
 WHERE long_today + long_history + short_today + short_history <> 0
   AND instrument NOT IN (SELECT instrument FROM trading_states WHERE base IS NOT NULL) ORDER BY account, instrument;
