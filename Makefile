@@ -75,7 +75,7 @@ STUBS := $(abspath $(BIN))/python
 RUFF  := --no-cache --config examples/python/pyproject.toml examples/python lake/readers/python
 
 python: build lake ## Python's SQL drivers, pandas, pyiceberg, Polars and the example against the programs (needs examples/python/environment.yml)
-	@command -v grpc_python_plugin >/dev/null || { echo "activate the environment of examples/python/environment.yml: see docs/python.md" >&2; exit 1; }
+	@command -v grpc_python_plugin >/dev/null || { echo "activate the environment of examples/python/environment.yml: see docs/clients/python.md" >&2; exit 1; }
 	@mkdir -p $(STUBS)
 	protoc --python_out=$(STUBS) --pyi_out=$(STUBS) --grpc_out=$(STUBS) --plugin=protoc-gen-grpc="$$(command -v grpc_python_plugin)" sidecarpb/sidecar.proto feedpb/feed.proto
 	ruff check $(RUFF)
@@ -108,7 +108,7 @@ check: chart compat test-import ## formatting, lint (which vets), the chart, com
 	$(GO) -C charts/alerts vet ./...
 	cd bench && $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
 	$(MAKE) --no-print-directory generate
-	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml gateways/fix/internal/standard/fix44.txt api config $(CHART)/files $(CHART)/crds docs/metrics.md docs/flags.md docs/instrumentshard.md docs/performance.md docs/performance.svg 'docs/latency-*.svg' bench/RESULTS.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
+	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml gateways/fix/internal/standard/fix44.txt api config $(CHART)/files $(CHART)/crds docs/reference/metrics.md docs/reference/flags.md docs/reference/instrumentshard.md docs/reference/performance.md docs/reference/performance.svg 'docs/reference/latency-*.svg' bench/RESULTS.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
 
 .PHONY: compat compat-add
 compat: ## check Go API, protobuf, HTTP routes, flags, CRD and chart values against the releases (needs the git history)

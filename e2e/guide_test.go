@@ -26,13 +26,13 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 )
 
-// guideRelease is the release that docs/kind.md installs.
+// guideRelease is the release that docs/start/kind.md installs.
 const guideRelease = "records"
 
 // guideCommands returns the words of each command in the guide's section on the first trade.
 func guideCommands(t *testing.T) (commands [][]string) {
 	t.Helper()
-	text, err := os.ReadFile("../docs/kind.md")
+	text, err := os.ReadFile("../docs/start/kind.md")
 	if err != nil {
 		t.Fatal(err)
 	}

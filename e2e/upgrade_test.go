@@ -36,7 +36,7 @@ func buildRelease(t *testing.T, commit string) build {
 	return build{image, filepath.Join(source, chart)}
 }
 
-// upgradeRelease upgrades CRD, operator and exchange from the installed release, as docs/upgrade.md says. The members keep
+// upgradeRelease upgrades CRD, operator and exchange from the installed release, as docs/operating/upgrade.md says. The members keep
 // running the release's build.
 func (s *suite) upgradeRelease(t *testing.T) {
 	before := s.podUIDs(t)

@@ -99,5 +99,5 @@ func writeAlone(b *strings.Builder, r *measure.Report) {
 }
 
 func writeSource(b *strings.Builder, r *measure.Report) {
-	fmt.Fprintf(b, "\nFrom `make bench BENCH_ARGS=%s`, with %d cores for all processes: [machine, date and all cases](../bench/RESULTS.md#%[1]s).\n", r.Suite, r.Machine.Cores)
+	fmt.Fprintf(b, "\nFrom `make bench BENCH_ARGS=%s`, with %d cores for all processes: [machine, date and all cases](../../bench/RESULTS.md#%[1]s).\n", r.Suite, r.Machine.Cores)
 }

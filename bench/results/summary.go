@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/bench/measure"
 )
 
-// A table summarizes one suite in docs/performance.md.
+// A table summarizes one suite in docs/reference/performance.md.
 type table struct {
 	suite, title, about string
 	rows                []row
@@ -27,9 +27,9 @@ var tables = []table{
 	{PeerSuite, "The venue beside NATS", "A pair of exchanges with external subscribers, a shard of three members, an exporter, and TLS. NATS JetStream has three servers with TLS, and\n" +
 		"syncs each write. Both first get 500,000 orders. Each case then lasts a minute: the top rate with 1,024 orders in flight, and half and four fifths of that of NATS,\n" +
 		"offered whether or not earlier orders are answered. The time per commit is that of subscriber and members.\n\n" +
-		"[Trader](go-client.md) sends [batches](orders.md), with a goroutine for each order. A Session has one order in each message. With fast batch publish, NATS\n" +
+		"[Trader](../clients/go.md) sends [batches](../clients/orders.md), with a goroutine for each order. A Session has one order in each message. With fast batch publish, NATS\n" +
 		"acknowledges only every 256th message.", nil},
-	{AloneSuite, "The storage alone", "[Another engine](own-engine.md) publishes trades of 128 bytes to three members, with TLS and 8,192 in flight, for a minute. The Writer is the Go package, and the sidecar takes gRPC.", nil},
+	{AloneSuite, "The storage alone", "[Another engine](../clients/own-engine.md) publishes trades of 128 bytes to three members, with TLS and 8,192 in flight, for a minute. The Writer is the Go package, and the sidecar takes gRPC.", nil},
 	{SteadySuite, "As deployed", "The venue of the first section, as of v0.4. Orders are sent at a fixed rate, whether or not earlier ones are answered.", nil},
 	{SitesSuite, "A second site", "Two such venues, 50 ms apart. Both share the machine, so the replica takes processors and disk from the site that trades.", nil},
 	{PathSuite, "The whole path", "From a client to the disks, with real processes, three members a shard and default settings. An order is **durable** once the\n" +
@@ -73,7 +73,7 @@ const (
 	summaryEnd   = "<!-- End of the generated tables. -->\n"
 )
 
-// Summarize replaces the generated part of docs/performance.md with a table for each suite. It fails if the page lacks
+// Summarize replaces the generated part of docs/reference/performance.md with a table for each suite. It fails if the page lacks
 // the two comments around that part, or the reports lack a figure of a part, or a suite other than those of a deployed venue.
 func Summarize(page string, reports []measure.Report) (string, error) {
 	before, rest, _ := strings.Cut(page, summaryBegin)
@@ -134,7 +134,7 @@ func (t *table) write(b *strings.Builder, report *measure.Report) error {
 		}
 		b.WriteString("\n")
 	}
-	fmt.Fprintf(b, "\nFrom `make bench BENCH_ARGS=%s`: [machine, date and all cases](../bench/RESULTS.md#%[1]s).\n", t.suite)
+	fmt.Fprintf(b, "\nFrom `make bench BENCH_ARGS=%s`: [machine, date and all cases](../../bench/RESULTS.md#%[1]s).\n", t.suite)
 	return nil
 }
 

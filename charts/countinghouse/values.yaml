@@ -89,7 +89,7 @@ metrics:
     interval: 15s
     labels: {}
   prometheusRule:
-    # Alerts; docs/alerts.md has the remedy for each.
+    # Alerts; docs/repair/README.md has the remedy for each.
     enabled: false
     labels: {}
   dashboard:
@@ -119,7 +119,7 @@ exchange:
   # Switch a cluster of an earlier release to the journal once all members and exchanges are upgraded. There is no
   # rollback then. A new cluster has a journal in any case.
   beginJournal: true
-  # A second site; see docs/second-site.md. Give each site the other's address.
+  # A second site; see docs/operating/second-site.md. Give each site the other's address.
   otherSite:
     # host:port of the other site's exchange Service.
     address: ""

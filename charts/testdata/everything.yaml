@@ -3096,7 +3096,7 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: Shard {{ $labels.countinghouse_io_shard }} has no leader, and takes no records.
-            runbook: docs/alerts.md#countinghouseshardwithoutleader
+            runbook: docs/repair/README.md#a-shard-has-no-leader
         # The operator also reports shards that have no running member.
         - alert: CountinghouseShardUnavailable
           expr: >-
@@ -3106,28 +3106,28 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: Shard {{ $labels.shard }} in {{ $labels.namespace }} takes no records.
-            runbook: docs/alerts.md#countinghouseshardunavailable
+            runbook: docs/repair/README.md#a-shard-has-no-leader
         - alert: CountinghouseShardStalled
           expr: countinghouse_shard_condition{condition="Stalled"} == 1
           for: 1m
           labels: {severity: warning}
           annotations:
             summary: Shard {{ $labels.shard }} in {{ $labels.namespace }} waits for somebody to correct something.
-            runbook: docs/alerts.md#countinghouseshardstalled
+            runbook: docs/repair/README.md#a-shard-is-stalled
         - alert: CountinghouseQuorumOnOneNode
           expr: countinghouse_shard_condition{condition="QuorumOnOneNode"} == 1
           for: 15m
           labels: {severity: warning}
           annotations:
             summary: One node holds a quorum of shard {{ $labels.shard }} in {{ $labels.namespace }}, which would stop with it.
-            runbook: docs/alerts.md#countinghousequorumononenode
+            runbook: docs/repair/README.md#one-node-or-zone-holds-a-quorum
         - alert: CountinghouseQuorumInOneZone
           expr: countinghouse_shard_condition{condition="QuorumInOneZone"} == 1
           for: 15m
           labels: {severity: warning}
           annotations:
             summary: One zone holds a quorum of shard {{ $labels.shard }} in {{ $labels.namespace }}, which would stop with it.
-            runbook: docs/alerts.md#countinghousequoruminonezone
+            runbook: docs/repair/README.md#one-node-or-zone-holds-a-quorum
         # A namespace is silent if no operator reports it and the one that did is gone, or if a status is outdated.
         - alert: CountinghouseOperatorSilent
           expr: >-
@@ -3140,7 +3140,7 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: No operator manages the shards in {{ $labels.namespace }}, and their status is outdated.
-            runbook: docs/alerts.md#countinghouseoperatorsilent
+            runbook: docs/repair/README.md#the-operator-is-silent
         - alert: CountinghouseMemberDamaged
           expr: >-
             (min_over_time(countinghouse_raft_damaged[5m]) == 1 and countinghouse_raft_damaged offset 5m == 1)
@@ -3148,20 +3148,20 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: Member {{ $labels.pod }} has not repaired its damage in 5 minutes, or its disk has failed.
-            runbook: docs/alerts.md#countinghousememberdamaged
+            runbook: docs/repair/README.md#a-member-is-damaged
         - alert: CountinghouseMemberInDoubt
           expr: countinghouse_replica_in_doubt == 1
           for: 10m
           labels: {severity: warning}
           annotations:
             summary: Member {{ $labels.pod }} may lack entries that it has acknowledged, and its vote is restricted.
-            runbook: docs/alerts.md#countinghousememberindoubt
+            runbook: docs/repair/README.md#a-member-is-in-doubt
         - alert: CountinghouseRepeatedRepairs
           expr: sum without (what) (increase(countinghouse_replica_repairs_total[1d])) > 3
           labels: {severity: warning}
           annotations:
             summary: Member {{ $labels.pod }} repairs its files again and again, so its disk may be failing.
-            runbook: docs/alerts.md#countinghouserepeatedrepairs
+            runbook: docs/repair/README.md#a-member-is-damaged
         # Before the first pass, the time counts from the member's start.
         - alert: CountinghouseScrubOverdue
           expr: >-
@@ -3171,39 +3171,39 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: Member {{ $labels.pod }} has not read all its files for two days, so damage may go unnoticed.
-            runbook: docs/alerts.md#countinghousescruboverdue
+            runbook: docs/repair/README.md#a-member-is-damaged
         - alert: CountinghouseCorruptReads
           expr: increase(countinghouse_store_corrupt_reads_total[15m]) > 0
           labels: {severity: warning}
           annotations:
             summary: Member {{ $labels.pod }} found corrupt data while serving a read.
-            runbook: docs/alerts.md#countinghousecorruptreads
+            runbook: docs/repair/README.md#a-member-is-damaged
         - alert: CountinghouseDiskFull
           expr: countinghouse_raft_disk_full == 1
           for: 1m
           labels: {severity: critical}
           annotations:
             summary: Member {{ $labels.pod }} refuses appends, since its volume is nearly full.
-            runbook: docs/alerts.md#countinghousediskfull
+            runbook: docs/repair/README.md#a-members-disk-is-full
         - alert: CountinghouseMemberLags
           expr: countinghouse_raft_member_lag_entries > 10000
           for: 5m
           labels: {severity: warning}
           annotations:
             summary: Member {{ $labels.member }} of shard {{ $labels.countinghouse_io_shard }} lacks {{ $value | humanize }} log entries.
-            runbook: docs/alerts.md#countinghousememberlags
+            runbook: docs/repair/README.md#a-member-is-slow-or-refuses-calls
         - alert: CountinghouseSlowDisk
           expr: increase(countinghouse_replica_slow_disk_writes_total[10m]) > 3
           labels: {severity: warning}
           annotations:
             summary: The disk of {{ $labels.pod }} is so slow that it causes needless elections.
-            runbook: docs/alerts.md#countinghouseslowdisk
+            runbook: docs/repair/README.md#a-member-is-slow-or-refuses-calls
         - alert: CountinghouseMemberRestartsRaft
           expr: increase(countinghouse_replica_raft_restarts_total[1h]) > 2
           labels: {severity: warning}
           annotations:
             summary: Member {{ $labels.pod }} restarts its Raft instance again and again.
-            runbook: docs/alerts.md#countinghousememberrestartsraft
+            runbook: docs/repair/README.md#a-member-is-slow-or-refuses-calls
         - alert: CountinghouseCallsRefused
           expr: >-
             increase(countinghouse_node_connections_refused_total[10m]) > 0
@@ -3211,7 +3211,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: Member {{ $labels.pod }} refuses connections or streams, since there are too many.
-            runbook: docs/alerts.md#countinghousecallsrefused
+            runbook: docs/repair/README.md#a-member-is-slow-or-refuses-calls
     - name: countinghouse-exchange
       rules:
         - alert: CountinghouseExchangeSilent
@@ -3222,21 +3222,21 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: The exchange {{ $labels.pod }} reports nothing any more.
-            runbook: docs/alerts.md#countinghouseexchangesilent
+            runbook: docs/repair/README.md#the-exchange-or-writer-does-not-start
         - alert: CountinghouseExchangeNotStarted
           expr: countinghouse_exchange_started == 0
           for: 5m
           labels: {severity: critical}
           annotations:
             summary: The exchange {{ $labels.pod }} has not finished its recovery.
-            runbook: docs/alerts.md#countinghouseexchangenotstarted
+            runbook: docs/repair/README.md#the-exchange-or-writer-does-not-start
         - alert: CountinghouseDeliveryLags
           expr: countinghouse_subscriber_lag_age_seconds > 10
           for: 30s
           labels: {severity: warning}
           annotations:
             summary: Records for shard {{ $labels.shard }} have waited {{ $value | humanizeDuration }}.
-            runbook: docs/alerts.md#countinghousedeliverylags
+            runbook: docs/repair/README.md#records-pile-up-or-orders-are-refused
         # Trims keep a healthy journal below three quarters of its limit, so only a shard that lags can fill it.
         - alert: CountinghouseJournalFillsUp
           expr: >-
@@ -3246,14 +3246,14 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: A shard lags, and the journal of {{ $labels.pod }} will be full in {{ $value | humanizeDuration }}.
-            runbook: docs/alerts.md#countinghousejournalfillsup
+            runbook: docs/repair/README.md#records-pile-up-or-orders-are-refused
         - alert: CountinghouseNoJournal
           expr: countinghouse_journal_open == 0
           for: 15m
           labels: {severity: warning}
           annotations:
             summary: The exchange {{ $labels.pod }} has no open journal, and depends on every shard.
-            runbook: docs/alerts.md#countinghousenojournal
+            runbook: docs/repair/README.md#there-is-no-journal
         - alert: CountinghouseOutboxFillsUp
           expr: >-
             countinghouse_exchange_outbox_free_records * 128
@@ -3262,119 +3262,119 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: The outbox of {{ $labels.pod }} is three quarters full; orders are refused when it is full.
-            runbook: docs/alerts.md#countinghouseoutboxfillsup
+            runbook: docs/repair/README.md#records-pile-up-or-orders-are-refused
         - alert: CountinghouseOrdersRefused
           expr: increase(countinghouse_exchange_backlog_refused_total[5m]) > 0
           labels: {severity: critical}
           annotations:
             summary: The exchange {{ $labels.pod }} refuses requests, since its outbox or the journal has no room.
-            runbook: docs/alerts.md#countinghouseordersrefused
+            runbook: docs/repair/README.md#records-pile-up-or-orders-are-refused
         - alert: CountinghouseRecordsDropped
           expr: countinghouse_exchange_dropped_records_total > 0
           labels: {severity: critical}
           annotations:
             summary: The exchange {{ $labels.pod }} has dropped records; it can not be restarted or rebuilt.
-            runbook: docs/alerts.md#countinghouserecordsdropped
+            runbook: docs/repair/README.md#records-pile-up-or-orders-are-refused
         - alert: CountinghouseNoStandby
           expr: countinghouse_pair_standby_ready < countinghouse_pair_active
           for: 2m
           labels: {severity: warning}
           annotations:
             summary: No exchange would take over from {{ $labels.pod }}.
-            runbook: docs/alerts.md#countinghousenostandby
+            runbook: docs/repair/README.md#the-standby-is-missing-or-stale
         - alert: CountinghouseExchangesOnOneNode
           expr: group by (namespace) (countinghouse_operator_exchange_shares_node == 1)
           for: 15m
           labels: {severity: warning}
           annotations:
             summary: An exchange in {{ $labels.namespace }} runs on the same node as its standby.
-            runbook: docs/alerts.md#countinghouseexchangesononenode
+            runbook: docs/repair/README.md#one-node-or-zone-holds-a-quorum
         - alert: CountinghouseReplicaBehind
           expr: max by (namespace) (countinghouse_site_lag_seconds) > 30
           for: 1m
           labels: {severity: warning}
           annotations:
             summary: The replica in {{ $labels.namespace }} is {{ $value | humanizeDuration }} behind the other site.
-            runbook: docs/alerts.md#countinghousereplicabehind
+            runbook: docs/repair/README.md#the-replica-is-behind
         - alert: CountinghouseOtherSiteSilent
           expr: min by (namespace) (countinghouse_site_silence_seconds) > 60
           labels: {severity: warning}
           annotations:
             summary: The exchanges in {{ $labels.namespace }} do not reach the other site.
-            runbook: docs/alerts.md#countinghouseothersitesilent
+            runbook: docs/repair/README.md#the-replica-is-behind
         - alert: CountinghouseBothSitesTrade
           expr: max by (namespace) (countinghouse_site_both_trade) == 1
           for: 30s
           labels: {severity: critical}
           annotations:
             summary: The venue in {{ $labels.namespace }} trades at the other site too.
-            runbook: docs/alerts.md#countinghousebothsitestrade
+            runbook: docs/repair/README.md#the-old-site-returns
         - alert: CountinghouseTakeoverWaits
           expr: countinghouse_pair_missing_records > 0
           for: 15s
           labels: {severity: critical}
           annotations:
             summary: The standby {{ $labels.pod }} does not take over, since that would lose {{ $value | humanize }} records.
-            runbook: docs/alerts.md#countinghousetakeoverwaits
+            runbook: docs/repair/README.md#the-standby-does-not-take-over
         - alert: CountinghouseStandbyStale
           expr: countinghouse_standby_silence_seconds > 60
           for: 2m
           labels: {severity: warning}
           annotations:
             summary: The standby {{ $labels.pod }} does not hear from storage, and cannot take over.
-            runbook: docs/alerts.md#countinghousestandbystale
+            runbook: docs/repair/README.md#the-standby-is-missing-or-stale
         - alert: CountinghouseCheckpointOld
           expr: countinghouse_exchange_unsaved_records > 10e6
           for: 5m
           labels: {severity: warning}
           annotations:
             summary: The next start of {{ $labels.pod }} would replay {{ $value | humanize }} records.
-            runbook: docs/alerts.md#countinghousecheckpointold
+            runbook: docs/repair/README.md#records-pile-up-or-orders-are-refused
         - alert: CountinghouseCheckpointFalse
           expr: countinghouse_exchange_checkpoint_mismatches_total > 0
           labels: {severity: critical}
           annotations:
             summary: Books or accounts of {{ $labels.pod }} are not what its records say.
-            runbook: docs/alerts.md#countinghousecheckpointfalse
+            runbook: docs/repair/README.md#the-state-differs-from-the-records
         - alert: CountinghouseClockWrong
           expr: abs(countinghouse_exchange_clock_offset_seconds) > 5
           labels: {severity: critical}
           annotations:
             summary: The time of {{ $labels.pod }} differs from its machine's clock.
-            runbook: docs/alerts.md#countinghouseclockwrong
+            runbook: docs/repair/README.md#the-clock-is-wrong
         - alert: CountinghouseDeliveryStopped
           expr: countinghouse_subscriber_state{state=~"stopped|fenced|diverged|missing|failed"} == 1
           labels: {severity: critical}
           annotations:
             summary: Delivery to shard {{ $labels.shard }} has stopped for good ({{ $labels.state }}).
-            runbook: docs/alerts.md#countinghousedeliverystopped
+            runbook: docs/repair/README.md#delivery-to-a-shard-has-stopped
         - alert: CountinghouseShardForeign
           expr: countinghouse_subscriber_state{state="foreign"} == 1
           labels: {severity: critical}
           annotations:
             summary: Shard {{ $labels.shard }} belongs to another history, and gets no records.
-            runbook: docs/alerts.md#countinghouseshardforeign
+            runbook: docs/repair/README.md#a-volume-is-foreign
         - alert: CountinghouseInstrumentsIgnored
           expr: countinghouse_shards_ignored_instruments > 0
           for: 5m
           labels: {severity: warning}
           annotations:
             summary: "{{ $value }} instruments are not where the shard map of {{ $labels.pod }} says; correct the map before it restarts."
-            runbook: docs/alerts.md#countinghouseinstrumentsignored
+            runbook: docs/repair/README.md#the-shard-map-misplaces-instruments
         - alert: CountinghouseTermsFaulty
           expr: countinghouse_exchange_instrument_file_faulty > 0
           for: 2m
           labels: {severity: warning}
           annotations:
             summary: "{{ $labels.pod }} cannot use its instrument file as it is; its log says why."
-            runbook: docs/alerts.md#countinghousetermsfaulty
+            runbook: docs/repair/README.md#the-instrument-file-has-a-fault
         - alert: CountinghouseDayNotSettled
           expr: countinghouse_exchange_settlement_missed > 0
           for: 15m
           labels: {severity: warning}
           annotations:
             summary: "{{ $labels.pod }} has begun a trading day although an earlier one is not settled."
-            runbook: docs/alerts.md#countinghousedaynotsettled
+            runbook: docs/repair/README.md#the-day-is-not-settled
     - name: countinghouse-writer
       rules:
         - alert: CountinghouseWriterDown
@@ -3385,13 +3385,13 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: The writer {{ $labels.pod }} takes no transactions.
-            runbook: docs/alerts.md#countinghousewriterdown
+            runbook: docs/repair/README.md#the-exchange-or-writer-does-not-start
         - alert: CountinghouseWriterRefuses
           expr: increase(countinghouse_writer_refused_total[5m]) > 0
           labels: {severity: critical}
           annotations:
             summary: The writer {{ $labels.pod }} refuses transactions, since its backlog or the journal has no room.
-            runbook: docs/alerts.md#countinghousewriterrefuses
+            runbook: docs/repair/README.md#records-pile-up-or-orders-are-refused
     - name: countinghouse-history
       rules:
         # If the exporter is gone, its last value counts for an hour.
@@ -3403,31 +3403,31 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: The lake in {{ $labels.namespace }} lacks records that are more than five minutes old.
-            runbook: docs/alerts.md#countinghousehistorylags
+            runbook: docs/repair/README.md#the-export-lags-or-fails
         - alert: CountinghouseExportsFail
           expr: increase(countinghouse_exporter_failures_total[10m]) > 3
           labels: {severity: warning}
           annotations:
             summary: The exporter {{ $labels.pod }} fails again and again.
-            runbook: docs/alerts.md#countinghouseexportsfail
+            runbook: docs/repair/README.md#the-export-lags-or-fails
         - alert: CountinghouseLakeDamaged
           expr: countinghouse_exporter_damaged_files > 0
           labels: {severity: critical}
           annotations:
             summary: The lake in {{ $labels.namespace }} has {{ $value }} files that are missing or cut off.
-            runbook: docs/alerts.md#countinghouselakedamaged
+            runbook: docs/repair/README.md#the-lake-is-damaged
         - alert: CountinghouseRecordsStay
           expr: time() - max by (namespace) (countinghouse_exporter_last_trim_timestamp_seconds) > 7200
           labels: {severity: warning}
           annotations:
             summary: Old records in {{ $labels.namespace }} have not been trimmed from the shards for {{ $value | humanizeDuration }}, and the disks fill up.
-            runbook: docs/alerts.md#countinghouserecordsstay
+            runbook: docs/repair/README.md#the-export-lags-or-fails
         - alert: CountinghouseRecordMissing
           expr: countinghouse_exporter_missing_seconds > 300
           labels: {severity: critical}
           annotations:
             summary: A record has been missing in the shards for {{ $value | humanizeDuration }}, though later ones are there.
-            runbook: docs/alerts.md#countinghouserecordmissing
+            runbook: docs/repair/README.md#the-export-lags-or-fails
     - name: countinghouse-operator
       rules:
         - alert: CountinghouseExchangeUnreachable
@@ -3436,13 +3436,13 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: The operator cannot ask the exchange {{ $labels.exchange }} in {{ $labels.namespace }} whether it may stop, so drains and rollouts wait.
-            runbook: docs/alerts.md#countinghouseexchangeunreachable
+            runbook: docs/repair/README.md#a-drain-or-rollout-waits
         - alert: CountinghouseOperatorFails
           expr: increase(controller_runtime_reconcile_errors_total{controller="instrumentshard"}[15m]) > 10
           labels: {severity: warning}
           annotations:
             summary: The operator can not bring shards to what their specs say.
-            runbook: docs/alerts.md#countinghouseoperatorfails
+            runbook: docs/repair/README.md#the-operator-is-silent
 ---
 # Source: countinghouse/templates/monitoring.yaml
 apiVersion: monitoring.coreos.com/v1

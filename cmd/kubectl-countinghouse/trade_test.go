@@ -85,7 +85,7 @@ func TestTheGuidesFirstTrade(t *testing.T) {
 		}
 		return out
 	}
-	guide, err := os.ReadFile("../../docs/kind.md")
+	guide, err := os.ReadFile("../../docs/start/kind.md")
 	if err != nil {
 		t.Fatal(err)
 	}

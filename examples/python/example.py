@@ -1,6 +1,6 @@
 """Publishes trades through a sidecar, follows them in the feed, and adds them up in SQL.
 
-docs/python.md says how to run it. Each run adds three trades.
+docs/clients/python.md says how to run it. Each run adds three trades.
 """
 
 import argparse

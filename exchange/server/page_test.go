@@ -15,19 +15,19 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/risk"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the reasons in docs/orders.md anew")
+var rewrite = flag.Bool("rewrite", false, "write the reasons in docs/reference/answers.md anew")
 
-const ordersPage = "../../docs/orders.md"
+const answersPage = "../../docs/reference/answers.md"
 
-// The example calls in docs/orders.md get the answers shown there.
-func TestOrdersPage(t *testing.T) { checkReasons(t, followPage(t, ordersPage, 8)) }
+// The example calls in docs/clients/orders.md get the answers shown there.
+func TestOrdersPage(t *testing.T) { followPage(t, "../../docs/clients/orders.md", 8) }
 
-func TestMarginPage(t *testing.T) { followPage(t, "../../docs/margin.md", 13) }
+func TestMarginPage(t *testing.T) { followPage(t, "../../docs/concepts/margin.md", 13) }
 
-func TestSettlementPage(t *testing.T) { followPage(t, "../../docs/settlement.md", 2) }
+func TestSettlementPage(t *testing.T) { followPage(t, "../../docs/market/settlement.md", 2) }
 
-// followPage makes a page's calls at a new exchange, compares the answers, and returns the page.
-func followPage(t *testing.T, page string, callsMin int) string {
+// followPage makes a page's calls at a new exchange, and compares the answers.
+func followPage(t *testing.T, page string, callsMin int) {
 	t.Helper()
 	text, err := os.ReadFile(page)
 	if err != nil {
@@ -55,7 +55,6 @@ func followPage(t *testing.T, page string, callsMin int) string {
 	if calls < callsMin {
 		t.Errorf("only %d calls were found", calls)
 	}
-	return string(text)
 }
 
 func (f *fixture) invoke(t *testing.T, method, request string) map[string]any {
@@ -115,21 +114,24 @@ func lacks(have, want any) string {
 	return ""
 }
 
-// checkReasons compares the page's table with the reject reasons in the code, or rewrites it.
-func checkReasons(t *testing.T, page string) {
-	t.Helper()
+// The page's table has the reject reasons of the code.
+func TestReasonsPage(t *testing.T) {
+	text, err := os.ReadFile(answersPage)
+	if err != nil {
+		t.Fatal(err)
+	}
 	const begin, end = "<!-- reasons -->\n", "<!-- end of reasons -->"
 	table := "| Name | Meaning |\n|---|---|\n"
 	for _, why := range risk.Reasons() {
 		table += fmt.Sprintf("| `%s` | %s |\n", why, why.Message())
 	}
-	before, rest, _ := strings.Cut(page, begin)
+	before, rest, _ := strings.Cut(string(text), begin)
 	old, after, found := strings.Cut(rest, end)
 	if !found {
 		t.Fatal("the page has no place for the reasons")
 	}
 	if *rewrite {
-		if err := os.WriteFile(ordersPage, []byte(before+begin+table+end+after), 0o644); err != nil {
+		if err := os.WriteFile(answersPage, []byte(before+begin+table+end+after), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	} else if old != table {

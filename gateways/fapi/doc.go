@@ -8,8 +8,8 @@
 //     long and short lots at once, and an order says whether it opens or closes; package oneway chooses.
 //   - Their client order ids are strings, the exchange's are numbers; packages clientid and names convert them.
 //
-// Answers and events wait until their records are in the journal; docs/answers.md has the exceptions.
+// Answers and events wait until their records are in the journal; docs/reference/answers.md has the exceptions.
 //
 // The package has no persistent state. A request for a feature that the exchange lacks is rejected. In answers, such a
-// feature has a neutral value; docs/futures.md lists them.
+// feature has a neutral value; docs/reference/futures-api.md lists them.
 package fapi

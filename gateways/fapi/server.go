@@ -208,7 +208,7 @@ func (s *Server) Calls(add func(pattern string, h http.Handler)) {
 	}
 	for _, api := range []string{"/fapi/", "/api/", "/dapi/", "/sapi/"} {
 		add(api, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			answer(w, http.StatusNotFound, errcode.Fail(errcode.Path, "Path %s, Method %s is invalid: docs/futures.md lists what is supported", r.URL.Path, r.Method))
+			answer(w, http.StatusNotFound, errcode.Fail(errcode.Path, "Path %s, Method %s is invalid: docs/reference/futures-api.md lists what is supported", r.URL.Path, r.Method))
 		}))
 	}
 }

@@ -233,9 +233,9 @@ func FuzzRequest(f *testing.F) {
 	})
 }
 
-// docs/fix.md lists what clients may send.
+// docs/reference/fix-protocol.md lists what clients may send.
 func TestTheTableOfMessages(t *testing.T) {
-	page, err := os.ReadFile("../../docs/fix.md")
+	page, err := os.ReadFile("../../docs/reference/fix-protocol.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -244,12 +244,12 @@ func TestTheTableOfMessages(t *testing.T) {
 		tags := slices.Sorted(slices.Values(k.uses))
 		row := fmt.Sprintf("| `%s` | %s | %s |", kind, k.name, strings.Trim(fmt.Sprint(tags), "[]"))
 		if !strings.Contains(string(page), row) {
-			t.Errorf("docs/fix.md lacks %s", row)
+			t.Errorf("docs/reference/fix-protocol.md lacks %s", row)
 		}
 		rows++
 	}
 	if got := strings.Count(string(page), "Request | ") + strings.Count(string(page), "NewOrderSingle | "); got != rows {
-		t.Errorf("docs/fix.md has %d messages, and the gateway knows %d", got, rows)
+		t.Errorf("docs/reference/fix-protocol.md has %d messages, and the gateway knows %d", got, rows)
 	}
 }
 

@@ -396,7 +396,7 @@ func (t *trader) Take(m wire.Message, waited time.Duration) {
 		return
 	}
 	if k == nil {
-		refuse(&faults.Fault{Business: 3, Text: fmt.Sprintf("MsgType (35): %.10q: docs/fix.md lists what is supported", m.Get(tags.MsgType))})
+		refuse(&faults.Fault{Business: 3, Text: fmt.Sprintf("MsgType (35): %.10q: docs/reference/fix-protocol.md lists what is supported", m.Get(tags.MsgType))})
 		return
 	}
 	err := r.holder.May(k.method)

@@ -320,7 +320,7 @@ func TestFuturesRefuse(t *testing.T) {
 		{"POST", "positionSide/dual", "dualSidePosition=true", -1020, "reported net"},
 		{"GET", "userTrades", "symbol=IF2501", -1020, "--shards"},
 		{"GET", "allOrders", "symbol=IF2501", -1020, "--shards"},
-		{"GET", "positionMargin", "", -5000, "docs/futures.md"},
+		{"GET", "positionMargin", "", -5000, "docs/reference/futures-api.md"},
 		{"GET", "order", "symbol=%zz", -1130, "encoded"},
 	} {
 		if got, text := b.ask(c.verb, "/fapi/v1/"+c.path, c.params); got["code"] != c.code || !strings.Contains(text, c.says) {

@@ -26,9 +26,9 @@ func (p *playground) print() error {
 		{"page", "http://" + at + "/"},
 		{"REST", "http://" + at + "/v1/instruments, described in http://" + at + "/openapi.yaml"},
 		{"gRPC", at},
-		{"FIX 4.4", p.fix + ", see docs/fix.md"},
+		{"FIX 4.4", p.fix + ", see docs/clients/fix.md"},
 		{"your account", fmt.Sprint(Guest)},
-		{"for ccxt", "http://" + at + "/fapi and ws://" + at + "/ws, see docs/futures.md"},
+		{"for ccxt", "http://" + at + "/fapi and ws://" + at + "/ws, see docs/clients/bots.md"},
 		{"its API key", p.bot.Key},
 		{"its secret", p.bot.Secret},
 	})

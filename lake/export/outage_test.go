@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/laketest"
 )
 
-// lag returns the export lag as docs/history.md defines it.
+// lag returns the export lag as docs/reference/lake.md defines it.
 func lag(t *testing.T, x *Exporter) float64 {
 	t.Helper()
 	registry := prometheus.NewRegistry()

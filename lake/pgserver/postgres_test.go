@@ -89,7 +89,7 @@ func alike(a, b string) bool {
 }
 
 // Each line of testdata/postgres.sql is a query, or the select list of one. After the line "-- fail", both refuse it. After
-// "-- differ", the answers differ: docs/history.md lists those forms. After "-- refused", only PostgreSQL answers.
+// "-- differ", the answers differ: docs/reference/sql.md lists those forms. After "-- refused", only PostgreSQL answers.
 func TestAnswersAreThoseOfPostgreSQL(t *testing.T) {
 	_, address := serve(t, openEngine(t), Config{})
 	ours, err := pgconn.Connect(t.Context(), url(address)+"&dialect=postgresql")

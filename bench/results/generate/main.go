@@ -1,4 +1,4 @@
-// Command generate writes RESULTS.md, and the pictures and tables of docs/performance.md, from the published run. It runs
+// Command generate writes RESULTS.md, and the pictures and tables of docs/reference/performance.md, from the published run. It runs
 // in the folder bench.
 package main
 
@@ -25,7 +25,7 @@ func generate() error {
 		return err
 	}
 	for _, p := range results.Plots(reports...) {
-		if err := p.Save("../docs"); err != nil {
+		if err := p.Save("../docs/reference"); err != nil {
 			return err
 		}
 	}
@@ -33,7 +33,7 @@ func generate() error {
 	if err := picture.Draw(&svg, reports); err != nil {
 		return err
 	}
-	const summary = "../docs/performance.md"
+	const summary = "../docs/reference/performance.md"
 	old, err := os.ReadFile(summary)
 	if err != nil {
 		return err
@@ -45,6 +45,6 @@ func generate() error {
 	return errors.Join(
 		os.WriteFile(summary, []byte(page), 0o644),
 		os.WriteFile("RESULTS.md", []byte(results.Page(reports)), 0o644),
-		os.WriteFile("../docs/performance.svg", svg.Bytes(), 0o644),
+		os.WriteFile("../docs/reference/performance.svg", svg.Bytes(), 0o644),
 	)
 }

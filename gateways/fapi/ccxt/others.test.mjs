@@ -70,7 +70,7 @@ test('ccxt has what freqtrade asks for', async () => {
   }
   const once = () => x.createOrder(s, 'limit', 'buy', 1, 110, { timeInForce: 'IOC', clientOrderId: 'once' })
   await once()
-  Object.assign(x.exceptions.exact, x.exceptions.linear.exact) // as docs/futures.md advises
+  Object.assign(x.exceptions.exact, x.exceptions.linear.exact) // as docs/clients/bots.md advises
   await assert.rejects(once(), { name: 'InvalidOrder' })
   assert.equal((await x.fetchLeverage(s)).longLeverage, 20)
   assert.equal((await x.fetchFundingRate(s)).fundingRate, 0)

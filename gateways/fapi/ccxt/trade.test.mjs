@@ -72,8 +72,8 @@ test('no order leaves over WebSocket', async () => {
   assert.deepEqual(await x.fetchOpenOrders(s), [])
 })
 
-test('the Python example of docs/orders.md', () => {
-  const text = readFileSync('../../../docs/orders.md', 'utf8').match(/^    import json[^]*?(?=^\S)/m)[0].replaceAll(/^    /gm, '')
+test('the Python example of docs/clients/http.md', () => {
+  const text = readFileSync('../../../docs/clients/http.md', 'utf8').match(/^    import json[^]*?(?=^\S)/m)[0].replaceAll(/^    /gm, '')
   const [code, printed] = text.split('\n\nORDER_STATE_RESTING').map((part, i) => i ? 'ORDER_STATE_RESTING' + part : part)
   assert.equal(execFileSync('python3', ['-c', code.replace('http://127.0.0.1:8080', where.http)], { encoding: 'utf8' }).trim(), printed.trim())
 })

@@ -55,11 +55,11 @@ func pipeTo(t *testing.T, s *Server) *peer {
 	return &peer{ours, t, wire.NewReader(ours, 1<<20), "THEM"}
 }
 
-// Each of QuickFIX's acceptance definitions passes, unless docs/fix.md says why it does not.
+// Each of QuickFIX's acceptance definitions passes, unless docs/reference/fix-protocol.md says why it does not.
 func TestAcceptanceDefinitions(t *testing.T) {
 	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/quickfixgo/quickfix").Output()
 	files, _ := filepath.Glob(filepath.Join(string(bytes.TrimSpace(dir)), "_test/definitions/server/fix44/*.def"))
-	page, errPage := os.ReadFile("../../../docs/fix.md")
+	page, errPage := os.ReadFile("../../../docs/reference/fix-protocol.md")
 	if err = cmp.Or(err, errPage); err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func TestAcceptanceDefinitions(t *testing.T) {
 		}
 	}
 	if claim := fmt.Sprintf("%d of the %d", passed, len(files)); !bytes.Contains(page, []byte(claim)) {
-		t.Errorf("docs/fix.md does not say that %s pass", claim)
+		t.Errorf("docs/reference/fix-protocol.md does not say that %s pass", claim)
 	}
 }
 

@@ -1,6 +1,6 @@
 // Command compat checks that the working tree still offers what each release offered: Go API, protobuf messages and
 // services, HTTP routes, commands and flags, CRD fields and chart values. Run it with make compat;
-// docs/compatibility.md says how to add a release.
+// docs/reference/compatibility.md says how to add a release.
 package main
 
 import (
@@ -154,7 +154,7 @@ func (r release) judge(w io.Writer, breaks, exceptions []string) error {
 	}
 	slices.Sort(problems)
 	fmt.Fprintf(w, "release %s:\n  %s\n", r.commit, strings.Join(slices.Compact(problems), "\n  "))
-	return fmt.Errorf("release %s is broken: keep the old spelling beside the new one, see docs/compatibility.md", r.commit)
+	return fmt.Errorf("release %s is broken: keep the old spelling beside the new one, see docs/reference/compatibility.md", r.commit)
 }
 
 // addRelease builds a release's programs and records their commands and flags, so that no check has to build them.

@@ -11,16 +11,16 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 )
 
-// healthCheck returns the script for Argo CD, as docs/kubernetes.md has it.
+// healthCheck returns the script for Argo CD, as docs/reference/kubernetes.md has it.
 func healthCheck(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/kubernetes.md")
+	page, err := os.ReadFile("../../../docs/reference/kubernetes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, script, found := strings.Cut(string(page), "resource.customizations.health.countinghouse.io_InstrumentShard: |\n")
 	if script, _, _ = strings.Cut(script, "```"); !found {
-		t.Fatal("docs/kubernetes.md has no health check for Argo CD")
+		t.Fatal("docs/reference/kubernetes.md has no health check for Argo CD")
 	}
 	return script
 }

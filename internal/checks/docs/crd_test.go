@@ -13,8 +13,8 @@ import (
 )
 
 const crdHead = "# InstrumentShard\n\n" +
-	"The fields of `countinghouse.io/v1`. [Change a running shard](change-shard.md) says what happens when you edit them. This page is written from\n" +
-	"[the definition](../config/crd/countinghouse.io_instrumentshards.yaml) by `make generate`.\n"
+	"The fields of `countinghouse.io/v1`. [Change a running shard](../operating/shards.md) says what happens when you edit them. This page is written from\n" +
+	"[the definition](../../config/crd/countinghouse.io_instrumentshards.yaml) by `make generate`.\n"
 
 // kubernetesOwn are fields whose parts Kubernetes documents.
 var kubernetesOwn = []string{"affinity", "conditions", "imagePullSecrets", "resources", "securityContext", "tolerations", "topologySpreadConstraints"}
@@ -30,7 +30,7 @@ func TestInstrumentShardPage(t *testing.T) {
 		fmt.Fprintf(&page, "\n## %s\n\n| Field | Type | Default | Meaning |\n|---|---|---|---|\n", part)
 		writeFields(&page, part, crd.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties[part])
 	}
-	checkPage(t, "docs/instrumentshard.md", page.String())
+	checkPage(t, "docs/reference/instrumentshard.md", page.String())
 }
 
 func writeFields(page *strings.Builder, path string, of extensionsv1.JSONSchemaProps) {

@@ -88,7 +88,7 @@ func TestMetricsPage(t *testing.T) {
 	if len(all) > 0 {
 		t.Errorf("no section for %v", sortedKeys(all))
 	}
-	checkPage(t, "docs/metrics.md", page.String())
+	checkPage(t, "docs/reference/metrics.md", page.String())
 }
 
 const flagsHead = `# Flags
@@ -130,7 +130,7 @@ func TestFlagsPage(t *testing.T) {
 			fmt.Fprintf(&page, "| `--%s` | %s | %s |\n", name, all[name].byDefault(), cell(all[name].usage))
 		}
 	}
-	checkPage(t, "docs/flags.md", page.String())
+	checkPage(t, "docs/reference/flags.md", page.String())
 }
 
 // boundFlag is a flag as a call such as fs.IntVar(&x, "name", 1, "usage") or fs.String("name", "", "usage") binds it.

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-const guarantees = "docs/evidence.md"
+const guarantees = "docs/reference/evidence.md"
 
 var (
 	testName = regexp.MustCompile("`([a-z0-9/]+)\\.((?:Test|Fuzz)\\w+)`")
@@ -61,7 +61,7 @@ func TestEachGuaranteeHasEvidence(t *testing.T) {
 		}
 		return headings
 	}
-	if promised, shown := numbered("docs/guarantees.md"), numbered(guarantees); len(promised) == 0 || !slices.Equal(promised, shown) {
+	if promised, shown := numbered("docs/concepts/guarantees.md"), numbered(guarantees); len(promised) == 0 || !slices.Equal(promised, shown) {
 		t.Errorf("promised: %q\nwith evidence: %q", promised, shown)
 	}
 }

@@ -16,29 +16,33 @@ import (
 )
 
 const (
-	conditions = "docs/operations.md"
-	dashboard  = "docs/dashboard.md"
+	conditions = "docs/operating/status.md"
+	dashboard  = "docs/reference/dashboard.md"
 )
 
-// operations lists the pages for people who run the exchange.
-var operations = []string{
-	conditions, dashboard, "docs/alerts.md", "docs/certificates.md", "docs/change-shard.md", "docs/exchange.md", "docs/failover.md", "docs/history.md",
-	"docs/kind.md", "docs/kubernetes.md", "docs/lost-quorum.md", "docs/machines.md", "docs/replace-member.md", "docs/sizing.md", "docs/upgrade.md", "docs/volumes.md",
-	"docs/contracts.md", "docs/order-types.md", "docs/participants.md", "docs/retention.md", "docs/standby.md", "docs/trading-day.md",
-	"docs/checklist.md",
+// operations returns the pages for people who run the exchange.
+func operations(t *testing.T) []string {
+	t.Helper()
+	more := []string{dashboard, "docs/clients/order-types.md", "docs/sql/lake.md", "docs/reference/healing.md", "docs/reference/kubernetes.md", "docs/reference/pair.md", "docs/reference/releases.md", "docs/reference/sql.md"}
+	return slices.DeleteFunc(allPages(t), func(page string) bool {
+		return !slices.Contains(more, page) && !slices.Contains([]string{"docs/start", "docs/market", "docs/operating", "docs/repair"}, filepath.Dir(page))
+	})
 }
 
 // Fields of a shard, values of the chart, metrics and flags that the pages name
 // exist.
 func TestOperationsNameWhatThereIs(t *testing.T) {
 	metrics, flags, values := realMetrics(t), theCode(t).serverFlags(), chartValues(t)
-	for _, program := range []string{"/cmd/operator", "/cmd/kubectl-countinghouse", "/cmd/countinghouse", "/cmd/countinghouse/participants", "/lake/cmd/exporter", "/lake/cmd/countinghouse-sql"} {
+	for _, program := range []string{
+		"/cmd/operator", "/cmd/kubectl-countinghouse", "/cmd/countinghouse", "/cmd/countinghouse/participants", "/lake/cmd/exporter", "/lake/cmd/countinghouse-sql",
+		"/internal/cli/desk", "/internal/recovery/sites/host", "/internal/writer/sidecar", "/lake/restore/command",
+	} {
 		for name, value := range theCode(t).flags(module + program) {
 			flags[name] = append(flags[name], value)
 		}
 	}
 	checked := map[string]int{}
-	for _, l := range readPages(t, operations) {
+	for _, l := range readPages(t, operations(t)) {
 		for _, m := range namePattern.FindAllStringSubmatch(l.text, -1) {
 			name := m[1]
 			top, _, _ := strings.Cut(name, ".")

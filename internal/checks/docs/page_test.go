@@ -11,8 +11,8 @@ import (
 
 const (
 	root    = "../../.."
-	formats = "docs/formats.md"
-	bounds  = "docs/bounds.md"
+	formats = "docs/reference/formats.md"
+	bounds  = "docs/reference/bounds.md"
 )
 
 var pages = []string{formats, bounds}
@@ -127,10 +127,17 @@ func anchors(t *testing.T, page string) map[string]bool {
 	return all
 }
 
-func TestTheReadmeListsAllPages(t *testing.T) {
-	readme := string(file(t, filepath.Join(root, "README.md")))
+// The README lists every guide, and the reference has an index of its own.
+func TestTheIndexesListAllPages(t *testing.T) {
+	readme, reference := string(golden(t, "README.md")), string(golden(t, "docs/reference/README.md"))
 	for _, page := range allPages(t) {
-		if filepath.Dir(page) == "docs" && !strings.Contains(readme, "]("+page+")") {
+		switch folder, name := filepath.Split(page); {
+		case filepath.Dir(filepath.Dir(page)) != "docs" || folder == "docs/decisions/":
+		case folder == "docs/reference/" && name != "README.md":
+			if !strings.Contains(reference, "]("+name+")") {
+				t.Errorf("the reference's index has no link to %s", name)
+			}
+		case !strings.Contains(readme, "]("+page+")"):
 			t.Errorf("README.md has no link to %s", page)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode"
 )
 
-const security = "docs/security.md"
+const security = "docs/reference/roles.md"
 
 // The documented tables of roles match what the servers allow.
 func TestTheTablesOfRolesAreTheServers(t *testing.T) {

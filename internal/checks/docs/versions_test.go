@@ -30,7 +30,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/wal"
 )
 
-// refused checks that err says what docs/formats.md says of a later version: it
+// refused checks that err says what docs/reference/formats.md says of a later version: it
 // names the version and, for a file, the file.
 func refused(t *testing.T, err, want error, names ...string) {
 	t.Helper()

@@ -163,12 +163,12 @@ func (p *promotion) explain(v verdict, address string) error {
 	case otherHasMore:
 		return refuse("the other site, %s, is a replica with %d more records: wait until this site has them, or promote that one", address, p.other.End-p.own.End)
 	case isEmptying:
-		return refuse("this site has begun to empty its shards for the other site's branch: bring that site back, or see \"If the other site is lost meanwhile\" in docs/second-site.md")
+		return refuse("this site has begun to empty its shards for the other site's branch: bring that site back, or see \"If the other site is lost meanwhile\" in docs/repair/README.md")
 	case isUnfit:
 		return refuse("this site stays as it is, because it could not trade: %s", p.obstacle)
 	case hasLostGround:
 		return refuse("this site has only %d of the %d records that it had, or was to copy. Bring back the other site, or see \"If the other site is lost meanwhile\" "+
-			"in docs/second-site.md. To give up records %d to %d as well, add --at-record %[1]d", p.end, p.held, p.end+1, p.held)
+			"in docs/repair/README.md. To give up records %d to %d as well, add --at-record %[1]d", p.end, p.held, p.end+1, p.held)
 	}
 	switch {
 	case p.other != nil:

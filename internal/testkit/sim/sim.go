@@ -2,7 +2,7 @@
 // journal, the pair's driver and the mover. One task runs at a time, and all choices come from a seed, so a seed
 // reproduces a run exactly.
 //
-// docs/simulator.md lists the faults, the invariants, and the code that each model must follow.
+// docs/reference/simulator.md lists the faults, the invariants, and the code that each model must follow.
 package sim
 
 import (

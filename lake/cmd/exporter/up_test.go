@@ -15,7 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 )
 
-// The README's command, and those that it prints, lead to a queried trade. A second start goes on from the first.
+// The README's commands lead to the trade that it shows. A second start goes on from the first, with the commands that it prints.
 func TestUp(t *testing.T) {
 	bin, dir := build(t), t.TempDir()
 	readme, err := os.ReadFile("../../../README.md")
@@ -45,13 +45,24 @@ func TestUp(t *testing.T) {
 	for run := 1; run <= 2; run++ {
 		up, printed := start(regexp.MustCompile(`(?m)^bin/countinghouse up [^#\n]*`).FindString(string(readme)))
 		publish, follow, query := lineWith(printed, "/v1/publish"), lineWith(printed, "/v1/feed"), lineWith(printed, "psql ")
+		if run == 1 { // the README's ports may be in use
+			address := regexp.MustCompile(`127\.0\.0\.1:\d+`)
+			asWritten := func(pattern, printed string) string {
+				return address.ReplaceAllString(regexp.MustCompile(pattern).FindString(string(readme)), address.FindString(printed))
+			}
+			publish, query = asWritten(`(?ms)^curl .*?'$`, publish), asWritten(`(?m)^psql .*`, query)
+		}
 		check(t, shell(publish).Run())
 		follower, events := start(follow)
 		lineWith(events, "100.25")
 		check(t, follower.Process.Kill())
 		_ = follower.Wait()
-		if rows, err := shell(query).Output(); err != nil || strings.Count(string(rows), "100.25") != run {
+		rows, err := shell(query).Output()
+		if err != nil || strings.Count(string(rows), "100.25") != run {
 			t.Errorf("run %d: %s, %v", run, rows, err)
+		}
+		if _, below, _ := strings.Cut(string(rows), "\n"); run == 1 && !strings.Contains(string(readme), strings.TrimSuffix(below, "(1 row)\n\n")) {
+			t.Errorf("the README does not show\n%s", rows)
 		}
 		wait.Limit(time.Minute).Until(t, "the lake has the trade", func() bool {
 			files, _ := filepath.Glob(filepath.Join(dir, "data/lake/exchange/trades/data/*/*.parquet"))

@@ -15,7 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 )
 
-// Roles may read records; see docs/security.md.
+// Roles may read records; see docs/reference/roles.md.
 var Roles = []identity.Role{identity.Exchange, identity.Reader, identity.Operator}
 
 // Rules say who may connect. The zero value admits everybody who can reach a loopback

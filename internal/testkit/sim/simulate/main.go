@@ -1,4 +1,4 @@
-// Simulate runs seeds of the simulator; see docs/simulator.md.
+// Simulate runs seeds of the simulator; see docs/reference/simulator.md.
 package main
 
 import (

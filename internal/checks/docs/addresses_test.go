@@ -1,0 +1,75 @@
+package docs
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"sigs.k8s.io/yaml"
+)
+
+const repairGuide = "docs/repair/README.md"
+
+// The alerts and messages of releases name the addresses in testdata/released.txt. Each leads on, and nothing else lies
+// directly in docs.
+func TestReleasedAddressesLeadOn(t *testing.T) {
+	named := map[string]bool{}
+	for address := range strings.FieldsSeq(string(file(t, "testdata/released.txt"))) {
+		page, heading, _ := strings.Cut(address, "#")
+		named[page] = true
+		if !slices.ContainsFunc(readPage(t, page), func(l line) bool {
+			return (heading == "" || anchor(l.heading) == heading) && linkPattern.MatchString(l.text)
+		}) {
+			t.Errorf("%s has no link", address)
+		}
+	}
+	for _, page := range allPages(t) {
+		if filepath.Dir(page) == "docs" && !named[page] {
+			t.Errorf("%s belongs in the folder of its reader", page)
+		}
+	}
+}
+
+var pageName = regexp.MustCompile(`\bdocs/[\w/-]+\.md\b`)
+
+func TestPagesThatTheCodeNamesAreNoPointers(t *testing.T) {
+	names := pageName.FindAllString(theCode(t).text.String()+string(golden(t, "charts/countinghouse/values.yaml")), -1)
+	if len(names) == 0 {
+		t.Fatal("the code names no page")
+	}
+	for _, page := range names {
+		if _, err := os.Stat(filepath.Join(root, page)); err != nil || filepath.Dir(page) == "docs" {
+			t.Errorf("the code names %s, which has moved", page)
+		}
+	}
+}
+
+func TestEachAlertLeadsToAnEntryThatNamesIt(t *testing.T) {
+	var rules struct {
+		Groups []struct {
+			Rules []struct {
+				Alert       string
+				Annotations map[string]string
+			}
+		}
+	}
+	if err := yaml.Unmarshal(golden(t, "charts/countinghouse/files/alerts.yaml"), &rules); err != nil || len(rules.Groups) == 0 {
+		t.Fatalf("no rules: %v", err)
+	}
+	entries := map[string]string{}
+	for _, l := range readPage(t, repairGuide) {
+		for word := range strings.FieldsSeq(l.text) {
+			entries[strings.TrimSuffix(word, ",")] = repairGuide + "#" + anchor(l.heading)
+		}
+	}
+	for _, group := range rules.Groups {
+		for _, rule := range group.Rules {
+			if runbook := rule.Annotations["runbook"]; runbook == "" || runbook != entries[rule.Alert] {
+				t.Errorf("%s has the runbook %q, and the entry %q", rule.Alert, runbook, entries[rule.Alert])
+			}
+		}
+	}
+}
