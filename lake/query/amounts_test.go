@@ -63,3 +63,20 @@ func TestWideAmountsAreExactInSQLAndInTheLake(t *testing.T) {
 		t.Errorf("%v: the lake gives back\n%v\nfor\n%v", err, restored, stored)
 	}
 }
+
+func TestAStatementCountsFeesBelowTheMinorUnit(t *testing.T) {
+	t.Parallel()
+	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), Instruments: []ch.Listing{{Instrument: "A", Tick: ch.MustDecimal("1")}}}))
+	defer w.Close()
+	shards := must(client.New(must(client.LoadMap(w.Shards())), client.Options{}))
+	defer shards.Close()
+	paying := func(fee, asset string) ch.Trade {
+		return ch.Trade{Instrument: "A", ID: 1, Price: ch.MustDecimal("1"), Volume: 1, TakerAccount: 6, TakerFee: ch.MustDecimal(fee), TakerFeeAsset: asset}
+	}
+	if err := errors.Join(w.Publish(1, paying("0.001", "USD"), paying("1.50", ""), paying("7", "BTC")), w.WaitDurable(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	if got := one[string](t, openEngine(t, Config{Client: shards}), "select fees::varchar from statement(6)"); got != "1.501000000000000000" {
+		t.Errorf("fees %s", got)
+	}
+}

@@ -533,7 +533,9 @@ func (m *model) statement(account uint64) []row {
 			stated := where(positions, func(r row) bool { return r.is("instrument", t["instrument"]) })
 			for _, role := range []string{"maker", "taker"} {
 				if len(stated) == 0 && t.is(role+"_account", account) {
-					change(fees, t.number(role+"_fee"))
+					if t.is(role+"_fee_asset", currency) {
+						change(fees, t.number(role+"_fee_amount"))
+					}
 					exchanged = nil
 				}
 			}

@@ -301,8 +301,9 @@ WITH days AS (
          sum(amount) FILTER (event = 'adjustment') AS adjusted FROM moves GROUP BY day
 {{- if .Foreign}}
 ), unstated AS ( -- one row, null unless the account has traded instruments for which the engine has stated no update
-  SELECT sum(fee) AS paid FROM (
-    SELECT instrument, account, fee FROM internal_sides('temp.main.trades') UNION ALL SELECT instrument, account, -fee FROM internal_sides('temp.main.busts')
+  SELECT sum(if(busted, -paid, paid)) AS paid FROM ( -- a named fee may be finer than the minor unit
+    SELECT instrument, account, busted, {{if .Assets}}if(fee_asset = {{.Currency}}, fee_amount, 0){{else}}fee{{end}} AS paid
+    FROM (SELECT *, false AS busted FROM internal_sides('temp.main.trades') UNION ALL SELECT *, true FROM internal_sides('temp.main.busts'))
   ) s ANTI JOIN own USING (instrument) WHERE s.account = CAST(id AS UBIGINT)
 {{- end}}
 ), closing AS (
