@@ -257,6 +257,12 @@ func TestAnotherLayoutIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	again.Close()
+	if err := os.WriteFile(path, []byte(strings.Replace(string(before), "s1-2", "s1-3", 1)), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := plan(o); !errors.Is(err, ErrLayout) || !strings.Contains(err.Error(), "s1-2 was replaced") {
+		t.Errorf("after a member was replaced: %v", err)
+	}
 	// The map of a real cluster may lie in the directory.
 	if err := os.Remove(filepath.Join(o.Dir, addressFile)); err != nil {
 		t.Fatal(err)

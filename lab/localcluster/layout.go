@@ -55,6 +55,10 @@ func (c *Cluster) keepLayout() error {
 	if difference := c.options.differsFrom(kept); difference != "" {
 		return fmt.Errorf("local cluster: %s: %w: %s; start it as it was, or choose another directory", path, ErrLayout, difference)
 	}
+	if id := c.options.replacedIn(kept); id != "" {
+		return fmt.Errorf("local cluster: %s: %w: member %s was replaced, and must not start again; start each member of the map yourself: "+
+			"storagenode --cluster %s --shard SHARD --id ID --data-dir DIR --listen ADDRESS", path, ErrLayout, id, kept.Cluster)
+	}
 	c.again = true
 	for i := range c.options.Shards {
 		s := &c.options.Shards[i]
@@ -85,6 +89,18 @@ func (o Options) differsFrom(kept *client.Map) string {
 		}
 		if len(old.Members) != s.Replicas {
 			return fmt.Sprintf("its shard %s has %d replicas, not %d", s.Name, len(old.Members), s.Replicas)
+		}
+	}
+	return ""
+}
+
+// replacedIn returns a first member that a shard map with the same shards no longer has, or "".
+func (o Options) replacedIn(kept *client.Map) string {
+	for _, s := range o.Shards {
+		for i := range s.Replicas {
+			if id := memberID(s, i); !slices.ContainsFunc(kept.Shard(s.Name).Members, func(m client.Member) bool { return m.ID == id }) {
+				return id
+			}
 		}
 	}
 	return ""
