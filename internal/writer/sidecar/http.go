@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"mime"
 	"net/http"
@@ -24,6 +25,10 @@ import (
 
 // The paths of the service Sidecar as JSON.
 const publishPath, listPath, statusPath = "/v1/publish", "/v1/list", "/v1/status"
+
+// discardedBytesMax is how much more of a too large request is read. Some clients see no answer until they have sent all,
+// and would send it again.
+const discardedBytesMax = 1 << 30
 
 // bodyWait is how long a request's body may take.
 const bodyWait = time.Minute
@@ -114,7 +119,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, to proto.Message) error {
 	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind != "application/json" { // a form cannot send it
 		return status.Error(codes.InvalidArgument, "send the header Content-Type: application/json")
 	}
-	if r.ContentLength > requestBytesMax {
+	if r.ContentLength > requestBytesMax && r.Header.Get("Expect") != "" { // it has not sent the body yet
 		return errTooLarge
 	}
 	deadline := http.NewResponseController(w)
@@ -124,6 +129,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, to proto.Message) error {
 	case err != nil:
 		return errBroken(err)
 	case len(body) > requestBytesMax:
+		_, _ = io.CopyN(io.Discard, r.Body, discardedBytesMax) // either way the request is refused
 		return errTooLarge
 	case encoding == "gzip":
 		body, err = inflate(body)
@@ -131,8 +137,11 @@ func readJSON(w http.ResponseWriter, r *http.Request, to proto.Message) error {
 		return status.Errorf(codes.InvalidArgument, "Content-Encoding %.20q: use gzip, or none", encoding)
 	}
 	_ = deadline.SetReadDeadline(time.Time{}) // or it would end a long wait for durability
-	if err == nil {
-		err = protojson.Unmarshal(bytes.TrimPrefix(body, []byte("\uFEFF")), to)
+	if err != nil {
+		return malformed(err)
 	}
-	return malformed(err)
+	if err := protojson.Unmarshal(bytes.TrimPrefix(body, []byte("\uFEFF")), to); err != nil {
+		return malformed(fmt.Errorf(`%w; send the JSON of sidecar.proto, with decimals in quotes and names such as "SIDE_BUY"`, err))
+	}
+	return nil
 }

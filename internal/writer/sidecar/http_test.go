@@ -1,8 +1,10 @@
 package sidecar
 
 import (
+	"bufio"
 	"bytes"
 	"compress/gzip"
+	"crypto/tls"
 	"io"
 	"net/http"
 	"strings"
@@ -36,6 +38,7 @@ func TestPublishingAsJSON(t *testing.T) {
 		{engine, publishPath, packed.String(), "Content-Encoding: gzip", 200, `"sequence":"1"`},
 		{engine, publishPath, strings.Replace(first, `"0"`, `"5"`, 1), "", 409, "sequence 1"},
 		{engine, publishPath, first + strings.Repeat(" ", requestBytesMax), "Expect: 100-continue", 400, "32 MiB"},
+		{engine, publishPath, strings.Replace(first, "true", "1", 1), "", 400, "decimals in quotes"},
 		{engine, listPath, `{"listings": [{"instrument": "XYZ", "tick": "1"}]}`, "", 200, `"sequence":"1"`},
 	} {
 		request := must(http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+r.httpOn.Addr().String()+c.path, strings.NewReader(c.body)))
@@ -54,5 +57,22 @@ func TestPublishingAsJSON(t *testing.T) {
 		if answer.Body.Close(); answer.StatusCode != c.code || !strings.Contains(text, c.answer) {
 			t.Errorf("%s %.60q with %q: %d %s", c.path, c.body, c.header, answer.StatusCode, text)
 		}
+	}
+}
+
+// Python's urllib sends all of a request before it reads the answer.
+func TestATooLargeBodyIsAnswered(t *testing.T) {
+	r := newRig(t)
+	conn := must(tls.Dial("tcp", r.httpOn.Addr().String(), r.certificate(engine).ClientConfig(engine)))
+	defer conn.Close()
+	request := must(http.NewRequestWithContext(t.Context(), http.MethodPost, "https://localhost"+publishPath, bytes.NewReader(make([]byte, 2*requestBytesMax))))
+	request.Header.Set("Content-Type", "application/json")
+	if err := request.Write(conn); err != nil {
+		t.Fatal(err)
+	}
+	answer := must(http.ReadResponse(bufio.NewReader(conn), request))
+	defer answer.Body.Close()
+	if text := must(io.ReadAll(answer.Body)); answer.StatusCode != http.StatusBadRequest || !strings.Contains(string(text), "32 MiB") {
+		t.Errorf("%d %s", answer.StatusCode, text)
 	}
 }

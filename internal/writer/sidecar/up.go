@@ -69,7 +69,8 @@ func (u *up) check(cmd *cobra.Command) error {
 	for flag, address := range map[string]*string{"listen": u.listen["listen"], "http-listen": u.listen["http-listen"], "pg-listen": &u.pg} {
 		_, port, err := net.SplitHostPort(*address)
 		if err != nil || !isLoopback(*address) {
-			return fmt.Errorf("--%s %s: give a port of this machine, such as 127.0.0.1:7070; for other machines, run countinghouse sidecar with certificates", flag, *address)
+			return fmt.Errorf("--%s %s: give a port of this machine, such as %s; for other machines, run countinghouse sidecar with certificates",
+				flag, *address, cmd.Flag(flag).DefValue)
 		}
 		if port != "0" && u.ports.Claim(*address) {
 			continue
