@@ -70,7 +70,10 @@ func TestATooLargeBodyIsAnswered(t *testing.T) {
 	if err := request.Write(conn); err != nil {
 		t.Fatal(err)
 	}
-	answer := must(http.ReadResponse(bufio.NewReader(conn), request))
+	answer, err := http.ReadResponse(bufio.NewReader(conn), request)
+	if err != nil {
+		t.Fatal(err)
+	}
 	defer answer.Body.Close()
 	if text := must(io.ReadAll(answer.Body)); answer.StatusCode != http.StatusBadRequest || !strings.Contains(string(text), "32 MiB") {
 		t.Errorf("%d %s", answer.StatusCode, text)
