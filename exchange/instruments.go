@@ -12,7 +12,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/router"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -48,6 +47,7 @@ func (r *recovery) list(l listing.Opening) error {
 	}
 	if why := summary(r.recovery.Postponed); why != nil {
 		r.config.Log.Warn("some instruments stay as they are for now", "because", why)
+		r.unapplied.Store(&r.config.Instruments.Instruments)
 	}
 	return err
 }
@@ -123,8 +123,6 @@ func (x *Exchange) admitNames(c *listing.Changes, find func(record.Symbol) (core
 const (
 	// instrumentsEvery is the interval at which the instrument file is checked.
 	instrumentsEvery = time.Second
-	// postponedEvery is the interval at which a postponed change is retried. It is also retried after a settlement.
-	postponedEvery = time.Minute
 	// askTimeout bounds one question to a shard.
 	askTimeout = 5 * time.Second
 )
@@ -192,34 +190,11 @@ func (x *Exchange) ownedBy(shard *client.Shard) (map[string]uint64, error) {
 	return owned, err
 }
 
-// postponed holds the changes that have to wait.
-type postponed struct {
-	why     []error
-	unowned []record.Symbol // new instruments that wait for a shard
-	day     uint32
-	level   feature.Level
-	shards  *client.Map
-	tried   time.Time
-}
-
-func (x *Exchange) postpone(why []error) postponed {
-	return postponed{why: why, day: x.router.Day(), level: x.Level(), shards: x.client.Map(), tried: time.Now()}
-}
-
-// due reports whether postponed changes are worth another comparison of all instruments.
-func (x *Exchange) due(p *postponed) bool {
-	if len(p.why) == 0 {
-		return false
-	}
-	asked := x.claim(p.unowned, askTimeout)
-	return x.router.Day() != p.day || x.Level() != p.level || x.client.Map() != p.shards || time.Since(p.tried) >= postponedEvery || slices.ContainsFunc(p.why, passesSoon) ||
-		slices.ContainsFunc(p.unowned, func(instrument record.Symbol) bool { return x.taken(instrument, asked) == nil })
-}
-
 // keepInstruments applies changes of the instrument file, and retries postponed ones.
 func (x *Exchange) keepInstruments() {
 	file := newFileWatch(&x.config, x.client, x.router, &x.faultyFile)
 	wanted, waits := x.config.Instruments.Instruments, x.postpone(x.recovery.Postponed)
+	var took time.Duration // by the last comparison
 	for alive := true; alive; alive = sleep.Together(x.alive, instrumentsEvery) {
 		if set := file.next(); set != nil {
 			wanted = set.Instruments
@@ -230,10 +205,20 @@ func (x *Exchange) keepInstruments() {
 		}
 		logged := fmt.Sprint(summary(waits.why))
 		waits = x.postpone(nil)
+		x.unapplied.Store(new(wanted))
 		if err := x.follow(wanted, &waits); err != nil {
 			waits.why = slices.Insert(waits.why, 0, err)
 		}
 		x.phases.Follow(x.router) // the calendars may have changed
+		if len(waits.why) == 0 {
+			x.unapplied.Store(nil)
+		}
+		before := took
+		took = time.Since(waits.tried)
+		waits.pause = retryAfter(before, took)
+		if done := x.changed.Swap(0); done > 0 {
+			x.config.Log.Info("instruments were listed, changed or delisted", "number", done)
+		}
 		if why := summary(waits.why); why != nil && why.Error() != logged && x.router.Running() {
 			x.config.Log.Warn("some instruments stay as they are for now", "because", why)
 		}
@@ -303,9 +288,7 @@ func (x *Exchange) follow(wanted []order.Instrument, waits *postponed) error {
 		}
 	}
 	done, refused, err := c.Apply(list)
-	if done > 0 {
-		x.config.Log.Info("instruments were listed, changed or delisted", "number", done)
-	}
+	x.changed.Add(int64(done))
 	waits.why = append(waits.why, refused...)
 	return err
 }

@@ -149,6 +149,7 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 	r.recovery.GlobalSeq = r.outbox.Published()
 	entry := router.New(clock)
 	entry.Bind(r.config.Lease)
+	entry.OnNewDay(r.changeTerms)
 	return r.open(ex, entry)
 }
 

@@ -167,7 +167,14 @@ func (m *Market) Outlives(tif record.TimeInForce, until, day, passed uint32) boo
 
 // AllOutlive reports whether the book has no day orders.
 func (m *Market) AllOutlive() bool {
-	return !slices.ContainsFunc(m.Book.All(), func(o *order.Order) bool { return o.TimeInForce == record.GFD })
+	all := true
+	for _, side := range []record.Side{record.Buy, record.Sell} {
+		m.Book.Each(side, func(o *order.Order) bool {
+			all = all && o.TimeInForce != record.GFD
+			return all
+		})
+	}
+	return all
 }
 
 // EndWith returns the live orders that the settlement of day cancels, and the resting orders that it carries over.
