@@ -48,12 +48,10 @@ func (c *session) commandOf(tokens []sqltext.Token) (*command, error) {
 		return c.chained(c.transaction("ROLLBACK", idle), tokens), nil
 	case "declare":
 		return declare(tokens[1:])
-	case "fetch":
-		return c.fetch(tokens[1:])
+	case "fetch", "move":
+		return c.fetch(strings.ToUpper(first), tokens[1:])
 	case "close":
 		return c.closeCursors(tokens[1:])
-	case "move":
-		return nil, &failure{code: featureNotSupported, message: "MOVE is not supported", hint: "Use FETCH."}
 	case "prepare", "execute":
 		return nil, &failure{code: featureNotSupported, message: strings.ToUpper(first) + " is not supported", hint: "Drivers prepare statements without it."}
 	case "savepoint", "release", "unlisten":

@@ -80,10 +80,11 @@ func (c *session) endCursors(commit bool) {
 	}
 }
 
-// fetch handles FETCH, which may say how many rows it wants and from where: FETCH FORWARD 100 FROM name.
-func (c *session) fetch(tokens []sqltext.Token) (*command, error) {
+// fetch handles FETCH, which may say how many rows it wants and from where: FETCH FORWARD 100 FROM name. MOVE is a FETCH
+// that sends no rows.
+func (c *session) fetch(verb string, tokens []sqltext.Token) (*command, error) {
 	if len(tokens) == 0 {
-		return nil, &failure{code: syntaxError, message: "FETCH needs the name of a cursor"}
+		return nil, &failure{code: syntaxError, message: verb + " needs the name of a cursor"}
 	}
 	if c.state == failed {
 		return nil, errFailed
@@ -104,18 +105,22 @@ func (c *session) fetch(tokens []sqltext.Token) (*command, error) {
 			return nil, &failure{code: featureNotSupported, message: "a cursor goes forward only", hint: "Use FETCH n FROM name."}
 		}
 	}
-	k := &command{columns: p.columns(), formats: p.formats}
+	k, skips := new(command), verb == "MOVE"
+	if !skips {
+		k.columns, k.formats = p.columns(), p.formats
+	}
 	k.fetch = func(formats []int16) error {
 		p, err := c.portal(name) // a prepared FETCH outlives its cursor
 		if err != nil {
 			return err
 		}
-		if !reflect.DeepEqual(p.columns(), k.columns) || !slices.Equal(p.formats, k.formats) {
+		if !skips && (!reflect.DeepEqual(p.columns(), k.columns) || !slices.Equal(p.formats, k.formats)) {
 			return &failure{code: featureNotSupported, message: "cursor " + quoteName(name) + " has other columns than when FETCH was prepared", hint: "Prepare it again."}
 		}
-		p.fetchedAs = formats
+		p.fetchedAs, p.skips = formats, skips
 		sent, err := p.fetch(rows)
-		k.tag = "FETCH " + strconv.Itoa(sent)
+		p.skips = false
+		k.tag = verb + " " + strconv.Itoa(sent)
 		return err
 	}
 	return k, nil

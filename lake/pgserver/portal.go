@@ -29,6 +29,7 @@ type portal struct {
 	formats []int16
 	// fetchedAs, unless it is empty, has the formats of the running FETCH, which override those of a cursor.
 	fetchedAs []int16
+	skips     bool // a MOVE is running
 	// holds is set for a cursor WITH HOLD, and isHeld once its transaction has committed.
 	holds, isHeld bool
 
@@ -143,7 +144,9 @@ func (p *portal) fetch(rowsMax int) (sent int, err error) {
 		sent, err = p.send(rowsMax)
 		return err
 	})
-	p.session.server.metrics.rows.Add(float64(sent))
+	if !p.skips {
+		p.session.server.metrics.rows.Add(float64(sent))
+	}
 	if err != nil || p.finished {
 		p.close()
 	}
@@ -178,9 +181,12 @@ func (p *portal) send(rowsMax int) (sent int, err error) {
 		if rowsMax > 0 {
 			to = min(to, p.next+rowsMax-sent)
 		}
-		if p.copier != nil {
+		switch {
+		case p.skips:
+			p.buffer = p.buffer[:0]
+		case p.copier != nil:
 			p.buffer = p.copier.appendRows(p.buffer[:0], p.vectors, p.encoders, p.next, to)
-		} else {
+		default:
 			p.buffer = appendRows(p.buffer[:0], p.vectors, p.encoders, p.next, to)
 		}
 		if err := p.write(); err != nil {
