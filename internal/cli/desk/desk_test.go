@@ -94,6 +94,42 @@ func TestSettleSendsWhatItHasShown(t *testing.T) {
 	}
 }
 
+func TestPricesOfAnotherDayAreNoticed(t *testing.T) {
+	settle := func(flags, heading, date string) (printed string, isSettled bool) {
+		s := slowStorage()
+		out, _ := s.run(t.Context(), "settle --prices - "+flags, strings.NewReader(heading+",Symbol,Settle\n"+date+",A,2\n"))
+		return out, len(s.answers["Settle"]) == 0
+	}
+	for _, c := range []struct{ heading, right, wrong string }{
+		{"TradDt", "2025-01-02", "2024-12-31"}, {"交易日", "20250102", "20250103"}, {"TIMESTAMP", "02-JAN-2025", "01-JAN-2025"},
+		{"Trade Date", "1/2/2025", "1/3/2025"}, {"Date", "02/01/25", "31/12/24"}, {"Business day", "02.01.2025 00:00:00", "01.02.2025 00:00:00"},
+		{"date", "n/a", "2025-01-01T15:00:00Z"},
+	} {
+		if out, isSettled := settle("--yes", c.heading, c.right); !isSettled || strings.Contains(out, "dated") {
+			t.Errorf("%s: %s", c.right, out)
+		}
+		for flags, want := range map[string]bool{"--yes": false, "--yes -o json": false, "--dry-run": false, "--yes --unusual": true} {
+			if out, isSettled := settle(flags, c.heading, c.wrong); isSettled != want || !strings.Contains(out, "the file is dated "+c.wrong[:8]) {
+				t.Errorf("%s with %s: %s", c.wrong, flags, out)
+			}
+		}
+	}
+	if out, isSettled := settle("--yes", "Expiry date", "2025-01-17"); !isSettled {
+		t.Error(out)
+	}
+}
+
+func TestAnOldAnswerOfTheReplicaIsShownAsOld(t *testing.T) {
+	at := &pb.SiteStatus{Trades: true, End: 105, OtherAddress: "b", SilenceSeconds: 0.7, Other: &pb.SiteStatus{Replica: true, End: 100}}
+	if got := describeSites(at); !strings.Contains(got, "when it last answered 0.7 s ago: replica, 0 records") {
+		t.Error(got)
+	}
+	at.Other.LagRecords = 5
+	if got := describeSites(at); !strings.Contains(got, "b: replica, 5 records") {
+		t.Error(got)
+	}
+}
+
 func TestWrongWordsReachNoExchange(t *testing.T) {
 	for _, line := range []string{
 		"settle 01/02/2025 --yes", "settle 20250230 --yes", "settle --prices= --yes", "settle --prices -", "settle -o json",

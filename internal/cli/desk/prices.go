@@ -21,6 +21,7 @@ type priceFile struct {
 	column string // the heading of the prices, if there is one
 	// remarks are the first cells of rows that were taken for totals or units. An instrument may have such a name.
 	remarks map[string]bool
+	dates   dates
 }
 
 const remarksMax = 10_000
@@ -51,7 +52,9 @@ func readPrices(r io.Reader) (priceFile, error) {
 		return priceFile{}, err
 	}
 	prices, column, size, sum := map[string]string{}, t.Heading(price), 0, 0.0
+	var days dates
 	for t.Next() {
+		days.note(t)
 		name, amount := t.Text(instrument), t.Amount(price)
 		if isSum(name, amount, len(prices), sum) {
 			remarks[name] = true
@@ -79,5 +82,5 @@ func readPrices(r io.Reader) (priceFile, error) {
 	if t.Err() == nil && len(prices) == 0 {
 		return priceFile{}, fmt.Errorf("%w: the file has only a header", priceFormat.Err)
 	}
-	return priceFile{prices, column, remarks}, t.Err()
+	return priceFile{prices, column, remarks, days}, t.Err()
 }

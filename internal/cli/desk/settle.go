@@ -57,7 +57,7 @@ func (d *Desk) settle() *cobra.Command {
 func parseDay(text string) (uint32, error) {
 	for _, layout := range []string{time.DateOnly, "20060102"} {
 		if t, err := time.Parse(layout, text); err == nil {
-			return uint32(t.Year()*10_000 + int(t.Month())*100 + t.Day()), nil
+			return dayOf(t), nil
 		}
 	}
 	return 0, usage("DAY: %q: write it like 2025-01-17 or 20250117", text)
@@ -100,6 +100,8 @@ type settlement struct {
 	Preview *pb.SettlementPreview `json:"preview"`
 	Settled *pb.SettleResponse    `json:"settled,omitempty"`
 	Column  string                `json:"price_column,omitempty"` // in the file of prices
+	// OtherDate is the file's date if that is not the day.
+	OtherDate string `json:"other_date_in_file,omitempty"`
 }
 
 // settle previews a settlement, and then makes it with exactly the day and the prices that it has shown.
@@ -111,13 +113,19 @@ func (s *session) settle(ctx context.Context, r *pb.SettleRequest, file priceFil
 	if err := file.check(preview); err != nil {
 		return err
 	}
-	column := file.column
+	shown := settlement{Preview: preview, Column: file.column, OtherDate: file.dates.other(preview.Day)}
 	day := fmt.Sprintf("%04d-%02d-%02d", preview.Day/10_000, preview.Day/100%100, preview.Day%100)
+	if isUnread := c.yes && !c.dryRun; shown.OtherDate != "" && isUnread && !r.Unusual {
+		return usage("--prices: the file is dated %s, but the day to settle is %s: if that is meant, add --unusual", shown.OtherDate, day)
+	}
 	if !s.json {
-		s.printPreview(day, column, preview)
+		s.printPreview(day, file.column, preview)
+	}
+	if shown.OtherDate != "" && !s.json {
+		s.Line("\nWARNING: the file is dated %s, not %s", shown.OtherDate, day)
 	}
 	if c.dryRun {
-		return s.result(settlement{Preview: preview, Column: column}, false, nothingChanged)
+		return s.result(shown, false, nothingChanged)
 	}
 	if err := c.confirm(ctx, s, "Settle "+day); err != nil {
 		return err
@@ -132,7 +140,8 @@ func (s *session) settle(ctx context.Context, r *pb.SettleRequest, file priceFil
 	if err != nil {
 		return err
 	}
-	return s.result(settlement{preview, done, column}, done.NotDurable, "settled "+day+": "+effects(done))
+	shown.Settled = done
+	return s.result(shown, done.NotDurable, "settled "+day+": "+effects(done))
 }
 
 func effects(r *pb.SettleResponse) string {

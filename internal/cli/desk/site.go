@@ -67,8 +67,15 @@ func describeSites(at *pb.SiteStatus) string {
 		return fmt.Sprintf("%s\n%s: has not answered since this process started, %v ago", text, at.OtherAddress, silence)
 	case silence > 2*time.Second:
 		return fmt.Sprintf("%s\n%s, when it last answered %v ago: %s", text, at.OtherAddress, silence, describeSite(at.Other))
+	case isOutdated(at):
+		return fmt.Sprintf("%s\n%s, when it last answered %.1f s ago: %s", text, at.OtherAddress, at.SilenceSeconds, describeSite(at.Other))
 	}
 	return fmt.Sprintf("%s\n%s: %s", text, at.OtherAddress, describeSite(at.Other))
+}
+
+// isOutdated reports whether the replica's last answer is from before this site's last records.
+func isOutdated(at *pb.SiteStatus) bool {
+	return at.Other.Replica && at.End > at.Other.End+at.Other.LagRecords
 }
 
 func describeSite(at *pb.SiteStatus) string {

@@ -146,13 +146,22 @@ func (t *Reader) Heading(column int) string {
 	return t.name(column)
 }
 
-// OtherNumbers yields the numbers of the row that are in no column of the format, each with its heading.
+// Others yields the cells of the row that are in no column of the format, each with its heading.
+func (t *Reader) Others() iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		for i, heading := range t.header[:min(len(t.header), len(t.row))] {
+			if !slices.Contains(t.at, i) && !yield(strings.TrimSpace(heading), strings.TrimSpace(t.row[i])) {
+				return
+			}
+		}
+	}
+}
+
+// OtherNumbers is Others for the cells that are numbers.
 func (t *Reader) OtherNumbers() iter.Seq2[string, Number] {
 	return func(yield func(string, Number) bool) {
-		for i, heading := range t.header[:min(len(t.header), len(t.row))] {
-			cell := strings.TrimSpace(t.row[i])
-			n, isNumber := parse(cell, cmp.Or(markOf(cell), t.mark, '.'))
-			if isNumber && !slices.Contains(t.at, i) && !yield(strings.TrimSpace(heading), n) {
+		for heading, cell := range t.Others() {
+			if n, isNumber := parse(cell, cmp.Or(markOf(cell), t.mark, '.')); isNumber && !yield(heading, n) {
 				return
 			}
 		}
