@@ -432,7 +432,7 @@ func TestChangedTerms(t *testing.T) {
 	terms.MaxOrderVolume++
 
 	x := open(t, changed)
-	if r := x.Recovery(); r.Listed != 0 || len(r.Postponed) != 1 || !strings.Contains(r.Postponed[0].Error(), "orders are live") {
+	if r := x.Recovery(); r.Listed != 1 || len(r.Postponed) != 1 || !strings.Contains(r.Postponed[0].Error(), "orders are live") {
 		t.Errorf("with live orders: %+v", r)
 	}
 	settle(t, x, 20250106)

@@ -73,7 +73,6 @@ type Exchange struct {
 	upkeepFailures atomic.Uint64
 	reloaded       atomic.Pointer[order.Set]          // the instrument file as last read; nil before that
 	unapplied      atomic.Pointer[[]order.Instrument] // the wanted instruments; nil while no change is under way or waits
-	changed        atomic.Int64                       // changes of instruments that have not been logged
 	faultyFile     atomic.Bool                        // see fileWatch
 	verifying      atomic.Bool
 	verified       atomic.Uint64 // global sequence number of the last verified checkpoint

@@ -203,7 +203,7 @@ func (x *Exchange) keepInstruments() {
 		} else if !x.due(&waits) {
 			continue
 		}
-		logged := fmt.Sprint(summary(waits.why))
+		logged, waited := fmt.Sprint(summary(waits.why)), len(waits.why) > 0
 		waits = x.postpone(nil)
 		x.unapplied.Store(new(wanted))
 		if err := x.follow(wanted, &waits); err != nil {
@@ -211,14 +211,13 @@ func (x *Exchange) keepInstruments() {
 		}
 		x.phases.Follow(x.router) // the calendars may have changed
 		if len(waits.why) == 0 {
-			x.unapplied.Store(nil)
+			if x.unapplied.Store(nil); waited && x.router.Running() {
+				x.config.Log.Info("no change of instruments waits any longer")
+			}
 		}
 		before := took
 		took = time.Since(waits.tried)
 		waits.pause = retryAfter(before, took)
-		if done := x.changed.Swap(0); done > 0 {
-			x.config.Log.Info("instruments were listed, changed or delisted", "number", done)
-		}
 		if why := summary(waits.why); why != nil && why.Error() != logged && x.router.Running() {
 			x.config.Log.Warn("some instruments stay as they are for now", "because", why)
 		}
@@ -288,7 +287,9 @@ func (x *Exchange) follow(wanted []order.Instrument, waits *postponed) error {
 		}
 	}
 	done, refused, err := c.Apply(list)
-	x.changed.Add(int64(done))
+	if done > 0 {
+		x.config.Log.Info("instruments were listed, changed or delisted", "number", done)
+	}
 	waits.why = append(waits.why, refused...)
 	return err
 }

@@ -47,7 +47,7 @@ func retryAfter(before, last time.Duration) time.Duration {
 }
 
 // changeTerms makes the postponed changes of listed instruments at the start of a day, when the books have no day
-// orders. keepInstruments retries and reports whatever fails here, and lists and delists.
+// orders. e may be the copy of a preview. keepInstruments retries and reports whatever fails here, and lists and delists.
 func (x *Exchange) changeTerms(now int64, e *core.Exchange) {
 	wanted := x.unapplied.Load()
 	if wanted == nil {
@@ -62,6 +62,5 @@ func (x *Exchange) changeTerms(now int64, e *core.Exchange) {
 		_, listed := e.Instrument(t.Symbol)
 		return !listed
 	})
-	done, _, _ := c.Apply(l)
-	x.changed.Add(int64(done))
+	_, _, _ = c.Apply(l)
 }

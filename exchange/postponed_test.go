@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -88,6 +89,25 @@ func TestPostponedTermsApplyBeforeTheFirstOrderOfTheNextDay(t *testing.T) {
 	}
 	awaitListed(t, x.Exchange, "IF2501", "IH2501")
 	mustRebuild(t, x.config.Shards, closeDrained(t, x.Exchange))
+}
+
+func TestASettlementListsTheCloseOutsOfPostponedMargins(t *testing.T) {
+	x := holdUp(t)
+	view, _ := x.Router().Instrument(x.changed)
+	for account, side := range map[uint64]record.Side{2: record.Buy, 3: record.Sell} {
+		x.Router().Submit(&core.NewOrder{Instrument: x.changed, Account: account, Side: side, Offset: record.Open, Price: view.Terms.UpperLimit, Volume: 1})
+	}
+	account, _ := x.Router().Account(2)
+	if res := x.Router().Withdraw(2, account.Available, 77); res.Reason != risk.OK {
+		t.Fatalf("%+v", res)
+	}
+	var prices []core.SettlementPrice
+	for _, v := range x.Router().Instruments() {
+		prices = append(prices, core.SettlementPrice{Instrument: v.Terms.Symbol, Price: v.Terms.UpperLimit})
+	}
+	if res := x.Router().Settle(20250106, prices); !slices.Equal(res.CloseOut, []uint64{2}) {
+		t.Errorf("%+v", res)
+	}
 }
 
 func TestRetriesTakeASmallShareOfTheTime(t *testing.T) {

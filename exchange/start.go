@@ -142,6 +142,7 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 	r.notePromotion(ex, clock())
 	r.phases.Set(cmp.Or(r.config.hours, &r.config.Instruments))
 	ex.Follow(&r.phases)
+	ex.OnNewDay(r.changeTerms)
 	if err := r.list(listing.Opening{Exchange: ex, Clock: clock}); err != nil {
 		return err
 	}
@@ -149,7 +150,6 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 	r.recovery.GlobalSeq = r.outbox.Published()
 	entry := router.New(clock)
 	entry.Bind(r.config.Lease)
-	entry.OnNewDay(r.changeTerms)
 	return r.open(ex, entry)
 }
 

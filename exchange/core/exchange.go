@@ -38,6 +38,7 @@ type Exchange struct {
 	former        map[record.Symbol]Former // delisted instruments
 
 	calendars    calendar.Source // see Follow
+	newDay       NewDay          // see OnNewDay
 	phaseChanges uint64          // see PhaseChanges
 	versions     versions
 	stepping     stepping

@@ -21,7 +21,7 @@ func (e *Exchange) checkListing(terms *order.Instrument, paused bool) error {
 	case m == nil && len(e.markets) == maxMarkets:
 		return &risk.Error{Reason: risk.BadTerms, Detail: fmt.Sprintf("%d instruments are listed already", maxMarkets)}
 	case terms.ExpiresBy(e.day):
-		return &risk.Error{Reason: risk.BadTerms, Detail: fmt.Sprintf("instrument %s: its last trading day %d is settled", terms.Name(), terms.LastDay)}
+		return &risk.Error{Reason: risk.BadTerms, Detail: fmt.Sprintf("instrument %s: its last trading day %d is settled; give it a later one", terms.Name(), terms.LastDay)}
 	case m == nil && !e.former[terms.Symbol].Fits(terms):
 		return &risk.Error{Reason: risk.BadTerms, Detail: fmt.Sprintf(
 			"instrument %s: an earlier one of that name had another tick or other assets, in which its records are stored; list this one under another name", terms.Name())}

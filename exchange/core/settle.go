@@ -86,11 +86,12 @@ func (e *Exchange) settleDay(now int64, day uint32, prices []SettlementPrice) Se
 		e.settle(m, &s)
 	}
 	e.gw.End()
+	e.stateSettled(now)
+	e.beginDay(now)
 	under, _, _ := e.ledger.CloseOuts(e.marks, 0, e.ledger.Len())
 	for _, c := range under {
 		res.CloseOut = append(res.CloseOut, c.ID)
 	}
-	e.stateSettled(now)
 	res.UpdatesLate = len(e.lateUpdates)
 	e.ActivateElected(now)
 	res.GlobalSeq = e.gw.Published()
@@ -98,6 +99,23 @@ func (e *Exchange) settleDay(now int64, day uint32, prices []SettlementPrice) Se
 		m.Announce(e.gw.Fanout())
 	}
 	return res
+}
+
+// NewDay changes terms within a settlement: positions are marked, and the books are empty. Close-outs are listed, and
+// orders carried over, by the changed terms.
+type NewDay func(now int64, e *Exchange)
+
+// OnNewDay makes each settlement call begin.
+func (e *Exchange) OnNewDay(begin NewDay) { e.newDay = begin }
+
+// NewDay returns what OnNewDay has set, or nil.
+func (e *Exchange) NewDay() NewDay { return e.newDay }
+
+func (e *Exchange) beginDay(now int64) {
+	if e.newDay != nil {
+		defer e.gw.Sign(e.gw.Sign(nil)) // the changes are not acts of whoever settles
+		e.newDay(now, e)
+	}
 }
 
 // checkSettlement checks the prices, and returns each market's mark.

@@ -43,12 +43,15 @@ type Changes struct {
 	List   []order.Instrument // new, or with other terms
 	Delist []record.Symbol
 	Opens  bool // some instruments are new, and so are their streams
+
+	listed map[record.Symbol]*order.Instrument // the terms that List changes
 }
 
 // Difference compares a list with the wanted instruments, ignoring expired ones. If only is
 // set, all others are delisted. A changed tick is an error, and so is a second name for a listed symbol.
 func Difference(l List, wanted []order.Instrument, only bool) (c Changes, err error) {
 	views := l.Instruments()
+	c.listed = make(map[record.Symbol]*order.Instrument)
 	listed := make(map[record.Symbol]*core.InstrumentView, len(views))
 	for i := range views {
 		listed[views[i].Terms.Symbol] = &views[i]
@@ -56,7 +59,7 @@ func Difference(l List, wanted []order.Instrument, only bool) (c Changes, err er
 	for _, want := range wanted {
 		have, known := listed[want.Symbol]
 		delete(listed, want.Symbol)
-		if want.ExpiresBy(l.Day()) {
+		if trades := known && !have.Expired; want.ExpiresBy(l.Day()) && !trades {
 			continue
 		}
 		if known {
@@ -71,6 +74,9 @@ func Difference(l List, wanted []order.Instrument, only bool) (c Changes, err er
 		}
 		if !known || want != have.Terms {
 			c.List, c.Opens = append(c.List, want), c.Opens || !known
+		}
+		if known && !have.Expired && want != have.Terms {
+			c.listed[want.Symbol] = &have.Terms
 		}
 	}
 	for i := len(views) - 1; only && len(listed) > 0 && i >= 0; i-- { // last first, which renumbers the fewest markets
@@ -111,8 +117,8 @@ func CheckCurrency(has order.Asset, set *order.Set) error {
 		wants.Name, wants.Decimals, has.Name, has.Decimals)
 }
 
-// Apply makes the changes, and returns their number. An instrument whose state does not allow its change keeps its
-// terms, and postponed says why. Any other failure stops Apply and is returned in err.
+// Apply makes the changes, and returns their number. An instrument whose state does not allow its whole change gets the
+// parts that it allows, and postponed says why. Any other failure stops Apply and is returned in err.
 func (c *Changes) Apply(l List) (done int, postponed []error, err error) {
 	note := func(err error) error {
 		var refused *risk.Error
@@ -127,9 +133,12 @@ func (c *Changes) Apply(l List) (done int, postponed []error, err error) {
 		return nil
 	}
 	for _, terms := range c.List {
-		_, err := l.ListInstrument(terms)
-		if err := note(err); err != nil {
+		_, refusal := l.ListInstrument(terms)
+		if err := note(refusal); err != nil {
 			return done, postponed, fmt.Errorf("list instrument %s: %w", terms.Name(), err)
+		}
+		if have := c.listed[terms.Symbol]; refusal != nil && have != nil && listParts(l, *have, terms) {
+			done++
 		}
 	}
 	for _, sym := range c.Delist {

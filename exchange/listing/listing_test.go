@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -110,4 +111,57 @@ func TestAFileIsReadWhenItIsWritten(t *testing.T) {
 			}
 		}
 	})
+}
+
+// quoted returns an exchange with a day order at 105 in X, and X's terms.
+func quoted(t *testing.T) (Opening, order.Instrument) {
+	t.Helper()
+	list := Opening{core.New(gateway.New(gateway.NewMemory(1<<10, 0), gateway.Options{HeadroomRecords: -1})), func() int64 { return 1 }}
+	x := order.Instrument{Symbol: record.MustSymbol("X"), TickValue: 1, TickSize: 1, PriceLimit: 1000, LongMargin: 1, ShortMargin: 1, LowerLimit: 90, UpperLimit: 110, MaxOrderVolume: 9}
+	if _, err := list.ListInstrument(x); err != nil {
+		t.Fatal(err)
+	}
+	list.Settle(1, 20260114, []core.SettlementPrice{{Instrument: x.Symbol, Price: 100}})
+	list.OpenAccount(1, 1)
+	list.Deposit(1, 1, 1000, 1)
+	if r := list.Submit(1, &core.NewOrder{Instrument: x.Symbol, Account: 1, Side: record.Buy, Offset: record.Open, Price: 105, Volume: 1}); r.Status != core.Resting {
+		t.Fatalf("%+v", r)
+	}
+	return list, x
+}
+
+func TestAWaitingChangeHoldsUpNoOther(t *testing.T) {
+	for name, c := range map[string]struct {
+		edit  func(*order.Instrument)
+		upper int64
+	}{
+		"margin":            {func(x *order.Instrument) { x.LongMargin, x.PriceLimit = 2, 2000 }, 120},
+		"limits":            {func(x *order.Instrument) { x.PriceLimit = 100 }, 110},
+		"margin and limits": {func(x *order.Instrument) { x.LongMargin, x.LastLimit = 2, 100 }, 110},
+	} {
+		list, file := quoted(t)
+		file.LastDay, file.MaxOrderVolume, file.PositionLimit = 20260115, 5, 3
+		c.edit(&file)
+		for _, want := range []int{1, 0} { // a retry records nothing
+			changes, _ := Difference(list, []order.Instrument{file}, true)
+			if done, postponed, err := changes.Apply(list); done != want || len(postponed) != 1 || err != nil {
+				t.Fatalf("%s: %d changes, postponed: %v, %v", name, done, postponed, err)
+			}
+		}
+		if x, _ := list.Instrument(file.Symbol); x.Terms.LongMargin != 1 || x.Terms.UpperLimit != c.upper || x.Terms.MaxOrderVolume != 5 || x.Terms.PositionLimit != 3 {
+			t.Errorf("%s: %+v", name, x.Terms)
+		}
+		if r := list.Settle(1, 20260115, []core.SettlementPrice{{Instrument: file.Symbol, Price: 100}}); len(r.Expired) != 1 {
+			t.Errorf("%s: it has not expired: %+v", name, r)
+		}
+	}
+}
+
+func TestALastDayThatIsOverIsReported(t *testing.T) {
+	list, file := quoted(t)
+	file.LastDay = 20260114
+	changes, _ := Difference(list, []order.Instrument{file}, true)
+	if done, postponed, err := changes.Apply(list); done != 0 || err != nil || !strings.Contains(fmt.Sprint(postponed), "20260114 is settled") {
+		t.Errorf("%d changes, postponed: %v, %v", done, postponed, err)
+	}
 }

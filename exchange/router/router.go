@@ -26,10 +26,9 @@ type Router struct {
 	mu     sync.Mutex
 	ex     *core.Exchange // nil until Start and after Close
 	clock  func() int64
-	last   int64                             // time of the last request; times never go back
-	lease  *Lease                            // nil without a standby
-	newDay func(now int64, e *core.Exchange) // see OnNewDay
-	copier *core.Copier                      // nil unless Snapshot is fixing markets
+	last   int64        // time of the last request; times never go back
+	lease  *Lease       // nil without a standby
+	copier *core.Copier // nil unless Snapshot is fixing markets
 
 	// control is locked before mu by every change but an order, an amend or a cancel. Snapshot holds it until the
 	// markets are fixed, and Scan throughout.
@@ -54,9 +53,6 @@ func New(clock func() int64) *Router {
 
 // Bind makes the router accept requests only while the lease is valid. Call it before Start.
 func (r *Router) Bind(l *Lease) { r.lease = l }
-
-// OnNewDay makes the router call begin after each settlement, before any other request. Call it before Start.
-func (r *Router) OnNewDay(begin func(now int64, e *core.Exchange)) { r.newDay = begin }
 
 // Start begins to pass requests to ex. From then on, only the Router may use ex.
 func (r *Router) Start(ex *core.Exchange) {
@@ -278,10 +274,7 @@ func (r *Router) receipt(request func(now int64, e *core.Exchange) core.Receipt)
 	res := core.Receipt{Reason: risk.Unavailable}
 	r.do(func(now int64, e *core.Exchange) {
 		if r.lease.Holds() {
-			day := e.Day()
-			if res = request(now, e); e.Day() != day && r.newDay != nil {
-				r.newDay(now, e)
-			}
+			res = request(now, e)
 			r.sure(&res.Reason)
 		}
 	})
@@ -367,12 +360,13 @@ func (r *Router) Delist(instrument record.Symbol) (core.Receipt, error) {
 
 // Settle is Exchange.Settle.
 func (r *Router) Settle(day uint32, prices []core.SettlementPrice) core.Settled {
-	var res core.Settled
-	why := r.receipt(func(now int64, e *core.Exchange) core.Receipt {
-		res = e.Settle(now, day, prices)
-		return core.Receipt{Reason: res.Reason}
-	}).Reason
-	res.Reason = why
+	res := core.Settled{Reason: risk.Unavailable}
+	r.do(func(now int64, e *core.Exchange) {
+		if r.lease.Holds() {
+			res = e.Settle(now, day, prices)
+			r.sure(&res.Reason)
+		}
+	})
 	return res
 }
 

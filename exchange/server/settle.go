@@ -213,8 +213,8 @@ func (o *operations) propose(ctx context.Context, x Backend, r *pb.SettleRequest
 
 // scratchCopy returns a snapshot, and an exchange in that state whose records go nowhere.
 func scratchCopy(x Backend) (*core.Snapshot, *core.Exchange, error) {
-	complete := false
-	x.Router().Query(func(_ int64, e *core.Exchange) { complete = e.Complete() })
+	complete, newDay := false, core.NewDay(nil)
+	x.Router().Query(func(_ int64, e *core.Exchange) { complete, newDay = e.Complete(), e.NewDay() })
 	s, _ := x.Router().SparseSnapshot()
 	if s == nil {
 		return nil, nil, statusOf(risk.Unavailable, "")
@@ -230,6 +230,7 @@ func scratchCopy(x Backend) (*core.Snapshot, *core.Exchange, error) {
 	}
 	e.Follow(tradingDays{of: x.Config().Instruments.Calendars})
 	e.AwaitComplete(func() bool { return complete })
+	e.OnNewDay(newDay)
 	return s, e, nil
 }
 
