@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
+	"strings"
 	"unicode/utf8"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -19,18 +21,21 @@ var priceFormat = table.Format{
 type priceFile struct {
 	prices map[string]string
 	column string // the heading of the prices, if there is one
-	// remarks are the first cells of rows that were taken for totals or units. An instrument may have such a name.
+	// remarks are the first words of rows that were taken for footnotes, totals or units. An instrument may have such a name.
 	remarks map[string]bool
 	dates   dates
 }
 
 const remarksMax = 10_000
 
+// firstName matches what may be an instrument's name at the start of a cell.
+var firstName = regexp.MustCompile(`^[\w./-]{1,64}`)
+
 // check returns an error if a row that was taken for a remark has the name of an instrument that got no other price.
 func (f priceFile) check(preview *pb.SettlementPreview) error {
 	for _, p := range preview.Prices {
 		if f.remarks[p.Instrument] && f.prices[p.Instrument] == "" {
-			return usage("--prices: the row %q looks like a total or a line of units, but is an instrument too: give --price %[1]s=PRICE, or take the row out", p.Instrument)
+			return usage("--prices: the row %q looks like a footnote, a total or a line of units, but is an instrument too: correct it, take it out, or give --price %[1]s=PRICE", p.Instrument)
 		}
 	}
 	return nil
@@ -42,8 +47,8 @@ func readPrices(r io.Reader) (priceFile, error) {
 	format, remarks := priceFormat, map[string]bool{}
 	format.Skip = func(cells []string, filled int) bool {
 		skips := isRemark(cells[instrument], cells[price], filled)
-		if skips && len(cells[instrument]) <= len("grand_totals") && len(remarks) < remarksMax {
-			remarks[cells[instrument]] = true
+		if skips && len(remarks) < remarksMax {
+			remarks[strings.Clone(firstName.FindString(cells[instrument]))] = true
 		}
 		return skips
 	}
@@ -52,6 +57,9 @@ func readPrices(r io.Reader) (priceFile, error) {
 		return priceFile{}, err
 	}
 	prices, column, size, sum := map[string]string{}, t.Heading(price), 0, 0.0
+	if above := t.Above(price); aboutEarlierDay.MatchString(table.Key(above)) {
+		return priceFile{}, fmt.Errorf("%w: the column %.40q stands under %.40q: keep one line of headings, and name today's prices \"settlement price\"", priceFormat.Err, column, above)
+	}
 	var days dates
 	for t.Next() {
 		days.note(t)
@@ -60,8 +68,8 @@ func readPrices(r io.Reader) (priceFile, error) {
 			remarks[name] = true
 			continue
 		}
-		for heading, other := range t.OtherNumbers() {
-			if isRival(column, amount, heading, other) {
+		for heading, cell := range t.Others() {
+			if other, isNumber := t.NumberIn(withoutMarks(cell)); isNumber && isRival(column, amount, heading, other) {
 				t.FailRow("the settlement price may be in the column %.40q or %.40q: name the right one \"settlement price\", and rename the other", column, heading)
 			}
 		}

@@ -1,6 +1,7 @@
 package desk
 
 import (
+	"cmp"
 	"maps"
 	"strings"
 	"testing"
@@ -49,6 +50,41 @@ func TestAnInstrumentMayBeNamedTotal(t *testing.T) {
 	got, err := readPrices(strings.NewReader("Symbol,Last,Settle\nA,1,2\nB,1,3\nTOTAL,1,60\n"))
 	if err != nil || got.prices["TOTAL"] != "60" || got.column != "Settle" {
 		t.Errorf("%v, %v", got, err)
+	}
+}
+
+func TestTheLastPriceIsNotTakenBesideAnUnknownColumn(t *testing.T) {
+	for _, heading := range []string{
+		"Settlement Today", "Settlement price of the day", "Present Settlement", "Preliminary Settle", "Updated Settlement", "当前结算价",
+		"Precio de liquidación", "Preço de ajuste", "Prezzo di regolamento", "Official Settlement", "Kurs",
+	} {
+		for _, cell := range []string{"3921.4", "3921.4s", "¥3921.4", "3921.4 *"} {
+			if got, err := readPrices(strings.NewReader("Symbol,Price," + heading + "\nA,3930," + cell)); err == nil {
+				t.Errorf("%s of %s: %v", heading, cell, got.prices)
+			}
+		}
+	}
+	for _, header := range []string{"Symbol,Settle,Settle.1", ",Prior Day,Today\nSymbol,Settle,Sett. Px", "Symbol,Sett. Px,Settle 2", ",Previous,Current\nSymbol,Settlement,Value"} {
+		if got, err := readPrices(strings.NewReader(header + "\nA,3930,3921.4")); err == nil {
+			t.Errorf("%s: %v", header, got.prices)
+		}
+	}
+	for _, text := range []string{"Symbol,Price,Settlement Date\nA,3930,20250102", "Symbol,Price,PreSettle\nA,3930,3921", "合约代码,今结算,交割结算价\nA,3930,3921"} {
+		if got, err := readPrices(strings.NewReader(text)); err != nil || got.prices["A"] != "3930" {
+			t.Errorf("%s: %v, %v", text, got.prices, err)
+		}
+	}
+}
+
+func TestAnInstrumentsRowIsNoFootnote(t *testing.T) {
+	preview := &pb.SettlementPreview{Prices: []*pb.ProposedPrice{{Instrument: "A"}, {Instrument: "IF2501"}}}
+	for row, isRefused := range map[string]bool{
+		"IF2501 3921.4": true, `"IF2501, 3921.4"`: true, "IF2501、3921.4": true, "IF2501 (expiring),": true, "A price is final.": false,
+	} {
+		got, err := readPrices(strings.NewReader("Symbol,Settle\nA,1001\n" + row))
+		if err = cmp.Or(err, got.check(preview)); (err != nil) != isRefused {
+			t.Errorf("%s: %v", row, err)
+		}
 	}
 }
 

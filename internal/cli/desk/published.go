@@ -21,11 +21,16 @@ const settlementNames = "settlement_price|settle_price|settl_price|sett_price|se
 	"settlement|settle|sett|d_settle|今结算|今结算价|今日结算价|当日结算价|结算价|結算價|清算値段"
 
 var (
-	aboutSettlement = regexp.MustCompile(`sett|sttl|结算|結算|清算`)
-	aboutOtherDay   = regexp.MustCompile(`pre|prior|prvs|yesterday|date|day$|time|前|昨`)
-	otherFigure     = regexp.MustCompile(`^(open|high|low|close|last|bid|ask|offer|vol|qty|quantity|lots|size|oi|turnover|change|chg|strike|multiplier|tick|upper|lower|limit|id$|no$|index$|unnamed)|盘|最高|最低|量|额|涨跌`)
-	totalRow        = regexp.MustCompile(`^(grand|sub)?totals?$|^sum$|[小合总總][计計]$`)
-	unitRow         = regexp.MustCompile(`^(units?|单位)?$`)
+	aboutSettlement = regexp.MustCompile(`sett|sttl|结算|結算|清算|liquida|ajuste|regolament|abrechnung|compensation`)
+	// spelledSettlement is any abbreviation of "settlement price". pandas numbers a repeated heading.
+	spelledSettlement = regexp.MustCompile(`^(settlement|settle|settl|sett|sttlm|stl)(price|pric|prc|pr|px)?\d*$`)
+	aboutEarlierDay   = regexp.MustCompile(`prev|prior|prvs|yesterday|^pre(sett|clos)|^前|上日|昨`)
+	aboutTime         = regexp.MustCompile(`date|day$|time|日期`)
+	// marked is a number with a currency sign before it, or a letter or star after it.
+	marked      = regexp.MustCompile(`^[$€¥£]?\s*(-?[\d.,]+)\s*[[:alpha:]*$€¥£]{0,3}$`)
+	otherFigure = regexp.MustCompile(`^(open|high|low|close|last|bid|ask|offer|vol|qty|quantity|lots|size|oi|turnover|change|chg|strike|multiplier|tick|upper|lower|limit|id$|no$|index$|unnamed)|盘|最高|最低|量|额|涨跌`)
+	totalRow    = regexp.MustCompile(`^(grand|sub)?totals?$|^sum$|[小合总總][计計]$`)
+	unitRow     = regexp.MustCompile(`^(units?|单位)?$`)
 	// currency follows a column's name, as in "Settle (USD)".
 	currency = regexp.MustCompile(` ?[(\[](USDT?|EUR|GBP|JPY|CNY|RMB|HKD|INR|CHF|元|点|[$€¥£])(/[^)\],;]*)?[)\]]`)
 )
@@ -65,20 +70,30 @@ func isSum(name string, price table.Number, rows int, sum float64) bool {
 }
 
 func namesSettlement(heading string) bool {
-	return slices.ContainsFunc(strings.Split(settlementNames, "|"), func(name string) bool { return table.Key(name) == table.Key(heading) })
+	key := table.Key(heading)
+	return spelledSettlement.MatchString(key) || slices.ContainsFunc(strings.Split(settlementNames, "|"), func(name string) bool { return table.Key(name) == key })
 }
+
+// isDay reports whether a number may be a date, as yyyymmdd or as spreadsheets count days.
+func isDay(n table.Number) bool {
+	f := asFloat(n)
+	return f == math.Trunc(f) && (len(readings(n.String())) > 0 || f > 30_000 && f < 80_000)
+}
+
+// withoutMarks returns the number in a cell such as $3921.4 or 3921.4s, or else the cell.
+func withoutMarks(cell string) string { return marked.ReplaceAllString(cell, "$1") }
 
 // isRival reports whether another column's number may be the settlement price, rather than that of the column chosen.
 func isRival(chosen string, price table.Number, heading string, other table.Number) bool {
 	key, ratio := table.Key(heading), asFloat(other)/asFloat(price)
+	isNear := ratio > 0.5 && ratio < 2
 	switch {
 	case other == price || key == "":
 		return false
 	case namesSettlement(heading):
 		return true
-	case namesSettlement(chosen) || aboutOtherDay.MatchString(key) && !strings.Contains(key, "preis"):
+	case namesSettlement(chosen) || aboutEarlierDay.MatchString(key) || aboutTime.MatchString(key) && isDay(other) && !isNear:
 		return false
 	}
-	isNear := ratio > 0.5 && ratio < 2
 	return aboutSettlement.MatchString(key) || isNear && !otherFigure.MatchString(key)
 }

@@ -20,6 +20,7 @@ type layout struct {
 	header      []string // nil if the file has none
 	at          []int    // the cell of each column, or -1
 	least, most int      // cells in a row
+	above       []string // the line above the header
 }
 
 // find returns the layout, and the lines of head below the header. It skips titles, but never a row of numbers.
@@ -34,6 +35,9 @@ func (f Format) find(head []line) (layout, []line, error) {
 			if err == nil && f.Pairs {
 				found.most = found.least // a cell without a heading may be what follows a decimal comma
 				err = noPairs(head[:i], separator)
+			}
+			if i > 0 {
+				found.above = head[i-1].cells(separator)
 			}
 			if err == nil {
 				return found, head[i+1:], nil
@@ -169,7 +173,7 @@ func (f Format) byName(separator rune, header []string, rows []line) (layout, er
 	if lacks := slices.Index(at[:len(at)-f.Optional], -1); lacks >= 0 {
 		return layout{}, MissingError{f.name(lacks), f.named(header)}
 	}
-	return layout{separator, header, at, filled(header), len(header)}, nil
+	return layout{separator, header, at, filled(header), len(header), nil}, nil
 }
 
 // MissingError means that a header has most columns of the format, but not all.

@@ -146,6 +146,14 @@ func (t *Reader) Heading(column int) string {
 	return t.name(column)
 }
 
+// Above returns the cell above a column's heading, which may be the first half of that heading.
+func (t *Reader) Above(column int) string {
+	if i := t.at[column]; i > 0 && i < len(t.above) { // the first cell is a title
+		return strings.TrimSpace(t.above[i])
+	}
+	return ""
+}
+
 // Others yields the cells of the row that are in no column of the format, each with its heading.
 func (t *Reader) Others() iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
@@ -157,15 +165,9 @@ func (t *Reader) Others() iter.Seq2[string, string] {
 	}
 }
 
-// OtherNumbers is Others for the cells that are numbers.
-func (t *Reader) OtherNumbers() iter.Seq2[string, Number] {
-	return func(yield func(string, Number) bool) {
-		for heading, cell := range t.Others() {
-			if n, isNumber := parse(cell, cmp.Or(markOf(cell), t.mark, '.')); isNumber && !yield(heading, n) {
-				return
-			}
-		}
-	}
+// NumberIn reads a cell of Others.
+func (t *Reader) NumberIn(cell string) (_ Number, isNumber bool) {
+	return parse(cell, cmp.Or(markOf(cell), t.mark, '.'))
 }
 
 // Key reduces a column's name to what counts.
