@@ -51,7 +51,7 @@ var allowed = map[string][]string{
 	"internal/system/prefetch":          {},
 	"internal/system/ports":             {},
 	"internal/testkit/testlog":          {},
-	"internal/cli/program":              {},
+	"internal/cli/program":              {"internal/cli/output"},
 	"internal/system/atomicfile":        {},
 	"internal/cli/table":                {},
 	"internal/cli/yamlfile":             {},

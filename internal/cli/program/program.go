@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/countinghouse/countinghouse/internal/cli/output"
 )
 
 // The exit codes of all commands.
@@ -85,7 +87,7 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdout, stderr
 	if err == nil {
 		return ExitOK
 	}
-	fmt.Fprintf(stderr, "%s: %v\n", root.CommandPath(), err)
+	fmt.Fprintf(stderr, "%s: %s\n", root.CommandPath(), output.Visible(err.Error()))
 	code := ExitCode(err)
 	if code == ExitUsage {
 		fmt.Fprintf(stderr, "Run '%s --help' for help.\n", root.CommandPath())

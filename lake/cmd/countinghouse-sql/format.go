@@ -137,7 +137,7 @@ func writeJSON(w *bufio.Writer, r *query.Result) error {
 		if err != nil {
 			return err
 		}
-		keys[i], plain[i] = string(key)+":", number(c.Type) || c.Type.ID == bindings.TypeBoolean
+		keys[i], plain[i] = output.Visible(string(key))+":", number(c.Type) || c.Type.ID == bindings.TypeBoolean
 	}
 	const null = "\x00"
 	separator := "[\n"
@@ -159,7 +159,7 @@ func writeJSON(w *bufio.Writer, r *query.Result) error {
 			case v == null || plain[i] && strings.ContainsAny(v, "NI"): // JSON has no NaN and no Infinity
 				_, _ = w.WriteString("null")
 			case plain[i] || nested(r.Columns[i].Type):
-				_, _ = w.WriteString(v)
+				_, _ = w.WriteString(output.Visible(v))
 			default:
 				writeQuoted(w, v)
 			}

@@ -38,7 +38,7 @@ func main() {
 		err = nil
 	}
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "countinghouse-sql: %v\n", err)
+		fmt.Fprintf(os.Stderr, "countinghouse-sql: %s\n", output.Visible(err.Error()))
 	}
 	os.Exit(program.ExitCode(err))
 }

@@ -89,6 +89,9 @@ func TestFormats(t *testing.T) {
 			t.Errorf("invisible characters as %s: %q, %v", format, out, err)
 		}
 	}
+	if out, err := execute(t, "", "--lake", lake, "-o", "json", "-c", "select [chr(8238)] as \"\u202e\""); err != nil || strings.Count(out, `\u202e`) != 2 {
+		t.Errorf("invisible characters in a list and a name: %q, %v", out, err)
+	}
 	const counted = "select count(*) as n, max(price) as price, null as nothing, 'a \"b\"' as text, true as yes from trades"
 	out, err := execute(t, "", "--lake", lake, "-c", counted, "-o", "json")
 	if err != nil {

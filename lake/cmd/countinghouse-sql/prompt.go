@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/peterh/liner"
+
+	"github.com/countinghouse/countinghouse/internal/cli/output"
 )
 
 // prompt reads and runs queries until the input ends. A query ends with a semicolon.
@@ -71,7 +73,7 @@ func (a *asker) prompt(ctx context.Context) error {
 		l.AppendHistory(strings.Join(strings.Fields(query), " "))
 		began := time.Now()
 		if err := a.all(ctx, query); err != nil {
-			fmt.Fprintln(a.errors, err)
+			fmt.Fprintln(a.errors, output.Visible(err.Error()))
 		} else {
 			fmt.Fprintf(a.errors, "(%.2f s)\n", time.Since(began).Seconds())
 		}
