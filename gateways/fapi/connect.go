@@ -48,7 +48,20 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request) {
 	s.sockets.Add(1)
 	defer s.sockets.Add(-1)
 	defer context.AfterFunc(s.running, func() { k.End("the gateway stops: connect again") })()
+	for i, name := range names {
+		names[i] = s.withoutStraySlashes(r.Context(), name)
+	}
 	k.Serve(r.Context(), w, r, names)
+}
+
+// withoutStraySlashes drops the slashes before a stream's name, unless they belong to an instrument, such as /ES.
+func (s *Server) withoutStraySlashes(ctx context.Context, stream string) string {
+	if symbol, _, _ := strings.Cut(stream, "@"); strings.HasPrefix(symbol, "/") {
+		if _, err := s.ofStream(ctx, symbol); err != nil && !temporary(err) {
+			return strings.TrimLeft(stream, "/")
+		}
+	}
+	return stream
 }
 
 // join subscribes a connection to a stream. The name of an account's stream is its listen key.
@@ -95,11 +108,17 @@ var endsStream = regexp.MustCompile(`[@!]|\.[0-9a-f]{32}/$`)
 func splitStreams(list string) (names []string) {
 	name := ""
 	for part := range strings.SplitAfterSeq(list, "/") {
-		if name += part; endsStream.MatchString(part) || name == "/" {
+		if name += part; endsStream.MatchString(part) {
 			names, name = append(names, strings.TrimSuffix(name, "/")), ""
 		}
 	}
-	return slices.DeleteFunc(append(names, name), func(name string) bool { return name == "" })
+	names = append(names, name)
+	for i, name := range names {
+		if bare := strings.TrimLeft(name, "/"); strings.HasPrefix(bare, "!") || !strings.Contains(bare, "@") { // it names no instrument
+			names[i] = bare
+		}
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }
 
 // streamsOf returns which streams a connection's URL names, and its listen key.

@@ -89,8 +89,8 @@ func TestLongNames(t *testing.T) {
 
 // A name reaches its own instrument on each route, or is refused.
 func TestOddNamesReachNoOtherInstrument(t *testing.T) {
-	names := []string{"ETH/USD", "USD", "ag2712", "AG2712", "a//b", "x/", "a.b-c_d", "book", "A/halt"}
-	for rng := rand.New(rand.NewPCG(1, 2)); len(names) < 16; {
+	names := []string{"ETH/USD", "USD", "ag2712", "AG2712", "a//b", "x/", "a.b-c_d", "book", "A/halt", "/ES", "ES"}
+	for rng := rand.New(rand.NewPCG(1, 2)); len(names) < 18; {
 		name := "n"
 		for range 1 + rng.IntN(24) {
 			name += string("aB3.-_/"[rng.IntN(7)])
@@ -140,4 +140,5 @@ func TestOddNamesReachNoOtherInstrument(t *testing.T) {
 		t.Errorf("%d of %d names are served", served, len(names))
 	}
 	until(t, b.listen("/ws/eth/usd@depth20"), `"ETH/USD"`)
+	until(t, b.listen("/stream?streams=/usd@depth20//"), `"stream":"usd@depth20"`)
 }
