@@ -84,6 +84,8 @@ func TestOnlyCertainComparisonsSearchForAText(t *testing.T) {
 		`from trades where trade_text = 'a' or volume = 1`:                                        0,
 		`from trades where trade_text in ('a', $1)`:                                               2,
 		`from trades where trade_text in ('a', instrument)`:                                       0,
+		`from (select global_seq, order_text trade_text from trades) where trade_text = 'a'`:      0,
+		`with "Trades" as (from orders) from trades where trade_text = 'a'`:                       0,
 		`from audit_trail where order_text = 'a'`:                                                 0,
 	} {
 		if got := sqltext.Join(w.searchTexts(sqltext.Tokens(query))); strings.Count(got, "internal_may_have") != searches {

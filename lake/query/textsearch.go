@@ -74,7 +74,7 @@ func (s *textSearch) whereAfterTable(from int) int {
 	case !s.at(last + 1).Is("where"):
 		last++
 	}
-	if s.table, s.topics = s.at(last).Name(), searchable[name]; !s.at(last + 1).Is("where") {
+	if s.table, s.topics = s.at(last).Name(), searchable[name]; s.table == "" || !s.at(last+1).Is("where") {
 		return 0
 	}
 	return last + 1
@@ -83,7 +83,7 @@ func (s *textSearch) whereAfterTable(from int) int {
 // defines reports whether the statement may have a common table expression of that name.
 func (s *textSearch) defines(name string) bool {
 	for i, t := range s.tokens {
-		if before := s.at(i - 1); t.Name() == name && (before.Is("with") || before.Is("recursive") || before.Is(",")) {
+		if before := s.at(i - 1); strings.EqualFold(t.Name(), name) && (before.Is("with") || before.Is("recursive") || before.Is(",")) {
 			return true
 		}
 	}
