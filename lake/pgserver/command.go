@@ -32,7 +32,6 @@ func (c *session) commandOf(tokens []sqltext.Token) (*command, error) {
 		}
 		return ""
 	}
-	nothing := func(tag string) (*command, error) { return &command{tag: tag}, nil }
 	switch first := word(0); first {
 	case "begin", "start":
 		return &command{tag: "BEGIN", run: func() error {
@@ -43,9 +42,9 @@ func (c *session) commandOf(tokens []sqltext.Token) (*command, error) {
 		return c.chained(c.commit(), tokens), nil
 	case "rollback", "abort":
 		if word(1) == "to" || word(2) == "to" {
-			return c.transaction("ROLLBACK", inTransaction), nil
+			return &command{tag: "ROLLBACK", ends: true, run: func() error { return c.rollBackTo(word(len(tokens) - 1)) }}, nil
 		}
-		return c.chained(c.transaction("ROLLBACK", idle), tokens), nil
+		return c.chained(c.rollBack(), tokens), nil
 	case "declare":
 		return declare(tokens[1:])
 	case "fetch", "move":
@@ -54,8 +53,12 @@ func (c *session) commandOf(tokens []sqltext.Token) (*command, error) {
 		return c.closeCursors(tokens[1:])
 	case "prepare", "execute":
 		return nil, &failure{code: featureNotSupported, message: strings.ToUpper(first) + " is not supported", hint: "Drivers prepare statements without it."}
-	case "savepoint", "release", "unlisten":
-		return nothing(strings.ToUpper(first))
+	case "savepoint":
+		return &command{tag: "SAVEPOINT", run: func() error { return c.save(word(1)) }}, nil
+	case "release":
+		return &command{tag: "RELEASE", run: func() error { return c.forget(word(len(tokens) - 1)) }}, nil
+	case "unlisten":
+		return &command{tag: "UNLISTEN"}, nil
 	case "discard":
 		return &command{tag: "DISCARD " + strings.ToUpper(word(1)), run: func() error {
 			clear(c.statements)
@@ -87,8 +90,8 @@ func (c *session) commandOf(tokens []sqltext.Token) (*command, error) {
 	return nil, nil
 }
 
-func (c *session) transaction(tag string, state byte) *command {
-	return &command{tag: tag, ends: tag == "ROLLBACK", run: func() error { c.enter(state, false); return nil }}
+func (c *session) rollBack() *command {
+	return &command{tag: "ROLLBACK", ends: true, run: func() error { c.enter(idle, false); return nil }}
 }
 
 // chained begins another transaction of the same level after a statement that ends with AND CHAIN.

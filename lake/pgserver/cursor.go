@@ -59,7 +59,8 @@ func (c *session) openCursor(k *cursor, values []*string) error {
 		return &failure{code: "42P03", message: "cursor " + quoteName(k.name) + " exists already"}
 	}
 	p := c.newPortal(k.of, values, k.formats)
-	p.holds, p.isHeld = k.holds, k.holds && c.state == idle
+	c.declared++
+	p.holds, p.isHeld, p.declared = k.holds, k.holds && c.state == idle, c.declared
 	if err := c.open(k.name, p); err != nil {
 		return err
 	}

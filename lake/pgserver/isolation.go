@@ -23,14 +23,22 @@ func levelIn(tokens []sqltext.Token) string {
 	return tokens[i+1].Name() + " " + tokens[i+2].Name()
 }
 
+func isLevel(level string) bool {
+	return slices.Contains([]string{"read uncommitted", "read committed", "repeatable read", "serializable"}, strings.ToLower(level))
+}
+
+func noLevel(level string) error {
+	return &failure{code: invalidValue, message: "there is no isolation level " + quoteName(level)}
+}
+
 // setLevel sets isolation or defaultIsolation, unless level is empty.
 func (c *session) setLevel(name, level string) error {
 	level = strings.ToLower(level)
 	switch {
 	case level == "":
 		return nil
-	case !slices.Contains([]string{"read uncommitted", "read committed", "repeatable read", "serializable"}, level):
-		return &failure{code: invalidValue, message: "there is no isolation level " + quoteName(level)}
+	case !isLevel(level):
+		return noLevel(level)
 	case name == isolation && c.pinned != nil && level != c.settings.get(isolation):
 		return &failure{code: "25001", message: "the isolation level must be set before any query"}
 	}

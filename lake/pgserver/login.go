@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"net"
+	"regexp"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -190,6 +191,9 @@ func (c *session) ask(kind uint32) (pgproto3.FrontendMessage, error) {
 	return c.backend.Receive()
 }
 
+// White space separates options, unless a backslash escapes it.
+var optionWord, escapedCharacter = regexp.MustCompile(`(?s)(?:\\.|\S)+`), regexp.MustCompile(`(?s)\\(.)`)
+
 // startupSettings returns the settings among the startup parameters. This includes
 // settings in options, such as "-c statement_timeout=1min".
 func startupSettings(parameters map[string]string) map[string]string {
@@ -198,10 +202,10 @@ func startupSettings(parameters map[string]string) map[string]string {
 		switch name {
 		case "user", "database", "replication":
 		case "options":
-			fields := strings.Fields(strings.ReplaceAll(value, "-c ", "--"))
-			for _, f := range fields {
-				if name, value, ok := strings.Cut(strings.TrimLeft(f, "-"), "="); ok {
-					out[name] = value
+			for _, word := range optionWord.FindAllString(value, -1) {
+				setting := strings.TrimLeft(strings.TrimPrefix(escapedCharacter.ReplaceAllString(word, "$1"), "-c"), "-")
+				if name, value, ok := strings.Cut(setting, "="); ok {
+					out[strings.ReplaceAll(name, "-", "_")] = value
 				}
 			}
 		default:

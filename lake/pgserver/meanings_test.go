@@ -2,6 +2,7 @@ package pgserver
 
 import (
 	"fmt"
+	"maps"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -14,15 +15,18 @@ func testMeanings(t *testing.T, e *query.Engine) {
 	_, address := serve(t, e, Config{})
 	conn := connect(t, address)
 	for text, want := range map[string]any{
-		`'BTC_USD' LIKE 'BTC\_%'`:                                          true,
-		`'BTCUSD' ILIKE 'btc\_%'`:                                          false,
-		`'a_b' NOT LIKE '%\_%' OR false`:                                   false,
-		`'a%' LIKE lower('A') || '\%'::text AS like`:                       true,
-		`CASE WHEN 'a_' LIKE CASE WHEN true THEN 'a\_' END THEN 'yes' END`: "yes",
-		`'a\b' LIKE 'a\_' ESCAPE '!'`:                                      true,
-		`format('%s=%L, 100%% %1$I', 'a b', lower('It''s'))`:               `a b='it''s', 100% "a b"`,
-		`format('[%s|%L]', NULL, NULL)`:                                    "[|NULL]",
-		`format('{} %s', 1)`:                                               "1 %s",
+		`'BTC_USD' LIKE 'BTC\_%'`:                                                                   true,
+		`'BTCUSD' ILIKE 'btc\_%'`:                                                                   false,
+		`'a_b' NOT LIKE '%\_%' OR false`:                                                            false,
+		`'a%' LIKE lower('A') || '\%'::text AS like`:                                                true,
+		`CASE WHEN 'a_' LIKE CASE WHEN true THEN 'a\_' END THEN 'yes' END`:                          "yes",
+		`'a\b' LIKE 'a\_' ESCAPE '!'`:                                                               true,
+		`format('%s=%L, 100%% %1$I', 'a b', lower('It''s'))`:                                        `a b='it''s', 100% "a b"`,
+		`format('[%s|%L]', NULL, NULL)`:                                                             "[|NULL]",
+		`(timestamptz '2027-07-01 20:00 BST')::text`:                                                "2027-07-01 19:00:00+00",
+		`time < '2027-07-01 20:00 BST' FROM (SELECT timestamptz '2027-07-01 18:00Z' AS time)`:       true,
+		`concat('2027-07-01 20:00 BST', 'BST')`:                                                     "2027-07-01 20:00 BSTBST",
+		`format('{} %s', 1)`:                                                                        "1 %s",
 		`count(*) > 0 FROM pg_type WHERE typreceive != 0 AND typreceive::TEXT = 'timestamptz_recv'`: true,
 		`count(*) > 0 FROM pg_type WHERE typmodin <> 0`:                                             false,
 	} {
@@ -58,6 +62,16 @@ func testMeanings(t *testing.T, e *query.Engine) {
 	}
 	if s, err := conn.Prepare(t.Context(), "", "select version()"); err != nil || s.Fields[0].Name != "version" {
 		t.Errorf("the column of version: %+v, %v", s, err)
+	}
+}
+
+func TestOptionsOfAConnection(t *testing.T) {
+	got := startupSettings(map[string]string{"options": `-c default_transaction_isolation=repeatable\ read  -cdialect=postgresql --application-name=a\\-c`})
+	if want := map[string]string{defaultIsolation: "repeatable read", dialect: postgresDialect, "application_name": `a\-c`}; !maps.Equal(got, want) {
+		t.Errorf("%q", got)
+	}
+	if err := new(settings).set(defaultIsolation, "repeatable"); err == nil {
+		t.Error("half a level is accepted")
 	}
 }
 

@@ -32,6 +32,7 @@ type portal struct {
 	skips     bool // a MOVE is running
 	// holds is set for a cursor WITH HOLD, and isHeld once its transaction has committed.
 	holds, isHeld bool
+	declared      uint64 // the number of a cursor in its session
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc

@@ -45,6 +45,8 @@ type session struct {
 	settings   *settings
 	state      byte
 	pinned     *query.Pinned // what the transaction reads, if it reads one state
+	savepoints []savepoint
+	declared   uint64 // counts cursors
 	statements map[string]*statement
 	portals    map[string]*portal
 	spare      []*query.Conn // connections to the engine without a portal

@@ -46,7 +46,7 @@ var defaultSettings = map[string]string{
 var fixedSettings = map[string]string{
 	"client_encoding": "Clients must use UTF8.", "datestyle": "Dates are written as ISO 8601.",
 	"intervalstyle": "", "server_version": "", "server_version_num": "",
-	"standard_conforming_strings": "", "transaction_read_only": "", "default_transaction_read_only": "",
+	"standard_conforming_strings": "Write E'' for a text with escapes.", "transaction_read_only": "", "default_transaction_read_only": "",
 }
 
 func newSettings(c Config, zone func(name string) (*time.Location, error)) *settings {
@@ -94,6 +94,9 @@ func (s *settings) set(name, value string) error {
 		if value = strings.ToLower(value); value != ownDialect && value != postgresDialect {
 			return &failure{code: invalidValue, message: "there is no dialect " + quoteName(value), hint: "Use postgresql or duckdb."}
 		}
+	}
+	if (name == isolation || name == defaultIsolation) && !isLevel(value) {
+		return noLevel(value)
 	}
 	if name == "client_encoding" {
 		if !isUTF8(value) {

@@ -87,7 +87,7 @@ func (t *translator) step() {
 		if t.collation() {
 			return
 		}
-	case next.Kind == sqltext.String && t.hexBytes():
+	case next.Kind == sqltext.String && (t.hexBytes() || t.zoneAbbreviation()):
 		return
 	case next.Kind == sqltext.String && t.last().Is("("):
 		if t.array() {

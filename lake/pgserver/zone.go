@@ -90,6 +90,7 @@ func (c *session) enter(state byte, commit bool) {
 	}
 	if c.state != idle && state == idle {
 		c.endCursors(commit)
+		c.savepoints = nil
 	}
 	switch {
 	case c.state == idle:

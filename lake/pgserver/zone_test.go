@@ -43,6 +43,7 @@ func testZones(t *testing.T, e *query.Engine) {
 		{"RESET TIME ZONE", "+08", "Asia/Shanghai"},
 		{"BEGIN; SET LOCAL timezone TO UTC", "+00", "UTC"},
 		{"COMMIT; BEGIN; SET timezone TO UTC; ROLLBACK", "+08", "Asia/Shanghai"},
+		{"BEGIN; SET timezone TO UTC; SAVEPOINT a; SET TIME ZONE 1; SAVEPOINT a; RELEASE a; ROLLBACK TO SAVEPOINT a; COMMIT", "+00", "UTC"},
 	} {
 		results, err := conn.Exec(t.Context(), c.statements+"; SELECT min(time), timestamptz '2026-12-14' FROM bars('1d')").ReadAll()
 		if err != nil {

@@ -66,6 +66,24 @@ date_trunc('month', timestamp '2026-12-14 10:30'), date_trunc('day', timestamp '
 date_bin('15 minutes', timestamp '2026-12-14 10:37', timestamp '2001-01-01')
 timestamptz '2026-12-14 10:30Z' at time zone 'Asia/Shanghai', timestamp '2026-12-14 10:30' at time zone 'America/New_York', timezone('UTC', timestamptz '2026-12-14 10:30+08')
 timestamptz '2026-07-14 10:30Z' at time zone 'EST'
+timestamptz '2026-07-14 10:30Z' at time zone 'BST', timezone('BST', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 BST', '2026-07-14 10:30:05.5 bst'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'AST', timezone('AST', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 AST', '2026-07-14 10:30:05.5 ast'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'NST', timezone('NST', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 NST', '2026-07-14 10:30:05.5 nst'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'ACT', timezone('ACT', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 ACT', '2026-07-14 10:30:05.5 act'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'ART', timezone('ART', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 ART', '2026-07-14 10:30:05.5 art'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'CET', timezone('CET', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 CET', '2026-07-14 10:30:05.5 cet'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'MET', timezone('MET', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 MET', '2026-07-14 10:30:05.5 met'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'EET', timezone('EET', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 EET', '2026-07-14 10:30:05.5 eet'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'WET', timezone('WET', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 WET', '2026-07-14 10:30:05.5 wet'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'IST', timezone('IST', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 IST', '2026-07-14 10:30:05.5 ist'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'CST', timezone('CST', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 CST', '2026-07-14 10:30:05.5 cst'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'PST', timezone('PST', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 PST', '2026-07-14 10:30:05.5 pst'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'CEST', timezone('CEST', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 CEST', '2026-07-14 10:30:05.5 cest'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'EEST', timezone('EEST', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 EEST', '2026-07-14 10:30:05.5 eest'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'EDT', timezone('EDT', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 EDT', '2026-07-14 10:30:05.5 edt'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'CDT', timezone('CDT', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 CDT', '2026-07-14 10:30:05.5 cdt'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'MDT', timezone('MDT', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 MDT', '2026-07-14 10:30:05.5 mdt'::timestamptz
+timestamptz '2026-07-14 10:30Z' at time zone 'PDT', timezone('PDT', timestamp '2026-07-14 10:30'), timestamptz '2026-07-14 10:30 PDT', '2026-07-14 10:30:05.5 pdt'::timestamptz
 timestamp '2026-12-14 10:30+08', '2026-12-14T10:30:00Z'::timestamptz, '2026-12-14 10:30+08'::timestamptz
 '2026-12-14T10:30:00+08:00'::timestamp
 interval '1m', interval '1 mon', interval '90 seconds', interval '1.5 hours', interval '1 day' = interval '24 hours', '1 week'::interval
@@ -111,7 +129,13 @@ substring('IF2501', '25')
 date_trunc('month', date '2026-12-14')
 date_trunc('century', timestamp '2026-12-14 10:30')
 timestamptz '2026-12-14 10:30Z' at time zone 'UTC+8'
-timestamptz '2026-07-14 10:30Z' at time zone 'CST'
+count(t) from (select 1) a left join trades t on false
+t is null from (select 1) a left join trades t on false
+'01-02-03'::date
+lag(x, 1, 0.5) over () from (values (1)) v(x)
+array[1] || null::int[]
+"A" from (select 1 as "a", 2 as "A") t
+corr(price, 1) from trades
 (array[1, 2, 3])[-1]
 '1.5'::int
 sqrt(-1)
