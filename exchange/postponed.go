@@ -47,7 +47,7 @@ func retryAfter(before, last time.Duration) time.Duration {
 }
 
 // changeTerms makes the postponed changes of listed instruments at the start of a day, when the books have no day
-// orders. e may be the copy of a preview. keepInstruments retries and reports whatever fails here, and lists and delists.
+// orders. A preview calls it with its copy of the exchange. keepInstruments retries and reports whatever fails here.
 func (x *Exchange) changeTerms(now int64, e *core.Exchange) {
 	wanted := x.unapplied.Load()
 	if wanted == nil {

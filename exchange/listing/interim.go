@@ -23,16 +23,9 @@ func listParts(l List, have, want order.Instrument) (changed bool) {
 	return changed
 }
 
-func withAllButCharges(have, want order.Instrument) order.Instrument { return withCharges(want, have) }
+func withAllButCharges(have, want order.Instrument) order.Instrument { return want.WithCharges(&have) }
 
-// withCharges takes what order.Instrument.SameCharges compares.
-func withCharges(have, want order.Instrument) order.Instrument {
-	const options = record.MarginPerLot | record.MakerTaker
-	have.Options = have.Options&^options | want.Options&options
-	have.LongMargin, have.ShortMargin, have.MarginGroup, have.Closing = want.LongMargin, want.ShortMargin, want.MarginGroup, want.Closing
-	have.FeeOpen, have.FeeClose, have.FeeCloseToday = want.FeeOpen, want.FeeClose, want.FeeCloseToday
-	return have
-}
+func withCharges(have, want order.Instrument) order.Instrument { return have.WithCharges(&want) }
 
 // withLastDay leaves the price limits. It clears the last day's width, so that reconcile still finds them to be changed.
 func withLastDay(have, want order.Instrument) order.Instrument {

@@ -399,7 +399,14 @@ func (t *Instrument) FormatPrice(ticks int64) string {
 }
 
 // SameCharges reports whether an order freezes the same amounts under both terms.
-func (t *Instrument) SameCharges(other *Instrument) bool {
-	return t.Options.Has(record.MarginPerLot) == other.Options.Has(record.MarginPerLot) && t.LongMargin == other.LongMargin && t.ShortMargin == other.ShortMargin &&
-		t.MarginGroup == other.MarginGroup && t.has(record.MakerTaker) == other.has(record.MakerTaker) && t.Closing == other.Closing && t.FeeOpen == other.FeeOpen && t.FeeClose == other.FeeClose && t.FeeCloseToday == other.FeeCloseToday
+func (t *Instrument) SameCharges(other *Instrument) bool { return t.WithCharges(other) == *t }
+
+// WithCharges returns the terms with the margins, fees and closing rule of other.
+func (t *Instrument) WithCharges(other *Instrument) Instrument {
+	const options = record.MarginPerLot | record.MakerTaker
+	c := *t
+	c.Options = t.Options&^options | other.Options&options
+	c.LongMargin, c.ShortMargin, c.MarginGroup, c.Closing = other.LongMargin, other.ShortMargin, other.MarginGroup, other.Closing
+	c.FeeOpen, c.FeeClose, c.FeeCloseToday = other.FeeOpen, other.FeeClose, other.FeeCloseToday
+	return c
 }

@@ -51,6 +51,13 @@ func TestCorrectionsAcrossAHandover(t *testing.T) {
 	first := trade(1, "3900")
 	trade(1, "3910")
 	before, _ := x.Router().Account(1)
+	var changesCopy atomic.Bool
+	x.Router().Query(func(_ int64, live *core.Exchange) {
+		live.OnNewDay(func(_ int64, e *core.Exchange) { changesCopy.Store(e != live) })
+	})
+	if must(desk.PreviewSettlement(ctx, &pb.SettleRequest{})); !changesCopy.Load() {
+		t.Error("a preview leaves out the terms that change within a settlement")
+	}
 	slip := trade(2, "3600")
 	must(desk.Bust(ctx, &pb.BustRequest{Instrument: "IF2501", TradeId: slip, DryRun: true}))
 

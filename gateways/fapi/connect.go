@@ -57,7 +57,7 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request) {
 // withoutStraySlashes drops the slashes before a stream's name, unless they belong to an instrument, such as /ES.
 func (s *Server) withoutStraySlashes(ctx context.Context, stream string) string {
 	if symbol, _, _ := strings.Cut(stream, "@"); strings.HasPrefix(symbol, "/") {
-		if _, err := s.ofStream(ctx, symbol); err != nil && !temporary(err) {
+		if _, err := s.ofStream(ctx, symbol); err != nil && errcode.Of(err).Code == errcode.Symbol {
 			return strings.TrimLeft(stream, "/")
 		}
 	}
