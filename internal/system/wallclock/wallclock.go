@@ -5,7 +5,8 @@
 // goes on as before. It follows once the jump has lasted for as long as it is large, or for as long as the process had
 // run before it. The latter is for a machine that synchronizes its clock only after its programs have started.
 //
-// Steps back are followed at once. Sleeping, as a laptop does, is not a jump, but pausing a virtual machine usually is.
+// Steps back are followed at once. Sleeping, as a laptop does, is not a jump, but pausing a virtual machine usually is. Only other
+// clocks can tell such a pause from a wrong jump, so this clock follows as soon as a Witness confirms the new time.
 package wallclock
 
 import (
@@ -81,6 +82,8 @@ type guard struct {
 	highest time.Time     // the latest boot so far: undoing a step back is no jump
 	jumped  time.Time     // the machine's start, by the jump that is not followed; zero without one
 	since   time.Duration // uptime at which that jump was noticed
+
+	witnesses []*Witness
 }
 
 func newGuard(read func() (time.Time, time.Duration)) *guard {
@@ -96,16 +99,33 @@ func (g *guard) now() (system time.Time, refused time.Duration) {
 	defer g.mu.Unlock()
 	system, uptime := g.read()
 	boot := system.Round(0).Add(-uptime)
-	if step := boot.Sub(g.boot); boot.Sub(g.highest) > StepMax {
-		if boot.Sub(g.jumped).Abs() > StepMax {
-			g.jumped, g.since = boot, uptime
-			go g.log.Warn("the system clock has jumped ahead, and is not followed for now: correct it, or restart this program if it is right",
-				"by", step.Round(time.Second), "followed_in", min(step, uptime-g.began).Round(time.Second))
+	step := boot.Sub(g.boot)
+	if boot.Sub(g.highest) <= StepMax {
+		g.follow(boot)
+		return system, 0
+	}
+	if isNew := boot.Sub(g.jumped).Abs() > StepMax; isNew {
+		mayBePause := step <= pauseMax
+		if mayBePause && confirmed(g.witnesses, system, firstAnswerWait) {
+			g.follow(boot)
+			return system, 0
 		}
-		if uptime-g.since < min(step, g.since-g.began) {
-			return system, step
+		g.jumped, g.since = boot, uptime
+		go g.log.Warn("the system clock has jumped ahead, and is not followed for now: correct it, or restart this program if it is right",
+			"by", step.Round(time.Second), "followed_in", min(step, uptime-g.began).Round(time.Second))
+		if mayBePause && len(g.witnesses) > 0 {
+			go g.askAgain(boot)
 		}
 	}
+	if uptime-g.since < min(step, g.since-g.began) {
+		return system, step
+	}
+	g.follow(boot)
+	return system, 0
+}
+
+// follow accepts a reading. The caller holds mu.
+func (g *guard) follow(boot time.Time) {
 	if !g.jumped.IsZero() {
 		go g.log.Info("the system clock is followed again")
 	}
@@ -113,5 +133,4 @@ func (g *guard) now() (system time.Time, refused time.Duration) {
 	if boot.After(g.highest) {
 		g.highest = boot
 	}
-	return system, 0
 }
