@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/shards/census"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -63,6 +64,7 @@ type Writer struct {
 	outbox   *outbox.Writer
 	embedded *engine.Embedded // nil with WriterOptions.Shards
 	shards   string
+	levels   *census.Levels
 
 	mu sync.Mutex // never held while waiting for storage
 	encoder
@@ -75,6 +77,7 @@ type Writer struct {
 	err      error // why stopped is closed
 	owners   owners
 
+	confirmed feature.Level // by the members; see checkLevel
 	longNames map[record.Symbol]string
 	restatement
 
@@ -100,6 +103,9 @@ type Writer struct {
 //
 // If the number is not above Sequence, Publish stores nothing. It returns nil if the stored transaction has the same
 // entries, and ErrConflict if not. It finds a recent transaction in Dir, and waits for storage only for an older one.
+//
+// An entry that a storage node of an earlier release cannot take is refused with ErrInvalid. Before its first wide amount or long
+// asset name, a writer asks the nodes. That takes 2 seconds if one is down.
 func (w *Writer) Publish(sequence uint64, entries ...Entry) error {
 	return w.publish(sequence, 0, entries)
 }
@@ -116,7 +122,13 @@ func (w *Writer) PublishAt(sequence uint64, at time.Time, entries ...Entry) erro
 // publish takes a time in Unix nanoseconds, 0 for the present.
 func (w *Writer) publish(sequence uint64, at int64, entries []Entry) error {
 	w.mu.Lock()
-	stamp, err := w.prepare(sequence, at, entries)
+	stamp, err := w.prepare(sequence, at, entries, false)
+	if errors.Is(err, errAskMembers) {
+		w.mu.Unlock()
+		w.levels.Ask(context.Background())
+		w.mu.Lock()
+		stamp, err = w.prepare(sequence, at, entries, true)
+	}
 	if err == nil && sequence <= w.sequence {
 		again := w.takeRepeated()
 		w.mu.Unlock()
@@ -131,8 +143,8 @@ func (w *Writer) publish(sequence uint64, at int64, entries []Entry) error {
 	return err
 }
 
-// prepare checks and stages a transaction, and returns its time.
-func (w *Writer) prepare(sequence uint64, at int64, entries []Entry) (int64, error) {
+// prepare checks and stages a transaction, and returns its time. asked is for checkLevel.
+func (w *Writer) prepare(sequence uint64, at int64, entries []Entry, asked bool) (int64, error) {
 	if w.err != nil {
 		return 0, w.err
 	}
@@ -150,9 +162,12 @@ func (w *Writer) prepare(sequence uint64, at int64, entries []Entry) (int64, err
 	default:
 		w.begin(w.outbox.Upcoming(), len(entries))
 		w.repeats = sequence <= w.sequence
-		if err = w.encode(entries); err == nil && w.recent && !w.repeats && !w.upgraded() {
+		err = w.encode(entries)
+		if err == nil && !w.repeats {
+			err = w.checkLevel(asked)
+		}
+		if err != nil {
 			w.discard()
-			err = errors.New("texts, data, assets and busts " + needUpgrade)
 		}
 	}
 	if err != nil {
@@ -243,11 +258,6 @@ func (w *Writer) storedWindow(sequence uint64) (*engine.Window, error) {
 	}
 	return engine.ReadWindow(ctx, w.recorder.Client(), sequence)
 }
-
-// upgraded reports whether the cluster takes all kinds of records.
-func (w *Writer) upgraded() bool { return w.recorder.Level() >= feature.Named }
-
-const needUpgrade = "need all storage nodes at a release after v0.3: upgrade them, and try again"
 
 // Sequence returns the engine's number of the last published transaction, 0 for none. Right after OpenWriter, that
 // transaction and all before it are durable, and no later one will appear: the engine continues after it.

@@ -25,7 +25,8 @@ const (
 
 // more stages a record that the transaction's entries do not count. It may move the staged records.
 func (e *encoder) more(s *stream, t record.Type) *record.Record {
-	if e.planned, e.recent = e.planned+1, true; e.planned >= len(e.slots) {
+	e.planned++
+	if e.planned >= len(e.slots) {
 		slots := make([]record.Record, 2*e.planned)
 		copy(slots, e.slots[:len(e.staged)])
 		e.discard()
@@ -204,7 +205,7 @@ func (e *encoder) balance(u *Balance) {
 func (e *encoder) stageAssetEntry(kind record.AssetKind, account uint64) *record.AssetEntry {
 	b := e.stage(e.accounts, record.TypeAssetEntry).AssetEntry()
 	b.Kind, b.Account = kind, account
-	e.inAccounts, e.recent, e.hasAssets = true, true, true
+	e.inAccounts, e.hasAssets = true, true
 	return b
 }
 

@@ -74,7 +74,6 @@ type encoder struct {
 	fault   error           // the first one in the transaction
 
 	repeats    bool // the transaction is stored already
-	recent     bool // it has something that needs feature.Named
 	inAccounts bool // it has a record in the account stream
 	hasAssets  bool // some transaction had an AssetEntry there
 }
@@ -86,7 +85,7 @@ func (e *encoder) begin(upcoming []record.Record, n int) {
 		upcoming = make([]record.Record, n+1)
 	}
 	e.slots, e.staged, e.planned, e.turn, e.fault = upcoming, e.staged[:0], n, e.turn+1, nil
-	e.recent, e.inAccounts = false, false
+	e.inAccounts = false
 }
 
 func (e *encoder) discard() { clear(e.slots[:len(e.staged)]) }
@@ -141,7 +140,6 @@ func (e *encoder) encode(entries []Entry) error {
 			e.refuse("it is nil, or of an unknown type")
 		}
 		if e.fault != nil {
-			e.discard()
 			return fmt.Errorf("entry %d: %w", i, e.fault)
 		}
 	}
@@ -206,7 +204,6 @@ func (e *encoder) trade(t *Trade, kind record.Type) {
 
 func (e *encoder) bust(b *Bust) {
 	e.trade((*Trade)(b), record.TypeTradeBusted)
-	e.recent = true
 }
 
 func (e *encoder) order(o *Order) {

@@ -252,7 +252,7 @@ func (w *Writer) admit(ctx context.Context, changes []*change) error {
 		defer cancel()
 		for !w.upgraded() {
 			if !sleep.For(waiting, levelPoll) {
-				return fmt.Errorf("%w: instrument %s: long names, assets, lots and changes of a tick %s", ErrInvalid, changes[i].name, needUpgrade)
+				return fmt.Errorf("%w: instrument %s: %w", ErrInvalid, changes[i].name, w.errNotUpgraded("long names, assets, lots and changes of a tick"))
 			}
 		}
 	}

@@ -99,7 +99,7 @@ func (w *Writer) open(ctx context.Context, o *WriterOptions) (err error) {
 	if w.recorder, err = exchange.OpenRecorder(ctx, config, func(first *record.AccountOpened) error { return w.adoptMoney(o, first) }); err != nil {
 		return err
 	}
-	w.outbox = w.recorder.Outbox()
+	w.outbox, w.levels = w.recorder.Outbox(), w.recorder.Levels()
 	if err := w.resume(ctx, o); err != nil {
 		return err
 	}

@@ -17,7 +17,9 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	"github.com/countinghouse/countinghouse/internal/shards/census"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -27,7 +29,10 @@ var ErrOtherEngine = succession.ErrOtherEngine
 
 // Recorder is an exchange without a matching engine. It fences, delivers and keeps the journal for the records of a
 // foreign engine. It does not check or number them: engines use the Writer of package countinghouse, which does.
-type Recorder struct{ x *Exchange }
+type Recorder struct {
+	x      *Exchange
+	levels *census.Levels
+}
 
 // OpenRecorder fences earlier writers, and returns once all that the outbox holds is durable. It needs the journal's shard.
 // Of config it uses the fields about outbox, delivery and journal. accept is required. It is called with the cluster's first sequence
@@ -55,7 +60,10 @@ func OpenRecorder(ctx context.Context, config Config, accept func(first *record.
 	}
 	x.gateway.Store(gateway.New(x.outbox, gateway.Options{})) // keepJournal tells it when the journal is full
 	x.background.Go(x.keepJournal)
-	return &Recorder{x}, nil
+	levels := census.NewLevels(c)
+	x.background.Go(func() { levels.Watch(x.alive) })
+	x.background.Go(func() { wallclock.Watch(x.alive, config.Log) })
+	return &Recorder{x, levels}, nil
 }
 
 // drain waits until the shards have all published records, and returns the ends of their streams.
@@ -105,6 +113,9 @@ func (r *Recorder) Checkpoint(globalSeq uint64, lastSeqs map[record.Symbol]uint6
 
 // Level is Exchange.Level.
 func (r *Recorder) Level() feature.Level { return r.x.Level() }
+
+// Levels returns what the members have said of their feature levels.
+func (r *Recorder) Levels() *census.Levels { return r.levels }
 
 // Client is Exchange.Client.
 func (r *Recorder) Client() *client.Client { return r.x.client }

@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	"github.com/countinghouse/countinghouse/internal/shards/census"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -100,6 +101,7 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 	}
 	running, end := context.WithCancel(context.Background())
 	s.end = end
+	census.ConsultClocks(running, c)
 	if config.Follow != nil {
 		s.ended.Go(func() { config.Follow(running, c) })
 	}

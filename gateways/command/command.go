@@ -21,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/web/watch"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/shards/census"
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
@@ -312,6 +313,7 @@ func (f *flags) readShards(ctx context.Context, o *web.Options) (stop func(), er
 		return nil, fmt.Errorf("%w: --shards: %w", program.ErrUsage, err)
 	}
 	go file.Follow(ctx, storage)
+	census.ConsultClocks(ctx, storage)
 	o.Storage, o.Tapes = storage, tape.NewSet(storage, o.Log)
 	c := watch.Config{Exchange: o.Exchange, Storage: storage, Tapes: o.Tapes, Log: o.Log}
 	var own []*grpc.ClientConn

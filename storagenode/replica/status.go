@@ -40,7 +40,7 @@ func (r *Replica) status(brief bool) *storagepb.StatusResponse {
 		ClockUnixNanos: r.cfg.WallClock().UnixNano(),
 		Receiving:      r.transport.Receiving(),
 		DiskFreeBytes:  r.disk.FreeBytes(), DiskFull: r.disk.Full(),
-		RefusesAppends: r.refusesAppends(), KnowsJournal: true, KnowsMoves: true, KnowsLevel: uint32(feature.Newest),
+		RefusesAppends: r.refusesAppends(), KnowsJournal: true, KnowsMoves: true, KnowsLevel: uint32(feature.Known),
 	}
 	writes, took := r.disk.Written()
 	out.DiskWrites, out.DiskWriteNanos, out.Resting = writes, int64(took), r.placement.resting()

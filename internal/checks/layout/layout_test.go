@@ -36,7 +36,7 @@ var allowed = map[string][]string{
 	"internal/calls/patience":           {},
 	"internal/recovery/fact":            {},
 	"internal/testkit/combinations":     {},
-	"internal/recovery/feature":         {},
+	"internal/recovery/feature":         {"record"},
 	"internal/recovery/history/lineage": {},
 	"internal/system/sleep":             {},
 	"internal/calls/connlimit":          {"identity"},
@@ -83,6 +83,7 @@ var allowed = map[string][]string{
 	"storagenode/verify":                {"record", "storagenode/internal/boltlog", "storagenode/datadir", "storagenode/raftlog", "storagenode/snapshots", "storagenode/stablestore", "storagenode/store/sharddir", "storagenode/wal"},
 	"storagenode":                       {"storagenode/internal/tunnel", "internal/shards/move/pull", "storagenode/client", "internal/calls/connlimit", "internal/recovery/journal/frame", "identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/replica", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/store/memtable", "storagenode/store/sharddir", "storagenode/transport"},
 	"storagenode/node":                  {"internal/cli/program", "identity", "record", "storagenode", "storagenode/datadir", "storagenode/replica", "version", "internal/shards/member"},
+	"internal/shards/census":            {"internal/system/wallclock", "storagenode/client", "storagenode/storagepb"},
 	"storagenode/client":                {"storagenode/internal/leadrule", "storagenode/internal/tunnel", "internal/shards/placement", "internal/recovery/journal/frame", "internal/cli/yamlfile", "storagenode/hosts", "identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/storagepb"},
 	"storagenode/client/mapfile":        {"internal/shards/placement", "internal/system/atomicfile", "storagenode/client"},
 
@@ -166,7 +167,7 @@ var allowed = map[string][]string{
 		"storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"exchange/held":                        {"internal/recovery/history", "internal/recovery/succession", "internal/shards/placement", "record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
-	"exchange":                             {"internal/recovery/history", "internal/recovery/succession", "internal/recovery/journal/direct", "internal/shards/placement", "internal/recovery/journal", "internal/system/atomicfile", "internal/system/hugepages", "internal/recovery/presence", "internal/system/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
+	"exchange":                             {"internal/shards/census", "internal/recovery/history", "internal/recovery/succession", "internal/recovery/journal/direct", "internal/shards/placement", "internal/recovery/journal", "internal/system/atomicfile", "internal/system/hugepages", "internal/recovery/presence", "internal/system/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
 	"internal/recovery/succession/pairing": {"exchange/exchangepb", "exchange/listing", "exchange/loss", "exchange/rebuild", "internal/recovery/journal", "internal/recovery/pairrules", "internal/recovery/presence", "internal/recovery/succession", "storagenode/rpcerr"},
 
 	"exchange/pair":   {"exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/loss", "exchange/router", "exchange/server", "identity", "internal/system/atomicfile", "internal/recovery/succession/pairing", "storagenode/hosts"},
@@ -247,7 +248,7 @@ var allowed = map[string][]string{
 		"internal/calls/author", "feedpb", "internal/calls/feed", "internal/calls/httpapi", "gateways/internal/rest", "record", "exchange/clientid", "exchange/exchangepb", "gateways/fapi", "gateways/fix", "gateways/tape", "gateways/web/page", "gateways/web/watch", "identity", "internal/system/atomicfile", "internal/cli/program", "storagenode/client", "storagenode/rpcerr",
 	},
 	"gateways/command": {
-		"exchange/access", "exchange/connect", "gateways/fix", "gateways/tape", "gateways/web", "gateways/web/watch", "identity", "internal/cli/program", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "version",
+		"internal/shards/census", "exchange/access", "exchange/connect", "gateways/fix", "gateways/tape", "gateways/web", "gateways/web/watch", "identity", "internal/cli/program", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "version",
 	},
 
 	"api/v1":                   {},
@@ -277,7 +278,7 @@ var allowed = map[string][]string{
 	"internal/writer/sidecar": {"internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", public, "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
 
 	public: {
-		"internal/shards/placement", "internal/calls/batch", "internal/writer/catalog", "exchange/clientid", "exchange/connect", "exchange/exchangepb", "feedpb", "internal/calls/feed", "internal/calls/resend",
+		"internal/shards/census", "internal/shards/placement", "internal/calls/batch", "internal/writer/catalog", "exchange/clientid", "exchange/connect", "exchange/exchangepb", "feedpb", "internal/calls/feed", "internal/calls/resend",
 		"exchange", "exchange/outbox", "exchange/subscriber", "internal/calls/connlimit", "internal/writer/engine", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "storagenode/rpcerr",
 		"identity", "record",
 	},
@@ -320,7 +321,7 @@ var allowed = map[string][]string{
 	"lake/restore/command":    {"internal/cli/output", "internal/cli/program", "lab/localcluster", "lake/reach", "lake/readback", "lake/restore", "lake/warehouse", "record", "storagenode/client"},
 	"lake/internal/backup":    {"lake/internal/custody", "exchange/checkpoint", "internal/cli/output", "internal/cli/program", "lake/history", "lake/reach", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/storagepb"},
 	"lake/trim": {
-		"internal/writer/catalog", "exchange/access", "exchange/checkpoint", "exchange/core", "exchange/exchangepb", "exchange/rebuild", "identity", "internal/system/wallclock", "lake/history", "lake/internal/custody", "lake/metrics", "lake/readback",
+		"internal/shards/census", "internal/writer/catalog", "exchange/access", "exchange/checkpoint", "exchange/core", "exchange/exchangepb", "exchange/rebuild", "identity", "internal/system/wallclock", "lake/history", "lake/internal/custody", "lake/metrics", "lake/readback",
 		"lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"lake/cmd/": {

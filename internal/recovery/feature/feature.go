@@ -14,7 +14,12 @@ const (
 	// Named adds the history's name, and the Raft commands that store it. It also adds the records of authors,
 	// rejections and corrections.
 	Named Level = 3
+	// Wide adds a foreign engine's amounts beyond 64 bits, and its assets with any name. No cluster stores this level, because
+	// v0.5 takes these records but would refuse the number. The writer asks the members instead.
+	Wide Level = 4
 
-	// Newest is the level of this build, and of a cluster that it begins.
+	// Newest is the highest level that a cluster stores, and the level of a cluster that this build begins.
 	Newest = Named
+	// Known is the highest level that a member of this build can follow.
+	Known = Wide
 )

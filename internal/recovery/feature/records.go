@@ -1,0 +1,38 @@
+package feature
+
+import "github.com/countinghouse/countinghouse/record"
+
+// typeLevels has the level that each record type needs. A released level never gets another type.
+var typeLevels = [256]Level{
+	record.TypeOrderInsert:      Direct,
+	record.TypeOrderCancel:      Direct,
+	record.TypeOrderAmend:       Direct,
+	record.TypeTradeExecuted:    Direct,
+	record.TypeAccountUpdate:    Direct,
+	record.TypeAccountOpened:    Direct,
+	record.TypeDeposit:          Direct,
+	record.TypeWithdraw:         Direct,
+	record.TypeInstrumentListed: Direct,
+	record.TypeTradingState:     Direct,
+	record.TypeSettlement:       Direct,
+	record.TypeHistoryCut:       Direct,
+	record.TypeOrderTriggered:   Direct,
+	record.TypeParticipantState: Direct,
+	record.TypeOrderNamed:       Direct,
+	record.TypeJournal:          Journal,
+	record.TypeTradeBusted:      Named,
+	record.TypeBustBasis:        Named,
+	record.TypeCashAdjusted:     Named,
+	record.TypePriceUnit:        Named,
+	record.TypeAssetEntry:       Named,
+	record.TypeWideAssetEntry:   Wide,
+}
+
+// Of returns the level that a record needs, or 0 for an unknown type. Readers skip topics that they do not know, so all notes need
+// the same level.
+func Of(r *record.Record) Level {
+	if r.IsNote() {
+		return Named
+	}
+	return typeLevels[r.Type]
+}

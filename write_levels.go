@@ -1,0 +1,54 @@
+//go:build linux
+
+package countinghouse
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+)
+
+// errAskMembers means that a transaction can be judged only after the members were asked for their levels.
+var errAskMembers = errors.New("the members must be asked")
+
+// stagedLevel returns the feature level that the staged records need.
+func (e *encoder) stagedLevel() (level feature.Level) {
+	for i := range e.staged {
+		level = max(level, feature.Of(&e.slots[i]))
+	}
+	return level
+}
+
+// checkLevel returns an error unless the cluster takes the staged records. The caller holds mu.
+//
+// The first record of a level that the cluster does not store needs fresh answers, because a member may just have been rolled back.
+// So does the first one after a refusal. asked says that the caller has got them.
+func (w *Writer) checkLevel(asked bool) error {
+	level := w.stagedLevel()
+	switch {
+	case level <= feature.Journal: // no writer opens below it
+		return nil
+	case !w.upgraded():
+		return w.errNotUpgraded("texts, data, assets and busts")
+	case level <= w.recorder.Level():
+		return nil
+	case level > w.confirmed && !asked:
+		return errAskMembers
+	}
+	if err := w.levels.Check(level); err != nil {
+		w.confirmed = 0
+		return fmt.Errorf("amounts of over 18 digits, and assets with long names or special characters, need storage nodes of v0.5 or later: %w", err)
+	}
+	w.confirmed = max(w.confirmed, level)
+	return nil
+}
+
+// upgraded reports whether the cluster has reached feature.Named.
+func (w *Writer) upgraded() bool { return w.recorder.Level() >= feature.Named }
+
+func (w *Writer) errNotUpgraded(what string) error {
+	why := cmp.Or(w.levels.Check(feature.Named), errors.New("try again once all are upgraded, and answer"))
+	return fmt.Errorf("%s need storage nodes of v0.4 or later: %w", what, why)
+}
