@@ -1812,7 +1812,9 @@ type Status struct {
 	// How often the backlog was full.
 	Refused uint64 `protobuf:"varint,5,opt,name=refused,proto3" json:"refused,omitempty"`
 	// Why delivery is held up; empty while it runs.
-	Delay         string `protobuf:"bytes,6,opt,name=delay,proto3" json:"delay,omitempty"`
+	Delay string `protobuf:"bytes,6,opt,name=delay,proto3" json:"delay,omitempty"`
+	// Only GetStatus sets it.
+	Backup        *Backup `protobuf:"bytes,7,opt,name=backup,proto3" json:"backup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1885,6 +1887,77 @@ func (x *Status) GetRefused() uint64 {
 func (x *Status) GetDelay() string {
 	if x != nil {
 		return x.Delay
+	}
+	return ""
+}
+
+func (x *Status) GetBackup() *Backup {
+	if x != nil {
+		return x.Backup
+	}
+	return nil
+}
+
+// Backup says how far the lake is.
+type Backup struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The position up to which it is complete; 0 if no exporter has said so.
+	Exported uint64 `protobuf:"varint,1,opt,name=exported,proto3" json:"exported,omitempty"`
+	// The durable records that it lacks.
+	LagRecords uint64 `protobuf:"varint,2,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`
+	// Why it is stuck or not whole, or why its state is unknown; otherwise empty.
+	Problem       string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Backup) Reset() {
+	*x = Backup{}
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Backup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Backup) ProtoMessage() {}
+
+func (x *Backup) ProtoReflect() protoreflect.Message {
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Backup.ProtoReflect.Descriptor instead.
+func (*Backup) Descriptor() ([]byte, []int) {
+	return file_sidecarpb_sidecar_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *Backup) GetExported() uint64 {
+	if x != nil {
+		return x.Exported
+	}
+	return 0
+}
+
+func (x *Backup) GetLagRecords() uint64 {
+	if x != nil {
+		return x.LagRecords
+	}
+	return 0
+}
+
+func (x *Backup) GetProblem() string {
+	if x != nil {
+		return x.Problem
 	}
 	return ""
 }
@@ -2028,14 +2101,20 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\x04base\x18\x03 \x01(\tR\x04base\x12\x14\n" +
 	"\x05quote\x18\x04 \x01(\tR\x05quote\x12\x10\n" +
 	"\x03lot\x18\x05 \x01(\tR\x03lot\"\x0f\n" +
-	"\rStatusRequest\"\xaa\x01\n" +
+	"\rStatusRequest\"\xe4\x01\n" +
 	"\x06Status\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12\x1c\n" +
 	"\tpublished\x18\x02 \x01(\x04R\tpublished\x12\x18\n" +
 	"\adurable\x18\x03 \x01(\x04R\adurable\x12\x1c\n" +
 	"\tdelivered\x18\x04 \x01(\x04R\tdelivered\x12\x18\n" +
 	"\arefused\x18\x05 \x01(\x04R\arefused\x12\x14\n" +
-	"\x05delay\x18\x06 \x01(\tR\x05delay*9\n" +
+	"\x05delay\x18\x06 \x01(\tR\x05delay\x128\n" +
+	"\x06backup\x18\a \x01(\v2 .countinghouse.sidecar.v1.BackupR\x06backup\"_\n" +
+	"\x06Backup\x12\x1a\n" +
+	"\bexported\x18\x01 \x01(\x04R\bexported\x12\x1f\n" +
+	"\vlag_records\x18\x02 \x01(\x04R\n" +
+	"lagRecords\x12\x18\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem*9\n" +
 	"\x04Side\x12\x14\n" +
 	"\x10SIDE_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bSIDE_BUY\x10\x01\x12\r\n" +
@@ -2103,7 +2182,7 @@ func file_sidecarpb_sidecar_proto_rawDescGZIP() []byte {
 }
 
 var file_sidecarpb_sidecar_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_sidecarpb_sidecar_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_sidecarpb_sidecar_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_sidecarpb_sidecar_proto_goTypes = []any{
 	(Side)(0),              // 0: countinghouse.sidecar.v1.Side
 	(Offset)(0),            // 1: countinghouse.sidecar.v1.Offset
@@ -2125,6 +2204,7 @@ var file_sidecarpb_sidecar_proto_goTypes = []any{
 	(*Listing)(nil),        // 17: countinghouse.sidecar.v1.Listing
 	(*StatusRequest)(nil),  // 18: countinghouse.sidecar.v1.StatusRequest
 	(*Status)(nil),         // 19: countinghouse.sidecar.v1.Status
+	(*Backup)(nil),         // 20: countinghouse.sidecar.v1.Backup
 }
 var file_sidecarpb_sidecar_proto_depIdxs = []int32{
 	6,  // 0: countinghouse.sidecar.v1.PublishRequest.transactions:type_name -> countinghouse.sidecar.v1.Transaction
@@ -2152,17 +2232,18 @@ var file_sidecarpb_sidecar_proto_depIdxs = []int32{
 	1,  // 22: countinghouse.sidecar.v1.Cancel.offset:type_name -> countinghouse.sidecar.v1.Offset
 	4,  // 23: countinghouse.sidecar.v1.Cancel.reason:type_name -> countinghouse.sidecar.v1.CancelReason
 	17, // 24: countinghouse.sidecar.v1.ListRequest.listings:type_name -> countinghouse.sidecar.v1.Listing
-	5,  // 25: countinghouse.sidecar.v1.Sidecar.Publish:input_type -> countinghouse.sidecar.v1.PublishRequest
-	16, // 26: countinghouse.sidecar.v1.Sidecar.List:input_type -> countinghouse.sidecar.v1.ListRequest
-	18, // 27: countinghouse.sidecar.v1.Sidecar.GetStatus:input_type -> countinghouse.sidecar.v1.StatusRequest
-	19, // 28: countinghouse.sidecar.v1.Sidecar.Publish:output_type -> countinghouse.sidecar.v1.Status
-	19, // 29: countinghouse.sidecar.v1.Sidecar.List:output_type -> countinghouse.sidecar.v1.Status
-	19, // 30: countinghouse.sidecar.v1.Sidecar.GetStatus:output_type -> countinghouse.sidecar.v1.Status
-	28, // [28:31] is the sub-list for method output_type
-	25, // [25:28] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	20, // 25: countinghouse.sidecar.v1.Status.backup:type_name -> countinghouse.sidecar.v1.Backup
+	5,  // 26: countinghouse.sidecar.v1.Sidecar.Publish:input_type -> countinghouse.sidecar.v1.PublishRequest
+	16, // 27: countinghouse.sidecar.v1.Sidecar.List:input_type -> countinghouse.sidecar.v1.ListRequest
+	18, // 28: countinghouse.sidecar.v1.Sidecar.GetStatus:input_type -> countinghouse.sidecar.v1.StatusRequest
+	19, // 29: countinghouse.sidecar.v1.Sidecar.Publish:output_type -> countinghouse.sidecar.v1.Status
+	19, // 30: countinghouse.sidecar.v1.Sidecar.List:output_type -> countinghouse.sidecar.v1.Status
+	19, // 31: countinghouse.sidecar.v1.Sidecar.GetStatus:output_type -> countinghouse.sidecar.v1.Status
+	29, // [29:32] is the sub-list for method output_type
+	26, // [26:29] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_sidecarpb_sidecar_proto_init() }
@@ -2189,7 +2270,7 @@ func file_sidecarpb_sidecar_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_sidecarpb_sidecar_proto_rawDesc), len(file_sidecarpb_sidecar_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   15,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

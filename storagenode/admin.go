@@ -27,13 +27,16 @@ type admin struct {
 }
 
 // Status serves storagepb.AdminServer.
-func (a *admin) Status(_ context.Context, req *storagepb.StatusRequest) (*storagepb.StatusResponse, error) {
+func (a *admin) Status(ctx context.Context, req *storagepb.StatusRequest) (*storagepb.StatusResponse, error) {
 	status := a.server.replica.Status
 	if req.GetBrief() {
 		status = a.server.replica.BriefStatus
 	}
 	st := status()
 	st.Version = a.server.opts.Version
+	if !req.GetBrief() {
+		st.Backup = a.server.backup(ctx)
+	}
 	if tls := a.server.opts.TLS; tls != nil {
 		st.TrustedAuthorities, st.CertificateIssuer = tls.Trusted(), tls.Issuer()
 	}

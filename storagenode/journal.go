@@ -12,6 +12,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/statemachine"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -118,7 +119,12 @@ func (j *journal) State(ctx context.Context, req *storagepb.JournalStateRequest)
 			return err != nil || !state.IsOpen() || state.End != req.After
 		})
 	}
-	return j.server.journalState(ctx, false, began)
+	state, err := j.server.journalState(ctx, false, began)
+	if err != nil {
+		return nil, err
+	}
+	state.BackupProblem = j.server.exporters.problem(j.server.replica.LeadEnds(), state)
+	return state, nil
 }
 
 // commit applies an entry, and returns the journal's state after it.
@@ -197,8 +203,15 @@ func errReserved(sym record.Symbol) error {
 // NoteExported serves storagepb.JournalServer.
 func (j *journal) NoteExported(ctx context.Context, req *storagepb.JournalNote) (*storagepb.JournalState, error) {
 	state, err := j.server.journalState(ctx, false, time.Now())
-	if err != nil || !state.IsOpen() || state.Exported == req.Position {
-		return state, err
+	if err != nil {
+		return nil, err
+	}
+	isBackup := state.GetIdentity() == nil || state.GetIdentity().Lake == incoming(ctx, client.LakeKey)
+	if isBackup || req.Failed {
+		j.server.exporters.add(j.server.replica.LeadEnds(), req)
+	}
+	if req.Failed || !state.IsOpen() || state.Exported == req.Position {
+		return state, nil
 	}
 	if err := j.server.commitForLake(ctx, statemachine.MarkEntry(store.Exported, 0, req.Position)); err != nil {
 		return nil, asStatus(err)

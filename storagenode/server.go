@@ -113,6 +113,7 @@ type Server struct {
 
 	delivered atomic.Pointer[delivered]
 	mover     *mover
+	exporters exporterNotes
 	assigning sync.Mutex // held while the list of instruments is replaced, since a claim reads it first
 }
 

@@ -21,19 +21,21 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // journalReport is the output of the command journal. Positions are global sequence numbers.
 type journalReport struct {
-	Status   string          `json:"status"`
-	Start    uint64          `json:"start"`
-	End      uint64          `json:"end"`
-	Bytes    uint64          `json:"bytes"`
-	Exported uint64          `json:"exported"`
-	History  lineage.Name    `json:"history,omitempty"`
-	Level    feature.Level   `json:"level"`
-	Lake     string          `json:"lake,omitempty"` // the id of the backup
-	Shards   []shardPosition `json:"shards"`
+	Status   string            `json:"status"`
+	Start    uint64            `json:"start"`
+	End      uint64            `json:"end"`
+	Bytes    uint64            `json:"bytes"`
+	Exported uint64            `json:"exported"`
+	History  lineage.Name      `json:"history,omitempty"`
+	Level    feature.Level     `json:"level"`
+	Lake     string            `json:"lake,omitempty"` // the id of the backup
+	Shards   []shardPosition   `json:"shards"`
+	Backup   *storagepb.Backup `json:"backup,omitempty"`
 	// Contested says that the other shards disagree with the journal, so that its volume may be the foreign one.
 	Contested string `json:"contested,omitempty"`
 }
@@ -89,7 +91,7 @@ func askJournal(ctx context.Context, c *client.Client) (*journalReport, error) {
 	}
 	r := &journalReport{
 		Status:  strings.ToLower(strings.TrimPrefix(state.Status.String(), "JOURNAL_STATUS_")),
-		History: state.GetIdentity().Name(), Level: state.Level(), Lake: state.GetIdentity().GetLake(),
+		History: state.GetIdentity().Name(), Level: state.Level(), Lake: state.GetIdentity().GetLake(), Backup: state.Backup(),
 		Start: state.Start, End: state.End, Bytes: state.Bytes, Exported: state.Exported, Shards: make([]shardPosition, len(c.Map().Shards)),
 	}
 	ctx, cancel := context.WithTimeout(ctx, positionWait)
@@ -160,6 +162,9 @@ func (r *journalReport) print(p *output.Printer) {
 	}
 	if r.Exported > 0 {
 		p.Line("the lake is %s records behind", behind(r.Exported))
+	}
+	if problem := r.Backup.GetProblem(); problem != "" {
+		p.Line("the backup needs attention: %s", problem)
 	}
 	if r.Lake != "" {
 		p.Line("the backup is lake %s", r.Lake)

@@ -72,6 +72,7 @@ func newStats(s *settings) *cobra.Command {
 			} else {
 				printStats(p, all)
 				printHistory(p, c.History(), all)
+				printBackup(p, all)
 				printMoves(p, all)
 				printRoles(p, asked)
 			}
@@ -87,6 +88,14 @@ func newStats(s *settings) *cobra.Command {
 	t.bind(cmd)
 	cmd.Flags().StringSliceVar(&exchanges, "exchange", nil, "`host:port` of an exchange to ask as well; may be repeated")
 	return cmd
+}
+
+func printBackup(p *output.Printer, all []memberStats) {
+	for _, m := range all {
+		if backup := m.Status.GetBackup(); backup != nil {
+			p.Line("backup: %s", backup.Summary())
+		}
+	}
 }
 
 // leaderless returns the shards of which no member says that it leads. If only one member was asked, it is enough that

@@ -24,6 +24,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 func newStatus(s *settings) *cobra.Command {
@@ -34,7 +35,7 @@ func newStatus(s *settings) *cobra.Command {
 			"and why. Conditions come from the operator, all else from pods and members. Without a shard's name it also\n" +
 			"shows which exchange takes requests, and how far the standby lags.\n\n" +
 			"Exits with 1 if a shard is not available or degraded, a member that runs does not answer, or no operator works.\n" +
-			"It also does if one node or zone holds a quorum although the cluster has more of them.",
+			"It also does if the backup is stuck, or one node or zone holds a quorum although the cluster has more of them.",
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			sess, err := s.connect(s)
@@ -109,6 +110,7 @@ type report struct {
 	Patterns    []string                `json:"patterns,omitempty"`
 	Arriving    []v1.ArrivingInstrument `json:"arriving,omitempty"`
 	Move        *v1.MoveStatus          `json:"move,omitempty"`
+	Backup      *storagepb.Backup       `json:"backup,omitempty"` // at the journal's shard
 	Next        string                  `json:"next"`
 	// OperatorSilent is when the operator stopped working, if it has. The conditions date from then.
 	OperatorSilent *metav1.Time       `json:"operator_silent_since,omitempty"`
@@ -174,7 +176,7 @@ func (s *session) report(v *view) report {
 	}
 	if v.leader != nil {
 		r.Leader, r.Term, r.Timeline = v.leader.Id, v.leader.Term, v.leader.Timeline
-		r.History = v.leader.GetIdentity().Name()
+		r.History, r.Backup = v.leader.GetIdentity().Name(), v.leader.Backup
 	}
 	for _, m := range st.Members {
 		member, own := v.member(m), v.asked[m.ID].status
@@ -196,6 +198,7 @@ func (s *session) report(v *view) report {
 	if c := meta.FindStatusCondition(st.Conditions, v1.ConditionConcentrated); c != nil && (c.Reason == v1.ReasonOneNode || c.Reason == v1.ReasonOneZone) {
 		troubled = true
 	}
+	troubled = troubled || r.Backup.GetProblem() != ""
 	r.Healthy = r.OperatorSilent == nil && (works || r.Hibernated) && !troubled
 	return r
 }
@@ -345,6 +348,9 @@ func printReport(p *output.Printer, r *report) {
 	printWrapped(p, "instruments", fmt.Sprintf("%d: %s", len(r.Instruments), output.Clip(strings.Join(r.Instruments, " "), screenWidth-wrapIndent-8)))
 	if r.History != "" {
 		printWrapped(p, "history", cmp.Or(r.Foreign, r.History.ID()))
+	}
+	if r.Backup != nil {
+		printWrapped(p, "backup", r.Backup.Summary())
 	}
 	if len(r.Patterns) > 0 {
 		printWrapped(p, "patterns", strings.Join(r.Patterns, " "))

@@ -114,7 +114,10 @@ type SiteStatus struct {
 	// The stream of the request has records, and needs no place in this site's shard map any more.
 	Released bool `protobuf:"varint,28,opt,name=released,proto3" json:"released,omitempty"`
 	// At a replica: a rule by which it would trade otherwise than the other site. Like obstacle, it stops a switch.
-	Difference    string `protobuf:"bytes,29,opt,name=difference,proto3" json:"difference,omitempty"`
+	Difference string `protobuf:"bytes,29,opt,name=difference,proto3" json:"difference,omitempty"`
+	// The record up to which this site's lake is complete, and why it is stuck or not whole; see JournalState in journal.proto.
+	Exported      uint64 `protobuf:"varint,40,opt,name=exported,proto3" json:"exported,omitempty"`
+	BackupProblem string `protobuf:"bytes,41,opt,name=backup_problem,json=backupProblem,proto3" json:"backup_problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -348,6 +351,20 @@ func (x *SiteStatus) GetReleased() bool {
 func (x *SiteStatus) GetDifference() string {
 	if x != nil {
 		return x.Difference
+	}
+	return ""
+}
+
+func (x *SiteStatus) GetExported() uint64 {
+	if x != nil {
+		return x.Exported
+	}
+	return 0
+}
+
+func (x *SiteStatus) GetBackupProblem() string {
+	if x != nil {
+		return x.BackupProblem
 	}
 	return ""
 }
@@ -819,7 +836,7 @@ const file_exchange_exchangepb_sites_proto_rawDesc = "" +
 	"\n" +
 	"\x1fexchange/exchangepb/sites.proto\x12\x19countinghouse.exchange.v1\"+\n" +
 	"\x11SiteStatusRequest\x12\x16\n" +
-	"\x06stream\x18\x01 \x01(\tR\x06stream\"\xb5\a\n" +
+	"\x06stream\x18\x01 \x01(\tR\x06stream\"\xf8\a\n" +
 	"\n" +
 	"SiteStatus\x12\x18\n" +
 	"\ahistory\x18\x01 \x01(\tR\ahistory\x12\x10\n" +
@@ -856,7 +873,9 @@ const file_exchange_exchangepb_sites_proto_rawDesc = "" +
 	"\breleased\x18\x1c \x01(\bR\breleased\x12\x1e\n" +
 	"\n" +
 	"difference\x18\x1d \x01(\tR\n" +
-	"differenceB\f\n" +
+	"difference\x12\x1a\n" +
+	"\bexported\x18( \x01(\x04R\bexported\x12%\n" +
+	"\x0ebackup_problem\x18) \x01(\tR\rbackupProblemB\f\n" +
 	"\n" +
 	"_final_end\"y\n" +
 	"\tSiteRules\x12\x14\n" +

@@ -40,6 +40,7 @@ func (x *Exporter) Check(ctx context.Context) error {
 		}
 	}
 	x.metrics.damaged.Set(float64(total))
+	x.damaged.Store(int64(total))
 	if damaged != nil {
 		damaged = fmt.Errorf("%w:\n%w", warehouse.ErrDamaged, damaged)
 	}

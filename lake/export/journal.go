@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -35,7 +36,10 @@ func (x *Exporter) noteExported(ctx context.Context) {
 	}
 	err := check(bounded)
 	if err == nil {
-		x.notBackup, err = false, lake.Note(bounded, x.batch.After)
+		x.notBackup, err = false, lake.Note(bounded, x.batch.After, x.problem())
+	}
+	if x.continuous && errors.Is(err, custody.ErrNotBackup) {
+		custody.ReportFailure(ctx, x.Client, err)
 	}
 	switch {
 	case err == nil || ctx.Err() != nil:
@@ -46,6 +50,17 @@ func (x *Exporter) noteExported(ctx context.Context) {
 		x.notBackup = true
 		x.Log.Warn("the export goes on, but storage does not keep records for it", "because", err)
 	}
+}
+
+// problem returns what is wrong with the lake although exports succeed, or "".
+func (x *Exporter) problem() string {
+	if n := x.damaged.Load(); n > 0 {
+		return fmt.Sprintf("%d files of the lake are missing or damaged: run \"countinghouse lake verify\"", n)
+	}
+	if missing, since := x.follower.Missing(); missing > 0 && time.Since(since) > time.Minute {
+		return fmt.Sprintf("no shard has record %d, and the export cannot continue without it", missing)
+	}
+	return ""
 }
 
 // label labels the lake once.

@@ -9,10 +9,11 @@ import (
 // meters are the exporter's metrics. None has a label.
 type meters struct {
 	*metrics.Set
-	through, stored, stuck, lastTime, damaged prometheus.Gauge
-	records, bytes                            prometheus.Counter
-	commits, retries, failures, compacted     prometheus.Counter
-	upkeepFailures                            prometheus.Counter
+	lagGauges
+	stuck, lastTime, damaged              prometheus.Gauge
+	records, bytes                        prometheus.Counter
+	commits, retries, failures, compacted prometheus.Counter
+	upkeepFailures                        prometheus.Counter
 }
 
 func newMeters() *meters {

@@ -82,7 +82,12 @@ func (c *Client) TrimJournal(ctx context.Context, req *storagepb.JournalTrimRequ
 
 // NoteExported tells the journal how far the lake is complete.
 func (c *Client) NoteExported(ctx context.Context, through uint64) error {
-	_, err := journalCall(ctx, c, &storagepb.JournalNote{Position: through}, storagepb.JournalClient.NoteExported)
+	return c.NoteBackup(ctx, &storagepb.JournalNote{Position: through})
+}
+
+// NoteBackup is NoteExported with a note that may name a problem.
+func (c *Client) NoteBackup(ctx context.Context, note *storagepb.JournalNote) error {
+	_, err := journalCall(ctx, c, note, storagepb.JournalClient.NoteExported)
 	return err
 }
 

@@ -102,6 +102,8 @@ type JournalState struct {
 	// Of the shard, also if the journal is absent.
 	// An encoded Identity; see identity.proto.
 	IdentityBytes []byte `protobuf:"bytes,14,opt,name=identity_bytes,json=identityBytes,proto3" json:"identity_bytes,omitempty"`
+	// Why the backup is stuck or not whole; empty if no reason is known. Only the call State sets it.
+	BackupProblem string `protobuf:"bytes,20,opt,name=backup_problem,json=backupProblem,proto3" json:"backup_problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -232,6 +234,13 @@ func (x *JournalState) GetIdentityBytes() []byte {
 		return x.IdentityBytes
 	}
 	return nil
+}
+
+func (x *JournalState) GetBackupProblem() string {
+	if x != nil {
+		return x.BackupProblem
+	}
+	return ""
 }
 
 type JournalStateRequest struct {
@@ -556,7 +565,11 @@ type JournalNote struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Position uint64                 `protobuf:"varint,1,opt,name=position,proto3" json:"position,omitempty"`
 	// For NotePublished: an epoch of the caller's incarnation.
-	Epoch         uint64 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Epoch uint64 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// For NoteExported: why the lake is stuck or not whole. The leader keeps up to 1000 characters, in memory.
+	Problem string `protobuf:"bytes,10,opt,name=problem,proto3" json:"problem,omitempty"`
+	// For NoteExported: the exporter cannot advance the backup. Only problem counts, and the call needs no lake.
+	Failed        bool `protobuf:"varint,11,opt,name=failed,proto3" json:"failed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -603,6 +616,20 @@ func (x *JournalNote) GetEpoch() uint64 {
 		return x.Epoch
 	}
 	return 0
+}
+
+func (x *JournalNote) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+func (x *JournalNote) GetFailed() bool {
+	if x != nil {
+		return x.Failed
+	}
+	return false
 }
 
 // Delivery is one Raft entry, unless it has no batches and is not to be persisted.
@@ -796,7 +823,7 @@ var File_storagenode_storagepb_journal_proto protoreflect.FileDescriptor
 
 const file_storagenode_storagepb_journal_proto_rawDesc = "" +
 	"\n" +
-	"#storagenode/storagepb/journal.proto\x12\x18countinghouse.storage.v1\"\x9c\x03\n" +
+	"#storagenode/storagepb/journal.proto\x12\x18countinghouse.storage.v1\"\xc3\x03\n" +
 	"\fJournalState\x12?\n" +
 	"\x06status\x18\x01 \x01(\x0e2'.countinghouse.storage.v1.JournalStatusR\x06status\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x14\n" +
@@ -812,7 +839,8 @@ const file_storagenode_storagepb_journal_proto_rawDesc = "" +
 	"\x0fdisk_free_bytes\x18\v \x01(\x04R\rdiskFreeBytes\x12\x1a\n" +
 	"\bexported\x18\f \x01(\x04R\bexported\x12\x1c\n" +
 	"\tpublished\x18\r \x01(\x04R\tpublished\x12%\n" +
-	"\x0eidentity_bytes\x18\x0e \x01(\fR\ridentityBytes\"L\n" +
+	"\x0eidentity_bytes\x18\x0e \x01(\fR\ridentityBytes\x12%\n" +
+	"\x0ebackup_problem\x18\x14 \x01(\tR\rbackupProblem\"L\n" +
 	"\x13JournalStateRequest\x12\x1f\n" +
 	"\vwait_millis\x18\x01 \x01(\rR\n" +
 	"waitMillis\x12\x14\n" +
@@ -834,10 +862,13 @@ const file_storagenode_storagepb_journal_proto_rawDesc = "" +
 	"\x05pages\x18\x02 \x01(\fR\x05pages\"T\n" +
 	"\x12JournalTrimRequest\x12\x18\n" +
 	"\athrough\x18\x01 \x01(\x04R\athrough\x12$\n" +
-	"\x0ekeep_from_time\x18\x02 \x01(\x03R\fkeepFromTime\"?\n" +
+	"\x0ekeep_from_time\x18\x02 \x01(\x03R\fkeepFromTime\"q\n" +
 	"\vJournalNote\x12\x1a\n" +
 	"\bposition\x18\x01 \x01(\x04R\bposition\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\x86\x01\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x18\n" +
+	"\aproblem\x18\n" +
+	" \x01(\tR\aproblem\x12\x16\n" +
+	"\x06failed\x18\v \x01(\bR\x06failed\"\x86\x01\n" +
 	"\bDelivery\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x18\n" +
 	"\abatches\x18\x02 \x03(\fR\abatches\x12\x16\n" +

@@ -1597,6 +1597,8 @@ type StatusResponse struct {
 	StartedEmpty bool `protobuf:"varint,53,opt,name=started_empty,json=startedEmpty,proto3" json:"started_empty,omitempty"`
 	// At a leader: the latest terms up to snapshot_index, oldest first.
 	SnapshotTerms []*TermStart `protobuf:"bytes,54,rep,name=snapshot_terms,json=snapshotTerms,proto3" json:"snapshot_terms,omitempty"`
+	// Set by the leader of the shard that has an open journal, unless the request is brief.
+	Backup        *Backup `protobuf:"bytes,60,opt,name=backup,proto3" json:"backup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1953,6 +1955,77 @@ func (x *StatusResponse) GetSnapshotTerms() []*TermStart {
 	return nil
 }
 
+func (x *StatusResponse) GetBackup() *Backup {
+	if x != nil {
+		return x.Backup
+	}
+	return nil
+}
+
+// Backup says how far the lake is.
+type Backup struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The global sequence number up to which it is complete; 0 if no exporter has said so.
+	Exported uint64 `protobuf:"varint,1,opt,name=exported,proto3" json:"exported,omitempty"`
+	// The durable records that it lacks.
+	LagRecords uint64 `protobuf:"varint,2,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`
+	// Why it is stuck or not whole; empty if no reason is known.
+	Problem       string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Backup) Reset() {
+	*x = Backup{}
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Backup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Backup) ProtoMessage() {}
+
+func (x *Backup) ProtoReflect() protoreflect.Message {
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Backup.ProtoReflect.Descriptor instead.
+func (*Backup) Descriptor() ([]byte, []int) {
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *Backup) GetExported() uint64 {
+	if x != nil {
+		return x.Exported
+	}
+	return 0
+}
+
+func (x *Backup) GetLagRecords() uint64 {
+	if x != nil {
+		return x.LagRecords
+	}
+	return 0
+}
+
+func (x *Backup) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
 // TermStart is the first entry of a Raft term that a member knows.
 type TermStart struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1964,7 +2037,7 @@ type TermStart struct {
 
 func (x *TermStart) Reset() {
 	*x = TermStart{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[16]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1976,7 +2049,7 @@ func (x *TermStart) String() string {
 func (*TermStart) ProtoMessage() {}
 
 func (x *TermStart) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[16]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1989,7 +2062,7 @@ func (x *TermStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TermStart.ProtoReflect.Descriptor instead.
 func (*TermStart) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{16}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TermStart) GetIndex() uint64 {
@@ -2023,7 +2096,7 @@ type Recovery struct {
 
 func (x *Recovery) Reset() {
 	*x = Recovery{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[17]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2035,7 +2108,7 @@ func (x *Recovery) String() string {
 func (*Recovery) ProtoMessage() {}
 
 func (x *Recovery) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[17]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2048,7 +2121,7 @@ func (x *Recovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recovery.ProtoReflect.Descriptor instead.
 func (*Recovery) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{17}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Recovery) GetToken() string {
@@ -2098,7 +2171,7 @@ type AddLearnerRequest struct {
 
 func (x *AddLearnerRequest) Reset() {
 	*x = AddLearnerRequest{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[18]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2110,7 +2183,7 @@ func (x *AddLearnerRequest) String() string {
 func (*AddLearnerRequest) ProtoMessage() {}
 
 func (x *AddLearnerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[18]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2123,7 +2196,7 @@ func (x *AddLearnerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddLearnerRequest.ProtoReflect.Descriptor instead.
 func (*AddLearnerRequest) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{18}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *AddLearnerRequest) GetId() string {
@@ -2157,7 +2230,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[19]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2169,7 +2242,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[19]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2182,7 +2255,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{19}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -2209,7 +2282,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[20]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2221,7 +2294,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[20]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2234,7 +2307,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{20}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -2260,7 +2333,7 @@ type MembershipResponse struct {
 
 func (x *MembershipResponse) Reset() {
 	*x = MembershipResponse{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[21]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2272,7 +2345,7 @@ func (x *MembershipResponse) String() string {
 func (*MembershipResponse) ProtoMessage() {}
 
 func (x *MembershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[21]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2285,7 +2358,7 @@ func (x *MembershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipResponse.ProtoReflect.Descriptor instead.
 func (*MembershipResponse) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{21}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *MembershipResponse) GetMembershipIndex() uint64 {
@@ -2305,7 +2378,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[22]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2317,7 +2390,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[22]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2330,7 +2403,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{22}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TransferLeadershipRequest) GetId() string {
@@ -2349,7 +2422,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[23]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2361,7 +2434,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[23]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2374,7 +2447,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{23}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *TransferLeadershipResponse) GetLeaderId() string {
@@ -2392,7 +2465,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[24]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2404,7 +2477,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[24]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2417,7 +2490,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{24}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{25}
 }
 
 type SnapshotResponse struct {
@@ -2430,7 +2503,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[25]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2442,7 +2515,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[25]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2455,7 +2528,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{25}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SnapshotResponse) GetIndex() uint64 {
@@ -2482,7 +2555,7 @@ type SafeToRestartRequest struct {
 
 func (x *SafeToRestartRequest) Reset() {
 	*x = SafeToRestartRequest{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[26]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2494,7 +2567,7 @@ func (x *SafeToRestartRequest) String() string {
 func (*SafeToRestartRequest) ProtoMessage() {}
 
 func (x *SafeToRestartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[26]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2507,7 +2580,7 @@ func (x *SafeToRestartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SafeToRestartRequest.ProtoReflect.Descriptor instead.
 func (*SafeToRestartRequest) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{26}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SafeToRestartRequest) GetMember() string {
@@ -2527,7 +2600,7 @@ type SafeToRestartResponse struct {
 
 func (x *SafeToRestartResponse) Reset() {
 	*x = SafeToRestartResponse{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[27]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2539,7 +2612,7 @@ func (x *SafeToRestartResponse) String() string {
 func (*SafeToRestartResponse) ProtoMessage() {}
 
 func (x *SafeToRestartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[27]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2552,7 +2625,7 @@ func (x *SafeToRestartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SafeToRestartResponse.ProtoReflect.Descriptor instead.
 func (*SafeToRestartResponse) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{27}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SafeToRestartResponse) GetSafe() bool {
@@ -2578,7 +2651,7 @@ type AssignInstrumentsRequest struct {
 
 func (x *AssignInstrumentsRequest) Reset() {
 	*x = AssignInstrumentsRequest{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[28]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2590,7 +2663,7 @@ func (x *AssignInstrumentsRequest) String() string {
 func (*AssignInstrumentsRequest) ProtoMessage() {}
 
 func (x *AssignInstrumentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[28]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2603,7 +2676,7 @@ func (x *AssignInstrumentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignInstrumentsRequest.ProtoReflect.Descriptor instead.
 func (*AssignInstrumentsRequest) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{28}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *AssignInstrumentsRequest) GetInstruments() []string {
@@ -2622,7 +2695,7 @@ type AssignInstrumentsResponse struct {
 
 func (x *AssignInstrumentsResponse) Reset() {
 	*x = AssignInstrumentsResponse{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[29]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2634,7 +2707,7 @@ func (x *AssignInstrumentsResponse) String() string {
 func (*AssignInstrumentsResponse) ProtoMessage() {}
 
 func (x *AssignInstrumentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[29]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2647,7 +2720,7 @@ func (x *AssignInstrumentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignInstrumentsResponse.ProtoReflect.Descriptor instead.
 func (*AssignInstrumentsResponse) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{29}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AssignInstrumentsResponse) GetInstruments() []string {
@@ -2667,7 +2740,7 @@ type TrimRequest struct {
 
 func (x *TrimRequest) Reset() {
 	*x = TrimRequest{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[30]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2679,7 +2752,7 @@ func (x *TrimRequest) String() string {
 func (*TrimRequest) ProtoMessage() {}
 
 func (x *TrimRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[30]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2692,7 +2765,7 @@ func (x *TrimRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimRequest.ProtoReflect.Descriptor instead.
 func (*TrimRequest) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{30}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *TrimRequest) GetStreams() []*StreamTrim {
@@ -2721,7 +2794,7 @@ type StreamTrim struct {
 
 func (x *StreamTrim) Reset() {
 	*x = StreamTrim{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[31]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2733,7 +2806,7 @@ func (x *StreamTrim) String() string {
 func (*StreamTrim) ProtoMessage() {}
 
 func (x *StreamTrim) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[31]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2746,7 +2819,7 @@ func (x *StreamTrim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamTrim.ProtoReflect.Descriptor instead.
 func (*StreamTrim) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{31}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StreamTrim) GetInstrument() string {
@@ -2792,7 +2865,7 @@ type TrimResponse struct {
 
 func (x *TrimResponse) Reset() {
 	*x = TrimResponse{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[32]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2804,7 +2877,7 @@ func (x *TrimResponse) String() string {
 func (*TrimResponse) ProtoMessage() {}
 
 func (x *TrimResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[32]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2817,7 +2890,7 @@ func (x *TrimResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimResponse.ProtoReflect.Descriptor instead.
 func (*TrimResponse) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{32}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{33}
 }
 
 type VerifyRequest struct {
@@ -2828,7 +2901,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[33]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2840,7 +2913,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[33]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2853,7 +2926,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{33}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{34}
 }
 
 type VerifyResponse struct {
@@ -2875,7 +2948,7 @@ type VerifyResponse struct {
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[34]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2887,7 +2960,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[34]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2900,7 +2973,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{34}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *VerifyResponse) GetFinding() string {
@@ -2970,7 +3043,7 @@ type FindStubsRequest struct {
 
 func (x *FindStubsRequest) Reset() {
 	*x = FindStubsRequest{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[35]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2982,7 +3055,7 @@ func (x *FindStubsRequest) String() string {
 func (*FindStubsRequest) ProtoMessage() {}
 
 func (x *FindStubsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[35]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2995,7 +3068,7 @@ func (x *FindStubsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindStubsRequest.ProtoReflect.Descriptor instead.
 func (*FindStubsRequest) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{35}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FindStubsRequest) GetInstruments() []string {
@@ -3024,7 +3097,7 @@ type ListStubsRequest struct {
 
 func (x *ListStubsRequest) Reset() {
 	*x = ListStubsRequest{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[36]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3036,7 +3109,7 @@ func (x *ListStubsRequest) String() string {
 func (*ListStubsRequest) ProtoMessage() {}
 
 func (x *ListStubsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[36]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3049,7 +3122,7 @@ func (x *ListStubsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStubsRequest.ProtoReflect.Descriptor instead.
 func (*ListStubsRequest) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{36}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListStubsRequest) GetAfter() string {
@@ -3077,7 +3150,7 @@ type FindStubsResponse struct {
 
 func (x *FindStubsResponse) Reset() {
 	*x = FindStubsResponse{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[37]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3089,7 +3162,7 @@ func (x *FindStubsResponse) String() string {
 func (*FindStubsResponse) ProtoMessage() {}
 
 func (x *FindStubsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[37]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3102,7 +3175,7 @@ func (x *FindStubsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindStubsResponse.ProtoReflect.Descriptor instead.
 func (*FindStubsResponse) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{37}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *FindStubsResponse) GetInstruments() []*InstrumentStats {
@@ -3131,7 +3204,7 @@ type RestoreStubsRequest struct {
 
 func (x *RestoreStubsRequest) Reset() {
 	*x = RestoreStubsRequest{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[38]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3143,7 +3216,7 @@ func (x *RestoreStubsRequest) String() string {
 func (*RestoreStubsRequest) ProtoMessage() {}
 
 func (x *RestoreStubsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[38]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3156,7 +3229,7 @@ func (x *RestoreStubsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreStubsRequest.ProtoReflect.Descriptor instead.
 func (*RestoreStubsRequest) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{38}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RestoreStubsRequest) GetStubs() []*Stub {
@@ -3187,7 +3260,7 @@ type Stub struct {
 
 func (x *Stub) Reset() {
 	*x = Stub{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[39]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3199,7 +3272,7 @@ func (x *Stub) String() string {
 func (*Stub) ProtoMessage() {}
 
 func (x *Stub) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[39]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3212,7 +3285,7 @@ func (x *Stub) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stub.ProtoReflect.Descriptor instead.
 func (*Stub) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{39}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Stub) GetFirstRecord() []byte {
@@ -3251,7 +3324,7 @@ type RestoreStubsResponse struct {
 
 func (x *RestoreStubsResponse) Reset() {
 	*x = RestoreStubsResponse{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[40]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3263,7 +3336,7 @@ func (x *RestoreStubsResponse) String() string {
 func (*RestoreStubsResponse) ProtoMessage() {}
 
 func (x *RestoreStubsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[40]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3276,7 +3349,7 @@ func (x *RestoreStubsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreStubsResponse.ProtoReflect.Descriptor instead.
 func (*RestoreStubsResponse) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{40}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{41}
 }
 
 type ClaimRequest struct {
@@ -3288,7 +3361,7 @@ type ClaimRequest struct {
 
 func (x *ClaimRequest) Reset() {
 	*x = ClaimRequest{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[41]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3300,7 +3373,7 @@ func (x *ClaimRequest) String() string {
 func (*ClaimRequest) ProtoMessage() {}
 
 func (x *ClaimRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[41]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3313,7 +3386,7 @@ func (x *ClaimRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimRequest.ProtoReflect.Descriptor instead.
 func (*ClaimRequest) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{41}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ClaimRequest) GetInstruments() []string {
@@ -3331,7 +3404,7 @@ type ClaimResponse struct {
 
 func (x *ClaimResponse) Reset() {
 	*x = ClaimResponse{}
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[42]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3343,7 +3416,7 @@ func (x *ClaimResponse) String() string {
 func (*ClaimResponse) ProtoMessage() {}
 
 func (x *ClaimResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_storage_proto_msgTypes[42]
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3356,7 +3429,7 @@ func (x *ClaimResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimResponse.ProtoReflect.Descriptor instead.
 func (*ClaimResponse) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{42}
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{43}
 }
 
 var File_storagenode_storagepb_storage_proto protoreflect.FileDescriptor
@@ -3506,7 +3579,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"held_bytes\x18\x04 \x01(\x04R\theldBytes\x12\x1d\n" +
 	"\n" +
-	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\x98\r\n" +
+	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xd2\r\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12\x0e\n" +
@@ -3560,7 +3633,13 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\x10disk_write_nanos\x183 \x01(\x03R\x0ediskWriteNanos\x12\x18\n" +
 	"\aresting\x184 \x01(\bR\aresting\x12#\n" +
 	"\rstarted_empty\x185 \x01(\bR\fstartedEmpty\x12J\n" +
-	"\x0esnapshot_terms\x186 \x03(\v2#.countinghouse.storage.v1.TermStartR\rsnapshotTerms\"5\n" +
+	"\x0esnapshot_terms\x186 \x03(\v2#.countinghouse.storage.v1.TermStartR\rsnapshotTerms\x128\n" +
+	"\x06backup\x18< \x01(\v2 .countinghouse.storage.v1.BackupR\x06backup\"_\n" +
+	"\x06Backup\x12\x1a\n" +
+	"\bexported\x18\x01 \x01(\x04R\bexported\x12\x1f\n" +
+	"\vlag_records\x18\x02 \x01(\x04R\n" +
+	"lagRecords\x12\x18\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem\"5\n" +
 	"\tTermStart\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\"\xb6\x01\n" +
@@ -3707,7 +3786,7 @@ func file_storagenode_storagepb_storage_proto_rawDescGZIP() []byte {
 }
 
 var file_storagenode_storagepb_storage_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_storagenode_storagepb_storage_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_storagenode_storagepb_storage_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
 var file_storagenode_storagepb_storage_proto_goTypes = []any{
 	(Code)(0),                          // 0: countinghouse.storage.v1.Code
 	(*ErrorDetail)(nil),                // 1: countinghouse.storage.v1.ErrorDetail
@@ -3726,33 +3805,34 @@ var file_storagenode_storagepb_storage_proto_goTypes = []any{
 	(*Member)(nil),                     // 14: countinghouse.storage.v1.Member
 	(*SnapshotTransfer)(nil),           // 15: countinghouse.storage.v1.SnapshotTransfer
 	(*StatusResponse)(nil),             // 16: countinghouse.storage.v1.StatusResponse
-	(*TermStart)(nil),                  // 17: countinghouse.storage.v1.TermStart
-	(*Recovery)(nil),                   // 18: countinghouse.storage.v1.Recovery
-	(*AddLearnerRequest)(nil),          // 19: countinghouse.storage.v1.AddLearnerRequest
-	(*PromoteRequest)(nil),             // 20: countinghouse.storage.v1.PromoteRequest
-	(*RemoveRequest)(nil),              // 21: countinghouse.storage.v1.RemoveRequest
-	(*MembershipResponse)(nil),         // 22: countinghouse.storage.v1.MembershipResponse
-	(*TransferLeadershipRequest)(nil),  // 23: countinghouse.storage.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 24: countinghouse.storage.v1.TransferLeadershipResponse
-	(*SnapshotRequest)(nil),            // 25: countinghouse.storage.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),           // 26: countinghouse.storage.v1.SnapshotResponse
-	(*SafeToRestartRequest)(nil),       // 27: countinghouse.storage.v1.SafeToRestartRequest
-	(*SafeToRestartResponse)(nil),      // 28: countinghouse.storage.v1.SafeToRestartResponse
-	(*AssignInstrumentsRequest)(nil),   // 29: countinghouse.storage.v1.AssignInstrumentsRequest
-	(*AssignInstrumentsResponse)(nil),  // 30: countinghouse.storage.v1.AssignInstrumentsResponse
-	(*TrimRequest)(nil),                // 31: countinghouse.storage.v1.TrimRequest
-	(*StreamTrim)(nil),                 // 32: countinghouse.storage.v1.StreamTrim
-	(*TrimResponse)(nil),               // 33: countinghouse.storage.v1.TrimResponse
-	(*VerifyRequest)(nil),              // 34: countinghouse.storage.v1.VerifyRequest
-	(*VerifyResponse)(nil),             // 35: countinghouse.storage.v1.VerifyResponse
-	(*FindStubsRequest)(nil),           // 36: countinghouse.storage.v1.FindStubsRequest
-	(*ListStubsRequest)(nil),           // 37: countinghouse.storage.v1.ListStubsRequest
-	(*FindStubsResponse)(nil),          // 38: countinghouse.storage.v1.FindStubsResponse
-	(*RestoreStubsRequest)(nil),        // 39: countinghouse.storage.v1.RestoreStubsRequest
-	(*Stub)(nil),                       // 40: countinghouse.storage.v1.Stub
-	(*RestoreStubsResponse)(nil),       // 41: countinghouse.storage.v1.RestoreStubsResponse
-	(*ClaimRequest)(nil),               // 42: countinghouse.storage.v1.ClaimRequest
-	(*ClaimResponse)(nil),              // 43: countinghouse.storage.v1.ClaimResponse
+	(*Backup)(nil),                     // 17: countinghouse.storage.v1.Backup
+	(*TermStart)(nil),                  // 18: countinghouse.storage.v1.TermStart
+	(*Recovery)(nil),                   // 19: countinghouse.storage.v1.Recovery
+	(*AddLearnerRequest)(nil),          // 20: countinghouse.storage.v1.AddLearnerRequest
+	(*PromoteRequest)(nil),             // 21: countinghouse.storage.v1.PromoteRequest
+	(*RemoveRequest)(nil),              // 22: countinghouse.storage.v1.RemoveRequest
+	(*MembershipResponse)(nil),         // 23: countinghouse.storage.v1.MembershipResponse
+	(*TransferLeadershipRequest)(nil),  // 24: countinghouse.storage.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 25: countinghouse.storage.v1.TransferLeadershipResponse
+	(*SnapshotRequest)(nil),            // 26: countinghouse.storage.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),           // 27: countinghouse.storage.v1.SnapshotResponse
+	(*SafeToRestartRequest)(nil),       // 28: countinghouse.storage.v1.SafeToRestartRequest
+	(*SafeToRestartResponse)(nil),      // 29: countinghouse.storage.v1.SafeToRestartResponse
+	(*AssignInstrumentsRequest)(nil),   // 30: countinghouse.storage.v1.AssignInstrumentsRequest
+	(*AssignInstrumentsResponse)(nil),  // 31: countinghouse.storage.v1.AssignInstrumentsResponse
+	(*TrimRequest)(nil),                // 32: countinghouse.storage.v1.TrimRequest
+	(*StreamTrim)(nil),                 // 33: countinghouse.storage.v1.StreamTrim
+	(*TrimResponse)(nil),               // 34: countinghouse.storage.v1.TrimResponse
+	(*VerifyRequest)(nil),              // 35: countinghouse.storage.v1.VerifyRequest
+	(*VerifyResponse)(nil),             // 36: countinghouse.storage.v1.VerifyResponse
+	(*FindStubsRequest)(nil),           // 37: countinghouse.storage.v1.FindStubsRequest
+	(*ListStubsRequest)(nil),           // 38: countinghouse.storage.v1.ListStubsRequest
+	(*FindStubsResponse)(nil),          // 39: countinghouse.storage.v1.FindStubsResponse
+	(*RestoreStubsRequest)(nil),        // 40: countinghouse.storage.v1.RestoreStubsRequest
+	(*Stub)(nil),                       // 41: countinghouse.storage.v1.Stub
+	(*RestoreStubsResponse)(nil),       // 42: countinghouse.storage.v1.RestoreStubsResponse
+	(*ClaimRequest)(nil),               // 43: countinghouse.storage.v1.ClaimRequest
+	(*ClaimResponse)(nil),              // 44: countinghouse.storage.v1.ClaimResponse
 }
 var file_storagenode_storagepb_storage_proto_depIdxs = []int32{
 	0,  // 0: countinghouse.storage.v1.ErrorDetail.code:type_name -> countinghouse.storage.v1.Code
@@ -3762,57 +3842,58 @@ var file_storagenode_storagepb_storage_proto_depIdxs = []int32{
 	15, // 4: countinghouse.storage.v1.Member.receiving:type_name -> countinghouse.storage.v1.SnapshotTransfer
 	14, // 5: countinghouse.storage.v1.StatusResponse.members:type_name -> countinghouse.storage.v1.Member
 	15, // 6: countinghouse.storage.v1.StatusResponse.receiving:type_name -> countinghouse.storage.v1.SnapshotTransfer
-	18, // 7: countinghouse.storage.v1.StatusResponse.recovery:type_name -> countinghouse.storage.v1.Recovery
-	17, // 8: countinghouse.storage.v1.StatusResponse.snapshot_terms:type_name -> countinghouse.storage.v1.TermStart
-	14, // 9: countinghouse.storage.v1.Recovery.abandoned:type_name -> countinghouse.storage.v1.Member
-	32, // 10: countinghouse.storage.v1.TrimRequest.streams:type_name -> countinghouse.storage.v1.StreamTrim
-	12, // 11: countinghouse.storage.v1.FindStubsResponse.instruments:type_name -> countinghouse.storage.v1.InstrumentStats
-	40, // 12: countinghouse.storage.v1.RestoreStubsRequest.stubs:type_name -> countinghouse.storage.v1.Stub
-	2,  // 13: countinghouse.storage.v1.Ingest.OpenStream:input_type -> countinghouse.storage.v1.OpenStreamRequest
-	4,  // 14: countinghouse.storage.v1.Ingest.Append:input_type -> countinghouse.storage.v1.AppendRequest
-	7,  // 15: countinghouse.storage.v1.Query.Get:input_type -> countinghouse.storage.v1.GetRequest
-	8,  // 16: countinghouse.storage.v1.Query.Scan:input_type -> countinghouse.storage.v1.ScanRequest
-	9,  // 17: countinghouse.storage.v1.Query.Tail:input_type -> countinghouse.storage.v1.TailRequest
-	10, // 18: countinghouse.storage.v1.Query.Instruments:input_type -> countinghouse.storage.v1.InstrumentsRequest
-	13, // 19: countinghouse.storage.v1.Admin.Status:input_type -> countinghouse.storage.v1.StatusRequest
-	19, // 20: countinghouse.storage.v1.Admin.AddLearner:input_type -> countinghouse.storage.v1.AddLearnerRequest
-	20, // 21: countinghouse.storage.v1.Admin.Promote:input_type -> countinghouse.storage.v1.PromoteRequest
-	21, // 22: countinghouse.storage.v1.Admin.Remove:input_type -> countinghouse.storage.v1.RemoveRequest
-	23, // 23: countinghouse.storage.v1.Admin.TransferLeadership:input_type -> countinghouse.storage.v1.TransferLeadershipRequest
-	25, // 24: countinghouse.storage.v1.Admin.Snapshot:input_type -> countinghouse.storage.v1.SnapshotRequest
-	27, // 25: countinghouse.storage.v1.Admin.SafeToRestart:input_type -> countinghouse.storage.v1.SafeToRestartRequest
-	29, // 26: countinghouse.storage.v1.Admin.AssignInstruments:input_type -> countinghouse.storage.v1.AssignInstrumentsRequest
-	31, // 27: countinghouse.storage.v1.Admin.Trim:input_type -> countinghouse.storage.v1.TrimRequest
-	34, // 28: countinghouse.storage.v1.Admin.Verify:input_type -> countinghouse.storage.v1.VerifyRequest
-	36, // 29: countinghouse.storage.v1.Stubs.Find:input_type -> countinghouse.storage.v1.FindStubsRequest
-	37, // 30: countinghouse.storage.v1.Stubs.List:input_type -> countinghouse.storage.v1.ListStubsRequest
-	39, // 31: countinghouse.storage.v1.Stubs.Restore:input_type -> countinghouse.storage.v1.RestoreStubsRequest
-	42, // 32: countinghouse.storage.v1.Claims.Claim:input_type -> countinghouse.storage.v1.ClaimRequest
-	3,  // 33: countinghouse.storage.v1.Ingest.OpenStream:output_type -> countinghouse.storage.v1.OpenStreamResponse
-	5,  // 34: countinghouse.storage.v1.Ingest.Append:output_type -> countinghouse.storage.v1.AppendResponse
-	6,  // 35: countinghouse.storage.v1.Query.Get:output_type -> countinghouse.storage.v1.Records
-	6,  // 36: countinghouse.storage.v1.Query.Scan:output_type -> countinghouse.storage.v1.Records
-	6,  // 37: countinghouse.storage.v1.Query.Tail:output_type -> countinghouse.storage.v1.Records
-	11, // 38: countinghouse.storage.v1.Query.Instruments:output_type -> countinghouse.storage.v1.InstrumentsResponse
-	16, // 39: countinghouse.storage.v1.Admin.Status:output_type -> countinghouse.storage.v1.StatusResponse
-	22, // 40: countinghouse.storage.v1.Admin.AddLearner:output_type -> countinghouse.storage.v1.MembershipResponse
-	22, // 41: countinghouse.storage.v1.Admin.Promote:output_type -> countinghouse.storage.v1.MembershipResponse
-	22, // 42: countinghouse.storage.v1.Admin.Remove:output_type -> countinghouse.storage.v1.MembershipResponse
-	24, // 43: countinghouse.storage.v1.Admin.TransferLeadership:output_type -> countinghouse.storage.v1.TransferLeadershipResponse
-	26, // 44: countinghouse.storage.v1.Admin.Snapshot:output_type -> countinghouse.storage.v1.SnapshotResponse
-	28, // 45: countinghouse.storage.v1.Admin.SafeToRestart:output_type -> countinghouse.storage.v1.SafeToRestartResponse
-	30, // 46: countinghouse.storage.v1.Admin.AssignInstruments:output_type -> countinghouse.storage.v1.AssignInstrumentsResponse
-	33, // 47: countinghouse.storage.v1.Admin.Trim:output_type -> countinghouse.storage.v1.TrimResponse
-	35, // 48: countinghouse.storage.v1.Admin.Verify:output_type -> countinghouse.storage.v1.VerifyResponse
-	38, // 49: countinghouse.storage.v1.Stubs.Find:output_type -> countinghouse.storage.v1.FindStubsResponse
-	38, // 50: countinghouse.storage.v1.Stubs.List:output_type -> countinghouse.storage.v1.FindStubsResponse
-	41, // 51: countinghouse.storage.v1.Stubs.Restore:output_type -> countinghouse.storage.v1.RestoreStubsResponse
-	43, // 52: countinghouse.storage.v1.Claims.Claim:output_type -> countinghouse.storage.v1.ClaimResponse
-	33, // [33:53] is the sub-list for method output_type
-	13, // [13:33] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	19, // 7: countinghouse.storage.v1.StatusResponse.recovery:type_name -> countinghouse.storage.v1.Recovery
+	18, // 8: countinghouse.storage.v1.StatusResponse.snapshot_terms:type_name -> countinghouse.storage.v1.TermStart
+	17, // 9: countinghouse.storage.v1.StatusResponse.backup:type_name -> countinghouse.storage.v1.Backup
+	14, // 10: countinghouse.storage.v1.Recovery.abandoned:type_name -> countinghouse.storage.v1.Member
+	33, // 11: countinghouse.storage.v1.TrimRequest.streams:type_name -> countinghouse.storage.v1.StreamTrim
+	12, // 12: countinghouse.storage.v1.FindStubsResponse.instruments:type_name -> countinghouse.storage.v1.InstrumentStats
+	41, // 13: countinghouse.storage.v1.RestoreStubsRequest.stubs:type_name -> countinghouse.storage.v1.Stub
+	2,  // 14: countinghouse.storage.v1.Ingest.OpenStream:input_type -> countinghouse.storage.v1.OpenStreamRequest
+	4,  // 15: countinghouse.storage.v1.Ingest.Append:input_type -> countinghouse.storage.v1.AppendRequest
+	7,  // 16: countinghouse.storage.v1.Query.Get:input_type -> countinghouse.storage.v1.GetRequest
+	8,  // 17: countinghouse.storage.v1.Query.Scan:input_type -> countinghouse.storage.v1.ScanRequest
+	9,  // 18: countinghouse.storage.v1.Query.Tail:input_type -> countinghouse.storage.v1.TailRequest
+	10, // 19: countinghouse.storage.v1.Query.Instruments:input_type -> countinghouse.storage.v1.InstrumentsRequest
+	13, // 20: countinghouse.storage.v1.Admin.Status:input_type -> countinghouse.storage.v1.StatusRequest
+	20, // 21: countinghouse.storage.v1.Admin.AddLearner:input_type -> countinghouse.storage.v1.AddLearnerRequest
+	21, // 22: countinghouse.storage.v1.Admin.Promote:input_type -> countinghouse.storage.v1.PromoteRequest
+	22, // 23: countinghouse.storage.v1.Admin.Remove:input_type -> countinghouse.storage.v1.RemoveRequest
+	24, // 24: countinghouse.storage.v1.Admin.TransferLeadership:input_type -> countinghouse.storage.v1.TransferLeadershipRequest
+	26, // 25: countinghouse.storage.v1.Admin.Snapshot:input_type -> countinghouse.storage.v1.SnapshotRequest
+	28, // 26: countinghouse.storage.v1.Admin.SafeToRestart:input_type -> countinghouse.storage.v1.SafeToRestartRequest
+	30, // 27: countinghouse.storage.v1.Admin.AssignInstruments:input_type -> countinghouse.storage.v1.AssignInstrumentsRequest
+	32, // 28: countinghouse.storage.v1.Admin.Trim:input_type -> countinghouse.storage.v1.TrimRequest
+	35, // 29: countinghouse.storage.v1.Admin.Verify:input_type -> countinghouse.storage.v1.VerifyRequest
+	37, // 30: countinghouse.storage.v1.Stubs.Find:input_type -> countinghouse.storage.v1.FindStubsRequest
+	38, // 31: countinghouse.storage.v1.Stubs.List:input_type -> countinghouse.storage.v1.ListStubsRequest
+	40, // 32: countinghouse.storage.v1.Stubs.Restore:input_type -> countinghouse.storage.v1.RestoreStubsRequest
+	43, // 33: countinghouse.storage.v1.Claims.Claim:input_type -> countinghouse.storage.v1.ClaimRequest
+	3,  // 34: countinghouse.storage.v1.Ingest.OpenStream:output_type -> countinghouse.storage.v1.OpenStreamResponse
+	5,  // 35: countinghouse.storage.v1.Ingest.Append:output_type -> countinghouse.storage.v1.AppendResponse
+	6,  // 36: countinghouse.storage.v1.Query.Get:output_type -> countinghouse.storage.v1.Records
+	6,  // 37: countinghouse.storage.v1.Query.Scan:output_type -> countinghouse.storage.v1.Records
+	6,  // 38: countinghouse.storage.v1.Query.Tail:output_type -> countinghouse.storage.v1.Records
+	11, // 39: countinghouse.storage.v1.Query.Instruments:output_type -> countinghouse.storage.v1.InstrumentsResponse
+	16, // 40: countinghouse.storage.v1.Admin.Status:output_type -> countinghouse.storage.v1.StatusResponse
+	23, // 41: countinghouse.storage.v1.Admin.AddLearner:output_type -> countinghouse.storage.v1.MembershipResponse
+	23, // 42: countinghouse.storage.v1.Admin.Promote:output_type -> countinghouse.storage.v1.MembershipResponse
+	23, // 43: countinghouse.storage.v1.Admin.Remove:output_type -> countinghouse.storage.v1.MembershipResponse
+	25, // 44: countinghouse.storage.v1.Admin.TransferLeadership:output_type -> countinghouse.storage.v1.TransferLeadershipResponse
+	27, // 45: countinghouse.storage.v1.Admin.Snapshot:output_type -> countinghouse.storage.v1.SnapshotResponse
+	29, // 46: countinghouse.storage.v1.Admin.SafeToRestart:output_type -> countinghouse.storage.v1.SafeToRestartResponse
+	31, // 47: countinghouse.storage.v1.Admin.AssignInstruments:output_type -> countinghouse.storage.v1.AssignInstrumentsResponse
+	34, // 48: countinghouse.storage.v1.Admin.Trim:output_type -> countinghouse.storage.v1.TrimResponse
+	36, // 49: countinghouse.storage.v1.Admin.Verify:output_type -> countinghouse.storage.v1.VerifyResponse
+	39, // 50: countinghouse.storage.v1.Stubs.Find:output_type -> countinghouse.storage.v1.FindStubsResponse
+	39, // 51: countinghouse.storage.v1.Stubs.List:output_type -> countinghouse.storage.v1.FindStubsResponse
+	42, // 52: countinghouse.storage.v1.Stubs.Restore:output_type -> countinghouse.storage.v1.RestoreStubsResponse
+	44, // 53: countinghouse.storage.v1.Claims.Claim:output_type -> countinghouse.storage.v1.ClaimResponse
+	34, // [34:54] is the sub-list for method output_type
+	14, // [14:34] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_storagenode_storagepb_storage_proto_init() }
@@ -3826,7 +3907,7 @@ func file_storagenode_storagepb_storage_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_storagenode_storagepb_storage_proto_rawDesc), len(file_storagenode_storagepb_storage_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   43,
+			NumMessages:   44,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

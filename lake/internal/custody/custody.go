@@ -7,6 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
+	"time"
 
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -65,9 +67,24 @@ func (l Lake) Spread(ctx context.Context) error {
 	return nil
 }
 
-// Note tells the journal how far the backup is complete.
-func (l Lake) Note(ctx context.Context, through uint64) error {
-	return l.Client.NoteExported(client.AsLake(ctx, l.ID), through)
+// Note tells the journal how far the backup is complete, and its problem if it has one.
+func (l Lake) Note(ctx context.Context, through uint64, problem string) error {
+	return l.Client.NoteBackup(client.AsLake(ctx, l.ID), &storagepb.JournalNote{Position: through, Problem: problem})
+}
+
+const reportTimeout = 2 * time.Second
+
+// ReportFailure tells the journal why an exporter cannot advance the backup, so that every status shows it. If the
+// report is lost, they show that no exporter reports.
+func ReportFailure(ctx context.Context, c *client.Client, failure error) {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	state, err := c.Journal(ctx)
+	if err != nil {
+		return
+	}
+	// A node of an earlier release reads only the position, which must therefore stay as it is.
+	_ = c.NoteBackup(ctx, &storagepb.JournalNote{Position: state.Exported, Failed: true, Problem: strings.ToValidUTF8(failure.Error(), "?")})
 }
 
 // Transfer makes the lake the backup in place of any other. It reports false if the shards have no name yet.
@@ -77,7 +94,7 @@ func (l Lake) Transfer(ctx context.Context, through uint64) (bool, error) {
 		return false, err
 	}
 	if state.Exported > through { // first, so that the journal never counts on records that the backup lacks
-		err = Lake{l.Client, state.GetIdentity().Lake}.Note(ctx, through)
+		err = Lake{l.Client, state.GetIdentity().Lake}.Note(ctx, through, "")
 	}
 	if err == nil {
 		err = l.Client.RegisterLake(ctx, l.Client.JournalShard().Name, state.GetIdentity().Lake, l.ID)
@@ -85,5 +102,5 @@ func (l Lake) Transfer(ctx context.Context, through uint64) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return true, errors.Join(l.Note(ctx, through), l.Spread(ctx))
+	return true, errors.Join(l.Note(ctx, through, ""), l.Spread(ctx))
 }
