@@ -4,10 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"strings"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/lake/internal/secret"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
@@ -29,13 +28,9 @@ func ReadToken(flag, file string) (string, error) {
 	if file == "" {
 		return "", nil
 	}
-	b, err := os.ReadFile(file)
+	token, err := secret.Read(file)
 	if err != nil {
 		return "", fmt.Errorf("%w: --%s: %w", program.ErrUsage, flag, err)
-	}
-	token := strings.TrimSpace(string(b))
-	if token == "" {
-		return "", fmt.Errorf("%w: --%s: %s is empty", program.ErrUsage, flag, file)
 	}
 	return token, nil
 }

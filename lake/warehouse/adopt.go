@@ -34,6 +34,12 @@ func (s *Survey) Adopt(ctx context.Context, progress func(table string)) (change
 	if err != nil {
 		return false, err
 	}
+	if s.managed != nil {
+		if len(state.Ahead) > 0 {
+			return false, errors.New("the lake has rows of an unfinished export: let the exporter finish and stop it, or drop them by adopting without --catalog-url, which makes the lake its own catalog")
+		}
+		return false, nil
+	}
 	if state.Through == 0 {
 		return false, fmt.Errorf("lake %s holds no records", s.catalog.root)
 	}

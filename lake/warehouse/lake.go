@@ -11,7 +11,6 @@ import (
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog"
-	"github.com/apache/iceberg-go/catalog/rest"
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
 
@@ -51,8 +50,12 @@ type Options struct {
 	CatalogURL string
 	// Token authenticates to that catalog, if it requires one.
 	Token string
-	// TokenFile, if set besides Token, is read before each request, so that the token can be rotated.
+	// TokenFile, if set, replaces Token. It is read before each request, so that the token can be rotated.
 	TokenFile string
+	// CredentialFile has CLIENT_ID:SECRET for OAuth, instead of a token. It is read again when a login is refused.
+	CredentialFile string
+	// OAuthURL is the token endpoint, by default the catalog's own. OAuthScope is "catalog" by default.
+	OAuthURL, OAuthScope string
 	// OnlySource says that the caller has no shards to fall back on. A table that it has seen then never counts as absent.
 	OnlySource bool
 	// Log, if set, is warned when a torn copy is read.
@@ -85,50 +88,16 @@ func Open(ctx context.Context, location string, o Options) (*Lake, error) {
 		return l, nil
 	}
 	l.keys = &vendedKeys{byLocation: make(map[string]vendedKey)}
-	base, warehouse := cutWarehouse(o.CatalogURL)
-	options := []rest.Option{rest.WithCustomTransport(newCatalogTransport(o.TokenFile, l.keys)), rest.WithWarehouseLocation(warehouse)}
-	if o.Token != "" {
-		options = append(options, rest.WithOAuthToken(o.Token))
-	}
-	remote, err := rest.NewCatalog(ctx, "countinghouse", base, options...)
-	if err != nil {
+	remote := remoteCatalog{&session{options: o, transport: newCatalogTransport(o.TokenFile, l.keys)}, l.fsOf}
+	if err := remote.open(ctx); err != nil {
 		return nil, fmt.Errorf("%w %s: %w", ErrCatalog, o.CatalogURL, err)
 	}
-	if there, err := remote.CheckNamespaceExists(ctx, table.Identifier{Namespace}); err != nil {
-		return nil, fmt.Errorf("%w %s: %w", ErrCatalog, o.CatalogURL, err)
-	} else if !there {
-		err := remote.CreateNamespace(ctx, table.Identifier{Namespace}, nil)
-		if err != nil && !errors.Is(err, catalog.ErrNamespaceAlreadyExists) {
-			return nil, fmt.Errorf("%w %s: %w", ErrCatalog, o.CatalogURL, err)
-		}
-	}
-	l.Catalog = remoteCatalog{remote, l.fsOf}
+	l.Catalog = remote
 	l.keys.load = func(ctx context.Context, name string) error {
 		_, err := remote.LoadTable(ctx, table.Identifier{Namespace, name})
 		return err
 	}
 	return l, nil
-}
-
-// remoteCatalog gives a REST catalog's tables the lake's own file system, which syncs what it writes.
-type remoteCatalog struct {
-	*rest.Catalog
-	fs table.FSysF
-}
-
-func (c remoteCatalog) own(t *table.Table, err error) (*table.Table, error) {
-	if err != nil {
-		return nil, err
-	}
-	return newTable(t.Identifier(), t.Metadata(), t.MetadataLocation(), c.fs, c), nil
-}
-
-func (c remoteCatalog) LoadTable(ctx context.Context, id table.Identifier) (*table.Table, error) {
-	return c.own(c.Catalog.LoadTable(ctx, id))
-}
-
-func (c remoteCatalog) CreateTable(ctx context.Context, id table.Identifier, schema *iceberg.Schema, options ...catalog.CreateTableOpt) (*table.Table, error) {
-	return c.own(c.Catalog.CreateTable(ctx, id, schema, options...))
 }
 
 // Root returns the location of the lake; see Location.

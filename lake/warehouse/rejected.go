@@ -17,7 +17,7 @@ var ErrNotCommitted = errors.New("nothing was committed")
 // rejections are the errors after which a commit is no longer under way.
 var rejections = []error{
 	table.ErrCommitFailed, ErrInvalidCommit, syscall.ENOSPC,
-	rest.ErrBadRequest, rest.ErrUnauthorized, rest.ErrForbidden, rest.ErrAuthorizationExpired,
+	rest.ErrBadRequest, rest.ErrUnauthorized, rest.ErrForbidden, rest.ErrAuthorizationExpired, rest.ErrOAuthError,
 }
 
 func notCommitted(err error) error { return shortened{errors.Join(ErrNotCommitted, err), err.Error()} }

@@ -2,7 +2,6 @@ package warehouse
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,10 +9,71 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"regexp"
 	"strings"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/catalog"
+	"github.com/apache/iceberg-go/catalog/rest"
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/countinghouse/countinghouse/lake/internal/secret"
 )
+
+// remoteCatalog gives a REST catalog's tables the lake's own file system, which syncs what it writes.
+type remoteCatalog struct {
+	*session
+	fs table.FSysF
+}
+
+// open logs in, and creates the namespace if it is missing.
+func (c remoteCatalog) open(ctx context.Context) error {
+	if err := c.logIn(ctx); err != nil {
+		return err
+	}
+	return c.call(ctx, func(client *rest.Catalog) error {
+		there, err := client.CheckNamespaceExists(ctx, table.Identifier{Namespace})
+		if there || err != nil {
+			return err
+		}
+		err = client.CreateNamespace(ctx, table.Identifier{Namespace}, nil)
+		if errors.Is(err, catalog.ErrNamespaceAlreadyExists) {
+			return nil
+		}
+		return err
+	})
+}
+
+func (c remoteCatalog) own(t *table.Table, err error) (*table.Table, error) {
+	if err != nil {
+		return nil, err
+	}
+	return newTable(t.Identifier(), t.Metadata(), t.MetadataLocation(), c.fs, c), nil
+}
+
+func (c remoteCatalog) LoadTable(ctx context.Context, id table.Identifier) (t *table.Table, err error) {
+	err = c.call(ctx, func(client *rest.Catalog) (err error) {
+		t, err = client.LoadTable(ctx, id)
+		return err
+	})
+	return c.own(t, err)
+}
+
+func (c remoteCatalog) CreateTable(ctx context.Context, id table.Identifier, schema *iceberg.Schema, options ...catalog.CreateTableOpt) (t *table.Table, err error) {
+	err = c.call(ctx, func(client *rest.Catalog) (err error) {
+		t, err = client.CreateTable(ctx, id, schema, options...)
+		return err
+	})
+	return c.own(t, err)
+}
+
+func (c remoteCatalog) CommitTable(ctx context.Context, id table.Identifier, requirements []table.Requirement, updates []table.Update) (next table.Metadata, location string, err error) {
+	err = c.call(ctx, func(client *rest.Catalog) (err error) {
+		next, location, err = client.CommitTable(ctx, id, requirements, updates)
+		return err
+	})
+	return next, location, err
+}
 
 // catalogAnswerBytesMax bounds an answer of a REST catalog. The largest is a table's metadata.
 const catalogAnswerBytesMax = 256 << 20
@@ -36,11 +96,11 @@ func (t catalogTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	defer cancel()
 	r = r.Clone(ctx)
 	if t.tokenFile != "" {
-		token, err := os.ReadFile(t.tokenFile)
-		if token = bytes.TrimSpace(token); err != nil || len(token) == 0 {
-			return nil, fmt.Errorf("the catalog's token in %s: %w", t.tokenFile, cmp.Or(err, errors.New("the file is empty")))
+		token, err := secret.Read(t.tokenFile)
+		if err != nil {
+			return nil, fmt.Errorf("the catalog's token: %w", err)
 		}
-		r.Header.Set("Authorization", "Bearer "+string(token))
+		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	answer, err := t.RoundTripper.RoundTrip(r)
 	if err != nil {
@@ -50,6 +110,9 @@ func (t catalogTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	body, err := io.ReadAll(http.MaxBytesReader(nil, answer.Body, catalogAnswerBytesMax))
 	if err != nil {
 		return nil, err
+	}
+	if answer.StatusCode == http.StatusUnauthorized { // the library overlooks this status if a proxy has written the body
+		return nil, fmt.Errorf("%w: %.200q", rest.ErrUnauthorized, body)
 	}
 	// Open asks for the namespace only to create it, which fails behind a proxy that has lost its route.
 	asksNamespace := strings.HasSuffix(r.URL.Path, "/namespaces/"+Namespace)

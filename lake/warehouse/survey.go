@@ -33,6 +33,7 @@ type Survey struct {
 	// Torn, if set, says why the state is not the one of the newest metadata.
 	Torn error
 
+	managed  *Lake // set instead of the following fields if a REST catalog manages the lake
 	catalog  *ownCatalog
 	made     time.Time
 	versions map[string]*tableVersions // by the table's name
@@ -40,11 +41,12 @@ type Survey struct {
 }
 
 // Survey examines the lake's metadata, and the sizes of its data files. It also suits a live lake, and a copy that was put in
-// its original's place.
+// its original's place. A lake that a REST catalog manages is live and never torn, and its survey only leads to that lake.
 func (l *Lake) Survey(ctx context.Context) (*Survey, error) {
 	c, ok := l.Catalog.(*ownCatalog)
 	if !ok {
-		return nil, errForeignCatalog
+		through, err := l.Complete(ctx)
+		return &Survey{Through: through, Claimed: through, managed: l}, err
 	}
 	return c.survey(ctx)
 }
@@ -169,8 +171,13 @@ func edited(metadata table.Metadata, changes map[string]any) (table.Metadata, er
 	return table.ParseMetadataBytes(text)
 }
 
-// Lake returns the surveyed state as a lake whose tables never change.
-func (s *Survey) Lake() *Lake { return &Lake{files: s.catalog.files, Catalog: surveyCatalog{s}} }
+// Lake returns the surveyed state as a lake whose tables never change, unless a REST catalog manages them.
+func (s *Survey) Lake() *Lake {
+	if s.managed != nil {
+		return s.managed
+	}
+	return &Lake{files: s.catalog.files, Catalog: surveyCatalog{s}}
+}
 
 type surveyCatalog struct{ *Survey }
 

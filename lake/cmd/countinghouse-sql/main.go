@@ -97,7 +97,7 @@ func newCommand() *cobra.Command {
 	cmd.AddCommand(newPasswordCommand())
 	fs := cmd.Flags()
 	fs.StringVar(&f.lake, "lake", "", "`directory or URL` (s3://BUCKET/PREFIX) of the lake")
-	fs.StringVar(&f.catalog.CatalogURL, "catalog-url", "", "`URL` of the Iceberg REST catalog that manages the tables, if the lake does not itself")
+	reach.BindCatalog(cmd, &f.catalog)
 	fs.StringArrayVarP(&f.commands, "command", "c", nil, "`query` to run; for several, separate them by semicolons or repeat the flag")
 	fs.StringVarP(&f.file, "file", "f", "", "`file` with queries to run")
 	fs.VarP(&f.format, "output", "o", "table, csv, json, parquet, or svg for a picture of prices over time")

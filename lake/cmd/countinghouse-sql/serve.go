@@ -64,6 +64,7 @@ func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards
 		}
 		go source.Run(ctx)
 		rules.TLS = source
+		s.metrics.MustRegister(source)
 	}
 	s.metrics.MustRegister(e.Collector())
 	failed := make(chan error, 2)

@@ -1,10 +1,10 @@
 package main
 
 import (
-	"context"
 	"log/slog"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/lake/trim"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -12,21 +12,13 @@ import (
 
 // serveCheckpoints serves the lake's checkpoints until the caller calls stop. Without
 // --checkpoint-listen it serves none.
-func (f *flags) serveCheckpoints(ctx context.Context, lake *warehouse.Lake, log *slog.Logger) (stop func(), err error) {
+func (f *flags) serveCheckpoints(lake *warehouse.Lake, certificates *identity.Source, log *slog.Logger) (stop func(), err error) {
 	if f.checkpoints == "" {
 		return func() {}, nil
-	}
-	certificates, err := f.shards.Certificates(log)
-	if err != nil {
-		return nil, err
 	}
 	l, err := program.Listen("checkpoint-listen", f.checkpoints)
 	if err != nil {
 		return nil, err
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	if certificates != nil {
-		go certificates.Run(ctx)
 	}
 	s := trim.NewServer(lake, certificates)
 	pb.RegisterSitesServer(s, newLakeSite(lake))
@@ -36,5 +28,5 @@ func (f *flags) serveCheckpoints(ctx context.Context, lake *warehouse.Lake, log 
 		}
 	}()
 	log.Info("checkpoints for exchanges", "address", l.Addr().String())
-	return func() { cancel(); s.Stop() }, nil
+	return s.Stop, nil
 }

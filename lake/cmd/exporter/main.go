@@ -74,8 +74,7 @@ func newCommand() *cobra.Command {
 	f.metrics.Bind(cmd)
 	fs := cmd.Flags()
 	fs.StringVar(&f.lake, "lake", "", "`directory or URL` (s3://BUCKET/PREFIX) of the lake, which is created if missing")
-	fs.StringVar(&f.catalog.CatalogURL, "catalog-url", "", "`URL` of an Iceberg REST catalog that is to manage the tables (default: the lake is its own catalog)")
-	fs.StringVar(&f.catalog.TokenFile, "catalog-token-file", "", "`file` with the bearer token for --catalog-url")
+	reach.BindCatalog(cmd, &f.catalog)
 	fs.BoolVar(&f.once, "once", false, "export what the shards hold now, and end")
 	fs.VarP(&f.format, "output", "o", "with --once: \"table\" for people, \"json\" for machines")
 	fs.DurationVar(&f.interval, "interval", 3*time.Second, "`time` between two commits while records come")
@@ -102,14 +101,8 @@ func (f *flags) check() error {
 		return fmt.Errorf("%w: --keep-hot: cannot be combined with --once", program.ErrUsage)
 	case f.catalogToken != "" && f.catalogListen == "":
 		return fmt.Errorf("%w: --catalog-listen-token-file: needs --catalog-listen", program.ErrUsage)
-	case f.catalog.TokenFile != "" && f.catalog.CatalogURL == "":
-		return fmt.Errorf("%w: --catalog-token-file: needs --catalog-url", program.ErrUsage)
 	case f.format == output.JSON && !f.once:
 		return fmt.Errorf("%w: --output: needs --once", program.ErrUsage)
-	}
-	var err error
-	if f.catalog.Token, err = reach.ReadToken("catalog-token-file", f.catalog.TokenFile); err != nil {
-		return err
 	}
 	if _, err := warehouse.Location(f.lake); err != nil {
 		return fmt.Errorf("%w: --lake: %w", program.ErrUsage, err)
@@ -141,7 +134,15 @@ func (f *flags) run(cmd *cobra.Command) error {
 	if catalog != nil {
 		defer catalog.Close()
 	}
-	stopCheckpoints, err := f.serveCheckpoints(ctx, lake, log)
+	certificates, err := f.shards.Certificates(log)
+	if err != nil {
+		return err
+	}
+	if certificates != nil {
+		go certificates.Run(ctx)
+		f.metrics.MustRegister(certificates)
+	}
+	stopCheckpoints, err := f.serveCheckpoints(lake, certificates, log)
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,7 @@ type flags struct {
 	shards    reach.Shards
 	log       program.Log
 	lake      string
+	catalog   warehouse.Options
 	allowTorn bool
 	format    output.Format
 	adopt     bool
@@ -59,6 +60,7 @@ func (f *flags) bind(cmd *cobra.Command) *cobra.Command {
 	fs := cmd.Flags()
 	f.log.Bind(fs)
 	fs.StringVar(&f.lake, "lake", "", "`directory or URL` (s3://BUCKET/PREFIX) of the lake or copy")
+	reach.BindCatalog(cmd, &f.catalog)
 	fs.BoolVar(&f.allowTorn, "allow-torn", false, "accept a copy whose newest commits are incomplete, as far as it is whole")
 	fs.VarP(&f.format, "output", "o", `"table" for people, "json" for machines`)
 	return cmd
@@ -69,7 +71,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	lake, err := reach.OpenLake(cmd.Context(), f.lake, warehouse.Options{})
+	lake, err := reach.OpenLake(cmd.Context(), f.lake, f.catalog)
 	if err != nil {
 		return err
 	}

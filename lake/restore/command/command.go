@@ -58,8 +58,7 @@ func New() *cobra.Command {
 	fs.Var(&f.at, "at", "restore up to the first record that is later than this `time`, such as 2026-12-14T10:30:00Z, or the state after this global sequence number (default: all)")
 	fs.BoolVar(&f.allowTorn, "allow-torn", false, "restore a copy whose newest commits are incomplete, as far as it is whole")
 	fs.StringVar(&f.shard, "shard", "", "restore only the shard with this `name`, which has lost the journal, or lacks records that the journal has dropped, or which the Kubernetes operator has prepared; the exchange keeps using the others")
-	fs.StringVar(&f.catalog.CatalogURL, "catalog-url", "", "`URL` of the Iceberg REST catalog that manages the tables (default: the lake is its own catalog)")
-	fs.StringVar(&f.catalog.TokenFile, "catalog-token-file", "", "`file` with the bearer token for --catalog-url")
+	reach.BindCatalog(cmd, &f.catalog)
 	fs.VarP(&f.format, "output", "o", `"table" for people, "json" for machines`)
 	return cmd
 }
@@ -74,9 +73,6 @@ func (f *flags) run(cmd *cobra.Command) (err error) {
 	if f.shard != "" && f.shards.File == "" {
 		return fmt.Errorf("%w: --shard: name the shard map of the whole cluster with --shards", program.ErrUsage)
 	}
-	if f.catalog.Token, err = reach.ReadToken("catalog-token-file", f.catalog.TokenFile); err != nil {
-		return err
-	}
 	log, err := f.log.Logger(cmd.ErrOrStderr())
 	if err != nil {
 		return err
@@ -84,6 +80,9 @@ func (f *flags) run(cmd *cobra.Command) (err error) {
 	ctx := cmd.Context()
 	f.catalog.Log = log
 	lake, err := warehouse.Open(ctx, f.lake, f.catalog)
+	if errors.Is(err, warehouse.ErrCatalog) {
+		return fmt.Errorf("%w: --catalog-url: %w", program.ErrUsage, err)
+	}
 	if err != nil {
 		return fmt.Errorf("%w: --from: %w", program.ErrUsage, err)
 	}

@@ -1,0 +1,25 @@
+// Package secret reads tokens and credentials from files.
+package secret
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"unicode"
+)
+
+// Read returns the only line of a file. Its errors never quote the content.
+func Read(file string) (string, error) {
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return "", err
+	}
+	line := strings.TrimSpace(strings.TrimPrefix(string(content), "\ufeff"))
+	if line == "" {
+		return "", fmt.Errorf("%s is empty", file)
+	}
+	if strings.ContainsFunc(line, unicode.IsControl) {
+		return "", fmt.Errorf("%s must have one line, in UTF-8", file)
+	}
+	return line, nil
+}
