@@ -11,13 +11,13 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Cancel takes an order off the book. It works while trading is halted, and may use the
-// headroom that orders leave in the outbox.
+// Cancel takes an order off the book. It works while trading is halted, and while the outbox
+// is full: all other requests leave room for the end of each order.
 func (e *Exchange) Cancel(now int64, asked *CancelOrder) (res Result) {
 	if asked.ClientOrderID != 0 && e.changedBefore(now, asked, record.TypeOrderCancel, &res) {
 		return res
 	}
-	if !e.finish(now) {
+	if !e.finishIn(now, asked.Instrument) {
 		return e.RefuseChange(now, asked.Instrument, asked.Account, asked.OrderID, risk.BacklogFull)
 	}
 	m, o, reason := e.find(asked)
@@ -47,7 +47,7 @@ func (e *Exchange) CancelAll(now int64, account uint64, instrument record.Symbol
 
 // cancelAccount is cancelAll for the live orders of account i.
 func (e *Exchange) cancelAccount(now int64, m *market.Market, i uint32, why record.CancelReason) (canceled int, ok bool) {
-	if !e.finish(now) {
+	if !e.finishIn(now, m.Terms.Symbol) {
 		return 0, false
 	}
 	own := m.Own(i, e.ledger.Resting(m.Index, i))
@@ -62,7 +62,7 @@ func (e *Exchange) cancelAccount(now int64, m *market.Market, i uint32, why reco
 
 // cancelAsked cancels a live order at its owner's request.
 func (e *Exchange) cancelAsked(now int64, m *market.Market, o *order.Order, asked *change, res *Result) {
-	if !e.gw.Begin(1+min(len(asked.Name), 1), gateway.Urgent) {
+	if !e.gw.Begin(1+min(len(asked.Name), 1), gateway.Ends) {
 		*res = e.refuseChange(now, asked, o, risk.BacklogFull)
 		return
 	}

@@ -105,7 +105,11 @@ func (e *Exchange) marketsOf(scope record.Symbol) []*market.Market {
 
 // recordCountdown returns false if the outbox has no room.
 func (e *Exchange) recordCountdown(now int64, id countdown.ID, millis uint32) bool {
-	if !e.gw.Begin(1, gateway.Urgent) {
+	class := gateway.Urgent
+	if millis == 0 {
+		class = gateway.Ends
+	}
+	if !e.gw.Begin(1, class) {
 		return false
 	}
 	i, _ := e.ledger.Find(id.Account)

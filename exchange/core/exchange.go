@@ -76,8 +76,15 @@ var accountSymbol = record.MustSymbol(record.AccountStream)
 func New(gw *gateway.Gateway) *Exchange {
 	e := empty()
 	e.gw = gw
+	gw.KeepRoomForEnds(e.live)
 	return e
 }
+
+// live returns the number of resting orders, stop orders and countdowns. The end of each will need a record.
+func (e *Exchange) live() int { return e.books.Len() + e.stops.Orders + e.countdowns.Len() }
+
+// lacksRoomForEnd reports whether even a drained outbox could not keep a record free for one more order.
+func (e *Exchange) lacksRoomForEnd() bool { return e.live() >= e.gw.EndsMax() }
 
 func empty() *Exchange {
 	ledger := account.NewLedger()
@@ -125,7 +132,7 @@ func (e *Exchange) ListInstrument(now int64, terms order.Instrument) (Receipt, e
 	paused := true
 	if pause {
 		defer e.activateElected(now, m)
-		_, paused = e.cancelAll(now, m, m.Book.All(), risk.Because(record.CancelCarried))
+		_, paused = e.takeOff(now, m, m.Book.All(), gateway.Urgent, risk.Because(record.CancelCarried))
 	}
 	if !paused || !e.gw.Begin(2+len(name), gateway.Urgent) {
 		return Receipt{Reason: risk.BacklogFull}, &risk.Error{Reason: risk.BacklogFull, Detail: terms.Name()}

@@ -22,7 +22,11 @@ func (e *Exchange) Restrict(now int64, participant record.Symbol, account uint64
 	before := e.participants.State(participant, account, i)
 	state := before
 	if change(&state); state != before {
-		if !e.gw.Begin(1, gateway.Urgent) {
+		class := gateway.Urgent
+		if state.Trading() > before.Trading() { // a stop cancels orders
+			class = gateway.Ends
+		}
+		if !e.gw.Begin(1, class) {
 			return Receipt{Reason: risk.BacklogFull}, 0
 		}
 		e.gw.Restricted(&e.accounts, now, &state)

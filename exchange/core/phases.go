@@ -91,6 +91,11 @@ func (e *Exchange) finish(now int64) bool {
 	return true
 }
 
+// finishIn is finish for a cancel, which can change the price only in its own instrument.
+func (e *Exchange) finishIn(now int64, instrument record.Symbol) bool {
+	return e.finish(now) || e.matched.Terms.Symbol != instrument
+}
+
 // match uncrosses an auction, in several transactions. It first records the phase calendar.Begun. If the outbox fills
 // up, it returns false, and finish continues later, possibly after a failover. Nothing else changes the book in
 // between, so the rest trades at the same price.
@@ -104,7 +109,7 @@ func (e *Exchange) match(now int64, m *market.Market) bool {
 	}
 	a := m.Book.Auction(e.reference(m))
 	for left := a.Volume; left > 0; {
-		records := e.portion(int(crossRecords * min(left, settleChunk)))
+		records := e.portion(int(crossRecords*min(left, settleChunk)), gateway.Urgent)
 		if records < crossRecords || !e.gw.Begin(records, gateway.Urgent) {
 			return false
 		}

@@ -134,6 +134,7 @@ func (p *Replayer) Finish(gw *gateway.Gateway) (*Exchange, error) {
 		return nil, fmt.Errorf("%w: the outbox continues after record %d, the replay ends with %d", ErrReplay, at, p.globalSeq)
 	}
 	p.e.gw, p.e.countdownsAt = gw, p.globalSeq
+	gw.KeepRoomForEnds(p.e.live)
 	if err := p.upgrade(); err != nil {
 		return nil, err
 	}

@@ -162,9 +162,9 @@ func badPrice(format string, args ...any) Settled {
 
 // portion returns the size of the next transaction in records. It starts with the smaller of want and settleChunk, and
 // halves that until the outbox has room, down to one.
-func (e *Exchange) portion(want int) int {
+func (e *Exchange) portion(want int, class gateway.Class) int {
 	n := min(want, settleChunk)
-	for n > 1 && !e.gw.HasRoom(n, gateway.Urgent) {
+	for n > 1 && !e.gw.HasRoom(n, class) {
 		n /= 2
 	}
 	return n
@@ -202,7 +202,7 @@ func (e *Exchange) stateSettled(now int64) bool {
 		for n < min(len(e.lateUpdates), settleChunk) && e.lateUpdates[n].market == m {
 			n++
 		}
-		n = e.portion(n)
+		n = e.portion(n, gateway.Urgent)
 		if !e.gw.Begin(n, gateway.Urgent) {
 			return false
 		}

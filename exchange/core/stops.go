@@ -50,6 +50,8 @@ func (e *Exchange) admitStop(now int64, m *market.Market, s *order.Stop, fault r
 		return risk.WouldTrigger
 	case m.Stops.Len() >= min(e.liveOrdersMax, trigger.OrdersMax) || m.Stops.Count(s.AccountIndex) >= trigger.AccountOrdersMax && !s.Forced:
 		return risk.BookFull
+	case e.lacksRoomForEnd() && !s.Forced:
+		return risk.BookFull
 	case !e.gw.Begin(2, gateway.Orders):
 		return risk.BacklogFull
 	}

@@ -169,7 +169,11 @@ func (e *Exchange) admit(now int64, m *market.Market, d *order.Order, n *NewOrde
 	if r := m.CheckFunds(e.ledger, e.marks, d, nil); r != risk.OK {
 		return nil, r
 	}
-	if m.Book.Len() >= e.liveOrdersMax && d.TimeInForce.Rests() && !d.Forced {
+	isFull := m.Book.Len() >= e.liveOrdersMax
+	if class == gateway.Orders && e.lacksRoomForEnd() { // a triggered order has its room already
+		isFull = true
+	}
+	if isFull && d.TimeInForce.Rests() && !d.Forced {
 		return nil, risk.BookFull
 	}
 	if reason = e.begin(m, d, own, fills, class); reason == risk.OK && d.Remaining != sent {

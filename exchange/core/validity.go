@@ -14,7 +14,7 @@ import (
 func (e *Exchange) endDay(now int64, day uint32) (canceled int, ok bool) {
 	for _, m := range e.markets {
 		passed := e.passed(m, day)
-		n, ok := e.cancelAll(now, m, m.EndWith(day, passed), func(o *order.Order) record.CancelReason {
+		n, ok := e.takeOff(now, m, m.EndWith(day, passed), gateway.Urgent, func(o *order.Order) record.CancelReason {
 			if m.Outlives(o.TimeInForce, m.Until[o.ID], day, passed) {
 				return record.CancelCarried
 			}
@@ -39,9 +39,14 @@ func (e *Exchange) passed(m *market.Market, day uint32) uint32 {
 // cancelAll cancels orders, up to settleChunk per transaction. It returns the number cancelled for good; ok is false if
 // the outbox filled up.
 func (e *Exchange) cancelAll(now int64, m *market.Market, orders []*order.Order, why func(*order.Order) record.CancelReason) (canceled int, ok bool) {
+	return e.takeOff(now, m, orders, gateway.Ends, why)
+}
+
+// takeOff is cancelAll in any class. An order that is only carried over must not use the room that is kept for its end.
+func (e *Exchange) takeOff(now int64, m *market.Market, orders []*order.Order, class gateway.Class, why func(*order.Order) record.CancelReason) (canceled int, ok bool) {
 	for len(orders) > 0 {
-		n := e.portion(len(orders))
-		if !e.gw.Begin(n, gateway.Urgent) {
+		n := e.portion(len(orders), class)
+		if !e.gw.Begin(n, class) {
 			return canceled, false
 		}
 		for _, o := range orders[:n] {

@@ -42,7 +42,8 @@ type Class uint8
 // The classes.
 const (
 	Orders Class = iota // orders and amends leave the headroom free
-	Urgent              // cancels, account and control commands may use the whole quota
+	Urgent              // account and control commands may use the headroom
+	Ends                // cancels may use the whole quota; see KeepRoomForEnds
 )
 
 // DefaultHeadroomRecords is the part of the sink's quota that orders leave to urgent
@@ -83,6 +84,7 @@ type Gateway struct {
 	sink     Sink
 	policy   Policy
 	headroom int
+	ends     ends
 	money    order.Asset
 	fan      Fanout
 	scratch  record.Record // stands in for a slot while a transaction is dropped
@@ -145,8 +147,11 @@ func (g *Gateway) reserve(worst int, class Class) bool {
 	if g.signature != nil {
 		worst += len(g.signature.Notes)
 	}
-	if class == Orders {
-		return !g.held.Load() && g.sink.Reserve(worst+g.headroom)
+	switch class {
+	case Orders:
+		return !g.held.Load() && g.sink.Reserve(worst+g.headroom) && g.ends.remainAfter(worst+g.headroom)
+	case Urgent:
+		return g.sink.Reserve(worst) && g.ends.remainAfter(worst)
 	}
 	return g.sink.Reserve(worst)
 }

@@ -60,6 +60,10 @@ type preallocator struct {
 	writing atomic.Uint64 // number of the segment being written
 	full    atomic.Bool   // the quota allows no further segment
 
+	// See quota.go.
+	quotaEnd   atomic.Uint64 // last global sequence number for which the quota has room
+	refusedEnd atomic.Uint64 // last global sequence number of the last request that Fits has refused
+
 	created, recycled atomic.Uint64
 	segments          atomic.Int64
 
@@ -103,6 +107,7 @@ func newPreallocator(dir string, o *Options, rec *recovered) (*preallocator, err
 		return nil, k.lastError()
 	}
 	k.fillReserve()
+	k.measureQuota()
 	return k, nil
 }
 
@@ -151,7 +156,7 @@ func (k *preallocator) run(grown func(uint64) <-chan struct{}) {
 	used := time.Now() // when the counter was last seen to move
 	for {
 		var next <-chan struct{}
-		if time.Since(used) > RestAfter && k.settled(last) {
+		if time.Since(used) > RestAfter && k.settled(last) && !k.isCramped() {
 			next = grown(last)
 			timer.Stop()
 		}
@@ -166,12 +171,17 @@ func (k *preallocator) run(grown func(uint64) <-chan struct{}) {
 		if k.public.Load() != last {
 			used = time.Now()
 		}
+		roomBefore := k.room.Load()
 		ok := k.refresh()
 		ok = k.prepare() && ok
-		if now := time.Now(); now.Sub(trimmed) >= trimEvery {
+		isDue := time.Since(trimmed) >= trimEvery
+		if isDue {
 			k.trim()
 			k.fillReserve()
-			trimmed = now
+			trimmed = time.Now()
+		}
+		if isDue || k.room.Load() != roomBefore || k.isCramped() {
+			k.measureQuota()
 		}
 		tick, last = k.nextTick(tick, last, ok)
 		timer.Reset(tick)

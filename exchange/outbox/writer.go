@@ -309,7 +309,7 @@ type Stats struct {
 	Segments      int // files, including the prepared ones
 	SegmentBytes  int64
 	QuotaSegments int
-	RefusedQuota  uint64 // times Reserve returned false because of the quota
+	RefusedQuota  uint64 // times Reserve or Fits returned false because of the quota
 	RefusedRoom   uint64 // times Reserve returned false because the next segment was not ready
 	Created       uint64 // segments
 	Recycled      uint64 // segments

@@ -106,7 +106,7 @@ const (
 	BadTerms
 	// DuplicateID: the account has used the id for another request.
 	DuplicateID
-	// BookFull: the instrument has the maximum number of live orders, or the account the maximum number of stop orders.
+	// BookFull: the instrument or the exchange has the maximum number of live orders, or the account the maximum number of stop orders.
 	// Cancels and orders that do not rest (IOC, FOK, market) are accepted.
 	BookFull
 	// BacklogFull: the outbox has no room for the records that the request may produce,
@@ -174,7 +174,7 @@ var names = [reasonLimit]struct{ name, message string }{
 	BadPrices:            {"bad-prices", "every listed instrument needs one settlement price within its daily limits"},
 	BadTerms:             {"bad-terms", "the instrument's terms cannot be traded on, or cannot replace those it has"},
 	DuplicateID:          {"duplicate-id", "an earlier request of the account had this id; to get its answer again, send the same request; an order also needs resend"},
-	BookFull:             {"book-full", "the instrument has reached its limit of live orders, or the account its limit of stop orders or reduce-only orders"},
+	BookFull:             {"book-full", "the instrument or the exchange has reached its limit of live orders, or the account its limit of stop orders or reduce-only orders"},
 	BacklogFull:          {"backlog-full", "the outbox or the journal has no room left; storage is behind, try again later"},
 	Unavailable:          {"unavailable", "the exchange is starting or stopping, or another one is active"},
 	Uncertain:            {"uncertain", "another exchange may have taken over during the request: ask it for the outcome"},

@@ -149,6 +149,7 @@ type Server struct {
 
 	durableWaits atomic.Int64
 	actWaits     atomic.Int64 // see final
+	singleWaits  singleWaits
 	subscribers  quota.Slots
 	waiting      sleep.Crowd // requests that wait for either exchange to become active
 	relays       relays
@@ -173,6 +174,7 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{options: o, metrics: metrics.NewServer(), stopping: make(chan struct{}), health: health.NewServer()}
+	s.singleWaits.of = make(map[net.Addr]connectionWaits)
 	s.relays.shared = make(map[caller]*relay)
 	s.registry, s.limit = s.metrics.Register(), connlimit.New(o.ConnectionsMax, "exchange")
 	s.registry.MustRegister(s.limit)

@@ -171,7 +171,7 @@ func TestRefusalsComeInOrder(t *testing.T) {
 	r := buy()
 	r.Durable = true
 	check(f.submit(t, r), risk.Overloaded, "IF2501", "wait")
-	out, err = f.entry.Cancel(t.Context(), &pb.CancelRequest{Instrument: "IF2501", Account: 1, OrderId: 1, Durable: true})
+	out, err = f.entry.Amend(t.Context(), &pb.AmendRequest{Instrument: "IF2501", Account: 1, OrderId: 1, Volume: 2, Durable: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -174,7 +174,11 @@ func TestRefusalsOfStrangersStayPrivate(t *testing.T) {
 		}
 		acme := pb.NewOrderEntryClient(as(identity.Trader, "acme"))
 		cancel := &pb.CancelRequest{Instrument: order.Instrument, Account: order.Account, OrderId: id, Durable: true}
-		if out, err := acme.Cancel(t.Context(), cancel); err != nil || out.RejectReason != reason || out.ClientOrderId != 0 {
+		if out, err := acme.Cancel(t.Context(), cancel); err != nil || out.RejectReason != "not-your-account" || out.ClientOrderId != 0 {
+			t.Error(out, err)
+		}
+		amend := &pb.AmendRequest{Instrument: order.Instrument, Account: order.Account, OrderId: id, Volume: 2, Durable: true}
+		if out, err := acme.Amend(t.Context(), amend); err != nil || out.RejectReason != reason || out.ClientOrderId != 0 {
 			t.Error(out, err)
 		}
 		order.Durable = true

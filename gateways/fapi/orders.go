@@ -275,12 +275,7 @@ func (s *Server) cancel(r *request) (any, error) {
 	var got *pb.OrderResponse
 	err = r.retry(func() error {
 		got, err = s.durably(r, func(ctx context.Context, durable bool) (*pb.OrderResponse, error) {
-			c := &pb.CancelRequest{Instrument: o.In.Name, Account: r.holder.Account, OrderId: o.ID, Durable: durable}
-			if got, err := s.entry.Cancel(ctx, c); !durable || got.GetRejectReason() != "overloaded" {
-				return got, err
-			}
-			c.Durable = false // too many requests may wait for the journal, which must not keep an order in the book
-			return s.entry.Cancel(ctx, c)
+			return s.entry.Cancel(ctx, &pb.CancelRequest{Instrument: o.In.Name, Account: r.holder.Account, OrderId: o.ID, Durable: durable})
 		})
 		return err
 	})

@@ -18,7 +18,7 @@ type Limits struct {
 	// closed at once. Defaults 65536 and 16384: a bot holds two to four, and a contest may come from one address. Both are
 	// lowered to fit the process's limit of open files.
 	ConnectionsMax, AddressConnectionsMax int
-	// ClientCallsMax bounds a client's concurrent calls, and separately its streams and its pages. A client is a
+	// ClientCallsMax bounds a client's concurrent calls, and separately its cancels, streams and pages. A client is a
 	// certificate, a key, or else an address. Default 64, because the exchange allows 256 streams in total. WebSockets
 	// share the gateway's streams, and count only as connections.
 	ClientCallsMax int
@@ -95,14 +95,18 @@ type clientState struct {
 type kind int
 
 const (
-	calls kind = iota
+	calls   kind = iota
+	cancels      // of single orders; durable ones wait while storage is down
+	cancelAlls
 	streams
 	pages
 	sockets
 	kinds // how many there are
 )
 
-func (k kind) String() string { return [...]string{"calls", "streams", "pages", "sockets"}[k] }
+func (k kind) String() string {
+	return [...]string{"calls", "cancels", "cancels of all", "streams", "pages", "sockets"}[k]
+}
 
 // clientsKept is how many clients are remembered before those without calls are forgotten.
 const clientsKept = 4096

@@ -208,9 +208,27 @@ func (s *Server) paths() (*http.ServeMux, error) {
 // watchPattern is the path of the page's live updates.
 const watchPattern = "GET /watch"
 
-// kindOf returns the limit class of a pattern's requests.
-func (s *Server) kindOf(pattern string) kind {
+// cancelKinds has the requests that take orders off the book: by their pattern, or by their path in gRPC.
+var cancelKinds = map[string]kind{
+	pb.OrderEntry_Cancel_FullMethodName: cancels,
+	"DELETE /v1/orders/{order_id}":      cancels,
+	"DELETE /fapi/v1/order":             cancels,
+	"DELETE /fapi/v1/batchOrders":       cancels,
+	"DELETE /fapi/v1/algoOrder":         cancels,
+
+	pb.OrderEntry_CancelAll_FullMethodName: cancelAlls,
+	"DELETE /v1/accounts/{account}/orders": cancelAlls,
+	"DELETE /fapi/v1/allOpenOrders":        cancelAlls,
+	"DELETE /fapi/v1/algoOpenOrders":       cancelAlls,
+}
+
+// kindOf returns the limit class of a request.
+func (s *Server) kindOf(pattern, path string) kind {
 	switch {
+	case cancelKinds[pattern] != calls:
+		return cancelKinds[pattern]
+	case cancelKinds[path] != calls:
+		return cancelKinds[path]
 	case pattern == watchPattern:
 		return pages
 	case s.lasting[pattern] && s.signed[pattern]:
@@ -325,7 +343,7 @@ func (s *Server) guard(next *http.ServeMux) http.Handler {
 			s.refuse(w, "certificate", http.StatusUnauthorized, status.Error(codes.Unauthenticated, err.Error()))
 			return
 		}
-		leave, why := s.clients.enter(s.options.Access.clientName(r), s.kindOf(pattern))
+		leave, why := s.clients.enter(s.options.Access.clientName(r), s.kindOf(pattern, r.URL.Path))
 		if why != "" {
 			s.refuse(w, "flood", http.StatusTooManyRequests, status.Error(codes.ResourceExhausted, why))
 			return

@@ -518,3 +518,19 @@ func TestALargeSettlementReachesTheExchange(t *testing.T) {
 		}
 	}
 }
+
+// While storage is down, durable orders take all of a client's calls, and durable cancels all of its cancels.
+func TestWaitingCallsHoldNoCancelUp(t *testing.T) {
+	g := start(t, Limits{ClientCallsMax: 1})
+	g.clients.enter("127.0.0.1", calls)
+	if code, text := g.call("GET", "/v1/role", ""); code != http.StatusTooManyRequests {
+		t.Fatalf("a second call: %d %s", code, text)
+	}
+	if _, text := g.call("DELETE", "/v1/orders/1?account=1&instrument=IF2501", ""); !strings.Contains(text, "unknown-order") {
+		t.Errorf("a cancel: %s", text)
+	}
+	g.clients.enter("127.0.0.1", cancels)
+	if code, text := g.call("DELETE", "/v1/accounts/1/orders", ""); code != http.StatusOK {
+		t.Errorf("a cancel of all: %d %s", code, text)
+	}
+}
