@@ -1,14 +1,12 @@
 package history
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/internal/calls/patience"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
@@ -151,42 +149,4 @@ func (f *Follower) readJournal(ctx context.Context, name lineage.Name, follow bo
 		err = &Retraction{cause: err}
 	}
 	return state, err
-}
-
-// sourceRecords is how many records a Reader takes from a Follower at once.
-const sourceRecords = 1024
-
-// Until returns the follower's records up to the end of a final transaction, merged with the extra sources. If some are
-// missing, the Reader fails with rebuild.ErrGap. The caller must close it, and not use the follower until then.
-func (f *Follower) Until(ctx context.Context, through uint64, extra ...rebuild.Source) *Reader {
-	return f.source.merge(ctx, extra, 1, func(ctx context.Context, _ int, yield client.Yield) error { return f.send(ctx, through, yield) })
-}
-
-func (f *Follower) send(ctx context.Context, through uint64, yield client.Yield) error {
-	if f.through >= through {
-		return nil
-	}
-	var chunk []record.Record
-	done := errors.New("done")
-	_, err := f.Read(ctx, func(t Transactions) error {
-		for _, r := range t.Records {
-			chunk = append(chunk, *r)
-		}
-		last := chunk[len(chunk)-1].GlobalSeq >= through
-		if len(chunk) < sourceRecords && !last {
-			return nil
-		}
-		if err := yield(chunk); err != nil {
-			return err
-		}
-		if last {
-			return done
-		}
-		chunk = make([]record.Record, 0, sourceRecords+sourceRecords/8)
-		return nil
-	})
-	if errors.Is(err, done) {
-		return nil
-	}
-	return cmp.Or(err, fmt.Errorf("the stored records end or have a gap after %d, before %d: %w: correct the shard map, or restore the shard's data", f.through, through, rebuild.ErrGap))
 }

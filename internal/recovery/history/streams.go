@@ -2,18 +2,14 @@ package history
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
-	"github.com/countinghouse/countinghouse/internal/recovery/task"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -255,131 +251,8 @@ func (e Ends) After(last map[record.Symbol]uint64) ([]Part, error) {
 	return parts, nil
 }
 
-const (
-	// inFlightRecordsMax is divided among the streams, and gives the size of their requests: 128 MiB in all. Each stream
-	// is at most two requests ahead of the merge.
-	inFlightRecordsMax = 1 << 20
-	// portionRecordsMin is the smallest request of a stream that the merge has reached. The other streams keep to their
-	// share, because there may be thousands of them.
-	portionRecordsMin = 1024
-	// scansMax bounds the scans that wait for their first message. It is well below the default of a node's --queries-max.
-	scansMax = 64
-	// A gentle reader divides inFlightRecordsMax and scansMax by gentleDivisor. Unpacking 128 MiB at once keeps orders from
-	// the processors for a tenth of a second.
-	gentleDivisor = 32
-	// searchesMax bounds the binary searches that run at once.
-	searchesMax = 16
-)
-
-// Reader yields the records of several streams in the order of their global sequence
-// numbers. A goroutine reads each stream. Next is not goroutine-safe. Records from the
-// shards stay valid; records from extra sources are valid as long as their source says.
-type Reader struct {
-	rebuild.Source
-	cancel context.CancelFunc
-	group  *task.Group
-}
-
-// Open starts to read parts of streams, and merges in the extra sources. The caller
-// must close the Reader.
-func (s Source) Open(ctx context.Context, parts []Part, extra ...rebuild.Source) *Reader {
-	parts = slices.DeleteFunc(slices.Clone(parts), func(p Part) bool { return p.First > p.Seq })
-	divisor := 1
-	if s.Gentle {
-		divisor = gentleDivisor
-	}
-	share := uint64(max(inFlightRecordsMax/divisor/max(len(parts), 1), 1))
-	scans := make(chan struct{}, scansMax/divisor)
-	return s.merge(ctx, extra, len(parts), func(ctx context.Context, i int, yield client.Yield) error {
-		return s.readPart(ctx, parts[i], share, scans, yield)
-	})
-}
-
-// merge runs read in n tasks, and merges what they yield with the sources.
-func (s Source) merge(ctx context.Context, sources []rebuild.Source, n int, read func(ctx context.Context, i int, yield client.Yield) error) *Reader {
-	ctx, cancel := context.WithCancel(ctx)
-	group, ctx := s.Host.Group(ctx)
-	for i := range n {
-		p := &pipe{host: s.Host, chunks: make(chan []record.Record, 1), taken: make(chan struct{}, 1)}
-		sources = append(sources, p)
-		group.Go(func() error {
-			p.err = read(ctx, i, func(rs []record.Record) error { return p.put(ctx, rs) })
-			close(p.chunks)
-			return nil
-		})
-	}
-	return &Reader{Source: rebuild.Merge(sources...), cancel: cancel, group: group}
-}
-
-// Close stops all reading.
-func (s *Reader) Close() {
-	s.cancel()
-	_ = s.group.Wait() // the sources return the errors
-}
-
-// readPart requests one portion after the other, so that at most one is in flight. scans is the Reader's semaphore.
-func (s Source) readPart(ctx context.Context, p Part, share uint64, scans chan struct{}, yield client.Yield) error {
-	for next, portion := p.First, share; next <= p.Seq; next += portion {
-		if next-p.First >= 2*share { // the merge has used up the first portion
-			portion = max(share, portionRecordsMin)
-		}
-		r := client.Range{FromSeq: next, ToSeq: min(next+portion-1, p.Seq)}
-		want := r.ToSeq - r.FromSeq + 1
-		err := s.scan(ctx, &p.End, r, scans, func(rs []record.Record) error {
-			want -= uint64(len(rs))
-			return yield(rs)
-		})
-		if err != nil {
-			return fmt.Errorf("read %s from seq %d: %w", p.Symbol, next, err)
-		}
-		if want != 0 {
-			return fmt.Errorf("read %s: %d records of seq %d to %d did not arrive: %w", p.Symbol, want, r.FromSeq, r.ToSeq, rebuild.ErrGap)
-		}
-	}
-	return nil
-}
-
-// scan waits for its turn, and then scans. It gives up its place before it yields: yield waits for the merge, and the merge
-// may wait for a stream that has no place yet. With many streams a portion is one message, so the node is done by then.
-func (s Source) scan(ctx context.Context, of *End, r client.Range, scans chan struct{}, yield client.Yield) error {
-	if !task.Send(ctx, s.Host, scans, struct{}{}) {
-		return ctx.Err()
-	}
-	leave := sync.OnceFunc(func() { <-scans })
-	defer leave()
-	return s.Shards.Scan(ctx, of.Symbol, r, of.From, func(rs []record.Record) error {
-		leave()
-		return yield(rs)
-	})
-}
-
-// pipe takes records from a task to the merge. The task is at most one chunk ahead.
-type pipe struct {
-	host   task.Host
-	chunks chan []record.Record // none is empty
-	taken  chan struct{}        // answers each chunk
-	chunk  []record.Record      // the rest of the current chunk
-	err    error                // set before chunks is closed
-}
-
-func (p *pipe) put(ctx context.Context, rs []record.Record) error {
-	if len(rs) > 0 && task.Send(ctx, p.host, p.chunks, rs) {
-		p.host.Wait(ctx, task.Forever, p.taken)
-	}
-	return ctx.Err()
-}
-
-func (p *pipe) Next() (*record.Record, error) {
-	if len(p.chunk) == 0 {
-		if p.chunk, _ = task.Receive(context.Background(), p.host, task.Forever, p.chunks); p.chunk == nil {
-			return nil, cmp.Or(p.err, io.EOF)
-		}
-		p.taken <- struct{}{}
-	}
-	r := &p.chunk[0]
-	p.chunk = p.chunk[1:]
-	return r, nil
-}
+// searchesMax bounds the binary searches that run at once.
+const searchesMax = 16
 
 // From is Source.From for a client.
 func (e Ends) From(ctx context.Context, c *client.Client, first uint64, answered func()) ([]Part, error) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -140,8 +141,8 @@ func TestReadAheadDoesNotGrowWithTheStreams(t *testing.T) {
 		defer in.Close()
 		expect(t, in, 1, 1)
 		synctest.Wait()
-		if got := n.requested.Load(); got > 2*inFlightRecordsMax {
-			t.Errorf("%d records were requested, want at most %d", got, 2*inFlightRecordsMax)
+		if got := n.requested.Load(); got > budgetRecords {
+			t.Errorf("%d records were requested, want at most %d", got, budgetRecords)
 		}
 		before := n.scans.Load()
 		expect(t, in, 2, length)
@@ -183,4 +184,28 @@ func TestAGentleReaderFetchesLittleAtATime(t *testing.T) {
 		}
 		expect(t, in, 1, streams*length)
 	})
+}
+
+func TestStalledReadersShareABudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const readers, streams, length = 16, 300, 10_000
+		n, c, parts := startNode(t, streams, length)
+		close(n.answers)
+		before := runtime.NumGoroutine()
+		for range readers {
+			in := Source{Shards: c}.Open(t.Context(), parts)
+			defer in.Close()
+			expect(t, in, 1, length/2)
+		}
+		synctest.Wait()
+		if held := n.requested.Load() - readers*length/2; held > budgetRecords {
+			t.Errorf("they hold %d records", held)
+		}
+		if more := runtime.NumGoroutine() - before; more > queriesMax {
+			t.Errorf("they have %d goroutines", more)
+		}
+	})
+	if processBudget.granted != 0 {
+		t.Errorf("%d records are still granted", processBudget.granted)
+	}
 }
