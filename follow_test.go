@@ -321,3 +321,26 @@ func TestAReadOfTheJournalEndsAtAnotherName(t *testing.T) {
 		t.Error(state, err)
 	}
 }
+
+func TestAFirstPositionNamesItsHistory(t *testing.T) {
+	v, other := venueOf(t, gatewaytest.Start(t, 1)), venueOf(t, gatewaytest.Start(t, 1))
+	gateway, _ := v.gateway(nil)
+	other.trade("IF2501", 1, 2, "3921.4")
+	end := v.position()
+	number, _, _ := strings.Cut(end, "-")
+	for _, isTrimmed := range []bool{false, true} {
+		starts := []string{countinghouse.Now, number, end}
+		if isTrimmed {
+			v.trim()
+			starts = append(starts, countinghouse.Oldest)
+		}
+		for _, after := range starts {
+			_, body := v.get(gateway, "after="+after, "")
+			first := regexp.MustCompile(`id: (.*)`).FindStringSubmatch(body)[1]
+			if _, _, err := other.read(following{After: first}); !errors.Is(err, countinghouse.ErrRewritten) {
+				t.Errorf("after %s gives %s, and another history answers %v", after, first, err)
+			}
+			expectEvents(t, v.events(following{After: first}))
+		}
+	}
+}

@@ -116,11 +116,7 @@ const actLookBack = 32
 
 // beforeEnd returns the position before the last n events that pass the filters of req.
 func beforeEnd(ctx context.Context, c *feed.Client, req *feedpb.FollowRequest, n uint64, notes io.Writer, answered func()) (start string, end uint64, err error) {
-	now, err := c.Resolve(ctx, feed.Now)
-	if err != nil {
-		return "", 0, err
-	}
-	end, err = strconv.ParseUint(now, 10, 64)
+	end, err = c.End(ctx)
 	if err != nil {
 		return "", 0, err
 	}
