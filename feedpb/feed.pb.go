@@ -520,7 +520,9 @@ type FollowRequest struct {
 	// Otherwise the stream ends with FAILED_PRECONDITION before such a correction, unless types names it.
 	Corrections bool `protobuf:"varint,6,opt,name=corrections,proto3" json:"corrections,omitempty"`
 	// More accounts, by their textual ids, if the engine gives them no numbers of its own.
-	AccountTexts  []string `protobuf:"bytes,7,rep,name=account_texts,json=accountTexts,proto3" json:"account_texts,omitempty"`
+	AccountTexts []string `protobuf:"bytes,7,rep,name=account_texts,json=accountTexts,proto3" json:"account_texts,omitempty"`
+	// The consumer reads Transaction.batch, which is several times faster. A server of v0.5 or earlier ignores it.
+	Batches       bool `protobuf:"varint,8,opt,name=batches,proto3" json:"batches,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -604,6 +606,13 @@ func (x *FollowRequest) GetAccountTexts() []string {
 	return nil
 }
 
+func (x *FollowRequest) GetBatches() bool {
+	if x != nil {
+		return x.Batches
+	}
+	return false
+}
+
 // Transaction has the selected events of one request to the engine. A message without events only reports the position:
 // at the start, after 5 s of silence, and at the end.
 type Transaction struct {
@@ -617,7 +626,9 @@ type Transaction struct {
 	Act *Act `protobuf:"bytes,4,opt,name=act,proto3" json:"act,omitempty"`
 	// Set with the position: your own engine's number of this transaction. It is 0 for the exchange, for listings, and
 	// without events. It is also 0 before the first sequence mark, if the mark before your position was trimmed.
-	Sequence      uint64 `protobuf:"varint,5,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	Sequence uint64 `protobuf:"varint,5,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	// Only if the request asks for batches. The message then has no other field.
+	Batch         *Batch `protobuf:"bytes,6,opt,name=batch,proto3" json:"batch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -687,6 +698,58 @@ func (x *Transaction) GetSequence() uint64 {
 	return 0
 }
 
+func (x *Transaction) GetBatch() *Batch {
+	if x != nil {
+		return x.Batch
+	}
+	return nil
+}
+
+// Batch has the messages that were waiting to be sent. Take them in order, as if each had come alone.
+type Batch struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Transactions  []*Transaction         `protobuf:"bytes,1,rep,name=transactions,proto3" json:"transactions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Batch) Reset() {
+	*x = Batch{}
+	mi := &file_feedpb_feed_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Batch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Batch) ProtoMessage() {}
+
+func (x *Batch) ProtoReflect() protoreflect.Message {
+	mi := &file_feedpb_feed_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Batch.ProtoReflect.Descriptor instead.
+func (*Batch) Descriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Batch) GetTransactions() []*Transaction {
+	if x != nil {
+		return x.Transactions
+	}
+	return nil
+}
+
 // Act says who asked for a transaction, and why. Any text may be empty.
 type Act struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -705,7 +768,7 @@ type Act struct {
 
 func (x *Act) Reset() {
 	*x = Act{}
-	mi := &file_feedpb_feed_proto_msgTypes[2]
+	mi := &file_feedpb_feed_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -717,7 +780,7 @@ func (x *Act) String() string {
 func (*Act) ProtoMessage() {}
 
 func (x *Act) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[2]
+	mi := &file_feedpb_feed_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -730,7 +793,7 @@ func (x *Act) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Act.ProtoReflect.Descriptor instead.
 func (*Act) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{2}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Act) GetAuthor() string {
@@ -782,7 +845,7 @@ type PositionError struct {
 
 func (x *PositionError) Reset() {
 	*x = PositionError{}
-	mi := &file_feedpb_feed_proto_msgTypes[3]
+	mi := &file_feedpb_feed_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -794,7 +857,7 @@ func (x *PositionError) String() string {
 func (*PositionError) ProtoMessage() {}
 
 func (x *PositionError) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[3]
+	mi := &file_feedpb_feed_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -807,7 +870,7 @@ func (x *PositionError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionError.ProtoReflect.Descriptor instead.
 func (*PositionError) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{3}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PositionError) GetReason() string {
@@ -871,7 +934,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_feedpb_feed_proto_msgTypes[4]
+	mi := &file_feedpb_feed_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -883,7 +946,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[4]
+	mi := &file_feedpb_feed_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -896,7 +959,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{4}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Event) GetType() string {
@@ -1274,7 +1337,7 @@ type Trade struct {
 
 func (x *Trade) Reset() {
 	*x = Trade{}
-	mi := &file_feedpb_feed_proto_msgTypes[5]
+	mi := &file_feedpb_feed_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1286,7 +1349,7 @@ func (x *Trade) String() string {
 func (*Trade) ProtoMessage() {}
 
 func (x *Trade) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[5]
+	mi := &file_feedpb_feed_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1299,7 +1362,7 @@ func (x *Trade) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trade.ProtoReflect.Descriptor instead.
 func (*Trade) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{5}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Trade) GetTradeId() uint64 {
@@ -1481,7 +1544,7 @@ type Order struct {
 
 func (x *Order) Reset() {
 	*x = Order{}
-	mi := &file_feedpb_feed_proto_msgTypes[6]
+	mi := &file_feedpb_feed_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1493,7 +1556,7 @@ func (x *Order) String() string {
 func (*Order) ProtoMessage() {}
 
 func (x *Order) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[6]
+	mi := &file_feedpb_feed_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1506,7 +1569,7 @@ func (x *Order) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Order.ProtoReflect.Descriptor instead.
 func (*Order) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{6}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Order) GetOrderId() uint64 {
@@ -1666,7 +1729,7 @@ type Amend struct {
 
 func (x *Amend) Reset() {
 	*x = Amend{}
-	mi := &file_feedpb_feed_proto_msgTypes[7]
+	mi := &file_feedpb_feed_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1678,7 +1741,7 @@ func (x *Amend) String() string {
 func (*Amend) ProtoMessage() {}
 
 func (x *Amend) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[7]
+	mi := &file_feedpb_feed_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1691,7 +1754,7 @@ func (x *Amend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amend.ProtoReflect.Descriptor instead.
 func (*Amend) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{7}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Amend) GetOrderId() uint64 {
@@ -1821,7 +1884,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_feedpb_feed_proto_msgTypes[8]
+	mi := &file_feedpb_feed_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1833,7 +1896,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[8]
+	mi := &file_feedpb_feed_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1846,7 +1909,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{8}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Cancel) GetOrderId() uint64 {
@@ -1964,7 +2027,7 @@ type AccountUpdate struct {
 
 func (x *AccountUpdate) Reset() {
 	*x = AccountUpdate{}
-	mi := &file_feedpb_feed_proto_msgTypes[9]
+	mi := &file_feedpb_feed_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1976,7 +2039,7 @@ func (x *AccountUpdate) String() string {
 func (*AccountUpdate) ProtoMessage() {}
 
 func (x *AccountUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[9]
+	mi := &file_feedpb_feed_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1989,7 +2052,7 @@ func (x *AccountUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountUpdate.ProtoReflect.Descriptor instead.
 func (*AccountUpdate) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{9}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *AccountUpdate) GetAccount() uint64 {
@@ -2087,7 +2150,7 @@ type AssetBalance struct {
 
 func (x *AssetBalance) Reset() {
 	*x = AssetBalance{}
-	mi := &file_feedpb_feed_proto_msgTypes[10]
+	mi := &file_feedpb_feed_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2099,7 +2162,7 @@ func (x *AssetBalance) String() string {
 func (*AssetBalance) ProtoMessage() {}
 
 func (x *AssetBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[10]
+	mi := &file_feedpb_feed_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2112,7 +2175,7 @@ func (x *AssetBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssetBalance.ProtoReflect.Descriptor instead.
 func (*AssetBalance) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{10}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *AssetBalance) GetAsset() string {
@@ -2151,7 +2214,7 @@ type Balance struct {
 
 func (x *Balance) Reset() {
 	*x = Balance{}
-	mi := &file_feedpb_feed_proto_msgTypes[11]
+	mi := &file_feedpb_feed_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2163,7 +2226,7 @@ func (x *Balance) String() string {
 func (*Balance) ProtoMessage() {}
 
 func (x *Balance) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[11]
+	mi := &file_feedpb_feed_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2176,7 +2239,7 @@ func (x *Balance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Balance.ProtoReflect.Descriptor instead.
 func (*Balance) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{11}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Balance) GetAccount() uint64 {
@@ -2225,7 +2288,7 @@ type AccountOpened struct {
 
 func (x *AccountOpened) Reset() {
 	*x = AccountOpened{}
-	mi := &file_feedpb_feed_proto_msgTypes[12]
+	mi := &file_feedpb_feed_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2237,7 +2300,7 @@ func (x *AccountOpened) String() string {
 func (*AccountOpened) ProtoMessage() {}
 
 func (x *AccountOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[12]
+	mi := &file_feedpb_feed_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2250,7 +2313,7 @@ func (x *AccountOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountOpened.ProtoReflect.Descriptor instead.
 func (*AccountOpened) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{12}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AccountOpened) GetAccount() uint64 {
@@ -2293,7 +2356,7 @@ type Transfer struct {
 
 func (x *Transfer) Reset() {
 	*x = Transfer{}
-	mi := &file_feedpb_feed_proto_msgTypes[13]
+	mi := &file_feedpb_feed_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2305,7 +2368,7 @@ func (x *Transfer) String() string {
 func (*Transfer) ProtoMessage() {}
 
 func (x *Transfer) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[13]
+	mi := &file_feedpb_feed_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2318,7 +2381,7 @@ func (x *Transfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transfer.ProtoReflect.Descriptor instead.
 func (*Transfer) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{13}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Transfer) GetAccount() uint64 {
@@ -2398,7 +2461,7 @@ type Adjustment struct {
 
 func (x *Adjustment) Reset() {
 	*x = Adjustment{}
-	mi := &file_feedpb_feed_proto_msgTypes[14]
+	mi := &file_feedpb_feed_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2410,7 +2473,7 @@ func (x *Adjustment) String() string {
 func (*Adjustment) ProtoMessage() {}
 
 func (x *Adjustment) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[14]
+	mi := &file_feedpb_feed_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2423,7 +2486,7 @@ func (x *Adjustment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Adjustment.ProtoReflect.Descriptor instead.
 func (*Adjustment) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{14}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Adjustment) GetAccount() uint64 {
@@ -2501,7 +2564,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_feedpb_feed_proto_msgTypes[15]
+	mi := &file_feedpb_feed_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2513,7 +2576,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[15]
+	mi := &file_feedpb_feed_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2526,7 +2589,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{15}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Rejection) GetRequest() string {
@@ -2644,7 +2707,7 @@ type Restriction struct {
 
 func (x *Restriction) Reset() {
 	*x = Restriction{}
-	mi := &file_feedpb_feed_proto_msgTypes[16]
+	mi := &file_feedpb_feed_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2656,7 +2719,7 @@ func (x *Restriction) String() string {
 func (*Restriction) ProtoMessage() {}
 
 func (x *Restriction) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[16]
+	mi := &file_feedpb_feed_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2669,7 +2732,7 @@ func (x *Restriction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restriction.ProtoReflect.Descriptor instead.
 func (*Restriction) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{16}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Restriction) GetParticipant() string {
@@ -2744,7 +2807,7 @@ type Countdown struct {
 
 func (x *Countdown) Reset() {
 	*x = Countdown{}
-	mi := &file_feedpb_feed_proto_msgTypes[17]
+	mi := &file_feedpb_feed_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2756,7 +2819,7 @@ func (x *Countdown) String() string {
 func (*Countdown) ProtoMessage() {}
 
 func (x *Countdown) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[17]
+	mi := &file_feedpb_feed_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2769,7 +2832,7 @@ func (x *Countdown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Countdown.ProtoReflect.Descriptor instead.
 func (*Countdown) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{17}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Countdown) GetAccount() uint64 {
@@ -2816,7 +2879,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_feedpb_feed_proto_msgTypes[18]
+	mi := &file_feedpb_feed_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2828,7 +2891,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[18]
+	mi := &file_feedpb_feed_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2841,7 +2904,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{18}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Listing) GetTick() string {
@@ -2894,7 +2957,7 @@ type TradingState struct {
 
 func (x *TradingState) Reset() {
 	*x = TradingState{}
-	mi := &file_feedpb_feed_proto_msgTypes[19]
+	mi := &file_feedpb_feed_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2906,7 +2969,7 @@ func (x *TradingState) String() string {
 func (*TradingState) ProtoMessage() {}
 
 func (x *TradingState) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[19]
+	mi := &file_feedpb_feed_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2919,7 +2982,7 @@ func (x *TradingState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TradingState.ProtoReflect.Descriptor instead.
 func (*TradingState) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{19}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *TradingState) GetHalted() bool {
@@ -2973,7 +3036,7 @@ type Settlement struct {
 
 func (x *Settlement) Reset() {
 	*x = Settlement{}
-	mi := &file_feedpb_feed_proto_msgTypes[20]
+	mi := &file_feedpb_feed_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2985,7 +3048,7 @@ func (x *Settlement) String() string {
 func (*Settlement) ProtoMessage() {}
 
 func (x *Settlement) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[20]
+	mi := &file_feedpb_feed_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2998,7 +3061,7 @@ func (x *Settlement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settlement.ProtoReflect.Descriptor instead.
 func (*Settlement) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{20}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Settlement) GetDay() uint32 {
@@ -3040,7 +3103,7 @@ var File_feedpb_feed_proto protoreflect.FileDescriptor
 
 const file_feedpb_feed_proto_rawDesc = "" +
 	"\n" +
-	"\x11feedpb/feed.proto\x12\x15countinghouse.feed.v1\"\xdd\x01\n" +
+	"\x11feedpb/feed.proto\x12\x15countinghouse.feed.v1\"\xf7\x01\n" +
 	"\rFollowRequest\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12 \n" +
 	"\vinstruments\x18\x02 \x03(\tR\vinstruments\x12\x1a\n" +
@@ -3048,13 +3111,17 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\x05types\x18\x04 \x03(\tR\x05types\x12\x1b\n" +
 	"\tuntil_now\x18\x05 \x01(\bR\buntilNow\x12 \n" +
 	"\vcorrections\x18\x06 \x01(\bR\vcorrections\x12#\n" +
-	"\raccount_texts\x18\a \x03(\tR\faccountTexts\"\xbd\x01\n" +
+	"\raccount_texts\x18\a \x03(\tR\faccountTexts\x12\x18\n" +
+	"\abatches\x18\b \x01(\bR\abatches\"\xf1\x01\n" +
 	"\vTransaction\x12\x1a\n" +
 	"\bposition\x18\x01 \x01(\tR\bposition\x124\n" +
 	"\x06events\x18\x02 \x03(\v2\x1c.countinghouse.feed.v1.EventR\x06events\x12\x12\n" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12,\n" +
 	"\x03act\x18\x04 \x01(\v2\x1a.countinghouse.feed.v1.ActR\x03act\x12\x1a\n" +
-	"\bsequence\x18\x05 \x01(\x04R\bsequence\"\x86\x01\n" +
+	"\bsequence\x18\x05 \x01(\x04R\bsequence\x122\n" +
+	"\x05batch\x18\x06 \x01(\v2\x1c.countinghouse.feed.v1.BatchR\x05batch\"O\n" +
+	"\x05Batch\x12F\n" +
+	"\ftransactions\x18\x01 \x03(\v2\".countinghouse.feed.v1.TransactionR\ftransactions\"\x86\x01\n" +
 	"\x03Act\x12\x16\n" +
 	"\x06author\x18\x01 \x01(\tR\x06author\x12\x1e\n" +
 	"\n" +
@@ -3373,7 +3440,7 @@ func file_feedpb_feed_proto_rawDescGZIP() []byte {
 }
 
 var file_feedpb_feed_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_feedpb_feed_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_feedpb_feed_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_feedpb_feed_proto_goTypes = []any{
 	(Side)(0),             // 0: countinghouse.feed.v1.Side
 	(Offset)(0),           // 1: countinghouse.feed.v1.Offset
@@ -3385,76 +3452,79 @@ var file_feedpb_feed_proto_goTypes = []any{
 	(Trading)(0),          // 7: countinghouse.feed.v1.Trading
 	(*FollowRequest)(nil), // 8: countinghouse.feed.v1.FollowRequest
 	(*Transaction)(nil),   // 9: countinghouse.feed.v1.Transaction
-	(*Act)(nil),           // 10: countinghouse.feed.v1.Act
-	(*PositionError)(nil), // 11: countinghouse.feed.v1.PositionError
-	(*Event)(nil),         // 12: countinghouse.feed.v1.Event
-	(*Trade)(nil),         // 13: countinghouse.feed.v1.Trade
-	(*Order)(nil),         // 14: countinghouse.feed.v1.Order
-	(*Amend)(nil),         // 15: countinghouse.feed.v1.Amend
-	(*Cancel)(nil),        // 16: countinghouse.feed.v1.Cancel
-	(*AccountUpdate)(nil), // 17: countinghouse.feed.v1.AccountUpdate
-	(*AssetBalance)(nil),  // 18: countinghouse.feed.v1.AssetBalance
-	(*Balance)(nil),       // 19: countinghouse.feed.v1.Balance
-	(*AccountOpened)(nil), // 20: countinghouse.feed.v1.AccountOpened
-	(*Transfer)(nil),      // 21: countinghouse.feed.v1.Transfer
-	(*Adjustment)(nil),    // 22: countinghouse.feed.v1.Adjustment
-	(*Rejection)(nil),     // 23: countinghouse.feed.v1.Rejection
-	(*Restriction)(nil),   // 24: countinghouse.feed.v1.Restriction
-	(*Countdown)(nil),     // 25: countinghouse.feed.v1.Countdown
-	(*Listing)(nil),       // 26: countinghouse.feed.v1.Listing
-	(*TradingState)(nil),  // 27: countinghouse.feed.v1.TradingState
-	(*Settlement)(nil),    // 28: countinghouse.feed.v1.Settlement
+	(*Batch)(nil),         // 10: countinghouse.feed.v1.Batch
+	(*Act)(nil),           // 11: countinghouse.feed.v1.Act
+	(*PositionError)(nil), // 12: countinghouse.feed.v1.PositionError
+	(*Event)(nil),         // 13: countinghouse.feed.v1.Event
+	(*Trade)(nil),         // 14: countinghouse.feed.v1.Trade
+	(*Order)(nil),         // 15: countinghouse.feed.v1.Order
+	(*Amend)(nil),         // 16: countinghouse.feed.v1.Amend
+	(*Cancel)(nil),        // 17: countinghouse.feed.v1.Cancel
+	(*AccountUpdate)(nil), // 18: countinghouse.feed.v1.AccountUpdate
+	(*AssetBalance)(nil),  // 19: countinghouse.feed.v1.AssetBalance
+	(*Balance)(nil),       // 20: countinghouse.feed.v1.Balance
+	(*AccountOpened)(nil), // 21: countinghouse.feed.v1.AccountOpened
+	(*Transfer)(nil),      // 22: countinghouse.feed.v1.Transfer
+	(*Adjustment)(nil),    // 23: countinghouse.feed.v1.Adjustment
+	(*Rejection)(nil),     // 24: countinghouse.feed.v1.Rejection
+	(*Restriction)(nil),   // 25: countinghouse.feed.v1.Restriction
+	(*Countdown)(nil),     // 26: countinghouse.feed.v1.Countdown
+	(*Listing)(nil),       // 27: countinghouse.feed.v1.Listing
+	(*TradingState)(nil),  // 28: countinghouse.feed.v1.TradingState
+	(*Settlement)(nil),    // 29: countinghouse.feed.v1.Settlement
 }
 var file_feedpb_feed_proto_depIdxs = []int32{
-	12, // 0: countinghouse.feed.v1.Transaction.events:type_name -> countinghouse.feed.v1.Event
-	10, // 1: countinghouse.feed.v1.Transaction.act:type_name -> countinghouse.feed.v1.Act
-	13, // 2: countinghouse.feed.v1.Event.trade:type_name -> countinghouse.feed.v1.Trade
-	14, // 3: countinghouse.feed.v1.Event.order:type_name -> countinghouse.feed.v1.Order
-	14, // 4: countinghouse.feed.v1.Event.trigger:type_name -> countinghouse.feed.v1.Order
-	15, // 5: countinghouse.feed.v1.Event.amend:type_name -> countinghouse.feed.v1.Amend
-	16, // 6: countinghouse.feed.v1.Event.cancel:type_name -> countinghouse.feed.v1.Cancel
-	17, // 7: countinghouse.feed.v1.Event.account_update:type_name -> countinghouse.feed.v1.AccountUpdate
-	20, // 8: countinghouse.feed.v1.Event.account_opened:type_name -> countinghouse.feed.v1.AccountOpened
-	21, // 9: countinghouse.feed.v1.Event.deposit:type_name -> countinghouse.feed.v1.Transfer
-	21, // 10: countinghouse.feed.v1.Event.withdrawal:type_name -> countinghouse.feed.v1.Transfer
-	24, // 11: countinghouse.feed.v1.Event.restriction:type_name -> countinghouse.feed.v1.Restriction
-	26, // 12: countinghouse.feed.v1.Event.listing:type_name -> countinghouse.feed.v1.Listing
-	27, // 13: countinghouse.feed.v1.Event.trading_state:type_name -> countinghouse.feed.v1.TradingState
-	28, // 14: countinghouse.feed.v1.Event.settlement:type_name -> countinghouse.feed.v1.Settlement
-	25, // 15: countinghouse.feed.v1.Event.countdown:type_name -> countinghouse.feed.v1.Countdown
-	13, // 16: countinghouse.feed.v1.Event.bust:type_name -> countinghouse.feed.v1.Trade
-	22, // 17: countinghouse.feed.v1.Event.adjustment:type_name -> countinghouse.feed.v1.Adjustment
-	23, // 18: countinghouse.feed.v1.Event.rejection:type_name -> countinghouse.feed.v1.Rejection
-	10, // 19: countinghouse.feed.v1.Event.act:type_name -> countinghouse.feed.v1.Act
-	19, // 20: countinghouse.feed.v1.Event.balance:type_name -> countinghouse.feed.v1.Balance
-	0,  // 21: countinghouse.feed.v1.Trade.taker_side:type_name -> countinghouse.feed.v1.Side
-	1,  // 22: countinghouse.feed.v1.Trade.maker_offset:type_name -> countinghouse.feed.v1.Offset
-	1,  // 23: countinghouse.feed.v1.Trade.taker_offset:type_name -> countinghouse.feed.v1.Offset
-	0,  // 24: countinghouse.feed.v1.Order.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 25: countinghouse.feed.v1.Order.offset:type_name -> countinghouse.feed.v1.Offset
-	2,  // 26: countinghouse.feed.v1.Order.kind:type_name -> countinghouse.feed.v1.Kind
-	3,  // 27: countinghouse.feed.v1.Order.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
-	4,  // 28: countinghouse.feed.v1.Order.trigger:type_name -> countinghouse.feed.v1.Trigger
-	0,  // 29: countinghouse.feed.v1.Amend.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 30: countinghouse.feed.v1.Amend.offset:type_name -> countinghouse.feed.v1.Offset
-	0,  // 31: countinghouse.feed.v1.Cancel.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 32: countinghouse.feed.v1.Cancel.offset:type_name -> countinghouse.feed.v1.Offset
-	5,  // 33: countinghouse.feed.v1.Cancel.reason:type_name -> countinghouse.feed.v1.CancelReason
-	18, // 34: countinghouse.feed.v1.AccountUpdate.assets:type_name -> countinghouse.feed.v1.AssetBalance
-	0,  // 35: countinghouse.feed.v1.Rejection.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 36: countinghouse.feed.v1.Rejection.offset:type_name -> countinghouse.feed.v1.Offset
-	2,  // 37: countinghouse.feed.v1.Rejection.kind:type_name -> countinghouse.feed.v1.Kind
-	3,  // 38: countinghouse.feed.v1.Rejection.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
-	7,  // 39: countinghouse.feed.v1.Restriction.own:type_name -> countinghouse.feed.v1.Trading
-	7,  // 40: countinghouse.feed.v1.Restriction.operator:type_name -> countinghouse.feed.v1.Trading
-	6,  // 41: countinghouse.feed.v1.TradingState.phase:type_name -> countinghouse.feed.v1.Phase
-	8,  // 42: countinghouse.feed.v1.Feed.Follow:input_type -> countinghouse.feed.v1.FollowRequest
-	9,  // 43: countinghouse.feed.v1.Feed.Follow:output_type -> countinghouse.feed.v1.Transaction
-	43, // [43:44] is the sub-list for method output_type
-	42, // [42:43] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	13, // 0: countinghouse.feed.v1.Transaction.events:type_name -> countinghouse.feed.v1.Event
+	11, // 1: countinghouse.feed.v1.Transaction.act:type_name -> countinghouse.feed.v1.Act
+	10, // 2: countinghouse.feed.v1.Transaction.batch:type_name -> countinghouse.feed.v1.Batch
+	9,  // 3: countinghouse.feed.v1.Batch.transactions:type_name -> countinghouse.feed.v1.Transaction
+	14, // 4: countinghouse.feed.v1.Event.trade:type_name -> countinghouse.feed.v1.Trade
+	15, // 5: countinghouse.feed.v1.Event.order:type_name -> countinghouse.feed.v1.Order
+	15, // 6: countinghouse.feed.v1.Event.trigger:type_name -> countinghouse.feed.v1.Order
+	16, // 7: countinghouse.feed.v1.Event.amend:type_name -> countinghouse.feed.v1.Amend
+	17, // 8: countinghouse.feed.v1.Event.cancel:type_name -> countinghouse.feed.v1.Cancel
+	18, // 9: countinghouse.feed.v1.Event.account_update:type_name -> countinghouse.feed.v1.AccountUpdate
+	21, // 10: countinghouse.feed.v1.Event.account_opened:type_name -> countinghouse.feed.v1.AccountOpened
+	22, // 11: countinghouse.feed.v1.Event.deposit:type_name -> countinghouse.feed.v1.Transfer
+	22, // 12: countinghouse.feed.v1.Event.withdrawal:type_name -> countinghouse.feed.v1.Transfer
+	25, // 13: countinghouse.feed.v1.Event.restriction:type_name -> countinghouse.feed.v1.Restriction
+	27, // 14: countinghouse.feed.v1.Event.listing:type_name -> countinghouse.feed.v1.Listing
+	28, // 15: countinghouse.feed.v1.Event.trading_state:type_name -> countinghouse.feed.v1.TradingState
+	29, // 16: countinghouse.feed.v1.Event.settlement:type_name -> countinghouse.feed.v1.Settlement
+	26, // 17: countinghouse.feed.v1.Event.countdown:type_name -> countinghouse.feed.v1.Countdown
+	14, // 18: countinghouse.feed.v1.Event.bust:type_name -> countinghouse.feed.v1.Trade
+	23, // 19: countinghouse.feed.v1.Event.adjustment:type_name -> countinghouse.feed.v1.Adjustment
+	24, // 20: countinghouse.feed.v1.Event.rejection:type_name -> countinghouse.feed.v1.Rejection
+	11, // 21: countinghouse.feed.v1.Event.act:type_name -> countinghouse.feed.v1.Act
+	20, // 22: countinghouse.feed.v1.Event.balance:type_name -> countinghouse.feed.v1.Balance
+	0,  // 23: countinghouse.feed.v1.Trade.taker_side:type_name -> countinghouse.feed.v1.Side
+	1,  // 24: countinghouse.feed.v1.Trade.maker_offset:type_name -> countinghouse.feed.v1.Offset
+	1,  // 25: countinghouse.feed.v1.Trade.taker_offset:type_name -> countinghouse.feed.v1.Offset
+	0,  // 26: countinghouse.feed.v1.Order.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 27: countinghouse.feed.v1.Order.offset:type_name -> countinghouse.feed.v1.Offset
+	2,  // 28: countinghouse.feed.v1.Order.kind:type_name -> countinghouse.feed.v1.Kind
+	3,  // 29: countinghouse.feed.v1.Order.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
+	4,  // 30: countinghouse.feed.v1.Order.trigger:type_name -> countinghouse.feed.v1.Trigger
+	0,  // 31: countinghouse.feed.v1.Amend.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 32: countinghouse.feed.v1.Amend.offset:type_name -> countinghouse.feed.v1.Offset
+	0,  // 33: countinghouse.feed.v1.Cancel.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 34: countinghouse.feed.v1.Cancel.offset:type_name -> countinghouse.feed.v1.Offset
+	5,  // 35: countinghouse.feed.v1.Cancel.reason:type_name -> countinghouse.feed.v1.CancelReason
+	19, // 36: countinghouse.feed.v1.AccountUpdate.assets:type_name -> countinghouse.feed.v1.AssetBalance
+	0,  // 37: countinghouse.feed.v1.Rejection.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 38: countinghouse.feed.v1.Rejection.offset:type_name -> countinghouse.feed.v1.Offset
+	2,  // 39: countinghouse.feed.v1.Rejection.kind:type_name -> countinghouse.feed.v1.Kind
+	3,  // 40: countinghouse.feed.v1.Rejection.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
+	7,  // 41: countinghouse.feed.v1.Restriction.own:type_name -> countinghouse.feed.v1.Trading
+	7,  // 42: countinghouse.feed.v1.Restriction.operator:type_name -> countinghouse.feed.v1.Trading
+	6,  // 43: countinghouse.feed.v1.TradingState.phase:type_name -> countinghouse.feed.v1.Phase
+	8,  // 44: countinghouse.feed.v1.Feed.Follow:input_type -> countinghouse.feed.v1.FollowRequest
+	9,  // 45: countinghouse.feed.v1.Feed.Follow:output_type -> countinghouse.feed.v1.Transaction
+	45, // [45:46] is the sub-list for method output_type
+	44, // [44:45] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_feedpb_feed_proto_init() }
@@ -3462,7 +3532,7 @@ func file_feedpb_feed_proto_init() {
 	if File_feedpb_feed_proto != nil {
 		return
 	}
-	file_feedpb_feed_proto_msgTypes[4].OneofWrappers = []any{
+	file_feedpb_feed_proto_msgTypes[5].OneofWrappers = []any{
 		(*Event_Trade)(nil),
 		(*Event_Order)(nil),
 		(*Event_Trigger)(nil),
@@ -3489,7 +3559,7 @@ func file_feedpb_feed_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_feedpb_feed_proto_rawDesc), len(file_feedpb_feed_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   21,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

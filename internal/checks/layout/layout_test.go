@@ -176,7 +176,7 @@ var allowed = map[string][]string{
 		"internal/recovery/sites", "internal/recovery/sites/host", "internal/recovery/succession", "internal/calls/connlimit", "identity", "internal/cli/program", "internal/system/wallclock", "record", "exchange", "exchange/checkpoint", "exchange/core", "exchange/listing", "exchange/gateway", "exchange/launch", "exchange/order", "exchange/pair", "exchange/server",
 		"storagenode/client", "storagenode/client/mapfile", "version",
 	},
-	"exchange/server":         {"internal/calls/batch", "internal/calls/author", "feedpb", "internal/calls/connlimit", "identity", "record", "exchange", "exchange/", "version", "storagenode/client"},
+	"exchange/server":         {"internal/calls/wire", "internal/calls/wire/", "internal/calls/batch", "internal/calls/author", "feedpb", "internal/calls/connlimit", "identity", "record", "exchange", "exchange/", "version", "storagenode/client"},
 	"exchange/clientid":       {},
 	"exchange/server/quota":   {},
 	"exchange/server/typos":   {"exchange/calendar", "exchange/core", "exchange/order", "record"},
@@ -187,12 +187,14 @@ var allowed = map[string][]string{
 	"gateways/internal/earned":       {"exchange/order", "record"},
 	"gateways/internal/rest/openapi": {"gateways/internal/rest"},
 	"internal/calls/resend":          {"exchange/exchangepb"},
-	"internal/calls/batch":           {"exchange/exchangepb", "internal/calls/resend"},
+	"internal/calls/wire":            {},
+	"internal/calls/wire/":           {"internal/calls/wire", "exchange/exchangepb", "feedpb"},
+	"internal/calls/batch":           {"internal/calls/wire", "internal/calls/wire/", "exchange/exchangepb", "internal/calls/resend"},
 
 	"feedpb":                 {},
 	"internal/calls/httpapi": {},
 	"internal/calls/feed": {
-		"internal/writer/catalog", "internal/recovery/history", "storagenode/client/mapfile", "internal/calls/resend", "feedpb", "identity", "internal/calls/httpapi", "record", "exchange/clientid", "exchange/exchangepb", "exchange/order", "exchange/streams",
+		"internal/calls/wire", "internal/calls/wire/", "internal/writer/catalog", "internal/recovery/history", "storagenode/client/mapfile", "internal/calls/resend", "feedpb", "identity", "internal/calls/httpapi", "record", "exchange/clientid", "exchange/exchangepb", "exchange/order", "exchange/streams",
 		"storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 
@@ -278,7 +280,7 @@ var allowed = map[string][]string{
 	"internal/writer/sidecar": {"internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", public, "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
 
 	public: {
-		"internal/shards/census", "internal/shards/placement", "internal/calls/batch", "internal/writer/catalog", "exchange/clientid", "exchange/connect", "exchange/exchangepb", "feedpb", "internal/calls/feed", "internal/calls/resend",
+		"internal/shards/census", "internal/shards/placement", "internal/calls/batch", "internal/calls/wire", "internal/writer/catalog", "exchange/clientid", "exchange/connect", "exchange/exchangepb", "feedpb", "internal/calls/feed", "internal/calls/resend",
 		"exchange", "exchange/outbox", "exchange/subscriber", "internal/calls/connlimit", "internal/writer/engine", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "storagenode/rpcerr",
 		"identity", "record",
 	},

@@ -1,0 +1,6 @@
+// Package wire supports the generated codecs in the packages below it. They serve the messages that pass by the hundred
+// thousand a second, for which the protobuf library would allocate each text and each inner message.
+//
+// They take and give what the library does, and are fuzzed against it. The one exception is a text that is not UTF-8: an
+// encoder mends it where the library fails. A decoded message shares no memory with its input, and none is ever reused.
+package wire
