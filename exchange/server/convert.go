@@ -122,7 +122,7 @@ func clientID(number uint64, text string) (id uint64, name string, bad *reject) 
 	case !hashed:
 		return id, "", nil
 	}
-	return id, text, nil
+	return id, strings.Clone(text), nil // a resting order must not keep a block of wire.Texts alive
 }
 
 // newOrder converts r as far as possible, and returns what is wrong with it. The caller must still submit the order to

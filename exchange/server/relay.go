@@ -161,7 +161,7 @@ func (l *relay) begin(ctx context.Context, singly bool) (*batch.Stream, error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = stream.Send(0, nil) // there is nothing to encode
+	stream.Send(0, nil)
 	_, err = stream.Receive()
 	return stream, err
 }
@@ -187,7 +187,7 @@ func (l *relay) send(ctx context.Context, p *parcel) bool {
 	case l.busy <- struct{}{}:
 	default:
 	}
-	_ = l.stream.Send(id, p.in) // what was decoded can be encoded
+	l.stream.Send(id, p.in)
 	l.mu.Lock()
 	l.writing = nil
 	l.mu.Unlock()

@@ -23,8 +23,8 @@ import (
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 )
 
-// wire is a connection to the partner. It holds each relayed request until the test delivers it.
-type wire struct {
+// cable is a connection to the partner. It holds each relayed request until the test delivers it.
+type cable struct {
 	grpc.ClientConnInterface
 	held           chan func()
 	called         chan struct{}                      // closed by the first single call
@@ -34,14 +34,14 @@ type wire struct {
 	calls, streams atomic.Int64
 }
 
-func (w *wire) Invoke(ctx context.Context, method string, in, out any, options ...grpc.CallOption) error {
+func (w *cable) Invoke(ctx context.Context, method string, in, out any, options ...grpc.CallOption) error {
 	if w.calls.Add(1) == 1 {
 		close(w.called)
 	}
 	return w.ClientConnInterface.Invoke(ctx, method, in, out, options...)
 }
 
-func (w *wire) NewStream(ctx context.Context, d *grpc.StreamDesc, method string, options ...grpc.CallOption) (grpc.ClientStream, error) {
+func (w *cable) NewStream(ctx context.Context, d *grpc.StreamDesc, method string, options ...grpc.CallOption) (grpc.ClientStream, error) {
 	isBatches := method == pb.BatchEntry_Batches_FullMethodName
 	if isBatches && w.singly.Load() {
 		return w.ClientConnInterface.NewStream(ctx, d, method+"Unknown", options...)
@@ -58,7 +58,7 @@ func (w *wire) NewStream(ctx context.Context, d *grpc.StreamDesc, method string,
 
 type heldStream struct {
 	grpc.ClientStream
-	w         *wire
+	w         *cable
 	isBatches bool
 }
 
@@ -86,7 +86,7 @@ func sessionRequest(id uint64, r *pb.SubmitRequest) *pb.SessionRequest {
 }
 
 // hold waits until n requests are on the wire.
-func (w *wire) hold(n int) (deliver func()) {
+func (w *cable) hold(n int) (deliver func()) {
 	var all []func()
 	for range n {
 		all = append(all, <-w.held)
@@ -100,7 +100,7 @@ func (w *wire) hold(n int) (deliver func()) {
 
 // relayed is two exchanges with the same accounts. Only far has a lease.
 type relayed struct {
-	wire
+	cable
 	near, far           *fixture
 	nearLease, farLease router.Lease
 }
@@ -108,11 +108,11 @@ type relayed struct {
 func grant(l *router.Lease) { l.Extend(time.Now().Add(time.Hour)) }
 
 func startRelayed(t *testing.T, near Options) *relayed {
-	p := &relayed{wire: wire{called: make(chan struct{})}}
+	p := &relayed{cable: cable{called: make(chan struct{})}}
 	grant(&p.nearLease)
 	grant(&p.farLease)
 	p.far = startWith(t, Options{}, func(c *exchange.Config) { c.Lease = &p.farLease })
-	p.ClientConnInterface, p.held, near.Partner = p.far.conn, make(chan func(), 64), &p.wire
+	p.ClientConnInterface, p.held, near.Partner = p.far.conn, make(chan func(), 64), &p.cable
 	p.near = startWith(t, near, func(c *exchange.Config) { c.Lease = &p.nearLease })
 	p.nearLease.End()
 	return p

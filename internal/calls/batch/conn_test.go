@@ -2,7 +2,6 @@ package batch
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -15,7 +14,10 @@ import (
 )
 
 // stalled is an exchange that takes all calls, and answers none.
-type stalled struct{ singles atomic.Int64 }
+type stalled struct {
+	singles atomic.Int64
+	opensIn time.Duration
+}
 
 func (s *stalled) Invoke(ctx context.Context, _ string, _, _ any, _ ...grpc.CallOption) error {
 	s.singles.Add(1)
@@ -23,7 +25,8 @@ func (s *stalled) Invoke(ctx context.Context, _ string, _, _ any, _ ...grpc.Call
 	return ctx.Err()
 }
 
-func (*stalled) NewStream(ctx context.Context, _ *grpc.StreamDesc, _ string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
+func (s *stalled) NewStream(ctx context.Context, _ *grpc.StreamDesc, _ string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
+	time.Sleep(s.opensIn)
 	return stalledStream{ctx: ctx}, nil
 }
 
@@ -43,7 +46,6 @@ func (s stalledStream) RecvMsg(any) error {
 
 // Single calls cost more, so falling back on them would prolong a stall.
 func TestCallsThatPileUpStayInBatches(t *testing.T) {
-	waiters = sync.Pool{New: waiters.New} // the channels of an earlier run belong to its bubble
 	synctest.Test(t, func(t *testing.T) {
 		exchange := new(stalled)
 		entry := pb.NewOrderEntryClient(Over(exchange))
@@ -63,6 +65,31 @@ func TestCallsThatPileUpStayInBatches(t *testing.T) {
 		}
 		cancel()
 		time.Sleep(2 * laneAge) // until the last lane retires
+		synctest.Wait()
+	})
+}
+
+func TestCallsWaitForALaneThatIsOpening(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		exchange := &stalled{opensIn: time.Second}
+		conn := Over(exchange)
+		ctx, cancel := context.WithCancel(t.Context())
+		for range 100 {
+			go pb.NewOrderEntryClient(conn).Submit(ctx, new(pb.SubmitRequest))
+		}
+		synctest.Wait()
+		for _, isSent := range []bool{false, true} { // the lane opens during the second call
+			calls, deadline := []Call{{Request: new(pb.CancelRequest)}}, time.Now().Add(600*time.Millisecond)
+			conn.Do(ctx, deadline, calls)
+			if !time.Now().Equal(deadline) || calls[0].Err == nil || (calls[0].Reached != nil) != isSent {
+				t.Errorf("%v after its deadline: %+v", time.Since(deadline), calls[0])
+			}
+		}
+		if singles := exchange.singles.Load(); singles != 1 {
+			t.Errorf("%d single calls", singles)
+		}
+		cancel()
+		time.Sleep(2 * laneAge)
 		synctest.Wait()
 	})
 }

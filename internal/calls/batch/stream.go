@@ -53,29 +53,30 @@ func (s *Stream) end() {
 	s.changed.Broadcast()
 }
 
-// Send queues a request, which may be nil. It blocks while the exchange does not read. It fails only if the request
-// cannot be encoded: Receive reports the end of the stream.
-func (s *Stream) Send(id uint64, request proto.Message) error {
+// Send queues a request, which may be nil. It blocks while the exchange does not read. Receive reports the end of the
+// stream.
+func (s *Stream) Send(id uint64, request proto.Message) {
 	s.mu.Lock()
 	for len(s.waiting) >= listBytesMax && !s.ended {
 		s.changed.Wait()
 	}
 	s.mu.Unlock()
-	return s.offer(id, request)
+	s.offer(id, []Call{{Request: request}})
 }
 
-// offer is Send for a caller that bounds its requests itself. It never blocks.
-func (s *Stream) offer(id uint64, request proto.Message) (err error) {
+// offer queues requests with consecutive ids, for a caller that bounds them itself. It never blocks.
+func (s *Stream) offer(firstID uint64, calls []Call) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ended {
-		return nil
+		return
 	}
 	if len(s.waiting) == 0 {
 		s.changed.Broadcast()
 	}
-	s.waiting, err = Append(s.waiting, id, request)
-	return err
+	for i := range calls {
+		s.waiting = Append(s.waiting, firstID+uint64(i), calls[i].Request)
+	}
 }
 
 func (s *Stream) write() {

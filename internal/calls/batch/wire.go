@@ -5,13 +5,13 @@
 package batch
 
 import (
-	"slices"
-
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/calls/wire"
+	"github.com/countinghouse/countinghouse/internal/calls/wire/orderwire"
 )
 
 const (
@@ -23,12 +23,12 @@ const (
 
 // The numbers of the envelopes' fields.
 const (
-	listField, idField, disconnectField protowire.Number = 1, 1, 5
+	listField, idField, disconnectField = 1, 1, 5
 
-	Submit protowire.Number = 2
-	Cancel protowire.Number = 3
-	Amend  protowire.Number = 4
-	Answer protowire.Number = 2
+	Submit = 2
+	Cancel = 3
+	Amend  = 4
+	Answer = 2
 )
 
 // Carrier sends and receives messages as they are encoded. Protobuf keeps the fields that a message does not know.
@@ -75,115 +75,74 @@ func cut(list []byte) (message, rest []byte) {
 	return list[:len(list)-len(rest)], rest
 }
 
-// field is one field of a message: a number in value, or bytes.
-type field struct {
-	number protowire.Number
-	kind   protowire.Type
-	value  uint64
-	bytes  []byte
-}
-
-func (f *field) read(b []byte) (rest []byte, err error) {
-	var tag, n int
-	if f.number, f.kind, tag = protowire.ConsumeTag(b); tag < 0 {
-		return nil, protowire.ParseError(tag)
-	}
-	switch b = b[tag:]; f.kind {
-	case protowire.VarintType:
-		f.value, n = protowire.ConsumeVarint(b)
-	case protowire.BytesType:
-		f.bytes, n = protowire.ConsumeBytes(b)
-	default:
-		n = protowire.ConsumeFieldValue(f.number, f.kind, b)
-	}
-	if n < 0 {
-		return nil, protowire.ParseError(n)
-	}
-	return b[n:], nil
-}
-
 // Split appends a list's elements to into. It stops after one more than ElementsMax.
-func Split(list []byte, into [][]byte) (_ [][]byte, err error) {
-	for f := new(field); len(list) > 0 && len(into) <= ElementsMax; {
-		if list, err = f.read(list); err != nil {
-			return nil, err
-		}
-		if f.number == listField && f.kind == protowire.BytesType {
-			into = append(into, f.bytes)
+func Split(list []byte, into [][]byte) ([][]byte, error) {
+	r := wire.Read(list)
+	for len(into) <= ElementsMax && r.Next() {
+		if r.Tag == listField<<3|wire.Delimited {
+			into = append(into, r.Body())
 		}
 	}
-	return into, nil
+	return into, r.Err
 }
 
 // Element is a SessionRequest or a SessionResponse whose message is still encoded.
 type Element struct {
 	ID                 uint64
-	Kind               protowire.Number // Submit, Cancel, Amend or Answer; 0 without a message
+	Kind               uint64 // Submit, Cancel, Amend or Answer; 0 without a message
 	Message            []byte
 	CancelOnDisconnect bool
 }
 
 // Parse reads an element. Like any protobuf reader, it skips unknown fields, and joins the parts of a repeated message.
 func Parse(element []byte) (e Element, err error) {
-	for f := new(field); len(element) > 0; {
-		if element, err = f.read(element); err != nil {
-			return e, err
-		}
-		switch isNumber, isBytes := f.kind == protowire.VarintType, f.kind == protowire.BytesType; {
-		case isNumber && f.number == idField:
-			e.ID = f.value
-		case isNumber && f.number == disconnectField:
-			e.CancelOnDisconnect = f.value != 0
-		case isBytes && f.number == e.Kind:
-			e.Message = append(e.Message, f.bytes...)
-		case isBytes && f.number >= Submit && f.number <= Amend:
-			e.Kind, e.Message = f.number, slices.Clip(f.bytes)
+	r := wire.Read(element)
+	for r.Next() {
+		switch r.Tag {
+		case idField<<3 | wire.Varint:
+			e.ID = r.Value
+		case disconnectField<<3 | wire.Varint:
+			e.CancelOnDisconnect = r.Value != 0
+		case e.Kind<<3 | wire.Delimited:
+			e.Message = append(e.Message, r.Body()...)
+		case Submit<<3 | wire.Delimited, Cancel<<3 | wire.Delimited, Amend<<3 | wire.Delimited:
+			e.Kind, e.Message = r.Tag>>3, r.Body()
 		}
 	}
-	return e, nil
-}
-
-func kindOf(m proto.Message) protowire.Number {
-	switch m.(type) {
-	case *pb.CancelRequest:
-		return Cancel
-	case *pb.AmendRequest:
-		return Amend
-	}
-	return Submit // and Answer
+	return e, r.Err
 }
 
 // Append adds an element with a request or an answer to a list. With nil, the element has only its id.
-func Append(list []byte, id uint64, m proto.Message) ([]byte, error) {
-	if m == nil {
-		return appendID(list, id, 0), nil
+func Append(list []byte, id uint64, m proto.Message) []byte {
+	list, element := wire.Begin(list, listField)
+	list = wire.AppendVarint(list, idField, id)
+	switch m := m.(type) {
+	case *pb.SubmitRequest:
+		head, body := wire.Begin(list, Submit)
+		list = wire.End(orderwire.AppendSubmitRequest(head, m), body)
+	case *pb.CancelRequest:
+		head, body := wire.Begin(list, Cancel)
+		list = wire.End(orderwire.AppendCancelRequest(head, m), body)
+	case *pb.AmendRequest:
+		head, body := wire.Begin(list, Amend)
+		list = wire.End(orderwire.AppendAmendRequest(head, m), body)
+	case *pb.OrderResponse:
+		head, body := wire.Begin(list, Answer)
+		list = wire.End(orderwire.AppendOrderResponse(head, m), body)
 	}
-	longer, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(appendHead(list, id, kindOf(m), proto.Size(m)), m)
-	if err != nil {
-		return list, err
-	}
-	return longer, nil
-}
-
-// appendID begins an element in which so many bytes follow the id.
-func appendID(list []byte, id uint64, more int) []byte {
-	list = protowire.AppendVarint(protowire.AppendTag(list, listField, protowire.BytesType), uint64(1+protowire.SizeVarint(id)+more))
-	return protowire.AppendVarint(protowire.AppendTag(list, idField, protowire.VarintType), id)
-}
-
-// appendHead adds all of an element that comes before its message.
-func appendHead(list []byte, id uint64, kind protowire.Number, bytes int) []byte {
-	list = appendID(list, id, 1+protowire.SizeBytes(bytes))
-	return protowire.AppendVarint(protowire.AppendTag(list, kind, protowire.BytesType), uint64(bytes))
+	return wire.End(list, element)
 }
 
 // Complete adds the answers that Append has put into one list to another, each with further encoded fields.
 func Complete(list, answers, fields []byte) []byte {
 	for len(answers) > 0 {
-		var element []byte
-		element, answers = next(answers)
-		e, _ := Parse(element) // Append has made it
-		list = append(append(appendHead(list, e.ID, Answer, len(e.Message)+len(fields)), e.Message...), fields...)
+		var answer []byte
+		answer, answers = next(answers)
+		e, _ := Parse(answer) // Append has made it
+		head, element := wire.Begin(list, listField)
+		head, body := wire.Begin(wire.AppendVarint(head, idField, e.ID), Answer)
+		list = append(append(head, e.Message...), fields...)
+		list = wire.End(wire.End(list, body), element)
 	}
 	return list
 }
