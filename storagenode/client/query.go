@@ -39,6 +39,8 @@ type ByID struct {
 	Order, Trade, Account uint64
 	FromSeq               uint64 // where the search starts; 0: at the oldest record
 	Limit                 uint64 // 0: no limit
+	// AsOf, unless it is 0, lets Get leave out the records after this global sequence number. That may spare it the journal.
+	AsOf uint64
 }
 
 // Yield receives the next records of a read and may keep them. If it returns an error, the read ends with that error.
@@ -176,6 +178,9 @@ func (c *Client) Get(ctx context.Context, sym record.Symbol, id ByID, from Repli
 	})
 	err := read()
 	if err != nil && !errors.Is(err, rpcerr.ErrTrimmed) || from.stale() || id.Account == record.CutAccount { // the journal has no cuts
+		return err
+	}
+	if id.AsOf != 0 && id.AsOf <= progress.through {
 		return err
 	}
 	return cmp.Or(c.completeRead(ctx, &progress, read, id.has, yield, false), err)

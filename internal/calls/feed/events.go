@@ -7,9 +7,17 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/clientid"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/calls/wire"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 	"github.com/countinghouse/countinghouse/record"
 )
+
+// slabs allocate what every transaction needs.
+type slabs struct {
+	transactions wire.Slab[feedpb.Transaction]
+	lists        wire.Slab[*feedpb.Event]
+	events       wire.Slab[feedpb.Event]
+}
 
 // converter turns the records of one transaction into events.
 type converter struct {
@@ -106,7 +114,8 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 	if err := c.findUnits(ctx, r); err != nil {
 		return nil, err
 	}
-	e, c.details = &feedpb.Event{Type: typeOf(r), GlobalSeq: r.GlobalSeq, Time: r.Time, Seq: r.Seq}, detailsOf(rs[1:])
+	e, c.details = c.units.slabs.events.New(), detailsOf(rs[1:])
+	e.Type, e.GlobalSeq, e.Time, e.Seq = typeOf(r), r.GlobalSeq, r.Time, r.Seq
 	if r.Instrument != accountStream {
 		if e.Instrument, err = c.units.name(ctx, r.Instrument); err != nil {
 			return nil, err

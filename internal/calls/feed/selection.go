@@ -150,7 +150,7 @@ func (s *selection) begin(ctx context.Context, first *record.Record) (err error)
 
 // transaction returns the selected part of a transaction, without a position.
 func (s *selection) transaction(ctx context.Context, rs []*record.Record) (*feedpb.Transaction, error) {
-	t, c, skipped := new(feedpb.Transaction), converter{units: s.units}, len(s.head)
+	t, c, skipped := s.units.slabs.transactions.New(), converter{units: s.units}, len(s.head)
 	if skipped > 0 {
 		rs, s.head = append(s.head, rs...), nil
 	}
@@ -182,7 +182,7 @@ func (s *selection) transaction(ctx context.Context, rs []*record.Record) (*feed
 			return nil, status.Errorf(codes.FailedPrecondition, "record %d is a correction of the type %q, which you must not skip: "+
 				"handle that type, and follow from your last position with corrections=true; a client of v0.3 needs an upgrade", e.GlobalSeq, e.Type)
 		}
-		t.Events = append(t.Events, e)
+		t.Events = s.units.slabs.lists.Append(t.Events, e)
 	}
 	return t, s.addNotes(ctx, t, rs)
 }

@@ -51,6 +51,7 @@ type units struct {
 	currency *order.Asset
 	names    record.Names
 	foreign  *foreign // nil for the exchange
+	slabs    slabs
 }
 
 func newUnits(s Source) *units {

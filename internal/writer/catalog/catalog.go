@@ -118,9 +118,10 @@ func (p *Reader) Terms(r *record.Record) (instrument record.Symbol, t Terms, com
 }
 
 // Find returns an instrument's newest terms. They are zero if its first listing says all.
-func Find(ctx context.Context, c *client.Client, instrument record.Symbol) (newest Terms, err error) {
+// Unless globalSeq is 0, they need only be as new as that record, which is cheaper.
+func Find(ctx context.Context, c *client.Client, instrument record.Symbol, globalSeq uint64) (newest Terms, err error) {
 	var pieces Reader
-	err = each(ctx, c, termsKey(instrument), func(r *record.Record) {
+	err = each(ctx, c, client.ByID{Account: termsKey(instrument), AsOf: globalSeq}, func(r *record.Record) {
 		if of, t, complete := pieces.Terms(r); complete && of == instrument {
 			newest = t
 		}
@@ -131,7 +132,7 @@ func Find(ctx context.Context, c *client.Client, instrument record.Symbol) (newe
 // Start returns the seq of the account stream at which the last catalog begins that was complete at a position. It
 // returns 0 if the shards have none.
 func Start(ctx context.Context, c *client.Client, globalSeq uint64) (seq uint64, err error) {
-	err = each(ctx, c, restatedKey, func(r *record.Record) {
+	err = each(ctx, c, client.ByID{Account: restatedKey}, func(r *record.Record) {
 		if r.GlobalSeq <= globalSeq {
 			seq = max(seq, RestatedFrom(r))
 		}
@@ -141,7 +142,7 @@ func Start(ctx context.Context, c *client.Client, globalSeq uint64) (seq uint64,
 
 // Opening returns the first record that the shards have of an account's owner, or nil if it has none.
 func Opening(ctx context.Context, c *client.Client, account uint64) (first *record.Record, err error) {
-	err = each(ctx, c, account, func(r *record.Record) {
+	err = each(ctx, c, client.ByID{Account: account}, func(r *record.Record) {
 		if _, _, owns := OwnerOf(r); owns && first == nil {
 			first = new(*r)
 		}
@@ -150,8 +151,8 @@ func Opening(ctx context.Context, c *client.Client, account uint64) (first *reco
 }
 
 // each yields the records of the account stream that have a key. What was trimmed of the catalog has been restated.
-func each(ctx context.Context, c *client.Client, key uint64, yield func(*record.Record)) error {
-	err := c.Get(ctx, accounts, client.ByID{Account: key}, client.Replica{}, func(rs []record.Record) error {
+func each(ctx context.Context, c *client.Client, key client.ByID, yield func(*record.Record)) error {
+	err := c.Get(ctx, accounts, key, client.Replica{}, func(rs []record.Record) error {
 		for i := range rs {
 			yield(&rs[i])
 		}
