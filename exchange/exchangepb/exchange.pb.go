@@ -1030,7 +1030,8 @@ type CancelRequest struct {
 	Instrument string                 `protobuf:"bytes,1,opt,name=instrument,proto3" json:"instrument,omitempty"`
 	Account    uint64                 `protobuf:"varint,2,opt,name=account,proto3" json:"account,omitempty"`
 	OrderId    uint64                 `protobuf:"varint,3,opt,name=order_id,json=orderId,proto3" json:"order_id,omitempty"`
-	Durable    bool                   `protobuf:"varint,4,opt,name=durable,proto3" json:"durable,omitempty"`
+	// As in SubmitRequest. If too many requests wait, the order is cancelled all the same, and the answer is not durable.
+	Durable bool `protobuf:"varint,4,opt,name=durable,proto3" json:"durable,omitempty"`
 	// As in SubmitRequest. Only an operator can cancel a forced close.
 	Forced bool `protobuf:"varint,8,opt,name=forced,proto3" json:"forced,omitempty"`
 	// A new id for the cancel; 0 for none. A resent cancel gets the first answer.

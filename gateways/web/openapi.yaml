@@ -492,6 +492,11 @@ paths:
                     type: array
                     items:
                         type: string
+                - name: batches
+                  in: query
+                  description: The consumer reads Transaction.batch, which is several times faster. A server of v0.5 or earlier ignores it.
+                  schema:
+                    type: boolean
             responses:
                 "200":
                     description: OK
@@ -705,6 +710,7 @@ paths:
                     type: string
                 - name: durable
                   in: query
+                  description: As in SubmitRequest. If too many requests wait, the order is cancelled all the same, and the answer is not durable.
                   schema:
                     type: boolean
                 - name: forced
@@ -1539,6 +1545,14 @@ components:
                 accountText:
                     type: string
             description: Balance is what an account of your own engine has of one asset after the transaction.
+        FeedBatch:
+            type: object
+            properties:
+                transactions:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedTransaction'
+            description: Batch has the messages that were waiting to be sent. Take them in order, as if each had come alone.
         FeedCancel:
             type: object
             properties:
@@ -2018,6 +2032,10 @@ components:
                     description: |-
                         Set with the position: your own engine's number of this transaction. It is 0 for the exchange, for listings, and
                          without events. It is also 0 before the first sequence mark, if the mark before your position was trimmed.
+                batch:
+                    allOf:
+                        - $ref: '#/components/schemas/FeedBatch'
+                    description: Only if the request asks for batches. The message then has no other field.
             description: |-
                 Transaction has the selected events of one request to the engine. A message without events only reports the position:
                  at the start, after 5 s of silence, and at the end.

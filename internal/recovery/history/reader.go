@@ -23,8 +23,9 @@ const (
 	portionRecords = 1024
 	// A Reader runs one scan at a time for each scanRecords of a round, but at least scansMin and at most scansMax. So a
 	// process stays below the default of a node's --queries-max.
-	scanRecords        = 16 << 10
-	scansMin, scansMax = 2, 32
+	scanRecords = 16 << 10
+	scansMin    = 2
+	scansMax    = 32
 )
 
 // Reader yields the records of several streams in the order of their global sequence numbers. Next is not goroutine-safe.
