@@ -58,6 +58,9 @@ func (x *Exchange) startSubscriber() error {
 
 // grant passes a permit to the subscriber.
 func (x *Exchange) grant(p succession.Permit) error {
+	if err := x.noteIncarnation(p.Incarnation); err != nil {
+		return err
+	}
 	g := subscriber.NewGrant(x.config.Shards, x.outbox.OpenCount(), p.Incarnation, p.Known)
 	g.SetLevel(p.Level)
 	g.History, g.Journal = p.History, p.Journals()

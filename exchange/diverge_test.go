@@ -370,7 +370,7 @@ func TestStateFile(t *testing.T) {
 	}
 	mustRefuse(t, config, ErrDiverged, "0000000000000000", path)
 	for text, word := range map[string]string{
-		"nonsense": "remove it", `{"format":2,"cluster":"test"}`: "format 2", `{"format":1,"cluster":"prod"}`: `"prod"`,
+		`{"format":2,"cluster":"test"}`: "format 2", `{"format":1,"cluster":"prod"}`: `"prod"`,
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
@@ -387,7 +387,7 @@ func TestStateFile(t *testing.T) {
 
 // The state file is written periodically, so that even the start after a kill has something to compare with.
 func TestStateIsNotedNowAndThen(t *testing.T) {
-	config := storageless(testConfig(t, noStorage()))
+	config := testConfig(t, startStorage(t, 1).Map())
 	config.CheckpointEvery = time.Millisecond
 	x := open(t, config)
 	fund(t, x)
@@ -396,7 +396,7 @@ func TestStateIsNotedNowAndThen(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if known.GlobalSeq == state(t, x).GlobalSeq {
+		if known.Durable && known.GlobalSeq == state(t, x).GlobalSeq {
 			break
 		}
 		if time.Now().After(end) {

@@ -66,7 +66,8 @@ type Exchange struct {
 	promotion  *storagepb.Promotion // that the start has completed, or nil
 	leaving    atomic.Bool          // all is durable, and a successor may fence this exchange
 
-	known          *statefile.State // owned by the recovery, then by keepState, then by Close
+	known          *statefile.State
+	noting         sync.Mutex // held to change or store known after the start
 	checkpoints    checkpoint.Dir
 	saved          *checkpoint.Newest
 	phases         phases.Scheduler
@@ -320,7 +321,7 @@ func (x *Exchange) close() (out Closed, err error) {
 		s.Time = ex.Gateway().Latest()
 		s.AnswersHash = s.HashAnswers()
 		out.State = s.StateWith(s.AnswersHash)
-		err = x.note(out.State)
+		err = x.noteState(out.State.GlobalSeq, out.State.Hash()) // release syncs the records that are not durable
 		if out.Drained {
 			err = errors.Join(err, x.saveCheckpoint(s))
 		}

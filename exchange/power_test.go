@@ -161,10 +161,6 @@ func TestMachineCrashesWithABacklog(t *testing.T) {
 		earlier, failing := copyOf(t, config), config
 		failing.CloseWait = 200 * time.Millisecond
 		x = open(t, failing)
-		state, err := os.ReadFile(statefile.Path(config.OutboxDir))
-		if err != nil {
-			t.Fatal(err)
-		}
 		up := down(t, storage, storage.Map().Shards[round%2].Name)
 		trade(x, rng, 200)
 		for range 50 * rng.IntN(3) { // a tail for one shard alone
@@ -173,12 +169,10 @@ func TestMachineCrashesWithABacklog(t *testing.T) {
 		if _, err := x.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(statefile.Path(config.OutboxDir), state, 0o644); err != nil { // as without a Close
-			t.Fatal(err)
-		}
 		losePages(t, rng, config.OutboxDir, earlier.OutboxDir)
 		reboot(t, config)
 		up()
+		var err error
 		if x, err = Open(t.Context(), config); err != nil {
 			if !strings.Contains(err.Error(), "--accept-loss") {
 				t.Fatalf("round %d: %v", round, err)

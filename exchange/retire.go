@@ -26,12 +26,12 @@ func LastIncarnation(config Config) (uint64, error) {
 	if !outbox.Is(config.OutboxDir) {
 		return 0, nil
 	}
-	known, err := statefile.Load(config.OutboxDir, config.Shards.Cluster)
+	known, err := config.loadState()
 	if err != nil {
 		return 0, err
 	}
 	last := max(known.Incarnation, 1)
-	if grant, err := subscriber.ReadGrant(config.OutboxDir); err == nil { // after a start without the shards, only this has it
+	if grant, err := subscriber.ReadGrant(config.OutboxDir); err == nil { // v0.5 has noted a fence after the start only there
 		last = max(last, grant.Incarnation)
 	}
 	return last, nil

@@ -13,7 +13,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/router"
-	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -100,7 +99,7 @@ func newExchange(config Config, c *client.Client) *Exchange {
 
 // succeed makes the exchange the cluster's writer, and starts the delivery.
 func (x *Exchange) succeed(ctx context.Context, standby *succession.Mirror) (_ *rebuild.Rebuilder, err error) {
-	if x.known, err = statefile.Load(x.config.OutboxDir, x.config.Shards.Cluster); err != nil {
+	if x.known, err = x.config.loadState(); err != nil {
 		return nil, err
 	}
 	s, err := x.writer.Start(ctx, x.known, standby)

@@ -27,6 +27,9 @@ type State struct {
 	GlobalSeq uint64    `json:"global"`
 	Hash      string    `json:"hash"`
 	Time      time.Time `json:"time"`
+	// Durable says that the records up to GlobalSeq were durable. It is not set by a stop with undelivered records, nor by
+	// v0.5 and earlier. The checksum leaves it out, so that those releases can still read the file.
+	Durable bool `json:"durable,omitempty"`
 	// Incarnation is the one that the subscriber used last.
 	Incarnation uint64 `json:"incarnation"`
 	// IDs is the incarnation that selects the current range of order and trade ids. It is stored here because the
@@ -66,7 +69,10 @@ func (s *State) Checked() bool { return s.checked }
 // Missing reports whether Load found no file.
 func (s *State) Missing() bool { return s.missing }
 
-// Load reads the state file. If it is missing, the state is empty.
+// Forget drops the last known state, so that no replay is checked against it.
+func (s *State) Forget() { s.GlobalSeq, s.Hash, s.Durable = 0, "", false }
+
+// Load reads the state file. If it is missing, the state is empty. If it is damaged, the error wraps record.ErrCorrupt.
 func Load(outboxDir, cluster string) (*State, error) {
 	s := New(outboxDir, cluster)
 	b, err := os.ReadFile(s.path)
@@ -79,7 +85,7 @@ func Load(outboxDir, cluster string) (*State, error) {
 	}
 	read := State{path: s.path}
 	if err := json.Unmarshal(b, &read); err != nil {
-		return nil, fmt.Errorf("state file %s: %w; remove it to start without the comparison", s.path, err)
+		return nil, fmt.Errorf("state file %s: %w: %w", s.path, record.ErrCorrupt, err)
 	}
 	switch {
 	case read.Format != stateFormat:
@@ -88,8 +94,7 @@ func Load(outboxDir, cluster string) (*State, error) {
 		return nil, fmt.Errorf("state file %s: belongs to cluster %q, this is %q: name another outbox directory", s.path, read.Cluster, cluster)
 	}
 	if want, err := read.checksum(); err != nil || want != read.CRC32C {
-		return nil, fmt.Errorf("state file %s: %w: its CRC32C is %s, it says %q; remove it to start without the comparison, "+
-			"but after a machine crash that start may be refused if the shards are ahead of the outbox", s.path, record.ErrCorrupt, want, read.CRC32C)
+		return nil, fmt.Errorf("state file %s: %w: its CRC32C is %s, it says %q", s.path, record.ErrCorrupt, want, read.CRC32C)
 	}
 	return &read, nil
 }
@@ -97,7 +102,7 @@ func Load(outboxDir, cluster string) (*State, error) {
 // checksum returns the CRC32C of the state.
 func (s *State) checksum() (string, error) {
 	bare := *s
-	bare.CRC32C = ""
+	bare.CRC32C, bare.Durable = "", false
 	b, err := json.MarshalIndent(&bare, "", "  ")
 	return fmt.Sprintf("%08x", crc32.Checksum(b, record.Castagnoli)), err
 }

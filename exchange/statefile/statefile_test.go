@@ -83,3 +83,13 @@ func TestEveryFlipOfTheStateFileIsNoticed(t *testing.T) {
 	}
 	t.Logf("%d of %d flipped bits refused", refused, 8*len(good))
 }
+
+// v0.5 drops the field when it reads the file, and computes the checksum from the others.
+func TestDurableLeavesTheChecksumAlone(t *testing.T) {
+	known := State{Format: stateFormat, Cluster: "c", GlobalSeq: 7}
+	without, _ := known.checksum()
+	known.Durable = true
+	if with, err := known.checksum(); err != nil || with != without {
+		t.Errorf("%s with it, %s without: %v", with, without, err)
+	}
+}

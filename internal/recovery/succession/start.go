@@ -115,7 +115,19 @@ func (s *start) open(ctx context.Context, standby *Mirror) (silence, err error) 
 	}
 	s.last, s.crashed = max(s.outbox.OpenCount(), s.known.Incarnation), s.known.NeedsShards
 	s.noteFiles()
-	return silence, nil
+	return silence, s.forgetLostState()
+}
+
+// forgetLostState drops a noted state whose records a power cut has taken from the outbox, unless they are known to have
+// been durable. Storage and the checkpoint still show which records were final.
+func (s *start) forgetLostState() error {
+	isCutOff := s.crashed && s.known.GlobalSeq > s.published
+	if !isCutOff || s.known.Durable {
+		return nil
+	}
+	s.Log.Warn("the state file is ahead of the outbox, which has lost its end", "state", s.known.GlobalSeq, "outbox", s.published)
+	s.known.Forget()
+	return s.Disk.StoreState(s.known)
 }
 
 // openOutbox opens and holds the outbox. It notes a crash of the machine in the state file first, or another crash would
@@ -398,7 +410,7 @@ func (s *start) finish(ctx context.Context) error {
 	before := *s.known
 	s.known.Incarnation, s.known.NeedsShards = max(s.last, s.fenced), false
 	if s.acceptLoss && !s.takeover { // otherwise the next ordinary start would miss the lost records
-		s.known.GlobalSeq, s.known.Hash = 0, ""
+		s.known.Forget()
 		if err := s.Checkpoints.RemoveAfter(s.outbox.Published()); err != nil {
 			return err
 		}

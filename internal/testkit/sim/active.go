@@ -86,8 +86,8 @@ func (a *active) grant(p succession.Permit) error {
 		a.restartSubscriber()
 	}
 	a.x.require(a.outbox.last != nil, "foreign", "%s may deliver on top of another venue's state", a.x.name)
-	a.outbox.granted = p.Incarnation
-	return nil
+	a.outbox.granted, a.known.Incarnation = p.Incarnation, p.Incarnation
+	return a.x.disk.StoreState(a.known)
 }
 
 // subscribe runs the real delivery under each permit.
@@ -145,19 +145,29 @@ func (a *active) keepState(ctx context.Context) (err error) {
 			continue
 		}
 		x.copies = append(x.copies, x.disk.clone())
-		if s := a.noteState(); a.WaitDurable(ctx, s.GlobalSeq) == nil {
+		s := a.snapshot()
+		if x.notesEarly {
+			a.noteState(s)
+		}
+		if a.WaitDurable(ctx, s.GlobalSeq) == nil {
+			a.noteState(s)
 			err = a.SaveCheckpoint(s)
 		}
 	}
 	return err
 }
 
-// noteState writes the state file, and returns the state.
-func (a *active) noteState() *core.Snapshot {
+func (a *active) snapshot() *core.Snapshot {
 	s := a.engine.SparseSnapshot()
-	s.Time, a.known.GlobalSeq, a.known.Hash = a.engine.Gateway().Latest(), s.GlobalSeq, s.Hash()
-	a.x.disk.state = new(*a.known)
+	s.Time = a.engine.Gateway().Latest()
 	return s
+}
+
+// noteState writes the state file.
+func (a *active) noteState(s *core.Snapshot) {
+	a.known.GlobalSeq, a.known.Hash = s.GlobalSeq, s.Hash()
+	a.known.Durable = a.Durable() >= s.GlobalSeq && !a.x.notesEarly
+	a.x.disk.state = new(*a.known)
 }
 
 func (a *active) History() lineage.Name { return a.Permit().History }
@@ -202,7 +212,9 @@ func (a *active) Stop() (globalSeq uint64, drained bool, err error) {
 	}
 	a.x.driver.Leave()
 	if a.end(); sound {
-		if s := a.noteState(); a.undelivered == nil {
+		s := a.snapshot()
+		a.noteState(s)
+		if a.undelivered == nil {
 			err = a.SaveCheckpoint(s)
 		}
 	}

@@ -152,7 +152,7 @@ func (p *person) settle(ctx context.Context) {
 			return
 		}
 		switch waited := time.Duration(p.recordTime() - since); {
-		case waited > helpAfter && helps < helpsMax && p.help():
+		case waited > helpAfter && !p.unattended && helps < helpsMax && p.help():
 			helps, since = helps+1, p.recordTime()
 			p.note(p.name, "helped", uint64(helps))
 		case waited > settleMax:

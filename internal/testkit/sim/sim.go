@@ -62,6 +62,7 @@ type world struct {
 	apart                              path // from x0 to x1
 	lossyUntil, spoiledUntil, healedAt time.Duration
 	closed                             bool // no more orders come
+	unattended                         bool // no person helps
 }
 
 // settings differ from run to run.
@@ -73,6 +74,7 @@ type settings struct {
 	checkpointEvery             time.Duration
 	retention                   journal.Retention
 	giantDue                    bool // a transaction is to come that no frame can hold
+	notesEarly                  bool // the state file is written before its records are durable, as by v0.5
 }
 
 // Run runs one seed. It prints each event to trace, unless that is nil.
@@ -97,6 +99,8 @@ func Run(seed uint64, trace io.Writer) Result {
 		faults, w.retention.Keep = (*person).strand, time.Millisecond
 	case 13:
 		faults, w.checkpointEvery, w.retention.BytesMax = (*person).hollow, faultsFor, max(8<<10, 16*w.segmentRecords)
+	case 14:
+		faults = (*person).blackout
 	}
 	w.play(faults)
 	return w.result
