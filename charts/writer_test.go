@@ -60,3 +60,14 @@ func TestAReleaseHasAWriterOrAnExchange(t *testing.T) {
 		t.Errorf("with the values of an earlier release: %v: %s", err, stderr)
 	}
 }
+
+func TestNoWriterWaitsForTheOtherSitesSecret(t *testing.T) {
+	const withExchange = `exchange: {enabled: true, otherSite: {address: "b:7070", secretName: other}}`
+	for name, values := range map[string]string{"x-writer": withEngine, "x-exchange": withExchange} {
+		volumes := find[appsv1.StatefulSet](t, render(t, values), "StatefulSet", name).Spec.Template.Spec.Volumes
+		secret := volumes[slices.IndexFunc(volumes, func(v corev1.Volume) bool { return v.Name == "other-site-tls" })].Secret
+		if secret.Optional == nil || !*secret.Optional {
+			t.Errorf("%s does not start without the secret", name)
+		}
+	}
+}

@@ -288,6 +288,7 @@ spec:
         - name: other-site-tls
           secret:
             secretName: {{ . | quote }}
+            optional: true # trading does not need it
         {{- end }}
         {{- if $x.tls.enabled }}
         - name: tls

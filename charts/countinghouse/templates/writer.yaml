@@ -168,6 +168,7 @@ spec:
         - name: other-site-tls
           secret:
             secretName: {{ . | quote }}
+            optional: true # trading does not need it
         {{- end }}
       {{- with $e.priorityClassName }}
       priorityClassName: {{ . | quote }}

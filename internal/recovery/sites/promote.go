@@ -84,7 +84,10 @@ func (d *Driver) storePromotion(s *storagepb.Site, p *promotion, term uint64, by
 // survey asks the other site, and then this site's storage.
 func (d *Driver) survey(ctx context.Context) (p *promotion, err error) {
 	p = new(promotion)
+	var reacts fact.Truth
+	knocked := d.Host.Go(func() { reacts = d.knock(ctx) })
 	p.other, p.silence = d.askOther(ctx)
+	d.Host.Join(knocked)
 	isReceiving := d.Host.Since(d.lastRecords()) < answerWait
 	warm, lake := d.Program.Warm(), d.askLake(ctx) // before the journal, which they follow
 	if p.own, err = d.look(ctx); err != nil {
@@ -97,6 +100,9 @@ func (d *Driver) survey(ctx context.Context) (p *promotion, err error) {
 	}
 	if code := status.Code(p.silence); code == codes.Unavailable || code == codes.DeadlineExceeded {
 		p.silent = fact.Of(ctx.Err() == nil && !isReceiving)
+	}
+	if p.silent == fact.Yes && reacts != fact.No { // a refusal can have the same codes
+		p.silent = fact.Unknown
 	}
 	p.noteOther()
 	shards := d.probe(ctx, p.own)
@@ -111,6 +117,15 @@ func (d *Driver) survey(ctx context.Context) (p *promotion, err error) {
 	p.held = max(d.held(p.own), shared{warm.History, max(warm.Applied, warm.Checkpoint)}.of(name), shared{nameOf(lake), lake.GetEnd()}.of(name))
 	p.hasAllHeld = fact.Of(p.end >= p.held)
 	return p, nil
+}
+
+func (d *Driver) knock(ctx context.Context) (reacts fact.Truth) {
+	if d.Knock == nil {
+		return fact.No
+	}
+	ctx, cancel := d.Host.WithTimeout(ctx, answerWait)
+	defer cancel()
+	return d.Knock(ctx)
 }
 
 func (p *promotion) noteOther() {
@@ -176,5 +191,6 @@ func (p *promotion) explain(v verdict, address string) error {
 	case p.silent == fact.No:
 		return refuse("the other site, %s, still sends records: wait until this site has them, and switch there. If it is lost, ask again", address)
 	}
-	return refuse("the other site, %s, still answers: stop its exchanges first. It says: %s", address, status.Convert(p.silence).Message())
+	return refuse("the other site, %s, still answers, so it may be trading: mend the link and switch there, or stop its exchanges first. "+
+		"If only a proxy is left at that address, stop the proxy. The call has failed with: %s", address, status.Convert(p.silence).Message())
 }

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/recovery/fact"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
@@ -99,6 +100,10 @@ type Config struct {
 	Replica bool
 	// Init lets a venue begin although Other or Lake is silent.
 	Init bool
+	// Knock, if set, reports whether anything at Address sends a byte before its context ends, even one of a refusal.
+	Knock func(context.Context) fact.Truth
+	// CheckCertificate, if set, returns what is wrong with the certificate for Other.
+	CheckCertificate func() error
 	// Rules and Adopt are optional; see journal.Config.Adopt.
 	Rules func() *pb.SiteRules
 	Adopt func(record.Symbol) string

@@ -21,6 +21,7 @@ import (
 // The sources of problems, besides the shards. Status shows the first in the order of the alphabet.
 const (
 	beginProblem  = "0 begin"
+	tlsProblem    = "1 certificate"
 	linkProblem   = "1 link"
 	roleProblem   = "2 role"
 	followProblem = "3 follower"
@@ -105,6 +106,9 @@ func (d *Driver) askOther(ctx context.Context) (*pb.SiteStatus, error) {
 	if d.Other == nil {
 		return nil, status.Error(codes.Unavailable, "there is no --other-site")
 	}
+	if d.CheckCertificate != nil {
+		d.report(tlsProblem, d.CheckCertificate())
+	}
 	asking, cancel := d.Host.WithTimeout(ctx, answerWait+time.Second) // it may wait for its storage
 	defer cancel()
 	asked := d.Host.Now()
@@ -120,7 +124,7 @@ func (d *Driver) askOther(ctx context.Context) (*pb.SiteStatus, error) {
 			d.unanswered.Add(1)
 		}
 		if ctx.Err() == nil && d.lastRecords().Before(asked.Add(tradeEvery)) { // on a slow link, records may hold the answer up
-			d.report(linkProblem, fmt.Errorf("the other site, %s, does not answer: %s", d.Address, status.Convert(err).Message()))
+			d.report(linkProblem, fmt.Errorf("the other site, %s, does not answer, or refuses this one: %s", d.Address, status.Convert(err).Message()))
 		}
 		return nil, err
 	}

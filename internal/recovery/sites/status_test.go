@@ -2,6 +2,7 @@ package sites
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"strings"
 	"testing"
@@ -60,5 +61,17 @@ func TestALakeThatGoesBeyondTheForkIsAProblem(t *testing.T) {
 				t.Errorf("a lake with %d records: %v", end, at)
 			}
 		})
+	}
+}
+
+func TestAnUnusableCertificateIsAProblem(t *testing.T) {
+	fault := errors.New("it has expired")
+	d := replicaWith(Config{Other: stated{status: &pb.SiteStatus{History: branch}}, CheckCertificate: func() error { return fault }})
+	for _, want := range []string{fault.Error(), ""} {
+		_, _ = d.askOther(t.Context())
+		if at, _ := d.LastStatus(); at.Problem != want {
+			t.Errorf("want the problem %q: %v", want, at)
+		}
+		fault = nil
 	}
 }

@@ -12,7 +12,7 @@ import (
 const lostFor = 8 * time.Second
 
 // disasters make a person promote a site.
-var disasters = []func(*person, context.Context){(*person).loseSite, (*person).loseHalfCopied, (*person).loseBoth, (*person).doubtSlowLink}
+var disasters = []func(*person, context.Context){(*person).loseSite, (*person).loseHalfCopied, (*person).loseBoth, (*person).doubtSlowLink, (*person).doubtRefusal}
 
 // separate cuts the link between the sites. A promotion seals the journal, and readers at the lost site are retracted.
 func (p *person) separate(lasts time.Duration) {
@@ -112,4 +112,14 @@ func (p *person) doubtSlowLink(ctx context.Context) {
 	p.sleep(ctx, time.Second)
 	p.note(p.name, "doubts a slow link", second.tip().end)
 	p.require(p.promote(ctx, second, nil) != nil, "sites", "a site is promoted while the other one sends records")
+}
+
+// doubtRefusal asks for a promotion while the other site trades, and refuses the replica's certificate.
+func (p *person) doubtRefusal(ctx context.Context) {
+	p.settleSites(ctx)
+	first, second := p.trading()
+	first.closed, second.refusedUntil, second.healedAt = false, p.now+lostFor, p.now+lostFor
+	p.sleep(ctx, time.Second)
+	p.note(p.name, "doubts a site that refuses", second.tip().end)
+	p.require(p.promote(ctx, second, nil) != nil, "sites", "a site is promoted while the other one refuses it")
 }

@@ -31,7 +31,7 @@ func TestInvariantsHold(t *testing.T) {
 		"taken over", "trimmed", "sealed", "unfinished transaction", "giant transaction", "kill in a blast", "stale journal", "upgrades from level",
 		"restores from the lake", "accepts the loss of stored records", "records are voided", "retracts", "starting without the shards",
 		"sets a foreign outbox aside", "a checkpoint is set aside", "streams have arrived", "calls the move off", "holds", "2 at once", "3 at once",
-		"stranded", "hollowed",
+		"stranded", "hollowed", "blackout",
 	}
 	for _, faults := range [][]fault{shardFaults, damages, otherFaults} {
 		for _, f := range faults {
@@ -81,7 +81,7 @@ func TestTwoSitesSwitchAndAreLost(t *testing.T) {
 }
 
 func TestDisastersKeepWhatBothSitesHad(t *testing.T) {
-	for i, event := range []string{"loses a site", "loses a site while the other copies", "declares that a site counts", "doubts a slow link"} {
+	for i, event := range []string{"loses a site", "loses a site while the other copies", "declares that a site counts", "doubts a slow link", "doubts a site that refuses"} {
 		count := 0
 		for seed := range uint64(*siteSeeds / 4) {
 			w := newWorld(seed, nil)
@@ -127,5 +127,24 @@ func TestAReplicaCopiesAHistoryCut(t *testing.T) {
 	}
 	if t.Log(cuts, "cuts"); cuts == 0 {
 		t.Error("no history had a cut")
+	}
+}
+
+var blackoutSeeds = flag.Int("blackout-seeds", 24, "runs in which all machines lose power")
+
+func TestStaggeredPowerCutsNeedNoPerson(t *testing.T) {
+	ahead := 0
+	for seed := range uint64(*blackoutSeeds) {
+		w := newWorld(seed, nil)
+		w.giantDue, w.checkpointEvery = false, checkEvery
+		w.play((*person).blackout)
+		if w.result.Err != nil {
+			t.Errorf("variant %d: %v", seed, w.result.Err)
+		}
+		ahead += w.result.Counts["the state file is ahead of the outbox, which has lost its end"]
+	}
+	t.Log(ahead, "state files were ahead")
+	if ahead == 0 {
+		t.Error("no state file was ahead of its records")
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/recovery/fact"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
@@ -33,8 +34,9 @@ type siteTruth struct {
 	cutUntil time.Duration // its calls to the other site get no answer
 	// congestedUntil is like cutUntil, but only for questions: they wait behind the records.
 	congestedUntil time.Duration
-	forced         bool     // a person has asked for a promotion
-	usedIDs        []uint64 // incarnations
+	refusedUntil   time.Duration // its calls fail in the handshake, with the same errors as on a cut link
+	forced         bool          // a person has asked for a promotion
+	usedIDs        []uint64      // incarnations
 }
 
 func (w *world) addSite() {
@@ -46,6 +48,7 @@ func (w *world) addSite() {
 func (x *exchange) runSite(ctx context.Context) error {
 	x.site = sites.New(sites.Config{
 		Host: x.host, Log: x.log, Program: x, Other: siteLink{x}, Address: "the other site", Replica: x.second,
+		Knock: func(context.Context) fact.Truth { return fact.Of(x.refusedUntil > x.now) },
 		Storage: sync.OnceValue(func() *succession.Config {
 			c := x.unpinned()
 			config := x.config(c)
@@ -139,7 +142,7 @@ type siteLink struct{ x *exchange }
 // connect returns the process that answers after a one-way trip.
 func (l siteLink) connect(ctx context.Context) (*exchange, error) {
 	x := l.x
-	if !x.await(ctx, forever, func() bool { return x.cutUntil <= x.now }) || !x.sleep(ctx, distance) {
+	if !x.await(ctx, forever, func() bool { return max(x.cutUntil, x.refusedUntil) <= x.now }) || !x.sleep(ctx, distance) {
 		return nil, status.Error(codes.DeadlineExceeded, "no answer")
 	}
 	to := pick(x.world, x.other.pair[:])
@@ -193,7 +196,7 @@ func (l siteLink) Read(ctx context.Context, after uint64, name lineage.Name, yie
 			n = 1 + x.rand.IntN(n)
 		}
 		switch x.sleep(ctx, distance); {
-		case x.cutUntil > x.now || to.dead || n == 0 || x.spoil(ctx) != nil:
+		case max(x.cutUntil, x.refusedUntil) > x.now || to.dead || n == 0 || x.spoil(ctx) != nil:
 			return errors.Join(errBroken, ended)
 		case ctx.Err() == nil:
 			if err := yield(slices.Clone(sent[:n])); err != nil {

@@ -129,13 +129,20 @@ func (e *exporter) export() {
 		f := history.Source{Shards: e.client, Host: e.host}.Follow(e.last().end)
 		f.Expect(e.history)
 		e.client.Expect(e.history)
-		for err := error(nil); !errors.Is(err, client.ErrRewritten); e.sleep(ctx, callTimeout) {
+		for err := error(nil); !e.mustGoBack(err); e.sleep(ctx, callTimeout) {
 			err = f.Tail(ctx, func(t history.Transactions) error { return e.take(t, f.History()) })
 			e.noteError(e.name, err)
 		}
 		e.require(e.damaged, "false alarm", "the exporter finds the history rewritten at record %d", e.last().end)
 		e.note(e.name, "retracts", e.last().end)
 	}
+}
+
+// mustGoBack reports whether the lake has records that no longer count. If both sites have branched, the reader finds the
+// winner's branch foreign, and is told of no retraction.
+func (e *exporter) mustGoBack(err error) bool {
+	hasLosingBranch := e.forced && errors.Is(err, lineage.ErrForeign) && !e.isFinal(e.last())
+	return hasLosingBranch || errors.Is(err, client.ErrRewritten)
 }
 
 func (e *exporter) restart() {

@@ -168,6 +168,9 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 	}
 	defer disconnect()
 	registry.MustRegister(s.site)
+	if s.tls != nil {
+		registry.MustRegister(s.tls)
+	}
 	if f.changesRoles() {
 		run = s.site.Run
 	} else if f.beside != nil {

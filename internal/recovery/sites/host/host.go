@@ -81,6 +81,8 @@ type Site struct {
 	background sync.WaitGroup
 	other      *remote // nil if there is no other site
 	conns      []*grpc.ClientConn
+
+	certificate *otherCertificate // nil without --other-site-tls-dir
 }
 
 // New returns a site that answers Unavailable until Connect.
@@ -97,7 +99,7 @@ func New(o Options) (*Site, error) {
 func (s *Site) dialAll() error {
 	o := s.options
 	if o.Exporter != "" {
-		lake, err := s.dial(o.Exporter, o.Client.TLS, identity.Exporter)
+		lake, err := s.dial(o.Exporter, transportTo(identity.Exporter, o.Client.TLS))
 		if err != nil {
 			return fmt.Errorf("%w: --exporter: %w", program.ErrUsage, err)
 		}
@@ -106,19 +108,17 @@ func (s *Site) dialAll() error {
 	if o.Other == "" {
 		return nil
 	}
-	certificate := o.Client.TLS
+	transport := transportTo(identity.Exchange, o.Client.TLS)
 	if o.TLSDir != "" {
-		var err error
-		if certificate, err = identity.Open(o.TLSDir, identity.Options{Logger: o.Log}); err != nil {
-			return fmt.Errorf("%w: --other-site-tls-dir: %w", program.ErrUsage, err)
-		}
-		s.background.Go(func() { certificate.Run(s.alive) })
+		s.certificate = openOtherCertificate(o.TLSDir, o.Log)
+		transport, s.driver.CheckCertificate = s.certificate.transport(), s.certificate.problem
+		s.background.Go(func() { s.certificate.follow(s.alive) })
 	}
-	other, err := s.dial(o.Other, certificate, identity.Exchange)
+	other, err := s.dial(o.Other, transport)
 	if err != nil {
 		return fmt.Errorf("%w: --other-site: %w", program.ErrUsage, err)
 	}
-	s.driver.Other, s.other = other, other
+	s.driver.Other, s.driver.Knock, s.other = other, other.Knock, other
 	return nil
 }
 

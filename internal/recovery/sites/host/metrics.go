@@ -12,6 +12,11 @@ var (
 	bothDesc       = prometheus.NewDesc("countinghouse_site_both_trade", "1 while the other site trades too, and this one does not give way.", nil, nil)
 )
 
+// expiryDesc is a further series of package identity's metric, and must have the same help. Describe leaves it out,
+// because a registry takes only one set of labels for a name.
+var expiryDesc = prometheus.NewDesc("countinghouse_tls_certificate_expiry_timestamp_seconds", "When the certificate in use expires, in seconds since 1970.",
+	nil, prometheus.Labels{"certificate": "other-site"})
+
 // Describe implements prometheus.Collector.
 func (*Site) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{replicaDesc, lagRecordsDesc, lagSecondsDesc, silenceDesc, warningsDesc, unansweredDesc, bothDesc} {
@@ -34,6 +39,9 @@ func (s *Site) Collect(ch chan<- prometheus.Metric) {
 	gauge(warningsDesc, float64(len(at.Warnings)))
 	ch <- prometheus.MustNewConstMetric(unansweredDesc, prometheus.CounterValue, float64(s.driver.Unanswered()))
 	gauge(bothDesc, flag[both && at.SilenceSeconds < staleSeconds])
+	if s.certificate != nil {
+		gauge(expiryDesc, s.certificate.expiry())
+	}
 }
 
 // staleSeconds is the age from which the other site's last answer says nothing about the present.

@@ -27,69 +27,86 @@ const windowBytes = 16 << 20
 
 // remote is a sites.Source over gRPC. Records have a connection of their own, so that no status waits behind them.
 type remote struct {
+	address         string
+	options         []grpc.DialOption
 	asking, reading pb.SitesClient
 	streams         atomic.Int32 // calls of Read that the other side has begun to answer
 	received        atomic.Pointer[time.Time]
 }
 
-// dial connects at the first call. certificate is nil without TLS.
-func (s *Site) dial(address string, certificate *identity.Source, role identity.Role) (r *remote, err error) {
-	transport := insecure.NewCredentials()
-	if certificate != nil {
-		transport = certificate.Client(identity.Identity{Cluster: certificate.Self().Cluster, Role: role})
+// transportTo returns the credentials for servers with a role. certificate is nil without TLS.
+func transportTo(role identity.Role, certificate *identity.Source) credentials.TransportCredentials {
+	if certificate == nil {
+		return insecure.NewCredentials()
 	}
-	r = new(remote)
+	return certificate.Client(identity.Identity{Cluster: certificate.Self().Cluster, Role: role})
+}
+
+// dial connects at the first call.
+func (s *Site) dial(address string, transport credentials.TransportCredentials) (*remote, error) {
+	r := &remote{address: address, options: s.options.Client.Dial}
 	r.received.Store(new(time.Time))
-	if r.asking, err = s.connect(address, transport); err == nil {
-		r.reading, err = s.connect(address, noting{transport, r})
+	asking, err := r.connect(transport)
+	if err != nil {
+		return nil, err
 	}
-	return r, err
+	reading, err := r.connect(handshaker{transport, func(ctx context.Context, authority string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+		return transport.ClientHandshake(ctx, authority, notingConn{conn, r.noteBytes})
+	}})
+	if err != nil {
+		return nil, errors.Join(err, asking.Close())
+	}
+	s.conns = append(s.conns, asking, reading)
+	r.asking, r.reading = pb.NewSitesClient(asking), pb.NewSitesClient(reading)
+	return r, nil
 }
 
-// noting tells a remote of the bytes that arrive on its connection.
-type noting struct {
+// handshaker replaces the handshake of a client's credentials.
+type handshaker struct {
 	credentials.TransportCredentials
-	r *remote
+	handshake func(ctx context.Context, authority string, conn net.Conn) (net.Conn, credentials.AuthInfo, error)
 }
 
-func (n noting) ClientHandshake(ctx context.Context, authority string, c net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return n.TransportCredentials.ClientHandshake(ctx, authority, notingConn{c, n.r})
+func (h handshaker) ClientHandshake(ctx context.Context, authority string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return h.handshake(ctx, authority, conn)
 }
 
-func (n noting) Clone() credentials.TransportCredentials {
-	return noting{n.TransportCredentials.Clone(), n.r}
+func (h handshaker) Clone() credentials.TransportCredentials {
+	return handshaker{h.TransportCredentials.Clone(), h.handshake}
 }
 
+// notingConn calls arrived whenever it has read bytes.
 type notingConn struct {
 	net.Conn
-	r *remote
+	arrived func()
 }
 
-// Read counts no bytes outside of a stream: those may be a proxy's own.
 func (c notingConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if n > 0 && c.r.streams.Load() > 0 {
-		c.r.received.Store(new(time.Now()))
+	if n > 0 {
+		c.arrived()
 	}
 	return n, err
+}
+
+// noteBytes counts no bytes outside of a stream: those may be a proxy's own.
+func (r *remote) noteBytes() {
+	if r.streams.Load() > 0 {
+		r.received.Store(new(time.Now()))
+	}
 }
 
 // Received returns when the last bytes of a Read have arrived.
 func (r *remote) Received() time.Time { return *r.received.Load() }
 
-func (s *Site) connect(address string, transport credentials.TransportCredentials) (pb.SitesClient, error) {
-	conn, err := grpc.NewClient("passthrough:///"+address, append([]grpc.DialOption{
+func (r *remote) connect(transport credentials.TransportCredentials) (*grpc.ClientConn, error) {
+	return grpc.NewClient("passthrough:///"+r.address, append([]grpc.DialOption{
 		grpc.WithTransportCredentials(transport), grpc.WithStaticStreamWindowSize(windowBytes), grpc.WithStaticConnWindowSize(2 * windowBytes),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff: backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 2, Jitter: 0.2, MaxDelay: time.Second}, MinConnectTimeout: 3 * time.Second,
 		}),
-	}, s.options.Client.Dial...)...)
-	if err != nil {
-		return nil, err
-	}
-	s.conns = append(s.conns, conn)
-	return pb.NewSitesClient(conn), nil
+	}, r.options...)...)
 }
 
 // Status waits for the connection, so that a pause between two attempts does not pass for silence.
