@@ -12,7 +12,7 @@ import (
 const sourceRows = 4 * pieceRows
 
 // mergeFiles merges sorted files.
-func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet.File, pause func()) (int, error) {
+func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet.File, names map[string]string, pause func()) (int, error) {
 	var heads sources[R, P]
 	for _, f := range files {
 		in, err := newReader[R](f)
@@ -35,6 +35,10 @@ func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet
 	total, rows := 0, make([]R, 0, rowsAtOnce)
 	for len(heads) > 0 {
 		s := heads[0]
+		head := P(&s.rows[s.at]).head()
+		if name, has := names[head.Instrument]; has {
+			head.Instrument = name
+		}
 		rows = append(rows, s.rows[s.at])
 		// The next read may overwrite memory that rows refers to, such as strings.
 		if len(rows) == rowsAtOnce || s.at+1 == s.n {

@@ -36,6 +36,15 @@ func lowestName(symbol string) string {
 	return symbol
 }
 
+// LacksNames reports whether MergeNaming would change a row of a file.
+func LacksNames(r io.ReaderAt, size int64, names map[string]string) (lacks bool, err error) {
+	err = readColumns(r, size, func(k *key) bool {
+		_, lacks = names[k.Instrument]
+		return !lacks
+	})
+	return lacks, err
+}
+
 // ReadTerms is TermsTable.Read. It also yields the notes that state each long name, without numbers or times.
 func ReadTerms(r io.ReaderAt, size int64, yield func(*record.Record) error) error {
 	if err := TermsTable.Read(r, size, yield); err != nil {
