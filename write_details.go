@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+	"unsafe"
 
 	"github.com/countinghouse/countinghouse/exchange/clientid"
 	"github.com/countinghouse/countinghouse/record"
@@ -80,7 +81,10 @@ func (e *encoder) stageData(event int, data string) {
 	if len(data) > DataBytesMax {
 		e.refuse("Data has %d bytes: use at most %d", len(data), DataBytesMax)
 	} else if data != "" {
-		e.stagePieces(event, record.TopicData, base64.StdEncoding.EncodeToString([]byte(data)))
+		var plain [DataBytesMax]byte
+		var room [2 * DataBytesMax]byte
+		text := base64.StdEncoding.AppendEncode(room[:0], append(plain[:0], data...))
+		e.stagePieces(event, record.TopicData, unsafe.String(&text[0], len(text))) // a conversion would allocate
 	}
 }
 
@@ -104,7 +108,7 @@ func (e *encoder) stageOrderName(ids orderIDs, orderText, clientText, accountTex
 		e.checkIDs(ids.order, ids.client|ids.account)
 		return ids
 	}
-	number, _ := clientid.Of(strings.Clone(clientText))
+	number, _ := clientid.Of(clientText)
 	if ids.client = cmp.Or(ids.client, number); ids.client != number { // the number of a text may be above 2^63-1
 		e.checkIDs(ids.order, ids.client)
 	}
@@ -244,7 +248,10 @@ func (e *encoder) assetAmount(field string, amount Decimal, wide string) assetUn
 	if wide != "" && d.Units != 0 {
 		e.refuse("%s and Wide%[1]s are both set: use one", field)
 	}
-	units, err := parseWide(cmp.Or(wide, d.String()))
+	if wide == "" {
+		wide = d.String()
+	}
+	units, err := parseWide(wide)
 	if err != nil {
 		e.refuse("%s %w", field, err)
 	}

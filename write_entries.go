@@ -8,6 +8,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -36,6 +37,7 @@ type Account struct {
 // What the lake's columns hold exactly.
 const (
 	decimalsMax = 12
+	digitsMax   = decimal.DigitsMax
 	unitsMax    = 999_999_999_999_999_999
 )
 
@@ -310,10 +312,10 @@ func (e *encoder) account(a *Account) {
 	if a == nil {
 		return
 	}
-	name := strings.Clone(a.Participant)
-	owner, err := record.MakeSymbol(name)
-	if err != nil {
-		e.refuse("Participant %.40q: use 1 to 16 letters, digits, '.', '-', '_' or '/'", name)
+	var owner record.Symbol
+	copy(owner[:], a.Participant)
+	if !record.IsSymbol(a.Participant) {
+		e.refuse("Participant %.40q: use 1 to 16 letters, digits, '.', '-', '_' or '/'", strings.Clone(a.Participant))
 	}
 	b := e.stage(e.accounts, record.TypeAccountOpened).AccountOpened()
 	e.checkIDs(a.ID, 0)
@@ -333,7 +335,7 @@ func (e *encoder) checkIDs(id, optional uint64) {
 	}
 }
 
-// requirePrice refuses a field that was left out. A zero that is meant has a scale; see statedZero.
+// requirePrice refuses a field that was left out. A zero that is meant has a scale; see package decimal.
 func (e *encoder) requirePrice(price Decimal) {
 	if price == (Decimal{}) {
 		e.refuse(`Price is missing: write a price of zero as MustDecimal("0")`)

@@ -4,9 +4,9 @@ package countinghouse
 
 import (
 	"fmt"
-	"math/big"
 	"strings"
 
+	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -18,19 +18,16 @@ type assetUnits struct {
 
 // parseWide reads an amount of an asset, and drops its trailing zeros.
 func parseWide(text string) (a assetUnits, err error) {
-	whole, fraction, pointed := strings.Cut(text, ".")
-	digits := strings.TrimPrefix(whole, "-")
-	if !isDigits(digits) || pointed && !isDigits(fraction) {
-		return a, fmt.Errorf("%.40q is not a decimal number; write it like \"12.5\"", strings.Clone(text))
+	d, err := decimal.Split(text)
+	if err != nil {
+		return a, err
 	}
-	sign := whole[:len(whole)-len(digits)]
-	digits, fraction = strings.TrimLeft(digits, "0"), strings.TrimRight(fraction, "0")
-	if len(digits) > record.AssetWholeDigitsMax || len(fraction) > record.AssetDecimalsMax {
+	d.Whole, d.Fraction = strings.TrimLeft(d.Whole, "0"), strings.TrimRight(d.Fraction, "0")
+	if len(d.Whole) > record.AssetWholeDigitsMax || len(d.Fraction) > record.AssetDecimalsMax {
 		return a, fmt.Errorf("%.60s: use at most %d digits before the point and %d after", strings.Clone(text), record.AssetWholeDigitsMax, record.AssetDecimalsMax)
 	}
-	units, _ := new(big.Int).SetString(sign+"0"+digits+fraction, 10) // it has only digits
-	a.low, a.high = record.SplitUnits(units)
-	a.decimals = uint8(len(fraction))
+	a.low, a.high = d.Units()
+	a.decimals = uint8(len(d.Fraction))
 	return a, nil
 }
 

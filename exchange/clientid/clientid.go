@@ -8,6 +8,7 @@ package clientid
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"math"
 	"math/rand/v2"
 	"strconv"
 	"strings"
@@ -31,14 +32,30 @@ const letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-
 
 // Of returns the number for a text, never 0. hashed means that Text cannot recover the text.
 func Of(text string) (number uint64, hashed bool) {
-	if n, err := strconv.ParseUint(text, 10, 64); err == nil && n != 0 && strconv.FormatUint(n, 10) == text && unpack(n) == "" {
+	if n, ok := plainNumber(text); ok && unpack(n) == "" {
 		return n, false
 	}
 	if n, ok := pack(text); ok {
 		return n, false
 	}
-	sum := sha256.Sum256([]byte(text))
+	var room [64]byte // keeps the text off the heap
+	sum := sha256.Sum256(append(room[:0], text...))
 	return binary.LittleEndian.Uint64(sum[:])&^madeFrom | fromHash, true
+}
+
+// plainNumber reads a positive number without leading zeros. Package strconv would allocate an error for any other text.
+func plainNumber(text string) (n uint64, ok bool) {
+	if text == "" || text[0] == '0' {
+		return 0, false
+	}
+	for i := range len(text) {
+		digit := uint64(text[i] - '0')
+		if digit > 9 || n > (math.MaxUint64-digit)/10 {
+			return 0, false
+		}
+		n = 10*n + digit
+	}
+	return n, true
 }
 
 // Random returns a number for an order that has no client id.

@@ -2,5 +2,6 @@
 // thousand a second, for which the protobuf library would allocate each text and each inner message.
 //
 // They take and give what the library does, and are fuzzed against it. The one exception is a text that is not UTF-8: an
-// encoder mends it where the library fails. A decoded message shares no memory with its input, and none is ever reused.
+// encoder mends it where the library fails. A decoded message shares no memory with its input. It stays valid until a call of
+// its decoder's Reuse, which only the sidecar's has. Texts are never reused.
 package wire

@@ -16,7 +16,6 @@ const (
 
 var (
 	errNumber = errors.New("protobuf: invalid field number")
-	errText   = errors.New("protobuf: a string is not UTF-8")
 	errDepth  = errors.New("protobuf: messages are nested too deeply")
 )
 
@@ -80,9 +79,9 @@ func (r *Reader) advance(n int) {
 func (r *Reader) Body() []byte { return r.message[r.body:r.end:r.end] }
 
 // Text returns a copy of a string field.
-func (r *Reader) Text(texts *Texts) string {
+func (r *Reader) Text(texts *Texts, field string) string {
 	if !utf8.Valid(r.Body()) {
-		r.Err = errText
+		r.Err = errors.New("protobuf: field " + field + " is not UTF-8")
 	}
 	return texts.String(r.Body())
 }

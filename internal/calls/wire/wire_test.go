@@ -16,6 +16,8 @@ import (
 	"github.com/countinghouse/countinghouse/internal/calls/wire"
 	"github.com/countinghouse/countinghouse/internal/calls/wire/feedwire"
 	"github.com/countinghouse/countinghouse/internal/calls/wire/orderwire"
+	"github.com/countinghouse/countinghouse/internal/calls/wire/sidecarwire"
+	"github.com/countinghouse/countinghouse/sidecarpb"
 )
 
 // fill sets random fields of a message, and of those within it.
@@ -95,6 +97,31 @@ func FuzzOrders(f *testing.F) {
 		agree(t, b, d.AmendRequest, orderwire.AppendAmendRequest)
 		agree(t, b, d.OrderResponse, orderwire.AppendOrderResponse)
 	})
+}
+
+func FuzzSidecar(f *testing.F) {
+	seed(f, new(sidecarpb.PublishRequest), new(sidecarpb.ListRequest))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		var d sidecarwire.Decoder
+		agree(t, b, d.PublishRequest, nil)
+		agree(t, b, d.ListRequest, nil)
+		agree(t, b, d.StatusRequest, nil)
+	})
+}
+
+func TestAReusedDecoderKeepsNothingOfEarlierRequests(t *testing.T) {
+	rng := rand.New(rand.NewPCG(5, 6))
+	var d sidecarwire.Decoder
+	for i := range 100 {
+		m := new(sidecarpb.PublishRequest)
+		fill(rng, m.ProtoReflect())
+		b, _ := proto.Marshal(m)
+		if i%5 == 0 {
+			b = b[:len(b)/2]
+		}
+		agree(t, b, d.PublishRequest, nil)
+		d.Reuse()
+	}
 }
 
 func FuzzFeed(f *testing.F) {

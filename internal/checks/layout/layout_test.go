@@ -188,7 +188,7 @@ var allowed = map[string][]string{
 	"gateways/internal/rest/openapi": {"gateways/internal/rest"},
 	"internal/calls/resend":          {"exchange/exchangepb"},
 	"internal/calls/wire":            {},
-	"internal/calls/wire/":           {"internal/calls/wire", "exchange/exchangepb", "feedpb"},
+	"internal/calls/wire/":           {"internal/calls/wire", "sidecarpb", "exchange/exchangepb", "feedpb"},
 	"internal/calls/batch":           {"internal/calls/wire", "internal/calls/wire/", "exchange/exchangepb", "internal/calls/resend"},
 
 	"feedpb":                 {},
@@ -277,12 +277,13 @@ var allowed = map[string][]string{
 	"sidecarpb":               {},
 	"examples/":               {public},
 	"internal/writer/engine":  {"storagenode/wal", "internal/writer/catalog", "exchange/outbox", "exchange/outbox/files", "exchange/streams", "internal/system/atomicfile", "internal/system/ports", "record", "storagenode/client", "storagenode/rpcerr", "internal/shards/member", "storagenode", "storagenode/datadir", "storagenode/replica", "version"},
-	"internal/writer/sidecar": {"internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", public, "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
+	"internal/writer/decimal": {},
+	"internal/writer/sidecar": {"internal/calls/wire", "internal/calls/wire/", "internal/writer/decimal", "internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", public, "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
 
 	public: {
 		"internal/shards/census", "internal/shards/placement", "internal/calls/batch", "internal/calls/wire", "internal/writer/catalog", "exchange/clientid", "exchange/connect", "exchange/exchangepb", "feedpb", "internal/calls/feed", "internal/calls/resend",
 		"exchange", "exchange/outbox", "exchange/subscriber", "internal/calls/connlimit", "internal/writer/engine", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "storagenode/rpcerr",
-		"identity", "record",
+		"identity", "record", "internal/writer/decimal",
 	},
 
 	// Deprecated import paths, which only forward.

@@ -7,25 +7,26 @@ import (
 	"math"
 
 	ch "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
-// entriesOf converts events. The writer checks the result.
-func entriesOf(events []*pb.Event) ([]ch.Entry, error) {
+// add converts the events of a transaction. The writer checks the result.
+func (r *room) add(events []*pb.Event) error {
 	switch {
 	case len(events) == 0:
-		return nil, errors.New("the field events is empty: check its name, or skip the number")
+		return errors.New("the field events is empty: check its name, or skip the number")
 	case len(events) > ch.EntriesMax:
-		return nil, fmt.Errorf("%d events: a transaction has at most %d", len(events), ch.EntriesMax)
+		return fmt.Errorf("%d events: a transaction has at most %d", len(events), ch.EntriesMax)
 	}
-	entries := make([]ch.Entry, len(events))
+	p := parser{room: r}
 	for i, e := range events {
-		var p parser
-		if entries[i] = p.entry(e); p.err != nil {
-			return nil, fmt.Errorf("event %d: %w", i, p.err)
+		r.entries = append(r.entries, p.entry(e))
+		if p.err != nil {
+			return fmt.Errorf("event %d: %w", i, p.err)
 		}
 	}
-	return entries, nil
+	return nil
 }
 
 // pairOf converts a listing. The writer checks the result.
@@ -39,36 +40,40 @@ func pairOf(l *pb.Listing) (ch.Pair, error) {
 }
 
 // parser keeps its first error.
-type parser struct{ err error }
+type parser struct {
+	*room // nil for a listing
+	err   error
+}
 
-func (p *parser) trade(e *pb.Event, t *pb.Trade) ch.Trade {
+func (p *parser) trade(e *pb.Event, t *pb.Trade) *ch.Trade {
 	out := ch.Trade{
 		Instrument: e.Instrument, ID: t.TradeId, Price: p.required("price", t.Price), Volume: t.Volume, TakerSide: enum[ch.Side](t.TakerSide),
 		MakerOrderID: t.MakerOrderId, MakerAccount: t.MakerAccount, MakerOffset: enum[ch.Offset](t.MakerOffset),
 		TakerOrderID: t.TakerOrderId, TakerAccount: t.TakerAccount, TakerOffset: enum[ch.Offset](t.TakerOffset),
 		MakerFeeAsset: t.MakerFeeAsset, MakerOrderText: t.MakerOrderText, MakerAccountText: t.MakerAccountText, IDText: t.TradeText,
-		TakerFeeAsset: t.TakerFeeAsset, TakerOrderText: t.TakerOrderText, TakerAccountText: t.TakerAccountText, Data: string(e.Data),
+		TakerFeeAsset: t.TakerFeeAsset, TakerOrderText: t.TakerOrderText, TakerAccountText: t.TakerAccountText, Data: p.data.String(e.Data),
 	}
 	out.MakerFee, out.WideMakerFee = wide(t.MakerFee)
 	out.TakerFee, out.WideTakerFee = wide(t.TakerFee)
-	return out
+	return p.trades.Put(out)
 }
 
-func (p *parser) transfer(e *pb.Event, t *pb.Transfer) ch.Deposit {
-	out := ch.Deposit{Account: t.Account, Asset: t.Asset, Reference: t.Reference, AccountText: t.AccountText, ReferenceText: t.ReferenceText, Data: string(e.Data)}
+func (p *parser) transfer(e *pb.Event, t *pb.Transfer) *ch.Deposit {
+	out := ch.Deposit{Account: t.Account, Asset: t.Asset, Reference: t.Reference, AccountText: t.AccountText, ReferenceText: t.ReferenceText, Data: p.data.String(e.Data)}
 	if out.Amount, out.WideAmount = wide(t.Amount); t.Amount == "" {
 		p.required("amount", t.Amount)
 	}
-	return out
+	return p.transfers.Put(out)
 }
 
 // wide reads an optional amount of an asset. It leaves to the writer a text that is no Decimal.
 func wide(text string) (ch.Decimal, string) {
-	d, err := ch.ParseDecimal(cmp.Or(text, "0"))
-	if err != nil {
+	digits, err := decimal.Split(cmp.Or(text, "0"))
+	d, fits := digits.Decimal()
+	if err != nil || !fits {
 		return ch.Decimal{}, text
 	}
-	return d, ""
+	return ch.Decimal(d), ""
 }
 
 func (p *parser) entry(e *pb.Event) ch.Entry {
@@ -76,38 +81,38 @@ func (p *parser) entry(e *pb.Event) ch.Entry {
 		return p.trade(e, t)
 	}
 	if t := e.GetBust(); t != nil {
-		return ch.Bust(p.trade(e, t))
+		return (*ch.Bust)(p.trade(e, t))
 	}
 	if o := e.GetOrder(); o != nil {
 		price := p.required
 		if !cmp.Or(enum[ch.Kind](o.Kind), ch.Limit).Priced() {
 			price = p.optional
 		}
-		return ch.Order{
+		return p.orders.Put(ch.Order{
 			Instrument: e.Instrument, ID: o.OrderId, ClientOrderID: o.ClientOrderId, Account: o.Account, Price: price("price", o.Price), Volume: o.Volume,
 			Side: enum[ch.Side](o.Side), Offset: enum[ch.Offset](o.Offset), Kind: enum[ch.Kind](o.Kind), TimeInForce: enum[ch.TimeInForce](o.TimeInForce),
-			IDText: o.OrderText, ClientOrderText: o.ClientOrderText, AccountText: o.AccountText, Data: string(e.Data),
-		}
+			IDText: o.OrderText, ClientOrderText: o.ClientOrderText, AccountText: o.AccountText, Data: p.data.String(e.Data),
+		})
 	}
 	if a := e.GetAmend(); a != nil {
-		return ch.Amend{
+		return p.amends.Put(ch.Amend{
 			Instrument: e.Instrument, OrderID: a.OrderId, ClientOrderID: a.ClientOrderId, Account: a.Account, Price: p.required("price", a.Price), Volume: a.Volume,
 			Side: enum[ch.Side](a.Side), Offset: enum[ch.Offset](a.Offset), OldPrice: p.optional("old_price", a.OldPrice), OldVolume: a.OldVolume, KeptPriority: a.KeptPriority,
-			OrderText: a.OrderText, ClientOrderText: a.ClientOrderText, AccountText: a.AccountText, Data: string(e.Data),
-		}
+			OrderText: a.OrderText, ClientOrderText: a.ClientOrderText, AccountText: a.AccountText, Data: p.data.String(e.Data),
+		})
 	}
 	if c := e.GetCancel(); c != nil {
-		return ch.Cancel{
+		return p.cancels.Put(ch.Cancel{
 			Instrument: e.Instrument, OrderID: c.OrderId, ClientOrderID: c.ClientOrderId, Account: c.Account, Price: p.optional("price", c.Price), Volume: c.Volume,
 			Side: enum[ch.Side](c.Side), Offset: enum[ch.Offset](c.Offset), Reason: enum[ch.CancelReason](c.Reason),
-			OrderText: c.OrderText, ClientOrderText: c.ClientOrderText, AccountText: c.AccountText, Data: string(e.Data),
-		}
+			OrderText: c.OrderText, ClientOrderText: c.ClientOrderText, AccountText: c.AccountText, Data: p.data.String(e.Data),
+		})
 	}
 	if u := e.GetAccountUpdate(); u != nil {
-		return ch.AccountUpdate{
+		return p.updates.Put(ch.AccountUpdate{
 			Instrument: e.Instrument, Account: u.Account, Balance: p.optional("balance", u.Balance), Frozen: p.optional("frozen", u.Frozen), Margin: p.optional("margin", u.Margin),
-			Long: u.Long, Short: u.Short, Realised: p.optional("realised", u.Realised), Fees: p.optional("fees", u.Fees), AccountText: u.AccountText, Data: string(e.Data),
-		}
+			Long: u.Long, Short: u.Short, Realised: p.optional("realised", u.Realised), Fees: p.optional("fees", u.Fees), AccountText: u.AccountText, Data: p.data.String(e.Data),
+		})
 	}
 	return p.accountEntry(e)
 }
@@ -118,13 +123,13 @@ func (p *parser) accountEntry(e *pb.Event) ch.Entry {
 		return p.transfer(e, t)
 	}
 	if t := e.GetWithdrawal(); t != nil {
-		return ch.Withdrawal(p.transfer(e, t))
+		return (*ch.Withdrawal)(p.transfer(e, t))
 	}
 	if b := e.GetBalance(); b != nil {
-		out := ch.Balance{Account: b.Account, Asset: b.Asset, AccountText: b.AccountText, Data: string(e.Data)}
+		out := ch.Balance{Account: b.Account, Asset: b.Asset, AccountText: b.AccountText, Data: p.data.String(e.Data)}
 		out.Total, out.WideTotal = wide(b.Total)
 		out.Locked, out.WideLocked = wide(b.Locked)
-		return out
+		return p.balances.Put(out)
 	}
 	switch a := e.GetAccountOpened(); {
 	case a == nil:
@@ -132,9 +137,9 @@ func (p *parser) accountEntry(e *pb.Event) ch.Entry {
 	case len(e.Data) > 0:
 		p.err = errors.New("account_opened takes no data")
 	case a.Account == 0 && a.AccountText != "":
-		return ch.Account{ID: ch.TextID(a.AccountText), Participant: a.Participant}
+		return p.accounts.Put(ch.Account{ID: ch.TextID(a.AccountText), Participant: a.Participant})
 	default:
-		return ch.Account{ID: a.Account, Participant: a.Participant}
+		return p.accounts.Put(ch.Account{ID: a.Account, Participant: a.Participant})
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 
 // Decoder holds the blocks from which messages are allocated. The zero value is ready.
 type Decoder struct {
-	texts                        wire.Texts
+	Texts                        wire.Texts
 	ofTransactionEventsHolders   wire.Slab[*feedpb.Event]
 	ofTransactionEvents          wire.Slab[feedpb.Event]
 	ofTransactionAct             wire.Slab[feedpb.Act]
@@ -65,7 +65,7 @@ func (d *Decoder) Transaction(r wire.Reader, m *feedpb.Transaction) error {
 	for r.Next() {
 		switch r.Tag {
 		case 1<<3 | wire.Delimited:
-			m.Position = r.Text(&d.texts)
+			m.Position = r.Text(&d.Texts, "position")
 		case 2<<3 | wire.Delimited:
 			next := d.ofTransactionEvents.New()
 			m.Events = d.ofTransactionEventsHolders.Append(m.Events, next)
@@ -96,13 +96,13 @@ func (d *Decoder) Event(r wire.Reader, m *feedpb.Event) error {
 	for r.Next() {
 		switch r.Tag {
 		case 1<<3 | wire.Delimited:
-			m.Type = r.Text(&d.texts)
+			m.Type = r.Text(&d.Texts, "type")
 		case 2<<3 | wire.Varint:
 			m.GlobalSeq = uint64(r.Value)
 		case 3<<3 | wire.Varint:
 			m.Time = int64(r.Value)
 		case 4<<3 | wire.Delimited:
-			m.Instrument = r.Text(&d.texts)
+			m.Instrument = r.Text(&d.Texts, "instrument")
 		case 5<<3 | wire.Varint:
 			m.Seq = uint64(r.Value)
 		case 6<<3 | wire.Delimited:
@@ -258,7 +258,7 @@ func (d *Decoder) Event(r wire.Reader, m *feedpb.Event) error {
 			}
 			r.Err = d.Balance(r.Inner(), holder.Balance)
 		case 25<<3 | wire.Delimited:
-			m.Data = d.texts.Bytes(r.Body())
+			m.Data = d.Texts.Bytes(r.Body())
 		default:
 			r.KeepUnknown(m)
 		}
@@ -273,7 +273,7 @@ func (d *Decoder) Trade(r wire.Reader, m *feedpb.Trade) error {
 		case 1<<3 | wire.Varint:
 			m.TradeId = uint64(r.Value)
 		case 2<<3 | wire.Delimited:
-			m.Price = r.Text(&d.texts)
+			m.Price = r.Text(&d.Texts, "price")
 		case 3<<3 | wire.Varint:
 			m.Volume = int64(r.Value)
 		case 4<<3 | wire.Varint:
@@ -283,7 +283,7 @@ func (d *Decoder) Trade(r wire.Reader, m *feedpb.Trade) error {
 		case 6<<3 | wire.Varint:
 			m.MakerAccount = uint64(r.Value)
 		case 7<<3 | wire.Delimited:
-			m.MakerFee = r.Text(&d.texts)
+			m.MakerFee = r.Text(&d.Texts, "maker_fee")
 		case 8<<3 | wire.Varint:
 			m.MakerOffset = feedpb.Offset(r.Value)
 		case 9<<3 | wire.Varint:
@@ -291,27 +291,27 @@ func (d *Decoder) Trade(r wire.Reader, m *feedpb.Trade) error {
 		case 10<<3 | wire.Varint:
 			m.TakerAccount = uint64(r.Value)
 		case 11<<3 | wire.Delimited:
-			m.TakerFee = r.Text(&d.texts)
+			m.TakerFee = r.Text(&d.Texts, "taker_fee")
 		case 12<<3 | wire.Varint:
 			m.TakerOffset = feedpb.Offset(r.Value)
 		case 13<<3 | wire.Delimited:
-			m.Currency = r.Text(&d.texts)
+			m.Currency = r.Text(&d.Texts, "currency")
 		case 14<<3 | wire.Delimited:
-			m.Quantity = r.Text(&d.texts)
+			m.Quantity = r.Text(&d.Texts, "quantity")
 		case 15<<3 | wire.Delimited:
-			m.MakerFeeAsset = r.Text(&d.texts)
+			m.MakerFeeAsset = r.Text(&d.Texts, "maker_fee_asset")
 		case 16<<3 | wire.Delimited:
-			m.TakerFeeAsset = r.Text(&d.texts)
+			m.TakerFeeAsset = r.Text(&d.Texts, "taker_fee_asset")
 		case 17<<3 | wire.Delimited:
-			m.TradeText = r.Text(&d.texts)
+			m.TradeText = r.Text(&d.Texts, "trade_text")
 		case 18<<3 | wire.Delimited:
-			m.MakerOrderText = r.Text(&d.texts)
+			m.MakerOrderText = r.Text(&d.Texts, "maker_order_text")
 		case 19<<3 | wire.Delimited:
-			m.TakerOrderText = r.Text(&d.texts)
+			m.TakerOrderText = r.Text(&d.Texts, "taker_order_text")
 		case 20<<3 | wire.Delimited:
-			m.MakerAccountText = r.Text(&d.texts)
+			m.MakerAccountText = r.Text(&d.Texts, "maker_account_text")
 		case 21<<3 | wire.Delimited:
-			m.TakerAccountText = r.Text(&d.texts)
+			m.TakerAccountText = r.Text(&d.Texts, "taker_account_text")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -328,7 +328,7 @@ func (d *Decoder) Order(r wire.Reader, m *feedpb.Order) error {
 		case 2<<3 | wire.Varint:
 			m.ClientOrderId = uint64(r.Value)
 		case 3<<3 | wire.Delimited:
-			m.ClientOrderText = r.Text(&d.texts)
+			m.ClientOrderText = r.Text(&d.Texts, "client_order_text")
 		case 4<<3 | wire.Varint:
 			m.Account = uint64(r.Value)
 		case 5<<3 | wire.Varint:
@@ -336,7 +336,7 @@ func (d *Decoder) Order(r wire.Reader, m *feedpb.Order) error {
 		case 6<<3 | wire.Varint:
 			m.Offset = feedpb.Offset(r.Value)
 		case 7<<3 | wire.Delimited:
-			m.Price = r.Text(&d.texts)
+			m.Price = r.Text(&d.Texts, "price")
 		case 8<<3 | wire.Varint:
 			m.Volume = int64(r.Value)
 		case 9<<3 | wire.Varint:
@@ -346,21 +346,21 @@ func (d *Decoder) Order(r wire.Reader, m *feedpb.Order) error {
 		case 11<<3 | wire.Varint:
 			m.Trigger = feedpb.Trigger(r.Value)
 		case 12<<3 | wire.Delimited:
-			m.TriggerPrice = r.Text(&d.texts)
+			m.TriggerPrice = r.Text(&d.Texts, "trigger_price")
 		case 13<<3 | wire.Varint:
 			m.ValidUntil = uint32(r.Value)
 		case 14<<3 | wire.Varint:
 			m.Display = int64(r.Value)
 		case 15<<3 | wire.Delimited:
-			m.FrozenMargin = r.Text(&d.texts)
+			m.FrozenMargin = r.Text(&d.Texts, "frozen_margin")
 		case 16<<3 | wire.Delimited:
-			m.FrozenFee = r.Text(&d.texts)
+			m.FrozenFee = r.Text(&d.Texts, "frozen_fee")
 		case 17<<3 | wire.Varint:
 			m.Forced = r.Value != 0
 		case 18<<3 | wire.Delimited:
-			m.OrderText = r.Text(&d.texts)
+			m.OrderText = r.Text(&d.Texts, "order_text")
 		case 19<<3 | wire.Delimited:
-			m.AccountText = r.Text(&d.texts)
+			m.AccountText = r.Text(&d.Texts, "account_text")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -377,7 +377,7 @@ func (d *Decoder) Amend(r wire.Reader, m *feedpb.Amend) error {
 		case 2<<3 | wire.Varint:
 			m.ClientOrderId = uint64(r.Value)
 		case 3<<3 | wire.Delimited:
-			m.ClientOrderText = r.Text(&d.texts)
+			m.ClientOrderText = r.Text(&d.Texts, "client_order_text")
 		case 4<<3 | wire.Varint:
 			m.Account = uint64(r.Value)
 		case 5<<3 | wire.Varint:
@@ -385,23 +385,23 @@ func (d *Decoder) Amend(r wire.Reader, m *feedpb.Amend) error {
 		case 6<<3 | wire.Varint:
 			m.Offset = feedpb.Offset(r.Value)
 		case 7<<3 | wire.Delimited:
-			m.Price = r.Text(&d.texts)
+			m.Price = r.Text(&d.Texts, "price")
 		case 8<<3 | wire.Varint:
 			m.Volume = int64(r.Value)
 		case 9<<3 | wire.Delimited:
-			m.OldPrice = r.Text(&d.texts)
+			m.OldPrice = r.Text(&d.Texts, "old_price")
 		case 10<<3 | wire.Varint:
 			m.OldVolume = int64(r.Value)
 		case 11<<3 | wire.Varint:
 			m.KeptPriority = r.Value != 0
 		case 12<<3 | wire.Delimited:
-			m.FrozenMargin = r.Text(&d.texts)
+			m.FrozenMargin = r.Text(&d.Texts, "frozen_margin")
 		case 13<<3 | wire.Delimited:
-			m.FrozenFee = r.Text(&d.texts)
+			m.FrozenFee = r.Text(&d.Texts, "frozen_fee")
 		case 14<<3 | wire.Delimited:
-			m.OrderText = r.Text(&d.texts)
+			m.OrderText = r.Text(&d.Texts, "order_text")
 		case 15<<3 | wire.Delimited:
-			m.AccountText = r.Text(&d.texts)
+			m.AccountText = r.Text(&d.Texts, "account_text")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -418,7 +418,7 @@ func (d *Decoder) Cancel(r wire.Reader, m *feedpb.Cancel) error {
 		case 2<<3 | wire.Varint:
 			m.ClientOrderId = uint64(r.Value)
 		case 3<<3 | wire.Delimited:
-			m.ClientOrderText = r.Text(&d.texts)
+			m.ClientOrderText = r.Text(&d.Texts, "client_order_text")
 		case 4<<3 | wire.Varint:
 			m.Account = uint64(r.Value)
 		case 5<<3 | wire.Varint:
@@ -426,19 +426,19 @@ func (d *Decoder) Cancel(r wire.Reader, m *feedpb.Cancel) error {
 		case 6<<3 | wire.Varint:
 			m.Offset = feedpb.Offset(r.Value)
 		case 7<<3 | wire.Delimited:
-			m.Price = r.Text(&d.texts)
+			m.Price = r.Text(&d.Texts, "price")
 		case 8<<3 | wire.Varint:
 			m.Volume = int64(r.Value)
 		case 9<<3 | wire.Varint:
 			m.Reason = feedpb.CancelReason(r.Value)
 		case 10<<3 | wire.Delimited:
-			m.ReleasedMargin = r.Text(&d.texts)
+			m.ReleasedMargin = r.Text(&d.Texts, "released_margin")
 		case 11<<3 | wire.Delimited:
-			m.ReleasedFee = r.Text(&d.texts)
+			m.ReleasedFee = r.Text(&d.Texts, "released_fee")
 		case 12<<3 | wire.Delimited:
-			m.OrderText = r.Text(&d.texts)
+			m.OrderText = r.Text(&d.Texts, "order_text")
 		case 13<<3 | wire.Delimited:
-			m.AccountText = r.Text(&d.texts)
+			m.AccountText = r.Text(&d.Texts, "account_text")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -453,15 +453,15 @@ func (d *Decoder) AccountUpdate(r wire.Reader, m *feedpb.AccountUpdate) error {
 		case 1<<3 | wire.Varint:
 			m.Account = uint64(r.Value)
 		case 2<<3 | wire.Delimited:
-			m.Balance = r.Text(&d.texts)
+			m.Balance = r.Text(&d.Texts, "balance")
 		case 3<<3 | wire.Delimited:
-			m.Frozen = r.Text(&d.texts)
+			m.Frozen = r.Text(&d.Texts, "frozen")
 		case 4<<3 | wire.Delimited:
-			m.Margin = r.Text(&d.texts)
+			m.Margin = r.Text(&d.Texts, "margin")
 		case 5<<3 | wire.Delimited:
-			m.Realised = r.Text(&d.texts)
+			m.Realised = r.Text(&d.Texts, "realised")
 		case 6<<3 | wire.Delimited:
-			m.Fees = r.Text(&d.texts)
+			m.Fees = r.Text(&d.Texts, "fees")
 		case 7<<3 | wire.Varint:
 			m.Long = int64(r.Value)
 		case 8<<3 | wire.Varint:
@@ -475,7 +475,7 @@ func (d *Decoder) AccountUpdate(r wire.Reader, m *feedpb.AccountUpdate) error {
 			m.Assets = d.ofAccountUpdateAssetsHolders.Append(m.Assets, next)
 			r.Err = d.AssetBalance(r.Inner(), next)
 		case 12<<3 | wire.Delimited:
-			m.AccountText = r.Text(&d.texts)
+			m.AccountText = r.Text(&d.Texts, "account_text")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -488,11 +488,11 @@ func (d *Decoder) AssetBalance(r wire.Reader, m *feedpb.AssetBalance) error {
 	for r.Next() {
 		switch r.Tag {
 		case 1<<3 | wire.Delimited:
-			m.Asset = r.Text(&d.texts)
+			m.Asset = r.Text(&d.Texts, "asset")
 		case 2<<3 | wire.Delimited:
-			m.Balance = r.Text(&d.texts)
+			m.Balance = r.Text(&d.Texts, "balance")
 		case 3<<3 | wire.Delimited:
-			m.Locked = r.Text(&d.texts)
+			m.Locked = r.Text(&d.Texts, "locked")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -507,9 +507,9 @@ func (d *Decoder) AccountOpened(r wire.Reader, m *feedpb.AccountOpened) error {
 		case 1<<3 | wire.Varint:
 			m.Account = uint64(r.Value)
 		case 2<<3 | wire.Delimited:
-			m.Participant = r.Text(&d.texts)
+			m.Participant = r.Text(&d.Texts, "participant")
 		case 3<<3 | wire.Delimited:
-			m.Currency = r.Text(&d.texts)
+			m.Currency = r.Text(&d.Texts, "currency")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -526,17 +526,17 @@ func (d *Decoder) Transfer(r wire.Reader, m *feedpb.Transfer) error {
 		case 2<<3 | wire.Varint:
 			m.Reference = uint64(r.Value)
 		case 3<<3 | wire.Delimited:
-			m.Asset = r.Text(&d.texts)
+			m.Asset = r.Text(&d.Texts, "asset")
 		case 4<<3 | wire.Delimited:
-			m.Amount = r.Text(&d.texts)
+			m.Amount = r.Text(&d.Texts, "amount")
 		case 5<<3 | wire.Delimited:
-			m.Balance = r.Text(&d.texts)
+			m.Balance = r.Text(&d.Texts, "balance")
 		case 6<<3 | wire.Varint:
 			m.Volume = int64(r.Value)
 		case 7<<3 | wire.Delimited:
-			m.AccountText = r.Text(&d.texts)
+			m.AccountText = r.Text(&d.Texts, "account_text")
 		case 8<<3 | wire.Delimited:
-			m.ReferenceText = r.Text(&d.texts)
+			m.ReferenceText = r.Text(&d.Texts, "reference_text")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -549,7 +549,7 @@ func (d *Decoder) Restriction(r wire.Reader, m *feedpb.Restriction) error {
 	for r.Next() {
 		switch r.Tag {
 		case 1<<3 | wire.Delimited:
-			m.Participant = r.Text(&d.texts)
+			m.Participant = r.Text(&d.Texts, "participant")
 		case 2<<3 | wire.Varint:
 			m.Account = uint64(r.Value)
 		case 3<<3 | wire.Varint:
@@ -561,9 +561,9 @@ func (d *Decoder) Restriction(r wire.Reader, m *feedpb.Restriction) error {
 		case 6<<3 | wire.Varint:
 			m.OrderLots = int64(r.Value)
 		case 7<<3 | wire.Delimited:
-			m.OrderValue = r.Text(&d.texts)
+			m.OrderValue = r.Text(&d.Texts, "order_value")
 		case 8<<3 | wire.Delimited:
-			m.Margin = r.Text(&d.texts)
+			m.Margin = r.Text(&d.Texts, "margin")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -576,15 +576,15 @@ func (d *Decoder) Listing(r wire.Reader, m *feedpb.Listing) error {
 	for r.Next() {
 		switch r.Tag {
 		case 1<<3 | wire.Delimited:
-			m.Tick = r.Text(&d.texts)
+			m.Tick = r.Text(&d.Texts, "tick")
 		case 2<<3 | wire.Varint:
 			m.TickValueMinorUnits = int64(r.Value)
 		case 3<<3 | wire.Delimited:
-			m.Base = r.Text(&d.texts)
+			m.Base = r.Text(&d.Texts, "base")
 		case 4<<3 | wire.Delimited:
-			m.Quote = r.Text(&d.texts)
+			m.Quote = r.Text(&d.Texts, "quote")
 		case 5<<3 | wire.Delimited:
-			m.Lot = r.Text(&d.texts)
+			m.Lot = r.Text(&d.Texts, "lot")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -620,13 +620,13 @@ func (d *Decoder) Settlement(r wire.Reader, m *feedpb.Settlement) error {
 		case 1<<3 | wire.Varint:
 			m.Day = uint32(r.Value)
 		case 2<<3 | wire.Delimited:
-			m.Price = r.Text(&d.texts)
+			m.Price = r.Text(&d.Texts, "price")
 		case 3<<3 | wire.Varint:
 			m.Final = r.Value != 0
 		case 4<<3 | wire.Delimited:
-			m.UpperLimit = r.Text(&d.texts)
+			m.UpperLimit = r.Text(&d.Texts, "upper_limit")
 		case 5<<3 | wire.Delimited:
-			m.LowerLimit = r.Text(&d.texts)
+			m.LowerLimit = r.Text(&d.Texts, "lower_limit")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -641,7 +641,7 @@ func (d *Decoder) Countdown(r wire.Reader, m *feedpb.Countdown) error {
 		case 1<<3 | wire.Varint:
 			m.Account = uint64(r.Value)
 		case 2<<3 | wire.Delimited:
-			m.Scope = r.Text(&d.texts)
+			m.Scope = r.Text(&d.Texts, "scope")
 		case 3<<3 | wire.Varint:
 			m.Key = int64(r.Value)
 		case 4<<3 | wire.Varint:
@@ -662,11 +662,11 @@ func (d *Decoder) Adjustment(r wire.Reader, m *feedpb.Adjustment) error {
 		case 2<<3 | wire.Varint:
 			m.Reference = uint64(r.Value)
 		case 3<<3 | wire.Delimited:
-			m.Asset = r.Text(&d.texts)
+			m.Asset = r.Text(&d.Texts, "asset")
 		case 4<<3 | wire.Delimited:
-			m.Amount = r.Text(&d.texts)
+			m.Amount = r.Text(&d.Texts, "amount")
 		case 5<<3 | wire.Delimited:
-			m.Balance = r.Text(&d.texts)
+			m.Balance = r.Text(&d.Texts, "balance")
 		case 6<<3 | wire.Varint:
 			m.Counterparty = uint64(r.Value)
 		case 7<<3 | wire.Varint:
@@ -683,9 +683,9 @@ func (d *Decoder) Rejection(r wire.Reader, m *feedpb.Rejection) error {
 	for r.Next() {
 		switch r.Tag {
 		case 1<<3 | wire.Delimited:
-			m.Request = r.Text(&d.texts)
+			m.Request = r.Text(&d.Texts, "request")
 		case 2<<3 | wire.Delimited:
-			m.Cause = r.Text(&d.texts)
+			m.Cause = r.Text(&d.Texts, "cause")
 		case 3<<3 | wire.Varint:
 			m.Count = uint64(r.Value)
 		case 4<<3 | wire.Varint:
@@ -695,13 +695,13 @@ func (d *Decoder) Rejection(r wire.Reader, m *feedpb.Rejection) error {
 		case 6<<3 | wire.Varint:
 			m.ClientOrderId = uint64(r.Value)
 		case 7<<3 | wire.Delimited:
-			m.ClientOrderText = r.Text(&d.texts)
+			m.ClientOrderText = r.Text(&d.Texts, "client_order_text")
 		case 8<<3 | wire.Varint:
 			m.Side = feedpb.Side(r.Value)
 		case 9<<3 | wire.Varint:
 			m.Offset = feedpb.Offset(r.Value)
 		case 10<<3 | wire.Delimited:
-			m.Price = r.Text(&d.texts)
+			m.Price = r.Text(&d.Texts, "price")
 		case 11<<3 | wire.Varint:
 			m.Volume = int64(r.Value)
 		case 12<<3 | wire.Varint:
@@ -709,7 +709,7 @@ func (d *Decoder) Rejection(r wire.Reader, m *feedpb.Rejection) error {
 		case 13<<3 | wire.Varint:
 			m.TimeInForce = feedpb.TimeInForce(r.Value)
 		case 14<<3 | wire.Delimited:
-			m.TriggerPrice = r.Text(&d.texts)
+			m.TriggerPrice = r.Text(&d.Texts, "trigger_price")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -722,13 +722,13 @@ func (d *Decoder) Act(r wire.Reader, m *feedpb.Act) error {
 	for r.Next() {
 		switch r.Tag {
 		case 1<<3 | wire.Delimited:
-			m.Author = r.Text(&d.texts)
+			m.Author = r.Text(&d.Texts, "author")
 		case 2<<3 | wire.Delimited:
-			m.Credential = r.Text(&d.texts)
+			m.Credential = r.Text(&d.Texts, "credential")
 		case 3<<3 | wire.Delimited:
-			m.Via = r.Text(&d.texts)
+			m.Via = r.Text(&d.Texts, "via")
 		case 4<<3 | wire.Delimited:
-			m.Reason = r.Text(&d.texts)
+			m.Reason = r.Text(&d.Texts, "reason")
 		case 5<<3 | wire.Varint:
 			m.GlobalSeq = uint64(r.Value)
 		default:
@@ -745,13 +745,13 @@ func (d *Decoder) Balance(r wire.Reader, m *feedpb.Balance) error {
 		case 1<<3 | wire.Varint:
 			m.Account = uint64(r.Value)
 		case 2<<3 | wire.Delimited:
-			m.Asset = r.Text(&d.texts)
+			m.Asset = r.Text(&d.Texts, "asset")
 		case 3<<3 | wire.Delimited:
-			m.Total = r.Text(&d.texts)
+			m.Total = r.Text(&d.Texts, "total")
 		case 4<<3 | wire.Delimited:
-			m.Locked = r.Text(&d.texts)
+			m.Locked = r.Text(&d.Texts, "locked")
 		case 5<<3 | wire.Delimited:
-			m.AccountText = r.Text(&d.texts)
+			m.AccountText = r.Text(&d.Texts, "account_text")
 		default:
 			r.KeepUnknown(m)
 		}

@@ -8,7 +8,7 @@ import (
 // decoders writes the type Decoder, with a method for each message.
 func decoders(o out, messages []*protogen.Message) {
 	o.line("// Decoder holds the blocks from which messages are allocated. The zero value is ready.")
-	o.line("type Decoder struct {\ntexts wire.Texts")
+	o.line("type Decoder struct {\nTexts wire.Texts")
 	for _, m := range messages {
 		for _, f := range m.Fields {
 			declareSlabs(o, f)
@@ -25,12 +25,28 @@ func decoders(o out, messages []*protogen.Message) {
 	}
 }
 
+// reuse gives Decoder the method Reuse. It is not for messages that users get.
+func reuse(o out, messages []*protogen.Message) {
+	o.line("// Reuse takes all decoded messages back. Nobody may hold one.\nfunc (d *Decoder) Reuse() {")
+	for _, m := range messages {
+		for _, f := range m.Fields {
+			switch shapeOf(f) {
+			case list, choice:
+				o.line("d.%s.Reuse()\nd.%[1]sHolders.Reuse()", slabOf(f))
+			case inner:
+				o.line("d.%s.Reuse()", slabOf(f))
+			}
+		}
+	}
+	o.line("}")
+}
+
 // slabOf names the slab of a field's messages. Lists and oneofs have a second one, whose name ends in Holders.
 func slabOf(f *protogen.Field) string { return "of" + f.Parent.GoIdent.GoName + f.GoName }
 
 func declareSlabs(o out, f *protogen.Field) {
 	switch shapeOf(f) {
-	case scalar:
+	case scalar, optional:
 		return
 	case list:
 		o.line("%sHolders wire.Slab[*%s]", slabOf(f), f.Message.GoIdent)
@@ -43,12 +59,20 @@ func declareSlabs(o out, f *protogen.Field) {
 func decodeField(o out, f *protogen.Field) {
 	if f.Message == nil {
 		kind, value := decodeScalar(o, f)
-		o.line("case %d<<3 | wire.%s:\nm.%s = %s", f.Desc.Number(), kind, f.GoName, value)
+		o.line("case %d<<3 | wire.%s:", f.Desc.Number(), kind)
+		setScalar(o, f, value)
 		return
 	}
 	o.line("case %d<<3 | wire.Delimited:", f.Desc.Number())
 	target := makeInner(o, f)
 	o.line("r.Err = d.%s(r.Inner(), %s)", f.Message.GoIdent.GoName, target)
+}
+
+func setScalar(o out, f *protogen.Field, value string) {
+	if shapeOf(f) == optional {
+		value = "new(" + value + ")"
+	}
+	o.line("m.%s = %s", f.GoName, value)
 }
 
 // makeInner writes the code that gives m the message of a field, and returns the expression for that message.
@@ -70,9 +94,9 @@ func makeInner(o out, f *protogen.Field) string {
 func decodeScalar(o out, f *protogen.Field) (kind, value string) {
 	switch f.Desc.Kind() {
 	case protoreflect.StringKind:
-		return "Delimited", "r.Text(&d.texts)"
+		return "Delimited", `r.Text(&d.Texts, "` + f.Desc.TextName() + `")`
 	case protoreflect.BytesKind:
-		return "Delimited", "d.texts.Bytes(r.Body())"
+		return "Delimited", "d.Texts.Bytes(r.Body())"
 	case protoreflect.BoolKind:
 		return "Varint", "r.Value != 0"
 	case protoreflect.EnumKind:

@@ -24,6 +24,9 @@ func encoders(o out, messages []*protogen.Message) {
 
 // eachInner opens a block that runs with each message v of a field.
 func eachInner(o out, f *protogen.Field) {
+	if shapeOf(f) == optional {
+		unsupported(f)
+	}
 	if shapeOf(f) == list {
 		o.line("for _, v := range m.%s {", f.GoName)
 	} else {

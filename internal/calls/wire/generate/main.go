@@ -16,6 +16,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/sidecarpb"
 )
 
 const (
@@ -38,6 +39,7 @@ type part func(out, []*protogen.Message)
 var codecs = []codec{
 	{"orderwire", exchangepb.File_exchange_exchangepb_exchange_proto, []protoreflect.Name{"SubmitRequest", "CancelRequest", "AmendRequest", "OrderResponse"}, []part{decoders, encoders}},
 	{"feedwire", feedpb.File_feedpb_feed_proto, []protoreflect.Name{"Transaction"}, []part{decoders, encoders, jsonEncoders}},
+	{"sidecarwire", sidecarpb.File_sidecarpb_sidecar_proto, []protoreflect.Name{"PublishRequest", "ListRequest", "StatusRequest"}, []part{decoders, jsonDecoders, reuse}},
 }
 
 func main() {
@@ -114,10 +116,11 @@ func (o out) line(format string, args ...any) {
 type shape int
 
 const (
-	scalar shape = iota
-	inner        // a message
-	list         // of messages
-	choice       // a message in a oneof
+	scalar   shape = iota
+	optional       // a pointer to a scalar; only decoders take it
+	inner          // a message
+	list           // of messages
+	choice         // a message in a oneof
 )
 
 func shapeOf(f *protogen.Field) shape {
@@ -131,6 +134,8 @@ func shapeOf(f *protogen.Field) shape {
 		return inner
 	case !f.Desc.IsList() && !f.Desc.HasPresence():
 		return scalar
+	case f.Desc.HasOptionalKeyword() && f.Desc.Kind() != protoreflect.BytesKind:
+		return optional
 	}
 	unsupported(f)
 	return 0

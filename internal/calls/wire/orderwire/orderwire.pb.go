@@ -10,7 +10,7 @@ import (
 
 // Decoder holds the blocks from which messages are allocated. The zero value is ready.
 type Decoder struct {
-	texts wire.Texts
+	Texts wire.Texts
 }
 
 // SubmitRequest merges an encoded message into m.
@@ -18,7 +18,7 @@ func (d *Decoder) SubmitRequest(r wire.Reader, m *exchangepb.SubmitRequest) erro
 	for r.Next() {
 		switch r.Tag {
 		case 1<<3 | wire.Delimited:
-			m.Instrument = r.Text(&d.texts)
+			m.Instrument = r.Text(&d.Texts, "instrument")
 		case 2<<3 | wire.Varint:
 			m.Account = uint64(r.Value)
 		case 3<<3 | wire.Varint:
@@ -32,7 +32,7 @@ func (d *Decoder) SubmitRequest(r wire.Reader, m *exchangepb.SubmitRequest) erro
 		case 7<<3 | wire.Varint:
 			m.TimeInForce = exchangepb.TimeInForce(r.Value)
 		case 8<<3 | wire.Delimited:
-			m.Price = r.Text(&d.texts)
+			m.Price = r.Text(&d.Texts, "price")
 		case 9<<3 | wire.Varint:
 			m.PriceTicks = int64(r.Value)
 		case 10<<3 | wire.Varint:
@@ -46,7 +46,7 @@ func (d *Decoder) SubmitRequest(r wire.Reader, m *exchangepb.SubmitRequest) erro
 		case 22<<3 | wire.Varint:
 			m.Forced = r.Value != 0
 		case 14<<3 | wire.Delimited:
-			m.TriggerPrice = r.Text(&d.texts)
+			m.TriggerPrice = r.Text(&d.Texts, "trigger_price")
 		case 15<<3 | wire.Varint:
 			m.TriggerPriceTicks = int64(r.Value)
 		case 16<<3 | wire.Varint:
@@ -56,11 +56,11 @@ func (d *Decoder) SubmitRequest(r wire.Reader, m *exchangepb.SubmitRequest) erro
 		case 18<<3 | wire.Varint:
 			m.Display = int64(r.Value)
 		case 19<<3 | wire.Delimited:
-			m.ClientOrderText = r.Text(&d.texts)
+			m.ClientOrderText = r.Text(&d.Texts, "client_order_text")
 		case 20<<3 | wire.Varint:
 			m.SentAfterGlobalSeq = uint64(r.Value)
 		case 21<<3 | wire.Delimited:
-			m.Reason = r.Text(&d.texts)
+			m.Reason = r.Text(&d.Texts, "reason")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -73,7 +73,7 @@ func (d *Decoder) CancelRequest(r wire.Reader, m *exchangepb.CancelRequest) erro
 	for r.Next() {
 		switch r.Tag {
 		case 1<<3 | wire.Delimited:
-			m.Instrument = r.Text(&d.texts)
+			m.Instrument = r.Text(&d.Texts, "instrument")
 		case 2<<3 | wire.Varint:
 			m.Account = uint64(r.Value)
 		case 3<<3 | wire.Varint:
@@ -85,9 +85,9 @@ func (d *Decoder) CancelRequest(r wire.Reader, m *exchangepb.CancelRequest) erro
 		case 5<<3 | wire.Varint:
 			m.ClientOrderId = uint64(r.Value)
 		case 6<<3 | wire.Delimited:
-			m.ClientOrderText = r.Text(&d.texts)
+			m.ClientOrderText = r.Text(&d.Texts, "client_order_text")
 		case 7<<3 | wire.Delimited:
-			m.Reason = r.Text(&d.texts)
+			m.Reason = r.Text(&d.Texts, "reason")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -100,13 +100,13 @@ func (d *Decoder) AmendRequest(r wire.Reader, m *exchangepb.AmendRequest) error 
 	for r.Next() {
 		switch r.Tag {
 		case 1<<3 | wire.Delimited:
-			m.Instrument = r.Text(&d.texts)
+			m.Instrument = r.Text(&d.Texts, "instrument")
 		case 2<<3 | wire.Varint:
 			m.Account = uint64(r.Value)
 		case 3<<3 | wire.Varint:
 			m.OrderId = uint64(r.Value)
 		case 4<<3 | wire.Delimited:
-			m.Price = r.Text(&d.texts)
+			m.Price = r.Text(&d.Texts, "price")
 		case 5<<3 | wire.Varint:
 			m.PriceTicks = int64(r.Value)
 		case 6<<3 | wire.Varint:
@@ -116,7 +116,7 @@ func (d *Decoder) AmendRequest(r wire.Reader, m *exchangepb.AmendRequest) error 
 		case 8<<3 | wire.Varint:
 			m.ClientOrderId = uint64(r.Value)
 		case 9<<3 | wire.Delimited:
-			m.ClientOrderText = r.Text(&d.texts)
+			m.ClientOrderText = r.Text(&d.Texts, "client_order_text")
 		case 10<<3 | wire.Varint:
 			m.Resend = r.Value != 0
 		case 11<<3 | wire.Varint:
@@ -143,9 +143,9 @@ func (d *Decoder) OrderResponse(r wire.Reader, m *exchangepb.OrderResponse) erro
 		case 5<<3 | wire.Varint:
 			m.Remaining = int64(r.Value)
 		case 6<<3 | wire.Delimited:
-			m.RejectReason = r.Text(&d.texts)
+			m.RejectReason = r.Text(&d.Texts, "reject_reason")
 		case 7<<3 | wire.Delimited:
-			m.Message = r.Text(&d.texts)
+			m.Message = r.Text(&d.Texts, "message")
 		case 8<<3 | wire.Varint:
 			m.Seq = uint64(r.Value)
 		case 9<<3 | wire.Varint:
@@ -153,11 +153,11 @@ func (d *Decoder) OrderResponse(r wire.Reader, m *exchangepb.OrderResponse) erro
 		case 10<<3 | wire.Varint:
 			m.Durable = r.Value != 0
 		case 11<<3 | wire.Delimited:
-			m.AveragePrice = r.Text(&d.texts)
+			m.AveragePrice = r.Text(&d.Texts, "average_price")
 		case 12<<3 | wire.Varint:
 			m.Fees = int64(r.Value)
 		case 13<<3 | wire.Delimited:
-			m.FeesDecimal = r.Text(&d.texts)
+			m.FeesDecimal = r.Text(&d.Texts, "fees_decimal")
 		default:
 			r.KeepUnknown(m)
 		}

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/compiler/protogen"
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// jsonFieldsMax is the number of fields for which a wire.JSONObject has bits.
+const jsonFieldsMax = 64
+
+// jsonDecoders gives Decoder a method for each message that reads it as protojson does.
+func jsonDecoders(o out, messages []*protogen.Message) {
+	for _, m := range messages {
+		o.line("// %sJSON reads an object into m, which is empty; see wire.ReadJSON.", m.GoIdent.GoName)
+		o.line("func (d *Decoder) %sJSON(r *wire.JSONReader, m *%s) {", m.GoIdent.GoName, m.GoIdent)
+		o.line("object := r.Object()\nfor object.Next() {\nswitch string(object.Name) {")
+		for _, f := range m.Fields {
+			decodeMember(o, f)
+		}
+		o.line("default:\nobject.Unknown()\n}\n}\n}")
+	}
+}
+
+func decodeMember(o out, f *protogen.Field) {
+	isRecursive := slices.Contains(withInner(nil, f.Message), f.Parent) // the reader has no limit of depth
+	if isRecursive || f.Desc.Index() >= jsonFieldsMax {
+		unsupported(f)
+	}
+	if f.Desc.JSONName() == f.Desc.TextName() {
+		o.line("case %q:", f.Desc.JSONName())
+	} else {
+		o.line("case %q, %q:", f.Desc.JSONName(), f.Desc.TextName())
+	}
+	if shapeOf(f) == choice {
+		o.line("if object.TakeChoice(%d, %d, %q) {", f.Desc.Index(), f.Oneof.Desc.Index(), f.Oneof.Desc.Name())
+	} else {
+		o.line("if object.Take(%d) {", f.Desc.Index())
+	}
+	switch shapeOf(f) {
+	case scalar, optional:
+		setScalar(o, f, decodeJSONScalar(o, f))
+	case list:
+		o.line("array := r.Array()\nfor array.Next() {")
+		decodeJSONInner(o, f)
+		o.line("}")
+	default:
+		decodeJSONInner(o, f)
+	}
+	o.line("}")
+}
+
+func decodeJSONInner(o out, f *protogen.Field) {
+	target := makeInner(o, f)
+	o.line("d.%sJSON(r, %s)", f.Message.GoIdent.GoName, target)
+}
+
+// decodeJSONScalar returns the expression that reads a field's value.
+func decodeJSONScalar(o out, f *protogen.Field) string {
+	switch f.Desc.Kind() {
+	case protoreflect.StringKind:
+		return "r.Text(&d.Texts)"
+	case protoreflect.BytesKind:
+		return "r.Bytes(&d.Texts)"
+	case protoreflect.BoolKind:
+		return "r.Bool()"
+	case protoreflect.Int64Kind:
+		return "r.Int64()"
+	case protoreflect.Uint64Kind:
+		return "r.Uint64()"
+	case protoreflect.EnumKind:
+		enum := o.QualifiedGoIdent(f.Enum.GoIdent)
+		return enum + "(r.Enum(" + enum + "_value))"
+	}
+	unsupported(f)
+	return ""
+}

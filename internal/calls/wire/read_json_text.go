@@ -1,0 +1,122 @@
+package wire
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/hex"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// Text returns a copy of a string.
+func (r *JSONReader) Text(texts *Texts) string {
+	text, ok := r.quoted()
+	if !ok {
+		r.invalid("string")
+	}
+	return texts.String(text)
+}
+
+// Bytes reads base64 in either alphabet, with or without padding.
+func (r *JSONReader) Bytes(texts *Texts) []byte {
+	text, ok := r.quoted()
+	encoding, unpadded := base64.StdEncoding, base64.RawStdEncoding
+	if bytes.ContainsAny(text, "-_") {
+		encoding, unpadded = base64.URLEncoding, base64.RawURLEncoding
+	}
+	if len(text)%4 != 0 {
+		encoding = unpadded
+	}
+	if size := encoding.DecodedLen(len(text)); size > len(r.data) {
+		r.data = make([]byte, max(size, 2*len(r.data)))
+	}
+	n, err := encoding.Decode(r.data, text)
+	if !ok || err != nil {
+		r.invalid("bytes")
+	}
+	return texts.Bytes(r.data[:n])
+}
+
+// quoted takes a string. The result is valid until the next call.
+func (r *JSONReader) quoted() (text []byte, ok bool) {
+	if !r.skip('"') {
+		return nil, false
+	}
+	rest := r.input[r.at:]
+	var allBits byte
+	hasEscapes := false
+	for i := 0; i < len(rest); i++ {
+		switch c := rest[i]; {
+		case c == '"':
+			r.at += i + 1
+			if allBits >= utf8.RuneSelf && !utf8.Valid(rest[:i]) {
+				return r.badString("is not UTF-8")
+			}
+			if hasEscapes {
+				return r.unescape(rest[:i])
+			}
+			return rest[:i], true
+		case c == '\\':
+			hasEscapes = true
+			i++
+		case c < ' ':
+			return r.badString("has a control character")
+		default:
+			allBits |= c
+		}
+	}
+	return r.badString("does not end")
+}
+
+func (r *JSONReader) badString(fault string) ([]byte, bool) {
+	if r.field == nil {
+		r.fail("syntax error: a string %s", fault)
+	} else {
+		r.fail("syntax error: a string in or after field %s %s", r.field, fault)
+	}
+	return nil, false
+}
+
+func (r *JSONReader) unescape(text []byte) ([]byte, bool) {
+	r.plain = r.plain[:0]
+	for {
+		i := bytes.IndexByte(text, '\\')
+		if i < 0 {
+			r.plain = append(r.plain, text...)
+			return r.plain, true
+		}
+		c, rest, ok := cutEscape(text[i:])
+		if !ok {
+			return r.badString("has an invalid escape")
+		}
+		r.plain = utf8.AppendRune(append(r.plain, text[:i]...), c)
+		text = rest
+	}
+}
+
+// cutEscape takes a text that begins with a backslash and at least one more byte.
+func cutEscape(text []byte) (c rune, rest []byte, ok bool) {
+	const letters, meanings = `"\/bfnrt`, "\"\\/\b\f\n\r\t"
+	if i := strings.IndexByte(letters, text[1]); i >= 0 {
+		return rune(meanings[i]), text[2:], true
+	}
+	c, rest, ok = cutCodeUnit(text)
+	if !ok || !utf16.IsSurrogate(c) {
+		return c, rest, ok
+	}
+	low, rest, ok := cutCodeUnit(rest)
+	c = utf16.DecodeRune(c, low)
+	return c, rest, ok && c != utf8.RuneError
+}
+
+// cutCodeUnit takes \u and four hexadecimal digits.
+func cutCodeUnit(text []byte) (c rune, rest []byte, ok bool) {
+	digits, ok := bytes.CutPrefix(text, []byte(`\u`))
+	if !ok || len(digits) < 4 {
+		return 0, nil, false
+	}
+	var unit [2]byte
+	_, err := hex.Decode(unit[:], digits[:4])
+	return rune(unit[0])<<8 | rune(unit[1]), digits[4:], err == nil
+}

@@ -1,0 +1,86 @@
+package decimal
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"math/bits"
+	"strings"
+)
+
+// Digits are the parts of a number's text.
+type Digits struct {
+	Negative        bool
+	Whole, Fraction string
+}
+
+// Split takes digits with an optional minus sign and point.
+func Split(text string) (Digits, error) {
+	unsigned, negative := strings.CutPrefix(text, "-")
+	whole, fraction, pointed := strings.Cut(unsigned, ".")
+	badFraction := pointed && !isDigits(fraction)
+	if !isDigits(whole) || badFraction {
+		return Digits{}, fmt.Errorf("%.40q is not a decimal number; write it like \"12.5\"", strings.Clone(text))
+	}
+	return Digits{negative, whole, fraction}, nil
+}
+
+func isDigits(s string) bool {
+	for i := range len(s) {
+		if s[i] < '0' || s[i] > '9' {
+			return false
+		}
+	}
+	return s != ""
+}
+
+// Parse reads a number. It never rounds.
+func Parse(text string) (Decimal, error) {
+	digits, err := Split(text)
+	if err != nil {
+		return Decimal{}, err
+	}
+	d, fits := digits.Decimal()
+	if !fits {
+		return Decimal{}, fmt.Errorf("%.40q has more than %d digits", text, DigitsMax)
+	}
+	return d, nil
+}
+
+// Decimal returns the number, if it fits. It drops trailing zeros only if it must.
+func (d Digits) Decimal() (Decimal, bool) {
+	units, fits := d.narrowUnits()
+	if !fits {
+		d.Fraction = strings.TrimRight(d.Fraction, "0")
+		units, fits = d.narrowUnits()
+	}
+	return cmp.Or(Decimal{units, uint8(len(d.Fraction))}, statedZero), fits
+}
+
+func (d Digits) narrowUnits() (units int64, fits bool) {
+	if len(d.Fraction) > DigitsMax || len(strings.TrimLeft(d.Whole, "0")) > DigitsMax+1 {
+		return 0, false
+	}
+	low, high := d.Units()
+	return low, high == 0
+}
+
+// Units returns the number without its point as high × 2^64 + low, like record.SplitUnits. It takes up to 38 significant digits.
+func (d Digits) Units() (low, high int64) {
+	var lo, hi, carry uint64
+	for _, part := range [...]string{d.Whole, d.Fraction} {
+		for i := range len(part) {
+			over, tens := bits.Mul64(lo, 10)
+			lo, carry = bits.Add64(tens, uint64(part[i]-'0'), 0)
+			hi = 10*hi + over + carry
+		}
+	}
+	if d.Negative {
+		lo, carry = bits.Sub64(0, lo, 0)
+		hi = -hi - carry
+	}
+	if lo > math.MaxInt64 { // low counts as negative
+		hi++
+	}
+	return int64(lo), int64(hi)
+}

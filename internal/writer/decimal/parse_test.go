@@ -1,0 +1,43 @@
+package decimal
+
+import (
+	"math/big"
+	"strings"
+	"testing"
+
+	"github.com/countinghouse/countinghouse/record"
+)
+
+func FuzzDigitsAgreeWithBigNumbers(f *testing.F) {
+	for text := range strings.FieldsSeq(`0 0.00 12.50 9223372036854775807 9223372036854775808 9223372036854775809 18446744073709551615 18446744073709551616
+		922337203685477580.70 0.0000000000000000001 99999999999999999999.999999999999999999 340282366920938463463374607431768211457 0000000000000000000000001`) {
+		f.Add(text)
+		f.Add("-" + text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		digits, err := Split(text)
+		if err != nil {
+			return
+		}
+		unitsWith := func(fraction string) *big.Int {
+			whole, _, _ := strings.Cut(text, ".")
+			units, _ := new(big.Int).SetString(whole+fraction, 10)
+			return units
+		}
+		if len(digits.Whole+digits.Fraction) <= 38 {
+			wantLow, wantHigh := record.SplitUnits(unitsWith(digits.Fraction))
+			if low, high := digits.Units(); low != wantLow || high != wantHigh {
+				t.Errorf("%s has the units %d and %d, want %d and %d", text, low, high, wantLow, wantHigh)
+			}
+		}
+		fraction := strings.TrimRight(digits.Fraction, "0")
+		fits := len(fraction) <= DigitsMax && unitsWith(fraction).IsInt64()
+		d, err := Parse(text)
+		if fits != (err == nil) {
+			t.Fatalf("%s: %v", text, err)
+		}
+		if want, _ := new(big.Rat).SetString(text); fits && d.Rat().Cmp(want) != 0 {
+			t.Errorf("%s is read as %s", text, d)
+		}
+	})
+}

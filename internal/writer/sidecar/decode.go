@@ -1,0 +1,64 @@
+package sidecar
+
+import (
+	"bytes"
+	"fmt"
+	"sync"
+
+	"github.com/countinghouse/countinghouse/internal/calls/wire"
+	"github.com/countinghouse/countinghouse/internal/calls/wire/sidecarwire"
+	pb "github.com/countinghouse/countinghouse/sidecarpb"
+)
+
+// pooledBytesMax is the largest buffer that is kept for another request.
+const pooledBytesMax = 4 << 20
+
+// bodies has empty buffers. A decoded request shares no memory with its body.
+var bodies = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+func releaseBody(body *bytes.Buffer) {
+	if body.Cap() <= pooledBytesMax {
+		body.Reset()
+		bodies.Put(body)
+	}
+}
+
+// format is how a request is encoded.
+type format int
+
+const (
+	inProtobuf format = iota
+	inJSON
+)
+
+// decoder holds the messages of one request, from its arrival until its answer.
+type decoder struct{ sidecarwire.Decoder }
+
+var decoders = sync.Pool{New: func() any { return &decoder{sidecarwire.Decoder{Texts: wire.Texts{Large: true}}} }}
+
+// release ends the life of the request that was read.
+func (d *decoder) release() {
+	d.Reuse()
+	decoders.Put(d)
+}
+
+// read decodes a request of the service Sidecar.
+func (d *decoder) read(f format, body []byte, request any) error {
+	switch m := request.(type) {
+	case *pb.PublishRequest:
+		return decodeWith(f, body, m, d.PublishRequest, d.PublishRequestJSON)
+	case *pb.ListRequest:
+		var own sidecarwire.Decoder // the writer keeps the names, which must not hold large blocks
+		return decodeWith(f, body, m, own.ListRequest, own.ListRequestJSON)
+	case *pb.StatusRequest:
+		return decodeWith(f, body, m, d.StatusRequest, d.StatusRequestJSON)
+	}
+	return fmt.Errorf("%T has no decoder", request)
+}
+
+func decodeWith[M any](f format, body []byte, m *M, protobuf func(wire.Reader, *M) error, json func(*wire.JSONReader, *M)) error {
+	if f == inJSON {
+		return wire.ReadJSON(body, m, json)
+	}
+	return protobuf(wire.Read(body), m)
+}
