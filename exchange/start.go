@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	"github.com/countinghouse/countinghouse/internal/shards/census"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -91,6 +92,7 @@ func newExchange(config Config, c *client.Client) *Exchange {
 		given.Displaced = x.deliveryStopped
 	}
 	x.writer = succession.NewWriter(x.alive, given)
+	census.ConsultClocks(x.alive, c)
 	if config.Follow != nil {
 		x.background.Go(func() { config.Follow(x.alive, c) })
 	}
