@@ -174,7 +174,7 @@ func (c *cluster) buildImages(t *testing.T, chosen choice) {
 	c.image, c.traderImage = "countinghouse:e2e", "countinghouse-trader:e2e"
 	run(t, "..", nil, "make", "images", "IMAGE="+c.image)
 	if chosen[earlierReleases] {
-		for _, commit := range list("E2E_OLDER_RELEASE") {
+		for _, commit := range olderReleases(list("E2E_OLDER_RELEASE"), os.Getenv("E2E_SAMPLE")) {
 			c.releases = append(c.releases, buildRelease(t, commit))
 		}
 	}

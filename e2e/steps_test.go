@@ -119,11 +119,24 @@ func (c choice) add(name string) {
 	}
 }
 
-func (c choice) sample(seed string) {
+func hashOf(seed string) uint64 {
 	h := fnv.New64a()
 	h.Write([]byte(seed))
+	return h.Sum64()
+}
+
+// olderReleases returns all commits without a seed. A sample takes two that follow each other, so it does not grow with each release.
+func olderReleases(commits []string, seed string) []string {
+	if seed == "" || len(commits) <= 2 {
+		return commits
+	}
+	first := hashOf(seed) % uint64(len(commits)-1)
+	return commits[first : first+2]
+}
+
+func (c choice) sample(seed string) {
 	drawn, limit := c.leftOut(), c.seconds()+sampleSeconds
-	rand.New(rand.NewPCG(h.Sum64(), 0)).Shuffle(len(drawn), func(i, j int) { drawn[i], drawn[j] = drawn[j], drawn[i] })
+	rand.New(rand.NewPCG(hashOf(seed), 0)).Shuffle(len(drawn), func(i, j int) { drawn[i], drawn[j] = drawn[j], drawn[i] })
 	for i, name := range drawn {
 		with := maps.Clone(c)
 		if with.add(name); i == 0 || with.seconds() <= limit {

@@ -31,11 +31,18 @@ func TestUpgradeUnderLoad(t *testing.T) {
 	}
 	for _, release := range []struct {
 		commit string
-		level  feature.Level
-	}{{"f7594b1", feature.Direct}, {"155ac92", feature.Journal}, {"c0d6e99", feature.Named}} {
+		level  feature.Level // of its clusters
+		takes  feature.Level // of its members
+	}{
+		{"f7594b1", feature.Direct, feature.Direct},
+		{"155ac92", feature.Journal, feature.Journal},
+		{"c0d6e99", feature.Named, feature.Named},
+		{"88718c8", feature.Named, feature.Wide},
+	} {
 		t.Run(release.commit, func(t *testing.T) {
 			old := buildRelease(t, release.commit)
 			r := startRollout(t, old)
+			r.membersTake(release.takes)
 			r.exchanges(today)
 			r.exchanges(old)
 			r.nodes(today)
@@ -134,6 +141,15 @@ func (r *rollout) await(what string, condition func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(r.ctx, time.Minute)
 	defer cancel()
 	wait.Limit(time.Minute).NoError(r.t, what, func() error { return condition(ctx) })
+}
+
+// membersTake checks what a writer learns of the members.
+func (r *rollout) membersTake(want feature.Level) {
+	for _, m := range r.Members() {
+		if got, _, err := r.shards.MemberLevel(r.ctx, m.Shard, m.ID); got != want {
+			r.t.Errorf("member %s takes level %d, not %d: %v", m.ID, got, want, err)
+		}
+	}
 }
 
 // trades waits for more answers. Every second order of a client is durable.
