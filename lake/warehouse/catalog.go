@@ -353,10 +353,13 @@ func (c *ownCatalog) write(ctx context.Context, id table.Identifier, metadata ta
 	if err != nil {
 		return nil, location, err
 	}
-	if version > 1 {
-		if err := c.checkFollows(io, id, version); err != nil {
-			return nil, location, err
-		}
+	if version == 1 {
+		err = c.checkFirst(io, id)
+	} else {
+		err = c.checkFollows(io, id, version)
+	}
+	if err != nil {
+		return nil, location, err
 	}
 	_ = io.WriteFile(c.hintPath(id), []byte(strconv.Itoa(version))) // an older hint, or none, does no harm
 	if version%versionsKept == 0 {
@@ -370,6 +373,17 @@ func (c *ownCatalog) createVersion(io fullIO, location string, text []byte) erro
 		return err
 	}
 	return io.createNew(location, text)
+}
+
+// checkFirst returns fs.ErrExist if a new first version has taken the place of a trimmed one. Its writer was paused
+// while another one created the table and filled it.
+func (c *ownCatalog) checkFirst(io fullIO, id table.Identifier) error {
+	highest, err := c.listed(io, id)
+	if err != nil || highest <= versionsKept {
+		return err
+	}
+	_ = io.Remove(c.versionPath(id, 1)) // or else the next trim removes it
+	return fs.ErrExist
 }
 
 // checkFollows fails if the version before a new one is gone. The writer may have been paused before it created the

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// historyProperty is the name of the history that the lake's records belong to.
+	// historyProperty is the name of the history that a table's records belong to.
 	historyProperty = "countinghouse.history"
 	// idProperty keeps the lake's id through an adoption in place, which gives the tables new UUIDs.
 	idProperty = "countinghouse.id"
@@ -41,15 +41,25 @@ func (l *Lake) Head(ctx context.Context) (State, error) {
 	return l.head(ctx, last)
 }
 
-func (l *Lake) head(ctx context.Context, last *table.Table) (s State, err error) {
-	s.Last, s.Adoption, s.ID = last.Properties()[lastProperty], Adoption(last), LakeID(last)
-	if s.Through, err = Through(last); err != nil {
+func (l *Lake) head(ctx context.Context, last *table.Table) (State, error) {
+	s, err := TableState(last)
+	if err != nil {
 		return State{}, err
 	}
-	if s.History, err = lineage.FromText(last.Properties()[historyProperty]); err != nil {
-		return State{}, fmt.Errorf("table %s: property %s: %w", last.Location(), historyProperty, err)
-	}
+	s.Adoption, s.ID = Adoption(last), LakeID(last)
 	return s, l.checkUnmixed(ctx, s.ID)
+}
+
+// TableState returns Through, Last and History of one table. Up to v0.5, only the last table got a History.
+func TableState(t *table.Table) (s State, err error) {
+	s.Last = t.Properties()[lastProperty]
+	if s.Through, err = Through(t); err != nil {
+		return State{}, err
+	}
+	if s.History, err = lineage.FromText(t.Properties()[historyProperty]); err != nil {
+		return State{}, fmt.Errorf("table %s: property %s: %w", t.Location(), historyProperty, err)
+	}
+	return s, nil
 }
 
 func (l *Lake) checkUnmixed(ctx context.Context, id string) error {

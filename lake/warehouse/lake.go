@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"strconv"
 	"strings"
 	"sync"
@@ -207,6 +208,19 @@ func (l *Lake) checkAbsent(ctx context.Context, t *tables.Table) error {
 // Make loads a table and creates it if it does not exist. money is the number of decimals of a new table's money
 // columns; an existing table keeps its own.
 func (l *Lake) Make(ctx context.Context, t *tables.Table, money int) (*table.Table, error) {
+	return l.make(ctx, t, money, nil)
+}
+
+// Begin creates the last table with s.Last and s.History, unless it exists. It returns the lake's Head.
+func (l *Lake) Begin(ctx context.Context, s State, money int) (State, error) {
+	last, err := l.make(ctx, tables.TermsTable, money, s.names())
+	if err != nil {
+		return State{}, err
+	}
+	return l.head(ctx, last)
+}
+
+func (l *Lake) make(ctx context.Context, t *tables.Table, money int, more iceberg.Properties) (*table.Table, error) {
 	loaded, err := l.Table(ctx, t)
 	if loaded != nil || err != nil {
 		return loaded, err
@@ -214,17 +228,16 @@ func (l *Lake) Make(ctx context.Context, t *tables.Table, money int) (*table.Tab
 	day := iceberg.NewPartitionSpec(iceberg.PartitionField{
 		SourceIDs: []int{tables.TimeField}, FieldID: 1000, Transform: iceberg.DayTransform{}, Name: "time_day",
 	})
-	options := []catalog.CreateTableOpt{
-		catalog.WithPartitionSpec(&day),
-		catalog.WithProperties(iceberg.Properties{
-			"format-version":                             "2",
-			"commit.manifest-merge.enabled":              "true",
-			"commit.manifest.min-count-to-merge":         "50",
-			"write.metadata.previous-versions-max":       "20",
-			"write.metadata.delete-after-commit.enabled": "false",
-			moneyProperty:                                strconv.Itoa(money),
-		}),
+	properties := iceberg.Properties{
+		"format-version":                             "2",
+		"commit.manifest-merge.enabled":              "true",
+		"commit.manifest.min-count-to-merge":         "50",
+		"write.metadata.previous-versions-max":       "20",
+		"write.metadata.delete-after-commit.enabled": "false",
+		moneyProperty:                                strconv.Itoa(money),
 	}
+	maps.Copy(properties, more)
+	options := []catalog.CreateTableOpt{catalog.WithPartitionSpec(&day), catalog.WithProperties(properties)}
 	if !l.own {
 		options = append(options, catalog.WithLocation(l.root+"/"+Namespace+"/"+t.Name))
 	}

@@ -20,7 +20,7 @@ type State struct {
 	// Through is the global sequence number up to which all tables are complete.
 	Through uint64
 	// Last identifies the record with that number, so that records of another exchange
-	// are never appended; see history.NameOf.
+	// are never appended; see history.NameOf. While Through is 0, it may identify the first record.
 	Last string
 	// Ahead identifies the last record of each table that is ahead of Through. That happens while an exporter has committed
 	// only some tables of a batch. Only Contents and State set it.
@@ -31,6 +31,15 @@ type State struct {
 	History lineage.Name
 	// ID identifies the lake; see LakeID. Commits ignore it.
 	ID string
+}
+
+// names returns the properties that say whose records a table has.
+func (s State) names() iceberg.Properties {
+	names := iceberg.Properties{lastProperty: s.Last}
+	if s.History != "" {
+		names[historyProperty] = string(s.History)
+	}
+	return names
 }
 
 const (
@@ -47,11 +56,38 @@ var ErrIncomplete = errors.New("the lake is damaged: a table lacks rows that it 
 // error wraps ErrIncomplete. It may also wrap ErrMixed.
 func (l *Lake) State(ctx context.Context) (State, error) {
 	last, err := l.Table(ctx, tables.All[len(tables.All)-1])
-	if last == nil || err != nil {
+	if err != nil {
 		return State{}, err
+	}
+	if last == nil {
+		return l.unfinished(ctx)
 	}
 	s, _, err := l.Contents(ctx, last)
 	return s, err
+}
+
+// unfinished is State for a lake without its last table. Up to v0.5, the first export created that table at its end.
+func (l *Lake) unfinished(ctx context.Context) (s State, err error) {
+	others, err := l.otherTables(ctx)
+	for _, t := range others {
+		if t != nil && t.Properties()[lastProperty] != "" {
+			s.Ahead = append(s.Ahead, t.Properties()[lastProperty])
+		}
+	}
+	return s, err
+}
+
+// otherTables loads all tables but the last one, with nil for missing ones.
+func (l *Lake) otherTables(ctx context.Context) ([]*table.Table, error) {
+	others := make([]*table.Table, len(tables.All)-1)
+	var loading errgroup.Group // remote storage takes some round trips for each
+	for i := range others {
+		loading.Go(func() (err error) {
+			others[i], err = l.Table(ctx, tables.All[i])
+			return err
+		})
+	}
+	return others, loading.Wait()
 }
 
 // Contents is like State, but also returns all tables, with nil for missing ones. last is the
@@ -63,18 +99,10 @@ func (l *Lake) Contents(ctx context.Context, last *table.Table) (s State, all []
 	if err := checkTablesKnown(last); err != nil {
 		return State{}, nil, err
 	}
-	all = make([]*table.Table, len(tables.All))
-	all[len(all)-1] = last
-	var loading errgroup.Group // remote storage takes some round trips for each
-	for i, t := range tables.All[:len(all)-1] {
-		loading.Go(func() (err error) {
-			all[i], err = l.Table(ctx, t)
-			return err
-		})
-	}
-	if err := loading.Wait(); err != nil {
+	if all, err = l.otherTables(ctx); err != nil {
 		return State{}, nil, err
 	}
+	all = append(all, last)
 	for i, t := range tables.All[:len(all)-1] {
 		has, err := Through(all[i])
 		if err != nil {
@@ -101,10 +129,7 @@ func (l *Lake) Contents(ctx context.Context, last *table.Table) (s State, all []
 // Complete commits t, the last table in commit order, and marks the whole lake as complete up to s.Through. others
 // holds the current versions of the tables that were committed since t's previous commit.
 func Complete(ctx context.Context, t *table.Table, s State, others map[*tables.Table]*table.Table, files ...File) (*table.Table, error) {
-	notes := iceberg.Properties{lastProperty: s.Last}
-	if s.History != "" {
-		notes[historyProperty] = string(s.History)
-	}
+	notes := s.names()
 	for other, loaded := range others {
 		through, err := Through(loaded)
 		if err != nil {
