@@ -120,6 +120,7 @@ compat-add: ## add RELEASE_COMMIT to the releases that compat checks
 generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC from controllers/, metrics, flags and benchmark tables for the docs
 	$(TOOL) buf lint
 	$(TOOL) buf generate
+	$(GO) run ./internal/calls/wire/generate
 	$(TOOL) buf generate --template buf.gen.openapi.yaml
 	$(TOOL) controller-gen object crd paths=./api/... output:crd:dir=config/crd
 	$(TOOL) controller-gen rbac:roleName=countinghouse-operator paths=./controllers/... output:rbac:dir=config/rbac
