@@ -117,7 +117,6 @@ func TestRowsOfAnOldExporterGetTheirName(t *testing.T) {
 			t.Fatal("there is nothing to mend")
 		}
 		exportEach(t, s, newExporter(s, l), part)
-		newExporter(s, l).mendNames(t.Context())
 		stored += len(part)
 		if got := rowsNamed(t, l, freeName); got != stored-1 {
 			t.Errorf("%d of %d rows have the name", got, stored-1)
