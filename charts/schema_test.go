@@ -29,8 +29,8 @@ func TestSchemaHasTheValues(t *testing.T) {
 // Only values files of an earlier release set crds.
 var ownedByOthers = regexp.MustCompile(`^(global|crds|.*resources\.claims)$`)
 
-// mayBeNull has the maps that the templates do without. With --reuse-values, an earlier release's values lack engine and otherSite.
-var mayBeNull = map[string]bool{"resources": true, "otherSite": true, "engine": true}
+// mayBeNull has the maps that the templates do without. With --reuse-values, an earlier release's values lack all but resources.
+var mayBeNull = map[string]bool{"resources": true, "otherSite": true, "engine": true, "externalCatalog": true}
 
 func TestTheOtherSiteIsOptional(t *testing.T) {
 	for value, want := range map[string]bool{"null": false, `{address: "b:7070", replica: true}`: true} {

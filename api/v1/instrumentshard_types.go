@@ -222,6 +222,9 @@ type RestoreSpec struct {
 	// S3 says how to reach the bucket.
 	S3 RestoreS3Spec `json:"s3,omitzero"`
 
+	// ExternalCatalog is the Iceberg REST catalog that manages the lake. Leave it out for a copy.
+	ExternalCatalog CatalogSpec `json:"externalCatalog,omitzero"`
+
 	// TLSSecretName is the secret with a certificate of the role exchange;
 	// <cluster>-exchange-tls when empty.
 	//
@@ -231,6 +234,30 @@ type RestoreSpec struct {
 	// Resources of the restore's container. When unset, it requests 100m of CPU and 256Mi of memory. If the namespace
 	// refuses that, it takes the members' limits, and then their requests too.
 	Resources *corev1.ResourceRequirements `json:"resources,omitempty"`
+}
+
+// CatalogSpec says how to reach an Iceberg REST catalog, as the chart's history.externalCatalog does.
+type CatalogSpec struct {
+	// URL of the catalog, with ?warehouse=NAME if it needs one.
+	//
+	// +kubebuilder:validation:MaxLength=512
+	URL string `json:"url,omitempty"`
+	// TokenSecretName is the secret with a bearer token under the key "token".
+	//
+	// +kubebuilder:validation:MaxLength=253
+	TokenSecretName string `json:"tokenSecretName,omitempty"`
+	// CredentialSecretName is the secret with CLIENT_ID:SECRET under the key "credential", for OAuth instead of a token.
+	//
+	// +kubebuilder:validation:MaxLength=253
+	CredentialSecretName string `json:"credentialSecretName,omitempty"`
+	// OAuthURL is the token endpoint; the catalog's own when empty.
+	//
+	// +kubebuilder:validation:MaxLength=512
+	OAuthURL string `json:"oauthURL,omitempty"`
+	// OAuthScope is "catalog" when empty.
+	//
+	// +kubebuilder:validation:MaxLength=512
+	OAuthScope string `json:"oauthScope,omitempty"`
 }
 
 // RestoreS3Spec says how to reach a bucket.

@@ -360,6 +360,18 @@ history:
     endpoint: ""
     # Secret with the endpoint's CAs in ca.crt; public CAs when empty.
     authoritiesSecretName: ""
+  # Your own Iceberg REST catalog, for the exporter and the SQL server. s3.authoritiesSecretName applies to it too.
+  externalCatalog:
+    # With ?warehouse=NAME if it needs one. The lake is its own catalog when empty.
+    url: ""
+    # Secret with a bearer token under the key "token".
+    tokenSecretName: ""
+    # For OAuth instead: secret with CLIENT_ID:SECRET under the key "credential".
+    credentialSecretName: ""
+    # The OAuth token endpoint; the catalog's own when empty.
+    oauthURL: ""
+    # The OAuth scope; "catalog" when empty.
+    oauthScope: ""
   # Trim records from the shards after this time, such as 168h, once they are verified in the
   # lake. Never when empty.
   keepHot: ""

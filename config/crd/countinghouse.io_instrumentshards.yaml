@@ -782,6 +782,35 @@ spec:
                       as records-history-lake.
                     maxLength: 253
                     type: string
+                  externalCatalog:
+                    description: ExternalCatalog is the Iceberg REST catalog that
+                      manages the lake. Leave it out for a copy.
+                    properties:
+                      credentialSecretName:
+                        description: CredentialSecretName is the secret with CLIENT_ID:SECRET
+                          under the key "credential", for OAuth instead of a token.
+                        maxLength: 253
+                        type: string
+                      oauthScope:
+                        description: OAuthScope is "catalog" when empty.
+                        maxLength: 512
+                        type: string
+                      oauthURL:
+                        description: OAuthURL is the token endpoint; the catalog's
+                          own when empty.
+                        maxLength: 512
+                        type: string
+                      tokenSecretName:
+                        description: TokenSecretName is the secret with a bearer token
+                          under the key "token".
+                        maxLength: 253
+                        type: string
+                      url:
+                        description: URL of the catalog, with ?warehouse=NAME if it
+                          needs one.
+                        maxLength: 512
+                        type: string
+                    type: object
                   image:
                     description: Image with the lake's programs, the same as the exporter's.
                     maxLength: 512

@@ -108,8 +108,30 @@ func Restore(s *v1.InstrumentShard) (*corev1.Pod, error) {
 			SecretName: r.S3.AuthoritiesSecretName, Items: []corev1.KeyToPath{{Key: "ca.crt", Path: "ca.crt"}},
 		}})
 	}
+	c.Args = append(c.Args, catalogArgs(r.ExternalCatalog)...)
+	if name := cmp.Or(r.ExternalCatalog.TokenSecretName, r.ExternalCatalog.CredentialSecretName); name != "" {
+		mount("catalog-login", catalogMount, corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: name, DefaultMode: secretMode(s)}})
+	}
 	built, err := Hash([]any{pod.Spec, sizes})
 	pod.Annotations = map[string]string{AnnotationBuilt: built}
 	decorate(s, pod)
 	return pod, err
+}
+
+const catalogMount = "/catalog-login"
+
+// catalogArgs returns the flags for a catalog. The restore reports those that do not fit together.
+func catalogArgs(c v1.CatalogSpec) (args []string) {
+	for _, flag := range []struct{ field, arg string }{
+		{c.URL, "--catalog-url=" + c.URL},
+		{c.TokenSecretName, "--catalog-token-file=" + catalogMount + "/token"},
+		{c.CredentialSecretName, "--catalog-credential-file=" + catalogMount + "/credential"},
+		{c.OAuthURL, "--catalog-oauth-url=" + c.OAuthURL},
+		{c.OAuthScope, "--catalog-oauth-scope=" + c.OAuthScope},
+	} {
+		if flag.field != "" {
+			args = append(args, flag.arg)
+		}
+	}
+	return args
 }

@@ -176,6 +176,9 @@ the kernel can reclaim them. It is the limit after admission; without one, it is
 {{- if .Values.history.tls.enabled }}
 - {name: tls, mountPath: /tls, readOnly: true}
 {{- end }}
+{{- if include "countinghouse.catalogSecret" . }}
+- {name: catalog-login, mountPath: /catalog-login, readOnly: true}
+{{- end }}
 {{- if .Values.history.s3.authoritiesSecretName }}
 - {name: authorities, mountPath: /etc/ssl/certs, readOnly: true}
 {{- end }}

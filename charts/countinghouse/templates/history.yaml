@@ -135,6 +135,7 @@ spec:
           args:
             - --shards=/shards/shards.yaml
             - {{ printf "--lake=%s" $lake | quote }}
+            {{- with include "countinghouse.catalogArgs" . }}{{ trim . | nindent 12 }}{{ end }}
             - --interval={{ $h.interval }}
             - --keep-files={{ $h.keepFiles }}
             {{- with $h.keepSnapshots }}
@@ -198,6 +199,7 @@ spec:
           args:
             - --shards=/shards/shards.yaml
             - {{ printf "--lake=%s" $lake | quote }}
+            {{- with include "countinghouse.catalogArgs" . }}{{ trim . | nindent 12 }}{{ end }}
             - --pg-listen=:5432
             {{- if $h.sql.flight.enabled }}
             - --flight-listen=:5433
@@ -283,6 +285,11 @@ spec:
         - name: catalog
           secret:
             secretName: {{ $h.catalog.tokenSecretName | quote }}
+        {{- end }}
+        {{- with include "countinghouse.catalogSecret" . }}
+        - name: catalog-login
+          secret:
+            secretName: {{ . | quote }}
         {{- end }}
         # Records that are read back from the lake, 2 GiB at most, and copies of its files.
         - name: exporter-tmp
