@@ -3,8 +3,8 @@ package identity
 import "github.com/prometheus/client_golang/prometheus"
 
 type metrics struct {
-	reloads, failures, refused, ended   prometheus.Counter
-	expiry, trustExpiry, stale, revoked prometheus.GaugeFunc
+	reloads, failures, refused, ended             prometheus.Counter
+	expiry, lifetime, trustExpiry, stale, revoked prometheus.GaugeFunc
 }
 
 func newMetrics(s *Source) metrics {
@@ -22,11 +22,17 @@ func newMetrics(s *Source) metrics {
 		ended:    counter("connections_ended_total", "Connections ended because the peer's certificate expired or is not trusted any more."),
 		expiry: gauge("certificate_expiry_timestamp_seconds", "When the certificate in use expires, in seconds since 1970.",
 			func() float64 { return float64(s.Expires().Unix()) }),
+		lifetime:    gauge("certificate_lifetime_seconds", "Time from the start of the certificate in use to its expiry.", s.lifetime),
 		trustExpiry: gauge("authority_expiry_timestamp_seconds", "When the last of the trusted authorities expires, in seconds since 1970.", s.trustExpiry),
 		stale:       gauge("files_unusable", "1 while the certificate files can not be used and the last good ones stay in force.", s.unusable),
 		revoked: gauge("revoked_certificates", "Certificates that this process refuses as revoked.",
 			func() float64 { return float64(len(s.revoked.Load().keys)) }),
 	}
+}
+
+func (s *Source) lifetime() float64 {
+	leaf := s.current.Load().cert.Leaf
+	return leaf.NotAfter.Sub(leaf.NotBefore).Seconds()
 }
 
 func (s *Source) trustExpiry() (last float64) {
@@ -46,7 +52,7 @@ func (s *Source) unusable() float64 {
 }
 
 func (m *metrics) all() []prometheus.Collector {
-	return []prometheus.Collector{m.reloads, m.failures, m.refused, m.ended, m.expiry, m.trustExpiry, m.stale, m.revoked}
+	return []prometheus.Collector{m.reloads, m.failures, m.refused, m.ended, m.expiry, m.lifetime, m.trustExpiry, m.stale, m.revoked}
 }
 
 // Describe implements prometheus.Collector.

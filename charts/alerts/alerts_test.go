@@ -38,6 +38,31 @@ var examples = map[string]struct{ bad, good, says string }{
 		`countinghouse_shard_condition{shard="s1",condition="Available"} 0; countinghouse_shard_condition{shard="s1",condition="Hibernated"} 1`,
 		"Shard s1 in a takes",
 	},
+	"CountinghouseShardDegraded": {
+		`countinghouse_shard_condition{shard="s1",condition="Degraded"} 1`,
+		`countinghouse_shard_condition{shard="s1",condition="Degraded"} 0x700 1x20`, "member of shard s1",
+	},
+	"CountinghouseMemberSilent": {
+		`up{countinghouse_io_shard="s1",pod="s1-2"} 0`,
+		`up{countinghouse_io_shard="s1",pod="s1-2"} 1x700 0x20; up{pod="other"} 0`, "Member s1-2",
+	},
+	"CountinghouseExporterSilent": {
+		`countinghouse_writer_published_records 5; up{container="exporter"} 0`,
+		`countinghouse_writer_published_records 5; countinghouse_exporter_exported_global_seq{pod="old"} 5x500; countinghouse_exporter_exported_global_seq{pod="new"} _x500 5x220`, "runs in trading/a",
+	},
+	// The good certificates last an hour, and are about to be renewed.
+	"CountinghouseCertificateExpires": {
+		`countinghouse_tls_certificate_expiry_timestamp_seconds{pod="x-0"} 86400; countinghouse_tls_certificate_lifetime_seconds{pod="x-0"} 2592000`,
+		`countinghouse_tls_certificate_expiry_timestamp_seconds 12000; countinghouse_tls_certificate_lifetime_seconds 3600`, "x-0 is valid only until 1970-01-02",
+	},
+	"CountinghouseAuthorityExpires": {
+		`countinghouse_tls_authority_expiry_timestamp_seconds{pod="x-0"} 864000; countinghouse_tls_certificate_lifetime_seconds{pod="x-0"} 2592000`,
+		`countinghouse_tls_authority_expiry_timestamp_seconds 15600; countinghouse_tls_certificate_lifetime_seconds 3600`, "until 1970-01-11",
+	},
+	"CountinghouseCertificateUnusable": {
+		`countinghouse_tls_files_unusable{pod="x-0"} 1`,
+		`countinghouse_tls_files_unusable 0x715 1x5`, "files of x-0",
+	},
 	"CountinghouseShardStalled": {
 		`countinghouse_shard_condition{shard="s1",condition="Stalled"} 1`, `countinghouse_shard_condition{shard="s1",condition="Stalled"} 0`, "Shard s1 in trading",
 	},
@@ -49,7 +74,7 @@ var examples = map[string]struct{ bad, good, says string }{
 	},
 	"CountinghouseExchangesOnOneNode": {
 		`countinghouse_operator_exchange_shares_node{exchange="x-0"} 1; countinghouse_operator_exchange_shares_node{exchange="x-1"} 1`,
-		`countinghouse_operator_exchange_shares_node{exchange="x-0"} 0`, "in trading runs on the same node",
+		`countinghouse_operator_exchange_shares_node{exchange="x-0"} 0`, "exchange x in trading runs on the same node",
 	},
 	"CountinghouseExchangeUnreachable": {
 		`countinghouse_operator_exchange_unreachable{exchange="x-0"} 1`, `countinghouse_operator_exchange_unreachable{exchange="x-0"} 0x718 1x2`, "exchange x-0 in trading",
@@ -64,14 +89,14 @@ var examples = map[string]struct{ bad, good, says string }{
 		"No operator manages the shards in a,",
 	},
 	"CountinghouseReplicaBehind": {
-		`countinghouse_site_lag_seconds{pod="x-0"} 90`, `countinghouse_site_lag_seconds{pod="x-0"} 0.4`, "replica in trading is 1m 30s behind",
+		`countinghouse_site_lag_seconds{pod="x-0"} 90`, `countinghouse_site_lag_seconds{pod="x-0"} 0.4`, "replica in trading/a is 1m 30s behind",
 	},
 	"CountinghouseOtherSiteSilent": {
 		`countinghouse_site_silence_seconds{pod="x-0"} 90; countinghouse_site_silence_seconds{pod="x-1"} 90`,
-		`countinghouse_site_silence_seconds{pod="x-0"} 90; countinghouse_site_silence_seconds{pod="x-1"} 1`, "in trading do not reach",
+		`countinghouse_site_silence_seconds{pod="x-0"} 90; countinghouse_site_silence_seconds{pod="x-1"} 1`, "in trading/a do not reach",
 	},
 	"CountinghouseBothSitesTrade": {
-		`countinghouse_site_both_trade{pod="x-0"} 1`, `countinghouse_site_both_trade{pod="x-0"} 0x719 1`, "in trading trades at the other site too",
+		`countinghouse_site_both_trade{pod="x-0"} 1`, `countinghouse_site_both_trade{pod="x-0"} 0x719 1`, "in trading/a trades at the other site too",
 	},
 	"CountinghouseMemberInDoubt": {`countinghouse_replica_in_doubt{pod="s1-0"} 1`, `countinghouse_replica_in_doubt 0x710 1x10`, "Member s1-0"},
 	"CountinghouseRepeatedRepairs": {
@@ -126,7 +151,7 @@ var examples = map[string]struct{ bad, good, says string }{
 		`countinghouse_exporter_exported_global_seq 0+100x720; countinghouse_exchange_published_records{pod="x-0"} 0+100x720; countinghouse_exchange_published_records{pod="x-1"} 5`, "lake in trading",
 	},
 	"CountinghouseExportsFail":   {`countinghouse_exporter_failures_total{pod="h-0"} 0+1x720`, `countinghouse_exporter_failures_total 0x700 2x20`, "exporter h-0"},
-	"CountinghouseLakeDamaged":   {`countinghouse_exporter_damaged_files 3`, `countinghouse_exporter_damaged_files 0`, "lake in trading has 3 files"},
+	"CountinghouseLakeDamaged":   {`countinghouse_exporter_damaged_files 3`, `countinghouse_exporter_damaged_files 0`, "lake in trading/a has 3 files"},
 	"CountinghouseRecordsStay":   {`countinghouse_exporter_last_trim_timestamp_seconds 100`, `countinghouse_exporter_last_trim_timestamp_seconds 10000`, "for 2h 58m 20s"},
 	"CountinghouseRecordMissing": {`countinghouse_exporter_missing_seconds 312.34`, `countinghouse_exporter_missing_seconds 100`, "for 5m 12s"},
 	"CountinghouseOperatorFails": {
@@ -138,6 +163,15 @@ type rule struct {
 	Alert, Expr         string
 	For                 time.Duration
 	Labels, Annotations map[string]string
+}
+
+func (r *rule) compile(t *testing.T) *rules.AlertingRule {
+	t.Helper()
+	expr, err := parser.NewParser(parser.Options{}).ParseExpr(r.Expr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return rules.NewAlertingRule(r.Alert, expr, r.For, 0, labels.FromMap(r.Labels), labels.FromMap(r.Annotations), labels.EmptyLabels(), "", true, slog.New(slog.DiscardHandler))
 }
 
 func chartRules(t *testing.T) (all []rule) {
@@ -187,7 +221,9 @@ func TestAlerts(t *testing.T) {
 		}
 		seen++
 		t.Run(r.Alert, func(t *testing.T) {
-			if said := raised(t, &r, example.bad); len(said) != 1 || !strings.Contains(said[0], example.says) || strings.Contains(said[0], "<no value>") {
+			// A healthy cluster in the same namespace must not hide the fault. An operator is for whole namespaces.
+			healthy := strings.NewReplacer(`pod="`, `pod="b-`, `shard="`, `shard="b-`, `exchange="`, `exchange="b-`, `namespace="`, `namespace="b-`).Replace(example.good)
+			if said := raised(t, &r, labelled(example.bad, "a")+"; "+labelled(healthy, "b")); len(said) != 1 || !strings.Contains(said[0], example.says) || strings.Contains(said[0], "<no value>") {
 				t.Errorf("raised %q, want one with %q", said, example.says)
 			}
 			if said := raised(t, &r, example.good); len(said) != 0 {
@@ -223,11 +259,7 @@ func raised(t *testing.T, r *rule, example string) (summaries []string) {
 	t.Helper()
 	storage := promqltest.LoadedStorage(t, load(example))
 	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1_000_000, Timeout: time.Minute})
-	expr, err := parser.NewParser(parser.Options{}).ParseExpr(r.Expr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	a := rules.NewAlertingRule(r.Alert, expr, r.For, 0, labels.FromMap(r.Labels), labels.FromMap(r.Annotations), labels.EmptyLabels(), "", true, slog.New(slog.DiscardHandler))
+	a := r.compile(t)
 	for at := span - r.For - 2*every; at <= span; at += every {
 		if _, err := a.Eval(t.Context(), 0, time.Unix(0, 0).Add(at), rules.EngineQueryFunc(engine, storage), nil, 0); err != nil {
 			t.Fatal(err)

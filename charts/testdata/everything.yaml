@@ -3022,8 +3022,8 @@ spec:
       app.kubernetes.io/component: exchange
       app.kubernetes.io/instance: "x"
   podMetricsEndpoints:
-    - {port: metrics, path: /metrics, interval: 15s}
-    - {port: sub-metrics, path: /metrics, interval: 15s}
+    - {port: metrics, path: /metrics, interval: 15s, relabelings: [{"action":"replace","replacement":"demo","targetLabel":"countinghouse_io_cluster"}]}
+    - {port: sub-metrics, path: /metrics, interval: 15s, relabelings: [{"action":"replace","replacement":"demo","targetLabel":"countinghouse_io_cluster"}]}
 ---
 # Source: countinghouse/templates/monitoring.yaml
 apiVersion: monitoring.coreos.com/v1
@@ -3046,7 +3046,7 @@ spec:
       app.kubernetes.io/component: gateway
       app.kubernetes.io/instance: "x"
   podMetricsEndpoints:
-    - {port: metrics, path: /metrics, interval: 15s}
+    - {port: metrics, path: /metrics, interval: 15s, relabelings: [{"action":"replace","replacement":"demo","targetLabel":"countinghouse_io_cluster"}]}
 ---
 # Source: countinghouse/templates/monitoring.yaml
 apiVersion: monitoring.coreos.com/v1
@@ -3069,8 +3069,8 @@ spec:
       app.kubernetes.io/component: history
       app.kubernetes.io/instance: "x"
   podMetricsEndpoints:
-    - {port: metrics, path: /metrics, interval: 15s}
-    - {port: sql-metrics, path: /metrics, interval: 15s}
+    - {port: metrics, path: /metrics, interval: 15s, relabelings: [{"action":"replace","replacement":"demo","targetLabel":"countinghouse_io_cluster"}]}
+    - {port: sql-metrics, path: /metrics, interval: 15s, relabelings: [{"action":"replace","replacement":"demo","targetLabel":"countinghouse_io_cluster"}]}
 ---
 # Source: countinghouse/templates/monitoring.yaml
 apiVersion: monitoring.coreos.com/v1
@@ -3087,11 +3087,18 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
     team: records
 spec:
+  # No rule mixes the series of two clusters. The label countinghouse_io_cluster tells them apart within a namespace. The
+  # label cluster names the Kubernetes cluster, where one Prometheus has several.
+  #
+  # A process that dies takes its series with it, and the alert for its silence takes over. Such an alert reads its own
+  # series in ALERTS, so that it lasts as long as the rest of the cluster is there.
   groups:
     - name: countinghouse-storage
       rules:
         - alert: CountinghouseShardWithoutLeader
-          expr: max by (namespace, countinghouse_io_shard) (countinghouse_raft_leader) == 0
+          expr: >-
+            max by (cluster, namespace, countinghouse_io_cluster, countinghouse_io_shard)
+            (countinghouse_raft_leader or up{countinghouse_io_shard!=""} == 0) == 0
           for: 30s
           labels: {severity: critical}
           annotations:
@@ -3101,12 +3108,29 @@ spec:
         - alert: CountinghouseShardUnavailable
           expr: >-
             countinghouse_shard_condition{condition="Available"} == 0
-            unless on (namespace, shard) countinghouse_shard_condition{condition="Hibernated"} == 1
+            unless on (cluster, namespace, shard) countinghouse_shard_condition{condition="Hibernated"} == 1
           for: 30s
           labels: {severity: critical}
           annotations:
             summary: Shard {{ $labels.shard }} in {{ $labels.namespace }} takes no records.
             runbook: docs/repair/README.md#a-shard-has-no-leader
+        - alert: CountinghouseShardDegraded
+          expr: >-
+            max by (cluster, namespace, countinghouse_io_cluster, shard)
+            (last_over_time(countinghouse_shard_condition{condition="Degraded"}[2m])) == 1
+          for: 10m
+          labels: {severity: warning}
+          annotations:
+            summary: A member of shard {{ $labels.shard }} in {{ $labels.namespace }} is missing or impaired.
+            runbook: docs/repair/README.md#a-members-pod-or-node-is-gone
+        # This one needs no operator.
+        - alert: CountinghouseMemberSilent
+          expr: up{countinghouse_io_shard!=""} == 0
+          for: 10m
+          labels: {severity: warning}
+          annotations:
+            summary: Member {{ $labels.pod }} of shard {{ $labels.countinghouse_io_shard }} reports nothing.
+            runbook: docs/repair/README.md#a-members-pod-or-node-is-gone
         - alert: CountinghouseShardStalled
           expr: countinghouse_shard_condition{condition="Stalled"} == 1
           for: 1m
@@ -3131,10 +3155,13 @@ spec:
         # A namespace is silent if no operator reports it and the one that did is gone, or if a status is outdated.
         - alert: CountinghouseOperatorSilent
           expr: >-
-            group by (namespace) (
-            (group by (namespace, operator) (last_over_time(countinghouse_shard_condition{condition="Available"}[1d]))
-            unless on (operator) countinghouse_operator_working
-            unless on (namespace) countinghouse_shard_condition)
+            group by (cluster, namespace) (
+            (group by (cluster, namespace, operator) (last_over_time(countinghouse_shard_condition{condition="Available"}[1d]))
+            unless on (cluster, operator) countinghouse_operator_working
+            unless on (cluster, namespace) countinghouse_shard_condition)
+            or (last_over_time(ALERTS{alertname="CountinghouseOperatorSilent"}[1d])
+            and on (cluster, namespace) (countinghouse_raft_leader or up{countinghouse_io_shard!=""})
+            unless on (cluster, namespace) countinghouse_shard_condition)
             or countinghouse_shard_condition{condition="Outdated"})
           for: 2m
           labels: {severity: critical}
@@ -3186,7 +3213,7 @@ spec:
             summary: Member {{ $labels.pod }} refuses appends, since its volume is nearly full.
             runbook: docs/repair/README.md#a-members-disk-is-full
         - alert: CountinghouseMemberLags
-          expr: countinghouse_raft_member_lag_entries > 10000
+          expr: max by (cluster, namespace, countinghouse_io_cluster, countinghouse_io_shard, member) (countinghouse_raft_member_lag_entries) > 10000
           for: 5m
           labels: {severity: warning}
           annotations:
@@ -3214,10 +3241,16 @@ spec:
             runbook: docs/repair/README.md#a-member-is-slow-or-refuses-calls
     - name: countinghouse-exchange
       rules:
+        # Beside a partner that runs, a deleted pod counts for a day. If the partner misses it, CountinghouseNoStandby goes on.
         - alert: CountinghouseExchangeSilent
           expr: >-
-            max by (namespace, pod) (last_over_time(countinghouse_exchange_started[1d]))
-            unless max by (namespace, pod) (countinghouse_exchange_started)
+            group by (cluster, namespace, countinghouse_io_cluster, pod) (
+            last_over_time(countinghouse_exchange_started[1d])
+            or up{container="exchange", countinghouse_io_cluster!=""}
+            or (last_over_time(ALERTS{alertname="CountinghouseExchangeSilent"}[1d])
+            and on (cluster, namespace, countinghouse_io_cluster) (up or countinghouse_shard_condition)
+            unless on (cluster, namespace, countinghouse_io_cluster) countinghouse_exchange_started))
+            unless on (cluster, namespace, pod) countinghouse_exchange_started
           for: 1m
           labels: {severity: critical}
           annotations:
@@ -3241,8 +3274,8 @@ spec:
         - alert: CountinghouseJournalFillsUp
           expr: >-
             clamp_min(countinghouse_journal_limit_bytes - countinghouse_journal_bytes, 0)
-            / (deriv(countinghouse_journal_bytes[5m]) > 0) < 4 * 3600
-            and on (namespace) countinghouse_subscriber_lag_age_seconds > 30
+            / clamp_min(deriv(countinghouse_journal_bytes[5m]), 1e-9) < 4 * 3600
+            and on (cluster, namespace, countinghouse_io_cluster) countinghouse_subscriber_lag_age_seconds > 30
           labels: {severity: critical}
           annotations:
             summary: A shard lags, and the journal of {{ $labels.pod }} will be full in {{ $value | humanizeDuration }}.
@@ -3283,31 +3316,33 @@ spec:
             summary: No exchange would take over from {{ $labels.pod }}.
             runbook: docs/repair/README.md#the-standby-is-missing-or-stale
         - alert: CountinghouseExchangesOnOneNode
-          expr: group by (namespace) (countinghouse_operator_exchange_shares_node == 1)
+          expr: >-
+            group by (cluster, namespace, pair)
+            (label_replace(countinghouse_operator_exchange_shares_node == 1, "pair", "$1", "exchange", "(.*)-[0-9]+"))
           for: 15m
           labels: {severity: warning}
           annotations:
-            summary: An exchange in {{ $labels.namespace }} runs on the same node as its standby.
+            summary: The exchange {{ $labels.pair }} in {{ $labels.namespace }} runs on the same node as its standby.
             runbook: docs/repair/README.md#one-node-or-zone-holds-a-quorum
         - alert: CountinghouseReplicaBehind
-          expr: max by (namespace) (countinghouse_site_lag_seconds) > 30
+          expr: max by (cluster, namespace, countinghouse_io_cluster) (countinghouse_site_lag_seconds) > 30
           for: 1m
           labels: {severity: warning}
           annotations:
-            summary: The replica in {{ $labels.namespace }} is {{ $value | humanizeDuration }} behind the other site.
+            summary: The replica in {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }} is {{ $value | humanizeDuration }} behind the other site.
             runbook: docs/repair/README.md#the-replica-is-behind
         - alert: CountinghouseOtherSiteSilent
-          expr: min by (namespace) (countinghouse_site_silence_seconds) > 60
+          expr: min by (cluster, namespace, countinghouse_io_cluster) (countinghouse_site_silence_seconds) > 60
           labels: {severity: warning}
           annotations:
-            summary: The exchanges in {{ $labels.namespace }} do not reach the other site.
+            summary: The exchanges in {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }} do not reach the other site.
             runbook: docs/repair/README.md#the-replica-is-behind
         - alert: CountinghouseBothSitesTrade
-          expr: max by (namespace) (countinghouse_site_both_trade) == 1
+          expr: max by (cluster, namespace, countinghouse_io_cluster) (countinghouse_site_both_trade) == 1
           for: 30s
           labels: {severity: critical}
           annotations:
-            summary: The venue in {{ $labels.namespace }} trades at the other site too.
+            summary: The venue in {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }} trades at the other site too.
             runbook: docs/repair/README.md#the-old-site-returns
         - alert: CountinghouseTakeoverWaits
           expr: countinghouse_pair_missing_records > 0
@@ -3379,8 +3414,13 @@ spec:
       rules:
         - alert: CountinghouseWriterDown
           expr: >-
-            max by (namespace, pod) (last_over_time(countinghouse_writer_ready[1d]))
-            unless max by (namespace, pod) (countinghouse_writer_ready == 1)
+            group by (cluster, namespace, countinghouse_io_cluster, pod) (
+            last_over_time(countinghouse_writer_ready[1d])
+            or up{container="writer", countinghouse_io_cluster!=""}
+            or (last_over_time(ALERTS{alertname="CountinghouseWriterDown"}[1d])
+            and on (cluster, namespace, countinghouse_io_cluster) (up or countinghouse_shard_condition)
+            unless on (cluster, namespace, countinghouse_io_cluster) countinghouse_writer_ready))
+            unless on (cluster, namespace, pod) countinghouse_writer_ready == 1
           for: 2m
           labels: {severity: critical}
           annotations:
@@ -3394,15 +3434,35 @@ spec:
             runbook: docs/repair/README.md#records-pile-up-or-orders-are-refused
     - name: countinghouse-history
       rules:
-        # If the exporter is gone, its last value counts for an hour.
+        - alert: CountinghouseExporterSilent
+          expr: >-
+            group by (cluster, namespace, countinghouse_io_cluster) (
+            last_over_time(countinghouse_exporter_exported_global_seq[1d])
+            or up{container="exporter"}
+            or last_over_time(ALERTS{alertname="CountinghouseExporterSilent"}[1d]))
+            and on (cluster, namespace, countinghouse_io_cluster) (
+            last_over_time(countinghouse_exchange_published_records[3m])
+            or last_over_time(countinghouse_writer_published_records[3m])
+            or last_over_time(countinghouse_site_replica[3m]))
+            unless on (cluster, namespace, countinghouse_io_cluster) countinghouse_exporter_exported_global_seq
+          for: 5m
+          labels: {severity: critical}
+          annotations:
+            summary: No exporter runs in {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }}, so new records have no backup.
+            runbook: docs/repair/README.md#the-exporter-is-silent
+        # Between the starts of an exporter that crashes, its last value counts.
         - alert: CountinghouseHistoryLags
           expr: >-
-            max by (namespace) (last_over_time(countinghouse_exporter_exported_global_seq[1h]))
-            < max by (namespace) (countinghouse_exchange_published_records offset 5m or countinghouse_writer_published_records offset 5m)
+            (max by (cluster, namespace, countinghouse_io_cluster) (countinghouse_exporter_exported_global_seq)
+            or max by (cluster, namespace, countinghouse_io_cluster) (last_over_time(countinghouse_exporter_exported_global_seq[1h])))
+            < max by (cluster, namespace, countinghouse_io_cluster) (
+            countinghouse_exchange_published_records offset 5m
+            or countinghouse_writer_published_records offset 5m
+            or countinghouse_exporter_stored_global_seq offset 5m)
           for: 2m
           labels: {severity: warning}
           annotations:
-            summary: The lake in {{ $labels.namespace }} lacks records that are more than five minutes old.
+            summary: The lake in {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }} lacks records that are more than five minutes old.
             runbook: docs/repair/README.md#the-export-lags-or-fails
         - alert: CountinghouseExportsFail
           expr: increase(countinghouse_exporter_failures_total[10m]) > 3
@@ -3414,13 +3474,13 @@ spec:
           expr: countinghouse_exporter_damaged_files > 0
           labels: {severity: critical}
           annotations:
-            summary: The lake in {{ $labels.namespace }} has {{ $value }} files that are missing or cut off.
+            summary: The lake in {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }} has {{ $value }} files that are missing or cut off.
             runbook: docs/repair/README.md#the-lake-is-damaged
         - alert: CountinghouseRecordsStay
-          expr: time() - max by (namespace) (countinghouse_exporter_last_trim_timestamp_seconds) > 7200
+          expr: time() - max by (cluster, namespace, countinghouse_io_cluster) (countinghouse_exporter_last_trim_timestamp_seconds) > 7200
           labels: {severity: warning}
           annotations:
-            summary: Old records in {{ $labels.namespace }} have not been trimmed from the shards for {{ $value | humanizeDuration }}, and the disks fill up.
+            summary: Old records in {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }} have not been trimmed from the shards for {{ $value | humanizeDuration }}, and the disks fill up.
             runbook: docs/repair/README.md#the-export-lags-or-fails
         - alert: CountinghouseRecordMissing
           expr: countinghouse_exporter_missing_seconds > 300
@@ -3428,6 +3488,35 @@ spec:
           annotations:
             summary: A record has been missing in the shards for {{ $value | humanizeDuration }}, though later ones are there.
             runbook: docs/repair/README.md#the-export-lags-or-fails
+    - name: countinghouse-certificates
+      rules:
+        # The operator and cert-manager renew a certificate when a third of its lifetime is left, which may be less than a week.
+        - alert: CountinghouseCertificateExpires
+          expr: >-
+            countinghouse_tls_certificate_expiry_timestamp_seconds < time() + 7 * 86400
+            unless countinghouse_tls_certificate_expiry_timestamp_seconds > time() + countinghouse_tls_certificate_lifetime_seconds / 5
+          for: 1m
+          labels: {severity: warning}
+          annotations:
+            summary: A certificate of {{ $labels.pod }} is valid only until {{ $value | humanizeTimestamp }}.
+            runbook: docs/repair/README.md#a-certificate-expires
+        # The operator replaces an authority while it still outlasts a new certificate.
+        - alert: CountinghouseAuthorityExpires
+          expr: >-
+            countinghouse_tls_authority_expiry_timestamp_seconds < time() + 30 * 86400
+            unless countinghouse_tls_authority_expiry_timestamp_seconds > time() + countinghouse_tls_certificate_lifetime_seconds / 2
+          for: 1m
+          labels: {severity: warning}
+          annotations:
+            summary: The authorities that {{ $labels.pod }} trusts are valid only until {{ $value | humanizeTimestamp }}.
+            runbook: docs/repair/README.md#a-certificate-expires
+        - alert: CountinghouseCertificateUnusable
+          expr: countinghouse_tls_files_unusable == 1
+          for: 5m
+          labels: {severity: warning}
+          annotations:
+            summary: The certificate files of {{ $labels.pod }} cannot be used; its log says why.
+            runbook: docs/repair/README.md#a-certificate-expires
     - name: countinghouse-operator
       rules:
         - alert: CountinghouseExchangeUnreachable

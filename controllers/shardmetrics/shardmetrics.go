@@ -16,7 +16,7 @@ import (
 var (
 	condition = prometheus.NewDesc("countinghouse_shard_condition",
 		"1 while the condition of the InstrumentShard is true, else 0. A shard with an outdated status has only the condition Outdated.",
-		[]string{"operator", "namespace", "shard", "condition"}, nil)
+		[]string{"operator", "namespace", "countinghouse_io_cluster", "shard", "condition"}, nil)
 	working = prometheus.NewDesc("countinghouse_operator_working", "1 on the operator that holds the lease.", []string{"operator"}, nil)
 )
 
@@ -63,7 +63,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	for i := range shards.Items {
 		s := &shards.Items[i]
 		report := func(kind string, is bool) {
-			ch <- gauge(condition, is, c.Operator, s.Namespace, s.Name, kind)
+			ch <- gauge(condition, is, c.Operator, s.Namespace, s.Spec.Cluster, s.Name, kind)
 		}
 		if s.Outdated(time.Now()) { // for example because the API server refuses the status
 			report("Outdated", true)

@@ -24,6 +24,7 @@ func TestCollector(t *testing.T) {
 	}
 	unseen := &v1.InstrumentShard{ObjectMeta: metav1.ObjectMeta{Namespace: "trading", Name: "unseen", CreationTimestamp: metav1.Now()}}
 	shard := &v1.InstrumentShard{ObjectMeta: metav1.ObjectMeta{Namespace: "trading", Name: "futures"}}
+	unseen.Spec.Cluster, shard.Spec.Cluster = "demo", "demo"
 	shard.Status.Conditions = []metav1.Condition{{Type: v1.ConditionAvailable, Status: "True"}, {Type: v1.ConditionReady, Status: "False"}}
 	shard.Status.Checked = new(metav1.Now())
 	old, left := shard.DeepCopy(), shard.DeepCopy()
@@ -42,12 +43,12 @@ func TestCollector(t *testing.T) {
 			if s == "futures" && kind == v1.ConditionAvailable {
 				value = " 1\n"
 			}
-			want += `countinghouse_shard_condition{condition="` + kind + `",namespace="trading",operator="a/b",shard="` + s + `"}` + value
+			want += `countinghouse_shard_condition{condition="` + kind + `",countinghouse_io_cluster="demo",namespace="trading",operator="a/b",shard="` + s + `"}` + value
 		}
-		want += `countinghouse_shard_condition{condition="Hibernated",namespace="trading",operator="a/b",shard="` + s + "\"} 0\n"
+		want += `countinghouse_shard_condition{condition="Hibernated",countinghouse_io_cluster="demo",namespace="trading",operator="a/b",shard="` + s + "\"} 0\n"
 	}
 	for _, s := range []string{"old", "left"} {
-		want += `countinghouse_shard_condition{condition="Outdated",namespace="trading",operator="a/b",shard="` + s + "\"} 1\n"
+		want += `countinghouse_shard_condition{condition="Outdated",countinghouse_io_cluster="demo",namespace="trading",operator="a/b",shard="` + s + "\"} 1\n"
 	}
 	want += "# HELP countinghouse_operator_working 1 on the operator that holds the lease.\n# TYPE countinghouse_operator_working gauge\n" +
 		`countinghouse_operator_working{operator="a/b"} 1` + "\n"

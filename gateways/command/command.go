@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/access"
 	"github.com/countinghouse/countinghouse/exchange/connect"
 	"github.com/countinghouse/countinghouse/gateways/fix"
+	"github.com/countinghouse/countinghouse/gateways/internal/certmetrics"
 	"github.com/countinghouse/countinghouse/gateways/tape"
 	"github.com/countinghouse/countinghouse/gateways/web"
 	"github.com/countinghouse/countinghouse/gateways/web/watch"
@@ -186,7 +187,7 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, o web.Options, l 
 		if err != nil {
 			return fmt.Errorf("%w: --fix-listen: %w", program.ErrUsage, err)
 		}
-		o.Collectors = fixes.Collectors()
+		o.Collectors = append(o.Collectors, fixes.Collectors()...)
 	}
 	s, err := web.New(o)
 	if err != nil {
@@ -293,6 +294,7 @@ func (f *flags) reader(ctx context.Context, o *web.Options) (*identity.Source, e
 		return nil, fmt.Errorf("%w: --shards-tls-dir: %w", program.ErrUsage, err)
 	}
 	go source.Run(ctx)
+	o.Collectors = append(o.Collectors, certmetrics.Named("shards", source))
 	return source, nil
 }
 

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 )
 
@@ -45,13 +47,24 @@ func (h *HostCertificate) before(otherwise func(*tls.ClientHelloInfo) (*tls.Cert
 		return otherwise
 	}
 	return func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-		h.mu.Lock()
-		h.refresh()
-		cert := h.cert
-		h.mu.Unlock()
+		cert := h.current()
 		if hello.ServerName != "" && cert.Leaf.VerifyHostname(hello.ServerName) == nil {
 			return cert, nil
 		}
 		return otherwise(hello)
 	}
+}
+
+func (h *HostCertificate) current() *tls.Certificate {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.refresh()
+	return h.cert
+}
+
+// expiry returns a further series of package identity's metric, which must have the same help.
+func (h *HostCertificate) expiry() prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "countinghouse_tls_certificate_expiry_timestamp_seconds", Help: "When the certificate in use expires, in seconds since 1970.",
+	}, func() float64 { return float64(h.current().Leaf.NotAfter.Unix()) })
 }

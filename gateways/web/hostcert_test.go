@@ -4,6 +4,8 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,6 +44,13 @@ func TestBrowsersSeeTheCertificateForTheirHostName(t *testing.T) {
 	}
 	if err := trusts(public); err != nil {
 		t.Errorf("a browser: %v", err)
+	}
+	scraped := httptest.NewRecorder()
+	g.Metrics().ServeHTTP(scraped, httptest.NewRequest("GET", "/metrics", nil))
+	for _, series := range []string{`expiry_timestamp_seconds{certificate="host"} `, "expiry_timestamp_seconds ", "lifetime_seconds "} {
+		if !strings.Contains(scraped.Body.String(), "\ncountinghouse_tls_certificate_"+series) {
+			t.Errorf("the metrics lack %s", series)
+		}
 	}
 	g.url = "https://" + g.address
 	g.client = &http.Client{Transport: &http.Transport{TLSClientConfig: source.ClientConfig(reader)}}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/countinghouse/countinghouse/gateways/internal/certmetrics"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
@@ -68,6 +69,9 @@ func newMetrics(s *Server) metrics {
 	m.registry.MustRegister(s.options.Collectors...)
 	if s.options.Access.TLS != nil {
 		m.registry.MustRegister(s.options.Access.TLS)
+	}
+	if host := s.options.Access.Host; host != nil {
+		m.registry.MustRegister(certmetrics.Named("host", host.expiry()))
 	}
 	return m
 }

@@ -1,3 +1,5 @@
+{{- /* The alerts tell the clusters of one namespace apart by this label. */}}
+{{- $cluster := list (dict "action" "replace" "targetLabel" "countinghouse_io_cluster" "replacement" (include "countinghouse.cluster" .)) | toJson }}
 {{- if and .Values.operator.enabled .Values.metrics.serviceMonitor.enabled }}
 ---
 apiVersion: monitoring.coreos.com/v1
@@ -62,9 +64,9 @@ spec:
     matchLabels:
       {{- include "countinghouse.exchangeSelector" . | nindent 6 }}
   podMetricsEndpoints:
-    - {port: metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}}
+    - {port: metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}, relabelings: {{ $cluster }}}
     {{- if eq (default "external" .Values.exchange.subscriber) "external" }}
-    - {port: sub-metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}}
+    - {port: sub-metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}, relabelings: {{ $cluster }}}
     {{- end }}
 {{- end }}
 {{- end }}
@@ -85,7 +87,7 @@ spec:
     matchLabels:
       {{- include "countinghouse.writerSelector" . | nindent 6 }}
   podMetricsEndpoints:
-    - {port: metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}}
+    - {port: metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}, relabelings: {{ $cluster }}}
 {{- end }}
 {{- if and .Values.metrics.podMonitor.enabled .Values.gateway.enabled }}
 ---
@@ -104,7 +106,7 @@ spec:
     matchLabels:
       {{- include "countinghouse.gatewaySelector" . | nindent 6 }}
   podMetricsEndpoints:
-    - {port: metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}}
+    - {port: metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}, relabelings: {{ $cluster }}}
 {{- end }}
 {{- if and .Values.metrics.podMonitor.enabled .Values.history.enabled }}
 ---
@@ -123,9 +125,9 @@ spec:
     matchLabels:
       {{- include "countinghouse.historySelector" . | nindent 6 }}
   podMetricsEndpoints:
-    - {port: metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}}
+    - {port: metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}, relabelings: {{ $cluster }}}
     {{- if .Values.history.sql.enabled }}
-    - {port: sql-metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}}
+    - {port: sql-metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}, relabelings: {{ $cluster }}}
     {{- end }}
 {{- end }}
 {{- if .Values.metrics.prometheusRule.enabled }}

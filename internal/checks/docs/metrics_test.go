@@ -120,6 +120,9 @@ var (
 	partOfHist = regexp.MustCompile(`_(bucket|sum|count)$`)
 )
 
+// targetLabels look like metrics. The chart's monitors add them.
+var targetLabels = map[string]bool{"countinghouse_io_cluster": true, "countinghouse_io_shard": true}
+
 // The chart's alerts and dashboard query only metrics that exist.
 func TestChartAsksForRealMetrics(t *testing.T) {
 	real, asked := realMetrics(t), map[string]bool{}
@@ -130,7 +133,7 @@ func TestChartAsksForRealMetrics(t *testing.T) {
 		}
 		for _, name := range ourMetric.FindAllString(string(text), -1) {
 			asked[name] = true
-			if label := name == "countinghouse_io_shard"; !label && !real[name] && !real[partOfHist.ReplaceAllString(name, "")] {
+			if !targetLabels[name] && !real[name] && !real[partOfHist.ReplaceAllString(name, "")] {
 				t.Errorf("%s: no server has the metric %s", file, name)
 			}
 		}

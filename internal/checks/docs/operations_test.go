@@ -49,6 +49,8 @@ func TestOperationsNameWhatThereIs(t *testing.T) {
 			var kind string
 			var there bool
 			switch {
+			case targetLabels[name]:
+				continue
 			case metricName.MatchString(name):
 				kind, there = "metric", metrics[name]
 			case top == "spec" || top == "status":

@@ -245,12 +245,13 @@ var allowed = map[string][]string{
 	"gateways/internal/orders": {
 		"exchange/exchangepb", "gateways/listed", "gateways/names", "record",
 	},
-	"gateways/gatewaytest": {"exchange", "exchange/exchangepb", "exchange/order", "exchange/server", "gateways/tape", "internal/system/ports", "lab/localcluster", "record", "storagenode/client", "internal/testkit/testcluster"},
+	"gateways/gatewaytest":          {"exchange", "exchange/exchangepb", "exchange/order", "exchange/server", "gateways/tape", "internal/system/ports", "lab/localcluster", "record", "storagenode/client", "internal/testkit/testcluster"},
+	"gateways/internal/certmetrics": {},
 	"gateways/web": {
-		"internal/calls/author", "feedpb", "internal/calls/feed", "internal/calls/httpapi", "gateways/internal/rest", "record", "exchange/clientid", "exchange/exchangepb", "gateways/fapi", "gateways/fix", "gateways/tape", "gateways/web/page", "gateways/web/watch", "identity", "internal/system/atomicfile", "internal/cli/program", "storagenode/client", "storagenode/rpcerr",
+		"gateways/internal/certmetrics", "internal/calls/author", "feedpb", "internal/calls/feed", "internal/calls/httpapi", "gateways/internal/rest", "record", "exchange/clientid", "exchange/exchangepb", "gateways/fapi", "gateways/fix", "gateways/tape", "gateways/web/page", "gateways/web/watch", "identity", "internal/system/atomicfile", "internal/cli/program", "storagenode/client", "storagenode/rpcerr",
 	},
 	"gateways/command": {
-		"internal/shards/census", "exchange/access", "exchange/connect", "gateways/fix", "gateways/tape", "gateways/web", "gateways/web/watch", "identity", "internal/cli/program", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "version",
+		"gateways/internal/certmetrics", "internal/shards/census", "exchange/access", "exchange/connect", "gateways/fix", "gateways/tape", "gateways/web", "gateways/web/watch", "identity", "internal/cli/program", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "version",
 	},
 
 	"api/v1":                   {},
@@ -305,12 +306,13 @@ var allowed = map[string][]string{
 
 	"lake/":                   {},
 	"lake/tables":             {"record"},
-	"lake/warehouse":          {"internal/system/atomicfile", "lake/tables", "record"},
+	"lake/warehouse":          {"internal/system/atomicfile", "lake/internal/secret", "lake/tables", "record"},
 	"lake/warehouse/s3test":   {"internal/system/ports"},
 	"lake/history":            {"exchange/streams", "lake/tables", "record", "storagenode/client", "storagenode/storagepb"},
 	"lake/readback":           {"exchange/rebuild", "lake/tables", "lake/warehouse", "record"},
 	"lake/restcatalog":        {"lake/metrics", "lake/tables", "lake/warehouse"},
 	"lake/internal/custody":   {"storagenode/client", "storagenode/storagepb"},
+	"lake/internal/secret":    {},
 	"lake/internal/corrected": {"record"},
 	"lake/export":             {"lake/internal/custody", "exchange/streams", "lake/history", "lake/metrics", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
 	"lake/internal/sqlshape":  {"lake/query/sqltext"},
@@ -319,7 +321,7 @@ var allowed = map[string][]string{
 	"lake/query/internal/":    {"lake/query/internal/clock"},
 	"lake/pgserver":           {"lake/internal/sqlshape", "lake/metrics", "lake/pgserver/access", "lake/query", "lake/query/sqltext", "lake/tables"},
 	"lake/flightserver":       {"lake/metrics", "lake/pgserver/access", "lake/query"},
-	"lake/reach":              {"exchange/outbox", "exchange/streams", "identity", "internal/writer/engine", "internal/cli/program", "lab/localcluster", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile", "storagenode/node"},
+	"lake/reach":              {"exchange/outbox", "exchange/streams", "identity", "internal/writer/engine", "internal/cli/program", "lab/localcluster", "lake/internal/secret", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile", "storagenode/node"},
 	"lake/restore":            {"exchange/checkpoint", "storagenode/sstable", "exchange/order", "exchange/subscriber", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"lake/restore/command":    {"internal/cli/output", "internal/cli/program", "lab/localcluster", "lake/reach", "lake/readback", "lake/restore", "lake/warehouse", "record", "storagenode/client"},
 	"lake/internal/backup":    {"lake/internal/custody", "exchange/checkpoint", "internal/cli/output", "internal/cli/program", "lake/history", "lake/reach", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/storagepb"},
