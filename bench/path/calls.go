@@ -2,9 +2,9 @@ package path
 
 import (
 	"context"
+	"math/rand/v2"
 
 	"github.com/countinghouse/countinghouse"
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 )
 
@@ -69,25 +69,17 @@ func (v *venue) addresses() []string {
 // trader trades with the public client. With handOver, the roles change after its first order.
 func (v *venue) trader(handOver bool) connector {
 	return func(ctx context.Context) (*connection, error) {
-		certificates, err := v.authority.issue(identity.Trader, "")
+		t, err := v.dialTrader()
 		if err != nil {
 			return nil, err
 		}
-		t, err := countinghouse.Dial(countinghouse.DialOptions{Exchanges: v.addresses(), TLSDir: certificates})
-		if err != nil {
-			return nil, err
-		}
-		limit := countinghouse.MustDecimal(price)
 		submit := func() error {
-			o, side := v.crossing(), countinghouse.Buy
-			if o.Side == pb.Side_SIDE_SELL {
-				side = countinghouse.Sell
-			}
-			_, err := t.Submit(ctx, countinghouse.SubmitRequest{Instrument: o.Instrument, Account: o.Account, Side: side, Price: limit, Volume: 1, Durable: true})
+			_, err := t.Submit(ctx, v.durableOrder())
 			return err
 		}
 		c := concurrently(nil, submit, func() { _ = t.Close() })
 		c.counters = func() (map[string]float64, error) { return v.upkeep(ctx) }
+		c.metrics = v.metricsByProcess()
 		if err = submit(); err == nil && handOver {
 			err = v.handOver(ctx)
 		}
@@ -99,4 +91,46 @@ func (v *venue) trader(handOver bool) connector {
 		}
 		return c, err
 	}
+}
+
+// traderInBulk sends the waiting orders with SubmitAll.
+func (v *venue) traderInBulk(ctx context.Context) (*connection, error) {
+	t, err := v.dialTrader()
+	if err != nil {
+		return nil, err
+	}
+	roles, err := v.roles(ctx)
+	c := inBulk(roles, bulkMax, func(n int) func() error {
+		orders := make([]countinghouse.SubmitRequest, n)
+		for i := range orders {
+			orders[i] = v.durableOrder()
+		}
+		return started(func() error {
+			_, err := t.SubmitAll(ctx, orders)
+			return err
+		})
+	}, func() { _ = t.Close() })
+	c.counters = func() (map[string]float64, error) { return v.upkeep(ctx) }
+	c.metrics = v.metricsByProcess()
+	return c, err
+}
+
+func (v *venue) dialTrader() (*countinghouse.Trader, error) {
+	certificates, err := v.authority.issue(identity.Trader, "")
+	if err != nil {
+		return nil, err
+	}
+	return countinghouse.Dial(countinghouse.DialOptions{Exchanges: v.addresses(), TLSDir: certificates})
+}
+
+var limitPrice = countinghouse.MustDecimal(price)
+
+// durableOrder is crossing for a Trader.
+func (v *venue) durableOrder() countinghouse.SubmitRequest {
+	o := countinghouse.SubmitRequest{Instrument: v.names[rand.IntN(len(v.names))], Account: buyer, Side: countinghouse.Buy, Price: limitPrice, Volume: 1, Durable: true}
+	if rand.IntN(2) == 0 {
+		o.Account, o.Side = seller, countinghouse.Sell
+	}
+	o.Account += 2 * uint64(rand.IntN(v.traders+1))
+	return o
 }

@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"maps"
 	"time"
 
 	"github.com/countinghouse/countinghouse/bench/measure"
@@ -20,9 +20,12 @@ type connection struct {
 	// receive waits for an order's last answer. A rejection is an error.
 	receive func() (id int, err error)
 	// drain, if set, waits until the shards have every order that was answered.
-	drain func() error
-	close func()
-	roles map[int]string // of the system's processes, by pid
+	drain   func() error
+	close   func()
+	roles   map[int]string // of the system's processes, by pid
+	metrics map[int]string // their addresses for them, as far as they have one
+	// peaks, if set, returns further figures of the time since the load began.
+	peaks func(began time.Time) map[string]float64
 	// counters, if set, returns further figures that only rise.
 	counters func() (map[string]float64, error)
 	// plain, if set, takes half of a load with windows.
@@ -57,6 +60,7 @@ type load struct {
 	window    int
 	sustained bool // it runs twice as long, and the time to drain the backlog counts
 	times     int  // if not 0, it runs so many times as long
+	warmUp    int  // if not 0, the warm-up takes so many lengths
 
 	rate    func() int // orders a second, in place of window
 	windows int        // parts of the run whose latencies are kept
@@ -77,7 +81,7 @@ func (l *load) measure(c *connection, length time.Duration) (s measure.Sample, e
 	case l.sustained:
 		length *= 2
 	}
-	if _, _, err := l.run(c, length/4); err != nil {
+	if _, _, err := l.run(c, max(length/4, length*time.Duration(l.warmUp))); err != nil {
 		return s, fmt.Errorf("warm-up: %w", err)
 	}
 	before, err := c.usage()
@@ -88,6 +92,7 @@ func (l *load) measure(c *connection, length time.Duration) (s measure.Sample, e
 	if c.beside != nil {
 		stop = c.beside()
 	}
+	began := time.Now()
 	s, orders, err := l.run(c, length*time.Duration(max(l.times, 1)))
 	if stop != nil {
 		other, failed := stop()
@@ -99,8 +104,11 @@ func (l *load) measure(c *connection, length time.Duration) (s measure.Sample, e
 		return s, err
 	}
 	after, err := c.usage()
-	for role, used := range after.times {
-		s.More[role+measure.PerOrder] = float64((used - before.times[role]).Microseconds()) / orders
+	for name, cost := range after.costs {
+		s.More[name] = (cost - before.costs[name]) / orders
+	}
+	if c.peaks != nil {
+		maps.Copy(s.More, c.peaks(began))
 	}
 	for name, count := range after.counts {
 		s.More[name] = count - before.counts[name]
@@ -162,30 +170,4 @@ func (l *load) drive(c *connection, length time.Duration) (latency *measure.Hist
 		took = time.Since(start)
 	}
 	return latency, took, err
-}
-
-type usage struct {
-	times  map[string]time.Duration
-	counts map[string]float64
-}
-
-func (c *connection) usage() (u usage, err error) {
-	if u.times, err = c.processorTimes(); err == nil && c.counters != nil {
-		u.counts, err = c.counters()
-	}
-	return u, err
-}
-
-// processorTimes returns what the processes have used so far, by role.
-func (c *connection) processorTimes() (map[string]time.Duration, error) {
-	own, err := measure.ProcessorTime(os.Getpid())
-	times := map[string]time.Duration{"client": own}
-	for pid, role := range c.roles {
-		used, err := measure.ProcessorTime(pid)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", role, err)
-		}
-		times[role] += used
-	}
-	return times, err
 }

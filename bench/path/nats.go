@@ -64,6 +64,8 @@ func RunNATSChild() (was bool, err error) {
 // natsCluster is three servers with one stream.
 type natsCluster struct {
 	secure  bool
+	keep    time.Duration // 0 for ever
+	dir     string
 	tlsDir  string
 	ports   *ports.Set
 	servers map[string]*exec.Cmd // by name
@@ -71,7 +73,7 @@ type natsCluster struct {
 }
 
 func (n *natsCluster) start(ctx context.Context, dir string) error {
-	*n = natsCluster{secure: n.secure, ports: new(ports.Set), servers: map[string]*exec.Cmd{}}
+	*n = natsCluster{secure: n.secure, keep: n.keep, dir: dir, ports: new(ports.Set), servers: map[string]*exec.Cmd{}}
 	if n.secure {
 		a, err := newAuthority(dir)
 		if err == nil {
@@ -132,7 +134,7 @@ func (n *natsCluster) createStream(ctx context.Context, address string) error {
 	defer js.Conn().Close()
 	ctx, cancel := context.WithTimeout(ctx, natsAttempt)
 	defer cancel()
-	stream, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: natsSubject, Replicas: members, Storage: jetstream.FileStorage, AllowBatchPublish: true})
+	stream, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: natsSubject, Replicas: members, Storage: jetstream.FileStorage, AllowBatchPublish: true, MaxAge: n.keep})
 	if err != nil {
 		return err
 	}

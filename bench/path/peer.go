@@ -40,11 +40,14 @@ func (s *steady) besideThePeer() []*rig {
 	fast, trader, session := natsPeer, deployed, deployed
 	fast.System, fast.Note = results.FastNATS, "the same messages, of which the server acknowledges every 256th"
 	trader.System, trader.Note = results.ThroughTrader, "100 instruments on 1 shard, 1,000 accounts, --journal-keep "+journalKeep+"; a goroutine for each order of one lot"
+	bulk := trader
+	bulk.System, bulk.Note = results.ThroughSubmitAll, "the same orders; those that wait share a call, up to 256"
 	session.System = results.ThroughSession
 	return []*rig{
 		{s.withHistory(n.start, n.connect), n.stop, slices.Concat([]*trial{peerTop}, trials(natsPeer, n.connect, half, most), trials(fast, n.fastBatches, top))},
 		{s.withHistory(v.start, v.trader(false)), v.stop, slices.Concat(
-			trials(trader, v.exported(v.trader(false)), top, half, most), trials(session, v.exported(v.session(v.crossing, true)), top),
+			trials(bulk, v.exported(v.traderInBulk), top, half, most), trials(trader, v.exported(v.trader(false)), top),
+			trials(session, v.exported(v.session(v.crossing, true)), top),
 		)},
 	}
 }

@@ -46,9 +46,9 @@ func TestSteadySuiteYieldsEveryAimAndBothPlots(t *testing.T) {
 	}
 }
 
-func TestBothSuitesBesideThePeerYieldEveryAim(t *testing.T) {
+func TestTheSuitesBesideThePeerYieldEveryAim(t *testing.T) {
 	const length = 10 * time.Millisecond
-	for aims, rigs := range map[int][]*rig{6: (&steady{traders: 2, history: 100}).besideThePeer(), 2: alone()} {
+	for aims, rigs := range map[int][]*rig{7: (&steady{traders: 2, history: 100}).besideThePeer(), 4: append(alone(), lasting()...)} {
 		b := &measure.Bench{Runs: 1, Root: t.TempDir(), Progress: t.Output()}
 		if err := runRigs(t.Context(), b, length, rigs, nil); err != nil {
 			t.Fatal(err)

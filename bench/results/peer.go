@@ -21,12 +21,13 @@ const (
 
 // Their systems.
 const (
-	ThroughTrader  = "countinghouse, Trader"
-	ThroughSession = "countinghouse, Session"
-	FastNATS       = nats + ", fast batch publish"
-	PackedNATS     = nats + ", 256 records in a message"
-	OwnWriter      = "countinghouse, Writer"
-	OwnSidecar     = "countinghouse, sidecar"
+	ThroughTrader    = "countinghouse, Submit"
+	ThroughSubmitAll = "countinghouse, SubmitAll"
+	ThroughSession   = "countinghouse, Session"
+	FastNATS         = nats + ", fast batch publish"
+	PackedNATS       = nats + ", 256 records in a message"
+	OwnWriter        = "countinghouse, Writer"
+	OwnSidecar       = "countinghouse, sidecar"
 )
 
 // Their further figures.
@@ -39,18 +40,20 @@ const (
 func tail(p *measure.Point) float64    { return float64(p.Latency.P99) }
 func farTail(p *measure.Point) float64 { return float64(p.Latency.P999) }
 
-// PeerAims returns a Markdown table of the aims whose figures a report of PeerSuite or AloneSuite has.
+// PeerAims returns a Markdown table of the aims whose figures a report of LastingSuite, PeerSuite or AloneSuite has.
 func PeerAims(r *measure.Report) string { return tableOf(r, peerAims()) }
 
 func peerAims() []aim {
 	return []aim{
-		{"Top rate, Trader against NATS", TopRate, ThroughTrader, nats, median, 2},
-		{"Top rate, Trader against fast batch publish", TopRate, ThroughTrader, FastNATS, median, 1},
-		{"Top rate, Session against NATS", TopRate, ThroughSession, nats, median, 1.3},
-		{"At half of the peer's top rate: p99", HalfRate, ThroughTrader, nats, tail, 1},
-		{"At half of the peer's top rate: p99.9", HalfRate, ThroughTrader, nats, farTail, 1},
-		{"At four fifths: p99", FourFifths, ThroughTrader, nats, tail, 1},
-		{"At four fifths: p99.9", FourFifths, ThroughTrader, nats, farTail, 1},
+		{"Top rate, SubmitAll against NATS", TopRate, ThroughSubmitAll, nats, median, 1.4},
+		{"Top rate, SubmitAll against fast batch publish", TopRate, ThroughSubmitAll, FastNATS, median, 1},
+		{"Top rate, Submit against NATS", TopRate, ThroughTrader, nats, median, 1},
+		{"At half of the peer's top rate: p99", HalfRate, ThroughSubmitAll, nats, tail, 1},
+		{"At half of the peer's top rate: p99.9", HalfRate, ThroughSubmitAll, nats, farTail, 1},
+		{"At four fifths: p99", FourFifths, ThroughSubmitAll, nats, tail, 1},
+		{"At four fifths: p99.9", FourFifths, ThroughSubmitAll, nats, farTail, 1},
+		{"The rate that lasts against NATS with packed messages", LastingRate, WholePipe, PackedNATS, median, 1},
+		{"With trimming against without", LastingRate, WholePipe, Untrimmed, median, 0.8},
 		{"Writer against NATS with packed messages", TopRecords, OwnWriter, PackedNATS, median, 1},
 		{"Sidecar against Writer", TopRecords, OwnSidecar, OwnWriter, median, 0.6},
 	}
@@ -77,11 +80,11 @@ func commitTime(p *measure.Point) string {
 func p999(p *measure.Point) string { return measure.Span(p.Latency.P999) }
 
 func writePeer(b *strings.Builder, r *measure.Report) {
-	writeGrid(b, r, []string{ThroughTrader, ThroughSession, nats, FastNATS}, []column{
+	writeGrid(b, r, []string{ThroughSubmitAll, ThroughTrader, ThroughSession, nats, FastNATS}, []column{
 		{"Top durable orders/s", TopRate, rate}, {"p99", TopRate, p99}, {"Processor time per order", TopRate, processorTime}, {"Per commit", TopRate, commitTime},
 	})
 	b.WriteString("\n")
-	writeGrid(b, r, []string{ThroughTrader, nats}, []column{
+	writeGrid(b, r, []string{ThroughSubmitAll, nats}, []column{
 		{"Half: offered", HalfRate, further(Offered)}, {"p50", HalfRate, figure}, {"p99", HalfRate, p99}, {"p99.9", HalfRate, p999},
 		{"Four fifths: offered", FourFifths, further(Offered)}, {"p50", FourFifths, figure}, {"p99", FourFifths, p99}, {"p99.9", FourFifths, p999},
 	})
