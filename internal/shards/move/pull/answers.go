@@ -103,12 +103,10 @@ func (s Source) errNotOffered(req *storagepb.FetchRequest) error {
 func (s Source) Finish(req *storagepb.FinishRequest) (*storagepb.MoveStep, error) {
 	leaving := s.offered(req.Id, req.Shard)
 	switch {
-	case leaving == nil && req.Moved:
-		return nil, s.checkTarget(req.Shard, lineage.Name(req.History), 0)
-	case leaving == nil && s.dropped(req.Id) != nil:
+	case leaving == nil && !req.Moved && s.dropped(req.Id) != nil:
 		return nil, rpcerr.New(storagepb.Code_CODE_NOT_OWNER, "the streams have moved to shard %s", req.Shard)
 	case leaving == nil:
-		return nil, nil
+		return nil, s.checkTarget(req.Shard, lineage.Name(req.History), 0)
 	case !req.Moved:
 		return &storagepb.MoveStep{Action: storagepb.MoveAction_MOVE_ACTION_WITHDRAW}, nil
 	}

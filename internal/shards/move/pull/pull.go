@@ -115,7 +115,10 @@ func (t *turn) take(ctx context.Context, host task.Host) (time.Duration, error) 
 
 // finish tells the source what this shard has committed, and then forgets the move.
 func (t *turn) finish(ctx context.Context) error {
-	req := &storagepb.FinishRequest{Id: t.ID, Shard: t.Shard, Moved: t.move.Switched(), History: string(t.History)}
+	req := &storagepb.FinishRequest{Id: t.ID, Shard: t.Shard, Moved: t.move.Switched()}
+	if req.Moved || t.mayHaveLostTakeover() { // the copies may be the only ones, so a foreign source must not answer
+		req.History = string(t.History)
+	}
 	if err := t.Finish(ctx, t.move.Peer, req); err != nil {
 		return err
 	}
@@ -199,8 +202,13 @@ func (t *turn) restart(ctx context.Context, streams []string) error {
 	return t.Step(ctx, t.Moves, &storagepb.MoveStep{Action: storagepb.MoveAction_MOVE_ACTION_RESTART, Streams: streams})
 }
 
+// mayHaveLostTakeover reports whether this shard has lost its quorum during the move.
+func (t *turn) mayHaveLostTakeover() bool {
+	return t.move.Timeline != nil && *t.move.Timeline != t.Timeline
+}
+
 func (t *turn) takeOver(ctx context.Context, h *storagepb.Handover) error {
-	if t.move.Timeline != nil && *t.move.Timeline != t.Timeline { // a lost takeover may have been followed by frames
+	if t.mayHaveLostTakeover() { // a lost takeover may have been followed by frames
 		h.JournalOpen = false
 	}
 	err := t.Step(ctx, t.Moves, &storagepb.MoveStep{Action: storagepb.MoveAction_MOVE_ACTION_TAKE_OVER, Handover: h, Timeline: t.Timeline})
