@@ -37,6 +37,9 @@ type WriterOptions struct {
 	Shards string
 	// TLSDir has tls.crt, tls.key and ca.crt, with the role exchange, for shards that ask for a certificate.
 	TLSDir string
+	// Exporter is the host:port of the --checkpoint-listen of the cluster's exporter. OpenWriter then fails if the lake
+	// has records that storage has lost. Without it, a writer with an embedded node looks at the lake in Dir/lake.
+	Exporter string
 	// Displace takes over from another Writer that is alive. What that one has not made durable is lost.
 	Displace bool
 
@@ -96,6 +99,7 @@ func (w *Writer) open(ctx context.Context, o *WriterOptions) (err error) {
 	if err != nil {
 		return err
 	}
+	o.heedLake(ctx, &config)
 	if w.recorder, err = exchange.OpenRecorder(ctx, config, func(first *record.AccountOpened) error { return w.adoptMoney(o, first) }); err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/pair"
 	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/record"
@@ -87,6 +88,13 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.C
 	}
 	defer site.Close()
 	config.MayBegin = site.MayBegin
+	if f.exporter != "" { // only once, so that a takeover waits for nobody
+		lake, err := lakehead.Ask(ctx, f.exporter, config.Client)
+		if err != nil {
+			config.Log.Warn("this start cannot compare its records with the lake", "error", err)
+		}
+		config.MayContinue = lake.MayContinue
+	}
 	options := server.Options{
 		ConnectionsMax: f.connectionsMax, TLS: config.Client.TLS, Metrics: []prometheus.Collector{shards, site}, Sites: site, Refusal: site.Refusal,
 	}

@@ -29,6 +29,12 @@ func (g *lagGauges) update(change func()) {
 	g.through.Set(float64(g.inLake))
 }
 
+func (g *lagGauges) exported() uint64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.inLake
+}
+
 func (g *lagGauges) setThrough(n uint64) { g.update(func() { g.inLake, g.sawLake = n, true }) }
 
 func (g *lagGauges) setStored(n uint64) { g.update(func() { g.inShards = n }) }

@@ -195,7 +195,7 @@ func (f *Follower) check(ctx context.Context, name string, isLast bool) error {
 		err = f.join(own, found)
 	}
 	if err == nil && has != name {
-		err = fmt.Errorf("%w: name their lake, or an empty place for a new one unless they were trimmed; instead of record %q they have %q", ErrOtherExchange, name, has)
+		err = fmt.Errorf("%w: instead of record %q they have %q: %s", ErrOtherExchange, name, has, otherAdvice)
 	}
 	return err
 }
@@ -210,8 +210,11 @@ func (f *Follower) join(own lineage.Name, last *record.Record) error {
 	return nil
 }
 
+const otherAdvice = `keep this lake, which may have the only copy of its records. If the shards have lost them, run "countinghouse restore"; ` +
+	"otherwise name their lake, or an empty place for a new one unless they were trimmed"
+
 func otherHistory(err error) error {
-	return fmt.Errorf("%w: %w: name their lake, or an empty place for a new one unless they were trimmed", ErrOtherExchange, err)
+	return fmt.Errorf("%w: %w: %s", ErrOtherExchange, err, otherAdvice)
 }
 
 func parseName(name string) (sym record.Symbol, seq uint64, err error) {

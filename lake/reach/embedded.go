@@ -1,16 +1,19 @@
 package reach
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -21,6 +24,19 @@ func (s *Shards) Embedded() bool {
 	}
 	has, err := engine.HasEmbedded(s.dataDir)
 	return has || s.Foreign && errors.Is(err, fs.ErrNotExist)
+}
+
+// Contains reports whether the shards are an embedded node, and the lake is the one in its directory.
+func (s *Shards) Contains(lake *warehouse.Lake) bool {
+	dir := cmp.Or(s.dataDir, filepath.Dir(s.File))
+	path, isLocal := warehouse.LocalPath(lake.Root())
+	isEmbedded, _ := engine.HasEmbedded(dir) // false after an error
+	if !isLocal || !isEmbedded {
+		return false
+	}
+	given, givenErr := os.Stat(path)
+	own, ownErr := os.Stat(engine.LakeIn(dir))
+	return givenErr == nil && ownErr == nil && os.SameFile(given, own)
 }
 
 // startEmbedded runs the embedded node of --data-dir in this process.

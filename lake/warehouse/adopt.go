@@ -178,7 +178,8 @@ func (s *Survey) emptied(t *tables.Table, adoption string) (*table.Table, error)
 	for _, key := range []string{adoptingProperty, idProperty, table.WriteDataPathKey, table.WriteMetadataPathKey} {
 		delete(properties, key)
 	}
-	if t == tables.TermsTable && samePlace(old.Location(), s.catalog.tableRoot(ID(t))) {
+	keepsID := s.keepsID || samePlace(old.Location(), s.catalog.tableRoot(ID(t)))
+	if t == tables.TermsTable && keepsID {
 		properties[idProperty] = LakeID(old)
 	}
 	metadata, err := edited(old.Metadata(), map[string]any{

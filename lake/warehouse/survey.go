@@ -35,6 +35,7 @@ type Survey struct {
 
 	managed  *Lake // set instead of the following fields if a REST catalog manages the lake
 	catalog  *ownCatalog
+	keepsID  bool // see Relocate
 	made     time.Time
 	versions map[string]*tableVersions // by the table's name
 	chosen   map[string]*table.Table   // as stored, with the original's location

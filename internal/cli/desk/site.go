@@ -92,6 +92,12 @@ func describeSite(at *pb.SiteStatus) string {
 	if at.Problem != "" {
 		lines = append(lines, "problem: "+at.Problem)
 	}
+	if at.Exported > 0 {
+		lines = append(lines, fmt.Sprintf("backup: up to record %d", at.Exported))
+	}
+	if at.BackupProblem != "" {
+		lines = append(lines, "the backup needs attention: "+at.BackupProblem)
+	}
 	refusal := cmp.Or(at.Obstacle, at.Difference)
 	if refusal != "" {
 		lines = append(lines, "not ready for a switch: "+refusal)

@@ -219,7 +219,7 @@ func (d *Driver) describe(own *journal.State) *pb.SiteStatus {
 		History: own.GetIdentity().GetHistory(), End: own.GetEnd(), Open: own.IsOpen(), Incarnation: own.Incarnation(), Time: own.GetTime(),
 		Replica: site.GetReplica() || d.Follows() && site == nil, Id: site.GetId(), Term: site.GetTerm(), Heir: site.GetHeir(), OtherAddress: d.Address,
 		PromotedAt: promotedAt(own), PromotionNamed: site.GetPromotion().GetNamed(), KnowsPromotion: site.GetKnowsPromotion(),
-		Clock: d.Host.Now().UnixNano(),
+		Clock: d.Host.Now().UnixNano(), Exported: own.GetExported(), BackupProblem: own.GetBackupProblem(),
 	}
 	s.Trades = !s.Replica && s.Open && s.Incarnation > site.GetIncarnation() && site.GetPromotion().GetHistory() != s.History
 	if site != nil {

@@ -166,6 +166,9 @@ func (s *start) offline(ctx context.Context, cause error) (err error) {
 	if err := s.checkBeginning(ctx); err != nil {
 		return err
 	}
+	if s.checkLake(s.published) != nil {
+		return fmt.Errorf("%w: %w", errNeeded("the lake goes further than the outbox"), cause)
+	}
 	s.Log.Warn("starting without the shards", "waited", s.OfflineAfter, "error", cause)
 	if s.published == 0 && !s.DeferJournal {
 		if err := s.relabel(Label{History: cmp.Or(s.label.History, lineage.New(s.Host.Random(), 0)), Level: feature.Newest, Provisional: true}); err != nil {
@@ -220,6 +223,9 @@ func (s *start) consider(ctx context.Context) error {
 	}
 	if err == nil && s.stored.end == 0 {
 		err = s.checkBeginning(ctx)
+	}
+	if err == nil {
+		err = s.heedLake()
 	}
 	if err == nil {
 		err = s.compare(ctx)

@@ -161,6 +161,8 @@ type Config struct {
 	OnFence      func(incarnation uint64)
 	PartnerLevel func(context.Context) (feature.Level, error)
 	MayBegin     func(context.Context) error
+	// MayContinue fails if the lake has records of the history after end.
+	MayContinue func(history string, end uint64) error
 	// Engine is set for the writer of another engine, whose records are not replayed. It vets the first sequence mark.
 	Engine func(first *record.AccountOpened) error
 	// Displaced is told that a stranger has fenced this exchange.

@@ -34,17 +34,22 @@ func newChild(path string, args []string, stderr io.Writer, log *slog.Logger) *c
 	return &child{path, args, stderr, log, make(chan struct{})}
 }
 
-// keep runs the program until ctx ends, and starts it again whenever it stops.
-func (c *child) keep(ctx context.Context) {
+// run runs the program once, and stops it if ctx ends. stdout may be nil.
+func (c *child) run(ctx context.Context, stdout io.Writer) error {
 	runtime.LockOSThread() // Linux sends Pdeathsig when the thread that has started a process ends
 	defer runtime.UnlockOSThread()
+	cmd := exec.CommandContext(ctx, c.path, c.args...)
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = stdout, c.stderr, stopGrace
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL} // Ctrl-C is for this process alone
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	return cmd.Run()
+}
+
+// keep runs the program until ctx ends, and starts it again whenever it stops.
+func (c *child) keep(ctx context.Context) {
 	noteEnd := sync.OnceFunc(func() { close(c.ended) })
 	for pause := restartPauseMin; ; pause = min(2*pause, restartPauseMax) {
-		cmd := exec.CommandContext(ctx, c.path, c.args...)
-		cmd.Stderr, cmd.WaitDelay = c.stderr, stopGrace
-		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL} // Ctrl-C is for this process alone
-		cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-		began, err := time.Now(), cmd.Run()
+		began, err := time.Now(), c.run(ctx, nil)
 		if noteEnd(); ctx.Err() != nil {
 			return
 		}

@@ -34,7 +34,6 @@ type flags struct {
 	listen      map[string]*string // by flag
 	log         program.Log
 	site        host.Flags
-	exporter    string
 	// beside, if set, takes the place of the line that says ready. It runs while the sidecar serves, and ends first.
 	beside func(context.Context, ready) error
 }
@@ -70,7 +69,7 @@ func Command(format *output.Format) *cobra.Command {
 	sizes.BytesVar(&f.BacklogBytes, "backlog-bytes", 1<<30, "bound of the records in --dir")
 	sizes.BytesVar(&f.JournalBytes, "journal-bytes", exchange.DefaultJournalBytes, "bound of the journal, which grows while a shard is down")
 	fs.DurationVar(&f.JournalKeep, "journal-keep", exchange.DefaultJournalKeep, "how long the journal keeps records that all shards have")
-	fs.StringVar(&f.exporter, "exporter", "", "host:port of the --checkpoint-listen of this cluster's exporter: nothing begins on empty shards unless its lake is empty; it also serves trimmed records for a replica (default: none)")
+	fs.StringVar(&f.Exporter, "exporter", "", "host:port of the --checkpoint-listen of this cluster's exporter: the writer does not start if its lake has more than the shards; it also serves trimmed records for a replica (default: none)")
 	f.site.Bind(fs)
 	f.listen = map[string]*string{
 		"listen":         fs.String("listen", "127.0.0.1:7070", "host:port for gRPC; port 0 takes a free one; without --tls-dir only loopback addresses"),
@@ -187,7 +186,7 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 }
 
 // changesRoles reports whether the sidecar serves before it has a writer.
-func (f *flags) changesRoles() bool { return f.site.Other != "" || f.exporter != "" }
+func (f *flags) changesRoles() bool { return f.site.Other != "" || f.Exporter != "" }
 
 func (f *flags) openWriter(ctx context.Context) (*countinghouse.Writer, error) {
 	f.Log.Info("asking the shards, and delivering what the last run has left", "dir", f.Dir)
@@ -240,7 +239,7 @@ func (f *flags) connectSite(s *server, m *client.Map) (err error) {
 		Shards: m, OutboxDir: filepath.Join(f.Dir, foreign.OutboxName), JournalKeep: f.JournalKeep, JournalBytes: f.JournalBytes,
 		Client: client.Options{TLS: s.tls}, Log: f.Log,
 	}.ForEngine()
-	if s.site, err = host.New(host.Options{Flags: f.site, Exporter: f.exporter, Client: config.Client, Log: f.Log, Program: s.engine}); err != nil {
+	if s.site, err = host.New(host.Options{Flags: f.site, Exporter: f.Exporter, Client: config.Client, Log: f.Log, Program: s.engine}); err != nil {
 		return err
 	}
 	if s.engine != nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"path/filepath"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -19,9 +18,10 @@ import (
 // up is a sidecar with an embedded node, and the lake's programs beside it.
 type up struct {
 	flags
-	pg     string
-	stderr io.Writer
-	ports  ports.Set
+	pg      string
+	stderr  io.Writer
+	ports   ports.Set
+	exports bool // the exporter was started
 }
 
 // Up returns the command "up".
@@ -32,6 +32,7 @@ func Up(format *output.Format) *cobra.Command {
 		Short: "Run the whole storage on this machine: publishing, the feed, the lake and SQL",
 		Long: "Run the whole storage on this machine: publishing, the feed, the lake and SQL.\n\n" +
 			"It prints commands that publish, follow and query, and runs until Ctrl-C. The next start goes on from there.\n" +
+			"DIR/lake is the backup. A stop completes it, and a start that finds only the lake restores from it.\n" +
 			"It listens on loopback. If a default port is in use, it takes a free one.",
 		Example: "  countinghouse up --dir data",
 		Args:    program.FlagsOnly,
@@ -46,7 +47,11 @@ func Up(format *output.Format) *cobra.Command {
 			}
 			p := output.New(*format, cmd.OutOrStdout(), u.stderr)
 			u.beside = func(ctx context.Context, r ready) error { return u.serveLake(ctx, p, r) }
-			return u.run(cmd.Context(), p)
+			if err := u.restore(cmd.Context(), p); err != nil {
+				return err
+			}
+			err = u.run(cmd.Context(), p)
+			return errors.Join(err, u.exportRest(p))
 		},
 	}
 	fs := cmd.Flags()
@@ -89,13 +94,14 @@ func (u *up) check(cmd *cobra.Command) error {
 
 // serveLake runs the lake's programs until ctx ends. It prints the first steps once SQL answers, or has failed.
 func (u *up) serveLake(ctx context.Context, p *output.Printer, r ready) error {
-	steps := firstSteps{ready: r, Lake: filepath.Join(u.Dir, "lake"), SQL: "postgresql://reader@" + u.pg + "/countinghouse"}
+	steps := firstSteps{ready: r, Lake: u.lake(), SQL: "postgresql://reader@" + u.pg + "/countinghouse"}
 	exporter, exporterErr := program.Beside("exporter")
 	sql, sqlErr := program.Beside("countinghouse-sql")
 	common := []string{"--shards", r.Shards, "--log-level", u.log.Level, "--log-format", u.log.Format}
 	var running sync.WaitGroup
 	defer running.Wait()
 	if exporterErr == nil {
+		u.exports = true
 		common = append(common, "--lake", steps.Lake)
 		running.Go(func() { newChild(exporter, common, u.stderr, u.Log).keep(ctx) })
 	} else {

@@ -72,7 +72,7 @@ func TestARestoreSaysWhereALaterRecordHasStoppedIt(t *testing.T) {
 	}
 	out, err = execute(t, "restore", "--from", lake, "--data-dir", filepath.Join(t.TempDir(), "new"), "--at", "2020-01-15T00:00:00Z")
 	check(t, err)
-	for _, want := range []string{`up to number \d+ of 2020-01-10`, `stopped before record \d+ of 2020-01-20`, `are left out: 3,`} {
+	for _, want := range []string{`up to number \d+ of 2020-01-10`, `stopped before record \d+ of 2020-01-20`, `are left out: 3,`, `transaction 1:`} {
 		if !regexp.MustCompile(want).MatchString(out) {
 			t.Errorf("want %q in: %s", want, out)
 		}

@@ -59,7 +59,8 @@ func newCommand() *cobra.Command {
 		Use:   "exporter --shards FILE --lake DIR|URL",
 		Short: "Export an exchange's records from the shards to an Iceberg lake",
 		Long: "Continuously copies every record of the shards to Apache Iceberg tables, exactly once; with --once, only\n" +
-			"the current records. It can be killed at any time, and several may run: one is active, the others stand by.\n\n" +
+			"the current records. It can be killed at any time, and several may run: one is active, the others stand by.\n" +
+			"On SIGTERM or Ctrl-C it first exports the rest, for up to 20 s.\n\n" +
 			"The lake is a directory or s3://BUCKET/PREFIX. For S3 it reads the usual variables: AWS_ACCESS_KEY_ID,\n" +
 			"AWS_SECRET_ACCESS_KEY, AWS_REGION, and AWS_ENDPOINT_URL for storage that is not Amazon's.",
 		Example: "  exporter --shards shards.yaml --lake /data/lake --once\n" +
@@ -122,10 +123,10 @@ func (f *flags) run(cmd *cobra.Command) error {
 	go wallclock.Watch(ctx, log)
 	lake, err := reach.OpenLake(ctx, f.lake, f.catalog)
 	if err != nil {
-		return err
+		return f.reported(ctx, log, err)
 	}
-	if err := checkWritable(ctx, lake); err != nil {
-		return err
+	if err := f.prepare(ctx, lake, log); err != nil {
+		return f.reported(ctx, log, err)
 	}
 	catalog, err := f.serveCatalog(lake, log)
 	if err != nil {
@@ -172,7 +173,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 			beside.Go(func() { t.Run(ctx) })
 		}
 		x.Run(ctx)
-		return nil
+		return x.Finish(ctx)
 	})
 }
 

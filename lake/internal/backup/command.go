@@ -112,7 +112,32 @@ func (f *flags) examine(ctx context.Context, p *output.Printer, lake *warehouse.
 			return err
 		}
 	}
-	return f.print(p, r)
+	return errors.Join(f.print(p, r), f.checkWhole(r))
+}
+
+// checkWhole fails if the live lake of a stopped cluster lacks records. A copy, and the lake of a running cluster, are always behind.
+func (f *flags) checkWhole(r *report) error {
+	if f.adopt || r.Copy || f.shards.DataDir() == "" || *r.Missing == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: export them with: exporter --once --data-dir %q --lake %q", readback.ErrMissingRecords, f.shards.DataDir(), f.lake)
+}
+
+// printReach says what a restore from the lake would bring back, and what not.
+func (r *report) printReach(p *output.Printer) {
+	if r.Sequence != nil {
+		p.Line("it reaches up to your engine's transaction %d", *r.Sequence)
+	}
+	switch {
+	case r.Stored == nil:
+		p.Line("later records may exist: --shards or --data-dir shows what the lake lacks")
+	case *r.Stored > r.GlobalSeq:
+		p.Line("missing: records %d to %d are only in the shards", r.GlobalSeq+1, *r.Stored)
+	case *r.Stored < r.GlobalSeq:
+		p.Line("the shards lack records %d to %d: restore from this lake", *r.Stored+1, r.GlobalSeq)
+	default:
+		p.Line("it has every record of the shards")
+	}
 }
 
 // register notes the id of an adopted lake, and makes it the backup of the shards, unless c is nil.
@@ -139,6 +164,7 @@ func (f *flags) print(p *output.Printer, r *report) error {
 	}
 	p.Table([]string{"stream", "records", "chain hash", "compared with shards"}, rows)
 	p.Line("\nverified: %s records, up to number %d of %s", output.Count(r.Records), r.GlobalSeq, r.Time.Format("2006-01-02 15:04:05.000 UTC"))
+	r.printReach(p)
 	p.Line("lake %s, of history %s", r.ID, r.History.ID())
 	if r.Checkpoints > 0 {
 		p.Line("checkpoints: %d, of cluster %q", r.Checkpoints, r.Cluster)

@@ -59,6 +59,18 @@ func (all streams) ask(ctx context.Context, c *client.Client, contents *readback
 	})
 }
 
+// end returns the last durable record. The journal may have it before its shard.
+func (all streams) end(ctx context.Context, c *client.Client) (uint64, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	journal, err := c.Journal(ctx)
+	end := journal.GetEnd()
+	for _, s := range all {
+		end = max(end, s.held.GetLastGlobalSeq())
+	}
+	return end, err
+}
+
 func heldBy(ctx context.Context, c *client.Client, shard string, syms []record.Symbol) ([]*storagepb.InstrumentStats, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()

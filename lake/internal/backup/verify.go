@@ -34,7 +34,11 @@ type report struct {
 	Copy        bool           `json:"copy"`
 	Torn        string         `json:"torn,omitempty"`
 	Adopted     bool           `json:"adopted"`
-	Backup      bool           `json:"backup,omitempty"` // the adoption has registered it with the shards
+	Backup      bool           `json:"backup,omitempty"`   // the adoption has registered it with the shards
+	Sequence    *uint64        `json:"sequence,omitempty"` // of a foreign engine's last transaction
+	// If shards were compared: their last durable record, and how many records the lake lacks.
+	Stored  *uint64 `json:"stored_global_seq,omitempty"`
+	Missing *uint64 `json:"missing_records,omitempty"`
 }
 
 type streamReport struct {
@@ -64,6 +68,13 @@ func verify(ctx context.Context, l *warehouse.Lake, c *client.Client, progress f
 		}
 	}
 	r := &report{Lake: l.Root(), ID: contents.ID, History: contents.History, GlobalSeq: cut.GlobalSeq, Time: time.Unix(0, cut.Time).UTC()}
+	if c != nil {
+		stored, err := all.end(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		r.Stored, r.Missing = &stored, new(stored-min(stored, r.GlobalSeq))
+	}
 	last := ""
 	if err := contents.Read(ctx, 0, contents.Through, record.Symbol{}, func(rs []record.Record) error {
 		if end := &rs[len(rs)-1]; end.GlobalSeq == contents.Through {
@@ -86,6 +97,9 @@ func verify(ctx context.Context, l *warehouse.Lake, c *client.Client, progress f
 		if err := s.finish(ctx, c, sym, contents.Through); err != nil {
 			return nil, err
 		}
+	}
+	if r.Sequence, err = contents.Sequence(ctx, cut); err != nil {
+		return nil, err
 	}
 	return r, r.readCheckpoints(ctx, l)
 }

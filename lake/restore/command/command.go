@@ -133,7 +133,11 @@ func (f *flags) run(cmd *cobra.Command) (err error) {
 		case err != nil:
 			return err
 		}
-		return f.print(p, cut, stop, restored, torn, time.Since(began))
+		sequence, err := contents.Sequence(ctx, cut)
+		if err != nil {
+			log.Warn("all is restored, but the engine's last sequence number was not read: its writer reports it", "error", err)
+		}
+		return f.print(p, cut, sequence, stop, restored, torn, time.Since(began))
 	})
 }
 
@@ -192,10 +196,13 @@ func (f *flags) target() string {
 	return "--data-dir"
 }
 
-func (f *flags) print(p *output.Printer, cut readback.Cut, stop readback.Stop, streams []restore.Stream, torn string, took time.Duration) error {
+func (f *flags) print(p *output.Printer, cut readback.Cut, sequence *uint64, stop readback.Stop, streams []restore.Stream, torn string, took time.Duration) error {
 	at := time.Unix(0, cut.Time).UTC()
 	if f.format == output.JSON {
 		summary := map[string]any{"global_seq": cut.GlobalSeq, "time": at, "records": cut.Records, "seconds": took.Seconds(), "streams": streams}
+		if sequence != nil {
+			summary["sequence"] = *sequence
+		}
 		if stop.GlobalSeq != 0 {
 			summary["stopped_before"] = map[string]any{"global_seq": stop.GlobalSeq, "time": time.Unix(0, stop.Time).UTC(), "late_records": stop.Late}
 		}
@@ -212,6 +219,9 @@ func (f *flags) print(p *output.Printer, cut readback.Cut, stop readback.Stop, s
 	}
 	p.Table([]string{"stream", "shard", "records", "chain hash"}, rows)
 	p.Line("\nrestored in %.1f s: %s records, up to number %d of %s", took.Seconds(), output.Count(cut.Records), cut.GlobalSeq, at.Format(timeLayout))
+	if sequence != nil {
+		p.Line("it reaches up to your engine's transaction %d: publish later ones again", *sequence)
+	}
 	if stop.GlobalSeq != 0 {
 		p.Line("stopped before record %d of %s, the first that is later than --at", stop.GlobalSeq, time.Unix(0, stop.Time).UTC().Format(timeLayout))
 	}
@@ -227,6 +237,7 @@ func (f *flags) print(p *output.Printer, cut readback.Cut, stop readback.Stop, s
 	switch dir := f.shards.DataDir(); {
 	case f.shards.Foreign && f.shards.Embedded():
 		p.Line("\nopen your engine's writer with the directory %s and no shard map, or run: countinghouse sidecar --dir %[1]s", dir)
+		p.Line("or, with a lake and SQL: countinghouse up --dir %s", dir)
 		p.Line("then publish from the sequence number that it reports")
 	case f.shards.Foreign && f.shard == "":
 		p.Line("\nstart your engine's writer or sidecar on these shards with a new directory, and publish from the sequence number that it reports")

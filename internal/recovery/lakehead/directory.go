@@ -1,0 +1,66 @@
+package lakehead
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// The lake's libraries are in a module of their own, so this file knows a little of the layout of package warehouse.
+const (
+	lastTable   = "exchange/terms/metadata"
+	versionName = "v%d.metadata.json"
+	dataFiles   = "exchange/*/data/*/*.parquet"
+)
+
+// Read returns the head of the lake in a directory, which may be missing. For a torn copy, that is what its newest readable
+// metadata claims.
+func Read(dir string) (Head, error) {
+	entries, err := os.ReadDir(filepath.Join(dir, lastTable))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return Head{}, err
+	}
+	var versions []int
+	for _, entry := range entries {
+		var version int
+		if _, err := fmt.Sscanf(entry.Name(), versionName, &version); err == nil {
+			versions = append(versions, version)
+		}
+	}
+	slices.Sort(versions)
+	var unreadable error
+	for _, version := range slices.Backward(versions) {
+		head, err := readVersion(filepath.Join(dir, lastTable, fmt.Sprintf(versionName, version)))
+		if head.End > 0 {
+			return head, nil
+		}
+		unreadable = cmp.Or(unreadable, err)
+	}
+	rows, err := fs.Glob(os.DirFS(dir), dataFiles)
+	if len(rows) > 0 {
+		err = fmt.Errorf("the lake %s has rows, but no complete export: copy it again, or move it away", dir)
+	}
+	return Head{}, cmp.Or(unreadable, err)
+}
+
+func readVersion(path string) (Head, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return Head{}, err
+	}
+	var metadata struct {
+		Properties struct {
+			History string `json:"countinghouse.history"`
+			Through uint64 `json:"countinghouse.through,string"`
+		} `json:"properties"`
+	}
+	if err := json.Unmarshal(text, &metadata); err != nil {
+		return Head{}, fmt.Errorf("%s: %w", path, err)
+	}
+	return parse(metadata.Properties.History, metadata.Properties.Through)
+}

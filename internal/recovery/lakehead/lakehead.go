@@ -1,0 +1,75 @@
+// Package lakehead tells a writer that starts how far its lake goes. A lake holds only durable records, so one that is
+// ahead of storage proves a loss.
+//
+// Look at the lake before storage. In the other order, a live writer could move both in between.
+package lakehead
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+)
+
+// Head is the end of a lake. The zero value is that of an empty one.
+type Head struct {
+	History lineage.Name
+	End     uint64
+}
+
+// IsAhead reports whether the lake has records of a history after end. Records of another venue do not count, nor do those
+// that the history has abandoned with a branch.
+func (h Head) IsAhead(own lineage.Name, end uint64) bool {
+	isUnnamed := own == "" || h.History == ""
+	if isUnnamed || h.History.Continues(own) {
+		return h.End > end
+	}
+	return min(h.End, own.Shared(h.History)) > end
+}
+
+// MayContinue is succession.Config.MayContinue.
+func (h Head) MayContinue(history string, end uint64) error {
+	if !h.IsAhead(lineage.Name(history), end) {
+		return nil
+	}
+	return fmt.Errorf("the lake has records up to number %d, and shards and outbox only up to %d, as if they were old copies: "+
+		"put back the newest volumes, or restore empty shards from the lake, with spec.restore or \"countinghouse restore\"", h.End, end)
+}
+
+// answerWait is how long a silent exporter delays a start.
+const answerWait = 3 * time.Second
+
+// Ask asks the exporter whose --checkpoint-listen is address.
+func Ask(ctx context.Context, address string, o client.Options) (Head, error) {
+	transport := insecure.NewCredentials()
+	if o.TLS != nil {
+		transport = o.TLS.Client(identity.Identity{Cluster: o.TLS.Self().Cluster, Role: identity.Exporter})
+	}
+	conn, err := grpc.NewClient("passthrough:///"+address, append([]grpc.DialOption{grpc.WithTransportCredentials(transport)}, o.Dial...)...)
+	if err != nil {
+		return Head{}, err
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	answer, err := pb.NewSitesClient(conn).Status(ctx, new(pb.SiteStatusRequest))
+	if err != nil {
+		return Head{}, fmt.Errorf("the exporter at %s: %w", address, err)
+	}
+	return parse(answer.History, answer.End)
+}
+
+func parse(history string, end uint64) (Head, error) {
+	name, err := lineage.FromText(history)
+	if err != nil {
+		return Head{}, err
+	}
+	return Head{name, end}, nil
+}
