@@ -42,6 +42,7 @@ var allowed = map[string][]string{
 	"internal/calls/connlimit":          {"identity"},
 	"internal/recovery/pairrules":       {},
 	"internal/cli/desk":                 {"internal/shards/placement", "internal/cli/table", "exchange/exchangepb", "identity", "internal/cli/output", "internal/cli/program"},
+	"internal/recovery/lakehead":        {"exchange/exchangepb", "identity", "storagenode/client"},
 	"internal/recovery/presence":        {"storagenode/storagepb"},
 	"internal/system/hugepages":         {},
 	"internal/system/wallclock":         {},
@@ -173,7 +174,7 @@ var allowed = map[string][]string{
 	"exchange/pair":   {"exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/loss", "exchange/router", "exchange/server", "identity", "internal/system/atomicfile", "internal/recovery/succession/pairing", "storagenode/hosts"},
 	"exchange/launch": {"exchange/subscriber", "identity", "internal/cli/program"},
 	"exchange/command": {
-		"internal/recovery/sites", "internal/recovery/sites/host", "internal/recovery/succession", "internal/calls/connlimit", "identity", "internal/cli/program", "internal/system/wallclock", "record", "exchange", "exchange/checkpoint", "exchange/core", "exchange/listing", "exchange/gateway", "exchange/launch", "exchange/order", "exchange/pair", "exchange/server",
+		"internal/recovery/lakehead", "internal/recovery/sites", "internal/recovery/sites/host", "internal/recovery/succession", "internal/calls/connlimit", "identity", "internal/cli/program", "internal/system/wallclock", "record", "exchange", "exchange/checkpoint", "exchange/core", "exchange/listing", "exchange/gateway", "exchange/launch", "exchange/order", "exchange/pair", "exchange/server",
 		"storagenode/client", "storagenode/client/mapfile", "version",
 	},
 	"exchange/server":         {"internal/calls/wire", "internal/calls/wire/", "internal/calls/batch", "internal/calls/author", "feedpb", "internal/calls/connlimit", "identity", "record", "exchange", "exchange/", "version", "storagenode/client"},
@@ -279,10 +280,10 @@ var allowed = map[string][]string{
 	"examples/":               {public},
 	"internal/writer/engine":  {"storagenode/wal", "internal/writer/catalog", "exchange/outbox", "exchange/outbox/files", "exchange/streams", "internal/system/atomicfile", "internal/system/ports", "record", "storagenode/client", "storagenode/rpcerr", "internal/shards/member", "storagenode", "storagenode/datadir", "storagenode/replica", "version"},
 	"internal/writer/decimal": {},
-	"internal/writer/sidecar": {"internal/calls/wire", "internal/calls/wire/", "internal/writer/decimal", "internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", public, "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
+	"internal/writer/sidecar": {"internal/recovery/lakehead", "internal/calls/wire", "internal/calls/wire/", "internal/writer/decimal", "internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", public, "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
 
 	public: {
-		"internal/shards/census", "internal/shards/placement", "internal/calls/batch", "internal/calls/wire", "internal/writer/catalog", "exchange/clientid", "exchange/connect", "exchange/exchangepb", "feedpb", "internal/calls/feed", "internal/calls/resend",
+		"internal/recovery/lakehead", "internal/recovery/succession", "internal/shards/census", "internal/shards/placement", "internal/calls/batch", "internal/calls/wire", "internal/writer/catalog", "exchange/clientid", "exchange/connect", "exchange/exchangepb", "feedpb", "internal/calls/feed", "internal/calls/resend",
 		"exchange", "exchange/outbox", "exchange/subscriber", "internal/calls/connlimit", "internal/writer/engine", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "storagenode/rpcerr",
 		"identity", "record", "internal/writer/decimal",
 	},
@@ -330,7 +331,7 @@ var allowed = map[string][]string{
 		"lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"lake/cmd/": {
-		"exchange/exchangepb", "lake/readback", "record", "identity", "internal/cli/output", "internal/cli/program", "internal/system/wallclock", "lake/export", "lake/flightserver", "lake/pgserver", "lake/pgserver/access", "lake/query", "lake/query/sqltext",
+		"lake/internal/custody", "exchange/exchangepb", "lake/readback", "record", "identity", "internal/cli/output", "internal/cli/program", "internal/system/wallclock", "lake/export", "lake/flightserver", "lake/pgserver", "lake/pgserver/access", "lake/query", "lake/query/sqltext",
 		"lake/internal/backup", "lake/reach", "lake/restcatalog", "lake/restore/command", "lake/tables", "lake/trim", "lake/warehouse", "storagenode/client", "version",
 	},
 
