@@ -58,6 +58,11 @@ func (r *journalRead) step(ctx context.Context) (more <-chan struct{}, err error
 			return nil, err
 		}
 	}
+	if r.req.Enough != 0 && !r.req.Follow {
+		if carriers.Last, err = carriers.Reaching(r.req.Enough); err != nil {
+			return nil, err
+		}
+	}
 	if r.next > carriers.Last {
 		return more, nil
 	}

@@ -89,6 +89,16 @@ func TestTheJournalShowsWholeTransactions(t *testing.T) {
 			t.Errorf("after %d: %d records, or others than the %d wanted", after, len(got), len(want[after:]))
 		}
 	}
+	for enough, end := range map[uint64]int{2: 3, 3: 3, 4: 20_003, 20_003: 20_003, 20_004: 20_005, 1 << 60: 20_005} {
+		var got []record.Record
+		_, err := cl.ReadJournal(t.Context(), client.JournalRange{After: 1, Enough: enough}, func(rs []record.Record) error {
+			got = append(got, rs...)
+			return nil
+		})
+		if err != nil || !slices.Equal(got, want[1:end]) {
+			t.Errorf("record %d is enough: %d records, want %d: %v", enough, len(got), end-1, err)
+		}
+	}
 	other := records("B", 3, 1)[0]
 	if _, err := cl.ReadJournal(t.Context(), client.JournalRange{After: 3, Last: other}, nil); !errors.Is(err, client.ErrRewritten) {
 		t.Errorf("a reader of another history: %v", err)

@@ -104,6 +104,8 @@ type JournalRange struct {
 	Sealed bool          // read a sealed journal too
 	// History, unless it is nil, ends the read when it meets a journal of another name, such as a branch.
 	History *string
+	// Enough, unless it is 0, lets a read without Follow end soon after this record. Nodes up to v0.5 ignore it.
+	Enough uint64
 }
 
 // ReadJournal yields records in order; each slice ends with a transaction. It resumes after leader changes. It returns
@@ -118,7 +120,7 @@ func (c *Client) ReadJournal(ctx context.Context, r JournalRange, yield Yield) (
 	attempt := func(ctx context.Context, j storagepb.JournalClient) error {
 		ctx, quiet := watchQuiet(ctx, within)
 		defer quiet.stop()
-		stream, err := j.Read(ctx, &storagepb.JournalReadRequest{After: d.After, Follow: r.Follow, Sealed: r.Sealed, Overlap: d.Last.GlobalSeq != 0})
+		stream, err := j.Read(ctx, &storagepb.JournalReadRequest{After: d.After, Follow: r.Follow, Sealed: r.Sealed, Overlap: d.Last.GlobalSeq != 0, Enough: r.Enough})
 		if err != nil {
 			return err
 		}

@@ -391,7 +391,9 @@ type JournalReadRequest struct {
 	// Read a sealed journal too.
 	Sealed bool `protobuf:"varint,3,opt,name=sealed,proto3" json:"sealed,omitempty"`
 	// Send the frame that ends at after even if none follows.
-	Overlap       bool `protobuf:"varint,4,opt,name=overlap,proto3" json:"overlap,omitempty"`
+	Overlap bool `protobuf:"varint,4,opt,name=overlap,proto3" json:"overlap,omitempty"`
+	// Unless this is 0, or follow is set, the call ends with the frame that completes this record's transaction.
+	Enough        uint64 `protobuf:"varint,5,opt,name=enough,proto3" json:"enough,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -452,6 +454,13 @@ func (x *JournalReadRequest) GetOverlap() bool {
 		return x.Overlap
 	}
 	return false
+}
+
+func (x *JournalReadRequest) GetEnough() uint64 {
+	if x != nil {
+		return x.Enough
+	}
+	return 0
 }
 
 type JournalFrames struct {
@@ -851,12 +860,13 @@ const file_storagenode_storagepb_journal_proto_rawDesc = "" +
 	"\vconditional\x18\x03 \x01(\bR\vconditional\x12\x10\n" +
 	"\x03seq\x18\x04 \x01(\x04R\x03seq\x12\x14\n" +
 	"\x05chain\x18\x05 \x01(\rR\x05chain\x12\x1a\n" +
-	"\bfollower\x18\x06 \x01(\bR\bfollower\"t\n" +
+	"\bfollower\x18\x06 \x01(\bR\bfollower\"\x8c\x01\n" +
 	"\x12JournalReadRequest\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x16\n" +
 	"\x06follow\x18\x02 \x01(\bR\x06follow\x12\x16\n" +
 	"\x06sealed\x18\x03 \x01(\bR\x06sealed\x12\x18\n" +
-	"\aoverlap\x18\x04 \x01(\bR\aoverlap\"c\n" +
+	"\aoverlap\x18\x04 \x01(\bR\aoverlap\x12\x16\n" +
+	"\x06enough\x18\x05 \x01(\x04R\x06enough\"c\n" +
 	"\rJournalFrames\x12<\n" +
 	"\x05state\x18\x01 \x01(\v2&.countinghouse.storage.v1.JournalStateR\x05state\x12\x14\n" +
 	"\x05pages\x18\x02 \x01(\fR\x05pages\"T\n" +

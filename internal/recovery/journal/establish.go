@@ -255,7 +255,7 @@ func (d *delivery) salvage(ctx context.Context, state *State) error {
 		return nil
 	}
 	d.epoch, d.silent, d.read = max(d.position.Epoch, 1), d.read < state.Start, max(d.read, state.Start)
-	if err := d.catchUp(ctx, state.End, true); err != nil || d.gathered == 0 {
+	if err := d.catchUp(ctx, state.End); err != nil || d.gathered == 0 {
 		return err
 	}
 	return d.flush()

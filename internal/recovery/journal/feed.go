@@ -21,6 +21,8 @@ type Feed struct {
 	lastSeqs map[record.Symbol]uint64
 	metSince uint64            // lastSeqs counts all records after it, up to end
 	waiting  map[string]waiter // by shard
+
+	older older
 }
 
 type waiter struct {

@@ -100,6 +100,7 @@ func (p *Pipeline) report(err error) { p.Observer.Report("", err) }
 func (p *Pipeline) deliver(ctx context.Context) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+	p.feed.older = older{} // a repair begins another journal
 	w := &Writer{Config: p.Config, Outbox: p.Outbox, Feed: &p.feed, Report: p.report, epoch: p.epoch, epochs: p.Epochs}
 	p.withSenders(ctx, func() { stop(w.Run(ctx)) }, func(_ int, err error) { stop(err) })
 	p.epoch = w.epoch

@@ -28,6 +28,21 @@ func (c Carriers) SeekBefore(wanted func(*record.Record) bool) (uint64, error) {
 	return c.search(func(carrier *record.Record) bool { return carrier.GlobalSeq >= before.GlobalSeq })
 }
 
+// Reaching returns the seq up to which a Decoder needs carriers for all records up to a position, or Last.
+func (c Carriers) Reaching(position uint64) (uint64, error) {
+	seq, err := c.search(func(carrier *record.Record) bool { return EndOf(carrier) >= position })
+	if err != nil || seq > c.Last {
+		return c.Last, err
+	}
+	first, err := c.At(seq)
+	if err != nil {
+		return 0, err
+	}
+	c.First, c.Last = seq, min(c.Last, seq+record.MaxBatchRecords) // a frame is one batch
+	next, err := c.search(func(carrier *record.Record) bool { return carrier.GlobalSeq > first.GlobalSeq })
+	return next - 1, err
+}
+
 // search returns the first wanted carrier, or Last+1. It begins at the end, where most readers are.
 func (c Carriers) search(wanted func(*record.Record) bool) (uint64, error) {
 	low, high := c.First, c.Last+1
