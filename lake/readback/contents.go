@@ -216,8 +216,10 @@ func (c *Contents) lastCut(ctx context.Context, through uint64, by int64) (Cut, 
 // time. Cut.GlobalSeq is 0 if there is none.
 func (c *Contents) cutIn(ctx context.Context, group []file, through uint64, by int64) (cut Cut, err error) {
 	stream := ""
+	isCloser := func(globalSeq uint64) bool { return globalSeq > cut.GlobalSeq && globalSeq <= through }
 	take := func(globalSeq uint64, instrument string, time int64) {
-		if globalSeq > cut.GlobalSeq && globalSeq <= through && (by == 0 || time <= by) {
+		inTime := by == 0 || time <= by
+		if inTime && isCloser(globalSeq) {
 			cut.GlobalSeq, cut.Time, stream = globalSeq, time, instrument
 		}
 	}
@@ -234,9 +236,9 @@ func (c *Contents) cutIn(ctx context.Context, group []file, through uint64, by i
 					return nil
 				})
 			}
-			return tables.ReadPlaces(in, in.Bytes, func(p *tables.Place) {
+			return tables.SearchPlaces(in, in.Bytes, isCloser, func(p *tables.Place) {
 				if p.TransactionEnd {
-					take(uint64(p.GlobalSeq), strings.Clone(p.Instrument), p.TimeNS)
+					take(uint64(p.GlobalSeq), p.Instrument, p.TimeNS)
 				}
 			})
 		})
@@ -261,11 +263,9 @@ func (c *Contents) count(ctx context.Context, group []file, through uint64) (n u
 			continue
 		}
 		if err := c.open(ctx, f, func(in *warehouse.Opened) error {
-			return tables.ReadPlaces(in, in.Bytes, func(p *tables.Place) {
-				if uint64(p.GlobalSeq) <= through {
-					n++
-				}
-			})
+			rows, err := tables.CountThrough(in, in.Bytes, through)
+			n += rows
+			return err
 		}); err != nil {
 			return 0, err
 		}

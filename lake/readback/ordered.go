@@ -1,6 +1,7 @@
 package readback
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -21,9 +22,9 @@ type Ordered struct {
 // check with each run of a stream as it reads.
 func (c *Contents) Ordered(ctx context.Context, after, through uint64, check func([]record.Record) error) (*Ordered, error) {
 	o := new(Ordered)
-	var records []record.Record
+	records := make([]record.Record, 0, min(through-after, sortRecords+runRecordsMax))
 	flush := func() error {
-		slices.SortFunc(records, func(a, b record.Record) int { return int(int64(a.GlobalSeq - b.GlobalSeq)) })
+		sortByGlobalSeq(records)
 		h, err := spill(file{}, records)
 		if err == nil {
 			o.runs = append(o.runs, h)
@@ -52,6 +53,28 @@ func (c *Contents) Ordered(ctx context.Context, after, through uint64, check fun
 	}
 	o.Source = rebuild.Merge(sources...)
 	return o, nil
+}
+
+// sortByGlobalSeq sorts small keys, and then moves each record once.
+func sortByGlobalSeq(records []record.Record) {
+	type key struct {
+		globalSeq uint64
+		from      int
+	}
+	keys := make([]key, len(records))
+	for i := range records {
+		keys[i] = key{records[i].GlobalSeq, i}
+	}
+	slices.SortFunc(keys, func(a, b key) int { return cmp.Compare(a.globalSeq, b.globalSeq) })
+	for start := range keys {
+		displaced, to := records[start], start
+		for keys[to].from != start {
+			from := keys[to].from
+			records[to], keys[to].from = records[from], to
+			to = from
+		}
+		records[to], keys[to].from = displaced, to
+	}
 }
 
 // Close removes the temporary files.

@@ -3,7 +3,6 @@ package tables
 import (
 	"errors"
 	"io"
-	"strings"
 
 	"github.com/parquet-go/parquet-go"
 )
@@ -47,12 +46,37 @@ type Place struct {
 // ReadPlaces reads only the columns of Place, of a file of any table. A place is valid
 // only during the call of yield.
 func ReadPlaces(r io.ReaderAt, size int64, yield func(*Place)) error {
+	return SearchPlaces(r, size, func(uint64) bool { return true }, yield)
+}
+
+// SearchPlaces is ReadPlaces, but may skip the rows whose global sequence numbers are not wanted.
+func SearchPlaces(r io.ReaderAt, size int64, wants func(globalSeq uint64) bool, yield func(*Place)) error {
+	in, _, err := openReader[Place](r, size)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	in.wants = wants
 	var names symbols
-	return readColumns(r, size, func(p *Place) bool {
+	return in.each(func(p *Place) bool {
 		p.Instrument = names.of(p.Instrument)
 		yield(p)
 		return true
 	})
+}
+
+// CountThrough returns the number of a file's rows up to a global sequence number.
+func CountThrough(r io.ReaderAt, size int64, through uint64) (n uint64, err error) {
+	type number struct {
+		GlobalSeq int64 `parquet:"global_seq"`
+	}
+	err = readColumns(r, size, func(row *number) bool {
+		if uint64(row.GlobalSeq) <= through {
+			n++
+		}
+		return true
+	})
+	return n, err
 }
 
 type key struct {
@@ -75,9 +99,7 @@ func Sorted(r io.ReaderAt, size int64) (sorted bool, err error) {
 		if sorted = before.before(*k); !sorted {
 			return false
 		}
-		if before.Seq = k.Seq; before.Instrument != k.Instrument {
-			before.Instrument = strings.Clone(k.Instrument)
-		}
+		before = *k
 		return true
 	})
 	return sorted, err
@@ -85,23 +107,10 @@ func Sorted(r io.ReaderAt, size int64) (sorted bool, err error) {
 
 // readColumns reads the columns of R, until yield returns false.
 func readColumns[R any](r io.ReaderAt, size int64, yield func(*R) bool) error {
-	f, err := parquet.OpenFile(r, size)
+	in, _, err := openReader[R](r, size)
 	if err != nil {
 		return err
 	}
-	in := parquet.NewGenericReader[R](f)
 	defer in.Close()
-	left := f.NumRows()
-	for rows := make([]R, min(rowsAtOnce, left)); left > 0; {
-		n, err := in.Read(rows[:min(int64(len(rows)), left)])
-		for i := range rows[:n] {
-			if !yield(&rows[i]) {
-				return nil
-			}
-		}
-		if left -= int64(n); err != nil && (left > 0 || !errors.Is(err, io.EOF)) {
-			return err
-		}
-	}
-	return nil
+	return in.each(yield)
 }

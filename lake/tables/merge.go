@@ -2,14 +2,9 @@ package tables
 
 import (
 	"container/heap"
-	"errors"
-	"io"
 
 	"github.com/parquet-go/parquet-go"
 )
-
-// sourceRows is how many rows of each file a merge holds, beside one page of each column.
-const sourceRows = 4 * pieceRows
 
 // mergeFiles merges sorted files.
 func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet.File, names map[string]string, pause func()) (int, error) {
@@ -20,9 +15,7 @@ func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet
 			return 0, err
 		}
 		defer in.Close()
-		in.pause = pause
-		s := &source[R]{in: in, left: f.NumRows()}
-		s.rows = make([]R, min(sourceRows, s.left))
+		s := &source[R]{in: in}
 		more, err := s.next()
 		if err != nil {
 			return 0, err
@@ -32,7 +25,7 @@ func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet
 		}
 	}
 	heap.Init(&heads)
-	total, rows := 0, make([]R, 0, rowsAtOnce)
+	total, rows := 0, make([]R, 0, pieceRows)
 	for len(heads) > 0 {
 		s := heads[0]
 		head := P(&s.rows[s.at]).head()
@@ -40,13 +33,6 @@ func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet
 			head.Instrument = name
 		}
 		rows = append(rows, s.rows[s.at])
-		// The next read may overwrite memory that rows refers to, such as strings.
-		if len(rows) == rowsAtOnce || s.at+1 == s.n {
-			if _, err := out.Write(rows); err != nil {
-				return total, err
-			}
-			total, rows = total+len(rows), rows[:0]
-		}
 		more, err := s.next()
 		if err != nil {
 			return total, err
@@ -56,6 +42,16 @@ func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet
 		} else {
 			heap.Pop(&heads)
 		}
+		if len(rows) < pieceRows && len(heads) > 0 {
+			continue
+		}
+		if _, err := out.Write(rows); err != nil {
+			return total, err
+		}
+		total, rows = total+len(rows), rows[:0]
+		if pause != nil {
+			pause()
+		}
 	}
 	return total, out.Close()
 }
@@ -63,29 +59,20 @@ func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet
 // source is one input file of a merge.
 type source[R any] struct {
 	in   *reader[R]
-	left int64 // rows not read yet
 	rows []R
 	at   int
-	n    int
 
 	names symbols
 }
 
 // next moves to the next row and reports whether there is one.
-func (s *source[R]) next() (bool, error) {
-	if s.at++; s.at < s.n {
-		return true, nil
+func (s *source[R]) next() (more bool, err error) {
+	s.at++
+	if s.at >= len(s.rows) {
+		s.at = 0
+		s.rows, err = s.in.next()
 	}
-	if s.left == 0 {
-		return false, nil
-	}
-	// If asked for more rows than the file has, the reader searches for each missing one.
-	n, err := s.in.Read(s.rows[:min(int64(len(s.rows)), s.left)])
-	s.at, s.n, s.left = 0, n, s.left-int64(n)
-	if n > 0 && errors.Is(err, io.EOF) {
-		err = nil
-	}
-	return n > 0, err
+	return len(s.rows) > 0, err
 }
 
 // sources is a heap of files, ordered by their next row.

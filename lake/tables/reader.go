@@ -3,6 +3,7 @@ package tables
 import (
 	"errors"
 	"fmt"
+	"io"
 	"reflect"
 	"slices"
 	"strings"
@@ -12,100 +13,165 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// reader reads the rows of a file. It also handles the column encodings of other engines, which may compact the lake.
+// pieceRows is the most rows that a reader decodes at once.
+const pieceRows = 256
+
+// reader reads the rows of a file, also if another engine has compacted it. Package parquet decodes the pages, and the
+// reader fills the rows column by column. The package's own reader reflects on each value, which is several times slower.
 type reader[R any] struct {
-	*parquet.GenericReader[R]
-	bigEndian []bigEndian
-	pause     func() // if set, it is called between pieces
+	// wants, if set, is given global sequence numbers, which must be R's first field. If it wants none of a piece, the
+	// piece's other columns are not read.
+	wants func(globalSeq uint64) bool
+
+	row, rows int64     // the next row, which may be set before the first piece, and the file's number of them
+	columns   []*column // a field that the file lacks has none, and stays zero
+	piece     []R
+	values    []parquet.Value
 }
 
-// bigEndian is a money column that is stored as big-endian bytes, which package parquet misreads.
-type bigEndian struct {
-	field  []int // index in the row's type
-	values parquet.ColumnChunkValueReader
+// openReader is newReader for a file's bytes.
+func openReader[R any](r io.ReaderAt, size int64) (*reader[R], *parquet.File, error) {
+	f, err := parquet.OpenFile(r, size, parquet.SkipBloomFilters(true))
+	if err != nil {
+		return nil, nil, err
+	}
+	in, err := newReader[R](f)
+	return in, f, err
 }
 
 func newReader[R any](f *parquet.File) (*reader[R], error) {
-	r := &reader[R]{GenericReader: parquet.NewGenericReader[R](f)}
+	r := &reader[R]{rows: f.NumRows()}
+	if r.rows <= 0 {
+		return r, nil
+	}
+	r.piece = make([]R, min(pieceRows, r.rows))
+	r.values = make([]parquet.Value, len(r.piece))
+	schema, chunks := parquet.SchemaOf(new(R)), parquet.MultiRowGroup(f.RowGroups()...).ColumnChunks()
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[R]()) {
-		name, _, _ := strings.Cut(field.Tag.Get("parquet"), ",")
-		column, there := f.Schema().Lookup(name)
-		if field.Tag.Get("money") == "" || !there || f.NumRows() == 0 {
+		if field.Anonymous {
 			continue
 		}
-		switch stored := column.Node.Type(); stored.Kind() {
-		case parquet.Int64:
-		case parquet.FixedLenByteArray:
-			chunk := parquet.MultiRowGroup(f.RowGroups()...).ColumnChunks()[column.ColumnIndex]
-			r.bigEndian = append(r.bigEndian, bigEndian{field.Index, parquet.NewColumnChunkValueReader(chunk)})
-		default:
-			r.Close()
-			return nil, fmt.Errorf("column %s is stored as %s: use an engine that stores decimals as integers, or in a fixed number of bytes", name, stored)
+		name, _, _ := strings.Cut(field.Tag.Get("parquet"), ",")
+		wanted, _ := schema.Lookup(name)
+		stored, there := f.Schema().Lookup(name)
+		if !there || stored.ColumnIndex >= len(chunks) {
+			if len(r.columns) == 0 {
+				return nil, fmt.Errorf("column %s is missing: %w", name, record.ErrCorrupt)
+			}
+			continue
 		}
+		convert, convertErr := conversion(field, wanted.Node.Type(), stored.Node.Type())
+		store, storeErr := storeIn(reflect.ValueOf(r.piece), field)
+		if err := errors.Join(convertErr, storeErr); err != nil {
+			r.Close()
+			return nil, fmt.Errorf("column %s: %w", name, err)
+		}
+		r.columns = append(r.columns, &column{name: name, convert: convert, store: store, pages: chunks[stored.ColumnIndex].Pages()})
 	}
 	return r, nil
 }
 
-// SeekToRow is that of parquet.GenericReader.
-func (r *reader[R]) SeekToRow(row int64) error {
-	err := r.GenericReader.SeekToRow(row)
-	for _, column := range r.bigEndian {
-		err = errors.Join(err, column.values.SeekToRow(row))
+// Close frees the pages.
+func (r *reader[R]) Close() (err error) {
+	for _, c := range r.columns {
+		err = errors.Join(err, c.close())
 	}
 	return err
 }
 
-// Close is that of parquet.GenericReader.
-func (r *reader[R]) Close() error {
-	err := r.GenericReader.Close()
-	for _, column := range r.bigEndian {
-		err = errors.Join(err, column.values.Close())
-	}
-	return err
-}
-
-// pieceRows is how many rows package parquet is asked for at once. It allocates a list of values for each, again
-// for every file.
-const pieceRows = 64
-
-// Read is parquet.GenericReader.Read, with big-endian columns corrected.
-func (r *reader[R]) Read(rows []R) (n int, err error) {
-	for piece := range slices.Chunk(rows, pieceRows) {
-		var got int
-		got, err = r.GenericReader.Read(piece)
-		if n += got; got < len(piece) || err != nil {
-			break
+// next returns the next rows, or none at the end. The next call overwrites them, but nothing that they refer to.
+func (r *reader[R]) next() ([]R, error) {
+	for r.row < r.rows {
+		first, values := r.row, r.values[:min(int64(len(r.values)), r.rows-r.row)]
+		r.row += int64(len(values))
+		if err := r.columns[0].read(first, values); err != nil {
+			return nil, err
 		}
-		if r.pause != nil {
-			r.pause()
+		if r.wants != nil && !slices.ContainsFunc(values, func(v parquet.Value) bool { return r.wants(v.Uint64()) }) {
+			continue
 		}
-	}
-	for _, column := range r.bigEndian {
-		for i := range rows[:n] {
-			units, readErr := column.next()
-			if readErr != nil {
-				return 0, readErr
+		for _, c := range r.columns[1:] {
+			if err := c.read(first, values); err != nil {
+				return nil, err
 			}
-			reflect.ValueOf(&rows[i]).Elem().FieldByIndex(column.field).SetInt(units)
 		}
+		return r.piece[:len(values)], nil
 	}
-	return n, err
+	return nil, nil
 }
 
-func (c bigEndian) next() (units int64, err error) {
-	var one [1]parquet.Value
-	if _, err := c.values.ReadValues(one[:]); err != nil {
-		return 0, fmt.Errorf("a money column: %v: %w", err, record.ErrCorrupt) //nolint:errorlint // its end must not pass for the file's
-	}
-	for i, b := range one[0].ByteArray() {
-		switch {
-		case i == 0:
-			units = int64(int8(b))
-		case units != units<<8>>8:
-			return 0, fmt.Errorf("an amount has more than 64 bits: %w", record.ErrCorrupt)
-		default:
-			units = units<<8 | int64(b)
+// each yields the remaining rows, until yield returns false.
+func (r *reader[R]) each(yield func(*R) bool) error {
+	for {
+		rows, err := r.next()
+		if len(rows) == 0 {
+			return err
+		}
+		for i := range rows {
+			if !yield(&rows[i]) {
+				return nil
+			}
 		}
 	}
-	return units, nil
+}
+
+// Selection says which records of a file are read.
+type Selection struct {
+	// Instrument, unless it is empty, is their name or symbol. The file must then be sorted; see Sorted.
+	Instrument string
+	// Their global sequence numbers are above After, and up to Through. A Through of 0 selects all numbers.
+	After, Through uint64
+}
+
+func (s Selection) has(globalSeq uint64) bool {
+	if s.Through == 0 {
+		return true
+	}
+	return s.After < globalSeq && globalSeq <= s.Through
+}
+
+// readRecords is Table.ReadSelected for a type of row.
+func readRecords[R any, P row[R]](r io.ReaderAt, size int64, s Selection, yield func(*record.Record) error) error {
+	in, f, err := openReader[R](r, size)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	in.wants = s.has
+	var names symbols
+	only := names.of(s.Instrument)
+	if only != "" {
+		if in.row, err = rowBefore(f, lowestName(only)); err != nil {
+			return err
+		}
+	}
+	var restored record.Record
+	readErr := in.each(func(row *R) bool {
+		h := P(row).head()
+		h.Instrument = names.of(h.Instrument)
+		if only != "" && h.Instrument != only {
+			return h.Instrument < only
+		}
+		if !s.has(uint64(h.GlobalSeq)) {
+			return true
+		}
+		if err = restore[R, P](row, &restored); err == nil {
+			err = yield(&restored)
+		}
+		return err == nil
+	})
+	return errors.Join(readErr, err)
+}
+
+func restore[R any, P row[R]](row P, r *record.Record) error {
+	kind, err := row.recordType()
+	if err != nil {
+		return err
+	}
+	header, err := row.header(kind)
+	if err != nil {
+		return err
+	}
+	*r = record.Record{Header: header}
+	return row.restore(r)
 }
