@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -45,6 +46,24 @@ func (c *Contents) StopAt(ctx context.Context, by int64) (s Stop, err error) {
 // mark. The exception are records that are dated after wrongAfter: their clock was wrong, so the records that follow tell their age.
 func (c *Contents) CutOld(ctx context.Context, after uint64, at Point, wrongAfter int64) (Cut, error) {
 	return c.cutBefore(ctx, at.Time, query{after: after, through: min(at.GlobalSeq, c.Through), afterTime: at.Time, untilTime: wrongAfter})
+}
+
+// largeFileRows is the size from which a trim waits for a file's last record rather than read the file twice.
+const largeFileRows = 1 << 16
+
+// Ageing finds the first large file that has records on both sides of a time, all within span of each other. It returns the
+// global sequence number of the file's first record and the time of its latest, or zeros. It reads no file.
+func (c *Contents) Ageing(at int64, span time.Duration) (first uint64, latest int64) {
+	for _, group := range c.groups {
+		for _, f := range group {
+			low, high, known := f.Range("time_ns")
+			straddles := known && low <= at && at < high
+			if straddles && f.Rows >= largeFileRows && high <= low+int64(span) {
+				return f.First, high
+			}
+		}
+	}
+	return 0, 0
 }
 
 // query selects the records with after < global sequence number ≤ through and afterTime < time ≤ untilTime.
