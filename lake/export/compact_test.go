@@ -39,9 +39,34 @@ func TestAMergeTakesBoundedMemoryAndHurriesOnlyWhenFilesPileUp(t *testing.T) {
 		{behindFiles, pageRows / 2, 2 * compactionFiles, false},
 		{1000, 10, 1000, false},
 	} {
-		group, paced := nextMerge(slices.Repeat([]warehouse.File{{Rows: c.rows}}, c.files))
+		files := slices.Repeat([]warehouse.File{{Rows: c.rows}}, c.files)
+		group, paced := nextMerge(files, files)
 		if len(group) != c.merged || paced != c.paced {
 			t.Errorf("%+v: %d files are merged, paced: %t", c, len(group), paced)
+		}
+	}
+}
+
+func TestAMergeHurriesWhenMoreFilesPileUpThanFitIntoOne(t *testing.T) {
+	files := slices.Repeat([]warehouse.File{{Rows: 1 << 18, Bytes: 4 << 20}}, behindFiles)
+	if _, paced := nextMerge(smallFiles(files, 0), files); paced {
+		t.Error("the merge is paced")
+	}
+}
+
+func TestATablesCompactionEndsWhenItsTimeIsUp(t *testing.T) {
+	s := laketest.StartShards(t, 1)
+	x := New(Config{Client: s.Client, Lake: openLake(t, t.TempDir())})
+	parts := laketest.Parts(laketest.Day(t, 1, 4000), 4)
+	for n, part := range parts { // two files on each of two past days
+		for i := range part {
+			part[i].Time = 1e18 + int64(n/2)*int64(24*time.Hour)
+		}
+	}
+	exportEach(t, s, x, parts...)
+	for _, want := range []int{2, 2, 0} {
+		if n, err := x.compactFor(t.Context(), tables.OrderEvents, 0); n != want || err != nil {
+			t.Fatalf("%d files were replaced, want %d: %v", n, want, err)
 		}
 	}
 }
