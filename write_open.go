@@ -3,29 +3,11 @@
 package countinghouse
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc"
-
-	"github.com/countinghouse/countinghouse/exchange"
-	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
-	"github.com/countinghouse/countinghouse/internal/system/sleep"
-	"github.com/countinghouse/countinghouse/internal/system/wallclock"
-	"github.com/countinghouse/countinghouse/internal/writer/catalog"
-	"github.com/countinghouse/countinghouse/internal/writer/engine"
-	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
+	"github.com/countinghouse/countinghouse/internal/writer"
 )
 
 // WriterOptions configure a Writer. Only Dir is required.
@@ -66,269 +48,26 @@ type WriterOptions struct {
 // the journal's shard; with a new Dir it needs all shards.
 // The engine then continues after Writer.Sequence. ctx bounds only the opening.
 func OpenWriter(ctx context.Context, o WriterOptions) (*Writer, error) {
-	w := &Writer{shards: o.Shards, cache: engine.Cache{Path: filepath.Join(o.Dir, engine.CacheName)}, now: wallclock.Fast(), stopped: make(chan struct{})}
-	w.encoder = encoder{streams: make(map[string]*stream), accounts: &stream{symbol: engine.Accounts}}
-	w.owners.of, w.longNames = make(map[uint64]record.Symbol), make(map[record.Symbol]string)
-	if err := w.open(ctx, &o); err != nil {
-		return nil, errors.Join(fmt.Errorf("open a writer: %w", err), w.release())
-	}
-	w.keeping.Go(w.keep)
-	return w, nil
-}
-
-func (w *Writer) open(ctx context.Context, o *WriterOptions) (err error) {
-	if err := o.check(); err != nil {
-		return err
-	}
-	if w.money, err = moneyOf(cmp.Or(o.Currency, "USD"), cmp.Or(o.MinorUnit, Decimal{1, 2})); err != nil {
-		return err
-	}
-	if err := os.MkdirAll(o.Dir, 0o750); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	if o.Shards == "" {
-		if w.embedded, err = engine.StartEmbedded(o.Dir); err != nil {
-			return err
-		}
-		w.shards = w.embedded.MapPath
-		defer context.AfterFunc(w.embedded.Running, cancel)()
-	}
-	config, err := o.exchangeConfig(w.shards)
-	if err != nil {
-		return err
-	}
-	o.heedLake(ctx, &config)
-	if w.recorder, err = exchange.OpenRecorder(ctx, config, func(first *record.AccountOpened) error { return w.adoptMoney(o, first) }); err != nil {
-		return err
-	}
-	w.outbox, w.levels = w.recorder.Outbox(), w.recorder.Levels()
-	if err := w.resume(ctx, o); err != nil {
-		return err
-	}
-	w.mark()
-	ctx, cancel = context.WithTimeout(ctx, storageWait)
-	defer cancel()
-	if err := w.listAtStart(ctx, o); err != nil {
-		return err
-	}
-	w.note()
-	w.checkpoint()
-	return nil
-}
-
-// backlogBytesMin is four of the outbox's files.
-const backlogBytesMin = 35 << 20
-
-func (o *WriterOptions) pairs() []Pair { return append(pairsOf(o.Instruments), o.Pairs...) }
-
-func (o *WriterOptions) check() error {
-	switch {
-	case o.Dir == "":
-		return fmt.Errorf("%w: Dir is empty: name a directory", ErrInvalid)
-	case o.BacklogBytes != 0 && o.BacklogBytes < backlogBytesMin:
-		return fmt.Errorf("%w: BacklogBytes %d: use at least %d", ErrInvalid, o.BacklogBytes, backlogBytesMin)
-	case o.Shards == "" && o.TLSDir != "":
-		return fmt.Errorf("%w: TLSDir needs Shards: the embedded node takes no certificates", ErrInvalid)
-	}
-	for _, p := range o.pairs() {
-		if _, err := p.check(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// certificates returns nil without TLSDir.
-func (o *WriterOptions) certificates(cluster string, log *slog.Logger) (*identity.Source, error) {
-	if o.TLSDir == "" {
-		return nil, nil
-	}
-	s, err := identity.Open(o.TLSDir, identity.Options{Accept: identity.Expect(identity.Identity{Cluster: cluster, Role: identity.Exchange}), Logger: log})
-	if err != nil {
-		return nil, fmt.Errorf("%w: TLSDir: %w", ErrInvalid, err)
-	}
-	return s, nil
-}
-
-func (o *WriterOptions) exchangeConfig(shards string) (exchange.Config, error) {
-	file := &mapfile.File{Path: shards, Log: cmp.Or(o.Log, slog.New(slog.DiscardHandler))}
-	m, err := file.Read()
-	if err != nil {
-		return exchange.Config{}, fmt.Errorf("%w: %w", ErrInvalid, err)
-	}
-	if file.Cluster = m.Cluster; m.ShardOf(record.AccountStream) == nil {
-		return exchange.Config{}, fmt.Errorf("%w: %s: no shard owns %s: add it to one shard's instruments", ErrInvalid, shards, record.AccountStream)
-	}
-	tls, err := o.certificates(m.Cluster, file.Log)
-	return exchange.Config{
-		Shards: m, OutboxDir: filepath.Join(o.Dir, engine.OutboxName), QuotaBytes: o.BacklogBytes, JournalKeep: o.JournalKeep, JournalBytes: o.JournalBytes,
-		Client: client.Options{TLS: tls, Dial: []grpc.DialOption{connlimit.Reserved()}}, Log: o.Log,
-		MayDisplace: func(uint64) bool { return o.Displace },
-		Follow: func(ctx context.Context, c *client.Client) {
-			var renewing sync.WaitGroup
-			defer renewing.Wait()
-			if tls != nil {
-				renewing.Go(func() { tls.Run(ctx) })
-			}
-			file.Follow(ctx, c)
-		},
-	}, err
-}
-
-// adoptMoney takes the cluster's currency, unless the options name another.
-func (w *Writer) adoptMoney(o *WriterOptions, first *record.AccountOpened) error {
-	stored := money{first.Currency, first.Decimals}
-	if o.Currency != "" && stored.currency != w.money.currency || o.MinorUnit != (Decimal{}) && stored.decimals != w.money.decimals {
-		return fmt.Errorf("%w: the cluster counts money in %s, which cannot change", ErrConflict, stored)
-	}
-	w.money = stored
-	return nil
-}
-
-// resume reads the instruments and the engine's sequence number back. In a new cluster it writes the first mark.
-func (w *Writer) resume(ctx context.Context, o *WriterOptions) error {
-	end := w.outbox.Published()
-	if w.latest = w.now(); end == 0 {
-		w.begin(nil, 0)
-		return w.commit(0, w.latest, true)
-	}
-	state, err := w.readState(ctx)
-	if err != nil {
-		return err
-	}
-	var read atomic.Uint64
-	if err := sleep.UnlessStuck(ctx, storageWait, read.Load, func(ctx context.Context) (err error) {
-		w.sequence, err = state.Advance(ctx, w.recorder.Client(), end, func() { read.Add(1) })
-		return err
-	}); err != nil {
-		return err
-	}
-	for symbol, stored := range state.Streams {
-		s, err := storedStream(symbol, stored, state.Terms[symbol])
-		if err != nil {
-			return err
-		}
-		w.adopt(s, s.terms)
-	}
-	w.restated = state.Restated
-	for _, owner := range state.Owners {
-		w.owners.add(owner)
-	}
-	w.lastMark, w.accounts.seq, w.unmarked = state.Mark, state.Mark.Seq, int(end-state.Mark.GlobalSeq)
-	return w.adoptMoney(o, state.Mark.AccountOpened())
-}
-
-// readState takes the state from its file if that is of use, and otherwise from all shards.
-func (w *Writer) readState(ctx context.Context) (*engine.State, error) {
-	loading, cancel := context.WithTimeout(ctx, storageWait)
-	defer cancel()
-	state, unusable := w.cache.Load(loading, w.recorder.Client())
-	if unusable == nil {
-		return state, nil
-	}
-	ends, err := w.recorder.Drain(ctx)
-	if err != nil {
-		return nil, errors.Join(err, unusable)
-	}
-	var read atomic.Uint64
-	err = sleep.UnlessStuck(ctx, storageWait, read.Load, func(ctx context.Context) (err error) {
-		state, err = engine.ReadState(ctx, w.recorder.Client(), ends, func() { read.Add(1) })
-		return err
+	inner, err := writer.Open(ctx, writer.Options{
+		Dir:          o.Dir,
+		Shards:       o.Shards,
+		TLSDir:       o.TLSDir,
+		Exporter:     o.Exporter,
+		Displace:     o.Displace,
+		Currency:     o.Currency,
+		MinorUnit:    writer.Decimal(o.MinorUnit),
+		Pairs:        innerPairs(append(pairsOf(o.Instruments), o.Pairs...)),
+		BacklogBytes: o.BacklogBytes,
+		JournalKeep:  o.JournalKeep,
+		JournalBytes: o.JournalBytes,
+		Log:          o.Log,
 	})
-	return state, err
-}
-
-// keepEvery is how often a writer marks its sequence number and lets the journal be trimmed.
-const keepEvery = time.Second
-
-// keep does the writer's periodic work until it stops.
-func (w *Writer) keep() {
-	var nodeEnded <-chan struct{}
-	if w.embedded != nil {
-		nodeEnded = w.embedded.Running.Done()
+	if err != nil {
+		return nil, err
 	}
-	tick := time.NewTicker(keepEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			w.checkpoint()
-			w.note()
-		case <-w.recorder.Failed():
-			w.stop(w.recorder.Err())
-		case <-nodeEnded:
-			w.stop(fmt.Errorf("countinghouse: embedded node: %w", context.Cause(w.embedded.Running)))
-		case <-w.stopped:
-			return
-		}
-	}
-}
-
-// note restates the catalog and marks the sequence number, if they are due. It then copies the state for checkpoint,
-// unless an earlier copy still waits.
-func (w *Writer) note() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.restate()
-	if w.mark(); w.noted != nil || w.unmarked > 0 || w.notedAt == w.lastMark.GlobalSeq {
-		return
-	}
-	w.notedAt, w.noted = w.lastMark.GlobalSeq, &engine.State{
-		History: w.recorder.Client().History(), Mark: w.lastMark, Owners: w.owners.list, Restated: w.restated,
-		Streams: make(map[record.Symbol]engine.Stream, len(w.streams)), Terms: make(map[record.Symbol]catalog.Terms, len(w.described)),
-	}
-	for _, s := range w.streams {
-		w.noted.Streams[s.symbol] = engine.Stream{Seq: s.seq, TickSize: uint32(s.first.Units), Decimals: s.first.Scale}
-	}
-	for _, s := range w.described {
-		w.noted.Terms[s.symbol] = s.stated
-	}
-}
-
-// checkpoint saves the noted state once it is durable, and lets the journal be trimmed up to there.
-func (w *Writer) checkpoint() {
-	if w.noted != nil && w.recorder.Durable() >= w.notedAt {
-		_ = w.cache.Save(w.noted) // without the file, a start asks all shards
-		w.recorder.Checkpoint(w.notedAt, w.noted.LastSeqs())
-		w.noted = nil
-	}
-}
-
-// stop makes all later calls fail. The first reason counts.
-func (w *Writer) stop(reason error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.err == nil {
-		w.err = reason
-		close(w.stopped)
-	}
+	return &Writer{inner}, nil
 }
 
 // Close waits until all that was published is durable, and stops. If storage makes no progress for 5 seconds, Close
 // returns an error, and the next writer on the same Dir delivers the rest.
-func (w *Writer) Close() error {
-	w.closing.Do(func() {
-		w.mu.Lock()
-		w.mark()
-		w.mu.Unlock()
-		w.stop(ErrClosed)
-		w.keeping.Wait()
-		w.noted, w.notedAt = nil, 0
-		w.note()
-		w.closeErr = w.release()
-		w.checkpoint()
-	})
-	return w.closeErr
-}
-
-func (w *Writer) release() (err error) {
-	if w.recorder != nil {
-		err = w.recorder.Close()
-	}
-	if w.embedded != nil {
-		err = errors.Join(err, w.embedded.Close())
-	}
-	return err
-}
+func (w *Writer) Close() error { return w.inner.Close() }

@@ -282,10 +282,14 @@ var allowed = map[string][]string{
 	"internal/writer/decimal": {},
 	"internal/writer/sidecar": {"internal/recovery/lakehead", "internal/calls/wire", "internal/calls/wire/", "internal/writer/decimal", "internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", public, "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
 
+	"internal/writer": {
+		"exchange", "exchange/clientid", "exchange/outbox", "exchange/subscriber", "identity", "internal/calls/connlimit", "internal/recovery/lakehead",
+		"internal/recovery/succession", "internal/shards/census", "internal/shards/placement", "internal/system/wallclock", "internal/writer/catalog", "internal/writer/decimal", "internal/writer/engine",
+		"record", "storagenode/client", "storagenode/client/mapfile", "storagenode/rpcerr",
+	},
 	public: {
-		"internal/recovery/lakehead", "internal/recovery/succession", "internal/shards/census", "internal/shards/placement", "internal/calls/batch", "internal/calls/wire", "internal/writer/catalog", "exchange/clientid", "exchange/connect", "exchange/exchangepb", "feedpb", "internal/calls/feed", "internal/calls/resend",
-		"exchange", "exchange/outbox", "exchange/subscriber", "internal/calls/connlimit", "internal/writer/engine", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "storagenode/rpcerr",
-		"identity", "record", "internal/writer/decimal",
+		"exchange/connect", "exchange/exchangepb", "feedpb", "identity", "internal/calls/batch", "internal/calls/feed", "internal/calls/resend",
+		"internal/calls/wire", "internal/writer", "internal/writer/decimal", "record",
 	},
 
 	// Deprecated import paths, which only forward.

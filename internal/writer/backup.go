@@ -1,6 +1,6 @@
 //go:build linux
 
-package countinghouse
+package writer
 
 import (
 	"context"
@@ -15,11 +15,11 @@ import (
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 )
 
-// Backup says how far the lake is.
+// Backup has the fields of countinghouse.Backup, which explains them.
 type Backup struct {
-	Exported   uint64 // position up to which it is complete; 0 if no exporter has said so
-	LagRecords uint64 // durable records that it lacks
-	Problem    string // why it is stuck or not whole; empty if no reason is known
+	Exported   uint64
+	LagRecords uint64
+	Problem    string
 }
 
 // Backup asks storage how far the lake is. It waits for the journal's shard until ctx ends.
@@ -37,7 +37,7 @@ func (w *Writer) Backup(ctx context.Context) (Backup, error) {
 
 // heedLake makes the start fail beside a lake that holds more than storage. A lake that cannot be read stops only a
 // writer without records.
-func (o *WriterOptions) heedLake(ctx context.Context, config *exchange.Config) {
+func (o *Options) heedLake(ctx context.Context, config *exchange.Config) {
 	var lake lakehead.Head
 	var unknown error
 	switch {
@@ -67,7 +67,7 @@ func (o *WriterOptions) heedLake(ctx context.Context, config *exchange.Config) {
 
 // checkOwnLake is MayContinue for the lake in Dir. There, a longer lake of another history counts too: it is a backup that
 // was put beside a new store.
-func (o *WriterOptions) checkOwnLake(lake lakehead.Head, history lineage.Name, end uint64) error {
+func (o *Options) checkOwnLake(lake lakehead.Head, history lineage.Name, end uint64) error {
 	isLongerStranger := lake.History.Root() != history.Root() && lake.End > end
 	if !isLongerStranger && !lake.IsAhead(history, end) {
 		return nil

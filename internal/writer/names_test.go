@@ -1,6 +1,6 @@
 //go:build linux
 
-package countinghouse
+package writer_test
 
 import (
 	"errors"
@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	. "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -26,14 +27,14 @@ func TestRealNamesAndAmountsComeBack(t *testing.T) {
 		}
 	}
 	for i, name := range names {
-		noError(t, w.ListPairs(t.Context(), Pair{name, dec("0.01000000"), name, "US D", dec("1.00000000")}))
+		noError(t, w.ListPairs(t.Context(), Pair{Instrument: name, Tick: dec("0.01000000"), Base: name, Quote: "US D", Lot: dec("1.00000000")}))
 		noError(t, w.Publish(uint64(i+1), entriesOf(name)...))
 	}
 	noError(t, w.Close())
 	w = openWriter(t, o)
 	for i, name := range names {
 		noError(t, w.Publish(uint64(i+1), entriesOf(name)...))
-		noError(t, w.ListPairs(t.Context(), Pair{name, dec("0.01"), name, "US D", dec("1")}))
+		noError(t, w.ListPairs(t.Context(), Pair{Instrument: name, Tick: dec("0.01"), Base: name, Quote: "US D", Lot: dec("1")}))
 		trades := followed(t, w, FollowOptions{Instruments: []string{name}, Types: []string{"trade"}, WideAmounts: true})
 		if len(trades) != 1 || trades[0].Events[0].Instrument != name {
 			t.Fatalf("%s: %+v", name, trades)

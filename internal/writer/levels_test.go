@@ -1,14 +1,16 @@
 //go:build linux
 
-package countinghouse
+package writer_test
 
 import (
 	"context"
 	"sync/atomic"
 	"testing"
 
+	. "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/shards/census"
+	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -26,8 +28,9 @@ func (s *statedLevel) MemberLevel(context.Context, string, string) (feature.Leve
 func TestWideEntriesWaitForEveryMember(t *testing.T) {
 	t.Parallel()
 	w := openWriter(t, writerOptions(t, ""))
-	members := &statedLevel{Client: w.recorder.Client()}
-	w.levels = census.NewLevels(members)
+	members := &statedLevel{Client: writer.Inside(w).Recorder().Client()}
+	levels := census.NewLevels(members)
+	writer.Inside(w).SetLevels(levels)
 	members.level.Store(uint32(feature.Named))
 	const amount, refusal = "12.345678901234567891", "runs release c0d6e99: upgrade it"
 	wide, fee := Balance{Account: 1, Asset: "ETH", WideTotal: amount}, tradeOf(9)
@@ -46,7 +49,7 @@ func TestWideEntriesWaitForEveryMember(t *testing.T) {
 	}
 
 	members.level.Store(uint32(feature.Named))
-	w.levels.Ask(t.Context())
+	levels.Ask(t.Context())
 	wantError(t, w.Publish(4, wide), ErrInvalid, refusal)
 	noError(t, w.Publish(3, wide)) // it is stored already
 	wantTrades(t, w, 1)

@@ -1,6 +1,6 @@
 //go:build linux
 
-package countinghouse
+package writer_test
 
 import (
 	"context"
@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
@@ -26,11 +27,14 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
+	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
+
+func TestMain(m *testing.M) { testcluster.Main(m) }
 
 func noError(t testing.TB, err error) {
 	t.Helper()
@@ -56,7 +60,7 @@ func startNode(t testing.TB, dir string) *engine.Embedded {
 }
 
 func writerOptions(t testing.TB, shards string) WriterOptions {
-	return WriterOptions{Dir: t.TempDir(), Shards: shards, BacklogBytes: 35 << 20, Instruments: []Listing{{"ABC", MustDecimal("0.05")}}}
+	return WriterOptions{Dir: t.TempDir(), Shards: shards, BacklogBytes: 35 << 20, Instruments: []Listing{{Instrument: "ABC", Tick: MustDecimal("0.05")}}}
 }
 
 func openWriter(t testing.TB, o WriterOptions) *Writer {
@@ -68,7 +72,7 @@ func openWriter(t testing.TB, o WriterOptions) *Writer {
 }
 
 func tradeOf(id uint64) Trade {
-	return Trade{Instrument: "ABC", ID: id, Price: Decimal{10005, 2}, Volume: 3, TakerSide: Buy, MakerAccount: 1, TakerAccount: 2, TakerFee: Decimal{125, 2}}
+	return Trade{Instrument: "ABC", ID: id, Price: Decimal{Units: 10005, Scale: 2}, Volume: 3, TakerSide: Buy, MakerAccount: 1, TakerAccount: 2, TakerFee: Decimal{Units: 125, Scale: 2}}
 }
 
 // publishTrades publishes a trade under each number, with the number as its id.
@@ -83,7 +87,7 @@ func wantTrades(t *testing.T, w *Writer, want ...uint64) {
 	t.Helper()
 	noError(t, w.WaitDurable(t.Context()))
 	var got []uint64
-	_, err := streams.Follow(w.recorder.Client(), 0).Read(t.Context(), func(tx streams.Transactions) error {
+	_, err := streams.Follow(writer.Inside(w).Recorder().Client(), 0).Read(t.Context(), func(tx streams.Transactions) error {
 		for _, r := range tx.Records {
 			if r.Type == record.TypeTradeExecuted {
 				got = append(got, r.TradeExecuted().TradeID)
@@ -107,8 +111,7 @@ func TestWriterRecoversItsBacklogAndItsSequence(t *testing.T) {
 	noError(t, w.WaitDurable(t.Context()))
 	noError(t, node.Close())
 	publishTrades(t, w, 7, 8, 9)
-	w.stop(ErrClosed) // it writes no further mark
-	w.keeping.Wait()
+	writer.Inside(w).Halt() // it writes no further mark
 	crashed := writerOptions(t, "")
 	copyFiles(t, o.Dir, crashed.Dir)
 	copyFiles(t, nodeDir, nodeCopy)
@@ -151,18 +154,18 @@ func TestWriterComparesRepeatedTransactions(t *testing.T) {
 	w, at := openWriter(t, writerOptions(t, "")), time.Unix(1_700_000_000, 5)
 	for range 2 {
 		publishTrades(t, w, 100, 101)
-		noError(t, w.List(t.Context(), Listing{"XYZ", MustDecimal("1")}))
-		noError(t, w.Publish(102, Account{1, "alice"}, Account{2, "bob"}, tradeOf(102)))
-		noError(t, w.Publish(103, Account{3, "bob"}, Account{4, "bob"}))
+		noError(t, w.List(t.Context(), Listing{Instrument: "XYZ", Tick: MustDecimal("1")}))
+		noError(t, w.Publish(102, Account{ID: 1, Participant: "alice"}, Account{ID: 2, Participant: "bob"}, tradeOf(102)))
+		noError(t, w.Publish(103, Account{ID: 3, Participant: "bob"}, Account{ID: 4, Participant: "bob"}))
 		noError(t, w.PublishAt(104, at, new(tradeOf(104))))
 	}
 	wantError(t, w.Publish(99, tradeOf(99)), ErrConflict, "skipped")
 	wantError(t, w.Publish(103, tradeOf(103)), ErrConflict, "2 entries")
 	wantError(t, w.PublishAt(104, at.Add(1), tradeOf(104)), ErrConflict, "time")
-	wantError(t, w.List(t.Context(), Listing{"ABC", MustDecimal("0.05")}, Listing{"ABC", MustDecimal("0.01")}), ErrConflict, "0.05")
+	wantError(t, w.List(t.Context(), Listing{Instrument: "ABC", Tick: MustDecimal("0.05")}, Listing{Instrument: "ABC", Tick: MustDecimal("0.01")}), ErrConflict, "0.05")
 	wantTrades(t, w, 100, 101, 102, 104)
 	for range 2 { // across marks and windows
-		for n := uint64(105); n < markRecords+200; n++ {
+		for n := uint64(105); n < writer.MarkRecords+200; n++ {
 			publishTrades(t, w, n)
 		}
 	}
@@ -177,7 +180,7 @@ func TestWriterRefusesWhatCannotBeExported(t *testing.T) {
 		"Price 100.051":   func(tr *Trade) { tr.Price = MustDecimal("100.051") },
 		"Price 9223":      func(tr *Trade) { tr.Price = Decimal{Units: math.MaxInt64} },
 		"MakerFee 0.001":  func(tr *Trade) { tr.MakerFee = MustDecimal("0.001") },
-		"TakerFee -10000": func(tr *Trade) { tr.TakerFee = Decimal{-1e18, 2} },
+		"TakerFee -10000": func(tr *Trade) { tr.TakerFee = Decimal{Units: -1e18, Scale: 2} },
 		"Volume 0":        func(tr *Trade) { tr.Volume = 0 },
 		"Volume 1000":     func(tr *Trade) { tr.Volume = 1e18 },
 		"side":            func(tr *Trade) { tr.TakerSide = 3 },
@@ -195,7 +198,7 @@ func TestWriterRefusesWhatCannotBeExported(t *testing.T) {
 	wantError(t, w.Publish(0, tradeOf(1)), ErrInvalid, "from 1")
 	wantError(t, w.PublishAt(1, time.Unix(0, 1_700_000_000_000), tradeOf(1)), ErrInvalid, "1971")
 	wantError(t, w.PublishAt(1, time.Now().Add(time.Hour), tradeOf(1)), ErrInvalid, "ahead")
-	wantError(t, w.List(t.Context(), Listing{"__JOURNAL__", Decimal{Units: 1}}), ErrInvalid, "reserved")
+	wantError(t, w.List(t.Context(), Listing{Instrument: "__JOURNAL__", Tick: Decimal{Units: 1}}), ErrInvalid, "reserved")
 	wantError(t, w.List(t.Context(), Listing{Instrument: "XYZ"}), ErrInvalid, "Tick 0")
 	publishTrades(t, w, 1)
 	wantTrades(t, w, 1)
@@ -211,9 +214,9 @@ func TestWriterLeavesNoTraceOfARefusal(t *testing.T) {
 	w := openWriter(t, writerOptions(t, node.MapPath))
 	clean := func() {
 		t.Helper()
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		if next := w.outbox.Upcoming(); len(next) > 0 && next[0] != (record.Record{}) {
+		writer.Inside(w).Mu().Lock()
+		defer writer.Inside(w).Mu().Unlock()
+		if next := writer.Inside(w).Outbox().Upcoming(); len(next) > 0 && next[0] != (record.Record{}) {
 			t.Errorf("left behind: %s", &next[0])
 		}
 	}
@@ -238,9 +241,9 @@ func TestTheJournalTakesNoUsedSeq(t *testing.T) {
 	t.Parallel()
 	w := openWriter(t, writerOptions(t, ""))
 	publishTrades(t, w, 1)
-	w.mu.Lock()
-	w.streams["ABC"].seq--
-	w.mu.Unlock()
+	writer.Inside(w).Mu().Lock()
+	writer.Inside(w).ForgetLastSeq("ABC")
+	writer.Inside(w).Mu().Unlock()
 	publishTrades(t, w, 2)
 	wantError(t, w.WaitDurable(t.Context()), exchange.ErrDiverged, "ABC seq 2")
 	<-w.Done()
@@ -256,10 +259,10 @@ func TestWriterRestartsWithoutAnInstrumentsShard(t *testing.T) {
 	listings := o.Instruments
 	o.Instruments = nil
 	w := openWriter(t, o)
-	stale, err := os.ReadFile(w.cache.Path) // as after a kill: only the journal knows the rest
+	stale, err := os.ReadFile(writer.Inside(w).Cache().Path) // as after a kill: only the journal knows the rest
 	noError(t, errors.Join(err, w.List(t.Context(), listings...)))
 	publishTrades(t, w, 5, 6)
-	noError(t, errors.Join(w.Close(), os.WriteFile(w.cache.Path, stale, 0o600)))
+	noError(t, errors.Join(w.Close(), os.WriteFile(writer.Inside(w).Cache().Path, stale, 0o600)))
 
 	v.KillShard("s2")
 	o.Instruments = listings
@@ -267,7 +270,7 @@ func TestWriterRestartsWithoutAnInstrumentsShard(t *testing.T) {
 	publishTrades(t, w, w.Sequence()+1)
 	wantTrades(t, w, 5, 6, 7)
 
-	noError(t, errors.Join(v.StartShard(t.Context(), "s2"), w.Close(), os.WriteFile(w.cache.Path, stale[1:], 0o600)))
+	noError(t, errors.Join(v.StartShard(t.Context(), "s2"), w.Close(), os.WriteFile(writer.Inside(w).Cache().Path, stale[1:], 0o600)))
 	w = openWriter(t, o)
 	publishTrades(t, w, w.Sequence()+1)
 	wantTrades(t, w, 5, 6, 7, 8)
@@ -333,7 +336,7 @@ func TestEmbeddedNodeMovesIfItsPortIsTaken(t *testing.T) {
 	wantError(t, err, outbox.ErrLocked, "")
 	publishTrades(t, w, 1)
 	noError(t, w.Close())
-	if l, err := net.Listen("tcp", w.recorder.Client().Map().Shards[0].Members[0].Address); err == nil { // or somebody else has it
+	if l, err := net.Listen("tcp", writer.Inside(w).Recorder().Client().Map().Shards[0].Members[0].Address); err == nil { // or somebody else has it
 		defer l.Close()
 	}
 	w = openWriter(t, o)
@@ -352,11 +355,11 @@ func TestWriterTrimsTheJournal(t *testing.T) {
 	for start, opened := uint64(0), w.Stats().Published; start <= opened; sleep.For(ctx, 50*time.Millisecond) {
 		all = append(all, w.Sequence()+1)
 		publishTrades(t, w, w.Sequence()+1)
-		state, err := w.recorder.Client().Journal(ctx)
+		state, err := writer.Inside(w).Recorder().Client().Journal(ctx)
 		noError(t, err)
 		start = state.Start
 	}
-	noError(t, errors.Join(w.Close(), os.RemoveAll(w.outbox.Dir())))
+	noError(t, errors.Join(w.Close(), os.RemoveAll(writer.Inside(w).Outbox().Dir())))
 	w = openWriter(t, o)
 	publishTrades(t, w, all...) // compared with the shard's records
 	wantTrades(t, w, all...)
@@ -384,24 +387,24 @@ func TestAnAccountKeepsItsOwner(t *testing.T) {
 	t.Parallel()
 	o := writerOptions(t, startNode(t, t.TempDir()).MapPath)
 	w := openWriter(t, o)
-	stale, err := os.ReadFile(w.cache.Path)
+	stale, err := os.ReadFile(writer.Inside(w).Cache().Path)
 	noError(t, err)
-	wantError(t, w.Publish(1, Account{1, "bob"}, Account{1, "alice"}), ErrConflict, "belongs to bob")
-	noError(t, w.Publish(1, Account{1, "alice"}))
-	wantError(t, w.Publish(2, Account{1, "bob"}), ErrConflict, "belongs to alice")
+	wantError(t, w.Publish(1, Account{ID: 1, Participant: "bob"}, Account{ID: 1, Participant: "alice"}), ErrConflict, "belongs to bob")
+	noError(t, w.Publish(1, Account{ID: 1, Participant: "alice"}))
+	wantError(t, w.Publish(2, Account{ID: 1, Participant: "bob"}), ErrConflict, "belongs to alice")
 	for _, meanwhile := range []func() error{
 		func() error { return nil },
-		func() error { return os.WriteFile(w.cache.Path, stale, 0o600) },
-		func() error { return os.WriteFile(w.cache.Path+"-owners", make([]byte, 1024), 0o600) },
+		func() error { return os.WriteFile(writer.Inside(w).Cache().Path, stale, 0o600) },
+		func() error { return os.WriteFile(writer.Inside(w).Cache().Path+"-owners", make([]byte, 1024), 0o600) },
 		func() error { return os.RemoveAll(o.Dir) },
 	} {
 		noError(t, errors.Join(w.Close(), meanwhile()))
 		w = openWriter(t, o)
-		wantError(t, w.Publish(2, Account{1, "bob"}), ErrConflict, "belongs to alice")
+		wantError(t, w.Publish(2, Account{ID: 1, Participant: "bob"}), ErrConflict, "belongs to alice")
 	}
-	noError(t, errors.Join(w.Publish(2, Account{1, "alice"}, Account{2, "bob"}), w.Close()))
-	saved, err := w.cache.Load(t.Context(), openWriter(t, writerOptions(t, o.Shards)).recorder.Client())
-	if err != nil || !slices.Equal(saved.Owners, w.owners.list) {
+	noError(t, errors.Join(w.Publish(2, Account{ID: 1, Participant: "alice"}, Account{ID: 2, Participant: "bob"}), w.Close()))
+	saved, err := writer.Inside(w).Cache().Load(t.Context(), writer.Inside(openWriter(t, writerOptions(t, o.Shards))).Recorder().Client())
+	if err != nil || !slices.Equal(saved.Owners, writer.Inside(w).Owners()) {
 		t.Errorf("the cache has %v: %v", saved, err)
 	}
 }
@@ -410,14 +413,14 @@ func TestAnOwnerDoesNotDependOnWhereTheFeedResumes(t *testing.T) {
 	t.Parallel()
 	w := openWriter(t, writerOptions(t, ""))
 	publishTrades(t, w, 1) // before the opening
-	noError(t, w.Publish(2, tradeOf(2), Account{1, "alice"}))
-	clear(w.owners.of) // the feed must not rely on the writer's check
-	noError(t, w.Publish(3, Account{1, "bob"}))
+	noError(t, w.Publish(2, tradeOf(2), Account{ID: 1, Participant: "alice"}))
+	writer.Inside(w).ForgetOwners() // the feed must not rely on the writer's check
+	noError(t, w.Publish(3, Account{ID: 1, Participant: "bob"}))
 	later := strconv.FormatUint(w.Stats().Published, 10)
 	publishTrades(t, w, 4)
 	noError(t, w.WaitDurable(t.Context()))
 	for _, c := range []struct{ participant, after, want string }{{"alice", "0", "24"}, {"alice", later, "4"}, {"bob", "0", ""}, {"bob", later, ""}} {
-		server := httptest.NewServer(feed.NewServer(feed.Source{Storage: w.recorder.Client()}, func(context.Context) (feed.Viewer, error) {
+		server := httptest.NewServer(feed.NewServer(feed.Source{Storage: writer.Inside(w).Recorder().Client()}, func(context.Context) (feed.Viewer, error) {
 			return feed.Viewer{Participant: c.participant}, nil
 		}))
 		t.Cleanup(server.Close)
@@ -467,8 +470,8 @@ func TestADisplacedWriterGetsAdviceThatWorks(t *testing.T) {
 	publishTrades(t, second, 1, 2, 3)
 	noError(t, second.Close())
 	_, err := OpenWriter(t.Context(), o)
-	wantError(t, err, exchange.ErrDiverged, "another writer has written since; move "+first.outbox.Dir()+" away")
-	noError(t, os.RemoveAll(first.outbox.Dir()))
+	wantError(t, err, exchange.ErrDiverged, "another writer has written since; move "+writer.Inside(first).Outbox().Dir()+" away")
+	noError(t, os.RemoveAll(writer.Inside(first).Outbox().Dir()))
 	wantTrades(t, openWriter(t, o), 1, 2, 3)
 }
 
@@ -479,10 +482,18 @@ func TestWriterTakesNoStateOfAnotherHistory(t *testing.T) {
 	publishTrades(t, w, 1)
 	publishTrades(t, other, 1, 2, 3)
 	noError(t, other.Close())
-	_, err := other.cache.Load(t.Context(), w.recorder.Client())
-	wantError(t, err, lineage.ErrForeign, w.recorder.Client().History().ID())
-	noError(t, errors.Join(w.Close(), os.Rename(other.cache.Path, w.cache.Path)))
+	_, err := writer.Inside(other).Cache().Load(t.Context(), writer.Inside(w).Recorder().Client())
+	wantError(t, err, lineage.ErrForeign, writer.Inside(w).Recorder().Client().History().ID())
+	noError(t, errors.Join(w.Close(), os.Rename(writer.Inside(other).Cache().Path, writer.Inside(w).Cache().Path)))
 	w = openWriter(t, o)
 	publishTrades(t, w, w.Sequence()+1)
 	wantTrades(t, w, 1, 2)
+}
+
+// Package countinghouse spells its limits out, for its documentation.
+func TestTheDocumentedLimitsAreTheWriters(t *testing.T) {
+	documented, enforced := [...]int{EntriesMax, TextBytesMax, DataBytesMax}, [...]int{writer.EntriesMax, writer.TextBytesMax, writer.DataBytesMax}
+	if documented != enforced {
+		t.Errorf("the limits are %v, and documented as %v", enforced, documented)
+	}
 }

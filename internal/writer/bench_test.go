@@ -1,15 +1,17 @@
 //go:build linux
 
-package countinghouse
+package writer_test
 
 import (
 	"slices"
 	"testing"
 	"time"
 
+	. "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
+	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -28,7 +30,7 @@ func BenchmarkWrite(b *testing.B) {
 func benchWrite(b *testing.B, match bool, step uint64) {
 	const turn, burst = 256, 15 * 256
 	o := writerOptions(b, "")
-	o.BacklogBytes, o.Instruments = 256<<20, append(o.Instruments, Listing{"XYZ", Decimal{5, 2}})
+	o.BacklogBytes, o.Instruments = 256<<20, append(o.Instruments, Listing{Instrument: "XYZ", Tick: Decimal{Units: 5, Scale: 2}})
 	w := openWriter(b, o)
 	publish := [2]func(uint64) error{writerPublisher(w, match, step), exchangePublisher(w, match)}
 	var took [2][]time.Duration
@@ -54,7 +56,7 @@ func benchWrite(b *testing.B, match bool, step uint64) {
 }
 
 func writerPublisher(w *Writer, match bool, step uint64) func(uint64) error {
-	trade, amount, sequence := tradeOf(1), Decimal{12345, 2}, uint64(0)
+	trade, amount, sequence := tradeOf(1), Decimal{Units: 12345, Scale: 2}, uint64(0)
 	taker := Order{Instrument: "ABC", ID: 2, Account: 2, Price: trade.Price, Volume: 3, Side: Buy}
 	update := AccountUpdate{Instrument: "ABC", Account: 1, Balance: amount, Frozen: amount, Margin: amount, Long: 3, Realised: amount, Fees: amount}
 	return func(n uint64) error {
@@ -66,11 +68,12 @@ func writerPublisher(w *Writer, match bool, step uint64) func(uint64) error {
 }
 
 func exchangePublisher(w *Writer, match bool) func(uint64) error {
-	gw, clock, s := gateway.New(w.outbox, gateway.Options{}), wallclock.Fast(), &gateway.Stream{Symbol: record.MustSymbol("XYZ"), Seq: 1}
+	gw, clock, s := gateway.New(writer.Inside(w).Outbox(), gateway.Options{}), wallclock.Fast(), &gateway.Stream{Symbol: record.MustSymbol("XYZ"), Seq: 1}
+	mu := writer.Inside(w).Mu()
 	trade := gateway.Trade{Maker: &order.Order{Account: 1}, Taker: &order.Order{ID: 2, Account: 2, Side: Buy}, Price: 2001, Volume: 3, TakerFee: 125}
 	return func(n uint64) error {
-		w.mu.Lock()
-		defer w.mu.Unlock()
+		mu.Lock()
+		defer mu.Unlock()
 		now := clock()
 		if !gw.Begin(4, gateway.Orders) {
 			return ErrFull

@@ -1,6 +1,6 @@
 //go:build linux
 
-package countinghouse
+package writer
 
 import (
 	"cmp"
@@ -19,7 +19,7 @@ type repeated struct {
 }
 
 // takeRepeated discards the staged transaction, and returns a copy.
-func (e *encoder) takeRepeated() repeated {
+func (e *Encoder) takeRepeated() repeated {
 	again := repeated{slices.Clone(e.slots[:len(e.staged)]), make(map[record.Symbol]Decimal)}
 	for _, s := range e.staged {
 		if s.finer {
@@ -63,7 +63,7 @@ func entriesIn(transaction []record.Record) (entries [][]record.Record, units ma
 		follows := named || r.IsNote()
 		switch b := r.AssetEntry(); r.Type {
 		case record.TypePriceUnit:
-			units[r.Instrument] = Decimal{int64(r.PriceUnit().Size), r.PriceUnit().Decimals}
+			units[r.Instrument] = Decimal{Units: int64(r.PriceUnit().Size), Scale: r.PriceUnit().Decimals}
 			continue
 		case record.TypeAssetEntry, record.TypeWideAssetEntry:
 			if b.AmountHigh == 0 { // a wider one has no trailing zeros

@@ -1,6 +1,6 @@
 //go:build linux
 
-package countinghouse
+package writer
 
 import (
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"

@@ -1,6 +1,6 @@
 //go:build linux
 
-package countinghouse
+package writer
 
 import (
 	"bytes"
@@ -25,7 +25,7 @@ const (
 )
 
 // more stages a record that the transaction's entries do not count. It may move the staged records.
-func (e *encoder) more(s *stream, t record.Type) *record.Record {
+func (e *Encoder) more(s *stream, t record.Type) *record.Record {
 	e.planned++
 	if e.planned >= len(e.slots) {
 		slots := make([]record.Record, 2*e.planned)
@@ -39,7 +39,7 @@ func (e *encoder) more(s *stream, t record.Type) *record.Record {
 	return e.stage(s, t)
 }
 
-func (e *encoder) stageNotes(s *stream, notes ...record.Note) {
+func (e *Encoder) stageNotes(s *stream, notes ...record.Note) {
 	for _, note := range notes {
 		n := e.more(s, record.TypeOrderNamed).Note()
 		note.Header = n.Header
@@ -48,7 +48,7 @@ func (e *encoder) stageNotes(s *stream, notes ...record.Note) {
 }
 
 // stageUnit stages a PriceUnit, unless the transaction has one for the stream.
-func (e *encoder) stageUnit(s *stream, unit Decimal) {
+func (e *Encoder) stageUnit(s *stream, unit Decimal) {
 	if s.unitIn != e.turn {
 		b := e.more(s, record.TypePriceUnit).PriceUnit()
 		b.Size, b.Decimals, s.unitIn = uint32(unit.Units), unit.Scale, e.turn
@@ -64,20 +64,20 @@ func idOf(number uint64, text string) uint64 {
 }
 
 // stageText adds a textual id to the staged event with the given index.
-func (e *encoder) stageText(event int, topic record.Topic, field, text string) {
+func (e *Encoder) stageText(event int, topic record.Topic, field, text string) {
 	if text != "" && e.checkText(field, text, TextBytesMax) {
 		e.stagePieces(event, topic, text)
 	}
 }
 
-func (e *encoder) checkText(field, text string, bytesMax int) bool {
+func (e *Encoder) checkText(field, text string, bytesMax int) bool {
 	if len(text) > bytesMax || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
 		e.refuse("%s %.40q: use at most %d bytes of UTF-8, without control characters", field, strings.Clone(text), bytesMax)
 	}
 	return e.fault == nil
 }
 
-func (e *encoder) stageData(event int, data string) {
+func (e *Encoder) stageData(event int, data string) {
 	if len(data) > DataBytesMax {
 		e.refuse("Data has %d bytes: use at most %d", len(data), DataBytesMax)
 	} else if data != "" {
@@ -88,7 +88,7 @@ func (e *encoder) stageData(event int, data string) {
 	}
 }
 
-func (e *encoder) stagePieces(event int, topic record.Topic, text string) {
+func (e *Encoder) stagePieces(event int, topic record.Topic, text string) {
 	for text != "" {
 		n := e.more(e.staged[event], record.TypeOrderNamed).Note()
 		n.Topic, n.Before = topic, uint32(len(e.staged)-1-event)
@@ -102,7 +102,7 @@ type orderIDs struct {
 }
 
 // stageOrderName completes the ids from their texts, and stages the text of the client's id.
-func (e *encoder) stageOrderName(ids orderIDs, orderText, clientText, accountText string) orderIDs {
+func (e *Encoder) stageOrderName(ids orderIDs, orderText, clientText, accountText string) orderIDs {
 	ids.order, ids.account = idOf(ids.order, orderText), idOf(ids.account, accountText)
 	if clientText == "" || !e.checkText("ClientOrderText", clientText, record.OrderNameMax) {
 		e.checkIDs(ids.order, ids.client|ids.account)
@@ -120,27 +120,27 @@ func (e *encoder) stageOrderName(ids orderIDs, orderText, clientText, accountTex
 }
 
 // stageTexts follows an order, an amend, a cancel or an account update.
-func (e *encoder) stageTexts(field, orderText, accountText, data string) {
+func (e *Encoder) stageTexts(field, orderText, accountText, data string) {
 	event := len(e.staged) - 1
 	e.stageText(event, record.TopicOrderText, field, orderText)
 	e.stageText(event, record.TopicAccountText, "AccountText", accountText)
 	e.stageData(event, data)
 }
 
-func (t *Trade) hasDetails() bool {
+func (t *Trade[D]) hasDetails() bool {
 	return len(t.IDText)|len(t.MakerOrderText)|len(t.TakerOrderText)|len(t.MakerAccountText)|len(t.TakerAccountText)|
 		len(t.MakerFeeAsset)|len(t.TakerFeeAsset)|len(t.WideMakerFee)|len(t.WideTakerFee)|len(t.Data) != 0
 }
 
 // stageDetails completes the trade that was staged last.
-func (e *encoder) stageDetails(t *Trade) {
+func (e Stager[D]) stageDetails(t *Trade[D]) {
 	event := len(e.staged) - 1
 	b := e.slots[event].TradeExecuted()
 	b.TradeID, b.MakerOrderID, b.TakerOrderID = idOf(t.ID, t.IDText), idOf(t.MakerOrderID, t.MakerOrderText), idOf(t.TakerOrderID, t.TakerOrderText)
 	b.MakerAccount, b.TakerAccount = idOf(t.MakerAccount, t.MakerAccountText), idOf(t.TakerAccount, t.TakerAccountText)
 	e.checkIDs(b.TradeID, b.MakerOrderID|b.TakerOrderID|b.MakerAccount|b.TakerAccount)
-	e.stageFee(event, record.AssetMakerFee, t.MakerFeeAsset, t.MakerFee, t.WideMakerFee)
-	e.stageFee(event, record.AssetTakerFee, t.TakerFeeAsset, t.TakerFee, t.WideTakerFee)
+	e.stageFee(event, record.AssetMakerFee, t.MakerFeeAsset, Decimal(t.MakerFee), t.WideMakerFee)
+	e.stageFee(event, record.AssetTakerFee, t.TakerFeeAsset, Decimal(t.TakerFee), t.WideTakerFee)
 	e.stageText(event, record.TopicTradeText, "IDText", t.IDText)
 	e.stageText(event, record.TopicMakerOrderText, "MakerOrderText", t.MakerOrderText)
 	e.stageText(event, record.TopicTakerOrderText, "TakerOrderText", t.TakerOrderText)
@@ -150,7 +150,7 @@ func (e *encoder) stageDetails(t *Trade) {
 }
 
 // stageFee puts a fee into its trade if it is in minor units of the currency. If it names its asset, it gets a record too.
-func (e *encoder) stageFee(event int, kind record.AssetKind, asset string, fee Decimal, wide string) {
+func (e *Encoder) stageFee(event int, kind record.AssetKind, asset string, fee Decimal, wide string) {
 	trade := e.slots[event].TradeExecuted()
 	field, assetField, topic, account, inCurrency := "MakerFee", "MakerFeeAsset", record.TopicAsset, trade.MakerAccount, &trade.MakerFee
 	if kind == record.AssetTakerFee {
@@ -161,7 +161,7 @@ func (e *encoder) stageFee(event int, kind record.AssetKind, asset string, fee D
 		return
 	}
 	amount := e.assetAmount(field, fee, wide)
-	if fee = (Decimal{amount.low, amount.decimals}); asset == "" {
+	if fee = (Decimal{Units: amount.low, Scale: amount.decimals}); asset == "" {
 		if *inCurrency = e.amount(field, fee); amount.high != 0 {
 			e.refuse("%s %s: a fee of over %d digits must name its asset", field, strings.Clone(wide), digitsMax)
 		}
@@ -177,7 +177,8 @@ func (e *encoder) stageFee(event int, kind record.AssetKind, asset string, fee D
 	e.nameAsset(event, topic, assetField, asset)
 }
 
-func (e *encoder) transfer(t *Deposit, kind record.AssetKind) {
+// Transfer stages a deposit or a withdrawal.
+func (e Stager[D]) Transfer(t *Transfer[D], kind record.AssetKind) {
 	if t == nil {
 		return
 	}
@@ -185,35 +186,36 @@ func (e *encoder) transfer(t *Deposit, kind record.AssetKind) {
 	b := e.stageAssetEntry(kind, idOf(t.Account, t.AccountText))
 	b.Reference = idOf(t.Reference, t.ReferenceText)
 	e.checkIDs(b.Account, b.Reference)
-	amount := e.assetAmount("Amount", t.Amount, t.WideAmount)
+	amount := e.assetAmount("Amount", Decimal(t.Amount), t.WideAmount)
 	if b.Amount, b.AmountHigh, b.Decimals = amount.low, amount.high, amount.decimals; !amount.isPositive() {
-		e.refuse("Amount %s: use a positive number", cmp.Or(strings.Clone(t.WideAmount), t.Amount.String()))
+		e.refuse("Amount %s: use a positive number", cmp.Or(strings.Clone(t.WideAmount), Decimal(t.Amount).String()))
 	}
 	e.finishAssetEntry(event, t.Asset, t.AccountText, t.Data)
 	e.stageText(event, record.TopicReferenceText, "ReferenceText", t.ReferenceText)
 }
 
-func (e *encoder) balance(u *Balance) {
+// Balance stages what an account has of an asset.
+func (e Stager[D]) Balance(u *Balance[D]) {
 	if u == nil {
 		return
 	}
 	event := len(e.staged)
 	b := e.stageAssetEntry(record.AssetBalance, idOf(u.Account, u.AccountText))
 	e.checkIDs(b.Account, 0)
-	total, locked := e.assetAmount("Total", u.Total, u.WideTotal), e.assetAmount("Locked", u.Locked, u.WideLocked)
+	total, locked := e.assetAmount("Total", Decimal(u.Total), u.WideTotal), e.assetAmount("Locked", Decimal(u.Locked), u.WideLocked)
 	b.Amount, b.AmountHigh, b.Decimals = total.low, total.high, total.decimals
 	b.Locked, b.LockedHigh, b.LockedDecimals = locked.low, locked.high, locked.decimals
 	e.finishAssetEntry(event, u.Asset, u.AccountText, u.Data)
 }
 
-func (e *encoder) stageAssetEntry(kind record.AssetKind, account uint64) *record.AssetEntry {
+func (e *Encoder) stageAssetEntry(kind record.AssetKind, account uint64) *record.AssetEntry {
 	b := e.stage(e.accounts, record.TypeAssetEntry).AssetEntry()
 	b.Kind, b.Account = kind, account
 	e.inAccounts, e.hasAssets = true, true
 	return b
 }
 
-func (e *encoder) finishAssetEntry(event int, asset, accountText, data string) {
+func (e *Encoder) finishAssetEntry(event int, asset, accountText, data string) {
 	if asset == "" {
 		copy(e.slots[event].AssetEntry().Asset[:], e.money.currency[:])
 		e.slots[event].AssetEntry().SetType()
@@ -225,7 +227,7 @@ func (e *encoder) finishAssetEntry(event int, asset, accountText, data string) {
 }
 
 // nameAsset sets the asset of the AssetEntry that was staged last, which has its amounts. It may move the staged records.
-func (e *encoder) nameAsset(event int, topic record.Topic, field, name string) {
+func (e *Encoder) nameAsset(event int, topic record.Topic, field, name string) {
 	symbol, isName := record.AssetSymbol(name)
 	b := e.slots[len(e.staged)-1].AssetEntry()
 	b.Asset = symbol
@@ -240,8 +242,8 @@ func (e *encoder) nameAsset(event int, topic record.Topic, field, name string) {
 }
 
 // assetAmount keeps an amount's decimals, as far as they fit.
-func (e *encoder) assetAmount(field string, amount Decimal, wide string) assetUnits {
-	d := amount.plain()
+func (e *Encoder) assetAmount(field string, amount Decimal, wide string) assetUnits {
+	d := amount.Plain()
 	if wide == "" && d.Scale <= record.AssetDecimalsMax {
 		return assetUnits{low: d.Units, decimals: d.Scale}
 	}

@@ -1,6 +1,6 @@
 //go:build linux
 
-package countinghouse
+package writer
 
 import (
 	"cmp"
@@ -8,13 +8,19 @@ import (
 	"fmt"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // errAskMembers means that a transaction can be judged only after the members were asked for their levels.
 var errAskMembers = errors.New("the members must be asked")
 
+// basicTypes has a bit for the types of most transactions. Every cluster takes them.
+const basicTypes = 1<<record.TypeTradeExecuted | 1<<record.TypeOrderInsert | 1<<record.TypeOrderCancel | 1<<record.TypeOrderAmend | 1<<record.TypeAccountUpdate
+
+func (e *Encoder) isBasic() bool { return e.types&^basicTypes == 0 }
+
 // stagedLevel returns the feature level that the staged records need.
-func (e *encoder) stagedLevel() (level feature.Level) {
+func (e *Encoder) stagedLevel() (level feature.Level) {
 	for i := range e.staged {
 		level = max(level, feature.Of(&e.slots[i]))
 	}

@@ -1,6 +1,6 @@
 //go:build linux
 
-package countinghouse
+package writer_test
 
 import (
 	"encoding/json"
@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	. "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -89,9 +91,9 @@ func TestEntriesComeBackAsTheyWentIn(t *testing.T) {
 		noError(t, w.Publish(n, entries...))
 		want, numbers = append(want, entries...), append(numbers, slices.Repeat([]uint64{n}, len(entries))...)
 	}
-	noError(t, w.ListPairs(t.Context(), Pair{option, dec("0.05"), "BTC", "USDC", dec("0.00000001")}))
+	noError(t, w.ListPairs(t.Context(), Pair{Instrument: option, Tick: dec("0.05"), Base: "BTC", Quote: "USDC", Lot: dec("0.00000001")}))
 	publish(5, everyField(option, dec("97000.05"))[0])
-	noError(t, w.List(t.Context(), Listing{option, dec("0.00000002")}))
+	noError(t, w.List(t.Context(), Listing{Instrument: option, Tick: dec("0.00000002")}))
 	publish(6, everyField(option, dec("97000.00000002"))...)
 	publish(7, everyField("ABC", dec("-0.05"))[2])
 	publish(9, everyField(option, dec("0.00000000"))[1])
@@ -177,18 +179,18 @@ func TestOrdersOutliveTheirTick(t *testing.T) {
 	t.Parallel()
 	o := writerOptions(t, startNode(t, t.TempDir()).MapPath)
 	w := openWriter(t, o)
-	stale, err := os.ReadFile(w.cache.Path)
+	stale, err := os.ReadFile(writer.Inside(w).Cache().Path)
 	noError(t, err)
 	at := func(price string) Order {
 		return Order{Instrument: "ABC", ID: 1, Price: dec(price), Volume: 1, Side: Buy}
 	}
 	noError(t, w.Publish(1, everyField("ABC", dec("1.05"))...))
-	noError(t, w.List(t.Context(), Listing{"ABC", dec("0.001")}, Listing{option, dec("1")}))
+	noError(t, w.List(t.Context(), Listing{Instrument: "ABC", Tick: dec("0.001")}, Listing{Instrument: option, Tick: dec("1")}))
 	noError(t, w.Publish(2, at("1.001")))
 	noError(t, w.ListPairs(t.Context(), Pair{Instrument: "ABC", Tick: dec("0.0025"), Base: "A", Lot: dec("0.1")}))
 	for _, meanwhile := range []func() error{
 		func() error { return nil },
-		func() error { return os.WriteFile(w.cache.Path, stale, 0o600) },
+		func() error { return os.WriteFile(writer.Inside(w).Cache().Path, stale, 0o600) },
 		func() error { return os.RemoveAll(o.Dir) },
 	} {
 		noError(t, errors.Join(w.Close(), meanwhile()))
@@ -202,7 +204,7 @@ func TestOrdersOutliveTheirTick(t *testing.T) {
 		wantError(t, w.Publish(n, Amend{Instrument: "ABC", OrderID: 1, Price: dec("1.002"), OldPrice: dec("1.001"), Volume: 1, Side: Buy}), ErrInvalid, "tick 0.0025")
 		noError(t, w.Publish(n, append(everyField("ABC", dec("1.001"))[1:], at("1.0025"), everyField(option, dec("3"))[0])...))
 		wantError(t, w.ListPairs(t.Context(), Pair{Instrument: "ABC", Tick: dec("0.0025"), Lot: dec("1")}), ErrConflict, "lot 0.1")
-		wantError(t, w.List(t.Context(), Listing{"BTC-27DEC24-3564137-C", dec("1")}), ErrConflict, option)
+		wantError(t, w.List(t.Context(), Listing{Instrument: "BTC-27DEC24-3564137-C", Tick: dec("1")}), ErrConflict, option)
 		wantError(t, w.Publish(n+1, everyField("BTC-27DEC24-3564137-C", dec("3"))[0]), ErrInvalid, "not listed")
 	}
 	var got []string
@@ -252,7 +254,7 @@ func TestWriterRefusesBadDetails(t *testing.T) {
 		"MakerFeeAsset":   Bust{Instrument: "ABC", ID: 1, Price: one, Volume: 1, MakerFeeAsset: "a\tb"},
 		"Asset":           Balance{Account: 1, Asset: strings.Repeat("x", 65)},
 		"Amount 0":        Withdrawal{Account: 1},
-		"Total":           Balance{Account: 1, Total: Decimal{1, 19}},
+		"Total":           Balance{Account: 1, Total: Decimal{Units: 1, Scale: 19}},
 		"Locked":          Balance{Account: 1, WideLocked: "100000000000000000000"},
 		"missing":         Deposit{Amount: one},
 		"nil":             (*Bust)(nil),

@@ -1,0 +1,165 @@
+//go:build linux
+
+package writer
+
+import (
+	"github.com/countinghouse/countinghouse/internal/writer/decimal"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// Decimal is an exact number.
+type Decimal = decimal.Decimal
+
+// Entries are those of one transaction.
+type Entries struct {
+	Len int
+	// Stage passes each entry to a Stager, and calls EndEntry after it. It may be called twice.
+	Stage func(*Encoder) error
+}
+
+// Number stands for countinghouse.Decimal, which this package cannot import.
+//
+// With it, the entries below have exactly the fields of those in package countinghouse, which explains them. So a pointer
+// converts without a copy, and the compiler refuses a field that only one side has.
+type Number interface {
+	~struct {
+		Units int64
+		Scale uint8
+	}
+}
+
+// Stager stages entries whose numbers have the type D. It keeps none of them, and stages nothing for nil.
+type Stager[D Number] struct{ *Encoder }
+
+// Trade is a countinghouse.Trade or Bust.
+type Trade[D Number] struct {
+	Instrument   string
+	ID           uint64
+	Price        D
+	Volume       int64
+	TakerSide    record.Side
+	MakerOffset  record.Offset
+	TakerOffset  record.Offset
+	MakerOrderID uint64
+	TakerOrderID uint64
+	MakerAccount uint64
+	TakerAccount uint64
+	MakerFee     D
+	TakerFee     D
+
+	WideMakerFee     string
+	WideTakerFee     string
+	MakerFeeAsset    string
+	TakerFeeAsset    string
+	IDText           string
+	MakerOrderText   string
+	TakerOrderText   string
+	MakerAccountText string
+	TakerAccountText string
+	Data             string
+}
+
+// Order is a countinghouse.Order.
+type Order[D Number] struct {
+	Instrument    string
+	ID            uint64
+	ClientOrderID uint64
+	Account       uint64
+	Price         D
+	Volume        int64
+	Side          record.Side
+	Offset        record.Offset
+	Kind          record.Kind
+	TimeInForce   record.TimeInForce
+
+	IDText          string
+	ClientOrderText string
+	AccountText     string
+	Data            string
+}
+
+// Cancel is a countinghouse.Cancel.
+type Cancel[D Number] struct {
+	Instrument    string
+	OrderID       uint64
+	ClientOrderID uint64
+	Account       uint64
+	Price         D
+	Volume        int64
+	Side          record.Side
+	Offset        record.Offset
+	Reason        record.CancelReason
+
+	OrderText       string
+	ClientOrderText string
+	AccountText     string
+	Data            string
+}
+
+// Amend is a countinghouse.Amend.
+type Amend[D Number] struct {
+	Instrument    string
+	OrderID       uint64
+	ClientOrderID uint64
+	Account       uint64
+	Price         D
+	Volume        int64
+	OldPrice      D
+	OldVolume     int64
+	Side          record.Side
+	Offset        record.Offset
+	KeptPriority  bool
+
+	OrderText       string
+	ClientOrderText string
+	AccountText     string
+	Data            string
+}
+
+// AccountUpdate is a countinghouse.AccountUpdate.
+type AccountUpdate[D Number] struct {
+	Instrument string
+	Account    uint64
+	Balance    D
+	Frozen     D
+	Margin     D
+	Long       int64
+	Short      int64
+	Realised   D
+	Fees       D
+
+	AccountText string
+	Data        string
+}
+
+// Transfer is a countinghouse.Deposit or Withdrawal.
+type Transfer[D Number] struct {
+	Account   uint64
+	Asset     string
+	Amount    D
+	Reference uint64
+
+	WideAmount    string
+	AccountText   string
+	ReferenceText string
+	Data          string
+}
+
+// Balance is a countinghouse.Balance.
+type Balance[D Number] struct {
+	Account uint64
+	Asset   string
+	Total   D
+	Locked  D
+
+	WideTotal   string
+	WideLocked  string
+	AccountText string
+	Data        string
+}
+
+// Account is a countinghouse.Account.
+type Account struct {
+	ID          uint64
+	Participant string
+}

@@ -1,0 +1,38 @@
+//go:build linux
+
+package writer
+
+import (
+	"reflect"
+	"sync"
+
+	"github.com/countinghouse/countinghouse/exchange"
+	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/internal/shards/census"
+	"github.com/countinghouse/countinghouse/internal/writer/engine"
+)
+
+// The tests call the writer as users do, through package countinghouse. This file lets them look inside, and cause faults.
+
+const MarkRecords = markRecords
+
+// Inside takes a *countinghouse.Writer.
+func Inside(public any) *Writer {
+	return (*Writer)(reflect.ValueOf(public).Elem().FieldByName("inner").UnsafePointer())
+}
+
+func (w *Writer) Recorder() *exchange.Recorder { return w.recorder }
+func (w *Writer) Outbox() *outbox.Writer       { return w.outbox }
+func (w *Writer) Cache() *engine.Cache         { return &w.cache }
+func (w *Writer) Mu() *sync.Mutex              { return &w.mu }
+func (w *Writer) Owners() []engine.Owner       { return w.owners.list }
+
+func (w *Writer) SetLevels(levels *census.Levels) { w.levels = levels }
+func (w *Writer) ForgetOwners()                   { clear(w.owners.of) }
+func (w *Writer) ForgetLastSeq(instrument string) { w.streams[instrument].seq-- }
+
+// Halt stops the writer, without the work of Close.
+func (w *Writer) Halt() {
+	w.stop(ErrClosed)
+	w.keeping.Wait()
+}

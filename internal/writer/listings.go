@@ -1,0 +1,296 @@
+//go:build linux
+
+package writer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/big"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/countinghouse/countinghouse/internal/shards/placement"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/writer/catalog"
+	"github.com/countinghouse/countinghouse/internal/writer/decimal"
+	"github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// Pair has the fields of countinghouse.Pair, which explains them.
+type Pair struct {
+	Instrument string
+	Tick       Decimal
+	Base       string
+	Quote      string
+	Lot        Decimal
+}
+
+const (
+	// lotUnitsMax keeps any volume times a lot within the lake's 38 digits.
+	lotUnitsMax = 99_999_999
+	// listingsMax is the most listings of one transaction. Each takes up to 10 records.
+	listingsMax = EntriesMax / 8
+	// paddedScaleMax is the most decimals with which a tick keeps its trailing zeros. They make prices look as the
+	// engine writes them, but take some of their digits.
+	paddedScaleMax = 4
+	// A cluster whose last member was just upgraded reaches the newest level within levelWait.
+	levelWait, levelPoll = 5 * time.Second, 50 * time.Millisecond
+)
+
+// terms are what the listings of an instrument have stated.
+type terms struct {
+	name        string
+	first, tick Decimal // the first tick, and the present one
+	unit        Decimal // of stored prices; see record.PriceUnit
+	perTick     int64   // units in a tick
+	finer       bool    // unit is not the first tick
+	base, quote string
+	lot         Decimal
+	stated      catalog.Terms // zero while the first listing says all
+}
+
+// stream is the records of an instrument, or of the accounts.
+type stream struct {
+	symbol record.Symbol
+	seq    uint64 // of the last record
+	unitIn uint64 // the encoder's turn in which it got its last PriceUnit
+	terms
+}
+
+// trimmed drops the trailing zeros that would narrow what fits.
+func (p Pair) trimmed() Pair {
+	if p.Tick.Units > 0 && (p.Tick.Scale > paddedScaleMax || p.Tick.Units > math.MaxUint32) {
+		p.Tick.Units, p.Tick.Scale = shortest(p.Tick.Units, p.Tick.Scale)
+	}
+	if p.Lot.Units > 0 && (p.Lot.Scale > decimalsMax || p.Lot.Units > lotUnitsMax) {
+		p.Lot.Units, p.Lot.Scale = shortest(p.Lot.Units, p.Lot.Scale)
+	}
+	return p
+}
+
+func (p Pair) check() (record.Symbol, error) {
+	p = p.trimmed()
+	symbol, _ := record.PublishedSymbol(p.Instrument) // it takes every name that passes the check
+	err := record.CheckPublishedName(p.Instrument)
+	switch {
+	case err != nil:
+		return symbol, fmt.Errorf("%w: instrument %w", ErrInvalid, err)
+	case strings.HasPrefix(p.Instrument, "__"):
+		err = errors.New("names that begin with __ are reserved")
+	case p.Tick.Units < 1 || p.Tick.Units > math.MaxUint32 || p.Tick.Scale > decimalsMax:
+		err = fmt.Errorf("Tick %s: use a positive number of at most 9 digits and %d decimals", p.Tick, decimalsMax)
+	case p.Lot != (Decimal{}) && (p.Lot.Units < 1 || p.Lot.Units > lotUnitsMax || p.Lot.Scale > decimalsMax):
+		err = fmt.Errorf("Lot %s: use a positive number of at most 8 digits and %d decimals", p.Lot, decimalsMax)
+	case p.Base != "" && record.CheckPublishedName(p.Base) != nil:
+		err = fmt.Errorf("Base %w", record.CheckPublishedName(p.Base))
+	case p.Quote != "" && record.CheckPublishedName(p.Quote) != nil:
+		err = fmt.Errorf("Quote %w", record.CheckPublishedName(p.Quote))
+	default:
+		return symbol, nil
+	}
+	return symbol, fmt.Errorf("%w: instrument %s: %w", ErrInvalid, p.Instrument, err)
+}
+
+func firstTerms(name string, tick Decimal) terms {
+	return terms{name: name, first: tick, tick: tick, unit: tick, perTick: 1}
+}
+
+// with returns the terms after a listing.
+func (t terms) with(p Pair) (terms, error) {
+	t.base, t.quote, t.lot = cmp.Or(t.base, p.Base), cmp.Or(t.quote, p.Quote), cmp.Or(t.lot, p.Lot)
+	if t.base != cmp.Or(p.Base, t.base) || t.quote != cmp.Or(p.Quote, t.quote) || t.lot.Cmp(cmp.Or(p.Lot, t.lot)) != 0 {
+		return t, fmt.Errorf("instrument %s %w: its base %q, quote %q and lot %s cannot change: list it under another name", t.name, ErrConflict, t.base, t.quote, t.lot)
+	}
+	if t.tick != p.Tick && t.tick.Cmp(p.Tick) != 0 {
+		scale := max(t.unit.Scale, p.Tick.Scale)
+		unit, unitFits := rescale(t.unit, scale)
+		tick, tickFits := rescale(p.Tick, scale)
+		if !unitFits || !tickFits {
+			return t, fmt.Errorf("%w: instrument %s: Tick %s is over %d digits away from an earlier one", ErrInvalid, t.name, p.Tick, digitsMax)
+		}
+		common := new(big.Int).GCD(nil, nil, big.NewInt(unit), big.NewInt(tick)).Int64()
+		if t.tick, t.perTick = p.Tick, tick/common; common != unit {
+			t.unit, t.finer = Decimal{Units: common, Scale: scale}, true
+		}
+	}
+	if t.stated.Name != "" || t.tick != t.first || t.base+t.quote != "" || t.lot.Units != 0 || !record.IsSymbol(t.name) {
+		t.stated = catalog.Terms{Name: t.name, Tick: t.tick.String(), Unit: t.unit.String(), Base: t.base, Quote: t.quote}
+		if t.lot.Units != 0 {
+			t.stated.Lot = t.lot.String()
+		}
+	}
+	return t, nil
+}
+
+// storedStream is the inverse of what note saves of a stream.
+func storedStream(symbol record.Symbol, stored engine.Stream, stated catalog.Terms) (*stream, error) {
+	s := &stream{symbol: symbol, seq: stored.Seq, terms: firstTerms(symbol.String(), Decimal{Units: int64(stored.TickSize), Scale: stored.Decimals})}
+	if stated.Name == "" {
+		return s, nil
+	}
+	tick, tickErr := decimal.Parse(stated.Tick)
+	unit, unitErr := decimal.Parse(stated.Unit)
+	lot, lotErr := decimal.Parse(cmp.Or(stated.Lot, "0"))
+	s.name, s.base, s.quote, s.stated = stated.Name, stated.Base, stated.Quote, stated
+	s.tick, s.unit, s.lot = tick, unit, lot.Plain()
+	if cmp.Or(tickErr, unitErr, lotErr) != nil || s.tick.Units < 1 || s.unit.Units < 1 {
+		return nil, fmt.Errorf("the terms %v: %w", stated, record.ErrCorrupt)
+	}
+	s.perTick, s.finer = new(big.Rat).Quo(s.tick.Rat(), s.unit.Rat()).Num().Int64(), s.unit != s.first
+	return s, nil
+}
+
+// ListPairs adds instruments or changes their terms, and waits until that is durable.
+func (w *Writer) ListPairs(ctx context.Context, pairs ...Pair) error {
+	w.slow.Lock()
+	defer w.slow.Unlock()
+	changes, err := w.changesBy(pairs)
+	if err != nil {
+		return err
+	}
+	if err := w.admit(ctx, changes); err != nil {
+		return err
+	}
+	for part := range slices.Chunk(changes, listingsMax) {
+		if err := w.list(part); err != nil {
+			return err
+		}
+	}
+	return w.WaitDurable(ctx)
+}
+
+// listAtStart lists the instruments of the options. The options of the first start do not undo a later change of a tick.
+func (w *Writer) listAtStart(ctx context.Context, o *Options) error {
+	pairs := slices.Clone(o.Pairs)
+	for i, p := range pairs {
+		if s := w.streams[p.Instrument]; s != nil && s.first.Cmp(p.Tick) == 0 {
+			pairs[i].Tick = s.tick
+		}
+	}
+	return w.ListPairs(ctx, pairs...)
+}
+
+// change is a stream and the terms that it is to get.
+type change struct {
+	*stream
+	to    terms
+	fresh bool
+}
+
+// changesBy returns what listings change.
+func (w *Writer) changesBy(pairs []Pair) (changes []*change, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	named := make(map[string]*change)
+	for _, p := range pairs {
+		symbol, err := p.check()
+		if err != nil {
+			return nil, err
+		}
+		p = p.trimmed()
+		c := named[p.Instrument]
+		if c == nil {
+			s := cmp.Or(w.streams[p.Instrument], &stream{symbol: symbol, terms: firstTerms(p.Instrument, p.Tick)})
+			c = &change{stream: s, to: s.terms, fresh: s.seq == 0}
+			named[p.Instrument], changes = c, append(changes, c)
+		} else if c.to.tick.Cmp(p.Tick) != 0 {
+			return nil, fmt.Errorf("instrument %s %w: it is listed with the ticks %s and %s at once", p.Instrument, ErrConflict, c.to.tick, p.Tick)
+		}
+		if c.to, err = c.to.with(p); err != nil {
+			return nil, err
+		}
+	}
+	changes = slices.DeleteFunc(changes, func(c *change) bool { return !c.fresh && c.to == c.terms })
+	return changes, cmp.Or(w.err, w.checkSymbols(changes))
+}
+
+// checkSymbols refuses a new long name whose symbol is taken. The caller holds mu.
+func (w *Writer) checkSymbols(changes []*change) error {
+	fresh := make(map[record.Symbol]string)
+	for _, c := range changes {
+		if !c.fresh || !c.symbol.Derived() {
+			continue
+		}
+		if other := cmp.Or(w.longNames[c.symbol], fresh[c.symbol]); other != "" {
+			return fmt.Errorf("instrument %s %w: it would be stored as %s, like %s: choose another name", c.name, ErrConflict, c.symbol, other)
+		}
+		fresh[c.symbol] = c.name
+	}
+	return nil
+}
+
+// admit returns an error unless the cluster is ready for the changes.
+func (w *Writer) admit(ctx context.Context, changes []*change) error {
+	if i := slices.IndexFunc(changes, func(c *change) bool { return c.to.stated.Name != "" }); i >= 0 {
+		waiting, cancel := context.WithTimeout(ctx, levelWait)
+		defer cancel()
+		for !w.upgraded() {
+			if !sleep.For(waiting, levelPoll) {
+				return fmt.Errorf("%w: instrument %s: %w", ErrInvalid, changes[i].name, w.errNotUpgraded("long names, assets, lots and changes of a tick"))
+			}
+		}
+	}
+	var symbols []record.Symbol
+	for _, c := range changes {
+		if !c.fresh {
+			continue
+		}
+		if err := w.recorder.Client().Map().CheckPlacement(c.name); err != nil {
+			return fmt.Errorf("%w: %w", ErrInvalid, err)
+		}
+		if symbols = append(symbols, c.symbol); w.recorder.Client().ShardOf(c.name) == nil {
+			return fmt.Errorf("%w: no shard owns %s: add %s to the instruments of a shard in %s, or a pattern that matches", ErrInvalid, c.name, placement.Spelling(c.name), w.shards)
+		}
+	}
+	return w.recorder.Admit(symbols)
+}
+
+func (w *Writer) list(changes []*change) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.err != nil {
+		return w.err
+	}
+	w.begin(nil, len(changes))
+	for _, c := range changes {
+		w.stageListing(c)
+	}
+	if err := w.commit(w.sequence, w.now(), true); err != nil {
+		return err
+	}
+	for _, c := range changes {
+		w.adopt(c.stream, c.to)
+	}
+	return nil
+}
+
+// adopt gives a stream its terms.
+func (w *Writer) adopt(s *stream, t terms) {
+	if t.stated.Name != "" && w.streams[t.name].isPlain() {
+		w.described = append(w.described, s)
+	}
+	if s.terms, w.streams[t.name] = t, s; s.symbol.Derived() {
+		w.longNames[s.symbol] = t.name
+	}
+}
+
+// isPlain reports whether the catalog lacks the stream, which may be nil.
+func (s *stream) isPlain() bool { return s == nil || s.stated.Name == "" }
+
+// stageListing stages a listing with only a tick. Margins, fees and limits are the engine's own business.
+func (e *Encoder) stageListing(c *change) {
+	if c.to.tick != c.tick { // it stops the readers that would take the new tick for the unit
+		e.stageUnit(c.stream, c.to.unit)
+	}
+	b := e.stage(c.stream, record.TypeInstrumentListed).InstrumentListed()
+	b.TickSize, b.Decimals = uint32(c.to.tick.Units), c.to.tick.Scale
+	e.stageNotes(c.stream, record.NameNotes(c.name)...)
+	if c.to.stated.Name != "" {
+		e.stageNotes(e.accounts, c.to.stated.Notes(c.symbol)...)
+	}
+}
