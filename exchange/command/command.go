@@ -126,7 +126,7 @@ func (f *flags) bind(cmd *cobra.Command) {
 	fs.StringVar(&f.policy, "policy", gateway.Reject.String(), "when the quota is used up: reject orders, or drop their records; drop is for simulators, and rules out rebuild and restart")
 	fs.IntVar(&f.segmentRecords, "segment-records", 0, "records in one file of the outbox, a multiple of 32, fixed at its creation (default 65536)")
 	fs.IntVar(&f.liveOrdersMax, "live-orders-max", core.DefaultLiveOrdersMax, "orders that may rest in one book")
-	fs.IntVar(&f.headroomRecords, "headroom-records", 0, "part of the quota reserved for cancels, cash movements and control (default 4096)")
+	fs.IntVar(&f.headroomRecords, "headroom-records", 0, "part of the quota reserved for cash movements and control, beside that for cancels (default 4096)")
 	fs.StringVar(&f.subscriber, "subscriber", subscriberInternal, "who delivers the records to the shards: internal (this process) or external (a 'countinghouse subscriber' that shares the outbox)")
 	f.delivery.Bind(cmd)
 	fs.BoolVar(&f.acceptLoss, "accept-loss", false, "void stored records that cannot be replayed, because earlier ones were lost with an outbox")
