@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 
@@ -62,7 +63,7 @@ func (s *Server) mayUse(c caller, account uint64) risk.Reason {
 	}
 	t := s.x.Load()
 	switch of, open := t.participantOf(account); {
-	case open && of.String() == c.participant:
+	case open && string(bytes.TrimRight(of[:], "\x00")) == c.participant: // of.String would allocate
 		return risk.OK
 	case open:
 		return risk.NotYourAccount
