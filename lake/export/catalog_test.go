@@ -18,6 +18,8 @@ import (
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
+const readOnlyToken = "reader"
+
 // serveCatalog serves an Iceberg REST catalog that, unlike package restcatalog, lets its
 // clients create tables and add rows. It keeps the tables in a lake.
 func serveCatalog(t testing.TB, l *warehouse.Lake, token string) (url string) {
@@ -30,6 +32,13 @@ func serveCatalog(t testing.TB, l *warehouse.Lake, token string) (url string) {
 	mux := http.NewServeMux()
 	handle := func(pattern string, serve func(r *http.Request) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			if r.Header.Get("Authorization") == "Bearer "+readOnlyToken {
+				if r.Method == http.MethodPost {
+					http.Error(w, "{}", http.StatusForbidden)
+					return
+				}
+				r.Header.Set("Authorization", "Bearer "+token)
+			}
 			answer, err := serve(r)
 			code, kind := http.StatusOK, "Exception"
 			switch {
@@ -70,6 +79,9 @@ func serveCatalog(t testing.TB, l *warehouse.Lake, token string) (url string) {
 		return map[string]any{"namespace": []string{warehouse.Namespace}, "properties": map[string]string{}}, nil
 	})
 	handle("POST /v1/namespaces/exchange/tables", func(r *http.Request) (any, error) {
+		if !named.Load() {
+			return nil, catalog.ErrNoSuchNamespace
+		}
 		var wanted struct {
 			Name       string                `json:"name"`
 			Location   string                `json:"location"`
@@ -104,6 +116,25 @@ func serveCatalog(t testing.TB, l *warehouse.Lake, token string) (url string) {
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	return server.URL
+}
+
+func TestAReaderOpensACatalogBeforeTheExporter(t *testing.T) {
+	location := t.TempDir()
+	url := serveCatalog(t, openLake(t, location), "writer")
+	open := func(token string) *warehouse.Lake {
+		l, err := warehouse.Open(t.Context(), location, warehouse.Options{CatalogURL: url, Token: token})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return l
+	}
+	reader := open(readOnlyToken)
+	checkContent(t, reader, nil)
+	c := unnamedCluster(t, 1)
+	if _, err := newExporter(c.Shards, open("writer")).Once(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	checkContent(t, reader, c.records)
 }
 
 // A lake whose tables an Iceberg REST catalog manages gets each record once, from two

@@ -26,22 +26,28 @@ type remoteCatalog struct {
 	fs table.FSysF
 }
 
-// open logs in, and creates the namespace if it is missing.
+// open logs in, and checks that the catalog accepts the login. It writes nothing, so a reader can start before the exporter.
 func (c remoteCatalog) open(ctx context.Context) error {
 	if err := c.logIn(ctx); err != nil {
 		return err
 	}
 	return c.call(ctx, func(client *rest.Catalog) error {
-		there, err := client.CheckNamespaceExists(ctx, table.Identifier{Namespace})
-		if there || err != nil {
-			return err
-		}
-		err = client.CreateNamespace(ctx, table.Identifier{Namespace}, nil)
-		if errors.Is(err, catalog.ErrNamespaceAlreadyExists) {
-			return nil
-		}
+		_, err := client.CheckNamespaceExists(ctx, table.Identifier{Namespace})
 		return err
 	})
+}
+
+// makeNamespace creates the namespace if it is missing. It asks first, because a writer may lack the right to create one.
+func makeNamespace(ctx context.Context, client *rest.Catalog) error {
+	there, err := client.CheckNamespaceExists(ctx, table.Identifier{Namespace})
+	if there || err != nil {
+		return err
+	}
+	err = client.CreateNamespace(ctx, table.Identifier{Namespace}, nil)
+	if err == nil || errors.Is(err, catalog.ErrNamespaceAlreadyExists) {
+		return nil
+	}
+	return fmt.Errorf("create the catalog's namespace %s: %w", Namespace, err)
 }
 
 func (c remoteCatalog) own(t *table.Table, err error) (*table.Table, error) {
@@ -61,6 +67,9 @@ func (c remoteCatalog) LoadTable(ctx context.Context, id table.Identifier) (t *t
 
 func (c remoteCatalog) CreateTable(ctx context.Context, id table.Identifier, schema *iceberg.Schema, options ...catalog.CreateTableOpt) (t *table.Table, err error) {
 	err = c.call(ctx, func(client *rest.Catalog) (err error) {
+		if err := makeNamespace(ctx, client); err != nil {
+			return err
+		}
 		t, err = client.CreateTable(ctx, id, schema, options...)
 		return err
 	})
@@ -114,7 +123,7 @@ func (t catalogTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if answer.StatusCode == http.StatusUnauthorized { // the library overlooks this status if a proxy has written the body
 		return nil, fmt.Errorf("%w: %.200q", rest.ErrUnauthorized, body)
 	}
-	// Open asks for the namespace only to create it, which fails behind a proxy that has lost its route.
+	// A missing namespace only leads to its creation, which fails behind a proxy that has lost its route.
 	asksNamespace := strings.HasSuffix(r.URL.Path, "/namespaces/"+Namespace)
 	if answer.StatusCode == http.StatusNotFound && !asksNamespace && !saysAbsent(body) {
 		return nil, fmt.Errorf("%w: 404 Not Found without its word for a missing table: check the URL, and any proxy before it: %.200q", ErrCatalog, body)
