@@ -2,6 +2,11 @@ package export
 
 // A lake holds one history. The last table is created first, with the names of the history and of its first record.
 // Only one exporter can create it, and the others find that out before they have written anything.
+//
+// Branches of that history share the lake's records, so each could continue it. The last table names the one that may.
+// Another branch first puts its claim there, and then fences every table, before it adds any row. A rival's commit
+//   - before the fence leaves rows that the fence finds, and the new branch stops;
+//   - after the fence fails, and the rival sees the claim when it loads the table again.
 
 import (
 	"context"
@@ -14,17 +19,71 @@ import (
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
-// claim begins the lake if the batch is the first one. It fails unless the batch may go into the lake.
+// claim fails unless the batch may go into the lake. It writes only for the first batch of a lake or of a branch.
 func (x *Exporter) claim(ctx context.Context) error {
-	return x.repeat(ctx, tables.TermsTable, func(ctx context.Context) (bool, error) {
-		if x.id == "" {
-			if err := x.begin(ctx); err != nil {
-				return false, err
-			}
-		}
-		_, err := x.loadLast(ctx)
+	err := x.repeat(ctx, tables.TermsTable, func(ctx context.Context) (bool, error) {
+		err := x.takeClaim(ctx)
 		return err == nil, err
 	})
+	if err != nil || x.claimed.Fenced {
+		return err
+	}
+	clear(x.tables)
+	for _, t := range tables.All {
+		err := x.repeat(ctx, t, func(ctx context.Context) (bool, error) {
+			err := x.fence(ctx, t)
+			return err == nil, err
+		})
+		if err != nil {
+			return fmt.Errorf("claim table %s for history %s: %w", t.Name, x.claimed.History.ID(), err)
+		}
+	}
+	return nil
+}
+
+// takeClaim sets x.claimed. All exporters of a branch share one claim.
+func (x *Exporter) takeClaim(ctx context.Context) error {
+	if x.id == "" {
+		if err := x.begin(ctx); err != nil {
+			return err
+		}
+	}
+	last, err := x.loadLast(ctx)
+	if err != nil {
+		return err
+	}
+	own := x.follower.History()
+	if warehouse.ClaimOf(last).History != own {
+		last, err = warehouse.ClaimFor(ctx, last, own)
+		if err != nil {
+			return err
+		}
+	}
+	x.claimed = warehouse.ClaimOf(last)
+	if x.claimed.History != own { // a catalog may answer a commit with a later version
+		return errClaimed
+	}
+	return nil
+}
+
+// fence shuts other branches out of a table, and fails if it has rows of theirs. The last table notes that all are done.
+func (x *Exporter) fence(ctx context.Context, t *tables.Table) error {
+	last, err := x.loadClaimed(ctx)
+	if err != nil {
+		return err
+	}
+	if t == tables.TermsTable {
+		return warehouse.NoteFenced(ctx, last)
+	}
+	loaded, err := x.Lake.Table(ctx, t)
+	if loaded == nil || err != nil { // whoever creates the table sees the claim afterwards
+		return err
+	}
+	fenced, err := warehouse.Fence(ctx, loaded)
+	if err != nil {
+		return err
+	}
+	return x.checkRows(fenced)
 }
 
 // begin creates a lake that place has not found. An exporter of the same records may be faster.
@@ -69,16 +128,28 @@ func (x *Exporter) loadLast(ctx context.Context) (*table.Table, error) {
 	return last, x.checkRows(last)
 }
 
-// load returns a table that may get rows of the batch. A commit fails if the table has got rows since, or was replaced.
+// loadClaimed is loadLast, but also fails if another branch has claimed the lake during the batch.
+func (x *Exporter) loadClaimed(ctx context.Context) (*table.Table, error) {
+	last, err := x.loadLast(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if warehouse.ClaimOf(last).ID != x.claimed.ID {
+		return nil, errClaimed
+	}
+	return last, nil
+}
+
+// load returns a table that may get rows of the batch. A commit fails if the table has got rows since, or was fenced or replaced.
 func (x *Exporter) load(ctx context.Context, t *tables.Table) (*table.Table, error) {
 	if t == tables.TermsTable {
-		return x.loadLast(ctx)
+		return x.loadClaimed(ctx)
 	}
 	loaded, err := x.make(ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := x.loadLast(ctx); err != nil { // after make, so that a later rollback fails the commit
+	if _, err := x.loadClaimed(ctx); err != nil { // after make, so that a later rollback or claim fails the commit
 		return nil, err
 	}
 	return loaded, x.checkRows(loaded)
