@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/calls/wire"
 )
 
 // Event is one result of a request.
@@ -32,11 +33,13 @@ type Event struct {
 	Detail *feedpb.Event
 }
 
-func transactionOf(in *feedpb.Transaction, takesWide bool) (Transaction, error) {
-	t := Transaction{Position: in.Position, Events: make([]Event, len(in.Events)), Act: in.Act, Sequence: in.Sequence}
-	d := decimalReader{takesWide: takesWide}
+func transactionOf(in *feedpb.Transaction, d *decimalReader) (Transaction, error) {
+	t := Transaction{Position: in.Position, Events: []Event{}, Act: in.Act, Sequence: in.Sequence}
+	if len(in.Events) > 0 {
+		t.Events = d.events.Make(len(in.Events))
+	}
 	for i, e := range in.Events {
-		t.Events[i] = eventOf(e, &d)
+		t.Events[i] = eventOf(e, d)
 	}
 	return t, d.err
 }
@@ -45,6 +48,10 @@ func transactionOf(in *feedpb.Transaction, takesWide bool) (Transaction, error) 
 type decimalReader struct {
 	err       error
 	takesWide bool
+
+	// Callers keep what they get, so these are never reused.
+	events wire.Slab[Event]
+	trades wire.Slab[Trade]
 }
 
 // wide reads an amount of an asset. It returns the text instead if a Decimal cannot hold it.
@@ -81,7 +88,8 @@ func (r *decimalReader) trade(in *feedpb.Event, b *feedpb.Trade) *Trade {
 	if b == nil {
 		return nil
 	}
-	t := &Trade{
+	t := r.trades.New()
+	*t = Trade{
 		Instrument: in.Instrument, ID: b.TradeId, Price: r.price(b.Price), Volume: b.Volume, TakerSide: Side(b.TakerSide),
 		MakerOrderID: b.MakerOrderId, MakerAccount: b.MakerAccount, MakerOffset: Offset(b.MakerOffset),
 		TakerOrderID: b.TakerOrderId, TakerAccount: b.TakerAccount, TakerOffset: Offset(b.TakerOffset),

@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"bytes"
 	"context"
 	"strconv"
 
@@ -9,14 +10,18 @@ import (
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/calls/wire"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
+	exact "github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// slabs allocate what every transaction needs.
+// slabs allocate what most transactions need.
 type slabs struct {
 	transactions wire.Slab[feedpb.Transaction]
 	lists        wire.Slab[*feedpb.Event]
 	events       wire.Slab[feedpb.Event]
+	tradeBodies  wire.Slab[feedpb.Event_Trade]
+	trades       wire.Slab[feedpb.Trade]
+	texts        wire.Texts
 }
 
 // converter turns the records of one transaction into events.
@@ -50,6 +55,21 @@ func (c *converter) learn(r *record.Record) {
 		}
 		c.finer[r.Instrument] = &scale{tick: int64(r.PriceUnit().Size), decimals: r.PriceUnit().Decimals}
 	}
+}
+
+func (c *converter) price(ticks int64) string { return c.decimal(ticks*c.tick, c.decimals) }
+
+func (c *converter) amount(of *order.Asset, minorUnits int64) string {
+	return c.decimal(minorUnits, of.Decimals)
+}
+
+func (c *converter) decimal(units int64, decimals uint8) string {
+	var room [32]byte
+	return c.units.slabs.texts.String(exact.Decimal{Units: units, Scale: decimals}.AppendTo(room[:0]))
+}
+
+func (c *converter) symbol(s record.Symbol) string {
+	return c.units.slabs.texts.String(bytes.TrimRight(s[:], "\x00"))
 }
 
 func (c *converter) name(b *record.OrderNamed) {
@@ -123,7 +143,7 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 	}
 	switch r.Type {
 	case record.TypeTradeExecuted:
-		e.Body = &feedpb.Event_Trade{Trade: c.trade(e.Instrument, r.TradeExecuted(), shown)}
+		e.Body = c.units.slabs.tradeBodies.Put(feedpb.Event_Trade{Trade: c.trade(e.Instrument, r.TradeExecuted(), shown)})
 	case record.TypeTradeBusted:
 		e.Body = &feedpb.Event_Bust{Bust: c.trade(e.Instrument, r.TradeExecuted(), shown)}
 	case record.TypeCashAdjusted:
@@ -169,8 +189,9 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 }
 
 func (c *converter) trade(instrument string, b *record.TradeExecuted, shown parts) *feedpb.Trade {
-	t := &feedpb.Trade{
-		TradeId: b.TradeID, TradeText: c.texts[record.TopicTradeText], Price: c.price(b.Price), Volume: b.Volume, TakerSide: feedpb.Side(b.TakerSide), Currency: c.quote.Name.String(),
+	t := c.units.slabs.trades.New()
+	*t = feedpb.Trade{
+		TradeId: b.TradeID, TradeText: c.texts[record.TopicTradeText], Price: c.price(b.Price), Volume: b.Volume, TakerSide: feedpb.Side(b.TakerSide), Currency: c.symbol(c.quote.Name),
 	}
 	if c.units.foreign != nil {
 		t.Currency, t.Quantity = priceAsset(instrument, c.terms.Quote, t.Currency), quantity(b.Volume, c.terms.Lot)
@@ -196,7 +217,7 @@ func (c *converter) order(b *record.OrderInsert) *feedpb.Order {
 		OrderText: c.texts[record.TopicOrderText], AccountText: c.texts[record.TopicAccountText],
 		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.price(b.Price), Volume: b.Volume,
 		Kind: feedpb.Kind(b.Kind), TimeInForce: feedpb.TimeInForce(b.TimeInForce), ValidUntil: b.ValidUntil, Display: b.Iceberg(), Forced: b.Forced(),
-		FrozenMargin: c.quote.Format(b.FrozenMargin), FrozenFee: c.quote.Format(b.FrozenFee),
+		FrozenMargin: c.amount(c.quote, b.FrozenMargin), FrozenFee: c.amount(c.quote, b.FrozenFee),
 	}
 	if b.Trigger != 0 {
 		o.Trigger, o.TriggerPrice = feedpb.Trigger(b.Trigger), c.price(b.TriggerPrice)
@@ -210,7 +231,7 @@ func (c *converter) amend(b *record.OrderAmend) *feedpb.Amend {
 		OrderText: c.texts[record.TopicOrderText], AccountText: c.texts[record.TopicAccountText],
 		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.price(b.Price), Volume: b.Volume,
 		OldPrice: c.price(b.OldPrice), OldVolume: b.OldVolume, KeptPriority: b.KeptPriority != 0,
-		FrozenMargin: c.quote.Format(b.FrozenMargin), FrozenFee: c.quote.Format(b.FrozenFee),
+		FrozenMargin: c.amount(c.quote, b.FrozenMargin), FrozenFee: c.amount(c.quote, b.FrozenFee),
 	}
 }
 
@@ -219,14 +240,14 @@ func (c *converter) cancel(b *record.OrderCancel) *feedpb.Cancel {
 		OrderId: b.OrderID, ClientOrderId: b.ClientOrderID, ClientOrderText: c.text(b.OrderID, b.ClientOrderID), Account: b.Account,
 		OrderText: c.texts[record.TopicOrderText], AccountText: c.texts[record.TopicAccountText],
 		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.price(b.Price), Volume: b.Volume, Reason: feedpb.CancelReason(b.Reason),
-		ReleasedMargin: c.quote.Format(b.ReleasedMargin), ReleasedFee: c.quote.Format(b.ReleasedFee),
+		ReleasedMargin: c.amount(c.quote, b.ReleasedMargin), ReleasedFee: c.amount(c.quote, b.ReleasedFee),
 	}
 }
 
 func (c *converter) update(b *record.AccountUpdate) *feedpb.AccountUpdate {
 	u := &feedpb.AccountUpdate{
-		Account: b.Account, Balance: c.money.Format(b.Balance), Frozen: c.money.Format(b.Frozen), Margin: c.money.Format(b.Margin),
-		Realised: c.money.Format(b.Realised), Fees: c.money.Format(b.Fees), AccountText: c.texts[record.TopicAccountText],
+		Account: b.Account, Balance: c.amount(c.money, b.Balance), Frozen: c.amount(c.money, b.Frozen), Margin: c.amount(c.money, b.Margin),
+		Realised: c.amount(c.money, b.Realised), Fees: c.amount(c.money, b.Fees), AccountText: c.texts[record.TopicAccountText],
 	}
 	if !c.Paired() {
 		u.Long, u.Short, u.LongToday, u.ShortToday = b.LongToday+b.LongHistory, b.ShortToday+b.ShortHistory, b.LongToday, b.ShortToday
@@ -249,7 +270,7 @@ func (c *converter) transfer(b *record.CashMove) *feedpb.Transfer {
 		amount, balance, lots = b.Volume, b.AssetBalance, 0
 	}
 	return &feedpb.Transfer{
-		Account: b.Account, Reference: b.Reference, Asset: c.money.Name.String(), Amount: c.money.Format(amount), Balance: c.money.Format(balance), Volume: lots,
+		Account: b.Account, Reference: b.Reference, Asset: c.money.Name.String(), Amount: c.amount(c.money, amount), Balance: c.amount(c.money, balance), Volume: lots,
 	}
 }
 
@@ -265,7 +286,7 @@ func (c *converter) adjustment(r *record.Record, shown parts) *feedpb.Adjustment
 func (c *converter) restriction(b *record.ParticipantState) *feedpb.Restriction {
 	return &feedpb.Restriction{
 		Participant: b.Participant.String(), Account: b.Account, Own: feedpb.Trading(b.Own + 1), Operator: feedpb.Trading(b.Operator + 1),
-		Requests: b.Requests, OrderLots: b.OrderLots, OrderValue: c.money.Format(b.OrderValue), Margin: c.money.Format(b.Margin),
+		Requests: b.Requests, OrderLots: b.OrderLots, OrderValue: c.amount(c.money, b.OrderValue), Margin: c.amount(c.money, b.Margin),
 	}
 }
 

@@ -36,8 +36,6 @@ type scale struct {
 	order.Pair
 }
 
-func (s *scale) price(ticks int64) string { return decimal(ticks*s.tick, s.decimals) }
-
 func decimal(units int64, decimals uint8) string {
 	return (&order.Asset{Decimals: decimals}).Format(units)
 }

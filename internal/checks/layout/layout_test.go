@@ -195,7 +195,7 @@ var allowed = map[string][]string{
 	"feedpb":                 {},
 	"internal/calls/httpapi": {},
 	"internal/calls/feed": {
-		"internal/calls/wire", "internal/calls/wire/", "internal/writer/catalog", "internal/recovery/history", "storagenode/client/mapfile", "internal/calls/resend", "feedpb", "identity", "internal/calls/httpapi", "record", "exchange/clientid", "exchange/exchangepb", "exchange/order", "exchange/streams",
+		"internal/writer/decimal", "internal/calls/wire", "internal/calls/wire/", "internal/writer/catalog", "internal/recovery/history", "storagenode/client/mapfile", "internal/calls/resend", "feedpb", "identity", "internal/calls/httpapi", "record", "exchange/clientid", "exchange/exchangepb", "exchange/order", "exchange/streams",
 		"storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 
