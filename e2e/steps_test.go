@@ -125,13 +125,12 @@ func hashOf(seed string) uint64 {
 	return h.Sum64()
 }
 
-// olderReleases returns all commits without a seed. A sample takes two that follow each other, so it does not grow with each release.
+// olderReleases returns all commits without a seed. A sample takes the oldest and one more, so it does not grow with each release.
 func olderReleases(commits []string, seed string) []string {
 	if seed == "" || len(commits) <= 2 {
 		return commits
 	}
-	first := hashOf(seed) % uint64(len(commits)-1)
-	return commits[first : first+2]
+	return []string{commits[0], commits[1+hashOf(seed)%uint64(len(commits)-1)]}
 }
 
 func (c choice) sample(seed string) {
