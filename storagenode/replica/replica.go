@@ -402,7 +402,7 @@ func (r *Replica) wantSnapshot() {
 	}
 }
 
-// trimMayWait spares a journal that is trimmed often a snapshot each time, which would flush every stream.
+// trimMayWait spares a shard that is trimmed often a snapshot each time, which would flush every stream.
 func (r *Replica) trimMayWait() bool {
 	last := r.snapshotWanted.Load()
 	isRecent := last != nil && time.Since(*last) < r.cfg.SnapshotInterval

@@ -175,7 +175,7 @@ func TestAFailedMemberIsUnavailable(t *testing.T) {
 	}
 }
 
-func TestOnlyATrimOfTheJournalMayWaitForItsSnapshot(t *testing.T) {
+func TestOnlyATrimOfTheJournalOrABusyShardMayWaitForItsSnapshot(t *testing.T) {
 	wanted, mayWait, index := 0, true, uint64(0)
 	m, _ := openInMemory(t, Options{SnapshotBytes: 1 << 30, WantSnapshot: func() { wanted++ }, TrimMayWait: func() bool { return mayWait }})
 	apply := func(entry raft.Log, want int) {
@@ -199,4 +199,9 @@ func TestOnlyATrimOfTheJournalMayWaitForItsSnapshot(t *testing.T) {
 	apply(owned, 1)
 	mayWait = true
 	apply(trimOf("A"), 2)
+	for range busyEntries {
+		apply(owned, 2)
+	}
+	apply(trimOf("A"), 2)
+	apply(trimOf("A"), 3)
 }

@@ -62,7 +62,7 @@ func (m *Machine) capture() (*cut, error) {
 	if v == nil {
 		return nil, errors.New("no snapshot: the store is being closed")
 	}
-	m.bytes, m.journalTrimmed = 0, false
+	m.bytes, m.trimWaits = 0, false
 	return &cut{m: m, view: v, snapshot: v.Shard.Snapshot()}, nil
 }
 
