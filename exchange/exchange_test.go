@@ -231,11 +231,13 @@ func TestOrdersComeBackByThemselves(t *testing.T) {
 	orders := 0
 	for ; ; orders++ {
 		n.Account = uint64(1 + orders%accounts)
-		if res := x.Router().Submit(&n); res.Reason == risk.BacklogFull {
+		if res := x.Router().Submit(&n); res.Reason == risk.BookFull {
 			break
 		} else if res.Reason != risk.OK {
 			t.Fatalf("order %d: %s", orders, res.Reason)
 		}
+	}
+	for n.TimeInForce = record.IOC; x.Router().Submit(&n).Reason == risk.OK; { // these fill the rest of the outbox
 	}
 	var prices []core.SettlementPrice
 	for _, v := range x.Router().Instruments() {

@@ -158,7 +158,7 @@ func (s *Server) conditionalOrder(r *request) (any, error) {
 }
 
 func (s *Server) cancelConditional(r *request) (any, error) {
-	if o, _, err := s.named(r); err == nil && !o.waits() {
+	if o, _, err := s.namedFor(r, toChange); err == nil && !o.waits() {
 		return nil, errcode.Fail(errcode.CancelRefused, "Unknown order sent: it was triggered, and has the orderId %d", o.ID)
 	}
 	out, err := s.cancel(r)

@@ -2,6 +2,7 @@ package fapi
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 )
 
 type step struct {
@@ -69,6 +71,35 @@ func TestNothingIsToldAheadOfTheJournal(t *testing.T) {
 	if out, err := s.submit(limitOrder(t, map[string]string{"newClientOrderId": "c"})); err == nil || errcode.Of(err).Code != errcode.Unknown || !strings.Contains(err.Error(), "origClientOrderId c") {
 		t.Errorf("an order: %v, %v", out, err)
 	}
+}
+
+func TestAnOrderThatIsNotFinalCanBeCancelled(t *testing.T) {
+	w := gatewaytest.StartApart(t)
+	f := fixtureOf(t, w)
+	s := f.server()
+	s.finalWait = time.Second
+	if _, err := s.trader(t.Context(), 1); err != nil { // from now on it learns only of final orders
+		t.Fatal(err)
+	}
+	w.Kill(t, "s1-0")
+	for _, byText := range []bool{true, false} {
+		name := fmt.Sprint("named-", byText)
+		o, err := f.entry.Submit(t.Context(), &pb.SubmitRequest{
+			Instrument: "IF2501", Account: 1, Side: pb.Side_SIDE_BUY, Offset: pb.Offset_OFFSET_OPEN, Price: "3900", Volume: 1, ClientOrderText: name,
+		})
+		if o.GetState() != pb.OrderState_ORDER_STATE_RESTING {
+			t.Fatal(o, err)
+		}
+		query := fmt.Sprint("orderId=", o.OrderId)
+		if byText {
+			query = "origClientOrderId=" + name
+		}
+		expect(t, s, step{(*Server).cancel, query, "-1007"})
+	}
+	wait.Limit(time.Minute).Until(t, "an empty book", func() bool {
+		live, err := f.entry.LiveOrders(t.Context(), &pb.LiveOrdersRequest{Account: 1})
+		return err == nil && len(live.Orders) == 0
+	})
 }
 
 // After a takeover, another record can have the number of an event.

@@ -155,7 +155,17 @@ func submitted(r *request, t *trader, in *instrument, o *pb.SubmitRequest, got *
 }
 
 // named returns the order that a request names, and its instrument.
-func (s *Server) named(r *request) (*state, *instrument, error) {
+func (s *Server) named(r *request) (*state, *instrument, error) { return s.namedFor(r, toShow) }
+
+// purpose is why an order is looked for.
+type purpose int
+
+const (
+	toShow   purpose = iota
+	toChange         // the order need not be final: it can trade while storage is down
+)
+
+func (s *Server) namedFor(r *request, why purpose) (*state, *instrument, error) {
 	id, err := r.Integer("orderId", 1, math.MaxInt64, 0)
 	if err != nil {
 		return nil, nil, err
@@ -182,7 +192,7 @@ func (s *Server) named(r *request) (*state, *instrument, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	o, err := s.find(r, r.holder.Account, in, uint64(id), client)
+	o, err := s.find(r, r.holder.Account, in, uint64(id), client, why)
 	if err == nil && (o == nil || o.In.Name != in.Name) {
 		err = errcode.Fail(errcode.NoOrder, "Order does not exist.")
 	}
@@ -191,7 +201,7 @@ func (s *Server) named(r *request) (*state, *instrument, error) {
 
 // find returns an order by its id, or by its client order id if that is not 0; nil if there is none. Recent orders come
 // from the account's events, all others from the shards.
-func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, client uint64) (*state, error) {
+func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, client uint64, why purpose) (*state, error) {
 	t, err := s.trader(ctx, account)
 	if err != nil {
 		return nil, err
@@ -214,6 +224,11 @@ func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, c
 			return nil, nil
 		}
 	}
+	if why == toChange {
+		if o, err := s.liveOrder(ctx, account, in, id); o != nil || err != nil {
+			return o, err
+		}
+	}
 	var again <-chan time.Time // polls the shard, which does not announce new records
 	for late := time.After(lagMax); ; {
 		if o, _ := t.find(id, 0); o != nil {
@@ -230,14 +245,27 @@ func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, c
 			_, changed = t.find(id, 0)
 		case <-again:
 		case <-late:
-			if confirmed { // a client that hears "does not exist" orders again
+			live, err := s.liveOrder(ctx, account, in, id)
+			if confirmed || live != nil { // a client that hears "does not exist" orders again
 				return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Unknown, "the order was taken, and has the orderId %d, but no records of it are found in %s yet", id, in.Name)
 			}
-			return nil, nil
+			return nil, err
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// liveOrder asks the exchange for one live order, which may not be final. It returns nil if there is none.
+func (s *Server) liveOrder(ctx context.Context, account uint64, in *instrument, id uint64) (*state, error) {
+	got, err := s.entry.LiveOrders(ctx, &pb.LiveOrdersRequest{Account: account, Instrument: in.Name, AfterOrderId: id - 1, Limit: 1, Current: true})
+	switch {
+	case status.Code(err) == codes.NotFound: // the instrument was delisted
+		return nil, nil
+	case err != nil, len(got.Orders) == 0, got.Orders[0].OrderId != id:
+		return nil, err
+	}
+	return resting(got.Orders[0], account, in), nil
 }
 
 func (s *Server) order(r *request) (any, error) {
@@ -266,7 +294,7 @@ func (s *Server) openOrder(r *request) (any, error) {
 }
 
 func (s *Server) cancel(r *request) (any, error) {
-	o, in, err := s.named(r)
+	o, in, err := s.namedFor(r, toChange)
 	if err != nil && errcode.Of(err).Code == errcode.NoOrder {
 		return nil, errcode.Fail(errcode.CancelRefused, "Unknown order sent.")
 	} else if err != nil {
@@ -317,7 +345,7 @@ func (s *Server) amend(r *request) (any, error) {
 	if err := r.options(); err != nil {
 		return nil, err
 	}
-	o, in, err := s.named(r)
+	o, in, err := s.namedFor(r, toChange)
 	if err != nil {
 		return nil, err
 	}
