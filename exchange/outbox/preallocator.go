@@ -107,7 +107,6 @@ func newPreallocator(dir string, o *Options, rec *recovered) (*preallocator, err
 		return nil, k.lastError()
 	}
 	k.fillReserve()
-	k.measureQuota()
 	return k, nil
 }
 

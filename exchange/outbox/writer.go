@@ -70,7 +70,10 @@ func Open(dir string, opts Options) (*Writer, error) {
 	return w, nil
 }
 
-func (w *Writer) start() { go w.preallocator.run(w.Grown) }
+func (w *Writer) start() {
+	w.preallocator.measureQuota()
+	go w.preallocator.run(w.Grown)
+}
 
 // openWriter opens an outbox whose preallocator does not run yet.
 func openWriter(dir string, opts Options) (*Writer, error) {
