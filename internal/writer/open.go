@@ -81,11 +81,15 @@ func (w *Writer) open(ctx context.Context, o *Options) (err error) {
 	if err != nil {
 		return err
 	}
-	o.heedLake(ctx, &config)
+	lake := o.heedLake(ctx, &config)
 	if w.recorder, err = exchange.OpenRecorder(ctx, config, func(first *record.AccountOpened) error { return w.adoptMoney(o, first) }); err != nil {
 		return err
 	}
 	w.outbox, w.levels = w.recorder.Outbox(), w.recorder.Levels()
+	if hasDiverged(ctx, w.recorder.Client(), lake) {
+		reason := fmt.Errorf("%w: the lake and the store beside it differ in record %d", exchange.ErrDiverged, lake.End)
+		return o.refuseLake(reason, w.outbox.Published())
+	}
 	if err := w.resume(ctx, o); err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ func (x *Exporter) noteExported(ctx context.Context) {
 		x.notBackup, err = false, lake.Note(bounded, x.batch.After, x.problem())
 	}
 	if x.continuous && errors.Is(err, custody.ErrNotBackup) {
-		custody.ReportFailure(ctx, x.Client, err)
+		custody.ReportFailure(ctx, x.Client, fmt.Errorf("lake %s: %w", x.Lake.Root(), err))
 	}
 	switch {
 	case err == nil || ctx.Err() != nil:

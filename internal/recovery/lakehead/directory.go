@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/countinghouse/countinghouse/internal/cli/shell"
 )
 
 // The lake's libraries are in a module of their own, so this file knows a little of the layout of package warehouse.
@@ -56,11 +58,32 @@ func readVersion(path string) (Head, error) {
 	var metadata struct {
 		Properties struct {
 			History string `json:"countinghouse.history"`
+			Last    string `json:"countinghouse.last"`
 			Through uint64 `json:"countinghouse.through,string"`
 		} `json:"properties"`
 	}
 	if err := json.Unmarshal(text, &metadata); err != nil {
 		return Head{}, fmt.Errorf("%s: %w", path, err)
 	}
-	return parse(metadata.Properties.History, metadata.Properties.Through)
+	head, err := parse(metadata.Properties.History, metadata.Properties.Through)
+	head.Last = metadata.Properties.Last
+	return head, err
+}
+
+// CheckMisplaced fails if a backup lies one level above or below the place of a writer's lake.
+func CheckMisplaced(lake string) error {
+	dir := filepath.Dir(lake)
+	places := []string{dir}
+	entries, _ := os.ReadDir(lake) // it may be missing, and Read reports other errors
+	for _, entry := range entries {
+		places = append(places, filepath.Join(lake, entry.Name()))
+	}
+	for _, place := range places {
+		head, _ := Read(place) // most places are no lake
+		if head.End > 0 {
+			return fmt.Errorf("a lake with %d records is in %s instead of %s. Move its content there, or get the records back with: "+
+				"countinghouse restore --from %s --data-dir %s", head.End, place, lake, shell.Quote(place), shell.Quote(dir))
+		}
+	}
+	return nil
 }

@@ -22,6 +22,7 @@ import (
 type Head struct {
 	History lineage.Name
 	End     uint64
+	Last    string // the stream, seq and CRC32C of the record at End; only Read sets it
 }
 
 // IsAhead reports whether the lake has records of a history after end. Records of another venue do not count, nor do those
@@ -71,5 +72,5 @@ func parse(history string, end uint64) (Head, error) {
 	if err != nil {
 		return Head{}, err
 	}
-	return Head{name, end}, nil
+	return Head{History: name, End: end}, nil
 }

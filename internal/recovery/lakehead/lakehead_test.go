@@ -24,7 +24,7 @@ func TestOnlyRecordsThatCountPutALakeAhead(t *testing.T) {
 		"less than the fork":          {root, branch, 4, true},
 		"another venue":               {lineage.New(3, 0), root, 1, false},
 	} {
-		if got := (Head{c.lake, 10}).IsAhead(c.own, c.end); got != c.want {
+		if got := (Head{History: c.lake, End: 10}).IsAhead(c.own, c.end); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

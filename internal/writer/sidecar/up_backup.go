@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os/signal"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/cli/shell"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 )
@@ -51,8 +53,11 @@ func (u *up) restore(ctx context.Context, p *output.Printer) error {
 		return nil
 	}
 	head, err := lakehead.Read(u.lake())
-	if err != nil || head.End == 0 {
+	if err != nil {
 		return err
+	}
+	if head.End == 0 {
+		return lakehead.CheckMisplaced(u.lake()) // the writer checks too, but leaves an empty store behind
 	}
 	p.Note("%s has a lake and no store: restoring %s records.", u.Dir, output.Count(head.End))
 	var reach struct {
@@ -64,7 +69,7 @@ func (u *up) restore(ctx context.Context, p *output.Printer) error {
 	})
 	if err != nil {
 		return fmt.Errorf("restore from the lake: %w. If it is a torn copy and you have no better one, keep what is whole, and start again: "+
-			"countinghouse lake adopt --allow-torn --lake %q", err, u.lake())
+			"countinghouse lake adopt --allow-torn --lake %s", err, shell.Quote(u.lake()))
 	}
 	p.Note("Restored up to transaction %d, of %s.", reach.Sequence, reach.Time.Format(time.RFC3339))
 	return nil
@@ -86,10 +91,22 @@ func (u *up) exportRest(p *output.Printer) error {
 		Through uint64 `json:"through"`
 	}
 	if err := u.runExporter(ctx, &exported, "--once", "--data-dir", u.Dir, "--lake", u.lake()); err != nil {
-		head, _ := lakehead.Read(u.lake()) // a lake that cannot be read counts as empty
-		return fmt.Errorf("the backup is not known to be whole (%s): records after number %d are only in the store. The next start exports them, and so does: "+
-			"exporter --once --data-dir %q --lake %q", err.Error(), head.End, u.Dir, u.lake())
+		return u.explainLastExport(err)
 	}
 	p.Note("The lake has all %s records.", output.Count(exported.Through))
 	return nil
+}
+
+// explainLastExport says what to do after the export at a stop has failed. It wraps no error, because a cancellation would
+// be printed as just "interrupted".
+func (u *up) explainLastExport(err error) error {
+	places := fmt.Sprintf("--data-dir %s --lake %s", shell.Quote(u.Dir), shell.Quote(u.lake()))
+	wasCutShort := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+	head, unreadable := lakehead.Read(u.lake())
+	if wasCutShort && unreadable == nil {
+		return fmt.Errorf("the backup is not known to be whole (%s): records after number %d are only in the store. The next start tries again, and so does: "+
+			"exporter --once %s", err.Error(), head.End, places)
+	}
+	return fmt.Errorf("the backup is not known to be whole (%s): keep the store, which may have the only copy of any record. "+
+		"Mend what the exporter has reported above, and check the lake with: countinghouse lake verify %s", err.Error(), places)
 }

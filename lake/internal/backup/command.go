@@ -10,6 +10,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/cli/shell"
 	"github.com/countinghouse/countinghouse/lake/internal/custody"
 	"github.com/countinghouse/countinghouse/lake/reach"
 	"github.com/countinghouse/countinghouse/lake/readback"
@@ -112,15 +113,16 @@ func (f *flags) examine(ctx context.Context, p *output.Printer, lake *warehouse.
 			return err
 		}
 	}
-	return errors.Join(f.print(p, r), f.checkWhole(r))
+	return errors.Join(f.print(p, r), f.checkWhole(r, lake))
 }
 
 // checkWhole fails if the live lake of a stopped cluster lacks records. A copy, and the lake of a running cluster, are always behind.
-func (f *flags) checkWhole(r *report) error {
-	if f.adopt || r.Copy || f.shards.DataDir() == "" || *r.Missing == 0 {
+func (f *flags) checkWhole(r *report, lake *warehouse.Lake) error {
+	isCopy := r.Copy && !f.shards.Contains(lake) // a lake that has moved with its store is still the backup
+	if f.adopt || isCopy || f.shards.DataDir() == "" || *r.Missing == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: export them with: exporter --once --data-dir %q --lake %q", readback.ErrMissingRecords, f.shards.DataDir(), f.lake)
+	return fmt.Errorf("%w: export them with: exporter --once --data-dir %s --lake %s", readback.ErrMissingRecords, shell.Quote(f.shards.DataDir()), shell.Quote(f.lake))
 }
 
 // printReach says what a restore from the lake would bring back, and what not.

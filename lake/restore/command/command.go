@@ -14,6 +14,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/cli/shell"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lake/reach"
 	"github.com/countinghouse/countinghouse/lake/readback"
@@ -236,14 +237,14 @@ func (f *flags) print(p *output.Printer, cut readback.Cut, sequence *uint64, sto
 	}
 	switch dir := f.shards.DataDir(); {
 	case f.shards.Foreign && f.shards.Embedded():
-		p.Line("\nopen your engine's writer with the directory %s and no shard map, or run: countinghouse sidecar --dir %[1]s", dir)
-		p.Line("or, with a lake and SQL: countinghouse up --dir %s", dir)
+		p.Line("\nopen your engine's writer with the directory %s and no shard map, or run: countinghouse sidecar --dir %[1]s", shell.Quote(dir))
+		p.Line("or, with a lake and SQL: countinghouse up --dir %s", shell.Quote(dir))
 		p.Line("then publish from the sequence number that it reports")
 	case f.shards.Foreign && f.shard == "":
 		p.Line("\nstart your engine's writer or sidecar on these shards with a new directory, and publish from the sequence number that it reports")
 	case dir != "":
-		p.Line("\nrun the shards:      countinghouse cluster up --data-dir %s", dir)
-		p.Line("and an exchange:     exchange --shards %s --outbox NEWDIR", filepath.Join(dir, localcluster.MapFile))
+		p.Line("\nrun the shards:      countinghouse cluster up --data-dir %s", shell.Quote(dir))
+		p.Line("and an exchange:     exchange --shards %s --outbox NEWDIR", shell.Quote(filepath.Join(dir, localcluster.MapFile)))
 	}
 	return nil
 }
