@@ -167,7 +167,8 @@ func newDesk(t *testing.T, dir string) *desk {
 	d := &desk{t: t, writer: w}
 	d.reader, err = OpenReader(dir, "a")
 	must(t, err)
-	d.exchange = core.New(gateway.New(w, gateway.Options{HeadroomRecords: -1}))
+	sink := struct{ gateway.Sink }{w} // it keeps no room for cancels, because the book outgrows this outbox
+	d.exchange = core.New(gateway.New(sink, gateway.Options{HeadroomRecords: -1}))
 	_, err = d.exchange.ListInstrument(1, order.Instrument{
 		Symbol: record.MustSymbol("X"), TickValue: 100, TickSize: 1, PriceLimit: 1000, LongMargin: 100_000, ShortMargin: 100_000,
 		LowerLimit: 1, UpperLimit: 1000, MaxOrderVolume: 100,
