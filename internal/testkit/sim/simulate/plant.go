@@ -49,7 +49,7 @@ var bugs = []bug{
 	{"a half-copied site is taken for a whole one", "recovery/sites/promote.go", "fact.Of(p.end >= p.held)", "fact.Yes"},
 	{"a higher term is taken for the later promotion", "recovery/sites/rank.go", "return ownIsNew && otherIsNew", "return ownIsNew && otherIsNew && false"},
 	{"a move ends without comparing chains", "shards/move/pull/pull.go", "t.prove(ctx); err != nil", "t.prove(ctx); false"},
-	{"a late call-off drops the only copy", "shards/move/pull/answers.go", "leaving == nil && s.dropped(req.Id) != nil", "false"},
+	{"a late call-off drops the only copy", "shards/move/pull/answers.go", "leaving == nil && !req.Moved && s.dropped(req.Id) != nil", "false"},
 }
 
 func (b bug) path() string { return filepath.Join("internal", b.file) }
