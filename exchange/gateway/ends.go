@@ -15,7 +15,7 @@ type quota interface {
 
 // ends is the part of a quota that only the class Ends may use.
 type ends struct {
-	quota quota // nil if no room is kept
+	quota quota
 	spare int
 	live  func() int
 }
@@ -24,13 +24,13 @@ type ends struct {
 // will need an end. It has no effect on a sink without a quota, or under the policy Drop, which refuses nothing.
 func (g *Gateway) KeepRoomForEnds(live func() int) {
 	if q, has := g.sink.(quota); has && g.policy == Reject {
-		g.ends = ends{quota: q, spare: q.Spare(), live: live}
+		g.ends = &ends{quota: q, spare: q.Spare(), live: live}
 	}
 }
 
 // EndsMax returns for how many orders and countdowns the sink can keep a record free.
 func (g *Gateway) EndsMax() int {
-	if g.ends.quota == nil {
+	if g.ends == nil {
 		return math.MaxInt
 	}
 	return g.ends.spare
@@ -38,5 +38,5 @@ func (g *Gateway) EndsMax() int {
 
 // remainAfter reports whether the ends still have their room after n more records.
 func (e *ends) remainAfter(n int) bool {
-	return e.quota == nil || e.quota.Fits(n+min(endRecords*e.live(), e.spare))
+	return e == nil || e.quota.Fits(n+min(endRecords*e.live(), e.spare))
 }

@@ -84,7 +84,7 @@ type Gateway struct {
 	sink     Sink
 	policy   Policy
 	headroom int
-	ends     ends
+	ends     *ends // nil if no room is kept
 	money    order.Asset
 	fan      Fanout
 	scratch  record.Record // stands in for a slot while a transaction is dropped
