@@ -69,7 +69,7 @@ ccxt: build ## trade on a playground with the libraries ccxt, binance and go-bin
 own-engine: build lake ## a Go and a Node.js engine publish while programs are killed; each trade is once in a consumer and in SQL (needs node, npm, curl and psql)
 	$(GO) build -o $(BIN)/example-engine ./examples/engine
 	cd examples/node && npm ci --ignore-scripts --no-audit --no-fund && node --test kills.test.mjs
-	$(GO) -C lake test -vet=off -ldflags=-s -count=1 -run '^TestUp$$' ./cmd/exporter
+	$(GO) -C lake test -vet=off -ldflags=-s -count=1 -run '^TestUp' ./cmd/exporter
 
 STUBS := $(abspath $(BIN))/python
 RUFF  := --no-cache --config examples/python/pyproject.toml examples/python lake/readers/python

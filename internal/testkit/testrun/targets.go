@@ -76,12 +76,12 @@ const underFire = "TestClusterUnderFire"
 
 const manyShards = "TestAPIServerManyShards"
 
-// needsTool reports whether the test needs a program that is slow to build, or comes from npm. Three tests of the exporter
+// needsTool reports whether the test needs a program that is slow to build, or comes from npm. Four tests of the exporter
 // build all of our own, and those of test-hard build with the race detector.
 func (t test) needsTool() bool {
 	return t.pkg == "charts" || t.pkg == "lake/readers" || strings.HasPrefix(t.name, "TestAPIServer") || strings.HasSuffix(t.name, "Versitygw") ||
 		t.name == "TestAnswersAreThoseOfPostgreSQL" ||
-		t.name == upgrade || t.pkg == "lake/cmd/exporter" && (t.name == "TestDemo" || t.name == "TestUp" || t.name == "TestYear") ||
+		t.name == upgrade || t.pkg == "lake/cmd/exporter" && (t.name == "TestDemo" || strings.HasPrefix(t.name, "TestUp") || t.name == "TestYear") ||
 		t.pkg == "internal/testkit/testrun" && strings.HasPrefix(t.name, "TestHard")
 }
 
