@@ -103,8 +103,15 @@ func writePath(b *strings.Builder, r *measure.Report) {
 	writeGrid(b, r, []string{fix, futures, direct, echo}, processorColumns(reportRate, "client", "gateway", "exchange", "leader", "followers"))
 }
 
-// writeGrid writes a table with a row for each system. A figure that was not measured leaves its cell empty.
+// writeGrid writes a table with a row for each system. A figure that was not measured leaves its cell empty, and a
+// system or case without any is left out.
 func writeGrid(b *strings.Builder, r *measure.Report, systems []string, columns []column) {
+	systems = slices.DeleteFunc(slices.Clone(systems), func(system string) bool {
+		return !slices.ContainsFunc(r.Points, func(p measure.Point) bool { return p.System == system })
+	})
+	columns = slices.DeleteFunc(slices.Clone(columns), func(c column) bool {
+		return !slices.ContainsFunc(r.Points, func(p measure.Point) bool { return p.Case == c.inCase })
+	})
 	b.WriteString("| |")
 	for _, c := range columns {
 		fmt.Fprintf(b, " %s |", c.head)

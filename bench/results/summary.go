@@ -28,12 +28,11 @@ var tables = []table{
 		"shards after 10 s, and a consumer follows in the engine's process, which the tables call the client. The engine waits while the consumer lags by 2 s, shards or\n" +
 		"lake by 10 s, or trimming by 40 s. NATS JetStream has three servers with TLS that sync each write, and two consumers that look into no message.", nil},
 	{PeerSuite, "The venue beside NATS", "A pair of exchanges with external subscribers, a shard of three members, an exporter, and TLS. NATS JetStream has three servers with TLS, and\n" +
-		"syncs each write. Both first get 500,000 orders. Each case then lasts a minute: the top rate with 1,024 orders in flight, and half and four fifths of that of NATS,\n" +
+		"syncs each write. Both first get 500,000 orders. Each case then lasts a minute: the top rate with 1,024 orders in flight, and a share of that of NATS,\n" +
 		"offered whether or not earlier orders are answered. The time per commit is that of subscriber and members.\n\n" +
-		"[Trader](../clients/go.md) sends [batches](../clients/orders.md): SubmitAll takes up to 256 waiting orders, and Submit has a goroutine for each. A Session has one order in each message. With fast batch publish, NATS\n" +
-		"acknowledges only every 256th message.", nil},
+		"[Trader](../clients/go.md) sends [batches](../clients/orders.md): SubmitAll takes up to 256 waiting orders, and Submit has a goroutine for each.", nil},
 	{AloneSuite, "The storage alone", "[Another engine](../clients/own-engine.md) publishes trades of 128 bytes to three members, with TLS and 8,192 in flight, for a minute. Nothing reads or trims them. The Writer is the Go package, and the sidecar takes gRPC.", nil},
-	{SteadySuite, "As deployed", "The venue of the first section, as of v0.4. Orders are sent at a fixed rate, whether or not earlier ones are answered.", nil},
+	{SteadySuite, "As deployed", "The venue of the comparison with NATS, as of v0.4. Orders are sent at a fixed rate, whether or not earlier ones are answered.", nil},
 	{SitesSuite, "A second site", "Two such venues, 50 ms apart. Both share the machine, so the replica takes processors and disk from the site that trades.", nil},
 	{PathSuite, "The whole path", "From a client to the disks, with real processes, three members a shard and default settings. An order is **durable** once the\n" +
 		"[journal](journal.md) has it, and **stored** once its instrument's shard has it too.", nil},
