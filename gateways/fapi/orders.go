@@ -303,7 +303,13 @@ func (s *Server) cancel(r *request) (any, error) {
 	var got *pb.OrderResponse
 	err = r.retry(func() error {
 		got, err = s.durably(r, func(ctx context.Context, durable bool) (*pb.OrderResponse, error) {
-			return s.entry.Cancel(ctx, &pb.CancelRequest{Instrument: o.In.Name, Account: r.holder.Account, OrderId: o.ID, Durable: durable})
+			c := &pb.CancelRequest{Instrument: o.In.Name, Account: r.holder.Account, OrderId: o.ID, Durable: durable}
+			got, err := s.entry.Cancel(ctx, c)
+			if !durable || got.GetRejectReason() != "overloaded" {
+				return got, err
+			}
+			c.Durable = false // up to v0.5, an exchange refuses a durable cancel while too many requests wait for the journal
+			return s.entry.Cancel(ctx, c)
 		})
 		return err
 	})
