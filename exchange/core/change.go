@@ -18,6 +18,9 @@ func (e *Exchange) Cancel(now int64, asked *CancelOrder) (res Result) {
 		return res
 	}
 	if !e.finishIn(now, asked.Instrument) {
+		if _, o, reason := e.find(asked); reason == risk.OK {
+			e.cancelAfterAuction(e.askedBy(), o)
+		}
 		return e.RefuseChange(now, asked.Instrument, asked.Account, asked.OrderID, risk.BacklogFull)
 	}
 	m, o, reason := e.find(asked)
@@ -47,15 +50,17 @@ func (e *Exchange) CancelAll(now int64, account uint64, instrument record.Symbol
 
 // cancelAccount is cancelAll for the live orders of account i.
 func (e *Exchange) cancelAccount(now int64, m *market.Market, i uint32, why record.CancelReason) (canceled int, ok bool) {
-	if !e.finishIn(now, m.Terms.Symbol) {
-		return 0, false
-	}
+	isFinished := e.finishIn(now, m.Terms.Symbol)
 	own := m.Own(i, e.ledger.Resting(m.Index, i))
 	for _, s := range m.Stops.Of(i) {
 		own = append(own, &s.Order)
 	}
 	if why != record.CancelByOperator {
 		own = slices.DeleteFunc(own, isForced)
+	}
+	if !isFinished {
+		e.cancelAfterAuction(why, own...)
+		return 0, false
 	}
 	return e.cancelAll(now, m, own, risk.Because(why))
 }

@@ -67,7 +67,8 @@ func (e *Exchange) admitCountdown(c *Countdown) risk.Reason {
 // fills up, the next call goes on. The first call starts the countdowns that a replay has restored.
 func (e *Exchange) ExpireCountdowns(now int64, at time.Duration) {
 	for _, id := range e.countdowns.Due(at) {
-		if !e.runOut(now, id) {
+		hasEnded := e.runOut(now, id)
+		if !hasEnded && e.matched == nil { // an interrupted auction holds up only some countdowns
 			return
 		}
 	}
@@ -80,12 +81,12 @@ func (e *Exchange) Countdowns() int { return e.countdowns.Len() }
 // false if the outbox fills up.
 func (e *Exchange) runOut(now int64, id countdown.ID) bool {
 	i, _ := e.ledger.Find(id.Account)
+	areAllCanceled := true
 	for _, m := range e.marketsOf(id.Scope) {
-		if _, ok := e.cancelAccount(now, m, i, record.CancelCountdown); !ok {
-			return false
-		}
+		_, ok := e.cancelAccount(now, m, i, record.CancelCountdown)
+		areAllCanceled = areAllCanceled && ok
 	}
-	if !e.recordCountdown(now, id, 0) {
+	if !areAllCanceled || !e.recordCountdown(now, id, 0) {
 		return false
 	}
 	e.countdowns.Set(id, 0, 0)

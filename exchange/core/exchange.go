@@ -60,7 +60,8 @@ type Exchange struct {
 	sweeping bool
 	// lateUpdates lists the positions that the last settlement changed and whose AccountUpdate is not written yet.
 	lateUpdates []holding
-	matched     *market.Market // the market whose auction is being uncrossed, or nil; see finish
+	matched     *market.Market                 // the market whose auction is being uncrossed, or nil; see finish
+	lateCancels map[uint64]record.CancelReason // by id, of orders in matched; see cancelAfterAuction
 
 	countdowns   countdown.List
 	countdownsAt uint64      // no record of a countdown has a higher global sequence number

@@ -84,7 +84,10 @@ func (e *Exchange) cover(now int64, m *market.Market) bool {
 // finish completes an auction whose uncrossing was interrupted. Every request that could change the price calls it
 // first. It returns false if the outbox fills up, and the request must then be rejected.
 func (e *Exchange) finish(now int64) bool {
-	if e.matched != nil && !e.match(now, e.matched) {
+	if e.matched == nil {
+		return true
+	}
+	if !e.match(now, e.matched) || !e.cancelLate(now) {
 		return false
 	}
 	e.matched = nil
