@@ -36,6 +36,53 @@ func quote(x *Exchange, i int) *core.NewOrder {
 	return &core.NewOrder{Instrument: symbols[0], Account: uint64(1 + i%accounts), Side: record.Buy, Offset: record.Open, Price: lowest(x, symbols[0]), Volume: 1}
 }
 
+// fillUp uses all room but that for the ends of the live orders and countdowns.
+func fillUp(t *testing.T, x *Exchange, live int) {
+	t.Helper()
+	wait.Limit(time.Minute).Until(t, "deposits to use up the headroom too", func() bool {
+		for x.Router().Deposit(1, 1, 0).Reason == risk.OK {
+		}
+		return x.Stats().Outbox.FreeRecords == 0 && x.Stats().Outbox.RefusedQuota > 0
+	})
+	if s := x.outbox.Stats(); s.FreeRecords != uint64(2*live) {
+		t.Fatalf("with %d ends to come: %+v", live, s)
+	}
+}
+
+func TestCountdownsAndKillSwitchesWorkInAFullOutbox(t *testing.T) {
+	storage := startStorage(t, 1)
+	storage.Kill()
+	x := openSmall(t, storageless(testConfig(t, storage.Map())))
+	const each = 200
+	for i := range 2 * each {
+		patiently(t, func() core.Result { return x.Router().Submit(quote(x, i%2)) })
+	}
+	started := patiently(t, func() core.Result {
+		res, _ := x.Router().CancelAfter(&core.Countdown{Account: 1, Millis: 3_600_000})
+		return core.Result{Reason: res.Reason}
+	})
+	if started.Reason != risk.OK {
+		t.Fatal(started.Reason)
+	}
+	fillUp(t, x, 2*each+1)
+	wait.Limit(time.Minute).Until(t, "the countdown to end", func() (hasEnded bool) {
+		x.Router().Control(func(now int64, e *core.Exchange) core.Receipt {
+			e.ExpireCountdowns(now, 1000*time.Hour)
+			hasEnded = e.Countdowns() == 0
+			return core.Receipt{}
+		})
+		return hasEnded
+	})
+	fillUp(t, x, each)
+	patiently(t, func() core.Result {
+		res, _ := x.Router().Restrict(record.Symbol{}, 2, func(s *record.ParticipantState) { s.Own = record.Stopped })
+		return core.Result{Reason: res.Reason}
+	})
+	if live := x.Stats().Core.LiveOrders; live != 0 {
+		t.Errorf("%d orders are left", live)
+	}
+}
+
 func TestAWholeBookIsCancelledInAFullOutbox(t *testing.T) {
 	storage := startStorage(t, 1)
 	storage.Kill()
@@ -48,14 +95,7 @@ func TestAWholeBookIsCancelledInAFullOutbox(t *testing.T) {
 		id, _ := clientid.Of(text)
 		cancels = append(cancels, &core.CancelOrder{Instrument: n.Instrument, Account: n.Account, OrderID: res.OrderID, ClientOrderID: id, Name: text})
 	}
-	wait.Limit(time.Minute).Until(t, "deposits to use up the headroom too", func() bool {
-		for x.Router().Deposit(1, 1, 0).Reason == risk.OK {
-		}
-		return x.Stats().Outbox.RefusedQuota > 0
-	})
-	if free := x.Stats().Outbox.FreeRecords; free != 1000 {
-		t.Fatalf("%d records are left for 500 orders", free)
-	}
+	fillUp(t, x, len(cancels))
 	if res := x.Router().Submit(quote(x, 0)); res.Reason != risk.BacklogFull {
 		t.Errorf("a new order: %+v", res)
 	}

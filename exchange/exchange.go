@@ -355,7 +355,7 @@ func (x *Exchange) leaveDurable(ctx context.Context) {
 // Stats is a snapshot of the exchange's statistics.
 type Stats struct {
 	Core        core.Totals
-	Outbox      outbox.Stats
+	Outbox      outbox.Stats  // FreeRecords leaves out the room that is kept for cancels
 	ClockOffset time.Duration // see router.Router.ClockOffset
 	Checkpoint  Checkpoints
 	Subscriber  subscriber.Stats   // of all senders together
@@ -378,11 +378,19 @@ type Checkpoints struct {
 // Stats returns the current statistics; it is meant for a metrics scrape or a progress line.
 func (x *Exchange) Stats() Stats {
 	return Stats{
-		Core: x.router.Totals(), Outbox: x.outbox.Stats(),
+		Core: x.router.Totals(), Outbox: x.outboxStats(),
 		Checkpoint: x.checkpointStats(), ClockOffset: x.router.ClockOffset(),
 		Subscriber: x.stats(), Senders: x.senders(), FaultyFile: x.faultyFile.Load(),
 		SettlementMissed: x.phases.Missed(x.router.Day(), x.router.Now()) && x.router.Running(),
 	}
+}
+
+func (x *Exchange) outboxStats() outbox.Stats {
+	s := x.outbox.Stats()
+	x.router.Query(func(_ int64, e *core.Exchange) {
+		s.FreeRecords -= min(s.FreeRecords, uint64(e.Gateway().KeptForEnds()))
+	})
+	return s
 }
 
 func (x *Exchange) checkpointStats() Checkpoints {

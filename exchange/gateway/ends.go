@@ -36,7 +36,17 @@ func (g *Gateway) EndsMax() int {
 	return g.ends.spare
 }
 
+// KeptForEnds returns how many records all other classes must leave free now.
+func (g *Gateway) KeptForEnds() int {
+	if g.ends == nil {
+		return 0
+	}
+	return g.ends.kept()
+}
+
+func (e *ends) kept() int { return min(endRecords*e.live(), e.spare) }
+
 // remainAfter reports whether the ends still have their room after n more records.
 func (e *ends) remainAfter(n int) bool {
-	return e == nil || e.quota.Fits(n+min(endRecords*e.live(), e.spare))
+	return e == nil || e.quota.Fits(n+e.kept())
 }
