@@ -92,7 +92,7 @@ type WriterStats struct {
 // Stats returns the current statistics.
 func (w *Writer) Stats() WriterStats { return WriterStats(w.inner.Stats()) }
 
-// Collector returns the Prometheus metrics of delivery and journal, which are those of the exchange.
+// Collector returns the Prometheus metrics of delivery and journal, which are those of the exchange, and one of the clock.
 func (w *Writer) Collector() prometheus.Collector { return w.inner.Collector() }
 
 // Backup says how far the lake is.

@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
@@ -298,6 +296,3 @@ func (w *Writer) Stats() Stats {
 	s.Sequence, s.Published, s.Refused = w.sequence, w.outbox.Published(), w.refused
 	return s
 }
-
-// Collector returns the Prometheus metrics of delivery and journal, which are those of the exchange.
-func (w *Writer) Collector() prometheus.Collector { return w.recorder.Collector() }

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -37,9 +38,9 @@ func (r *Replica) status(brief bool) *storagepb.StatusResponse {
 		Cluster: r.cfg.Cluster, Shard: r.cfg.Shard, Id: r.cfg.ID, Address: r.cfg.Address,
 		State: stateName(r.state()), Term: ra.CurrentTerm(), LeaderId: leaderID, LeaderAddress: leaderAddress,
 		LastIndex: ra.LastIndex(), CommitIndex: ra.CommitIndex(), AppliedIndex: applied, FirstIndex: first,
-		ClockUnixNanos: r.cfg.WallClock().UnixNano(),
-		Receiving:      r.transport.Receiving(),
-		DiskFreeBytes:  r.disk.FreeBytes(), DiskFull: r.disk.Full(),
+		ClockUnixNanos: r.cfg.WallClock().UnixNano(), ClockSteady: wallclock.IsSteady(),
+		Receiving:     r.transport.Receiving(),
+		DiskFreeBytes: r.disk.FreeBytes(), DiskFull: r.disk.Full(),
 		RefusesAppends: r.refusesAppends(), KnowsJournal: true, KnowsMoves: true, KnowsLevel: uint32(feature.Known),
 	}
 	writes, took := r.disk.Written()

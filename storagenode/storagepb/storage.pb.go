@@ -1598,7 +1598,9 @@ type StatusResponse struct {
 	// At a leader: the latest terms up to snapshot_index, oldest first.
 	SnapshotTerms []*TermStart `protobuf:"bytes,54,rep,name=snapshot_terms,json=snapshotTerms,proto3" json:"snapshot_terms,omitempty"`
 	// Set by the leader of the shard that has an open journal, unless the request is brief.
-	Backup        *Backup `protobuf:"bytes,60,opt,name=backup,proto3" json:"backup,omitempty"`
+	Backup *Backup `protobuf:"bytes,60,opt,name=backup,proto3" json:"backup,omitempty"`
+	// The node's clock has not jumped ahead lately, so it can confirm a jump of another clock. False up to v0.5.
+	ClockSteady   bool `protobuf:"varint,61,opt,name=clock_steady,json=clockSteady,proto3" json:"clock_steady,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1960,6 +1962,13 @@ func (x *StatusResponse) GetBackup() *Backup {
 		return x.Backup
 	}
 	return nil
+}
+
+func (x *StatusResponse) GetClockSteady() bool {
+	if x != nil {
+		return x.ClockSteady
+	}
+	return false
 }
 
 // Backup says how far the lake is.
@@ -3579,7 +3588,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"held_bytes\x18\x04 \x01(\x04R\theldBytes\x12\x1d\n" +
 	"\n" +
-	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xd2\r\n" +
+	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xf5\r\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12\x0e\n" +
@@ -3634,7 +3643,8 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\aresting\x184 \x01(\bR\aresting\x12#\n" +
 	"\rstarted_empty\x185 \x01(\bR\fstartedEmpty\x12J\n" +
 	"\x0esnapshot_terms\x186 \x03(\v2#.countinghouse.storage.v1.TermStartR\rsnapshotTerms\x128\n" +
-	"\x06backup\x18< \x01(\v2 .countinghouse.storage.v1.BackupR\x06backup\"_\n" +
+	"\x06backup\x18< \x01(\v2 .countinghouse.storage.v1.BackupR\x06backup\x12!\n" +
+	"\fclock_steady\x18= \x01(\bR\vclockSteady\"_\n" +
 	"\x06Backup\x12\x1a\n" +
 	"\bexported\x18\x01 \x01(\x04R\bexported\x12\x1f\n" +
 	"\vlag_records\x18\x02 \x01(\x04R\n" +

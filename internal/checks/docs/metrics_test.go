@@ -35,6 +35,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
+	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode"
@@ -92,6 +93,7 @@ func allMetrics(t *testing.T) map[string]metric {
 	describe(t, &pair.Node{}, all)
 	siteMetrics(t, all)
 	describe(t, sidecar.Metrics(), all)
+	describe(t, writer.ClockJump, all)
 	describe(t, new(exchange.Standby).Collector(), all)
 	describe(t, &shardmetrics.Collector{Shards: fake.NewClientBuilder().Build(), Works: make(chan struct{})}, all)
 	subscriberProcessMetrics(t, all)

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -19,6 +21,7 @@ type shard struct {
 	client.Shard
 	levels sync.Map
 	ahead  map[string]time.Duration
+	jumped string // the members whose clocks are not steady
 }
 
 func newShard() *shard {
@@ -38,7 +41,7 @@ func (s *shard) MemberLevel(_ context.Context, _, member string) (feature.Level,
 
 func (s *shard) BriefStatus(_ context.Context, _, member string) (*storagepb.StatusResponse, error) {
 	if ahead, up := s.ahead[member]; up {
-		return &storagepb.StatusResponse{ClockUnixNanos: time.Now().Add(ahead).UnixNano()}, nil
+		return &storagepb.StatusResponse{ClockUnixNanos: time.Now().Add(ahead).UnixNano(), ClockSteady: !strings.Contains(s.jumped, member)}, nil
 	}
 	return nil, errors.New("connection refused")
 }
@@ -82,18 +85,22 @@ func TestLevelsFollowTheMembers(t *testing.T) {
 func TestOnlyAMajorityConfirmsATime(t *testing.T) {
 	type clocks = map[string]time.Duration
 	for _, c := range []struct {
-		ahead clocks
-		want  bool
+		ahead  clocks
+		jumped string
+		want   wallclock.Verdict
 	}{
-		{clocks{"a": 0, "b": -time.Second}, true},
-		{clocks{"a": -time.Hour, "b": 0, "c": 0}, true},
-		{clocks{"a": 0, "b": -time.Hour, "c": time.Hour}, false},
-		{clocks{"a": 0}, false},
+		{clocks{"a": 0, "b": -time.Second}, "", wallclock.Confirmed},
+		{clocks{"a": -time.Hour, "b": 0, "c": 0}, "", wallclock.Confirmed},
+		{clocks{"a": 0, "b": 0, "c": 0}, "a", wallclock.Confirmed},
+		{clocks{"a": 0, "b": 0, "c": 0}, "abc", wallclock.Shared},
+		{clocks{"a": 0, "b": 0}, "a", wallclock.Shared},
+		{clocks{"a": 0, "b": -time.Hour, "c": time.Hour}, "", wallclock.Denied},
+		{clocks{"a": 0}, "", wallclock.Silent},
 	} {
 		s := newShard()
-		s.ahead = c.ahead
-		if got := mostAgree(t.Context(), s, time.Now()); got != c.want {
-			t.Errorf("%v: %t", c.ahead, got)
+		s.ahead, s.jumped = c.ahead, c.jumped
+		if got := verdictOfMost(t.Context(), s, time.Now()); got != c.want {
+			t.Errorf("%+v: %d", c, got)
 		}
 	}
 }

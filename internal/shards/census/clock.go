@@ -18,31 +18,45 @@ type Clocks interface {
 
 // ConsultClocks lets the members of the journal's shard confirm a jump of this machine's clock, until ctx ends.
 func ConsultClocks(ctx context.Context, c Clocks) {
-	wallclock.Consult(ctx, func(ctx context.Context, now time.Time) bool { return mostAgree(ctx, c, now) })
+	wallclock.Consult(ctx, func(ctx context.Context, now time.Time) wallclock.Verdict { return verdictOfMost(ctx, c, now) })
 }
 
-// mostAgree reports whether a majority has about the given time. One member is not enough, because it may run on this machine.
-func mostAgree(ctx context.Context, c Clocks, now time.Time) bool {
+// verdictOfMost returns what a majority says about a time. One member is not enough, because its clock may be the wrong one.
+func verdictOfMost(ctx context.Context, c Clocks, now time.Time) wallclock.Verdict {
 	shard := c.JournalShard()
 	if shard == nil {
-		return false
+		return wallclock.Silent
 	}
 	members := c.Members(shard.Name)
-	agrees := make(chan bool, len(members))
+	verdicts := make(chan wallclock.Verdict, len(members))
 	for _, m := range members {
 		go func() {
 			st, err := c.BriefStatus(ctx, shard.Name, m.ID)
-			agrees <- err == nil && now.Sub(time.Unix(0, st.ClockUnixNanos)).Abs() < wallclock.StepMax/2
+			verdicts <- verdictOf(st, err, now)
 		}()
 	}
-	votes := 0
+	votes, majority := map[wallclock.Verdict]int{}, len(members)/2+1
 	for range members {
-		if <-agrees {
-			votes++
-		}
-		if votes > len(members)/2 {
-			return true
+		v := <-verdicts
+		votes[v]++
+		if votes[v] >= majority {
+			return v
 		}
 	}
-	return false
+	if votes[wallclock.Confirmed]+votes[wallclock.Shared] >= majority {
+		return wallclock.Shared
+	}
+	return wallclock.Silent
+}
+
+func verdictOf(st *storagepb.StatusResponse, err error, now time.Time) wallclock.Verdict {
+	switch {
+	case err != nil, st.ClockUnixNanos == 0: // the first release tells no time
+		return wallclock.Silent
+	case now.Sub(time.Unix(0, st.ClockUnixNanos)).Abs() >= wallclock.StepMax/2:
+		return wallclock.Denied
+	case !st.ClockSteady:
+		return wallclock.Shared
+	}
+	return wallclock.Confirmed
 }

@@ -10,18 +10,24 @@ type fast struct {
 	guard *guard
 	read  time.Time // last reading of the system's clock
 	unix  int64     // the time then, in nanoseconds
+
+	isTrusting bool
 }
 
 // Fast returns a clock that tells Now in Unix nanoseconds, at about half the cost of time.Now. It is not safe for
 // concurrent use, and may notice a step of the system's clock a millisecond late.
 func Fast() func() int64 { return (&fast{guard: process}).now }
 
+// Trusting is Fast for a user whose times may go back, so that a time in the future does no lasting harm. It follows a jump
+// unless that is known to be wrong.
+func Trusting() func() int64 { return (&fast{guard: process, isTrusting: true}).now }
+
 func (c *fast) now() int64 {
 	if passed := time.Since(c.read); passed < fastFor {
 		return c.unix + int64(passed)
 	}
 	var refused time.Duration
-	c.read, refused = c.guard.now()
+	c.read, refused = c.guard.nowFor(c.isTrusting)
 	c.unix = c.read.Add(-refused).UnixNano()
 	return c.unix
 }

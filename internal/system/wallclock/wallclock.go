@@ -6,7 +6,8 @@
 // run before it. The latter is for a machine that synchronizes its clock only after its programs have started.
 //
 // Steps back are followed at once. Sleeping, as a laptop does, is not a jump, but pausing a virtual machine usually is. Only other
-// clocks can tell such a pause from a wrong jump, so this clock follows as soon as a Witness confirms the new time.
+// clocks can tell such a pause from a wrong jump, so this clock follows as soon as a Witness confirms the new time. If no witness
+// can tell, it keeps the old time, except for the users of Trusting.
 package wallclock
 
 import (
@@ -23,7 +24,7 @@ import (
 // StepMax is the largest step ahead that is followed at once. It is NTP's panic threshold (RFC 5905, PANICT).
 const StepMax = 1000 * time.Second
 
-// process is the only guard, so that all parts of a process agree, whenever they were started.
+// process is the only guard that tells the time, so that all parts of a process agree, whenever they were started.
 var process = newGuard(readSystem)
 
 // Now returns the time, without a monotonic reading. It is safe for concurrent use.
@@ -84,6 +85,7 @@ type guard struct {
 	since   time.Duration // uptime at which that jump was noticed
 
 	witnesses []*Witness
+	isWrong   bool // the jump is too large for a pause, or the witnesses have another time
 }
 
 func newGuard(read func() (time.Time, time.Duration)) *guard {
@@ -92,11 +94,22 @@ func newGuard(read func() (time.Time, time.Duration)) *guard {
 	return &guard{read: read, began: uptime, log: slog.New(slog.DiscardHandler), boot: boot, highest: boot}
 }
 
-// now returns the system's time, and how much of it is due to a jump that is not followed. It logs in the background,
-// because an order may be waiting for it.
-func (g *guard) now() (system time.Time, refused time.Duration) {
+// now returns the system's time, and how much of it is due to a jump that is not followed.
+func (g *guard) now() (system time.Time, refused time.Duration) { return g.nowFor(false) }
+
+// nowFor is now for any user. A trusting one is refused only a jump that is known to be wrong.
+func (g *guard) nowFor(isTrusting bool) (system time.Time, refused time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	system, refused = g.check()
+	if isTrusting && !g.isWrong {
+		return system, 0
+	}
+	return system, refused
+}
+
+// check is now for a caller that holds mu. It logs in the background, because an order may be waiting for it.
+func (g *guard) check() (system time.Time, refused time.Duration) {
 	system, uptime := g.read()
 	boot := system.Round(0).Add(-uptime)
 	step := boot.Sub(g.boot)
@@ -106,12 +119,16 @@ func (g *guard) now() (system time.Time, refused time.Duration) {
 	}
 	if isNew := boot.Sub(g.jumped).Abs() > StepMax; isNew {
 		mayBePause := step <= pauseMax
-		if mayBePause && confirmed(g.witnesses, system, firstAnswerWait) {
+		verdict := Denied
+		if mayBePause {
+			verdict = ask(g.witnesses, system, firstAnswerWait)
+		}
+		if verdict == Confirmed {
 			g.follow(boot)
 			return system, 0
 		}
-		g.jumped, g.since = boot, uptime
-		go g.log.Warn("the system clock has jumped ahead, and is not followed for now: correct it, or restart this program if it is right",
+		g.jumped, g.since, g.isWrong = boot, uptime, verdict == Denied
+		go g.log.Warn("the system clock has jumped ahead, and no other clock confirms it: correct it, or restart this program if it is right",
 			"by", step.Round(time.Second), "followed_in", min(step, uptime-g.began).Round(time.Second))
 		if mayBePause && len(g.witnesses) > 0 {
 			go g.askAgain(boot)

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// pauseMax is the largest jump that a witness can confirm. Witnesses may share a wrong source of time, or the machine.
+	// pauseMax is the largest jump that a witness can confirm. Witnesses may have started with the wrong time.
 	pauseMax = 30 * 24 * time.Hour
 	// firstAnswerWait is how long the reading that notices a jump waits for the witnesses, so that no record gets the old time.
 	// It is well below an exchange's lease.
@@ -16,8 +16,28 @@ const (
 	askEvery = time.Second
 )
 
-// Witness reports whether other clocks agree with a time. It returns when ctx ends, and must not read this package's clock.
-type Witness func(ctx context.Context, now time.Time) bool
+// Verdict is what other clocks say about a time. Among several witnesses, the highest counts.
+type Verdict int
+
+// The verdicts.
+const (
+	Silent    Verdict = iota // too few answer
+	Shared                   // they have this time, but may have jumped too
+	Denied                   // they have another time
+	Confirmed                // they have reached this time without a jump
+)
+
+// Witness compares a time with other clocks. It returns when ctx ends, and must not read this package's clock.
+type Witness func(ctx context.Context, now time.Time) Verdict
+
+// unaided has no witnesses, so it answers while process waits for a storage node in the same process.
+var unaided = newGuard(readSystem)
+
+// IsSteady reports whether the system's clock has not jumped ahead lately. Only then may it confirm another clock.
+func IsSteady() bool {
+	_, refused := unaided.now()
+	return refused == 0
+}
 
 // Consult asks a witness about each jump, until ctx ends.
 func Consult(ctx context.Context, w Witness) { process.consult(ctx, &w) }
@@ -33,10 +53,13 @@ func (g *guard) consult(ctx context.Context, w *Witness) {
 	})
 }
 
-func confirmed(witnesses []*Witness, now time.Time, wait time.Duration) bool {
+func ask(witnesses []*Witness, now time.Time, wait time.Duration) (verdict Verdict) {
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
-	return slices.ContainsFunc(witnesses, func(w *Witness) bool { return (*w)(ctx, now) })
+	for _, w := range witnesses {
+		verdict = max(verdict, (*w)(ctx, now))
+	}
+	return verdict
 }
 
 // askAgain asks the witnesses until they confirm a jump, or it is over.
@@ -50,14 +73,20 @@ func (g *guard) askAgain(jumped time.Time) {
 		if isOver {
 			return
 		}
-		if confirmed(witnesses, jumped.Add(uptime), askEvery) {
-			break
-		}
+		g.hear(jumped, ask(witnesses, jumped.Add(uptime), askEvery))
 		time.Sleep(askEvery)
 	}
+}
+
+// hear takes a later verdict on a jump.
+func (g *guard) hear(jumped time.Time, verdict Verdict) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.jumped.Equal(jumped) {
+	if verdict == Silent || !g.jumped.Equal(jumped) {
+		return
+	}
+	g.isWrong = verdict == Denied
+	if verdict == Confirmed {
 		g.follow(jumped)
 	}
 }
