@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,7 +41,9 @@ func newStats(s *settings) *cobra.Command {
 		Use:     "stats",
 		Aliases: []string{"status"},
 		Short:   "Show each shard's leader, members and streams, and the roles of exchanges",
-		Args:    cobra.NoArgs,
+		Long: "Show each shard's leader, members and streams, the backup, and the roles of exchanges.\n\n" +
+			"Exits with 1 if a shard has no leader, or the backup needs attention.",
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := t.connect()
 			if err != nil {
@@ -82,7 +85,7 @@ func newStats(s *settings) *cobra.Command {
 			if shards := leaderless(all, t.replica != ""); err == nil && len(shards) > 0 {
 				err = program.Exit(program.ExitFailed, fmt.Errorf("these shards have no leader: %s", strings.Join(shards, ", ")))
 			}
-			return err
+			return cmp.Or(err, checkBackup(all))
 		},
 	}
 	t.bind(cmd)
@@ -96,6 +99,16 @@ func printBackup(p *output.Printer, all []memberStats) {
 			p.Line("backup: %s", backup.Summary())
 		}
 	}
+}
+
+// checkBackup fails if the journal's leader reports a problem with the backup.
+func checkBackup(all []memberStats) error {
+	for _, m := range all {
+		if problem := m.Status.GetBackup().GetProblem(); problem != "" {
+			return program.Exit(program.ExitFailed, fmt.Errorf("the backup needs attention: %s", problem))
+		}
+	}
+	return nil
 }
 
 // leaderless returns the shards of which no member says that it leads. If only one member was asked, it is enough that

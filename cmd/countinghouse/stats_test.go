@@ -4,9 +4,40 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
+
+func TestStatusFailsWhileTheBackupIsStuck(t *testing.T) {
+	cluster := testcluster.Start(t, spread([]string{"A"}, 1, 1)...)
+	w, err := countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{Dir: t.TempDir(), Shards: cluster.MapPath, BacklogBytes: 35 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	c, err := client.New(cluster.Map(), client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, _, err := execute(t, "status", "--shards", cluster.MapPath); err != nil {
+		t.Errorf("without an exporter: %v", err)
+	}
+	const problem = "the bucket is full"
+	if err := c.NoteBackup(t.Context(), &storagepb.JournalNote{Failed: true, Problem: problem}); err != nil {
+		t.Fatal(err)
+	}
+	for _, words := range []string{"status", "status -o json"} {
+		out, _, err := execute(t, append(strings.Fields(words), "--shards", cluster.MapPath)...)
+		if program.ExitCode(err) != program.ExitFailed || !strings.Contains(out, problem) {
+			t.Errorf("%s: %v\n%s", words, err, out)
+		}
+	}
+}
 
 func TestStatsShowHealing(t *testing.T) {
 	all := []memberStats{

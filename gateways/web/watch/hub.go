@@ -61,7 +61,7 @@ type Hub struct {
 	config   Config
 	watchers atomic.Int64
 
-	exchanges, shards, instruments, opens, journal topic
+	exchanges, shards, instruments, opens, journal, backup topic
 
 	openings map[string]opening // by instrument; for lookAtOpenings
 
@@ -93,7 +93,10 @@ func (h *Hub) Run(ctx context.Context) {
 	for _, look := range []struct {
 		at    func(context.Context)
 		every time.Duration // while somebody watches
-	}{{h.lookAtExchanges, newsEvery}, {h.lookAtShards, newsEvery}, {h.lookAtInstruments, instrumentsEvery}, {h.lookAtOpenings, instrumentsEvery}} {
+	}{
+		{h.lookAtExchanges, newsEvery}, {h.lookAtShards, newsEvery}, {h.lookAtInstruments, instrumentsEvery}, {h.lookAtOpenings, instrumentsEvery},
+		{h.lookAtBackup, idleEvery},
+	} {
 		all.Go(func() {
 			for ctx.Err() == nil {
 				began := time.Now()
@@ -220,6 +223,7 @@ func (v *view) sendUpdates() error {
 	}{
 		{"listed", &h.instruments, true}, {"opens", &h.opens, true}, {"book", &f.book, true},
 		{"exchanges", &h.exchanges, v.all}, {"shards", &h.shards, v.all}, {"journal", &h.journal, v.all}, {"delay", &f.delay, v.all},
+		{"backup", &h.backup, v.all},
 	} {
 		text, version := of.from.after(v.seen[of.kind])
 		if text == nil || !of.shown {

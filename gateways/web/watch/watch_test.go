@@ -137,6 +137,18 @@ func TestAPageSeesWhatHappens(t *testing.T) {
 	page.sees("journal", leader.Id+" is back")
 }
 
+func TestAPageSeesTheBackup(t *testing.T) {
+	f := fixtureOf(t, gatewaytest.Start(t, 1))
+	page := f.read("IF2501")
+	page.sees("backup", `no lake is known to have records","bad":false`)
+	if err := f.hub.config.Storage.NoteBackup(t.Context(), &storagepb.JournalNote{Failed: true, Problem: "the bucket is full"}); err != nil {
+		t.Fatal(err)
+	}
+	page.sees("backup", `needs attention: the bucket is full","bad":true`)
+	f.cluster.KillShard("s1")
+	page.sees("backup", `unknown: the journal does not answer","bad":true`)
+}
+
 func TestALifeShowsWhatIsVoid(t *testing.T) {
 	w := gatewaytest.StartSplit(t)
 	f := fixtureOf(t, w)

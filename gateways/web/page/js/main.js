@@ -1,4 +1,4 @@
-import { $, call, clock, count, list, make, row, set } from './dom.js'
+import { $, answer, call, clock, count, list, make, row, set } from './dom.js'
 import { candles, depth, merge } from './draw.js'
 import { Link } from './link.js'
 import { account, controls, life, lookUp, participants } from './panels.js'
@@ -200,6 +200,7 @@ const link = new Link({
     showInstruments()
   },
   exchanges: showExchanges, shards: showShards, journal: showJournal, book: showBook, trades: showTrades, bars: showBars, abandoned: dropTrades,
+  backup(b) { answer('#machines', b.text, b.bad) },
   delay(d) { set($('#delay'), `${d.p50.toFixed(d.p50 < 10 ? 1 : 0)} ms`) },
   alive(a) { ages = a },
 }, ({ ever, live, quiet }) => {
