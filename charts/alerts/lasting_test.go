@@ -81,7 +81,8 @@ func TestAWantedChangeLeavesNoAlert(t *testing.T) {
 	}
 }
 
-// watch returns a function that lets steps of ten hours pass with constant series. It returns the alerts that fire then.
+// watch returns a function that lets steps of ten hours pass with the same series. It returns the alerts that fire then.
+// A series is a constant, or has three values for the last five minutes of each step.
 func watch(t *testing.T) (after func(steps int, series string) string) {
 	storage := promqltest.LoadedStorage(t, "")
 	query := rules.EngineQueryFunc(promql.NewEngine(promql.EngineOpts{MaxSamples: 1_000_000, Timeout: time.Minute}), storage)
@@ -104,8 +105,8 @@ func watch(t *testing.T) (after func(steps int, series string) string) {
 		for text := range strings.SplitSeq(labelled(example, "a"), "; ") {
 			series, values, err := parser.NewParser(parser.Options{}).ParseSeriesDesc(text)
 			must(err)
-			for _, ago := range []time.Duration{5 * time.Minute, time.Minute, 0} {
-				store(series, now.Add(-ago), values[0].Value)
+			for i, ago := range []time.Duration{5 * time.Minute, time.Minute, 0} {
+				store(series, now.Add(-ago), values[min(i, len(values)-1)].Value)
 			}
 		}
 	}
