@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/apache/iceberg-go/table"
@@ -63,10 +62,9 @@ func clusterOf(t *testing.T, name lineage.Name, records []record.Record) cluster
 }
 
 func TestTwoBranchesContinueOneLake(t *testing.T) {
-	day, root := laketest.Day(t, 1, 20), lineage.New(1, 0)
-	fork := slices.IndexFunc(day, func(r record.Record) bool { return r.Type == record.TypeParticipantState }) - 1
-	shared, resume, stop := slices.Clip(day[:fork]), day[fork], day[fork+1] // the two go to different tables
-	stop.GlobalSeq, stop.Flags = resume.GlobalSeq, resume.Flags
+	shared, resume, stop := beforeFork(t)
+	root, fork := lineage.New(1, 0), len(shared)
+	stop.GlobalSeq = resume.GlobalSeq
 	trunk := clusterOf(t, root, shared)
 	parent := clusterOf(t, root, append(shared, resume))
 	branch := clusterOf(t, root+"/"+lineage.New(2, uint64(fork)), append(shared, stop))

@@ -15,12 +15,18 @@ import (
 
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // claim fails unless the batch may go into the lake. It writes only for the first batch of a lake or of a branch.
 func (x *Exporter) claim(ctx context.Context) error {
+	if err := x.checkResumed(ctx); err != nil {
+		return err
+	}
 	err := x.repeat(ctx, tables.TermsTable, func(ctx context.Context) (bool, error) {
 		err := x.takeClaim(ctx)
 		return err == nil, err
@@ -41,6 +47,28 @@ func (x *Exporter) claim(ctx context.Context) error {
 	return nil
 }
 
+// checkResumed compares the lake's last record with the shards again, before a follower's first batch. Until a follower
+// has read a record, it cannot notice that a writer goes on from old copies of the volumes.
+func (x *Exporter) checkResumed(ctx context.Context) error {
+	if x.batch.After != x.resumed.Through {
+		return nil
+	}
+	if _, err := history.Resume(ctx, x.Client, x.resumed.History, x.resumed.Through, x.resumed.Last, nil); err != nil {
+		return fmt.Errorf("lake %s: %w", x.Lake.Root(), err)
+	}
+	return nil
+}
+
+// claimant returns the name under which the batch claims the lake. A start stores its cut before it names the branch, so
+// a batch with a cut counts as a branch of its own.
+func (x *Exporter) claimant() lineage.Name {
+	if len(x.cuts) == 0 {
+		return x.follower.History()
+	}
+	cut := x.cuts[len(x.cuts)-1]
+	return x.follower.History() + "/" + lineage.New(uint64(cut.Time), cut.From)
+}
+
 // takeClaim sets x.claimed. All exporters of a branch share one claim.
 func (x *Exporter) takeClaim(ctx context.Context) error {
 	if x.id == "" {
@@ -52,7 +80,7 @@ func (x *Exporter) takeClaim(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	own := x.follower.History()
+	own := x.claimant()
 	if warehouse.ClaimOf(last).History != own {
 		last, err = warehouse.ClaimFor(ctx, last, own)
 		if err != nil {
@@ -83,7 +111,7 @@ func (x *Exporter) fence(ctx context.Context, t *tables.Table) error {
 	if err != nil {
 		return err
 	}
-	return x.checkRows(fenced)
+	return x.checkRows(ctx, fenced)
 }
 
 // begin creates a lake that place has not found. An exporter of the same records may be faster.
@@ -125,7 +153,7 @@ func (x *Exporter) loadLast(ctx context.Context) (*table.Table, error) {
 	if through < x.batch.After {
 		return nil, fmt.Errorf("the lake was emptied or replaced by an old copy: the export begins again after record %d instead of %d", through, x.batch.After)
 	}
-	return last, x.checkRows(last)
+	return last, x.checkRows(ctx, last)
 }
 
 // loadClaimed is loadLast, but also fails if another branch has claimed the lake during the batch.
@@ -152,22 +180,32 @@ func (x *Exporter) load(ctx context.Context, t *tables.Table) (*table.Table, err
 	if _, err := x.loadClaimed(ctx); err != nil { // after make, so that a later rollback or claim fails the commit
 		return nil, err
 	}
-	return loaded, x.checkRows(loaded)
+	return loaded, x.checkRows(ctx, loaded)
 }
 
-// checkRows returns errOvertaken if a table has rows in the batch's place that may be of another history. Then place
+// checkRows fails if a table has rows in the batch's place that may be of another history. After errOvertaken, place
 // compares them with the shards.
-func (x *Exporter) checkRows(t *table.Table) error {
+func (x *Exporter) checkRows(ctx context.Context, t *table.Table) error {
 	has, err := warehouse.TableState(t)
 	switch {
 	case err != nil:
 		return err
 	case has.Through <= x.batch.After:
 		return nil
-	case has.History == x.follower.History():
-		return nil
+	case x.isVoid(has.Through):
+		return fmt.Errorf("%w: the lake has rows up to record %d, which these shards have given up: "+
+			"if no other cluster exports to it, \"countinghouse lake adopt\" drops the rows of an unfinished export", history.ErrOtherExchange, has.Through)
 	case slices.Contains(x.ahead, has.Last):
 		return nil
+	case has.History != x.follower.History():
+		return errOvertaken
+	case has.Last == history.NameOf(x.batch.Last):
+		return nil
 	}
-	return errOvertaken
+	return history.Follow(x.Client, x.batch.After).Check(ctx, has.Last) // a new branch may still have this history's name
+}
+
+// isVoid reports whether a cut in the batch voids a record.
+func (x *Exporter) isVoid(globalSeq uint64) bool {
+	return slices.ContainsFunc(x.cuts, func(cut *record.HistoryCut) bool { return cut.From < globalSeq && globalSeq <= cut.To })
 }
