@@ -201,6 +201,15 @@ func TestAnOutdatedStatusRaisesAnAlert(t *testing.T) {
 	}
 }
 
+func TestAWritersUnconfirmedJumpRaisesAnAlert(t *testing.T) {
+	all := chartRules(t)
+	wrong := all[slices.IndexFunc(all, func(r rule) bool { return r.Alert == "CountinghouseClockWrong" })]
+	said := raised(t, &wrong, `countinghouse_writer_clock_jump_seconds{pod="w-0"} 3600; countinghouse_writer_clock_jump_seconds{pod="w-1"} 0`)
+	if len(said) != 1 {
+		t.Errorf("raised %q, want one for w-0", said)
+	}
+}
+
 func TestOnlyDamageThatLastsRaisesAnAlert(t *testing.T) {
 	all := chartRules(t)
 	damaged := all[slices.IndexFunc(all, func(r rule) bool { return r.Alert == "CountinghouseMemberDamaged" })]

@@ -283,10 +283,10 @@ groups:
           summary: Books or accounts of {{ $labels.pod }} are not what its records say.
           runbook: docs/repair/README.md#the-state-differs-from-the-records
       - alert: CountinghouseClockWrong
-        expr: abs(countinghouse_exchange_clock_offset_seconds) > 5
+        expr: abs(countinghouse_exchange_clock_offset_seconds) > 5 or countinghouse_writer_clock_jump_seconds > 0
         labels: {severity: critical}
         annotations:
-          summary: The time of {{ $labels.pod }} differs from its machine's clock.
+          summary: The time of {{ $labels.pod }} may be wrong, because its machine's clock has jumped.
           runbook: docs/repair/README.md#the-clock-is-wrong
       - alert: CountinghouseDeliveryStopped
         expr: countinghouse_subscriber_state{state=~"stopped|fenced|diverged|missing|failed"} == 1
