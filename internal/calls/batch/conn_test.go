@@ -2,13 +2,16 @@ package batch
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 )
@@ -89,6 +92,26 @@ func TestCallsWaitForALaneThatIsOpening(t *testing.T) {
 			t.Errorf("%d single calls", singles)
 		}
 		cancel()
+		time.Sleep(2 * laneAge)
+		synctest.Wait()
+	})
+}
+
+func TestCallsOnOneLaneEndAtTheirOwnDeadlines(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn := Over(new(stalled))
+		var calling sync.WaitGroup
+		for _, millis := range []time.Duration{300, 100, 500, 100, 200} {
+			calling.Go(func() {
+				calls, deadline := []Call{{Request: new(pb.CancelRequest)}, {Request: new(pb.CancelRequest)}}, time.Now().Add(millis*time.Millisecond)
+				conn.Do(t.Context(), deadline, calls)
+				if !time.Now().Equal(deadline) || status.Code(calls[1].Err) != codes.DeadlineExceeded {
+					t.Errorf("%v after its deadline: %+v", time.Since(deadline), calls[1])
+				}
+			})
+			synctest.Wait()
+		}
+		calling.Wait()
 		time.Sleep(2 * laneAge)
 		synctest.Wait()
 	})
