@@ -24,6 +24,10 @@ type slabs struct {
 	texts        wire.Texts
 }
 
+func (s *slabs) symbol(name record.Symbol) string {
+	return s.texts.String(bytes.TrimRight(name[:], "\x00"))
+}
+
 // converter turns the records of one transaction into events.
 type converter struct {
 	units *units
@@ -68,9 +72,7 @@ func (c *converter) decimal(units int64, decimals uint8) string {
 	return c.units.slabs.texts.String(exact.Decimal{Units: units, Scale: decimals}.AppendTo(room[:0]))
 }
 
-func (c *converter) symbol(s record.Symbol) string {
-	return c.units.slabs.texts.String(bytes.TrimRight(s[:], "\x00"))
-}
+func (c *converter) symbol(s record.Symbol) string { return c.units.slabs.symbol(s) }
 
 func (c *converter) name(b *record.OrderNamed) {
 	if c.names == nil {

@@ -3,6 +3,7 @@ package feed
 import (
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -17,7 +18,7 @@ import (
 const filterValuesMax = 10_000
 
 // typeNames has the record types that become events.
-var typeNames = map[record.Type]string{
+var typeNames = [math.MaxUint8 + 1]string{
 	record.TypeTradeExecuted: "trade", record.TypeOrderInsert: "order", record.TypeOrderTriggered: "trigger",
 	record.TypeOrderAmend: "amend", record.TypeOrderCancel: "cancel", record.TypeAccountUpdate: "account_update",
 	record.TypeAccountOpened: "account_opened", record.TypeDeposit: "deposit", record.TypeWithdraw: "withdrawal",
@@ -57,8 +58,11 @@ func ParseType(text string) (record.Type, error) {
 	}
 	names := slices.Collect(maps.Keys(borrowed))
 	for t, name := range typeNames {
-		if text == name || text == t.String() {
-			return t, nil
+		if name == "" {
+			continue
+		}
+		if text == name || text == record.Type(t).String() {
+			return record.Type(t), nil
 		}
 		names = append(names, name)
 	}
@@ -76,7 +80,7 @@ type selection struct {
 	instruments filter[record.Symbol]
 	accounts    filter[uint64]
 	types       filter[string]
-	unhandled   map[string]bool // the types of corrections at which the stream must end
+	unhandled   []string // the types of corrections at which the stream must end
 	sight       *sight
 	units       *units
 	head        []*record.Record // the records of the first transaction before the consumer's position
@@ -86,7 +90,7 @@ func (s Source) selection(ctx context.Context, v Viewer, req *feedpb.FollowReque
 	if n := max(len(req.Instruments), len(req.Accounts)+len(req.AccountTexts), len(req.Types)); n > filterValuesMax {
 		return nil, status.Errorf(codes.InvalidArgument, "a filter has %d values: give at most %d", n, filterValuesMax)
 	}
-	sel := &selection{filter[record.Symbol]{}, filter[uint64]{}, filter[string]{}, map[string]bool{}, newSight(s, v), newUnits(s), nil}
+	sel := &selection{filter[record.Symbol]{}, filter[uint64]{}, filter[string]{}, nil, newSight(s, v), newUnits(s), nil}
 	for _, name := range req.Types {
 		t, err := ParseType(name)
 		if err != nil {
@@ -98,7 +102,9 @@ func (s Source) selection(ctx context.Context, v Viewer, req *feedpb.FollowReque
 		sel.types[name] = true
 	}
 	for name, of := range corrected {
-		sel.unhandled[name] = !req.Corrections && !sel.types[name]
+		if !req.Corrections && !sel.types[name] {
+			sel.unhandled = append(sel.unhandled, name)
+		}
 		if len(sel.types) > 0 && slices.ContainsFunc(of, sel.types.passes) {
 			sel.types[name] = true
 		}
@@ -178,7 +184,7 @@ func (s *selection) transaction(ctx context.Context, rs []*record.Record) (*feed
 		if err != nil {
 			return nil, err
 		}
-		if s.unhandled[e.Type] {
+		if slices.Contains(s.unhandled, e.Type) {
 			return nil, status.Errorf(codes.FailedPrecondition, "record %d is a correction of the type %q, which you must not skip: "+
 				"handle that type, and follow from your last position with corrections=true; a client of v0.3 needs an upgrade", e.GlobalSeq, e.Type)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
+	exact "github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -37,7 +38,7 @@ type scale struct {
 }
 
 func decimal(units int64, decimals uint8) string {
-	return (&order.Asset{Decimals: decimals}).Format(units)
+	return exact.Decimal{Units: units, Scale: decimals}.String()
 }
 
 // units knows what ticks and minor units are worth. It learns from the records that pass, and looks up what came before
@@ -109,6 +110,9 @@ func (u *units) money(ctx context.Context) (*order.Asset, error) {
 
 // name returns the name of an instrument.
 func (u *units) name(ctx context.Context, instrument record.Symbol) (string, error) {
+	if !instrument.Derived() {
+		return u.slabs.symbol(instrument), nil
+	}
 	if name, known := u.names.Of(instrument); known {
 		return name, nil
 	}

@@ -17,21 +17,23 @@ type Digits struct {
 // Split takes digits with an optional minus sign and point.
 func Split(text string) (Digits, error) {
 	unsigned, negative := strings.CutPrefix(text, "-")
-	whole, fraction, pointed := strings.Cut(unsigned, ".")
-	badFraction := pointed && !isDigits(fraction)
-	if !isDigits(whole) || badFraction {
+	whole, rest := cutDigits(unsigned)
+	fraction := ""
+	if len(rest) > 1 && rest[0] == '.' {
+		fraction, rest = cutDigits(rest[1:])
+	}
+	if whole == "" || rest != "" {
 		return Digits{}, fmt.Errorf("%.40q is not a decimal number; write it like \"12.5\"", strings.Clone(text))
 	}
 	return Digits{negative, whole, fraction}, nil
 }
 
-func isDigits(s string) bool {
-	for i := range len(s) {
-		if s[i] < '0' || s[i] > '9' {
-			return false
-		}
+func cutDigits(s string) (digits, rest string) {
+	i := 0
+	for i < len(s) && '0' <= s[i] && s[i] <= '9' {
+		i++
 	}
-	return s != ""
+	return s[:i], s[i:]
 }
 
 // Parse reads a number. It never rounds.
@@ -57,8 +59,9 @@ func (d Digits) Decimal() (Decimal, bool) {
 	return cmp.Or(Decimal{units, uint8(len(d.Fraction))}, statedZero), fits
 }
 
-func (d Digits) narrowUnits() (units int64, fits bool) {
-	if len(d.Fraction) > DigitsMax || len(strings.TrimLeft(d.Whole, "0")) > DigitsMax+1 {
+func (d *Digits) narrowUnits() (units int64, fits bool) {
+	isTooLong := len(d.Whole) > DigitsMax && len(strings.TrimLeft(d.Whole, "0")) > DigitsMax+1
+	if len(d.Fraction) > DigitsMax || isTooLong {
 		return 0, false
 	}
 	low, high := d.Units()

@@ -2,6 +2,7 @@ package decimal
 
 import (
 	"math/big"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -9,13 +10,17 @@ import (
 )
 
 func FuzzDigitsAgreeWithBigNumbers(f *testing.F) {
-	for text := range strings.FieldsSeq(`0 0.00 12.50 9223372036854775807 9223372036854775808 9223372036854775809 18446744073709551615 18446744073709551616
+	for text := range strings.FieldsSeq(`- . 1. .5 1..2 1.2.3 1.x +1 1e3 0.05 0 0.00 12.50 9223372036854775807 9223372036854775808 9223372036854775809 18446744073709551615 18446744073709551616
 		922337203685477580.70 0.0000000000000000001 99999999999999999999.999999999999999999 340282366920938463463374607431768211457 0000000000000000000000001`) {
 		f.Add(text)
 		f.Add("-" + text)
 	}
+	isNumber := regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?$`).MatchString
 	f.Fuzz(func(t *testing.T, text string) {
 		digits, err := Split(text)
+		if isNumber(text) != (err == nil) {
+			t.Fatalf("%q: %v", text, err)
+		}
 		if err != nil {
 			return
 		}
@@ -38,6 +43,9 @@ func FuzzDigitsAgreeWithBigNumbers(f *testing.F) {
 		}
 		if want, _ := new(big.Rat).SetString(text); fits && d.Rat().Cmp(want) != 0 {
 			t.Errorf("%s is read as %s", text, d)
+		}
+		if want := d.Rat().FloatString(int(d.Plain().Scale)); d.String() != want {
+			t.Errorf("%s is printed as %s", want, d)
 		}
 	})
 }
