@@ -27,7 +27,7 @@ var (
 	ErrFenced = writer.ErrFenced
 	// ErrOccupied means that the cluster has a writer that is alive; see WriterOptions.Displace.
 	ErrOccupied = writer.ErrOccupied
-	// ErrOtherEngine means that the cluster belongs to the exchange of Countinghouse.
+	// ErrOtherEngine means that the cluster belongs to an engine of another name, or to the exchange of Countinghouse.
 	ErrOtherEngine = writer.ErrOtherEngine
 	// ErrClosed means that Close was called.
 	ErrClosed = writer.ErrClosed
@@ -62,6 +62,13 @@ func (w *Writer) PublishAt(sequence uint64, at time.Time, entries ...Entry) erro
 // Sequence returns the engine's number of the last published transaction, 0 for none. Right after OpenWriter, that
 // transaction and all before it are durable, and no later one will appear: the engine continues after it.
 func (w *Writer) Sequence() uint64 { return w.inner.Sequence() }
+
+// Engine returns the name of the cluster's engine, or "" if it has none; see WriterOptions.Engine.
+func (w *Writer) Engine() string { return w.inner.Engine() }
+
+// Claim is for a server that publishes for its callers. It fails with ErrOtherEngine if the cluster's engine has another
+// name. A cluster without a name takes this one. An empty name always passes.
+func (w *Writer) Claim(engine string) error { return w.inner.Claim(engine) }
 
 // WaitDurable blocks until all transactions that were published before the call are on the disks of a quorum.
 func (w *Writer) WaitDurable(ctx context.Context) error { return w.inner.WaitDurable(ctx) }

@@ -38,6 +38,9 @@ func (w *Writer) ListPairs(ctx context.Context, pairs ...Pair) error {
 	return w.inner.ListPairs(ctx, innerPairs(pairs)...)
 }
 
+// InstrumentFaults returns an error for each instrument that is skipped now; see WriterOptions.SkipFaultyInstruments.
+func (w *Writer) InstrumentFaults() []error { return w.inner.InstrumentFaults() }
+
 func pairsOf(listings []Listing) []Pair {
 	pairs := make([]Pair, len(listings))
 	for i, l := range listings {

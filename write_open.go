@@ -25,14 +25,23 @@ type WriterOptions struct {
 	// Displace takes over from another Writer that is alive. What that one has not made durable is lost.
 	Displace bool
 
+	// Engine names your engine, in up to 128 letters, digits and the signs . _ - /. A cluster keeps the first name that it gets.
+	// With another one, OpenWriter fails with ErrOtherEngine before it fences anybody. A writer without a name is not checked.
+	Engine string
+	// FormerEngine renames an engine: a cluster that has this name gets the name Engine.
+	FormerEngine string
+
 	// Currency names the money of the amounts that name no asset, in at most 8 characters, and MinorUnit is its smallest amount,
 	// such as 0.01. A cluster's first writer fixes both. Default: what the cluster has, or else USD and 0.01.
 	Currency  string
 	MinorUnit Decimal
-	// Instruments and Pairs are passed to Writer.List and ListPairs. But an instrument's first tick changes nothing here,
-	// so that a restart does not undo a later change.
+	// Instruments and Pairs are passed to Writer.List and ListPairs. But once those have changed a tick, only a tick that
+	// the options have not had before changes it here, so that a restart does not undo the change.
 	Instruments []Listing
 	Pairs       []Pair
+	// SkipFaultyInstruments lets OpenWriter succeed although some of them cannot be listed, unless the cluster has no instruments
+	// or transactions yet. The writer keeps trying them, and Writer.InstrumentFaults reports them.
+	SkipFaultyInstruments bool
 
 	// BacklogBytes bounds the files of records in Dir. Default 1 GiB, about 7.6 million records; at least 35 MiB.
 	BacklogBytes int64
@@ -61,6 +70,10 @@ func OpenWriter(ctx context.Context, o WriterOptions) (*Writer, error) {
 		JournalKeep:  o.JournalKeep,
 		JournalBytes: o.JournalBytes,
 		Log:          o.Log,
+
+		Engine:                o.Engine,
+		FormerEngine:          o.FormerEngine,
+		SkipFaultyInstruments: o.SkipFaultyInstruments,
 	})
 	if err != nil {
 		return nil, err

@@ -121,6 +121,8 @@ type Config struct {
 	// MayContinue, if set, is asked before a start continues a history after the record end. Its error means that later
 	// records are lost, and ends the start unless AcceptLoss is set.
 	MayContinue func(history string, end uint64) error
+	// MayRecord, if set, is asked before a Recorder fences the writer of a cluster that has records. Its error ends the start.
+	MayRecord func(context.Context, *client.Client) error
 
 	// Init declares that this is the cluster's first start and nothing is stored, so that the exchange may start
 	// without the shards. It has no effect if the outbox holds records. The start fails if only the shards hold any.

@@ -49,6 +49,14 @@ func OpenRecorder(ctx context.Context, config Config, accept func(first *record.
 	if err != nil {
 		return nil, err
 	}
+	if config.MayRecord != nil {
+		config.acceptForeign = func(first *record.AccountOpened) error {
+			if err := config.MayRecord(ctx, c); err != nil {
+				return err
+			}
+			return accept(first)
+		}
+	}
 	x := newExchange(config, c)
 	if _, err = x.succeed(ctx, nil); err == nil {
 		if err = sleep.UnlessStuck(ctx, config.StorageWait, x.Durable, x.delivery.WaitDrained); err != nil {

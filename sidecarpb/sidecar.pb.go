@@ -358,8 +358,11 @@ type PublishRequest struct {
 	// transactions survive the sidecar's process but not its machine. With no transactions, the call only waits, and needs after.
 	Durable bool `protobuf:"varint,2,opt,name=durable,proto3" json:"durable,omitempty"`
 	// The sequence number before the first transaction's, 0 for none. Default: one less. It keeps requests that overtake
-	// each other, or a sidecar that has lost its disk, from leaving a hole.
-	After         *uint64 `protobuf:"varint,3,opt,name=after,proto3,oneof" json:"after,omitempty"`
+	// each other, a takeover, or a sidecar that has lost its disk, from leaving a hole.
+	After *uint64 `protobuf:"varint,3,opt,name=after,proto3,oneof" json:"after,omitempty"`
+	// The engine's name: up to 128 letters, digits and the signs . _ - /. A cluster keeps the first name that it gets, and refuses
+	// others. A request without a name is not checked.
+	Engine        string `protobuf:"bytes,4,opt,name=engine,proto3" json:"engine,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -413,6 +416,13 @@ func (x *PublishRequest) GetAfter() uint64 {
 		return *x.After
 	}
 	return 0
+}
+
+func (x *PublishRequest) GetEngine() string {
+	if x != nil {
+		return x.Engine
+	}
+	return ""
 }
 
 type Transaction struct {
@@ -1640,8 +1650,10 @@ func (x *Balance) GetAccountText() string {
 }
 
 type ListRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Listings      []*Listing             `protobuf:"bytes,1,rep,name=listings,proto3" json:"listings,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Listings []*Listing             `protobuf:"bytes,1,rep,name=listings,proto3" json:"listings,omitempty"`
+	// See PublishRequest.
+	Engine        string `protobuf:"bytes,2,opt,name=engine,proto3" json:"engine,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1681,6 +1693,13 @@ func (x *ListRequest) GetListings() []*Listing {
 		return x.Listings
 	}
 	return nil
+}
+
+func (x *ListRequest) GetEngine() string {
+	if x != nil {
+		return x.Engine
+	}
+	return ""
 }
 
 type Listing struct {
@@ -1764,7 +1783,9 @@ func (x *Listing) GetLot() string {
 }
 
 type StatusRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// It is checked like that of a PublishRequest, but never stored. Over HTTP it is a query parameter.
+	Engine        string `protobuf:"bytes,1,opt,name=engine,proto3" json:"engine,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1799,10 +1820,18 @@ func (*StatusRequest) Descriptor() ([]byte, []int) {
 	return file_sidecarpb_sidecar_proto_rawDescGZIP(), []int{13}
 }
 
+func (x *StatusRequest) GetEngine() string {
+	if x != nil {
+		return x.Engine
+	}
+	return ""
+}
+
 // A position counts records, like global_seq in the feed and in SQL.
 type Status struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The engine's number of the last published transaction, 0 for none.
+	// The engine's number of the last published transaction, 0 for none. In the answer to List or a durable Publish, that
+	// transaction is durable. After a takeover, it can be lower than in other answers before.
 	Sequence uint64 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	// The position of the last published record, the one up to which all are durable, and the one up to which the
 	// instruments' shards have them too.
@@ -1813,8 +1842,15 @@ type Status struct {
 	Refused uint64 `protobuf:"varint,5,opt,name=refused,proto3" json:"refused,omitempty"`
 	// Why delivery is held up; empty while it runs.
 	Delay string `protobuf:"bytes,6,opt,name=delay,proto3" json:"delay,omitempty"`
-	// Only GetStatus sets it.
-	Backup        *Backup `protobuf:"bytes,7,opt,name=backup,proto3" json:"backup,omitempty"`
+	// Only GetStatus sets this field and the next two.
+	Backup *Backup `protobuf:"bytes,7,opt,name=backup,proto3" json:"backup,omitempty"`
+	// The name of the cluster's engine; empty if it has none.
+	Engine string `protobuf:"bytes,8,opt,name=engine,proto3" json:"engine,omitempty"`
+	// Why values of --instrument are skipped, one text for each instrument.
+	InstrumentFaults []string `protobuf:"bytes,9,rep,name=instrument_faults,json=instrumentFaults,proto3" json:"instrument_faults,omitempty"`
+	// In a pair, GetStatus says whether the sidecar that was called is "active" or "standby", and whether the standby could take over.
+	Role          string `protobuf:"bytes,14,opt,name=role,proto3" json:"role,omitempty"`
+	StandbyReady  bool   `protobuf:"varint,15,opt,name=standby_ready,json=standbyReady,proto3" json:"standby_ready,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1898,6 +1934,34 @@ func (x *Status) GetBackup() *Backup {
 	return nil
 }
 
+func (x *Status) GetEngine() string {
+	if x != nil {
+		return x.Engine
+	}
+	return ""
+}
+
+func (x *Status) GetInstrumentFaults() []string {
+	if x != nil {
+		return x.InstrumentFaults
+	}
+	return nil
+}
+
+func (x *Status) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *Status) GetStandbyReady() bool {
+	if x != nil {
+		return x.StandbyReady
+	}
+	return false
+}
+
 // Backup says how far the lake is.
 type Backup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1966,11 +2030,12 @@ var File_sidecarpb_sidecar_proto protoreflect.FileDescriptor
 
 const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\n" +
-	"\x17sidecarpb/sidecar.proto\x12\x18countinghouse.sidecar.v1\"\x9a\x01\n" +
+	"\x17sidecarpb/sidecar.proto\x12\x18countinghouse.sidecar.v1\"\xb2\x01\n" +
 	"\x0ePublishRequest\x12I\n" +
 	"\ftransactions\x18\x01 \x03(\v2%.countinghouse.sidecar.v1.TransactionR\ftransactions\x12\x18\n" +
 	"\adurable\x18\x02 \x01(\bR\adurable\x12\x19\n" +
-	"\x05after\x18\x03 \x01(\x04H\x00R\x05after\x88\x01\x01B\b\n" +
+	"\x05after\x18\x03 \x01(\x04H\x00R\x05after\x88\x01\x01\x12\x16\n" +
+	"\x06engine\x18\x04 \x01(\tR\x06engineB\b\n" +
 	"\x06_after\"v\n" +
 	"\vTransaction\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x127\n" +
@@ -2090,9 +2155,10 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\x05asset\x18\x02 \x01(\tR\x05asset\x12\x14\n" +
 	"\x05total\x18\x03 \x01(\tR\x05total\x12\x16\n" +
 	"\x06locked\x18\x04 \x01(\tR\x06locked\x12!\n" +
-	"\faccount_text\x18\x05 \x01(\tR\vaccountText\"L\n" +
+	"\faccount_text\x18\x05 \x01(\tR\vaccountText\"d\n" +
 	"\vListRequest\x12=\n" +
-	"\blistings\x18\x01 \x03(\v2!.countinghouse.sidecar.v1.ListingR\blistings\"y\n" +
+	"\blistings\x18\x01 \x03(\v2!.countinghouse.sidecar.v1.ListingR\blistings\x12\x16\n" +
+	"\x06engine\x18\x02 \x01(\tR\x06engine\"y\n" +
 	"\aListing\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -2100,8 +2166,9 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\x04tick\x18\x02 \x01(\tR\x04tick\x12\x12\n" +
 	"\x04base\x18\x03 \x01(\tR\x04base\x12\x14\n" +
 	"\x05quote\x18\x04 \x01(\tR\x05quote\x12\x10\n" +
-	"\x03lot\x18\x05 \x01(\tR\x03lot\"\x0f\n" +
-	"\rStatusRequest\"\xe4\x01\n" +
+	"\x03lot\x18\x05 \x01(\tR\x03lot\"'\n" +
+	"\rStatusRequest\x12\x16\n" +
+	"\x06engine\x18\x01 \x01(\tR\x06engine\"\xe2\x02\n" +
 	"\x06Status\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12\x1c\n" +
 	"\tpublished\x18\x02 \x01(\x04R\tpublished\x12\x18\n" +
@@ -2109,7 +2176,11 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\tdelivered\x18\x04 \x01(\x04R\tdelivered\x12\x18\n" +
 	"\arefused\x18\x05 \x01(\x04R\arefused\x12\x14\n" +
 	"\x05delay\x18\x06 \x01(\tR\x05delay\x128\n" +
-	"\x06backup\x18\a \x01(\v2 .countinghouse.sidecar.v1.BackupR\x06backup\"_\n" +
+	"\x06backup\x18\a \x01(\v2 .countinghouse.sidecar.v1.BackupR\x06backup\x12\x16\n" +
+	"\x06engine\x18\b \x01(\tR\x06engine\x12+\n" +
+	"\x11instrument_faults\x18\t \x03(\tR\x10instrumentFaults\x12\x12\n" +
+	"\x04role\x18\x0e \x01(\tR\x04role\x12#\n" +
+	"\rstandby_ready\x18\x0f \x01(\bR\fstandbyReady\"_\n" +
 	"\x06Backup\x12\x1a\n" +
 	"\bexported\x18\x01 \x01(\x04R\bexported\x12\x1f\n" +
 	"\vlag_records\x18\x02 \x01(\x04R\n" +

@@ -45,6 +45,7 @@ type SidecarClient interface {
 	//	OUT_OF_RANGE                    a repeated transaction is only in the lake, and was not compared
 	//	INVALID_ARGUMENT                it cannot be stored and exported exactly, or is above 32 MiB; the message says which
 	//	ABORTED                         another writer has taken over: stop
+	//	PERMISSION_DENIED               the cluster belongs to another engine, or the certificate has another role
 	Publish(ctx context.Context, in *PublishRequest, opts ...grpc.CallOption) (*Status, error)
 	// List adds instruments or changes their ticks, and waits until that is durable. It is idempotent.
 	List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*Status, error)
@@ -105,6 +106,7 @@ type SidecarServer interface {
 	//	OUT_OF_RANGE                    a repeated transaction is only in the lake, and was not compared
 	//	INVALID_ARGUMENT                it cannot be stored and exported exactly, or is above 32 MiB; the message says which
 	//	ABORTED                         another writer has taken over: stop
+	//	PERMISSION_DENIED               the cluster belongs to another engine, or the certificate has another role
 	Publish(context.Context, *PublishRequest) (*Status, error)
 	// List adds instruments or changes their ticks, and waits until that is durable. It is idempotent.
 	List(context.Context, *ListRequest) (*Status, error)

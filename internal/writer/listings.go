@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // Pair has the fields of countinghouse.Pair, which explains them.
@@ -33,7 +34,7 @@ type Pair struct {
 const (
 	// lotUnitsMax keeps any volume times a lot within the lake's 38 digits.
 	lotUnitsMax = 99_999_999
-	// listingsMax is the most listings of one transaction. Each takes up to 10 records.
+	// listingsMax is the most listings of one transaction. Each takes up to 12 records.
 	listingsMax = EntriesMax / 8
 	// paddedScaleMax is the most decimals with which a tick keeps its trailing zeros. They make prices look as the
 	// engine writes them, but take some of their digits.
@@ -101,7 +102,9 @@ func firstTerms(name string, tick Decimal) terms {
 }
 
 // with returns the terms after a listing.
-func (t terms) with(p Pair) (terms, error) {
+func (t terms) with(p Pair, by lister) (terms, error) {
+	var origin catalog.Origin
+	p.Tick, origin = t.tickAfter(p.Tick, by)
 	t.base, t.quote, t.lot = cmp.Or(t.base, p.Base), cmp.Or(t.quote, p.Quote), cmp.Or(t.lot, p.Lot)
 	if t.base != cmp.Or(p.Base, t.base) || t.quote != cmp.Or(p.Quote, t.quote) || t.lot.Cmp(cmp.Or(p.Lot, t.lot)) != 0 {
 		return t, fmt.Errorf("instrument %s %w: its base %q, quote %q and lot %s cannot change: list it under another name", t.name, ErrConflict, t.base, t.quote, t.lot)
@@ -119,7 +122,7 @@ func (t terms) with(p Pair) (terms, error) {
 		}
 	}
 	if t.stated.Name != "" || t.tick != t.first || t.base+t.quote != "" || t.lot.Units != 0 || !record.IsSymbol(t.name) {
-		t.stated = catalog.Terms{Name: t.name, Tick: t.tick.String(), Unit: t.unit.String(), Base: t.base, Quote: t.quote}
+		t.stated = catalog.Terms{Name: t.name, Tick: t.tick.String(), Unit: t.unit.String(), Base: t.base, Quote: t.quote, Origin: origin}
 		if t.lot.Units != 0 {
 			t.stated.Lot = t.lot.String()
 		}
@@ -147,9 +150,17 @@ func storedStream(symbol record.Symbol, stored engine.Stream, stated catalog.Ter
 
 // ListPairs adds instruments or changes their terms, and waits until that is durable.
 func (w *Writer) ListPairs(ctx context.Context, pairs ...Pair) error {
+	if err := w.listAll(ctx, pairs, byEngine); err != nil {
+		return err
+	}
+	return w.WaitDurable(ctx)
+}
+
+// listAll publishes listings. If one has a fault, it publishes none.
+func (w *Writer) listAll(ctx context.Context, pairs []Pair, by lister) error {
 	w.slow.Lock()
 	defer w.slow.Unlock()
-	changes, err := w.changesBy(pairs)
+	changes, err := w.changesBy(pairs, by)
 	if err != nil {
 		return err
 	}
@@ -161,18 +172,7 @@ func (w *Writer) ListPairs(ctx context.Context, pairs ...Pair) error {
 			return err
 		}
 	}
-	return w.WaitDurable(ctx)
-}
-
-// listAtStart lists the instruments of the options. The options of the first start do not undo a later change of a tick.
-func (w *Writer) listAtStart(ctx context.Context, o *Options) error {
-	pairs := slices.Clone(o.Pairs)
-	for i, p := range pairs {
-		if s := w.streams[p.Instrument]; s != nil && s.first.Cmp(p.Tick) == 0 {
-			pairs[i].Tick = s.tick
-		}
-	}
-	return w.ListPairs(ctx, pairs...)
+	return nil
 }
 
 // change is a stream and the terms that it is to get.
@@ -180,10 +180,18 @@ type change struct {
 	*stream
 	to    terms
 	fresh bool
+	given Decimal // the listing's tick
+}
+
+// isOnlyOrigin reports whether the instrument stays as readers know it.
+func (c *change) isOnlyOrigin() bool {
+	to := c.to
+	to.stated.Origin = c.stated.Origin
+	return !c.fresh && to == c.terms
 }
 
 // changesBy returns what listings change.
-func (w *Writer) changesBy(pairs []Pair) (changes []*change, err error) {
+func (w *Writer) changesBy(pairs []Pair, by lister) (changes []*change, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	named := make(map[string]*change)
@@ -196,12 +204,12 @@ func (w *Writer) changesBy(pairs []Pair) (changes []*change, err error) {
 		c := named[p.Instrument]
 		if c == nil {
 			s := cmp.Or(w.streams[p.Instrument], &stream{symbol: symbol, terms: firstTerms(p.Instrument, p.Tick)})
-			c = &change{stream: s, to: s.terms, fresh: s.seq == 0}
+			c = &change{stream: s, to: s.terms, fresh: s.seq == 0, given: p.Tick}
 			named[p.Instrument], changes = c, append(changes, c)
-		} else if c.to.tick.Cmp(p.Tick) != 0 {
-			return nil, fmt.Errorf("instrument %s %w: it is listed with the ticks %s and %s at once", p.Instrument, ErrConflict, c.to.tick, p.Tick)
+		} else if c.given.Cmp(p.Tick) != 0 {
+			return nil, fmt.Errorf("instrument %s %w: it is listed with the ticks %s and %s at once", p.Instrument, ErrConflict, c.given, p.Tick)
 		}
-		if c.to, err = c.to.with(p); err != nil {
+		if c.to, err = c.to.with(p, by); err != nil {
 			return nil, err
 		}
 	}
@@ -231,7 +239,7 @@ func (w *Writer) admit(ctx context.Context, changes []*change) error {
 		defer cancel()
 		for !w.upgraded() {
 			if !sleep.For(waiting, levelPoll) {
-				return fmt.Errorf("%w: instrument %s: %w", ErrInvalid, changes[i].name, w.errNotUpgraded("long names, assets, lots and changes of a tick"))
+				return w.errTermsTooNew(changes[i].name)
 			}
 		}
 	}
@@ -240,14 +248,28 @@ func (w *Writer) admit(ctx context.Context, changes []*change) error {
 		if !c.fresh {
 			continue
 		}
-		if err := w.recorder.Client().Map().CheckPlacement(c.name); err != nil {
-			return fmt.Errorf("%w: %w", ErrInvalid, err)
+		if _, err := w.shardFor(c.name); err != nil {
+			return err
 		}
-		if symbols = append(symbols, c.symbol); w.recorder.Client().ShardOf(c.name) == nil {
-			return fmt.Errorf("%w: no shard owns %s: add %s to the instruments of a shard in %s, or a pattern that matches", ErrInvalid, c.name, placement.Spelling(c.name), w.shards)
-		}
+		symbols = append(symbols, c.symbol)
 	}
 	return w.recorder.Admit(symbols)
+}
+
+func (w *Writer) errTermsTooNew(name string) error {
+	return fmt.Errorf("%w: instrument %s: %w", ErrInvalid, name, w.errNotUpgraded("long names, assets, lots and changes of a tick"))
+}
+
+// shardFor returns the shard that is to take a new instrument.
+func (w *Writer) shardFor(name string) (*client.Shard, error) {
+	if err := w.recorder.Client().Map().CheckPlacement(name); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	shard := w.recorder.Client().ShardOf(name)
+	if shard == nil {
+		return nil, fmt.Errorf("%w: no shard owns %s: add %s to the instruments of a shard in %s, or a pattern that matches", ErrInvalid, name, placement.Spelling(name), w.shards)
+	}
+	return shard, nil
 }
 
 func (w *Writer) list(changes []*change) error {
@@ -258,7 +280,12 @@ func (w *Writer) list(changes []*change) error {
 	}
 	w.begin(nil, len(changes))
 	for _, c := range changes {
-		w.stageListing(c)
+		if !c.isOnlyOrigin() {
+			w.stageListing(c)
+		}
+		if c.to.stated.Name != "" {
+			w.stageNotes(w.accounts, c.to.stated.Notes(c.symbol)...)
+		}
 	}
 	if err := w.commit(w.sequence, w.now(), true); err != nil {
 		return err
@@ -290,7 +317,4 @@ func (e *Encoder) stageListing(c *change) {
 	b := e.stage(c.stream, record.TypeInstrumentListed).InstrumentListed()
 	b.TickSize, b.Decimals = uint32(c.to.tick.Units), c.to.tick.Scale
 	e.stageNotes(c.stream, record.NameNotes(c.name)...)
-	if c.to.stated.Name != "" {
-		e.stageNotes(e.accounts, c.to.stated.Notes(c.symbol)...)
-	}
 }

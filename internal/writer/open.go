@@ -36,6 +36,9 @@ type Options struct {
 	Exporter string
 	Displace bool
 
+	Engine, FormerEngine  string
+	SkipFaultyInstruments bool
+
 	Currency  string
 	MinorUnit Decimal
 	Pairs     []Pair // begins with the Instruments
@@ -55,6 +58,7 @@ func Open(ctx context.Context, o Options) (*Writer, error) {
 		return nil, errors.Join(fmt.Errorf("open a writer: %w", err), w.release())
 	}
 	w.keeping.Go(w.keep)
+	w.keeping.Go(w.relist)
 	return w, nil
 }
 
@@ -81,6 +85,7 @@ func (w *Writer) open(ctx context.Context, o *Options) (err error) {
 	if err != nil {
 		return err
 	}
+	config.MayRecord = func(ctx context.Context, c *client.Client) error { return w.askEngineName(ctx, c, o) }
 	lake := o.heedLake(ctx, &config)
 	if w.recorder, err = exchange.OpenRecorder(ctx, config, func(first *record.AccountOpened) error { return w.adoptMoney(o, first) }); err != nil {
 		return err
@@ -91,6 +96,9 @@ func (w *Writer) open(ctx context.Context, o *Options) (err error) {
 		return o.refuseLake(reason, w.outbox.Published())
 	}
 	if err := w.resume(ctx, o); err != nil {
+		return err
+	}
+	if err := w.takeEngineName(o); err != nil {
 		return err
 	}
 	w.mark()
@@ -116,12 +124,13 @@ func (o *Options) check() error {
 	case o.Shards == "" && o.TLSDir != "":
 		return fmt.Errorf("%w: TLSDir needs Shards: the embedded node takes no certificates", ErrInvalid)
 	}
-	for _, p := range o.Pairs {
-		if _, err := p.check(); err != nil {
-			return err
-		}
+	if err := o.engineName().check(); err != nil {
+		return err
 	}
-	return nil
+	if o.SkipFaultyInstruments {
+		return nil
+	}
+	return o.checkPairs()
 }
 
 // certificates returns nil without TLSDir.
@@ -175,6 +184,9 @@ func (w *Writer) adoptMoney(o *Options, first *record.AccountOpened) error {
 func (w *Writer) resume(ctx context.Context, o *Options) error {
 	end := w.outbox.Published()
 	if w.latest = w.now(); end == 0 {
+		if err := o.checkPairs(); err != nil {
+			return err
+		}
 		w.begin(nil, 0)
 		return w.commit(0, w.latest, true)
 	}
@@ -196,6 +208,7 @@ func (w *Writer) resume(ctx context.Context, o *Options) error {
 		}
 		w.adopt(s, s.terms)
 	}
+	w.adoptEngineName(state.Terms[engine.Accounts])
 	w.restated = state.Restated
 	for _, owner := range state.Owners {
 		w.owners.add(owner)
@@ -255,6 +268,7 @@ func (w *Writer) keep() {
 func (w *Writer) note() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.stateEngineName()
 	w.restate()
 	if w.mark(); w.noted != nil || w.unmarked > 0 || w.notedAt == w.lastMark.GlobalSeq {
 		return

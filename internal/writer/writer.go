@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -68,6 +69,10 @@ type Writer struct {
 	confirmed feature.Level // by the members; see checkLevel
 	longNames map[record.Symbol]string
 	restatement
+
+	engineName engineName
+	skipped    []InstrumentError // see relist
+	log        *slog.Logger
 
 	slow   sync.Mutex                    // held by the calls that read storage
 	window atomic.Pointer[engine.Window] // of the last comparison

@@ -1,5 +1,5 @@
-// Package catalog writes and reads what a foreign engine's shards must know for good: the terms of its instruments, and
-// the owners of its accounts.
+// Package catalog writes and reads what a foreign engine's shards must know for good: its name, the terms of its
+// instruments, and the owners of its accounts.
 //
 // Trimming leaves an instrument's first record, which has room for the first tick only. So further terms are notes in
 // the account stream, where the openings of accounts are too. The trimmer stops at the first such record. To let it go
@@ -27,16 +27,37 @@ const restatedKey = math.MaxInt64
 func termsKey(instrument record.Symbol) uint64 { return instrument.Hash()>>2 | 1<<62 }
 
 // Terms describe an instrument. Tick, Unit and Lot are decimals. Base, Quote and Lot may be empty.
+//
+// The terms of the account stream have only Name and Engine. In this form, the trimmers of v0.4 and v0.5 keep the engine's
+// name too. Those releases ignore the fields after Lot.
 type Terms struct {
 	Name        string
 	Tick, Unit  string // see record.PriceUnit
 	Base, Quote string
 	Lot         string
+	Origin      Origin
+	Engine      string
 }
+
+// Origin says where an instrument's tick comes from.
+type Origin struct {
+	OptionTicks string // the last ticks that writers' options have given, oldest first, with spaces between them
+	ByOptions   bool   // the options have made the last change of the tick
+}
+
+// byOptions is how a note spells Origin.ByOptions.
+const byOptions = "options"
 
 // Notes returns the notes that state the terms, without their headers.
 func (t *Terms) Notes(instrument record.Symbol) []record.Note {
 	fields := []string{t.Name, t.Tick, t.Unit, t.Base, t.Quote, t.Lot}
+	changer := ""
+	if t.Origin.ByOptions {
+		changer = byOptions
+	}
+	if t.Origin != (Origin{}) || t.Engine != "" {
+		fields = append(fields, t.Origin.OptionTicks, changer, t.Engine)
+	}
 	for i, field := range fields {
 		fields[i] = strings.ReplaceAll(field, " ", spaceInName)
 	}
@@ -108,13 +129,13 @@ func (p *Reader) Terms(r *record.Record) (instrument record.Symbol, t Terms, com
 	if p.text, p.pieces = p.text+n.Piece(), p.pieces+1; n.After > 0 || p.pieces != n.Before+1 {
 		return instrument, t, false
 	}
-	var f [6]string
+	var f [9]string
 	copy(f[:], strings.Split(p.text, " "))
 	for i, field := range f {
 		f[i] = strings.ReplaceAll(field, spaceInName, " ")
 	}
 	instrument, err := record.PublishedSymbol(f[0])
-	return instrument, Terms{f[0], f[1], f[2], f[3], f[4], f[5]}, err == nil
+	return instrument, Terms{f[0], f[1], f[2], f[3], f[4], f[5], Origin{f[6], f[7] == byOptions}, f[8]}, err == nil
 }
 
 // Find returns an instrument's newest terms. They are zero if its first listing says all.

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
-	"regexp"
-	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -22,7 +20,6 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
-	pb "github.com/countinghouse/countinghouse/sidecarpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 )
@@ -65,7 +62,7 @@ func Command(format *output.Format) *cobra.Command {
 	fs.StringVar(&f.Shards, "shards", "", "shard map `file` (YAML), which may change at any time")
 	fs.StringVar(&f.TLSDir, "tls-dir", "", "`directory` with tls.crt, tls.key and ca.crt of the role exchange; all callers then need a certificate")
 	f.bindTerms(fs)
-	fs.BoolVar(&f.Displace, "displace", false, "take over from another engine's writer that is alive, and lose what it has not made durable")
+	fs.BoolVar(&f.Displace, "displace", false, "take over from another writer that is alive, and lose what it has not made durable")
 	sizes.BytesVar(&f.BacklogBytes, "backlog-bytes", 1<<30, "bound of the records in --dir")
 	sizes.BytesVar(&f.JournalBytes, "journal-bytes", exchange.DefaultJournalBytes, "bound of the journal, which grows while a shard is down")
 	fs.DurationVar(&f.JournalKeep, "journal-keep", exchange.DefaultJournalKeep, "how long the journal keeps records that all shards have")
@@ -81,17 +78,16 @@ func Command(format *output.Format) *cobra.Command {
 }
 
 func (f *flags) bindTerms(fs *pflag.FlagSet) {
+	fs.StringVar(&f.Engine, "engine", "", "`name` of your engine: the cluster keeps it, and refuses writers and requests that give another (default: the cluster's)")
+	fs.StringVar(&f.FormerEngine, "former-engine", "", "rename the engine that has this `name` to --engine; requests may give either")
 	fs.StringSliceVar(&f.instruments, "instrument", nil, "an instrument to list, as `NAME=TICK` or NAME=TICK:BASE:QUOTE:LOT; may be repeated")
 	fs.StringVar(&f.Currency, "currency", "", "currency of the amounts that name no asset (default: the cluster's, or USD)")
 	fs.StringVar(&f.minorUnit, "minor-unit", "", "its smallest `amount` (default: the cluster's, or 0.01)")
 }
 
-// listingFlag parts NAME=TICK at the first = that a number follows, because a name may have one too.
-var listingFlag = regexp.MustCompile(`^(.*?)=([0-9.]+(?::.*)?)$`)
-
 func (f *flags) complete() (err error) {
 	switch {
-	case f.Dir == "" && (f.Shards == "" || len(f.instruments) > 0 || f.Currency+f.minorUnit != "" || f.Displace):
+	case f.Dir == "" && (f.Shards == "" || len(f.instruments) > 0 || f.Currency+f.minorUnit+f.Engine != "" || f.Displace):
 		return errors.New("--dir: name a directory to store records, or give only --shards to serve their feed")
 	case *f.listen["listen"] == "":
 		return errors.New("--listen: give host:port")
@@ -111,20 +107,7 @@ func (f *flags) complete() (err error) {
 			return fmt.Errorf("--minor-unit %s: write it like 0.01", f.minorUnit)
 		}
 	}
-	for _, given := range f.instruments {
-		name, text := given, ""
-		if found := listingFlag.FindStringSubmatch(given); found != nil {
-			name, text = found[1], found[2]
-		}
-		var parts [4]string
-		copy(parts[:], strings.SplitN(text, ":", len(parts)))
-		pair, err := pairOf(&pb.Listing{Instrument: name, Tick: parts[0], Base: parts[1], Quote: parts[2], Lot: parts[3]})
-		if err != nil {
-			return fmt.Errorf("--instrument %s: give the name and the tick, like ABC=0.01, and perhaps base, quote and lot, like ETH/BTC=0.00001:ETH:BTC:0.0001", given)
-		}
-		f.Pairs = append(f.Pairs, pair)
-	}
-	return nil
+	return f.parseInstruments()
 }
 
 // run listens first, so that a sidecar that cannot serve fences nobody.
@@ -192,8 +175,8 @@ func (f *flags) openWriter(ctx context.Context) (*countinghouse.Writer, error) {
 	f.Log.Info("asking the shards, and delivering what the last run has left", "dir", f.Dir)
 	w, err := countinghouse.OpenWriter(ctx, f.WriterOptions)
 	switch {
-	case errors.Is(err, countinghouse.ErrInvalid), errors.Is(err, countinghouse.ErrConflict):
-		err = program.Exit(program.ExitUsage, renamedError{err})
+	case errors.Is(err, countinghouse.ErrInvalid), errors.Is(err, countinghouse.ErrConflict), errors.Is(err, countinghouse.ErrOtherEngine):
+		err = program.Exit(program.ExitUsage, inTermsOfFlags(err))
 	case errors.Is(err, exchange.ErrShards):
 		err = program.Exit(program.ExitUnavailable, err)
 	case err != nil:

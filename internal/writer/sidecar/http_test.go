@@ -40,9 +40,13 @@ func TestPublishingAsJSON(t *testing.T) {
 		{engine, publishPath, first + strings.Repeat(" ", requestBytesMax), "Expect: 100-continue", 400, "32 MiB"},
 		{engine, publishPath, strings.Replace(first, "true", "1", 1), "", 400, "decimals in quotes"},
 		{engine, listPath, `{"listings": [{"instrument": "XYZ", "tick": "1"}]}`, "", 200, `"sequence":"1"`},
+		{engine, listPath, `{"engine": "spot"}`, "", 200, `"sequence":"1"`},
+		{engine, listPath, `{"engine": "futures"}`, "", 403, "another engine"},
+		{reader, statusPath + "?engine=futures", "", "", 403, "another engine"},
+		{reader, statusPath, "", "", 200, `"engine":"spot"`},
 	} {
 		request := must(http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+r.httpOn.Addr().String()+c.path, strings.NewReader(c.body)))
-		if request.Header.Set("Content-Type", "application/json; charset=utf-8"); c.path == statusPath {
+		if request.Header.Set("Content-Type", "application/json; charset=utf-8"); strings.HasPrefix(c.path, statusPath) {
 			request.Method = http.MethodGet
 		}
 		if name, value, has := strings.Cut(c.header, ": "); has {

@@ -15,6 +15,8 @@ var (
 		": Lot ", ": lot ", `: Base "`, `: base "`, `: Quote "`, `: quote "`, `: IDText "`, `: its own text id "`,
 		"invalid: BacklogBytes ", "--backlog-bytes ", "invalid: TLSDir needs Shards", "--tls-dir needs --shards", "invalid: TLSDir: ", "--tls-dir: ",
 		"invalid: Currency ", "--currency ", "invalid: MinorUnit ", "--minor-unit ",
+		"invalid: FormerEngine needs Engine", "--former-engine needs --engine", "invalid: FormerEngine ", "--former-engine ", "invalid: Engine ", "--engine ",
+		"the option FormerEngine (--former-engine)", "--former-engine",
 		"JournalKeep: ", "--journal-keep: ", "JournalBytes: ", "--journal-bytes: ", "the option Displace (--displace)", "--displace",
 	)
 )

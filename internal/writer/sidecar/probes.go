@@ -56,6 +56,7 @@ var (
 	sequenceDesc  = prometheus.NewDesc("countinghouse_writer_sequence", "The engine's number of the last published transaction.", nil, nil)
 	publishedDesc = prometheus.NewDesc("countinghouse_writer_published_records", "Global sequence number of the last record.", nil, nil)
 	refusedDesc   = prometheus.NewDesc("countinghouse_writer_refused_total", "Transactions refused because the backlog or the journal had no room.", nil, nil)
+	faultyDesc    = prometheus.NewDesc("countinghouse_writer_faulty_instruments", "Instruments of --instrument that the writer skips, because it cannot list them as they are given.", nil, nil)
 )
 
 // metrics reports on the writer of a sidecar.
@@ -65,7 +66,7 @@ type metrics struct{ s *server }
 func Metrics() prometheus.Collector { return metrics{new(server)} }
 
 func (metrics) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{readyDesc, sequenceDesc, publishedDesc, refusedDesc} {
+	for _, d := range []*prometheus.Desc{readyDesc, sequenceDesc, publishedDesc, refusedDesc, faultyDesc} {
 		ch <- d
 	}
 }
@@ -81,5 +82,6 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(sequenceDesc, prometheus.GaugeValue, float64(stats.Sequence))
 		ch <- prometheus.MustNewConstMetric(publishedDesc, prometheus.GaugeValue, float64(stats.Published))
 		ch <- prometheus.MustNewConstMetric(refusedDesc, prometheus.CounterValue, float64(stats.Refused))
+		ch <- prometheus.MustNewConstMetric(faultyDesc, prometheus.GaugeValue, float64(len(writer.InstrumentFaults())))
 	}
 }

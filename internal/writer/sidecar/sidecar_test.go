@@ -117,7 +117,9 @@ func TestErrorsNameFieldsAndFlags(t *testing.T) {
 		"--journal-keep":           {JournalKeep: -1},
 		"--currency":               {Currency: "?"},
 		"--minor-unit":             {MinorUnit: countinghouse.Decimal{Units: 3}},
-		"Tick: tick 0":             {Instruments: []countinghouse.Listing{{Instrument: "Tick"}}},
+		"Tick: tick 0":             {Instruments: []countinghouse.Listing{{Instrument: "Tick", Tick: countinghouse.MustDecimal("0")}}},
+		"--engine \"a b\"":         {Engine: "a b"},
+		"--former-engine needs":    {FormerEngine: "a"},
 	} {
 		o.Dir, o.Log = t.TempDir(), slog.New(slog.DiscardHandler)
 		if _, err := (&flags{WriterOptions: o}).openWriter(t.Context()); !strings.Contains(fmt.Sprint(err), want) {

@@ -51,6 +51,8 @@ func (d *Decoder) PublishRequest(r wire.Reader, m *sidecarpb.PublishRequest) err
 			m.Durable = r.Value != 0
 		case 3<<3 | wire.Varint:
 			m.After = new(uint64(r.Value))
+		case 4<<3 | wire.Delimited:
+			m.Engine = r.Text(&d.Texts, "engine")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -424,6 +426,8 @@ func (d *Decoder) ListRequest(r wire.Reader, m *sidecarpb.ListRequest) error {
 			next := d.ofListRequestListings.New()
 			m.Listings = d.ofListRequestListingsHolders.Append(m.Listings, next)
 			r.Err = d.Listing(r.Inner(), next)
+		case 2<<3 | wire.Delimited:
+			m.Engine = r.Text(&d.Texts, "engine")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -456,6 +460,8 @@ func (d *Decoder) Listing(r wire.Reader, m *sidecarpb.Listing) error {
 func (d *Decoder) StatusRequest(r wire.Reader, m *sidecarpb.StatusRequest) error {
 	for r.Next() {
 		switch r.Tag {
+		case 1<<3 | wire.Delimited:
+			m.Engine = r.Text(&d.Texts, "engine")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -484,6 +490,10 @@ func (d *Decoder) PublishRequestJSON(r *wire.JSONReader, m *sidecarpb.PublishReq
 		case "after":
 			if object.Take(2) {
 				m.After = new(r.Uint64())
+			}
+		case "engine":
+			if object.Take(3) {
+				m.Engine = r.Text(&d.Texts)
 			}
 		default:
 			object.Unknown()
@@ -1052,6 +1062,10 @@ func (d *Decoder) ListRequestJSON(r *wire.JSONReader, m *sidecarpb.ListRequest) 
 					d.ListingJSON(r, next)
 				}
 			}
+		case "engine":
+			if object.Take(1) {
+				m.Engine = r.Text(&d.Texts)
+			}
 		default:
 			object.Unknown()
 		}
@@ -1094,6 +1108,10 @@ func (d *Decoder) StatusRequestJSON(r *wire.JSONReader, m *sidecarpb.StatusReque
 	object := r.Object()
 	for object.Next() {
 		switch string(object.Name) {
+		case "engine":
+			if object.Take(0) {
+				m.Engine = r.Text(&d.Texts)
+			}
 		default:
 			object.Unknown()
 		}
