@@ -30,11 +30,10 @@ import (
 const Key = resource.UnsafeToStop
 
 const (
-	pollEvery    = 2 * time.Second
-	askTimeout   = 3 * time.Second // an exchange takes a second to find that storage is down
-	workers      = 8
-	labelRelease = "app.kubernetes.io/instance"
-	component    = "exchange"
+	pollEvery  = 2 * time.Second
+	askTimeout = 3 * time.Second // an exchange takes a second to find that storage is down
+	workers    = 8
+	component  = "exchange"
 )
 
 // Reconciler keeps the mark of each exchange's pod up to date.
@@ -75,13 +74,16 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 
 // reason returns why an exchange must not stop, or "".
 func (r *Reconciler) reason(ctx context.Context, pod *corev1.Pod) (string, error) {
-	var pair corev1.PodList
-	if err := r.List(ctx, &pair, client.InNamespace(pod.Namespace), client.MatchingLabels{resource.LabelComponent: component, labelRelease: pod.Labels[labelRelease]}); err != nil {
+	var pods corev1.PodList
+	if err := r.List(ctx, &pods, client.InNamespace(pod.Namespace), client.MatchingLabels{resource.LabelComponent: pod.Labels[resource.LabelComponent]}); err != nil {
 		return "", err
 	}
+	hasPartner := slices.ContainsFunc(pods.Items, func(other corev1.Pod) bool {
+		return other.Name != pod.Name && resource.PairOf(other.Name) == resource.PairOf(pod.Name)
+	})
 	path := "/stoppable"
 	// The standby may have been turned off. If its pod is only missing, StatefulSet and budget wait for it by themselves.
-	if len(pair.Items) < 2 {
+	if !hasPartner {
 		path += "?alone"
 	}
 	switch code, text := podstate.Ask(ctx, &r.ask, pod, path); {

@@ -17,7 +17,11 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/resource"
 )
 
-func TestAPodIsMarkedWhileItsExchangeSaysSo(t *testing.T) {
+func TestAPodIsMarkedWhileItsExchangeSaysSo(t *testing.T) { testMarks(t, component) }
+
+func TestAPodIsMarkedWhileItsWriterSaysSo(t *testing.T) { testMarks(t, resource.ComponentWriter) }
+
+func testMarks(t *testing.T, component string) {
 	var code atomic.Int64
 	exchange := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if code.Load() == 0 {
@@ -27,13 +31,15 @@ func TestAPodIsMarkedWhileItsExchangeSaysSo(t *testing.T) {
 	}))
 	defer exchange.Close()
 	at := exchange.Listener.Addr().(*net.TCPAddr)
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "trading", Name: "x-0", Labels: map[string]string{labelRelease: "x", resource.LabelComponent: component}}}
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "trading", Name: "x-0", Labels: map[string]string{"app.kubernetes.io/instance": "x", resource.LabelComponent: component}}}
 	pod.Spec.Containers = []corev1.Container{{Ports: []corev1.ContainerPort{{Name: "metrics", ContainerPort: int32(at.Port)}}}}
 	pod.Status = corev1.PodStatus{PodIP: at.IP.String(), Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}
 	partner := pod.DeepCopy()
 	partner.Name = "x-1"
+	ofAnotherPair := pod.DeepCopy()
+	ofAnotherPair.Name = "y-1"
 	recorder := events.NewFakeRecorder(8)
-	r := &Reconciler{Client: fake.NewClientBuilder().WithObjects(pod, partner).Build(), Events: recorder}
+	r := &Reconciler{Client: fake.NewClientBuilder().WithObjects(pod, partner, ofAnotherPair).Build(), Events: recorder}
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -62,7 +68,7 @@ func TestAPodIsMarkedWhileItsExchangeSaysSo(t *testing.T) {
 	pod.Status.Conditions = nil // it has crashed, and a rollout may be the remedy
 	must(r.Status().Update(t.Context(), pod))
 	after(0, "")
-	pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "exchange", Ready: true}} // its node is lost
+	pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: component, Ready: true}} // its node is lost
 	must(r.Status().Update(t.Context(), pod))
 	after(0, "")
 	pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: "subscriber"}} // only the sidecar is down

@@ -33,7 +33,7 @@ const (
 // labelRelease is on all pods of a release of the chart.
 const labelRelease = "app.kubernetes.io/instance"
 
-// Reconciler removes the active exchange from the readers' Service while its release has a
+// Reconciler removes the active exchange from the readers' Service while its pair has a
 // standby. A request names the release.
 type Reconciler struct {
 	client.Client
@@ -60,15 +60,18 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	if err := r.List(ctx, &pods, client.InNamespace(req.Namespace), client.MatchingLabels{labelRelease: req.Name}, client.HasLabels{resource.LabelReads}); err != nil {
 		return ctrl.Result{}, err
 	}
-	active, standsBy := make([]bool, len(pods.Items)), false
+	active, standsBy := make([]bool, len(pods.Items)), make(map[string]bool)
 	for i := range pods.Items {
 		var other bool
 		active[i], other = r.role(ctx, &pods.Items[i])
-		standsBy = standsBy || other
+		if other {
+			standsBy[resource.PairOf(pods.Items[i].Name)] = true
+		}
 	}
 	var all error
 	for i := range pods.Items {
-		pod, reads := &pods.Items[i], strconv.FormatBool(!active[i] || !standsBy)
+		pod := &pods.Items[i]
+		reads := strconv.FormatBool(!active[i] || !standsBy[resource.PairOf(pod.Name)])
 		if pod.Labels[resource.LabelReads] == reads {
 			continue
 		}

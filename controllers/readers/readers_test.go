@@ -45,9 +45,10 @@ func (x *exchange) set(role string) {
 // Readers are led to the exchange that stands by, through takeovers, and to the active one
 // while no other stands by.
 func TestReadersGoToTheStandby(t *testing.T) {
-	var exchanges [2]exchange
+	var exchanges [3]exchange
+	exchanges[2].set("active") // alone, in another subchart
 	var objects []client.Object
-	for i, name := range []string{"x-0", "x-1"} {
+	for i, name := range []string{"x-0", "x-1", "y-0"} {
 		s := httptest.NewServer(&exchanges[i])
 		t.Cleanup(s.Close)
 		host, port, err := net.SplitHostPort(s.Listener.Addr().String())
@@ -95,8 +96,8 @@ func TestReadersGoToTheStandby(t *testing.T) {
 		for i := range pods.Items {
 			got = append(got, pods.Items[i].Name)
 		}
-		if strings.Join(got, " ") != step.readers {
-			t.Errorf("%s and %s: readers are led to %v, want %s", step.first, step.second, got, step.readers)
+		if strings.Join(got, " ") != step.readers+" y-0" {
+			t.Errorf("%s and %s: readers are led to %v, want %s y-0", step.first, step.second, got, step.readers)
 		}
 	}
 }

@@ -25,7 +25,7 @@ func (c *Collector) collectExchanges(ctx context.Context, ch chan<- prometheus.M
 		return
 	}
 	place := func(pod *corev1.Pod) [3]string {
-		return [3]string{pod.Namespace, pod.Labels["app.kubernetes.io/instance"], pod.Spec.NodeName}
+		return [3]string{pod.Namespace, resource.PairOf(pod.Name), pod.Spec.NodeName}
 	}
 	count := make(map[[3]string]int)
 	for i := range pods.Items {

@@ -67,7 +67,7 @@ func TestPlacementAndReachAreExported(t *testing.T) {
 	objects := fake.NewClientBuilder().WithScheme(scheme).WithObjects(shard)
 	for name, why := range map[string]string{"x-0": resource.CannotAsk, "x-1": "another reason", "y-0": ""} {
 		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: resource.ExchangeLabels(), Annotations: map[string]string{resource.UnsafeToStop: why}}}
-		pod.Labels["app.kubernetes.io/instance"], pod.Spec.NodeName = name[:1], "a"
+		pod.Labels["app.kubernetes.io/instance"], pod.Spec.NodeName = "records", "a"
 		objects.WithObjects(pod)
 	}
 	registry := prometheus.NewRegistry()
