@@ -58,7 +58,7 @@ func newPage(s *settings) *cobra.Command {
 
 // dialGateway connects to a ready gateway. It looks up pod and certificate each time, so the page outlives both.
 func (v *venue) dialGateway(ctx context.Context, s *session) (net.Conn, error) {
-	pod, err := v.pod(ctx, s, "gateway")
+	pod, err := v.pod(ctx, s, gatewayPort, "gateway")
 	if err != nil {
 		return nil, err
 	}
