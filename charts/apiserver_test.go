@@ -90,6 +90,45 @@ func TestAPIServerRelease(t *testing.T) {
 	t.Run("a rollout waits", func(t *testing.T) { rolloutWaits(t, kube) })
 }
 
+func TestAPIServerKeepsEnginesApart(t *testing.T) {
+	helm := liveHelm(t)
+	sets := kubernetes.NewForConfigOrDie(apiserver.Config(t)).AppsV1().StatefulSets(namespace)
+	apply := func(release, values, refusal string, flags ...string) string {
+		t.Helper()
+		out, err := helm(append([]string{"upgrade", "--install", release, chart, "--create-namespace",
+			"--set", "operator.enabled=false,engine.enabled=true,engine.cluster=spot," + values}, flags...)...)
+		if (err != nil) != (refusal != "") || !strings.Contains(out, refusal) {
+			t.Fatalf("%s with %s: want the refusal %q: %s", release, values, refusal, out)
+		}
+		return out
+	}
+	patch := func(json string, subresource ...string) {
+		_, err := sets.Patch(t.Context(), "spot-writer", "application/merge-patch+json", []byte(json), metav1.PatchOptions{}, subresource...)
+		must(t, err)
+	}
+	const taken, dry = "spot already runs the writer of cluster spot", "--dry-run=server"
+	apply("spot", "engine.currency=EUT", "")
+	apply("spot", "engine.currency=EUR,engine.standby=true", "") // no pod has been ready
+	apply("paper", "", taken)
+	apply("paper", "engine.name=spot", taken)
+	apply("paper", "engine.enabled=false,exchange.enabled=true,exchange.cluster=spot", taken)
+	apply("paper", "engine.cluster=paper", "")
+
+	patch(`{"status": {"replicas": 2, "updatedReplicas": 2, "readyReplicas": 1}}`, "status")
+	apply("spot", "engine.currency=USD", "engine.currency")
+	apply("spot", "engine.minorUnit=0.1", "engine.minorUnit")
+	apply("spot", "engine.cluster=sport", "engine.cluster")
+	apply("spot", "engine.name=cash", "--former-engine=spot in engine.extraArgs")
+	apply("spot", "engine.name=cash,engine.extraArgs={--former-engine=spot}", "", dry)
+	if out := apply("spot", "engine.otherSite.address=b:7070", "", dry); !strings.Contains(out, "--engine=spot") {
+		t.Error("a second site takes the engine's name away")
+	}
+
+	patch(`{"spec": {"replicas": 0}}`)
+	apply("paper", "", taken)
+	apply("paper", "engine.name=spot", "", dry)
+}
+
 func rolloutWaits(t *testing.T, kube kubernetes.Interface) {
 	config := apiserver.Config(t)
 	config.Impersonate.UserName = "system:serviceaccount:kube-system:statefulset-controller"

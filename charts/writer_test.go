@@ -10,6 +10,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 )
 
@@ -20,6 +21,7 @@ history: {enabled: true}
 engine:
   enabled: true
   cluster: spot
+  standby: true
   instruments: ["M&M: #1=0.05"]
   currency: EUR
   minorUnit: "0.01"
@@ -36,7 +38,7 @@ func TestTheWriterHasTheDutiesOfAnExchange(t *testing.T) {
 	if !resource.Claims().Matches(labels.Set(set.VolumeClaimTemplates[0].Labels)) {
 		t.Error("the operator would not retain the volume")
 	}
-	for _, want := range []string{"--instrument=M&M: #1=0.05", "--exporter=x-history-checkpoints:7300", "--other-site=b:7070", "--replica"} {
+	for _, want := range []string{"--instrument=M&M: #1=0.05", "--exporter=x-history-checkpoints:7300", "--other-site=b:7070", "--replica", "--engine="} {
 		if args := set.Template.Spec.Containers[0].Args; !slices.Contains(args, want) {
 			t.Errorf("no %s in %q", want, args)
 		}
@@ -50,6 +52,71 @@ func TestTheWriterHasTheDutiesOfAnExchange(t *testing.T) {
 			t.Errorf("%s reads %s", spec.Containers[0].Name, name)
 		}
 	}
+}
+
+func TestAPairOfWriters(t *testing.T) {
+	objects := render(t, strings.Replace(string(read(t, chart+"/values-engine.yaml")), "\nengine:\n", `
+engine:
+  cluster: paper
+  affinity: {nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, preference: {}}]}}
+`, 1))
+	set := find[appsv1.StatefulSet](t, objects, "StatefulSet", "x-writer").Spec
+	spec := set.Template.Spec
+	for _, want := range []string{"--engine=x", "--partner=x-writer-0:7070,x-writer-1:7070"} {
+		if args := spec.Containers[0].Args; !slices.Contains(args, want) {
+			t.Errorf("no %s in %q", want, args)
+		}
+	}
+	budget := find[policyv1.PodDisruptionBudget](t, objects, "PodDisruptionBudget", "x-writer").Spec
+	if *set.Replicas != 2 || budget.MaxUnavailable.IntVal != 1 {
+		t.Errorf("a drain may evict %s of %d pods", budget.MaxUnavailable, *set.Replicas)
+	}
+	if spec.Affinity.NodeAffinity == nil || spec.Affinity.PodAntiAffinity == nil || len(spec.TopologySpreadConstraints) == 0 {
+		t.Errorf("both pods may go to the preferred node: %v", spec.Affinity)
+	}
+	for name, want := range map[string]bool{"x-writer": false, "x-writer-0": true, "x-writer-1": true} {
+		if got := find[corev1.Service](t, objects, "Service", name).Spec.PublishNotReadyAddresses; got != want {
+			t.Errorf("%s leads to unready pods: %t", name, got)
+		}
+	}
+	if got := find[v1.InstrumentShard](t, objects, "InstrumentShard", "trades").Spec.Cluster; got != "paper" {
+		t.Errorf("the shard is in cluster %q", got)
+	}
+}
+
+func TestShardsAreInTheClusterOfTheirRelease(t *testing.T) {
+	for _, values := range []string{"engine: {cluster: paper}", "exchange: {enabled: true, cluster: paper}\nengine: {cluster: unused}"} {
+		objects := render(t, values+"\nshards: [{name: paper, spec: {}}, {name: own, spec: {cluster: own}}]")
+		for _, name := range []string{"paper", "own"} {
+			if got := find[v1.InstrumentShard](t, objects, "InstrumentShard", name).Spec.Cluster; got != name {
+				t.Errorf("%s: shard %s is in cluster %q", values, name, got)
+			}
+		}
+	}
+}
+
+func TestBadValuesOfAnEngineAreRefused(t *testing.T) {
+	for value, want := range map[string]string{
+		`instruments: [ABC=0.01, XYZ=0.00]`: "engine.instruments[1]: XYZ=0.00: the tick",
+		`instruments: [A=0.0000000000001]`:  "the tick",
+		`instruments: [A=50000000000]`:      "the tick",
+		`instruments: [A=0.O1]`:             "write NAME=TICK",
+		`instruments: ["A=1,5"]`:            "write NAME=TICK",
+		`instruments: ['A"=1']`:             "stray",
+		`instruments: ["A=1:B:C:0"]`:        "the lot",
+		`instruments: [__A=1]`:              "reserved",
+		`instruments: ["A\u200b=1"]`:        "printable",
+		`instruments: [A=1, A=2]`:           "another tick",
+		`currency: US Dollar`:               "engine.currency",
+		`minorUnit: "0.05"`:                 "engine.minorUnit",
+		`backlog: 1MiB`:                     "engine.backlog",
+	} {
+		if _, stderr, err := template(t, "engine: {enabled: true, "+value+"}"); err == nil || !strings.Contains(stderr, want) {
+			t.Errorf("%s: %v: %s", value, err, stderr)
+		}
+	}
+	render(t, `engine: {enabled: true, standby: null, backlog: "36700160", minorUnit: "0.010", instruments:
+  [A=1, A=1.0, "B=100,C=0.010000000000000000", '"D,""E=5"', EUR=X=0.000000000001, "ETH/BTC=0.1:ETH:BTC:0.001", "株=1::JPY"]}`)
 }
 
 func TestAReleaseHasAWriterOrAnExchange(t *testing.T) {

@@ -1,9 +1,10 @@
-# The storage for a matching engine of your own, small enough for one machine: one shard, the writer, the lake and SQL.
+# The storage for a matching engine of your own, small enough for one machine: one shard, a pair of writers, the lake and SQL.
 # It needs a running operator; without one, add --set operator.enabled=true.
 operator:
   enabled: false
 engine:
   enabled: true
+  standby: true
   instruments: [ABC=0.01]
   backlog: 256MiB
   storage: {size: 1Gi}

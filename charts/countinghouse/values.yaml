@@ -1,4 +1,4 @@
-# Prefix of object names; the release name when empty.
+# Prefix of object names; the release name when empty. Subcharts of one release each need their own.
 fullnameOverride: ""
 # Labels of every object, pod and new volume claim.
 commonLabels: {}
@@ -161,6 +161,8 @@ exchange:
     enabled: true
     # Secret with tls.crt, tls.key and ca.crt; <cluster>-exchange-tls when empty.
     secretName: ""
+    # Host names and IP addresses that the operator adds to the exchange's certificate, beside those of its Services.
+    hostNames: []
   service:
     type: ClusterIP
     # Port of order entry. Only a Service of the type ClusterIP also has the metrics, on 7071.
@@ -186,7 +188,7 @@ exchange:
   podLabels: {}
   podAnnotations: {}
   nodeSelector: {}
-  # Unless it has podAffinity or podAntiAffinity, the pods prefer different nodes and zones. So do gateways.
+  # Unless it has podAffinity or podAntiAffinity, the pods prefer different nodes and zones. So do writers and gateways.
   affinity: {}
   tolerations: []
   priorityClassName: ""
@@ -196,8 +198,15 @@ exchange:
 engine:
   # Run the writer.
   enabled: false
-  # spec.cluster of the InstrumentShards; exchange.cluster when empty.
+  # spec.cluster of the InstrumentShards; exchange.cluster when empty. Each engine of a namespace needs its own.
   cluster: ""
+  # The engine's name. The cluster remembers it, and refuses the writers of other engines. When empty, it is
+  # fullnameOverride or the release's name; with otherSite there is no default, and both sites need the same.
+  name: ""
+  # Run a second writer, on another node if possible. It takes over when the active one is silent or restarts.
+  standby: false
+  # How long a silence triggers a takeover. Raise it on nodes that are short of CPU.
+  takeoverAfter: 600ms
   # Instruments to list at the start, each as NAME=TICK or NAME=TICK:BASE:QUOTE:LOT. The engine can list more.
   instruments: []
   # Currency of the amounts that name no asset, and its smallest amount in quotes. The first start fixes both.
@@ -218,7 +227,7 @@ engine:
   # Extra flags of countinghouse sidecar.
   extraArgs: []
   storage:
-    # Size of the volume. It cannot be changed. The claim survives an uninstall.
+    # Size of each writer's volume. It cannot be changed. The claims survive an uninstall.
     size: 4Gi
     # The cluster's default when empty.
     className: ""
@@ -226,6 +235,8 @@ engine:
     # Secret with tls.crt, tls.key and ca.crt of the role exchange; <cluster>-exchange-tls when empty, which the
     # operator issues.
     secretName: ""
+    # Host names and IP addresses that the operator adds to the writer's certificate, beside those of its Services.
+    hostNames: []
   service:
     type: ClusterIP
     # Port of gRPC.
@@ -243,9 +254,9 @@ engine:
     requests: {cpu: 200m, memory: 256Mi}
     limits: {memory: 2Gi}
   podDisruptionBudget:
-    # Keep drains from evicting the writer while that would strand records, or no successor could start.
+    # Keep drains from evicting both writers at once, or one that is unsafe to stop.
     enabled: true
-  # An existing service account for the pod.
+  # An existing service account for the pods.
   serviceAccountName: ""
   podLabels: {}
   podAnnotations: {}
@@ -341,7 +352,8 @@ history:
     repository: countinghouse-lake
     # The chart's appVersion when empty.
     tag: ""
-  # Where the lake is: s3://BUCKET/PREFIX. A volume claim when empty.
+  # Where the lake is: s3://BUCKET/PREFIX. A volume claim when empty. Only with a bucket do backup and SQL leave a
+  # dead node by themselves.
   lake: ""
   storage:
     # Size of the lake's volume. The claim survives an uninstall.
@@ -386,6 +398,8 @@ history:
     enabled: true
     # Secret with tls.crt, tls.key and ca.crt; <cluster>-exporter-tls when empty.
     secretName: ""
+    # Host names and IP addresses that the operator adds to the SQL server's certificate, beside those of its Services.
+    hostNames: []
   # debug, info, warn or error.
   logLevel: info
   # text or json.
@@ -448,7 +462,8 @@ history:
   tolerations: []
   priorityClassName: ""
 
-# InstrumentShards of the release's namespace, each with a name and a spec.
+# InstrumentShards of the release's namespace, each with a name and a spec. spec.cluster defaults to engine.cluster
+# or exchange.cluster.
 shards: []
 
 tests:

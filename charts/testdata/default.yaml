@@ -363,6 +363,15 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+      tolerations:
+        - effect: NoExecute
+          key: node.kubernetes.io/unreachable
+          operator: Exists
+          tolerationSeconds: 10
+        - effect: NoExecute
+          key: node.kubernetes.io/not-ready
+          operator: Exists
+          tolerationSeconds: 10
 ---
 # Source: countinghouse/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -467,9 +476,9 @@ spec:
   validations:
   - expression: request.userInfo.username != 'system:serviceaccount:kube-system:statefulset-controller'
       || oldObject.status.phase != 'Running'
-    message: the rollout waits, because this exchange is unsafe to stop
-    messageExpression: '''the rollout waits, because this exchange is unsafe to stop:
-      '' + oldObject.metadata.annotations[''countinghouse.io/unsafe-to-stop'']'
+    message: the rollout waits, because this pod is unsafe to stop
+    messageExpression: '''the rollout waits, because this pod is unsafe to stop: ''
+      + oldObject.metadata.annotations[''countinghouse.io/unsafe-to-stop'']'
     reason: Forbidden
 ---
 # Source: countinghouse/templates/admission.yaml

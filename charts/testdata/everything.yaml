@@ -69,7 +69,7 @@ metadata:
     team: records
 spec:
   maxUnavailable: 1
-  # A dead exchange must be evictable even while its partner is in the other budget.
+  # A dead pod must be evictable even while its partner is in the other budget.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
@@ -2084,7 +2084,7 @@ spec:
     - {name: grpc, port: 7070, targetPort: readers, protocol: TCP, appProtocol: "tls"}
 ---
 # Source: countinghouse/templates/exchange.yaml
-# An address that outlives the pod, for the other exchange and for gateways. A rolling upgrade
+# An address that outlives the pod, for its partner and for gateways. A rolling upgrade
 # replaces both pods sooner than name servers and clients forget their addresses.
 apiVersion: v1
 kind: Service
@@ -2111,7 +2111,7 @@ spec:
     - {name: grpc, port: 7070, targetPort: grpc, protocol: TCP, appProtocol: "tls"}
 ---
 # Source: countinghouse/templates/exchange.yaml
-# An address that outlives the pod, for the other exchange and for gateways. A rolling upgrade
+# An address that outlives the pod, for its partner and for gateways. A rolling upgrade
 # replaces both pods sooner than name servers and clients forget their addresses.
 apiVersion: v1
 kind: Service
@@ -2177,6 +2177,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
     team: records
+  annotations:
+    countinghouse.io/certificate: demo-trader-alice-tls
 spec:
   type: LoadBalancer
   sessionAffinity: ClientIP
@@ -2202,6 +2204,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
     team: records
+  annotations:
+    countinghouse.io/certificate: demo-trader-alice-tls
 spec:
   type: LoadBalancer
   selector:
@@ -2227,6 +2231,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
     team: records
+  annotations:
+    countinghouse.io/certificate: demo-trader-alice-tls
 spec:
   type: LoadBalancer
   selector:
@@ -2251,6 +2257,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
     team: records
+  annotations:
+    countinghouse.io/certificate: demo-exporter-tls
 spec:
   type: ClusterIP
   selector:
@@ -2276,6 +2284,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
     team: records
+  annotations:
+    countinghouse.io/certificate: "demo-exporter-tls"
 spec:
   publishNotReadyAddresses: true
   selector:
@@ -2511,6 +2521,15 @@ spec:
         - name: passwords
           secret:
             secretName: "history-passwords"
+      tolerations:
+        - effect: NoExecute
+          key: node.kubernetes.io/unreachable
+          operator: Exists
+          tolerationSeconds: 10
+        - effect: NoExecute
+          key: node.kubernetes.io/not-ready
+          operator: Exists
+          tolerationSeconds: 10
 ---
 # Source: countinghouse/templates/operator.yaml
 apiVersion: apps/v1
@@ -2601,6 +2620,15 @@ spec:
       priorityClassName: "system-cluster-critical"
       nodeSelector:
         disk: ssd
+      tolerations:
+        - effect: NoExecute
+          key: node.kubernetes.io/unreachable
+          operator: Exists
+          tolerationSeconds: 10
+        - effect: NoExecute
+          key: node.kubernetes.io/not-ready
+          operator: Exists
+          tolerationSeconds: 10
 ---
 # Source: countinghouse/templates/exchange.yaml
 # A StatefulSet starts a pod only once its predecessor is known to be gone. Even if

@@ -1,5 +1,5 @@
 # A StatefulSet's rollout ignores disruption budgets. This policy makes it wait while the operator says that stopping an
-# exchange would lose records or interrupt trading. A person can still delete the pod.
+# exchange or writer would lose records or interrupt trading. A person can still delete the pod.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -18,9 +18,9 @@ spec:
         request.userInfo.username != 'system:serviceaccount:kube-system:statefulset-controller' ||
         oldObject.status.phase != 'Running'
       reason: Forbidden
-      message: the rollout waits, because this exchange is unsafe to stop
+      message: the rollout waits, because this pod is unsafe to stop
       messageExpression: >-
-        'the rollout waits, because this exchange is unsafe to stop: ' +
+        'the rollout waits, because this pod is unsafe to stop: ' +
         oldObject.metadata.annotations['countinghouse.io/unsafe-to-stop']
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -19,8 +19,11 @@
 {{- if (default dict .Values.engine).enabled }}true{{ end -}}
 {{- end }}
 
+{{/* The release's cluster. engine.cluster also counts while the writer is off, as during a restore. */}}
 {{- define "countinghouse.cluster" -}}
-{{- default .Values.exchange.cluster (and (include "countinghouse.hasWriter" .) .Values.engine.cluster) -}}
+{{- $forExchange := or .Values.exchange.enabled (ne .Values.exchange.cluster "countinghouse") }}
+{{- $forEngine := or (include "countinghouse.hasWriter" .) (not $forExchange) }}
+{{- default .Values.exchange.cluster (and $forEngine (default dict .Values.engine).cluster) -}}
 {{- end }}
 
 {{- define "countinghouse.history" -}}
@@ -31,35 +34,50 @@
 {{- printf "%s-gateway" (include "countinghouse.fullname" .) -}}
 {{- end }}
 
+{{/* The labels that tell installations apart. A release can have the chart several times, as subcharts. */}}
+{{- define "countinghouse.instance" -}}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- $isRenamed := or (ne .Chart.Name "countinghouse") .Values.fullnameOverride }}
+{{- if and (contains "/charts/" .Template.BasePath) $isRenamed }}
+countinghouse.io/subchart: {{ include "countinghouse.fullname" . | quote }}
+{{- end }}
+{{- end }}
+
+{{/* Takes a selector as YAML, and leaves the labels that every release of the chart has set. Kubernetes refuses to change
+the selector of a StatefulSet or Deployment. These know their pods by the owner, so their selectors may overlap. */}}
+{{- define "countinghouse.fixed" -}}
+{{- regexReplaceAll "\ncountinghouse.io/subchart: .*" . "" }}
+{{- end }}
+
 {{/* Selector labels. Storage nodes admit pods that have the first two. */}}
 {{- define "countinghouse.operatorSelector" -}}
 app.kubernetes.io/name: countinghouse
 app.kubernetes.io/component: operator
-app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{ include "countinghouse.instance" . }}
 {{- end }}
 
 {{- define "countinghouse.exchangeSelector" -}}
 app.kubernetes.io/name: countinghouse
 app.kubernetes.io/component: exchange
-app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{ include "countinghouse.instance" . }}
 {{- end }}
 
 {{- define "countinghouse.writerSelector" -}}
 app.kubernetes.io/name: countinghouse
 app.kubernetes.io/component: writer
-app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{ include "countinghouse.instance" . }}
 {{- end }}
 
 {{- define "countinghouse.historySelector" -}}
 app.kubernetes.io/name: countinghouse
 app.kubernetes.io/component: history
-app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{ include "countinghouse.instance" . }}
 {{- end }}
 
 {{- define "countinghouse.gatewaySelector" -}}
 app.kubernetes.io/name: countinghouse
 app.kubernetes.io/component: gateway
-app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{ include "countinghouse.instance" . }}
 {{- end }}
 
 {{/* Labels of every object. */}}
@@ -107,9 +125,7 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 
 {{/* The address of each exchange, so that a gateway can show both. */}}
 {{- define "countinghouse.exchangeAddresses" -}}
-{{- $name := include "countinghouse.exchange" . -}}
-{{- printf "%s-0:7070" $name -}}
-{{- if .Values.exchange.standby }}{{ printf ",%s-1:7070" $name }}{{ end -}}
+{{- include "countinghouse.pairAddresses" (dict "name" (include "countinghouse.exchange" .) "values" .Values.exchange) -}}
 {{- end }}
 
 {{- define "countinghouse.serviceAccount" -}}

@@ -15,7 +15,7 @@ annotations:
 Kubernetes refuses any change of the template, so an existing one keeps its labels. */}}
 {{- define "countinghouse.claimLabels" -}}
 {{- $context := index . 0 }}
-{{- $labels := fromYaml (index . 2) }}
+{{- $labels := include "countinghouse.fixed" (index . 2) | fromYaml }}
 {{- $existing := dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" $context.Release.Namespace (index . 1)) }}
 {{- if $existing }}
 {{- $labels = (first $existing).metadata.labels }}
@@ -27,28 +27,11 @@ Kubernetes refuses any change of the template, so an existing one keeps its labe
 {{- toYaml $labels }}
 {{- end }}
 
-{{/* The other release that runs an exchange for the same shards, or nothing. */}}
-{{- define "countinghouse.otherExchange" -}}
-{{- $other := "" }}
-{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
-{{- $labels := default dict .metadata.labels }}
-{{- $release := default .metadata.name (get $labels "app.kubernetes.io/instance") }}
-{{- if and .spec.replicas (ne $release $.Release.Name) }}
-{{- range .spec.template.spec.containers }}
-{{- $args := default list .args }}
-{{- if and (has "/exchange" (default list .command)) (has (print "--cluster=" $.Values.exchange.cluster) $args) (not (has "--standby" $args)) }}
-{{- $other = $release }}
-{{- end }}
-{{- end }}
-{{- end }}
-{{- end }}
-{{- $other }}
-{{- end }}
-
-{{/* A pod's affinity. Takes the component's values, and its selector as YAML. Unless the values place the pod by other
+{{/* The fields that place a pod. Takes the component's values, and its selector as YAML. Unless the values place the pod by other
 pods, the component's pods keep to different nodes and zones where they can. */}}
 {{- define "countinghouse.apart" -}}
 {{- $affinity := deepCopy (default dict (index . 0).affinity) }}
+{{- $fields := dict "affinity" $affinity }}
 {{- if not (or (hasKey $affinity "podAffinity") (hasKey $affinity "podAntiAffinity")) }}
 {{- $selector := dict "matchLabels" (fromYaml (index . 1)) }}
 {{- $terms := list }}
@@ -56,6 +39,11 @@ pods, the component's pods keep to different nodes and zones where they can. */}
 {{- $terms = append $terms (dict "weight" 100 "podAffinityTerm" (dict "topologyKey" . "labelSelector" $selector)) }}
 {{- end }}
 {{- $_ := set $affinity "podAntiAffinity" (dict "preferredDuringSchedulingIgnoredDuringExecution" $terms) }}
+{{- if $affinity.nodeAffinity }}
+{{- /* To the scheduler, a preferred node weighs as much as all anti-affinity. This tips the balance. */}}
+{{- $spread := dict "maxSkew" 1 "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "ScheduleAnyway" "labelSelector" $selector }}
+{{- $_ := set $fields "topologySpreadConstraints" (list $spread) }}
 {{- end }}
-{{- toYaml $affinity }}
+{{- end }}
+{{- toYaml $fields }}
 {{- end }}

@@ -14,3 +14,16 @@ loadBalancerSourceRanges:
 {{- define "countinghouse.appProtocol" -}}
 {{- with . }}, appProtocol: {{ quote . }}{{ end -}}
 {{- end }}
+
+{{/* The annotations of a Service, from which the operator takes a certificate's names. Takes the user's annotations, the
+further host names, and the certificate's secret, which exchange and writer leave empty. */}}
+{{- define "countinghouse.serviceAnnotations" -}}
+{{- $all := deepCopy (default dict (index . 0)) }}
+{{- with index . 1 }}
+{{- $_ := set $all "countinghouse.io/host-names" (join "," .) }}
+{{- end }}
+{{- with index . 2 }}
+{{- $_ := set $all "countinghouse.io/certificate" . }}
+{{- end }}
+{{- toYaml $all }}
+{{- end }}

@@ -12,11 +12,18 @@
 {{- if and $other.replica $x.init }}
 {{- fail "exchange.init: a replica begins no venue of its own: turn it off" }}
 {{- end }}
-{{- if not (or (has "--displace" (default list $x.extraArgs)) (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) }}
-{{- with include "countinghouse.otherExchange" . }}
-{{- fail (printf "exchange.enabled: %s already runs the exchange of cluster %s in this namespace: name its addresses in gateway.exchanges, or use another exchange.cluster" . $x.cluster) }}
-{{- end }}
-{{- end }}
+{{- $pair := dict
+  "root" .
+  "path" "exchange"
+  "values" $x
+  "name" $name
+  "cluster" $x.cluster
+  "selector" (include "countinghouse.exchangeSelector" .)
+  "protocol" $protocol
+  "maxUnavailable" (ternary 1 0 $x.standby)
+  "remedy" "name its addresses in gateway.exchanges, or use another exchange.cluster"
+}}
+{{- include "countinghouse.checkRivals" $pair }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -52,7 +59,7 @@ metadata:
   labels:
     {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
     countinghouse.io/cluster: {{ quote $x.cluster }}
-  {{- with $x.service.annotations }}
+  {{- with include "countinghouse.serviceAnnotations" (list $x.service.annotations $x.tls.hostNames "") | fromYaml }}
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -82,43 +89,7 @@ spec:
     countinghouse.io/reads: "true"
   ports:
     - {name: grpc, port: {{ $x.service.port }}, targetPort: readers, protocol: TCP, appProtocol: {{ quote $protocol }}}
-{{- range until (ternary 2 1 $x.standby) }}
----
-# An address that outlives the pod, for the other exchange and for gateways. A rolling upgrade
-# replaces both pods sooner than name servers and clients forget their addresses.
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ $name }}-{{ . }}
-  namespace: {{ $.Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.exchangeLabels" $ | nindent 4 }}
-    countinghouse.io/cluster: {{ quote $x.cluster }}
-spec:
-  publishNotReadyAddresses: true
-  selector:
-    {{- include "countinghouse.exchangeSelector" $ | nindent 4 }}
-    statefulset.kubernetes.io/pod-name: {{ $name }}-{{ . }}
-  ports:
-    - {name: grpc, port: 7070, targetPort: grpc, protocol: TCP, appProtocol: {{ quote $protocol }}}
-{{- end }}
----
-# Names for the pods.
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ $name }}-pods
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
-    countinghouse.io/cluster: {{ quote $x.cluster }}
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector:
-    {{- include "countinghouse.exchangeSelector" . | nindent 4 }}
-  ports:
-    - {name: grpc, port: 7070, targetPort: grpc, protocol: TCP, appProtocol: {{ quote $protocol }}}
+{{- include "countinghouse.pairServices" $pair }}
 ---
 # A StatefulSet starts a pod only once its predecessor is known to be gone. Even if
 # somebody forces it, the outbox's lock and the streams' epochs allow only one writer.
@@ -135,7 +106,7 @@ spec:
   podManagementPolicy: Parallel
   selector:
     matchLabels:
-      {{- include "countinghouse.exchangeSelector" . | nindent 6 }}
+      {{- include "countinghouse.exchangeSelector" . | include "countinghouse.fixed" | nindent 6 }}
   template:
     metadata:
       {{- $own := print (include "countinghouse.exchangeSelector" .) "\ncountinghouse.io/storage-access: 'true'\ncountinghouse.io/reads: 'true'" }}
@@ -244,21 +215,7 @@ spec:
             - {name: grpc, containerPort: 7070, protocol: TCP}
             - {name: metrics, containerPort: 7071, protocol: TCP}
             - {name: readers, containerPort: 7073, protocol: TCP}
-          {{- if $x.standby }}
-          # Until every node knows that the pod is terminating, the Service still sends clients here.
-          lifecycle:
-            preStop:
-              sleep: {seconds: 5}
-          {{- end }}
-          # Recovery may take long, and must not be interrupted.
-          livenessProbe:
-            httpGet: {path: /healthz, port: metrics}
-            periodSeconds: 10
-            failureThreshold: 6
-          readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
-            periodSeconds: 2
-            failureThreshold: 2
+          {{- include "countinghouse.pairProbes" $pair | nindent 10 }}
           resources:
             {{- toYaml $x.resources | nindent 12 }}
           securityContext:
@@ -302,8 +259,7 @@ spec:
       nodeSelector:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      affinity:
-        {{- include "countinghouse.apart" (list $x (include "countinghouse.exchangeSelector" .)) | nindent 8 }}
+      {{- include "countinghouse.apart" (list $x $pair.selector) | nindent 6 }}
       {{- with $x.tolerations }}
       tolerations:
         {{- toYaml . | nindent 8 }}
@@ -324,40 +280,5 @@ spec:
         resources:
           requests: {storage: {{ $x.storage.size }}}
   {{- end }}
-{{- if $x.podDisruptionBudget.enabled }}
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
-spec:
-  maxUnavailable: {{ ternary 1 0 $x.standby }}
-  # A dead exchange must be evictable even while its partner is in the other budget.
-  unhealthyPodEvictionPolicy: AlwaysAllow
-  selector:
-    matchLabels:
-      {{- include "countinghouse.exchangeSelector" . | nindent 6 }}
-    matchExpressions:
-      - {key: countinghouse.io/unsafe-to-stop, operator: DoesNotExist}
----
-# The operator moves a pod into this budget while stopping it would lose records or interrupt trading. The pod's
-# annotation of the same name as the label says why.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: {{ $name }}-unsafe-to-stop
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
-spec:
-  maxUnavailable: 0
-  selector:
-    matchLabels:
-      {{- include "countinghouse.exchangeSelector" . | nindent 6 }}
-    matchExpressions:
-      - {key: countinghouse.io/unsafe-to-stop, operator: Exists}
-{{- end }}
+{{- include "countinghouse.pairBudgets" $pair }}
 {{- end }}

@@ -1,9 +1,10 @@
 {{- if .Values.gateway.enabled }}
 {{- $name := include "countinghouse.gateway" . }}
 {{- $g := .Values.gateway }}
-{{- $cluster := .Values.exchange.cluster }}
+{{- $cluster := include "countinghouse.cluster" . }}
 {{- $trader := hasPrefix "trader" $g.role }}
 {{- $drain := int (default 5 $g.drainSeconds) }}
+{{- $tls := default (printf "%s-%s-tls" $cluster $g.role) $g.tls.secretName }}
 {{- $hostSecret := $g.tls.hostSecretName }}
 {{- if $g.tls.hostNames }}
 {{- $hostSecret = default (printf "%s-host" $name) $hostSecret }}
@@ -24,7 +25,7 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.gatewayLabels" . | nindent 4 }}
-  {{- with $g.service.annotations }}
+  {{- with include "countinghouse.serviceAnnotations" (list $g.service.annotations list $tls) | fromYaml }}
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -46,14 +47,14 @@ metadata:
   namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.gatewayLabels" $ | nindent 4 }}
-  {{- with $g.fix.service.annotations }}
+  {{- with include "countinghouse.serviceAnnotations" (list $g.fix.service.annotations list $tls) | fromYaml }}
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
   {{- include "countinghouse.exposure" $g.fix.service | nindent 2 }}
   selector:
-    {{- include "countinghouse.gatewaySelector" $ | nindent 4 }}
+    {{- include "countinghouse.gatewaySelector" $ | include "countinghouse.fixed" | nindent 4 }}
     statefulset.kubernetes.io/pod-name: {{ $name }}-{{ $i }}
   ports:
     - {name: fix, port: {{ $g.fix.port }}, targetPort: fix, protocol: TCP{{ include "countinghouse.appProtocol" $g.fix.service.appProtocol }}}
@@ -87,7 +88,7 @@ spec:
   {{- end }}
   selector:
     matchLabels:
-      {{- include "countinghouse.gatewaySelector" . | nindent 6 }}
+      {{- include "countinghouse.gatewaySelector" . | include "countinghouse.fixed" | nindent 6 }}
   template:
     metadata:
       {{- $own := print (include "countinghouse.gatewaySelector" .) "\ncountinghouse.io/storage-access: 'true'" }}
@@ -183,7 +184,7 @@ spec:
           configMap: {name: {{ $cluster }}-shards}
         - name: tls
           secret:
-            secretName: {{ default (printf "%s-%s-tls" $cluster $g.role) $g.tls.secretName | quote }}
+            secretName: {{ $tls | quote }}
         {{- if $trader }}
         - name: shards-tls
           secret:
@@ -206,11 +207,13 @@ spec:
       nodeSelector:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      affinity:
-        {{- include "countinghouse.apart" (list $g (include "countinghouse.gatewaySelector" .)) | nindent 8 }}
-      {{- with $g.tolerations }}
+      {{- include "countinghouse.apart" (list $g (include "countinghouse.gatewaySelector" .)) | nindent 6 }}
+      {{- if not $g.fix.enabled }}
       tolerations:
-        {{- toYaml . | nindent 8 }}
+        {{- include "countinghouse.leaveDeadNode" $g.tolerations | nindent 8 }}
+      {{- else if $g.tolerations }}
+      tolerations:
+        {{- toYaml $g.tolerations | nindent 8 }}
       {{- end }}
 {{- if and $g.podDisruptionBudget.enabled (or (gt (int $g.replicas) 1) $g.fix.enabled) }}
 ---

@@ -49,7 +49,7 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.historyLabels" . | nindent 4 }}
-  {{- with $h.sql.service.annotations }}
+  {{- with include "countinghouse.serviceAnnotations" (list $h.sql.service.annotations $h.tls.hostNames $tls) | fromYaml }}
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -72,6 +72,8 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.historyLabels" . | nindent 4 }}
+  annotations:
+    countinghouse.io/certificate: {{ quote $tls }}
 spec:
   publishNotReadyAddresses: true
   selector:
@@ -112,7 +114,7 @@ spec:
   {{- end }}
   selector:
     matchLabels:
-      {{- include "countinghouse.historySelector" . | nindent 6 }}
+      {{- include "countinghouse.historySelector" . | include "countinghouse.fixed" | nindent 6 }}
   template:
     metadata:
       {{- $own := print (include "countinghouse.historySelector" .) "\ncountinghouse.io/storage-access: 'true'" }}
@@ -315,8 +317,11 @@ spec:
       affinity:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with $h.tolerations }}
+      {{- if $h.lake }}
       tolerations:
-        {{- toYaml . | nindent 8 }}
+        {{- include "countinghouse.leaveDeadNode" $h.tolerations | nindent 8 }}
+      {{- else if $h.tolerations }}
+      tolerations:
+        {{- toYaml $h.tolerations | nindent 8 }}
       {{- end }}
 {{- end }}

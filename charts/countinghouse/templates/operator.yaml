@@ -24,7 +24,7 @@ spec:
   replicas: {{ .Values.operator.replicas }}
   selector:
     matchLabels:
-      {{- include "countinghouse.operatorSelector" . | nindent 6 }}
+      {{- include "countinghouse.operatorSelector" . | include "countinghouse.fixed" | nindent 6 }}
   template:
     metadata:
       {{- $own := include "countinghouse.operatorLabels" . }}
@@ -88,10 +88,8 @@ spec:
       affinity:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.operator.tolerations }}
       tolerations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+        {{- include "countinghouse.leaveDeadNode" .Values.operator.tolerations | nindent 8 }}
       {{- with .Values.operator.topologySpreadConstraints }}
       topologySpreadConstraints:
         {{- toYaml . | nindent 8 }}

@@ -14,6 +14,7 @@
 {{- end }}
 {{- range $i, $_ := .Values.shards }}
 {{- include "countinghouse.checkText" (dict "path" (printf "shards[%d].spec" $i) "value" .spec "schema" $schema) }}
+{{- include "countinghouse.once" (list $ (print "the shard " .name) "give each shard its own name") }}
 ---
 apiVersion: countinghouse.io/v1
 kind: InstrumentShard
@@ -40,6 +41,10 @@ spec:
   {{- $now := default dict (get $live (toString .name)) }}
   {{- if eq (toString $spec.replicas) (dig "metadata" "annotations" "countinghouse.io/replicas-in-values" "" $now) }}
   {{- $_ := set $spec "replicas" $now.spec.replicas }}
+  {{- end }}
+  {{- if not $spec.cluster }}
+  {{- /* The cluster of an existing shard cannot change. */}}
+  {{- $_ := set $spec "cluster" (dig "spec" "cluster" (include "countinghouse.cluster" $) $now) }}
   {{- end }}
   {{- with $.Values.imagePullSecrets }}
   {{- $_ := set $spec "imagePullSecrets" (concat (default list $spec.imagePullSecrets) . | uniq) }}

@@ -1,5 +1,6 @@
 # Your engine with the writer beside it, in one pod. Set both images. The engine calls localhost:7070 for gRPC, or
 # https://localhost:7080 for JSON, with the certificate in /tls. Use it instead of the chart's writer.
+# It has no standby: if the node dies, the engine dies too. Give --engine your engine's name before the first start.
 apiVersion: v1
 kind: Service
 metadata:
@@ -51,6 +52,7 @@ spec:
           imagePullPolicy: IfNotPresent
           command: [/countinghouse, sidecar]
           args:
+            - --engine=engine
             - --dir=/data/writer
             - --shards=/shards/shards.yaml
             - --tls-dir=/tls
