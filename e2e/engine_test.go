@@ -3,8 +3,14 @@ package e2e
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -18,32 +24,18 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 )
 
-const engineNamespace, writerPod = "engine", "spot-writer-0"
+const engineNamespace, writerName = "engine", "spot-writer"
 
-// publish installs the chart's values for a user's engine. An engine in another pod publishes while the writer is killed,
-// held and drained. SQL then has each trade once.
+// publish installs the last release's values for a user's engine. An engine in another pod publishes while the writers are
+// upgraded, held and drained.
 func (s *suite) publish(t *testing.T) {
-	repository, tag, _ := strings.Cut(s.image, ":")
-	lake, lakeTag, _ := strings.Cut(s.lakeImage, ":")
-	s.helm(t, "install", "spot", chart, "--namespace="+engineNamespace, "--create-namespace", "--values="+chart+"/values-engine.yaml", "--wait", "--timeout=4m",
-		"--set-string=image.repository="+repository+",image.tag="+tag+",history.image.repository="+lake+",history.image.tag="+lakeTag,
-		`--set-json=history.nodeSelector={"`+controlPlane+`": ""},history.tolerations=[{"key": "`+controlPlane+`", "operator": "Exists"}]`)
+	s.installWriters(t, s.releases[len(s.releases)-1])
 	engine := s.startEngine(t)
-	s.publishes(t)
+	s.timePause(t, "the upgrade from the last release", func() { s.installWriters(t, s.today(), slowTakeover) })
+	s.timePause(t, "a rolling upgrade", func() { s.rollPair(t, engineNamespace, writerName) })
 
-	if s.kind != nil {
-		writer := s.writer(t)
-		s.killProcess(t, writer, "writer")
-		s.restarted(t, writer)
-		s.publishes(t)
-	}
-	writer := s.writer(t)
-	s.kill(t, writer)
-	s.replaced(t, writer)
-	s.publishes(t)
-
-	writer = s.writer(t)
-	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: engineNamespace, Name: writerPod}, DeleteOptions: &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}}
+	writer := s.activeWriter(t)
+	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: engineNamespace, Name: writer.Name}, DeleteOptions: &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}}
 	s.change(t, engineNamespace, "trades", func(x *v1.InstrumentShard) { x.Spec.Hibernated = true })
 	await(t, time.Minute, "without storage, the writer's eviction waits", func(ctx context.Context) error {
 		err := s.set.PolicyV1().Evictions(engineNamespace).Evict(ctx, eviction)
@@ -54,12 +46,106 @@ func (s *suite) publish(t *testing.T) {
 	})
 	s.change(t, engineNamespace, "trades", func(x *v1.InstrumentShard) { x.Spec.Hibernated = false })
 	s.settled(t, engineNamespace, "trades")
-	s.drain(t, engineNamespace, writer.Spec.NodeName)
-	s.cordon(t, writer.Spec.NodeName, false)
-	s.replaced(t, writer)
-	durable := s.publishes(t)
 
+	writer = s.activeWriter(t)
+	s.timePause(t, "a drain", func() {
+		s.drain(t, engineNamespace, writer.Spec.NodeName)
+		s.publishes(t)
+		s.cordon(t, writer.Spec.NodeName, false)
+		s.replaced(t, writer)
+	})
+	s.endEngine(t, engine)
+}
+
+// loseWriters takes the active writer away in three ways. The engine must publish before it returns, and afterwards.
+func (s *suite) loseWriters(t *testing.T) {
+	s.ownNodes(t)
+	s.helm(t, "upgrade", release, chart, "--wait", "--timeout=3m", "--reuse-values", "--set-json=watchNamespaces=[]")
+	s.installWriters(t, s.today(), slowTakeover)
+	engine := s.startEngine(t)
+	s.settled(t, engineNamespace, "trades")
+
+	var writer *corev1.Pod
+	lose := func(how string, begin, end func()) {
+		writer = s.activeWriter(t)
+		s.timePause(t, how, func() {
+			begin()
+			s.publishes(t)
+			end()
+		})
+	}
+	filter := func(verb string) { // the kubelet's probes are not forwarded, so they still arrive
+		for _, side := range []string{"--source", "--destination"} {
+			s.node(t, "exec", writer.Spec.NodeName, "iptables", "--wait", verb, "FORWARD", side, writer.Status.PodIP, "--jump", "DROP")
+		}
+	}
+	lose("a frozen writer", func() { s.signal(t, writer, "writer", "SIGSTOP") }, func() { s.signal(t, writer, "writer", "SIGCONT") })
+	lose("a cut-off writer", func() { filter("--insert") }, func() { filter("--delete") })
+	lose("a dead node", func() { s.node(t, "stop --time=0", writer.Spec.NodeName) }, func() {
+		s.node(t, "start", writer.Spec.NodeName)
+		s.restarted(t, writer)
+	})
+	s.endEngine(t, engine)
+}
+
+// slowTakeover suits a cluster whose nodes all share two processors.
+const slowTakeover = "--set=engine.takeoverAfter=2s"
+
+// installWriters installs a build's values-engine.yaml, or upgrades to it. The lake always has today's image.
+func (s *suite) installWriters(t *testing.T, b build, flags ...string) {
+	t.Helper()
+	await(t, settleWait, "an earlier step's namespace is gone", func(ctx context.Context) error {
+		var ns corev1.Namespace
+		err := s.Get(ctx, client.ObjectKey{Name: engineNamespace}, &ns)
+		if ns.DeletionTimestamp != nil {
+			return errors.New("it terminates")
+		}
+		return client.IgnoreNotFound(err)
+	})
+	repository, tag, _ := strings.Cut(b.image, ":")
+	lake, lakeTag, _ := strings.Cut(s.lakeImage, ":")
+	s.helm(t, append([]string{
+		"upgrade", "--install", "spot", b.chart, "--namespace=" + engineNamespace, "--create-namespace", "--values=" + b.chart + "/values-engine.yaml", "--wait", "--timeout=4m",
+		"--set-string=image.repository=" + repository + ",image.tag=" + tag + ",history.image.repository=" + lake + ",history.image.tag=" + lakeTag,
+		`--set-json=history.nodeSelector={"` + controlPlane + `": ""},history.tolerations=[{"key": "` + controlPlane + `", "operator": "Exists"}]`,
+	}, flags...)...)
+}
+
+// timePause logs the longest time between two durable answers, from an event until the pair is whole again.
+func (s *suite) timePause(t *testing.T, what string, event func()) {
+	t.Helper()
+	before := s.publishes(t)
+	event()
+	s.activeWriter(t)
+	s.publishes(t)
+	log, err := s.set.CoreV1().Pods(engineNamespace).GetLogs("engine", new(corev1.PodLogOptions)).DoRaw(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var longest uint64
+	for line := range strings.Lines(string(log)) {
+		var n, millis uint64
+		if _, err := fmt.Sscanf(line, "durable %d %d", &n, &millis); err == nil && n > before {
+			longest = max(longest, millis)
+		}
+	}
+	t.Logf("%s paused publishing for %d ms", what, longest)
+}
+
+// endEngine checks that the feed and SQL have each trade once, and removes the release.
+func (s *suite) endEngine(t *testing.T, engine *corev1.Pod) {
+	durable := s.publishes(t)
+	s.publishes(t) // readers are a moment behind
 	s.kill(t, engine)
+	trades := regexp.MustCompile(`"tradeId":"(\d+)"`).FindAllStringSubmatch(s.writerFeed(t), -1)
+	if uint64(len(trades)) < durable {
+		t.Errorf("the feed has %d of the %d trades that were durable", len(trades), durable)
+	}
+	for i, trade := range trades {
+		if trade[1] != strconv.Itoa(i+1) {
+			t.Fatalf("the feed has trade %s after %d", trade[1], i)
+		}
+	}
 	history := s.podOf(t, engineNamespace, "history")
 	if got := s.count(t, engineNamespace, history, fmt.Sprintf("(select distinct trade_id from trades where trade_id between 1 and %d)", durable)); got != durable {
 		t.Errorf("SQL has %d of the %d trades that were durable", got, durable)
@@ -94,13 +180,62 @@ func (s *suite) startEngine(t *testing.T) *corev1.Pod {
 	return pod
 }
 
-func (s *suite) writer(t *testing.T) *corev1.Pod {
+// writerFeed returns all trades so far, as server-sent events.
+func (s *suite) writerFeed(t *testing.T) string {
 	t.Helper()
-	pod := new(corev1.Pod)
-	if err := s.Get(t.Context(), client.ObjectKey{Namespace: engineNamespace, Name: writerPod}, pod); err != nil {
+	secret := s.readerCertificate(t, engineNamespace).Data
+	own, err := tls.X509KeyPair(secret["tls.crt"], secret["tls.key"])
+	if err != nil {
 		t.Fatal(err)
 	}
-	return pod
+	config := &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: x509.NewCertPool(), ServerName: "localhost"}
+	config.RootCAs.AppendCertsFromPEM(secret["ca.crt"])
+	c := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}
+	port := s.forward(t, engineNamespace, s.activeWriter(t).Name, 7080)
+	answer, err := c.Get(fmt.Sprintf("https://127.0.0.1:%d/v1/feed?types=trade&untilNow=true", port))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer answer.Body.Close()
+	text, err := io.ReadAll(answer.Body)
+	if err != nil || answer.StatusCode != http.StatusOK {
+		t.Fatalf("the feed: %s: %.500s: %v", answer.Status, text, err)
+	}
+	return string(text)
+}
+
+// activeWriter waits until both writers are ready, and one is the other's standby. It returns the active one.
+func (s *suite) activeWriter(t *testing.T) *corev1.Pod {
+	t.Helper()
+	var covered []*corev1.Pod
+	await(t, readyWait, "one writer is active, and one stands by", func(ctx context.Context) error {
+		covered = nil
+		for _, name := range []string{writerName + "-0", writerName + "-1"} {
+			pod := new(corev1.Pod)
+			if err := s.Get(ctx, client.ObjectKey{Namespace: engineNamespace, Name: name}, pod); err != nil {
+				return err
+			}
+			if !podReady(pod) {
+				return fmt.Errorf("%s is not ready", name)
+			}
+			active, activeErr := s.metricIn(ctx, engineNamespace, name+":7071", "countinghouse_pair_active")
+			standbyReady, standbyErr := s.metricIn(ctx, engineNamespace, name+":7071", "countinghouse_pair_standby_ready")
+			if err := errors.Join(activeErr, standbyErr); err != nil {
+				return err
+			}
+			if active > standbyReady {
+				return fmt.Errorf("%s has no standby", name)
+			}
+			if active > 0 {
+				covered = append(covered, pod)
+			}
+		}
+		if len(covered) != 1 {
+			return fmt.Errorf("%d are active", len(covered))
+		}
+		return nil
+	})
+	return covered[0]
 }
 
 // publishes waits until ten more of the engine's transactions are durable, and returns the last one's number.

@@ -184,6 +184,10 @@ func (s *suite) lakeComplete(t *testing.T, pod string) {
 
 // metric reads a metric, given with its labels, from a pod, given as name:port.
 func (s *suite) metric(ctx context.Context, pod, name string) (float64, error) {
+	return s.metricIn(ctx, namespace, pod, name)
+}
+
+func (s *suite) metricIn(ctx context.Context, namespace, pod, name string) (float64, error) {
 	text, err := s.set.CoreV1().RESTClient().Get().Namespace(namespace).Resource("pods").Name(pod).SubResource("proxy").Suffix("metrics").DoRaw(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("metrics of %s: %w", pod, err)

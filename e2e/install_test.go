@@ -218,7 +218,7 @@ func (s *suite) takeOver(t *testing.T) {
 	two(true)
 	s.active(t)
 	s.trader.durable(t, false) // a graceful stop loses no order, durable or not
-	s.planned(t, "rolling upgrade", times, func() { s.rollExchanges(t) })
+	s.planned(t, "rolling upgrade", times, func() { s.rollPair(t, namespace, exchangeName) })
 	s.planned(t, "pod evicted, as by a drain", times, func() {
 		s.endActive(t, func(ctx context.Context, p *corev1.Pod) error {
 			return s.set.PolicyV1().Evictions(namespace).Evict(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: p.Name}})
@@ -258,15 +258,15 @@ func (s *suite) planned(t *testing.T, how string, times int, end func()) {
 	t.Logf("active exchange's %s, longest wait for an answer until the new pod is ready: p50 %d ms, max %d ms", how, waits[times/2], waits[times-1])
 }
 
-// rollExchanges changes the pods' template, as an upgrade does, and waits until both are replaced.
-func (s *suite) rollExchanges(t *testing.T) {
+// rollPair changes the pods' template, as an upgrade does, and waits until both are replaced.
+func (s *suite) rollPair(t *testing.T, namespace, name string) {
 	t.Helper()
-	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: exchangeName}}
+	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
 	patch := fmt.Appendf(nil, `{"spec":{"template":{"metadata":{"annotations":{"rolled":"%d"}}}}}`, time.Now().UnixNano())
 	if err := s.Patch(t.Context(), set, client.RawPatch(types.MergePatchType, patch)); err != nil {
 		t.Fatal(err)
 	}
-	await(t, readyWait, "both exchanges are replaced", func(ctx context.Context) error {
+	await(t, readyWait, "both pods of "+name+" are replaced", func(ctx context.Context) error {
 		if err := s.Get(ctx, client.ObjectKeyFromObject(set), set); err != nil {
 			return err
 		}

@@ -94,17 +94,23 @@ func (c *cluster) kill(t *testing.T, pod *corev1.Pod) {
 // killProcess ends a container's process on a kind node with SIGKILL.
 func (c *cluster) killProcess(t *testing.T, pod *corev1.Pod, container string) {
 	t.Helper()
+	c.signal(t, pod, container, "SIGKILL")
+}
+
+// signal sends a signal to a container's process on a kind node.
+func (c *cluster) signal(t *testing.T, pod *corev1.Pod, container, signal string) {
+	t.Helper()
 	ctr := func(args ...string) string {
 		return run(t, ".", nil, "docker", append([]string{"exec", pod.Spec.NodeName, "ctr", "--namespace", "k8s.io"}, args...)...)
 	}
 	id := strings.TrimSpace(ctr("containers", "list", "--quiet",
 		fmt.Sprintf("labels.\"io.kubernetes.pod.uid\"==%s,labels.\"io.kubernetes.container.name\"==%s", pod.UID, container)))
 	for _, one := range strings.Fields(id) { // the list includes exited ones
-		if _, err := try(t.Context(), ".", nil, "docker", "exec", pod.Spec.NodeName, "ctr", "--namespace", "k8s.io", "tasks", "kill", "--signal", "SIGKILL", one); err == nil {
+		if _, err := try(t.Context(), ".", nil, "docker", "exec", pod.Spec.NodeName, "ctr", "--namespace", "k8s.io", "tasks", "kill", "--signal", signal, one); err == nil {
 			return
 		}
 	}
-	t.Fatalf("no process of pod %s to kill among %q", pod.Name, id)
+	t.Fatalf("no process of pod %s to signal among %q", pod.Name, id)
 }
 
 // restarted waits until a pod's container has been started anew.

@@ -29,8 +29,8 @@ type step struct {
 // earlierReleases is the step for which the suite installs the oldest release, and not the last one.
 const earlierReleases = "earlier-releases"
 
-// ownEngine is the step that runs the chart's writer.
-const ownEngine = "own-engine"
+// These steps run the chart's writers.
+const ownEngine, writerLost = "own-engine", "writer-lost"
 
 // steps are in the order in which they run.
 var steps = []step{
@@ -48,7 +48,7 @@ var steps = []step{
 	{name: "plugin", run: (*suite).looks, seconds: 15},
 	{name: "cluster-wide", run: (*suite).upgrade, seconds: 30},
 	{name: "outage-status", run: (*suite).outageStatus, needs: "cluster-wide", seconds: 80},
-	{name: ownEngine, run: (*suite).publish, needs: "cluster-wide", quiet: true, seconds: 90},
+	{name: ownEngine, run: (*suite).publish, needs: "cluster-wide", quiet: true, seconds: 140},
 	{name: "history", run: (*suite).exportHistory, seconds: 70}, // with namespaced roles again
 	{name: "shard-added", run: (*suite).addShard, quiet: true, seconds: 20},
 	{name: "operator-stopped", run: (*suite).stopOperator, seconds: 30},
@@ -67,6 +67,7 @@ var steps = []step{
 	{name: "node-drained", run: (*suite).drainNode, needs: "replicated", seconds: 45},
 	{name: "node-paused", run: (*suite).pauseNode, needs: "replicated", seconds: 45},
 	{name: "node-stopped", run: (*suite).stopNode, needs: "replicated", seconds: 60},
+	{name: writerLost, run: (*suite).loseWriters, needs: "replicated", seconds: 150},
 	{name: "shards-deleted", run: (*suite).deleteShards, needs: "cluster-wide", quiet: true, seconds: 30},
 	{name: "uninstall", run: (*suite).uninstall, needs: "shards-deleted", quiet: true, seconds: 40},
 	{name: "namespace-deleted", run: (*suite).deleteNamespace, needs: "uninstall", quiet: true, seconds: 30},

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -15,7 +16,8 @@ import (
 )
 
 // publish stores transaction n with trade n, for n from 1 on, until a request is refused for good. It prints each number
-// that is durable. Like any engine, it uses only JSON and the usual check of a host name.
+// that is durable, and the milliseconds since the one before.
+// Like any engine, it uses only JSON and the usual check of a host name.
 func publish(writer, tlsDir string) error {
 	own, err := tls.LoadX509KeyPair(filepath.Join(tlsDir, "tls.crt"), filepath.Join(tlsDir, "tls.key"))
 	if err != nil {
@@ -27,19 +29,24 @@ func publish(writer, tlsDir string) error {
 	}
 	config := &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: x509.NewCertPool()}
 	config.RootCAs.AppendCertsFromPEM(authority)
-	c := &http.Client{Timeout: 3 * time.Second, Transport: &http.Transport{TLSClientConfig: config}}
+	// For most of a minute, the Service leads every second connection to a dead node. So connecting gets little time.
+	dialer := &net.Dialer{Timeout: 500 * time.Millisecond}
+	transport := &http.Transport{TLSClientConfig: config, DialContext: dialer.DialContext, TLSHandshakeTimeout: time.Second}
+	c := &http.Client{Timeout: 3 * time.Second, Transport: transport}
 	const request = `{"durable": true, "transactions": [{"sequence": "%d", "events": [{"instrument": "ABC", "trade": {"tradeId": "%[1]d", "price": "100.01", "volume": 1}}]}]}`
 	pace := time.Tick(20 * time.Millisecond)
+	last := time.Now()
 	for n := 1; ; <-pace {
 		switch code, text := post(c, writer+"/v1/publish", fmt.Sprintf(request, n)); {
 		case code == http.StatusOK && json.Valid(text):
-			fmt.Println("durable", n)
+			fmt.Println("durable", n, time.Since(last).Milliseconds())
+			last = time.Now()
 			n++
 		case code >= http.StatusBadRequest && code < http.StatusInternalServerError:
 			return fmt.Errorf("transaction %d: %s", n, text)
 		default:
 			log.Printf("transaction %d is sent again: %s", n, text)
-			time.Sleep(200 * time.Millisecond)
+			time.Sleep(50 * time.Millisecond)
 		}
 	}
 }
