@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/apache/iceberg-go/table"
@@ -11,7 +12,6 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/laketest"
-	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -68,6 +68,7 @@ func TestTwoBranchesContinueOneLake(t *testing.T) {
 	trunk := clusterOf(t, root, shared)
 	parent := clusterOf(t, root, append(shared, resume))
 	branch := clusterOf(t, root+"/"+lineage.New(2, uint64(fork)), append(shared, stop))
+	clone := clusterOf(t, root, append(shared, stop))
 	sibling := clusterOf(t, root+"/"+lineage.New(3, uint64(fork)), append(shared, resume))
 	atFork := func(t *testing.T, kind string) (open func() *warehouse.Lake) {
 		open = newLake(t, kind)
@@ -78,7 +79,6 @@ func TestTwoBranchesContinueOneLake(t *testing.T) {
 	}
 
 	const never = -1
-	claim := len(tables.All) + 1 // commits of a new branch before its rows
 	for _, c := range []struct {
 		name, kind    string
 		first, second cluster
@@ -88,19 +88,25 @@ func TestTwoBranchesContinueOneLake(t *testing.T) {
 	}{
 		{"late rows of the parent", "directory", parent, branch, 0, never, false},
 		{"late rows of the parent", "catalog", parent, branch, 0, never, false},
-		{"an unfinished batch of the branch", "directory", parent, branch, 0, claim + 1, false},
-		{"an abandoned claim", "directory", parent, branch, 0, claim, true},
-		{"rows before the claim", "directory", branch, parent, 0, 1, false},
-		{"a whole batch before the claim", "directory", branch, parent, 0, never, false},
-		{"a claim between the fences", "directory", branch, sibling, claim / 2, claim + 1, false},
-		{"late rows of a sibling", "directory", branch, sibling, claim, never, false},
+		{"an unfinished batch of the branch", "directory", parent, branch, 0, 1, false},
+		{"an unfinished batch of the parent", "directory", branch, parent, 0, 2, false},
+		{"a whole batch of the parent", "directory", branch, parent, 0, never, false},
+		{"late rows of a sibling", "directory", branch, sibling, 0, never, false},
+		{"a sibling behind the gate", "directory", branch, sibling, 1, never, true},
+		{"late rows of a copy", "directory", clone, parent, 0, never, false},
+		{"a copy behind the gate", "directory", parent, clone, 1, never, true},
 	} {
 		t.Run(fmt.Sprint(c.name, " in a ", c.kind), func(t *testing.T) {
 			open := atFork(t, c.kind)
 			err := exportAround(t.Context(), c.first, open(), c.paused, func() {
 				ctx, kill := context.WithCancel(t.Context())
 				defer kill()
-				if err := exportAround(ctx, c.second, open(), c.killed, kill); !errors.Is(err, ctx.Err()) {
+				err := exportAround(ctx, c.second, open(), c.killed, kill)
+				want := ctx.Err()
+				if c.firstWins {
+					want = history.ErrOtherExchange
+				}
+				if !errors.Is(err, want) {
 					t.Errorf("the second exporter: %v", err)
 				}
 			})
@@ -114,9 +120,9 @@ func TestTwoBranchesContinueOneLake(t *testing.T) {
 			checkWinner(t, open(), winner, loser)
 		})
 	}
-	t.Run("exporters of one branch share its claim", func(t *testing.T) {
+	t.Run("exporters of one branch pass the gate together", func(t *testing.T) {
 		open := atFork(t, "directory")
-		err := exportAround(t.Context(), branch, open(), claim, func() {
+		err := exportAround(t.Context(), branch, open(), 1, func() {
 			if err := exportAround(t.Context(), branch, open(), 2, func() { t.Error("a third commit for two tables") }); err != nil {
 				t.Error(err)
 			}
@@ -131,7 +137,7 @@ func TestTwoBranchesContinueOneLake(t *testing.T) {
 		err := exportAround(t.Context(), branch, open(), 0, func() {
 			ctx, kill := context.WithCancel(t.Context())
 			defer kill()
-			_ = exportAround(ctx, parent, open(), 1, kill)
+			_ = exportAround(ctx, parent, open(), 2, kill)
 		})
 		if !errors.Is(err, history.ErrOtherExchange) {
 			t.Fatal(err)
@@ -148,4 +154,27 @@ func TestTwoBranchesContinueOneLake(t *testing.T) {
 		}
 		checkWinner(t, open(), branch, parent)
 	})
+}
+
+func TestCopiesWithoutAnAccountContinueOneLake(t *testing.T) {
+	day := laketest.Day(t, 1, 20)
+	find := func(kind record.Type, globalSeq uint64) record.Record {
+		r := day[slices.IndexFunc(day, func(r record.Record) bool { return r.Type == kind })]
+		r.GlobalSeq, r.Flags = globalSeq, record.FlagLast
+		return r
+	}
+	root, listed, again := lineage.New(1, 0), find(record.TypeInstrumentListed, 1), find(record.TypeInstrumentListed, 2)
+	again.Seq++
+	open := lakeOf(t, clusterOf(t, root, []record.Record{listed}))
+	winner := clusterOf(t, root, []record.Record{listed, again})
+	loser := clusterOf(t, root, []record.Record{listed, find(record.TypeAccountOpened, 2)})
+	err := exportAround(t.Context(), loser, open(), 0, func() {
+		if _, err := newExporter(winner.Shards, open()).Once(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+	if !errors.Is(err, history.ErrOtherExchange) {
+		t.Errorf("the first exporter was not refused: %v", err)
+	}
+	checkWinner(t, open(), winner, loser)
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/laketest"
-	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -46,13 +45,12 @@ func TestACutWithoutANameIsABranch(t *testing.T) {
 	branch := clusterOf(t, root, append(shared, void, cut))
 
 	const never = -1
-	claim := len(tables.All) + 1
 	for name, c := range map[string]struct {
 		loser, winner cluster
 		killed        int // the winner makes so many commits before the loser's first
 	}{
 		"late rows of the parent":           {parent, branch, never},
-		"an unfinished batch of the branch": {parent, branch, claim + 1},
+		"an unfinished batch of the branch": {parent, branch, 1},
 		"a late cut":                        {branch, parent, never},
 		"an unfinished batch of the parent": {branch, parent, 1},
 		"rows that end with a void record":  {branch, longParent, 1},

@@ -3,10 +3,9 @@ package export
 // A lake holds one history. The last table is created first, with the names of the history and of its first record.
 // Only one exporter can create it, and the others find that out before they have written anything.
 //
-// Branches of that history share the lake's records, so each could continue it. The last table names the one that may.
-// Another branch first puts its claim there, and then fences every table, before it adds any row. A rival's commit
-//   - before the fence leaves rows that the fence finds, and the new branch stops;
-//   - after the fence fails, and the rival sees the claim when it loads the table again.
+// Branches of that history share the lake's records, and copies of a cluster even its name, so each could continue the lake.
+// Every batch is therefore committed to one table first, the gate, even if it has no rows there. Of two rivals only one
+// can do that. The other loads the gate again, finds a last record that its shards lack, and stops.
 
 import (
 	"context"
@@ -15,36 +14,59 @@ import (
 
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// claim fails unless the batch may go into the lake. It writes only for the first batch of a lake or of a branch.
-func (x *Exporter) claim(ctx context.Context) error {
+// admit fails unless the lake has the batch's history. It creates a lake that does not exist.
+func (x *Exporter) admit(ctx context.Context) error {
 	if err := x.checkResumed(ctx); err != nil {
 		return err
 	}
-	err := x.repeat(ctx, tables.TermsTable, func(ctx context.Context) (bool, error) {
-		err := x.takeClaim(ctx)
+	return x.repeat(ctx, tables.TermsTable, func(ctx context.Context) (bool, error) {
+		if x.id == "" {
+			if err := x.begin(ctx); err != nil {
+				return false, err
+			}
+		}
+		_, err := x.loadLast(ctx)
 		return err == nil, err
 	})
-	if err != nil || x.claimed.Fenced {
-		return err
-	}
-	clear(x.tables)
-	for _, t := range tables.All {
-		err := x.repeat(ctx, t, func(ctx context.Context) (bool, error) {
-			err := x.fence(ctx, t)
+}
+
+// gates returns the tables that get the batch first. The gate is Trades, where most batches have rows anyway. Until that
+// exists, which takes an account and its decimals, it is TradingStates. The batch that creates Trades passes both.
+func (x *Exporter) gates(ctx context.Context) (_ []*tables.Table, err error) {
+	trades := x.tables[tables.Trades]
+	if trades == nil {
+		err = x.repeat(ctx, tables.Trades, func(ctx context.Context) (_ bool, err error) {
+			trades, err = x.Lake.Table(ctx, tables.Trades)
 			return err == nil, err
 		})
-		if err != nil {
-			return fmt.Errorf("claim table %s for history %s: %w", t.Name, x.claimed.History.ID(), err)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case trades != nil:
+		return []*tables.Table{tables.Trades}, nil
+	case x.hasAccount(), x.batch.Has(tables.Trades):
+		return []*tables.Table{tables.TradingStates, tables.Trades}, nil
+	}
+	return []*tables.Table{tables.TradingStates}, nil
+}
+
+// commitOrder returns the gates, the other tables with rows in the batch, and the last table.
+func (x *Exporter) commitOrder(ctx context.Context) ([]*tables.Table, error) {
+	order, err := x.gates(ctx)
+	for _, t := range tables.All {
+		isDue := x.batch.Has(t) || t == tables.TermsTable
+		if isDue && !slices.Contains(order, t) {
+			order = append(order, t)
 		}
 	}
-	return nil
+	return order, err
 }
 
 // checkResumed compares the lake's last record with the shards again, before a follower's first batch. Until a follower
@@ -57,61 +79,6 @@ func (x *Exporter) checkResumed(ctx context.Context) error {
 		return fmt.Errorf("lake %s: %w", x.Lake.Root(), err)
 	}
 	return nil
-}
-
-// claimant returns the name under which the batch claims the lake. A start stores its cut before it names the branch, so
-// a batch with a cut counts as a branch of its own.
-func (x *Exporter) claimant() lineage.Name {
-	if len(x.cuts) == 0 {
-		return x.follower.History()
-	}
-	cut := x.cuts[len(x.cuts)-1]
-	return x.follower.History() + "/" + lineage.New(uint64(cut.Time), cut.From)
-}
-
-// takeClaim sets x.claimed. All exporters of a branch share one claim.
-func (x *Exporter) takeClaim(ctx context.Context) error {
-	if x.id == "" {
-		if err := x.begin(ctx); err != nil {
-			return err
-		}
-	}
-	last, err := x.loadLast(ctx)
-	if err != nil {
-		return err
-	}
-	own := x.claimant()
-	if warehouse.ClaimOf(last).History != own {
-		last, err = warehouse.ClaimFor(ctx, last, own)
-		if err != nil {
-			return err
-		}
-	}
-	x.claimed = warehouse.ClaimOf(last)
-	if x.claimed.History != own { // a catalog may answer a commit with a later version
-		return errClaimed
-	}
-	return nil
-}
-
-// fence shuts other branches out of a table, and fails if it has rows of theirs. The last table notes that all are done.
-func (x *Exporter) fence(ctx context.Context, t *tables.Table) error {
-	last, err := x.loadClaimed(ctx)
-	if err != nil {
-		return err
-	}
-	if t == tables.TermsTable {
-		return warehouse.NoteFenced(ctx, last)
-	}
-	loaded, err := x.Lake.Table(ctx, t)
-	if loaded == nil || err != nil { // whoever creates the table sees the claim afterwards
-		return err
-	}
-	fenced, err := warehouse.Fence(ctx, loaded)
-	if err != nil {
-		return err
-	}
-	return x.checkRows(ctx, fenced)
 }
 
 // begin creates a lake that place has not found. An exporter of the same records may be faster.
@@ -156,28 +123,16 @@ func (x *Exporter) loadLast(ctx context.Context) (*table.Table, error) {
 	return last, x.checkRows(ctx, last)
 }
 
-// loadClaimed is loadLast, but also fails if another branch has claimed the lake during the batch.
-func (x *Exporter) loadClaimed(ctx context.Context) (*table.Table, error) {
-	last, err := x.loadLast(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if warehouse.ClaimOf(last).ID != x.claimed.ID {
-		return nil, errClaimed
-	}
-	return last, nil
-}
-
-// load returns a table that may get rows of the batch. A commit fails if the table has got rows since, or was fenced or replaced.
+// load returns a table that may get rows of the batch. A commit fails if the table has got a batch since, or was replaced.
 func (x *Exporter) load(ctx context.Context, t *tables.Table) (*table.Table, error) {
 	if t == tables.TermsTable {
-		return x.loadClaimed(ctx)
+		return x.loadLast(ctx)
 	}
 	loaded, err := x.make(ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := x.loadClaimed(ctx); err != nil { // after make, so that a later rollback or claim fails the commit
+	if _, err := x.loadLast(ctx); err != nil { // after make, so that a later rollback fails the commit
 		return nil, err
 	}
 	return loaded, x.checkRows(ctx, loaded)

@@ -138,5 +138,5 @@ func Complete(ctx context.Context, t *table.Table, s State, others map[*tables.T
 		notes[eachProperty+other.Name] = strconv.FormatUint(min(through, s.Through), 10)
 	}
 	addUpgradeNotice(notes, t.Properties())
-	return appendNoting(ctx, t, s.Through, notes, files)
+	return commitFiles(ctx, t, func(tx *table.Transaction) error { return appendNoting(ctx, tx, t, s.Through, notes, files) })
 }
