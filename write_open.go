@@ -57,7 +57,19 @@ type WriterOptions struct {
 // the journal's shard; with a new Dir it needs all shards.
 // The engine then continues after Writer.Sequence. ctx bounds only the opening.
 func OpenWriter(ctx context.Context, o WriterOptions) (*Writer, error) {
-	inner, err := writer.Open(ctx, writer.Options{
+	inner, err := writer.Open(ctx, o.inner())
+	if err != nil {
+		return nil, err
+	}
+	return &Writer{inner}, nil
+}
+
+// Close waits until all that was published is durable, and stops. If storage makes no progress for 5 seconds, Close
+// returns an error, and the next writer on the same Dir delivers the rest.
+func (w *Writer) Close() error { return w.inner.Close() }
+
+func (o WriterOptions) inner() writer.Options {
+	return writer.Options{
 		Dir:          o.Dir,
 		Shards:       o.Shards,
 		TLSDir:       o.TLSDir,
@@ -74,13 +86,10 @@ func OpenWriter(ctx context.Context, o WriterOptions) (*Writer, error) {
 		Engine:                o.Engine,
 		FormerEngine:          o.FormerEngine,
 		SkipFaultyInstruments: o.SkipFaultyInstruments,
-	})
-	if err != nil {
-		return nil, err
 	}
-	return &Writer{inner}, nil
 }
 
-// Close waits until all that was published is durable, and stops. If storage makes no progress for 5 seconds, Close
-// returns an error, and the next writer on the same Dir delivers the rest.
-func (w *Writer) Close() error { return w.inner.Close() }
+func init() {
+	writer.Public.Options = func(o any) writer.Options { return o.(WriterOptions).inner() }
+	writer.Public.Wrap = func(inner *writer.Writer) any { return &Writer{inner} }
+}

@@ -46,6 +46,8 @@ type Config struct {
 	outdated bool
 	// acceptForeign is set for a Recorder, which has no Instruments; see OpenRecorder.
 	acceptForeign func(first *record.AccountOpened) error
+	// successor is set for a Recorder that takes over.
+	successor *Successor
 	// systemClock is set if Clock is the default.
 	systemClock bool
 	// hours, if set, has newer calendars than Instruments: those of a file that could be read but not used.

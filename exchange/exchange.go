@@ -127,7 +127,11 @@ func (x *Exchange) open(ex *core.Exchange, router *router.Router) error {
 func (x *Exchange) release() error {
 	x.end()
 	x.background.Wait()
-	x.writer.Close(x.config.Lease == nil || x.router == nil) // an exchange of a pair that has traded keeps the place for its partner
+	hasOpened := x.router != nil
+	if x.config.isForeign() {
+		hasOpened = x.gateway.Load() != nil
+	}
+	x.writer.Close(x.config.Lease == nil || !hasOpened) // one of a pair that has written keeps the place for its partner
 	return errors.Join(x.files.Close(), x.client.Close())
 }
 

@@ -45,10 +45,11 @@ func OpenRecorder(ctx context.Context, config Config, accept func(first *record.
 	if err := config.complete(); err != nil {
 		return nil, err
 	}
-	c, err := client.New(config.Shards, config.Client)
+	from, err := config.takeSuccessor()
 	if err != nil {
 		return nil, err
 	}
+	c := from.client
 	if config.MayRecord != nil {
 		config.acceptForeign = func(first *record.AccountOpened) error {
 			if err := config.MayRecord(ctx, c); err != nil {
@@ -58,7 +59,8 @@ func OpenRecorder(ctx context.Context, config Config, accept func(first *record.
 		}
 	}
 	x := newExchange(config, c)
-	if _, err = x.succeed(ctx, nil); err == nil {
+	x.files.spare = from.spare
+	if _, err = x.succeed(ctx, from.mirror); err == nil {
 		if err = sleep.UnlessStuck(ctx, config.StorageWait, x.Durable, x.delivery.WaitDrained); err != nil {
 			err = errors.Join(fmt.Errorf("store the last run's records: %w", err), x.stats().LastError)
 		}
@@ -171,6 +173,11 @@ func (r *Recorder) Close() error {
 		err = r.reword(fmt.Errorf("%w: %w: only what that writer has found counts; to write from here again, "+journal.AdviceMoveOutbox, ErrUndelivered, subscriber.ErrFenced))
 	default:
 		err = fmt.Errorf("%w: records %d to %d may be only in %s, so keep it for the next start: %w", ErrUndelivered, x.Durable()+1, x.Published(), x.config.OutboxDir, err)
+	}
+	if err != nil && x.config.Leave != nil {
+		x.end()
+		x.background.Wait()
+		x.config.Leave(0)
 	}
 	return errors.Join(err, x.release())
 }

@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"log/slog"
 	"strings"
 
 	"github.com/countinghouse/countinghouse/exchange/core"
@@ -22,6 +23,9 @@ func (c Config) Succession(shards *client.Client) (*succession.Config, error) {
 // ForEngine returns c for the files and the cluster of a Recorder, which has no instruments.
 func (c Config) ForEngine() Config {
 	c.acceptForeign = func(*record.AccountOpened) error { return nil }
+	if c.Log != nil {
+		c.Log = slog.New(recorderLog{c.Log.Handler(), c.OutboxDir})
+	}
 	return c
 }
 
@@ -35,3 +39,6 @@ func (r *recovery) notePromotion(ex *core.Exchange, now int64) {
 		ex.Note(now, record.Symbol{}, by.Notes())
 	}
 }
+
+// Succession returns the recorder's time as the cluster's writer, for the driver of a pair.
+func (r *Recorder) Succession() *succession.Writer { return r.x.writer }

@@ -15,7 +15,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	outboxfiles "github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
@@ -84,14 +83,9 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 	s.mirror, s.gateway = succession.NewMirror(given, view), gateway.New(view, gateway.Options{HeadroomRecords: -1})
 	err = s.mirror.Begin(ctx)
 	if err == nil && config.Lease != nil {
-		o := config.outboxOptions()
-		o.Cursors = append(o.Cursors, recoveryCursor)
 		var spare *outbox.Spare
-		spare, err = outbox.NewSpare(config.OutboxDir, o)
-		if s.spare.Store(spare); outboxfiles.IsFull(err) {
-			config.Log.Error("the disk is full: this standby can take over only once it has room for an outbox", "error", err)
-			err = nil
-		}
+		spare, err = config.newSpare()
+		s.spare.Store(spare)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("standby of exchange %s: %w", config.Shards.Cluster, err), c.Close())
@@ -225,24 +219,7 @@ func (s *Standby) Err() error {
 	}
 }
 
-var (
-	standbyLagDesc = prometheus.NewDesc("countinghouse_standby_lag_records", "Records that the shards have and the standby has not applied.", nil, nil)
-	standbyAgeDesc = prometheus.NewDesc("countinghouse_standby_silence_seconds", "Time since the shards last answered the standby.", nil, nil)
-)
-
 // Collector returns the standby's Prometheus metrics.
-func (s *Standby) Collector() prometheus.Collector { return standbyCollector{s} }
-
-type standbyCollector struct{ s *Standby }
-
-func (c standbyCollector) Describe(ch chan<- *prometheus.Desc) {
-	ch <- standbyLagDesc
-	ch <- standbyAgeDesc
-}
-
-func (c standbyCollector) Collect(ch chan<- prometheus.Metric) {
-	lag := c.s.mirror.Lag()
-	behind := max(lag.Stored, lag.Applied) - lag.Applied
-	ch <- prometheus.MustNewConstMetric(standbyLagDesc, prometheus.GaugeValue, float64(behind))
-	ch <- prometheus.MustNewConstMetric(standbyAgeDesc, prometheus.GaugeValue, c.s.Silence().Seconds())
+func (s *Standby) Collector() prometheus.Collector {
+	return succession.LagCollector(func() (succession.Lag, bool) { return s.mirror.Lag(), true })
 }

@@ -8,9 +8,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
-	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,6 +26,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
@@ -206,19 +205,11 @@ func (f *flags) checkConnections() error {
 	return nil
 }
 
-func (f *flags) checkPartner() error {
+func (f *flags) checkPartner() (err error) {
 	if f.partner == "" {
 		return nil
 	}
-	addresses := strings.Split(f.partner, ",")
-	if self, err := os.Hostname(); err == nil && len(addresses) > 1 {
-		addresses = slices.DeleteFunc(addresses, func(a string) bool { return strings.HasPrefix(a, self+".") || strings.HasPrefix(a, self+":") })
-	}
-	if len(addresses) != 1 {
-		return fmt.Errorf("%q: give one address, or two of which one begins with this machine's name", f.partner)
-	}
-	f.partner = addresses[0]
-	if _, _, err := net.SplitHostPort(f.partner); err != nil {
+	if f.partner, err = pairhost.PartnerIn(f.partner); err != nil {
 		return err
 	}
 	if f.standby {

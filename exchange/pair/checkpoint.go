@@ -61,7 +61,7 @@ func Archive(address string, options ...grpc.DialOption) checkpoint.Source {
 
 // fetch returns the partner's newest checkpoint, nil if it has none that is newer.
 func (n *Node) fetch(ctx context.Context, after uint64) (io.ReadCloser, error) {
-	return fetch(ctx, n.partner, after, func() {})
+	return fetch(ctx, pb.NewPairClient(n.member.Conn), after, func() {})
 }
 
 func fetch(ctx context.Context, from pb.PairClient, after uint64, done func()) (io.ReadCloser, error) {

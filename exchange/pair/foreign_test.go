@@ -25,8 +25,8 @@ func TestAnExchangeWithForeignFilesStandsBy(t *testing.T) {
 		return x.History()
 	}
 	owed := pairing.Owed{Through: 1000, History: trade(n.base, 77)}
-	err := site{n}.WriteOwed(owed)
-	if got, readErr := (site{n}).ReadOwed(); got != owed || owed.History == "" {
+	err := n.driver.Site.WriteOwed(owed)
+	if got, readErr := n.driver.Site.ReadOwed(); got != owed || owed.History == "" {
 		t.Fatalf("%v, %v, %v; want %v", got, err, readErr, owed)
 	}
 

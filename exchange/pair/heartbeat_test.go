@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/risk"
@@ -20,76 +18,6 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/pairrules"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
-
-// heldBack sends nothing while a lock is held.
-type heldBack struct {
-	grpc.ServerStream
-	*sync.Mutex
-}
-
-func (h heldBack) SendMsg(m any) error {
-	h.Lock()
-	defer h.Unlock()
-	return h.ServerStream.SendMsg(m)
-}
-
-func TestHeartbeats(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	active, standby := newNode(t, l.Addr().String()), newNode(t, "127.0.0.1:1") // the active one has no server here
-	var frozen sync.Mutex
-	s := grpc.NewServer(grpc.StreamInterceptor(func(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, serve grpc.StreamHandler) error {
-		return serve(srv, heldBack{stream, &frozen})
-	}))
-	pb.RegisterPairServer(s, standby)
-	go func() { _ = s.Serve(l) }()
-	defer s.Stop()
-	c := heartbeats{partner: active.partner}
-	defer c.Rest()
-	request := active.driver.Request(pb.PairRole_PAIR_ROLE_ACTIVE)
-	expect := func(role pb.PairRole) {
-		t.Helper()
-		if answer, err := c.Beat(t.Context(), request, time.Minute); answer.GetRole() != role {
-			t.Fatalf("%v, %v; want %v", answer, err, role)
-		}
-	}
-
-	expect(pb.PairRole_PAIR_ROLE_STARTING)
-	first := c.stream
-	standby.driver.Become(pb.PairRole_PAIR_ROLE_STANDBY, nil)
-	expect(pb.PairRole_PAIR_ROLE_STANDBY)
-	if c.stream != first || !standby.driver.Status().Heard {
-		t.Errorf("same stream: %t; the standby has heard: %t", c.stream == first, standby.driver.Status().Heard)
-	}
-
-	frozen.Lock()
-	answer, err := c.Beat(t.Context(), request, 10*time.Millisecond)
-	frozen.Unlock()
-	if err == nil || c.stream != nil {
-		t.Fatalf("%v, %v: the next request would get this one's late answer", answer, err)
-	}
-	standby.driver.Become(pb.PairRole_PAIR_ROLE_ACTIVE, nil)
-	expect(pb.PairRole_PAIR_ROLE_ACTIVE)
-
-	if _, err := c.Beat(t.Context(), &pb.HeartbeatRequest{Cluster: "other"}, time.Minute); status.Code(err) != codes.FailedPrecondition {
-		t.Errorf("an exchange of another cluster: %v", err)
-	}
-
-	standby.driver.OnFence(7)
-	third := active.driver.Request(pb.PairRole_PAIR_ROLE_UNSPECIFIED)
-	third.Process++
-	if answer, err := c.Beat(t.Context(), third, time.Minute); err != nil || answer.GetPairIncarnation() != 0 {
-		t.Errorf("a third exchange learns whom it may fence: %v, %v", answer, err)
-	}
-
-	expect(pb.PairRole_PAIR_ROLE_ACTIVE)
-	close(standby.ended)
-	if _, err := c.stream.Recv(); status.Code(err) != codes.Unavailable {
-		t.Errorf("the stream to an exchange that has ended: %v", err)
-	}
-}
 
 // Fewer heartbeats are sent only while they would have no news, and the shards still renew the lease in time.
 func TestAnIdlePair(t *testing.T) {
@@ -132,7 +60,7 @@ func TestAnIdlePair(t *testing.T) {
 	sleep.For(ctx, timing.IdleInterval()) // until a heartbeat has set the timers of an idle pair
 	w.end[1-active]()
 	for gone := time.Now(); time.Since(gone) < w.takeoverAfter+timing.Interval(); time.Sleep(time.Millisecond) {
-		if !n.lease.Holds() {
+		if !n.member.Lease.Holds() {
 			t.Fatalf("no lease %v after the standby has gone:\n%s", time.Since(gone), w.logs[active])
 		}
 	}

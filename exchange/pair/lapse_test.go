@@ -29,7 +29,7 @@ func TestARequestThatOutlastsTheLeaseIsUncertainOnlyAfterATakeover(t *testing.T)
 			res := x.Router().Control(func(now int64, e *core.Exchange) core.Receipt {
 				t.Cleanup(w.net.Impose(netfault.Fault{Blackhole: true}, away...))
 				defer w.net.Impose(netfault.Fault{Blackhole: true}, netfault.Both(names[active], store)...)()
-				w.until("the lease expires", func() bool { return !w.nodes[active].lease.Holds() })
+				w.until("the lease expires", func() bool { return !w.nodes[active].member.Lease.Holds() })
 				if want == risk.Uncertain {
 					w.until("the standby takes over", func() bool { return w.current[1-active].Load() != nil })
 				}

@@ -7,36 +7,29 @@
 package pair
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
-	"github.com/countinghouse/countinghouse/storagenode/hosts"
 )
 
 // Limits of Config.TakeoverAfter. Below TakeoverMin, the standby would mistake an ordinary pause of the active process
 // for a crash.
 const (
-	TakeoverMin = 100 * time.Millisecond
-	TakeoverMax = time.Minute
+	TakeoverMin = pairhost.TakeoverMin
+	TakeoverMax = pairhost.TakeoverMax
 )
 
 // Host answers calls; *server.Server is one.
@@ -69,59 +62,37 @@ type Node struct {
 	pb.UnimplementedPairServer
 	pb.UnimplementedTakeoverServer
 	config      Config
-	driver      *pairing.Driver
-	host        Host            // set by Run
-	base        exchange.Config // set by Run, without Lease and Yield
-	conn        *grpc.ClientConn
-	partner     pb.PairClient
-	names       *hosts.Book // caches the partner's address in case DNS fails
-	lease       router.Lease
+	member      *pairhost.Member
+	driver      *pairing.Driver                // the member's
+	host        Host                           // set by Run
+	base        exchange.Config                // set by Run, without Lease and Yield
 	checkpoints atomic.Pointer[checkpoint.Dir] // nil before Run
-	ended       chan struct{}                  // closed by End
-	ending      sync.Once
-	warm        *exchange.Standby // see RunFrom; nil once it is used
+	warm        *exchange.Standby              // see RunFrom; nil once it is used
 }
 
 // New returns a node, which answers Heartbeat at once. Call Run once, and Close after it.
 func New(c Config) (*Node, error) {
-	if c.TakeoverAfter == 0 {
-		c.TakeoverAfter = 600 * time.Millisecond
+	n := &Node{config: c}
+	windows := []grpc.DialOption{grpc.WithStaticStreamWindowSize(server.WindowBytes), grpc.WithStaticConnWindowSize(server.WindowBytes)}
+	member, err := pairhost.New(pairhost.Config{
+		Cluster: c.Cluster, Partner: c.Partner, TLS: c.TLS, Dial: append(windows, c.Dial...), TakeoverAfter: c.TakeoverAfter,
+		Displace: c.Displace, Log: c.Log, Services: []string{server.ActiveService},
+	}, site{n, func() *exchange.Config { return &n.base }})
+	if err != nil {
+		return nil, err
 	}
-	if c.TakeoverAfter < TakeoverMin || c.TakeoverAfter > TakeoverMax {
-		return nil, fmt.Errorf("%w: TakeoverAfter: %v: use %v to %v", exchange.ErrConfig, c.TakeoverAfter, TakeoverMin, TakeoverMax)
-	}
-	n := &Node{config: c, names: hosts.New(nil, nil), ended: make(chan struct{})}
-	transport := insecure.NewCredentials()
-	if c.TLS != nil {
-		transport = c.TLS.Client(identity.Identity{Cluster: c.Cluster, Role: identity.Exchange})
-	}
-	n.names.Watch([]string{c.Partner})
-	options := append([]grpc.DialOption{grpc.WithTransportCredentials(transport), grpc.WithContextDialer(n.names.Dial), grpc.WithConnectParams(grpc.ConnectParams{
-		Backoff: backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 2, Jitter: 0.2, MaxDelay: c.TakeoverAfter}, MinConnectTimeout: c.TakeoverAfter,
-	}), grpc.WithStaticStreamWindowSize(server.WindowBytes), grpc.WithStaticConnWindowSize(server.WindowBytes)}, c.Dial...)
-	var err error
-	// The name is looked up for each connection: gRPC's own resolver would use the address of a
-	// pod for half a minute after another one has taken its name.
-	if n.conn, err = grpc.NewClient("passthrough:///"+c.Partner, options...); err != nil {
-		return nil, fmt.Errorf("%w: Partner: %w", exchange.ErrConfig, err)
-	}
-	n.partner = pb.NewPairClient(n.conn)
-	n.driver = pairing.New(pairing.Config{
-		Cluster: c.Cluster, Address: c.Partner, TakeoverAfter: c.TakeoverAfter, Displace: c.Displace, Knows: feature.Newest,
-		Log: cmp.Or(c.Log, slog.New(slog.DiscardHandler)), Site: site{n}, Lease: &n.lease,
-		Partner: &link{heartbeats{partner: n.partner}, grpc_health_v1.NewHealthClient(n.conn)},
-	})
+	n.member, n.driver = member, member.Driver
 	return n, nil
 }
 
 // Partner returns the connection to the other exchange.
-func (n *Node) Partner() grpc.ClientConnInterface { return n.conn }
+func (n *Node) Partner() grpc.ClientConnInterface { return n.member.Conn }
 
 // Undelivered is exchange.Exchange.Undelivered for the exchange that was active when Run ended. Call it after Run.
 func (n *Node) Undelivered() error { return n.driver.Undelivered() }
 
 // Close ends the connection to the partner.
-func (n *Node) Close() error { return n.conn.Close() }
+func (n *Node) Close() error { return n.member.Conn.Close() }
 
 // Run runs the exchange on host until ctx ends or a fatal error. It sets Lease, Yield, Leave, FetchCheckpoint,
 // MayDisplace, OnFence and PartnerLevel of c.
@@ -143,12 +114,7 @@ func (n *Node) RunFrom(ctx context.Context, c exchange.Config, host Host, warm *
 		return err
 	}
 	n.host = host
-	running, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the driver hands over after ctx has ended
-	var background sync.WaitGroup
-	defer background.Wait()
-	defer cancel()
-	background.Go(func() { n.names.Run(running) })
-	return n.driver.Run(ctx)
+	return n.member.Run(ctx)
 }
 
 // Replica is exchange.Follow for a site that is a replica. Neither exchange takes over there, and they share checkpoints.
@@ -163,14 +129,13 @@ func (n *Node) Replica(ctx context.Context, c exchange.Config) (*exchange.Standb
 func (n *Node) Rest() { n.driver.Rest() }
 
 // End ends the partner's streams of heartbeats.
-func (n *Node) End() { n.ending.Do(func() { close(n.ended) }) }
+func (n *Node) End() { n.member.End() }
 
 func (n *Node) configure(c exchange.Config) error {
-	c.FetchCheckpoint, c.PartnerLevel = n.fetch, n.driver.PartnerLevel
-	c.MayDisplace, c.OnFence = n.driver.MayDisplace, n.driver.OnFence
+	c.FetchCheckpoint = n.fetch
 	n.base = c
 	n.checkpoints.Store(new(exchange.CheckpointDir(c)))
-	return checkMovable(c.OutboxDir)
+	return pairhost.CheckMovable(c.OutboxDir)
 }
 
 func (n *Node) takeWarm() (warm *exchange.Standby) {
@@ -193,3 +158,21 @@ func (n *Node) AcceptLoss(ctx context.Context, _ *pb.AcceptLossRequest) (*pb.Acc
 func (n *Node) Stoppable(ctx context.Context, alone bool) error {
 	return n.driver.Stoppable(ctx, alone)
 }
+
+// Heartbeat answers the partner with this exchange's role. A standby that answers an active partner promises
+// not to take over for TakeoverAfter.
+func (n *Node) Heartbeat(ctx context.Context, r *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
+	return n.member.Heartbeat(ctx, r)
+}
+
+// Heartbeats answers each request of the stream as Heartbeat does, until Run has returned.
+func (n *Node) Heartbeats(stream pb.Pair_HeartbeatsServer) error { return n.member.Heartbeats(stream) }
+
+// Describe implements prometheus.Collector.
+func (n *Node) Describe(ch chan<- *prometheus.Desc) { n.member.Describe(ch) }
+
+// Collect implements prometheus.Collector.
+func (n *Node) Collect(ch chan<- prometheus.Metric) { n.member.Collect(ch) }
+
+// DescribeRole adds the pair's state to the answer of Control.Role.
+func (n *Node) DescribeRole(r *pb.RoleResponse) { n.member.DescribeRole(r) }

@@ -1,45 +1,22 @@
 package pair
 
 import (
-	"cmp"
 	"context"
-	"time"
 
 	"github.com/countinghouse/countinghouse/exchange"
-	"github.com/countinghouse/countinghouse/exchange/loss"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
 )
 
 // site is pairing.Site on package exchange.
-type site struct{ *Node }
-
-func (s site) Options() pairing.Options {
-	return pairing.Options{Init: s.base.Init, AcceptLoss: s.base.AcceptLoss, CloseWait: cmp.Or(s.base.CloseWait, exchange.DefaultCloseWait)}
-}
-
-func (s site) Unused() bool { return exchange.Unused(s.base) }
-
-func (s site) LastIncarnation() (uint64, error) { return exchange.LastIncarnation(s.base) }
-
-func (s site) Succeeded(ctx context.Context) (bool, error) { return exchange.Succeeded(ctx, s.base) }
-
-func (s site) Retire(ctx context.Context) (loss.Loss, error) { return exchange.Retire(ctx, s.base) }
-
-func (s site) ReachShards(ctx context.Context) error { return exchange.ReachShards(ctx, s.leased(nil)) }
-
-func (s site) ReadJournalEnd(ctx context.Context) (exchange.JournalEnd, error) {
-	return exchange.ReadJournalEnd(ctx, s.base)
-}
-
-func (s site) AwaitVacancy(ctx context.Context, incarnation uint64, silence time.Duration) error {
-	return exchange.AwaitVacancy(ctx, s.base, incarnation, silence)
+type site struct {
+	*Node
+	pairhost.Files
 }
 
 // leased returns the configuration for an exchange that accepts requests only under its lease.
 func (n *Node) leased(yield pairing.Yield) exchange.Config {
-	c := n.base
-	c.Lease, c.Yield, c.Leave = &n.lease, yield, func(uint64) { n.driver.Leave() }
-	return c
+	return n.member.Leased(n.base, yield)
 }
 
 func (s site) Open(ctx context.Context, yield pairing.Yield) (pairing.Active, error) {

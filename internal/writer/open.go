@@ -19,6 +19,8 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
+	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
@@ -47,6 +49,8 @@ type Options struct {
 	JournalKeep  time.Duration
 	JournalBytes int64
 	Log          *slog.Logger
+
+	turn *turn // nil for a lone writer
 }
 
 // Open becomes the cluster's only writer. ctx bounds only the opening.
@@ -66,7 +70,7 @@ func (w *Writer) open(ctx context.Context, o *Options) (err error) {
 	if err := o.check(); err != nil {
 		return err
 	}
-	if w.money, err = moneyOf(cmp.Or(o.Currency, "USD"), cmp.Or(o.MinorUnit, Decimal{Units: 1, Scale: 2})); err != nil {
+	if w.money, err = o.money(); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(o.Dir, 0o750); err != nil {
@@ -81,12 +85,12 @@ func (w *Writer) open(ctx context.Context, o *Options) (err error) {
 		w.shards = w.embedded.MapPath
 		defer context.AfterFunc(w.embedded.Running, cancel)()
 	}
-	config, err := o.exchangeConfig(w.shards)
+	config, lake, err := o.prepare(ctx, w.shards)
 	if err != nil {
 		return err
 	}
 	config.MayRecord = func(ctx context.Context, c *client.Client) error { return w.askEngineName(ctx, c, o) }
-	lake := o.heedLake(ctx, &config)
+	w.lease = config.Lease
 	if w.recorder, err = exchange.OpenRecorder(ctx, config, func(first *record.AccountOpened) error { return w.adoptMoney(o, first) }); err != nil {
 		return err
 	}
@@ -110,6 +114,21 @@ func (w *Writer) open(ctx context.Context, o *Options) (err error) {
 	w.note()
 	w.checkpoint()
 	return nil
+}
+
+func (o *Options) money() (money, error) {
+	return moneyOf(cmp.Or(o.Currency, "USD"), cmp.Or(o.MinorUnit, Decimal{Units: 1, Scale: 2}))
+}
+
+// prepare returns the recorder's configuration, and the lake's head if that is known.
+func (o *Options) prepare(ctx context.Context, shards string) (config exchange.Config, lake lakehead.Head, err error) {
+	if o.turn != nil {
+		return o.turn.config, o.turn.lake, nil
+	}
+	if config, err = o.exchangeConfig(shards); err == nil {
+		lake = o.heedLake(ctx, &config)
+	}
+	return config, lake, err
 }
 
 // backlogBytesMin is four of the outbox's files.
@@ -190,13 +209,13 @@ func (w *Writer) resume(ctx context.Context, o *Options) error {
 		w.begin(nil, 0)
 		return w.commit(0, w.latest, true)
 	}
-	state, err := w.readState(ctx)
+	state, err := w.readState(ctx, o)
 	if err != nil {
 		return err
 	}
 	var read atomic.Uint64
 	if err := sleep.UnlessStuck(ctx, storageWait, read.Load, func(ctx context.Context) (err error) {
-		w.sequence, err = state.Advance(ctx, w.recorder.Client(), end, func() { read.Add(1) })
+		w.sequence, err = state.Advance(ctx, history.Source{Shards: w.recorder.Client()}, end, func() { read.Add(1) })
 		return err
 	}); err != nil {
 		return err
@@ -217,8 +236,11 @@ func (w *Writer) resume(ctx context.Context, o *Options) error {
 	return w.adoptMoney(o, state.Mark.AccountOpened())
 }
 
-// readState takes the state from its file if that is of use, and otherwise from all shards.
-func (w *Writer) readState(ctx context.Context) (*engine.State, error) {
+// readState takes the state from the standby, or from its file if that is of use, and otherwise from all shards.
+func (w *Writer) readState(ctx context.Context, o *Options) (*engine.State, error) {
+	if o.turn != nil && o.turn.state != nil {
+		return o.turn.state, nil
+	}
 	loading, cancel := context.WithTimeout(ctx, storageWait)
 	defer cancel()
 	state, unusable := w.cache.Load(loading, w.recorder.Client())

@@ -14,6 +14,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/shards/census"
@@ -54,6 +55,7 @@ type Writer struct {
 	embedded *engine.Embedded // nil with Options.Shards
 	shards   string
 	levels   *census.Levels
+	lease    *router.Lease // nil for a lone writer
 
 	mu sync.Mutex // never held while waiting for storage
 	Encoder
@@ -194,7 +196,7 @@ func (w *Writer) commit(sequence uint64, at int64, marked bool) error {
 
 // mark writes a sequence mark, so that the records before it may be trimmed. The caller holds mu.
 func (w *Writer) mark() {
-	if w.err == nil && w.unmarked > 0 {
+	if w.err == nil && w.unmarked > 0 && w.lease.Holds() { // after a takeover, a mark would count as a lost record
 		w.begin(nil, 0)
 		_ = w.commit(w.sequence, w.latest, true) // without room, a later call writes it
 	}

@@ -165,6 +165,8 @@ type Config struct {
 	MayContinue func(history string, end uint64) error
 	// Engine is set for the writer of another engine, whose records are not replayed. It vets the first sequence mark.
 	Engine func(first *record.AccountOpened) error
+	// Track is set for the standby of such a writer. It loads the state that the Mirror keeps instead of books.
+	Track func(context.Context) (Tracked, error)
 	// Displaced is told that a stranger has fenced this exchange.
 	Displaced func(error)
 	// Doing and Replayed show progress.

@@ -30,6 +30,9 @@ type active struct {
 }
 
 func (x *exchange) start(ctx context.Context, c *caller, yield pairing.Yield, from *succession.Mirror) (pairing.Active, error) {
+	if x.publisher != nil {
+		return x.startWriter(ctx, c, yield, from)
+	}
 	x.awaitOwnJournal(ctx, from)
 	a, config := &active{role: x.newRole(c), known: x.disk.loadState(), restartSubscriber: func() {}}, x.config(c)
 	if config.Yield, config.Grant, config.Displaced = yield, a.grant, a.stopped; from != nil {
@@ -204,7 +207,7 @@ func (a *active) Stop() (globalSeq uint64, drained bool, err error) {
 	a.x.trading = nil
 	ctx, cancel := a.x.WithTimeout(a.alive, closeWait)
 	defer cancel()
-	sound := a.cause == nil
+	sound := a.cause == nil && a.engine != nil // an engine's writer has no books to save
 	if a.undelivered = a.WaitDurable(ctx, a.Published()); a.undelivered != nil {
 		a.end()
 	} else {

@@ -372,7 +372,10 @@ func (w *world) checkGivenUp(o *outbox) {
 }
 
 func (w *world) hasReached(s *standby, t *transaction) bool {
-	return s != nil && s.Published() == t.end && w.checkState("the standby", s.shown, true) == t
+	if s == nil || s.Published() != t.end {
+		return false
+	}
+	return w.publisher != nil || w.checkState("the standby", s.shown, true) == t
 }
 
 // lagging returns what keeps the cluster from having converged, or "".

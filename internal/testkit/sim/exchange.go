@@ -100,7 +100,7 @@ func (x *exchange) journalConfig(c *caller, wait time.Duration) *journal.Config 
 }
 
 func (x *exchange) config(c *caller) *succession.Config {
-	return &succession.Config{
+	config := &succession.Config{
 		Host: x.host, Shards: c, Journal: func(wait time.Duration) *journal.Config { return x.journalConfig(c, wait) },
 		Disk: files{x.disk, x.process}, Checkpoints: x.disk, Saved: new(checkpoint.Newest), Partner: []succession.Fetcher{x.fetchCheckpoint},
 		Name: x.name, Map: x.routes, OutboxDir: "outbox", Log: x.log, Clock: x.recordTime, AcceptLoss: x.acceptLoss, BeginJournal: true,
@@ -111,6 +111,10 @@ func (x *exchange) config(c *caller) *succession.Config {
 			return min(level, x.knows), err // an earlier release raises the level no higher than its own
 		},
 	}
+	if x.publisher != nil {
+		forEngine(config)
+	}
+	return config
 }
 
 // asking returns a configuration with a new client.

@@ -59,6 +59,8 @@ type world struct {
 	lake   *exporter
 	pieces []piece
 
+	publisher *publisher // nil if the pair are exchanges
+
 	apart                              path // from x0 to x1
 	lossyUntil, spoiledUntil, healedAt time.Duration
 	closed                             bool // no more orders come
@@ -101,6 +103,11 @@ func Run(seed uint64, trace io.Writer) Result {
 		faults, w.checkpointEvery, w.retention.BytesMax = (*person).hollow, faultsFor, max(8<<10, 16*w.segmentRecords)
 	case 14:
 		faults = (*person).blackout
+	case 15:
+		if w.oneIn(2) {
+			faults = (*person).harass
+			w.addPublisher()
+		}
 	}
 	w.play(faults)
 	return w.result
@@ -151,6 +158,9 @@ func (w *world) play(faults func(*person, context.Context)) {
 			p.settleSites(context.Background())
 		} else {
 			p.settle(context.Background())
+		}
+		if w.publisher != nil {
+			w.checkTrades()
 		}
 		w.over = true
 	})

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 	"github.com/countinghouse/countinghouse/record"
@@ -128,27 +129,32 @@ func (s *State) readCatalog(ctx context.Context, c *client.Client, progress func
 	}
 }
 
+// apply takes the next record of any stream.
+func (s *State) apply(r *record.Record) {
+	switch stream := s.Streams[r.Instrument]; {
+	case r.IsSequenceMark():
+		s.Mark = *r
+	case r.Type == record.TypeInstrumentListed && r.Seq == 1:
+		s.Streams[r.Instrument] = streamOf(r, r.Seq)
+	case r.Instrument == Accounts:
+		s.learn(r)
+	default:
+		stream.Seq = r.Seq
+		s.Streams[r.Instrument] = stream
+	}
+}
+
 // Advance applies the records after the mark, which must end at the durable position end. It returns the engine's number
 // of the last transaction. It calls progress for each transaction.
-func (s *State) Advance(ctx context.Context, c *client.Client, end uint64, progress func()) (uint64, error) {
+func (s *State) Advance(ctx context.Context, from history.Source, end uint64, progress func()) (uint64, error) {
 	sequence := s.Mark.AccountOpened().Sequence
-	f := streams.Follow(c, s.Mark.GlobalSeq)
+	f := from.Follow(s.Mark.GlobalSeq)
 	f.Expect(s.History)
 	_, err := f.Read(ctx, func(t streams.Transactions) error {
 		progress()
 		sequence, _ = numbered(sequence, t.Records)
 		for _, r := range t.Records {
-			switch stream := s.Streams[r.Instrument]; {
-			case r.IsSequenceMark():
-				s.Mark = *r
-			case r.Type == record.TypeInstrumentListed && r.Seq == 1:
-				s.Streams[r.Instrument] = streamOf(r, r.Seq)
-			case r.Instrument == Accounts:
-				s.learn(r)
-			default:
-				stream.Seq = r.Seq
-				s.Streams[r.Instrument] = stream
-			}
+			s.apply(r)
 		}
 		return nil
 	})
@@ -157,7 +163,7 @@ func (s *State) Advance(ctx context.Context, c *client.Client, end uint64, progr
 	}
 	records := uint64(0)
 	for sym, seq := range s.LastSeqs() {
-		if records += seq; c.ShardOf(sym.String()) == nil {
+		if records += seq; from.Shards.ShardOf(sym.String()) == nil {
 			return 0, fmt.Errorf("no shard has %s, which has %d records: add it to the shard map", sym, seq)
 		}
 	}

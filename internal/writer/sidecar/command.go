@@ -26,6 +26,7 @@ import (
 
 type flags struct {
 	countinghouse.WriterOptions
+	pairFlags
 	minorUnit   string
 	instruments []string
 	listen      map[string]*string // by flag
@@ -67,6 +68,7 @@ func Command(format *output.Format) *cobra.Command {
 	sizes.BytesVar(&f.JournalBytes, "journal-bytes", exchange.DefaultJournalBytes, "bound of the journal, which grows while a shard is down")
 	fs.DurationVar(&f.JournalKeep, "journal-keep", exchange.DefaultJournalKeep, "how long the journal keeps records that all shards have")
 	fs.StringVar(&f.Exporter, "exporter", "", "host:port of the --checkpoint-listen of this cluster's exporter: the writer does not start if its lake has more than the shards; it also serves trimmed records for a replica (default: none)")
+	f.bindPair(fs)
 	f.site.Bind(fs)
 	f.listen = map[string]*string{
 		"listen":         fs.String("listen", "127.0.0.1:7070", "host:port for gRPC; port 0 takes a free one; without --tls-dir only loopback addresses"),
@@ -86,6 +88,9 @@ func (f *flags) bindTerms(fs *pflag.FlagSet) {
 }
 
 func (f *flags) complete() (err error) {
+	if err := f.completePair(); err != nil {
+		return err
+	}
 	switch {
 	case f.Dir == "" && (f.Shards == "" || len(f.instruments) > 0 || f.Currency+f.minorUnit+f.Engine != "" || f.Displace):
 		return errors.New("--dir: name a directory to store records, or give only --shards to serve their feed")
@@ -153,6 +158,13 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 	if s.tls != nil {
 		registry.MustRegister(s.tls)
 	}
+	if f.partner != "" {
+		leave, err := s.engine.join(ctx)
+		if err != nil {
+			return err
+		}
+		defer leave()
+	}
 	if f.changesRoles() {
 		run = s.site.Run
 	} else if f.beside != nil {
@@ -169,11 +181,16 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 }
 
 // changesRoles reports whether the sidecar serves before it has a writer.
-func (f *flags) changesRoles() bool { return f.site.Other != "" || f.Exporter != "" }
+func (f *flags) changesRoles() bool { return f.site.Other != "" || f.Exporter != "" || f.partner != "" }
 
 func (f *flags) openWriter(ctx context.Context) (*countinghouse.Writer, error) {
 	f.Log.Info("asking the shards, and delivering what the last run has left", "dir", f.Dir)
 	w, err := countinghouse.OpenWriter(ctx, f.WriterOptions)
+	return w, exitOf(err)
+}
+
+// exitOf gives an error of the writer its exit code, and the names of the flags.
+func exitOf(err error) error {
 	switch {
 	case errors.Is(err, countinghouse.ErrInvalid), errors.Is(err, countinghouse.ErrConflict), errors.Is(err, countinghouse.ErrOtherEngine):
 		err = program.Exit(program.ExitUsage, inTermsOfFlags(err))
@@ -182,7 +199,7 @@ func (f *flags) openWriter(ctx context.Context) (*countinghouse.Writer, error) {
 	case err != nil:
 		err = renamedError{err}
 	}
-	return w, err
+	return err
 }
 
 // connect gives the server its certificates and the feed's connection to the shards, and keeps both up to date.
@@ -241,6 +258,7 @@ type ready struct {
 	Shards   string  `json:"shards"`
 	Sequence *uint64 `json:"sequence,omitempty,string"`
 	Replica  bool    `json:"replica,omitempty"`
+	Standby  bool    `json:"standby,omitempty"`
 }
 
 func (f *flags) readyAt(s *server, listeners map[string]net.Listener) ready {
@@ -251,7 +269,8 @@ func (f *flags) readyAt(s *server, listeners map[string]net.Listener) ready {
 	if w := s.engine.writer(); w != nil {
 		r.Sequence = new(w.Sequence())
 	}
-	r.Replica = s.engine != nil && r.Sequence == nil
+	r.Standby = s.engine.paired().standsBy()
+	r.Replica = s.engine != nil && r.Sequence == nil && !r.Standby
 	return r
 }
 
@@ -263,6 +282,8 @@ func (f *flags) printReady(p *output.Printer, s *server, listeners map[string]ne
 	}
 	if r.Sequence != nil {
 		text += fmt.Sprintf("; the engine continues after sequence %d", *r.Sequence)
+	} else if r.Standby {
+		text += "; it is the standby"
 	} else if r.Replica {
 		text += "; this site is a replica"
 	}

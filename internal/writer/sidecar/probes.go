@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
@@ -23,13 +25,25 @@ func (s *server) probes(registry *prometheus.Registry) program.Probes {
 
 // unready returns why the sidecar does not do its job, or "".
 func (s *server) unready() string {
-	if writer := s.engine.writer(); writer != nil && writer.Err() != nil {
-		return writer.Err().Error()
-	}
 	if !s.announced.Load() {
 		return "it starts: its log says what it waits for"
 	}
+	if p := s.engine.paired(); p != nil {
+		return p.unready()
+	}
+	if writer := s.engine.writer(); writer != nil && writer.Err() != nil {
+		return writer.Err().Error()
+	}
 	return ""
+}
+
+// unready counts a sidecar between two roles as ready while it can relay.
+func (p *pair) unready() string {
+	hasRole := p.standsBy() || p.leased() != nil || p.seat.server.site.Refusal() == exchangepb.ReplicaRefusal
+	if hasRole || p.partnerTakes(p.process) {
+		return ""
+	}
+	return "it is neither the active sidecar nor the standby: its log says what it waits for"
 }
 
 func (s *server) serveReady(w http.ResponseWriter, _ *http.Request) {
@@ -42,11 +56,15 @@ func (s *server) serveReady(w http.ResponseWriter, _ *http.Request) {
 func (s *server) serveStoppable(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), stoppableWait)
 	defer cancel()
-	if writer := s.engine.writer(); writer != nil {
-		if err := writer.Stoppable(ctx); err != nil {
-			http.Error(w, err.Error(), http.StatusConflict)
-			return
-		}
+	var err error
+	if p := s.engine.paired(); p != nil {
+		err = p.Driver.Stoppable(ctx, r.URL.Query().Has("alone"))
+	} else if writer := s.engine.writer(); writer != nil {
+		err = writer.Stoppable(ctx)
+	}
+	if err != nil {
+		http.Error(w, strings.ReplaceAll(err.Error(), " exchange", " writer"), http.StatusConflict)
+		return
 	}
 	fmt.Fprintln(w, "STOPPABLE")
 }

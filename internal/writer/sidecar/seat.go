@@ -33,6 +33,7 @@ type seat struct {
 	announce func() error
 	files    exchange.Config // of the writer's outbox
 	taken    atomic.Pointer[publisher]
+	pair     atomic.Pointer[pair] // see paired
 }
 
 // writer returns nil if there is none. s may be nil.
@@ -89,6 +90,9 @@ func (s *seat) close() error {
 
 // Trade implements host.Program.
 func (s *seat) Trade(ctx context.Context, drained func()) error {
+	if p := s.paired(); p != nil {
+		return p.trade(ctx, drained)
+	}
 	if err := s.open(ctx); err != nil {
 		return err
 	}
@@ -136,24 +140,37 @@ func (s *seat) StandBy(ctx context.Context) error {
 // Warm implements host.Program.
 func (*seat) Warm() sites.Warm { return sites.Warm{} }
 
-func (s *seat) serve(call func(*publisher) (*pb.Status, error)) (*pb.Status, error) {
+func (s *seat) serve(ctx context.Context, c call) (*pb.Status, error) {
+	if p := s.paired(); p != nil {
+		return p.serve(ctx, c)
+	}
 	if p := s.taken.Load(); p != nil {
-		return call(p)
+		return c.answer(ctx, p)
 	}
 	return nil, status.Error(codes.Unavailable, cmp.Or(s.server.site.Refusal(), "the writer starts or stops: call again"))
 }
 
 // Publish serves pb.SidecarServer.
 func (s *seat) Publish(ctx context.Context, req *pb.PublishRequest) (*pb.Status, error) {
-	return s.serve(func(p *publisher) (*pb.Status, error) { return p.Publish(ctx, req) })
+	return s.serve(ctx, call{pb.Sidecar_Publish_FullMethodName, req, func(ctx context.Context, p *publisher) (*pb.Status, error) {
+		return p.Publish(ctx, req)
+	}})
 }
 
 // List serves pb.SidecarServer.
 func (s *seat) List(ctx context.Context, req *pb.ListRequest) (*pb.Status, error) {
-	return s.serve(func(p *publisher) (*pb.Status, error) { return p.List(ctx, req) })
+	return s.serve(ctx, call{pb.Sidecar_List_FullMethodName, req, func(ctx context.Context, p *publisher) (*pb.Status, error) {
+		return p.List(ctx, req)
+	}})
 }
 
 // GetStatus serves pb.SidecarServer.
 func (s *seat) GetStatus(ctx context.Context, req *pb.StatusRequest) (*pb.Status, error) {
-	return s.serve(func(p *publisher) (*pb.Status, error) { return p.GetStatus(ctx, req) })
+	answer, err := s.serve(ctx, call{pb.Sidecar_GetStatus_FullMethodName, req, func(ctx context.Context, p *publisher) (*pb.Status, error) {
+		return p.GetStatus(ctx, req)
+	}})
+	if p := s.paired(); p != nil && err == nil {
+		p.describe(answer)
+	}
+	return answer, err
 }

@@ -50,6 +50,12 @@ var access = identity.Access{
 	exchangepb.Sites_Switch_FullMethodName:  {identity.Operator},
 	exchangepb.Sites_Promote_FullMethodName: {identity.Operator},
 
+	exchangepb.Control_Role_FullMethodName:        {identity.Exchange, identity.Operator, identity.Reader},
+	exchangepb.Pair_Heartbeat_FullMethodName:      {identity.Exchange},
+	exchangepb.Pair_Heartbeats_FullMethodName:     {identity.Exchange},
+	exchangepb.Pair_Handover_FullMethodName:       {identity.Exchange, identity.Operator}, // see pairSites
+	exchangepb.Takeover_AcceptLoss_FullMethodName: {identity.Operator},
+
 	healthpb.Health_Check_FullMethodName: everybody,
 	healthpb.Health_List_FullMethodName:  everybody,
 	healthpb.Health_Watch_FullMethodName: everybody,
@@ -73,11 +79,17 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run fun
 	limit := connlimit.New(connectionsMax, "sidecar")
 	calls := grpc.NewServer(append(s.grpcOptions(), limit.ServerOption())...)
 	feedpb.RegisterFeedServer(calls, events)
-	exchangepb.RegisterSitesServer(calls, s.site)
-	healthpb.RegisterHealthServer(calls, s.healthy) // the whole server, under the empty name, is serving already
+	pair := s.engine.paired()
+	exchangepb.RegisterSitesServer(calls, pairSites{s.site, pair})
+	healthpb.RegisterHealthServer(calls, pairHealth{s.healthy, pair}) // the whole server, under the empty name, is serving already
 	s.healthy.SetServingStatus(feedpb.Feed_ServiceDesc.ServiceName, healthpb.HealthCheckResponse_SERVING)
 	if s.engine != nil {
 		calls.RegisterService(withOwnLimit(pb.Sidecar_ServiceDesc), s.engine)
+		exchangepb.RegisterControlServer(calls, control{seat: s.engine})
+	}
+	if pair != nil {
+		exchangepb.RegisterPairServer(calls, pair.Member)
+		exchangepb.RegisterTakeoverServer(calls, pair.Member)
 	}
 	g, serving := errgroup.WithContext(ctx)
 	g.Go(func() error { return calls.Serve(limit.Listen(grpcOn)) })
@@ -94,6 +106,10 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run fun
 	s.healthy.Shutdown()
 	s.site.Stop()
 	events.Stop()
+	if pair != nil {
+		pair.End()
+		finish(web)
+	}
 	defer time.AfterFunc(stopGrace, calls.Stop).Stop()
 	calls.GracefulStop()
 	web.Close()
@@ -104,6 +120,13 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run fun
 		return err
 	}
 	return nil
+}
+
+// finish lets the HTTP requests that have waited for a handover get their answers.
+func finish(web *http.Server) {
+	ctx, cancel := context.WithTimeout(context.Background(), stopGrace)
+	defer cancel()
+	_ = web.Shutdown(ctx) // the caller closes what is left
 }
 
 func (s *server) grpcOptions() []grpc.ServerOption {

@@ -5,6 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 )
 
@@ -83,6 +86,9 @@ func (d *Driver) awaitStranger(ctx context.Context, cause error) {
 	said := complaints{host: d.Host, log: d.Log, message: message, due: d.Host.Now().Add(complainEvery)}
 	for !d.writers.includes(stranger) && d.Host.Sleep(ctx, d.TakeoverAfter) {
 		said.say(message, "because", cause)
-		_, _ = d.Ask(ctx, pb.PairRole_PAIR_ROLE_UNSPECIFIED) // an answer updates the writers
+		_, err := d.Ask(ctx, pb.PairRole_PAIR_ROLE_UNSPECIFIED) // an answer updates the writers
+		if status.Code(err) == codes.Unimplemented {            // the partner runs alone, and was only out of reach
+			return
+		}
 	}
 }

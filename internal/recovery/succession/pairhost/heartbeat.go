@@ -1,4 +1,4 @@
-package pair
+package pairhost
 
 import (
 	"context"
@@ -11,17 +11,16 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/server"
 )
 
 // Heartbeat answers the partner with this exchange's role. A standby that answers an active partner promises
 // not to take over for TakeoverAfter.
-func (n *Node) Heartbeat(ctx context.Context, r *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
-	return n.driver.Heartbeat(ctx, r)
+func (m *Member) Heartbeat(ctx context.Context, r *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
+	return m.Driver.Heartbeat(ctx, r)
 }
 
 // Heartbeats answers each request of the stream as Heartbeat does, until Run has returned.
-func (n *Node) Heartbeats(stream pb.Pair_HeartbeatsServer) error {
+func (m *Member) Heartbeats(stream pb.Pair_HeartbeatsServer) error {
 	ctx := stream.Context()
 	requests, broken := make(chan *pb.HeartbeatRequest), make(chan error, 1)
 	go func() {
@@ -42,7 +41,7 @@ func (n *Node) Heartbeats(stream pb.Pair_HeartbeatsServer) error {
 	for {
 		select {
 		case r := <-requests:
-			answer, err := n.Heartbeat(ctx, r)
+			answer, err := m.Heartbeat(ctx, r)
 			if err == nil {
 				err = stream.Send(answer)
 			}
@@ -54,7 +53,7 @@ func (n *Node) Heartbeats(stream pb.Pair_HeartbeatsServer) error {
 				return nil
 			}
 			return err
-		case <-n.ended: // the server waits for its streams before it stops
+		case <-m.ended: // the server waits for its streams before it stops
 			return status.Error(codes.Unavailable, "this exchange has ended")
 		}
 	}
@@ -101,7 +100,8 @@ func (c *heartbeats) Rest() {
 // link is pairing.Partner over gRPC.
 type link struct {
 	heartbeats
-	health grpc_health_v1.HealthClient
+	health   grpc_health_v1.HealthClient
+	services []string // see Config
 }
 
 func (l *link) Ask(ctx context.Context, r *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
@@ -109,6 +109,11 @@ func (l *link) Ask(ctx context.Context, r *pb.HeartbeatRequest) (*pb.HeartbeatRe
 }
 
 func (l *link) Takes(ctx context.Context) bool {
-	answer, err := l.health.Check(ctx, &grpc_health_v1.HealthCheckRequest{Service: server.ActiveService})
-	return err == nil && answer.Status == grpc_health_v1.HealthCheckResponse_SERVING
+	for _, name := range l.services {
+		answer, err := l.health.Check(ctx, &grpc_health_v1.HealthCheckRequest{Service: name})
+		if status.Code(err) != codes.NotFound {
+			return answer.GetStatus() == grpc_health_v1.HealthCheckResponse_SERVING
+		}
+	}
+	return false
 }

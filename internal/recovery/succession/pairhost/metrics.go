@@ -1,4 +1,4 @@
-package pair
+package pairhost
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
@@ -19,16 +19,16 @@ var (
 )
 
 // Describe implements prometheus.Collector.
-func (n *Node) Describe(ch chan<- *prometheus.Desc) {
+func (m *Member) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{activeDesc, coveredDesc, takeoverDesc, missingDesc, lostDesc} {
 		ch <- d
 	}
 }
 
 // Collect implements prometheus.Collector.
-func (n *Node) Collect(ch chan<- prometheus.Metric) {
-	s := n.driver.Status()
-	for _, m := range []struct {
+func (m *Member) Collect(ch chan<- prometheus.Metric) {
+	s := m.Driver.Status()
+	for _, metric := range []struct {
 		d *prometheus.Desc
 		t prometheus.ValueType
 		v float64
@@ -39,14 +39,14 @@ func (n *Node) Collect(ch chan<- prometheus.Metric) {
 		{missingDesc, prometheus.GaugeValue, float64(s.Missing)},
 		{lostDesc, prometheus.CounterValue, float64(s.Lost)},
 	} {
-		ch <- prometheus.MustNewConstMetric(m.d, m.t, m.v)
+		ch <- prometheus.MustNewConstMetric(metric.d, metric.t, metric.v)
 	}
 }
 
 // DescribeRole adds the pair's state to the answer of Control.Role. An exchange that has handed over no longer counts
 // as active, even if it is not a standby yet.
-func (n *Node) DescribeRole(r *pb.RoleResponse) {
-	s := n.driver.Status()
+func (m *Member) DescribeRole(r *pb.RoleResponse) {
+	s := m.Driver.Status()
 	r.Active, r.MissingRecords = r.Active && s.Active, s.Missing
 	r.Covered = r.Active && s.Covered
 	r.TakeoverSeconds, r.LostRecords = s.Takeover.Seconds(), s.Lost

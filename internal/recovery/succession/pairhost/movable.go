@@ -1,4 +1,4 @@
-package pair
+package pairhost
 
 import (
 	"fmt"
@@ -9,9 +9,9 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 )
 
-// checkMovable rejects an outbox directory that a change of roles cannot rename and replace. With a mount point, this
+// CheckMovable rejects an outbox directory that a change of roles cannot rename and replace. With a mount point, this
 // exchange could never be the standby again. A symbolic link would be replaced by a directory on another disk.
-func checkMovable(dir string) error {
+func CheckMovable(dir string) error {
 	var s unix.Statx_t
 	err := unix.Statx(unix.AT_FDCWD, filepath.Clean(dir), unix.AT_SYMLINK_NOFOLLOW, unix.STATX_TYPE, &s)
 	if err == nil && (s.Mode&unix.S_IFMT == unix.S_IFLNK || s.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0) {

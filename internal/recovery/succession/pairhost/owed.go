@@ -1,4 +1,4 @@
-package pair
+package pairhost
 
 import (
 	"errors"
@@ -17,8 +17,9 @@ import (
 // that has one. There is no file for 0.
 func owedPath(outboxDir string) string { return filepath.Clean(outboxDir) + ".owed" }
 
-func (s site) ReadOwed() (owed pairing.Owed, err error) {
-	content, err := os.ReadFile(owedPath(s.base.OutboxDir))
+// ReadOwed implements pairing.Site.
+func (f Files) ReadOwed() (owed pairing.Owed, err error) {
+	content, err := os.ReadFile(owedPath(f().OutboxDir))
 	if errors.Is(err, os.ErrNotExist) {
 		return owed, nil
 	}
@@ -30,13 +31,14 @@ func (s site) ReadOwed() (owed pairing.Owed, err error) {
 		owed.History, err = lineage.FromText(name)
 	}
 	if err != nil {
-		return owed, fmt.Errorf("%s is damaged: start the other exchange, then remove this file: %w", owedPath(s.base.OutboxDir), err)
+		return owed, fmt.Errorf("%s is damaged: start the other exchange, then remove this file: %w", owedPath(f().OutboxDir), err)
 	}
 	return owed, nil
 }
 
-func (s site) WriteOwed(owed pairing.Owed) error {
-	path := owedPath(s.base.OutboxDir)
+// WriteOwed implements pairing.Site.
+func (f Files) WriteOwed(owed pairing.Owed) error {
+	path := owedPath(f().OutboxDir)
 	if owed.Through == 0 {
 		return os.RemoveAll(path)
 	}
