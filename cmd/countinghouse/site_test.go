@@ -124,11 +124,16 @@ func TestAnotherEnginesRecordsSwitchSites(t *testing.T) {
 	defer free.Release()
 	addresses := given(free.Free(2))
 	var engines []sidecarpb.SidecarClient
-	for i, role := range [][]string{nil, {"--replica"}} {
+	for i, role := range [][]string{{"--engine", "spot"}, {"--replica"}} {
 		o := siteOptions(t)
 		v := testcluster.StartWith(t, o)
 		command := append(given(ownCommand("sidecar")), "--dir", filepath.Join(o.Dir, "engine"), "--shards", v.MapPath, "--backlog-bytes", "35MiB",
 			"--instrument", "ABC=0.01", "--other-site", addresses[1-i])
+		if i == 1 {
+			misnamed := given(v.StartProgram(ctx, "misnamed", addresses[i], append(command, "--replica", "--engine", "futures")...))
+			wantNoSwitchToAnotherEngine(t, addresses[0], addresses[1])
+			misnamed.Stop()
+		}
 		defer given(v.StartProgram(ctx, "sidecar", addresses[i], append(command, role...)...)).Stop()
 		conn := given(grpc.NewClient(addresses[i], grpc.WithTransportCredentials(insecure.NewCredentials())))
 		defer conn.Close()
@@ -146,6 +151,9 @@ func TestAnotherEnginesRecordsSwitchSites(t *testing.T) {
 			if err == nil && at.Sequence != sequence-1 {
 				t.Fatalf("site %d continues after sequence %d, not %d", here, at.Sequence, sequence-1)
 			}
+			if err == nil && at.Engine != "spot" {
+				t.Fatalf("site %d has the engine %q", here, at.Engine)
+			}
 			return err
 		})
 		given(engines[here].Publish(ctx, request))
@@ -155,6 +163,19 @@ func TestAnotherEnginesRecordsSwitchSites(t *testing.T) {
 		eventually(t, "switch", func() error {
 			_, _, err := execute(t, "site", "switch", "--exchange", addresses[here], "--timeout", "1m")
 			return err
+		})
+	}
+}
+
+func wantNoSwitchToAnotherEngine(t *testing.T, primary, replica string) {
+	t.Helper()
+	for _, command := range [][]string{{"site", "status", "--exchange", replica}, {"site", "switch", "--exchange", primary}} {
+		eventually(t, command[1], func() error {
+			out, warnings, err := execute(t, command...)
+			if said := fmt.Sprint(out, warnings, err); !strings.Contains(said, `records of "spot"`) {
+				return fmt.Errorf("it says %s", said)
+			}
+			return nil
 		})
 	}
 }

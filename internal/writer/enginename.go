@@ -63,6 +63,15 @@ func (n engineName) ask(ctx context.Context, c *client.Client) (stored string, e
 
 func (o *Options) engineName() engineName { return engineName{o.Engine, o.FormerEngine} }
 
+// CheckEngine returns an error that wraps ErrOtherEngine if a writer with these options would be refused for its name.
+func (o *Options) CheckEngine(ctx context.Context, c *client.Client) error {
+	if o.Engine == "" {
+		return nil
+	}
+	_, err := o.engineName().ask(ctx, c)
+	return err
+}
+
 // askEngineName runs before anybody is fenced. It keeps the answer, because a state file that v0.5 wrote lacks the name.
 func (w *Writer) askEngineName(ctx context.Context, c *client.Client, o *Options) (err error) {
 	w.engineName.Name, err = o.engineName().ask(ctx, c)

@@ -17,7 +17,6 @@ import (
 
 	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/exchange"
-	"github.com/countinghouse/countinghouse/internal/recovery/sites"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
@@ -34,6 +33,8 @@ type seat struct {
 	files    exchange.Config // of the writer's outbox
 	taken    atomic.Pointer[publisher]
 	pair     atomic.Pointer[pair] // see paired
+
+	otherEngine atomic.Pointer[renamedError] // see watchEngineName
 }
 
 // writer returns nil if there is none. s may be nil.
@@ -133,12 +134,9 @@ func (s *seat) StandBy(ctx context.Context) error {
 	if err := s.announce(); err != nil {
 		return err
 	}
-	<-ctx.Done()
+	s.watchEngineName(ctx)
 	return nil
 }
-
-// Warm implements host.Program.
-func (*seat) Warm() sites.Warm { return sites.Warm{} }
 
 func (s *seat) serve(ctx context.Context, c call) (*pb.Status, error) {
 	if p := s.paired(); p != nil {
