@@ -1,7 +1,7 @@
 //go:build linux
 
 // Command engine stands for your own matching engine: it stores made-up trades. Kill it at any time and start it again,
-// and each trade is stored once.
+// and each trade is stored once. A second copy with the same -shards and its own -dir waits, and takes over.
 package main
 
 import (
@@ -16,10 +16,27 @@ import (
 	ch "github.com/countinghouse/countinghouse"
 )
 
+// patience bounds each wait for storage.
+const patience = 2 * time.Minute
+
+// open becomes the writer once no other one is alive.
+func open(o ch.WriterOptions) (*ch.Writer, error) {
+	for ; ; time.Sleep(time.Second) {
+		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		w, err := ch.OpenWriter(ctx, o)
+		cancel()
+		if !errors.Is(err, ch.ErrOccupied) {
+			return w, err
+		}
+		fmt.Println("waiting for the other writer to end")
+	}
+}
+
 func main() {
 	o := ch.WriterOptions{Instruments: []ch.Listing{{Instrument: "ABC", Tick: ch.MustDecimal("0.01")}}}
 	flag.StringVar(&o.Dir, "dir", "data", "local directory")
 	flag.StringVar(&o.Shards, "shards", "", "shard map (default: an embedded node)")
+	flag.StringVar(&o.Engine, "engine", "example", "name of this engine")
 	through := flag.String("through", "1000", "number of the last trade")
 	flag.Parse()
 	last, err := strconv.ParseUint(*through, 10, 64)
@@ -27,7 +44,7 @@ func main() {
 		log.Fatal("-through: ", err)
 	}
 
-	w, err := ch.OpenWriter(context.Background(), o)
+	w, err := open(o)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -39,7 +56,9 @@ func main() {
 			log.Fatal(err)
 		}
 	}
-	if err := errors.Join(w.WaitDurable(context.Background()), w.Close()); err != nil {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	if err := errors.Join(w.WaitDurable(ctx), w.Close()); err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println("durable through", w.Sequence())

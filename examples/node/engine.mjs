@@ -1,36 +1,55 @@
-// node engine.mjs ADDRESS LAST
+// node engine.mjs ADDRESS[,ADDRESS] LAST [NAME]
 //
 // Stands for your own matching engine: it stores made-up trades through a sidecar, up to number LAST. Kill either
-// program at any time and start it again, and each trade is stored once.
+// program at any time and start it again, or let a standby take over, and each trade is stored once.
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { connectSidecar, status } from './connect.mjs'
 
-const [address, last] = process.argv.slice(2)
-const sidecar = connectSidecar(address)
+const [addresses, last, engine = 'example'] = process.argv.slice(2)
+const deadlineMillis = 2000
+const temporary = [status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.CANCELLED, status.RESOURCE_EXHAUSTED]
+let sidecar = connectSidecar(addresses)
 
-// All calls are idempotent, so a call without an answer is simply made again.
+// All calls are idempotent, so a call without an answer is made again. It gets a new connection, because the old one may
+// lead to a dead machine.
 async function call(method, request) {
   for (;; await pause(100)) {
     try {
-      return await promisify(sidecar[method]).call(sidecar, request)
+      return await promisify(sidecar[method]).call(sidecar, { ...request, engine }, { deadline: Date.now() + deadlineMillis })
     } catch (error) {
-      if (error.code === status.ABORTED) {
-        console.error('stopping:', error.details) // another writer has taken over
-        process.exit(1)
-      }
-      if (![status.UNAVAILABLE, status.CANCELLED, status.RESOURCE_EXHAUSTED].includes(error.code)) throw error
+      if (!temporary.includes(error.code)) throw error
+      sidecar.close()
+      sidecar = connectSidecar(addresses)
     }
   }
 }
 
-let { sequence } = await call('list', { listings: [{ instrument: 'XYZ', tick: '0.01' }] })
-console.log('continuing after', sequence)
-for (let n = BigInt(sequence) + 1n; n <= BigInt(last); n++) {
-  sequence = String(n)
-  const trade = { tradeId: sequence, price: `100.${String(n % 100n).padStart(2, '0')}`, volume: 3, takerSide: 'SIDE_BUY' }
-  await call('publish', { transactions: [{ sequence, events: [{ instrument: 'XYZ', trade }] }] })
+// A real engine keeps its input until the results are durable, so that it can make a transaction again.
+function transaction(n) {
+  const trade = { tradeId: String(n), price: `100.${String(n % 100n).padStart(2, '0')}`, volume: 3, takerSide: 'SIDE_BUY' }
+  return { sequence: String(n), events: [{ instrument: 'XYZ', trade }] }
 }
-await call('publish', { after: sequence, durable: true })
-console.log('durable through', sequence)
+
+async function publishTheRest() {
+  const stored = await call('list', { listings: [{ instrument: 'XYZ', tick: '0.01' }] })
+  console.log('continuing after', stored.sequence)
+  let after = BigInt(stored.sequence)
+  for (; after < BigInt(last); after++) {
+    await call('publish', { after: String(after), transactions: [transaction(after + 1n)] })
+  }
+  await call('publish', { after: String(after), durable: true })
+  console.log('durable through', String(after))
+}
+
+for (;;) {
+  try {
+    await publishTheRest()
+    break
+  } catch (error) {
+    if (error.code === status.FAILED_PRECONDITION) continue // a takeover has lost transactions that were not durable
+    console.error('stopping:', error.details ?? error.message)
+    process.exit(1)
+  }
+}
 sidecar.close()

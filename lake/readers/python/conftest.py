@@ -58,20 +58,32 @@ class Site:
         return self.directory / lake
 
 
+def free_addresses(n: int) -> list[str]:
+    """Outgoing connections come from 127.0.0.1, so none takes one of these ports before a program does."""
+    with ExitStack() as held:
+        sockets = [held.enter_context(socket.create_server(("127.0.0.2", 0))) for _ in range(n)]
+        return [f"127.0.0.2:{s.getsockname()[1]}" for s in sockets]
+
+
 @contextmanager
 def server(directory: Path, program: str, *arguments: str) -> Iterator[str]:
     """Runs a program whose last argument is the flag for its address, and yields that address."""
-    # Outgoing connections come from 127.0.0.1, so none takes the port before the program does.
-    with socket.create_server(("127.0.0.2", 0)) as free:
-        host, port = free.getsockname()
-    with subprocess.Popen([BIN / program, *arguments, f"{host}:{port}"], cwd=directory) as process:
+    [address] = free_addresses(1)
+    with server_at(address, directory, program, *arguments):
+        yield address
+
+
+@contextmanager
+def server_at(address: str, directory: Path, program: str, *arguments: str) -> Iterator[subprocess.Popen[bytes]]:
+    host, port = address.split(":")
+    with subprocess.Popen([BIN / program, *arguments, address], cwd=directory) as process:
         try:
             end = time.monotonic() + PATIENCE_SECONDS
-            while not listens(host, port):
+            while not listens(host, int(port)):
                 assert process.poll() is None, f"{program} has ended"
                 assert time.monotonic() < end, f"{program} does not listen"
                 time.sleep(0.05)
-            yield f"{host}:{port}"
+            yield process
         finally:
             process.kill()
 
