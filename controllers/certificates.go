@@ -200,6 +200,10 @@ func (p *pass) follow(ctx context.Context, state *certificates.State) (own *core
 	if err != nil {
 		return nil, err
 	}
+	p.hosts, err = p.hostNames(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for _, role := range roles {
 		_, err := p.keep(ctx, state, revoked, resource.RoleSecret(cluster, string(role)), identity.Identity{Cluster: cluster, Role: role})
 		failed = cmp.Or(failed, err)
@@ -234,7 +238,7 @@ func (p *pass) keep(ctx context.Context, state *certificates.State, revoked revo
 		p.certificatesWait("Waiting", "the authority's secret will be read again")
 		return nil, nil
 	}
-	if want.Data, err = p.leaf(state, id, have, revoked); err != nil {
+	if want.Data, err = p.leaf(state, id, p.hosts[name], have, revoked); err != nil {
 		return nil, fmt.Errorf("certificate of %s: %w", id, err)
 	}
 	if !fresh && generationOf(have) == state.Generation && maps.EqualFunc(have.Data, want.Data, bytes.Equal) {

@@ -126,7 +126,7 @@ func TestLogLevelAndEnvironmentReachTheMembers(t *testing.T) {
 }
 
 // An engine verifies the writer with the usual check of a host name.
-func TestOnlyTheRoleExchangeHasHostNames(t *testing.T) {
+func TestOnlyTheRoleExchangeAnswersForAnyService(t *testing.T) {
 	w := newWorld(t)
 	w.runs(1)
 	for role, want := range map[string]bool{"exchange": true, "reader": false} {

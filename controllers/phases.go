@@ -299,6 +299,16 @@ func (p *pass) step(ctx context.Context, what string, do func(context.Context) e
 	return nil
 }
 
+// regroup is step for a change of the members. The next change follows at once, so that an even number of voters does
+// not last.
+func (p *pass) regroup(ctx context.Context, what string, do func(context.Context) error) error {
+	return p.step(ctx, what, func(ctx context.Context) error {
+		err := do(ctx)
+		p.regrouped = err == nil
+		return err
+	})
+}
+
 // membership makes one membership change, if one is due.
 func (p *pass) membership(ctx context.Context) error {
 	if p.raft == nil {
@@ -350,9 +360,11 @@ func (p *pass) recognise(ctx context.Context) error {
 func (p *pass) move(ctx context.Context, m decide.Move) error {
 	switch m.Kind {
 	case decide.MovePromote:
-		return p.step(ctx, fmt.Sprintf("learner %s catches up", m.ID), func(ctx context.Context) error {
+		return p.regroup(ctx, fmt.Sprintf("learner %s catches up", m.ID), func(ctx context.Context) error {
 			return p.admin.Promote(ctx, m.ID, p.raft.Index)
 		})
+	case decide.MoveAwait:
+		p.later("learner %s catches up: two new members get their votes together", m.ID)
 	case decide.MoveLearn:
 		return p.learn(ctx, m.ID)
 	case decide.MoveRemove:
@@ -369,7 +381,7 @@ func (p *pass) learn(ctx context.Context, id string) error {
 		p.later("member %s starts", id)
 		return nil
 	}
-	return p.step(ctx, fmt.Sprintf("member %s joins", id), func(ctx context.Context) error {
+	return p.regroup(ctx, fmt.Sprintf("member %s joins", id), func(ctx context.Context) error {
 		return p.admin.AddLearner(ctx, id, resource.Address(p.shard, id), p.raft.Index)
 	})
 }
@@ -388,11 +400,11 @@ func (p *pass) leave(ctx context.Context, id string) error {
 		return nil
 	}
 	if id == p.raft.Leader {
-		return p.step(ctx, fmt.Sprintf("leadership moves off member %s", id), func(ctx context.Context) error {
+		return p.regroup(ctx, fmt.Sprintf("leadership moves off member %s", id), func(ctx context.Context) error {
 			return p.admin.TransferLeadership(ctx, "")
 		})
 	}
-	return p.step(ctx, fmt.Sprintf("member %s leaves", id), func(ctx context.Context) error {
+	return p.regroup(ctx, fmt.Sprintf("member %s leaves", id), func(ctx context.Context) error {
 		return p.admin.Remove(ctx, id, p.raft.Index)
 	})
 }

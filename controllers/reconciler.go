@@ -27,6 +27,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
+	"github.com/countinghouse/countinghouse/controllers/internal/stranded"
 	"github.com/countinghouse/countinghouse/controllers/internal/topology"
 	"github.com/countinghouse/countinghouse/controllers/podstate"
 	"github.com/countinghouse/countinghouse/controllers/reclaim"
@@ -41,7 +42,7 @@ import (
 const (
 	// askTimeout bounds a reconciliation's total wait for a shard's members, and thus how stale the status can be.
 	askTimeout = 5 * time.Second
-	// requeueAtOnce is the delay after a conflict, which means that the cache was outdated.
+	// requeueAtOnce is the delay after a conflict, which means that the cache was outdated, and after regroup.
 	requeueAtOnce = 50 * time.Millisecond
 	// requeueSoon is the delay while a shard is not ready.
 	requeueSoon = 2 * time.Second
@@ -62,6 +63,8 @@ type Reconciler struct {
 	Defaults resource.Defaults
 	// Namespace is where the operator runs. Its pods there may connect to storage nodes.
 	Namespace string
+	// Domain is the DNS domain of the Kubernetes cluster; default cluster.local.
+	Domain string
 	// Dial connects to the members of a shard. Production uses DialMembers.
 	Dial Dial
 	// Propagation bounds how long a changed secret takes to reach every process that
@@ -108,6 +111,9 @@ func (r *Reconciler) SetupWithManager(m ctrl.Manager) error {
 		}
 	}
 	r.indexed = true
+	if err := stranded.Setup(m); err != nil {
+		return err
+	}
 	return ctrl.NewControllerManagedBy(m).
 		// A change of the status alone needs no reconciliation.
 		For(&v1.InstrumentShard{}, builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).
@@ -115,6 +121,7 @@ func (r *Reconciler) SetupWithManager(m ctrl.Manager) error {
 		Watches(&corev1.PersistentVolumeClaim{}, handler.EnqueueRequestsFromMapFunc(ofShard)).
 		Watches(&v1.InstrumentShard{}, handler.EnqueueRequestsFromMapFunc(r.concerned), builder.WithPredicates(shareChanged)).
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(ofCluster)).
+		Watches(&corev1.Service{}, handler.EnqueueRequestsFromMapFunc(r.certifiers)).
 		WithOptions(controller.Options{MaxConcurrentReconciles: r.Workers, RateLimiter: retry.Delays()}).
 		Complete(r)
 }
@@ -187,6 +194,8 @@ func (r *Reconciler) leave(ctx context.Context, shard types.NamespacedName) (ctr
 func (p *pass) again() time.Duration {
 	kind := v1.ConditionReconciling
 	switch {
+	case p.regrouped:
+		return requeueAtOnce
 	case p.settled() && !p.upkeep || p.shard.Spec.Paused && p.shard.DeletionTimestamp.IsZero():
 		return requeueLater
 	case p.status().Move != nil:
@@ -225,6 +234,10 @@ type pass struct {
 	authoritySecret *corev1.Secret
 	// reformed is set after step has changed the membership, leader or instruments, which makes raft stale.
 	reformed bool
+	// regrouped is set after regroup has made its change.
+	regrouped bool
+	// hosts has the host names of certificates, by the name of their secret; follow sets it.
+	hosts map[string][]string
 	// waits is what the shard waits for or does next, for the status.
 	waits []string
 	// stalled is the first of waits that needs intervention, or "".

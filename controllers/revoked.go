@@ -34,7 +34,7 @@ func (p *pass) revoked(ctx context.Context) (revocation.List, error) {
 }
 
 // leaf returns the new content of an identity's secret. It replaces a revoked certificate.
-func (p *pass) leaf(state *certificates.State, id identity.Identity, have *corev1.Secret, revoked revocation.List) (map[string][]byte, error) {
+func (p *pass) leaf(state *certificates.State, id identity.Identity, hosts []string, have *corev1.Secret, revoked revocation.List) (map[string][]byte, error) {
 	revoked = maps.Clone(revoked)
 	if err := revoked.Read(have.Data[revocation.File]); err != nil {
 		p.event(corev1.EventTypeWarning, "RevocationUnreadable", "secret %s: %v", have.Name, err)
@@ -44,7 +44,7 @@ func (p *pass) leaf(state *certificates.State, id identity.Identity, have *corev
 	if c, err := revocation.Leaf(kept[identity.CertFile]); err == nil && revoked.Has(revocation.KeyOf(c)) {
 		kept = nil
 	}
-	data, err := state.Leaf(id, kept, p.now(), p.policy())
+	data, err := state.LeafFor(id, hosts, kept, p.now(), p.policy())
 	if err == nil && len(revoked) > 0 {
 		data[revocation.File] = revoked.Text()
 	}

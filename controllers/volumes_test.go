@@ -305,6 +305,8 @@ func TestQuorumIsLostWhileAMemberJoins(t *testing.T) {
 	w.dead["futures-2"] = true
 	w.spec(func(s *v1.InstrumentShardSpec) { s.Replicas = 3 })
 	w.converge()
+	w.members["futures-1"].Voter = true // as the operator of v0.5 leaves it
+	w.converge()
 	w.lose("futures-1")
 	w.converge()
 	if c := meta.FindStatusCondition(w.shard().Status.Conditions, v1.ConditionQuorumLost); c.Status != metav1.ConditionTrue || !strings.Contains(c.Message, "1 of 2") {
@@ -327,8 +329,14 @@ func (w *world) loseAVoterAndALearner() {
 		w.t.Fatalf("futures-3 is no learner:\n%s", w.place())
 	}
 	w.lose("futures-3")
+	w.admin = keepsMembers{w} // or the learner would leave at once
 	w.converge()
 }
+
+// keepsMembers is a shard whose leader fails to remove a member.
+type keepsMembers struct{ *world }
+
+func (keepsMembers) Remove(context.Context, string, uint64) error { return context.DeadlineExceeded }
 
 func TestALostLearnerDoesNotCountForTheQuorum(t *testing.T) {
 	w := newWorld(t)

@@ -277,7 +277,9 @@ func (s *suite) killOperator(t *testing.T) {
 		})
 		before := s.cluster.shard(t, namespace, "index").ResourceVersion
 		await(t, settleWait, "the operator writes something", func(context.Context) error {
-			if s.cluster.shard(t, namespace, "index").ResourceVersion == before {
+			shard := s.cluster.shard(t, namespace, "index")
+			hasGrown := len(voters(shard)) == 5 // then there is nothing left to write
+			if shard.ResourceVersion == before && !hasGrown {
 				return fmt.Errorf("resource version %s", before)
 			}
 			return nil

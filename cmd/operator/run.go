@@ -166,7 +166,7 @@ func (f *flags) manager(rc *rest.Config) (ctrl.Manager, error) {
 	r := &controllers.Reconciler{
 		Client: m.GetClient(), Defaults: resource.Defaults{Image: f.image}, Namespace: f.namespace,
 		Dial: controllers.DialMembers, Events: recorder, Workers: f.workers, Propagation: f.propagation,
-		Lease: f.lease(), MapObstacle: maps.Obstacle,
+		Lease: f.lease(), MapObstacle: maps.Obstacle, Domain: clusterDomain("/etc/resolv.conf"),
 	}
 	if err := r.SetupWithManager(m); err != nil {
 		return nil, err
@@ -195,14 +195,15 @@ func (f *flags) manager(rc *rest.Config) (ctrl.Manager, error) {
 	return m, m.AddReadyzCheck("alive", healthz.Ping)
 }
 
-// cache limits the manager's cache to the shards' objects, the pods of exchanges and lakes, and the chart's claims, so
-// that it does not grow with the Kubernetes cluster.
+// cache limits the manager's cache to the shards' objects, the pods of exchanges and lakes, and the chart's claims and
+// Services, so that it does not grow with the Kubernetes cluster.
 func (f *flags) cache() cache.Options {
 	own := cache.ByObject{Label: labels.SelectorFromSet(resource.AllLabels())}
+	withReleases := cache.ByObject{Label: resource.Claims()}
 	o := cache.Options{
 		DefaultTransform: cache.TransformStripManagedFields(),
 		ByObject: map[client.Object]cache.ByObject{
-			&corev1.Pod{}: {Label: resource.Pods()}, &corev1.PersistentVolumeClaim{}: {Label: resource.Claims()}, &corev1.Service{}: own,
+			&corev1.Pod{}: {Label: resource.Pods()}, &corev1.PersistentVolumeClaim{}: withReleases, &corev1.Service{}: withReleases,
 			&policyv1.PodDisruptionBudget{}: own, &networkingv1.NetworkPolicy{}: own,
 			// Never cache secrets that are not the operator's.
 			&corev1.Secret{}: {Label: labels.SelectorFromSet(resource.CertificateLabels())},

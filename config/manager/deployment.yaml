@@ -21,6 +21,9 @@ spec:
       serviceAccountName: countinghouse-operator
       enableServiceLinks: false
       terminationGracePeriodSeconds: 20
+      tolerations: # instead of five minutes on a dead node
+        - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 10}
+        - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 10}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

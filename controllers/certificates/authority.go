@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"net"
 	"net/url"
 	"time"
 
@@ -75,8 +76,8 @@ func (a *Authority) Certificate() *x509.Certificate { return a.cert }
 func (a *Authority) Fingerprint() string { return identity.Fingerprint(a.cert) }
 
 // Issue returns an identity's certificate for both client and server authentication. It is
-// valid for lifetime from now on, but not longer than the authority.
-func (a *Authority) Issue(id identity.Identity, dnsNames []string, now time.Time, lifetime time.Duration) (Pair, error) {
+// valid for lifetime from now on, but not longer than the authority. hosts are names or IP addresses.
+func (a *Authority) Issue(id identity.Identity, hosts []string, now time.Time, lifetime time.Duration) (Pair, error) {
 	u, err := id.URL()
 	if err != nil {
 		return Pair{}, err
@@ -89,7 +90,14 @@ func (a *Authority) Issue(id identity.Identity, dnsNames []string, now time.Time
 		template.NotAfter = a.cert.NotAfter
 	}
 	template.Subject = pkix.Name{CommonName: string(id.Role)}
-	template.URIs, template.DNSNames = []*url.URL{u}, dnsNames
+	template.URIs = []*url.URL{u}
+	for _, host := range hosts {
+		if ip := net.ParseIP(host); ip != nil {
+			template.IPAddresses = append(template.IPAddresses, ip)
+		} else {
+			template.DNSNames = append(template.DNSNames, host)
+		}
+	}
 	template.KeyUsage = x509.KeyUsageDigitalSignature
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth}
 	template.BasicConstraintsValid = true

@@ -225,32 +225,54 @@ func ParseBundle(b []byte) (out []*x509.Certificate, err error) {
 // Leaf returns the new content of an identity's secret, given the current one. It keeps
 // the certificate while it is good, and updates the bundle.
 func (s *State) Leaf(id identity.Identity, have map[string][]byte, now time.Time, p Policy) (map[string][]byte, error) {
+	return s.LeafFor(id, nil, have, now, p)
+}
+
+// LeafFor is Leaf for a certificate with further host names or IP addresses. The addresses must be in canonical form.
+func (s *State) LeafFor(id identity.Identity, hosts []string, have map[string][]byte, now time.Time, p Policy) (map[string][]byte, error) {
+	hosts = slices.Concat(p.hosts(id), hosts)
+	slices.Sort(hosts)
+	hosts = slices.Compact(hosts)
 	pair := Pair{have[identity.CertFile], have[identity.KeyFile]}
-	if !s.good(pair, id, now) || !hasHosts(pair, p.hosts(id)) {
+	renames := s.Signing != nil && !hasHosts(pair, hosts) // new names wait for an authority that everybody trusts
+	if renames || !s.good(pair, id, now) {
 		by := s.Signing
 		if by == nil {
 			by = s.Next // a certificate that is not trusted everywhere is better than none
 		}
 		var err error
-		if pair, err = by.Issue(id, p.hosts(id), now, p.Certificate); err != nil {
+		if pair, err = by.Issue(id, hosts, now, p.Certificate); err != nil {
 			return nil, err
 		}
 	}
 	return map[string][]byte{identity.CertFile: pair.Cert, identity.KeyFile: pair.Key, identity.TrustFile: s.Bundle()}, nil
 }
 
-// hosts returns the host names of an identity's certificate. Only the role exchange has some, so clients that cannot
-// verify a URI still know whom they talk to.
+// hosts returns the host names that an identity's certificate has whatever Services exist. localhost is for a forwarded port.
 func (p Policy) hosts(id identity.Identity) []string {
-	if id.Role != identity.Exchange || p.Namespace == "" {
+	switch {
+	case p.Namespace == "":
 		return nil
+	case id.Role == identity.Exchange:
+		return []string{"*." + p.Namespace + ".svc", "localhost"}
+	case id.Role == identity.Exporter:
+		return []string{"localhost"}
 	}
-	return []string{"*." + p.Namespace + ".svc", "localhost"}
+	return nil
 }
 
+// hasHosts reports whether a certificate is for exactly these hosts, which are sorted.
 func hasHosts(p Pair, hosts []string) bool {
 	c, err := parsePair(p)
-	return err == nil && slices.Equal(c.DNSNames, hosts)
+	if err != nil {
+		return false
+	}
+	has := slices.Clone(c.DNSNames)
+	for _, ip := range c.IPAddresses {
+		has = append(has, ip.String())
+	}
+	slices.Sort(has)
+	return slices.Equal(has, hosts)
 }
 
 // good reports whether a certificate belongs to id, was issued by the current authority, and is not due for renewal.

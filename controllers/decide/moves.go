@@ -21,6 +21,7 @@ const (
 	MoveLearn                   // a member with a pod becomes a learner
 	MoveRemove                  // a member leaves; a leader hands over the leadership first
 	MoveEnlist                  // a new member is recorded
+	MoveAwait                   // no learner gets a vote before this one has caught up
 )
 
 // Move is one membership change. ID is empty for MoveNone and MoveEnlist.
@@ -30,8 +31,8 @@ type Move struct {
 }
 
 // NextMove returns the membership change that is due. In order of priority, it cancels additions that are no longer
-// wanted, completes changes that have begun, replaces lost members, and scales to replicas. It is a pure function,
-// because MakePlan uses it too.
+// wanted, removes lost members that are in the way, completes changes that have begun, replaces lost members, and scales
+// to replicas. It is a pure function, because MakePlan uses it too.
 func NextMove(members []v1.MemberStatus, raft *View, replicas int32) Move {
 	joined := staying(members)
 	if joined > replicas {
@@ -41,15 +42,11 @@ func NextMove(members []v1.MemberStatus, raft *View, replicas int32) Move {
 			}
 		}
 	}
-	for _, m := range members {
-		if r := raft.Members[m.ID]; r != nil && !r.Voter && Stays(&m) {
-			return Move{MovePromote, m.ID}
-		}
+	if id := dispensable(members, raft); id != "" {
+		return Move{MoveRemove, id}
 	}
-	for _, m := range members {
-		if raft.Members[m.ID] == nil && Stays(&m) {
-			return Move{MoveLearn, m.ID}
-		}
+	if m := nextJoin(members, raft, replicas); m.Kind != MoveNone {
+		return m
 	}
 	for _, m := range members {
 		if Stays(&m) || raft.Members[m.ID] == nil {

@@ -233,7 +233,7 @@ func (p *planner) membership() {
 			p.joined[m.ID] = true
 			p.raft.Members[m.ID] = &storagepb.Member{Id: m.ID}
 			p.step(StepJoin, m.ID, "member %s gets a volume of %s and a pod, catches up as a learner, and becomes a voter", m.ID, p.in.Wanted.Spec.Storage.Size.String())
-		case MovePromote:
+		case MovePromote, MoveAwait:
 			if !p.joined[m.ID] {
 				p.step(StepJoin, m.ID, "learner %s becomes a voter once it has caught up", m.ID)
 			}
