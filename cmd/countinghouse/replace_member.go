@@ -24,6 +24,8 @@ const (
 	// replacePause is the time between two looks at the shard, and promoteWait that between two reports of progress.
 	replacePause = 100 * time.Millisecond
 	promoteWait  = time.Second
+	// caughtUpEntries is how many log entries a leader lets a learner lack when it promotes it.
+	caughtUpEntries = 256
 )
 
 // replacement keeps no state: each step follows from the leader's list of members.
@@ -35,43 +37,76 @@ type replacement struct {
 
 	client  *client.Client
 	printer *output.Printer
+	// withoutVote stops once the new node has caught up as a learner.
+	withoutVote bool
 }
 
 func newReplaceMember(s *settings) *cobra.Command {
 	var r replacement
 	cmd := &cobra.Command{
-		Use:   "replace-member OLD NEW=HOST:PORT",
+		Use:   "replace-member OLD NEW=HOST:PORT [OLD NEW=HOST:PORT]...",
 		Short: "Replace a member of a shard by a new node, without Kubernetes",
 		Long: "Start the new node first: with an id that was never used, an empty directory, and --join instead of --peers.\n" +
 			"It gets the shard's data, becomes a voter, and takes the old member's place in the shard map. The old member\n" +
-			"may be running or dead. If the command is interrupted, run it again.",
+			"may be running or dead. If the command is interrupted, run it again.\n\n" +
+			"After a recovery, name all lost members at once. Then no new node votes before all have caught up.",
 		Example: "  countinghouse replace-member --shards shards.yaml s1-2 s1-3=host3:7001",
-		Args:    cobra.ExactArgs(2),
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			r.Old, r.printer = args[0], s.printer(cmd)
-			r.New.ID, r.New.Address, _ = strings.Cut(args[1], "=")
-			if r.client, err = r.connect(); err != nil {
-				return err
+		Args:    cobra.MinimumNArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args)%2 != 0 {
+				return program.Exit(program.ExitUsage, fmt.Errorf("name the node that replaces %s", args[len(args)-1]))
 			}
-			defer r.client.Close()
-			if err := r.findShard(); err != nil {
-				return program.Exit(program.ExitUsage, err)
+			r.printer = s.printer(cmd)
+			if len(args) > 2 {
+				r.withoutVote = true
+				for pair := range slices.Chunk(args, 2) {
+					if err := r.replace(cmd.Context(), pair[0], pair[1]); err != nil {
+						return err
+					}
+				}
 			}
-			if err := r.check(cmd.Context()); err != nil {
-				return reached(fmt.Errorf("nothing was changed: %w", err))
+			r.withoutVote = false
+			for pair := range slices.Chunk(args, 2) {
+				if err := r.replace(cmd.Context(), pair[0], pair[1]); err != nil {
+					return err
+				}
+				if err := r.print(); err != nil {
+					return err
+				}
 			}
-			if err := r.run(cmd.Context()); err != nil {
-				return reached(fmt.Errorf("the replacement is unfinished; run the command again to go on: %w", err))
-			}
-			if s.format == output.JSON {
-				return r.printer.JSON(r)
-			}
-			r.printer.Line("%s has replaced %s in shard %s. Stop %[2]s for good, and update all copies of %[4]s.", r.New.ID, r.Old, r.Shard, r.shards)
 			return nil
 		},
 	}
 	r.bind(cmd)
 	return cmd
+}
+
+// replace checks and runs one replacement, with the shard map as it is now.
+func (r *replacement) replace(ctx context.Context, old, node string) (err error) {
+	r.Shard, r.Old = "", old
+	r.New.ID, r.New.Address, _ = strings.Cut(node, "=")
+	if r.client, err = r.connect(); err != nil {
+		return err
+	}
+	defer r.client.Close()
+	if err := r.findShard(); err != nil {
+		return program.Exit(program.ExitUsage, err)
+	}
+	if err := r.check(ctx); err != nil {
+		return reached(fmt.Errorf("nothing was changed for %s: %w", old, err))
+	}
+	if err := r.run(ctx); err != nil {
+		return reached(fmt.Errorf("the replacement is unfinished; run the command again to go on: %w", err))
+	}
+	return nil
+}
+
+func (r *replacement) print() error {
+	if r.printer.Format == output.JSON {
+		return r.printer.JSON(r)
+	}
+	r.printer.Line("%s has replaced %s in shard %s. Stop %[2]s for good, and update all copies of %[4]s.", r.New.ID, r.Old, r.Shard, r.shards)
+	return nil
 }
 
 // findShard checks the arguments, and lets the client call the new node.
@@ -188,6 +223,8 @@ func (r *replacement) step(ctx context.Context) (done bool, err error) {
 		_, err = r.client.Remove(ctx, r.Shard, r.Old, st.MembershipIndex)
 	case joined == nil:
 		_, err = r.client.AddLearner(ctx, r.Shard, r.New.ID, r.New.Address, st.MembershipIndex)
+	case r.withoutVote:
+		return r.hasCaughtUp(joined, st.LastIndex)
 	case !joined.Voter:
 		err = r.promote(ctx, joined, st.MembershipIndex)
 	case st.Id == r.Old:
@@ -201,8 +238,24 @@ func (r *replacement) step(ctx context.Context) (done bool, err error) {
 	return false, err
 }
 
-// promote tries to make the learner a voter. It is no error that a healthy one is still catching up.
-func (r *replacement) promote(ctx context.Context, learner *storagepb.Member, index uint64) error {
+// hasCaughtUp reports whether a learner could get its vote now. It fails if the learner does not advance.
+func (r *replacement) hasCaughtUp(learner *storagepb.Member, lastIndex uint64) (bool, error) {
+	if err := r.showProgress(learner); err != nil || learner.Receiving != nil {
+		return false, err
+	}
+	if !isInContact(learner) {
+		return false, fmt.Errorf("member %s does not answer the leader", learner.Id)
+	}
+	hasEntries := learner.Lag < lastIndex
+	return hasEntries && learner.Lag <= caughtUpEntries, nil
+}
+
+func isInContact(m *storagepb.Member) bool {
+	return m.LastContactMs >= 0 && m.LastContactMs < promoteWait.Milliseconds()
+}
+
+// showProgress says how far a learner is, and returns its problem if it has one.
+func (r *replacement) showProgress(learner *storagepb.Member) error {
 	if t := learner.Receiving; t != nil {
 		r.printer.Progress("%s has %s of %s", learner.Id, output.Bytes(t.DoneBytes), output.Bytes(t.TotalBytes))
 	} else {
@@ -211,10 +264,19 @@ func (r *replacement) promote(ctx context.Context, learner *storagepb.Member, in
 	if learner.Problem != "" {
 		return fmt.Errorf("member %s: %s", learner.Id, learner.Problem)
 	}
+	return nil
+}
+
+// promote tries to make the learner a voter. It is no error that a healthy one is still catching up.
+func (r *replacement) promote(ctx context.Context, learner *storagepb.Member, index uint64) error {
+	if err := r.showProgress(learner); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, promoteWait)
 	defer cancel()
 	_, err := r.client.Promote(ctx, r.Shard, learner.Id, index)
-	if answers := learner.LastContactMs >= 0 && learner.LastContactMs < promoteWait.Milliseconds(); ctx.Err() != nil && (answers || learner.Receiving != nil) {
+	advances := isInContact(learner) || learner.Receiving != nil
+	if ctx.Err() != nil && advances {
 		return nil
 	}
 	return err

@@ -96,4 +96,16 @@ func TestReplaceMember(t *testing.T) {
 	replace(voters[0], start("b", "", "--join"))
 	cluster.KillNode(voters[0])
 	replace(voters[0], start("c", addresses[voters[0]], "--join")) // a new disk in the same machine
+
+	// Of two new nodes, neither takes a place while the other cannot.
+	d, e := start("d", "", "--join"), start("e", "", "--join")
+	both := []string{"replace-member", "--shards", shards, "--timeout", "1m", "a", d, "b"}
+	out, _, err := execute(t, append(both, "x"+e)...)
+	if err == nil || !strings.Contains(err.Error(), "is e, not xe") || strings.Contains(out, "has replaced") {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if _, _, err := execute(t, append(both, e)...); err != nil {
+		t.Fatal(err)
+	}
+	hasVoters([]string{"c", "d", "e"})
 }
