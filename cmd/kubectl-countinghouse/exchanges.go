@@ -36,23 +36,6 @@ type exchangeReport struct {
 	UnsafeToStop string `json:"unsafe_to_stop,omitempty"`
 }
 
-// noteWriters says what holds up the writers of the namespace.
-func (s *session) noteWriters(ctx context.Context, p *output.Printer) error {
-	var pods corev1.PodList
-	if err := s.kube.List(ctx, &pods, kube.InNamespace(s.namespace), kube.MatchingLabels{resource.LabelName: "countinghouse", resource.LabelComponent: resource.ComponentWriter}); err != nil {
-		return apiError(err)
-	}
-	for i := range pods.Items {
-		pod := &pods.Items[i]
-		if why := pod.Annotations[resource.UnsafeToStop]; why != "" {
-			p.Note("writer %s holds up drains and rollouts: %s", pod.Name, why)
-		} else if !isReady(pod) {
-			p.Note("writer %s is not ready: its log says why", pod.Name)
-		}
-	}
-	return nil
-}
-
 // exchanges asks the exchanges of the namespace for their roles. It assumes that they belong to the shard's cluster.
 func (s *session) exchanges(ctx context.Context, shard *v1.InstrumentShard) ([]exchangeReport, error) {
 	var pods corev1.PodList

@@ -30,12 +30,13 @@ import (
 func newStatus(s *settings) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status [SHARD]",
-		Short: "Show shards and exchanges: members, roles, lag, disk, conditions, what the operator does next and why",
+		Short: "Show shards, exchanges, writers, exporters and SQL servers, and what the operator does next and why",
 		Long: "Show the shards of the namespace, or one: members, roles, lag, disk, conditions, what the operator does next\n" +
 			"and why. Conditions come from the operator, all else from pods and members. Without a shard's name it also\n" +
-			"shows which exchange takes requests, and how far the standby lags.\n\n" +
+			"shows which exchange takes requests, how far the standby lags, and whether writers, exporters and SQL servers work.\n\n" +
 			"Exits with 1 if a shard is not available or degraded, a member that runs does not answer, or no operator works.\n" +
-			"It also does if the backup is stuck, or one node or zone holds a quorum although the cluster has more of them.",
+			"It also does if the backup is stuck, or one node or zone holds a quorum although the cluster has more of them.\n" +
+			"Without a shard's name, so does any of those servers that is missing or does not work, a standby too.",
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			sess, err := s.connect(s)
@@ -60,9 +61,16 @@ func newStatus(s *settings) *cobra.Command {
 					return err
 				}
 			}
-			err = printReports(s.printer(cmd), sess.namespace, reports, exchanges)
+			servers := []serverReport{}
 			if len(args) == 0 {
-				err = errors.Join(err, sess.noteWriters(cmd.Context(), s.printer(cmd)), sess.missingShards(cmd.Context(), found))
+				servers, err = sess.servers(cmd.Context())
+				if err != nil {
+					return err
+				}
+			}
+			err = printReports(s.printer(cmd), sess.namespace, reports, exchanges, servers)
+			if len(args) == 0 {
+				err = errors.Join(err, sess.missingShards(cmd.Context(), found))
 			}
 			return err
 		},
@@ -296,7 +304,7 @@ func noteForeign(reports []report) {
 	}
 }
 
-func printReports(p *output.Printer, namespace string, reports []report, exchanges []exchangeReport) error {
+func printReports(p *output.Printer, namespace string, reports []report, exchanges []exchangeReport, servers []serverReport) error {
 	noteForeign(reports)
 	bad := 0
 	for i, r := range reports {
@@ -314,15 +322,23 @@ func printReports(p *output.Printer, namespace string, reports []report, exchang
 		p.Line("")
 		printExchanges(p, exchanges)
 	}
+	if p.Format == output.Human && len(servers) > 0 {
+		p.Line("")
+		printServers(p, servers)
+	}
+	faults := serverFaults(exchanges, servers)
+	if bad > 0 {
+		faults = slices.Insert(faults, 0, fmt.Sprintf("%d of %d shards need attention", bad, len(reports)))
+	}
 	if p.Format == output.JSON {
-		if err := p.JSON(map[string]any{"namespace": namespace, "healthy": bad == 0, "shards": reports, "exchanges": exchanges}); err != nil {
+		if err := p.JSON(map[string]any{"namespace": namespace, "healthy": len(faults) == 0, "shards": reports, "exchanges": exchanges, "servers": servers}); err != nil {
 			return err
 		}
 	} else if len(reports) == 0 {
 		p.Line("No shards in namespace %s.", namespace)
 	}
-	if bad > 0 {
-		return program.Exit(program.ExitFailed, fmt.Errorf("%d of %d shards need attention", bad, len(reports)))
+	if len(faults) > 0 {
+		return program.Exit(program.ExitFailed, errors.New(strings.Join(faults, "; ")))
 	}
 	return nil
 }
