@@ -52,7 +52,13 @@ func (s *Survey) Adopt(ctx context.Context, progress func(table string)) (change
 		}
 	}
 	adoption, live := uuid.NewString(), &Lake{files: s.catalog.files, Catalog: s.catalog, own: true}
-	if !s.IsCopy && s.Torn == nil && len(state.Ahead) == 0 {
+	isLive := !s.IsCopy && s.Torn == nil
+	isFinished := len(state.Ahead) == 0
+	if isLive && !isFinished { // a running exporter may have finished its export since the survey
+		head, err := live.Head(ctx)
+		isFinished = err == nil && head.Through > state.Through
+	}
+	if isLive && isFinished {
 		for _, t := range tables.All {
 			loaded, err := live.Table(ctx, t)
 			if loaded != nil {
