@@ -44,7 +44,7 @@ func (f *files) Label() (succession.Label, error) {
 	case err != nil:
 		return l.Label, err
 	case json.Unmarshal(b, &l) != nil || l.Format == labelFormat && l.CRC32C != l.checksum():
-		return l.Label, fmt.Errorf("%s: %w: remove it, and the next start proves the outbox by its records", path, record.ErrCorrupt)
+		return l.Label, fmt.Errorf("%s: %w: remove it, and the next start proves the outbox by its records (on Kubernetes, see \"Files in a pod\" in docs/repair/README.md)", path, record.ErrCorrupt)
 	case l.Format != labelFormat || l.Level > feature.Newest:
 		return l.Label, fmt.Errorf("%s: %w: format %d, feature level %d: a later release has written here", path, record.ErrVersion, l.Format, l.Level)
 	}

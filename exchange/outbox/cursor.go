@@ -74,7 +74,7 @@ func decodeCursor(page []byte) (uint64, error) {
 		}
 	}
 	if !found {
-		return 0, fmt.Errorf("%w: both of its values, at offsets %d and %d, are damaged; remove the file and the reader starts at the oldest record kept",
+		return 0, fmt.Errorf("%w: both of its values, at offsets %d and %d, are damaged; remove the file and the reader starts at the oldest record kept (on Kubernetes, see \"Files in a pod\" in docs/repair/README.md)",
 			ErrDamaged, cursorA, cursorB)
 	}
 	return best, nil

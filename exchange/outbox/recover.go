@@ -68,7 +68,7 @@ func (r *recovered) advise(err error) error {
 		lost += fmt.Sprintf(", after record %d,", r.oldest())
 	}
 	return fmt.Errorf("%w; run 'countinghouse verify %s' to see what is still good; "+
-		"to continue from the shards, move the directory away: %s is then lost", err, r.dir, lost)
+		"to continue from the shards, move the directory away: %s is then lost (on Kubernetes, see \"Files in a pod\" in docs/repair/README.md)", err, r.dir, lost)
 }
 
 func (r *recovered) openControl() error {

@@ -142,5 +142,5 @@ func (s *State) Reached(globalSeq uint64) error {
 		return nil
 	}
 	return fmt.Errorf("%w: %s knows the state after record %d, but the records end with %d: %d are lost; "+
-		"if that is so and must be accepted, remove the file", ErrDiffers, s.path, s.GlobalSeq, globalSeq, s.GlobalSeq-globalSeq)
+		"if that is so and must be accepted, remove the file (on Kubernetes, see \"Files in a pod\" in docs/repair/README.md)", ErrDiffers, s.path, s.GlobalSeq, globalSeq, s.GlobalSeq-globalSeq)
 }

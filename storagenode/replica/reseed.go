@@ -105,7 +105,7 @@ func nextAside(fs vfs.FS, dir string) (string, error) {
 			return name, nil
 		}
 	}
-	return "", fmt.Errorf("%s has set its files aside %d times: check the machine, and move the directories aside-differs-* away", dir, asidesMax)
+	return "", fmt.Errorf("%s has set its files aside %d times: check the machine, and move the directories aside-differs-* away (on Kubernetes, see \"Files in a pod\" in docs/repair/README.md)", dir, asidesMax)
 }
 
 // keepLost implements statemachine.Options.KeepLost.

@@ -454,6 +454,6 @@ func (f *File) Remove() {
 	}
 	f.close()
 	if err := os.Remove(f.path); err != nil && !errors.Is(err, os.ErrNotExist) {
-		f.dir.log.Error("the file of a FIX session can not be removed: remove it before the gateway starts again", "error", err)
+		f.dir.log.Error("the file of a FIX session can not be removed: remove it before the gateway starts again (on Kubernetes, see \"Files in a pod\" in docs/repair/README.md)", "error", err)
 	}
 }

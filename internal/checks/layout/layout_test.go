@@ -259,7 +259,7 @@ var allowed = map[string][]string{
 
 	"api/v1":                   {},
 	"config/crd":               {},
-	"controllers":              {"controllers/internal/topology", "internal/shards/placement", "internal/calls/revocation", "controllers/internal/note", "internal/shards/move", "record", "internal/calls/connlimit", "storagenode/hosts", "api/v1", "controllers/certificates", "controllers/decide", "controllers/podstate", "controllers/reclaim", "controllers/resource", "controllers/retry", "identity", "storagenode/client", "storagenode/storagepb"},
+	"controllers":              {"controllers/internal/stranded", "controllers/internal/topology", "internal/shards/placement", "internal/calls/revocation", "controllers/internal/note", "internal/shards/move", "record", "internal/calls/connlimit", "storagenode/hosts", "api/v1", "controllers/certificates", "controllers/decide", "controllers/podstate", "controllers/reclaim", "controllers/resource", "controllers/retry", "identity", "storagenode/client", "storagenode/storagepb"},
 	"controllers/certificates": {"identity"},
 	"controllers/resource":     {"api/v1", "record"},
 	"controllers/decide":       {"internal/shards/move", "internal/shards/placement", "record", "api/v1", "controllers/podstate", "controllers/resource", "storagenode/client", "storagenode/storagepb"},
@@ -273,6 +273,7 @@ var allowed = map[string][]string{
 	"controllers/shardmetrics": {"api/v1", "controllers/resource"},
 
 	"controllers/internal/note":     {},
+	"controllers/internal/stranded": {"controllers/resource"},
 	"controllers/internal/topology": {"api/v1", "controllers/resource"},
 	"internal/cli/ownership":        {"api/v1", "controllers/retry"},
 

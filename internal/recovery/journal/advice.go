@@ -2,11 +2,14 @@ package journal
 
 import "strings"
 
+// onKubernetes says how to move an outbox away where there is no shell.
+const onKubernetes = " (on Kubernetes, delete the pod's volume claim and then the pod: see \"Files in a pod\" in docs/repair/README.md)"
+
 // The parts of delivery's errors that fit only the exchange. ForWriter has their counterparts.
 const (
 	AnotherHasWritten = "another exchange has written since"
 	LaterExchange     = "an exchange that started after this one"
-	AdviceMoveOutbox  = "move the outbox away to continue from the shards"
+	AdviceMoveOutbox  = "move the outbox away to continue from the shards" + onKubernetes
 	AdviceOwnShards   = "give the exchange its own shards"
 	AdviceAcceptLoss  = "give them up with --accept-loss"
 	AdviceStartEmpty  = "start once with an empty outbox and --accept-loss"
@@ -18,7 +21,7 @@ func ForWriter(err error, outboxDir string) error {
 	if err == nil {
 		return nil
 	}
-	move := "move " + outboxDir + " away, start again, and publish from the sequence number that the start reports"
+	move := "move " + outboxDir + " away" + onKubernetes + ", start again, and publish from the sequence number that the start reports"
 	restore := "restore all shards from the lake unless you just did, " + move
 	return &rewordedError{err, strings.NewReplacer(
 		AnotherHasWritten, "another writer has written since",

@@ -125,7 +125,7 @@ func (r *report) readCheckpoints(ctx context.Context, l *warehouse.Lake) error {
 			err = r.History.Check("it", lineage.Name(s.History), s.GlobalSeq)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w: copy it again, or remove it, and the next trimming writes a new one", l.CheckpointPath(globalSeq), err)
+			return fmt.Errorf("%s: %w: copy it again, or remove it, and the next trimming writes a new one (on Kubernetes, see \"Files in a pod\" in docs/repair/README.md)", l.CheckpointPath(globalSeq), err)
 		}
 		r.Checkpoints++
 	}
