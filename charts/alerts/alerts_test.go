@@ -210,6 +210,15 @@ func TestAWritersUnconfirmedJumpRaisesAnAlert(t *testing.T) {
 	}
 }
 
+func TestAWritersFaultyInstrumentRaisesAnAlert(t *testing.T) {
+	all := chartRules(t)
+	faulty := all[slices.IndexFunc(all, func(r rule) bool { return r.Alert == "CountinghouseTermsFaulty" })]
+	said := raised(t, &faulty, `countinghouse_writer_faulty_instruments{pod="w-0"} 2; countinghouse_writer_faulty_instruments{pod="w-1"} 0`)
+	if len(said) != 1 {
+		t.Errorf("raised %q, want one for w-0", said)
+	}
+}
+
 func TestOnlyDamageThatLastsRaisesAnAlert(t *testing.T) {
 	all := chartRules(t)
 	damaged := all[slices.IndexFunc(all, func(r rule) bool { return r.Alert == "CountinghouseMemberDamaged" })]

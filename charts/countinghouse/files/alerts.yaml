@@ -308,11 +308,11 @@ groups:
           summary: "{{ $value }} instruments are not where the shard map of {{ $labels.pod }} says; correct the map before it restarts."
           runbook: docs/repair/README.md#the-shard-map-misplaces-instruments
       - alert: CountinghouseTermsFaulty
-        expr: countinghouse_exchange_instrument_file_faulty > 0
+        expr: countinghouse_exchange_instrument_file_faulty > 0 or countinghouse_writer_faulty_instruments > 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.pod }} cannot use its instrument file as it is; its log says why."
+          summary: "{{ $labels.pod }} cannot use its instruments as they are given; its log says why."
           runbook: docs/repair/README.md#the-instrument-file-has-a-fault
       - alert: CountinghouseDayNotSettled
         expr: countinghouse_exchange_settlement_missed > 0
