@@ -355,7 +355,7 @@ type PublishRequest struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Transactions []*Transaction         `protobuf:"bytes,1,rep,name=transactions,proto3" json:"transactions,omitempty"`
 	// Answer only when all that is published is on the disks of a quorum. Otherwise the answer comes at once, and the
-	// transactions survive the sidecar's process but not its machine. With no transactions, the call only waits, and needs after.
+	// transactions survive a lone sidecar's process but not its machine. With no transactions, the call only waits, and needs after.
 	Durable bool `protobuf:"varint,2,opt,name=durable,proto3" json:"durable,omitempty"`
 	// The sequence number before the first transaction's, 0 for none. Default: one less. It keeps requests that overtake
 	// each other, a takeover, or a sidecar that has lost its disk, from leaving a hole.

@@ -3341,7 +3341,7 @@ spec:
           for: 2m
           labels: {severity: warning}
           annotations:
-            summary: No exchange would take over from {{ $labels.pod }}.
+            summary: No standby would take over from {{ $labels.pod }}.
             runbook: docs/repair/README.md#the-standby-is-missing-or-stale
         - alert: CountinghouseExchangesOnOneNode
           expr: >-

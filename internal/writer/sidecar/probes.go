@@ -70,7 +70,7 @@ func (s *server) serveStoppable(w http.ResponseWriter, r *http.Request) {
 }
 
 var (
-	readyDesc     = prometheus.NewDesc("countinghouse_writer_ready", "1 while the sidecar takes transactions, or is the replica of another site.", nil, nil)
+	readyDesc     = prometheus.NewDesc("countinghouse_writer_ready", "1 while the sidecar takes or relays transactions, or is the replica of another site.", nil, nil)
 	sequenceDesc  = prometheus.NewDesc("countinghouse_writer_sequence", "The engine's number of the last published transaction.", nil, nil)
 	publishedDesc = prometheus.NewDesc("countinghouse_writer_published_records", "Global sequence number of the last record.", nil, nil)
 	refusedDesc   = prometheus.NewDesc("countinghouse_writer_refused_total", "Transactions refused because the backlog or the journal had no room.", nil, nil)

@@ -11,11 +11,11 @@ func desc(name, help string) *prometheus.Desc {
 }
 
 var (
-	activeDesc   = desc("active", "1 while this exchange is the active one of its pair.")
-	coveredDesc  = desc("standby_ready", "1 while the other exchange is the standby and less than a million records behind.")
-	takeoverDesc = desc("takeover_seconds", "Duration of the last takeover, from the old active exchange's last heartbeat until requests were accepted; 0 if there was none.")
-	missingDesc  = desc("missing_records", "Records that keep this standby from taking over, because only the outbox of the silent exchange has them.")
-	lostDesc     = desc("lost_records_total", "Records that only this exchange had when the other one took over.")
+	activeDesc   = desc("active", "1 while this exchange or sidecar is the active one of its pair.")
+	coveredDesc  = desc("standby_ready", "1 while its partner is the standby and less than a million records behind.")
+	takeoverDesc = desc("takeover_seconds", "Duration of the last takeover, from the partner's last heartbeat until requests were accepted; 0 if there was none.")
+	missingDesc  = desc("missing_records", "Records that keep this standby from taking over, because only the outbox of its silent partner has them.")
+	lostDesc     = desc("lost_records_total", "Records that only this exchange or sidecar had when the other one took over.")
 )
 
 // Describe implements prometheus.Collector.
