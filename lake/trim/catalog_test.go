@@ -40,6 +40,7 @@ func TestTermsAndOwnersOutliveTheirRecords(t *testing.T) {
 	s, l, dec := laketest.StartShards(t, 1), openLake(t), ch.MustDecimal
 	x, later := trimmer(t, s, l), time.Now().Add(48*time.Hour)
 	w := openEngine(t, s, 0)
+	must(0, w.Claim("spot"))
 	must(0, w.ListPairs(t.Context(), ch.Pair{Instrument: "IF2501", Tick: dec("0.01"), Base: "ETH", Quote: "BTC", Lot: dec("0.5")}))
 	must(0, w.Publish(1, ch.Account{ID: 7, Participant: "alice"}))
 	must(0, w.Publish(2, slices.Repeat([]ch.Entry{ch.Balance{Account: 7, Asset: "ETH"}, ch.Balance{Account: 8}}, 9000)...))
@@ -55,6 +56,10 @@ func TestTermsAndOwnersOutliveTheirRecords(t *testing.T) {
 		t.Fatalf("only %d records of the accounts were trimmed", trimmedAccounts())
 	}
 
+	other := ch.WriterOptions{Dir: t.TempDir(), Shards: w.Shards(), BacklogBytes: 35 << 20, Engine: "futures"}
+	if _, err := ch.OpenWriter(t.Context(), other); !errors.Is(err, ch.ErrOtherEngine) {
+		t.Fatalf("another engine: %v", err)
+	}
 	w = openEngine(t, s, 3)
 	if err := w.Publish(4, ch.Account{ID: 7, Participant: "bob"}); !errors.Is(err, ch.ErrConflict) {
 		t.Errorf("a second owner: %v", err)
