@@ -66,10 +66,6 @@ func (w *Writer) Sequence() uint64 { return w.inner.Sequence() }
 // Engine returns the name of the cluster's engine, or "" if it has none; see WriterOptions.Engine.
 func (w *Writer) Engine() string { return w.inner.Engine() }
 
-// Claim is for a server that publishes for its callers. It fails with ErrOtherEngine if the cluster's engine has another
-// name. A cluster without a name takes this one. An empty name always passes.
-func (w *Writer) Claim(engine string) error { return w.inner.Claim(engine) }
-
 // WaitDurable blocks until all transactions that were published before the call are on the disks of a quorum.
 func (w *Writer) WaitDurable(ctx context.Context) error { return w.inner.WaitDurable(ctx) }
 

@@ -88,8 +88,3 @@ func (o WriterOptions) inner() writer.Options {
 		SkipFaultyInstruments: o.SkipFaultyInstruments,
 	}
 }
-
-func init() {
-	writer.Public.Options = func(o any) writer.Options { return o.(WriterOptions).inner() }
-	writer.Public.Wrap = func(inner *writer.Writer) any { return &Writer{inner} }
-}

@@ -15,6 +15,7 @@ import (
 	. "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
+	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -37,8 +38,8 @@ func TestAClusterKeepsItsEngine(t *testing.T) {
 		o.Engine, o.FormerEngine = c.name, c.former
 		w := openWriter(t, o)
 		refuses(t.TempDir(), "futures", "options", c.want)
-		wantError(t, w.Claim("futures"), ErrOtherEngine, c.want)
-		noError(t, errors.Join(w.Claim(""), w.Claim(c.want), w.Claim(c.former)))
+		wantError(t, writer.Inside(w).Claim("futures"), ErrOtherEngine, c.want)
+		noError(t, errors.Join(writer.Inside(w).Claim(""), writer.Inside(w).Claim(c.want), writer.Inside(w).Claim(c.former)))
 		numbers = append(numbers, w.Sequence()+1)
 		publishTrades(t, w, numbers...)
 		wantTrades(t, w, numbers...) // it was not fenced

@@ -17,12 +17,6 @@ import (
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 )
 
-// Public lets the sidecar use a Paired with the types of package countinghouse, which sets it and exports nothing for this.
-var Public struct {
-	Options func(writerOptions any) Options
-	Wrap    func(*Writer) (writer any)
-}
-
 // Seat is told of a Paired's roles.
 type Seat interface {
 	// Sit passes the writer, which may take requests while the lease holds. Rise takes it back before it is closed.

@@ -39,8 +39,9 @@ func feedOf(t *testing.T, c *client.Client, v feed.Viewer) string {
 func TestTermsAndOwnersOutliveTheirRecords(t *testing.T) {
 	s, l, dec := laketest.StartShards(t, 1), openLake(t), ch.MustDecimal
 	x, later := trimmer(t, s, l), time.Now().Add(48*time.Hour)
+	named := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), Shards: must(s.WriteMap()), BacklogBytes: 35 << 20, Engine: "spot"}))
+	must(0, named.Close())
 	w := openEngine(t, s, 0)
-	must(0, w.Claim("spot"))
 	must(0, w.ListPairs(t.Context(), ch.Pair{Instrument: "IF2501", Tick: dec("0.01"), Base: "ETH", Quote: "BTC", Lot: dec("0.5")}))
 	must(0, w.Publish(1, ch.Account{ID: 7, Participant: "alice"}))
 	must(0, w.Publish(2, slices.Repeat([]ch.Entry{ch.Balance{Account: 7, Asset: "ETH"}, ch.Balance{Account: 8}}, 9000)...))

@@ -13,19 +13,20 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/health"
 
-	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
+	"github.com/countinghouse/countinghouse/internal/writer"
+	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 )
 
 type flags struct {
-	countinghouse.WriterOptions
+	writer.Options
 	pairFlags
 	minorUnit   string
 	instruments []string
@@ -108,7 +109,7 @@ func (f *flags) complete() (err error) {
 		}
 	}
 	if f.minorUnit != "" {
-		if f.MinorUnit, err = countinghouse.ParseDecimal(f.minorUnit); err != nil || f.MinorUnit.Units == 0 {
+		if f.MinorUnit, err = decimal.Parse(f.minorUnit); err != nil || f.MinorUnit.Units == 0 {
 			return fmt.Errorf("--minor-unit %s: write it like 0.01", f.minorUnit)
 		}
 	}
@@ -183,16 +184,16 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 // changesRoles reports whether the sidecar serves before it has a writer.
 func (f *flags) changesRoles() bool { return f.site.Other != "" || f.Exporter != "" || f.partner != "" }
 
-func (f *flags) openWriter(ctx context.Context) (*countinghouse.Writer, error) {
+func (f *flags) openWriter(ctx context.Context) (*writer.Writer, error) {
 	f.Log.Info("asking the shards, and delivering what the last run has left", "dir", f.Dir)
-	w, err := countinghouse.OpenWriter(ctx, f.WriterOptions)
+	w, err := writer.Open(ctx, f.Options)
 	return w, exitOf(err)
 }
 
 // exitOf gives an error of the writer its exit code, and the names of the flags.
 func exitOf(err error) error {
 	switch {
-	case errors.Is(err, countinghouse.ErrInvalid), errors.Is(err, countinghouse.ErrConflict), errors.Is(err, countinghouse.ErrOtherEngine):
+	case errors.Is(err, writer.ErrInvalid), errors.Is(err, writer.ErrConflict), errors.Is(err, writer.ErrOtherEngine):
 		err = program.Exit(program.ExitUsage, inTermsOfFlags(err))
 	case errors.Is(err, exchange.ErrShards):
 		err = program.Exit(program.ExitUnavailable, err)

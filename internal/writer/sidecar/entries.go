@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"math"
 
-	ch "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/decimal"
+	"github.com/countinghouse/countinghouse/record"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
@@ -16,8 +17,8 @@ func (r *room) add(events []*pb.Event) error {
 	switch {
 	case len(events) == 0:
 		return errors.New("the field events is empty: check its name, or skip the number")
-	case len(events) > ch.EntriesMax:
-		return fmt.Errorf("%d events: a transaction has at most %d", len(events), ch.EntriesMax)
+	case len(events) > writer.EntriesMax:
+		return fmt.Errorf("%d events: a transaction has at most %d", len(events), writer.EntriesMax)
 	}
 	p := parser{room: r}
 	for i, e := range events {
@@ -30,9 +31,9 @@ func (r *room) add(events []*pb.Event) error {
 }
 
 // pairOf converts a listing. The writer checks the result.
-func pairOf(l *pb.Listing) (ch.Pair, error) {
+func pairOf(l *pb.Listing) (writer.Pair, error) {
 	var p parser
-	pair := ch.Pair{Instrument: l.Instrument, Tick: p.required("tick", l.Tick), Base: l.Base, Quote: l.Quote}
+	pair := writer.Pair{Instrument: l.Instrument, Tick: p.required("tick", l.Tick), Base: l.Base, Quote: l.Quote}
 	if l.Lot != "" {
 		pair.Lot = p.required("lot", l.Lot)
 	}
@@ -45,11 +46,11 @@ type parser struct {
 	err   error
 }
 
-func (p *parser) trade(e *pb.Event, t *pb.Trade) *ch.Trade {
-	out := ch.Trade{
-		Instrument: e.Instrument, ID: t.TradeId, Price: p.required("price", t.Price), Volume: t.Volume, TakerSide: enum[ch.Side](t.TakerSide),
-		MakerOrderID: t.MakerOrderId, MakerAccount: t.MakerAccount, MakerOffset: enum[ch.Offset](t.MakerOffset),
-		TakerOrderID: t.TakerOrderId, TakerAccount: t.TakerAccount, TakerOffset: enum[ch.Offset](t.TakerOffset),
+func (p *parser) trade(e *pb.Event, t *pb.Trade) *tradeEntry {
+	out := tradeEntry{
+		Instrument: e.Instrument, ID: t.TradeId, Price: p.required("price", t.Price), Volume: t.Volume, TakerSide: enum[record.Side](t.TakerSide),
+		MakerOrderID: t.MakerOrderId, MakerAccount: t.MakerAccount, MakerOffset: enum[record.Offset](t.MakerOffset),
+		TakerOrderID: t.TakerOrderId, TakerAccount: t.TakerAccount, TakerOffset: enum[record.Offset](t.TakerOffset),
 		MakerFeeAsset: t.MakerFeeAsset, MakerOrderText: t.MakerOrderText, MakerAccountText: t.MakerAccountText, IDText: t.TradeText,
 		TakerFeeAsset: t.TakerFeeAsset, TakerOrderText: t.TakerOrderText, TakerAccountText: t.TakerAccountText, Data: p.data.String(e.Data),
 	}
@@ -58,8 +59,8 @@ func (p *parser) trade(e *pb.Event, t *pb.Trade) *ch.Trade {
 	return p.trades.Put(out)
 }
 
-func (p *parser) transfer(e *pb.Event, t *pb.Transfer) *ch.Deposit {
-	out := ch.Deposit{Account: t.Account, Asset: t.Asset, Reference: t.Reference, AccountText: t.AccountText, ReferenceText: t.ReferenceText, Data: p.data.String(e.Data)}
+func (p *parser) transfer(e *pb.Event, t *pb.Transfer) *depositEntry {
+	out := depositEntry{Account: t.Account, Asset: t.Asset, Reference: t.Reference, AccountText: t.AccountText, ReferenceText: t.ReferenceText, Data: p.data.String(e.Data)}
 	if out.Amount, out.WideAmount = wide(t.Amount); t.Amount == "" {
 		p.required("amount", t.Amount)
 	}
@@ -67,49 +68,49 @@ func (p *parser) transfer(e *pb.Event, t *pb.Transfer) *ch.Deposit {
 }
 
 // wide reads an optional amount of an asset. It leaves to the writer a text that is no Decimal.
-func wide(text string) (ch.Decimal, string) {
+func wide(text string) (writer.Decimal, string) {
 	digits, err := decimal.Split(cmp.Or(text, "0"))
 	d, fits := digits.Decimal()
 	if err != nil || !fits {
-		return ch.Decimal{}, text
+		return writer.Decimal{}, text
 	}
-	return ch.Decimal(d), ""
+	return d, ""
 }
 
-func (p *parser) entry(e *pb.Event) ch.Entry {
+func (p *parser) entry(e *pb.Event) entry {
 	if t := e.GetTrade(); t != nil {
 		return p.trade(e, t)
 	}
 	if t := e.GetBust(); t != nil {
-		return (*ch.Bust)(p.trade(e, t))
+		return (*bustEntry)(p.trade(e, t))
 	}
 	if o := e.GetOrder(); o != nil {
 		price := p.required
-		if !cmp.Or(enum[ch.Kind](o.Kind), ch.Limit).Priced() {
+		if !cmp.Or(enum[record.Kind](o.Kind), record.Limit).Priced() {
 			price = p.optional
 		}
-		return p.orders.Put(ch.Order{
+		return p.orders.Put(orderEntry{
 			Instrument: e.Instrument, ID: o.OrderId, ClientOrderID: o.ClientOrderId, Account: o.Account, Price: price("price", o.Price), Volume: o.Volume,
-			Side: enum[ch.Side](o.Side), Offset: enum[ch.Offset](o.Offset), Kind: enum[ch.Kind](o.Kind), TimeInForce: enum[ch.TimeInForce](o.TimeInForce),
+			Side: enum[record.Side](o.Side), Offset: enum[record.Offset](o.Offset), Kind: enum[record.Kind](o.Kind), TimeInForce: enum[record.TimeInForce](o.TimeInForce),
 			IDText: o.OrderText, ClientOrderText: o.ClientOrderText, AccountText: o.AccountText, Data: p.data.String(e.Data),
 		})
 	}
 	if a := e.GetAmend(); a != nil {
-		return p.amends.Put(ch.Amend{
+		return p.amends.Put(amendEntry{
 			Instrument: e.Instrument, OrderID: a.OrderId, ClientOrderID: a.ClientOrderId, Account: a.Account, Price: p.required("price", a.Price), Volume: a.Volume,
-			Side: enum[ch.Side](a.Side), Offset: enum[ch.Offset](a.Offset), OldPrice: p.optional("old_price", a.OldPrice), OldVolume: a.OldVolume, KeptPriority: a.KeptPriority,
+			Side: enum[record.Side](a.Side), Offset: enum[record.Offset](a.Offset), OldPrice: p.optional("old_price", a.OldPrice), OldVolume: a.OldVolume, KeptPriority: a.KeptPriority,
 			OrderText: a.OrderText, ClientOrderText: a.ClientOrderText, AccountText: a.AccountText, Data: p.data.String(e.Data),
 		})
 	}
 	if c := e.GetCancel(); c != nil {
-		return p.cancels.Put(ch.Cancel{
+		return p.cancels.Put(cancelEntry{
 			Instrument: e.Instrument, OrderID: c.OrderId, ClientOrderID: c.ClientOrderId, Account: c.Account, Price: p.optional("price", c.Price), Volume: c.Volume,
-			Side: enum[ch.Side](c.Side), Offset: enum[ch.Offset](c.Offset), Reason: enum[ch.CancelReason](c.Reason),
+			Side: enum[record.Side](c.Side), Offset: enum[record.Offset](c.Offset), Reason: enum[record.CancelReason](c.Reason),
 			OrderText: c.OrderText, ClientOrderText: c.ClientOrderText, AccountText: c.AccountText, Data: p.data.String(e.Data),
 		})
 	}
 	if u := e.GetAccountUpdate(); u != nil {
-		return p.updates.Put(ch.AccountUpdate{
+		return p.updates.Put(accountUpdateEntry{
 			Instrument: e.Instrument, Account: u.Account, Balance: p.optional("balance", u.Balance), Frozen: p.optional("frozen", u.Frozen), Margin: p.optional("margin", u.Margin),
 			Long: u.Long, Short: u.Short, Realised: p.optional("realised", u.Realised), Fees: p.optional("fees", u.Fees), AccountText: u.AccountText, Data: p.data.String(e.Data),
 		})
@@ -118,15 +119,15 @@ func (p *parser) entry(e *pb.Event) ch.Entry {
 }
 
 // accountEntry is entry for the events that have no instrument.
-func (p *parser) accountEntry(e *pb.Event) ch.Entry {
+func (p *parser) accountEntry(e *pb.Event) entry {
 	if t := e.GetDeposit(); t != nil {
 		return p.transfer(e, t)
 	}
 	if t := e.GetWithdrawal(); t != nil {
-		return (*ch.Withdrawal)(p.transfer(e, t))
+		return (*withdrawalEntry)(p.transfer(e, t))
 	}
 	if b := e.GetBalance(); b != nil {
-		out := ch.Balance{Account: b.Account, Asset: b.Asset, AccountText: b.AccountText, Data: p.data.String(e.Data)}
+		out := balanceEntry{Account: b.Account, Asset: b.Asset, AccountText: b.AccountText, Data: p.data.String(e.Data)}
 		out.Total, out.WideTotal = wide(b.Total)
 		out.Locked, out.WideLocked = wide(b.Locked)
 		return p.balances.Put(out)
@@ -137,22 +138,24 @@ func (p *parser) accountEntry(e *pb.Event) ch.Entry {
 	case len(e.Data) > 0:
 		p.err = errors.New("account_opened takes no data")
 	case a.Account == 0 && a.AccountText != "":
-		return p.accounts.Put(ch.Account{ID: ch.TextID(a.AccountText), Participant: a.Participant})
+		return p.accounts.Put(writer.Account{ID: record.TextID(a.AccountText), Participant: a.Participant})
 	default:
-		return p.accounts.Put(ch.Account{ID: a.Account, Participant: a.Participant})
+		return p.accounts.Put(writer.Account{ID: a.Account, Participant: a.Participant})
 	}
 	return nil
 }
 
-func (p *parser) required(field, text string) ch.Decimal {
-	d, err := ch.ParseDecimal(text)
+func (p *parser) required(field, text string) writer.Decimal {
+	d, err := decimal.Parse(text)
 	if err != nil {
 		p.err = cmp.Or(p.err, fmt.Errorf("%s: %w", field, err))
 	}
 	return d
 }
 
-func (p *parser) optional(field, text string) ch.Decimal { return p.required(field, cmp.Or(text, "0")) }
+func (p *parser) optional(field, text string) writer.Decimal {
+	return p.required(field, cmp.Or(text, "0"))
+}
 
 // enum narrows a value. One that does not fit stays unknown, instead of wrapping around to a known one.
 func enum[To ~uint8, From ~int32](v From) To { return To(min(uint32(v), math.MaxUint8)) }

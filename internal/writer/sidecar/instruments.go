@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/writer"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
@@ -34,7 +33,7 @@ func (f *flags) parseInstruments() error {
 			return errUnreadable(given)
 		}
 		if err != nil {
-			pair = countinghouse.Pair{Instrument: given}
+			pair = writer.Pair{Instrument: given}
 		}
 		f.Pairs = append(f.Pairs, pair)
 	}

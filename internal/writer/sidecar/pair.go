@@ -11,7 +11,6 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 
-	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
@@ -61,7 +60,7 @@ var partnerKeepalive = keepalive.ClientParameters{Time: 10 * time.Second, Timeou
 // join makes the seat one of a pair.
 func (s *seat) join(process context.Context) (leave func(), err error) {
 	p, f := &pair{seat: s, process: process}, s.flags
-	p.Paired, err = writer.NewPaired(writer.Public.Options(f.WriterOptions), pairhost.Config{
+	p.Paired, err = writer.NewPaired(f.Options, pairhost.Config{
 		Partner: f.partner, TakeoverAfter: f.takeoverAfter, TLS: s.server.tls,
 		Dial:     []grpc.DialOption{connlimit.Reserved(), grpc.WithKeepaliveParams(partnerKeepalive)},
 		Services: []string{activeService, pb.Sidecar_ServiceDesc.ServiceName}, // a lone sidecar knows only the second
@@ -97,9 +96,9 @@ func (p *pair) trade(ctx context.Context, drained func()) error {
 	return exitOf(err)
 }
 
-func (p *pair) Sit(inner *writer.Writer) error {
-	p.seat.registry.MustRegister(inner.Collector())
-	p.seat.sit(writer.Public.Wrap(inner).(*countinghouse.Writer))
+func (p *pair) Sit(w *writer.Writer) error {
+	p.seat.registry.MustRegister(w.Collector())
+	p.seat.sit(w)
 	return p.seat.announce()
 }
 

@@ -8,8 +8,8 @@ import (
 
 	"google.golang.org/grpc/health"
 
-	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/writer"
 )
 
 func TestProbes(t *testing.T) {
@@ -28,7 +28,7 @@ func TestProbes(t *testing.T) {
 	expect(probes.Stoppable, http.StatusOK, "STOPPABLE")
 	expect(probes.Metrics, http.StatusOK, "countinghouse_writer_ready 0")
 
-	w := must(countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{Dir: t.TempDir()}))
+	w := must(writer.Open(t.Context(), writer.Options{Dir: t.TempDir()}))
 	s.engine.sit(w)
 	s.announced.Store(true)
 	expect(probes.Ready, http.StatusOK, "")

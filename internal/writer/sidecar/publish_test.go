@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 
-	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/writer"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
@@ -20,7 +20,7 @@ import (
 // publisherWith starts a writer with a new directory, and with the given values of --instrument.
 func publisherWith(t *testing.T, shards string, instruments ...string) (*publisher, error) {
 	f := flags{instruments: instruments}
-	f.WriterOptions = countinghouse.WriterOptions{Dir: t.TempDir(), Shards: shards, BacklogBytes: 35 << 20, Displace: true, Log: slog.New(slog.DiscardHandler)}
+	f.Options = writer.Options{Dir: t.TempDir(), Shards: shards, BacklogBytes: 35 << 20, Displace: true, Log: slog.New(slog.DiscardHandler)}
 	must(0, f.parseInstruments())
 	w, err := f.openWriter(t.Context())
 	if err == nil {

@@ -17,9 +17,8 @@ const nameEvery = time.Second
 // The replica goes on copying meanwhile.
 func (s *seat) watchEngineName(ctx context.Context) {
 	defer s.otherEngine.Store(nil)
-	options := writer.Public.Options(s.flags.WriterOptions)
 	for ; ctx.Err() == nil; sleep.For(ctx, nameEvery) {
-		err := options.CheckEngine(ctx, s.server.storage)
+		err := s.flags.CheckEngine(ctx, s.server.storage)
 		switch { // without an answer, the last one stands
 		case err == nil:
 			s.otherEngine.Store(nil)

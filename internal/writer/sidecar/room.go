@@ -3,8 +3,8 @@ package sidecar
 import (
 	"sync"
 
-	ch "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/calls/wire"
+	"github.com/countinghouse/countinghouse/internal/writer"
 )
 
 // pooledEntriesMax is the most entries of a request whose room is kept for another.
@@ -12,17 +12,17 @@ const pooledEntriesMax = 1 << 13
 
 // room holds the entries of one request. It can be reused, because the writer keeps no entry.
 type room struct {
-	entries []ch.Entry // of all transactions, in order; they point into the slabs
+	entries []entry // of all transactions, in order; they point into the slabs
 	data    wire.Texts
 
-	trades    wire.Slab[ch.Trade]
-	orders    wire.Slab[ch.Order]
-	amends    wire.Slab[ch.Amend]
-	cancels   wire.Slab[ch.Cancel]
-	updates   wire.Slab[ch.AccountUpdate]
-	accounts  wire.Slab[ch.Account]
-	transfers wire.Slab[ch.Deposit]
-	balances  wire.Slab[ch.Balance]
+	trades    wire.Slab[tradeEntry]
+	orders    wire.Slab[orderEntry]
+	amends    wire.Slab[amendEntry]
+	cancels   wire.Slab[cancelEntry]
+	updates   wire.Slab[accountUpdateEntry]
+	accounts  wire.Slab[writer.Account]
+	transfers wire.Slab[depositEntry]
+	balances  wire.Slab[balanceEntry]
 }
 
 var rooms = sync.Pool{New: func() any { return &room{data: wire.Texts{Large: true}} }}

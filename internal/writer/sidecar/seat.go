@@ -15,10 +15,10 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
-	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/writer"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
@@ -38,7 +38,7 @@ type seat struct {
 }
 
 // writer returns nil if there is none. s may be nil.
-func (s *seat) writer() *countinghouse.Writer {
+func (s *seat) writer() *writer.Writer {
 	if s == nil {
 		return nil
 	}
@@ -61,7 +61,7 @@ func (s *seat) open(ctx context.Context) error {
 	return nil
 }
 
-func (s *seat) sit(w *countinghouse.Writer) {
+func (s *seat) sit(w *writer.Writer) {
 	s.taken.Store(&publisher{writer: w})
 	s.setHealth(healthpb.HealthCheckResponse_SERVING, "")
 }
@@ -74,7 +74,7 @@ func (s *seat) await(ctx context.Context) error {
 	if !sleep.Until(ctx, w.Done()) {
 		return nil
 	}
-	if errors.Is(w.Err(), countinghouse.ErrFenced) {
+	if errors.Is(w.Err(), writer.ErrFenced) {
 		s.server.log.Error("another writer has taken over: the engine's calls get ABORTED until this sidecar is stopped")
 		s.setHealth(healthpb.HealthCheckResponse_NOT_SERVING, "")
 		<-ctx.Done()

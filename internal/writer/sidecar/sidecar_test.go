@@ -19,10 +19,11 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/internal/writer"
+	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -41,7 +42,7 @@ type rig struct {
 	t              *testing.T
 	grpcOn, httpOn net.Listener
 	certificate    func(identity.Identity) *identity.Source
-	writer         *countinghouse.Writer
+	writer         *writer.Writer
 	ends           error // what serving is to return
 }
 
@@ -51,11 +52,11 @@ func newRig(t *testing.T) *rig {
 		id.Cluster = "test"
 		return identitytest.Source(t, authority, id, authority)
 	}}
-	w := must(countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20}))
+	w := must(writer.Open(t.Context(), writer.Options{Dir: t.TempDir(), BacklogBytes: 35 << 20}))
 	s := &server{healthy: health.NewServer(), storage: must(client.New(must(client.LoadMap(w.Shards())), client.Options{})), log: slog.New(slog.DiscardHandler)}
 	s.engine = &seat{server: s}
 	s.engine.sit(w)
-	if err := (&flags{WriterOptions: countinghouse.WriterOptions{Shards: w.Shards(), Log: s.log}}).connectSite(s, s.storage.Map()); err != nil {
+	if err := (&flags{Options: writer.Options{Shards: w.Shards(), Log: s.log}}).connectSite(s, s.storage.Map()); err != nil {
 		t.Fatal(err)
 	}
 	r.writer, s.tls = w, r.certificate(engine)
@@ -96,8 +97,8 @@ func numbered(sequence int) string {
 
 func TestADisplacedSidecarAnswersAborted(t *testing.T) {
 	r := newRig(t)
-	r.ends = countinghouse.ErrFenced
-	defer must(countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{Dir: t.TempDir(), Shards: r.writer.Shards(), BacklogBytes: 35 << 20, Displace: true})).Close()
+	r.ends = writer.ErrFenced
+	defer must(writer.Open(t.Context(), writer.Options{Dir: t.TempDir(), Shards: r.writer.Shards(), BacklogBytes: 35 << 20, Displace: true})).Close()
 	<-r.writer.Done() // although it is idle
 	r.publish(engine, `{"transactions": [`+numbered(1)+`]}`, codes.Aborted)
 	r.publish(engine, `{"after": 5}`, codes.Aborted)
@@ -110,19 +111,19 @@ func TestErrorsNameFieldsAndFlags(t *testing.T) {
 	if !strings.Contains(fmt.Sprint(err), "event 0: maker_fee 0.001") {
 		t.Error(err)
 	}
-	for want, o := range map[string]countinghouse.WriterOptions{
+	for want, o := range map[string]writer.Options{
 		"--tls-dir needs --shards": {TLSDir: "d"},
 		"--backlog-bytes":          {BacklogBytes: 1},
 		"--journal-bytes":          {JournalBytes: 1},
 		"--journal-keep":           {JournalKeep: -1},
 		"--currency":               {Currency: "?"},
-		"--minor-unit":             {MinorUnit: countinghouse.Decimal{Units: 3}},
-		"Tick: tick 0":             {Instruments: []countinghouse.Listing{{Instrument: "Tick", Tick: countinghouse.MustDecimal("0")}}},
+		"--minor-unit":             {MinorUnit: writer.Decimal{Units: 3}},
+		"Tick: tick 0":             {Pairs: []writer.Pair{{Instrument: "Tick", Tick: must(decimal.Parse("0"))}}},
 		"--engine \"a b\"":         {Engine: "a b"},
 		"--former-engine needs":    {FormerEngine: "a"},
 	} {
 		o.Dir, o.Log = t.TempDir(), slog.New(slog.DiscardHandler)
-		if _, err := (&flags{WriterOptions: o}).openWriter(t.Context()); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := (&flags{Options: o}).openWriter(t.Context()); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
@@ -212,7 +213,7 @@ func TestTheFeedHasEveryFieldForThoseWhoMaySeeIt(t *testing.T) {
 
 func TestPlaintextStaysOnLoopback(t *testing.T) {
 	for address, ok := range map[string]bool{"127.0.0.1:0": true, "[::1]:0": true, "localhost:1": true, ":7070": false, "0.0.0.0:0": false} {
-		f := flags{WriterOptions: countinghouse.WriterOptions{Dir: "d"}, listen: map[string]*string{"listen": &address, "http-listen": new("")}}
+		f := flags{Options: writer.Options{Dir: "d"}, listen: map[string]*string{"listen": &address, "http-listen": new("")}}
 		if err := f.complete(); (err == nil) != ok {
 			t.Errorf("%s: %v", address, err)
 		}
@@ -236,13 +237,13 @@ func TestATooLargeRequestIsNotToBeSentAgain(t *testing.T) {
 
 func TestHealthFollowsTheWriter(t *testing.T) {
 	r := newRig(t)
-	r.ends = countinghouse.ErrFenced
+	r.ends = writer.ErrFenced
 	c := healthpb.NewHealthClient(r.dial(identity.Identity{Role: identity.Reader}))
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	watch := must(c.Watch(ctx, &healthpb.HealthCheckRequest{}))
 	before := must(watch.Recv()).Status
-	defer must(countinghouse.OpenWriter(ctx, countinghouse.WriterOptions{Dir: t.TempDir(), Shards: r.writer.Shards(), BacklogBytes: 35 << 20, Displace: true})).Close()
+	defer must(writer.Open(ctx, writer.Options{Dir: t.TempDir(), Shards: r.writer.Shards(), BacklogBytes: 35 << 20, Displace: true})).Close()
 	after, feed := must(watch.Recv()).Status, must(c.Check(ctx, &healthpb.HealthCheckRequest{Service: feedpb.Feed_ServiceDesc.ServiceName})).Status
 	if got := fmt.Sprint(before, after, feed); got != "SERVING NOT_SERVING SERVING" {
 		t.Error(got)
@@ -250,7 +251,7 @@ func TestHealthFollowsTheWriter(t *testing.T) {
 }
 
 func TestTheInstrumentFlag(t *testing.T) {
-	f := flags{WriterOptions: countinghouse.WriterOptions{Dir: "d"}, listen: map[string]*string{"listen": new("localhost:1"), "http-listen": new("")}}
+	f := flags{Options: writer.Options{Dir: "d"}, listen: map[string]*string{"listen": new("localhost:1"), "http-listen": new("")}}
 	f.instruments = []string{"A=1", "E/B=0.5:E:B:0.01"}
 	if err := f.complete(); err != nil || fmt.Sprint(f.Pairs) != "[{A 1   0} {E/B 0.5 E B 0.01}]" {
 		t.Error(f.Pairs, err)
