@@ -131,6 +131,7 @@ type Driver struct {
 	spokenFor      lineage.Name // the history of the positions in this exchange's heartbeats
 	partnerFollows lineage.Name // by its last answer
 	partnerReached Owed         // by its last heartbeat with a position
+	partnerServed  time.Time    // when its last such heartbeat as the active one came
 	renewAt        time.Time
 	handsOver      bool
 

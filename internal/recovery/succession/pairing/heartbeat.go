@@ -54,6 +54,9 @@ func (d *Driver) Heartbeat(ctx context.Context, r *pb.HeartbeatRequest) (*pb.Hea
 		received.Heartbeat, obstacle = pairrules.Heartbeat{Role: pairrules.Role(r.Role)}, err.Error()
 	} else if r.PublishedThrough > 0 {
 		d.partnerReached = Owed{r.PublishedThrough, name}
+		if r.Role == pb.PairRole_PAIR_ROLE_ACTIVE {
+			d.partnerServed = d.Host.Now()
+		}
 	}
 	reply, _ := d.stepOwing(received, name).(pairrules.Reply)
 	a := reply.Answer

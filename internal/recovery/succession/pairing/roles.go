@@ -201,9 +201,17 @@ func (d *Driver) awaitTurn(ctx context.Context) (active bool) {
 	return true
 }
 
-// StartsActive asks the partner whether this exchange should start as the active one. It does if there is no answer.
+// StartsActive asks the partner whether this exchange should start as the active one. It does if there is no answer,
+// unless the partner's own heartbeats show that it is active.
 func (d *Driver) StartsActive(ctx context.Context) bool {
-	for end := d.Host.Now().Add(d.rules.Patience()); d.Host.Now().Before(end) && ctx.Err() == nil; d.pause(ctx) {
+	said := complaints{host: d.Host, log: d.Log}
+	for began := d.Host.Now(); ctx.Err() == nil; d.pause(ctx) {
+		if d.Host.Since(began) >= d.rules.Patience() {
+			if !locked(d, d.hearsActivePartner) {
+				return true
+			}
+			said.say("this exchange does not start: the other one is active, but does not answer at the address in --partner", "address", d.Address)
+		}
 		answer, err := d.Ask(ctx, pb.PairRole_PAIR_ROLE_STARTING)
 		if d.partnerIsActive(ctx, err) {
 			return false
@@ -216,6 +224,11 @@ func (d *Driver) StartsActive(ctx context.Context) bool {
 		}
 	}
 	return true
+}
+
+// hearsActivePartner needs mu.
+func (d *Driver) hearsActivePartner() bool {
+	return !d.partnerServed.IsZero() && d.Host.Since(d.partnerServed) < d.rules.Patience()
 }
 
 // partnerIsActive reports whether a partner that answered with err is active and must not be interrupted. Such a
