@@ -228,6 +228,10 @@ func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, c
 		if o, err := s.liveOrder(ctx, account, in, id); o != nil || err != nil {
 			return o, err
 		}
+		// The order is not live, as when a cancel is repeated. While its shard is down, that must not hold a slot for long.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, lagMax+s.finalWait)
+		defer cancel()
 	}
 	var again <-chan time.Time // polls the shard, which does not announce new records
 	for late := time.After(lagMax); ; {

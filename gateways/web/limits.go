@@ -18,7 +18,7 @@ type Limits struct {
 	// closed at once. Defaults 65536 and 16384: a bot holds two to four, and a contest may come from one address. Both are
 	// lowered to fit the process's limit of open files.
 	ConnectionsMax, AddressConnectionsMax int
-	// ClientCallsMax bounds a client's concurrent calls, and separately its cancels, streams and pages. A client is a
+	// ClientCallsMax bounds a client's concurrent calls, and separately its streams and pages; cancels get more. A client is a
 	// certificate, a key, or else an address. Default 64, because the exchange allows 256 streams in total. WebSockets
 	// share the gateway's streams, and count only as connections.
 	ClientCallsMax int
@@ -108,6 +108,17 @@ func (k kind) String() string {
 	return [...]string{"calls", "cancels", "cancels of all", "streams", "pages", "sockets"}[k]
 }
 
+// A client may have cancelsFactor times as many cancels as calls, so that those which wait for storage leave room for a
+// whole book. In return their bodies are small.
+const cancelsFactor, cancelBodyBytesMax = 256, 8 << 10
+
+func (l *Limits) openMax(of kind) int {
+	if of == cancels {
+		return cancelsFactor * l.ClientCallsMax
+	}
+	return l.ClientCallsMax
+}
+
 // clientsKept is how many clients are remembered before those without calls are forgotten.
 const clientsKept = 4096
 
@@ -124,7 +135,7 @@ func (m *clients) enter(name string, as kind) (leave func(), reason string) {
 	switch {
 	case !c.pace.Allow():
 		return nil, fmt.Sprintf("more than %d requests a second: send fewer, or use one order session", m.limits.ClientRate)
-	case as != sockets && c.open[as] >= m.limits.ClientCallsMax:
+	case as != sockets && c.open[as] >= m.limits.openMax(as):
 		return nil, fmt.Sprintf("%d %s are open already: end some", c.open[as], as)
 	}
 	c.open[as]++

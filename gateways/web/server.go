@@ -136,7 +136,7 @@ func New(o Options) (*Server, error) {
 	protocols.SetUnencryptedHTTP2(o.Access.TLS == nil)
 	s.http = &http.Server{
 		Handler: s.guard(paths), Protocols: protocols, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
-		HTTP2: &http.HTTP2Config{MaxConcurrentStreams: int(kinds) * s.options.Limits.ClientCallsMax, SendPingTimeout: 15 * time.Second, PingTimeout: 10 * time.Second, WriteByteTimeout: 30 * time.Second},
+		HTTP2: &http.HTTP2Config{MaxConcurrentStreams: (int(kinds) + cancelsFactor) * s.options.Limits.ClientCallsMax, SendPingTimeout: 15 * time.Second, PingTimeout: 10 * time.Second, WriteByteTimeout: 30 * time.Second},
 		ConnContext: func(ctx context.Context, _ net.Conn) context.Context {
 			return context.WithValue(ctx, connectionKey{}, &connection{})
 		},
@@ -343,7 +343,8 @@ func (s *Server) guard(next *http.ServeMux) http.Handler {
 			s.refuse(w, "certificate", http.StatusUnauthorized, status.Error(codes.Unauthenticated, err.Error()))
 			return
 		}
-		leave, why := s.clients.enter(s.options.Access.clientName(r), s.kindOf(pattern, r.URL.Path))
+		as := s.kindOf(pattern, r.URL.Path)
+		leave, why := s.clients.enter(s.options.Access.clientName(r), as)
 		if why != "" {
 			s.refuse(w, "flood", http.StatusTooManyRequests, status.Error(codes.ResourceExhausted, why))
 			return
@@ -358,8 +359,9 @@ func (s *Server) guard(next *http.ServeMux) http.Handler {
 		} else {
 			defer prometheus.NewTimer(s.metrics.seconds).ObserveDuration()
 			s.setDeadlines(w)
-			if err := s.readBody(w, r); err != nil {
-				s.refuse(w, "body", bodyCode(err), status.Errorf(codes.InvalidArgument, "the body: %v: send at most %d bytes within %v", err, s.bodyBytesMax(r), s.options.Limits.CallMax))
+			most := s.bodyBytesMax(r, as)
+			if err := readBody(w, r, most); err != nil {
+				s.refuse(w, "body", bodyCode(err), status.Errorf(codes.InvalidArgument, "the body: %v: send at most %d bytes within %v", err, most, s.options.Limits.CallMax))
 				return
 			}
 		}
@@ -382,7 +384,10 @@ func (s *Server) setDeadlines(w http.ResponseWriter) {
 }
 
 // bodyBytesMax returns how large a request may be. A settlement has a price for every instrument.
-func (s *Server) bodyBytesMax(r *http.Request) int64 {
+func (s *Server) bodyBytesMax(r *http.Request, as kind) int64 {
+	if as == cancels {
+		return min(s.options.Limits.BodyBytesMax, cancelBodyBytesMax)
+	}
 	if r.URL.Path == "/v1/settlements" || r.URL.Path == pb.Control_Settle_FullMethodName ||
 		r.URL.Path == "/v1/settlement-previews" || r.URL.Path == pb.Operations_PreviewSettlement_FullMethodName {
 		return max(s.options.Limits.BodyBytesMax, pb.SettleBytesMax)
@@ -391,8 +396,7 @@ func (s *Server) bodyBytesMax(r *http.Request) int64 {
 }
 
 // readBody reads the body of a request into memory, so that a bad one is refused here.
-func (s *Server) readBody(w http.ResponseWriter, r *http.Request) error {
-	most := s.bodyBytesMax(r)
+func readBody(w http.ResponseWriter, r *http.Request, most int64) error {
 	if r.ContentLength > most {
 		return &http.MaxBytesError{Limit: most}
 	}

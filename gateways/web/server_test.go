@@ -526,6 +526,12 @@ func TestWaitingCallsHoldNoCancelUp(t *testing.T) {
 	if code, text := g.call("GET", "/v1/role", ""); code != http.StatusTooManyRequests {
 		t.Fatalf("a second call: %d %s", code, text)
 	}
+	for range cancelsFactor - 1 {
+		g.clients.enter("127.0.0.1", cancels)
+	}
+	if code, text := g.call("DELETE", "/v1/orders/1", strings.Repeat(" ", cancelBodyBytesMax+1)); code != http.StatusRequestEntityTooLarge {
+		t.Errorf("a large cancel: %d %s", code, text)
+	}
 	if _, text := g.call("DELETE", "/v1/orders/1?account=1&instrument=IF2501", ""); !strings.Contains(text, "unknown-order") {
 		t.Errorf("a cancel: %s", text)
 	}
