@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -72,4 +73,22 @@ func printRoles(p *output.Printer, all []exchangeRole) {
 			p.Line("%s %s: %s", p.Bad("down:"), x.Address, x.Error)
 		}
 	}
+}
+
+// checkRoles fails if the answers show that nobody takes requests.
+func checkRoles(all []exchangeRole) error {
+	down := 0
+	for _, x := range all {
+		if missing := x.Role.GetMissingRecords(); missing > 0 {
+			return program.Exit(program.ExitFailed, fmt.Errorf("%s waits for %d records of its partner's outbox: start the partner on that outbox, "+
+				"or give them up with: countinghouse takeover %[1]s --accept-loss", x.Address, missing))
+		}
+		if x.Role == nil {
+			down++
+		}
+	}
+	if down > 0 && down == len(all) {
+		return program.Exit(program.ExitFailed, fmt.Errorf("no exchange or sidecar answers: %s", all[0].Error))
+	}
+	return nil
 }

@@ -244,6 +244,12 @@ func TestASidecarsBacklogHoldsUpATakeover(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.expect("GET", s.probes[standby]+"/stoppable", "", http.StatusConflict, "it waits for")
+	for i, want := range map[int]string{standby: "--accept-loss", active: "no exchange or sidecar answers"} {
+		_, _, err := execute(t, "status", "--shards", s.MapPath, "--exchange", s.grpc[i])
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("status: %v, want %q", err, want)
+		}
+	}
 	if _, _, err := execute(t, "takeover", s.grpc[standby], "--accept-loss", "--timeout", "1m"); err != nil {
 		t.Fatal(err)
 	}

@@ -42,7 +42,7 @@ func newStats(s *settings) *cobra.Command {
 		Aliases: []string{"status"},
 		Short:   "Show each shard's leader, members and streams, and the roles of exchanges",
 		Long: "Show each shard's leader, members and streams, the backup, and the roles of exchanges.\n\n" +
-			"Exits with 1 if a shard has no leader, or the backup needs attention.",
+			"Exits with 1 if a shard has no leader, the backup needs attention, no --exchange answers, or a takeover waits.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := t.connect()
@@ -85,7 +85,7 @@ func newStats(s *settings) *cobra.Command {
 			if shards := leaderless(all, t.replica != ""); err == nil && len(shards) > 0 {
 				err = program.Exit(program.ExitFailed, fmt.Errorf("these shards have no leader: %s", strings.Join(shards, ", ")))
 			}
-			return cmp.Or(err, checkBackup(all))
+			return cmp.Or(err, checkBackup(all), checkRoles(asked))
 		},
 	}
 	t.bind(cmd)

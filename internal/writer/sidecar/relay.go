@@ -110,7 +110,7 @@ func (p *pair) awaitActive(ctx context.Context) error {
 	}
 	why := "neither sidecar of the pair is active: call again"
 	if missing := p.Driver.Status().Missing; missing > 0 {
-		why = fmt.Sprintf("the standby waits for %d records that only the other sidecar has: start that one, or run countinghouse takeover --accept-loss", missing)
+		why = fmt.Sprintf("the standby waits for %d records that only the other sidecar had: start that one on its directory, or if that is lost, run countinghouse takeover --accept-loss", missing)
 	}
 	return status.Error(codes.Unavailable, why)
 }
