@@ -101,9 +101,9 @@ func TestCallsOnOneLaneEndAtTheirOwnDeadlines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := Over(new(stalled))
 		var calling sync.WaitGroup
-		for _, millis := range []time.Duration{300, 100, 500, 100, 200} {
+		for _, millis := range []int{300, 100, 500, 100, 200} {
 			calling.Go(func() {
-				calls, deadline := []Call{{Request: new(pb.CancelRequest)}, {Request: new(pb.CancelRequest)}}, time.Now().Add(millis*time.Millisecond)
+				calls, deadline := []Call{{Request: new(pb.CancelRequest)}, {Request: new(pb.CancelRequest)}}, time.Now().Add(time.Duration(millis)*time.Millisecond)
 				conn.Do(t.Context(), deadline, calls)
 				if !time.Now().Equal(deadline) || status.Code(calls[1].Err) != codes.DeadlineExceeded {
 					t.Errorf("%v after its deadline: %+v", time.Since(deadline), calls[1])
