@@ -41,7 +41,7 @@ func (s *session) probe(ctx context.Context, kind serverKind, pod *corev1.Pod) s
 		r.Problem = err.Error()
 		return r
 	}
-	if kind.component != resource.ComponentWriter {
+	if kind.state == nil {
 		return r
 	}
 	metrics, err := s.get(ctx, pod.Name, port, "/metrics")
@@ -49,7 +49,7 @@ func (s *session) probe(ctx context.Context, kind serverKind, pod *corev1.Pod) s
 		r.Problem = err.Error()
 		return r
 	}
-	r.Role, r.Problem = writerState(gauges(metrics))
+	r.Role, r.Problem = kind.state(gauges(metrics))
 	return r
 }
 
@@ -68,6 +68,14 @@ func writerState(gauges map[string]float64) (role, problem string) {
 		return roleActive, "has no standby that could take over"
 	}
 	return roleActive, ""
+}
+
+// exporterState is writerState for an exporter, which stays ready while its lake is out of reach.
+func exporterState(gauges map[string]float64) (role, problem string) {
+	if gauges["countinghouse_exporter_failing"] > 0 {
+		return "", "cannot export: its log says why. If the lake is out of reach, queries fail too"
+	}
+	return "", ""
 }
 
 // gauges returns the samples of Prometheus' text format. Labels count as part of a name.

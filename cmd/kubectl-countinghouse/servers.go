@@ -21,12 +21,14 @@ type serverKind struct {
 	component string // label of its pod
 	container string
 	port      string // name of the port with its probes and metrics
+	// state, if set, judges the metrics of a server that is ready.
+	state func(gauges map[string]float64) (role, problem string)
 }
 
 var serverKinds = []serverKind{
-	{resource.ComponentWriter, resource.ComponentWriter, "metrics"},
-	{"history", "exporter", "metrics"},
-	{"history", "sql", "sql-metrics"},
+	{resource.ComponentWriter, resource.ComponentWriter, "metrics", writerState},
+	{"history", "exporter", "metrics", exporterState},
+	{"history", "sql", "sql-metrics", nil},
 }
 
 // The roles of a writer.

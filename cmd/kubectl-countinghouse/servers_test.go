@@ -75,6 +75,9 @@ func TestStatusCoversTheServers(t *testing.T) {
 			pod.Status = corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Message: "no node fits"}}}
 			w.create(pod)
 		}},
+		{"exporter h cannot export", false, func(w *world) {
+			w.answers(serverPod("h", "history"), http.StatusOK, "countinghouse_exporter_failing 1")
+		}},
 		{"exporter h does not answer", false, func(w *world) { w.create(serverPod("h", "history")) }},
 		{"sql h does not run: CrashLoopBackOff error: sql h needs attention", false, func(w *world) {
 			pod := serverPod("h", "history")

@@ -10,7 +10,7 @@ import (
 type meters struct {
 	*metrics.Set
 	lagGauges
-	stuck, lastTime, damaged              prometheus.Gauge
+	stuck, lastTime, damaged, failing     prometheus.Gauge
 	records, bytes                        prometheus.Counter
 	commits, retries, failures, compacted prometheus.Counter
 	upkeepFailures                        prometheus.Counter
@@ -24,6 +24,7 @@ func newMeters() *meters {
 	m.stuck = s.Gauge("missing_seconds", "How long the export has waited for a missing record while later ones are stored; 0 if none is missing.")
 	m.lastTime = s.Gauge("last_commit_timestamp_seconds", "Unix time of the last commit that advanced the lake.")
 	m.damaged = s.Gauge("damaged_files", "Data files of the lake that are missing or have the wrong size, checked every ten minutes.")
+	m.failing = s.Gauge("failing", "1 while the last export has failed.")
 	m.records = s.Counter("records_total", "Records exported to the lake.")
 	m.bytes = s.Counter("written_bytes_total", "Bytes of data files written, compactions included.")
 	m.commits = s.Counter("commits_total", "Commits to tables.")
