@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -12,8 +13,25 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 )
+
+// service connects to a Service. For most of a minute after a node has died, Kubernetes leads connections to its pods,
+// and also lookups if it ran a name server. So an attempt gets little time, and the address is looked up only once.
+type service struct{ address atomic.Pointer[string] }
+
+func (s *service) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if known := s.address.Load(); known != nil {
+		address = *known
+	}
+	dialer := net.Dialer{Timeout: 500 * time.Millisecond}
+	conn, err := dialer.DialContext(ctx, network, address)
+	if err == nil {
+		s.address.Store(new(conn.RemoteAddr().String()))
+	}
+	return conn, err
+}
 
 // publish stores transaction n with trade n, for n from 1 on, until a request is refused for good. It prints each number
 // that is durable, and the milliseconds since the one before.
@@ -29,9 +47,7 @@ func publish(writer, tlsDir string) error {
 	}
 	config := &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: x509.NewCertPool()}
 	config.RootCAs.AppendCertsFromPEM(authority)
-	// For most of a minute, the Service leads every second connection to a dead node. So connecting gets little time.
-	dialer := &net.Dialer{Timeout: 500 * time.Millisecond}
-	transport := &http.Transport{TLSClientConfig: config, DialContext: dialer.DialContext, TLSHandshakeTimeout: time.Second}
+	transport := &http.Transport{TLSClientConfig: config, DialContext: new(service).dial, TLSHandshakeTimeout: time.Second}
 	c := &http.Client{Timeout: 3 * time.Second, Transport: transport}
 	const request = `{"durable": true, "transactions": [{"sequence": "%d", "events": [{"instrument": "ABC", "trade": {"tradeId": "%[1]d", "price": "100.01", "volume": 1}}]}]}`
 	pace := time.Tick(20 * time.Millisecond)
