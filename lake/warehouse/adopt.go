@@ -56,7 +56,10 @@ func (s *Survey) Adopt(ctx context.Context, progress func(table string)) (change
 	isFinished := len(state.Ahead) == 0
 	if isLive && !isFinished { // a running exporter may have finished its export since the survey
 		head, err := live.Head(ctx)
-		isFinished = err == nil && head.Through > state.Through
+		if err != nil {
+			return false, fmt.Errorf("no rows were dropped, because it is unknown whether their export has finished: adopt again: %w", err)
+		}
+		isFinished = head.Through > state.Through
 	}
 	if isLive && isFinished {
 		for _, t := range tables.All {

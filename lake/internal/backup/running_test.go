@@ -2,6 +2,7 @@ package backup
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 )
 
@@ -16,4 +17,21 @@ func TestALakeIsAdoptedWhileItsExporterRuns(t *testing.T) {
 		t.Fatalf("changed %t: %v", changed, err)
 	}
 	s.holds(t, s.dir, len(s.records))
+}
+
+func TestAnUnreadableHeadDropsNoRows(t *testing.T) {
+	s := newSite(t)
+	must(t, os.RemoveAll(s.dir))
+	s.late.with("/terms/", s.early).writeTo(t, s.dir)
+	survey, err := open(t, s.dir).Survey(t.Context())
+	must(t, err)
+	versions, err := filepath.Glob(filepath.Join(s.dir, "*", "terms", "metadata", "*.metadata.json"))
+	must(t, err)
+	for _, path := range versions {
+		must(t, os.WriteFile(path, []byte("{"), 0o600))
+	}
+	_, err = survey.Adopt(t.Context(), func(table string) { t.Errorf("table %s is rewritten", table) })
+	if err == nil {
+		t.Error("the lake was adopted")
+	}
 }
