@@ -47,6 +47,7 @@ var allowed = map[string][]string{
 	"internal/recovery/presence":        {"storagenode/storagepb"},
 	"internal/system/hugepages":         {},
 	"internal/system/wallclock":         {},
+	"internal/shards/clusters":          {"internal/system/atomicfile", "internal/cli/yamlfile"},
 	"internal/shards/mapedit":           {"internal/system/atomicfile", "internal/cli/yamlfile", "storagenode/client"},
 	"internal/writer/catalog":           {"record", "storagenode/client", "storagenode/rpcerr"},
 	"internal/shards/placement":         {"record"},
