@@ -1,3 +1,6 @@
+// The race detector allocates, and makes pools drop what they hold.
+//go:build !race
+
 package sidecar
 
 import (
