@@ -7,7 +7,7 @@
 //
 // Steps back are followed at once. Sleeping, as a laptop does, is not a jump, but pausing a virtual machine usually is. Only other
 // clocks can tell such a pause from a wrong jump, so this clock follows as soon as a Witness confirms the new time. If no witness
-// can tell, it keeps the old time, except for the users of Trusting.
+// can tell, the machine's time service may confirm it. Otherwise it keeps the old time, except for the users of Trusting.
 package wallclock
 
 import (
@@ -25,7 +25,7 @@ import (
 const StepMax = 1000 * time.Second
 
 // process is the only guard that tells the time, so that all parts of a process agree, whenever they were started.
-var process = newGuard(readSystem)
+var process = newGuard(readSystem).askingService(isSynchronized)
 
 // Now returns the time, without a monotonic reading. It is safe for concurrent use.
 func Now() time.Time {
@@ -77,6 +77,8 @@ type guard struct {
 	read  func() (now time.Time, uptime time.Duration)
 	began time.Duration // uptime at the first reading
 
+	isSynchronized func() bool
+
 	mu      sync.Mutex
 	log     *slog.Logger
 	boot    time.Time     // the machine's start, by the last reading that was followed
@@ -91,7 +93,8 @@ type guard struct {
 func newGuard(read func() (time.Time, time.Duration)) *guard {
 	now, uptime := read()
 	boot := now.Round(0).Add(-uptime)
-	return &guard{read: read, began: uptime, log: slog.New(slog.DiscardHandler), boot: boot, highest: boot}
+	return &guard{read: read, began: uptime, log: slog.New(slog.DiscardHandler), boot: boot, highest: boot,
+		isSynchronized: func() bool { return false }}
 }
 
 // now returns the system's time, and how much of it is due to a jump that is not followed.
@@ -121,7 +124,7 @@ func (g *guard) check() (system time.Time, refused time.Duration) {
 		mayBePause := step <= pauseMax
 		verdict := Denied
 		if mayBePause {
-			verdict = ask(g.witnesses, system, firstAnswerWait)
+			verdict = g.withService(ask(g.witnesses, system, firstAnswerWait), boot)
 		}
 		if verdict == Confirmed {
 			g.follow(boot)

@@ -82,6 +82,9 @@ func (g *guard) askAgain(jumped time.Time) {
 func (g *guard) hear(jumped time.Time, verdict Verdict) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if !g.isWrong {
+		verdict = g.withService(verdict, jumped)
+	}
 	if verdict == Silent || !g.jumped.Equal(jumped) {
 		return
 	}
