@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/calls/revocation"
@@ -30,7 +29,7 @@ func (s *Source) Revoked() []string {
 
 // reload returns the list in a directory, or r if that is unchanged. A file with a problem can only add keys.
 func (r *revoked) reload(dir string) *revoked {
-	path := filepath.Join(dir, revocation.File)
+	path := fileIn(dir, revocation.File)
 	seen, err := os.Stat(path)
 	absent := errors.Is(err, fs.ErrNotExist)
 	if r.problem == nil && (absent && r.seen == nil || atomicfile.Unchanged(r.seen, seen)) {
@@ -41,7 +40,7 @@ func (r *revoked) reload(dir string) *revoked {
 	if err == nil {
 		err = next.keys.Read(text)
 	} else if absent && errors.Is(err, fs.ErrNotExist) {
-		_, err = os.Stat(filepath.Join(dir, TrustFile)) // a lost directory takes back no revocation
+		_, err = os.Stat(fileIn(dir, TrustFile)) // a lost directory takes back no revocation
 	}
 	if next.problem = err; err != nil {
 		maps.Copy(next.keys, r.keys)

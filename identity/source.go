@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -82,6 +83,9 @@ type Source struct {
 
 // Open returns a source of the files in dir, which it checks at every handshake.
 // Processes with long-lived connections must call Run as well.
+//
+// If dir ends in ".*", the files' names take the place of the star: certs/spot.* stands for certs/spot.tls.crt and so on.
+// That lets one Kubernetes secret, which has no directories, hold several certificates.
 func Open(dir string, o Options) (*Source, error) {
 	s := &Source{dir: dir, options: o.withDefaults()}
 	s.metrics = newMetrics(s)
@@ -205,7 +209,7 @@ func (s *Source) load() ([]os.FileInfo, *set, error) {
 		}
 		var b [len(files)][]byte
 		for i, name := range files {
-			if b[i], err = os.ReadFile(filepath.Join(s.dir, name)); err != nil {
+			if b[i], err = os.ReadFile(fileIn(s.dir, name)); err != nil {
 				return nil, nil, err
 			}
 		}
@@ -237,11 +241,19 @@ func (s *Source) judge(certPEM, keyPEM, trustPEM []byte) (*set, error) {
 
 var files = [...]string{CertFile, KeyFile, TrustFile}
 
+// fileIn returns the path of a file in the dir of Open.
+func fileIn(dir, name string) string {
+	if prefix, ok := strings.CutSuffix(dir, ".*"); ok {
+		return prefix + "." + name
+	}
+	return filepath.Join(dir, name)
+}
+
 func (s *Source) stat() ([]os.FileInfo, error) {
 	out := make([]os.FileInfo, len(files))
 	for i, name := range files {
 		var err error
-		if out[i], err = os.Stat(filepath.Join(s.dir, name)); err != nil {
+		if out[i], err = os.Stat(fileIn(s.dir, name)); err != nil {
 			return nil, err
 		}
 	}

@@ -159,3 +159,18 @@ func TestFilesThatGo(t *testing.T) {
 	}
 	stale(t, s, "1")
 }
+
+func TestFilesCanHaveAPrefix(t *testing.T) {
+	ca, d := identitytest.Authority(t, "demo"), identitytest.NewDir(t)
+	pair := identitytest.Pair(t, ca, reader)
+	files := map[string][]byte{"spot.tls.crt": pair.Cert, "spot.tls.key": pair.Key, "spot.ca.crt": identitytest.Bundle(ca)}
+	d.PutFiles(files)
+	if _, err := identity.Open(d.Path+"/spot.*", identity.Options{Accept: identity.Expect(reader)}); err != nil {
+		t.Fatal(err)
+	}
+	files["spot.revoked.txt"] = []byte("no certificate")
+	d.PutFiles(files)
+	if _, err := identity.Open(d.Path+"/spot.*", identity.Options{}); err == nil {
+		t.Error("the list of revoked certificates was not read")
+	}
+}
