@@ -96,9 +96,8 @@ func (w *Writer) Publish(sequence uint64, entries Entries) error {
 
 // PublishAt is Publish with the engine's own time for the transaction, instead of the present.
 func (w *Writer) PublishAt(sequence uint64, at time.Time, entries Entries) error {
-	const year1971, year2200 = 31_536_000, 7_258_118_400 // an earlier time is a mistake of units
-	if s := at.Unix(); s < year1971 || s > year2200 {
-		return fmt.Errorf("countinghouse: sequence %d: %w: time %s is not between 1971 and now", sequence, ErrInvalid, at.UTC().Format(time.RFC3339))
+	if err := checkTime(at); err != nil {
+		return fmt.Errorf("countinghouse: sequence %d: %w", sequence, err)
 	}
 	return w.publish(sequence, at.UnixNano(), entries)
 }

@@ -196,7 +196,7 @@ func TestWriterRefusesWhatCannotBeExported(t *testing.T) {
 	wantError(t, w.Publish(1, nil), ErrInvalid, "nil")
 	wantError(t, w.Publish(1, (*Order)(nil)), ErrInvalid, "nil")
 	wantError(t, w.Publish(0, tradeOf(1)), ErrInvalid, "from 1")
-	wantError(t, w.PublishAt(1, time.Unix(0, 1_700_000_000_000), tradeOf(1)), ErrInvalid, "1971")
+	wantError(t, w.PublishAt(1, time.Unix(0, 1_700_000_000_000), tradeOf(1)), ErrInvalid, "1971 and now: 1700000000000 looks like milliseconds")
 	wantError(t, w.PublishAt(1, time.Now().Add(time.Hour), tradeOf(1)), ErrInvalid, "ahead")
 	wantError(t, w.List(t.Context(), Listing{Instrument: "__JOURNAL__", Tick: Decimal{Units: 1}}), ErrInvalid, "reserved")
 	wantError(t, w.List(t.Context(), Listing{Instrument: "XYZ"}), ErrInvalid, "Tick 0")

@@ -4,4 +4,6 @@
 // They take and give what the library does, and are fuzzed against it. The one exception is a text that is not UTF-8: an
 // encoder mends it where the library fails. A decoded message shares no memory with its input. It stays valid until a call of
 // its decoder's Reuse, which only the sidecar's has. Texts are never reused.
+//
+// In JSON they also take decimals without quotes, short names of enumerations, and RFC 3339 times.
 package wire

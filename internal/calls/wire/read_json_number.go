@@ -24,15 +24,15 @@ func (r *JSONReader) Uint64() uint64 { return r.integer("uint64", 0, math.MaxUin
 // Int64 is Uint64 with a sign.
 func (r *JSONReader) Int64() int64 { return int64(r.integer("int64", -math.MinInt64, math.MaxInt64)) }
 
-// Enum reads a value's name, or any number without quotes.
-func (r *JSONReader) Enum(values map[string]int32) int32 {
+// Enum reads a value's name, or any number without quotes. All names begin with prefix.
+func (r *JSONReader) Enum(values map[string]int32, prefix string) int32 {
 	if r.peek() != '"' {
 		return int32(r.integer("enum", -math.MinInt32, math.MaxInt32))
 	}
 	name, _ := r.quoted() // it has noted its error
 	v, known := values[string(name)]
 	if !known {
-		r.invalid("enum")
+		return r.shortEnum(name, values, prefix)
 	}
 	return v
 }

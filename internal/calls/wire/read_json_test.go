@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -16,6 +17,9 @@ import (
 	"github.com/countinghouse/countinghouse/sidecarpb"
 )
 
+// beyondTheLibrary matches its refusals of the kinds of values in TestValuesAsProgramsWriteThem.
+var beyondTheLibrary = regexp.MustCompile(`invalid value for (string field \w+: -?\d|enum field \w+: "[A-Za-z_\\]|int64 field time: ")`)
+
 // agreeOnJSON compares a decoder with the library.
 func agreeOnJSON[M any, P interface {
 	*M
@@ -25,6 +29,7 @@ func agreeOnJSON[M any, P interface {
 	refusal, err := protojson.Unmarshal(b, want), wire.ReadJSON(input, got, decode)
 	clear(input)
 	switch {
+	case err == nil && beyondTheLibrary.MatchString(fmt.Sprint(refusal)):
 	case (refusal == nil) != (err == nil):
 		t.Fatalf("%q as %T: the library says %v, and the decoder %v", b, want, refusal, err)
 	case err != nil && !utf8.ValidString(err.Error()):
@@ -85,9 +90,10 @@ func FuzzJSONValues(f *testing.F) {
 func TestErrorsNameTheField(t *testing.T) {
 	var d sidecarwire.Decoder
 	for event, want := range map[string]string{
-		"\n" + `{"trade":{"price":1.5}}`: `line 2:19: invalid value for string field price: 1.5`,
+		"\n" + `{"trade":{"price":NaN}}`: `line 2:19: invalid value for decimal field price: NaN`,
+		`{"trade":{"tradeText":1e21}}`:   `string field tradeText: 1e21`,
 		`{"trade":{"volume":"1.5"}}`:     `int64 field volume: "1.5"`,
-		`{"order":{"side":"BUY"}}`:       `enum field side: "BUY"`,
+		`{"order":{"side":"bid"}}`:       `enum field side: "bid": use one of buy, sell`,
 		`{"order":{"prize":"1"}}`:        `unknown field "prize"`,
 		`{"data":"","data":""}`:          `duplicate field "data"`,
 		`{"data":"?"}`:                   `bytes field data: "?"`,
@@ -103,5 +109,35 @@ func TestErrorsNameTheField(t *testing.T) {
 	err := d.Event(wire.Read(wire.AppendBytes(nil, 1, "\xff")), new(sidecarpb.Event))
 	if !strings.Contains(fmt.Sprint(err), "field instrument") {
 		t.Errorf("a text that is not UTF-8: %v", err)
+	}
+}
+
+func TestValuesAsProgramsWriteThem(t *testing.T) {
+	var d sidecarwire.Decoder
+	var order sidecarpb.Order
+	err := wire.ReadJSON([]byte(`{"price": 9007199254740993.25, "side": "buy", "kind": "Post_Only", "timeInForce": "IOC", "offset": "offset_open"}`), &order, d.OrderJSON)
+	want := &sidecarpb.Order{
+		Price: "9007199254740993.25", Side: sidecarpb.Side_SIDE_BUY, Kind: sidecarpb.Kind_KIND_POST_ONLY,
+		TimeInForce: sidecarpb.TimeInForce_TIME_IN_FORCE_IOC, Offset: sidecarpb.Offset_OFFSET_OPEN,
+	}
+	if err != nil || !proto.Equal(&order, want) {
+		t.Errorf("got %v, %v", &order, err)
+	}
+	const midnight, refused = 1_600_041_600_000_000_000, 0
+	for value, want := range map[string]int64{
+		`"2020-09-14T00:00:00Z"`: midnight, `"2020-09-14 05:30:00.000001+05:30"`: midnight + 1000, `"2020-09-14t00:00:00.0000000010z"`: midnight + 1,
+		`1600041600000000001`: midnight + 1, ` "1.6000416e18"`: midnight,
+		`1600041600.5`: refused, `"2020-09-14T00:00:00"`: refused, `"2020-09-14T00:00:00.0000000001Z"`: refused,
+		`"1970-01-01T00:00:00Z"`: refused, `"0001-01-01T00:00:00Z"`: refused, `"2600-01-01T00:00:00Z"`: refused,
+	} {
+		var got sidecarpb.Transaction
+		err := wire.ReadJSON([]byte(`{"time":`+value+`}`), &got, d.TransactionJSON)
+		isRight := err == nil && got.Time == want
+		if want == refused {
+			isRight = strings.Contains(fmt.Sprint(err), "nanoseconds")
+		}
+		if !isRight {
+			t.Errorf("%s: got %d, %v", value, got.Time, err)
+		}
 	}
 }

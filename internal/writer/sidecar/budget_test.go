@@ -42,6 +42,7 @@ func everyEvent() (events []string) {
 		events = append(events, fill.Replace(fmt.Sprintf(`{"instrument":"ABC",%q:{%s}}`, e.kind, e.plain)),
 			fill.Replace(fmt.Sprintf(`{"instrument":"ABC",%q:{%s,%s},"data":%q}`, e.kind, e.plain, e.texts, data)))
 	}
+	events = append(events, `{"instrument":"ABC","trade":{"tradeId":1,"price":1.0005e2,"volume":3,"takerSide":"buy","takerFee":"0E-8"}}`)
 	return append(events, `{"accountOpened":{"account":1,"participant":"alice"}}`, fill.Replace(`{"accountOpened":{"accountText":TEXT,"participant":"alice"}}`))
 }
 

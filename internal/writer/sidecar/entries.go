@@ -32,7 +32,7 @@ func (r *room) add(events []*pb.Event) error {
 
 // pairOf converts a listing. The writer checks the result.
 func pairOf(l *pb.Listing) (writer.Pair, error) {
-	var p parser
+	p := parser{room: new(room)}
 	pair := writer.Pair{Instrument: l.Instrument, Tick: p.required("tick", l.Tick), Base: l.Base, Quote: l.Quote}
 	if l.Lot != "" {
 		pair.Lot = p.required("lot", l.Lot)
@@ -42,8 +42,8 @@ func pairOf(l *pb.Listing) (writer.Pair, error) {
 
 // parser keeps its first error.
 type parser struct {
-	*room // nil for a listing
-	err   error
+	*room
+	err error
 }
 
 func (p *parser) trade(e *pb.Event, t *pb.Trade) *tradeEntry {
@@ -54,21 +54,32 @@ func (p *parser) trade(e *pb.Event, t *pb.Trade) *tradeEntry {
 		MakerFeeAsset: t.MakerFeeAsset, MakerOrderText: t.MakerOrderText, MakerAccountText: t.MakerAccountText, IDText: t.TradeText,
 		TakerFeeAsset: t.TakerFeeAsset, TakerOrderText: t.TakerOrderText, TakerAccountText: t.TakerAccountText, Data: p.data.String(e.Data),
 	}
-	out.MakerFee, out.WideMakerFee = wide(t.MakerFee)
-	out.TakerFee, out.WideTakerFee = wide(t.TakerFee)
+	out.MakerFee, out.WideMakerFee = p.wide(t.MakerFee)
+	out.TakerFee, out.WideTakerFee = p.wide(t.TakerFee)
 	return p.trades.Put(out)
 }
 
 func (p *parser) transfer(e *pb.Event, t *pb.Transfer) *depositEntry {
 	out := depositEntry{Account: t.Account, Asset: t.Asset, Reference: t.Reference, AccountText: t.AccountText, ReferenceText: t.ReferenceText, Data: p.data.String(e.Data)}
-	if out.Amount, out.WideAmount = wide(t.Amount); t.Amount == "" {
+	if out.Amount, out.WideAmount = p.wide(t.Amount); t.Amount == "" {
 		p.required("amount", t.Amount)
 	}
 	return p.transfers.Put(out)
 }
 
+// plain returns a decimal without an exponent.
+func (p *parser) plain(text string) string {
+	var buffer [64]byte
+	expanded, hasExponent := decimal.AppendExpanded(buffer[:0], text)
+	if !hasExponent {
+		return text
+	}
+	return p.data.String(expanded)
+}
+
 // wide reads an optional amount of an asset. It leaves to the writer a text that is no Decimal.
-func wide(text string) (writer.Decimal, string) {
+func (p *parser) wide(text string) (writer.Decimal, string) {
+	text = p.plain(text)
 	digits, err := decimal.Split(cmp.Or(text, "0"))
 	d, fits := digits.Decimal()
 	if err != nil || !fits {
@@ -128,8 +139,8 @@ func (p *parser) accountEntry(e *pb.Event) entry {
 	}
 	if b := e.GetBalance(); b != nil {
 		out := balanceEntry{Account: b.Account, Asset: b.Asset, AccountText: b.AccountText, Data: p.data.String(e.Data)}
-		out.Total, out.WideTotal = wide(b.Total)
-		out.Locked, out.WideLocked = wide(b.Locked)
+		out.Total, out.WideTotal = p.wide(b.Total)
+		out.Locked, out.WideLocked = p.wide(b.Locked)
 		return p.balances.Put(out)
 	}
 	switch a := e.GetAccountOpened(); {
@@ -146,7 +157,7 @@ func (p *parser) accountEntry(e *pb.Event) entry {
 }
 
 func (p *parser) required(field, text string) writer.Decimal {
-	d, err := decimal.Parse(text)
+	d, err := decimal.Parse(p.plain(text))
 	if err != nil {
 		p.err = cmp.Or(p.err, fmt.Errorf("%s: %w", field, err))
 	}

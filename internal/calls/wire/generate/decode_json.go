@@ -1,7 +1,9 @@
 package main
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/compiler/protogen"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -9,6 +11,9 @@ import (
 
 // jsonFieldsMax is the number of fields for which a wire.JSONObject has bits.
 const jsonFieldsMax = 64
+
+// decimalFields are the strings that may come as numbers. An id may not: a program that held it as a number may have rounded it.
+var decimalFields = []string{"price", "old_price", "maker_fee", "taker_fee", "balance", "frozen", "margin", "realised", "fees", "amount", "total", "locked", "tick", "lot"}
 
 // jsonDecoders gives Decoder a method for each message that reads it as protojson does.
 func jsonDecoders(o out, messages []*protogen.Message) {
@@ -60,18 +65,25 @@ func decodeJSONInner(o out, f *protogen.Field) {
 func decodeJSONScalar(o out, f *protogen.Field) string {
 	switch f.Desc.Kind() {
 	case protoreflect.StringKind:
+		if slices.Contains(decimalFields, f.Desc.TextName()) {
+			return "r.Decimal(&d.Texts)"
+		}
 		return "r.Text(&d.Texts)"
 	case protoreflect.BytesKind:
 		return "r.Bytes(&d.Texts)"
 	case protoreflect.BoolKind:
 		return "r.Bool()"
 	case protoreflect.Int64Kind:
+		if f.Desc.Name() == "time" {
+			return "r.Time()"
+		}
 		return "r.Int64()"
 	case protoreflect.Uint64Kind:
 		return "r.Uint64()"
 	case protoreflect.EnumKind:
 		enum := o.QualifiedGoIdent(f.Enum.GoIdent)
-		return enum + "(r.Enum(" + enum + "_value))"
+		prefix := strings.TrimSuffix(string(f.Enum.Values[0].Desc.Name()), "UNSPECIFIED")
+		return fmt.Sprintf("%[1]s(r.Enum(%[1]s_value, %[2]q))", enum, prefix)
 	}
 	unsupported(f)
 	return ""

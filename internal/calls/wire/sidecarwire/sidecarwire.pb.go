@@ -521,7 +521,7 @@ func (d *Decoder) TransactionJSON(r *wire.JSONReader, m *sidecarpb.Transaction) 
 			}
 		case "time":
 			if object.Take(2) {
-				m.Time = r.Int64()
+				m.Time = r.Time()
 			}
 		default:
 			object.Unknown()
@@ -659,7 +659,7 @@ func (d *Decoder) TradeJSON(r *wire.JSONReader, m *sidecarpb.Trade) {
 			}
 		case "price":
 			if object.Take(1) {
-				m.Price = r.Text(&d.Texts)
+				m.Price = r.Decimal(&d.Texts)
 			}
 		case "volume":
 			if object.Take(2) {
@@ -667,7 +667,7 @@ func (d *Decoder) TradeJSON(r *wire.JSONReader, m *sidecarpb.Trade) {
 			}
 		case "takerSide", "taker_side":
 			if object.Take(3) {
-				m.TakerSide = sidecarpb.Side(r.Enum(sidecarpb.Side_value))
+				m.TakerSide = sidecarpb.Side(r.Enum(sidecarpb.Side_value, "SIDE_"))
 			}
 		case "makerOrderId", "maker_order_id":
 			if object.Take(4) {
@@ -679,11 +679,11 @@ func (d *Decoder) TradeJSON(r *wire.JSONReader, m *sidecarpb.Trade) {
 			}
 		case "makerFee", "maker_fee":
 			if object.Take(6) {
-				m.MakerFee = r.Text(&d.Texts)
+				m.MakerFee = r.Decimal(&d.Texts)
 			}
 		case "makerOffset", "maker_offset":
 			if object.Take(7) {
-				m.MakerOffset = sidecarpb.Offset(r.Enum(sidecarpb.Offset_value))
+				m.MakerOffset = sidecarpb.Offset(r.Enum(sidecarpb.Offset_value, "OFFSET_"))
 			}
 		case "takerOrderId", "taker_order_id":
 			if object.Take(8) {
@@ -695,11 +695,11 @@ func (d *Decoder) TradeJSON(r *wire.JSONReader, m *sidecarpb.Trade) {
 			}
 		case "takerFee", "taker_fee":
 			if object.Take(10) {
-				m.TakerFee = r.Text(&d.Texts)
+				m.TakerFee = r.Decimal(&d.Texts)
 			}
 		case "takerOffset", "taker_offset":
 			if object.Take(11) {
-				m.TakerOffset = sidecarpb.Offset(r.Enum(sidecarpb.Offset_value))
+				m.TakerOffset = sidecarpb.Offset(r.Enum(sidecarpb.Offset_value, "OFFSET_"))
 			}
 		case "makerFeeAsset", "maker_fee_asset":
 			if object.Take(12) {
@@ -746,7 +746,7 @@ func (d *Decoder) OrderJSON(r *wire.JSONReader, m *sidecarpb.Order) {
 			}
 		case "price":
 			if object.Take(1) {
-				m.Price = r.Text(&d.Texts)
+				m.Price = r.Decimal(&d.Texts)
 			}
 		case "volume":
 			if object.Take(2) {
@@ -754,7 +754,7 @@ func (d *Decoder) OrderJSON(r *wire.JSONReader, m *sidecarpb.Order) {
 			}
 		case "side":
 			if object.Take(3) {
-				m.Side = sidecarpb.Side(r.Enum(sidecarpb.Side_value))
+				m.Side = sidecarpb.Side(r.Enum(sidecarpb.Side_value, "SIDE_"))
 			}
 		case "account":
 			if object.Take(4) {
@@ -766,15 +766,15 @@ func (d *Decoder) OrderJSON(r *wire.JSONReader, m *sidecarpb.Order) {
 			}
 		case "offset":
 			if object.Take(6) {
-				m.Offset = sidecarpb.Offset(r.Enum(sidecarpb.Offset_value))
+				m.Offset = sidecarpb.Offset(r.Enum(sidecarpb.Offset_value, "OFFSET_"))
 			}
 		case "kind":
 			if object.Take(7) {
-				m.Kind = sidecarpb.Kind(r.Enum(sidecarpb.Kind_value))
+				m.Kind = sidecarpb.Kind(r.Enum(sidecarpb.Kind_value, "KIND_"))
 			}
 		case "timeInForce", "time_in_force":
 			if object.Take(8) {
-				m.TimeInForce = sidecarpb.TimeInForce(r.Enum(sidecarpb.TimeInForce_value))
+				m.TimeInForce = sidecarpb.TimeInForce(r.Enum(sidecarpb.TimeInForce_value, "TIME_IN_FORCE_"))
 			}
 		case "orderText", "order_text":
 			if object.Take(9) {
@@ -805,7 +805,7 @@ func (d *Decoder) AmendJSON(r *wire.JSONReader, m *sidecarpb.Amend) {
 			}
 		case "price":
 			if object.Take(1) {
-				m.Price = r.Text(&d.Texts)
+				m.Price = r.Decimal(&d.Texts)
 			}
 		case "volume":
 			if object.Take(2) {
@@ -813,7 +813,7 @@ func (d *Decoder) AmendJSON(r *wire.JSONReader, m *sidecarpb.Amend) {
 			}
 		case "side":
 			if object.Take(3) {
-				m.Side = sidecarpb.Side(r.Enum(sidecarpb.Side_value))
+				m.Side = sidecarpb.Side(r.Enum(sidecarpb.Side_value, "SIDE_"))
 			}
 		case "account":
 			if object.Take(4) {
@@ -825,11 +825,11 @@ func (d *Decoder) AmendJSON(r *wire.JSONReader, m *sidecarpb.Amend) {
 			}
 		case "offset":
 			if object.Take(6) {
-				m.Offset = sidecarpb.Offset(r.Enum(sidecarpb.Offset_value))
+				m.Offset = sidecarpb.Offset(r.Enum(sidecarpb.Offset_value, "OFFSET_"))
 			}
 		case "oldPrice", "old_price":
 			if object.Take(7) {
-				m.OldPrice = r.Text(&d.Texts)
+				m.OldPrice = r.Decimal(&d.Texts)
 			}
 		case "oldVolume", "old_volume":
 			if object.Take(8) {
@@ -868,7 +868,7 @@ func (d *Decoder) CancelJSON(r *wire.JSONReader, m *sidecarpb.Cancel) {
 			}
 		case "price":
 			if object.Take(1) {
-				m.Price = r.Text(&d.Texts)
+				m.Price = r.Decimal(&d.Texts)
 			}
 		case "volume":
 			if object.Take(2) {
@@ -876,7 +876,7 @@ func (d *Decoder) CancelJSON(r *wire.JSONReader, m *sidecarpb.Cancel) {
 			}
 		case "side":
 			if object.Take(3) {
-				m.Side = sidecarpb.Side(r.Enum(sidecarpb.Side_value))
+				m.Side = sidecarpb.Side(r.Enum(sidecarpb.Side_value, "SIDE_"))
 			}
 		case "account":
 			if object.Take(4) {
@@ -888,11 +888,11 @@ func (d *Decoder) CancelJSON(r *wire.JSONReader, m *sidecarpb.Cancel) {
 			}
 		case "offset":
 			if object.Take(6) {
-				m.Offset = sidecarpb.Offset(r.Enum(sidecarpb.Offset_value))
+				m.Offset = sidecarpb.Offset(r.Enum(sidecarpb.Offset_value, "OFFSET_"))
 			}
 		case "reason":
 			if object.Take(7) {
-				m.Reason = sidecarpb.CancelReason(r.Enum(sidecarpb.CancelReason_value))
+				m.Reason = sidecarpb.CancelReason(r.Enum(sidecarpb.CancelReason_value, "CANCEL_REASON_"))
 			}
 		case "orderText", "order_text":
 			if object.Take(8) {
@@ -923,23 +923,23 @@ func (d *Decoder) AccountUpdateJSON(r *wire.JSONReader, m *sidecarpb.AccountUpda
 			}
 		case "balance":
 			if object.Take(1) {
-				m.Balance = r.Text(&d.Texts)
+				m.Balance = r.Decimal(&d.Texts)
 			}
 		case "frozen":
 			if object.Take(2) {
-				m.Frozen = r.Text(&d.Texts)
+				m.Frozen = r.Decimal(&d.Texts)
 			}
 		case "margin":
 			if object.Take(3) {
-				m.Margin = r.Text(&d.Texts)
+				m.Margin = r.Decimal(&d.Texts)
 			}
 		case "realised":
 			if object.Take(4) {
-				m.Realised = r.Text(&d.Texts)
+				m.Realised = r.Decimal(&d.Texts)
 			}
 		case "fees":
 			if object.Take(5) {
-				m.Fees = r.Text(&d.Texts)
+				m.Fees = r.Decimal(&d.Texts)
 			}
 		case "long":
 			if object.Take(6) {
@@ -997,7 +997,7 @@ func (d *Decoder) TransferJSON(r *wire.JSONReader, m *sidecarpb.Transfer) {
 			}
 		case "amount":
 			if object.Take(2) {
-				m.Amount = r.Text(&d.Texts)
+				m.Amount = r.Decimal(&d.Texts)
 			}
 		case "reference":
 			if object.Take(3) {
@@ -1032,11 +1032,11 @@ func (d *Decoder) BalanceJSON(r *wire.JSONReader, m *sidecarpb.Balance) {
 			}
 		case "total":
 			if object.Take(2) {
-				m.Total = r.Text(&d.Texts)
+				m.Total = r.Decimal(&d.Texts)
 			}
 		case "locked":
 			if object.Take(3) {
-				m.Locked = r.Text(&d.Texts)
+				m.Locked = r.Decimal(&d.Texts)
 			}
 		case "accountText", "account_text":
 			if object.Take(4) {
@@ -1083,7 +1083,7 @@ func (d *Decoder) ListingJSON(r *wire.JSONReader, m *sidecarpb.Listing) {
 			}
 		case "tick":
 			if object.Take(1) {
-				m.Tick = r.Text(&d.Texts)
+				m.Tick = r.Decimal(&d.Texts)
 			}
 		case "base":
 			if object.Take(2) {
@@ -1095,7 +1095,7 @@ func (d *Decoder) ListingJSON(r *wire.JSONReader, m *sidecarpb.Listing) {
 			}
 		case "lot":
 			if object.Take(4) {
-				m.Lot = r.Text(&d.Texts)
+				m.Lot = r.Decimal(&d.Texts)
 			}
 		default:
 			object.Unknown()
