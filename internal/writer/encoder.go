@@ -56,6 +56,7 @@ type Encoder struct {
 	fault   error           // the first one in the transaction
 
 	repeats    bool // the transaction is stored already
+	imports    bool // it is imported, so its trades may lack an id
 	inAccounts bool // it has a record in the account stream
 	hasAssets  bool // some transaction had an AssetEntry there
 }
@@ -138,7 +139,11 @@ func (e Stager[D]) Trade(t *Trade[D], kind record.Type) {
 		e.stageDetails(t)
 		return
 	}
-	e.checkIDs(t.ID, t.MakerOrderID|t.TakerOrderID|t.MakerAccount|t.TakerAccount)
+	required := t.ID
+	if e.imports && kind == record.TypeTradeExecuted {
+		required = max(t.ID, 1)
+	}
+	e.checkIDs(required, t.MakerOrderID|t.TakerOrderID|t.MakerAccount|t.TakerAccount)
 	b.TradeID, b.MakerOrderID, b.TakerOrderID, b.MakerAccount, b.TakerAccount = t.ID, t.MakerOrderID, t.TakerOrderID, t.MakerAccount, t.TakerAccount
 	makerFee, takerFee := Decimal(t.MakerFee), Decimal(t.TakerFee)
 	b.MakerFee, b.TakerFee = makerFee.Units, takerFee.Units

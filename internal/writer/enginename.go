@@ -22,6 +22,14 @@ type engineName struct{ Name, Former string }
 
 var engineNameForm = regexp.MustCompile(`^[A-Za-z0-9._/-]{0,128}$`)
 
+// ImportEngine is the usual name of a cluster of imported trades.
+const ImportEngine = "history"
+
+// IsForImports reports whether an engine's name is one of those that are reserved for imported trades.
+func IsForImports(name string) bool {
+	return name == ImportEngine || strings.HasPrefix(name, ImportEngine+"-")
+}
+
 func checkEngineName(field, name string) error {
 	if !engineNameForm.MatchString(name) {
 		return fmt.Errorf("%w: %s %.140q: use up to 128 letters, digits and the signs . _ - /", ErrInvalid, field, name)
@@ -123,11 +131,14 @@ func (w *Writer) Engine() string {
 
 // Claim gives a cluster without a name to an engine. It fails if the cluster belongs to another one.
 func (w *Writer) Claim(name string) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if name == "" && IsForImports(w.engineName.Name) {
+		return fmt.Errorf("%w: %q is for imported trades: give your engine a cluster of its own", ErrOtherEngine, w.engineName.Name)
+	}
 	if name == "" {
 		return nil
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
 	if !w.engineName.matches(name) {
 		return fmt.Errorf("%w: it has the records of %q, not of %.140q: check the address, and give each engine a cluster of its own", ErrOtherEngine, w.engineName.Name, name)
 	}
