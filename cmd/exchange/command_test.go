@@ -39,7 +39,7 @@ func TestBadCommandLines(t *testing.T) {
 	}
 	defer taken.Close()
 	for name, c := range map[string]struct {
-		args  []string // after --shards and --outbox; a later flag wins
+		args  []string // for newArgs
 		code  int
 		words []string
 	}{
@@ -84,7 +84,7 @@ func TestBadCommandLines(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			outbox := filepath.Join(t.TempDir(), "outbox")
 			var out, log bytes.Buffer
-			args := append([]string{"--shards", shards, "--outbox", outbox, "--init", "--offline-after", "10ms"}, c.args...)
+			args := newArgs([]string{"--shards", shards, "--outbox", outbox, "--init", "--offline-after", "10ms"}, c.args...)
 			if code := program.Run(t.Context(), command.New(), args, &out, &log); code != c.code {
 				t.Errorf("exit code %d, want %d", code, c.code)
 			}
@@ -150,7 +150,7 @@ func TestProgram(t *testing.T) {
 		t.Errorf("state file %s, %v", text, err)
 	}
 
-	foreign := start(t, append(args, "--shards", noStorage(t, "prod"))...)
+	foreign := start(t, newArgs(args, "--shards", noStorage(t, "prod"))...)
 	<-foreign.exited
 	if code := foreign.cmd.ProcessState.ExitCode(); code != program.ExitFailed || !strings.Contains(foreign.log.String(), `"prod"`) {
 		t.Errorf("an outbox of another cluster: exit code %d: %s", code, foreign.log)

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -278,9 +279,14 @@ func TestAnotherExchangeTakesOver(t *testing.T) {
 	s.mustRun(t)
 }
 
-// newArgs returns a copy of args with more appended. If a flag is repeated, the later one wins.
+// newArgs returns a copy of args with more appended. A --shards or --outbox in more replaces the one in args.
 func newArgs(args []string, more ...string) []string {
-	return append(append([]string{}, args...), more...)
+	for _, flag := range []string{"--shards", "--outbox"} {
+		if i := slices.Index(args, flag); i >= 0 && slices.Contains(more, flag) {
+			args = slices.Concat(args[:i], args[i+2:])
+		}
+	}
+	return slices.Concat(args, more)
 }
 
 // The readiness check says whether the subscriber is delivering, or what it is waiting for.

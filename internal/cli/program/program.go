@@ -111,10 +111,12 @@ func Execute(ctx context.Context, root *cobra.Command) error {
 	return err
 }
 
-// prepare makes the numbers in all flags decimal, and has begun set when a command starts its work.
+// prepare makes the numbers in all flags decimal, lets each source be named once, and has begun set when a command starts its work.
 func prepare(cmd *cobra.Command, begun *bool) {
 	Decimal(cmd.Flags())
 	Decimal(cmd.PersistentFlags())
+	Once(cmd.Flags(), sourceFlags...)
+	Once(cmd.PersistentFlags(), sourceFlags...)
 	if work := cmd.RunE; work != nil {
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
 			*begun = true
