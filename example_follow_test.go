@@ -45,7 +45,8 @@ func clusterWithTrades(prices ...string) (shards string, stop func()) {
 		log.Fatal(err)
 	}
 	w, err := countinghouse.OpenWriter(context.Background(), countinghouse.WriterOptions{
-		Dir: dir, BacklogBytes: 64 << 20, Instruments: []countinghouse.Listing{{Instrument: "ABC", Tick: countinghouse.MustDecimal("0.01")}},
+		Engine: "example",
+		Dir:    dir, BacklogBytes: 64 << 20, Instruments: []countinghouse.Listing{{Instrument: "ABC", Tick: countinghouse.MustDecimal("0.01")}},
 	})
 	if err != nil {
 		log.Fatal(err)

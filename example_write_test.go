@@ -19,7 +19,8 @@ func ExampleOpenWriter() {
 
 	ctx, price := context.Background(), countinghouse.MustDecimal("100.25")
 	w, err := countinghouse.OpenWriter(ctx, countinghouse.WriterOptions{
-		Dir: dir, BacklogBytes: 64 << 20, Instruments: []countinghouse.Listing{{Instrument: "ABC", Tick: countinghouse.MustDecimal("0.01")}},
+		Engine: "example",
+		Dir:    dir, BacklogBytes: 64 << 20, Instruments: []countinghouse.Listing{{Instrument: "ABC", Tick: countinghouse.MustDecimal("0.01")}},
 	})
 	if err != nil {
 		log.Fatal(err)
@@ -47,7 +48,8 @@ func ExampleWriter_Sequence() {
 
 	for _, volume := range []int64{3, 4} {
 		w, err := countinghouse.OpenWriter(context.Background(), countinghouse.WriterOptions{
-			Dir: dir, BacklogBytes: 64 << 20, Instruments: []countinghouse.Listing{{Instrument: "ABC", Tick: countinghouse.MustDecimal("0.01")}},
+			Engine: "example",
+			Dir:    dir, BacklogBytes: 64 << 20, Instruments: []countinghouse.Listing{{Instrument: "ABC", Tick: countinghouse.MustDecimal("0.01")}},
 		})
 		if err != nil {
 			log.Fatal(err)
