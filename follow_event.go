@@ -34,7 +34,7 @@ type Event struct {
 }
 
 func transactionOf(in *feedpb.Transaction, d *decimalReader) (Transaction, error) {
-	t := Transaction{Position: in.Position, Events: []Event{}, Act: in.Act, Sequence: in.Sequence}
+	t := Transaction{Position: in.Position, Events: []Event{}, Act: in.Act, Sequence: in.Sequence, Cluster: in.GetCluster(), Absent: in.Absent.GetClusters()}
 	if len(in.Events) > 0 {
 		t.Events = d.events.Make(len(in.Events))
 	}

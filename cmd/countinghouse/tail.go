@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math"
 	"strconv"
 	"strings"
 
@@ -26,22 +25,27 @@ type feedTail struct {
 	servers, instruments []string
 	accounts             []uint
 	after                string
+	clusters             string
+	onlyClusters         []string
 }
 
 func (f *feedTail) bind(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVar(&f.servers, "server", nil, "read the feed of gateways or sidecars at these `addresses`, instead of --shards")
+	cmd.Flags().StringSliceVar(&f.servers, "server", nil, "read from one of these `addresses`, which serve the same feed, instead of --shards")
+	cmd.Flags().StringVar(&f.clusters, "clusters", "", "read the common feed of the clusters that this `file` lists, instead of --shards")
+	cmd.Flags().StringSliceVar(&f.onlyClusters, "cluster", nil, "print only the common feed's events of the clusters with these `names`")
 	cmd.Flags().StringSliceVar(&f.instruments, "instrument", nil, "print only the feed's events of these `instruments`")
 	cmd.Flags().UintSliceVar(&f.accounts, "account", nil, "print only the feed's events of these `accounts`")
 	cmd.Flags().StringVar(&f.after, "after", "", "start the feed after this `position` or global sequence number, or at \"oldest\" or \"now\"")
-	cmd.MarkFlagsOneRequired("shards", "server")
-	cmd.MarkFlagsMutuallyExclusive("shards", "server")
+	cmd.MarkFlagsOneRequired("shards", "server", "clusters")
+	cmd.MarkFlagsMutuallyExclusive("shards", "server", "clusters")
+	cmd.MarkFlagsMutuallyExclusive("clusters", "tls-dir")
 	cmd.MarkFlagsMutuallyExclusive("after", "from")
 	cmd.MarkFlagsMutuallyExclusive("after", "last")
 }
 
 // checkUnused refuses the feed's flags for the tail of one stream.
 func (f *feedTail) checkUnused(cmd *cobra.Command) error {
-	for _, name := range []string{"server", "instrument", "account", "after"} {
+	for _, name := range []string{"server", "clusters", "cluster", "instrument", "account", "after"} {
 		if cmd.Flags().Changed(name) {
 			return program.Exit(program.ExitUsage, fmt.Errorf("--%s is for the feed: name the instrument with --instrument instead of as an argument", name))
 		}
@@ -50,7 +54,7 @@ func (f *feedTail) checkUnused(cmd *cobra.Command) error {
 }
 
 func (f *feedTail) request(cmd *cobra.Command, types []string, from uint64, follow bool) *feedpb.FollowRequest {
-	req := &feedpb.FollowRequest{After: f.after, Instruments: f.instruments, Types: types, UntilNow: !follow, Corrections: true}
+	req := &feedpb.FollowRequest{After: f.after, Clusters: f.onlyClusters, Instruments: f.instruments, Types: types, UntilNow: !follow, Corrections: true}
 	for _, account := range f.accounts {
 		req.Accounts = append(req.Accounts, uint64(account))
 	}
@@ -67,6 +71,8 @@ func (f *feedTail) open(cmd *cobra.Command, t *target) (*feed.Client, error) {
 		return nil, err
 	case t.replica != "":
 		return nil, errors.New("--replica: the feed comes from the leaders: name an instrument, or leave the flag out")
+	case f.clusters != "":
+		return feed.OfClusters(f.clusters, log)
 	case len(f.servers) > 0:
 		return feed.OfServers(f.servers, source, log)
 	default:
@@ -74,7 +80,7 @@ func (f *feedTail) open(cmd *cobra.Command, t *target) (*feed.Client, error) {
 	}
 }
 
-// run prints the feed. If the request has no position, it begins with the last events that pass its filters.
+// run prints the feed. If the request has no position, it begins with the last events that pass its filters, in each cluster.
 func (f *feedTail) run(cmd *cobra.Command, t *target, req *feedpb.FollowRequest, last uint64, format output.Format) error {
 	c, err := f.open(cmd, t)
 	if err != nil {
@@ -83,15 +89,23 @@ func (f *feedTail) run(cmd *cobra.Command, t *target, req *feedpb.FollowRequest,
 	defer c.Close()
 	ctx, started := untilFirst(cmd.Context(), t.timeout.orDefault())
 	c.StuckMax = t.timeout.orDefault()
-	end := uint64(math.MaxUint64)
+	ends := map[string]uint64{} // by cluster
 	if req.After == "" {
-		req.After, end, err = beforeEnd(ctx, c, req, last, cmd.ErrOrStderr(), started)
+		req.After, err = c.Rewind(ctx, req.Clusters, func(cluster string, own *feed.Client, end uint64) (string, error) {
+			ends[cluster] = end
+			return beforeEnd(ctx, own, req, end, last, cmd.ErrOrStderr(), started)
+		})
 	}
+	// A common position would include what is left out of another cluster, so only one cluster's feed is cut at its end.
+	end, isCut := ends[""]
 	at, past := "", false
 	if err == nil {
 		err = c.Follow(ctx, req, func(tx *feedpb.Transaction) error {
 			started()
-			if past = past || req.UntilNow && len(tx.Events) > 0 && tx.Events[0].GlobalSeq > end; past {
+			if isCut && req.UntilNow && len(tx.Events) > 0 {
+				past = tx.Events[0].GlobalSeq > end
+			}
+			if past {
 				return nil
 			}
 			at = tx.Position
@@ -99,6 +113,8 @@ func (f *feedTail) run(cmd *cobra.Command, t *target, req *feedpb.FollowRequest,
 		})
 	}
 	switch st := status.Convert(err); {
+	case feed.IsIncomplete(err):
+		return program.Exit(program.ExitUnavailable, fmt.Errorf("%s; go on with --after %s", st.Message(), at))
 	case errors.Is(context.Cause(ctx), errNoAnswer):
 		return reached(fmt.Errorf("%w: %s", errNoAnswer, st.Message()))
 	case st.Code() == codes.InvalidArgument:
@@ -115,11 +131,7 @@ func (f *feedTail) run(cmd *cobra.Command, t *target, req *feedpb.FollowRequest,
 const actLookBack = 32
 
 // beforeEnd returns the position before the last n events that pass the filters of req.
-func beforeEnd(ctx context.Context, c *feed.Client, req *feedpb.FollowRequest, n uint64, notes io.Writer, answered func()) (start string, end uint64, err error) {
-	end, err = c.End(ctx)
-	if err != nil {
-		return "", 0, err
-	}
+func beforeEnd(ctx context.Context, c *feed.Client, req *feedpb.FollowRequest, end, n uint64, notes io.Writer, answered func()) (string, error) {
 	before, err := beforeLastMatches(end, n, notes, func(after uint64, match func(uint64)) (uint64, error) {
 		search := &feedpb.FollowRequest{After: strconv.FormatUint(after-min(after, actLookBack), 10), Instruments: req.Instruments, Accounts: req.Accounts, Types: req.Types, UntilNow: true, Corrections: true}
 		take := func(tx *feedpb.Transaction) error {
@@ -138,13 +150,15 @@ func beforeEnd(ctx context.Context, c *feed.Client, req *feedpb.FollowRequest, n
 		err := c.Follow(ctx, search, take)
 		if gone, is := errors.AsType[*feed.PositionError](err); is && gone.Resume != "" {
 			search.After = gone.Resume
-			if after, err = strconv.ParseUint(gone.Resume, 10, 64); err == nil {
+			number, _, _ := strings.Cut(gone.Resume, "-")
+			after, err = strconv.ParseUint(number, 10, 64)
+			if err == nil {
 				err = c.Follow(ctx, search, take)
 			}
 		}
 		return after, err
 	})
-	return strconv.FormatUint(before, 10), end, err
+	return strconv.FormatUint(before, 10), err
 }
 
 // printTransaction prints a line for each event, or one JSON object for all.
@@ -159,13 +173,17 @@ func printTransaction(out io.Writer, tx *feedpb.Transaction, format output.Forma
 		}
 		return err
 	}
-	const line = "%10d  %-30s  %-10s %-14s%s\n"
+	const line = "%s%10d  %-30s  %-10s %-14s%s\n"
+	cluster := ""
+	if tx.Cluster != nil {
+		cluster = fmt.Sprintf("%-10s ", *tx.Cluster)
+	}
 	var b strings.Builder
 	if tx.Act != nil && tx.Events[0].GetAct() == nil {
-		fmt.Fprintf(&b, line, tx.Act.GlobalSeq, clock(tx.Events[0].Time), "", "act", feed.ActFields(tx.Act))
+		fmt.Fprintf(&b, line, cluster, tx.Act.GlobalSeq, clock(tx.Events[0].Time), "", "act", feed.ActFields(tx.Act))
 	}
 	for _, e := range tx.Events {
-		fmt.Fprintf(&b, line, e.GlobalSeq, clock(e.Time), e.Instrument, e.Type, feed.Fields(e))
+		fmt.Fprintf(&b, line, cluster, e.GlobalSeq, clock(e.Time), e.Instrument, e.Type, feed.Fields(e))
 	}
 	_, err := io.WriteString(out, output.Visible(b.String()))
 	return err

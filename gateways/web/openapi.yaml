@@ -497,6 +497,20 @@ paths:
                   description: The consumer reads Transaction.batch, which is several times faster. A server of v0.5 or earlier ignores it.
                   schema:
                     type: boolean
+                - name: clusters
+                  in: query
+                  description: 'Only for the common feed: the clusters to read. Empty for all, including those that are added later.'
+                  schema:
+                    type: array
+                    items:
+                        type: string
+                - name: ownPositions
+                  in: query
+                  description: |-
+                    The consumer of the common feed puts positions together itself, which saves bytes. A transaction then has only its
+                     own cluster's position. Messages without events still have the whole one, as "name:position,name:position".
+                  schema:
+                    type: boolean
             responses:
                 "200":
                     description: OK
@@ -1388,6 +1402,21 @@ components:
                 lot:
                     type: string
             description: Fee is a share of the turnover, such as "0.000023", and an amount for each lot.
+        FeedAbsence:
+            type: object
+            properties:
+                cluster:
+                    type: string
+                reason:
+                    type: string
+        FeedAbsent:
+            type: object
+            properties:
+                clusters:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedAbsence'
+            description: Absent has the clusters that cannot be read now. Their transactions follow when they return.
         FeedAccountOpened:
             type: object
             properties:
@@ -2036,6 +2065,13 @@ components:
                     allOf:
                         - $ref: '#/components/schemas/FeedBatch'
                     description: Only if the request asks for batches. The message then has no other field.
+                cluster:
+                    type: string
+                    description: 'Only in the common feed: the cluster of the events. Set with the position. Ids and accounts belong to their cluster.'
+                absent:
+                    allOf:
+                        - $ref: '#/components/schemas/FeedAbsent'
+                    description: Only in the common feed's messages without events, while a cluster cannot be read. One is sent at each change.
             description: |-
                 Transaction has the selected events of one request to the engine. A message without events only reports the position:
                  at the start, after 5 s of silence, and at the end.

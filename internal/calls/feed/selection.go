@@ -140,12 +140,19 @@ func (s Source) instrument(ctx context.Context, name string) (record.Symbol, err
 	if err != nil {
 		return sym, status.Errorf(codes.InvalidArgument, "instruments: %.200v", err)
 	}
-	if s.Storage.ShardOf(name) == nil {
-		if shard, _ := s.Storage.Ended(ctx, sym); shard == "" {
-			return sym, status.Errorf(codes.NotFound, "instruments: no shard has %s", name)
-		}
+	if !s.isOneOfMany && s.lacks(ctx, name) {
+		return sym, status.Errorf(codes.NotFound, "instruments: no shard has %s", name)
 	}
 	return sym, nil
+}
+
+func (s Source) lacks(ctx context.Context, instrument string) bool {
+	if s.Storage.ShardOf(instrument) != nil {
+		return false
+	}
+	sym, _ := record.PublishedSymbol(instrument) // the selection has checked it
+	shard, _ := s.Storage.Ended(ctx, sym)
+	return shard == ""
 }
 
 // begin prepares for the consumer's first record.

@@ -197,7 +197,9 @@ var allowed = map[string][]string{
 
 	"feedpb":                 {},
 	"internal/calls/httpapi": {},
+	"internal/cli/feedcmd":   {"identity", "internal/calls/feed", "internal/cli/output", "internal/cli/program", "internal/writer/sidecar"},
 	"internal/calls/feed": {
+		"internal/shards/clusters", "internal/recovery/lakehead",
 		"internal/writer/decimal", "internal/calls/wire", "internal/calls/wire/", "internal/writer/catalog", "internal/recovery/history", "storagenode/client/mapfile", "internal/calls/resend", "feedpb", "identity", "internal/calls/httpapi", "record", "exchange/clientid", "exchange/exchangepb", "exchange/order", "exchange/streams",
 		"storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
@@ -284,7 +286,7 @@ var allowed = map[string][]string{
 	"examples/":               {public},
 	"internal/writer/engine":  {"internal/recovery/history", "storagenode/wal", "internal/writer/catalog", "exchange/outbox", "exchange/outbox/files", "exchange/streams", "internal/system/atomicfile", "internal/system/ports", "record", "storagenode/client", "storagenode/rpcerr", "internal/shards/member", "storagenode", "storagenode/datadir", "storagenode/replica", "version"},
 	"internal/writer/decimal": {},
-	"internal/writer/sidecar": {"internal/recovery/succession", "internal/recovery/succession/pairhost", "internal/writer", "internal/recovery/lakehead", "internal/calls/wire", "internal/calls/wire/", "internal/writer/decimal", "internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", "record", "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
+	"internal/writer/sidecar": {"internal/shards/clusters", "internal/recovery/succession", "internal/recovery/succession/pairhost", "internal/writer", "internal/recovery/lakehead", "internal/calls/wire", "internal/calls/wire/", "internal/writer/decimal", "internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", "record", "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
 
 	"internal/writer": {
 		"exchange/rebuild", "exchange/router", "internal/recovery/history", "internal/recovery/succession/pairhost", "internal/recovery/succession/pairing", "exchange", "exchange/clientid", "exchange/outbox", "exchange/subscriber", "identity", "internal/calls/connlimit", "internal/recovery/lakehead",
@@ -361,7 +363,7 @@ var allowed = map[string][]string{
 	"cmd/exchange":      {"internal/cli/program", "exchange/command"},
 	"cmd/gateway":       {"gateways/command", "internal/cli/program"},
 	"cmd/operator":      {"internal/cli/ownership", "internal/cli/program", "api/v1", "config/crd", "controllers", "controllers/departure", "controllers/hold", "controllers/readers", "controllers/reclaim", "controllers/resource", "controllers/shardmap", "controllers/shardmetrics", "version"},
-	"cmd/countinghouse": {"internal/recovery/sites/host", "internal/testkit/twosites", "internal/recovery/history", "internal/system/atomicfile", "internal/calls/revocation", "internal/recovery/succession", "internal/writer/sidecar", "internal/shards/placement", "internal/shards/move", "feedpb", "internal/calls/feed", "internal/cli/desk", "internal/shards/mapedit", "internal/calls/connlimit", "cmd/countinghouse/", "internal/cli/output", "internal/cli/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
+	"cmd/countinghouse": {"internal/cli/feedcmd", "internal/recovery/sites/host", "internal/testkit/twosites", "internal/recovery/history", "internal/system/atomicfile", "internal/calls/revocation", "internal/recovery/succession", "internal/writer/sidecar", "internal/shards/placement", "internal/shards/move", "feedpb", "internal/calls/feed", "internal/cli/desk", "internal/shards/mapedit", "internal/calls/connlimit", "cmd/countinghouse/", "internal/cli/output", "internal/cli/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
 	"cmd/kubectl-countinghouse": {
 		"internal/shards/placement", "internal/calls/revocation", "internal/cli/yamlfile", "internal/cli/desk", "internal/calls/connlimit", "internal/system/sleep", "record", "internal/cli/output", "internal/cli/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
 		"identity", "storagenode/client", "storagenode/storagepb", "version",

@@ -63,8 +63,9 @@ var access = identity.Access{
 
 // server is a running sidecar.
 type server struct {
-	engine  *seat // nil if it serves only the feed
-	site    *host.Site
+	engine  *seat        // nil if it serves only the feed
+	site    *host.Site   // nil if it serves only the common feed
+	common  *feed.Server // if set, it takes the place of the feed of storage
 	healthy *health.Server
 	storage *client.Client
 	tls     *identity.Source // nil for none
@@ -75,12 +76,17 @@ type server struct {
 
 // serve answers until ctx is done or run returns. httpOn may be nil.
 func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run func(context.Context) error) error {
-	events := feed.NewServer(feed.Source{Storage: s.storage}, s.viewer)
+	events := s.common
+	if events == nil {
+		events = feed.NewServer(feed.Source{Storage: s.storage}, s.viewer)
+	}
 	limit := connlimit.New(connectionsMax, "sidecar")
 	calls := grpc.NewServer(append(s.grpcOptions(), limit.ServerOption())...)
 	feedpb.RegisterFeedServer(calls, events)
 	pair := s.engine.paired()
-	exchangepb.RegisterSitesServer(calls, pairSites{s.site, pair})
+	if s.site != nil {
+		exchangepb.RegisterSitesServer(calls, pairSites{s.site, pair})
+	}
 	healthpb.RegisterHealthServer(calls, pairHealth{s.healthy, pair}) // the whole server, under the empty name, is serving already
 	s.healthy.SetServingStatus(feedpb.Feed_ServiceDesc.ServiceName, healthpb.HealthCheckResponse_SERVING)
 	if s.engine != nil {
@@ -104,7 +110,9 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run fun
 	}
 	failure := run(serving)
 	s.healthy.Shutdown()
-	s.site.Stop()
+	if s.site != nil {
+		s.site.Stop()
+	}
 	events.Stop()
 	if pair != nil {
 		pair.End()

@@ -16,6 +16,7 @@ type Decoder struct {
 	ofTransactionEvents          wire.Slab[feedpb.Event]
 	ofTransactionAct             wire.Slab[feedpb.Act]
 	ofTransactionBatch           wire.Slab[feedpb.Batch]
+	ofTransactionAbsent          wire.Slab[feedpb.Absent]
 	ofEventTradeHolders          wire.Slab[feedpb.Event_Trade]
 	ofEventTrade                 wire.Slab[feedpb.Trade]
 	ofEventOrderHolders          wire.Slab[feedpb.Event_Order]
@@ -58,6 +59,8 @@ type Decoder struct {
 	ofAccountUpdateAssets        wire.Slab[feedpb.AssetBalance]
 	ofBatchTransactionsHolders   wire.Slab[*feedpb.Transaction]
 	ofBatchTransactions          wire.Slab[feedpb.Transaction]
+	ofAbsentClustersHolders      wire.Slab[*feedpb.Absence]
+	ofAbsentClusters             wire.Slab[feedpb.Absence]
 }
 
 // Transaction merges an encoded message into m.
@@ -84,6 +87,13 @@ func (d *Decoder) Transaction(r wire.Reader, m *feedpb.Transaction) error {
 				m.Batch = d.ofTransactionBatch.New()
 			}
 			r.Err = d.Batch(r.Inner(), m.Batch)
+		case 7<<3 | wire.Delimited:
+			m.Cluster = new(r.Text(&d.Texts, "cluster"))
+		case 8<<3 | wire.Delimited:
+			if m.Absent == nil {
+				m.Absent = d.ofTransactionAbsent.New()
+			}
+			r.Err = d.Absent(r.Inner(), m.Absent)
 		default:
 			r.KeepUnknown(m)
 		}
@@ -774,6 +784,36 @@ func (d *Decoder) Batch(r wire.Reader, m *feedpb.Batch) error {
 	return r.Err
 }
 
+// Absent merges an encoded message into m.
+func (d *Decoder) Absent(r wire.Reader, m *feedpb.Absent) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Delimited:
+			next := d.ofAbsentClusters.New()
+			m.Clusters = d.ofAbsentClustersHolders.Append(m.Clusters, next)
+			r.Err = d.Absence(r.Inner(), next)
+		default:
+			r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// Absence merges an encoded message into m.
+func (d *Decoder) Absence(r wire.Reader, m *feedpb.Absence) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Delimited:
+			m.Cluster = r.Text(&d.Texts, "cluster")
+		case 2<<3 | wire.Delimited:
+			m.Reason = r.Text(&d.Texts, "reason")
+		default:
+			r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
 // AppendTransaction adds the encoding of m.
 func AppendTransaction(b []byte, m *feedpb.Transaction) []byte {
 	if len(m.Position) > 0 {
@@ -796,6 +836,13 @@ func AppendTransaction(b []byte, m *feedpb.Transaction) []byte {
 	if v := m.GetBatch(); v != nil {
 		head, body := wire.Begin(b, 6)
 		b = wire.End(AppendBatch(head, v), body)
+	}
+	if m.Cluster != nil {
+		b = wire.AppendText(b, 7, *m.Cluster)
+	}
+	if v := m.GetAbsent(); v != nil {
+		head, body := wire.Begin(b, 8)
+		b = wire.End(AppendAbsent(head, v), body)
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
@@ -1450,6 +1497,26 @@ func AppendBatch(b []byte, m *feedpb.Batch) []byte {
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
+// AppendAbsent adds the encoding of m.
+func AppendAbsent(b []byte, m *feedpb.Absent) []byte {
+	for _, v := range m.Clusters {
+		head, body := wire.Begin(b, 1)
+		b = wire.End(AppendAbsence(head, v), body)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendAbsence adds the encoding of m.
+func AppendAbsence(b []byte, m *feedpb.Absence) []byte {
+	if len(m.Cluster) > 0 {
+		b = wire.AppendText(b, 1, m.Cluster)
+	}
+	if len(m.Reason) > 0 {
+		b = wire.AppendText(b, 2, m.Reason)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
 // AppendTransactionJSON adds m as JSON, with its default values.
 func AppendTransactionJSON(b []byte, m *feedpb.Transaction) []byte {
 	b = append(b, '{')
@@ -1471,6 +1538,14 @@ func AppendTransactionJSON(b []byte, m *feedpb.Transaction) []byte {
 	if v := m.GetBatch(); v != nil {
 		b = append(b, `"batch":`...)
 		b = append(AppendBatchJSON(b, v), ',')
+	}
+	if m.Cluster != nil {
+		b = append(b, `"cluster":`...)
+		b = append(wire.JSONText(b, *m.Cluster), ',')
+	}
+	if v := m.GetAbsent(); v != nil {
+		b = append(b, `"absent":`...)
+		b = append(AppendAbsentJSON(b, v), ',')
 	}
 	return wire.JSONClose(b, '}')
 }
@@ -1986,5 +2061,26 @@ func AppendBatchJSON(b []byte, m *feedpb.Batch) []byte {
 		b = append(AppendTransactionJSON(b, v), ',')
 	}
 	b = append(wire.JSONClose(b, ']'), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendAbsentJSON adds m as JSON, with its default values.
+func AppendAbsentJSON(b []byte, m *feedpb.Absent) []byte {
+	b = append(b, '{')
+	b = append(b, `"clusters":[`...)
+	for _, v := range m.Clusters {
+		b = append(AppendAbsenceJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendAbsenceJSON adds m as JSON, with its default values.
+func AppendAbsenceJSON(b []byte, m *feedpb.Absence) []byte {
+	b = append(b, '{')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	b = append(b, `"reason":`...)
+	b = append(wire.JSONText(b, m.Reason), ',')
 	return wire.JSONClose(b, '}')
 }

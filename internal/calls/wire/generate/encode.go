@@ -15,11 +15,19 @@ func encoders(o out, messages []*protogen.Message) {
 				encodeScalar(o, f)
 				continue
 			}
+			if isOptionalText(f) {
+				o.line("if m.%s != nil {\nb = wire.AppendText(b, %d, *m.%[1]s)\n}", f.GoName, f.Desc.Number())
+				continue
+			}
 			eachInner(o, f)
 			o.line("head, body := wire.Begin(b, %d)\nb = wire.End(Append%s(head, v), body)\n}", f.Desc.Number(), f.Message.GoIdent.GoName)
 		}
 		o.line("return append(b, m.ProtoReflect().GetUnknown()...)\n}")
 	}
+}
+
+func isOptionalText(f *protogen.Field) bool {
+	return shapeOf(f) == optional && f.Desc.Kind() == protoreflect.StringKind
 }
 
 // eachInner opens a block that runs with each message v of a field.

@@ -20,6 +20,11 @@ func jsonEncoders(o out, messages []*protogen.Message) {
 }
 
 func encodeMember(o out, f *protogen.Field) {
+	if isOptionalText(f) {
+		o.line("if m.%s != nil {\nb = append(b, `%q:`...)", f.GoName, f.Desc.JSONName())
+		o.line("b = append(wire.JSONText(b, *m.%s), ',')\n}", f.GoName)
+		return
+	}
 	switch name := f.Desc.JSONName(); shapeOf(f) {
 	case scalar:
 		o.line("b = append(b, `%q:`...)", name)

@@ -117,7 +117,7 @@ type shape int
 
 const (
 	scalar   shape = iota
-	optional       // a pointer to a scalar; only decoders take it
+	optional       // a pointer to a scalar; encoders take only a string
 	inner          // a message
 	list           // of messages
 	choice         // a message in a oneof

@@ -1,0 +1,258 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
+)
+
+const (
+	// lookEvery is how often each cluster is asked for its end, and how often a stream looks for changes of the clusters.
+	lookEvery = time.Second
+	// absentAfter is the silence after which a cluster counts as absent.
+	absentAfter = 5 * time.Second
+)
+
+// Common is the source of the common feed: the clusters of a file, whose changes it follows. Its consumers share the
+// connections. It is a prometheus.Collector.
+type Common struct {
+	log     *slog.Logger
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	mu     sync.Mutex
+	listed []*cluster // guarded by mu; replaced, never changed
+}
+
+// OpenCommon fails only if the file is wrong. A cluster whose shard map or certificate is missing is absent until they come.
+func OpenCommon(path string, log *slog.Logger) (*Common, error) {
+	entries, err := clusters.Load(path)
+	if err != nil {
+		return nil, err
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	c := &Common{log: log, stop: stop}
+	c.adopt(ctx, entries)
+	c.running.Go(func() {
+		clusters.Watch(ctx, path, entries, log, func(changed []clusters.Cluster) { c.adopt(ctx, changed) })
+	})
+	return c, nil
+}
+
+// Close ends the connections.
+func (c *Common) Close() {
+	c.stop()
+	c.running.Wait()
+}
+
+func (c *Common) all() []*cluster {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.listed
+}
+
+// named returns nil for a cluster that the file lacks.
+func (c *Common) named(name string) *cluster {
+	for _, cl := range c.all() {
+		if cl.Name == name {
+			return cl
+		}
+	}
+	return nil
+}
+
+// adopt keeps the clusters whose entries are unchanged, and replaces the others.
+func (c *Common) adopt(ctx context.Context, entries []clusters.Cluster) {
+	var next []*cluster
+	for _, entry := range entries {
+		cl := c.named(entry.Name)
+		if cl == nil || cl.Cluster != entry {
+			cl = c.open(ctx, entry)
+		}
+		next = append(next, cl)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, cl := range c.listed {
+		if !slices.Contains(next, cl) {
+			cl.retire()
+		}
+	}
+	c.listed = next
+}
+
+// origin is where the transactions of one cluster come from: its shards, or an endedCluster.
+type origin interface {
+	read(context.Context, Viewer, *feedpb.FollowRequest, consumer) error
+	// locate returns the position that Now or Oldest stands for.
+	locate(ctx context.Context, name string) (string, error)
+	lacks(ctx context.Context, instrument string) bool
+}
+
+// cluster is one entry of the file.
+type cluster struct {
+	clusters.Cluster
+	life   context.Context // ends when the entry changes
+	retire context.CancelFunc
+	state  atomic.Pointer[clusterState]
+
+	consumers, transactions, interruptions atomic.Int64
+}
+
+// clusterState is what was last seen of a cluster.
+type clusterState struct {
+	origin origin           // nil while the cluster's files cannot be used
+	tls    *identity.Source // nil for none
+	fault  error            // why it is absent
+	end    position         // when it last answered
+	isUp   bool             // it has answered the last question
+}
+
+func (c *Common) open(ctx context.Context, entry clusters.Cluster) *cluster {
+	cl := &cluster{Cluster: entry}
+	cl.life, cl.retire = context.WithCancel(ctx)
+	log := c.log.With("cluster", entry.Name)
+	state := c.connect(cl, log)
+	cl.state.Store(new(state))
+	c.running.Go(func() {
+		wasAbsent := false
+		for {
+			if shards, has := state.origin.(Source); has {
+				state.ask(cl.life, shards)
+			}
+			if cl.life.Err() != nil {
+				return
+			}
+			cl.state.Store(new(state))
+			switch {
+			case state.fault != nil && !wasAbsent:
+				log.Warn("the cluster is absent", "error", state.fault)
+			case state.fault == nil && wasAbsent:
+				log.Info("the cluster is back")
+			}
+			wasAbsent = state.fault != nil
+			if sleep.Together(cl.life, lookEvery) && state.origin == nil {
+				state = c.connect(cl, log)
+			}
+		}
+	})
+	return cl
+}
+
+// connect reads a cluster's files, and follows them for the cluster's life.
+func (c *Common) connect(cl *cluster, log *slog.Logger) (state clusterState) {
+	if cl.TLSDir != "" {
+		state.tls, state.fault = identity.Open(cl.TLSDir, identity.Options{Logger: log})
+	}
+	if cl.HasEnded() { // its certificate may have expired
+		return clusterState{origin: endedCluster{lake: cl.Lake}, tls: state.tls}
+	}
+	if state.fault != nil {
+		return state
+	}
+	file := &mapfile.File{Path: cl.Shards, Log: log}
+	m, err := file.Read()
+	if err != nil {
+		return clusterState{fault: err}
+	}
+	storage, err := client.New(m, client.Options{TLS: state.tls})
+	if err != nil {
+		return clusterState{fault: err}
+	}
+	c.running.Go(func() {
+		file.Follow(cl.life, storage)
+		_ = storage.Close() // it has only read
+	})
+	if source := state.tls; source != nil {
+		c.running.Go(func() { source.Run(cl.life) })
+	}
+	state.origin = Source{Storage: storage, isOneOfMany: true}
+	return state
+}
+
+func (s *clusterState) ask(ctx context.Context, shards Source) {
+	end, err := shards.named(ctx, Now)
+	s.fault, s.isUp = err, err == nil
+	if err == nil {
+		s.end = end
+	}
+}
+
+// named returns the position that Now or Oldest stands for, with its history.
+func (s Source) named(ctx context.Context, name string) (position, error) {
+	ctx, cancel := context.WithTimeout(ctx, absentAfter)
+	defer cancel()
+	p, journal, err := s.resolve(ctx, name)
+	if p.globalSeq > 0 {
+		p.history = author(journal.GetIdentity().Name(), p.globalSeq)
+	}
+	return p, err
+}
+
+func (s Source) locate(ctx context.Context, name string) (string, error) {
+	p, err := s.named(ctx, name)
+	return p.String(), err
+}
+
+// locate is origin.locate. For an absent cluster it also returns a position, which is certain to skip nothing.
+func (cl *cluster) locate(ctx context.Context, name string) (string, error) {
+	if cl.state.Load().fault != nil { // it may have returned since it was asked
+		sleep.For(ctx, lookEvery+lookEvery/2)
+	}
+	state := cl.state.Load()
+	at, err := "", state.fault
+	if err == nil {
+		at, err = state.origin.locate(ctx, name)
+	}
+	switch {
+	case err == nil:
+		return at, nil
+	case name == Now:
+		return state.end.String(), err
+	}
+	return beginning, err
+}
+
+// Permit returns an error with a gRPC status unless the caller in ctx may read a cluster. source has the cluster's
+// certificates, or is nil.
+type Permit func(ctx context.Context, cluster clusters.Cluster, source *identity.Source) error
+
+// Everybody is the Permit for all callers and clusters.
+func Everybody(context.Context, clusters.Cluster, *identity.Source) error { return nil }
+
+// read is one attempt to read the cluster.
+func (cl *cluster) read(ctx context.Context, permit Permit, req *feedpb.FollowRequest, to consumer) error {
+	state := cl.state.Load()
+	if state.origin == nil {
+		return status.Error(codes.Unavailable, state.fault.Error())
+	}
+	if err := permit(ctx, cl.Cluster, state.tls); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(cl.life, cancel)()
+	cl.consumers.Add(1)
+	defer cl.consumers.Add(-1)
+	err := state.origin.read(ctx, Viewer{All: true}, req, to)
+	if cl.life.Err() != nil {
+		return errEntryChanged
+	}
+	return err
+}
+
+var errEntryChanged = errors.New("the cluster's entry has changed")

@@ -1,0 +1,119 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
+)
+
+const (
+	// lanesMax bounds the lanes of a process, and with them what it reads ahead.
+	lanesMax = 512
+	// turnEvents is the number of events after which a lane lets the next one have its turn.
+	turnEvents = 256
+)
+
+var processLanes = semaphore.NewWeighted(lanesMax)
+
+// turn is what a lane hands to its merge: transactions, or the end of an attempt.
+type turn struct {
+	cluster      string
+	transactions []*feedpb.Transaction // with the cluster's own positions
+	isDrained    bool                  // the lane has no more at hand
+
+	fault  error
+	isLast bool // the lane ends: by its fault, or because it has read until now
+}
+
+// lane reads one cluster for one consumer of the common feed, and resumes after failures. It is that cluster's consumer.
+type lane struct {
+	name   string
+	req    *feedpb.FollowRequest
+	turns  chan<- turn
+	opened <-chan struct{} // the lane waits for it after its first turn
+	done   <-chan struct{}
+
+	after    string // the position of the last transaction taken
+	gathered []*feedpb.Transaction
+	events   int  // in gathered
+	hasTaken bool // since the last flush
+}
+
+func (l *lane) run(ctx context.Context, common *Common, permit Permit) {
+	for pause := resumePauseMin; ; pause = min(2*pause, resumePauseMax) {
+		cl := common.named(l.name)
+		if cl == nil { // the merge ends at its next look, unless the cluster is back by then
+			if !sleep.For(ctx, lookEvery) {
+				return
+			}
+			continue
+		}
+		began := time.Now()
+		err := l.attempt(ctx, cl, permit)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case errors.Is(err, errEntryChanged):
+		case !temporary(err):
+			_ = l.hand(turn{fault: err, isLast: true}) // it ends either way
+			return
+		default:
+			cl.interruptions.Add(1)
+			_ = l.hand(turn{fault: err}) // it fails only when ctx is done
+		}
+		if time.Since(began) > resumePauseMax {
+			pause = resumePauseMin
+		}
+		sleep.For(ctx, pause)
+	}
+}
+
+func (l *lane) attempt(ctx context.Context, cl *cluster, permit Permit) error {
+	if l.after == pastEnd && !cl.HasEnded() {
+		return status.Errorf(codes.FailedPrecondition, "it has shards again: in your position, replace %q by the global_seq of the last record that you have of it", pastEnd)
+	}
+	l.req.After = l.after
+	return cl.read(ctx, permit, l.req, l)
+}
+
+func (l *lane) take(t *feedpb.Transaction) error {
+	l.gathered = append(l.gathered, t)
+	l.after, l.hasTaken = t.Position, true
+	l.events += len(t.Events)
+	if l.events < turnEvents {
+		return nil
+	}
+	return l.hand(turn{})
+}
+
+func (l *lane) flush() error {
+	if !l.hasTaken {
+		return nil
+	}
+	l.hasTaken = false
+	return l.hand(turn{isDrained: true})
+}
+
+// hand waits for the lane's turn. A channel serves its senders in order, so a busy lane starves no other.
+func (l *lane) hand(t turn) error {
+	t.cluster, t.transactions = l.name, l.gathered
+	l.gathered, l.events = make([]*feedpb.Transaction, 0, len(l.gathered)), 0
+	select {
+	case l.turns <- t:
+	case <-l.done:
+		return context.Canceled
+	}
+	select {
+	case <-l.opened:
+		return nil
+	case <-l.done:
+		return context.Canceled
+	}
+}

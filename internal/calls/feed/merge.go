@@ -1,0 +1,295 @@
+package feed
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/countinghouse/countinghouse/feedpb"
+)
+
+// returnWait is how long a read until now waits for an absent cluster, before it fails.
+const returnWait = 3 * time.Second
+
+// merge is one stream of the common feed. It passes on the turns of its lanes, and keeps the common position.
+type merge struct {
+	common *Common
+	permit Permit
+	req    *feedpb.FollowRequest
+	to     consumer
+
+	at      *commonPosition // after all that the consumer has taken
+	lanes   map[string]*progress
+	turns   chan turn
+	opened  chan struct{}
+	running sync.WaitGroup
+
+	reportedAt     time.Time
+	reportedAbsent []string
+	owesFlush      bool
+}
+
+// progress is what a merge knows of a lane.
+type progress struct {
+	hasAnswered bool
+	hasMoved    bool // since the last look
+	isDone      bool
+	history     string // the id in its position
+
+	// A lane confirms its position before it knows that it can go on. So a fault stands until the lane moves, or has
+	// reported its position twice.
+	fault   error
+	reports int // since the fault
+
+	absence     error // why the cluster was absent at the last look
+	absentSince time.Time
+}
+
+// read is Source.read for all clusters.
+func (c *Common) read(ctx context.Context, permit Permit, req *feedpb.FollowRequest, to consumer) error {
+	m := &merge{common: c, permit: permit, req: req, to: to, lanes: map[string]*progress{}, turns: make(chan turn), opened: make(chan struct{})}
+	defer m.running.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if err := m.open(ctx); err != nil {
+		return err
+	}
+	close(m.opened)
+	err := m.run(ctx)
+	return cmp.Or(err, to.flush())
+}
+
+func (m *merge) run(ctx context.Context) error {
+	looks := time.NewTicker(lookEvery)
+	defer looks.Stop()
+	err := m.report()
+	for err == nil && !m.hasReadUntilNow() {
+		select {
+		case t := <-m.turns:
+			err = m.passWaiting(ctx, t)
+		case <-looks.C:
+			err = m.look(ctx)
+		case <-ctx.Done():
+			err = asStatus(ctx, ctx.Err())
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if err := m.report(); err != nil {
+		return err
+	}
+	if absent := m.absent(); absent != nil {
+		return status.Errorf(codes.Unavailable, "%s: %s", incomplete, describe(absent))
+	}
+	return nil
+}
+
+// incomplete begins the error of a read until now that has given up on a cluster.
+const incomplete = "the feed is incomplete"
+
+// hasReadUntilNow reports whether such a request has no more to wait for.
+func (m *merge) hasReadUntilNow() bool {
+	if !m.req.UntilNow {
+		return false
+	}
+	for _, p := range m.lanes {
+		isGivenUp := p.absence != nil && time.Since(p.absentSince) >= returnWait
+		if !p.isDone && !isGivenUp {
+			return false
+		}
+	}
+	return true
+}
+
+// passWaiting passes on a turn, and one round of the turns that are waiting, so that they share a message.
+func (m *merge) passWaiting(ctx context.Context, first turn) error {
+	err := m.pass(ctx, first)
+	for left := len(m.lanes) - 1; left > 0 && err == nil; left-- {
+		select {
+		case t := <-m.turns:
+			err = m.pass(ctx, t)
+		default:
+			left = 0
+		}
+	}
+	if err != nil || !m.owesFlush {
+		return err
+	}
+	m.owesFlush = false
+	return m.to.flush()
+}
+
+func (m *merge) pass(ctx context.Context, t turn) error {
+	p := m.lanes[t.cluster]
+	p.hasAnswered = true
+	m.owesFlush = m.owesFlush || t.isDrained
+	if len(t.transactions) > 0 {
+		if err := m.note(t.cluster, t.transactions[len(t.transactions)-1]); err != nil {
+			return err
+		}
+		if err := m.send(ctx, t.cluster, t.transactions); err != nil {
+			return err
+		}
+	}
+	if own, is := errors.AsType[*PositionError](t.fault); is {
+		return m.at.widen(t.cluster, own)
+	}
+	switch {
+	case t.isLast && t.fault != nil:
+		return ofCluster(t.cluster, t.fault)
+	case t.isLast:
+		p.isDone, p.absence = true, nil
+	case t.fault != nil:
+		p.fault, p.reports = t.fault, 0
+	}
+	return nil
+}
+
+// note learns from the last transaction of a turn. It fails if two entries of the file lead to the same records.
+func (m *merge) note(name string, last *feedpb.Transaction) error {
+	p := m.lanes[name]
+	p.reports++
+	if last.Position != m.at.of[name] {
+		p.hasMoved, p.fault, p.absence = true, nil, nil
+	} else if p.reports > 1 {
+		p.fault = nil
+	}
+	history := historyIn(last.Position)
+	if history == "" || history == p.history {
+		return nil
+	}
+	for other, o := range m.lanes {
+		if o.history == history {
+			return status.Errorf(codes.FailedPrecondition, "the clusters %s and %s have the same history, %s, so their records would come twice: list only one", other, name, history)
+		}
+	}
+	p.history = history
+	return nil
+}
+
+func (m *merge) send(ctx context.Context, name string, transactions []*feedpb.Transaction) error {
+	last, sent := transactions[len(transactions)-1].Position, int64(0)
+	for _, t := range transactions {
+		if ctx.Err() != nil {
+			return asStatus(ctx, ctx.Err())
+		}
+		if len(t.Events) == 0 {
+			continue
+		}
+		t.Cluster = &name
+		if !m.req.OwnPositions {
+			t.Position = m.at.advance(name, t.Position)
+		}
+		if err := m.to.take(t); err != nil {
+			return err
+		}
+		sent++
+	}
+	m.at.set(name, last)
+	if cl := m.common.named(name); cl != nil {
+		cl.transactions.Add(sent)
+	}
+	return nil
+}
+
+// look follows changes of the file and of the clusters, and reports when that is due.
+func (m *merge) look(ctx context.Context) error {
+	if err := m.checkListed(); err != nil {
+		return err
+	}
+	before := len(m.lanes)
+	if err := m.addLanes(ctx, m.selected()); err != nil {
+		return err
+	}
+	m.judgeLanes()
+	hasChanged := len(m.lanes) > before || !slices.Equal(namesOf(m.absent()), m.reportedAbsent)
+	if !hasChanged && time.Since(m.reportedAt) < reportEvery-lookEvery/2 {
+		return nil
+	}
+	if err := m.checkPermits(ctx); err != nil { // a certificate may have been revoked
+		return err
+	}
+	return m.report()
+}
+
+// addLanes starts a lane for each cluster that has none.
+func (m *merge) addLanes(ctx context.Context, selected []*cluster) error {
+	for _, cl := range selected {
+		if m.lanes[cl.Name] != nil {
+			continue
+		}
+		if !processLanes.TryAcquire(1) {
+			return status.Errorf(codes.ResourceExhausted, "the consumers of this process read %d clusters in all already: select fewer, or use another server", lanesMax)
+		}
+		l := &lane{name: cl.Name, req: proto.CloneOf(m.req), turns: m.turns, opened: m.opened, done: ctx.Done(), after: cmp.Or(m.at.of[cl.Name], beginning)}
+		m.lanes[cl.Name] = new(progress)
+		m.at.set(cl.Name, l.after)
+		m.running.Go(func() {
+			defer processLanes.Release(1)
+			l.run(ctx, m.common, m.permit)
+		})
+	}
+	return nil
+}
+
+// judgeLanes decides which clusters are absent.
+func (m *merge) judgeLanes() {
+	for name, p := range m.lanes {
+		why := p.fault
+		if cl := m.common.named(name); cl != nil {
+			why = cmp.Or(cl.state.Load().fault, why)
+		}
+		if p.isDone || p.hasMoved {
+			why = nil
+		}
+		if p.absence == nil {
+			p.absentSince = time.Now()
+		}
+		p.absence, p.hasMoved = why, false
+	}
+}
+
+// absent returns nil if no cluster is absent.
+func (m *merge) absent() *feedpb.Absent {
+	var all []*feedpb.Absence
+	for _, name := range m.at.names() {
+		if p := m.lanes[name]; p != nil && p.absence != nil {
+			reason := strings.TrimPrefix(status.Convert(p.absence).Message(), interrupted)
+			all = append(all, &feedpb.Absence{Cluster: name, Reason: strings.ToValidUTF8(reason, "?")})
+		}
+	}
+	if all == nil {
+		return nil
+	}
+	return &feedpb.Absent{Clusters: all}
+}
+
+func (m *merge) report() error {
+	t := &feedpb.Transaction{Position: m.at.String(), Absent: m.absent()}
+	m.reportedAt, m.reportedAbsent = time.Now(), namesOf(t.Absent)
+	return cmp.Or(m.to.take(t), m.to.flush())
+}
+
+func namesOf(absent *feedpb.Absent) (names []string) {
+	for _, a := range absent.GetClusters() {
+		names = append(names, a.Cluster)
+	}
+	return names
+}
+
+func describe(absent *feedpb.Absent) string {
+	var texts []string
+	for _, a := range absent.GetClusters() {
+		texts = append(texts, "cluster "+a.Cluster+" is absent: "+a.Reason)
+	}
+	return strings.Join(texts, "; ")
+}
