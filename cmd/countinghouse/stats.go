@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -37,60 +38,96 @@ type memberStats struct {
 func newStats(s *settings) *cobra.Command {
 	var t target
 	var exchanges []string
+	var clustersFile string
 	cmd := &cobra.Command{
 		Use:     "stats",
 		Aliases: []string{"status"},
 		Short:   "Show each shard's leader, members and streams, and the roles of exchanges",
 		Long: "Show each shard's leader, members and streams, the backup, and the roles of exchanges.\n\n" +
-			"Exits with 1 if a shard has no leader, the backup needs attention, no --exchange answers, or a takeover waits.",
+			"Exits with 1 if a shard has no leader, the backup needs attention, no --exchange answers, or a takeover waits.\n" +
+			"With --clusters it shows every cluster of the file, and fails with the name of each that is absent or not well.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := t.connect()
+			ctx, p := cmd.Context(), s.printer(cmd)
+			if clustersFile != "" {
+				return examineClusters(ctx, p, clustersFile, t.timeout, func(t *target) (clusterReport, error) { return t.stats(ctx, nil) })
+			}
+			r, err := t.stats(ctx, exchanges)
 			if err != nil {
 				return err
 			}
-			defer c.Close()
-			ctx, cancel := t.bounded(cmd.Context())
-			defer cancel()
-			file := c.Map()
-			all := collectStats(ctx, c, t.replica)
-			if len(all) == 0 {
-				return program.Exit(program.ExitUsage, fmt.Errorf("no member %q in the shard map", t.replica))
-			}
-			asked, err := t.roles(ctx, exchanges)
-			if err != nil {
-				return err
-			}
-			spellStats(ctx, c, file, all)
-			p := s.printer(cmd)
 			if s.format == output.JSON {
-				list := make([]any, 0, len(all)+len(asked))
-				for i := range all {
-					list = append(list, &all[i])
-				}
-				for i := range asked {
-					list = append(list, &asked[i])
-				}
-				err = p.JSON(list)
-			} else {
-				printStats(p, all)
-				printHistory(p, c.History(), all)
-				printBackup(p, all)
-				printMoves(p, all)
-				printRoles(p, asked)
+				return cmp.Or(p.JSON(r), r.check())
 			}
-			if err == nil && !slices.ContainsFunc(all, func(m memberStats) bool { return m.Status != nil }) {
-				err = program.Exit(program.ExitUnavailable, fmt.Errorf("no member answers: %s", all[0].Error))
-			}
-			if shards := leaderless(all, t.replica != ""); err == nil && len(shards) > 0 {
-				err = program.Exit(program.ExitFailed, fmt.Errorf("these shards have no leader: %s", strings.Join(shards, ", ")))
-			}
-			return cmp.Or(err, checkBackup(all), checkRoles(asked))
+			r.print(p)
+			return r.check()
 		},
 	}
-	t.bind(cmd)
+	t.bindOptional(cmd)
+	bindClusters(cmd, &clustersFile)
 	cmd.Flags().StringSliceVar(&exchanges, "exchange", nil, "`host:port` of an exchange to ask as well; may be repeated")
+	cmd.MarkFlagsOneRequired("shards", "clusters")
+	cmd.MarkFlagsMutuallyExclusive("clusters", "exchange")
 	return cmd
+}
+
+// clusterStats is the status of one cluster.
+type clusterStats struct {
+	members   []memberStats
+	exchanges []exchangeRole
+	history   lineage.Name
+	askedOne  bool
+}
+
+func (t *target) stats(ctx context.Context, exchanges []string) (*clusterStats, error) {
+	c, err := t.connect()
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	ctx, cancel := t.bounded(ctx)
+	defer cancel()
+	file := c.Map()
+	all := collectStats(ctx, c, t.replica)
+	if len(all) == 0 {
+		return nil, program.Exit(program.ExitUsage, fmt.Errorf("no member %q in the shard map", t.replica))
+	}
+	asked, err := t.roles(ctx, exchanges)
+	if err != nil {
+		return nil, err
+	}
+	spellStats(ctx, c, file, all)
+	return &clusterStats{members: all, exchanges: asked, history: c.History(), askedOne: t.replica != ""}, nil
+}
+
+// MarshalJSON gives members and exchanges in one list.
+func (r *clusterStats) MarshalJSON() ([]byte, error) {
+	var list []any
+	for i := range r.members {
+		list = append(list, &r.members[i])
+	}
+	for i := range r.exchanges {
+		list = append(list, &r.exchanges[i])
+	}
+	return json.Marshal(list)
+}
+
+func (r *clusterStats) print(p *output.Printer) {
+	printStats(p, r.members)
+	printHistory(p, r.history, r.members)
+	printBackup(p, r.members)
+	printMoves(p, r.members)
+	printRoles(p, r.exchanges)
+}
+
+func (r *clusterStats) check() error {
+	if !slices.ContainsFunc(r.members, func(m memberStats) bool { return m.Status != nil }) {
+		return program.Exit(program.ExitUnavailable, fmt.Errorf("no member answers: %s", r.members[0].Error))
+	}
+	if shards := leaderless(r.members, r.askedOne); len(shards) > 0 {
+		return program.Exit(program.ExitFailed, fmt.Errorf("these shards have no leader: %s", strings.Join(shards, ", ")))
+	}
+	return cmp.Or(checkBackup(r.members), checkRoles(r.exchanges))
 }
 
 func printBackup(p *output.Printer, all []memberStats) {

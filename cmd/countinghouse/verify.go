@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -42,6 +44,7 @@ type finding struct {
 func newVerify(s *settings) *cobra.Command {
 	var t target
 	var records bool
+	var clustersFile string
 	cmd := &cobra.Command{
 		Use:   "verify [DIR…]",
 		Short: "Re-check every checksum and sequence number of stopped nodes' directories, of outboxes, or of live shards",
@@ -54,12 +57,18 @@ func newVerify(s *settings) *cobra.Command {
 			"number and chained hash of every stream between the replicas of each shard. Log, vote, identity and snapshots\n" +
 			"of a running node are not looked at. With --records, too, it reads every record of every replica, compares\n" +
 			"them byte by byte, and checks that each global sequence number from 1 on occurs exactly once.\n" +
-			"That is for a cluster that nobody writes to.\n\n" +
+			"That is for a cluster that nobody writes to. --clusters does the same for every running cluster of a file.\n\n" +
 			"It changes nothing, but a running member repairs the damage that it finds. It exits with 1 when anything is damaged.",
 		Example: "  countinghouse verify data/s1-0 data/s1-1\n  countinghouse verify data/outbox\n  countinghouse verify --shards shards.yaml --records",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if clustersFile != "" {
+				if len(args) > 0 {
+					return program.Exit(program.ExitUsage, errors.New("name directories or --clusters, not both"))
+				}
+				return verifyClusters(cmd, s.printer(cmd), clustersFile, t.timeout, records)
+			}
 			if (len(args) == 0) == (t.shards == "") {
-				return program.Exit(program.ExitUsage, errors.New("name the directories of stopped nodes or of outboxes, or --shards of a running cluster"))
+				return program.Exit(program.ExitUsage, errors.New("name the directories of stopped nodes or of outboxes, or --shards of a running cluster, or --clusters"))
 			}
 			if records && (t.shards == "" || t.replica != "") {
 				return program.Exit(program.ExitUsage, errors.New("--records compares all replicas of a running cluster: use it with --shards, without --replica"))
@@ -79,8 +88,18 @@ func newVerify(s *settings) *cobra.Command {
 		},
 	}
 	t.bindOptional(cmd)
+	bindClusters(cmd, &clustersFile)
 	cmd.Flags().BoolVar(&records, "records", false, "also compare every record of all replicas, and check the global sequence numbers")
 	return cmd
+}
+
+func verifyClusters(cmd *cobra.Command, p *output.Printer, file string, timeout durationFlag, records bool) error {
+	progress := output.New(p.Format, io.Discard, cmd.ErrOrStderr())
+	return examineClusters(cmd.Context(), p, file, timeout, func(t *target) (clusterReport, error) {
+		defer progress.Done()
+		all, err := verifyLive(cmd.Context(), progress, t, records)
+		return verdicts(all), err
+	})
 }
 
 func verifyDirs(p *output.Printer, dirs []string) []verdict {
@@ -107,7 +126,21 @@ func verifyDirs(p *output.Printer, dirs []string) []verdict {
 }
 
 // printVerdicts prints what was found and returns an error unless all is well.
-func printVerdicts(p *output.Printer, all []verdict) error {
+func printVerdicts(p *output.Printer, all verdicts) error {
+	err := all.check()
+	if p.Format == output.JSON {
+		return cmp.Or(p.JSON(map[string]any{"ok": err == nil, "targets": all}), err)
+	}
+	all.print(p)
+	if err == nil {
+		p.Line("All is well: nothing is damaged.")
+	}
+	return err
+}
+
+type verdicts []verdict
+
+func (all verdicts) check() error {
 	var damaged, unchecked int
 	for _, v := range all {
 		switch {
@@ -117,13 +150,6 @@ func printVerdicts(p *output.Printer, all []verdict) error {
 			damaged++
 		}
 	}
-	if p.Format == output.JSON {
-		if err := p.JSON(map[string]any{"ok": damaged+unchecked == 0, "targets": all}); err != nil {
-			return err
-		}
-	} else {
-		printVerdictTable(p, all)
-	}
 	switch {
 	case slices.ContainsFunc(all, func(v verdict) bool { return v.Foreign }):
 		return program.Exit(program.ExitFailed, errors.New("some members are foreign"))
@@ -131,13 +157,11 @@ func printVerdicts(p *output.Printer, all []verdict) error {
 		return program.Exit(program.ExitFailed, fmt.Errorf("%d of %d are damaged", damaged, len(all)))
 	case unchecked > 0:
 		return program.Exit(program.ExitUnavailable, fmt.Errorf("%d of %d could not be checked", unchecked, len(all)))
-	case p.Format == output.Human:
-		p.Line("All is well: nothing is damaged.")
 	}
 	return nil
 }
 
-func printVerdictTable(p *output.Printer, all []verdict) {
+func (all verdicts) print(p *output.Printer) {
 	rows := make([][]string, len(all))
 	for i, v := range all {
 		state := p.Good("ok")

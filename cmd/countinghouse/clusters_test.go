@@ -1,0 +1,59 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+)
+
+func TestStatusAndVerifyNameEachAbsentCluster(t *testing.T) {
+	dir := t.TempDir()
+	w, err := countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{Dir: dir, BacklogBytes: 35 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	file, absent := filepath.Join(dir, "clusters.yaml"), ""
+	for i, c := range []clusters.Cluster{{Name: "spot", Shards: w.Shards()}, {Name: "old", Lake: "."}, {Name: "no-map", Shards: "x"}, {Name: "no-lake", Lake: "x"}} {
+		if err := clusters.Put(file, c); err != nil {
+			t.Fatal(err)
+		}
+		wantCode := program.ExitOK
+		if strings.HasPrefix(c.Name, "no-") {
+			absent, wantCode = absent+c.Name, program.ExitUnavailable
+		}
+		for _, command := range []string{"status", "verify"} {
+			out, _, failure := execute(t, command, "--clusters", file, "--timeout", "1m", "-o", "json")
+			var got struct {
+				Clusters []struct {
+					Cluster string
+					OK      bool
+					Report  []any
+				}
+			}
+			if err := json.Unmarshal([]byte(out), &got); err != nil || len(got.Clusters) != i+1 {
+				t.Fatalf("%s: %v, %v: %s", command, failure, err, out)
+			}
+			named := ""
+			for _, r := range got.Clusters {
+				if !r.OK && strings.Contains(fmt.Sprint(failure), "cluster "+r.Cluster) {
+					named += r.Cluster
+				}
+			}
+			if named != absent || program.ExitCode(failure) != wantCode || len(got.Clusters[0].Report) == 0 {
+				t.Errorf("%s: %v: %s", command, failure, out)
+			}
+		}
+	}
+	for _, line := range []string{"status --shards x", "status --exchange x", "verify x", "verify --clusters x"} {
+		if _, _, err := execute(t, append(strings.Fields(line), "--clusters", file)...); program.ExitCode(err) != program.ExitUsage {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
