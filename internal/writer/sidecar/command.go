@@ -47,7 +47,7 @@ func Command(format *output.Format) *cobra.Command {
 			"The engine calls the gRPC service of sidecar.proto, and consumers that of feed.proto, both at --listen.\n" +
 			"Without --shards, one storage node runs in this process, and DIR/shards.yaml names it. Without --dir, the\n" +
 			"sidecar serves only the feed, for example of an engine that writes with the Go package.",
-		Example: "  countinghouse sidecar --dir data --instrument ABC=0.01\n  countinghouse sidecar --shards shards.yaml --http-listen 127.0.0.1:7071",
+		Example: "  countinghouse sidecar --engine spot --dir data --instrument ABC=0.01\n  countinghouse sidecar --shards shards.yaml --http-listen 127.0.0.1:7071",
 		Args:    program.FlagsOnly,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if f.Log, err = f.log.Logger(cmd.ErrOrStderr()); err != nil {
@@ -63,6 +63,7 @@ func Command(format *output.Format) *cobra.Command {
 	fs.StringVar(&f.Dir, "dir", "", "local `directory` for the records that are not durable yet")
 	fs.StringVar(&f.Shards, "shards", "", "shard map `file` (YAML), which may change at any time")
 	fs.StringVar(&f.TLSDir, "tls-dir", "", "`directory` with tls.crt, tls.key and ca.crt of the role exchange; all callers then need a certificate")
+	fs.StringVar(&f.Engine, "engine", "", "`name` of your engine: the cluster keeps it, and refuses writers and requests that give another (default: the cluster's)")
 	f.bindTerms(fs)
 	fs.BoolVar(&f.Displace, "displace", false, "take over from another writer that is alive, and lose what it has not made durable")
 	sizes.BytesVar(&f.BacklogBytes, "backlog-bytes", 1<<30, "bound of the records in --dir")
@@ -81,7 +82,6 @@ func Command(format *output.Format) *cobra.Command {
 }
 
 func (f *flags) bindTerms(fs *pflag.FlagSet) {
-	fs.StringVar(&f.Engine, "engine", "", "`name` of your engine: the cluster keeps it, and refuses writers and requests that give another (default: the cluster's)")
 	fs.StringVar(&f.FormerEngine, "former-engine", "", "rename the engine that has this `name` to --engine; requests may give either")
 	fs.StringSliceVar(&f.instruments, "instrument", nil, "an instrument to list, as `NAME=TICK` or NAME=TICK:BASE:QUOTE:LOT; may be repeated")
 	fs.StringVar(&f.Currency, "currency", "", "currency of the amounts that name no asset (default: the cluster's, or USD)")
@@ -256,7 +256,8 @@ func (f *flags) connectSite(s *server, m *client.Map) (err error) {
 type ready struct {
 	GRPC     string  `json:"grpc"`
 	HTTP     string  `json:"http,omitempty"`
-	Shards   string  `json:"shards"`
+	Shards   string  `json:"shards,omitempty"`
+	Engine   string  `json:"engine,omitempty"`
 	Sequence *uint64 `json:"sequence,omitempty,string"`
 	Replica  bool    `json:"replica,omitempty"`
 	Standby  bool    `json:"standby,omitempty"`
@@ -268,7 +269,7 @@ func (f *flags) readyAt(s *server, listeners map[string]net.Listener) ready {
 		r.HTTP = l.Addr().String()
 	}
 	if w := s.engine.writer(); w != nil {
-		r.Sequence = new(w.Sequence())
+		r.Engine, r.Sequence = w.Engine(), new(w.Sequence())
 	}
 	r.Standby = s.engine.paired().standsBy()
 	r.Replica = s.engine != nil && r.Sequence == nil && !r.Standby

@@ -64,6 +64,7 @@ var access = identity.Access{
 // server is a running sidecar.
 type server struct {
 	engine  *seat        // nil if it serves only the feed
+	venue   *venue       // of up; if set, it takes the place of engine
 	site    *host.Site   // nil if it serves only the common feed
 	common  *feed.Server // if set, it takes the place of the feed of storage
 	healthy *health.Server
@@ -72,6 +73,17 @@ type server struct {
 	log     *slog.Logger
 
 	announced atomic.Bool // it has said that it is ready
+}
+
+// publishing returns nil if the server has only a feed.
+func (s *server) publishing() pb.SidecarServer {
+	switch {
+	case s.venue != nil:
+		return s.venue
+	case s.engine != nil:
+		return s.engine
+	}
+	return nil
 }
 
 // serve answers until ctx is done or run returns. httpOn may be nil.
@@ -89,8 +101,10 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run fun
 	}
 	healthpb.RegisterHealthServer(calls, pairHealth{s.healthy, pair}) // the whole server, under the empty name, is serving already
 	s.healthy.SetServingStatus(feedpb.Feed_ServiceDesc.ServiceName, healthpb.HealthCheckResponse_SERVING)
+	if to := s.publishing(); to != nil {
+		calls.RegisterService(withOwnLimit(pb.Sidecar_ServiceDesc), to)
+	}
 	if s.engine != nil {
-		calls.RegisterService(withOwnLimit(pb.Sidecar_ServiceDesc), s.engine)
 		exchangepb.RegisterControlServer(calls, control{seat: s.engine})
 	}
 	if pair != nil {

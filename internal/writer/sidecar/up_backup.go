@@ -7,8 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os/signal"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
@@ -21,64 +23,93 @@ import (
 // lastExportWait bounds the export at a stop.
 const lastExportWait = 40 * time.Second
 
-// lake returns the lake's path. A lake's metadata holds it, so it must not depend on the link by which --dir was named.
-func (u *up) lake() string {
-	dir, err := filepath.Abs(u.Dir)
+// localEngine is the directory of one engine, with its embedded node and its lake.
+type localEngine struct {
+	flags
+	stderr  io.Writer
+	label   string // begins its notes, if there may be other engines
+	exports bool   // the exporter was started
+}
+
+func (e *localEngine) lake() string { return foreign.LakeIn(realPath(e.Dir)) }
+
+// realPath resolves a directory. A lake's metadata holds its path, which must not depend on the link by which --dir was named.
+func realPath(dir string) string {
+	resolved, err := filepath.Abs(dir)
 	if err == nil {
-		dir, err = filepath.EvalSymlinks(dir)
+		resolved, err = filepath.EvalSymlinks(resolved)
 	}
 	if err != nil { // the writer makes the directory, or reports the error
-		dir = u.Dir
+		return dir
 	}
-	return foreign.LakeIn(dir)
+	return resolved
+}
+
+// child returns another of the project's programs, which logs as this one does.
+func (e *localEngine) child(name string, args ...string) (*child, error) {
+	path, err := program.Beside(name)
+	if err != nil {
+		return nil, err
+	}
+	return newChild(path, append(args, "--log-level", e.log.Level, "--log-format", e.log.Format), e.stderr, e.Log), nil
+}
+
+// startExporter keeps an exporter running until ctx ends.
+func (e *localEngine) startExporter(ctx context.Context, running *sync.WaitGroup, shards string) error {
+	exporter, err := e.child("exporter", "--shards", shards, "--lake", e.lake())
+	if err != nil {
+		return err
+	}
+	e.exports = true
+	running.Go(func() { exporter.keep(ctx) })
+	return nil
 }
 
 // runExporter runs a command of the exporter to its end, and decodes what it prints. Its progress and errors go to the user.
-func (u *up) runExporter(ctx context.Context, result any, args ...string) error {
-	path, err := program.Beside("exporter")
+func (e *localEngine) runExporter(ctx context.Context, result any, args ...string) error {
+	exporter, err := e.child("exporter", append(args, "--output", "json")...)
 	if err != nil {
 		return err
 	}
 	var printed bytes.Buffer
-	args = append(args, "--output", "json", "--log-level", u.log.Level, "--log-format", u.log.Format)
-	if err := newChild(path, args, u.stderr, u.Log).run(ctx, &printed); err != nil {
+	if err := exporter.run(ctx, &printed); err != nil {
 		return cmp.Or(ctx.Err(), err)
 	}
 	return json.Unmarshal(printed.Bytes(), result)
 }
 
 // restore makes the store from the lake, if only the lake is there.
-func (u *up) restore(ctx context.Context, p *output.Printer) error {
-	if !foreign.LacksStore(u.Dir) {
+func (e *localEngine) restore(ctx context.Context, p *output.Printer) error {
+	if !foreign.LacksStore(e.Dir) {
 		return nil
 	}
-	head, err := lakehead.Read(u.lake())
+	head, err := lakehead.Read(e.lake())
 	if err != nil {
 		return err
 	}
 	if head.End == 0 {
-		return lakehead.CheckMisplaced(u.lake()) // the writer checks too, but leaves an empty store behind
+		return lakehead.CheckMisplaced(e.lake()) // the writer checks too, but leaves an empty store behind
 	}
-	p.Note("%s has a lake and no store: restoring %s records.", u.Dir, output.Count(head.End))
+	p.Note("%s has a lake and no store: restoring %s records.", e.Dir, output.Count(head.End))
 	var reach struct {
 		Sequence uint64    `json:"sequence"`
 		Time     time.Time `json:"time"`
 	}
-	err = foreign.RestoreStore(u.Dir, func(staging string) error {
-		return u.runExporter(ctx, &reach, "restore", "--from", u.lake(), "--data-dir", staging)
+	err = foreign.RestoreStore(e.Dir, func(staging string) error {
+		return e.runExporter(ctx, &reach, "restore", "--from", e.lake(), "--data-dir", staging)
 	})
 	if err != nil {
 		return fmt.Errorf("restore from the lake: %w. If it is a torn copy and you have no better one, keep what is whole, and start again: "+
-			"countinghouse lake adopt --allow-torn --lake %s", err, shell.Quote(u.lake()))
+			"countinghouse lake adopt --allow-torn --lake %s", err, shell.Quote(e.lake()))
 	}
-	p.Note("Restored up to transaction %d, of %s.", reach.Sequence, reach.Time.Format(time.RFC3339))
+	p.Note("%sRestored up to transaction %d, of %s.", e.label, reach.Sequence, reach.Time.Format(time.RFC3339))
 	return nil
 }
 
 // exportRest completes the lake once the writer has closed. The exporter that ran beside the writer cannot do that: it may have
 // been down, and the writer adds a last record.
-func (u *up) exportRest(p *output.Printer) error {
-	if !u.exports {
+func (e *localEngine) exportRest(p *output.Printer) error {
+	if !e.exports {
 		return nil
 	}
 	program.CatchBrokenPipe() // Ctrl-C also ends a tee
@@ -86,23 +117,23 @@ func (u *up) exportRest(p *output.Printer) error {
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, lastExportWait)
 	defer cancel()
-	p.Note("Completing the backup, for up to %v. Ctrl-C skips that.", lastExportWait)
+	p.Note("%sCompleting the backup, for up to %v. Ctrl-C skips that.", e.label, lastExportWait)
 	var exported struct {
 		Through uint64 `json:"through"`
 	}
-	if err := u.runExporter(ctx, &exported, "--once", "--data-dir", u.Dir, "--lake", u.lake()); err != nil {
-		return u.explainLastExport(err)
+	if err := e.runExporter(ctx, &exported, "--once", "--data-dir", e.Dir, "--lake", e.lake()); err != nil {
+		return e.explainLastExport(err)
 	}
-	p.Note("The lake has all %s records.", output.Count(exported.Through))
+	p.Note("%sThe lake has all %s records.", e.label, output.Count(exported.Through))
 	return nil
 }
 
 // explainLastExport says what to do after the export at a stop has failed. It wraps no error, because a cancellation would
 // be printed as just "interrupted".
-func (u *up) explainLastExport(err error) error {
-	places := fmt.Sprintf("--data-dir %s --lake %s", shell.Quote(u.Dir), shell.Quote(u.lake()))
+func (e *localEngine) explainLastExport(err error) error {
+	places := fmt.Sprintf("--data-dir %s --lake %s", shell.Quote(e.Dir), shell.Quote(e.lake()))
 	wasCutShort := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
-	head, unreadable := lakehead.Read(u.lake())
+	head, unreadable := lakehead.Read(e.lake())
 	if wasCutShort && unreadable == nil {
 		return fmt.Errorf("the backup is not known to be whole (%s): records after number %d are only in the store. The next start tries again, and so does: "+
 			"exporter --once %s", err.Error(), head.End, places)

@@ -15,7 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 )
 
-// The README's commands lead to the trade that it shows. A second start goes on from the first, with the commands that it prints.
+// The README's commands lead to the trade that it shows. A second start goes on from the first, and offers no sample trade.
 func TestUp(t *testing.T) {
 	bin, dir := build(t), t.TempDir()
 	readme, err := os.ReadFile("../../../README.md")
@@ -44,13 +44,26 @@ func TestUp(t *testing.T) {
 	}
 	for run := 1; run <= 2; run++ {
 		up, printed := start(regexp.MustCompile(`(?m)^bin/countinghouse up [^#\n]*`).FindString(string(readme)))
-		publish, follow, query := lineWith(printed, "/v1/publish"), lineWith(printed, "/v1/feed"), lineWith(printed, "psql ")
-		if run == 1 { // the README's ports may be in use
-			address := regexp.MustCompile(`127\.0\.0\.1:\d+`)
-			asWritten := func(pattern, printed string) string {
-				return address.ReplaceAllString(regexp.MustCompile(pattern).FindString(string(readme)), address.FindString(printed))
+		sample, follow := "", lineWith(printed, "curl ")
+		if run == 1 {
+			sample, follow = follow, lineWith(printed, "curl ")
+		}
+		if !strings.Contains(follow, "/v1/feed") {
+			t.Fatalf("run %d offers %s", run, follow)
+		}
+		query := lineWith(printed, "psql ")
+		address := regexp.MustCompile(`127\.0\.0\.1:\d+`) // the README's ports may be in use
+		asWritten := func(pattern, printed string) string {
+			return address.ReplaceAllString(regexp.MustCompile(pattern).FindString(string(readme)), address.FindString(printed))
+		}
+		publish := asWritten(`(?ms)^curl .*?'$`, follow)
+		if run == 1 {
+			query = asWritten(`(?m)^psql .*`, query)
+			if answers, err := shell(sample).Output(); strings.Count(string(answers), `"durable"`) != 2 {
+				t.Fatalf("the printed sample: %s, %v", answers, err)
 			}
-			publish, query = asWritten(`(?ms)^curl .*?'$`, publish), asWritten(`(?m)^psql .*`, query)
+		} else {
+			publish = strings.ReplaceAll(publish, ": 1,", ": 2,")
 		}
 		check(t, shell(publish).Run())
 		follower, events := start(follow)

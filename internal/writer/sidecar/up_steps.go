@@ -1,0 +1,99 @@
+package sidecar
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+)
+
+// firstSteps is what up prints.
+type firstSteps struct {
+	ready
+	Clusters string        `json:"clusters,omitempty"`
+	Engines  []engineStart `json:"engines,omitempty"`
+	Lake     string        `json:"lake,omitempty"`
+	SQL      string        `json:"sql,omitempty"`
+	Missing  []string      `json:"missing,omitempty"`
+	Commands struct {
+		Publish string `json:"publish,omitempty"`
+		Follow  string `json:"follow"`
+		Query   string `json:"query,omitempty"`
+	} `json:"commands"`
+}
+
+// engineStart says how the start of one engine of a list has gone.
+type engineStart struct {
+	Cluster  string  `json:"cluster"`
+	Engine   string  `json:"engine,omitempty"`
+	Shards   string  `json:"shards"`
+	Lake     string  `json:"lake"`
+	Sequence *uint64 `json:"sequence,omitempty,string"`
+	Error    string  `json:"error,omitempty"`
+}
+
+func (e engineStart) runs() bool { return e.Error == "" }
+
+func (s *firstSteps) lacks(what string, why error) {
+	s.Missing = append(s.Missing, fmt.Sprintf("There is no %s: %v", what, why))
+}
+
+// offerSample sets the command that publishes a trade, unless that would spend the next number of an engine in use.
+func (s *firstSteps) offerSample(engine string, last uint64) {
+	if last > 0 || s.Commands.Publish != "" {
+		return
+	}
+	const post = `-sS -H 'Content-Type: application/json' http://%s%s -d '{"engine": %q, %s}'`
+	const listing = `"listings": [{"instrument": "DEMO", "tick": "0.01"}]`
+	const trade = `"transactions": [{"sequence": 1, "events": [{"instrument": "DEMO", ` +
+		`"trade": {"tradeId": 1, "price": "100.25", "volume": 3, "takerSide": "SIDE_BUY"}}]}], "durable": true`
+	engine = cmp.Or(engine, "example")
+	s.Commands.Publish = fmt.Sprintf("curl "+post+" --next "+post, s.HTTP, listPath, engine, listing, s.HTTP, publishPath, engine, trade)
+}
+
+func (s *firstSteps) setCommands() {
+	c, columns := &s.Commands, "time, instrument, price, volume"
+	if s.Clusters == "" {
+		s.offerSample(s.Engine, *s.Sequence)
+	} else {
+		columns = "cluster, " + columns
+	}
+	for _, e := range s.Engines {
+		if e.runs() {
+			s.offerSample(e.Engine, *e.Sequence)
+		}
+	}
+	c.Follow = fmt.Sprintf("curl -sSN 'http://%s/v1/feed?corrections=true'", s.HTTP)
+	if s.SQL != "" {
+		c.Query = fmt.Sprintf("psql %s -c 'select %s from trades order by time desc limit 10'", s.SQL, columns)
+	}
+}
+
+func (s *firstSteps) print(p *output.Printer) error {
+	s.setCommands()
+	if p.Format == output.JSON {
+		return p.JSON(s)
+	}
+	if s.Clusters == "" {
+		p.Line("Countinghouse is up until Ctrl-C. It continues after sequence %d, and takes gRPC on %s.", *s.Sequence, s.GRPC)
+	} else {
+		p.Line("Countinghouse is up until Ctrl-C. It serves the clusters of %s, and takes gRPC on %s.", s.Clusters, s.GRPC)
+	}
+	for _, e := range s.Engines {
+		if e.runs() {
+			p.Line("Engine %s continues after sequence %d.", e.Cluster, *e.Sequence)
+		}
+	}
+	c := s.Commands
+	if c.Publish != "" {
+		p.Line("\nList an instrument and publish a trade:\n\n    %s", c.Publish)
+	}
+	p.Line("\nFollow all transactions:\n\n    %s", c.Follow)
+	if c.Query != "" {
+		p.Line("\nQuery:\n\n    %s", c.Query)
+	}
+	for _, why := range s.Missing {
+		p.Line("\n%s", why)
+	}
+	return nil
+}

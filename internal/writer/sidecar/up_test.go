@@ -1,0 +1,182 @@
+package sidecar
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+)
+
+// upRun is the command up without the lake's programs. The exporter's tests run it with them.
+type upRun struct {
+	firstSteps
+	t    *testing.T
+	stop func() error
+}
+
+// startUp returns when the command has printed its result, or has ended.
+func startUp(t *testing.T, dir, flags string) *upRun {
+	t.Setenv("PATH", "")
+	printed, out := io.Pipe()
+	cmd := Up(new(output.JSON))
+	cmd.SetArgs(append(strings.Fields(flags+" --listen 127.0.0.1:0 --http-listen 127.0.0.1:0 --pg-listen 127.0.0.1:0 --dir"), dir))
+	cmd.SetOut(out)
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() {
+		ended <- program.Execute(ctx, cmd)
+		out.Close()
+	}()
+	u := &upRun{t: t, stop: sync.OnceValue(func() error {
+		cancel()
+		printed.Close()
+		return <-ended
+	})}
+	t.Cleanup(func() { u.stop() })
+	if line, err := bufio.NewReader(printed).ReadBytes('\n'); err == nil {
+		must(0, json.Unmarshal(line, &u.firstSteps))
+	}
+	return u
+}
+
+func (u *upRun) endsWith(want string) {
+	u.t.Helper()
+	if err := u.stop(); !strings.Contains(fmt.Sprint(err), want) {
+		u.t.Fatalf("got %v, want %s", err, want)
+	}
+}
+
+// call returns the answer's status and body.
+func (u *upRun) call(method, path, body string) string {
+	u.t.Helper()
+	request := must(http.NewRequestWithContext(u.t.Context(), method, "http://"+u.HTTP+path, strings.NewReader(body)))
+	request.Header.Set("Content-Type", "application/json")
+	answer, err := http.DefaultClient.Do(request)
+	if err != nil {
+		u.t.Fatal(errors.Join(err, u.stop()))
+	}
+	defer answer.Body.Close()
+	return answer.Status + string(must(io.ReadAll(answer.Body)))
+}
+
+func (u *upRun) trade(engine string, sequence int, instrument, want string) {
+	u.t.Helper()
+	got := u.call("POST", publishPath, fmt.Sprintf(`{"engine": %q, "durable": true, "transactions": [{"sequence": %d, "events": [
+		{"instrument": %q, "trade": {"tradeId": %[2]d, "price": "1", "volume": 1}}]}]}`, engine, sequence, instrument))
+	if !strings.Contains(got, want) {
+		u.t.Fatalf("trade %d of %q: got %s, want %s", sequence, engine, got, want)
+	}
+}
+
+const stored, noError = "200 OK", "<nil>"
+
+func TestEnginesComeAndGoBesideEachOther(t *testing.T) {
+	dir := t.TempDir()
+	u := startUp(t, dir, "--engine spot,currency=USDT,instrument=S=1 --engine futures --instrument A=1")
+	u.trade("spot", 1, "S", stored)
+	u.trade("futures", 1, "S", "400")
+	u.trade("futures", 1, "A", stored)
+	u.trade("", 2, "A", "one of spot, futures")
+	u.trade("options", 1, "A", "403")
+	startUp(t, dir, "--engine spot").endsWith("runs there already")
+	startUp(t, dir, "--engine spot --engine options,instrument=O=1").endsWith(noError)
+	u.trade("options", 1, "O", stored)
+	must(0, clusters.Put(u.Clusters, clusters.Cluster{Name: "options", Lake: "options/lake"}))
+	wait.Limit(time.Minute).Until(t, "the ended engine is refused", func() bool { return strings.HasPrefix(u.call("GET", statusPath+"?engine=options", ""), "403") })
+	u.endsWith(noError)
+
+	startUp(t, dir, "--engine options").endsWith("has ended")
+	startUp(t, dir, "--engine spot,currency=EUR").endsWith("counts money in")
+	home, away := filepath.Join(dir, "futures"), filepath.Join(t.TempDir(), "futures")
+	must(0, os.Rename(home, away))
+	u = startUp(t, dir, "--engine futures")
+	u.trade("spot", 2, "A", stored)
+	u.trade("futures", 1, "A", "neither its store nor its lake")
+	u.trade("", 3, "A", "several engines")
+	if !strings.Contains(fmt.Sprint(u.Missing), "futures is down") || u.Commands.Publish != "" {
+		t.Errorf("it prints %+v", u.firstSteps)
+	}
+	u.endsWith("engine futures: ")
+	u = startUp(t, dir, "")
+	must(0, os.Rename(away, home))
+	startUp(t, dir, "--engine futures").endsWith(noError)
+	u.trade("futures", 2, "A", stored)
+	u.endsWith(noError)
+
+	must(0, os.Remove(u.Clusters))
+	u = startUp(t, dir, "")
+	u.trade("spot", 3, "A", stored)
+	u.trade("futures", 3, "A", stored)
+}
+
+func TestAPlainDirectoryGainsClusters(t *testing.T) {
+	dir := t.TempDir()
+	u := startUp(t, dir, "--instrument A=1")
+	u.trade("", 1, "A", stored)
+	u.endsWith(noError)
+	startUp(t, dir, "--engine spot --engine futures").endsWith("has no name")
+	must(0, clusters.Put(filepath.Join(dir, listName), clusters.Cluster{Name: "old", Lake: "old/lake"}))
+	u = startUp(t, dir, "")
+	u.trade("", 2, "A", stored)
+	u.trade("spot", 3, "A", stored)
+	u.endsWith(noError)
+	u = startUp(t, dir, "")
+	startUp(t, dir, "--engine spot --engine futures,instrument=A=1").endsWith(noError)
+	u.trade("futures", 1, "A", stored)
+	u.trade("spot", 4, "A", stored)
+	u.trade("options", 5, "A", "403")
+}
+
+func TestAPlainDirectoryKeepsItsEngine(t *testing.T) {
+	dir := t.TempDir()
+	u := startUp(t, dir, "--instrument A=1")
+	u.trade("spot", 1, "A", stored)
+	u.trade("futures", 2, "A", "403")
+	startUp(t, dir, "--engine futures").endsWith("process")
+	u.endsWith(noError)
+	u = startUp(t, dir, "--engine spot")
+	u.trade("futures", 2, "A", "403")
+	u.endsWith(noError)
+	if u.Clusters != "" {
+		t.Error("its own name has changed what readers get")
+	}
+	u = startUp(t, dir, "--engine futures,instrument=A=1")
+	u.trade("spot", 2, "A", stored)
+	u.trade("futures", 1, "A", stored)
+}
+
+func TestADirectoryWithOnlyALakeEntryTakesAnEngine(t *testing.T) {
+	dir := t.TempDir()
+	must(0, clusters.Put(filepath.Join(dir, listName), clusters.Cluster{Name: "old", Lake: "old/lake"}))
+	u := startUp(t, dir, "--instrument A=1")
+	u.trade("old", 1, "A", "403")
+	u.trade("", 1, "A", stored)
+}
+
+func TestWrongEnginesAreRefused(t *testing.T) {
+	for flags, want := range map[string]string{
+		"--engine a --engine a":   "twice",
+		"--engine a,../b":         "lower-case",
+		"--engine lake":           "choose another",
+		"--engine currency=USD":   "give the name",
+		"--engine a,tick=1":       "give the name",
+		"--engine a,instrument=A": "engine a: usage: --instrument A",
+		"--engine a --currency USD --engine b --currency EUR": "takes one value",
+	} {
+		startUp(t, t.TempDir(), flags).endsWith(want)
+	}
+}
