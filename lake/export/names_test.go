@@ -63,7 +63,7 @@ func exportAsV04(t *testing.T, l *warehouse.Lake, records []record.Record) {
 			var b bytes.Buffer
 			_, err = of.Write(&b, groups, 0)
 			check(err)
-			f, err := l.Write(t.Context(), loaded, dataPath(loaded, batch.Day, "old"), b.Bytes())
+			f, err := l.Write(t.Context(), loaded, days{batch.Day, batch.Day}.path(loaded, "old"), b.Bytes())
 			check(err)
 			files = append(files, f)
 		}

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
@@ -138,6 +139,9 @@ func read(t *testing.T, dir string, environment []string, args ...string) found 
 func TestOthersReadTheTables(t *testing.T) {
 	dir := install(t)
 	records := laketest.Day(t, 1, 5000)
+	for i := range records { // over weeks, so that the tables have both partition specs
+		records[i].Time += int64(i) * int64(5*time.Minute)
+	}
 	want := expected(records)
 	shards := laketest.StartShards(t, 1)
 	shards.Store(t, records)

@@ -171,8 +171,9 @@ func appendGroups(out []Group, g Group, units []unit) []Group {
 	return out
 }
 
-// ByDay splits groups by the UTC day of their rows, because a data file belongs to one day. There are several if a
-// history cut comes a day or more after the records that it voids. Rows keep their order.
+// ByDay splits groups by the UTC day of their rows. Rows keep their order.
+//
+// Deprecated: A data file may have rows of several days.
 func ByDay(groups []Group) map[int64][]Group {
 	days := make(map[int64][]Group)
 	for _, g := range groups {

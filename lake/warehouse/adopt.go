@@ -149,10 +149,14 @@ func (s *Survey) adoptTable(ctx context.Context, t *tables.Table, adoption strin
 		return err
 	}
 	for i, f := range files {
+		spec := empty.Metadata().PartitionSpecByID(int(f.data.SpecID()))
+		if spec == nil {
+			return fmt.Errorf("%s: the table lacks its partition spec %d", f.Path, f.data.SpecID())
+		}
 		if f.Last > s.Through {
 			files[i], err = l.shorten(ctx, t, empty, f, s.Through)
 		} else {
-			files[i].data, err = renamed(empty.Spec(), f.data, f.Path)
+			files[i].data, err = renamed(*spec, f.data, f.Path)
 		}
 		if err != nil {
 			return err
