@@ -154,6 +154,15 @@ func (n Number) Round(decimals int) (int64, bool) {
 	return int64(v), ok && !n.Negative
 }
 
+// Units returns n without its point, and whether that has at most 18 digits.
+func (n Number) Units() (int64, bool) {
+	v, ok := n.scaled(n.Decimals(), 1e18-1)
+	if n.Negative {
+		return -int64(v), ok
+	}
+	return int64(v), ok
+}
+
 // Number reads a cell exactly.
 func (t *Reader) Number(column int) Number {
 	s := t.Text(column)

@@ -45,7 +45,7 @@ type Reader struct {
 	format Format
 	layout
 	feed feed
-	csv  *csv.Reader
+	read func() ([]string, error) // the next row
 	row  []string
 	book []bookCell
 	mark byte // the file's decimal mark; 0 until a number shows it
@@ -66,6 +66,23 @@ func OpenLines(lines *Lines, first []byte, f Format) (*Reader, error) {
 	if f.Clean == nil {
 		f.Clean = func(line string) string { return line }
 	}
+	head, err := f.readHead(lines, first)
+	if err != nil {
+		return nil, err
+	}
+	t := &Reader{format: f, feed: feed{lines: lines, clean: f.Clean}}
+	if t.layout, t.feed.ahead, err = f.find(head); err != nil {
+		return nil, err
+	}
+	t.read = newCSV(&t.feed, t.separator).Read
+	t.findMark()
+	if f.OneBook {
+		t.book = bookCells(t.header)
+	}
+	return t, nil
+}
+
+func (f Format) readHead(lines *Lines, first []byte) ([]line, error) {
 	var head []line
 	for text, ok := first, true; ok; text, ok = lines.Next() {
 		if len(text) > 0 {
@@ -78,17 +95,7 @@ func OpenLines(lines *Lines, first []byte, f Format) (*Reader, error) {
 	if err := lines.Err(); err != nil {
 		return nil, fmt.Errorf("%w: %w", f.Err, err)
 	}
-	t := &Reader{format: f, feed: feed{lines: lines, clean: f.Clean}}
-	var err error
-	if t.layout, t.feed.ahead, err = f.find(head); err != nil {
-		return nil, err
-	}
-	t.csv = newCSV(&t.feed, t.separator)
-	t.findMark()
-	if f.OneBook {
-		t.book = bookCells(t.header)
-	}
-	return t, nil
+	return head, nil
 }
 
 func newCSV(r io.Reader, separator rune) *csv.Reader {
@@ -102,7 +109,7 @@ func newCSV(r io.Reader, separator rune) *csv.Reader {
 func (t *Reader) Next() bool {
 	for t.err == nil {
 		t.feed.rowBytes = 0
-		row, err := t.csv.Read()
+		row, err := t.read()
 		var syntax *csv.ParseError
 		switch {
 		case errors.Is(err, io.EOF):
