@@ -1,0 +1,128 @@
+package tradefile
+
+import (
+	"archive/zip"
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// rowsOf returns a line for each trade.
+func rowsOf(name string, from io.Reader, o Options) (string, error) {
+	var rows []string
+	_, err := Read(name, from, o, func(instrument string, t Trade, _ int) error {
+		at := time.Unix(0, t.Time).UTC().Format(time.RFC3339Nano)
+		rows = append(rows, strings.TrimSpace(fmt.Sprintf("%s %s %s %s %s %s", instrument, at, t.Price, t.Quantity, []string{"-", "buy", "sell"}[t.Side], t.ID)))
+		return nil
+	})
+	return strings.Join(rows, "\n"), err
+}
+
+func TestThePublicDumps(t *testing.T) {
+	for _, c := range [][3]string{
+		{"ETHUSDT-trades-2023-11.csv", "7,20.50000000,3.00000000,61.50000000,1700000000123,True,True", "ETHUSDT 2023-11-14T22:13:20.123Z 20.5 3 sell 7"},
+		{"ETHUSDT-aggTrades-2023-11-14.csv", "0,20.5,3,8,9,1700000000123456,False,True", "ETHUSDT 2023-11-14T22:13:20.123456Z 20.5 3 buy 0"},
+		{"BTCUSD_PERP-trades-2023-11.csv", "7,20.5,3,0.14,1700000000123,false", "BTCUSD_PERP 2023-11-14T22:13:20.123Z 20.5 3 buy 7"},
+		{"BTCUSD_231229-aggTrades-2023-11.csv", "7,20.5,3,8,9,1700000000123,true", "BTCUSD_231229 2023-11-14T22:13:20.123Z 20.5 3 sell 7"},
+		{"1INCHUSDT-trades-2023-11.csv", "id,price,qty,quote_qty,time,is_buyer_maker\n7,20.5,3,61.5,1700000000123,true", "1INCHUSDT 2023-11-14T22:13:20.123Z 20.5 3 sell 7"},
+		{"ETHUSDT-aggTrades-2023-11.csv", "agg_trade_id,price,quantity,first_trade_id,last_trade_id,transact_time,is_buyer_maker\n7,20.5,3,8,9,1700000000123,false",
+			"ETHUSDT 2023-11-14T22:13:20.123Z 20.5 3 buy 7"},
+		{"bybit.csv", "timestamp,symbol,side,size,price,tickDirection,trdMatchID,grossValue,homeNotional,foreignNotional\n1700000000.1234,ETHUSDT,Sell,3,2e-05,PlusTick,1e5-f0,6e+09,3,1",
+			"ETHUSDT 2023-11-14T22:13:20.1234Z 0.00002 3 sell 1e5-f0"},
+		{"ETHUSDT_2023-11-14.csv.gz", "id,timestamp,price,volume,side\n1,1700000000123,20.5,3,buy,0", "ETHUSDT 2023-11-14T22:13:20.123Z 20.5 3 buy 1"},
+		{"all.zip/XBTEUR.csv", "1700000000,20.50000,3.00000000", "XBTEUR 2023-11-14T22:13:20Z 20.5 3 -"},
+	} {
+		if got, err := rowsOf(c[0], strings.NewReader(c[1]), Options{}); got != c[2] || err != nil {
+			t.Errorf("%s: %q, %v; want %q", c[0], got, err, c[2])
+		}
+	}
+}
+
+func berlin(t *testing.T) *time.Location {
+	zone, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return zone
+}
+
+func TestOneTradeInManyForms(t *testing.T) {
+	const want = "BTC-EUR 2024-02-01T13:00:00Z 1234.5 0.25 -"
+	for text, o := range map[string]Options{
+		"\ufeffMy trades\r\n\r\nTime;Price;Amount;\r\n01.02.2024 13:00;1.234,50;0,25;\r\n;;;\r\n": {},
+		"date\ttime\tprice\tsize\n2024-02-01\t14:00:00\t1234.5\t.25":                              {Zone: berlin(t)},
+		"time,price,size\n2024-02-01 13:00:00 UTC,1234.5,.25\ntime,price,size":                    {Zone: berlin(t)},
+		"time,price,size\n2/1/2024 1:00 PM,\"1,234.5\",2.5E-1":                                    {DateOrder: "mdy"},
+		"time,price,size\n01/02/2024 15:00:00+02,1234.5,0.25":                                     {DateOrder: "dmy"},
+		"0.25|1234.5|1706792400000000000":                                                         {Columns: map[string]string{"time": "3", "price": "2", "quantity": "1"}},
+		"Wann;Kurs;Menge\n1706792400;1234,5;0,25":                                                 {Columns: map[string]string{"time": "wann", "price": "2", "quantity": "3"}},
+		`{"ts": "2024-02-01T13:00:00Z", "price": 1234.5, "qty": "0.25", "id": null}`:              {},
+		`{"d": {"T": 1706792400000, "t": 5, "p": "1234.5"}, "qty": 0.25}`:                         {Columns: map[string]string{"time": "d.T", "price": "d.p"}},
+		`1706792400000 trade {"price": 1234.5, "amount": 0.25000000000000006}`:                    {Floats: true},
+	} {
+		if got, err := rowsOf("btc-eur (1).csv", strings.NewReader(text), o); got != want || err != nil {
+			t.Errorf("%q: %q, %v", text, got, err)
+		}
+	}
+}
+
+func TestWhatIsUnclearIsRefused(t *testing.T) {
+	const header, good = "time,price,qty,id\n", "1700000000,1,1,1\n"
+	for _, c := range [][2]string{
+		{header + good + "\n1700000000,n/a,1,2", "line 4, column price"},
+		{header + "1700000000,1,0,1", "not above 0"},
+		{header + "1700000000,1,0.1234567890123,1", "--floats"},
+		{header + "1700000000,1,5,1,1", "5 columns"},
+		{header + "1700000000.1234567891,1,1,1", "finer than a nanosecond"},
+		{header + "45323,1,1,1", "neither a Unix time"},
+		{header + "1.7E+12,1,1,1", "a spreadsheet has rounded"},
+		{header + "9000000000,1,1,1", "future"},
+		{header + "01/02/2024 13:00,1,1,1", "--date-order"},
+		{header + "2024-10-27 02:30,1,1,1", "skipped or repeated"},
+		{header + "2024-03-31 02:30,1,1,1", "skipped or repeated"},
+		{header + "1700000000,1,1,5.68695E+08", "lost digits"},
+		{header + strings.Repeat("1700000000,1,1,1234567890123450000\n", cutIDsMin), "as a spreadsheet leaves them"},
+		{good + header + good, "above the header"},
+		{"time;price;qty\n1700000000;1.234;1", "decimals or thousands"},
+		{"time,price,qty,amount\n" + good, "--columns quantity=3 or quantity=4"},
+		{"time,open,close,volume\n" + good, "--columns price="},
+		{"time,price,qty,action\n1700000000,1,1,created", "is no trade"},
+		{"time,price,qty,side\n" + good, "neither buy nor sell"},
+		{"1700000000,1,1", "no header"},
+		{`[{"time": 1700000000}]`, "JSON array"},
+		{`{"time": 1700000000, "price": 1, "qty": 1}` + "\n{\"time\"", "line 2 is not one whole JSON object"},
+	} {
+		if _, err := rowsOf("btc-eur.csv", strings.NewReader(c[0]), Options{Zone: berlin(t)}); err == nil || !strings.Contains(err.Error(), c[1]) {
+			t.Errorf("%q: %v; want %q", c[0], err, c[1])
+		}
+	}
+	if _, err := rowsOf("trades.csv", strings.NewReader(header+good), Options{}); err == nil || !strings.Contains(err.Error(), "--instrument") {
+		t.Errorf("no instrument: %v", err)
+	}
+}
+
+func TestAnArchiveGivesAllItsTables(t *testing.T) {
+	var packed bytes.Buffer
+	archive := zip.NewWriter(&packed)
+	for _, name := range []string{"q4/XBTEUR.csv", "__MACOSX/q4/._XBTEUR.csv", "README.txt", "q4/ETHEUR.csv"} {
+		w, _ := archive.Create(name)
+		io.WriteString(w, "1700000000,2,3")
+	}
+	archive.Close()
+	path := filepath.Join(t.TempDir(), "all.zip")
+	os.WriteFile(path, packed.Bytes(), 0o600)
+	got := ""
+	err := Each(path, func(name string, from io.Reader) error {
+		rows, err := rowsOf(name, from, Options{})
+		got += rows + ";"
+		return err
+	})
+	if got != "XBTEUR 2023-11-14T22:13:20Z 2 3 -;ETHEUR 2023-11-14T22:13:20Z 2 3 -;" || err != nil {
+		t.Errorf("%q, %v", got, err)
+	}
+}
