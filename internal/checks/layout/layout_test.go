@@ -288,6 +288,11 @@ var allowed = map[string][]string{
 	"internal/writer/decimal": {},
 	"internal/writer/sidecar": {"exchange/outbox", "exchange/outbox/files", "internal/writer/catalog", "internal/shards/clusters", "internal/recovery/succession", "internal/recovery/succession/pairhost", "internal/writer", "internal/recovery/lakehead", "internal/calls/wire", "internal/calls/wire/", "internal/writer/decimal", "internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", "record", "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
 
+	"internal/writer/tradefile": {"internal/cli/table", "internal/writer/decimal", "record"},
+	"internal/writer/importer": {
+		"exchange/outbox", "exchange/outbox/files", "feedpb", "identity", "internal/calls/feed", "internal/calls/resend", "internal/cli/output", "internal/cli/program", "internal/cli/table",
+		"internal/recovery/lakehead", "internal/shards/clusters", "internal/writer", "internal/writer/", "record", "sidecarpb",
+	},
 	"internal/writer": {
 		"exchange/rebuild", "exchange/router", "internal/recovery/history", "internal/recovery/succession/pairhost", "internal/recovery/succession/pairing", "exchange", "exchange/clientid", "exchange/outbox", "exchange/subscriber", "identity", "internal/calls/connlimit", "internal/recovery/lakehead",
 		"internal/recovery/succession", "internal/shards/census", "internal/shards/placement", "internal/system/wallclock", "internal/writer/catalog", "internal/writer/decimal", "internal/writer/engine",
@@ -363,7 +368,7 @@ var allowed = map[string][]string{
 	"cmd/exchange":      {"internal/cli/program", "exchange/command"},
 	"cmd/gateway":       {"gateways/command", "internal/cli/program"},
 	"cmd/operator":      {"internal/cli/ownership", "internal/cli/program", "api/v1", "config/crd", "controllers", "controllers/departure", "controllers/hold", "controllers/readers", "controllers/reclaim", "controllers/resource", "controllers/shardmap", "controllers/shardmetrics", "version"},
-	"cmd/countinghouse": {"internal/shards/clusters", "internal/cli/feedcmd", "internal/recovery/sites/host", "internal/testkit/twosites", "internal/recovery/history", "internal/system/atomicfile", "internal/calls/revocation", "internal/recovery/succession", "internal/writer/sidecar", "internal/shards/placement", "internal/shards/move", "feedpb", "internal/calls/feed", "internal/cli/desk", "internal/shards/mapedit", "internal/calls/connlimit", "cmd/countinghouse/", "internal/cli/output", "internal/cli/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
+	"cmd/countinghouse": {"internal/writer/importer", "internal/shards/clusters", "internal/cli/feedcmd", "internal/recovery/sites/host", "internal/testkit/twosites", "internal/recovery/history", "internal/system/atomicfile", "internal/calls/revocation", "internal/recovery/succession", "internal/writer/sidecar", "internal/shards/placement", "internal/shards/move", "feedpb", "internal/calls/feed", "internal/cli/desk", "internal/shards/mapedit", "internal/calls/connlimit", "cmd/countinghouse/", "internal/cli/output", "internal/cli/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
 	"cmd/kubectl-countinghouse": {
 		"internal/shards/placement", "internal/calls/revocation", "internal/cli/yamlfile", "internal/cli/desk", "internal/calls/connlimit", "internal/system/sleep", "record", "internal/cli/output", "internal/cli/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
 		"identity", "storagenode/client", "storagenode/storagepb", "version",

@@ -1,0 +1,210 @@
+package importer
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
+	pb "github.com/countinghouse/countinghouse/sidecarpb"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// startSidecar returns the address of an empty sidecar without a name.
+func startSidecar(t *testing.T) string {
+	printed, out := io.Pipe()
+	ended := make(chan int)
+	go func() {
+		args := []string{"--dir", t.TempDir(), "--listen", "127.0.0.1:0", "--backlog-bytes", "35MiB", "--log-level", "error"}
+		code := program.Run(t.Context(), sidecar.Command(new(output.JSON)), args, out, os.Stderr)
+		out.Close()
+		ended <- code
+	}()
+	var ready struct{ GRPC string }
+	must(0, json.NewDecoder(printed).Decode(&ready))
+	t.Cleanup(func() { <-ended })
+	return ready.GRPC
+}
+
+// write saves rows such as "1,10.5,2,id 2,10.5,1,": one digit of seconds, the price, the quantity and the id.
+func write(t *testing.T, name, rows string) string {
+	text := "time,price,qty,id\n"
+	for row := range strings.FieldsSeq(rows) {
+		text += "170000000" + row + "\n"
+	}
+	path := filepath.Join(t.TempDir(), name+".csv")
+	must(0, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+// prepare returns a job that has read files, which "|" separates. Its runs are short, so that it must merge them.
+func prepare(t *testing.T, server, instrument, files string) (*job, *store) {
+	f := &flags{server: server, engine: "history", namesEngine: true}
+	f.Instrument = instrument
+	files, f.merge = strings.CutPrefix(files, "merge ")
+	j := newJob(f, output.New(output.JSON, io.Discard, nil))
+	j.sorter = sorter{dir: t.TempDir(), rows: make([]row, 0, 2)}
+	t.Cleanup(j.sorter.close)
+	var paths []string
+	for rows := range strings.SplitSeq(files, "|") {
+		paths = append(paths, write(t, "trades", rows))
+	}
+	must(0, j.readFiles(t.Context(), paths))
+	return j, must(j.connect(t.Context(), slog.Default()))
+}
+
+// tradesIn returns the stored trades in their order, as write takes them.
+func tradesIn(t *testing.T, s *store, instrument string) string {
+	var rows []string
+	req := &feedpb.FollowRequest{Instruments: []string{instrument}, Types: []string{"trade"}, UntilNow: true}
+	must(0, s.feed.Follow(t.Context(), req, func(x *feedpb.Transaction) error {
+		for _, e := range x.Events {
+			b := e.GetTrade()
+			id := b.TradeText
+			if id == "" && b.TradeId != 0 {
+				id = fmt.Sprint(b.TradeId)
+			}
+			rows = append(rows, fmt.Sprintf("%g,%s,%s,%s", float64(e.Time%1e10)/1e9, must(parseExact(b.Price)), must(parseExact(b.Quantity)), id))
+		}
+		return nil
+	}))
+	return strings.Join(rows, " ")
+}
+
+// intercepted lets a test act before the requests that have transactions.
+type intercepted struct {
+	sidecarCalls
+	before func(*pb.PublishRequest) error
+}
+
+func (c intercepted) Publish(ctx context.Context, req *pb.PublishRequest) (*pb.Status, error) {
+	if len(req.Transactions) > 0 {
+		if err := c.before(req); err != nil {
+			return nil, err
+		}
+	}
+	return c.sidecarCalls.Publish(ctx, req)
+}
+
+func execute(t *testing.T, args ...string) (int, string) {
+	var out strings.Builder
+	code := program.Run(t.Context(), Command(new(output.Human)), args, &out, &out)
+	return code, out.String()
+}
+
+func TestEachTradeIsStoredOnce(t *testing.T) {
+	server := startSidecar(t)
+	for _, c := range []struct{ name, imports, want, refusal string }{ // ";" separates imports
+		{"equal rows", "1,5,1, 1,5,1, | 1,5,1, 1,5,1, ; 1,5.0,1, 1,5,1.0,", "1,5,1, 1,5,1,", ""},
+		{"grown", "1,5,1, 2,5,1, ; 1,5,1, 2,5,1, 2,5,1, 3,6,1,", "1,5,1, 2,5,1, 2,5,1, 3,6,1,", ""},
+		{"overlapping", "2,7,1, 3,8,1, 4,9,1, | 1,5,1, 2,6,1, 2,7,1, 3,8,1,", "1,5,1, 2,6,1, 2,7,1, 3,8,1, 4,9,1,", ""},
+		{"a part", "1,5,1, 2,6,1, 3,7,1, ; 1,5,1, 3,7,1,", "1,5,1, 2,6,1, 3,7,1,", ""},
+		{"a gap", "1,5,1, | 4,5,1, ; 2,5,1, 3,5,1,", "1,5,1, 4,5,1, 2,5,1, 3,5,1,", ""},
+		{"newest first", "2,8,1,d 2,7,1,x 1,6,1,b 1,5,1,y", "1,5,1,y 1,6,1,b 2,7,1,x 2,8,1,d", ""},
+		{"unsorted", "2,7,1,10 1,5,1,8 3,8,1,11 2,6,1,9", "1,5,1,8 2,6,1,9 2,7,1,10 3,8,1,11", ""},
+		{"cut in an instant", "2,5,1,3 3,5,1,4 | 1,5,1,1 2,5,1,2", "1,5,1,1 2,5,1,2 2,5,1,3 3,5,1,4", ""},
+		{"ids dropped", "1,5,1,0 2,5,1,007 ; 1,5,1, 2,5,1, ; 1,5,1,0", "1,5,1,0 2,5,1,007", ""},
+		{"ids begin again", "1,5,1,1 1,5,1,1 ; 2,5,1,1", "1,5,1,1 2,5,1,1", ""},
+		{"finer", "1,5,1.0, ; 2,-5.125,0.00001, ; 3,0,1,", "1,5,1, 2,-5.125,0.00001, 3,0,1,", ""},
+		{"huge", "1,0.00000001,900000000000.5,", "1,0.00000001,900000000000.5,", ""},
+		{"merged", "1,5,1, 3,5,1, ; merge 2,5,1, 4,5,1, ; 2,5,1, 4,5,1,", "1,5,1, 3,5,1, 2,5,1, 4,5,1,", ""},
+		{"too fine", "1,5,1, ; 2,5,1, 3,5,0.5,", "1,5,1,", "line 3: the quantity 0.5"},
+		{"rounded times", "1.5,5,1, 2.5,6,1, ; 1,5,1, 2,6,1,", "1.5,5,1, 2.5,6,1,", "count twice"},
+		{"aggregated", "1,5,1, 2,5,1, 2,5,1, 3,5,1, | 1,5,1, 2,5,2, 3,5,1,", "", "count twice"},
+		{"last row edited", "1,5,1, 2,6,1, ; 1,5,1, 2,6,12,", "1,5,1, 2,6,1,", "count twice"},
+		{"one id for two", "1,5,1,1 ; 1,6,1,1", "1,5,1,1", "line 2: the id 1"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			var j *job
+			var to *store
+			var err error
+			for files := range strings.SplitSeq(c.imports, "; ") {
+				must(0, err)
+				j, to = prepare(t, server, c.name, files)
+				err = j.load(t.Context(), to)
+			}
+			if (err == nil) != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
+				t.Errorf("%v; want %q", err, c.refusal)
+			}
+			if got := tradesIn(t, to, c.name); got != c.want {
+				t.Errorf("%q; want %q", got, c.want)
+			}
+		})
+	}
+	t.Run("interrupted after each trade", func(t *testing.T) {
+		const files = "1,5,1, 1,5,1, 2,6,1, | 2,7,1, 3,8,1,"
+		all, errKilled := strings.Fields(strings.Replace(files, "|", "", 1)), errors.New("killed")
+		for i := range all {
+			j, to := prepare(t, server, "I", files)
+			direct := to.sidecarCalls
+			to.sidecarCalls = intercepted{direct, func(req *pb.PublishRequest) error {
+				req.Transactions = req.Transactions[:1]
+				must(direct.Publish(t.Context(), req))
+				return errKilled
+			}}
+			err := j.load(t.Context(), to)
+			if got := tradesIn(t, to, "I"); !errors.Is(err, errKilled) || got != strings.Join(all[:i+1], " ") {
+				t.Fatalf("run %d: %q, %v", i, got, err)
+			}
+		}
+	})
+	t.Run("two at once", func(t *testing.T) {
+		slow, to := prepare(t, server, "T", "1,5,1, 2,6,1,")
+		fast, direct := prepare(t, server, "T", "2,6,1,")
+		to.sidecarCalls = intercepted{direct, func(*pb.PublishRequest) error { return fast.load(t.Context(), direct) }}
+		err := slow.load(t.Context(), to)
+		if got := tradesIn(t, to, "T"); !errors.Is(err, errOvertaken) || got != "2,6,1," {
+			t.Errorf("%q, %v", got, err)
+		}
+	})
+	t.Run("in another zone", func(t *testing.T) {
+		file := filepath.Join(t.TempDir(), "Z.csv")
+		must(0, os.WriteFile(file, []byte("time,price,qty\n2024-01-02 09:30,5,1\n2024-01-02 11:30,6,1"), 0o600))
+		for _, c := range [][2]string{{"UTC", "Stored 2 trades"}, {"Asia/Shanghai", "check --time-zone"}, {"UTC", "Skipped 2 rows"}} {
+			if _, out := execute(t, "--server", server, "--time-zone", c[0], file); !strings.Contains(out, c[1]) {
+				t.Errorf("%s: %s", c[0], out)
+			}
+		}
+	})
+	t.Run("renamed", func(t *testing.T) {
+		for _, c := range [][2]string{{"btc-eur", "Stored 1 trades"}, {"BTCEUR", "begins with a trade of BTC-EUR"}, {"btc-eur copy", "Skipped 1 rows"}} {
+			if _, out := execute(t, "--server", server, write(t, c[0], "1,77,1,")); !strings.Contains(out, c[1]) {
+				t.Errorf("%s: %s", c[0], out)
+			}
+		}
+	})
+}
+
+func TestAnEnginesSidecarIsLeftAlone(t *testing.T) {
+	server, file := startSidecar(t), write(t, "ABC", "1,5,1,")
+	_, live := prepare(t, server, "A", "1,5,1,")
+	refused := func(args ...string) {
+		t.Helper()
+		if code, out := execute(t, append(args, "--server", server, file)...); code != program.ExitUsage || !strings.Contains(out, "cluster of its own") {
+			t.Errorf("%d: %s", code, out)
+		}
+	}
+	refused()
+	must(live.List(t.Context(), &pb.ListRequest{Listings: []*pb.Listing{{Instrument: "A", Tick: "1"}}}))
+	events := []*pb.Event{{Instrument: "A", Body: &pb.Event_Trade{Trade: &pb.Trade{TradeId: 1, Price: "1", Volume: 1}}}}
+	for i, name := range []string{"", "spot"} {
+		must(live.Publish(t.Context(), &pb.PublishRequest{Engine: name, Transactions: []*pb.Transaction{{Sequence: uint64(i + 1), Events: events}}}))
+		refused("--engine", "history")
+	}
+}

@@ -1,0 +1,172 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
+
+	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/calls/feed"
+	"github.com/countinghouse/countinghouse/internal/calls/resend"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/cli/shell"
+	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
+	pb "github.com/countinghouse/countinghouse/sidecarpb"
+)
+
+// noCurrency is ISO 4217's code for none. It keeps readers from taking imported prices for dollars.
+const noCurrency = "XXX"
+
+// intoDirectory loads a cluster below --dir, and adds its lake to the clusters that "up" serves there.
+func (j *job) intoDirectory(ctx context.Context, stderr io.Writer, log *slog.Logger) error {
+	lock, err := files.LockSigned(filepath.Join(j.dir, "."+j.engine+".lock"), errors.New("another import is running"))
+	if err != nil {
+		return fmt.Errorf("%s: %w", j.dir, err)
+	}
+	defer lock.Close()
+	view := filepath.Join(j.dir, "clusters.yaml")
+	isListed, err := j.isListedIn(view)
+	if err != nil {
+		return err
+	}
+	local := sidecar.Local{Dir: filepath.Join(j.dir, j.engine), Currency: noCurrency, Log: log, Stderr: stderr}
+	err = local.Run(ctx, j.print, func(calls pb.SidecarServer, shards, lake string) error {
+		return j.loadLocal(ctx, calls, shards, lake, log)
+	})
+	if errors.Is(err, outbox.ErrLocked) {
+		return fmt.Errorf("%w: stop it, or import through it with --server", err)
+	}
+	if err != nil || isListed {
+		return err
+	}
+	if err := clusters.Put(view, clusters.Cluster{Name: j.engine, Lake: engine.LakeIn(j.engine)}); err != nil {
+		return err
+	}
+	j.print.Note("To query the trades, start or restart: countinghouse up --dir %s", shell.Quote(j.dir))
+	return nil
+}
+
+// isListedIn fails if the cluster's name stands for another lake.
+func (j *job) isListedIn(view string) (bool, error) {
+	all, err := clusters.Load(view)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	i := slices.IndexFunc(all, func(c clusters.Cluster) bool { return c.Name == j.engine })
+	if i < 0 {
+		return false, err
+	}
+	lake, err := filepath.Abs(engine.LakeIn(filepath.Join(j.dir, j.engine)))
+	if err == nil && all[i].Lake != lake {
+		err = fmt.Errorf("%w: %s has another cluster named %s: give --engine %[3]s-2", program.ErrUsage, view, j.engine)
+	}
+	return true, err
+}
+
+func (j *job) loadLocal(ctx context.Context, calls pb.SidecarServer, shards, lake string, log *slog.Logger) error {
+	state, err := calls.GetStatus(ctx, &pb.StatusRequest{})
+	if err != nil {
+		return err
+	}
+	if err := j.checkOwner(state, filepath.Dir(shards), true); err != nil {
+		return err
+	}
+	head, err := lakehead.Read(lake)
+	if err != nil {
+		return err
+	}
+	events, err := feed.OfShards(shards, nil, log)
+	if err != nil {
+		return err
+	}
+	defer events.Close()
+	events.StuckMax = outageWait
+	return j.load(ctx, &store{calls, events, lake, head.End})
+}
+
+// checkOwner keeps an import out of an engine's cluster. An empty one without a name may still be waiting for its engine.
+func (j *job) checkOwner(state *pb.Status, place string, mayClaim bool) error {
+	switch {
+	case state.Engine == j.engine:
+		return nil
+	case state.Engine != "" || state.Sequence > 0:
+		return errOtherOwner(place, fmt.Sprintf("it has %d transactions of the engine %q", state.Sequence, state.Engine))
+	case !mayClaim:
+		return errOtherOwner(place, "it may be waiting for an engine; if not, add --engine "+j.engine)
+	}
+	return nil
+}
+
+func errOtherOwner(place, why string) error {
+	return fmt.Errorf("%w: %s is not for this import: %s. History needs a cluster of its own, so that it spends no engine's numbers: "+
+		"give the --dir of up, or start another sidecar with --engine history", program.ErrUsage, place, why)
+}
+
+// prepareDirectory fails early, before the files are read.
+func (j *job) prepareDirectory() error {
+	for _, name := range []string{"exporter", sqlProgram} {
+		if _, err := program.Beside(name); err != nil {
+			return err
+		}
+	}
+	return os.MkdirAll(j.dir, 0o750)
+}
+
+// remote is a sidecar.
+type remote struct{ client pb.SidecarClient }
+
+func (r remote) Publish(ctx context.Context, req *pb.PublishRequest) (*pb.Status, error) {
+	return r.client.Publish(ctx, req)
+}
+
+func (r remote) List(ctx context.Context, req *pb.ListRequest) (*pb.Status, error) {
+	return r.client.List(ctx, req)
+}
+
+// connect returns the sidecar at --server. The connection lasts until ctx ends.
+func (j *job) connect(ctx context.Context, log *slog.Logger) (_ *store, err error) {
+	var source *identity.Source
+	transport := insecure.NewCredentials()
+	if j.tlsDir != "" {
+		if source, err = identity.Open(j.tlsDir, identity.Options{Logger: log}); err != nil {
+			return nil, fmt.Errorf("%w: --tls-dir: %w", program.ErrUsage, err)
+		}
+		transport = source.Client(identity.Identity{Cluster: source.Self().Cluster, Role: identity.Exchange})
+	}
+	events, err := feed.OfServers([]string{j.server}, source, log)
+	if err != nil {
+		return nil, fmt.Errorf("%w: --server: %w", program.ErrUsage, err)
+	}
+	events.StuckMax = outageWait
+	conn, err := grpc.NewClient("passthrough:///"+j.server, grpc.WithTransportCredentials(transport))
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { conn.Close() })
+	client := pb.NewSidecarClient(conn)
+	asking, cancel := context.WithTimeout(ctx, callWait)
+	defer cancel()
+	state, err := client.GetStatus(asking, &pb.StatusRequest{Engine: j.engine})
+	if resend.Unanswered(err) || ctx.Err() != nil {
+		return nil, program.Exit(program.ExitUnavailable, fmt.Errorf("no sidecar answers gRPC at %s: %w", j.server, err))
+	}
+	if err != nil {
+		return nil, errOtherOwner(j.server, status.Convert(err).Message())
+	}
+	return &store{sidecarCalls: remote{client}, feed: events}, j.checkOwner(state, j.server, j.namesEngine)
+}
