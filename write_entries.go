@@ -18,7 +18,8 @@ const (
 )
 
 // Entry is a part of a transaction: a [Trade], [Bust], [Order], [Cancel], [Amend], [AccountUpdate], [Deposit],
-// [Withdrawal], [Balance] or [Account], or a pointer to one. Ids go up to 2^63-1, and 0 means none.
+// [Withdrawal], [Balance], [Adjustment], [Settlement], [Delisting] or [Account], or a pointer to one.
+// Ids go up to 2^63-1, and 0 means none.
 type Entry interface{ entry() }
 
 func (Trade) entry()         {}
@@ -31,6 +32,9 @@ func (Bust) entry()          {}
 func (Deposit) entry()       {}
 func (Withdrawal) entry()    {}
 func (Balance) entry()       {}
+func (Adjustment) entry()    {}
+func (Settlement) entry()    {}
+func (Delisting) entry()     {}
 
 // Account gives a new account to a participant, whose followers see its events from this transaction on. The owner
 // never changes: another one is refused with ErrConflict. Other accounts need no entry.
@@ -86,6 +90,18 @@ func (list entryList) stage(encoder *writer.Encoder) error {
 			e.Balance((*writer.Balance[Decimal])(&v))
 		case *Balance:
 			e.Balance((*writer.Balance[Decimal])(v))
+		case Adjustment:
+			e.Adjustment((*writer.Adjustment[Decimal])(&v))
+		case *Adjustment:
+			e.Adjustment((*writer.Adjustment[Decimal])(v))
+		case Settlement:
+			e.Settlement((*writer.Settlement[Decimal])(&v))
+		case *Settlement:
+			e.Settlement((*writer.Settlement[Decimal])(v))
+		case Delisting:
+			e.Delisting((*writer.Delisting)(&v))
+		case *Delisting:
+			e.Delisting((*writer.Delisting)(v))
 		}
 		if !e.EndEntry() {
 			return e.Refusal(i)

@@ -28,6 +28,8 @@ type Pair struct {
 // by name or by a pattern. Listing an instrument again with the same tick does nothing.
 //
 // Orders outlive a change of the tick. So trades, cancels and busts may still have prices on any earlier tick.
+//
+// List also brings back an instrument after its Delisting. It then needs the base, quote and lot that it had; see ListPairs.
 func (w *Writer) List(ctx context.Context, listings ...Listing) error {
 	return w.ListPairs(ctx, pairsOf(listings)...)
 }

@@ -36,7 +36,7 @@ type WriterOptions struct {
 	Currency  string
 	MinorUnit Decimal
 	// Instruments and Pairs are passed to Writer.List and ListPairs. But once those have changed a tick, only a tick that
-	// the options have not had before changes it here, so that a restart does not undo the change.
+	// the options have not had before changes it here, so that a restart does not undo the change. Nor does it undo a Delisting.
 	Instruments []Listing
 	Pairs       []Pair
 	// SkipFaultyInstruments lets OpenWriter succeed although some of them cannot be listed, unless the cluster has no instruments

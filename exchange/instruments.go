@@ -165,7 +165,7 @@ func (x *Exchange) taken(instrument record.Symbol, asked map[string]readiness) e
 	return nil
 }
 
-// wasListed reports whether an instrument was delisted. A foreign engine delists none.
+// wasListed reports whether an instrument was delisted. A foreign engine's writer checks its own.
 func (x *Exchange) wasListed(instrument record.Symbol) (former bool) {
 	if !x.config.isForeign() {
 		_, former = x.router.FormerTick(instrument)

@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/shards/census"
@@ -83,6 +84,9 @@ func (x *Exchange) drain(ctx context.Context) (streams.Ends, error) {
 		return nil, errors.Join(fmt.Errorf("this start needs all shards: %w", err), x.stats().LastError)
 	}
 	ends, err := x.writer.ReadEnds(ctx)
+	if err == nil {
+		err = history.Source{Shards: x.client}.AddReleased(ctx, ends)
+	}
 	if err == nil && ends.Records() != x.Published() {
 		return nil, succession.ErrGaps(ends, x.Published())
 	}

@@ -155,7 +155,7 @@ func (r *Record) Fields() []Field {
 		return r.CashAdjusted().fields()
 	case TypePriceUnit:
 		return []Field{{"size", uint64(r.PriceUnit().Size)}, {"decimals", uint64(r.PriceUnit().Decimals)}}
-	case TypeAssetEntry, TypeWideAssetEntry:
+	case TypeAssetEntry, TypeWideAssetEntry, TypeAssetAdjusted:
 		return r.AssetEntry().fields()
 	case TypeAccountUpdate:
 		b := r.AccountUpdate()
@@ -220,7 +220,10 @@ func (r *Record) Fields() []Field {
 			{"from", b.From}, {"to", b.To}, {"records", b.Records},
 			{"last_order_id", b.LastOrderID}, {"last_trade_id", b.LastTradeID},
 		}
-	case TypeSettlement:
+	case TypeDelisting:
+		b := r.Delisting()
+		return []Field{{"delisted", uint64(b.Delisted)}, {"unit_size", b.UnitSize}, {"unit_decimals", uint64(b.UnitDecimals)}, {"terms", string(b.Terms[:])}}
+	case TypeSettlement, TypeDailySettlement:
 		b := r.Settlement()
 		return []Field{
 			{"day", uint64(b.Day)}, {"price", b.Price}, {"previous", b.Previous},

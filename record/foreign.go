@@ -22,6 +22,24 @@ type PriceUnit struct {
 	_        [75]byte
 }
 
+// Delisting ends the stream of an instrument, until that is listed again. A shard keeps a stream's last record for good, so
+// this one states what a new listing must continue. Its fields lie where the lake's row of a TradingState keeps them.
+type Delisting struct {
+	Header
+	_            byte
+	Delisted     uint8 // 49: always 1
+	_            [14]byte
+	UnitSize     int64 // 64: see PriceUnit
+	_            [32]byte
+	UnitDecimals uint8 // 104
+	_            [7]byte
+	Terms        [8]byte // 112: a digest of name, base, quote and lot, in hexadecimal
+	_            [8]byte
+}
+
+// Delisting views r, whose Type is TypeDelisting.
+func (r *Record) Delisting() *Delisting { return (*Delisting)(unsafe.Pointer(r)) }
+
 // AssetKind says what an AssetEntry states.
 type AssetKind uint8
 
@@ -32,9 +50,10 @@ const (
 	AssetBalance    AssetKind = 3 // after the transaction
 	AssetMakerFee   AssetKind = 4 // of a trade or a bust, whose own MakerFee is 0 unless it has the same amount of the currency
 	AssetTakerFee   AssetKind = 5
+	AssetAdjustment AssetKind = 6 // added to a balance; it may be negative
 )
 
-var assetKindNames = []string{AssetDeposit: "deposit", AssetWithdrawal: "withdrawal", AssetBalance: "balance", AssetMakerFee: "maker-fee", AssetTakerFee: "taker-fee"}
+var assetKindNames = []string{AssetDeposit: "deposit", AssetWithdrawal: "withdrawal", AssetBalance: "balance", AssetMakerFee: "maker-fee", AssetTakerFee: "taker-fee", AssetAdjustment: "adjustment"}
 
 // String returns the kind's name, such as "maker-fee", or the number of an unknown kind.
 func (k AssetKind) String() string { return nameOf(assetKindNames, uint8(k)) }
@@ -81,17 +100,24 @@ func SplitUnits(units *big.Int) (low, high int64) {
 func (r *Record) PriceUnit() *PriceUnit { return (*PriceUnit)(unsafe.Pointer(r)) }
 
 // IsAssetEntry reports whether records of the type have the body AssetEntry.
-func (t Type) IsAssetEntry() bool { return t == TypeAssetEntry || t == TypeWideAssetEntry }
+func (t Type) IsAssetEntry() bool {
+	return t == TypeAssetEntry || t == TypeWideAssetEntry || t == TypeAssetAdjusted
+}
 
 // SetType chooses the type for the entry's content. An amount beyond 64 bits and an asset's digest need
 // TypeWideAssetEntry, so that a reader which knows neither stops before it shows a wrong balance.
 func (b *AssetEntry) SetType() {
-	if b.Type = TypeAssetEntry; b.AmountHigh != 0 || b.LockedHigh != 0 || b.Asset[0] == derivedMark {
+	switch {
+	case b.Kind == AssetAdjustment: // v0.5 would skip a kind that it does not know
+		b.Type = TypeAssetAdjusted
+	case b.AmountHigh != 0 || b.LockedHigh != 0 || b.Asset[0] == derivedMark:
 		b.Type = TypeWideAssetEntry
+	default:
+		b.Type = TypeAssetEntry
 	}
 }
 
-// AssetEntry views r, whose Type is TypeAssetEntry or TypeWideAssetEntry.
+// AssetEntry views r, for whose Type IsAssetEntry is true.
 func (r *Record) AssetEntry() *AssetEntry { return (*AssetEntry)(unsafe.Pointer(r)) }
 
 func (b *AssetEntry) fields() []Field {
@@ -110,6 +136,7 @@ func (b *AssetEntry) fields() []Field {
 
 var (
 	_ = [1]struct{}{}[Size-unsafe.Sizeof(PriceUnit{})]
+	_ = [1]struct{}{}[Size-unsafe.Sizeof(Delisting{})]
 	_ = [1]struct{}{}[Size-unsafe.Sizeof(AssetEntry{})]
 	_ = [1]struct{}{}[unsafe.Offsetof(AccountOpened{}.Account)-unsafe.Offsetof(AssetEntry{}.Account)]
 )
@@ -128,6 +155,8 @@ const (
 	TopicData             Topic = 'd' // the engine's own bytes, in standard base64 with padding
 	TopicAsset            Topic = 'n' // the name of an asset that is no symbol, also of a maker's fee
 	TopicTakerAsset       Topic = 'q'
+	TopicCause            Topic = 'w' // the reason of an adjustment
+	TopicInstrument       Topic = 'i' // the name of the instrument that an adjustment is for
 )
 
 // OfEvent reports whether notes of the topic are about one event.

@@ -65,7 +65,7 @@ func (r *Record) IDs(dst *[MaxIDs]ID) int {
 		add(TradeID, b.TradeID)
 		add(AccountID, b.MakerAccount)
 		add(AccountID, b.TakerAccount)
-	case TypeAccountUpdate, TypeAccountOpened, TypeDeposit, TypeWithdraw, TypeParticipantState, TypeCashAdjusted, TypeAssetEntry, TypeWideAssetEntry:
+	case TypeAccountUpdate, TypeAccountOpened, TypeDeposit, TypeWithdraw, TypeParticipantState, TypeCashAdjusted, TypeAssetEntry, TypeWideAssetEntry, TypeAssetAdjusted:
 		add(AccountID, r.AccountOpened().Account) // at the same offset in all of them
 	case TypeHistoryCut:
 		add(AccountID, CutAccount)
@@ -108,7 +108,7 @@ func (r *Record) hasAccount(id uint64) bool {
 	case TypeTradeExecuted, TypeTradeBusted:
 		b := r.TradeExecuted()
 		return b.MakerAccount == id || b.TakerAccount == id
-	case TypeAccountUpdate, TypeAccountOpened, TypeDeposit, TypeWithdraw, TypeParticipantState, TypeCashAdjusted, TypeAssetEntry, TypeWideAssetEntry:
+	case TypeAccountUpdate, TypeAccountOpened, TypeDeposit, TypeWithdraw, TypeParticipantState, TypeCashAdjusted, TypeAssetEntry, TypeWideAssetEntry, TypeAssetAdjusted:
 		return r.AccountOpened().Account == id
 	case TypeHistoryCut:
 		return id == CutAccount

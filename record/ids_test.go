@@ -21,6 +21,7 @@ func TestIDs(t *testing.T) {
 		TypeCashAdjusted:   {{AccountID, 1}},
 		TypeAssetEntry:     {{AccountID, 1}},
 		TypeWideAssetEntry: {{AccountID, 1}},
+		TypeAssetAdjusted:  {{AccountID, 1}},
 		TypeWithdraw:       {{AccountID, 1}},
 
 		TypeParticipantState: {{AccountID, 1}},

@@ -52,8 +52,11 @@ const (
 	TypePriceUnit        Type = 19
 	TypeAssetEntry       Type = 20
 	TypeWideAssetEntry   Type = 21
+	TypeAssetAdjusted    Type = 22
+	TypeDailySettlement  Type = 23
+	TypeDelisting        Type = 24
 
-	typeLimit = 22
+	typeLimit = 25
 )
 
 var typeNames = [typeLimit]string{
@@ -78,6 +81,9 @@ var typeNames = [typeLimit]string{
 	TypePriceUnit:        "PriceUnit",
 	TypeAssetEntry:       "AssetEntry",
 	TypeWideAssetEntry:   "WideAssetEntry",
+	TypeAssetAdjusted:    "AssetAdjusted",
+	TypeDailySettlement:  "DailySettlement",
+	TypeDelisting:        "Delisting",
 }
 
 // Known reports whether t is a type of this version.

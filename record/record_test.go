@@ -51,7 +51,9 @@ func sample(t Type) Record {
 		b.TradeSeq, b.LastPrice, b.Maker, b.Taker = 1, -2, Reopened{3, 4, 5, 6}, Reopened{7, 8, 9, 10}
 	case TypePriceUnit:
 		r.PriceUnit().Size, r.PriceUnit().Decimals = 1, 2
-	case TypeAssetEntry, TypeWideAssetEntry:
+	case TypeDelisting:
+		*r.Delisting() = Delisting{Header: r.Header, Delisted: 1, UnitSize: 2, UnitDecimals: 3, Terms: [8]byte([]byte("0123abcd"))}
+	case TypeAssetEntry, TypeWideAssetEntry, TypeAssetAdjusted:
 		b := r.AssetEntry()
 		b.Account, b.Amount, b.Locked, b.Reference, b.Asset = 1, -2, 3, 4, MustSymbol("BTC")
 		b.Back, b.Kind, b.Decimals, b.LockedDecimals = 6, AssetTakerFee, 7, 8
@@ -97,7 +99,7 @@ func sample(t Type) Record {
 	case TypeHistoryCut:
 		b := r.HistoryCut()
 		b.From, b.To, b.Records, b.LastOrderID, b.LastTradeID = 1, 2, 3, 4, 5
-	case TypeSettlement:
+	case TypeSettlement, TypeDailySettlement:
 		b := r.Settlement()
 		b.Day, b.Price, b.Previous, b.UpperLimit, b.LowerLimit = 20250117, 2, 3, 4, 5
 		b.Final, b.FinalPrice, b.FinalDecimals = 1, 6, 7
@@ -187,7 +189,7 @@ func TestCheckNamesWhatIsWrong(t *testing.T) {
 	}{
 		{"version", func(r *Record) { r.Version = 2 }, ErrVersion, "version 2"},
 		{"zeroed", func(r *Record) { *r = Record{} }, ErrVersion, "version 0"},
-		{"type", func(r *Record) { r.Type = typeLimit }, ErrVersion, "record type 22"},
+		{"type", func(r *Record) { r.Type = typeLimit }, ErrVersion, "record type 25"},
 		{"flags", func(r *Record) { r.Flags = 0x8000 }, ErrVersion, "flags 0x8000"},
 		{"seq", func(r *Record) { r.Seq = 0 }, ErrCorrupt, "start at 1"},
 		{"global sequence number", func(r *Record) { r.GlobalSeq = 0 }, ErrCorrupt, "start at 1"},

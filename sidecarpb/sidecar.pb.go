@@ -490,7 +490,7 @@ func (x *Transaction) GetTime() int64 {
 
 type Event struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of all but account_opened, deposit, withdrawal and balance.
+	// Of all but account_opened, deposit, withdrawal and balance. An adjustment may have one.
 	Instrument string `protobuf:"bytes,1,opt,name=instrument,proto3" json:"instrument,omitempty"`
 	// Types that are valid to be assigned to Body:
 	//
@@ -504,8 +504,11 @@ type Event struct {
 	//	*Event_Deposit
 	//	*Event_Withdrawal
 	//	*Event_Balance
+	//	*Event_Adjustment
+	//	*Event_Settlement
+	//	*Event_Delisting
 	Body isEvent_Body `protobuf_oneof:"body"`
-	// Up to 256 bytes of the engine's own, for all but account_opened.
+	// Up to 256 bytes of the engine's own, for all but account_opened and delisting.
 	Data          []byte `protobuf:"bytes,12,opt,name=data,proto3" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -645,6 +648,33 @@ func (x *Event) GetBalance() *Balance {
 	return nil
 }
 
+func (x *Event) GetAdjustment() *Adjustment {
+	if x != nil {
+		if x, ok := x.Body.(*Event_Adjustment); ok {
+			return x.Adjustment
+		}
+	}
+	return nil
+}
+
+func (x *Event) GetSettlement() *Settlement {
+	if x != nil {
+		if x, ok := x.Body.(*Event_Settlement); ok {
+			return x.Settlement
+		}
+	}
+	return nil
+}
+
+func (x *Event) GetDelisting() *Delisting {
+	if x != nil {
+		if x, ok := x.Body.(*Event_Delisting); ok {
+			return x.Delisting
+		}
+	}
+	return nil
+}
+
 func (x *Event) GetData() []byte {
 	if x != nil {
 		return x.Data
@@ -697,6 +727,18 @@ type Event_Balance struct {
 	Balance *Balance `protobuf:"bytes,11,opt,name=balance,proto3,oneof"`
 }
 
+type Event_Adjustment struct {
+	Adjustment *Adjustment `protobuf:"bytes,13,opt,name=adjustment,proto3,oneof"`
+}
+
+type Event_Settlement struct {
+	Settlement *Settlement `protobuf:"bytes,14,opt,name=settlement,proto3,oneof"`
+}
+
+type Event_Delisting struct {
+	Delisting *Delisting `protobuf:"bytes,15,opt,name=delisting,proto3,oneof"`
+}
+
 func (*Event_Trade) isEvent_Body() {}
 
 func (*Event_Order) isEvent_Body() {}
@@ -716,6 +758,12 @@ func (*Event_Deposit) isEvent_Body() {}
 func (*Event_Withdrawal) isEvent_Body() {}
 
 func (*Event_Balance) isEvent_Body() {}
+
+func (*Event_Adjustment) isEvent_Body() {}
+
+func (*Event_Settlement) isEvent_Body() {}
+
+func (*Event_Delisting) isEvent_Body() {}
 
 // The first three fields are required. A trade without a taker, as in an auction, has no taker_side. Its maker fields are
 // the buyer's, and its taker fields the seller's.
@@ -1649,6 +1697,206 @@ func (x *Balance) GetAccountText() string {
 	return ""
 }
 
+// Adjustment changes an account's money for another cause than a trade or a transfer. It states no balance: add a
+// Balance or an AccountUpdate for that. Account, amount and reason are required.
+type Adjustment struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Account uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	// Empty for the cluster's currency.
+	Asset string `protobuf:"bytes,2,opt,name=asset,proto3" json:"asset,omitempty"`
+	// Negative if the account pays.
+	Amount string `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
+	// Up to 100 bytes, such as "funding", "rebate" or "liquidation".
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The engine's id of the adjustment.
+	Reference     uint64 `protobuf:"varint,5,opt,name=reference,proto3" json:"reference,omitempty"`
+	AccountText   string `protobuf:"bytes,6,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
+	ReferenceText string `protobuf:"bytes,7,opt,name=reference_text,json=referenceText,proto3" json:"reference_text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Adjustment) Reset() {
+	*x = Adjustment{}
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Adjustment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Adjustment) ProtoMessage() {}
+
+func (x *Adjustment) ProtoReflect() protoreflect.Message {
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Adjustment.ProtoReflect.Descriptor instead.
+func (*Adjustment) Descriptor() ([]byte, []int) {
+	return file_sidecarpb_sidecar_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *Adjustment) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *Adjustment) GetAsset() string {
+	if x != nil {
+		return x.Asset
+	}
+	return ""
+}
+
+func (x *Adjustment) GetAmount() string {
+	if x != nil {
+		return x.Amount
+	}
+	return ""
+}
+
+func (x *Adjustment) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Adjustment) GetReference() uint64 {
+	if x != nil {
+		return x.Reference
+	}
+	return 0
+}
+
+func (x *Adjustment) GetAccountText() string {
+	if x != nil {
+		return x.AccountText
+	}
+	return ""
+}
+
+func (x *Adjustment) GetReferenceText() string {
+	if x != nil {
+		return x.ReferenceText
+	}
+	return ""
+}
+
+// Settlement states the price at the end of a trading day, or at the expiry. It moves no money and cancels no order.
+// Day and price are required.
+type Settlement struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// yyyymmdd
+	Day uint64 `protobuf:"varint,1,opt,name=day,proto3" json:"day,omitempty"`
+	// It need not be on the tick.
+	Price string `protobuf:"bytes,2,opt,name=price,proto3" json:"price,omitempty"`
+	// The instrument has expired.
+	Final         bool `protobuf:"varint,3,opt,name=final,proto3" json:"final,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Settlement) Reset() {
+	*x = Settlement{}
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Settlement) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Settlement) ProtoMessage() {}
+
+func (x *Settlement) ProtoReflect() protoreflect.Message {
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Settlement.ProtoReflect.Descriptor instead.
+func (*Settlement) Descriptor() ([]byte, []int) {
+	return file_sidecarpb_sidecar_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *Settlement) GetDay() uint64 {
+	if x != nil {
+		return x.Day
+	}
+	return 0
+}
+
+func (x *Settlement) GetPrice() string {
+	if x != nil {
+		return x.Price
+	}
+	return ""
+}
+
+func (x *Settlement) GetFinal() bool {
+	if x != nil {
+		return x.Final
+	}
+	return false
+}
+
+// Delisting ends an instrument. Only adjustments may name it afterwards, until List lists it again.
+type Delisting struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Delisting) Reset() {
+	*x = Delisting{}
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Delisting) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Delisting) ProtoMessage() {}
+
+func (x *Delisting) ProtoReflect() protoreflect.Message {
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Delisting.ProtoReflect.Descriptor instead.
+func (*Delisting) Descriptor() ([]byte, []int) {
+	return file_sidecarpb_sidecar_proto_rawDescGZIP(), []int{13}
+}
+
 type ListRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Listings []*Listing             `protobuf:"bytes,1,rep,name=listings,proto3" json:"listings,omitempty"`
@@ -1660,7 +1908,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_sidecarpb_sidecar_proto_msgTypes[11]
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1672,7 +1920,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_sidecarpb_sidecar_proto_msgTypes[11]
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1685,7 +1933,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_sidecarpb_sidecar_proto_rawDescGZIP(), []int{11}
+	return file_sidecarpb_sidecar_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListRequest) GetListings() []*Listing {
@@ -1719,7 +1967,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_sidecarpb_sidecar_proto_msgTypes[12]
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1731,7 +1979,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_sidecarpb_sidecar_proto_msgTypes[12]
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1744,7 +1992,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_sidecarpb_sidecar_proto_rawDescGZIP(), []int{12}
+	return file_sidecarpb_sidecar_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Listing) GetInstrument() string {
@@ -1792,7 +2040,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_sidecarpb_sidecar_proto_msgTypes[13]
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1804,7 +2052,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_sidecarpb_sidecar_proto_msgTypes[13]
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1817,7 +2065,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_sidecarpb_sidecar_proto_rawDescGZIP(), []int{13}
+	return file_sidecarpb_sidecar_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *StatusRequest) GetEngine() string {
@@ -1857,7 +2105,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_sidecarpb_sidecar_proto_msgTypes[14]
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1869,7 +2117,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_sidecarpb_sidecar_proto_msgTypes[14]
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1882,7 +2130,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_sidecarpb_sidecar_proto_rawDescGZIP(), []int{14}
+	return file_sidecarpb_sidecar_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Status) GetSequence() uint64 {
@@ -1977,7 +2225,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_sidecarpb_sidecar_proto_msgTypes[15]
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1989,7 +2237,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_sidecarpb_sidecar_proto_msgTypes[15]
+	mi := &file_sidecarpb_sidecar_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2002,7 +2250,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_sidecarpb_sidecar_proto_rawDescGZIP(), []int{15}
+	return file_sidecarpb_sidecar_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Backup) GetExported() uint64 {
@@ -2040,7 +2288,7 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\vTransaction\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x127\n" +
 	"\x06events\x18\x02 \x03(\v2\x1f.countinghouse.sidecar.v1.EventR\x06events\x12\x12\n" +
-	"\x04time\x18\x03 \x01(\x03R\x04time\"\xca\x05\n" +
+	"\x04time\x18\x03 \x01(\x03R\x04time\"\x9f\a\n" +
 	"\x05Event\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -2057,7 +2305,14 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"withdrawal\x18\n" +
 	" \x01(\v2\".countinghouse.sidecar.v1.TransferH\x00R\n" +
 	"withdrawal\x12=\n" +
-	"\abalance\x18\v \x01(\v2!.countinghouse.sidecar.v1.BalanceH\x00R\abalance\x12\x12\n" +
+	"\abalance\x18\v \x01(\v2!.countinghouse.sidecar.v1.BalanceH\x00R\abalance\x12F\n" +
+	"\n" +
+	"adjustment\x18\r \x01(\v2$.countinghouse.sidecar.v1.AdjustmentH\x00R\n" +
+	"adjustment\x12F\n" +
+	"\n" +
+	"settlement\x18\x0e \x01(\v2$.countinghouse.sidecar.v1.SettlementH\x00R\n" +
+	"settlement\x12C\n" +
+	"\tdelisting\x18\x0f \x01(\v2#.countinghouse.sidecar.v1.DelistingH\x00R\tdelisting\x12\x12\n" +
 	"\x04data\x18\f \x01(\fR\x04dataB\x06\n" +
 	"\x04body\"\x88\x06\n" +
 	"\x05Trade\x12\x19\n" +
@@ -2155,7 +2410,22 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\x05asset\x18\x02 \x01(\tR\x05asset\x12\x14\n" +
 	"\x05total\x18\x03 \x01(\tR\x05total\x12\x16\n" +
 	"\x06locked\x18\x04 \x01(\tR\x06locked\x12!\n" +
-	"\faccount_text\x18\x05 \x01(\tR\vaccountText\"d\n" +
+	"\faccount_text\x18\x05 \x01(\tR\vaccountText\"\xd4\x01\n" +
+	"\n" +
+	"Adjustment\x12\x18\n" +
+	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x14\n" +
+	"\x05asset\x18\x02 \x01(\tR\x05asset\x12\x16\n" +
+	"\x06amount\x18\x03 \x01(\tR\x06amount\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1c\n" +
+	"\treference\x18\x05 \x01(\x04R\treference\x12!\n" +
+	"\faccount_text\x18\x06 \x01(\tR\vaccountText\x12%\n" +
+	"\x0ereference_text\x18\a \x01(\tR\rreferenceText\"J\n" +
+	"\n" +
+	"Settlement\x12\x10\n" +
+	"\x03day\x18\x01 \x01(\x04R\x03day\x12\x14\n" +
+	"\x05price\x18\x02 \x01(\tR\x05price\x12\x14\n" +
+	"\x05final\x18\x03 \x01(\bR\x05final\"\v\n" +
+	"\tDelisting\"d\n" +
 	"\vListRequest\x12=\n" +
 	"\blistings\x18\x01 \x03(\v2!.countinghouse.sidecar.v1.ListingR\blistings\x12\x16\n" +
 	"\x06engine\x18\x02 \x01(\tR\x06engine\"y\n" +
@@ -2253,7 +2523,7 @@ func file_sidecarpb_sidecar_proto_rawDescGZIP() []byte {
 }
 
 var file_sidecarpb_sidecar_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_sidecarpb_sidecar_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_sidecarpb_sidecar_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_sidecarpb_sidecar_proto_goTypes = []any{
 	(Side)(0),              // 0: countinghouse.sidecar.v1.Side
 	(Offset)(0),            // 1: countinghouse.sidecar.v1.Offset
@@ -2271,11 +2541,14 @@ var file_sidecarpb_sidecar_proto_goTypes = []any{
 	(*AccountOpened)(nil),  // 13: countinghouse.sidecar.v1.AccountOpened
 	(*Transfer)(nil),       // 14: countinghouse.sidecar.v1.Transfer
 	(*Balance)(nil),        // 15: countinghouse.sidecar.v1.Balance
-	(*ListRequest)(nil),    // 16: countinghouse.sidecar.v1.ListRequest
-	(*Listing)(nil),        // 17: countinghouse.sidecar.v1.Listing
-	(*StatusRequest)(nil),  // 18: countinghouse.sidecar.v1.StatusRequest
-	(*Status)(nil),         // 19: countinghouse.sidecar.v1.Status
-	(*Backup)(nil),         // 20: countinghouse.sidecar.v1.Backup
+	(*Adjustment)(nil),     // 16: countinghouse.sidecar.v1.Adjustment
+	(*Settlement)(nil),     // 17: countinghouse.sidecar.v1.Settlement
+	(*Delisting)(nil),      // 18: countinghouse.sidecar.v1.Delisting
+	(*ListRequest)(nil),    // 19: countinghouse.sidecar.v1.ListRequest
+	(*Listing)(nil),        // 20: countinghouse.sidecar.v1.Listing
+	(*StatusRequest)(nil),  // 21: countinghouse.sidecar.v1.StatusRequest
+	(*Status)(nil),         // 22: countinghouse.sidecar.v1.Status
+	(*Backup)(nil),         // 23: countinghouse.sidecar.v1.Backup
 }
 var file_sidecarpb_sidecar_proto_depIdxs = []int32{
 	6,  // 0: countinghouse.sidecar.v1.PublishRequest.transactions:type_name -> countinghouse.sidecar.v1.Transaction
@@ -2290,31 +2563,34 @@ var file_sidecarpb_sidecar_proto_depIdxs = []int32{
 	14, // 9: countinghouse.sidecar.v1.Event.deposit:type_name -> countinghouse.sidecar.v1.Transfer
 	14, // 10: countinghouse.sidecar.v1.Event.withdrawal:type_name -> countinghouse.sidecar.v1.Transfer
 	15, // 11: countinghouse.sidecar.v1.Event.balance:type_name -> countinghouse.sidecar.v1.Balance
-	0,  // 12: countinghouse.sidecar.v1.Trade.taker_side:type_name -> countinghouse.sidecar.v1.Side
-	1,  // 13: countinghouse.sidecar.v1.Trade.maker_offset:type_name -> countinghouse.sidecar.v1.Offset
-	1,  // 14: countinghouse.sidecar.v1.Trade.taker_offset:type_name -> countinghouse.sidecar.v1.Offset
-	0,  // 15: countinghouse.sidecar.v1.Order.side:type_name -> countinghouse.sidecar.v1.Side
-	1,  // 16: countinghouse.sidecar.v1.Order.offset:type_name -> countinghouse.sidecar.v1.Offset
-	2,  // 17: countinghouse.sidecar.v1.Order.kind:type_name -> countinghouse.sidecar.v1.Kind
-	3,  // 18: countinghouse.sidecar.v1.Order.time_in_force:type_name -> countinghouse.sidecar.v1.TimeInForce
-	0,  // 19: countinghouse.sidecar.v1.Amend.side:type_name -> countinghouse.sidecar.v1.Side
-	1,  // 20: countinghouse.sidecar.v1.Amend.offset:type_name -> countinghouse.sidecar.v1.Offset
-	0,  // 21: countinghouse.sidecar.v1.Cancel.side:type_name -> countinghouse.sidecar.v1.Side
-	1,  // 22: countinghouse.sidecar.v1.Cancel.offset:type_name -> countinghouse.sidecar.v1.Offset
-	4,  // 23: countinghouse.sidecar.v1.Cancel.reason:type_name -> countinghouse.sidecar.v1.CancelReason
-	17, // 24: countinghouse.sidecar.v1.ListRequest.listings:type_name -> countinghouse.sidecar.v1.Listing
-	20, // 25: countinghouse.sidecar.v1.Status.backup:type_name -> countinghouse.sidecar.v1.Backup
-	5,  // 26: countinghouse.sidecar.v1.Sidecar.Publish:input_type -> countinghouse.sidecar.v1.PublishRequest
-	16, // 27: countinghouse.sidecar.v1.Sidecar.List:input_type -> countinghouse.sidecar.v1.ListRequest
-	18, // 28: countinghouse.sidecar.v1.Sidecar.GetStatus:input_type -> countinghouse.sidecar.v1.StatusRequest
-	19, // 29: countinghouse.sidecar.v1.Sidecar.Publish:output_type -> countinghouse.sidecar.v1.Status
-	19, // 30: countinghouse.sidecar.v1.Sidecar.List:output_type -> countinghouse.sidecar.v1.Status
-	19, // 31: countinghouse.sidecar.v1.Sidecar.GetStatus:output_type -> countinghouse.sidecar.v1.Status
-	29, // [29:32] is the sub-list for method output_type
-	26, // [26:29] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	16, // 12: countinghouse.sidecar.v1.Event.adjustment:type_name -> countinghouse.sidecar.v1.Adjustment
+	17, // 13: countinghouse.sidecar.v1.Event.settlement:type_name -> countinghouse.sidecar.v1.Settlement
+	18, // 14: countinghouse.sidecar.v1.Event.delisting:type_name -> countinghouse.sidecar.v1.Delisting
+	0,  // 15: countinghouse.sidecar.v1.Trade.taker_side:type_name -> countinghouse.sidecar.v1.Side
+	1,  // 16: countinghouse.sidecar.v1.Trade.maker_offset:type_name -> countinghouse.sidecar.v1.Offset
+	1,  // 17: countinghouse.sidecar.v1.Trade.taker_offset:type_name -> countinghouse.sidecar.v1.Offset
+	0,  // 18: countinghouse.sidecar.v1.Order.side:type_name -> countinghouse.sidecar.v1.Side
+	1,  // 19: countinghouse.sidecar.v1.Order.offset:type_name -> countinghouse.sidecar.v1.Offset
+	2,  // 20: countinghouse.sidecar.v1.Order.kind:type_name -> countinghouse.sidecar.v1.Kind
+	3,  // 21: countinghouse.sidecar.v1.Order.time_in_force:type_name -> countinghouse.sidecar.v1.TimeInForce
+	0,  // 22: countinghouse.sidecar.v1.Amend.side:type_name -> countinghouse.sidecar.v1.Side
+	1,  // 23: countinghouse.sidecar.v1.Amend.offset:type_name -> countinghouse.sidecar.v1.Offset
+	0,  // 24: countinghouse.sidecar.v1.Cancel.side:type_name -> countinghouse.sidecar.v1.Side
+	1,  // 25: countinghouse.sidecar.v1.Cancel.offset:type_name -> countinghouse.sidecar.v1.Offset
+	4,  // 26: countinghouse.sidecar.v1.Cancel.reason:type_name -> countinghouse.sidecar.v1.CancelReason
+	20, // 27: countinghouse.sidecar.v1.ListRequest.listings:type_name -> countinghouse.sidecar.v1.Listing
+	23, // 28: countinghouse.sidecar.v1.Status.backup:type_name -> countinghouse.sidecar.v1.Backup
+	5,  // 29: countinghouse.sidecar.v1.Sidecar.Publish:input_type -> countinghouse.sidecar.v1.PublishRequest
+	19, // 30: countinghouse.sidecar.v1.Sidecar.List:input_type -> countinghouse.sidecar.v1.ListRequest
+	21, // 31: countinghouse.sidecar.v1.Sidecar.GetStatus:input_type -> countinghouse.sidecar.v1.StatusRequest
+	22, // 32: countinghouse.sidecar.v1.Sidecar.Publish:output_type -> countinghouse.sidecar.v1.Status
+	22, // 33: countinghouse.sidecar.v1.Sidecar.List:output_type -> countinghouse.sidecar.v1.Status
+	22, // 34: countinghouse.sidecar.v1.Sidecar.GetStatus:output_type -> countinghouse.sidecar.v1.Status
+	32, // [32:35] is the sub-list for method output_type
+	29, // [29:32] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_sidecarpb_sidecar_proto_init() }
@@ -2334,6 +2610,9 @@ func file_sidecarpb_sidecar_proto_init() {
 		(*Event_Deposit)(nil),
 		(*Event_Withdrawal)(nil),
 		(*Event_Balance)(nil),
+		(*Event_Adjustment)(nil),
+		(*Event_Settlement)(nil),
+		(*Event_Delisting)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -2341,7 +2620,7 @@ func file_sidecarpb_sidecar_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_sidecarpb_sidecar_proto_rawDesc), len(file_sidecarpb_sidecar_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   16,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -102,11 +102,35 @@ func (a *admin) AssignInstruments(ctx context.Context, req *storagepb.AssignInst
 	}
 	a.server.assigning.Lock()
 	defer a.server.assigning.Unlock()
+	if instruments, err = a.withoutDelisted(ctx, instruments); err != nil {
+		return nil, asStatus(err)
+	}
 	if err := a.server.replica.SetOwned(ctx, instruments); err != nil {
 		return nil, asStatus(err)
 	}
 	names := slices.Sorted(slices.Values(req.Instruments))
 	return &storagepb.AssignInstrumentsResponse{Instruments: slices.Compact(names)}, nil
+}
+
+// withoutDelisted shortens a list by the instruments that the shard keeps by itself. The list must have them, because
+// readers find records only through the shard map.
+func (a *admin) withoutDelisted(ctx context.Context, instruments []record.Symbol) ([]record.Symbol, error) {
+	view, err := a.server.replica.Read(ctx, false)
+	if err != nil {
+		return nil, err
+	}
+	defer view.Release()
+	hasRecords := view.Shard.Delisted()
+	slices.SortFunc(instruments, record.Symbol.Compare)
+	for sym, has := range hasRecords {
+		if _, named := slices.BinarySearchFunc(instruments, sym, record.Symbol.Compare); has && !named {
+			e := rpcerr.New(storagepb.Code_CODE_INVALID, "instrument %s is delisted, but holds records: keep it on the list until an exporter with --keep-hot has trimmed them", sym)
+			e.Instrument, e.LastSeq = sym.String(), 1
+			return nil, e
+		}
+	}
+	instruments = slices.DeleteFunc(instruments, func(sym record.Symbol) bool { return hasRecords[sym] })
+	return instruments, checkListLength(len(instruments))
 }
 
 // checkListLength refuses a list before it is proposed: a larger entry might not fit into the log.
@@ -119,8 +143,8 @@ func checkListLength(n int) error {
 
 // assignable parses names for a shard's list.
 func assignable(names []string) (instruments []record.Symbol, err error) {
-	if err := checkListLength(len(names)); err != nil {
-		return nil, err
+	if len(names) > sharddir.StreamsMax {
+		return nil, checkListLength(len(names))
 	}
 	instruments = make([]record.Symbol, len(names))
 	for i, name := range names {

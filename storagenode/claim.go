@@ -30,11 +30,15 @@ func (c *claims) Claim(ctx context.Context, req *storagepb.ClaimRequest) (*stora
 	if err != nil {
 		return nil, asStatus(err)
 	}
-	owned := view.Shard.Owned()
+	owned, delisted := view.Shard.Owned(), view.Shard.Delisted()
 	view.Release()
 	if _, err := c.ingest.admit(ctx, nil); err != nil {
 		return nil, asStatus(err)
 	}
+	owned = slices.DeleteFunc(slices.Clone(owned), func(sym record.Symbol) bool {
+		_, is := delisted[sym]
+		return is
+	})
 	wanted = append(wanted, owned...)
 	slices.SortFunc(wanted, record.Symbol.Compare)
 	if wanted = slices.Compact(wanted); len(wanted) > len(owned) {

@@ -125,8 +125,13 @@ func (f *typesFlag) set() (map[record.Type]bool, error) {
 		}
 		only[t] = true
 	}
-	if only[record.TypeAssetEntry] {
-		only[record.TypeWideAssetEntry] = true
+	for general, foreign := range map[record.Type]record.Type{
+		record.TypeAssetEntry: record.TypeWideAssetEntry, record.TypeCashAdjusted: record.TypeAssetAdjusted,
+		record.TypeSettlement: record.TypeDailySettlement, record.TypeTradingState: record.TypeDelisting,
+	} {
+		if only[general] {
+			only[foreign] = true
+		}
 	}
 	return only, nil
 }

@@ -3,6 +3,8 @@
 package writer
 
 import (
+	"slices"
+
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 )
 
@@ -17,7 +19,7 @@ const (
 
 // restatement is the writer's progress with the catalog; see package internal/writer/catalog.
 type restatement struct {
-	described []*stream // the instruments in the catalog, which only grows
+	described []*stream // the instruments in the catalog; a delisted one is plain, and stays while a restatement is under way
 	restated  uint64    // seq of the account stream at which the last complete restatement begins, 0 for none
 
 	// Of the restatement that is under way.
@@ -25,11 +27,14 @@ type restatement struct {
 	termsDone, ownersDone int
 }
 
-// restate writes the next part of a restatement, if one is due. A cluster with neither terms nor asset entries needs
+// restate writes the next part of a restatement, if one is due. A cluster with no terms, asset entries or delistings needs
 // none. The caller holds mu.
 func (w *Writer) restate() {
+	if w.from == 0 {
+		w.described = slices.DeleteFunc(w.described, (*stream).isPlain)
+	}
 	size := uint64(len(w.described) + len(w.owners.list))
-	needed := len(w.described) > 0 || w.hasAssets || w.restated != 0
+	needed := len(w.described) > 0 || w.hasAssets || w.restated != 0 || w.formers.Len() > 0
 	if w.from == 0 && needed && w.accounts.seq-w.restated >= restateRecords+restateFactor*size && w.upgraded() {
 		w.from, w.termsDone, w.ownersDone = w.accounts.seq+1, 0, 0
 	}
@@ -40,7 +45,9 @@ func (w *Writer) restate() {
 	owners := w.owners.list[w.ownersDone:min(len(w.owners.list), w.ownersDone+restateStep-len(streams))]
 	w.begin(nil, 0)
 	for _, s := range streams {
-		w.stageNotes(w.accounts, s.stated.Notes(s.symbol)...)
+		if !s.isPlain() {
+			w.stageNotes(w.accounts, s.stated.Notes(s.symbol)...)
+		}
 	}
 	for _, o := range owners {
 		w.stageNotes(w.accounts, catalog.Owner(o.Account, o.Participant))

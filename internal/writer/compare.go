@@ -65,7 +65,9 @@ func entriesIn(transaction []record.Record) (entries [][]record.Record, units ma
 		case record.TypePriceUnit:
 			units[r.Instrument] = Decimal{Units: int64(r.PriceUnit().Size), Scale: r.PriceUnit().Decimals}
 			continue
-		case record.TypeAssetEntry, record.TypeWideAssetEntry:
+		case record.TypeDelisting: // its body is not the engine's
+			clear(r.Body[:])
+		case record.TypeAssetEntry, record.TypeWideAssetEntry, record.TypeAssetAdjusted:
 			if b.AmountHigh == 0 { // a wider one has no trailing zeros
 				b.Amount, b.Decimals = shortest(b.Amount, b.Decimals)
 			}

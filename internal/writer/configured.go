@@ -65,7 +65,11 @@ func (w *Writer) logDepartures(pairs []Pair) {
 		w.log.Error("a faulty instrument is skipped; if it was listed before, it keeps its terms", "instrument", name, "error", fault)
 	}
 	for _, p := range pairs {
-		if s := w.streams[p.Instrument]; !isSkipped[p.Instrument] && s.tick.Cmp(p.Tick) != 0 {
+		switch s := w.streams[p.Instrument]; {
+		case isSkipped[p.Instrument]:
+		case s == nil:
+			w.log.Info("the engine's delisting stays in force", "instrument", p.Instrument)
+		case s.tick.Cmp(p.Tick) != 0:
 			w.log.Info("the engine's change of a tick stays in force", "instrument", p.Instrument, "tick", s.tick.String(), "configured", p.Tick.String())
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/countinghouse/countinghouse/internal/writer/decimal"
+	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -42,10 +43,13 @@ func (m money) String() string {
 
 // Encoder turns entries into records. It stages a whole transaction, so that one bad entry leaves no trace of the others.
 type Encoder struct {
-	money    money
-	streams  map[string]*stream
-	accounts *stream
-	current  *stream // of the last entry with an instrument
+	money      money
+	streams    map[string]*stream
+	formers    engine.Formers
+	recalled   map[string]*stream // see recall
+	lastFormer string             // the name that isDelisted has found last
+	accounts   *stream
+	current    *stream // of the last entry with an instrument
 
 	slots   []record.Record // the staged records, without numbers and times, and then zeros
 	staged  []*stream       // of each staged record
@@ -69,6 +73,9 @@ func (e *Encoder) begin(upcoming []record.Record, n int) {
 	}
 	e.slots, e.staged, e.planned, e.turn, e.fault = upcoming, e.staged[:0], n, e.turn+1, nil
 	e.ended, e.types, e.inAccounts = 0, 0, false
+	if e.recalled != nil {
+		e.recalled, e.current = nil, nil
+	}
 }
 
 func (e *Encoder) discard() { clear(e.slots[:len(e.staged)]) }
@@ -107,8 +114,13 @@ func (e *Encoder) isCurrent(instrument string) bool {
 
 // find makes an instrument the current one.
 func (e *Encoder) find(instrument string) bool {
-	if e.current = e.streams[instrument]; e.current == nil {
-		e.refuse("instrument %.80q is not listed: list it first", strings.Clone(instrument))
+	e.current = e.streams[instrument]
+	if e.current == nil && e.repeats {
+		e.current = e.recall(instrument)
+	}
+	if e.current == nil || e.current.delistedIn == e.turn {
+		e.current = nil
+		e.refuseUnlisted(instrument)
 	}
 	return e.current != nil
 }

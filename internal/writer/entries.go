@@ -163,3 +163,33 @@ type Account struct {
 	ID          uint64
 	Participant string
 }
+
+// Adjustment is a countinghouse.Adjustment.
+type Adjustment[D Number] struct {
+	Account    uint64
+	Asset      string
+	Amount     D
+	Reason     string
+	Instrument string
+	Reference  uint64
+
+	WideAmount    string
+	AccountText   string
+	ReferenceText string
+	Data          string
+}
+
+// Settlement is a countinghouse.Settlement.
+type Settlement[D Number] struct {
+	Instrument string
+	Day        uint32
+	Price      D
+	Final      bool
+
+	Data string
+}
+
+// Delisting is a countinghouse.Delisting.
+type Delisting struct {
+	Instrument string
+}

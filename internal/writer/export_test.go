@@ -31,6 +31,14 @@ func (w *Writer) SetLevels(levels *census.Levels) { w.levels = levels }
 func (w *Writer) ForgetOwners()                   { clear(w.owners.of) }
 func (w *Writer) ForgetLastSeq(instrument string) { w.streams[instrument].seq-- }
 
+// Kept returns the number of entries that the writer has for listed instruments.
+func (w *Writer) Kept() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.restate()
+	return len(w.streams) + len(w.longNames) + len(w.described)
+}
+
 // Halt stops the writer, without the work of Close.
 func (w *Writer) Halt() {
 	w.stop(ErrClosed)

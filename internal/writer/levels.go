@@ -21,6 +21,9 @@ func (e *Encoder) isBasic() bool { return e.types&^basicTypes == 0 }
 
 // stagedLevel returns the feature level that the staged records need.
 func (e *Encoder) stagedLevel() (level feature.Level) {
+	if e.types&(1<<record.TypeSettlement) != 0 { // v0.5 knows the type, but its SQL would take it for the exchange's
+		level = feature.Lifecycle
+	}
 	for i := range e.staged {
 		level = max(level, feature.Of(&e.slots[i]))
 	}
@@ -37,7 +40,7 @@ func (w *Writer) checkLevel(asked bool) error {
 	case level <= feature.Journal: // no writer opens below it
 		return nil
 	case !w.upgraded():
-		return w.errNotUpgraded("texts, data, assets and busts")
+		return w.errNotUpgraded("texts, data, assets, busts, settlements and delistings")
 	case level <= w.recorder.Level():
 		return nil
 	case level > w.confirmed && !asked:
@@ -45,6 +48,9 @@ func (w *Writer) checkLevel(asked bool) error {
 	}
 	if err := w.levels.Check(level); err != nil {
 		w.confirmed = 0
+		if level == feature.Lifecycle {
+			return fmt.Errorf("adjustments, settlements and delistings need storage nodes that are newer than v0.5: %w", err)
+		}
 		return fmt.Errorf("amounts of over 18 digits, and assets with long names or special characters, need storage nodes of v0.5 or later: %w", err)
 	}
 	w.confirmed = max(w.confirmed, level)

@@ -41,6 +41,9 @@ func TestWideEntriesWaitForEveryMember(t *testing.T) {
 	noError(t, w.Publish(1, tradeOf(1), Balance{Account: 1, Asset: "ETH", WideTotal: "1.5"}))
 
 	members.level.Store(uint32(feature.Wide))
+	for _, entry := range lifeOf("ABC") {
+		wantError(t, w.Publish(2, entry), ErrInvalid, "newer than v0.5")
+	}
 	noError(t, w.Publish(2, wide))
 	members.asked.Store(0)
 	noError(t, w.Publish(3, wide))

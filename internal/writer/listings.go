@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // Pair has the fields of countinghouse.Pair, which explains them.
@@ -57,9 +58,10 @@ type terms struct {
 
 // stream is the records of an instrument, or of the accounts.
 type stream struct {
-	symbol record.Symbol
-	seq    uint64 // of the last record
-	unitIn uint64 // the encoder's turn in which it got its last PriceUnit
+	symbol     record.Symbol
+	seq        uint64 // of the last record
+	unitIn     uint64 // the encoder's turn in which it got its last PriceUnit
+	delistedIn uint64 // and its last Delisting
 	terms
 }
 
@@ -130,6 +132,10 @@ func (t terms) with(p Pair, by lister) (terms, error) {
 	return t, nil
 }
 
+func (s *stream) stored() engine.Stream {
+	return engine.Stream{Seq: s.seq, TickSize: uint32(s.first.Units), Decimals: s.first.Scale}
+}
+
 // storedStream is the inverse of what note saves of a stream.
 func storedStream(symbol record.Symbol, stored engine.Stream, stated catalog.Terms) (*stream, error) {
 	s := &stream{symbol: symbol, seq: stored.Seq, terms: firstTerms(symbol.String(), Decimal{Units: int64(stored.TickSize), Scale: stored.Decimals})}
@@ -179,7 +185,7 @@ func (w *Writer) listAll(ctx context.Context, pairs []Pair, by lister) error {
 type change struct {
 	*stream
 	to    terms
-	fresh bool
+	fresh bool    // it is not listed now
 	given Decimal // the listing's tick
 }
 
@@ -201,10 +207,13 @@ func (w *Writer) changesBy(pairs []Pair, by lister) (changes []*change, err erro
 			return nil, err
 		}
 		p = p.trimmed()
+		if by == byOptions && w.isDelisted(p.Instrument) {
+			continue
+		}
 		c := named[p.Instrument]
 		if c == nil {
-			s := cmp.Or(w.streams[p.Instrument], &stream{symbol: symbol, terms: firstTerms(p.Instrument, p.Tick)})
-			c = &change{stream: s, to: s.terms, fresh: s.seq == 0, given: p.Tick}
+			s := cmp.Or(w.streams[p.Instrument], w.formerStream(p.Instrument), &stream{symbol: symbol, terms: firstTerms(p.Instrument, p.Tick)})
+			c = &change{stream: s, to: s.terms, fresh: w.streams[p.Instrument] == nil, given: p.Tick}
 			named[p.Instrument], changes = c, append(changes, c)
 		} else if c.given.Cmp(p.Tick) != 0 {
 			return nil, fmt.Errorf("instrument %s %w: it is listed with the ticks %s and %s at once", p.Instrument, ErrConflict, c.given, p.Tick)
@@ -217,10 +226,13 @@ func (w *Writer) changesBy(pairs []Pair, by lister) (changes []*change, err erro
 	return changes, cmp.Or(w.err, w.checkSymbols(changes))
 }
 
-// checkSymbols refuses a new long name whose symbol is taken. The caller holds mu.
+// checkSymbols refuses a new long name whose symbol is taken, also by a delisted instrument. The caller holds mu.
 func (w *Writer) checkSymbols(changes []*change) error {
 	fresh := make(map[record.Symbol]string)
 	for _, c := range changes {
+		if err := w.checkReturn(c); err != nil {
+			return err
+		}
 		if !c.fresh || !c.symbol.Derived() {
 			continue
 		}
@@ -244,14 +256,42 @@ func (w *Writer) admit(ctx context.Context, changes []*change) error {
 		}
 	}
 	var symbols []record.Symbol
+	returning := make(map[string][]string) // by shard
 	for _, c := range changes {
 		if !c.fresh {
 			continue
 		}
-		if _, err := w.shardFor(c.name); err != nil {
+		shard, err := w.shardFor(c.name)
+		if err != nil {
 			return err
 		}
 		symbols = append(symbols, c.symbol)
+		if c.seq > 0 {
+			returning[shard.Name] = append(returning[shard.Name], c.symbol.String())
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, storageWait)
+	defer cancel()
+	published := w.Stats().Published
+	for { // a refusal counts only if the shards have all delistings
+		isDelivered := w.Stats().Delivered >= published
+		err := w.claim(ctx, symbols, returning)
+		switch {
+		case !errors.Is(err, rpcerr.ErrInvalid):
+			return err
+		case isDelivered:
+			return fmt.Errorf("%w: %w", ErrInvalid, err)
+		case !sleep.For(ctx, levelPoll):
+			return err
+		}
+	}
+}
+
+func (w *Writer) claim(ctx context.Context, symbols []record.Symbol, returning map[string][]string) error {
+	for shard, names := range returning {
+		if err := w.reclaim(ctx, shard, names); err != nil {
+			return err
+		}
 	}
 	return w.recorder.Admit(symbols)
 }
@@ -278,6 +318,8 @@ func (w *Writer) list(changes []*change) error {
 	if w.err != nil {
 		return w.err
 	}
+	// An instrument that was delisted meanwhile stays so, as if its change had come first.
+	changes = slices.DeleteFunc(slices.Clone(changes), func(c *change) bool { return !c.fresh && w.streams[c.name] == nil })
 	w.begin(nil, len(changes))
 	for _, c := range changes {
 		if !c.isOnlyOrigin() {
@@ -292,6 +334,8 @@ func (w *Writer) list(changes []*change) error {
 	}
 	for _, c := range changes {
 		w.adopt(c.stream, c.to)
+		w.formers.Remove(c.symbol)
+		w.lastFormer = ""
 	}
 	return nil
 }

@@ -228,7 +228,7 @@ func (w *Writer) resume(ctx context.Context, o *Options) error {
 		w.adopt(s, s.terms)
 	}
 	w.adoptEngineName(state.Terms[engine.Accounts])
-	w.restated = state.Restated
+	w.restated, w.formers = state.Restated, state.Formers
 	for _, owner := range state.Owners {
 		w.owners.add(owner)
 	}
@@ -296,14 +296,16 @@ func (w *Writer) note() {
 		return
 	}
 	w.notedAt, w.noted = w.lastMark.GlobalSeq, &engine.State{
-		History: w.recorder.Client().History(), Mark: w.lastMark, Owners: w.owners.list, Restated: w.restated,
+		History: w.recorder.Client().History(), Mark: w.lastMark, Owners: w.owners.list, Restated: w.restated, Formers: w.formers.Copy(),
 		Streams: make(map[record.Symbol]engine.Stream, len(w.streams)), Terms: make(map[record.Symbol]catalog.Terms, len(w.described)),
 	}
 	for _, s := range w.streams {
-		w.noted.Streams[s.symbol] = engine.Stream{Seq: s.seq, TickSize: uint32(s.first.Units), Decimals: s.first.Scale}
+		w.noted.Streams[s.symbol] = s.stored()
 	}
 	for _, s := range w.described {
-		w.noted.Terms[s.symbol] = s.stated
+		if !s.isPlain() {
+			w.noted.Terms[s.symbol] = s.stated
+		}
 	}
 }
 

@@ -183,6 +183,9 @@ func (w *Writer) commit(sequence uint64, at int64, marked bool) error {
 		}
 		s.seq++
 		r.Seq, r.Time = s.seq, at
+		if r.Type == record.TypeDelisting {
+			w.retire(s, r.Delisting())
+		}
 	}
 	if w.sequence, w.latest, w.unmarked = sequence, at, w.unmarked+len(w.staged); marked {
 		r.SetLast()

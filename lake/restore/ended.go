@@ -16,13 +16,15 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/sstable"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
 
 // ended is the streams that may stay in the lake: those that are delisted in its newest checkpoint. An exchange starts
-// from that checkpoint, so their shard needs only a stub.
+// from that checkpoint, so their shard needs only a stub. For a foreign engine, see readDelisted.
 type ended struct {
 	globalSeq uint64                   // of the checkpoint
 	lastSeqs  map[record.Symbol]uint64 // nil until it is read
+	fitting   map[record.Symbol]bool   // those that are restored all the same, if a pattern matches them
 }
 
 func errOwner(sym record.Symbol) error {
@@ -74,7 +76,43 @@ func (r *run) readEnded(ctx context.Context) error {
 			r.ended.lastSeqs[sym] = f.Seq
 		}
 		r.ended.globalSeq = globalSeq
-		break
+		return nil
+	}
+	return r.readDelisted(ctx)
+}
+
+// readDelisted is readEnded for a foreign engine, which has no checkpoints. A shard gets the instruments that were delisted
+// last, as far as its list has room.
+func (r *run) readDelisted(ctx context.Context) error {
+	through := r.Cut.GlobalSeq
+	if r.gap {
+		through = r.contents.Through
+	}
+	delisted, err := r.contents.Delisted(ctx, through)
+	if err != nil || len(delisted) == 0 {
+		return err
+	}
+	all, err := r.contents.Streams(ctx, through)
+	if err != nil {
+		return err
+	}
+	taken := make(map[string]int) // places on each shard's list
+	for _, shard := range r.Client.Map().Shards {
+		taken[shard.Name] = len(shard.Instruments) + 1 // for record.RestoreStream
+	}
+	for _, sym := range all {
+		if shard := r.Client.ByPattern(sym.String()); shard != nil && delisted[sym].Seq == 0 {
+			taken[shard.Name]++
+		}
+	}
+	r.ended.globalSeq, r.ended.fitting = through, make(map[record.Symbol]bool)
+	newestFirst := func(a, b record.Header) int { return cmp.Compare(b.GlobalSeq, a.GlobalSeq) }
+	for _, last := range slices.SortedFunc(maps.Values(delisted), newestFirst) {
+		r.ended.lastSeqs[last.Instrument] = last.Seq
+		if shard := r.Client.ByPattern(last.Instrument.String()); shard != nil && taken[shard.Name] < sharddir.InstrumentsMax {
+			taken[shard.Name]++
+			r.ended.fitting[last.Instrument] = true
+		}
 	}
 	return nil
 }

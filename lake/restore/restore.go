@@ -182,7 +182,7 @@ func (r *run) prepare(ctx context.Context) error {
 			if err := r.readEnded(ctx); err != nil {
 				return err
 			}
-			if r.ended.lastSeqs[sym] == 0 { // opening the stream claims it
+			if r.ended.lastSeqs[sym] == 0 || r.ended.fitting[sym] { // opening the stream claims it
 				stats = &storagepb.InstrumentStats{Instrument: sym.String()}
 			}
 		}

@@ -318,12 +318,17 @@ func (s *Settlement) set(r *record.Record, sc Scale) {
 	s.Day, s.Price, s.PriceTicks, s.PreviousTicks = dateOf(b.Day), sc.price(b.Price), b.Price, b.Previous
 	s.UpperTicks, s.LowerTicks = b.UpperLimit, b.LowerLimit
 	s.Final, s.FinalUnits, s.FinalDecimals = b.Final != 0, b.FinalPrice, int32(b.FinalDecimals)
-	if s.Final {
+	if s.Final || r.Type == record.TypeDailySettlement {
 		s.Price = finalPrice(b.FinalPrice, int(b.FinalDecimals))
 	}
 }
 
-func (s *Settlement) recordType() (record.Type, error) { return record.TypeSettlement, nil }
+func (s *Settlement) recordType() (record.Type, error) {
+	if !s.Final && s.FinalDecimals > 0 {
+		return record.TypeDailySettlement, nil
+	}
+	return record.TypeSettlement, nil
+}
 
 func (s *Settlement) restore(r *record.Record) error {
 	b := r.Settlement()
@@ -354,9 +359,20 @@ func (s *tradingState) set(r *record.Record, _ Scale) {
 	s.Base, s.BaseDecimals, s.BaseLot = b.Base.String(), decimalsOf(b.Base, b.BaseDecimals), b.BaseLot
 	s.Quote, s.QuoteDecimals = b.Quote.String(), decimalsOf(b.Quote, b.QuoteDecimals)
 	s.Phase, s.NextPhase, s.PhaseEnds = phases.of(uint8(b.Phase)), phases.of(uint8(b.NextPhase)), b.PhaseEnds
+	if r.Type == record.TypeDelisting {
+		s.Phase = delistedPhase
+	}
 }
 
-func (s *tradingState) recordType() (record.Type, error) { return record.TypeTradingState, nil }
+// delistedPhase marks the row of a record.Delisting. A release that does not know the record refuses to restore it.
+const delistedPhase = "delisted"
+
+func (s *tradingState) recordType() (record.Type, error) {
+	if s.Phase == delistedPhase {
+		return record.TypeDelisting, nil
+	}
+	return record.TypeTradingState, nil
+}
 
 func (s *tradingState) restore(r *record.Record) error {
 	var w words
@@ -366,7 +382,10 @@ func (s *tradingState) restore(r *record.Record) error {
 	if s.LastDay != 0 {
 		b.LastDay = dayOf(s.LastDay)
 	}
-	b.Phase, b.NextPhase, b.PhaseEnds = record.Phase(w.read(phases, s.Phase)), record.Phase(w.read(phases, s.NextPhase)), s.PhaseEnds
+	if r.Type != record.TypeDelisting {
+		b.Phase = record.Phase(w.read(phases, s.Phase))
+	}
+	b.NextPhase, b.PhaseEnds = record.Phase(w.read(phases, s.NextPhase)), s.PhaseEnds
 	b.BaseDecimals, b.BaseLot, b.QuoteDecimals = uint8(orZero(s.BaseDecimals)), s.BaseLot, uint8(orZero(s.QuoteDecimals))
 	return errors.Join(w.err, named(&b.MarginGroup, s.MarginGroup), named(&b.Base, s.Base), named(&b.Quote, s.Quote))
 }

@@ -34,7 +34,7 @@ func (u *priceUnit) restore(r *record.Record) error {
 	return nil
 }
 
-// assetEntry is a row of the table asset_entries: a deposit, withdrawal, balance or fee in a named asset.
+// assetEntry is a row of the table asset_entries: a deposit, withdrawal, adjustment, balance or fee in a named asset.
 type assetEntry struct {
 	Head
 	Event          string   `parquet:"event,dict"`
@@ -53,7 +53,7 @@ type assetEntry struct {
 // assetEvents uses the words of cash_movements.
 var assetEvents = names{
 	record.AssetDeposit: "deposit", record.AssetWithdrawal: "withdraw", record.AssetBalance: "balance",
-	record.AssetMakerFee: "maker-fee", record.AssetTakerFee: "taker-fee",
+	record.AssetMakerFee: "maker-fee", record.AssetTakerFee: "taker-fee", record.AssetAdjustment: "adjustment",
 }
 
 // AssetNames holds the names of the assets whose entries have a digest. One goroutine may learn while others write tables.

@@ -101,7 +101,7 @@ func (b *idBuilder) add(rs []record.Record) {
 			put(record.TradeID, t.TradeID, trades)
 			put(record.AccountID, t.MakerAccount, accounts)
 			put(record.AccountID, t.TakerAccount, accounts)
-		case record.TypeAccountUpdate, record.TypeAccountOpened, record.TypeDeposit, record.TypeWithdraw, record.TypeParticipantState, record.TypeCashAdjusted, record.TypeAssetEntry, record.TypeWideAssetEntry:
+		case record.TypeAccountUpdate, record.TypeAccountOpened, record.TypeDeposit, record.TypeWithdraw, record.TypeParticipantState, record.TypeCashAdjusted, record.TypeAssetEntry, record.TypeWideAssetEntry, record.TypeAssetAdjusted:
 			put(record.AccountID, r.AccountOpened().Account, accounts)
 		case record.TypeHistoryCut:
 			put(record.AccountID, record.CutAccount, accounts)

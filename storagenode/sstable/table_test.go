@@ -240,7 +240,7 @@ func TestIDsOfAllTypes(t *testing.T) {
 	rng := rand.New(rand.NewPCG(7, 8))
 	rs := make([]record.Record, 20_000)
 	for i := range rs {
-		rs[i].Type = record.Type(rng.IntN(int(record.TypeWideAssetEntry) + 2))
+		rs[i].Type = record.Type(rng.IntN(int(record.TypeDelisting) + 2))
 		for w := 0; w < record.BodySize; w += 8 {
 			rs[i].Body[w] = byte(rng.IntN(8))
 		}

@@ -108,6 +108,8 @@ func (s *Shard) grew(in *instrument, before, after int64) {
 // epoch. index is the Raft index of the entry. A replayed entry that is not newer than the list changes nothing. On a
 // full disk SetOwned waits until there is room or Interrupt is called. FSM goroutine only.
 //
+// An instrument that a foreign engine has delisted stays without being named, until its stream has ended.
+//
 // SetOwned writes the list at once, not with the next flush. Its decision depends on which instruments hold records,
 // and during a replay they may hold more than when the entry was first applied.
 func (s *Shard) SetOwned(index uint64, instruments []record.Symbol) error {
@@ -164,6 +166,9 @@ func (s *Shard) plan(index uint64, wanted []record.Symbol) (set *ownedSet, remov
 		return nil, nil, false, rpcerr.New(storagepb.Code_CODE_INVALID, "%d instruments; a shard owns at most %d, use more shards", n, sharddir.InstrumentsMax)
 	}
 	old := s.owned.Load()
+	if wanted, err = old.withDelisted(wanted, index); err != nil {
+		return nil, nil, false, err
+	}
 	set = &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(wanted)), moves: old.moves, identity: old.identity}
 	for _, sym := range wanted {
 		if err := sym.Check(); err != nil {

@@ -236,7 +236,7 @@ func (s *Shard) listAfter(c *moveChange) (set *ownedSet, removed []*instrument, 
 	for _, sym := range slices.SortedFunc(maps.Keys(kept), record.Symbol.Compare) {
 		set.add(kept[sym])
 	}
-	if n := len(set.listed); n > sharddir.InstrumentsMax {
+	if n := len(set.listed); n > max(sharddir.InstrumentsMax, len(old.listed)) { // with delisted ones, the list may be longer already
 		return nil, nil, rpcerr.New(storagepb.Code_CODE_INVALID, "%d instruments; a shard owns at most %d, use more shards", n, sharddir.InstrumentsMax)
 	}
 	encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(c.state)

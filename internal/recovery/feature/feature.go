@@ -17,9 +17,11 @@ const (
 	// Wide adds a foreign engine's amounts beyond 64 bits, and its assets with any name. No cluster stores this level, because
 	// v0.5 takes these records but would refuse the number. The writer asks the members instead.
 	Wide Level = 4
+	// Lifecycle adds a foreign engine's adjustments, settlements and delistings. As for Wide, the writer asks the members.
+	Lifecycle Level = 5
 
 	// Newest is the highest level that a cluster stores, and the level of a cluster that this build begins.
 	Newest = Named
 	// Known is the highest level that a member of this build can follow.
-	Known = Wide
+	Known = Lifecycle
 )

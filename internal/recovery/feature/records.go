@@ -26,6 +26,9 @@ var typeLevels = [256]Level{
 	record.TypePriceUnit:        Named,
 	record.TypeAssetEntry:       Named,
 	record.TypeWideAssetEntry:   Wide,
+	record.TypeAssetAdjusted:    Lifecycle,
+	record.TypeDailySettlement:  Lifecycle,
+	record.TypeDelisting:        Lifecycle,
 }
 
 // Of returns the level that a record needs, or 0 for an unknown type. Readers skip topics that they do not know, so all notes need

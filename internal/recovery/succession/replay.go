@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
@@ -49,7 +50,11 @@ func (s *start) replaysOutbox() bool {
 // replay rebuilds the exchange up to where the outbox ends.
 func (s *start) replay(ctx context.Context) (err error) {
 	if s.replayed = true; s.engine {
-		if ends := s.found.ends; ends.Records() != ends.GlobalSeq() { // the journal must not begin after a gap
+		ends := maps.Clone(s.found.ends)
+		if err := s.source().AddReleased(ctx, ends); err != nil {
+			return err
+		}
+		if ends.Records() != ends.GlobalSeq() { // the journal must not begin after a gap
 			return ErrGaps(ends, s.published)
 		}
 		return nil

@@ -22,12 +22,14 @@ const (
 	CacheName  = "engine-state"
 )
 
-// Cache keeps a copy of the State in two files, so that a writer can start while an instrument's shard is down.
+// Cache keeps a copy of the State in files, so that a writer can start while an instrument's shard is down.
 //
 // The file at Path holds the mark, then for each stream an InstrumentListed with the stream's last seq, then the
 // catalog's notes of the terms and of the last restatement, if there are any. Three little-endian uint32 follow: the
 // number of owners, their CRC32C, and the CRC32C of the file up to there. The owners are in Path-owners, which only
 // grows: 8 bytes of account and 16 of participant each.
+//
+// Delisted instruments are in Path-delisted. If there are any, a Delisting follows the mark, with that file's CRC32C as its seq.
 //
 // In a named history the file begins with a line: historyPrefix and the name. No record begins like that.
 type Cache struct {
@@ -35,6 +37,9 @@ type Cache struct {
 
 	owners    int // how many are saved
 	ownersSum uint32
+
+	formersChanges uint64 // of the saved Formers
+	formersSum     uint32
 }
 
 const (
@@ -49,7 +54,13 @@ func (f *Cache) Save(s *State) error {
 	if err := f.appendOwners(s.Owners[f.owners:]); err != nil {
 		return err
 	}
+	if err := f.saveFormers(&s.Formers); err != nil {
+		return err
+	}
 	records := []record.Record{s.Mark}
+	if len(s.Formers.of) > 0 {
+		records = append(records, record.Record{Header: record.Header{Version: record.Version, Type: record.TypeDelisting, Seq: uint64(f.formersSum)}})
+	}
 	for sym, stream := range s.Streams {
 		r := record.Record{Header: record.Header{Version: record.Version, Type: record.TypeInstrumentListed, Seq: stream.Seq, Instrument: sym}}
 		r.InstrumentListed().TickSize, r.InstrumentListed().Decimals = stream.TickSize, stream.Decimals
@@ -140,6 +151,11 @@ func (f *Cache) read() (*State, error) {
 	s := newState(&records[0])
 	s.History = lineage.Name(name)
 	for _, r := range records[1:] {
+		if r.Type == record.TypeDelisting {
+			if err := f.readFormers(&s.Formers, uint32(r.Seq)); err != nil {
+				return nil, err
+			}
+		}
 		if s.learn(&r); r.Type == record.TypeInstrumentListed {
 			s.Streams[r.Instrument] = streamOf(&r, r.Seq)
 		}

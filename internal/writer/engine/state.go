@@ -20,8 +20,9 @@ import (
 // State is what a writer needs to go on.
 type State struct {
 	History  lineage.Name
-	Mark     record.Record // the last sequence mark
-	Streams  map[record.Symbol]Stream
+	Mark     record.Record            // the last sequence mark
+	Streams  map[record.Symbol]Stream // of the listed instruments
+	Formers  Formers
 	Owners   []Owner                         // an account may have several, and the first counts
 	Terms    map[record.Symbol]catalog.Terms // of the instruments whose first listing does not say all
 	Restated uint64                          // see catalog.Restated; 0 for never
@@ -73,6 +74,9 @@ func (s *State) LastSeqs() map[record.Symbol]uint64 {
 	for sym, stream := range s.Streams {
 		last[sym] = stream.Seq
 	}
+	for sym, former := range s.Formers.of {
+		last[sym] = former.Seq
+	}
 	return last
 }
 
@@ -92,16 +96,51 @@ func ReadState(ctx context.Context, c *client.Client, ends streams.Ends, progres
 			continue
 		}
 		g.Go(func() error {
-			return c.Scan(ctx, sym, client.Range{FromSeq: 1, ToSeq: 1}, client.Replica{}, func(rs []record.Record) error {
-				progress()
-				mu.Lock()
-				defer mu.Unlock()
-				s.Streams[sym] = streamOf(&rs[0], end.Seq)
-				return nil
-			})
+			first, last, err := firstAndLast(ctx, c, sym, end.Seq)
+			if err != nil {
+				return err
+			}
+			progress()
+			mu.Lock()
+			defer mu.Unlock()
+			s.place(sym, streamOf(&first, end.Seq), &last)
+			return nil
 		})
 	}
 	return s, g.Wait()
+}
+
+// firstAndLast reads both ends of a stream. last is zero if it is the first too, or if the stream has grown and was trimmed meanwhile.
+func firstAndLast(ctx context.Context, c *client.Client, sym record.Symbol, end uint64) (first, last record.Record, err error) {
+	read := func(seq uint64, into *record.Record) error {
+		return c.Scan(ctx, sym, client.Range{FromSeq: seq, ToSeq: seq}, client.Replica{}, func(rs []record.Record) error {
+			*into = rs[0]
+			return nil
+		})
+	}
+	if err := read(1, &first); err != nil {
+		return first, last, err
+	}
+	if first.Seq == 0 {
+		return first, last, fmt.Errorf("the shard of %s has lost its first record", sym)
+	}
+	if end > 1 {
+		err = read(end, &last)
+	}
+	if errors.Is(err, rpcerr.ErrTrimmed) {
+		err = nil
+	}
+	return first, last, err
+}
+
+// place files a stream as listed or as delisted, by its last record.
+func (s *State) place(sym record.Symbol, stream Stream, last *record.Record) {
+	if last.Type == record.TypeDelisting {
+		delete(s.Streams, sym)
+		s.Formers.Add(sym, FormerOf(stream, last.Delisting()))
+	} else {
+		s.Streams[sym] = stream
+	}
 }
 
 // readCatalog reads the account stream from the last restatement on. Trimming takes nothing of the catalog from there,
@@ -131,16 +170,31 @@ func (s *State) readCatalog(ctx context.Context, c *client.Client, progress func
 
 // apply takes the next record of any stream.
 func (s *State) apply(r *record.Record) {
-	switch stream := s.Streams[r.Instrument]; {
+	switch {
 	case r.IsSequenceMark():
 		s.Mark = *r
-	case r.Type == record.TypeInstrumentListed && r.Seq == 1:
-		s.Streams[r.Instrument] = streamOf(r, r.Seq)
 	case r.Instrument == Accounts:
 		s.learn(r)
 	default:
-		stream.Seq = r.Seq
-		s.Streams[r.Instrument] = stream
+		s.extend(r)
+	}
+}
+
+// extend takes an instrument's next record. After trackShards, the state may have it already.
+func (s *State) extend(r *record.Record) {
+	stream, isListed := s.Streams[r.Instrument]
+	if !isListed {
+		former, _ := s.Formers.Find(r.Instrument)
+		stream = Stream{TickSize: former.TickSize, Decimals: former.Decimals}
+		s.Formers.Remove(r.Instrument)
+	}
+	if r.Type == record.TypeInstrumentListed && r.Seq == 1 {
+		stream = streamOf(r, r.Seq)
+	}
+	stream.Seq = r.Seq
+	s.place(r.Instrument, stream, r)
+	if r.Type == record.TypeDelisting && r.GlobalSeq > s.Mark.GlobalSeq { // otherwise the terms may be of a later listing
+		delete(s.Terms, r.Instrument)
 	}
 }
 
@@ -163,7 +217,8 @@ func (s *State) Advance(ctx context.Context, from history.Source, end uint64, pr
 	}
 	records := uint64(0)
 	for sym, seq := range s.LastSeqs() {
-		if records += seq; from.Shards.ShardOf(sym.String()) == nil {
+		records += seq
+		if _, isDelisted := s.Formers.Find(sym); !isDelisted && from.Shards.ShardOf(sym.String()) == nil {
 			return 0, fmt.Errorf("no shard has %s, which has %d records: add it to the shard map", sym, seq)
 		}
 	}

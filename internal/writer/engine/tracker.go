@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -30,8 +31,11 @@ func track(s *State) *Tracker {
 // GlobalSeq returns the position of the last record that was added.
 func (t *Tracker) GlobalSeq() uint64 { return t.through }
 
-// Delisted returns false: an engine's instruments stay.
-func (*Tracker) Delisted(record.Symbol) bool { return false }
+// Delisted reports whether an instrument was listed once, and is not now.
+func (t *Tracker) Delisted(sym record.Symbol) bool {
+	_, is := t.Formers.Find(sym)
+	return is
+}
 
 // Add takes the next record.
 func (t *Tracker) Add(r *record.Record) error {
@@ -74,6 +78,9 @@ func LoadTracker(ctx context.Context, c *client.Client, cache *Cache, progress f
 		complete = min(complete, max(at.CompleteThrough, journal.Start))
 	}
 	ends, err := streams.ReadEnds(ctx, c, nil)
+	if err == nil {
+		err = history.Source{Shards: c}.AddReleased(ctx, ends)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -106,6 +113,9 @@ func trackShards(ctx context.Context, c *client.Client, ends streams.Ends, compl
 	})
 	if err != nil {
 		return nil, err
+	}
+	for sym := range t.Formers.of {
+		delete(t.Terms, sym)
 	}
 	records := uint64(0)
 	for _, seq := range t.LastSeqs() {

@@ -37,12 +37,18 @@ func TestATrackerBeginsOnShardsThatEndUnevenly(t *testing.T) {
 	}
 	early := trade("ABC")
 	trade("ABC")
+	trade("a name that goes")
+	must(0, w.Publish(w.Sequence()+1, countinghouse.Delisting{Instrument: "ABC"}, countinghouse.Delisting{Instrument: "a name that goes"}))
+	trade("ABC")
 	late := trade("DEF")
 	want := must(engine.ReadState(ctx, c, late, func() {}))
 	for name, ends := range map[string][2]streams.Ends{"the instruments lag": {early, late}, "the accounts lag": {late, early}} {
 		mixed := maps.Clone(ends[0])
 		mixed[engine.Accounts] = ends[1][engine.Accounts]
 		got := must(engine.TrackShards(ctx, c, mixed, early.GlobalSeq(), func() {}))
+		if got.Formers.Len() != 1 || len(got.Terms) != 1 {
+			t.Errorf("%s: %d instruments are delisted, and the terms are %v", name, got.Formers.Len(), got.Terms)
+		}
 		if got.GlobalSeq() != late.GlobalSeq() || got.Mark != want.Mark || !maps.Equal(got.Streams, want.Streams) {
 			t.Errorf("%s: %v after record %d, want %v", name, got.Streams, got.GlobalSeq(), want.Streams)
 		}

@@ -37,6 +37,8 @@ func everyEvent() (events []string) {
 		{"accountUpdate", `"account":1,"balance":"5.000000000000000000000000000000000000"`, `"accountText":TEXT`},
 		{"deposit", `"account":1,"amount":"5"`, `"asset":"BTC","accountText":TEXT,"referenceText":TEXT`},
 		{"withdrawal", `"account":1,"amount":WIDE`, `"asset":"币","accountText":TEXT,"referenceText":TEXT`},
+		{"adjustment", `"account":1,"amount":WIDE,"reason":"funding"`, `"asset":"币","accountText":TEXT,"referenceText":TEXT`},
+		{"settlement", `"day":20261218,"price":"100.051"`, `"final":true`},
 		{"balance", `"account":1,"total":"5"`, `"asset":"BTC","locked":WIDE,"accountText":TEXT`},
 	} {
 		events = append(events, fill.Replace(fmt.Sprintf(`{"instrument":"ABC",%q:{%s}}`, e.kind, e.plain)),

@@ -77,6 +77,18 @@ func (p *parser) plain(text string) string {
 	return p.data.String(expanded)
 }
 
+func (p *parser) adjustment(e *pb.Event, a *pb.Adjustment) *adjustmentEntry {
+	out := adjustmentEntry{
+		Account: a.Account, Asset: a.Asset, Reason: a.Reason, Instrument: e.Instrument, Reference: a.Reference,
+		AccountText: a.AccountText, ReferenceText: a.ReferenceText, Data: p.data.String(e.Data),
+	}
+	out.Amount, out.WideAmount = p.wide(a.Amount)
+	if a.Amount == "" {
+		p.required("amount", a.Amount)
+	}
+	return p.adjustments.Put(out)
+}
+
 // wide reads an optional amount of an asset. It leaves to the writer a text that is no Decimal.
 func (p *parser) wide(text string) (writer.Decimal, string) {
 	text = p.plain(text)
@@ -126,16 +138,31 @@ func (p *parser) entry(e *pb.Event) entry {
 			Long: u.Long, Short: u.Short, Realised: p.optional("realised", u.Realised), Fees: p.optional("fees", u.Fees), AccountText: u.AccountText, Data: p.data.String(e.Data),
 		})
 	}
+	if s := e.GetSettlement(); s != nil {
+		if s.Day > math.MaxUint32 {
+			p.err = fmt.Errorf("day %d: use a date as yyyymmdd, such as 20261218", s.Day)
+		}
+		return p.settlements.Put(settlementEntry{Instrument: e.Instrument, Day: uint32(s.Day), Price: p.required("price", s.Price), Final: s.Final, Data: p.data.String(e.Data)})
+	}
+	if e.GetDelisting() != nil {
+		if len(e.Data) > 0 {
+			p.err = errors.New("delisting takes no data")
+		}
+		return p.delistings.Put(writer.Delisting{Instrument: e.Instrument})
+	}
 	return p.accountEntry(e)
 }
 
-// accountEntry is entry for the events that have no instrument.
+// accountEntry is entry for the events that need no instrument.
 func (p *parser) accountEntry(e *pb.Event) entry {
 	if t := e.GetDeposit(); t != nil {
 		return p.transfer(e, t)
 	}
 	if t := e.GetWithdrawal(); t != nil {
 		return (*withdrawalEntry)(p.transfer(e, t))
+	}
+	if a := e.GetAdjustment(); a != nil {
+		return p.adjustment(e, a)
 	}
 	if b := e.GetBalance(); b != nil {
 		out := balanceEntry{Account: b.Account, Asset: b.Asset, AccountText: b.AccountText, Data: p.data.String(e.Data)}
@@ -145,7 +172,7 @@ func (p *parser) accountEntry(e *pb.Event) entry {
 	}
 	switch a := e.GetAccountOpened(); {
 	case a == nil:
-		p.err = errors.New("it has no body: set trade, bust, order, amend, cancel, account_update, account_opened, deposit, withdrawal or balance")
+		p.err = errors.New("it has no body: set trade, bust, order, amend, cancel, account_update, account_opened, deposit, withdrawal, balance, adjustment, settlement or delisting")
 	case len(e.Data) > 0:
 		p.err = errors.New("account_opened takes no data")
 	case a.Account == 0 && a.AccountText != "":

@@ -23,6 +23,10 @@ type room struct {
 	accounts  wire.Slab[writer.Account]
 	transfers wire.Slab[depositEntry]
 	balances  wire.Slab[balanceEntry]
+
+	adjustments wire.Slab[adjustmentEntry]
+	settlements wire.Slab[settlementEntry]
+	delistings  wire.Slab[writer.Delisting]
 }
 
 var rooms = sync.Pool{New: func() any { return &room{data: wire.Texts{Large: true}} }}
@@ -31,7 +35,7 @@ func (r *room) release() {
 	if len(r.entries) > pooledEntriesMax {
 		return
 	}
-	for _, s := range []interface{ Reuse() }{&r.trades, &r.orders, &r.amends, &r.cancels, &r.updates, &r.accounts, &r.transfers, &r.balances} {
+	for _, s := range []interface{ Reuse() }{&r.trades, &r.orders, &r.amends, &r.cancels, &r.updates, &r.accounts, &r.transfers, &r.balances, &r.adjustments, &r.settlements, &r.delistings} {
 		s.Reuse()
 	}
 	clear(r.entries)

@@ -5,7 +5,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// entry is a pointer to a writer.Account, or to one of the types below.
+// entry is a pointer to a writer.Account or Delisting, or to one of the types below.
 type entry any
 
 type (
@@ -16,6 +16,8 @@ type (
 	accountUpdateEntry = writer.AccountUpdate[writer.Decimal]
 	depositEntry       = writer.Transfer[writer.Decimal]
 	balanceEntry       = writer.Balance[writer.Decimal]
+	adjustmentEntry    = writer.Adjustment[writer.Decimal]
+	settlementEntry    = writer.Settlement[writer.Decimal]
 
 	bustEntry       tradeEntry
 	withdrawalEntry depositEntry
@@ -48,6 +50,12 @@ func (list entryList) stage(encoder *writer.Encoder) error {
 			e.Transfer((*depositEntry)(v), record.AssetWithdrawal)
 		case *balanceEntry:
 			e.Balance(v)
+		case *adjustmentEntry:
+			e.Adjustment(v)
+		case *settlementEntry:
+			e.Settlement(v)
+		case *writer.Delisting:
+			e.Delisting(v)
 		}
 		if !e.EndEntry() {
 			return e.Refusal(i)

@@ -149,7 +149,7 @@ func readQuiet(fs vfs.FS, dir string) (map[record.Symbol]Quiet, error) {
 	}
 	var list []Quiet
 	if b, err = cutCRC(b, quietHeaderSize, quietMagic, quietVersion); err == nil {
-		list, err = parseList(b[quietHeaderSize:], InstrumentsMax)
+		list, err = parseList(b[quietHeaderSize:], StreamsMax)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("file %s: %w", path, err)

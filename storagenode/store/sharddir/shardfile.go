@@ -22,13 +22,16 @@ const (
 	// InstrumentsMax is the maximum number of instruments of a shard. Their list is no longer than the largest batch, so
 	// it fits into every log.
 	InstrumentsMax = 1 << 16
+	// StreamsMax is the same with the instruments that a foreign engine has delisted, which no entry of the log names.
+	// An answer that describes them all must fit into one message.
+	StreamsMax = 1 << 17
 	// ReservedStreams is the number of further streams that a shard may have for the journal.
 	ReservedStreams = 4
 	// MovesBytesMax is the maximum length of State.Moves.
 	MovesBytesMax = 24 << 20
 	// identityBytesMax is well above the longest name of a history.
 	identityBytesMax = 16 << 10
-	shardBytesMax    = identityBytesMax + MovesBytesMax + 4 + shardHeaderSize + (InstrumentsMax+ReservedStreams)*shardEntrySize + StubsMax*entryBytesMax + 4
+	shardBytesMax    = identityBytesMax + MovesBytesMax + 4 + shardHeaderSize + (StreamsMax+ReservedStreams)*shardEntrySize + StubsMax*entryBytesMax + 4
 )
 
 // State is the file SHARD: which instruments the shard owns, and up to which Raft index the directory no longer needs
@@ -38,7 +41,7 @@ const (
 //	     0    8  magic "CHSHARD1"
 //	     8    2  version: 1, 2 if there are stubs, 3 after a move, 4 once the shard is named
 //	    10    2  zero
-//	    12    4  instruments n, at most InstrumentsMax + ReservedStreams
+//	    12    4  instruments n, at most StreamsMax + ReservedStreams
 //	    16    8  Raft index of the last change of the list
 //	    24    8  covered: every entry up to this Raft index is in manifests and tables
 //	    32  32n  instruments by name, see below
@@ -131,7 +134,7 @@ func parseShard(b []byte) (*State, error) {
 	}
 	le := binary.LittleEndian
 	n, have, stubs := int64(le.Uint32(b[12:])), int64(len(b)-shardHeaderSize), le.Uint16(b[8:]) >= stubsVersion
-	if n*shardEntrySize > have || stubs != (n*shardEntrySize < have) || n > InstrumentsMax+ReservedStreams {
+	if n*shardEntrySize > have || stubs != (n*shardEntrySize < have) || n > StreamsMax+ReservedStreams {
 		return nil, fmt.Errorf("%w: %d instruments in %d bytes", record.ErrCorrupt, n, have)
 	}
 	s := &State{OwnedIndex: le.Uint64(b[16:]), Covered: le.Uint64(b[24:])}

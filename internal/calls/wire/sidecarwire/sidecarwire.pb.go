@@ -35,6 +35,12 @@ type Decoder struct {
 	ofEventWithdrawal                   wire.Slab[sidecarpb.Transfer]
 	ofEventBalanceHolders               wire.Slab[sidecarpb.Event_Balance]
 	ofEventBalance                      wire.Slab[sidecarpb.Balance]
+	ofEventAdjustmentHolders            wire.Slab[sidecarpb.Event_Adjustment]
+	ofEventAdjustment                   wire.Slab[sidecarpb.Adjustment]
+	ofEventSettlementHolders            wire.Slab[sidecarpb.Event_Settlement]
+	ofEventSettlement                   wire.Slab[sidecarpb.Settlement]
+	ofEventDelistingHolders             wire.Slab[sidecarpb.Event_Delisting]
+	ofEventDelisting                    wire.Slab[sidecarpb.Delisting]
 	ofListRequestListingsHolders        wire.Slab[*sidecarpb.Listing]
 	ofListRequestListings               wire.Slab[sidecarpb.Listing]
 }
@@ -165,6 +171,30 @@ func (d *Decoder) Event(r wire.Reader, m *sidecarpb.Event) error {
 				m.Body = holder
 			}
 			r.Err = d.Balance(r.Inner(), holder.Balance)
+		case 13<<3 | wire.Delimited:
+			holder, isSet := m.Body.(*sidecarpb.Event_Adjustment)
+			if !isSet {
+				holder = d.ofEventAdjustmentHolders.New()
+				holder.Adjustment = d.ofEventAdjustment.New()
+				m.Body = holder
+			}
+			r.Err = d.Adjustment(r.Inner(), holder.Adjustment)
+		case 14<<3 | wire.Delimited:
+			holder, isSet := m.Body.(*sidecarpb.Event_Settlement)
+			if !isSet {
+				holder = d.ofEventSettlementHolders.New()
+				holder.Settlement = d.ofEventSettlement.New()
+				m.Body = holder
+			}
+			r.Err = d.Settlement(r.Inner(), holder.Settlement)
+		case 15<<3 | wire.Delimited:
+			holder, isSet := m.Body.(*sidecarpb.Event_Delisting)
+			if !isSet {
+				holder = d.ofEventDelistingHolders.New()
+				holder.Delisting = d.ofEventDelisting.New()
+				m.Body = holder
+			}
+			r.Err = d.Delisting(r.Inner(), holder.Delisting)
 		case 12<<3 | wire.Delimited:
 			m.Data = d.Texts.Bytes(r.Body())
 		default:
@@ -418,6 +448,59 @@ func (d *Decoder) Balance(r wire.Reader, m *sidecarpb.Balance) error {
 	return r.Err
 }
 
+// Adjustment merges an encoded message into m.
+func (d *Decoder) Adjustment(r wire.Reader, m *sidecarpb.Adjustment) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Varint:
+			m.Account = uint64(r.Value)
+		case 2<<3 | wire.Delimited:
+			m.Asset = r.Text(&d.Texts, "asset")
+		case 3<<3 | wire.Delimited:
+			m.Amount = r.Text(&d.Texts, "amount")
+		case 4<<3 | wire.Delimited:
+			m.Reason = r.Text(&d.Texts, "reason")
+		case 5<<3 | wire.Varint:
+			m.Reference = uint64(r.Value)
+		case 6<<3 | wire.Delimited:
+			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 7<<3 | wire.Delimited:
+			m.ReferenceText = r.Text(&d.Texts, "reference_text")
+		default:
+			r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// Settlement merges an encoded message into m.
+func (d *Decoder) Settlement(r wire.Reader, m *sidecarpb.Settlement) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Varint:
+			m.Day = uint64(r.Value)
+		case 2<<3 | wire.Delimited:
+			m.Price = r.Text(&d.Texts, "price")
+		case 3<<3 | wire.Varint:
+			m.Final = r.Value != 0
+		default:
+			r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// Delisting merges an encoded message into m.
+func (d *Decoder) Delisting(r wire.Reader, m *sidecarpb.Delisting) error {
+	for r.Next() {
+		switch r.Tag {
+		default:
+			r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
 // ListRequest merges an encoded message into m.
 func (d *Decoder) ListRequest(r wire.Reader, m *sidecarpb.ListRequest) error {
 	for r.Next() {
@@ -638,8 +721,38 @@ func (d *Decoder) EventJSON(r *wire.JSONReader, m *sidecarpb.Event) {
 				}
 				d.BalanceJSON(r, holder.Balance)
 			}
+		case "adjustment":
+			if object.TakeChoice(11, 0, "body") {
+				holder, isSet := m.Body.(*sidecarpb.Event_Adjustment)
+				if !isSet {
+					holder = d.ofEventAdjustmentHolders.New()
+					holder.Adjustment = d.ofEventAdjustment.New()
+					m.Body = holder
+				}
+				d.AdjustmentJSON(r, holder.Adjustment)
+			}
+		case "settlement":
+			if object.TakeChoice(12, 0, "body") {
+				holder, isSet := m.Body.(*sidecarpb.Event_Settlement)
+				if !isSet {
+					holder = d.ofEventSettlementHolders.New()
+					holder.Settlement = d.ofEventSettlement.New()
+					m.Body = holder
+				}
+				d.SettlementJSON(r, holder.Settlement)
+			}
+		case "delisting":
+			if object.TakeChoice(13, 0, "body") {
+				holder, isSet := m.Body.(*sidecarpb.Event_Delisting)
+				if !isSet {
+					holder = d.ofEventDelistingHolders.New()
+					holder.Delisting = d.ofEventDelisting.New()
+					m.Body = holder
+				}
+				d.DelistingJSON(r, holder.Delisting)
+			}
 		case "data":
-			if object.Take(11) {
+			if object.Take(14) {
 				m.Data = r.Bytes(&d.Texts)
 			}
 		default:
@@ -1048,6 +1161,79 @@ func (d *Decoder) BalanceJSON(r *wire.JSONReader, m *sidecarpb.Balance) {
 	}
 }
 
+// AdjustmentJSON reads an object into m, which is empty; see wire.ReadJSON.
+func (d *Decoder) AdjustmentJSON(r *wire.JSONReader, m *sidecarpb.Adjustment) {
+	object := r.Object()
+	for object.Next() {
+		switch string(object.Name) {
+		case "account":
+			if object.Take(0) {
+				m.Account = r.Uint64()
+			}
+		case "asset":
+			if object.Take(1) {
+				m.Asset = r.Text(&d.Texts)
+			}
+		case "amount":
+			if object.Take(2) {
+				m.Amount = r.Decimal(&d.Texts)
+			}
+		case "reason":
+			if object.Take(3) {
+				m.Reason = r.Text(&d.Texts)
+			}
+		case "reference":
+			if object.Take(4) {
+				m.Reference = r.Uint64()
+			}
+		case "accountText", "account_text":
+			if object.Take(5) {
+				m.AccountText = r.Text(&d.Texts)
+			}
+		case "referenceText", "reference_text":
+			if object.Take(6) {
+				m.ReferenceText = r.Text(&d.Texts)
+			}
+		default:
+			object.Unknown()
+		}
+	}
+}
+
+// SettlementJSON reads an object into m, which is empty; see wire.ReadJSON.
+func (d *Decoder) SettlementJSON(r *wire.JSONReader, m *sidecarpb.Settlement) {
+	object := r.Object()
+	for object.Next() {
+		switch string(object.Name) {
+		case "day":
+			if object.Take(0) {
+				m.Day = r.Uint64()
+			}
+		case "price":
+			if object.Take(1) {
+				m.Price = r.Decimal(&d.Texts)
+			}
+		case "final":
+			if object.Take(2) {
+				m.Final = r.Bool()
+			}
+		default:
+			object.Unknown()
+		}
+	}
+}
+
+// DelistingJSON reads an object into m, which is empty; see wire.ReadJSON.
+func (d *Decoder) DelistingJSON(r *wire.JSONReader, m *sidecarpb.Delisting) {
+	object := r.Object()
+	for object.Next() {
+		switch string(object.Name) {
+		default:
+			object.Unknown()
+		}
+	}
+}
+
 // ListRequestJSON reads an object into m, which is empty; see wire.ReadJSON.
 func (d *Decoder) ListRequestJSON(r *wire.JSONReader, m *sidecarpb.ListRequest) {
 	object := r.Object()
@@ -1144,6 +1330,12 @@ func (d *Decoder) Reuse() {
 	d.ofEventWithdrawalHolders.Reuse()
 	d.ofEventBalance.Reuse()
 	d.ofEventBalanceHolders.Reuse()
+	d.ofEventAdjustment.Reuse()
+	d.ofEventAdjustmentHolders.Reuse()
+	d.ofEventSettlement.Reuse()
+	d.ofEventSettlementHolders.Reuse()
+	d.ofEventDelisting.Reuse()
+	d.ofEventDelistingHolders.Reuse()
 	d.ofListRequestListings.Reuse()
 	d.ofListRequestListingsHolders.Reuse()
 }

@@ -1,0 +1,89 @@
+//go:build linux
+
+package writer
+
+import (
+	"strings"
+	"time"
+
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// Adjustment stages a change of an account's money.
+func (e Stager[D]) Adjustment(a *Adjustment[D]) {
+	if a == nil {
+		return
+	}
+	if a.Reason == "" {
+		e.refuse(`Reason is missing: give one such as "funding", "rebate" or "liquidation"`)
+	}
+	if a.Instrument != "" && e.streams[a.Instrument] == nil && !e.isDelisted(a.Instrument) {
+		e.refuseUnlisted(a.Instrument)
+	}
+	event := len(e.staged)
+	b := e.stageAssetEntry(record.AssetAdjustment, idOf(a.Account, a.AccountText))
+	b.Reference = idOf(a.Reference, a.ReferenceText)
+	e.checkIDs(b.Account, b.Reference)
+	amount := e.assetAmount("Amount", Decimal(a.Amount), a.WideAmount)
+	b.Amount, b.AmountHigh, b.Decimals = amount.low, amount.high, amount.decimals
+	e.finishAssetEntry(event, a.Asset, a.AccountText, a.Data)
+	e.stageText(event, record.TopicReferenceText, "ReferenceText", a.ReferenceText)
+	e.stageText(event, record.TopicCause, "Reason", a.Reason)
+	e.stageText(event, record.TopicInstrument, "Instrument", a.Instrument)
+}
+
+// Settlement stages a daily or a final settlement.
+func (e Stager[D]) Settlement(s *Settlement[D]) {
+	if s == nil || !e.find(s.Instrument) {
+		return
+	}
+	kind, final := record.TypeDailySettlement, uint8(0)
+	if s.Final {
+		kind, final = record.TypeSettlement, 1
+	}
+	b := e.stage(e.current, kind).Settlement()
+	b.Day, b.Final = s.Day, final
+	if !isDate(s.Day) {
+		e.refuse("Day %d: use a date from 1971 to 2199 as yyyymmdd, such as 20261218", s.Day)
+	}
+	b.FinalPrice, b.FinalDecimals = e.settlementPrice(Decimal(s.Price))
+	e.stageData(len(e.staged)-1, s.Data)
+}
+
+func isDate(yyyymmdd uint32) bool {
+	year, month, day := int(yyyymmdd/10000), time.Month(yyyymmdd/100%100), int(yyyymmdd%100)
+	date := time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
+	return year >= 1971 && year < 2200 && date.Month() == month && date.Day() == day
+}
+
+// settlementPrice returns a price with the decimals of the first tick, or with more if it needs them. So equal prices have equal records.
+func (e *Encoder) settlementPrice(price Decimal) (int64, uint8) {
+	e.requirePrice(price)
+	for decimals := max(e.current.first.Scale, 1); decimals <= decimalsMax; decimals++ {
+		if units, exact := rescale(price, decimals); exact {
+			return units, decimals
+		}
+	}
+	e.refuse("Price %s: use at most %d decimals, and %d digits with those of the tick", price, decimalsMax, digitsMax)
+	return 0, 0
+}
+
+// Delisting stages the end of an instrument.
+func (e Stager[D]) Delisting(d *Delisting) {
+	if d == nil || !e.find(d.Instrument) {
+		return
+	}
+	s := e.current
+	b := e.stage(s, record.TypeDelisting).Delisting()
+	b.Delisted, b.UnitSize, b.UnitDecimals, b.Terms = 1, s.unit.Units, s.unit.Scale, digestOf(s.name, s.base, s.quote, s.lot)
+	s.delistedIn, e.current = e.turn, nil
+	e.inAccounts = true // with a mark, the stream is never needed to count the engine's numbers
+}
+
+func (e *Encoder) refuseUnlisted(instrument string) {
+	if e.streams[instrument] != nil || e.isDelisted(instrument) {
+		e.refuse("instrument %q is delisted: list it again first", strings.Clone(instrument))
+	} else {
+		e.refuse("instrument %.80q is not listed: list it first", strings.Clone(instrument))
+	}
+}
