@@ -11,14 +11,14 @@ import (
 
 // Event is one result of a request.
 type Event struct {
-	// Type is "trade", "bust", "order", "amend", "cancel", "account_update", "deposit", "withdrawal", "balance", or
-	// another type of feed.proto.
+	// Type is "trade", "bust", "order", "amend", "cancel", "account_update", "deposit", "withdrawal", "balance",
+	// "adjustment", "settlement", or another type of feed.proto.
 	Type       string
 	GlobalSeq  uint64
 	Time       time.Time
 	Instrument string // empty if the event concerns none
 
-	// For the nine types above, the field of that name is set.
+	// For the eleven types above, the field of that name is set.
 	Trade         *Trade         `json:",omitempty"`
 	Bust          *Trade         `json:",omitempty"` // the trade that is undone
 	Order         *Order         `json:",omitempty"`
@@ -28,8 +28,11 @@ type Event struct {
 	Deposit       *Deposit       `json:",omitempty"`
 	Withdrawal    *Withdrawal    `json:",omitempty"`
 	Balance       *Balance       `json:",omitempty"`
+	Adjustment    *Adjustment    `json:",omitempty"`
+	Settlement    *Settlement    `json:",omitempty"`
+	Delisting     *Delisting     `json:",omitempty"` // for a "trading_state" that delists
 
-	// Detail is always set. It also has the rarer fields and types, such as trigger prices, listings and settlements.
+	// Detail is always set. It also has the rarer fields and types, such as trigger prices and listings.
 	Detail *feedpb.Event
 }
 
@@ -139,6 +142,19 @@ func eventOf(in *feedpb.Event, d *decimalReader) Event {
 		e.Balance = &Balance{Account: b.Account, Asset: b.Asset, AccountText: b.AccountText, Data: string(in.Data)}
 		e.Balance.Total, e.Balance.WideTotal = d.wide(b.Total)
 		e.Balance.Locked, e.Balance.WideLocked = d.wide(b.Locked)
+	}
+	if b := in.GetAdjustment(); b != nil {
+		e.Adjustment = &Adjustment{
+			Account: b.Account, Asset: b.Asset, Reason: b.Reason, Instrument: in.Instrument, Reference: b.Reference,
+			AccountText: b.AccountText, ReferenceText: b.ReferenceText, Data: string(in.Data),
+		}
+		e.Adjustment.Amount, e.Adjustment.WideAmount = d.wide(b.Amount)
+	}
+	if b := in.GetSettlement(); b != nil {
+		e.Settlement = &Settlement{Instrument: in.Instrument, Day: b.Day, Price: d.price(b.Price), Final: b.Final, Data: string(in.Data)}
+	}
+	if in.GetTradingState().GetDelisted() {
+		e.Delisting = &Delisting{Instrument: in.Instrument}
 	}
 	return e
 }

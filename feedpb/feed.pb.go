@@ -2593,12 +2593,16 @@ type Adjustment struct {
 	Asset string `protobuf:"bytes,3,opt,name=asset,proto3" json:"asset,omitempty"`
 	// Added to the balance; it may be negative.
 	Amount string `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
-	// After the adjustment.
+	// After the adjustment. Empty for your own engine, which states balances in events of their own.
 	Balance string `protobuf:"bytes,5,opt,name=balance,proto3" json:"balance,omitempty"`
 	// The account with the opposite change; 0 for the venue. A trader gets 0 for another participant's account.
 	Counterparty uint64 `protobuf:"varint,6,opt,name=counterparty,proto3" json:"counterparty,omitempty"`
 	// The trade that it corrects, 0 for none.
-	TradeId       uint64 `protobuf:"varint,7,opt,name=trade_id,json=tradeId,proto3" json:"trade_id,omitempty"`
+	TradeId uint64 `protobuf:"varint,7,opt,name=trade_id,json=tradeId,proto3" json:"trade_id,omitempty"`
+	// As your own engine has stated it, such as "funding". The exchange's reason is in the transaction's act.
+	Reason        string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
+	AccountText   string `protobuf:"bytes,9,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
+	ReferenceText string `protobuf:"bytes,10,opt,name=reference_text,json=referenceText,proto3" json:"reference_text,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2680,6 +2684,27 @@ func (x *Adjustment) GetTradeId() uint64 {
 		return x.TradeId
 	}
 	return 0
+}
+
+func (x *Adjustment) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Adjustment) GetAccountText() string {
+	if x != nil {
+		return x.AccountText
+	}
+	return ""
+}
+
+func (x *Adjustment) GetReferenceText() string {
+	if x != nil {
+		return x.ReferenceText
+	}
+	return ""
 }
 
 // Rejection is a request that had no effect, as its sender stated it. Its account and instrument need not exist.
@@ -3171,7 +3196,7 @@ type Settlement struct {
 	Price string `protobuf:"bytes,2,opt,name=price,proto3" json:"price,omitempty"`
 	// All positions were closed at the price, and the instrument has expired.
 	Final bool `protobuf:"varint,3,opt,name=final,proto3" json:"final,omitempty"`
-	// Of the next day; empty if final.
+	// Of the next day; empty if final, and for your own engine.
 	UpperLimit    string `protobuf:"bytes,4,opt,name=upper_limit,json=upperLimit,proto3" json:"upper_limit,omitempty"`
 	LowerLimit    string `protobuf:"bytes,5,opt,name=lower_limit,json=lowerLimit,proto3" json:"lower_limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3453,7 +3478,7 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\abalance\x18\x05 \x01(\tR\abalance\x12\x16\n" +
 	"\x06volume\x18\x06 \x01(\x03R\x06volume\x12!\n" +
 	"\faccount_text\x18\a \x01(\tR\vaccountText\x12%\n" +
-	"\x0ereference_text\x18\b \x01(\tR\rreferenceText\"\xcb\x01\n" +
+	"\x0ereference_text\x18\b \x01(\tR\rreferenceText\"\xad\x02\n" +
 	"\n" +
 	"Adjustment\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x1c\n" +
@@ -3462,7 +3487,11 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\x06amount\x18\x04 \x01(\tR\x06amount\x12\x18\n" +
 	"\abalance\x18\x05 \x01(\tR\abalance\x12\"\n" +
 	"\fcounterparty\x18\x06 \x01(\x04R\fcounterparty\x12\x19\n" +
-	"\btrade_id\x18\a \x01(\x04R\atradeId\"\x8e\x04\n" +
+	"\btrade_id\x18\a \x01(\x04R\atradeId\x12\x16\n" +
+	"\x06reason\x18\b \x01(\tR\x06reason\x12!\n" +
+	"\faccount_text\x18\t \x01(\tR\vaccountText\x12%\n" +
+	"\x0ereference_text\x18\n" +
+	" \x01(\tR\rreferenceText\"\x8e\x04\n" +
 	"\tRejection\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\tR\arequest\x12\x14\n" +
 	"\x05cause\x18\x02 \x01(\tR\x05cause\x12\x14\n" +

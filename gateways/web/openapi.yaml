@@ -1493,13 +1493,20 @@ components:
                     description: Added to the balance; it may be negative.
                 balance:
                     type: string
-                    description: After the adjustment.
+                    description: After the adjustment. Empty for your own engine, which states balances in events of their own.
                 counterparty:
                     type: string
                     description: The account with the opposite change; 0 for the venue. A trader gets 0 for another participant's account.
                 tradeId:
                     type: string
                     description: The trade that it corrects, 0 for none.
+                reason:
+                    type: string
+                    description: As your own engine has stated it, such as "funding". The exchange's reason is in the transaction's act.
+                accountText:
+                    type: string
+                referenceText:
+                    type: string
             description: Adjustment corrects a balance. One between two accounts is a transaction with an event for each.
         FeedAmend:
             type: object
@@ -1937,7 +1944,7 @@ components:
                     description: All positions were closed at the price, and the instrument has expired.
                 upperLimit:
                     type: string
-                    description: Of the next day; empty if final.
+                    description: Of the next day; empty if final, and for your own engine.
                 lowerLimit:
                     type: string
         FeedTrade:

@@ -55,6 +55,12 @@ func entryOf(e Event) Entry {
 		return *e.Withdrawal
 	case e.Balance != nil:
 		return *e.Balance
+	case e.Adjustment != nil:
+		return *e.Adjustment
+	case e.Settlement != nil:
+		return *e.Settlement
+	case e.Delisting != nil:
+		return *e.Delisting
 	}
 	return nil
 }

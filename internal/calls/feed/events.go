@@ -106,6 +106,7 @@ func (c *converter) findUnits(ctx context.Context, r *record.Record) (err error)
 	}
 	switch r.Type {
 	case record.TypeInstrumentListed, record.TypeTradingState, record.TypeAssetEntry, record.TypeWideAssetEntry:
+	case record.TypeAssetAdjusted, record.TypeDailySettlement, record.TypeDelisting:
 	case record.TypeSettlement:
 		c.scale, err = c.units.scale(ctx, r.Instrument)
 	case record.TypeAccountOpened, record.TypeParticipantState:
@@ -167,7 +168,7 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 		e.Body = &feedpb.Event_Deposit{Deposit: c.transfer(r.CashMove())}
 	case record.TypeWithdraw:
 		e.Body = &feedpb.Event_Withdrawal{Withdrawal: c.transfer(r.CashMove())}
-	case record.TypeAssetEntry, record.TypeWideAssetEntry:
+	case record.TypeAssetEntry, record.TypeWideAssetEntry, record.TypeAssetAdjusted:
 		c.assetEntry(e, r.AssetEntry())
 	case record.TypeParticipantState:
 		if b := r.Countdown(); r.IsCountdown() {
@@ -184,7 +185,9 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 		}}
 	case record.TypeTradingState:
 		e.Body = &feedpb.Event_TradingState{TradingState: tradingState(r.TradingState())}
-	case record.TypeSettlement:
+	case record.TypeDelisting:
+		e.Body = &feedpb.Event_TradingState{TradingState: &feedpb.TradingState{Delisted: true, Phase: feedpb.Phase_PHASE_CLOSED}}
+	case record.TypeSettlement, record.TypeDailySettlement:
 		e.Body = &feedpb.Event_Settlement{Settlement: c.settlement(r.Settlement())}
 	}
 	return e, err
@@ -297,8 +300,8 @@ func tradingState(b *record.TradingState) *feedpb.TradingState {
 }
 
 func (c *converter) settlement(b *record.Settlement) *feedpb.Settlement {
-	if b.Final != 0 {
-		return &feedpb.Settlement{Day: b.Day, Price: decimal(b.FinalPrice, b.FinalDecimals), Final: true}
+	if b.Final != 0 || b.Type == record.TypeDailySettlement {
+		return &feedpb.Settlement{Day: b.Day, Price: decimal(b.FinalPrice, b.FinalDecimals), Final: b.Final != 0}
 	}
 	return &feedpb.Settlement{Day: b.Day, Price: c.price(b.Price), UpperLimit: c.price(b.UpperLimit), LowerLimit: c.price(b.LowerLimit)}
 }

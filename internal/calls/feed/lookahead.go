@@ -38,12 +38,12 @@ func (s *selection) lookAhead(ctx context.Context, run []step) {
 func (s *selection) unknownInstruments(run []step) (unknown []record.Symbol) {
 	seen := map[record.Symbol]bool{accountStream: true}
 	for _, st := range run {
-		for _, r := range st.records {
+		for i, r := range st.records {
 			switch {
 			case s.units.scales[r.Instrument] != nil, seen[r.Instrument]:
 			case r.Seq == 1:
 				seen[r.Instrument] = true
-			case s.wants(r):
+			case s.wants(st.records[i:]):
 				seen[r.Instrument] = true
 				unknown = append(unknown, r.Instrument)
 			}

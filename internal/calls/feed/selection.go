@@ -33,7 +33,7 @@ var corrected = map[string][]string{"bust": {"trade"}, "adjustment": {"deposit",
 const countdownName, rejectionName, actName, balanceName = "countdown", "rejection", "act", "balance"
 
 // assetNames has the kinds of asset entries that become events. A fee is part of its trade.
-var assetNames = map[record.AssetKind]string{record.AssetDeposit: "deposit", record.AssetWithdrawal: "withdrawal", record.AssetBalance: balanceName}
+var assetNames = map[record.AssetKind]string{record.AssetDeposit: "deposit", record.AssetWithdrawal: "withdrawal", record.AssetBalance: balanceName, record.AssetAdjustment: "adjustment"}
 
 // borrowed has the types of events that are stored under the record type of something else.
 var borrowed = map[string]record.Type{
@@ -48,7 +48,18 @@ func typeOf(r *record.Record) string {
 	if r.Type.IsAssetEntry() {
 		return assetNames[r.AssetEntry().Kind]
 	}
-	return typeNames[r.Type]
+	return typeNames[likeExchange(r.Type)]
+}
+
+// likeExchange returns the type with which the exchange states the same as a foreign engine.
+func likeExchange(t record.Type) record.Type {
+	switch t {
+	case record.TypeDailySettlement:
+		return record.TypeSettlement
+	case record.TypeDelisting:
+		return record.TypeTradingState
+	}
+	return t
 }
 
 // ParseType takes the name of an event's type, or of its record's.
@@ -174,7 +185,7 @@ func (s *selection) transaction(ctx context.Context, rs []*record.Record) (*feed
 		t.Sequence = s.units.foreign.learn(rs)
 	}
 	for i, r := range rs {
-		if c.learn(r); i < skipped || !s.wants(r) {
+		if c.learn(r); i < skipped || !s.wants(rs[i:]) {
 			continue
 		}
 		shown, err := s.sight.show(ctx, r)
@@ -197,12 +208,18 @@ func (s *selection) transaction(ctx context.Context, rs []*record.Record) (*feed
 		}
 		t.Events = s.units.slabs.lists.Append(t.Events, e)
 	}
+	s.units.forgetDelisted(rs)
 	return t, s.addNotes(ctx, t, rs)
 }
 
-func (s *selection) wants(r *record.Record) bool {
+// wants judges the first record. The others are the rest of its transaction.
+func (s *selection) wants(rs []*record.Record) bool {
+	r := rs[0]
+	if len(s.instruments) > 0 && !s.instruments[instrumentOf(rs)] {
+		return false
+	}
 	statesCurrency := r.Type == record.TypeAccountOpened && r.AccountOpened().Account == 0
-	if name := typeOf(r); name == "" || statesCurrency || !s.types.passes(name) || !s.instruments.passes(r.Instrument) {
+	if name := typeOf(r); name == "" || statesCurrency || !s.types.passes(name) {
 		return false
 	}
 	if r.Type == record.TypeTradeExecuted || r.Type == record.TypeTradeBusted {

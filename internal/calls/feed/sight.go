@@ -91,7 +91,7 @@ func (s *sight) remember(account, since uint64) {
 }
 
 func (s *sight) show(ctx context.Context, r *record.Record) (p parts, err error) {
-	switch t := r.Type; {
+	switch t := likeExchange(r.Type); {
 	case s.All, t == record.TypeInstrumentListed, t == record.TypeTradingState, t == record.TypeSettlement:
 		return everything, nil
 	case t == record.TypeTradeExecuted, t == record.TypeTradeBusted:

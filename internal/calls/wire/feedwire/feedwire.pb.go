@@ -681,6 +681,12 @@ func (d *Decoder) Adjustment(r wire.Reader, m *feedpb.Adjustment) error {
 			m.Counterparty = uint64(r.Value)
 		case 7<<3 | wire.Varint:
 			m.TradeId = uint64(r.Value)
+		case 8<<3 | wire.Delimited:
+			m.Reason = r.Text(&d.Texts, "reason")
+		case 9<<3 | wire.Delimited:
+			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 10<<3 | wire.Delimited:
+			m.ReferenceText = r.Text(&d.Texts, "reference_text")
 		default:
 			r.KeepUnknown(m)
 		}
@@ -1398,6 +1404,15 @@ func AppendAdjustment(b []byte, m *feedpb.Adjustment) []byte {
 	if m.TradeId != 0 {
 		b = wire.AppendVarint(b, 7, uint64(m.TradeId))
 	}
+	if len(m.Reason) > 0 {
+		b = wire.AppendText(b, 8, m.Reason)
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 9, m.AccountText)
+	}
+	if len(m.ReferenceText) > 0 {
+		b = wire.AppendText(b, 10, m.ReferenceText)
+	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
@@ -1984,6 +1999,12 @@ func AppendAdjustmentJSON(b []byte, m *feedpb.Adjustment) []byte {
 	b = append(wire.JSONUint(b, m.Counterparty), ',')
 	b = append(b, `"tradeId":`...)
 	b = append(wire.JSONUint(b, m.TradeId), ',')
+	b = append(b, `"reason":`...)
+	b = append(wire.JSONText(b, m.Reason), ',')
+	b = append(b, `"accountText":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"referenceText":`...)
+	b = append(wire.JSONText(b, m.ReferenceText), ',')
 	return wire.JSONClose(b, '}')
 }
 
