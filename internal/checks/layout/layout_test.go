@@ -338,7 +338,7 @@ var allowed = map[string][]string{
 	"lake/pgserver":           {"lake/internal/sqlshape", "lake/metrics", "lake/pgserver/access", "lake/query", "lake/query/sqltext", "lake/tables"},
 	"lake/flightserver":       {"lake/metrics", "lake/pgserver/access", "lake/query"},
 	"lake/reach":              {"exchange/outbox", "exchange/streams", "identity", "internal/writer/engine", "internal/cli/program", "lab/localcluster", "lake/internal/secret", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile", "storagenode/node"},
-	"lake/restore":            {"exchange/checkpoint", "storagenode/sstable", "exchange/order", "exchange/subscriber", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"lake/restore":            {"exchange/checkpoint", "storagenode/sstable", "storagenode/store/sharddir", "exchange/order", "exchange/subscriber", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"lake/restore/command":    {"internal/cli/output", "internal/cli/program", "lab/localcluster", "lake/reach", "lake/readback", "lake/restore", "lake/warehouse", "record", "storagenode/client"},
 	"lake/internal/backup":    {"internal/shards/clusters", "lake/internal/custody", "exchange/checkpoint", "internal/cli/output", "internal/cli/program", "lake/history", "lake/reach", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/storagepb"},
 	"lake/trim": {
