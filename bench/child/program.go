@@ -21,6 +21,7 @@ var (
 	})
 	build         = sync.OnceValues(func() (string, error) { return buildProgram("BENCH_PROGRAM", ".", "countinghouse") })
 	buildExporter = sync.OnceValues(func() (string, error) { return buildProgram("BENCH_EXPORTER", "lake", "exporter") })
+	buildSQL      = sync.OnceValues(func() (string, error) { return buildProgram("BENCH_SQL", "lake", "countinghouse-sql") })
 )
 
 // buildProgram builds a program of the module in a folder of the repository, unless the variable names one.
@@ -55,6 +56,12 @@ func Command(args ...string) ([]string, error) {
 // Exporter is Command for the exporter, which BENCH_EXPORTER may name.
 func Exporter(args ...string) ([]string, error) {
 	program, err := buildExporter()
+	return append([]string{program}, args...), err
+}
+
+// SQL is Command for the SQL server, which BENCH_SQL may name.
+func SQL(args ...string) ([]string, error) {
+	program, err := buildSQL()
 	return append([]string{program}, args...), err
 }
 

@@ -32,6 +32,9 @@ var tables = []table{
 		"offered whether or not earlier orders are answered. The time per commit is that of subscriber and members.\n\n" +
 		"[Trader](../clients/go.md) sends [batches](../clients/orders.md): SubmitAll takes up to 256 waiting orders, and Submit has a goroutine for each.", nil},
 	{AloneSuite, "The storage alone", "[Another engine](../clients/own-engine.md) publishes trades of 128 bytes to three members, with TLS and 8,192 in flight, for a minute. Nothing reads or trims them. The Writer is the Go package, and the sidecar takes gRPC.", nil},
+	{ClustersSuite, "Several clusters", "Each [engine](../operating/engines.md) has a cluster of one member, and publishes one trade in each transaction. For the rate, a proxy limits each member to\n" +
+		"200 kB/s each way, as a stand-in for a machine of its own: only the ratios mean something. The time runs until the lakes and a consumer of the common feed\n" +
+		"have all trades, and one query has counted them. The feed's processor time is for stored trades, without that limit, against one cluster's own feed.", nil},
 	{SteadySuite, "As deployed", "The venue of the comparison with NATS, as of v0.4. Orders are sent at a fixed rate, whether or not earlier ones are answered.", nil},
 	{SitesSuite, "A second site", "Two such venues, 50 ms apart. Both share the machine, so the replica takes processors and disk from the site that trades.", nil},
 	{PathSuite, "The whole path", "From a client to the disks, with real processes, three members a shard and default settings. An order is **durable** once the\n" +
@@ -86,7 +89,7 @@ func Summarize(page string, reports []measure.Report) (string, error) {
 	var b strings.Builder
 	for _, t := range tables {
 		i := slices.IndexFunc(reports, func(r measure.Report) bool { return r.Suite == t.suite })
-		if i < 0 && slices.Contains([]string{LastingSuite, PeerSuite, AloneSuite, SteadySuite, SitesSuite}, t.suite) {
+		if i < 0 && slices.Contains([]string{LastingSuite, PeerSuite, AloneSuite, ClustersSuite, SteadySuite, SitesSuite}, t.suite) {
 			continue
 		}
 		if i < 0 {
@@ -100,6 +103,8 @@ func Summarize(page string, reports []measure.Report) (string, error) {
 			writeLasting(&b, &reports[i])
 		case AloneSuite:
 			writeAlone(&b, &reports[i])
+		case ClustersSuite:
+			writeClusters(&b, &reports[i])
 		case SteadySuite:
 			writeSteady(&b, &reports[i])
 		case SitesSuite:
