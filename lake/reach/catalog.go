@@ -14,6 +14,7 @@ import (
 func BindCatalog(cmd *cobra.Command, o *warehouse.Options) {
 	fs := cmd.Flags()
 	fs.StringVar(&o.CatalogURL, "catalog-url", "", "`URL` of the Iceberg REST catalog that manages the tables, with ?warehouse=NAME if it needs one (default: the lake is its own catalog)")
+	fs.StringVar(&o.Namespace, "catalog-namespace", warehouse.Namespace, "`name` of the tables' namespace in an Iceberg REST catalog; clusters that share a catalog need one each")
 	fs.StringVar(&o.TokenFile, "catalog-token-file", "", "`file` with the bearer token for --catalog-url")
 	fs.StringVar(&o.CredentialFile, "catalog-credential-file", "", "`file` with CLIENT_ID:SECRET, to log in to --catalog-url with OAuth")
 	fs.StringVar(&o.OAuthURL, "catalog-oauth-url", "", "`URL` of the OAuth token endpoint (default: the catalog's own)")
@@ -24,6 +25,9 @@ func BindCatalog(cmd *cobra.Command, o *warehouse.Options) {
 func checkCatalog(o *warehouse.Options) error {
 	if fault := catalogFault(o); fault != "" {
 		return fmt.Errorf("%w: %s", program.ErrUsage, fault)
+	}
+	if err := warehouse.CheckNamespace(o.Namespace); err != nil {
+		return fmt.Errorf("%w: --catalog-namespace: %w", program.ErrUsage, err)
 	}
 	if _, err := ReadToken("catalog-token-file", o.TokenFile); err != nil {
 		return err

@@ -32,7 +32,7 @@ func refuse(format string, values ...any) error {
 }
 
 func (h *Handler) commit(w http.ResponseWriter, r *http.Request) error {
-	t, err := tableOf(r)
+	lake, t, err := h.tableOf(r)
 	if err != nil {
 		return err
 	}
@@ -48,14 +48,14 @@ func (h *Handler) commit(w http.ResponseWriter, r *http.Request) error {
 			return refuse("%s: clients may only compact tables, expire snapshots and set statistics", u.Action())
 		}
 	}
-	metadata, location, err := h.lake.CommitChecked(r.Context(), t, request.Requirements, request.Updates, func(before, after *table.Table) error {
+	metadata, location, err := lake.CommitChecked(r.Context(), t, request.Requirements, request.Updates, func(before, after *table.Table) error {
 		if err := checkSnapshots(before, after); err != nil {
 			return err
 		}
 		return h.checkRows(r.Context(), before, after)
 	})
 	if errors.Is(err, table.ErrCommitFailed) || errors.Is(err, warehouse.ErrInvalidCommit) {
-		err = cmp.Or(h.checkNotRepeated(r.Context(), t, request.Updates), err)
+		err = cmp.Or(checkNotRepeated(r.Context(), lake, t, request.Updates), err)
 	}
 	if err != nil {
 		return commitFailure(t.Name, err)
@@ -70,7 +70,7 @@ func (h *Handler) commit(w http.ResponseWriter, r *http.Request) error {
 
 // checkNotRepeated fails if the table has, or may have, a snapshot of a rejected commit. A client or proxy that repeats a
 // commit after a lost answer conflicts with its own first attempt.
-func (h *Handler) checkNotRepeated(ctx context.Context, t *tables.Table, updates table.Updates) error {
+func checkNotRepeated(ctx context.Context, lake *warehouse.Lake, t *tables.Table, updates table.Updates) error {
 	var added []struct {
 		Snapshot *table.Snapshot `json:"snapshot"`
 	}
@@ -81,7 +81,7 @@ func (h *Handler) checkNotRepeated(ctx context.Context, t *tables.Table, updates
 	if err != nil {
 		return err
 	}
-	now, err := h.lake.LoadTable(ctx, warehouse.ID(t))
+	now, err := lake.LoadTable(ctx, warehouse.ID(t))
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/countinghouse/countinghouse/lake/internal/venue"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
@@ -39,7 +40,7 @@ type Options struct {
 // Handler serves the catalog under /v1. It is safe for concurrent use.
 type Handler struct {
 	options Options
-	lake    *warehouse.Lake
+	lakes   func() lakes
 	metrics *meters
 	mux     *http.ServeMux
 }
@@ -50,10 +51,20 @@ func New(lake *warehouse.Lake, o Options) (*Handler, error) {
 	if !lake.HasOwnCatalog() {
 		return nil, fmt.Errorf("lake %s: another catalog manages its tables; attach to that one", lake.Root())
 	}
+	only := lakes{lake.Namespace(): func(context.Context) (*warehouse.Lake, error) { return lake, nil }}
+	return newHandler(func() lakes { return only }, o), nil
+}
+
+// ForClusters returns a handler with a namespace for each cluster's lake.
+func ForClusters(v *venue.Venue, o Options) *Handler {
+	return newHandler(func() lakes { return lakesOf(v) }, o)
+}
+
+func newHandler(all func() lakes, o Options) *Handler {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	h := &Handler{options: o, lake: lake, metrics: newMeters(), mux: http.NewServeMux()}
+	h := &Handler{options: o, lakes: all, metrics: newMeters(), mux: http.NewServeMux()}
 	for _, e := range served() {
 		h.mux.Handle(e.pattern(), h.bounded(e.operation, e.serve))
 	}
@@ -65,7 +76,7 @@ func New(lake *warehouse.Lake, o Options) (*Handler, error) {
 	h.mux.Handle("/", h.bounded("unknown", func(_ *Handler, _ http.ResponseWriter, r *http.Request) error {
 		return &failure{http.StatusNotFound, "NotFoundException", fmt.Sprintf("this catalog has no endpoint %s %s", r.Method, r.URL.Path)}
 	}))
-	return h, nil
+	return h
 }
 
 // Collector returns the catalog's metrics.

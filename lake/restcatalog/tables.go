@@ -55,7 +55,7 @@ func served() []endpoint {
 
 // refused has the endpoints of the protocol that this catalog rejects, with the reason.
 var refused = map[string]string{
-	"POST /v1/namespaces":                   "the lake has one namespace, " + warehouse.Namespace,
+	"POST /v1/namespaces":                   "a lake has one namespace",
 	"DELETE " + namespacePath:               "the namespace holds the exchange's history and can not be dropped",
 	"POST " + namespacePath + "/properties": "the properties of the namespace are computed",
 	"POST " + namespacePath + "/tables":     "the exporter makes the tables; keep your own in another catalog",
@@ -65,49 +65,28 @@ var refused = map[string]string{
 	"POST /v1/transactions/commit":          "each table is committed by itself: send one commit for each",
 }
 
-func (h *Handler) config(w http.ResponseWriter, _ *http.Request) error {
+func (h *Handler) config(w http.ResponseWriter, r *http.Request) error {
 	var endpoints []string
 	for _, e := range served()[1:] {
 		endpoints = append(endpoints, e.advertised())
 	}
 	reply(w, http.StatusOK, map[string]any{
-		"defaults": h.lake.StorageProperties(), "overrides": map[string]string{}, "endpoints": endpoints,
+		"defaults": h.storageProperties(r.Context()), "overrides": map[string]string{}, "endpoints": endpoints,
 	})
 	return nil
 }
 
-func noNamespace(name string) error {
-	return &failure{http.StatusNotFound, "NoSuchNamespaceException", fmt.Sprintf("there is no namespace %q, only %s", name, warehouse.Namespace)}
-}
-
-func checkNamespace(r *http.Request) error {
-	if name := r.PathValue("namespace"); name != warehouse.Namespace {
-		return noNamespace(name)
-	}
-	return nil
-}
-
-func (h *Handler) namespaces(w http.ResponseWriter, r *http.Request) error {
-	all := [][]string{{warehouse.Namespace}}
-	if parent := r.URL.Query().Get("parent"); parent == warehouse.Namespace {
-		all = [][]string{}
-	} else if parent != "" {
-		return noNamespace(parent)
-	}
-	reply(w, http.StatusOK, map[string]any{"namespaces": all})
-	return nil
-}
-
 func (h *Handler) namespace(w http.ResponseWriter, r *http.Request) error {
-	if err := checkNamespace(r); err != nil {
+	lake, err := h.lakeOf(r)
+	if err != nil {
 		return err
 	}
-	complete, err := h.lake.Complete(r.Context())
+	complete, err := lake.Complete(r.Context())
 	if err != nil {
 		return err
 	}
 	reply(w, http.StatusOK, map[string]any{
-		"namespace": []string{warehouse.Namespace}, "properties": completeUpTo(complete),
+		"namespace": []string{r.PathValue("namespace")}, "properties": completeUpTo(complete),
 	})
 	return nil
 }
@@ -117,7 +96,7 @@ func completeUpTo(globalSeq uint64) map[string]string {
 }
 
 func (h *Handler) namespaceExists(w http.ResponseWriter, r *http.Request) error {
-	if err := checkNamespace(r); err != nil {
+	if _, err := h.lakeOf(r); err != nil {
 		return err
 	}
 	w.WriteHeader(http.StatusNoContent)
@@ -130,17 +109,18 @@ type identifier struct {
 }
 
 func (h *Handler) tables(w http.ResponseWriter, r *http.Request) error {
-	if err := checkNamespace(r); err != nil {
+	lake, err := h.lakeOf(r)
+	if err != nil {
 		return err
 	}
 	found := []identifier{}
 	for _, t := range tables.All {
-		there, err := h.lake.Exists(r.Context(), t)
+		there, err := lake.Exists(r.Context(), t)
 		if err != nil {
 			return err
 		}
 		if there {
-			found = append(found, identifier{[]string{warehouse.Namespace}, t.Name})
+			found = append(found, identifier{[]string{r.PathValue("namespace")}, t.Name})
 		}
 	}
 	reply(w, http.StatusOK, map[string]any{"identifiers": found})
@@ -148,29 +128,30 @@ func (h *Handler) tables(w http.ResponseWriter, r *http.Request) error {
 }
 
 // tableOf returns the table in the request's path, whether it was created yet or not.
-func tableOf(r *http.Request) (*tables.Table, error) {
-	if err := checkNamespace(r); err != nil {
-		return nil, err
+func (h *Handler) tableOf(r *http.Request) (*warehouse.Lake, *tables.Table, error) {
+	lake, err := h.lakeOf(r)
+	if err != nil {
+		return nil, nil, err
 	}
 	name := r.PathValue("table")
 	for _, t := range tables.All {
 		if t.Name == name {
-			return t, nil
+			return lake, t, nil
 		}
 	}
-	return nil, noTable(name)
+	return nil, nil, noTable(name)
 }
 
 func noTable(name string) error {
-	return &failure{http.StatusNotFound, "NoSuchTableException", fmt.Sprintf("there is no table %s.%s", warehouse.Namespace, name)}
+	return &failure{http.StatusNotFound, "NoSuchTableException", fmt.Sprintf("there is no table %s in this namespace", name)}
 }
 
 func (h *Handler) exists(w http.ResponseWriter, r *http.Request) error {
-	t, err := tableOf(r)
+	lake, t, err := h.tableOf(r)
 	if err != nil {
 		return err
 	}
-	there, err := h.lake.Exists(r.Context(), t)
+	there, err := lake.Exists(r.Context(), t)
 	if err != nil {
 		return err
 	}
@@ -188,7 +169,7 @@ type loadResult struct {
 }
 
 func (h *Handler) load(w http.ResponseWriter, r *http.Request) error {
-	t, err := tableOf(r)
+	lake, t, err := h.tableOf(r)
 	if err != nil {
 		return err
 	}
@@ -196,7 +177,7 @@ func (h *Handler) load(w http.ResponseWriter, r *http.Request) error {
 	if snapshots != "" && snapshots != "all" && snapshots != "refs" {
 		return &failure{http.StatusBadRequest, "BadRequestException", fmt.Sprintf("snapshots=%q: use all or refs", snapshots)}
 	}
-	loaded, complete, err := h.loadTable(r.Context(), t)
+	loaded, complete, err := loadTable(r.Context(), lake, t)
 	if err != nil {
 		return err
 	}
@@ -218,11 +199,11 @@ func (h *Handler) load(w http.ResponseWriter, r *http.Request) error {
 }
 
 // loadTable loads a table. The table has all its rows up to the global sequence number complete, and maybe later ones.
-func (h *Handler) loadTable(ctx context.Context, t *tables.Table) (loaded *table.Table, complete uint64, err error) {
-	if complete, err = h.lake.Complete(ctx); err != nil { // read it before the table, which may only be ahead of it
+func loadTable(ctx context.Context, lake *warehouse.Lake, t *tables.Table) (loaded *table.Table, complete uint64, err error) {
+	if complete, err = lake.Complete(ctx); err != nil { // read it before the table, which may only be ahead of it
 		return nil, 0, err
 	}
-	loaded, err = h.lake.LoadTable(ctx, warehouse.ID(t))
+	loaded, err = lake.LoadTable(ctx, warehouse.ID(t))
 	if errors.Is(err, catalog.ErrNoSuchTable) {
 		return nil, 0, noTable(t.Name)
 	}

@@ -1,11 +1,13 @@
 package warehouse
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -18,7 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/tables"
 )
 
-// Namespace is the Iceberg namespace of all tables.
+// Namespace is the directory of all tables, and their Iceberg namespace unless Options names another.
 const Namespace = "exchange"
 
 // These table properties say what the lake holds. Compactions and expired snapshots do
@@ -40,8 +42,9 @@ type Catalog interface {
 type Lake struct {
 	files
 	Catalog
-	own  bool
-	seen *sync.Map // the tables that have existed, by name; nil unless Options.OnlySource
+	own       bool
+	namespace string
+	seen      *sync.Map // the tables that have existed, by name; nil unless Options.OnlySource
 }
 
 // Options say which catalog manages the lake.
@@ -49,6 +52,8 @@ type Options struct {
 	// CatalogURL is the URL of an Iceberg REST catalog. If empty, the lake manages its
 	// tables itself. It may name a warehouse, as in https://host/catalog?warehouse=venue.
 	CatalogURL string
+	// Namespace is the namespace of the tables in a REST catalog, so that several lakes can share one. It moves no files.
+	Namespace string
 	// Token authenticates to that catalog, if it requires one.
 	Token string
 	// TokenFile, if set, replaces Token. It is read before each request, so that the token can be rotated.
@@ -80,7 +85,11 @@ func Open(ctx context.Context, location string, o Options) (*Lake, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Lake{files: f}
+	o.Namespace = cmp.Or(o.Namespace, Namespace)
+	if err := CheckNamespace(o.Namespace); err != nil {
+		return nil, fmt.Errorf("namespace %w", err)
+	}
+	l := &Lake{files: f, namespace: o.Namespace}
 	if o.OnlySource {
 		l.seen = new(sync.Map)
 	}
@@ -103,6 +112,19 @@ func Open(ctx context.Context, location string, o Options) (*Lake, error) {
 
 // Root returns the location of the lake; see Location.
 func (l *Lake) Root() string { return l.root }
+
+// Namespace returns the namespace of the tables in a REST catalog.
+func (l *Lake) Namespace() string { return l.namespace }
+
+var namespaceForm = regexp.MustCompile(`^\w[-\w]{0,254}$`)
+
+// CheckNamespace returns an error unless Options can name this namespace.
+func CheckNamespace(name string) error {
+	if !namespaceForm.MatchString(name) {
+		return fmt.Errorf("%.70q: use letters, digits, underscores and hyphens", name)
+	}
+	return nil
+}
 
 // HasOwnCatalog reports whether the lake manages its tables itself. Exists and
 // CommitChecked require this.
@@ -197,7 +219,7 @@ func (l *Lake) checkAbsent(ctx context.Context, t *tables.Table) error {
 	}
 	names, err := l.open(ctx).list(root+"/metadata", "")
 	if len(names) > 0 {
-		return fmt.Errorf("the catalog does not know table %s, which has files: name the catalog that manages this lake, or none, or begin a new lake in an empty place", root)
+		return fmt.Errorf("the catalog does not know table %s, which has files: name the catalog that manages this lake, or none, or begin a new lake in an empty place; the namespace is now %s", root, l.namespace)
 	}
 	if isForbidden(err) {
 		return nil

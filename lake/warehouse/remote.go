@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"path"
 	"regexp"
 	"strings"
 
@@ -32,34 +33,40 @@ func (c remoteCatalog) open(ctx context.Context) error {
 		return err
 	}
 	return c.call(ctx, func(client *rest.Catalog) error {
-		_, err := client.CheckNamespaceExists(ctx, table.Identifier{Namespace})
+		_, err := client.CheckNamespaceExists(ctx, table.Identifier{c.options.Namespace})
 		return err
 	})
 }
 
 // makeNamespace creates the namespace if it is missing. It asks first, because a writer may lack the right to create one.
-func makeNamespace(ctx context.Context, client *rest.Catalog) error {
-	there, err := client.CheckNamespaceExists(ctx, table.Identifier{Namespace})
+func (c remoteCatalog) makeNamespace(ctx context.Context, client *rest.Catalog) error {
+	there, err := client.CheckNamespaceExists(ctx, table.Identifier{c.options.Namespace})
 	if there || err != nil {
 		return err
 	}
-	err = client.CreateNamespace(ctx, table.Identifier{Namespace}, nil)
+	err = client.CreateNamespace(ctx, table.Identifier{c.options.Namespace}, nil)
 	if err == nil || errors.Is(err, catalog.ErrNamespaceAlreadyExists) {
 		return nil
 	}
-	return fmt.Errorf("create the catalog's namespace %s: %w", Namespace, err)
+	return fmt.Errorf("create the catalog's namespace %s: %w", c.options.Namespace, err)
+}
+
+// outside returns what the catalog calls a table. Within the lake, an identifier names the table's directory.
+func (c remoteCatalog) outside(id table.Identifier) table.Identifier {
+	return table.Identifier{c.options.Namespace, catalog.TableNameFromIdent(id)}
 }
 
 func (c remoteCatalog) own(t *table.Table, err error) (*table.Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newTable(t.Identifier(), t.Metadata(), t.MetadataLocation(), c.fs, c), nil
+	id := table.Identifier{Namespace, catalog.TableNameFromIdent(t.Identifier())}
+	return newTable(id, t.Metadata(), t.MetadataLocation(), c.fs, c), nil
 }
 
 func (c remoteCatalog) LoadTable(ctx context.Context, id table.Identifier) (t *table.Table, err error) {
 	err = c.call(ctx, func(client *rest.Catalog) (err error) {
-		t, err = client.LoadTable(ctx, id)
+		t, err = client.LoadTable(ctx, c.outside(id))
 		return err
 	})
 	return c.own(t, err)
@@ -67,10 +74,10 @@ func (c remoteCatalog) LoadTable(ctx context.Context, id table.Identifier) (t *t
 
 func (c remoteCatalog) CreateTable(ctx context.Context, id table.Identifier, schema *iceberg.Schema, options ...catalog.CreateTableOpt) (t *table.Table, err error) {
 	err = c.call(ctx, func(client *rest.Catalog) (err error) {
-		if err := makeNamespace(ctx, client); err != nil {
+		if err := c.makeNamespace(ctx, client); err != nil {
 			return err
 		}
-		t, err = client.CreateTable(ctx, id, schema, options...)
+		t, err = client.CreateTable(ctx, c.outside(id), schema, options...)
 		return err
 	})
 	return c.own(t, err)
@@ -78,7 +85,7 @@ func (c remoteCatalog) CreateTable(ctx context.Context, id table.Identifier, sch
 
 func (c remoteCatalog) CommitTable(ctx context.Context, id table.Identifier, requirements []table.Requirement, updates []table.Update) (next table.Metadata, location string, err error) {
 	err = c.call(ctx, func(client *rest.Catalog) (err error) {
-		next, location, err = client.CommitTable(ctx, id, requirements, updates)
+		next, location, err = client.CommitTable(ctx, c.outside(id), requirements, updates)
 		return err
 	})
 	return next, location, err
@@ -124,7 +131,7 @@ func (t catalogTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, fmt.Errorf("%w: %.200q", rest.ErrUnauthorized, body)
 	}
 	// A missing namespace only leads to its creation, which fails behind a proxy that has lost its route.
-	asksNamespace := strings.HasSuffix(r.URL.Path, "/namespaces/"+Namespace)
+	asksNamespace := strings.HasSuffix(path.Dir(r.URL.Path), "/namespaces")
 	if answer.StatusCode == http.StatusNotFound && !asksNamespace && !saysAbsent(body) {
 		return nil, fmt.Errorf("%w: 404 Not Found without its word for a missing table: check the URL, and any proxy before it: %.200q", ErrCatalog, body)
 	}

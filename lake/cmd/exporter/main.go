@@ -69,7 +69,7 @@ func newCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
 	}
 	cmd.CompletionOptions.HiddenDefaultCmd = true
-	cmd.AddCommand(restorecommand.New(), backup.Command())
+	cmd.AddCommand(restorecommand.New(), backup.Command(), newCatalogCommand())
 	f.shards.Bind(cmd)
 	f.log.Bind(cmd.Flags())
 	f.metrics.Bind(cmd)
@@ -81,8 +81,7 @@ func newCommand() *cobra.Command {
 	fs.DurationVar(&f.interval, "interval", 3*time.Second, "`time` between two commits while records come")
 	fs.DurationVar(&f.keep, "keep-files", time.Hour, "`time` to keep unreferenced files for running queries; they stay at least 10m")
 	fs.DurationVar(&f.keepSnapshots, "keep-snapshots", 5*time.Minute, "`time` for which other engines can query earlier states of the tables, such as 24h; beyond 500 snapshots a table, the older ones are thinned out")
-	fs.StringVar(&f.catalogListen, "catalog-listen", "", "`host:port` to serve the Iceberg REST catalog on, for Trino, Spark and others (default: none)")
-	fs.StringVar(&f.catalogToken, "catalog-listen-token-file", "", "`file` with the token that clients of that catalog must show")
+	f.bindCatalogServer(cmd)
 	fs.DurationVar(&f.keepHot, "keep-hot", 0, "trim records from the shards after this `time`, such as 168h, once they are verified in the lake (default: never)")
 	fs.StringVar(&f.checkpoints, "checkpoint-listen", "", "`host:port` where exchanges ask whether the lake is empty, and fetch trimmed records or the checkpoint that replaces them (default: none)")
 	return cmd
