@@ -50,7 +50,7 @@ func (g *gate) needsToken(ctx context.Context) (bool, error) {
 	if !ok {
 		return false, status.Error(codes.Unauthenticated, "the connection is not encrypted")
 	}
-	switch _, err := access.Client(info.State); {
+	switch err := g.rules.Admits(info.State); {
 	case errors.Is(err, access.ErrNoCertificate) && g.rules.Passwords != "":
 		return true, nil
 	case err != nil:

@@ -5,19 +5,18 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/lake/query"
 )
-
-// spareMax is how many idle connections to the engine are kept.
-const spareMax = 4
 
 // handler answers calls. It keeps no state for clients: the handle of a prepared
 // statement contains the whole statement.
@@ -29,17 +28,11 @@ type handler struct {
 	slots   chan struct{} // holds one element for each running statement
 
 	running sync.WaitGroup
-	mu      sync.Mutex
-	spare   []*query.Conn
 }
 
 // close waits until all statements have ended. No calls may be running.
 func (h *handler) close() {
 	h.running.Wait()
-	for _, c := range h.spare {
-		c.Close()
-	}
-	h.spare = nil
 }
 
 // begin returns a connection to the engine, and a function that releases it.
@@ -50,32 +43,28 @@ func (h *handler) begin() (*query.Conn, func(), error) {
 		h.metrics.refused.Inc()
 		return nil, nil, status.Error(codes.ResourceExhausted, "too many statements run: try again later")
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	var c *query.Conn
-	if n := len(h.spare); n > 0 {
-		c, h.spare = h.spare[n-1], h.spare[:n-1]
-	} else {
-		var err error
-		if c, err = h.engine.Connect(); err != nil {
-			<-h.slots
-			return nil, nil, err
-		}
+	c, err := h.engine.Connect()
+	if err != nil {
+		<-h.slots
+		return nil, nil, err
 	}
 	h.running.Add(1)
 	return c, func() { h.end(c) }, nil
 }
 
 func (h *handler) end(c *query.Conn) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if len(h.spare) < spareMax {
-		h.spare = append(h.spare, c)
-	} else {
-		c.Close()
-	}
+	c.Close()
 	<-h.slots
 	h.running.Done()
+}
+
+// skipping returns a context that leaves out the clusters that a header of the call names.
+func (h *handler) skipping(ctx context.Context) (context.Context, error) {
+	names := strings.Join(metadata.ValueFromIncomingContext(ctx, query.SkipSetting), ",")
+	if err := h.engine.CheckSkipped(names); err != nil {
+		return nil, h.fail(err)
+	}
+	return query.Skipping(ctx, names), nil
 }
 
 // statement is the content of a handle.
@@ -98,6 +87,10 @@ func statementOf(handle []byte) (s statement, err error) {
 
 // prepare describes a statement. If it has values, the columns are those of its result with them.
 func (h *handler) prepare(ctx context.Context, text string, values ...*string) (columns, parameters *arrow.Schema, err error) {
+	ctx, err = h.skipping(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
 	c, end, err := h.begin()
 	if err != nil {
 		return nil, nil, err
@@ -138,6 +131,8 @@ func (h *handler) fail(err error) error {
 		code, err = codes.DeadlineExceeded, errTimeout
 	case errors.Is(err, context.Canceled):
 		code = codes.Canceled
+	case errors.Is(err, query.ErrCluster):
+		code = codes.Unavailable
 	case errors.Is(err, query.ErrMemory), errors.Is(err, query.ErrSpill), errors.Is(err, query.ErrTooLarge):
 		code = codes.ResourceExhausted
 	}
@@ -147,6 +142,10 @@ func (h *handler) fail(err error) error {
 
 // run starts a statement and sends its rows in the background.
 func (h *handler) run(ctx context.Context, s statement) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+	ctx, err := h.skipping(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
 	c, end, err := h.begin()
 	if err != nil {
 		return nil, nil, err

@@ -36,6 +36,12 @@ type catalog struct {
 var definition = regexp.MustCompile(`(?m)^CREATE (?:OR REPLACE )?(VIEW|MACRO) (` + catalogSchema + `\.(\w+))`)
 
 func defineCatalog(ctx context.Context, engine *query.Engine) (*catalog, error) {
+	// A server of one cluster does not start unless it can read it.
+	state, err := engine.Pin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	state.Release()
 	script := "CREATE SCHEMA IF NOT EXISTS " + catalogSchema + ";\n" + typeNames() + emptyViews() + filled()
 	if err := engine.Define(ctx, script); err != nil {
 		return nil, err
@@ -47,29 +53,11 @@ func defineCatalog(ctx context.Context, engine *query.Engine) (*catalog, error) 
 			c.views[m[3]] = true
 		}
 	}
-	conn, err := engine.Connect()
-	if err != nil {
-		return nil, err
+	functions, err := engine.TableFunctions(ctx)
+	for _, name := range functions {
+		c.tableFunctions[name] = true
 	}
-	defer conn.Close()
-	s, err := conn.Prepare(ctx, "SELECT DISTINCT function_name FROM duckdb_functions() WHERE function_type IN ('table', 'table_macro')", nil)
-	if err != nil {
-		return nil, err
-	}
-	r, err := conn.Run(ctx, s, nil)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	for {
-		names, n, err := r.Next()
-		if err != nil || n == 0 {
-			return c, err
-		}
-		for i := range n {
-			c.tableFunctions[string(names[0].Bytes(i))] = true
-		}
-	}
+	return c, err
 }
 
 // typeLookup answers the statement with which asyncpg asks about the types of arrays. That statement cannot run as it is.

@@ -13,9 +13,6 @@ import (
 
 const dialect, ownDialect, postgresDialect = "dialect", "duckdb", "postgresql"
 
-// dialects says what the dialect becomes when the transaction ends. An empty committing keeps it.
-type dialects struct{ committing, rollingBack string }
-
 // inPostgresDialect rewrites those forms.
 func inPostgresDialect(tokens []sqltext.Token) []sqltext.Token {
 	tokens = slices.Clone(tokens)

@@ -97,6 +97,8 @@ func failureOf(err error) *failure {
 		return &failure{code: diskFull, message: query.ErrSpill.Error()}
 	case errors.Is(err, query.ErrTooLarge):
 		return &failure{code: diskFull, message: err.Error()}
+	case errors.Is(err, query.ErrCluster):
+		return &failure{code: ioError, message: err.Error()}
 	case !errors.As(err, &database):
 		return &failure{code: internalError, message: err.Error()}
 	}

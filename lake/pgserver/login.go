@@ -109,6 +109,7 @@ func (c *session) login(m *pgproto3.StartupMessage) error {
 		return &failure{code: invalidCatalogName, message: "there is no database " + quoteName(name), hint: "The only one is " + databaseName + "."}
 	}
 	c.settings = newSettings(c.server.config, c.server.engine.Zone)
+	c.settings.checkSkipped = c.server.engine.CheckSkipped
 	for name, value := range startupSettings(m.Parameters) {
 		if err := c.settings.set(name, value); err != nil {
 			return err
@@ -132,7 +133,7 @@ func (c *session) authenticate() error {
 	rules := &c.server.config.Access
 	if c.tls != nil {
 		state := c.tls.ConnectionState()
-		_, err := access.Client(state)
+		err := rules.Admits(state)
 		if err == nil {
 			verify := rules.TLS.ServerConfig().VerifyConnection
 			c.trusted = func() error { return verify(state) }
@@ -147,6 +148,17 @@ func (c *session) authenticate() error {
 	}
 	if err := c.checkPassword(); err != nil {
 		return &failure{code: invalidPassword, message: "login of " + quoteName(c.user) + ": " + err.Error()}
+	}
+	return nil
+}
+
+// checkAdmitted refuses a certificate that may not read a cluster that was added since the login.
+func (c *session) checkAdmitted() error {
+	if c.trusted == nil {
+		return nil
+	}
+	if err := c.server.config.Access.Admits(c.tls.ConnectionState()); err != nil {
+		return &failure{code: insufficientRight, message: err.Error()}
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package pgserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -220,10 +221,13 @@ func (p *portal) start() (err error) {
 	if err != nil {
 		return err
 	}
-	if p.result, err = p.conn.RunAt(p.ctx, at, p.of.query, p.values); err != nil {
+	p.result, err = p.conn.RunAt(p.session.skipping(p.ctx), at, p.of.query, p.values)
+	if err == nil {
+		p.session.server.metrics.running.Inc()
+	}
+	if err := cmp.Or(p.session.checkAdmitted(), err); err != nil { // only now is it known which clusters were listed
 		return err
 	}
-	p.session.server.metrics.running.Inc()
 	if len(p.result.Columns) != len(p.of.query.Columns) {
 		return errors.New("the columns have changed since the statement was prepared")
 	}

@@ -8,13 +8,12 @@ import (
 // savepointsMax is how many savepoints a transaction remembers. Some drivers set one before each statement, and release none.
 const savepointsMax = 1000
 
-// savepoint holds what a rollback undoes. Nobody writes, so that is the time zone, the dialect and later cursors.
+// savepoint holds what a rollback undoes. Nobody writes, so that is the time zone, the undoable settings and later cursors.
 type savepoint struct {
-	name          string
-	zone, lasting *time.Location
-	dialect       string
-	dialects      dialects
-	declared      uint64
+	name            string
+	zone, lasting   *time.Location
+	now, committing undoable
+	declared        uint64
 }
 
 func (c *session) save(name string) error {
@@ -25,7 +24,7 @@ func (c *session) save(name string) error {
 		c.savepoints = slices.Delete(c.savepoints, 0, 1)
 	}
 	s := c.settings
-	c.savepoints = append(c.savepoints, savepoint{name, s.zones.now, s.zones.lasting, s.get(dialect), s.dialects, c.declared})
+	c.savepoints = append(c.savepoints, savepoint{name, s.zones.now, s.zones.lasting, s.undoable(), s.committing, c.declared})
 	return nil
 }
 
@@ -56,7 +55,8 @@ func (c *session) rollBackTo(name string) error {
 	p, s := c.savepoints[i], c.settings
 	c.savepoints = c.savepoints[:i+1]
 	s.setZone(p.zone)
-	s.zones.lasting, s.values[dialect], s.dialects = p.lasting, p.dialect, p.dialects
+	s.restore(p.now)
+	s.zones.lasting, s.committing = p.lasting, p.committing
 	for name, cursor := range c.portals {
 		if cursor.declared > p.declared {
 			c.closePortal(name)

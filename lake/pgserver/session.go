@@ -207,6 +207,11 @@ func (c *session) engine() (*query.Conn, error) {
 	return c.server.engine.Connect()
 }
 
+// skipping returns a context that leaves out the clusters that the session has named.
+func (c *session) skipping(ctx context.Context) context.Context {
+	return query.Skipping(ctx, c.settings.get(query.SkipSetting))
+}
+
 func (c *session) interrupt(why error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -272,7 +277,7 @@ func (c *session) prepareQuery(tokens []sqltext.Token, parameters []uint32) (*st
 	s := &statement{}
 	err = c.timed(ctx, cancel, func() (err error) {
 		text := c.translate(tokens)
-		if s.query, err = conn.Prepare(ctx, text, types); err != nil {
+		if s.query, err = conn.Prepare(c.skipping(ctx), text, types); err != nil {
 			c.server.config.Log.Debug("a statement was refused", "user", c.user, "error", err, "statement", sqltext.Join(tokens), "translated", text)
 		}
 		return err

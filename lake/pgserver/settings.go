@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/countinghouse/countinghouse/lake/query"
 )
 
 const (
@@ -22,15 +24,39 @@ var reportedSettings = []string{
 	"is_superuser", "server_encoding", "server_version", "session_authorization", "standard_conforming_strings", "TimeZone",
 }
 
-// settings are what SHOW shows and SET changes. Only statement_timeout, timezone, dialect and the isolation levels have an effect. The
+// settings are what SHOW shows and SET changes. Only statement_timeout, timezone, dialect, skip_clusters and the isolation levels have an effect. The
 // others exist because clients expect them.
 type settings struct {
-	config   Config
-	values   map[string]string // by their names in lower case
-	login    map[string]string // what the connection began with, and RESET returns to
-	timeout  time.Duration
-	zones    zones
-	dialects dialects
+	config  Config
+	values  map[string]string // by their names in lower case
+	login   map[string]string // what the connection began with, and RESET returns to
+	timeout time.Duration
+	zones   zones
+	// The end of the transaction restores one of these.
+	committing, rollingBack undoable
+
+	checkSkipped func(names string) error
+}
+
+// undoable has the settings, besides the time zone, that a transaction can undo.
+type undoable struct{ dialect, skipped string }
+
+func (s *settings) undoable() undoable { return undoable{s.get(dialect), s.get(query.SkipSetting)} }
+
+func (s *settings) restore(u undoable) {
+	s.values[dialect], s.values[query.SkipSetting] = u.dialect, u.skipped
+}
+
+// keep makes the value of one setting, or of all, outlast a commit.
+func (s *settings) keep(name string) {
+	switch strings.ToLower(name) {
+	case "all":
+		s.committing = s.undoable()
+	case dialect:
+		s.committing.dialect = s.get(name)
+	case query.SkipSetting:
+		s.committing.skipped = s.get(name)
+	}
 }
 
 var defaultSettings = map[string]string{
@@ -39,7 +65,7 @@ var defaultSettings = map[string]string{
 	"integer_datetimes": "on", "intervalstyle": "postgres", "is_superuser": "off", "jit": "off", "lc_collate": "C", "lc_ctype": "C", "max_identifier_length": "63",
 	"max_index_keys": "32", "row_security": "on", "search_path": `"$user", public`, "server_encoding": "UTF8", "server_version": serverVersion,
 	"server_version_num": serverVersionNum, "session_authorization": "", "standard_conforming_strings": "on", "timezone": "UTC",
-	"transaction_isolation": "read committed", "transaction_read_only": "on", dialect: ownDialect,
+	"transaction_isolation": "read committed", "transaction_read_only": "on", dialect: ownDialect, query.SkipSetting: "",
 }
 
 // fixedSettings cannot be changed, because values are always sent in these formats.
@@ -90,6 +116,11 @@ func (s *settings) set(name, value string) error {
 		s.setZone(z)
 		return nil
 	}
+	if name == query.SkipSetting {
+		if err := s.checkSkipped(value); err != nil {
+			return &failure{code: invalidValue, message: err.Error()}
+		}
+	}
 	if name == dialect {
 		if value = strings.ToLower(value); value != ownDialect && value != postgresDialect {
 			return &failure{code: invalidValue, message: "there is no dialect " + quoteName(value), hint: "Use postgresql or duckdb."}
@@ -131,6 +162,7 @@ func (s *settings) reset(name string) {
 	default:
 		delete(s.values, name)
 	}
+	s.keep(name)
 }
 
 var durationUnits = map[string]time.Duration{

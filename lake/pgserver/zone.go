@@ -1,7 +1,6 @@
 package pgserver
 
 import (
-	"cmp"
 	"regexp"
 	"strconv"
 	"strings"
@@ -34,13 +33,12 @@ func (s *settings) setZone(z *time.Location) {
 
 // setFor is set. If local, a time zone lasts only until the end of the transaction.
 func (s *settings) setFor(local bool, name, value string) error {
-	lasting, before := s.zones.lasting, s.get(dialect)
+	lasting := s.zones.lasting
 	err := s.set(name, value)
-	switch {
-	case local:
-		s.zones.lasting, s.dialects.committing = lasting, cmp.Or(s.dialects.committing, before)
-	case strings.EqualFold(name, dialect):
-		s.dialects.committing = ""
+	if local {
+		s.zones.lasting = lasting
+	} else {
+		s.keep(name)
 	}
 	return err
 }
@@ -82,7 +80,7 @@ func zoneText(value []sqltext.Token) string {
 	return text.String()
 }
 
-// enter changes the state of the transaction. Its end undoes SET LOCAL of time zone and dialect, and a rollback also SET.
+// enter changes the state of the transaction. Its end undoes SET LOCAL of the time zone and the undoable settings, and a rollback also SET.
 func (c *session) enter(state byte, commit bool) {
 	s := c.settings
 	if c.state == idle || state == idle {
@@ -94,13 +92,13 @@ func (c *session) enter(state byte, commit bool) {
 	}
 	switch {
 	case c.state == idle:
-		s.zones.committed, s.dialects = s.zones.lasting, dialects{rollingBack: s.get(dialect)}
+		s.zones.committed, s.committing, s.rollingBack = s.zones.lasting, s.undoable(), s.undoable()
 	case state == idle && commit:
 		s.setZone(s.zones.lasting)
-		s.values[dialect] = cmp.Or(s.dialects.committing, s.get(dialect))
+		s.restore(s.committing)
 	case state == idle:
 		s.setZone(s.zones.committed)
-		s.values[dialect] = s.dialects.rollingBack
+		s.restore(s.rollingBack)
 	}
 	c.state = state
 }

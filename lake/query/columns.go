@@ -140,7 +140,7 @@ func (c *cut) byQuote(without, sqlType string, with func(asset) string) string {
 	}
 	var cases strings.Builder
 	for _, then := range slices.Sorted(maps.Keys(instruments)) {
-		fmt.Fprintf(&cases, " WHEN list_contains(%s, %s) THEN %s", list(instruments[then]), symbol, cast(then))
+		fmt.Fprintf(&cases, " WHEN list_contains(%s, %s) THEN %s", list(slices.Sorted(slices.Values(instruments[then]))), symbol, cast(then))
 	}
 	return "CASE" + cases.String() + " ELSE " + cast(without) + " END"
 }

@@ -216,7 +216,7 @@ func (e *Engine) eachRow(r *reading, t *tables.Table, first, last int64, columns
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
+	defer conn.disconnect()
 	more := true
 	read := func(paths []string, first, last int64) error {
 		result, err := conn.stream(r.ctx, fmt.Sprintf("SELECT %s FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq BETWEEN %d AND %d AND (%s)",
@@ -236,11 +236,11 @@ func (e *Engine) eachRow(r *reading, t *tables.Table, first, last int64, columns
 		if int64(f.Last) < first || int64(f.First) > last {
 			continue
 		}
-		done, err := e.use(r.ctx, f)
+		done, err := r.cut.of.use(r.ctx, f)
 		if err != nil {
 			return unreadable(t, err)
 		}
-		err = read([]string{e.pathOf(f)}, first, min(last, complete))
+		err = read([]string{r.cut.of.pathOf(f)}, first, min(last, complete))
 		if done(); err != nil || !more {
 			return err
 		}

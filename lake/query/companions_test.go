@@ -68,7 +68,7 @@ func TestAQueryReadsOnlyTheTextsOfItsRows(t *testing.T) {
 }
 
 func TestOnlyCertainComparisonsSearchForAText(t *testing.T) {
-	w := window{shape: &shape{Notes: true}}
+	w := window{engine: new(Engine), seen: []*cut{{of: new(cluster), facts: &facts{foreign: true, notes: true}}}}
 	for query, searches := range map[string]int{
 		`from trades where trade_text = 'a' limit 1`:                                              1,
 		`select * from "orders" as o where (o."order_text" = $1::text) and account_text = 'b'`:    2,

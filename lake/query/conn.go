@@ -2,10 +2,8 @@ package query
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
@@ -32,16 +30,6 @@ func openNative(name string) (db bindings.Database, err error) {
 	return db, nil
 }
 
-// Define runs statements that define schemas, views and macros for all sessions and
-// connections. Each statement ends with a semicolon at the end of a line. Define does not
-// check them: they must not come from users.
-func (e *Engine) Define(ctx context.Context, script string) error {
-	return execAll(ctx, func(ctx context.Context, statement string) error {
-		_, err := e.db.ExecContext(ctx, statement)
-		return err
-	}, strings.Split(script, ";\n"))
-}
-
 // Conn is a connection that streams its results. It holds only a few megabytes of a
 // result in memory. One result can be open at a time. Conn is not goroutine-safe.
 type Conn struct {
@@ -49,31 +37,74 @@ type Conn struct {
 	conn bindings.Connection
 }
 
+// idleMax is how many closed connections the engine keeps, so that the next ones find their views defined.
+const idleMax = 8
+
 // Connect opens a connection. The caller closes it.
 func (e *Engine) Connect() (*Conn, error) {
-	c, err := e.connectBare()
-	if err != nil {
-		return nil, err
+	if c := e.takeIdle(); c != nil {
+		return c, nil
 	}
-	if err := c.execute(context.Background(), numericMacros); err != nil {
-		c.Close()
-		return nil, err
-	}
-	return c, nil
+	return e.connectBare()
 }
 
-// connectBare opens a connection for the engine's own queries.
+func (e *Engine) takeIdle() (c *Conn) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if n := len(e.idle); n > 0 {
+		c, e.idle = e.idle[n-1], e.idle[:n-1]
+	}
+	return c
+}
+
+// connectBare opens a connection without views. For the engine's own queries, the caller ends it with disconnect.
 func (e *Engine) connectBare() (*Conn, error) {
-	c := &Conn{}
-	if bindings.Connect(e.native, &c.conn) == bindings.StateError {
+	var conn bindings.Connection
+	if bindings.Connect(e.native, &conn) == bindings.StateError {
 		return nil, errors.New("DuckDB opens no more connections")
 	}
-	c.window = window{engine: e, key: rand.Text(), zone: e.zone, exec: c.execute, text: c.queryText}
-	return c, nil
+	return newConn(e.newWindow(), conn), nil
+}
+
+func newConn(w window, conn bindings.Connection) *Conn {
+	c := &Conn{window: w, conn: conn}
+	c.exec, c.text = c.execute, c.queryText
+	return c
 }
 
 // Close ends the connection. Its result must be closed first.
 func (c *Conn) Close() {
+	if c.conn.Ptr == nil {
+		return
+	}
+	e := c.engine
+	// Any statement makes DuckDB free what it holds of the last one.
+	err := c.execute(context.Background(), "SET SESSION TimeZone = "+quote(e.zone.String()))
+	c.letGo()
+	for _, d := range c.defined {
+		if d.failing != nil { // the next user checks the files of this table again
+			d.form, d.failing = "", nil
+		}
+	}
+	next := newConn(c.window, c.conn)
+	next.zone, c.conn = e.zone, bindings.Connection{}
+	isKept := err == nil && e.keepIdle(next)
+	if !isKept {
+		next.disconnect()
+	}
+}
+
+func (e *Engine) keepIdle(c *Conn) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.closed || len(e.idle) == idleMax {
+		return false
+	}
+	e.idle = append(e.idle, c)
+	return true
+}
+
+func (c *Conn) disconnect() {
 	bindings.Disconnect(&c.conn)
 	c.close()
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -28,29 +27,29 @@ const (
 var ErrTooLarge = errors.New("the copies of the lake's files need more room than --copies allows")
 
 // pathOf returns where one of the lake's files, or its copy, is on this machine.
-func (e *Engine) pathOf(f *warehouse.File) string {
-	if path, local := localPath(f.Path); local {
+func (cl *cluster) pathOf(f *warehouse.File) string {
+	if path, local := localPath(f.Path); local && !cl.remote {
 		return path
 	}
-	return filepath.Join(e.dir, strings.ReplaceAll(strings.TrimPrefix(f.Path, e.Lake.Root()+"/"), "/", "+"))
+	return cl.stem + strings.ReplaceAll(strings.TrimPrefix(f.Path, cl.Lake.Root()+"/"), "/", "+")
 }
 
 // use keeps one of the lake's files at pathOf(f) until the caller calls done.
-func (e *Engine) use(ctx context.Context, f *warehouse.File) (done func(), err error) {
-	if _, local := localPath(f.Path); local {
+func (cl *cluster) use(ctx context.Context, f *warehouse.File) (done func(), err error) {
+	if _, local := localPath(f.Path); local && !cl.remote {
 		return func() {}, nil
 	}
-	done, err = e.copies.Use(ctx, e.pathOf(f), f.Bytes, func() error {
+	done, err = cl.engine.copies.Use(ctx, cl.pathOf(f), f.Bytes, func() error {
 		memory := min(f.Bytes, fetchBytesMax)
-		if err := e.fetching.Acquire(ctx, memory); err != nil {
+		if err := cl.engine.fetching.Acquire(ctx, memory); err != nil {
 			return err
 		}
-		defer e.fetching.Release(memory)
-		content, err := e.Lake.ReadFile(ctx, *f)
+		defer cl.engine.fetching.Release(memory)
+		content, err := cl.Lake.ReadFile(ctx, *f)
 		if err != nil {
 			return err
 		}
-		return os.WriteFile(e.pathOf(f), content, 0o600)
+		return os.WriteFile(cl.pathOf(f), content, 0o600)
 	})
 	if errors.Is(err, filecache.ErrFull) {
 		err = fmt.Errorf("%w: %s: %w", ErrTooLarge, f.Path, err)
@@ -59,27 +58,27 @@ func (e *Engine) use(ctx context.Context, f *warehouse.File) (done func(), err e
 }
 
 // dropCopies removes the copies of files that have left the lake.
-func (e *Engine) dropCopies() {
+func (cl *cluster) dropCopies() {
 	current := make(map[string]bool)
-	for _, files := range e.lake.files {
+	for _, files := range cl.lake.files {
 		for i := range files {
-			current[e.pathOf(&files[i])] = true
+			current[cl.pathOf(&files[i])] = true
 		}
 	}
-	e.copies.KeepOnly(current)
+	cl.engine.copies.KeepOnly(cl.stem, current)
 }
 
 // decoder yields the records of a file, as tables.Table.Read does.
 type decoder func(r io.ReaderAt, size int64, yield func(*record.Record) error) error
 
 // readRecords yields the records of one of the lake's files.
-func (e *Engine) readRecords(ctx context.Context, read decoder, f *warehouse.File, yield func(*record.Record) error) error {
-	done, err := e.use(ctx, f)
+func (cl *cluster) readRecords(ctx context.Context, read decoder, f *warehouse.File, yield func(*record.Record) error) error {
+	done, err := cl.use(ctx, f)
 	if err != nil {
 		return err
 	}
 	defer done()
-	content, err := os.ReadFile(e.pathOf(f))
+	content, err := os.ReadFile(cl.pathOf(f))
 	if err != nil {
 		return err
 	}

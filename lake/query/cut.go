@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -25,7 +24,7 @@ import (
 )
 
 const (
-	// liveBatchRecords bounds how many records from the shards go to one file.
+	// liveBatchRecords bounds how many records from the shards wait in memory for their file. The clusters share it.
 	liveBatchRecords = 1 << 20
 	// lakeFor is how long the engine uses the lake's files before it checks whether a
 	// compaction has replaced some. Replaced files stay much longer.
@@ -35,9 +34,12 @@ const (
 	remoteFor = 5 * time.Second
 )
 
-// cut is a consistent view of all tables at one global sequence number. It does not
+// cut is a consistent view of a cluster's tables at one global sequence number. It does not
 // change.
 type cut struct {
+	of       *cluster
+	history  lineage.Name
+	lakeID   string
 	complete uint64 // rows up to this number come from the lake, later ones from the shards
 	through  uint64
 	loaded   time.Time // when the list of the lake's files was loaded
@@ -47,7 +49,9 @@ type cut struct {
 	wide     map[*tables.Table]bool
 	facts    *facts
 	days     settledDays
-	users    int // connections, sessions and the engine itself; guarded by the engine's mutex
+	form     string // equal in cuts whose views have the same columns and types
+	script   script
+	users    int // connections, sessions and the engine itself; guarded by the cluster's mutex
 }
 
 // lakeState is what was last loaded from the lake.
@@ -79,7 +83,7 @@ type live struct {
 }
 
 // ownFile is a file that the engine has written, with rows of one table from the shards.
-// The engine's mutex guards users and old.
+// The cluster's mutex guards users and old.
 type ownFile struct {
 	table *tables.Table
 	path  string
@@ -93,137 +97,152 @@ type ownFile struct {
 // already looking for new records, take waits for it, or until ctx ends. If that caller
 // fails, take fails with the same error: an attempt at a shard that is down takes long,
 // and callers would otherwise make theirs one after another.
-func (e *Engine) take(ctx context.Context) (*cut, error) {
-	earlier := e.failure.Load()
+func (cl *cluster) take(ctx context.Context) (*cut, error) {
+	earlier := cl.failure.Load()
 	select {
-	case e.refreshing <- struct{}{}:
+	case cl.refreshing <- struct{}{}:
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	defer func() { <-e.refreshing }()
-	if failure := e.failure.Load(); failure != earlier {
+	defer func() { <-cl.refreshing }()
+	if failure := cl.failure.Load(); failure != earlier {
 		return nil, *failure
 	}
-	if err := e.refresh(ctx); err != nil {
+	if err := cl.refresh(ctx); err != nil {
 		if ctx.Err() == nil { // a caller that gives up must not fail the others
-			e.failure.Store(&err)
+			cl.failure.Store(&err)
 		}
 		return nil, err
 	}
-	next := &cut{complete: e.lake.complete, through: e.lake.complete, loaded: e.lake.loaded, lake: e.lake.files, wide: e.lake.wide,
-		live: slices.Clone(e.live.files)}
-	if e.live.follower != nil {
-		next.through = e.live.follower.Through()
+	next := &cut{of: cl, history: cl.lake.history, lakeID: cl.lake.id,
+		complete: cl.lake.complete, through: cl.lake.complete, loaded: cl.lake.loaded, lake: cl.lake.files, wide: cl.lake.wide,
+		live: slices.Clone(cl.live.files)}
+	if cl.live.follower != nil {
+		next.through, next.history = cl.live.follower.Through(), cmp.Or(cl.live.follower.History(), next.history)
 	}
-	e.mu.Lock()
-	now := e.now
-	if now != nil && now.through == next.through && now.loaded.Equal(next.loaded) {
+	cl.mu.Lock()
+	now := cl.now
+	if now != nil && now.through == next.through && now.history == next.history && now.loaded.Equal(next.loaded) {
 		now.users++
-		e.mu.Unlock()
+		cl.mu.Unlock()
 		return now, nil
 	}
-	e.mu.Unlock()
-	e.describe(next)
-	e.mu.Lock()
-	defer e.mu.Unlock()
+	cl.mu.Unlock()
+	cl.describe(next)
+	next.settleForm(now)
+	cl.mu.Lock()
+	defer cl.mu.Unlock()
 	for _, f := range next.live {
 		f.users++
 	}
 	if now != nil {
-		e.drop(now)
+		cl.drop(now)
 	}
 	next.users = 2 // the engine and the caller
-	e.now = next
+	cl.now = next
 	return next, nil
 }
 
 // describe gives a new cut what is known of the lake and of the records after it.
-func (e *Engine) describe(c *cut) {
+func (cl *cluster) describe(c *cut) {
 	c.facts, c.money = newFacts(), make(map[*tables.Table]int)
-	c.facts.add(e.lake.facts)
-	c.facts.add(e.live.facts)
+	c.facts.add(cl.lake.facts)
+	c.facts.add(cl.live.facts)
+	if cl.entry != nil { // a cluster without instruments must not add decimals to the prices of the others
+		c.facts.decimals = max(c.facts.decimals, 0)
+	}
 	c.days = c.facts.settledThrough(c.through)
 	for _, t := range tables.All {
-		money, stored := e.lake.money[t]
+		money, stored := cl.lake.money[t]
 		if !stored {
-			money = max(e.live.money, e.lake.money[tables.CashMovements])
+			money = max(cl.live.money, cl.lake.money[tables.CashMovements])
 		}
 		c.money[t] = money
 	}
 }
 
-func (e *Engine) release(c *cut) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.drop(c)
+// hold adds a use to a cut that is in use.
+func (c *cut) hold() {
+	c.of.mu.Lock()
+	defer c.of.mu.Unlock()
+	c.users++
+}
+
+func (c *cut) release() {
+	c.of.mu.Lock()
+	defer c.of.mu.Unlock()
+	c.of.drop(c)
 }
 
 // drop ends one use of a cut, and removes files without users. The caller holds mu.
-func (e *Engine) drop(c *cut) {
+func (cl *cluster) drop(c *cut) {
 	if c.users--; c.users > 0 {
 		return
 	}
 	for _, f := range c.live {
 		f.users--
-		e.removeUnused(f)
+		cl.removeUnused(f)
 	}
 }
 
 // removeUnused removes a file if no cut needs it and none will. The caller holds mu.
-func (e *Engine) removeUnused(f *ownFile) {
+func (cl *cluster) removeUnused(f *ownFile) {
 	if f.old && f.users == 0 {
 		_ = os.Remove(f.path)
-		e.files.Sub(float64(f.bytes))
+		cl.engine.files.Sub(float64(f.bytes))
 	}
 }
 
 // retire excludes files from new cuts.
-func (e *Engine) retire(old func(*ownFile) bool) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.live.files = slices.DeleteFunc(e.live.files, func(f *ownFile) bool {
+func (cl *cluster) retire(old func(*ownFile) bool) {
+	cl.mu.Lock()
+	defer cl.mu.Unlock()
+	cl.live.files = slices.DeleteFunc(cl.live.files, func(f *ownFile) bool {
 		if f.old = old(f); f.old {
-			e.removeUnused(f)
+			cl.removeUnused(f)
 		}
 		return f.old
 	})
 }
 
-func (e *Engine) refresh(ctx context.Context) error {
-	if err := e.refreshLake(ctx); err != nil {
-		return fmt.Errorf("read the lake %s: %w", e.Lake.Root(), err)
+func (cl *cluster) refresh(ctx context.Context) error {
+	if err := cl.open(ctx); err != nil {
+		return err
 	}
-	if err := e.refreshLive(ctx); err != nil {
+	if err := cl.refreshLake(ctx); err != nil {
+		return fmt.Errorf("read the lake %s: %w", cl.Lake.Root(), err)
+	}
+	if err := cl.refreshLive(ctx); err != nil {
 		return fmt.Errorf("read the shards: %w", err)
 	}
 	return nil
 }
 
-func (e *Engine) refreshLake(ctx context.Context) error {
-	if e.Lake == nil {
+func (cl *cluster) refreshLake(ctx context.Context) error {
+	if cl.Lake == nil {
 		return nil
 	}
-	if e.remote && e.Client != nil && time.Since(e.lake.checked) < remoteFor {
+	if cl.remote && cl.Client != nil && time.Since(cl.lake.checked) < remoteFor {
 		return nil
 	}
 	began := time.Now()
 	last := tables.All[len(tables.All)-1]
-	t, err := e.Lake.Table(ctx, last)
+	t, err := cl.Lake.Table(ctx, last)
 	if err != nil {
 		return err
 	}
 	if t == nil { // the lake does not exist yet, or no longer
-		e.lake = lakeState{}
+		cl.lake = lakeState{}
 		return nil
 	}
-	if t.MetadataLocation() == e.lake.metadata && warehouse.LakeID(t) == e.lake.id && time.Since(e.lake.loaded) < lakeFor {
-		e.lake.checked = began
+	if t.MetadataLocation() == cl.lake.metadata && warehouse.LakeID(t) == cl.lake.id && time.Since(cl.lake.loaded) < lakeFor {
+		cl.lake.checked = began
 		return nil
 	}
 	state := lakeState{metadata: t.MetadataLocation(), loaded: time.Now(), checked: began}
 	state.files, state.money = make(map[*tables.Table][]warehouse.File), make(map[*tables.Table]int)
 	state.wide = make(map[*tables.Table]bool)
-	now, loaded, err := e.Lake.Contents(ctx, t)
+	now, loaded, err := cl.Lake.Contents(ctx, t)
 	if err != nil {
 		return err
 	}
@@ -251,11 +270,11 @@ func (e *Engine) refreshLake(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := e.learn(ctx, &state); err != nil {
+	if err := cl.learn(ctx, &state); err != nil {
 		return err
 	}
-	e.lake = state
-	e.dropCopies()
+	cl.lake = state
+	cl.dropCopies()
 	return nil
 }
 
@@ -266,9 +285,9 @@ func localPath(location string) (string, bool) {
 }
 
 // terms is the lake's history.Terms.
-func (e *Engine) terms(ctx context.Context, yield func(*record.Record) error) error {
-	for _, f := range e.lake.files[tables.TermsTable] {
-		if err := e.readRecords(ctx, tables.ReadTerms, &f, yield); err != nil {
+func (cl *cluster) terms(ctx context.Context, yield func(*record.Record) error) error {
+	for _, f := range cl.lake.files[tables.TermsTable] {
+		if err := cl.readRecords(ctx, tables.ReadTerms, &f, yield); err != nil {
 			return err
 		}
 	}
@@ -277,56 +296,57 @@ func (e *Engine) terms(ctx context.Context, yield func(*record.Record) error) er
 
 // refreshLive reads the records from the shards that are neither in the lake nor read
 // yet.
-func (e *Engine) refreshLive(ctx context.Context) error {
-	if e.Client == nil {
+func (cl *cluster) refreshLive(ctx context.Context) error {
+	if cl.Client == nil {
 		return nil
 	}
-	l := &e.live
+	l := &cl.live
 	// After a rollback, the lake lacks records whose local copies were retired.
-	if l.follower == nil || l.follower.Through() < e.lake.complete || e.lake.complete < l.after || e.lake.id != l.lake {
-		follower, err := history.Resume(ctx, e.Client, e.lake.history, e.lake.complete, e.lake.last, e.terms)
+	if l.follower == nil || l.follower.Through() < cl.lake.complete || cl.lake.complete < l.after || cl.lake.id != l.lake {
+		follower, err := history.Resume(ctx, cl.Client, cl.lake.history, cl.lake.complete, cl.lake.last, cl.terms)
 		if err != nil {
 			return err
 		}
-		l.follower, l.facts, l.lake = follower, newFacts(), e.lake.id
-		e.retire(func(*ownFile) bool { return true })
+		l.follower, l.facts, l.lake = follower, newFacts(), cl.lake.id
+		cl.retire(func(*ownFile) bool { return true })
 	}
-	e.retire(func(f *ownFile) bool { return f.last <= e.lake.complete })
-	l.after = e.lake.complete
+	cl.retire(func(f *ownFile) bool { return f.last <= cl.lake.complete })
+	l.after = cl.lake.complete
 	began := time.Now()
 	l.batch.Reset(l.follower.Through())
+	batchRecords := liveBatchRecords / max(1, len(cl.engine.clusters()))
 	var writing error
 	_, err := l.follower.Read(ctx, func(t streams.Transactions) error {
 		l.batch.Add(t.Records, t.Voids)
 		for _, r := range t.Records[t.Voids:] {
 			l.facts.addRecord(r)
 		}
-		if l.batch.Records < liveBatchRecords {
+		if l.batch.Records < batchRecords {
 			return nil
 		}
-		e.Progress("reading the shards: %d records in %.0f s", l.batch.Through-e.lake.complete, time.Since(began).Seconds())
-		writing = e.writeLive(ctx)
+		cl.engine.Progress("reading the shards: %d records in %.0f s", l.batch.Through-cl.lake.complete, time.Since(began).Seconds())
+		writing = cl.writeLive(ctx)
 		return writing
 	})
 	if err != nil && writing == nil && ctx.Err() != nil {
 		// The caller has given up. The next query goes on from here, or a long backlog would never be read.
 		keeping, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
-		if l.batch.Records == 0 || e.writeLive(keeping) == nil {
+		if l.batch.Records == 0 || cl.writeLive(keeping) == nil {
 			return err
 		}
 	}
 	if err == nil {
-		err = e.writeLive(ctx)
+		err = cl.writeLive(ctx)
 	}
 	if err == nil {
-		err = e.compactLive(ctx)
+		err = cl.compactLive(ctx)
 	}
 	if err != nil {
 		// Records that were yielded but not written would be missing. Begin again after
 		// the lake.
 		l.follower = nil
-		e.retire(func(*ownFile) bool { return true })
+		cl.retire(func(*ownFile) bool { return true })
 	}
 	return err
 }
@@ -339,10 +359,10 @@ const (
 )
 
 // compactLive compacts the small files of tables that have many.
-func (e *Engine) compactLive(ctx context.Context) error {
+func (cl *cluster) compactLive(ctx context.Context) error {
 	for _, t := range tables.All {
 		var small []*ownFile
-		for _, f := range e.live.files {
+		for _, f := range cl.live.files {
 			if f.table == t && f.bytes < liveBytesMany {
 				small = append(small, f)
 			}
@@ -350,15 +370,15 @@ func (e *Engine) compactLive(ctx context.Context) error {
 		if len(small) < liveFilesMax {
 			continue
 		}
-		if err := e.compactFiles(ctx, t, small); err != nil {
+		if err := cl.compactFiles(ctx, t, small); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (e *Engine) compactFiles(ctx context.Context, t *tables.Table, small []*ownFile) error {
-	money, err := e.live.follower.MoneyDecimals(ctx)
+func (cl *cluster) compactFiles(ctx context.Context, t *tables.Table, small []*ownFile) error {
+	money, err := cl.live.follower.MoneyDecimals(ctx)
 	if err != nil {
 		return err
 	}
@@ -375,20 +395,20 @@ func (e *Engine) compactFiles(ctx context.Context, t *tables.Table, small []*own
 		}
 		inputs, last = append(inputs, in), max(last, f.last)
 	}
-	err = e.addLive(t, last, func(w io.Writer) error {
+	err = cl.addLive(t, last, func(w io.Writer) error {
 		_, err := t.Merge(w, inputs, money)
 		return err
 	})
 	if err == nil {
-		e.retire(func(f *ownFile) bool { return slices.Contains(small, f) })
+		cl.retire(func(f *ownFile) bool { return slices.Contains(small, f) })
 	}
 	return err
 }
 
 // addLive writes a file with rows from the shards.
-func (e *Engine) addLive(t *tables.Table, last uint64, write func(io.Writer) error) error {
-	e.live.made++
-	path := filepath.Join(e.dir, fmt.Sprintf("%s-%d.parquet", t.Name, e.live.made))
+func (cl *cluster) addLive(t *tables.Table, last uint64, write func(io.Writer) error) error {
+	cl.live.made++
+	path := fmt.Sprintf("%s%s-%d.parquet", cl.stem, t.Name, cl.live.made)
 	f, err := os.Create(path)
 	if err != nil {
 		return err
@@ -398,14 +418,14 @@ func (e *Engine) addLive(t *tables.Table, last uint64, write func(io.Writer) err
 	if err := errors.Join(err, sizeErr, f.Close()); err != nil {
 		return errors.Join(err, os.Remove(path))
 	}
-	e.live.files = append(e.live.files, &ownFile{table: t, path: path, bytes: size, last: last})
-	e.files.Add(float64(size))
+	cl.live.files = append(cl.live.files, &ownFile{table: t, path: path, bytes: size, last: last})
+	cl.engine.files.Add(float64(size))
 	return nil
 }
 
 // writeLive writes the batch, one file for each table that has rows in it.
-func (e *Engine) writeLive(ctx context.Context) error {
-	l := &e.live
+func (cl *cluster) writeLive(ctx context.Context) error {
+	l := &cl.live
 	money, err := l.follower.MoneyDecimals(ctx)
 	if err != nil {
 		return err
@@ -419,7 +439,7 @@ func (e *Engine) writeLive(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		err = e.addLive(t, l.batch.Through, func(w io.Writer) error {
+		err = cl.addLive(t, l.batch.Through, func(w io.Writer) error {
 			_, err := t.Write(w, groups, money)
 			return err
 		})

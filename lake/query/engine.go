@@ -6,12 +6,13 @@
 // statement begins. The lake's files never change. The engine writes newer records from
 // the shards to files of the same format. DuckDB reads both. Of a lake in a bucket, a statement
 // fetches only the files that its conditions leave; see window.begin and scanFunction.
+//
+// With several clusters, all this holds for each of them; see common.go.
 package query
 
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"database/sql"
 	"database/sql/driver"
 	"errors"
@@ -20,7 +21,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
@@ -28,6 +28,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/countinghouse/countinghouse/lake/internal/venue"
 	"github.com/countinghouse/countinghouse/lake/metrics"
 	"github.com/countinghouse/countinghouse/lake/query/internal/filecache"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -39,6 +40,8 @@ import (
 type Config struct {
 	Lake   *warehouse.Lake
 	Client *client.Client
+	// Clusters, in place of Lake and Client, makes the tables those of several clusters. They share the bounds below.
+	Clusters *venue.Venue
 	// Dir is for temporary files, which Close removes; default: the system's.
 	Dir string
 	// MemoryBytes bounds the memory of queries. Beyond it they spill to Dir. Default 1
@@ -70,26 +73,28 @@ type Engine struct {
 
 	zone      *time.Location // of Config.TimeZone
 	zoneNames func() map[string]string
-	readings  sync.Map // the *reading of each window, by its key
+	readings  sync.Map // the *reading of each window and cluster; see window.keyOf
 
-	remote   bool // the lake is in a bucket
+	listings sync.Map // the names from Define that list tables; see lists
+
+	// lakeDirs are the lakes that DuckDB may read. It takes no more once it runs, so it gets copies of later ones.
+	lakeDirs []string
 	copies   *filecache.Cache
 	fetching *semaphore.Weighted // of fetchBytesMax
+	metrics  *metrics.Set
+	files    prometheus.Gauge
 
-	refreshing chan struct{}         // holds a token while a goroutine looks for new records; guards live and lake
-	failure    atomic.Pointer[error] // of the last refresh that failed; see take
-	live       live
-	lake       lakeState
-	metrics    *metrics.Set
-	files      prometheus.Gauge
-
-	mu  sync.Mutex // guards now, and the users of cuts and files
-	now *cut
+	mu        sync.Mutex
+	listed    []*cluster             // without Config.Clusters it has one, and never changes
+	made      int                    // counts clusters
+	described map[[2]string][]Column // by relation and cut.form
+	idle      []*Conn
+	closed    bool
 }
 
 // Open returns an engine. It reads the lake and the shards only when a query needs them.
 func Open(c Config) (*Engine, error) {
-	if c.Lake == nil && c.Client == nil {
+	if c.Lake == nil && c.Client == nil && c.Clusters == nil {
 		return nil, errors.New("neither a lake nor shards are given: there is nothing to query")
 	}
 	if c.MemoryBytes == 0 {
@@ -108,12 +113,9 @@ func Open(c Config) (*Engine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("temporary files: %w: set TMPDIR to a directory where this user may create files", err)
 	}
-	e := &Engine{Config: c, dir: dir, lock: lock, refreshing: make(chan struct{}, 1), fetching: semaphore.NewWeighted(fetchBytesMax)}
+	e := &Engine{Config: c, dir: dir, lock: lock, described: make(map[[2]string][]Column), fetching: semaphore.NewWeighted(fetchBytesMax)}
 	e.zoneNames = sync.OnceValue(e.listZones)
-	if c.Lake != nil {
-		_, local := localPath(c.Lake.Root())
-		e.remote = !local
-	}
+	e.findLakes()
 	e.metrics = metrics.New("sql")
 	e.files = e.metrics.Gauge("files_bytes", "Bytes of copies of the lake's files, and of rows that came from the shards.")
 	e.copies = filecache.New(filecache.Config{BytesMax: c.CopyBytes, Patience: roomWait, Grown: e.files.Add})
@@ -121,6 +123,29 @@ func Open(c Config) (*Engine, error) {
 		return nil, errors.Join(err, e.Close())
 	}
 	return e, nil
+}
+
+// findLakes sets lakeDirs, and the only cluster if there is no list.
+func (e *Engine) findLakes() {
+	allow := func(location string) {
+		if dir := directoryOf(location); dir != "" {
+			e.lakeDirs = append(e.lakeDirs, dir)
+		}
+	}
+	if e.Clusters != nil {
+		for _, c := range e.Clusters.Clusters() {
+			allow(c.Lake)
+		}
+		return
+	}
+	location := ""
+	if e.Lake != nil {
+		location = e.Lake.Root()
+	}
+	allow(location)
+	only := e.newCluster(location)
+	only.Lake, only.Client = e.Lake, e.Client
+	e.listed = []*cluster{only}
 }
 
 func (e *Engine) start() error {
@@ -150,10 +175,8 @@ func (e *Engine) start() error {
 	// Statements can reach only the data directories. They cannot write there, because
 	// sessions reject every statement that is not a query.
 	allowed := []string{quote(e.dir)}
-	if e.Lake != nil {
-		if path, local := localPath(e.Lake.Root()); local {
-			allowed = append(allowed, quote(path))
-		}
+	for _, dir := range e.lakeDirs {
+		allowed = append(allowed, quote(dir))
 	}
 	settings := []string{
 		"SET autoinstall_known_extensions = false", "SET autoload_known_extensions = false",
@@ -179,6 +202,13 @@ func (e *Engine) Collector() prometheus.Collector { return e.metrics }
 
 // Close ends all sessions and removes the temporary files.
 func (e *Engine) Close() error {
+	e.mu.Lock()
+	idle := e.idle
+	e.idle, e.closed = nil, true
+	e.mu.Unlock()
+	for _, c := range idle {
+		c.disconnect()
+	}
 	var err error
 	if e.db != nil {
 		err = e.db.Close()
@@ -203,15 +233,16 @@ func (e *Engine) Session(ctx context.Context) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	exec := func(ctx context.Context, statement string) error {
+	w := e.newWindow()
+	w.exec = func(ctx context.Context, statement string) error {
 		_, err := conn.ExecContext(ctx, statement)
 		return err
 	}
-	text := func(ctx context.Context, query, argument string) (s string, err error) {
+	w.text = func(ctx context.Context, query, argument string) (s string, err error) {
 		err = conn.QueryRowContext(ctx, query, argument).Scan(&s)
 		return s, err
 	}
-	return &Session{window: window{engine: e, key: rand.Text(), zone: e.zone, exec: exec, text: text}, conn: conn}, nil
+	return &Session{window: w, conn: conn}, nil
 }
 
 // Close ends the session.

@@ -29,7 +29,7 @@ type facts struct {
 	ticksMax uint64                 // bounds the price of every trade, without its sign
 
 	foreign       bool   // another engine than our exchange has written the records
-	currency      string // of that engine
+	currency      string // of the accounts
 	assets, units bool   // the tables asset_entries and price_units have rows
 	notes, busts  bool   // so have order_names and busts
 
@@ -96,8 +96,9 @@ func (k *facts) addRecord(r *record.Record) {
 	case record.TypeOrderAmend:
 		k.lotsMax = max(k.lotsMax, magnitude(r.OrderAmend().Volume))
 	case record.TypeAccountOpened:
-		if r.IsSequenceMark() && !k.foreign {
-			k.foreign, k.currency = true, strings.TrimRight(string(r.AccountOpened().Currency[:]), "\x00")
+		k.foreign = k.foreign || r.IsSequenceMark()
+		if k.currency == "" {
+			k.currency = strings.TrimRight(string(r.AccountOpened().Currency[:]), "\x00")
 		}
 	case record.TypeOrderNamed:
 		k.notes = true
@@ -139,10 +140,9 @@ func (k *facts) addBounds(t *tables.Table, f *warehouse.File) bool {
 	case tables.OrderEvents:
 		k.lotsMax = max(k.lotsMax, magnitudeMax(f, "volume"))
 	case tables.CashMovements: // another engine has only the events open and sequence, and our exchange lacks the second
-		if _, last, _ := f.TextRange("event"); last == "sequence" {
-			currency, _, _ := f.TextRange("currency")
-			k.foreign, k.currency = true, cmp.Or(k.currency, currency)
-		}
+		_, last, _ := f.TextRange("event")
+		currency, _, _ := f.TextRange("currency")
+		k.foreign, k.currency = k.foreign || last == "sequence", cmp.Or(k.currency, currency)
 	case tables.OrderNames:
 		k.notes = true
 	case tables.Busts:
@@ -180,7 +180,7 @@ func magnitudeMax(f *warehouse.File, column string) uint64 {
 }
 
 // learn sets the facts of a lake. It reads few files, and each only once.
-func (e *Engine) learn(ctx context.Context, s *lakeState) error {
+func (cl *cluster) learn(ctx context.Context, s *lakeState) error {
 	s.facts, s.read = newFacts(), make(map[string]*facts)
 	for t, files := range s.files {
 		for i := range files {
@@ -188,12 +188,12 @@ func (e *Engine) learn(ctx context.Context, s *lakeState) error {
 			if s.facts.addBounds(t, f) {
 				continue
 			}
-			of, err := e.factsOf(ctx, t, f)
+			of, err := cl.factsOf(ctx, t, f)
 			switch {
 			case err == nil:
 				s.read[f.Path] = of
 				s.facts.add(of)
-			case ctx.Err() != nil || e.remote && !errors.As(err, new(warehouse.Damage)):
+			case ctx.Err() != nil || cl.remote && !errors.As(err, new(warehouse.Damage)):
 				return err
 			// A damaged file must fail only the queries that depend on it.
 			case t == tables.TradingStates:
@@ -208,12 +208,12 @@ func (e *Engine) learn(ctx context.Context, s *lakeState) error {
 	return nil
 }
 
-func (e *Engine) factsOf(ctx context.Context, t *tables.Table, f *warehouse.File) (*facts, error) {
-	if known := e.lake.read[f.Path]; known != nil {
+func (cl *cluster) factsOf(ctx context.Context, t *tables.Table, f *warehouse.File) (*facts, error) {
+	if known := cl.lake.read[f.Path]; known != nil {
 		return known, nil
 	}
 	k := newFacts()
-	return k, e.readRecords(ctx, t.Read, f, func(r *record.Record) error {
+	return k, cl.readRecords(ctx, t.Read, f, func(r *record.Record) error {
 		k.addRecord(r)
 		return nil
 	})

@@ -31,12 +31,20 @@ var extended = []*tables.Table{tables.Trades, tables.Busts, tables.OrderEvents, 
 
 func (s shape) extends(t *tables.Table) bool { return s.Foreign && slices.Contains(extended, t) }
 
-// define returns the statement that gives a table the rows of a query.
-func (s shape) define(t *tables.Table, rows string) string {
+// storedName returns the name that define defines.
+func (s shape) storedName(t *tables.Table) string {
 	if s.extends(t) {
-		return "CREATE OR REPLACE TEMP MACRO " + storedPrefix + t.Name + "() AS TABLE " + rows
+		return storedPrefix + t.Name
 	}
-	return "CREATE OR REPLACE TEMP VIEW " + t.Name + " AS " + rows
+	return t.Name
+}
+
+// define returns the statement that gives a table the rows of a query.
+func (s shape) define(prefix string, t *tables.Table, rows string) string {
+	if s.extends(t) {
+		return createMacro + prefix + s.storedName(t) + "() AS TABLE " + rows
+	}
+	return createView + prefix + t.Name + " AS " + rows
 }
 
 // Stored names the rows of an extended table for a view that needs none of the added columns, which take time to plan.
@@ -77,21 +85,21 @@ func (s shape) extend(t *tables.Table) string {
 		t.Name, strings.Join(columns, ", "), record.TopicData, s.Stored(t.Name), joins)
 }
 
-// lookUps returns the macros over the functions of companions.go. key is that of the window. A history without such
+// lookUps returns the macros over the functions of companions.go. A history without such
 // records gets constants.
-func (s shape) lookUps(key string) []string {
+func (s shape) lookUps() []string {
 	if !s.Foreign {
 		return nil
 	}
 	texts, fees, may := "NULL::VARCHAR", "NULL::VARCHAR", "true"
 	if s.Notes {
-		texts = "internal_text_pieces(instrument, seq, " + quote(key) + ")"
+		texts = "internal_text_pieces(instrument, seq, internal_key())"
 		// With a constant text the optimizer makes a list of this, and the scan skips row groups by its ends.
 		may = fmt.Sprintf("seq BETWEEN coalesce(list_min(%[1]s), 0) AND coalesce(list_max(%[1]s), %[2]d) AND coalesce(list_contains(%[1]s, seq), true)",
-			"CAST(internal_bearers(topics, CAST(sought AS VARCHAR), "+quote(key)+") AS BIGINT[])", math.MaxInt64)
+			"CAST(internal_bearers(topics, CAST(sought AS VARCHAR), internal_key()) AS BIGINT[])", math.MaxInt64)
 	}
 	if s.Assets {
-		fees = "internal_fee_pieces(instrument, seq, " + quote(key) + ")"
+		fees = "internal_fee_pieces(instrument, seq, internal_key())"
 	}
 	return []string{
 		"CREATE OR REPLACE TEMP MACRO internal_texts(instrument, seq) AS " + texts,

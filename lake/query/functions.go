@@ -17,11 +17,11 @@ import (
 
 // defineFunctions defines the SQL functions that are written in Go.
 func (e *Engine) defineFunctions() error {
-	c, err := e.Connect()
+	c, err := e.connectBare()
 	if err != nil {
 		return err
 	}
-	defer c.Close()
+	defer c.disconnect()
 	all := []scalar{
 		{"client_id", []bindings.Type{bindings.TypeVarchar}, bindings.TypeUBigInt, clientIDs},
 		{"internal_client_text", []bindings.Type{bindings.TypeUBigInt}, bindings.TypeVarchar, clientTexts},

@@ -30,12 +30,12 @@ func TestSQLDoesNotJoinTwoHistories(t *testing.T) {
 		return s
 	}
 	e := openEngine(t, Config{Lake: l, Client: fill(1).Client}).engine
-	if err := takeTogether(e, ctx)[0]; err != nil {
+	if err := takeTogether(e.listed[0], ctx)[0]; err != nil {
 		t.Fatal(err)
 	}
 	fill(2)
 	for range 2 {
-		if err := takeTogether(e, ctx)[0]; !errors.Is(err, lineage.ErrForeign) {
+		if err := takeTogether(e.listed[0], ctx)[0]; !errors.Is(err, lineage.ErrForeign) {
 			t.Errorf("got %v", err)
 		}
 	}

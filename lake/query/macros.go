@@ -74,6 +74,11 @@ func ownTables(body []sqltext.Token) []sqltext.Token {
 	return body
 }
 
+// signature returns what stands between the view's name and its query.
+func (m *macro) signature() string {
+	return sqltext.Join(m.begin[slices.IndexFunc(m.begin, func(t sqltext.Token) bool { return t.Is("(") }):])
+}
+
 // scoped returns the definition of the view that evaluates its arguments in a scope without columns.
 func (m *macro) scoped() string {
 	given := make([]string, len(m.parameters))

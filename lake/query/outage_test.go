@@ -33,7 +33,7 @@ func (q *queued) Done() <-chan struct{} {
 }
 
 // takeTogether queues one take for each context, lets them run, and returns their errors.
-func takeTogether(e *Engine, contexts ...context.Context) []error {
+func takeTogether(e *cluster, contexts ...context.Context) []error {
 	errs := make([]error, len(contexts))
 	var all sync.WaitGroup
 	e.refreshing <- struct{}{}
@@ -42,7 +42,7 @@ func takeTogether(e *Engine, contexts ...context.Context) []error {
 		all.Go(func() {
 			var c *cut
 			if c, errs[i] = e.take(q); c != nil {
-				e.release(c)
+				c.release()
 			}
 		})
 		<-q.waiting
@@ -56,7 +56,7 @@ func takeTogether(e *Engine, contexts ...context.Context) []error {
 func TestWaitingStatementsShareAFailure(t *testing.T) {
 	s, ctx := laketest.StartShards(t, 1), t.Context()
 	s.Store(t, laketest.Day(t, 1, 100))
-	e := openEngine(t, Config{Client: s.Client}).engine
+	e := openEngine(t, Config{Client: s.Client}).engine.listed[0]
 
 	canceled, cancel := context.WithCancel(ctx)
 	cancel()

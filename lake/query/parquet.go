@@ -1,7 +1,6 @@
 package query
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,19 +20,20 @@ func (e *Engine) WriteParquet(ctx context.Context, query, path string) (rows int
 		return 0, err
 	}
 	defer s.Close()
-	if err := s.refresh(ctx); err != nil {
+	if err := s.open(ctx, query); err != nil {
 		return 0, err
 	}
-	if len(query) <= TextBytesMax {
-		tokens, err := exactCasts(s.searchTexts(sqltext.Tokens(query)), nil)
-		if err = cmp.Or(err, s.exec(ctx, numericMacros)); err != nil {
-			return 0, err
-		}
-		chooseViews(tokens)
-		query = sqltext.Join(tokens)
-		if wide := widen(query); wide != query && s.check(wide) == nil {
-			query = wide
-		}
+	tokens, err := exactCasts(s.searchTexts(sqltext.Tokens(query)), nil)
+	if err != nil {
+		return 0, err
+	}
+	chooseViews(tokens)
+	query = sqltext.Join(tokens)
+	if err := s.show(ctx, query); err != nil {
+		return 0, err
+	}
+	if wide := widen(query); wide != query && s.check(wide) == nil {
+		query = wide
 	}
 	if err := s.check(query); err != nil {
 		return 0, err

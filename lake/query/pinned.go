@@ -1,32 +1,61 @@
 package query
 
-import "context"
+import (
+	"context"
+	"slices"
 
-// Pinned is one state of all tables, which several statements can read; see Conn.RunAt.
+	"golang.org/x/sync/errgroup"
+)
+
+// Pinned is one state of all tables, which several statements can read; see Conn.RunAt. With Config.Clusters it has the
+// clusters that Pin found listed, each as of the first statement that reads it, and serves one statement at a time.
 type Pinned struct {
-	engine *Engine
-	cut    *cut
+	clusters []*cluster
+	cuts     []*cut // for each cluster; nil until it is read
 }
 
 // Pin returns the newest state. The caller releases it.
 func (e *Engine) Pin(ctx context.Context) (*Pinned, error) {
-	c, err := e.take(ctx)
-	if err != nil {
+	p := e.pinLater()
+	if e.Clusters != nil {
+		return p, nil
+	}
+	if _, err := p.read(ctx, p.clusters); err != nil {
 		return nil, err
 	}
-	return &Pinned{e, c}, nil
+	return p, nil
+}
+
+func (e *Engine) pinLater() *Pinned {
+	all := e.clusters()
+	return &Pinned{clusters: all, cuts: make([]*cut, len(all))}
 }
 
 // Release must be called once. Results that are open go on.
-func (p *Pinned) Release() { p.engine.release(p.cut) }
-
-// takeAt is take for a pinned state, or for the newest if p is nil.
-func (e *Engine) takeAt(ctx context.Context, p *Pinned) (*cut, error) {
-	if p == nil {
-		return e.take(ctx)
+func (p *Pinned) Release() {
+	for _, c := range p.cuts {
+		if c != nil {
+			c.release()
+		}
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	p.cut.users++
-	return p.cut, nil
+}
+
+// read returns the cuts of some clusters, which last until Release.
+func (p *Pinned) read(ctx context.Context, needed []*cluster) ([]*cut, error) {
+	cuts := make([]*cut, len(needed))
+	var reading errgroup.Group
+	for i, cl := range needed {
+		at := slices.Index(p.clusters, cl)
+		reading.Go(func() (err error) {
+			if p.cuts[at] == nil {
+				p.cuts[at], err = cl.reach(ctx)
+			}
+			cuts[i] = p.cuts[at]
+			return err
+		})
+	}
+	if err := reading.Wait(); err != nil {
+		return nil, err
+	}
+	return cuts, checkDistinct(cuts)
 }

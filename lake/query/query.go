@@ -32,7 +32,7 @@ func refuseWriting(text string) error {
 
 // Query runs one query over the newest cut. The caller closes the rows.
 func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
-	if err := s.refresh(ctx); err != nil {
+	if err := s.open(ctx, query); err != nil {
 		return nil, err
 	}
 	if err := s.check(query); err != nil {
@@ -41,6 +41,9 @@ func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Ro
 	tokens := s.searchTexts(sqltext.Tokens(query))
 	chooseViews(tokens)
 	query = sqltext.Join(tokens)
+	if err := s.show(ctx, query); err != nil {
+		return nil, err
+	}
 	end, err := s.begin(ctx, query)
 	if err != nil {
 		return nil, err
@@ -48,6 +51,20 @@ func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Ro
 	defer end() // duckdb-go collects all rows at once
 	rows, err := s.conn.QueryContext(ctx, query, args...)
 	return rows, translated(err)
+}
+
+// open makes the session see the newest cuts that a query needs, and what it names.
+func (s *Session) open(ctx context.Context, query string) error {
+	if len(query) > TextBytesMax {
+		return ErrLong
+	}
+	if err := refuseWriting(query); err != nil {
+		return err
+	}
+	if err := s.moveTo(ctx, nil, query); err != nil {
+		return err
+	}
+	return s.show(ctx, query)
 }
 
 // check returns an error unless the text is exactly one query.

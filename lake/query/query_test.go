@@ -238,12 +238,12 @@ func TestLiveFilesAreCompacted(t *testing.T) {
 			before = int(one[int64](t, slow, "select count(*) from cash_movements"))
 		}
 	}
-	for _, f := range q.engine.live.files {
+	for _, f := range q.engine.listed[0].live.files {
 		if _, err := os.Stat(f.path); err != nil {
 			t.Error(err)
 		}
 	}
-	if n := len(q.engine.live.files); n > 4*liveFilesMax {
+	if n := len(q.engine.listed[0].live.files); n > 4*liveFilesMax {
 		t.Errorf("%d files are left of some %d queries", n, parts)
 	}
 	// The old session still has its files.
@@ -324,7 +324,7 @@ func TestStatementsSpareABucket(t *testing.T) {
 		if want := part[len(part)-1].GlobalSeq; uint64(got) != want {
 			t.Errorf("query %d sees records up to %d, want %d", i, got, want)
 		}
-		q.engine.lake.checked = time.Now().Add(time.Hour) // however slow this machine is
+		q.engine.listed[0].lake.checked = time.Now().Add(time.Hour) // however slow this machine is
 	}
 }
 
@@ -397,16 +397,16 @@ func TestACancelledQueryKeepsWhatWasRead(t *testing.T) {
 	s.Store(t, parts[0])
 	const count = "select count(*) from order_events"
 	before := one[int64](t, q, count)
-	files := len(q.engine.live.files)
+	files := len(q.engine.listed[0].live.files)
 	s.Store(t, parts[1])
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := q.engine.refreshLive(ctx); err == nil || len(q.engine.live.files) != files || files == 0 {
-		t.Errorf("%v; %d of %d files are left", err, len(q.engine.live.files), files)
+	if err := q.engine.listed[0].refreshLive(ctx); err == nil || len(q.engine.listed[0].live.files) != files || files == 0 {
+		t.Errorf("%v; %d of %d files are left", err, len(q.engine.listed[0].live.files), files)
 	}
 	for patience, err := 50*time.Microsecond, ctx.Err(); err != nil; patience += patience / 8 { // cancelled at ever later points
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		if err = q.engine.refreshLive(ctx); err != nil && patience > 30*time.Second {
+		if err = q.engine.listed[0].refreshLive(ctx); err != nil && patience > 30*time.Second {
 			t.Fatal(err)
 		}
 		cancel()

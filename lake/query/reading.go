@@ -7,14 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
-// reading is what a connection's statement reads. The SQL functions that are written in Go find it by the window's key.
+// reading is what a connection's statement reads of one cluster. The SQL functions that are written in Go find it by window.keyOf.
 type reading struct {
 	ctx      context.Context
 	cut      *cut
@@ -24,7 +23,16 @@ type reading struct {
 	searches  searches
 	stretches stretches
 
-	rows, rowsDone atomic.Int64 // in the files of the scans that have begun
+	*progress
+}
+
+// resetReadings begins a statement's reading of each cut that the connection sees.
+func (w *window) resetReadings(ctx context.Context, planning bool) {
+	w.progress.rows.Store(0)
+	w.progress.rowsDone.Store(0)
+	for _, c := range w.seen {
+		w.engine.readings.Store(w.keyOf(c), &reading{ctx: ctx, cut: c, planning: planning, progress: w.progress})
+	}
 }
 
 // selection is the part of a table that a statement needs.
@@ -58,7 +66,7 @@ func (w *window) withStandIn(t *tables.Table, c *cut, rows string) string {
 		fmt.Fprintf(&nulls, ", NULL::%s", column.Type)
 		fmt.Fprintf(&names, `, "%s"`, column.Name)
 	}
-	table, key := quote(t.Name), quote(w.key)
+	table, key := quote(c.of.prefix+t.Name), quote(w.keyOf(c))
 	return fmt.Sprintf("SELECT * FROM (%s) WHERE NOT internal_planning(%s) UNION ALL ", rows, key) +
 		fmt.Sprintf("SELECT * EXCLUDE (source) FROM %s(%s%s, num_rows := 1000000000) t(source%s) WHERE internal_planning(%s)", standIn, table, &nulls, &names, key)
 }
@@ -67,7 +75,7 @@ func (w *window) withStandIn(t *tables.Table, c *cut, rows string) string {
 // when it is over.
 func (w *window) begin(ctx context.Context, query string, args ...*string) (end func(), err error) {
 	e := w.engine
-	if !e.remote {
+	if !w.seesRemote() {
 		return func() {}, nil
 	}
 	// Within a transaction, now() is the same in the plan and in the query.
@@ -85,13 +93,15 @@ func (w *window) begin(ctx context.Context, query string, args ...*string) (end 
 		return nil, err
 	}
 	conditions := prune.Read([]byte(plan), standIn, prune.Context{Zone: w.zone, Rising: e.rising})
-	r := &reading{ctx: ctx, cut: w.seen, needed: make(map[*tables.Table]selection)}
-	for t, files := range w.seen.lake {
-		if c, ok := conditions[t.Name]; ok {
-			r.needed[t] = selection{slices.DeleteFunc(slices.Clone(files), func(f warehouse.File) bool { return c.Excludes(&f) }), c.SQL}
+	for _, seen := range w.seen {
+		r := &reading{ctx: ctx, cut: seen, progress: w.progress, needed: make(map[*tables.Table]selection)}
+		for t, files := range seen.lake {
+			if c, ok := conditions[seen.of.prefix+t.Name]; ok {
+				r.needed[t] = selection{slices.DeleteFunc(slices.Clone(files), func(f warehouse.File) bool { return c.Excludes(&f) }), c.SQL}
+			}
 		}
+		e.readings.Store(w.keyOf(seen), r)
 	}
-	e.readings.Store(w.key, r)
 	return end, nil
 }
 
@@ -101,7 +111,7 @@ const freshTypes = "debug_verify_column_bindings"
 
 // plan returns a query's optimized plan as JSON, or DuckDB's reason for having none.
 func (w *window) plan(ctx context.Context, query string) (string, error) {
-	w.engine.readings.Store(w.key, &reading{ctx: ctx, cut: w.seen, planning: true})
-	defer w.engine.readings.Store(w.key, &reading{ctx: ctx, cut: w.seen})
+	w.resetReadings(ctx, true)
+	defer w.resetReadings(ctx, false)
 	return w.text(ctx, "SELECT json_serialize_plan($1::VARCHAR, optimize := true, skip_null := true)::VARCHAR", query)
 }

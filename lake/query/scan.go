@@ -139,7 +139,7 @@ func (r *fileReader) next(s *scan, out bindings.DataChunk) error {
 
 func (r *fileReader) open(s *scan, f *warehouse.File) (err error) {
 	ctx := s.reading.ctx
-	if r.done, err = s.engine.use(ctx, f); err != nil {
+	if r.done, err = s.reading.cut.of.use(ctx, f); err != nil {
 		return err
 	}
 	if r.conn, err = s.engine.connectBare(); err != nil {
@@ -147,7 +147,7 @@ func (r *fileReader) open(s *scan, f *warehouse.File) (err error) {
 	}
 	r.file = f
 	r.result, err = r.conn.stream(ctx, fmt.Sprintf("SELECT %s FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq <= %d AND (%s)",
-		s.selectList, quote(s.engine.pathOf(f)), s.reading.cut.complete, cmp.Or(s.where, "true")))
+		s.selectList, quote(s.reading.cut.of.pathOf(f)), s.reading.cut.complete, cmp.Or(s.where, "true")))
 	return err
 }
 
@@ -156,7 +156,7 @@ func (r *fileReader) close() {
 		r.result.Close()
 	}
 	if r.conn != nil {
-		r.conn.Close()
+		r.conn.disconnect()
 	}
 	if r.done != nil {
 		r.done()

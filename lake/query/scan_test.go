@@ -28,7 +28,7 @@ func copiedDays(t *testing.T, e *Engine) string {
 		}
 	}
 	slices.Sort(days)
-	e.copies.KeepOnly(nil)
+	e.copies.KeepOnly("", nil)
 	return strings.Join(slices.Compact(days), " ")
 }
 
@@ -90,7 +90,7 @@ func TestALakeLargerThanTheCache(t *testing.T) {
 	}
 
 	total := int64(0)
-	for _, files := range roomy.seen.lake {
+	for _, files := range roomy.seen[0].lake {
 		for _, f := range files {
 			total += f.Bytes
 		}
@@ -102,7 +102,7 @@ func TestALakeLargerThanTheCache(t *testing.T) {
 		}
 	}
 	run(t, t.Context(), tight, "select unnest(list_resize([trade_id], 100000)) from trades").Close()
-	tight.engine.copies.KeepOnly(nil)
+	tight.engine.copies.KeepOnly("", nil)
 	if days := copiedDays(t, tight.engine); days != "" {
 		t.Errorf("a result that was closed early keeps copies of the days %s", days)
 	}

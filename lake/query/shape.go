@@ -2,10 +2,15 @@ package query
 
 import (
 	_ "embed"
+	"fmt"
 	"math"
 	"math/bits"
+	"regexp"
+	"slices"
 	"strings"
 	"text/template"
+
+	"github.com/countinghouse/countinghouse/lake/tables"
 )
 
 var (
@@ -27,13 +32,13 @@ var (
 
 // viewMacros has the parameters of the views, which are the same for every shape.
 var viewMacros = func() map[string]*macro {
-	script, _ := shape{}.render(viewScript) // defineViews reports the error
-	_, macros := definitions(script)
+	_, macros := definitions(shape{}.render(viewScript))
 	return macros
 }()
 
 // shape is what the definitions of the views depend on. It rarely changes. A history pays only for what it has.
 type shape struct {
+	Common       bool   // the cluster is part of the common view
 	Foreign      bool   // another engine has written the records
 	Currency     string // its currency, as an SQL literal
 	Assets       bool   // it has stated amounts of named assets, which have more decimals than the currency
@@ -46,7 +51,7 @@ type shape struct {
 func (c *cut) shape() shape {
 	k := c.facts
 	return shape{
-		Foreign: k.foreign, Currency: quote(k.currency), Assets: k.foreign && k.assets, Units: k.units,
+		Common: c.of.prefix != "", Foreign: k.foreign, Currency: quote(k.currency), Assets: k.foreign && k.assets, Units: k.units,
 		Notes: k.foreign && k.notes, Busts: k.foreign && k.busts,
 		WideLots: overflows(k.lotsMax, c.through), WideTurnover: overflows(k.lotsMax, k.ticksMax),
 	}
@@ -59,8 +64,66 @@ func overflows(a, b uint64) bool {
 }
 
 // render returns the statements of a script.
-func (s shape) render(script *template.Template) ([]string, error) {
+func (s shape) render(script *template.Template) []string {
 	var text strings.Builder
-	err := script.Execute(&text, s)
-	return strings.Split(text.String(), ";\n"), err
+	_ = script.Execute(&text, s) // it fails only for a field that shape lacks, and then every test does
+	return strings.Split(text.String(), ";\n")
+}
+
+// script has a cluster's views and macros, by their names without the cluster's prefix. The tables are not in it.
+type script map[string]definition
+
+// mention matches where a script defines or uses a name.
+var mention = regexp.MustCompile(`(temp\.main\.|TEMP VIEW )\w+|\w+\(`)
+
+// compile returns the script of a shape, in which all names begin with a prefix.
+func (s shape) compile(prefix string) script {
+	views, _ := definitions(s.render(viewScript))
+	statements := slices.Concat(views, s.lookUps(), s.render(companionScript), strings.Split(numericMacros, ";\n"))
+	isOurs := map[string]bool{keyMacro: true, shownMacro: true}
+	for _, t := range tables.All {
+		isOurs[s.storedName(t)] = true
+		if s.extends(t) {
+			statements = append(statements, s.extend(t))
+		}
+	}
+	all := make(script)
+	for _, statement := range statements {
+		if name, text := nameOf(statement); name != "" {
+			all[name], isOurs[name] = definition{text: text}, true
+		}
+	}
+	for name, d := range all {
+		d.text = mention.ReplaceAllStringFunc(d.text, func(found string) string {
+			at := strings.LastIndexAny(found, ". ") + 1
+			used := strings.TrimSuffix(found[at:], "(")
+			if !isOurs[used] {
+				return found
+			}
+			d.uses = append(d.uses, prefix+used)
+			return found[:at] + prefix + found[at:]
+		})
+		all[name] = d
+	}
+	return all
+}
+
+// settleForm sets the form and the script of a new cut. before is the cluster's previous cut, or nil.
+func (c *cut) settleForm(before *cut) {
+	s := c.shape()
+	if before != nil && before.shape() == s {
+		c.script = before.script
+	} else {
+		c.script = s.compile(c.of.prefix)
+	}
+	quoteDecimals := -1
+	for _, a := range c.facts.quotes {
+		quoteDecimals = max(quoteDecimals, a.decimals)
+	}
+	s.Currency = ""
+	form := []any{s, c.facts.priceDecimals(), c.facts.large, quoteDecimals, c.facts.quotesErr != nil}
+	for _, t := range tables.All {
+		form = append(form, c.money[t], c.wide[t])
+	}
+	c.form = fmt.Sprint(form...)
 }

@@ -47,11 +47,32 @@ func (c *Conn) Prepare(ctx context.Context, text string, types []string) (*State
 	if len(text) > TextBytesMax {
 		return nil, ErrLong
 	}
+	if c.engine.Clusters != nil {
+		return c.prepareCommon(ctx, func() (*Statement, error) { return c.prepare(ctx, text, types) })
+	}
+	if _, err := c.describer(ctx, ""); err != nil { // searchTexts needs a cut
+		return nil, err
+	}
+	return c.prepare(ctx, text, types)
+}
+
+// describer returns the connection that describes a query, on which all that the query names is defined.
+func (c *Conn) describer(ctx context.Context, query string) (*Conn, error) {
+	if c.engine.Clusters != nil {
+		if err := c.sketch(ctx, query); err != nil {
+			return nil, err
+		}
+		return c.outline.Conn, nil
+	}
 	if c.seen == nil {
-		if err := c.refresh(ctx); err != nil {
+		if err := c.moveTo(ctx, nil, query); err != nil {
 			return nil, err
 		}
 	}
+	return c, c.show(ctx, query)
+}
+
+func (c *Conn) prepare(ctx context.Context, text string, types []string) (*Statement, error) {
 	tokens := sqltext.Tokens(text)
 	if err := checkClientIDs(tokens); err != nil {
 		return nil, err
@@ -75,14 +96,24 @@ func (c *Conn) Prepare(ctx context.Context, text string, types []string) (*State
 	announced := typeArguments(tokens, types)
 	tokens = c.searchTexts(tokens)
 	chooseViews(tokens)
-	c.typeLists(ctx, tokens, types)
-	s, err := c.prepareTyped(ctx, tokens, slices.Clone(types))
+	d, err := c.describer(ctx, sqltext.Join(tokens))
+	if err != nil {
+		return nil, err
+	}
+	d.typeLists(ctx, tokens, types)
+	s, err := d.prepareTyped(ctx, tokens, slices.Clone(types))
+	if err != nil && strings.HasPrefix(err.Error(), "Catalog Error") { // DuckDB suggests only names that are defined
+		if _, err := c.describer(ctx, everything); err != nil {
+			return nil, err
+		}
+		s, err = d.prepareTyped(ctx, tokens, slices.Clone(types))
+	}
 	if i := slices.Index(types, numeric); err != nil && i >= 0 {
 		// Some clients call every number numeric, also where only an integer will do, as in range($1).
 		for ; i >= 0; i = slices.Index(types, numeric) {
 			types[i] = ""
 		}
-		if inferred, again := c.prepareTyped(ctx, tokens, types); again == nil {
+		if inferred, again := d.prepareTyped(ctx, tokens, types); again == nil {
 			s, err = inferred, nil
 		}
 	}
@@ -320,7 +351,11 @@ func (c *Conn) ColumnsFor(ctx context.Context, s *Statement, args []*string) ([]
 	if err != nil || text == s.text {
 		return s.Columns, err
 	}
-	return c.columns(ctx, text)
+	d, err := c.describer(ctx, text)
+	if err != nil {
+		return nil, err
+	}
+	return d.columns(ctx, text)
 }
 
 // Run runs a statement over the newest cut. Each argument is a value as text, nil for
@@ -335,7 +370,10 @@ func (c *Conn) RunAt(ctx context.Context, at *Pinned, s *Statement, args []*stri
 	if err != nil {
 		return nil, err
 	}
-	if err := c.moveTo(ctx, at); err != nil {
+	if err := c.moveTo(ctx, at, text, args...); err != nil {
+		return nil, err
+	}
+	if err := c.show(ctx, text); err != nil {
 		return nil, err
 	}
 	fetching, cancel := context.WithCancel(ctx)

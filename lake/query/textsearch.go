@@ -28,7 +28,8 @@ var afterWhere = []string{")", ";", "group", "having", "window", "qualify", "ord
 // searchTexts adds a condition on global_seq that such comparisons imply. It does so where a WHERE follows one
 // table, so that it is certain what the names stand for.
 func (w *window) searchTexts(tokens []sqltext.Token) []sqltext.Token {
-	if w.shape == nil || !w.shape.Notes || !slices.ContainsFunc(tokens, func(t sqltext.Token) bool { return topicsOfColumns[t.Name()] != 0 }) {
+	mayHaveTexts := w.engine.Clusters != nil || w.seen[0].shape().Notes
+	if !mayHaveTexts || !slices.ContainsFunc(tokens, func(t sqltext.Token) bool { return topicsOfColumns[t.Name()] != 0 }) {
 		return tokens
 	}
 	s := textSearch{tokens: tokens, groups: sqlshape.Groups(tokens)}

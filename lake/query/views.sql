@@ -11,6 +11,10 @@ CREATE OR REPLACE TEMP MACRO as_zone(time_zone) AS coalesce(CAST(time_zone AS VA
 CREATE OR REPLACE TEMP MACRO as_time_of_day(t) AS CASE WHEN try_cast(t AS TIME) IS NULL
   THEN error('"' || coalesce(CAST(t AS VARCHAR), 'null') || '" is no time of day: use such as ''21:00''') ELSE try_cast(t AS TIME) END;
 
+-- The first global_seq of the last settlement up to a time, and the trading day of a time.
+CREATE OR REPLACE TEMP MACRO last_settled(moment) AS internal_settled_seq(moment, internal_key());
+CREATE OR REPLACE TEMP MACRO internal_trading_day(moment) AS internal_settled_day(moment, internal_key());
+
 -- The number that an id spells, or null. The text 007 is not the number 7.
 CREATE OR REPLACE TEMP MACRO id_number(id) AS
   CASE WHEN typeof(id) <> 'VARCHAR' OR regexp_full_match(CAST(id AS VARCHAR), '[1-9][0-9]*') THEN try_cast(id AS UBIGINT) END;
@@ -122,11 +126,11 @@ SELECT instrument, step AS trading_day, shown(open * tick) AS open, shown(high *
 FROM b JOIN internal_steps() USING (instrument){{if .Foreign}} LEFT JOIN internal_lots() USING (instrument){{end}} ORDER BY instrument, trading_day;
 
 -- The orders that rested in an instrument's book at a time, by price, with the lots that icebergs hid. Unlike began,
--- last_settled is known before the query runs, and so skips the files of earlier days.
+-- last_settled is known before the query runs, and so skips the files of earlier days. The common view has instrumentCheck.
 CREATE OR REPLACE TEMP MACRO book_at(symbol, moment) AS TABLE
 WITH day AS (
-  SELECT CASE WHEN (SELECT count(*) FROM terms WHERE instrument = symbol) = 0 THEN error('there is no instrument "' || symbol || '": the table terms has all')
-         ELSE coalesce(max(global_seq), 0) END AS began
+  SELECT {{if .Common}}coalesce(max(global_seq), 0){{else}}CASE WHEN (SELECT count(*) FROM terms WHERE instrument = symbol) = 0 THEN error('there is no instrument "' || symbol || '": the table terms has all')
+         ELSE coalesce(max(global_seq), 0) END{{end}} AS began
   FROM settlements WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment))
 ), events AS (
   SELECT instrument, order_id, event, side, price, volume, global_seq,

@@ -22,6 +22,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/lake/internal/venue"
 	"github.com/countinghouse/countinghouse/lake/query"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 	"github.com/countinghouse/countinghouse/lake/reach"
@@ -62,6 +63,7 @@ type flags struct {
 	shards   reach.Shards
 	log      program.Log
 	lake     string
+	clusters string
 	catalog  warehouse.Options
 	commands []string
 	file     string
@@ -79,10 +81,11 @@ type flags struct {
 func newCommand() *cobra.Command {
 	f := flags{format: "table"}
 	cmd := &cobra.Command{
-		Use:   "countinghouse-sql --lake DIR|URL [--shards FILE]",
+		Use:   "countinghouse-sql --lake DIR|URL [--shards FILE] | --clusters FILE",
 		Short: "Query an exchange's whole history with SQL",
 		Long: "Runs SQL over a lake and the newer records in the shards, each row once. Without --command or --file it\n" +
-			"reads queries from standard input, or prompts for them on a terminal.\n\n" +
+			"reads queries from standard input, or prompts for them on a terminal.\n" +
+			"With --clusters, every table and view has the columns cluster and currency, and \"set skip_clusters = 'a, b';\" leaves some out.\n\n" +
 			contents,
 		Example: "  countinghouse-sql --lake /data/lake -c \"from bars('1m') where instrument = 'IF2501'\"\n" +
 			"  countinghouse-sql --lake /data/lake -c \"from bars('1m')\" -o svg --out bars.svg\n" +
@@ -97,6 +100,7 @@ func newCommand() *cobra.Command {
 	cmd.AddCommand(newPasswordCommand())
 	fs := cmd.Flags()
 	fs.StringVar(&f.lake, "lake", "", "`directory or URL` (s3://BUCKET/PREFIX) of the lake")
+	fs.StringVar(&f.clusters, "clusters", "", "`file` that lists several clusters (YAML), to query them together; it may change at any time")
 	reach.BindCatalog(cmd, &f.catalog)
 	fs.StringArrayVarP(&f.commands, "command", "c", nil, "`query` to run; for several, separate them by semicolons or repeat the flag")
 	fs.StringVarP(&f.file, "file", "f", "", "`file` with queries to run")
@@ -146,8 +150,8 @@ func (f *flags) run(cmd *cobra.Command) error {
 	if err := f.serve.check(); err != nil {
 		return err
 	}
-	if f.lake == "" && !f.shards.Given() {
-		return fmt.Errorf("%w: --lake: name a lake, or shards with --shards, or both", program.ErrUsage)
+	if err := f.checkSource(cmd); err != nil {
+		return err
 	}
 	log, err := f.log.Logger(cmd.ErrOrStderr())
 	if err != nil {
@@ -156,6 +160,12 @@ func (f *flags) run(cmd *cobra.Command) error {
 	p := output.New(output.Human, cmd.OutOrStdout(), cmd.ErrOrStderr())
 	config := query.Config{MemoryBytes: f.memory, CopyBytes: f.copies, Threads: f.threads, TimeZone: f.timeZone(), Progress: p.Progress}
 	ctx := cmd.Context()
+	if f.clusters != "" {
+		if config.Clusters, err = venue.Open(f.clusters, f.catalog, log); err != nil {
+			return fmt.Errorf("%w: --clusters: %w", program.ErrUsage, err)
+		}
+		defer config.Clusters.Close()
+	}
 	if f.lake != "" {
 		f.catalog.Log = log
 		f.catalog.OnlySource = !f.shards.Given()
@@ -270,13 +280,15 @@ type asker struct {
 	printer *output.Printer
 	out     io.Writer
 	errors  io.Writer
+	skipped string // the value of query.SkipSetting
 }
 
 // all runs queries that are separated by semicolons, up to the first error.
 func (a *asker) all(ctx context.Context, text string) error {
 	statements := sqltext.Statements(sqltext.Tokens(text))
-	if len(statements) > 1 && a.format != "table" && a.format != "csv" {
-		return fmt.Errorf("%w: --output %s: takes one query, and there are %d", program.ErrUsage, a.format, len(statements))
+	queries := len(slices.DeleteFunc(slices.Clone(statements), isSkipSetting))
+	if queries > 1 && a.format != "table" && a.format != "csv" {
+		return fmt.Errorf("%w: --output %s: takes one query, and there are %d", program.ErrUsage, a.format, queries)
 	}
 	for _, tokens := range statements {
 		if err := a.one(ctx, strings.TrimSpace(sqltext.Join(tokens))); err != nil {
@@ -303,6 +315,10 @@ func (a *asker) one(ctx context.Context, q string) error {
 }
 
 func (a *asker) ask(ctx context.Context, q string) error {
+	if tokens := sqltext.Tokens(q); isSkipSetting(tokens) {
+		return a.setSkipped(tokens)
+	}
+	ctx = query.Skipping(ctx, a.skipped)
 	if a.format == "parquet" {
 		rows, err := a.engine.WriteParquet(ctx, q, a.flags.out)
 		if err == nil {

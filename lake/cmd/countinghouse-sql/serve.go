@@ -57,6 +57,9 @@ func (s *serving) check() error {
 // run serves until ctx ends.
 func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards, log *slog.Logger) error {
 	rules := access.Rules{Passwords: s.passwords}
+	if e.Clusters != nil {
+		rules.Admit = e.Clusters.Admit
+	}
 	if shards.TLSDir != "" {
 		source, err := identity.Open(shards.TLSDir, identity.Options{Logger: log})
 		if err != nil {

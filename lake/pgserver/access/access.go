@@ -26,6 +26,8 @@ type Rules struct {
 	// Passwords is a file with a line name:verifier for each user; see Verifier. It is
 	// read at each login.
 	Passwords string
+	// Admit, if set, can refuse a certificate that TLS accepts. Its answer may change while the client is connected.
+	Admit func(tls.ConnectionState) error
 	// Unencrypted allows listeners without TLS that other machines can reach.
 	Unencrypted bool
 }
@@ -79,4 +81,12 @@ func Client(state tls.ConnectionState) (identity.Identity, error) {
 		return id, fmt.Errorf("%s may not read records: use a certificate of the role %s", id, identity.Reader)
 	}
 	return id, nil
+}
+
+// Admits is Client, and asks Admit too.
+func (r *Rules) Admits(state tls.ConnectionState) error {
+	if _, err := Client(state); err != nil || r.Admit == nil {
+		return err
+	}
+	return r.Admit(state)
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
 	"time"
 )
@@ -141,12 +142,12 @@ func (c *Cache) grow(bytes int64) {
 	c.config.Grown(float64(bytes))
 }
 
-// KeepOnly removes the unused copies at all other paths.
-func (c *Cache) KeepOnly(paths map[string]bool) {
+// KeepOnly removes the unused copies at all other paths that have a prefix.
+func (c *Cache) KeepOnly(prefix string, paths map[string]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for path, e := range c.copies {
-		if e.complete && e.users == 0 && !paths[path] {
+		if e.complete && e.users == 0 && strings.HasPrefix(path, prefix) && !paths[path] {
 			c.remove(e)
 		}
 	}

@@ -95,6 +95,12 @@ func (c Context) condition(e *expression) Condition {
 			each = append(each, c.compare(of[0], "=", member.Constant))
 		}
 		return anyOf(each...)
+	case e.Type == "OPERATOR_NOT":
+		return negation(of[0])
+	case e.Type == "COMPARE_NOTEQUAL" && len(of) == 2:
+		return allOf(onOneText(of[0], of[1], differ), onOneText(of[1], of[0], differ))
+	case textTests[e.Function.last()] != nil && len(of) == 2:
+		return onOneText(of[0], of[1], textTests[e.Function.last()])
 	case e.Type == "OPERATOR_IS_NULL" && c.rising(of[0]) != nil:
 		return Condition{excludes: excluder(c.bounds(of[0]), "=", Null)}
 	}

@@ -33,6 +33,11 @@ type operator struct {
 	GroupingSets      [][]int       `json:"grouping_sets"`
 	GroupingFunctions [][]int       `json:"grouping_functions"`
 
+	// Of a list of constants, by column:
+	Collection struct {
+		Values [][]value `json:"values"`
+	} `json:"collection"`
+
 	// Of a scan:
 	Function      name     `json:"qname"`
 	Parameters    []value  `json:"parameters"`
@@ -76,6 +81,9 @@ type expression struct {
 	Data     json.RawMessage `json:"function_data"`
 	Index    int             `json:"index"` // of a reference, in the output of the operator below
 	Constant value           `json:"value"`
+	Unnested struct {
+		Constant value `json:"value"`
+	} `json:"child"`
 
 	column string // the table's column that a reference stands for
 }
@@ -143,6 +151,9 @@ func (o *operator) walk(function string, all *[]*scan) (passed []*scan) {
 			if o.Type == "LOGICAL_FILTER" {
 				s.filters = append(s.filters, resolve(o.Expressions, s.output)...)
 			}
+			if in := o.membership(s.output); in != nil && o.Join == "SEMI" {
+				s.filters = append(s.filters, in)
+			}
 			if s.output = o.passOn(side, s.output); s.output != nil {
 				passed = append(passed, s)
 			}
@@ -170,7 +181,9 @@ func (o *operator) passOn(side int, input []*expression) []*expression {
 	case o.Type == "LOGICAL_AGGREGATE_AND_GROUP_BY" && len(o.Groups) > 0 && len(o.GroupingSets) <= 1:
 		return resolve(o.Groups, input)
 	case o.Type != "LOGICAL_COMPARISON_JOIN" || o.LeftMap == nil || o.RightMap == nil:
-	case side == 0 && slices.Contains([]string{"INNER", "LEFT", "SEMI", "ANTI", "MARK"}, o.Join):
+	case side == 0 && o.Join == "MARK":
+		return o.marked(input)
+	case side == 0 && slices.Contains([]string{"INNER", "LEFT", "SEMI", "ANTI"}, o.Join):
 		return pick(input, *o.LeftMap)
 	case side == 1 && (o.Join == "INNER" || o.Join == "RIGHT") && o.leftColumns() > 0:
 		return append(slices.Repeat([]*expression{{}}, o.leftColumns()), pick(input, *o.RightMap)...)

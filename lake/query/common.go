@@ -1,0 +1,266 @@
+package query
+
+// The common view of Config.Clusters. Each cluster has all tables, views and macros under names of its own, so that no
+// view ever meets the ids of another cluster. The public names unite the results of the clusters that a statement needs.
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	bindings "github.com/duckdb/duckdb-go-bindings"
+)
+
+// Every relation of the common view has these columns.
+const clusterColumn, currencyColumn = "cluster", "currency"
+
+// blank returns a cut without records.
+func blank(prefix string, foreign bool) *cut {
+	c := &cut{of: &cluster{prefix: prefix}, facts: newFacts()}
+	c.facts.foreign = foreign
+	c.settleForm(nil)
+	return c
+}
+
+var (
+	// models have all columns between them, so that a relation's columns do not depend on which clusters have answered.
+	models = sync.OnceValue(func() []*cut {
+		return []*cut{blank(internalPrefix+"_own_", false), blank(internalPrefix+"_foreign_", true)}
+	})
+	// plain has the functions that read no table, such as trading_day_of, under their public names.
+	plain = sync.OnceValue(func() *cut { return blank("", false) })
+)
+
+// relation is a public table, view, or view with parameters.
+type relation struct {
+	name  string
+	macro *macro // nil without parameters
+}
+
+var relations = sync.OnceValue(func() map[string]relation {
+	all := make(map[string]relation)
+	for _, model := range models() {
+		find := new(window).finder(model)
+		for _, name := range model.names() {
+			m := viewMacros[strings.TrimPrefix(name, constantPrefix)]
+			if m != nil || strings.HasPrefix(find(model.of.prefix+name).text, createView) {
+				all[name] = relation{name, m}
+			}
+		}
+	}
+	return all
+})
+
+// relationsIn returns the relations among some words.
+func relationsIn(words []string) map[string]relation {
+	found := make(map[string]relation)
+	for _, word := range words {
+		if r, ok := relations()[word]; ok {
+			found[word] = r
+		}
+	}
+	return found
+}
+
+// as returns the statement that defines the relation by a query.
+func (r relation) as(query string) string {
+	if r.macro == nil {
+		return createView + r.name + " AS " + query
+	}
+	return createMacro + r.name + r.macro.signature() + " " + query
+}
+
+// in returns the relation of one cluster, for FROM. It passes its parameters on.
+func (r relation) in(c *cut) string {
+	if r.macro == nil {
+		return "temp.main." + c.of.prefix + r.name
+	}
+	return c.of.prefix + r.name + "(" + strings.Join(r.macro.parameters, ", ") + ")"
+}
+
+// unions returns the definitions of the public names among some words, over the cuts that the connection sees.
+func (w *window) unions(ctx context.Context, words []string) (map[string]*definition, error) {
+	all := map[string]*definition{mayHave: mayHaveIn(w.seen)}
+	for name, r := range relationsIn(words) {
+		d, err := w.union(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		all[name] = d
+	}
+	return all, nil
+}
+
+func (w *window) union(ctx context.Context, r relation) (*definition, error) {
+	columns, err := w.commonColumns(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	var branches, uses []string
+	for _, c := range w.seen {
+		own, err := w.columnsIn(ctx, r, c)
+		if err != nil {
+			return nil, err
+		}
+		if own == nil {
+			continue
+		}
+		values := map[string]string{clusterColumn: quote(c.of.entry.Name), currencyColumn: "nullif(" + quote(c.facts.currency) + ", '')"}
+		branches = append(branches, selectAs(columns, own, values)+" FROM "+r.in(c))
+		uses = append(uses, c.of.prefix+r.name)
+	}
+	switch {
+	case len(branches) == 0:
+		branches = []string{selectAs(columns, nil, nil) + " WHERE false"}
+	case r.macro == viewMacros["book_at"]:
+		check, terms := instrumentCheck(w.seen)
+		branches = append(branches, "FROM ("+selectAs(columns, nil, map[string]string{clusterColumn: check})+") WHERE cluster <> ''")
+		uses = append(uses, terms...)
+	}
+	return &definition{text: r.as(strings.Join(branches, " UNION ALL ")), uses: uses}, nil
+}
+
+// instrumentCheck returns an expression that fails unless some cluster has the instrument of book_at, and the tables
+// that it reads.
+func instrumentCheck(cuts []*cut) (check string, terms []string) {
+	var listed []string
+	for _, c := range cuts {
+		terms = append(terms, c.of.prefix+"terms")
+		listed = append(listed, "SELECT instrument AS internal_listed FROM temp.main."+c.of.prefix+"terms")
+	}
+	return fmt.Sprintf(`CASE WHEN (SELECT count(*) FROM (%s) WHERE internal_listed = symbol) = 0
+		THEN error('there is no instrument "' || symbol || '": the table terms has all') ELSE '' END`, strings.Join(listed, " UNION ALL ")), terms
+}
+
+// selectAs returns a SELECT of some columns. Each is one of the values, or else one of own, or else null.
+func selectAs(columns, own []Column, values map[string]string) string {
+	each := make([]string, len(columns))
+	for i, column := range columns {
+		name, at := `"`+column.Name+`"`, indexOf(own, column.Name)
+		switch {
+		case values[column.Name] != "":
+			each[i] = values[column.Name] + " AS " + name
+		case at < 0:
+			each[i] = fmt.Sprintf("NULL::%s AS %s", column.Type, name)
+		case own[at].Type.String() != column.Type.String():
+			each[i] = fmt.Sprintf("%s::%s AS %[1]s", name, column.Type)
+		default:
+			each[i] = name
+		}
+	}
+	return "SELECT " + strings.Join(each, ", ")
+}
+
+func indexOf(columns []Column, name string) int {
+	return slices.IndexFunc(columns, func(c Column) bool { return c.Name == name })
+}
+
+// mayHave is the macro that searchTexts puts into statements.
+const mayHave = "internal_may_have"
+
+// mayHaveIn defines mayHave for several clusters. It also passes a row whose global_seq has the text in another cluster.
+// The statement's own comparison then drops that row.
+func mayHaveIn(cuts []*cut) *definition {
+	d, alternatives := new(definition), []string{"false"}
+	for _, c := range cuts {
+		if c.shape().Notes {
+			d.uses = append(d.uses, c.of.prefix+mayHave)
+			alternatives = append(alternatives, c.of.prefix+mayHave+"(seq, topics, sought)")
+		}
+	}
+	if len(d.uses) == 0 {
+		alternatives = []string{"true"}
+	}
+	d.text = createMacro + mayHave + "(seq, topics, sought) AS " + strings.Join(alternatives, " OR ")
+	return d
+}
+
+// known returns a cut of each form that the clusters are known to have.
+func (w *window) known() map[string]*cut {
+	byForm := make(map[string]*cut)
+	for _, cl := range w.engine.clusters() {
+		if c := cl.newest(); c != nil {
+			byForm[c.form] = c
+		}
+	}
+	for _, c := range w.seen {
+		byForm[c.form] = c
+	}
+	return byForm
+}
+
+// commonColumns returns a relation's columns, with types that hold the values of all known clusters. A union would
+// choose types that round.
+func (w *window) commonColumns(ctx context.Context, r relation) ([]Column, error) {
+	var columns []Column
+	types := make(map[string]*Type)
+	for i, c := range slices.AppendSeq(slices.Clone(models()), maps.Values(w.known())) {
+		own, err := w.columnsIn(ctx, r, c)
+		if err != nil {
+			return nil, err
+		}
+		for _, column := range own {
+			if indexOf(columns, column.Name) < 0 {
+				columns = append(columns, column)
+			}
+			if i >= len(models()) {
+				types[column.Name] = widest(types[column.Name], column.Type)
+			}
+		}
+	}
+	for name, t := range types {
+		columns[indexOf(columns, name)].Type = t
+	}
+	for _, name := range []string{clusterColumn, currencyColumn} {
+		if indexOf(columns, name) < 0 {
+			columns = append(columns, Column{name, &Type{ID: bindings.TypeVarchar}})
+		}
+	}
+	return columns, nil
+}
+
+// widest returns the type for a column that is a in some clusters and b in another. a may be nil. Only numbers differ.
+// A value with too many digits for the result fails its cast.
+func widest(a, b *Type) *Type {
+	switch {
+	case a == nil, a.String() == b.String():
+		return b
+	case a.ID == bindings.TypeDecimal, b.ID == bindings.TypeDecimal:
+		return &Type{ID: bindings.TypeDecimal, Width: digitsMax, Scale: max(a.Scale, b.Scale)}
+	}
+	return &Type{ID: bindings.TypeUBigInt} // see idColumns
+}
+
+// describedMax bounds Engine.described, which begins anew when it is full.
+const describedMax = 4096
+
+// columnsIn returns the columns that a relation has in one cluster, or nil if that cluster lacks the relation.
+func (w *window) columnsIn(ctx context.Context, r relation, c *cut) ([]Column, error) {
+	if r.macro != nil {
+		r.name = constantPrefix + r.macro.name // both variants have the same columns
+	}
+	e, key := w.engine, [2]string{r.name, c.form}
+	e.mu.Lock()
+	columns, found := e.described[key]
+	e.mu.Unlock()
+	if found {
+		return columns, nil
+	}
+	if err := w.openOutline(ctx); err != nil {
+		return nil, err
+	}
+	columns, err := w.outline.describeIn(ctx, r, c)
+	if err != nil {
+		return nil, err
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if len(e.described) >= describedMax {
+		clear(e.described)
+	}
+	e.described[key] = columns
+	return columns, nil
+}

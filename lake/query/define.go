@@ -1,0 +1,175 @@
+package query
+
+// DuckDB needs a third of a second to define all views of one cluster. So a connection gets only those that its
+// statements name, and keeps them until they change.
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+const (
+	createView     = "CREATE OR REPLACE TEMP VIEW "
+	createMacro    = "CREATE OR REPLACE TEMP MACRO "
+	internalPrefix = "internal_"
+)
+
+// definition is the statement that defines a table, a view or a macro.
+type definition struct {
+	text string
+	uses []string // the names that must be defined before
+	form string   // the cut.form of its tables, because DuckDB remembers a view's types
+
+	// Only for a table with files:
+	empty   string             // defines it without rows
+	failing func(error) string // defines it so that queries report why text has failed
+}
+
+func (d *definition) equals(other *definition) bool {
+	return other != nil && d.text == other.text && d.form == other.form
+}
+
+// finder returns the definition of a name, or nil if the name is not ours.
+type finder func(name string) *definition
+
+// over returns a finder that prefers some definitions.
+func over(first map[string]*definition, rest finder) finder {
+	return func(name string) *definition {
+		if d := first[name]; d != nil {
+			return d
+		}
+		return rest(name)
+	}
+}
+
+// named is a definition with its name.
+type named struct {
+	name string
+	*definition
+}
+
+// outdated returns the definitions that the connection lacks for some names. Each view comes after those that it uses.
+func (w *window) outdated(names []string, find finder) (withFiles, views []named) {
+	visited := make(map[string]bool)
+	var visit func(names []string)
+	visit = func(names []string) {
+		for _, name := range names {
+			if visited[name] {
+				continue
+			}
+			visited[name] = true
+			d := find(name)
+			if d == nil {
+				continue
+			}
+			visit(d.uses)
+			switch {
+			case d.equals(w.defined[name]):
+			case d.empty != "":
+				withFiles = append(withFiles, named{name, d})
+			default:
+				views = append(views, named{name, d})
+			}
+		}
+	}
+	visit(names)
+	return withFiles, views
+}
+
+// define brings the definitions of some names up to date.
+func (w *window) define(ctx context.Context, names []string, find finder) error {
+	withFiles, views := w.outdated(names, find)
+	if len(views) > 0 { // DuckDB checks each view, and would look at a table's files for every mention of it
+		for _, t := range withFiles {
+			views = slices.Insert(views, 0, named{t.name, &definition{text: t.empty}})
+		}
+	}
+	for _, d := range append(views, withFiles...) {
+		err := w.apply(ctx, d)
+		if err != nil && d.failing != nil && ctx.Err() == nil { // a damaged file must fail only the queries that read its table
+			err = w.apply(ctx, named{d.name, &definition{text: d.failing(err)}})
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", d.name, err)
+		}
+	}
+	return nil
+}
+
+func (w *window) apply(ctx context.Context, d named) error {
+	delete(w.defined, d.name) // an interrupt leaves it unknown
+	if err := w.exec(ctx, d.text); err != nil {
+		return err
+	}
+	w.defined[d.name] = d.definition
+	return nil
+}
+
+// wordsOf returns all that may be one of our names in a text. It includes strings, as in FROM 'trades'.
+func wordsOf(text string) []string {
+	return strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+}
+
+// listingWord matches DuckDB's ways to list tables, columns or functions.
+var listingWord = regexp.MustCompile(`^(duckdb_|pg_|sqlite_|pragma|(show|tables|information_schema)$)`)
+
+// computesName reports whether a word is a function that reads a table whose name may be computed.
+func computesName(word string) bool {
+	return word == "query_table" || word == "histogram" || word == "histogram_values"
+}
+
+// lists reports whether a statement with these words may depend on tables that it does not name.
+func (e *Engine) lists(words []string) bool {
+	return slices.Equal(words, []string{"describe"}) || slices.ContainsFunc(words, func(word string) bool {
+		_, isDefinedSo := e.listings.Load(word)
+		return isDefinedSo || computesName(word) || listingWord.MatchString(word)
+	})
+}
+
+// everything is a statement for which a window defines all names.
+const everything = "SHOW TABLES"
+
+// Define runs statements that define schemas, views and macros for all sessions and
+// connections. Each statement ends with a semicolon at the end of a line. Define does not
+// check them: they must not come from users.
+func (e *Engine) Define(ctx context.Context, script string) error {
+	for statement := range strings.SplitSeq(script, ";\n") {
+		if strings.TrimSpace(statement) == "" {
+			continue
+		}
+		if _, err := e.db.ExecContext(ctx, statement); err != nil {
+			return fmt.Errorf("%.60s …: %w", strings.TrimSpace(statement), err)
+		}
+		name, text := nameOf(statement)
+		if name != "" && e.lists(wordsOf(text)) {
+			e.listings.Store(strings.ToLower(name), true)
+		}
+	}
+	return nil
+}
+
+var definedName = regexp.MustCompile(`(?im)^CREATE [A-Z ]*?(?:VIEW|MACRO) (?:\w+\.)?(\w+)`)
+
+// nameOf returns the view or macro that a statement defines, or "", and the statement without the comments before it.
+func nameOf(statement string) (name, text string) {
+	at := definedName.FindStringSubmatchIndex(statement)
+	if at == nil {
+		return "", ""
+	}
+	return statement[at[2]:at[3]], statement[at[0]:]
+}
+
+// TableFunctions returns the names of the functions that can stand in FROM.
+func (e *Engine) TableFunctions(ctx context.Context) ([]string, error) {
+	var all string
+	err := e.db.QueryRowContext(ctx, "SELECT string_agg(DISTINCT function_name, ' ') FROM duckdb_functions() WHERE function_type LIKE 'table%'").Scan(&all)
+	names := strings.Fields(all)
+	for name := range viewMacros {
+		names = append(names, name)
+	}
+	return names, err
+}

@@ -1,0 +1,203 @@
+package query
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
+)
+
+// outline is a second connection of a window on the common view. Its relations have the right columns, but standIn for
+// their rows. It describes statements, and finds the clusters that they need, at a cost that does not grow with the clusters.
+type outline struct {
+	*Conn
+	// The plan that Prepare has made serves the Run that follows at once.
+	planned    string
+	plannedAt  time.Time
+	conditions map[string]prune.Condition // by relation; nil if DuckDB has given no plan
+}
+
+// planLife is how long a plan is used. It depends on now().
+const planLife = 100 * time.Millisecond
+
+// openOutline makes w.outline ready for use.
+func (w *window) openOutline(ctx context.Context) error {
+	if w.outline == nil {
+		c, err := w.engine.connectBare()
+		if err != nil {
+			return err
+		}
+		if err := c.execute(ctx, "SET SESSION "+freshTypes+" = true"); err != nil {
+			c.disconnect()
+			return err
+		}
+		w.outline = &outline{Conn: c}
+	}
+	if w.outline.zone != w.zone {
+		w.outline.planned = ""
+	}
+	return w.outline.SetZone(ctx, w.zone)
+}
+
+// describeIn is window.columnsIn without the cache.
+func (o *outline) describeIn(ctx context.Context, r relation, c *cut) ([]Column, error) {
+	name, find := c.of.prefix+r.name, o.finder(c.withoutRows())
+	if find(name) == nil {
+		return nil, nil
+	}
+	if err := o.define(ctx, []string{name}, find); err != nil {
+		return nil, err
+	}
+	if r.macro != nil {
+		name += "(" + strings.Join(slices.Repeat([]string{"NULL"}, r.macro.required), ", ") + ")"
+	}
+	return o.columns(ctx, "FROM "+name+" LIMIT 0")
+}
+
+// sketch defines on the outline what a query may name.
+func (w *window) sketch(ctx context.Context, query string) error {
+	if err := w.openOutline(ctx); err != nil {
+		return err
+	}
+	words := wordsOf(query)
+	if query == everything || slices.ContainsFunc(words, computesName) {
+		words = slices.AppendSeq(words, maps.Keys(relations()))
+	}
+	standIns := map[string]*definition{mayHave: mayHaveIn(nil)}
+	for name, r := range relationsIn(words) {
+		columns, err := w.commonColumns(ctx, r)
+		if err != nil {
+			return err
+		}
+		standIns[name] = &definition{text: r.as(r.standIn(columns))}
+	}
+	return w.outline.define(ctx, words, over(standIns, w.outline.finder(plain())))
+}
+
+// standIn returns the relation's query in the outline.
+func (r relation) standIn(columns []Column) string {
+	var nulls, names strings.Builder
+	for _, column := range columns {
+		fmt.Fprintf(&nulls, ", NULL::%s", column.Type)
+		fmt.Fprintf(&names, `, "%s"`, column.Name)
+	}
+	rows := fmt.Sprintf("%s(%s%s, num_rows := 1000000000) t(internal_source%s)", standIn, quote(r.name), &nulls, &names)
+	if r.macro == nil {
+		return "SELECT * EXCLUDE (internal_source) FROM " + rows
+	}
+	// The arguments must stay in the plan, because they may read other clusters.
+	return fmt.Sprintf("SELECT t.* EXCLUDE (internal_source) FROM (SELECT concat(%s) AS given), %s WHERE internal_source <> given",
+		strings.Join(r.macro.parameters, ", "), rows)
+}
+
+// needed returns the clusters whose rows can affect a query's result.
+func (w *window) needed(ctx context.Context, all []*cluster, query string, args []*string) ([]*cluster, error) {
+	if w.engine.Clusters == nil {
+		return all, nil
+	}
+	words := wordsOf(query)
+	if len(relationsIn(words)) == 0 && !slices.ContainsFunc(words, computesName) {
+		return nil, nil
+	}
+	conditions, err := w.conditionsOf(ctx, withValues(query, args))
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(unskipped(ctx, all), func(cl *cluster) bool {
+		for _, c := range conditions {
+			if !c.Excludes(clusterRows(cl.entry.Name)) {
+				return false
+			}
+		}
+		return conditions != nil
+	}), nil
+}
+
+// conditionsOf returns what a query needs of each relation that it reads, or nil if that is unknown.
+func (w *window) conditionsOf(ctx context.Context, query string) (map[string]prune.Condition, error) {
+	if inner, ok := explained(query); ok {
+		query = inner
+	}
+	if err := w.sketch(ctx, query); err != nil {
+		return nil, err
+	}
+	o := w.outline
+	if o.planned != query || time.Since(o.plannedAt) > planLife {
+		plan, err := o.plan(ctx, query)
+		if err != nil {
+			return nil, err
+		}
+		o.planned, o.plannedAt = query, time.Now()
+		o.conditions = prune.Read([]byte(plan), standIn, prune.Context{Zone: w.zone, Rising: w.engine.rising})
+	}
+	return o.conditions, nil
+}
+
+// clusterRows is a cluster's name. To prune, the cluster is a file in which only that column is known.
+type clusterRows string
+
+// Range implements prune.File.
+func (clusterRows) Range(string) (low, high int64, known bool) { return 0, 0, false }
+
+// TextRange implements prune.File.
+func (name clusterRows) TextRange(column string) (low, high string, known bool) {
+	return string(name), string(name), column == clusterColumn
+}
+
+// prepareCommon is Prepare for the common view. The types of columns depend on the records, so it may read clusters.
+func (w *window) prepareCommon(ctx context.Context, prepare func() (*Statement, error)) (*Statement, error) {
+	before := w.known()
+	s, err := prepare()
+	if err != nil {
+		return nil, err
+	}
+	if err := w.learnTypes(ctx, s); err != nil {
+		return nil, err
+	}
+	for form := range w.known() {
+		if before[form] == nil {
+			return prepare()
+		}
+	}
+	return s, nil
+}
+
+// glanceTimeout bounds the reading of clusters of which a statement may need only the types.
+const glanceTimeout = 5 * time.Second
+
+// learnTypes reads the clusters whose types may be outdated, if a statement needs them.
+func (w *window) learnTypes(ctx context.Context, s *Statement) error {
+	words := wordsOf(s.text)
+	if len(relationsIn(words)) == 0 && !w.engine.lists(words) {
+		return nil
+	}
+	at := w.engine.pinLater()
+	defer at.Release()
+	if len(s.Parameters) == 0 {
+		needed, err := w.needed(ctx, at.clusters, s.text, nil)
+		if err != nil {
+			return err
+		}
+		if len(needed) > 0 {
+			_, err = at.read(ctx, slices.DeleteFunc(needed, w.knowsTypes))
+			return err
+		}
+	}
+	glance, cancel := context.WithTimeout(ctx, glanceTimeout)
+	defer cancel()
+	unknown := slices.DeleteFunc(unskipped(ctx, at.clusters), func(cl *cluster) bool { return cl.newest().hasTraded() || cl.absent.Load() })
+	_, _ = at.read(glance, unknown) // Run fails if it needs such a cluster
+	return nil
+}
+
+// knowsTypes reports whether the connection's last statement has read a cluster, after its trading began.
+func (w *window) knowsTypes(cl *cluster) bool {
+	return slices.ContainsFunc(w.seen, func(c *cut) bool { return c.of == cl && c.hasTraded() })
+}
+
+// hasTraded reports whether a cut, which may be nil, has an order or a trade. From then on its types rarely change.
+func (c *cut) hasTraded() bool { return c != nil && c.facts.lotsMax > 0 }
