@@ -326,13 +326,14 @@ var allowed = map[string][]string{
 	"lake/warehouse/s3test":   {"internal/system/ports"},
 	"lake/history":            {"exchange/streams", "lake/tables", "record", "storagenode/client", "storagenode/storagepb"},
 	"lake/readback":           {"exchange/rebuild", "lake/tables", "lake/warehouse", "record"},
-	"lake/restcatalog":        {"lake/metrics", "lake/tables", "lake/warehouse"},
+	"lake/restcatalog":        {"lake/internal/venue", "lake/metrics", "lake/tables", "lake/warehouse"},
 	"lake/internal/custody":   {"storagenode/client", "storagenode/storagepb"},
+	"lake/internal/venue":     {"identity", "internal/shards/clusters", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile"},
 	"lake/internal/secret":    {},
 	"lake/internal/corrected": {"record"},
 	"lake/export":             {"lake/internal/custody", "exchange/streams", "lake/history", "lake/metrics", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
 	"lake/internal/sqlshape":  {"lake/query/sqltext"},
-	"lake/query":              {"lake/internal/sqlshape", "exchange/clientid", "exchange/order", "exchange/streams", "lake/history", "lake/metrics", "lake/query/internal/", "lake/query/sqltext", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
+	"lake/query":              {"lake/internal/venue", "lake/internal/sqlshape", "exchange/clientid", "exchange/order", "exchange/streams", "lake/history", "lake/metrics", "lake/query/internal/", "lake/query/sqltext", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
 	"lake/pgserver/access":    {"identity"},
 	"lake/query/internal/":    {"lake/query/internal/clock"},
 	"lake/pgserver":           {"lake/internal/sqlshape", "lake/metrics", "lake/pgserver/access", "lake/query", "lake/query/sqltext", "lake/tables"},
@@ -347,7 +348,7 @@ var allowed = map[string][]string{
 	},
 	"lake/cmd/": {
 		"lake/internal/custody", "exchange/exchangepb", "lake/readback", "record", "identity", "internal/cli/output", "internal/cli/program", "internal/system/wallclock", "lake/export", "lake/flightserver", "lake/pgserver", "lake/pgserver/access", "lake/query", "lake/query/sqltext",
-		"lake/internal/backup", "lake/reach", "lake/restcatalog", "lake/restore/command", "lake/tables", "lake/trim", "lake/warehouse", "storagenode/client", "version",
+		"lake/internal/backup", "lake/internal/venue", "lake/reach", "lake/restcatalog", "lake/restore/command", "lake/tables", "lake/trim", "lake/warehouse", "storagenode/client", "version",
 	},
 
 	// Test tools. Only cmd/countinghouse imports them, for commands such as demo, torture and verify, and the lake's
