@@ -34,6 +34,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/web"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
 	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
@@ -93,6 +94,7 @@ func allMetrics(t *testing.T) map[string]metric {
 	describe(t, &pair.Node{}, all)
 	siteMetrics(t, all)
 	describe(t, sidecar.Metrics(), all)
+	describe(t, new(feed.Common), all)
 	describe(t, writer.ClockJump, all)
 	describe(t, new(exchange.Standby).Collector(), all)
 	describe(t, &shardmetrics.Collector{Shards: fake.NewClientBuilder().Build(), Works: make(chan struct{})}, all)
