@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -24,6 +25,7 @@ type flags struct {
 	shards    reach.Shards
 	log       program.Log
 	lake      string
+	clusters  string
 	catalog   warehouse.Options
 	allowTorn bool
 	format    output.Format
@@ -41,7 +43,7 @@ func Command() *cobra.Command {
 		Short: "Read every record of a lake, and check it",
 		Long: "Checks the checksum of every file, that no record is missing or doubled, and prints each stream's chain hash.\n" +
 			"With --shards or --data-dir it compares those with the shards', also for trimmed records. It changes nothing in the lake.",
-		Example: "  countinghouse lake verify --lake /backup/lake --shards shards.yaml",
+		Example: "  countinghouse lake verify --lake /backup/lake --shards shards.yaml\n  countinghouse lake verify --clusters clusters.yaml",
 	}), (&flags{adopt: true}).bind(&cobra.Command{
 		Use:   "adopt --lake DIR|URL [--shards FILE]",
 		Short: "Make a copy of a lake the live lake",
@@ -64,6 +66,12 @@ func (f *flags) bind(cmd *cobra.Command) *cobra.Command {
 	reach.BindCatalog(cmd, &f.catalog)
 	fs.BoolVar(&f.allowTorn, "allow-torn", false, "accept a copy whose newest commits are incomplete, as far as it is whole")
 	fs.VarP(&f.format, "output", "o", `"table" for people, "json" for machines`)
+	if !f.adopt {
+		fs.StringVar(&f.clusters, "clusters", "", "`file` that lists several clusters, to verify the lake of each against its shards")
+		for _, ofOneCluster := range []string{"lake", "shards", "data-dir", "tls-dir", "catalog-namespace"} {
+			cmd.MarkFlagsMutuallyExclusive("clusters", ofOneCluster)
+		}
+	}
 	return cmd
 }
 
@@ -72,19 +80,27 @@ func (f *flags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	lake, err := reach.OpenLake(cmd.Context(), f.lake, f.catalog)
+	p := output.New(f.format, cmd.OutOrStdout(), cmd.ErrOrStderr())
+	defer p.Done()
+	if f.clusters != "" {
+		return f.verifyClusters(cmd.Context(), p, log)
+	}
+	return f.reach(cmd.Context(), p, log, func(r *report) error { return f.print(p, r) })
+}
+
+// reach opens the lake and its shards, examines them, and gives the report to show.
+func (f *flags) reach(ctx context.Context, p *output.Printer, log *slog.Logger, show func(*report) error) error {
+	lake, err := reach.OpenLake(ctx, f.lake, f.catalog)
 	if err != nil {
 		return err
 	}
-	p := output.New(f.format, cmd.OutOrStdout(), cmd.ErrOrStderr())
-	defer p.Done()
 	if !f.shards.Given() {
-		return f.examine(cmd.Context(), p, lake, nil)
+		return f.examine(ctx, p, lake, nil, show)
 	}
-	return f.shards.Follow(cmd.Context(), log, func(ctx context.Context, c *client.Client) error { return f.examine(ctx, p, lake, c) })
+	return f.shards.Follow(ctx, log, func(ctx context.Context, c *client.Client) error { return f.examine(ctx, p, lake, c, show) })
 }
 
-func (f *flags) examine(ctx context.Context, p *output.Printer, lake *warehouse.Lake, c *client.Client) error {
+func (f *flags) examine(ctx context.Context, p *output.Printer, lake *warehouse.Lake, c *client.Client, show func(*report) error) error {
 	p.Progress("looking for the files of the tables")
 	s, err := lake.Survey(ctx)
 	if err != nil {
@@ -113,7 +129,7 @@ func (f *flags) examine(ctx context.Context, p *output.Printer, lake *warehouse.
 			return err
 		}
 	}
-	return errors.Join(f.print(p, r), f.checkWhole(r, lake))
+	return errors.Join(show(r), f.checkWhole(r, lake))
 }
 
 // checkWhole fails if the live lake of a stopped cluster lacks records. A copy, and the lake of a running cluster, are always behind.

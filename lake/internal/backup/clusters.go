@@ -1,0 +1,70 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/lake/reach"
+)
+
+// clusterResult is a cluster's part of the output in JSON.
+type clusterResult struct {
+	Cluster string  `json:"cluster"`
+	OK      bool    `json:"ok"`
+	Ended   bool    `json:"ended,omitempty"`
+	Error   string  `json:"error,omitempty"`
+	Report  *report `json:"report,omitempty"`
+}
+
+// verifyClusters verifies one lake after the other. Its error names each cluster that has failed.
+func (f *flags) verifyClusters(ctx context.Context, p *output.Printer, log *slog.Logger) (failed error) {
+	all, err := clusters.Load(f.clusters)
+	if err != nil {
+		return program.Exit(program.ExitUsage, err)
+	}
+	var results []clusterResult
+	for _, c := range all {
+		p.Note("verifying cluster %s", c.Name)
+		r, err := f.verifyCluster(ctx, p, log, c)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		result := clusterResult{Cluster: c.Name, OK: err == nil, Ended: c.HasEnded(), Report: r}
+		if err != nil {
+			result.Error = err.Error()
+			failed = errors.Join(failed, fmt.Errorf("cluster %s: %w", c.Name, err))
+		}
+		results = append(results, result)
+		if r != nil && p.Format == output.Human {
+			p.Line("cluster %s\n", c.Name)
+			failed = errors.Join(failed, f.print(p, r))
+			p.Line("")
+		}
+	}
+	if p.Format == output.JSON {
+		return errors.Join(failed, p.JSON(map[string]any{"ok": failed == nil, "clusters": results}))
+	}
+	return failed
+}
+
+func (f *flags) verifyCluster(ctx context.Context, p *output.Printer, log *slog.Logger, c clusters.Cluster) (found *report, err error) {
+	if c.Lake == "" {
+		return nil, errors.New("the list gives it no lake")
+	}
+	one := *f
+	one.lake, one.catalog.Namespace = c.Lake, c.Namespace
+	one.shards = reach.Shards{File: c.Shards, TLSDir: c.TLSDir}
+	err = one.reach(ctx, p, log.With("cluster", c.Name), func(r *report) error {
+		found = r
+		return nil
+	})
+	if program.ExitCode(err) == program.ExitUsage { // its lake or its shard map is missing
+		err = program.Exit(program.ExitUnavailable, err)
+	}
+	return found, err
+}
