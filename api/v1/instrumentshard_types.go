@@ -194,6 +194,7 @@ func (s Switch) IsOn() bool { return s.Enabled == nil || *s.Enabled }
 // RestoreSpec says which records a new shard gets from a lake.
 //
 // +kubebuilder:validation:XValidation:rule="(has(self.lake) && self.lake.size() > 0) != (has(self.claimName) && self.claimName.size() > 0)",message="say where the lake is: lake: s3://BUCKET/PREFIX, or claimName for a volume claim, and not both"
+// +kubebuilder:validation:XValidation:rule="!has(self.directory) || !has(self.lake) || self.directory.size() == 0 || self.lake.size() == 0",message="directory goes with claimName: for a bucket, make it part of lake"
 type RestoreSpec struct {
 	// Lake is the lake in a bucket, as s3://BUCKET/PREFIX.
 	//
@@ -205,6 +206,11 @@ type RestoreSpec struct {
 	//
 	// +kubebuilder:validation:MaxLength=253
 	ClaimName string `json:"claimName,omitempty"`
+
+	// Directory is the lake's place in that claim, such as clusters/spot; its root when empty.
+	//
+	// +kubebuilder:validation:MaxLength=253
+	Directory string `json:"directory,omitempty"`
 
 	// At is the time or the global sequence number up to which records are restored; all when empty. Set it on all
 	// shards of a cluster, and give the exchanges new volumes: an exchange cannot continue from its earlier state.
@@ -258,6 +264,10 @@ type CatalogSpec struct {
 	//
 	// +kubebuilder:validation:MaxLength=512
 	OAuthScope string `json:"oauthScope,omitempty"`
+	// Namespace has the lake's tables; "exchange" when empty.
+	//
+	// +kubebuilder:validation:MaxLength=253
+	Namespace string `json:"namespace,omitempty"`
 }
 
 // RestoreS3Spec says how to reach a bucket.

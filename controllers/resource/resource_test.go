@@ -276,3 +276,15 @@ func TestAShardWithPatternsFormsAsBeingRestored(t *testing.T) {
 		}
 	}
 }
+
+func TestARestoreFindsItsLakeAmongSeveral(t *testing.T) {
+	s := shard()
+	s.Spec.Restore = &v1.RestoreSpec{Image: "lake", ClaimName: "lake", Directory: "clusters/spot", ExternalCatalog: v1.CatalogSpec{Namespace: "spot"}}
+	pod, err := Restore(s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if args := pod.Spec.Containers[0].Args; !slices.Contains(args, "--from=/lake/clusters/spot") || !slices.Contains(args, "--catalog-namespace=spot") {
+		t.Error(args)
+	}
+}

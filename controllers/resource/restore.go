@@ -2,6 +2,7 @@ package resource
 
 import (
 	"cmp"
+	"path"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -53,7 +54,7 @@ func Restore(s *v1.InstrumentShard) (*corev1.Pod, error) {
 				Name: RestoreContainer, Image: r.Image, ImagePullPolicy: s.Spec.ImagePullPolicy,
 				Command: []string{"/exporter", "restore"}, Env: environment(),
 				Args: []string{
-					"--from=" + cmp.Or(r.Lake, lakeMount), "--shards=/shards/" + ShardMapKey, "--shard=" + s.Name,
+					"--from=" + cmp.Or(r.Lake, path.Join(lakeMount, r.Directory)), "--shards=/shards/" + ShardMapKey, "--shard=" + s.Name,
 				},
 				Resources: sizes[0],
 				// Put the reason for a failure into the pod's status.
@@ -128,6 +129,7 @@ func catalogArgs(c v1.CatalogSpec) (args []string) {
 		{c.CredentialSecretName, "--catalog-credential-file=" + catalogMount + "/credential"},
 		{c.OAuthURL, "--catalog-oauth-url=" + c.OAuthURL},
 		{c.OAuthScope, "--catalog-oauth-scope=" + c.OAuthScope},
+		{c.Namespace, "--catalog-namespace=" + c.Namespace},
 	} {
 		if flag.field != "" {
 			args = append(args, flag.arg)

@@ -782,6 +782,11 @@ spec:
                       as records-history-lake.
                     maxLength: 253
                     type: string
+                  directory:
+                    description: Directory is the lake's place in that claim, such
+                      as clusters/spot; its root when empty.
+                    maxLength: 253
+                    type: string
                   externalCatalog:
                     description: ExternalCatalog is the Iceberg REST catalog that
                       manages the lake. Leave it out for a copy.
@@ -789,6 +794,11 @@ spec:
                       credentialSecretName:
                         description: CredentialSecretName is the secret with CLIENT_ID:SECRET
                           under the key "credential", for OAuth instead of a token.
+                        maxLength: 253
+                        type: string
+                      namespace:
+                        description: Namespace has the lake's tables; "exchange" when
+                          empty.
                         maxLength: 253
                         type: string
                       oauthScope:
@@ -927,6 +937,10 @@ spec:
                     for a volume claim, and not both'
                   rule: (has(self.lake) && self.lake.size() > 0) != (has(self.claimName)
                     && self.claimName.size() > 0)
+                - message: 'directory goes with claimName: for a bucket, make it part
+                    of lake'
+                  rule: '!has(self.directory) || !has(self.lake) || self.directory.size()
+                    == 0 || self.lake.size() == 0'
               scheduling:
                 default: {}
                 description: Scheduling says where members may run.
