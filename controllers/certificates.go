@@ -38,6 +38,13 @@ const (
 // roles are the roles, besides the members', for which each cluster has a secret.
 var roles = []identity.Role{identity.Exchange, identity.Reader, identity.Exporter, identity.Operator, identity.Trader}
 
+func (p *pass) roles() []identity.Role {
+	if p.view != nil {
+		return viewRoles
+	}
+	return roles
+}
+
 // certificates maintains the secrets of the cluster's authority, of its roles, and of the
 // shard's members.
 //
@@ -204,9 +211,12 @@ func (p *pass) follow(ctx context.Context, state *certificates.State) (own *core
 	if err != nil {
 		return nil, err
 	}
-	for _, role := range roles {
-		_, err := p.keep(ctx, state, revoked, resource.RoleSecret(cluster, string(role)), identity.Identity{Cluster: cluster, Role: role})
+	for _, role := range p.roles() {
+		own, err = p.keep(ctx, state, revoked, resource.RoleSecret(cluster, string(role)), identity.Identity{Cluster: cluster, Role: role})
 		failed = cmp.Or(failed, err)
+	}
+	if p.view != nil {
+		return own, failed // it has no members, so the last role's secret keeps the notes of a rotation
 	}
 	for _, participant := range p.shard.Spec.TLS.Participants {
 		name := resource.ParticipantSecret(cluster, participant)
@@ -392,7 +402,7 @@ func (p *pass) behind(ctx context.Context, state *certificates.State) (string, e
 		byName[all[i].Name] = &all[i]
 	}
 	names := make([]string, 0, len(roles))
-	for _, role := range roles {
+	for _, role := range p.roles() {
 		names = append(names, resource.RoleSecret(p.shard.Spec.Cluster, string(role)))
 	}
 	var shards v1.InstrumentShardList
@@ -484,7 +494,7 @@ func (p *pass) credentials(ctx context.Context) (*identity.Source, bool) {
 	return source, true
 }
 
-// dropCertificates deletes the secrets of clusters that have no shard left in a namespace.
+// dropCertificates deletes the secrets of clusters that have no shard left in a namespace, and of views that have no Service.
 func (r *Reconciler) dropCertificates(ctx context.Context, namespace string) error {
 	var secrets corev1.SecretList
 	if err := r.List(ctx, &secrets, client.InNamespace(namespace), client.MatchingLabels(resource.CertificateLabels())); err != nil || len(secrets.Items) == 0 {
@@ -494,8 +504,15 @@ func (r *Reconciler) dropCertificates(ctx context.Context, namespace string) err
 	if err := r.Uncached.List(ctx, &shards, client.InNamespace(namespace)); err != nil { // the cache may not have a new one yet
 		return err
 	}
+	var views corev1.ServiceList
+	if err := r.Uncached.List(ctx, &views, client.InNamespace(namespace), client.HasLabels{labelView}); err != nil {
+		return err
+	}
 	for i := range secrets.Items {
 		s := &secrets.Items[i]
+		if slices.ContainsFunc(views.Items, func(view corev1.Service) bool { return view.Labels[labelView] == s.Labels[resource.LabelCluster] }) {
+			continue
+		}
 		if slices.ContainsFunc(shards.Items, func(shard v1.InstrumentShard) bool { return inManaged(&shard, s.Labels[resource.LabelCluster]) }) {
 			continue
 		}

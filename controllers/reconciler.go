@@ -22,6 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
@@ -78,6 +79,8 @@ type Reconciler struct {
 	Lease string
 	// MapObstacle, if set, is shardmap.Reconciler.Obstacle. Without a current map no exchange finds the shard.
 	MapObstacle func(namespace, cluster string) string
+	// MapChanges, if set, is shardmap.Reconciler.Changes. Without it, views learn of a new map later.
+	MapChanges <-chan event.GenericEvent
 	// Workers is the number of concurrent reconciliations, at least 1.
 	Workers int
 
@@ -112,6 +115,9 @@ func (r *Reconciler) SetupWithManager(m ctrl.Manager) error {
 	}
 	r.indexed = true
 	if err := stranded.Setup(m); err != nil {
+		return err
+	}
+	if err := r.setupViews(m); err != nil {
 		return err
 	}
 	return ctrl.NewControllerManagedBy(m).
@@ -218,6 +224,8 @@ type pass struct {
 	r      *Reconciler
 	shard  *v1.InstrumentShard
 	before *v1.InstrumentShardStatus
+	// view is set in the pass of a view. Then shard is not stored, and only names the view as its cluster.
+	view *corev1.Service
 
 	pods   map[string]*corev1.Pod                   // by member
 	claims map[string]*corev1.PersistentVolumeClaim // by member

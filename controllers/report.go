@@ -301,7 +301,11 @@ func (p *pass) condition(kind string, is bool, reason, message string) {
 }
 
 func (p *pass) event(kind, reason, format string, args ...any) {
+	about := client.Object(p.shard)
+	if p.view != nil {
+		about = p.view
+	}
 	if p.r.Events != nil {
-		p.r.Events.Eventf(p.shard, nil, kind, reason, "Reconcile", "%s", note.Event(fmt.Sprintf(format, args...)))
+		p.r.Events.Eventf(about, nil, kind, reason, "Reconcile", "%s", note.Event(fmt.Sprintf(format, args...)))
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/config"
 	ctrlconfig "sigs.k8s.io/controller-runtime/pkg/config"
+	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/healthz"
 	"sigs.k8s.io/controller-runtime/pkg/metrics"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
@@ -162,11 +163,12 @@ func (f *flags) manager(rc *rest.Config) (ctrl.Manager, error) {
 		return nil, err
 	}
 	recorder := m.GetEventRecorder("countinghouse-operator")
-	maps := &shardmap.Reconciler{Client: m.GetClient(), Events: recorder}
+	mapChanges := make(chan event.GenericEvent, 64)
+	maps := &shardmap.Reconciler{Client: m.GetClient(), Events: recorder, Changes: mapChanges}
 	r := &controllers.Reconciler{
 		Client: m.GetClient(), Defaults: resource.Defaults{Image: f.image}, Namespace: f.namespace,
 		Dial: controllers.DialMembers, Events: recorder, Workers: f.workers, Propagation: f.propagation,
-		Lease: f.lease(), MapObstacle: maps.Obstacle, Domain: clusterDomain("/etc/resolv.conf"),
+		Lease: f.lease(), MapObstacle: maps.Obstacle, MapChanges: mapChanges, Domain: clusterDomain("/etc/resolv.conf"),
 	}
 	if err := r.SetupWithManager(m); err != nil {
 		return nil, err

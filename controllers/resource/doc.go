@@ -133,9 +133,9 @@ func Pods() labels.Selector {
 	return components(componentValue, restoreValue, "exchange", ComponentWriter, "history")
 }
 
-// Claims selects the volume claims of all shards, exchanges, writers, lakes and gateways.
+// Claims selects the volume claims and Services of all shards, exchanges, writers, lakes, gateways and feeds.
 func Claims() labels.Selector {
-	return components(componentValue, "exchange", ComponentWriter, "history", "gateway")
+	return components(componentValue, "exchange", ComponentWriter, "history", "gateway", "feed")
 }
 
 func components(values ...string) labels.Selector {

@@ -108,6 +108,8 @@ type Reconciler struct {
 	Uncached client.Reader
 	// Events receives a warning on one of the cluster's shards if the map cannot be written.
 	Events events.EventRecorder
+	// Changes, if set, receives each map that was written, unless it is full.
+	Changes chan<- event.GenericEvent
 
 	obstacles sync.Map // by request: string
 }
@@ -209,6 +211,10 @@ func (r *Reconciler) publish(ctx context.Context, req ctrl.Request) (ctrl.Result
 	if err != nil {
 		r.warn(&shards.Items[first], "ShardMapOutdated", fmt.Sprintf("ConfigMap %s: %v", want.Name, err))
 		return ctrl.Result{}, fmt.Errorf("shard map of cluster %s: %w", req.Name, err)
+	}
+	select {
+	case r.Changes <- event.GenericEvent{Object: want}:
+	default:
 	}
 	if err := r.touchPods(ctx, want); err != nil {
 		log.FromContext(ctx).Error(err, "some pods get the new shard map only when their kubelet next looks for changes")

@@ -1,0 +1,121 @@
+package controllers
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	v1 "github.com/countinghouse/countinghouse/api/v1"
+	built "github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/calls/revocation"
+	storage "github.com/countinghouse/countinghouse/storagenode/client"
+)
+
+// viewRig is the view x-view of the clusters spot and futures, with one Service and one pod.
+type viewRig struct {
+	viewReconciler
+	t     *testing.T
+	clock time.Time
+	meta  metav1.ObjectMeta
+}
+
+func newViewRig(t *testing.T) *viewRig {
+	v := &viewRig{t: t, clock: time.Now(), meta: metav1.ObjectMeta{
+		Namespace: "trading", Name: "x-feed", Labels: map[string]string{labelView: "x-view"},
+		Annotations: map[string]string{annotationClusters: "futures,spot", annotationCertificate: "x-view-reader-tls"},
+	}}
+	c := fake.NewClientBuilder().WithScheme(newScheme(t)).WithObjects(&corev1.Service{ObjectMeta: v.meta}, &corev1.Pod{ObjectMeta: v.meta}).Build()
+	v.Reconciler = &Reconciler{Client: c, Uncached: c, Now: func() time.Time { return v.clock }}
+	return v
+}
+
+func (v *viewRig) must(err error) {
+	v.t.Helper()
+	if err != nil {
+		v.t.Fatal(err)
+	}
+}
+
+func (v *viewRig) turn() error {
+	_, err := v.Reconcile(v.t.Context(), ctrl.Request{NamespacedName: client.ObjectKey{Namespace: "trading", Name: "x-view"}})
+	return err
+}
+
+func (v *viewRig) secret(name string) *corev1.Secret {
+	s := new(corev1.Secret)
+	v.must(client.IgnoreNotFound(v.Get(v.t.Context(), client.ObjectKey{Namespace: "trading", Name: name}, s)))
+	return s
+}
+
+func TestAViewGetsTheFilesOfItsClusters(t *testing.T) {
+	v := newViewRig(t)
+	large := strings.Repeat("# padding\n", 60_000) + "cluster: spot\nshards: [{name: s, instruments: [A], members: [{id: m, address: 'm:1'}]}]"
+	for _, step := range []struct {
+		cluster string
+		files   int
+	}{{"spot", 2}, {"unlisted", 2}, {"futures", 4}} {
+		v.must(v.Create(t.Context(), built.ShardMapObject("trading", step.cluster, large)))
+		v.must(v.Create(t.Context(), &corev1.Secret{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "trading", Name: step.cluster + "-reader-tls"},
+			Data:       map[string][]byte{identity.KeyFile: []byte(step.cluster)},
+		}))
+		v.must(v.turn())
+		got, pod := v.secret("x-view-clusters"), &corev1.Pod{ObjectMeta: v.meta}
+		v.must(v.Get(t.Context(), client.ObjectKeyFromObject(pod), pod))
+		if len(got.Data) != step.files || pod.Annotations[built.AnnotationShardMap] != got.ResourceVersion {
+			t.Fatalf("with %s: %d files in version %s, and the pod has %v", step.cluster, len(got.Data), got.ResourceVersion, pod.Annotations)
+		}
+	}
+	files := v.secret("x-view-clusters").Data
+	_, err := storage.ParseMap(files["spot.shards.yaml"])
+	v.must(err)
+	if string(files["futures.tls.key"]) != "futures" || len(files["spot.shards.yaml"]) > plainMapBytesMax {
+		t.Errorf("the key is %q, and a map has %d bytes", files["futures.tls.key"], len(files["spot.shards.yaml"]))
+	}
+}
+
+func TestAViewHasItsOwnAuthorityWhileItExists(t *testing.T) {
+	v := newViewRig(t)
+	v.must(v.turn())
+	first := v.secret("x-view-reader-tls").Data[identity.TrustFile]
+	for end := v.clock.Add(defaultAuthorityLifetime); v.clock.Before(end); v.clock = v.clock.Add(5 * 24 * time.Hour) {
+		v.must(v.dropCertificates(t.Context(), "trading"))
+		files := v.secret("x-view-reader-tls").Data
+		reader := identity.Options{Now: v.Now, Accept: identity.Expect(identity.Identity{Cluster: "x-view", Role: identity.Reader})}
+		_, err := identity.FromPEM(files[identity.CertFile], files[identity.KeyFile], files[identity.TrustFile], reader)
+		v.must(err)
+		v.must(v.turn())
+	}
+	last := v.secret("x-view-reader-tls").Data
+	if bytes.Contains(last[identity.TrustFile], first) {
+		t.Error("the first authority was not retired")
+	}
+	leaf, err := revocation.Leaf(last[identity.CertFile])
+	v.must(err)
+	v.must(leaf.VerifyHostname("x-feed.trading.svc"))
+
+	v.must(v.Delete(t.Context(), &corev1.Service{ObjectMeta: v.meta}))
+	v.must(v.turn())
+	var left corev1.SecretList
+	v.must(v.List(t.Context(), &left))
+	if len(left.Items) > 0 {
+		t.Errorf("secret %s outlives the view", left.Items[0].Name)
+	}
+}
+
+func TestAViewSharesNoAuthorityWithACluster(t *testing.T) {
+	v := newViewRig(t)
+	v.must(v.Create(t.Context(), &v1.InstrumentShard{ObjectMeta: v.meta, Spec: v1.InstrumentShardSpec{Cluster: "x-view"}}))
+	err := v.turn()
+	if err == nil || v.secret("x-view-clusters").Name != "" {
+		t.Errorf("the view can start: %v", err)
+	}
+}
