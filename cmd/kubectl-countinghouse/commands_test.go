@@ -302,7 +302,7 @@ func TestBadWords(t *testing.T) {
 	w := newWorld(t)
 	for _, args := range [][]string{
 		{"nonsense"}, {"--nonsense"}, {"status", "a", "b"}, {"plan"}, {"plan", "-f", "/nonexistent"}, {"plan", "-f", "-"}, {"recover"},
-		{"recover", "futures", "--wait", "soon"}, {"transfer-leader"}, {"verify"}, {"status", "-o", "xml"},
+		{"recover", "futures", "--wait", "soon"}, {"transfer-leader"}, {"verify", "a", "b", "c"}, {"status", "-o", "xml"},
 	} {
 		if out, err := w.execute("kind: Pod\n", args...); program.ExitCode(err) != program.ExitUsage {
 			t.Errorf("%v: exit code %d\n%s", args, program.ExitCode(err), out)

@@ -36,10 +36,11 @@ type exchangeReport struct {
 	UnsafeToStop string `json:"unsafe_to_stop,omitempty"`
 }
 
-// exchanges asks the exchanges of the namespace for their roles. It assumes that they belong to the shard's cluster.
-func (s *session) exchanges(ctx context.Context, shard *v1.InstrumentShard) ([]exchangeReport, error) {
+// exchanges asks the exchanges of the namespace for their roles. An exchange that mounts no cluster's shard map
+// counts as part of the first shard's cluster.
+func (s *session) exchanges(ctx context.Context, shards []v1.InstrumentShard) ([]exchangeReport, error) {
 	var pods corev1.PodList
-	if err := s.kube.List(ctx, &pods, kube.InNamespace(shard.Namespace), exchangeLabels); err != nil {
+	if err := s.kube.List(ctx, &pods, kube.InNamespace(s.namespace), exchangeLabels); err != nil {
 		return nil, apiError(err)
 	}
 	slices.SortFunc(pods.Items, func(a, b corev1.Pod) int { return strings.Compare(a.Name, b.Name) })
@@ -51,13 +52,20 @@ func (s *session) exchanges(ctx context.Context, shard *v1.InstrumentShard) ([]e
 			all[i].Error = "its pod does not run"
 			continue
 		}
-		role, err := s.role(ctx, shard, pod.Name)
+		own := slices.IndexFunc(shards, func(shard v1.InstrumentShard) bool { return mountsMap(pod, shard.Spec.Cluster) })
+		role, err := s.role(ctx, &shards[max(own, 0)], pod.Name)
 		if err != nil {
 			all[i].Error = reason(err)
 		}
 		all[i].Role = role
 	}
 	return all, nil
+}
+
+func mountsMap(pod *corev1.Pod, cluster string) bool {
+	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
+		return v.ConfigMap != nil && v.ConfigMap.Name == resource.ShardMap(cluster)
+	})
 }
 
 func (s *session) role(ctx context.Context, shard *v1.InstrumentShard, pod string) (*exchangepb.RoleResponse, error) {

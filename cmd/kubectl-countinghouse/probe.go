@@ -78,6 +78,22 @@ func exporterState(gauges map[string]float64) (role, problem string) {
 	return "", ""
 }
 
+// feedState is writerState for a common feed, which stays ready while clusters are absent.
+func feedState(gauges map[string]float64) (role, problem string) {
+	var absent []string
+	for series, up := range gauges {
+		cluster, ok := strings.CutPrefix(series, `countinghouse_feed_cluster_up{name="`)
+		if ok && up == 0 {
+			absent = append(absent, strings.TrimSuffix(cluster, `"}`))
+		}
+	}
+	if len(absent) == 0 {
+		return "", ""
+	}
+	slices.Sort(absent)
+	return "", "cannot read " + strings.Join(absent, ", ") + ": its log says why"
+}
+
 // gauges returns the samples of Prometheus' text format. Labels count as part of a name.
 func gauges(text string) map[string]float64 {
 	all := make(map[string]float64)

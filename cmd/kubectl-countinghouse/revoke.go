@@ -117,6 +117,7 @@ func (r *revoker) run(ctx context.Context, p *output.Printer) (failed error) {
 	if err := r.kube.List(ctx, &all, kube.InNamespace(r.namespace)); err != nil {
 		return apiError(err)
 	}
+	isView := !slices.ContainsFunc(shards, func(s v1.InstrumentShard) bool { return s.Spec.Cluster == r.cluster })
 	var renewed []string
 	for i := range all.Items {
 		name := all.Items[i].Name
@@ -130,6 +131,8 @@ func (r *revoker) run(ctx context.Context, p *output.Printer) (failed error) {
 		}
 		switch {
 		case !r.list.Has(key):
+		case isView && all.Items[i].Labels[resource.LabelComponent] == resource.ComponentCertificates:
+			renewed = append(renewed, name)
 		case slices.ContainsFunc(shards, func(s v1.InstrumentShard) bool { return issues(&s, name, id) }):
 			renewed = append(renewed, name)
 		default:

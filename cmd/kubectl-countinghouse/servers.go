@@ -29,6 +29,7 @@ var serverKinds = []serverKind{
 	{resource.ComponentWriter, resource.ComponentWriter, "metrics", writerState},
 	{"history", "exporter", "metrics", exporterState},
 	{"history", "sql", "sql-metrics", nil},
+	{"feed", "feed", "metrics", feedState},
 }
 
 // The roles of a writer.
@@ -38,7 +39,7 @@ const (
 	roleReplica = "replica"
 )
 
-// serverReport is what status shows of a writer, an exporter or an SQL server.
+// serverReport is what status shows of a writer, an exporter, an SQL server or a feed.
 type serverReport struct {
 	Kind string `json:"kind"`
 	// Name is the pod's. For missing pods it names their StatefulSet or Deployment.
@@ -63,7 +64,7 @@ func (k serverKind) in(labels map[string]string, spec *corev1.PodSpec) *corev1.C
 	return nil
 }
 
-// servers reports on the writers, exporters and SQL servers of the namespace.
+// servers reports on the writers, exporters, SQL servers and feeds of the namespace.
 func (s *session) servers(ctx context.Context) ([]serverReport, error) {
 	var list corev1.PodList
 	if err := s.kube.List(ctx, &list, kube.InNamespace(s.namespace), kube.MatchingLabels{resource.LabelName: "countinghouse"}); err != nil {

@@ -78,6 +78,10 @@ func TestStatusCoversTheServers(t *testing.T) {
 		{"exporter h cannot export", false, func(w *world) {
 			w.answers(serverPod("h", "history"), http.StatusOK, "countinghouse_exporter_failing 1")
 		}},
+		{"feed f cannot read spot:", false, func(w *world) {
+			w.answers(serverPod("f", "feed"), http.StatusOK, `countinghouse_feed_cluster_up{name="futures"} 1
+countinghouse_feed_cluster_up{name="spot"} 0`)
+		}},
 		{"exporter h does not answer", false, func(w *world) { w.create(serverPod("h", "history")) }},
 		{"sql h does not run: CrashLoopBackOff error: sql h needs attention", false, func(w *world) {
 			pod := serverPod("h", "history")

@@ -30,10 +30,10 @@ import (
 func newStatus(s *settings) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status [SHARD]",
-		Short: "Show shards, exchanges, writers, exporters and SQL servers, and what the operator does next and why",
+		Short: "Show shards, exchanges, writers, exporters, SQL servers and feeds, and what the operator does next and why",
 		Long: "Show the shards of the namespace, or one: members, roles, lag, disk, conditions, what the operator does next\n" +
 			"and why. Conditions come from the operator, all else from pods and members. Without a shard's name it also\n" +
-			"shows which exchange takes requests, how far the standby lags, and whether writers, exporters and SQL servers work.\n\n" +
+			"shows which exchange takes requests, how far the standby lags, and whether writers, exporters, SQL servers and feeds work.\n\n" +
 			"Exits with 1 if a shard is not available or degraded, a member that runs does not answer, or no operator works.\n" +
 			"It also does if the backup is stuck, or one node or zone holds a quorum although the cluster has more of them.\n" +
 			"Without a shard's name, so does any of those servers that is missing or does not work, a standby too.",
@@ -57,7 +57,7 @@ func newStatus(s *settings) *cobra.Command {
 			}
 			var exchanges []exchangeReport
 			if len(args) == 0 && len(found) > 0 {
-				if exchanges, err = sess.exchanges(cmd.Context(), &found[0]); err != nil {
+				if exchanges, err = sess.exchanges(cmd.Context(), found); err != nil {
 					return err
 				}
 			}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -21,17 +22,21 @@ const compareWait = 10 * time.Second
 
 func newVerify(s *settings) *cobra.Command {
 	return &cobra.Command{
-		Use:   "verify SHARD [MEMBER]",
+		Use:   "verify [SHARD [MEMBER]]",
 		Short: "Verify the members' data, and compare the members",
 		Long: "Have every member, or one, re-read its store: manifests, tables and records in memory, their checksums,\n" +
 			"sequence numbers and chained hashes. If all members answer, and none is named, it then compares epoch, last\n" +
-			"number and chained hash of every stream between them. Log, vote and snapshots are not looked at.\n\n" +
+			"number and chained hash of every stream between them. Log, vote and snapshots are not looked at.\n" +
+			"Without a shard's name it verifies all shards of all clusters in the namespace.\n\n" +
 			"Members repair the damage that they find.\nExits with 1 if anything is damaged or differs, with 3 if something could not be checked.",
-		Args: cobra.RangeArgs(1, 2),
+		Args: cobra.MaximumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			sess, err := s.connect(s)
 			if err != nil {
 				return err
+			}
+			if len(args) == 0 {
+				return sess.verifyAll(cmd.Context(), s.printer(cmd))
 			}
 			shard, err := sess.shard(cmd.Context(), args[0])
 			if err != nil {
@@ -58,13 +63,62 @@ func (s *session) verify(ctx context.Context, p *output.Printer, shard *v1.Instr
 	if err := checkMember(shard, member); err != nil {
 		return err
 	}
-	v, err := s.look(ctx, shard)
+	all, err := s.verdicts(ctx, p, shard, member)
 	if err != nil {
 		return err
 	}
-	c, err := s.members(ctx, shard, v.running())
+	failed := printVerdicts(p, shard.Name, all)
+	if p.Format == output.JSON {
+		return errors.Join(failed, p.JSON(map[string]any{"shard": shard.Name, "ok": failed == nil, "targets": all}))
+	}
+	return failed
+}
+
+// verifyAll goes on after a shard that cannot be checked. Damage anywhere decides the exit code.
+func (s *session) verifyAll(ctx context.Context, p *output.Printer) error {
+	shards, err := s.shards(ctx, "")
 	if err != nil {
 		return err
+	}
+	if len(shards) == 0 {
+		return program.Exit(program.ExitUsage, fmt.Errorf("no shards in namespace %s: give --namespace", s.namespace))
+	}
+	var reports []map[string]any
+	failed, code := s.missingShards(ctx, shards), program.ExitUnavailable
+	for i := range shards {
+		shard := &shards[i]
+		if p.Format == output.Human {
+			p.Line("%s · cluster %s", shard.Name, shard.Spec.Cluster)
+		}
+		all, err := s.verdicts(ctx, p, shard, "")
+		if err != nil {
+			all = []verdict{{Target: "all of them", Error: err.Error(), Findings: []string{}, Notes: []string{}}}
+		}
+		err = printVerdicts(p, shard.Name, all)
+		if program.ExitCode(err) == program.ExitFailed {
+			code = program.ExitFailed
+		}
+		failed = errors.Join(failed, err)
+		reports = append(reports, map[string]any{"cluster": shard.Spec.Cluster, "shard": shard.Name, "ok": err == nil, "targets": all})
+	}
+	if p.Format == output.JSON {
+		failed = errors.Join(failed, p.JSON(map[string]any{"ok": failed == nil, "shards": reports}))
+	}
+	if failed != nil {
+		return program.Exit(code, failed)
+	}
+	return nil
+}
+
+// verdicts verifies one member of a shard, or all.
+func (s *session) verdicts(ctx context.Context, p *output.Printer, shard *v1.InstrumentShard, member string) ([]verdict, error) {
+	v, err := s.look(ctx, shard)
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.members(ctx, shard, v.running())
+	if err != nil {
+		return nil, err
 	}
 	if c != nil {
 		defer c.Close()
@@ -85,12 +139,12 @@ func (s *session) verify(ctx context.Context, p *output.Printer, shard *v1.Instr
 		all = append(all, one)
 	}
 	if len(all) == 0 {
-		return program.Exit(program.ExitUnavailable, fmt.Errorf("nothing of shard %s was checked: a member that is lost or leaving has no data to check; see kubectl countinghouse status", shard.Name))
+		return nil, program.Exit(program.ExitUnavailable, fmt.Errorf("nothing of shard %s was checked: a member that is lost or leaving has no data to check; see kubectl countinghouse status", shard.Name))
 	}
 	if member == "" && reachable && len(all) > 1 {
 		all = append(all, compare(ctx, p, c, shard))
 	}
-	return printVerdicts(p, shard.Name, all)
+	return all, nil
 }
 
 func verifyMember(ctx context.Context, p *output.Printer, c *client.Client, shard, id string) verdict {
@@ -131,6 +185,7 @@ func compare(ctx context.Context, p *output.Printer, c *client.Client, shard *v1
 	return out
 }
 
+// printVerdicts prints only for people. It returns an error unless all is well.
 func printVerdicts(p *output.Printer, shard string, all []verdict) error {
 	bad, unchecked := 0, 0
 	var rows [][]string
@@ -146,11 +201,7 @@ func printVerdicts(p *output.Printer, shard string, all []verdict) error {
 		}
 		rows = append(rows, []string{v.Target, output.Count(v.Files), output.Bytes(v.Bytes), output.Count(v.Records), state})
 	}
-	if p.Format == output.JSON {
-		if err := p.JSON(map[string]any{"shard": shard, "ok": bad+unchecked == 0, "targets": all}); err != nil {
-			return err
-		}
-	} else {
+	if p.Format != output.JSON {
 		p.Table([]string{"member", "files", "size", "records", "state"}, rows)
 		for _, v := range all {
 			for _, text := range append(append([]string{}, v.Findings...), v.Notes...) {
