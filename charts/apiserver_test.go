@@ -129,6 +129,33 @@ func TestAPIServerKeepsEnginesApart(t *testing.T) {
 	apply("paper", "engine.name=spot", "", dry)
 }
 
+func TestAPIServerDropsNoCluster(t *testing.T) {
+	helm := liveHelm(t)
+	const (
+		lone  = "engine.enabled=true,engine.cluster=lone"
+		bonds = `{"name": "bonds", "shards": [{"name": "a", "spec": {"instruments": ["__ACCOUNT__"]}}]}`
+		ended = `{"name": "bonds", "ended": true}`
+	)
+	for _, step := range []struct{ values, engines, refusal string }{
+		{lone, "", ""},
+		{"engine.enabled=false", bonds, "cluster lone would vanish"},
+		{"engine.enabled=false", `{"name": "lone", "shards": []}`, "already runs the writer of cluster lone"},
+		{lone, bonds, ""},
+		{lone, "", "cluster bonds would vanish"},
+		{lone, `{"name": "notes", "shards": []}`, "cluster bonds would vanish"},
+		{lone, ended, "venue-bonds-writer writes to it"},
+		{lone, `{"name": "bonds", "shards": [], "enabled": false}`, ""},
+		{lone, ended, ""},
+		{lone + ",history.lake=s3://new", ended, "nothing would fill a new lake"},
+		{lone + ",view.forget={bonds}", "", ""},
+	} {
+		out, err := helm("upgrade", "--install", "venue", chart, "--create-namespace", "--set=operator.enabled=false,"+step.values, "--set-json=engines=["+step.engines+"]")
+		if (err != nil) != (step.refusal != "") || !strings.Contains(out, step.refusal) {
+			t.Fatalf("%+v: %s", step, out)
+		}
+	}
+}
+
 func rolloutWaits(t *testing.T, kube kubernetes.Interface) {
 	config := apiserver.Config(t)
 	config.Impersonate.UserName = "system:serviceaccount:kube-system:statefulset-controller"

@@ -41,6 +41,7 @@ var valueSets = map[string]string{
 		"metrics: {service: {enabled: false}}\nexchange: {enabled: true}\noperator: {resources: {}}",
 	"gateway": "operator: {enabled: false}\ngateway: {enabled: true, replicas: 1, exchanges: 'a:1'}",
 	"engine":  withEngine,
+	"engines": withEngines,
 	"history": "history: {enabled: true, sql: {enabled: true}}",
 	"renamed": "fullnameOverride: records\nserviceAccount: {name: sa, annotations: {a: b}}\noperator: {storageImage: other:v2}",
 }
@@ -364,6 +365,7 @@ func TestArgumentsAreFlags(t *testing.T) {
 	manifests = append(manifests, parse(t, string(read(t, "../config/manager/deployment.yaml")))...)
 	manifests = append(manifests, parse(t, string(read(t, "../config/samples/exchange.yaml")))...)
 	manifests = append(manifests, render(t, withEngine)...)
+	manifests = append(manifests, render(t, withEngines)...)
 	checked := 0
 	for _, o := range manifests {
 		spec, _ := pod(o)

@@ -26,11 +26,11 @@ func TestSchemaHasTheValues(t *testing.T) {
 }
 
 // ownedByOthers matches schema entries that the chart does not define. For example, Helm adds global to every chart.
-// Only values files of an earlier release set crds.
-var ownedByOthers = regexp.MustCompile(`^(global|crds|.*resources\.claims)$`)
+// Only values files of an earlier release set crds. view.sql inherits from history.sql.
+var ownedByOthers = regexp.MustCompile(`^(global|crds|view\.sql\..*|.*resources\.claims)$`)
 
 // mayBeNull has the maps that the templates do without. With --reuse-values, an earlier release's values lack all but resources.
-var mayBeNull = map[string]bool{"resources": true, "otherSite": true, "engine": true, "externalCatalog": true}
+var mayBeNull = map[string]bool{"resources": true, "otherSite": true, "engine": true, "externalCatalog": true, "view": true, "view.sql": true, "view.feed": true}
 
 func TestTheOtherSiteIsOptional(t *testing.T) {
 	for value, want := range map[string]bool{"null": false, `{address: "b:7070", replica: true}`: true} {
@@ -59,7 +59,7 @@ func compare(t *testing.T, prefix string, n *yamlv3.Node, schema map[string]any)
 			t.Errorf("the schema lacks %s%s", prefix, name)
 			continue
 		}
-		if required, _ := schema["required"].([]any); below["properties"] != nil && !mayBeNull[name] && !slices.Contains(required, any(name)) {
+		if required, _ := schema["required"].([]any); below["properties"] != nil && !mayBeNull[name] && !mayBeNull[prefix+name] && !slices.Contains(required, any(name)) {
 			t.Errorf("%s%s is not required: templates would fail without a hint if it is null", prefix, name)
 		}
 		compare(t, prefix+name+".", n.Content[i+1], below)

@@ -50,6 +50,14 @@ var examples = map[string]struct{ bad, good, says string }{
 		`countinghouse_writer_published_records 5; up{container="exporter"} 0`,
 		`countinghouse_writer_published_records 5; countinghouse_exporter_exported_global_seq{pod="old"} 5x500; countinghouse_exporter_exported_global_seq{pod="new"} _x500 5x220`, "runs in trading/a",
 	},
+	"CountinghouseClusterAbsent": {
+		`countinghouse_feed_cluster_up{name="spot",pod="f-0"} 0; countinghouse_feed_cluster_up{name="spot",pod="f-1"} 1; countinghouse_feed_cluster_up{name="futures"} 1`,
+		`countinghouse_feed_cluster_up{name="spot"} 1x716 0x4`, "without cluster spot",
+	},
+	"CountinghouseFeedSilent": {
+		`countinghouse_feed_cluster_up{name="spot"} 1x500 _x220`,
+		`countinghouse_feed_cluster_up{name="ended"} 1x500 _x220; up{container="feed"} 1`, "runs for trading/a",
+	},
 	// The good certificates last an hour, and are about to be renewed.
 	"CountinghouseCertificateExpires": {
 		`countinghouse_tls_certificate_expiry_timestamp_seconds{pod="x-0"} 86400; countinghouse_tls_certificate_lifetime_seconds{pod="x-0"} 2592000`,

@@ -63,6 +63,9 @@ var processes = map[string]struct {
 		"RecordsStay":   `countinghouse_exporter_last_trim_timestamp_seconds 1`,
 		"RecordMissing": `countinghouse_exporter_missing_seconds 900`,
 	}},
+	"feed": {writer + `countinghouse_feed_cluster_up{name="futures"} 1; `, writer, "FeedSilent", map[string]string{
+		"ClusterAbsent": `countinghouse_feed_cluster_up{name="spot"} 0`,
+	}},
 	"operator": {leader + operator, leader, "OperatorSilent", map[string]string{
 		"ShardUnavailable":    `countinghouse_shard_condition{operator="o",shard="s2",condition="Available"} 0`,
 		"ShardDegraded":       `countinghouse_shard_condition{condition="Degraded"} 1`,

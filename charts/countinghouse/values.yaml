@@ -84,7 +84,7 @@ metrics:
     interval: 30s
     labels: {}
   podMonitor:
-    # Scrape storage nodes, in all namespaces that are watched, exchanges, writers, gateways, and the history.
+    # Scrape storage nodes, in all namespaces that are watched, exchanges, writers, gateways, feeds, and the history.
     enabled: false
     interval: 15s
     labels: {}
@@ -264,6 +264,52 @@ engine:
   affinity: {}
   tolerations: []
   priorityClassName: ""
+
+# Several engines, each with its own cluster, writers, exporter and lake; values-engines.yaml is a whole release. They
+# need neither engine.enabled nor history.enabled. An entry has:
+#   name     of the engine and its cluster. It calls <release>-<name>-writer, with the secret <name>-exchange-tls.
+#   shards   as below. Their names get the prefix <name>-.
+#   enabled  false stops its writers. Shards and exporter go on.
+#   ended    true stops its exporter too, and readers use only its lake.
+#   history  its own enabled, lake, keepHot, interval, keepFiles, keepSnapshots, tls.secretName, extraArgs and resources.
+#            The rest comes from history below. The lake is clusters/<name> in history.lake, or on the volume.
+# It takes the other values of engine too, and inherits all but instruments, currency, minorUnit, otherSite, tls and
+# extraArgs.
+engines: []
+
+# One SQL server and one feed for engines, view.clusters, and the cluster of exchange or engine. They run if one of the
+# two lists has an entry. Clients show <release>-view-reader-tls. The pods take their settings from history.
+view:
+  # Further clusters of this namespace, such as another release's. An entry has:
+  #   name       spec.cluster of its shards
+  #   lake       s3://BUCKET/PREFIX, or /lake/DIRECTORY on this release's volume
+  #   namespace  its Iceberg namespace, if that is not the default
+  #   ended      true if only its lake is left
+  #   tls        false if its shards have no TLS
+  clusters: []
+  # Clusters that may leave the view. Otherwise an upgrade that drops one is refused.
+  forget: []
+  # Host names and IP addresses that the operator adds to the view's certificates, beside those of its Services.
+  hostNames: []
+  # <release>-sql. It takes the values of history.sql, and inherits all but passwordSecretName and service.
+  sql:
+    enabled: true
+  # <release>-sql-catalog: as history.catalog, with a namespace for each cluster.
+  catalog:
+    enabled: false
+    tokenSecretName: ""
+    port: 8181
+  # <release>-feed.
+  feed:
+    enabled: true
+    replicas: 2
+    # As engine.service.
+    service: {type: ClusterIP, port: 7070, httpPort: 7080}
+    # Extra flags of countinghouse feed.
+    extraArgs: []
+    resources:
+      requests: {cpu: 100m, memory: 128Mi}
+      limits: {memory: 1Gi}
 
 # Gateways for browsers, trading bots and FIX clients: REST, gRPC-Web, gRPC and a web page on
 # one port. The number of replicas can change at any time.

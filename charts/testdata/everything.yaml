@@ -274,6 +274,25 @@ data:
             }
           },
           {
+            "name": "cluster",
+            "label": "cluster",
+            "type": "query",
+            "datasource": {
+              "type": "prometheus",
+              "uid": "${datasource}"
+            },
+            "query": "label_values(up{namespace=~\"$namespace\"}, countinghouse_io_cluster)",
+            "definition": "label_values(up{namespace=~\"$namespace\"}, countinghouse_io_cluster)",
+            "refresh": 2,
+            "includeAll": true,
+            "multi": true,
+            "allValue": ".*",
+            "current": {
+              "text": "All",
+              "value": "$__all"
+            }
+          },
+          {
             "name": "shard",
             "label": "shard",
             "type": "query",
@@ -297,12 +316,177 @@ data:
       "panels": [
         {
           "type": "row",
-          "title": "Exchange",
+          "title": "Clusters",
           "gridPos": {
             "h": 1,
             "w": 24,
             "x": 0,
             "y": 0
+          },
+          "collapsed": false,
+          "panels": [],
+          "id": 39
+        },
+        {
+          "type": "timeseries",
+          "title": "Records a second",
+          "id": 40,
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 6,
+            "x": 0,
+            "y": 1
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "short",
+              "min": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "list",
+              "placement": "bottom"
+            },
+            "tooltip": {
+              "mode": "multi"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "expr": "deriv((max by (namespace, countinghouse_io_cluster) (countinghouse_exchange_published_records{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"} or countinghouse_writer_published_records{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}))[2m:])",
+              "legendFormat": "{{namespace}}/{{countinghouse_io_cluster}}"
+            }
+          ]
+        },
+        {
+          "type": "timeseries",
+          "title": "Writers that are ready",
+          "id": 41,
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 6,
+            "x": 6,
+            "y": 1
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "short",
+              "min": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "list",
+              "placement": "bottom"
+            },
+            "tooltip": {
+              "mode": "multi"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "expr": "sum by (namespace, countinghouse_io_cluster) (countinghouse_writer_ready{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"})",
+              "legendFormat": "{{namespace}}/{{countinghouse_io_cluster}}"
+            }
+          ]
+        },
+        {
+          "type": "timeseries",
+          "title": "Common feed: clusters in reach",
+          "id": 42,
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 6,
+            "x": 12,
+            "y": 1
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "short",
+              "min": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "list",
+              "placement": "bottom"
+            },
+            "tooltip": {
+              "mode": "multi"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "expr": "min by (namespace, name) (countinghouse_feed_cluster_up{namespace=~\"$namespace\",name=~\"$cluster\"})",
+              "legendFormat": "{{namespace}}/{{name}}"
+            }
+          ]
+        },
+        {
+          "type": "timeseries",
+          "title": "Common feed: transactions a second",
+          "id": 43,
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 6,
+            "x": 18,
+            "y": 1
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "short",
+              "min": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "list",
+              "placement": "bottom"
+            },
+            "tooltip": {
+              "mode": "multi"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "expr": "sum by (namespace, name) (rate(countinghouse_feed_transactions_total{namespace=~\"$namespace\",name=~\"$cluster\"}[1m]))",
+              "legendFormat": "{{namespace}}/{{name}}"
+            }
+          ]
+        },
+        {
+          "type": "row",
+          "title": "Exchange",
+          "gridPos": {
+            "h": 1,
+            "w": 24,
+            "x": 0,
+            "y": 9
           },
           "collapsed": false,
           "panels": [],
@@ -320,7 +504,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 0,
-            "y": 1
+            "y": 10
           },
           "fieldConfig": {
             "defaults": {
@@ -341,8 +525,8 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "sum by (request, result) (rate(countinghouse_exchange_requests_total{namespace=~\"$namespace\"}[1m]))",
-              "legendFormat": "{{request}} {{result}}"
+              "expr": "sum by (countinghouse_io_cluster, request, result) (rate(countinghouse_exchange_requests_total{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}[1m]))",
+              "legendFormat": "{{countinghouse_io_cluster}} {{request}} {{result}}"
             }
           ]
         },
@@ -358,7 +542,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 8,
-            "y": 1
+            "y": 10
           },
           "fieldConfig": {
             "defaults": {
@@ -379,13 +563,13 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "histogram_quantile(0.5, sum by (le) (rate(countinghouse_exchange_request_latency_seconds_bucket{namespace=~\"$namespace\"}[1m])))",
-              "legendFormat": "p50"
+              "expr": "histogram_quantile(0.5, sum by (countinghouse_io_cluster, le) (rate(countinghouse_exchange_request_latency_seconds_bucket{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}[1m])))",
+              "legendFormat": "{{countinghouse_io_cluster}} p50"
             },
             {
               "refId": "B",
-              "expr": "histogram_quantile(0.99, sum by (le) (rate(countinghouse_exchange_request_latency_seconds_bucket{namespace=~\"$namespace\"}[1m])))",
-              "legendFormat": "p99"
+              "expr": "histogram_quantile(0.99, sum by (countinghouse_io_cluster, le) (rate(countinghouse_exchange_request_latency_seconds_bucket{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}[1m])))",
+              "legendFormat": "{{countinghouse_io_cluster}} p99"
             }
           ]
         },
@@ -401,7 +585,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 16,
-            "y": 1
+            "y": 10
           },
           "fieldConfig": {
             "defaults": {
@@ -422,13 +606,13 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "histogram_quantile(0.5, sum by (le) (rate(countinghouse_exchange_durable_wait_seconds_bucket{namespace=~\"$namespace\"}[1m])))",
-              "legendFormat": "p50"
+              "expr": "histogram_quantile(0.5, sum by (countinghouse_io_cluster, le) (rate(countinghouse_exchange_durable_wait_seconds_bucket{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}[1m])))",
+              "legendFormat": "{{countinghouse_io_cluster}} p50"
             },
             {
               "refId": "B",
-              "expr": "histogram_quantile(0.99, sum by (le) (rate(countinghouse_exchange_durable_wait_seconds_bucket{namespace=~\"$namespace\"}[1m])))",
-              "legendFormat": "p99"
+              "expr": "histogram_quantile(0.99, sum by (countinghouse_io_cluster, le) (rate(countinghouse_exchange_durable_wait_seconds_bucket{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}[1m])))",
+              "legendFormat": "{{countinghouse_io_cluster}} p99"
             }
           ]
         },
@@ -444,7 +628,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 0,
-            "y": 9
+            "y": 18
           },
           "fieldConfig": {
             "defaults": {
@@ -465,7 +649,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "countinghouse_exchange_outbox_free_records{namespace=~\"$namespace\"}",
+              "expr": "countinghouse_exchange_outbox_free_records{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}",
               "legendFormat": "{{pod}} records"
             }
           ]
@@ -482,7 +666,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 8,
-            "y": 9
+            "y": 18
           },
           "fieldConfig": {
             "defaults": {
@@ -503,7 +687,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "countinghouse_subscriber_lag_records{namespace=~\"$namespace\"}",
+              "expr": "countinghouse_subscriber_lag_records{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}",
               "legendFormat": "{{shard}}"
             }
           ]
@@ -520,7 +704,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 16,
-            "y": 9
+            "y": 18
           },
           "fieldConfig": {
             "defaults": {
@@ -541,7 +725,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "countinghouse_subscriber_lag_age_seconds{namespace=~\"$namespace\"}",
+              "expr": "countinghouse_subscriber_lag_age_seconds{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}",
               "legendFormat": "{{shard}}"
             }
           ]
@@ -558,7 +742,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 0,
-            "y": 17
+            "y": 26
           },
           "fieldConfig": {
             "defaults": {
@@ -579,12 +763,12 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "rate(countinghouse_exchange_backlog_refused_total{namespace=~\"$namespace\"}[1m])",
+              "expr": "rate(countinghouse_exchange_backlog_refused_total{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}[1m])",
               "legendFormat": "refused {{pod}}"
             },
             {
               "refId": "B",
-              "expr": "countinghouse_exchange_dropped_records_total{namespace=~\"$namespace\"}",
+              "expr": "countinghouse_exchange_dropped_records_total{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}",
               "legendFormat": "dropped {{pod}}"
             }
           ]
@@ -601,7 +785,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 6,
-            "y": 17
+            "y": 26
           },
           "fieldConfig": {
             "defaults": {
@@ -622,7 +806,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "rate(countinghouse_subscriber_errors_total{namespace=~\"$namespace\"}[1m])",
+              "expr": "rate(countinghouse_subscriber_errors_total{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}[1m])",
               "legendFormat": "{{shard}}"
             }
           ]
@@ -639,7 +823,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 12,
-            "y": 17
+            "y": 26
           },
           "fieldConfig": {
             "defaults": {
@@ -660,7 +844,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "countinghouse_shards_ignored_instruments{namespace=~\"$namespace\"}",
+              "expr": "countinghouse_shards_ignored_instruments{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -677,7 +861,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 18,
-            "y": 17
+            "y": 26
           },
           "fieldConfig": {
             "defaults": {
@@ -698,7 +882,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "countinghouse_exchange_unsaved_records{namespace=~\"$namespace\"}",
+              "expr": "countinghouse_exchange_unsaved_records{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -715,7 +899,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 0,
-            "y": 25
+            "y": 34
           },
           "fieldConfig": {
             "defaults": {
@@ -736,7 +920,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "countinghouse_pair_active{namespace=~\"$namespace\"}",
+              "expr": "countinghouse_pair_active{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -753,7 +937,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 6,
-            "y": 25
+            "y": 34
           },
           "fieldConfig": {
             "defaults": {
@@ -774,7 +958,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "countinghouse_standby_lag_records{namespace=~\"$namespace\"}",
+              "expr": "countinghouse_standby_lag_records{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -791,7 +975,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 12,
-            "y": 25
+            "y": 34
           },
           "fieldConfig": {
             "defaults": {
@@ -812,7 +996,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "countinghouse_exchange_checkpoint_age_seconds{namespace=~\"$namespace\"}",
+              "expr": "countinghouse_exchange_checkpoint_age_seconds{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -829,7 +1013,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 18,
-            "y": 25
+            "y": 34
           },
           "fieldConfig": {
             "defaults": {
@@ -850,12 +1034,12 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "countinghouse_pair_takeover_seconds{namespace=~\"$namespace\"}",
+              "expr": "countinghouse_pair_takeover_seconds{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}",
               "legendFormat": "{{pod}}: time without requests, s"
             },
             {
               "refId": "B",
-              "expr": "countinghouse_pair_lost_records_total{namespace=~\"$namespace\"}",
+              "expr": "countinghouse_pair_lost_records_total{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}",
               "legendFormat": "{{pod}}: records lost"
             }
           ]
@@ -867,7 +1051,7 @@ data:
             "h": 1,
             "w": 24,
             "x": 0,
-            "y": 33
+            "y": 42
           },
           "collapsed": false,
           "panels": [],
@@ -885,7 +1069,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 0,
-            "y": 34
+            "y": 43
           },
           "fieldConfig": {
             "defaults": {
@@ -923,7 +1107,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 8,
-            "y": 34
+            "y": 43
           },
           "fieldConfig": {
             "defaults": {
@@ -961,7 +1145,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 16,
-            "y": 34
+            "y": 43
           },
           "fieldConfig": {
             "defaults": {
@@ -999,7 +1183,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 0,
-            "y": 42
+            "y": 51
           },
           "fieldConfig": {
             "defaults": {
@@ -1037,7 +1221,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 8,
-            "y": 42
+            "y": 51
           },
           "fieldConfig": {
             "defaults": {
@@ -1075,7 +1259,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 16,
-            "y": 42
+            "y": 51
           },
           "fieldConfig": {
             "defaults": {
@@ -1113,7 +1297,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 0,
-            "y": 50
+            "y": 59
           },
           "fieldConfig": {
             "defaults": {
@@ -1151,7 +1335,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 8,
-            "y": 50
+            "y": 59
           },
           "fieldConfig": {
             "defaults": {
@@ -1189,7 +1373,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 16,
-            "y": 50
+            "y": 59
           },
           "fieldConfig": {
             "defaults": {
@@ -1237,7 +1421,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 0,
-            "y": 58
+            "y": 67
           },
           "fieldConfig": {
             "defaults": {
@@ -1275,7 +1459,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 8,
-            "y": 58
+            "y": 67
           },
           "fieldConfig": {
             "defaults": {
@@ -1313,7 +1497,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 16,
-            "y": 58
+            "y": 67
           },
           "fieldConfig": {
             "defaults": {
@@ -1346,7 +1530,7 @@ data:
             "h": 1,
             "w": 24,
             "x": 0,
-            "y": 66
+            "y": 75
           },
           "collapsed": false,
           "panels": [],
@@ -1364,7 +1548,7 @@ data:
             "h": 8,
             "w": 12,
             "x": 0,
-            "y": 67
+            "y": 76
           },
           "fieldConfig": {
             "defaults": {
@@ -1402,7 +1586,7 @@ data:
             "h": 8,
             "w": 12,
             "x": 12,
-            "y": 67
+            "y": 76
           },
           "fieldConfig": {
             "defaults": {
@@ -1435,7 +1619,7 @@ data:
             "h": 1,
             "w": 24,
             "x": 0,
-            "y": 75
+            "y": 84
           },
           "collapsed": false,
           "panels": [],
@@ -1453,7 +1637,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 0,
-            "y": 76
+            "y": 85
           },
           "fieldConfig": {
             "defaults": {
@@ -1474,8 +1658,8 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "max by (namespace) (countinghouse_exchange_published_records{namespace=~\"$namespace\"}) - max by (namespace) (countinghouse_exporter_exported_global_seq{namespace=~\"$namespace\"})",
-              "legendFormat": "{{namespace}}"
+              "expr": "max by (namespace, countinghouse_io_cluster) (countinghouse_exchange_published_records{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"} or countinghouse_writer_published_records{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}) - max by (namespace, countinghouse_io_cluster) (countinghouse_exporter_exported_global_seq{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"})",
+              "legendFormat": "{{namespace}}/{{countinghouse_io_cluster}}"
             }
           ]
         },
@@ -1491,7 +1675,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 8,
-            "y": 76
+            "y": 85
           },
           "fieldConfig": {
             "defaults": {
@@ -1512,7 +1696,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "rate(countinghouse_exporter_records_total{namespace=~\"$namespace\"}[1m])",
+              "expr": "rate(countinghouse_exporter_records_total{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}[1m])",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -1529,7 +1713,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 16,
-            "y": 76
+            "y": 85
           },
           "fieldConfig": {
             "defaults": {
@@ -1550,12 +1734,12 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "increase(countinghouse_exporter_failures_total{namespace=~\"$namespace\"}[1m])",
+              "expr": "increase(countinghouse_exporter_failures_total{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}[1m])",
               "legendFormat": "{{pod}} failed"
             },
             {
               "refId": "B",
-              "expr": "increase(countinghouse_exporter_commit_retries_total{namespace=~\"$namespace\"}[1m])",
+              "expr": "increase(countinghouse_exporter_commit_retries_total{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}[1m])",
               "legendFormat": "{{pod}} commits repeated"
             }
           ]
@@ -1572,7 +1756,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 0,
-            "y": 84
+            "y": 93
           },
           "fieldConfig": {
             "defaults": {
@@ -1593,12 +1777,12 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "rate(countinghouse_sql_statements_total{namespace=~\"$namespace\"}[1m])",
+              "expr": "rate(countinghouse_sql_statements_total{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}[1m])",
               "legendFormat": "{{pod}}"
             },
             {
               "refId": "B",
-              "expr": "rate(countinghouse_sql_statements_failed_total{namespace=~\"$namespace\"}[1m])",
+              "expr": "rate(countinghouse_sql_statements_failed_total{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}[1m])",
               "legendFormat": "{{pod}} failed"
             }
           ]
@@ -1615,7 +1799,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 8,
-            "y": 84
+            "y": 93
           },
           "fieldConfig": {
             "defaults": {
@@ -1636,7 +1820,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "histogram_quantile(0.99, sum by (le, pod) (rate(countinghouse_sql_statement_seconds_bucket{namespace=~\"$namespace\"}[5m])))",
+              "expr": "histogram_quantile(0.99, sum by (le, pod) (rate(countinghouse_sql_statement_seconds_bucket{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}[5m])))",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -1653,7 +1837,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 16,
-            "y": 84
+            "y": 93
           },
           "fieldConfig": {
             "defaults": {
@@ -1674,7 +1858,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "countinghouse_sql_connections{namespace=~\"$namespace\"}",
+              "expr": "countinghouse_sql_connections{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -3516,6 +3700,29 @@ spec:
           annotations:
             summary: A record has been missing in the shards for {{ $value | humanizeDuration }}, though later ones are there.
             runbook: docs/repair/README.md#the-export-lags-or-fails
+    - name: countinghouse-feed
+      rules:
+        # Here countinghouse_io_cluster is the view, and name is one of its clusters.
+        - alert: CountinghouseClusterAbsent
+          expr: min by (cluster, namespace, countinghouse_io_cluster, name) (countinghouse_feed_cluster_up) == 0
+          for: 2m
+          labels: {severity: critical}
+          annotations:
+            summary: The feed of {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }} goes on without cluster {{ $labels.name }}.
+            runbook: docs/repair/README.md#the-common-feed-lacks-a-cluster
+        - alert: CountinghouseFeedSilent
+          expr: >-
+            group by (cluster, namespace, countinghouse_io_cluster) (
+            last_over_time(countinghouse_feed_cluster_up[1d])
+            or up{container="feed", countinghouse_io_cluster!=""}
+            or (last_over_time(ALERTS{alertname="CountinghouseFeedSilent"}[1d])
+            and on (cluster, namespace) (countinghouse_writer_ready or countinghouse_exchange_started)))
+            unless on (cluster, namespace, countinghouse_io_cluster) (countinghouse_feed_cluster_up or up{container="feed"} == 1)
+          for: 2m
+          labels: {severity: critical}
+          annotations:
+            summary: No feed runs for {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }}.
+            runbook: docs/repair/README.md#the-common-feed-lacks-a-cluster
     - name: countinghouse-certificates
       rules:
         # The operator and cert-manager renew a certificate when a third of its lifetime is left, which may be less than a week.
@@ -3555,10 +3762,10 @@ spec:
             summary: The operator cannot ask the exchange {{ $labels.exchange }} in {{ $labels.namespace }} whether it may stop, so drains and rollouts wait.
             runbook: docs/repair/README.md#a-drain-or-rollout-waits
         - alert: CountinghouseOperatorFails
-          expr: increase(controller_runtime_reconcile_errors_total{controller="instrumentshard"}[15m]) > 10
+          expr: increase(controller_runtime_reconcile_errors_total{controller=~"instrumentshard|view"}[15m]) > 10
           labels: {severity: warning}
           annotations:
-            summary: The operator can not bring shards to what their specs say.
+            summary: The operator can not bring shards or views to what their specs say.
             runbook: docs/repair/README.md#the-operator-is-silent
 ---
 # Source: countinghouse/templates/monitoring.yaml

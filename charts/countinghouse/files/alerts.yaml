@@ -399,6 +399,29 @@ groups:
         annotations:
           summary: A record has been missing in the shards for {{ $value | humanizeDuration }}, though later ones are there.
           runbook: docs/repair/README.md#the-export-lags-or-fails
+  - name: countinghouse-feed
+    rules:
+      # Here countinghouse_io_cluster is the view, and name is one of its clusters.
+      - alert: CountinghouseClusterAbsent
+        expr: min by (cluster, namespace, countinghouse_io_cluster, name) (countinghouse_feed_cluster_up) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The feed of {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }} goes on without cluster {{ $labels.name }}.
+          runbook: docs/repair/README.md#the-common-feed-lacks-a-cluster
+      - alert: CountinghouseFeedSilent
+        expr: >-
+          group by (cluster, namespace, countinghouse_io_cluster) (
+          last_over_time(countinghouse_feed_cluster_up[1d])
+          or up{container="feed", countinghouse_io_cluster!=""}
+          or (last_over_time(ALERTS{alertname="CountinghouseFeedSilent"}[1d])
+          and on (cluster, namespace) (countinghouse_writer_ready or countinghouse_exchange_started)))
+          unless on (cluster, namespace, countinghouse_io_cluster) (countinghouse_feed_cluster_up or up{container="feed"} == 1)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No feed runs for {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }}.
+          runbook: docs/repair/README.md#the-common-feed-lacks-a-cluster
   - name: countinghouse-certificates
     rules:
       # The operator and cert-manager renew a certificate when a third of its lifetime is left, which may be less than a week.
@@ -438,8 +461,8 @@ groups:
           summary: The operator cannot ask the exchange {{ $labels.exchange }} in {{ $labels.namespace }} whether it may stop, so drains and rollouts wait.
           runbook: docs/repair/README.md#a-drain-or-rollout-waits
       - alert: CountinghouseOperatorFails
-        expr: increase(controller_runtime_reconcile_errors_total{controller="instrumentshard"}[15m]) > 10
+        expr: increase(controller_runtime_reconcile_errors_total{controller=~"instrumentshard|view"}[15m]) > 10
         labels: {severity: warning}
         annotations:
-          summary: The operator can not bring shards to what their specs say.
+          summary: The operator can not bring shards or views to what their specs say.
           runbook: docs/repair/README.md#the-operator-is-silent

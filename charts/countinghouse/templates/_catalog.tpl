@@ -7,7 +7,7 @@
 {{- define "countinghouse.catalogArgs" -}}
 {{- $c := default dict .Values.history.externalCatalog }}
 {{- if and $c.url .Values.history.catalog.enabled }}
-{{- fail "history.catalog.enabled: a lake has one catalog: point your engines at history.externalCatalog.url" }}
+{{- fail (print (default "history" (.Part).path) ".catalog.enabled: a lake has one catalog: point your engines at history.externalCatalog.url") }}
 {{- else if and (include "countinghouse.catalogSecret" .) (not $c.url) }}
 {{- fail "history.externalCatalog.url: name the catalog that the secret is for" }}
 {{- else if and $c.tokenSecretName $c.credentialSecretName }}
@@ -30,4 +30,44 @@
 {{- with $c.oauthScope }}
 - {{ printf "--catalog-oauth-scope=%s" . | quote }}
 {{- end }}
+{{- end }}
+
+{{/* The container that serves all lakes of the view as one catalog. Takes the view's context. */}}
+{{- define "countinghouse.commonCatalog" -}}
+- name: catalog
+  image: {{ include "countinghouse.historyImage" . }}
+  imagePullPolicy: {{ .Values.image.pullPolicy }}
+  command: [/exporter, catalog]
+  args:
+    - --clusters=/view/clusters.yaml
+    - --catalog-listen=:8181
+    - --catalog-listen-token-file=/catalog/token
+    - --metrics-listen=:7200
+    - --log-level={{ .Values.history.logLevel }}
+    - --log-format={{ .Values.history.logFormat }}
+  env:
+    {{- include "countinghouse.historyEnv" . | nindent 4 }}
+    {{- include "countinghouse.goMemoryLimit" . | nindent 4 }}
+  {{- with .Values.history.s3.secretName }}
+  envFrom:
+    - secretRef: {name: {{ . | quote }}}
+  {{- end }}
+  ports:
+    - {name: catalog, containerPort: 8181, protocol: TCP}
+    - {name: metrics, containerPort: 7200, protocol: TCP}
+  livenessProbe:
+    httpGet: {path: /healthz, port: metrics}
+    periodSeconds: 10
+    failureThreshold: 6
+  resources:
+    {{- toYaml .Values.history.resources | nindent 4 }}
+  securityContext:
+    {{- include "countinghouse.containerSecurity" . | nindent 4 }}
+  volumeMounts:
+    {{- include "countinghouse.historyMounts" . | trim | nindent 4 }}
+    - {name: exporter-tmp, mountPath: /tmp}
+    - {name: catalog, mountPath: /catalog, readOnly: true}
+    {{- if include "countinghouse.hasLakeVolume" .Part.parent }}
+    - {name: lake, mountPath: /lake, readOnly: true}
+    {{- end }}
 {{- end }}

@@ -27,18 +27,25 @@
 {{- end }}
 
 {{- define "countinghouse.history" -}}
-{{- printf "%s-history" (include "countinghouse.fullname" .) -}}
+{{- printf "%s-%s" (include "countinghouse.fullname" .) (ternary "history" "sql" (not (.Part).isView)) -}}
 {{- end }}
 
 {{- define "countinghouse.gateway" -}}
 {{- printf "%s-gateway" (include "countinghouse.fullname" .) -}}
 {{- end }}
 
+{{- define "countinghouse.feed" -}}
+{{- printf "%s-feed" (include "countinghouse.fullname" .) -}}
+{{- end }}
+
 {{/* The labels that tell installations apart. A release can have the chart several times, as subcharts. */}}
 {{- define "countinghouse.instance" -}}
-app.kubernetes.io/instance: {{ .Release.Name | quote }}
+app.kubernetes.io/instance: {{ default .Release.Name (.Part).instance | quote }}
+{{- if (.Part).isView }}
+countinghouse.io/view: {{ .Part.instance }}
+{{- end }}
 {{- $isRenamed := or (ne .Chart.Name "countinghouse") .Values.fullnameOverride }}
-{{- if and (contains "/charts/" .Template.BasePath) $isRenamed }}
+{{- if and (contains "/charts/" .Template.BasePath) $isRenamed (not .Part) }}
 countinghouse.io/subchart: {{ include "countinghouse.fullname" . | quote }}
 {{- end }}
 {{- end }}
@@ -80,6 +87,12 @@ app.kubernetes.io/component: gateway
 {{ include "countinghouse.instance" . }}
 {{- end }}
 
+{{- define "countinghouse.feedSelector" -}}
+app.kubernetes.io/name: countinghouse
+app.kubernetes.io/component: feed
+{{ include "countinghouse.instance" . }}
+{{- end }}
+
 {{/* Labels of every object. */}}
 {{- define "countinghouse.labels" -}}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
@@ -97,11 +110,6 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 
 {{- define "countinghouse.exchangeLabels" -}}
 {{ include "countinghouse.exchangeSelector" . }}
-{{ include "countinghouse.labels" . }}
-{{- end }}
-
-{{- define "countinghouse.writerLabels" -}}
-{{ include "countinghouse.writerSelector" . }}
 {{ include "countinghouse.labels" . }}
 {{- end }}
 
@@ -188,7 +196,11 @@ the kernel can reclaim them. It is the limit after admission; without one, it is
 {{- end }}
 
 {{- define "countinghouse.historyMounts" -}}
+{{- if (.Part).isView }}
+- {name: view, mountPath: /view, readOnly: true}
+{{- else }}
 - {name: shards, mountPath: /shards, readOnly: true}
+{{- end }}
 {{- if .Values.history.tls.enabled }}
 - {name: tls, mountPath: /tls, readOnly: true}
 {{- end }}

@@ -47,3 +47,13 @@ pods, the component's pods keep to different nodes and zones where they can. */}
 {{- end }}
 {{- toYaml $fields }}
 {{- end }}
+
+{{/* An affinity that also keeps all pods with some labels on one node, where they can share a volume. Takes the user's
+affinity and the labels. */}}
+{{- define "countinghouse.together" -}}
+{{- $affinity := deepCopy (default dict (index . 0)) }}
+{{- $required := "requiredDuringSchedulingIgnoredDuringExecution" }}
+{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (index . 1)) }}
+{{- $terms := append (dig "podAffinity" $required list $affinity) $term }}
+{{- mergeOverwrite $affinity (dict "podAffinity" (dict $required $terms)) | toYaml }}
+{{- end }}

@@ -25,15 +25,16 @@ other StatefulSets. */}}
 {{- toYaml $found }}
 {{- end }}
 
-{{/* Says which other release writes to a cluster, or nothing. Takes root, cluster, and for a writer its engine's name.
+{{/* Says which other release or part writes to a cluster, or nothing. Takes root, cluster, and for a writer its engine's name.
 A StatefulSet that is scaled to zero leaves the cluster only to its like: an exchange, or a writer of the same engine. */}}
 {{- define "countinghouse.rival" -}}
 {{- $kind := ternary "writer" "exchange" (hasKey . "engine") }}
+{{- $own := default .root.Release.Name (.root.Part).instance }}
 {{- $rival := "" }}
 {{- range (lookup "apps/v1" "StatefulSet" .root.Release.Namespace "").items }}
   {{- $other := include "countinghouse.publisher" . | fromYaml }}
   {{- $release := dig "labels" "app.kubernetes.io/instance" .metadata.name .metadata }}
-  {{- if and (eq (get $other "cluster") $.cluster) (ne $release $.root.Release.Name) }}
+  {{- if and (eq (get $other "cluster") $.cluster) (ne $release $own) }}
     {{- $sameEngine := eq (default $release $other.flags.engine) (get $ "engine") }}
     {{- $sameRecords := or (eq $kind "exchange") $sameEngine }}
     {{- $givesWay := and (not .spec.replicas) (eq $other.kind $kind) $sameRecords }}

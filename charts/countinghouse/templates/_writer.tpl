@@ -13,6 +13,9 @@
 {{- /* A drain may evict a lone writer too: the engine sends its request again. */}}
 {{- $_ = set . "maxUnavailable" 1 }}
 {{- $_ = set . "remedy" (printf "give each engine its own %s.cluster, and shards of other names" .path) }}
+{{- if .root.Part }}
+{{- $_ = set . "remedy" "an entry's name is its cluster's, so give each engine its own; one that is installed as engine stays there" }}
+{{- end }}
 {{- include "countinghouse.checkEngine" . }}
 {{- include "countinghouse.checkRivals" . }}
 ---

@@ -1,14 +1,33 @@
+{{- include "countinghouse.forClusters" (list . "countinghouse.historyObjects") }}
+{{- include "countinghouse.forView" (list . "countinghouse.historyObjects") }}
+
+{{- /* An engine's part has only the exporter, and the view has none. */}}
+{{- define "countinghouse.historyObjects" }}
 {{- if .Values.history.enabled }}
 {{- $name := include "countinghouse.history" . }}
 {{- $h := .Values.history }}
 {{- $lake := default "/lake" $h.lake }}
+{{- $release := default . (.Part).parent }}
+{{- $isView := (.Part).isView }}
+{{- $onVolume := hasPrefix "/" $lake }}
+{{- if $isView }}
+{{- $onVolume = include "countinghouse.hasLakeVolume" $release }}
+{{- end }}
+{{- $own := print (include "countinghouse.historySelector" .) "\ncountinghouse.io/storage-access: 'true'" }}
+{{- $affinity := $h.affinity }}
+{{- if and $onVolume (include "countinghouse.hasView" $release) }}
+{{- $sharers := dict "countinghouse.io/lake" (include "countinghouse.fullname" $release) }}
+{{- $own = print $own "\n" (toYaml $sharers) }}
+{{- $affinity = include "countinghouse.together" (list $affinity $sharers) | fromYaml }}
+{{- end }}
 {{- $tls := default (printf "%s-exporter-tls" (include "countinghouse.cluster" .)) $h.tls.secretName }}
 {{- if and $h.sql.enabled (not $h.tls.enabled) }}
 {{- fail "history.sql.enabled: PostgreSQL clients are answered over TLS only: set history.tls.enabled, too" }}
 {{- end }}
 {{- if and $h.catalog.enabled (not $h.catalog.tokenSecretName) }}
-{{- fail "history.catalog.enabled: clients must show a token: set history.catalog.tokenSecretName to a secret with the key token" }}
+{{- fail (printf "%s.catalog.enabled: clients must show a token: set %[1]s.catalog.tokenSecretName to a secret with the key token" (default "history" (.Part).path)) }}
 {{- end }}
+---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -20,26 +39,6 @@ metadata:
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-{{- if and (not $h.lake) (not $h.storage.existingClaim) }}
----
-# The lake is kept when the chart is uninstalled: exporting everything again takes long.
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: {{ $name }}-lake
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.historyLabels" . | nindent 4 }}
-  annotations:
-    helm.sh/resource-policy: keep
-spec:
-  accessModes: [ReadWriteOnce]
-  {{- with $h.storage.className }}
-  storageClassName: {{ . | quote }}
-  {{- end }}
-  resources:
-    requests: {storage: {{ $h.storage.size }}}
-{{- end }}
 {{- if $h.sql.enabled }}
 ---
 apiVersion: v1
@@ -52,6 +51,9 @@ metadata:
   {{- with include "countinghouse.serviceAnnotations" (list $h.sql.service.annotations $h.tls.hostNames $tls) | fromYaml }}
   annotations:
     {{- toYaml . | nindent 4 }}
+    {{- if $isView }}
+    {{- include "countinghouse.viewRequest" $release | nindent 4 }}
+    {{- end }}
   {{- end }}
 spec:
   {{- include "countinghouse.exposure" $h.sql.service | nindent 2 }}
@@ -63,6 +65,7 @@ spec:
     - {name: flight-sql, port: {{ $h.sql.flight.port }}, targetPort: flight-sql, protocol: TCP{{ include "countinghouse.appProtocol" $h.sql.service.appProtocol }}}
     {{- end }}
 {{- end }}
+{{- if not $isView }}
 ---
 # The exchanges ask it before a venue begins, and so before the SQL server is ready.
 apiVersion: v1
@@ -80,6 +83,7 @@ spec:
     {{- include "countinghouse.historySelector" . | nindent 4 }}
   ports:
     - {name: checkpoints, port: 7300, targetPort: checkpoints, protocol: TCP}
+{{- end }}
 {{- if $h.catalog.enabled }}
 ---
 apiVersion: v1
@@ -106,7 +110,7 @@ metadata:
     {{- include "countinghouse.historyLabels" . | nindent 4 }}
 spec:
   replicas: 1
-  {{- if $h.lake }}
+  {{- if not $onVolume }}
   # These are the defaults. Server-side apply can remove them for Recreate only if they are stated.
   strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 25%, maxUnavailable: 25%}}
   {{- else }}
@@ -117,7 +121,6 @@ spec:
       {{- include "countinghouse.historySelector" . | include "countinghouse.fixed" | nindent 6 }}
   template:
     metadata:
-      {{- $own := print (include "countinghouse.historySelector" .) "\ncountinghouse.io/storage-access: 'true'" }}
       {{- include "countinghouse.podMetadata" (list . $h $own) | nindent 6 }}
     spec:
       serviceAccountName: {{ default $name $h.serviceAccountName | quote }}
@@ -130,6 +133,7 @@ spec:
       securityContext:
         {{- include "countinghouse.podSecurity" . | nindent 8 }}
       containers:
+        {{- if not $isView }}
         - name: exporter
           image: {{ include "countinghouse.historyImage" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -138,6 +142,9 @@ spec:
             - --shards=/shards/shards.yaml
             - {{ printf "--lake=%s" $lake | quote }}
             {{- with include "countinghouse.catalogArgs" . }}{{ trim . | nindent 12 }}{{ end }}
+            {{- with (.Part).namespace }}
+            - --catalog-namespace={{ . }}
+            {{- end }}
             - --interval={{ $h.interval }}
             - --keep-files={{ $h.keepFiles }}
             {{- with $h.keepSnapshots }}
@@ -187,20 +194,27 @@ spec:
           volumeMounts:
             {{- include "countinghouse.historyMounts" . | trim | nindent 12 }}
             - {name: exporter-tmp, mountPath: /tmp}
-            {{- if not $h.lake }}
+            {{- if $onVolume }}
             - {name: lake, mountPath: /lake}
             {{- end }}
             {{- if $h.catalog.enabled }}
             - {name: catalog, mountPath: /catalog, readOnly: true}
             {{- end }}
+        {{- else if $h.catalog.enabled }}
+        {{- include "countinghouse.commonCatalog" . | nindent 8 }}
+        {{- end }}
         {{- if $h.sql.enabled }}
         - name: sql
           image: {{ include "countinghouse.historyImage" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [/countinghouse-sql]
           args:
+            {{- if $isView }}
+            - --clusters=/view/clusters.yaml
+            {{- else }}
             - --shards=/shards/shards.yaml
             - {{ printf "--lake=%s" $lake | quote }}
+            {{- end }}
             {{- with include "countinghouse.catalogArgs" . }}{{ trim . | nindent 12 }}{{ end }}
             - --pg-listen=:5432
             {{- if $h.sql.flight.enabled }}
@@ -231,7 +245,7 @@ spec:
             - {name: flight-sql, containerPort: 5433, protocol: TCP}
             {{- end }}
             - {name: sql-metrics, containerPort: 7201, protocol: TCP}
-          {{- if $h.lake }}
+          {{- if not $onVolume }}
           # Until every node knows that the pod is terminating, the Service still sends clients here.
           lifecycle:
             preStop:
@@ -256,7 +270,7 @@ spec:
           volumeMounts:
             {{- include "countinghouse.historyMounts" . | trim | nindent 12 }}
             - {name: tmp, mountPath: /tmp}
-            {{- if not $h.lake }}
+            {{- if $onVolume }}
             - {name: lake, mountPath: /lake, readOnly: true}
             {{- end }}
             {{- if $h.sql.passwordSecretName }}
@@ -264,13 +278,17 @@ spec:
             {{- end }}
         {{- end }}
       volumes:
+        {{- if $isView }}
+        {{- include "countinghouse.viewVolume" . | nindent 8 }}
+        {{- else }}
         # The operator writes it when the shards are formed. The pod waits for it.
         - name: shards
           configMap: {name: {{ include "countinghouse.cluster" . }}-shards}
-        {{- if not $h.lake }}
+        {{- end }}
+        {{- if $onVolume }}
         - name: lake
           persistentVolumeClaim:
-            claimName: {{ default (printf "%s-lake" $name) $h.storage.existingClaim | quote }}
+            claimName: {{ include "countinghouse.lakeClaim" $release | quote }}
         {{- end }}
         {{- if $h.tls.enabled }}
         - name: tls
@@ -313,15 +331,16 @@ spec:
       nodeSelector:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with $h.affinity }}
+      {{- with $affinity }}
       affinity:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- if $h.lake }}
+      {{- if not $onVolume }}
       tolerations:
         {{- include "countinghouse.leaveDeadNode" $h.tolerations | nindent 8 }}
       {{- else if $h.tolerations }}
       tolerations:
         {{- toYaml $h.tolerations | nindent 8 }}
       {{- end }}
+{{- end }}
 {{- end }}

@@ -1,5 +1,3 @@
-{{- /* The alerts tell the clusters of one namespace apart by this label. */}}
-{{- $cluster := list (dict "action" "replace" "targetLabel" "countinghouse_io_cluster" "replacement" (include "countinghouse.cluster" .)) | toJson }}
 {{- if and .Values.operator.enabled .Values.metrics.serviceMonitor.enabled }}
 ---
 apiVersion: monitoring.coreos.com/v1
@@ -48,87 +46,14 @@ spec:
   podMetricsEndpoints:
     - {port: metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}}
 {{- if .Values.exchange.enabled }}
----
-apiVersion: monitoring.coreos.com/v1
-kind: PodMonitor
-metadata:
-  name: {{ include "countinghouse.exchange" . }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
-    {{- with .Values.metrics.podMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
-spec:
-  selector:
-    matchLabels:
-      {{- include "countinghouse.exchangeSelector" . | nindent 6 }}
-  podMetricsEndpoints:
-    - {port: metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}, relabelings: {{ $cluster }}}
-    {{- if eq (default "external" .Values.exchange.subscriber) "external" }}
-    - {port: sub-metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}, relabelings: {{ $cluster }}}
-    {{- end }}
+{{- $hasSidecar := eq (default "external" .Values.exchange.subscriber) "external" }}
+{{- include "countinghouse.podMonitor" (list . "exchange" "metrics" (and $hasSidecar "sub-metrics")) }}
 {{- end }}
+{{- if .Values.gateway.enabled }}
+{{- include "countinghouse.podMonitor" (list . "gateway" "metrics") }}
 {{- end }}
-{{- if and .Values.metrics.podMonitor.enabled (include "countinghouse.hasWriter" .) }}
----
-apiVersion: monitoring.coreos.com/v1
-kind: PodMonitor
-metadata:
-  name: {{ include "countinghouse.writer" . }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.writerLabels" . | nindent 4 }}
-    {{- with .Values.metrics.podMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
-spec:
-  selector:
-    matchLabels:
-      {{- include "countinghouse.writerSelector" . | nindent 6 }}
-  podMetricsEndpoints:
-    - {port: metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}, relabelings: {{ $cluster }}}
-{{- end }}
-{{- if and .Values.metrics.podMonitor.enabled .Values.gateway.enabled }}
----
-apiVersion: monitoring.coreos.com/v1
-kind: PodMonitor
-metadata:
-  name: {{ include "countinghouse.gateway" . }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.gatewayLabels" . | nindent 4 }}
-    {{- with .Values.metrics.podMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
-spec:
-  selector:
-    matchLabels:
-      {{- include "countinghouse.gatewaySelector" . | nindent 6 }}
-  podMetricsEndpoints:
-    - {port: metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}, relabelings: {{ $cluster }}}
-{{- end }}
-{{- if and .Values.metrics.podMonitor.enabled .Values.history.enabled }}
----
-apiVersion: monitoring.coreos.com/v1
-kind: PodMonitor
-metadata:
-  name: {{ include "countinghouse.history" . }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.historyLabels" . | nindent 4 }}
-    {{- with .Values.metrics.podMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
-spec:
-  selector:
-    matchLabels:
-      {{- include "countinghouse.historySelector" . | nindent 6 }}
-  podMetricsEndpoints:
-    - {port: metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}, relabelings: {{ $cluster }}}
-    {{- if .Values.history.sql.enabled }}
-    - {port: sql-metrics, path: /metrics, interval: {{ .Values.metrics.podMonitor.interval }}, relabelings: {{ $cluster }}}
-    {{- end }}
+{{- include "countinghouse.forClusters" (list . "countinghouse.partMonitors") }}
+{{- include "countinghouse.forView" (list . "countinghouse.partMonitors") }}
 {{- end }}
 {{- if .Values.metrics.prometheusRule.enabled }}
 ---
@@ -160,4 +85,44 @@ metadata:
 data:
   countinghouse.json: |
     {{- .Files.Get "files/dashboard.json" | nindent 4 }}
+{{- end }}
+
+{{- define "countinghouse.partMonitors" }}
+{{- if include "countinghouse.hasWriter" . }}
+{{- include "countinghouse.podMonitor" (list . "writer" "metrics") }}
+{{- end }}
+{{- if .Values.history.enabled }}
+{{- include "countinghouse.podMonitor" (list . "history" "metrics" (and .Values.history.sql.enabled "sql-metrics")) }}
+{{- end }}
+{{- if and (.Part).isView .Values.view.feed.enabled }}
+{{- include "countinghouse.podMonitor" (list . "feed" "metrics") }}
+{{- end }}
+{{- end }}
+
+{{- /* Takes the context, a component, and the names of its ports. It skips empty names. */}}
+{{- define "countinghouse.podMonitor" }}
+{{- $root := index . 0 }}
+{{- $selector := include (printf "countinghouse.%sSelector" (index . 1)) $root }}
+{{- /* The alerts tell the clusters of one namespace apart by this label. */}}
+{{- $cluster := list (dict "action" "replace" "targetLabel" "countinghouse_io_cluster" "replacement" (include "countinghouse.cluster" $root)) | toJson }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ include (print "countinghouse." (index . 1)) $root }}
+  namespace: {{ $root.Release.Namespace | quote }}
+  labels:
+    {{- $selector | nindent 4 }}
+    {{- include "countinghouse.labels" $root | nindent 4 }}
+    {{- with $root.Values.metrics.podMonitor.labels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  selector:
+    matchLabels:
+      {{- $selector | nindent 6 }}
+  podMetricsEndpoints:
+    {{- range slice . 2 | compact }}
+    - {port: {{ . }}, path: /metrics, interval: {{ $root.Values.metrics.podMonitor.interval }}, relabelings: {{ $cluster }}}
+    {{- end }}
 {{- end }}

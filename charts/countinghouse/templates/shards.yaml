@@ -1,3 +1,6 @@
+{{- include "countinghouse.forClusters" (list . "countinghouse.shardObjects") }}
+
+{{- define "countinghouse.shardObjects" }}
 {{- $schema := dict }}
 {{- if .Values.shards }}
 {{- $schema = (first (.Files.Get "crds/instrumentshards.yaml" | fromYaml).spec.versions).schema.openAPIV3Schema.properties.spec }}
@@ -13,7 +16,8 @@
 {{- end }}
 {{- end }}
 {{- range $i, $_ := .Values.shards }}
-{{- include "countinghouse.checkText" (dict "path" (printf "shards[%d].spec" $i) "value" .spec "schema" $schema) }}
+{{- $path := list ($.Part).path (printf "shards[%d]" $i) | compact | join "." }}
+{{- include "countinghouse.checkText" (dict "path" (print $path ".spec") "value" .spec "schema" $schema) }}
 {{- include "countinghouse.once" (list $ (print "the shard " .name) "give each shard its own name") }}
 ---
 apiVersion: countinghouse.io/v1
@@ -46,6 +50,9 @@ spec:
   {{- /* The cluster of an existing shard cannot change. */}}
   {{- $_ := set $spec "cluster" (dig "spec" "cluster" (include "countinghouse.cluster" $) $now) }}
   {{- end }}
+  {{- if $.Part }}
+  {{- include "countinghouse.fitShard" (dict "root" $ "path" $path "name" .name "spec" $spec) }}
+  {{- end }}
   {{- with $.Values.imagePullSecrets }}
   {{- $_ := set $spec "imagePullSecrets" (concat (default list $spec.imagePullSecrets) . | uniq) }}
   {{- end }}
@@ -56,4 +63,5 @@ spec:
   {{- $spec = merge $spec (dict "podTemplate" (dict "spec" (dict "securityContext" $.Values.podSecurityContext))) }}
   {{- end }}
   {{- toYaml $spec | nindent 2 }}
+{{- end }}
 {{- end }}

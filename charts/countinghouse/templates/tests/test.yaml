@@ -1,4 +1,5 @@
-{{- if and .Values.tests.enabled (or .Values.exchange.enabled (include "countinghouse.hasWriter" .) (and .Values.operator.enabled .Values.metrics.service.enabled)) }}
+{{- $writers := include "countinghouse.forClusters" (list . "countinghouse.writerProbe") }}
+{{- if and .Values.tests.enabled (or .Values.exchange.enabled $writers (and .Values.operator.enabled .Values.metrics.service.enabled)) }}
 apiVersion: v1
 kind: Pod
 metadata:
@@ -38,12 +39,18 @@ spec:
         {{- /* An exposed Service has no port for metrics. */}}
         - http://{{ include "countinghouse.exchange" . }}{{ if ne .Values.exchange.service.type "ClusterIP" }}-pods{{ end }}.{{ .Release.Namespace }}.svc:7071/readyz
         {{- end }}
-        {{- if include "countinghouse.hasWriter" . }}
-        - http://{{ include "countinghouse.writer" . }}-pods.{{ .Release.Namespace }}.svc:7071/readyz
+        {{- with $writers }}
+        {{- trim . | nindent 8 }}
         {{- end }}
       resources:
         requests: {cpu: 10m, memory: 32Mi}
         limits: {memory: 64Mi}
       securityContext:
         {{- include "countinghouse.containerSecurity" . | nindent 8 }}
+{{- end }}
+
+{{- define "countinghouse.writerProbe" }}
+{{- if include "countinghouse.hasWriter" . }}
+- http://{{ include "countinghouse.writer" . }}-pods.{{ .Release.Namespace }}.svc:7071/readyz
+{{- end }}
 {{- end }}

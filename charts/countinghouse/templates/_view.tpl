@@ -1,0 +1,155 @@
+{{/* The view is one SQL server and one feed over several clusters. Unless it says otherwise, a template takes the release's
+context. */}}
+
+{{- define "countinghouse.view" -}}
+{{- printf "%s-view" (include "countinghouse.fullname" .) -}}
+{{- end }}
+
+{{- define "countinghouse.hasView" -}}
+{{- if or .Values.engines (.Values.view).clusters }}true{{ end -}}
+{{- end }}
+
+{{/* The text of clusters.yaml. */}}
+{{- define "countinghouse.clustersFile" -}}
+clusters:
+{{- $own := include "countinghouse.cluster" . }}
+{{- $hasOwn := or .Values.exchange.enabled (include "countinghouse.hasWriter" .) .Values.history.enabled }}
+{{- if $hasOwn }}
+  {{- $tls := and .Values.exchange.tls.enabled .Values.history.tls.enabled }}
+  {{- $lake := and .Values.history.enabled (default "/lake" .Values.history.lake) }}
+  {{- include "countinghouse.clusterEntry" (dict "name" $own "lake" $lake "tls" $tls) }}
+{{- end }}
+{{- include "countinghouse.forEngines" (list . "countinghouse.engineEntry") }}
+{{- range (.Values.view).clusters }}
+  {{- include "countinghouse.clusterEntry" . }}
+{{- end }}
+{{- end }}
+
+{{/* Takes an engine's context. */}}
+{{- define "countinghouse.engineEntry" }}
+{{- $entry := dict "name" .Values.engine.name "ended" .Part.ended }}
+{{- if dig "history" "enabled" true .Values.engine }}
+  {{- $entry = merge $entry (dict "lake" .Values.history.lake "namespace" .Part.namespace) }}
+{{- end }}
+{{- include "countinghouse.clusterEntry" $entry }}
+{{- end }}
+
+{{/* Takes an item like those of view.clusters. The operator puts the files that it names beside clusters.yaml. */}}
+{{- define "countinghouse.clusterEntry" }}
+  - name: {{ quote .name }}
+    {{- if not .ended }}
+    shards: {{ .name }}.shards.yaml
+    {{- if dig "tls" true . }}
+    tlsDir: {{ .name }}.*
+    {{- end }}
+    {{- end }}
+    {{- with .lake }}
+    lake: {{ trimSuffix "/" . | quote }}
+    {{- end }}
+    {{- with .namespace }}
+    namespace: {{ quote . }}
+    {{- end }}
+{{- end }}
+
+{{/* Not empty if any lake is on the release's volume. */}}
+{{- define "countinghouse.hasLakeVolume" -}}
+{{- range (include "countinghouse.clustersFile" . | fromYaml).clusters }}
+  {{- if hasPrefix "/" (default "" .lake) }}true{{ end }}
+{{- end }}
+{{- end }}
+
+{{- define "countinghouse.lakeClaim" -}}
+{{- default (printf "%s-lake" (include "countinghouse.history" .)) .Values.history.storage.existingClaim }}
+{{- end }}
+
+{{/* The annotation of the view's Services that asks the operator for the clusters' files. */}}
+{{- define "countinghouse.viewRequest" -}}
+{{- $live := list }}
+{{- range (include "countinghouse.clustersFile" . | fromYaml).clusters }}
+  {{- if .shards }}
+    {{- $live = append $live .name }}
+  {{- end }}
+{{- end -}}
+countinghouse.io/clusters: {{ sortAlpha $live | join "," | quote }}
+{{- end }}
+
+{{- define "countinghouse.viewVolume" -}}
+# It names no cluster, so a new one restarts nothing. The pod waits for the operator to write the secret.
+- name: view
+  projected:
+    sources:
+      - configMap: {name: {{ include "countinghouse.view" . }}}
+      - secret: {name: {{ include "countinghouse.view" . }}-clusters}
+{{- end }}
+
+{{/* Fails if readers would refuse the file, or two clusters would share a lake. */}}
+{{- define "countinghouse.checkView" }}
+{{- $all := (include "countinghouse.clustersFile" . | fromYaml).clusters }}
+{{- if gt (len $all) 64 }}
+  {{- fail (printf "engines and view.clusters: a view has at most 64 clusters, not %d" (len $all)) }}
+{{- end }}
+{{- $owners := dict (print "the name " (include "countinghouse.view" .)) "the view" }}
+{{- range $cluster := $all }}
+  {{- if not (or .shards .lake) }}
+    {{- fail (printf "cluster %s has ended, so it needs a lake" .name) }}
+  {{- end }}
+  {{- $unique := list (print "the name " .name) }}
+  {{- if .lake }}
+    {{- $unique = append $unique (print "the lake " .lake) }}
+    {{- if ($.Values.history.externalCatalog).url }}
+      {{- $unique = append $unique (print "the Iceberg namespace " (default "exchange" .namespace)) }}
+    {{- end }}
+  {{- end }}
+  {{- range $unique }}
+    {{- if hasKey $owners . }}
+      {{- fail (printf "engines and view.clusters: %s and %s both have %s: each cluster needs its own" (get $owners .) $cluster.name .) }}
+    {{- end }}
+    {{- $_ := set $owners . $cluster.name }}
+  {{- end }}
+{{- end }}
+{{- $own := include "countinghouse.cluster" . }}
+{{- $isMeant := or .Values.exchange.enabled (include "countinghouse.hasWriter" .) .Values.shards (ne $own "countinghouse") }}
+{{- if and .Values.history.enabled (not $isMeant) (not (lookup "v1" "ConfigMap" .Release.Namespace (print $own "-shards"))) }}
+  {{- fail "history.enabled: it exports the cluster of exchange or engine, and this release has neither: turn it off. Entries of engines get their lakes and SQL without it" }}
+{{- end }}
+{{- end }}
+
+{{/* Fails if an upgrade would hide records that readers have seen, or that a writer still takes. */}}
+{{- define "countinghouse.checkNothingDropped" }}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "countinghouse.view" .) }}
+{{- $before := dict }}
+{{- range (dig "data" "clusters.yaml" "" $installed | fromYaml).clusters }}
+  {{- $_ := set $before .name . }}
+{{- end }}
+{{- $writers := dict }}
+{{- if include "countinghouse.hasView" . }}
+  {{- $ownSets := list (include "countinghouse.writer" .) (include "countinghouse.exchange" .) }}
+  {{- range $set := (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+    {{- with (include "countinghouse.publisher" $set | fromYaml).cluster }}
+      {{- $_ := set $writers . $set.metadata.name }}
+      {{- if and (not $installed) (has $set.metadata.name $ownSets) }}
+        {{- $_ = set $before . dict }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- $now := dict }}
+{{- range (include "countinghouse.clustersFile" . | fromYaml).clusters }}
+  {{- $_ := set $now .name . }}
+  {{- if and (not .shards) (hasKey $writers .name) }}
+    {{- fail (printf "cluster %s has not ended: %s writes to it. Turn that off with enabled: false, and wait until the lake has all records" .name (get $writers .name)) }}
+  {{- end }}
+{{- end }}
+{{- range $name, $_ := $before }}
+  {{- if not (or (hasKey $now $name) (has $name (default list ($.Values.view).forget))) }}
+    {{- fail (printf "cluster %s would vanish from SQL and the feed. A cluster cannot be renamed. Keep its values, with ended: true if it has ended, or name it in view.forget" $name) }}
+  {{- end }}
+{{- end }}
+{{- range $i, $_ := .Values.engines }}
+  {{- $lake := dig .name "lake" "" $before }}
+  {{- $moves := and $lake (ne $lake (dig .name "lake" "" $now)) }}
+  {{- if and .ended $moves (not (.history).lake) }}
+    {{- fail (printf "engines[%d].history.lake: %s has ended, so nothing would fill a new lake: name %s, or a copy of it" $i .name $lake) }}
+  {{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,128 @@
+{{- include "countinghouse.forView" (list . "countinghouse.feedObjects") }}
+
+{{- define "countinghouse.feedObjects" }}
+{{- if .Values.view.feed.enabled }}
+{{- $name := include "countinghouse.feed" . }}
+{{- $f := .Values.view.feed }}
+{{- $h := .Values.history }}
+{{- $tls := printf "%s-reader-tls" .Part.instance }}
+{{- $selector := include "countinghouse.feedSelector" . }}
+{{- $labels := print $selector "\n" (include "countinghouse.labels" .) }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- $labels | nindent 4 }}
+  annotations:
+    {{- include "countinghouse.serviceAnnotations" (list $f.service.annotations .Values.view.hostNames $tls) | nindent 4 }}
+    {{- include "countinghouse.viewRequest" .Part.parent | nindent 4 }}
+spec:
+  {{- include "countinghouse.exposure" $f.service | nindent 2 }}
+  selector:
+    {{- $selector | nindent 4 }}
+  ports:
+    - {name: grpc, port: {{ $f.service.port }}, targetPort: grpc, protocol: TCP, appProtocol: {{ default "tls" $f.service.appProtocol | quote }}}
+    - {name: https, port: {{ $f.service.httpPort }}, targetPort: https, protocol: TCP}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- $labels | nindent 4 }}
+spec:
+  replicas: {{ $f.replicas }}
+  selector:
+    matchLabels:
+      {{- $selector | nindent 6 }}
+  template:
+    metadata:
+      {{- include "countinghouse.podMetadata" (list . $h (print $selector "\ncountinghouse.io/storage-access: 'true'")) | nindent 6 }}
+    spec:
+      {{- with $h.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      {{- with .Values.imagePullSecrets }}
+      imagePullSecrets:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      securityContext:
+        {{- include "countinghouse.podSecurity" . | nindent 8 }}
+      containers:
+        - name: feed
+          image: {{ include "countinghouse.image" . }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command: [/countinghouse, feed]
+          args:
+            - --clusters=/view/clusters.yaml
+            - --tls-dir=/tls
+            # Only the view's own authority admits callers.
+            - --grant-all
+            - --listen=:7070
+            - --http-listen=:7080
+            - --metrics-listen=:7071
+            - --log-level={{ $h.logLevel }}
+            - --log-format={{ $h.logFormat }}
+            {{- range $f.extraArgs }}
+            - {{ . | quote }}
+            {{- end }}
+          env:
+            {{- include "countinghouse.goMemoryLimit" . | nindent 12 }}
+          ports:
+            - {name: grpc, containerPort: 7070, protocol: TCP}
+            - {name: https, containerPort: 7080, protocol: TCP}
+            - {name: metrics, containerPort: 7071, protocol: TCP}
+          # Until every node knows that the pod is terminating, the Service still sends clients here.
+          lifecycle:
+            preStop:
+              sleep: {seconds: 5}
+          livenessProbe:
+            httpGet: {path: /healthz, port: metrics}
+            periodSeconds: 10
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics}
+            periodSeconds: 5
+          resources:
+            {{- toYaml (default $h.resources $f.resources) | nindent 12 }}
+          securityContext:
+            {{- include "countinghouse.containerSecurity" . | nindent 12 }}
+          volumeMounts:
+            - {name: view, mountPath: /view, readOnly: true}
+            - {name: tls, mountPath: /tls, readOnly: true}
+      volumes:
+        {{- include "countinghouse.viewVolume" . | nindent 8 }}
+        - name: tls
+          secret: {secretName: {{ $tls }}}
+      {{- with $h.priorityClassName }}
+      priorityClassName: {{ . | quote }}
+      {{- end }}
+      {{- with $h.nodeSelector }}
+      nodeSelector:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- include "countinghouse.apart" (list $h $selector) | nindent 6 }}
+      tolerations:
+        {{- include "countinghouse.leaveDeadNode" $h.tolerations | nindent 8 }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- $labels | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      {{- $selector | nindent 6 }}
+{{- end }}
+{{- end }}

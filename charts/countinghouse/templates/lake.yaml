@@ -1,0 +1,20 @@
+{{- $h := .Values.history }}
+{{- if and (include "countinghouse.hasLakeVolume" .) (not $h.storage.existingClaim) }}
+# The lake is kept when the chart is uninstalled: exporting everything again takes long.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ include "countinghouse.lakeClaim" . }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "countinghouse.historyLabels" . | nindent 4 }}
+  annotations:
+    helm.sh/resource-policy: keep
+spec:
+  accessModes: [ReadWriteOnce]
+  {{- with $h.storage.className }}
+  storageClassName: {{ . | quote }}
+  {{- end }}
+  resources:
+    requests: {storage: {{ $h.storage.size }}}
+{{- end }}
