@@ -9,8 +9,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -91,8 +89,14 @@ func (s *suite) loseWriters(t *testing.T) {
 // slowTakeover suits a cluster whose nodes all share two processors.
 const slowTakeover = "--set=engine.takeoverAfter=2s"
 
-// installWriters installs a build's values-engine.yaml, or upgrades to it. The lake always has today's image.
+// installWriters installs a build's values-engine.yaml, or upgrades to it.
 func (s *suite) installWriters(t *testing.T, b build, flags ...string) {
+	t.Helper()
+	s.installValues(t, "spot", "values-engine.yaml", b, flags...)
+}
+
+// installValues is installWriters for any release and values. The lake always has today's image.
+func (s *suite) installValues(t *testing.T, release, values string, b build, flags ...string) {
 	t.Helper()
 	await(t, settleWait, "an earlier step's namespace is gone", func(ctx context.Context) error {
 		var ns corev1.Namespace
@@ -105,7 +109,7 @@ func (s *suite) installWriters(t *testing.T, b build, flags ...string) {
 	repository, tag, _ := strings.Cut(b.image, ":")
 	lake, lakeTag, _ := strings.Cut(s.lakeImage, ":")
 	s.helm(t, append([]string{
-		"upgrade", "--install", "spot", b.chart, "--namespace=" + engineNamespace, "--create-namespace", "--values=" + b.chart + "/values-engine.yaml", "--wait", "--timeout=4m",
+		"upgrade", "--install", release, b.chart, "--namespace=" + engineNamespace, "--create-namespace", "--values=" + b.chart + "/" + values, "--wait", "--timeout=4m",
 		"--set-string=image.repository=" + repository + ",image.tag=" + tag + ",history.image.repository=" + lake + ",history.image.tag=" + lakeTag,
 		`--set-json=history.nodeSelector={"` + controlPlane + `": ""},history.tolerations=[{"key": "` + controlPlane + `", "operator": "Exists"}]`,
 	}, flags...)...)
@@ -137,14 +141,9 @@ func (s *suite) endEngine(t *testing.T, engine *corev1.Pod) {
 	durable := s.publishes(t)
 	s.publishes(t) // readers are a moment behind
 	s.kill(t, engine)
-	trades := regexp.MustCompile(`"tradeId":"(\d+)"`).FindAllStringSubmatch(s.writerFeed(t), -1)
-	if uint64(len(trades)) < durable {
-		t.Errorf("the feed has %d of the %d trades that were durable", len(trades), durable)
-	}
-	for i, trade := range trades {
-		if trade[1] != strconv.Itoa(i+1) {
-			t.Fatalf("the feed has trade %s after %d", trade[1], i)
-		}
+	trades := tradesByCluster(t, s.feedOf(t, "countinghouse", s.activeWriter(t).Name))[""]
+	if trades < durable {
+		t.Errorf("the feed has %d of the %d trades that were durable", trades, durable)
 	}
 	history := s.podOf(t, engineNamespace, "history")
 	if got := s.count(t, engineNamespace, history, fmt.Sprintf("(select distinct trade_id from trades where trade_id between 1 and %d)", durable)); got != durable {
@@ -153,25 +152,33 @@ func (s *suite) endEngine(t *testing.T, engine *corev1.Pod) {
 	if twice := s.count(t, engineNamespace, history, "(select trade_id from trades group by trade_id having count(*) > 1)"); twice != 0 {
 		t.Errorf("SQL has %d trades more than once", twice)
 	}
-	s.helm(t, "uninstall", "spot", "--namespace="+engineNamespace)
+	s.removeEngines(t, "spot")
+}
+
+func (s *suite) removeEngines(t *testing.T, release string) {
+	s.helm(t, "uninstall", release, "--namespace="+engineNamespace)
 	if err := s.Delete(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: engineNamespace}}); err != nil {
 		t.Fatal(err)
 	}
 }
 
 func (s *suite) startEngine(t *testing.T) *corev1.Pod {
+	return s.startEngineOf(t, "engine", writerName, "countinghouse")
+}
+
+func (s *suite) startEngineOf(t *testing.T, name, writer, cluster string) *corev1.Pod {
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: engineNamespace, Name: "engine"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: engineNamespace, Name: name},
 		Spec: corev1.PodSpec{
 			RestartPolicy: corev1.RestartPolicyNever,
 			NodeSelector:  map[string]string{controlPlane: ""},
 			Tolerations:   []corev1.Toleration{{Key: controlPlane, Operator: corev1.TolerationOpExists}},
 			Containers: []corev1.Container{{
 				Name: "engine", Image: s.traderImage, ImagePullPolicy: corev1.PullIfNotPresent,
-				Args:         []string{"--writer=https://spot-writer." + engineNamespace + ".svc:7080", "--tls=/tls"},
+				Args:         []string{"--writer=https://" + writer + "." + engineNamespace + ".svc:7080", "--tls=/tls"},
 				VolumeMounts: []corev1.VolumeMount{{Name: "tls", MountPath: "/tls", ReadOnly: true}},
 			}},
-			Volumes: []corev1.Volume{{Name: "tls", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: "countinghouse-exchange-tls"}}}},
+			Volumes: []corev1.Volume{{Name: "tls", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: cluster + "-exchange-tls"}}}},
 		},
 	}
 	if err := s.Create(t.Context(), pod); err != nil {
@@ -180,10 +187,10 @@ func (s *suite) startEngine(t *testing.T) *corev1.Pod {
 	return pod
 }
 
-// writerFeed returns all trades so far, as server-sent events.
-func (s *suite) writerFeed(t *testing.T) string {
+// feedOf returns all trades so far, as the server-sent events that a pod gives the reader of a cluster or a view.
+func (s *suite) feedOf(t *testing.T, cluster, pod string) string {
 	t.Helper()
-	secret := s.readerCertificate(t, engineNamespace).Data
+	secret := s.readerCertificate(t, cluster, engineNamespace).Data
 	own, err := tls.X509KeyPair(secret["tls.crt"], secret["tls.key"])
 	if err != nil {
 		t.Fatal(err)
@@ -191,7 +198,7 @@ func (s *suite) writerFeed(t *testing.T) string {
 	config := &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: x509.NewCertPool(), ServerName: "localhost"}
 	config.RootCAs.AppendCertsFromPEM(secret["ca.crt"])
 	c := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}
-	port := s.forward(t, engineNamespace, s.activeWriter(t).Name, 7080)
+	port := s.forward(t, engineNamespace, pod, 7080)
 	answer, err := c.Get(fmt.Sprintf("https://127.0.0.1:%d/v1/feed?types=trade&untilNow=true", port))
 	if err != nil {
 		t.Fatal(err)
@@ -239,11 +246,16 @@ func (s *suite) activeWriter(t *testing.T) *corev1.Pod {
 }
 
 // publishes waits until ten more of the engine's transactions are durable, and returns the last one's number.
-func (s *suite) publishes(t *testing.T) (durable uint64) {
+func (s *suite) publishes(t *testing.T) uint64 {
+	t.Helper()
+	return s.publishesIn(t, "engine")
+}
+
+func (s *suite) publishesIn(t *testing.T, pod string) (durable uint64) {
 	t.Helper()
 	var first uint64
 	await(t, readyWait, "the engine publishes", func(ctx context.Context) error {
-		line, err := s.set.CoreV1().Pods(engineNamespace).GetLogs("engine", &corev1.PodLogOptions{TailLines: new(int64(1))}).DoRaw(ctx)
+		line, err := s.set.CoreV1().Pods(engineNamespace).GetLogs(pod, &corev1.PodLogOptions{TailLines: new(int64(1))}).DoRaw(ctx)
 		if err != nil {
 			return err
 		}

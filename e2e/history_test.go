@@ -113,7 +113,7 @@ func (s *suite) restoreShard(t *testing.T) {
 // askGateway asks the gateway for trades, for which it needs both the exchange and the shards.
 func (s *suite) askGateway(t *testing.T) {
 	t.Helper()
-	secret := s.readerCertificate(t, namespace)
+	secret := s.readerCertificate(t, "countinghouse", namespace)
 	source, err := identity.FromPEM(secret.Data["tls.crt"], secret.Data["tls.key"], secret.Data["ca.crt"], identity.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -156,10 +156,10 @@ func (s *suite) podOf(t *testing.T, namespace, component string) string {
 	return pods.Items[0].Name
 }
 
-func (s *suite) readerCertificate(t *testing.T, namespace string) *corev1.Secret {
+func (s *suite) readerCertificate(t *testing.T, cluster, namespace string) *corev1.Secret {
 	t.Helper()
 	secret := new(corev1.Secret)
-	if err := s.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: "countinghouse-reader-tls"}, secret); err != nil {
+	if err := s.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: cluster + "-reader-tls"}, secret); err != nil {
 		t.Fatal(err)
 	}
 	return secret
@@ -201,10 +201,16 @@ func (s *suite) metricIn(ctx context.Context, namespace, pod, name string) (floa
 }
 
 // count asks the SQL server for the number of a table's rows, with a reader's certificate.
-func (s *suite) count(t *testing.T, namespace, pod, table string) (rows uint64) {
+func (s *suite) count(t *testing.T, namespace, pod, table string) uint64 {
+	t.Helper()
+	return s.countAs(t, "countinghouse", namespace, pod, table)
+}
+
+// countAs is count for the reader of a cluster or a view.
+func (s *suite) countAs(t *testing.T, cluster, namespace, pod, table string) (rows uint64) {
 	t.Helper()
 	dir := t.TempDir()
-	for name, content := range s.readerCertificate(t, namespace).Data {
+	for name, content := range s.readerCertificate(t, cluster, namespace).Data {
 		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
 			t.Fatal(err)
 		}

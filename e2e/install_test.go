@@ -119,7 +119,7 @@ func (s *suite) installSecond(t *testing.T) {
 
 // beginRotation asks for a new CA while orders are taken.
 func (s *suite) beginRotation(t *testing.T) {
-	s.unrotated, s.rotating = s.readerCertificate(t, namespace), s.podUIDs(t)
+	s.unrotated, s.rotating = s.readerCertificate(t, "countinghouse", namespace), s.podUIDs(t)
 	s.change(t, namespace, "accounts", func(x *v1.InstrumentShard) {
 		x.Annotations = map[string]string{"countinghouse.io/rotate-certificates": "e2e"}
 	})

@@ -30,7 +30,7 @@ type step struct {
 const earlierReleases = "earlier-releases"
 
 // These steps run the chart's writers.
-const ownEngine, writerLost = "own-engine", "writer-lost"
+const ownEngine, severalEngines, writerLost = "own-engine", "engines", "writer-lost"
 
 // steps are in the order in which they run.
 var steps = []step{
@@ -49,6 +49,7 @@ var steps = []step{
 	{name: "cluster-wide", run: (*suite).upgrade, seconds: 30},
 	{name: "outage-status", run: (*suite).outageStatus, needs: "cluster-wide", seconds: 80},
 	{name: ownEngine, run: (*suite).publish, needs: "cluster-wide", quiet: true, seconds: 140},
+	{name: severalEngines, run: (*suite).addEngine, needs: "cluster-wide", quiet: true, seconds: 80},
 	{name: "history", run: (*suite).exportHistory, seconds: 70}, // with namespaced roles again
 	{name: "shard-added", run: (*suite).addShard, quiet: true, seconds: 20},
 	{name: "operator-stopped", run: (*suite).stopOperator, seconds: 30},
