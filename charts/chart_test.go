@@ -346,7 +346,7 @@ var flagOf = regexp.MustCompile(`^--([a-z-]+)`)
 func TestArgumentsAreFlags(t *testing.T) {
 	sources := map[string]string{}
 	for program, dirs := range map[string][]string{
-		"operator": {"../cmd/operator"}, "exchange": {"../exchange/command"}, "countinghouse": {"../cmd/countinghouse", "../internal/writer/sidecar", "../internal/recovery/sites/host"}, "gateway": {"../gateways/command"},
+		"operator": {"../cmd/operator"}, "exchange": {"../exchange/command"}, "countinghouse": {"../cmd/countinghouse", "../internal/writer/sidecar", "../internal/cli/feedcmd", "../internal/recovery/sites/host"}, "gateway": {"../gateways/command"},
 		"exporter": {"../lake/cmd/exporter", "../lake/reach"}, "countinghouse-sql": {"../lake/cmd/countinghouse-sql", "../lake/reach"},
 	} {
 		for _, dir := range append(dirs, "../exchange/launch", "../internal/cli/program") {
