@@ -144,6 +144,7 @@ chart: helm ## lint the Helm chart and render it with Helm 3 and 4, which must a
 	$(HELM) lint --strict $(CHART) --values charts/testdata/values.yaml --kube-version v1.30.0
 	$(HELM4) lint --strict $(CHART) --values charts/testdata/values.yaml --kube-version v1.30.0
 	$(HELM4) lint --strict $(CHART) --values $(CHART)/values-engine.yaml --kube-version v1.30.0
+	$(HELM4) lint --strict $(CHART) --values $(CHART)/values-engines.yaml --kube-version v1.30.0
 	@$(HELM) template x $(CHART) $(CHARTARGS) >$(BIN)/chart/helm3.yaml
 	@$(HELM4) template x $(CHART) $(CHARTARGS) >$(BIN)/chart/helm4.yaml
 	@diff -bB $(BIN)/chart/helm3.yaml $(BIN)/chart/helm4.yaml

@@ -294,6 +294,8 @@ view:
   # <release>-sql. It takes the values of history.sql, and inherits all but passwordSecretName and service.
   sql:
     enabled: true
+    # Each of these passwords reads all clusters.
+    passwordSecretName: ""
   # <release>-sql-catalog: as history.catalog, with a namespace for each cluster.
   catalog:
     enabled: false
