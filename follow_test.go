@@ -185,7 +185,7 @@ func TestFollowAfterATrim(t *testing.T) {
 		for _, after := range []string{last, oldest, countinghouse.Oldest} {
 			expectEvents(t, v.events(following{Servers: servers, After: after, Types: onlyTrades, Instruments: []string{"IF2501"}}), "price=3921.4 .* taker_fee=27.06")
 		}
-		for _, after := range []string{"", old} {
+		for _, after := range []string{"", old, "2001-01-01"} {
 			_, _, err := v.read(following{Servers: servers, After: after})
 			if e, is := errors.AsType[*countinghouse.PositionError](err); !is || !errors.Is(e, countinghouse.ErrTrimmed) || e.Resume != oldest || e.Lake != "s3://lake" {
 				t.Errorf("after %q: %v", after, err)
@@ -198,6 +198,7 @@ func TestFollowAfterATrim(t *testing.T) {
 	if _, _, err := v.read(following{After: last}); status.Code(err) != codes.FailedPrecondition {
 		t.Errorf("assets that only the exchange knows: %v", err)
 	}
+	expectTrades(t, following{Clusters: listOf(t, entry{Name: "a", Shards: v.shards, Exchange: v.Address})}, "a:"+last, "a 3921.4", "a 40000")
 }
 
 func TestFollowLeavesOutVoidRecords(t *testing.T) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
+	"github.com/countinghouse/countinghouse/internal/cli/bookmark"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
@@ -25,6 +27,7 @@ type feedTail struct {
 	servers, instruments []string
 	accounts             []uint
 	after                string
+	positionFile         string
 	clusters             string
 	onlyClusters         []string
 }
@@ -35,7 +38,9 @@ func (f *feedTail) bind(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&f.onlyClusters, "cluster", nil, "print only the common feed's events of the clusters with these `names`")
 	cmd.Flags().StringSliceVar(&f.instruments, "instrument", nil, "print only the feed's events of these `instruments`")
 	cmd.Flags().UintSliceVar(&f.accounts, "account", nil, "print only the feed's events of these `accounts`")
-	cmd.Flags().StringVar(&f.after, "after", "", "start the feed after this `position` or global sequence number, or at \"oldest\" or \"now\"")
+	cmd.Flags().StringVar(&f.after, "after", "", "start the feed after this `position` or global sequence number, or at a time in RFC 3339, \"oldest\" or \"now\"")
+	cmd.Flags().StringVar(&f.positionFile, "position-file", "", "keep the feed's position in this `file`, and go on from there; --after then counts only for the first run")
+	cmd.MarkFlagsMutuallyExclusive("position-file", "last")
 	cmd.MarkFlagsOneRequired("shards", "server", "clusters")
 	cmd.MarkFlagsMutuallyExclusive("shards", "server", "clusters")
 	cmd.MarkFlagsMutuallyExclusive("clusters", "tls-dir")
@@ -45,7 +50,7 @@ func (f *feedTail) bind(cmd *cobra.Command) {
 
 // checkUnused refuses the feed's flags for the tail of one stream.
 func (f *feedTail) checkUnused(cmd *cobra.Command) error {
-	for _, name := range []string{"server", "clusters", "cluster", "instrument", "account", "after"} {
+	for _, name := range []string{"server", "clusters", "cluster", "instrument", "account", "after", "position-file"} {
 		if cmd.Flags().Changed(name) {
 			return program.Exit(program.ExitUsage, fmt.Errorf("--%s is for the feed: name the instrument with --instrument instead of as an argument", name))
 		}
@@ -80,8 +85,26 @@ func (f *feedTail) open(cmd *cobra.Command, t *target) (*feed.Client, error) {
 	}
 }
 
-// run prints the feed. If the request has no position, it begins with the last events that pass its filters, in each cluster.
+// run prints the feed, and keeps the position's file if there is one.
 func (f *feedTail) run(cmd *cobra.Command, t *target, req *feedpb.FollowRequest, last uint64, format output.Format) error {
+	if f.positionFile == "" {
+		return f.print(cmd, t, req, last, format, func(string) error { return nil })
+	}
+	file, saved, err := bookmark.Open(f.positionFile, cmd.OutOrStdout())
+	if err != nil {
+		return program.Exit(program.ExitUsage, fmt.Errorf("--position-file: %w", err))
+	}
+	req.After = cmp.Or(saved, req.After, "0")
+	cmd.SetOut(file)
+	err = f.print(cmd, t, req, last, format, file.Mark)
+	if err != nil {
+		err = fmt.Errorf("%w (the position is kept in %s)", err, f.positionFile)
+	}
+	return errors.Join(err, file.Close(cmd.Context()))
+}
+
+// print calls printed with each position that it has reached. If the request has no position, it begins with the last events that pass its filters, in each cluster.
+func (f *feedTail) print(cmd *cobra.Command, t *target, req *feedpb.FollowRequest, last uint64, format output.Format, printed func(string) error) error {
 	c, err := f.open(cmd, t)
 	if err != nil {
 		return program.Exit(program.ExitUsage, err)
@@ -109,7 +132,10 @@ func (f *feedTail) run(cmd *cobra.Command, t *target, req *feedpb.FollowRequest,
 				return nil
 			}
 			at = tx.Position
-			return printTransaction(cmd.OutOrStdout(), tx, format)
+			if err := printTransaction(cmd.OutOrStdout(), tx, format); err != nil {
+				return err
+			}
+			return printed(at)
 		})
 	}
 	switch st := status.Convert(err); {
@@ -121,7 +147,7 @@ func (f *feedTail) run(cmd *cobra.Command, t *target, req *feedpb.FollowRequest,
 		return program.Exit(program.ExitUsage, errors.New(st.Message()))
 	case err != nil && (req.UntilNow || !errors.Is(err, context.Canceled)):
 		return program.Exit(program.ExitFailed, errors.New(st.Message()))
-	case format != output.JSON && at != "":
+	case format != output.JSON && at != "" && f.positionFile == "":
 		fmt.Fprintf(cmd.ErrOrStderr(), "go on with --after %s\n", at)
 	}
 	return nil

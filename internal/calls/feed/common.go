@@ -9,9 +9,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/countinghouse/countinghouse/exchange/connect"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
@@ -79,6 +81,9 @@ func (c *Common) named(name string) *cluster {
 func (c *Common) adopt(ctx context.Context, entries []clusters.Cluster) {
 	var next []*cluster
 	for _, entry := range entries {
+		if entry.SQLOnly {
+			continue
+		}
 		cl := c.named(entry.Name)
 		if cl == nil || cl.Cluster != entry {
 			cl = c.open(ctx, entry)
@@ -173,6 +178,10 @@ func (c *Common) connect(cl *cluster, log *slog.Logger) (state clusterState) {
 	if err != nil {
 		return clusterState{fault: err}
 	}
+	exchange, err := cl.dialExchange(state.tls)
+	if err != nil {
+		return clusterState{fault: errors.Join(err, storage.Close())}
+	}
 	c.running.Go(func() {
 		file.Follow(cl.life, storage)
 		_ = storage.Close() // it has only read
@@ -180,8 +189,21 @@ func (c *Common) connect(cl *cluster, log *slog.Logger) (state clusterState) {
 	if source := state.tls; source != nil {
 		c.running.Go(func() { source.Run(cl.life) })
 	}
-	state.origin = Source{Storage: storage, isOneOfMany: true}
+	state.origin = Source{Storage: storage, Exchange: exchange, isOneOfMany: true}
 	return state
+}
+
+// dialExchange returns a connection for the cluster's life, or nil if its entry names no exchange.
+func (cl *cluster) dialExchange(source *identity.Source) (exchange grpc.ClientConnInterface, err error) {
+	if len(cl.Exchanges()) == 0 {
+		return exchange, nil
+	}
+	conn, err := connect.Dial(cl.life, cl.Exchanges(), source)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(cl.life, func() { _ = conn.Close() }) // it has only read
+	return conn, nil
 }
 
 func (s *clusterState) ask(ctx context.Context, shards Source) {

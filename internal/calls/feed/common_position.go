@@ -25,7 +25,7 @@ type commonPosition struct {
 	moving, before, after string
 }
 
-func isCommon(position string) bool { return strings.Contains(position, ":") }
+func isCommon(position string) bool { return strings.Contains(position, ":") && !isTime(position) }
 
 func isNamed(position string) bool { return position == Now || position == Oldest }
 
@@ -38,13 +38,13 @@ func parseCommon(text string) (*commonPosition, error) {
 		name, own, _ := strings.Cut(part, ":")
 		switch {
 		case own == "", clusters.CheckName(name) != nil:
-			return nil, status.Errorf(codes.InvalidArgument, "%.120q is no position of the common feed: give one that it has sent, %q or %q. "+
+			return nil, status.Errorf(codes.InvalidArgument, "%.120q is no position of the common feed: give one that it has sent, a time, %q or %q. "+
 				"To go on from a position of one cluster, write NAME:POSITION", part, Oldest, Now)
 		case p.of[name] != "":
 			return nil, status.Errorf(codes.InvalidArgument, "the position has the cluster %s twice", name)
 		case len(p.of) == clusters.Max:
 			return nil, status.Errorf(codes.InvalidArgument, "the position has more than %d clusters", clusters.Max)
-		case !isNamed(own) && own != pastEnd:
+		case !isNamed(own) && !isTime(own) && own != pastEnd:
 			if _, err := parsePosition(own); err != nil {
 				return nil, ofCluster(name, err)
 			}

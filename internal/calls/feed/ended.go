@@ -55,6 +55,9 @@ func (e endedCluster) check(after string) error {
 	if after == pastEnd {
 		return nil
 	}
+	if isTime(after) { // the lake may have later records
+		after = beginning
+	}
 	p, err := parsePosition(after)
 	if err != nil {
 		return err

@@ -49,7 +49,7 @@ func (m *merge) selected() []*cluster {
 }
 
 func (m *merge) parseStart(selected []*cluster) (err error) {
-	if isNamed(m.req.After) {
+	if isNamed(m.req.After) || isTime(m.req.After) {
 		m.at = &commonPosition{of: map[string]string{}}
 		for _, cl := range selected {
 			m.at.set(cl.Name, m.req.After)
@@ -66,9 +66,12 @@ func (m *merge) checkListed() error {
 	for _, cl := range m.common.all() {
 		listed = append(listed, cl.Name)
 	}
+	if len(listed) == 0 {
+		return status.Error(codes.FailedPrecondition, "the feed has no cluster: all that are listed are sqlOnly")
+	}
 	for _, name := range m.req.Clusters {
 		if !slices.Contains(listed, name) {
-			return status.Errorf(codes.NotFound, "clusters: %.70q is unknown: there are %s", name, strings.Join(listed, ", "))
+			return status.Errorf(codes.NotFound, "clusters: %.70q is unknown to the feed: there are %s", name, strings.Join(listed, ", "))
 		}
 	}
 	for _, name := range m.at.names() {

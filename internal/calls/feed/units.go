@@ -152,7 +152,7 @@ func find[T any](ctx context.Context, u *units, name record.Symbol, known func()
 	case err != nil:
 		return nil, fmt.Errorf("the terms of %s: %w", name, err)
 	}
-	return nil, status.Errorf(codes.FailedPrecondition, "the shards have no record that states the decimals or the name of %s: follow through a gateway of the exchange (Servers in Go, --server for tail), or read the lake", name)
+	return nil, status.Errorf(codes.FailedPrecondition, "the shards have no record that states the decimals or the name of %s: follow through a gateway of the exchange (Servers in Go, --server for tail), give its entry in a list of clusters the field exchange, or read the lake", name)
 }
 
 func unlessTrimmed(err error) error {

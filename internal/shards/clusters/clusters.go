@@ -4,6 +4,7 @@ package clusters
 import (
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -27,10 +28,19 @@ type Cluster struct {
 	Namespace string `json:"namespace,omitempty"`
 	// TLSDir has a certificate that may read the shards.
 	TLSDir string `json:"tlsDir,omitempty"`
+	// Exchange has the addresses of our own exchange, with commas between them. The feed asks it for terms that were trimmed.
+	Exchange string `json:"exchange,omitempty"`
+	// SQLOnly leaves the cluster out of the feed.
+	SQLOnly bool `json:"sqlOnly,omitempty"`
 }
 
 // HasEnded reports whether only the cluster's lake is left.
 func (c Cluster) HasEnded() bool { return c.Shards == "" }
+
+// Exchanges returns the addresses in Exchange.
+func (c Cluster) Exchanges() []string {
+	return strings.Fields(strings.ReplaceAll(c.Exchange, ",", " "))
+}
 
 // document is the file's content.
 type document struct {
@@ -100,6 +110,11 @@ func check(all []Cluster) error {
 		}
 		if c.Shards == "" && c.Lake == "" {
 			return fmt.Errorf("clusters[%d]: give %s its shards, its lake, or both", i, c.Name)
+		}
+		for _, address := range c.Exchanges() {
+			if _, _, err := net.SplitHostPort(address); err != nil {
+				return fmt.Errorf("clusters[%d].exchange: %w", i, err)
+			}
 		}
 		for j, earlier := range all[:i] {
 			if field := sharedField(c, earlier); field != "" {

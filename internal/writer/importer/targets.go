@@ -54,7 +54,7 @@ func (j *job) intoDirectory(ctx context.Context, stderr io.Writer, log *slog.Log
 	if err != nil || isListed {
 		return err
 	}
-	if err := clusters.Put(view, clusters.Cluster{Name: j.engine, Lake: engine.LakeIn(j.engine)}); err != nil {
+	if err := clusters.Put(view, clusters.Cluster{Name: j.engine, Lake: engine.LakeIn(j.engine), SQLOnly: true}); err != nil {
 		return err
 	}
 	j.print.Note("To query the trades, start or restart: countinghouse up --dir %s", shell.Quote(j.dir))
