@@ -56,6 +56,7 @@ var allowed = map[string][]string{
 	"internal/testkit/testlog":          {},
 	"internal/cli/program":              {"internal/cli/output"},
 	"internal/system/atomicfile":        {},
+	"internal/cli/bookmark":             {"internal/system/atomicfile"},
 	"internal/cli/table":                {},
 	"internal/cli/yamlfile":             {},
 	"internal/testkit/testrun":          {"internal/cli/output", "internal/cli/program"},
@@ -199,7 +200,7 @@ var allowed = map[string][]string{
 	"internal/calls/httpapi": {},
 	"internal/cli/feedcmd":   {"identity", "internal/calls/feed", "internal/cli/output", "internal/cli/program", "internal/writer/sidecar"},
 	"internal/calls/feed": {
-		"internal/shards/clusters", "internal/recovery/lakehead",
+		"internal/shards/clusters", "internal/recovery/lakehead", "exchange/connect",
 		"internal/writer/decimal", "internal/calls/wire", "internal/calls/wire/", "internal/writer/catalog", "internal/recovery/history", "storagenode/client/mapfile", "internal/calls/resend", "feedpb", "identity", "internal/calls/httpapi", "record", "exchange/clientid", "exchange/exchangepb", "exchange/order", "exchange/streams",
 		"storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
@@ -369,7 +370,7 @@ var allowed = map[string][]string{
 	"cmd/exchange":      {"internal/cli/program", "exchange/command"},
 	"cmd/gateway":       {"gateways/command", "internal/cli/program"},
 	"cmd/operator":      {"internal/cli/ownership", "internal/cli/program", "api/v1", "config/crd", "controllers", "controllers/departure", "controllers/hold", "controllers/readers", "controllers/reclaim", "controllers/resource", "controllers/shardmap", "controllers/shardmetrics", "version"},
-	"cmd/countinghouse": {"internal/writer/importer", "internal/shards/clusters", "internal/cli/feedcmd", "internal/recovery/sites/host", "internal/testkit/twosites", "internal/recovery/history", "internal/system/atomicfile", "internal/calls/revocation", "internal/recovery/succession", "internal/writer/sidecar", "internal/shards/placement", "internal/shards/move", "feedpb", "internal/calls/feed", "internal/cli/desk", "internal/shards/mapedit", "internal/calls/connlimit", "cmd/countinghouse/", "internal/cli/output", "internal/cli/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
+	"cmd/countinghouse": {"internal/cli/bookmark", "internal/writer/importer", "internal/shards/clusters", "internal/cli/feedcmd", "internal/recovery/sites/host", "internal/testkit/twosites", "internal/recovery/history", "internal/system/atomicfile", "internal/calls/revocation", "internal/recovery/succession", "internal/writer/sidecar", "internal/shards/placement", "internal/shards/move", "feedpb", "internal/calls/feed", "internal/cli/desk", "internal/shards/mapedit", "internal/calls/connlimit", "cmd/countinghouse/", "internal/cli/output", "internal/cli/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
 	"cmd/kubectl-countinghouse": {
 		"internal/shards/placement", "internal/calls/revocation", "internal/cli/yamlfile", "internal/cli/desk", "internal/calls/connlimit", "internal/system/sleep", "record", "internal/cli/output", "internal/cli/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
 		"identity", "storagenode/client", "storagenode/storagepb", "version",
