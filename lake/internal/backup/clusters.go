@@ -63,6 +63,11 @@ func (f *flags) verifyCluster(ctx context.Context, p *output.Printer, log *slog.
 		found = r
 		return nil
 	})
+	if !c.HasEnded() && errors.Is(err, context.DeadlineExceeded) { // now the lake matters most
+		c.Shards = ""
+		alone, fault := f.verifyCluster(ctx, p, log, c)
+		return alone, errors.Join(program.Exit(program.ExitUnavailable, fmt.Errorf("its lake was not compared with its shards: %w", err)), fault)
+	}
 	if program.ExitCode(err) == program.ExitUsage { // its lake or its shard map is missing
 		err = program.Exit(program.ExitUnavailable, err)
 	}
