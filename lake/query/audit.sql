@@ -25,7 +25,7 @@ CREATE OR REPLACE TEMP MACRO internal_id(id) AS {{if .Foreign}}nullif(id, 0){{el
 -- All that happened, and who did it. An event has a row for each account that it concerns, or one without an account.
 -- The joins on the time let a condition on the time skip files of both sides.
 CREATE OR REPLACE TEMP VIEW audit_trail AS
-SELECT time, internal_id(account) AS account, nullif(instrument, '__ACCOUNT__') AS instrument, event, nullif(detail, '') AS detail, author, reason,
+SELECT time, internal_id(account) AS account, nullif(instrument, '__ACCOUNT__') AS instrument, event, nullif(detail, '') AS detail, author, {{if .Assets}}coalesce(reason, cause) AS {{end}}reason,
        internal_id(order_id) AS order_id, nullif(client_order_id, 0) AS client_order_id, trade_id,
        side, price, volume, fee, amount, balance, asset, asset_amount, credential, via, internal_trading_day(time) AS trading_day, global_seq
 {{- if .Foreign}}, quantity, fee_asset, fee_amount, account_text, order_text, trade_text{{end}}
@@ -36,9 +36,9 @@ FROM (
   UNION ALL BY NAME SELECT * REPLACE (-fee AS fee{{if .Foreign}}, -fee_amount AS fee_amount{{end}}), 'bust' AS event FROM internal_sides('temp.main.busts')
 {{- if .Assets}}
   UNION ALL BY NAME
-  SELECT time, global_seq, instrument, account, account_text, event, asset, if(event = 'withdraw', -amount, amount) AS asset_amount,
+  SELECT time, global_seq, coalesce(for_instrument, instrument) AS instrument, reason AS cause, account, account_text, event, asset, if(event = 'withdraw', -amount, amount) AS asset_amount,
          coalesce('reference ' || coalesce(reference_text, CAST(nullif(reference, 0) AS VARCHAR)), 'locked ' || nullif(locked, 0)) AS detail
-  FROM temp.main.asset_entries WHERE event IN ('deposit', 'withdraw', 'balance')
+  FROM temp.main.asset_entries WHERE event IN ('deposit', 'withdraw', 'adjustment', 'balance')
 {{- end}}
   UNION ALL BY NAME
   SELECT time, global_seq, instrument, account, 'rejection' AS event, order_id, client_order_id,
@@ -62,7 +62,7 @@ FROM (
   SELECT time, u.global_seq, instrument, account, if(s.global_seq < u.global_seq, 'settlement', 'account_update') AS event, balance,{{if .Foreign}} account_text,{{end}}
          if(base IS NULL, concat('long ', long_today + long_history, ', short ', short_today + short_history), NULL) AS detail
   FROM temp.main.account_updates u LEFT JOIN internal_pairs() USING (instrument)
-  LEFT JOIN (SELECT time, instrument, min(global_seq) AS global_seq FROM temp.main.settlements GROUP BY ALL) s USING (time, instrument)
+  LEFT JOIN (SELECT time, instrument, min(global_seq) AS global_seq FROM {{.Stored "settlements"}} GROUP BY ALL) s USING (time, instrument)
   UNION ALL BY NAME -- a participant's restrictions concern the accounts that it had then
   SELECT p.time, p.global_seq, coalesce(o.account, nullif(p.account, 0)) AS account, 'restriction' AS event,
          concat_ws(', ', 'participant ' || p.participant, 'operator ' || coalesce(operator, 'allowed'), 'own ' || coalesce(own, 'allowed'), 'requests ' || nullif(requests, 0),
@@ -75,7 +75,8 @@ FROM (
   UNION ALL BY NAME
   SELECT time, global_seq, instrument, 'trading_state' AS event, CASE WHEN delisted THEN 'delisted' WHEN halted THEN 'halted' ELSE phase END AS detail FROM temp.main.trading_states
   UNION ALL BY NAME
-  SELECT time, global_seq, instrument, 'settlement' AS event, if(final, NULL, shown(price)) AS price, concat(day, if(final, ', final at ' || price, NULL)) AS detail FROM temp.main.settlements
+  SELECT time, global_seq, instrument, 'settlement' AS event, if(final OR shown(price) <> price, NULL, shown(price)) AS price,
+         concat(day, CASE WHEN final THEN ', final at ' || price WHEN shown(price) <> price THEN ', at ' || price END) AS detail FROM {{.Stored "settlements"}}
   UNION ALL BY NAME -- an act that has no other records
   SELECT time, first_global_seq AS global_seq, 'act' AS event FROM internal_notes() WHERE topic IN ('A', 'C', 'V', 'R')
   GROUP BY time, first_global_seq, last_global_seq HAVING count(*) > last_global_seq - first_global_seq

@@ -83,7 +83,9 @@ func (c *cut) shownAs(t *tables.Table, name string, price bool) string {
 	switch kind, id := idColumns[name]; {
 	case price:
 		decimals := c.facts.priceDecimals()
-		if t == tables.Settlements { // final settlement prices have more decimals
+		if t == tables.Settlements && c.facts.foreign {
+			decimals = tables.PriceDecimals
+		} else if t == tables.Settlements { // final settlement prices have more decimals
 			decimals = min(decimals+order.FinalDecimalsMore, tables.PriceDecimals)
 		}
 		return fmt.Sprintf("CAST(%s AS DECIMAL(38, %d))", name, decimals)

@@ -22,7 +22,8 @@ import (
 type facts struct {
 	decimals int                    // the most decimals that any instrument's prices have; -1 without instruments
 	quotes   map[string]asset       // by symbol, of the pairs that have a quote asset
-	days     map[int64]settledDay   // by date
+	days     dayEnds                // by all settlements
+	daily    dayEnds                // by those that are not final
 	large    map[record.IDKind]bool // some id of this kind is 2^63 or more, and so is negative in the files
 	numbered bool                   // an exporter may have written a number for a word that it did not know
 	lotsMax  uint64                 // bounds the volume of every order and trade
@@ -49,7 +50,7 @@ type settledDay struct {
 }
 
 func newFacts() *facts {
-	return &facts{decimals: -1, quotes: map[string]asset{}, days: map[int64]settledDay{}, large: map[record.IDKind]bool{}}
+	return &facts{decimals: -1, quotes: map[string]asset{}, days: dayEnds{}, daily: dayEnds{}, large: map[record.IDKind]bool{}}
 }
 
 func (k *facts) add(other *facts) {
@@ -65,15 +66,28 @@ func (k *facts) add(other *facts) {
 	maps.Copy(k.quotes, other.quotes)
 	maps.Copy(k.large, other.large)
 	for _, d := range other.days {
-		k.addDay(d)
+		k.days.add(d)
+	}
+	for _, d := range other.daily {
+		k.daily.add(d)
 	}
 }
 
-func (k *facts) addDay(d settledDay) {
-	if known, ok := k.days[d.date]; ok {
+// dayEnds holds days by their dates.
+type dayEnds map[int64]settledDay
+
+func (days dayEnds) add(d settledDay) {
+	if known, ok := days[d.date]; ok {
 		d.ends, d.firstSeq = max(d.ends, known.ends), min(d.firstSeq, known.firstSeq)
 	}
-	k.days[d.date] = d
+	days[d.date] = d
+}
+
+func (k *facts) addDay(d settledDay, isDaily bool) {
+	k.days.add(d)
+	if isDaily {
+		k.daily.add(d)
+	}
 }
 
 func (k *facts) addRecord(r *record.Record) {
@@ -104,7 +118,7 @@ func (k *facts) addRecord(r *record.Record) {
 		k.notes = true
 	case record.TypeTradeBusted:
 		k.busts = true
-	case record.TypeAssetEntry, record.TypeWideAssetEntry:
+	case record.TypeAssetEntry, record.TypeWideAssetEntry, record.TypeAssetAdjusted:
 		k.assets = true
 	case record.TypePriceUnit:
 		k.units = true
@@ -114,10 +128,10 @@ func (k *facts) addRecord(r *record.Record) {
 		if b := r.TradingState(); b.Quote != (record.Symbol{}) {
 			k.quotes[r.Instrument.String()] = asset{b.Quote.String(), int(b.QuoteDecimals)}
 		}
-	case record.TypeSettlement:
+	case record.TypeSettlement, record.TypeDailySettlement:
 		day := int(r.Settlement().Day)
 		date := time.Date(day/10000, time.Month(day/100%100), day%100, 0, 0, 0, 0, time.UTC)
-		k.addDay(settledDay{clock.Date(date.UnixMicro()), time.Unix(0, r.Time).UnixMicro(), int64(r.GlobalSeq)})
+		k.addDay(settledDay{clock.Date(date.UnixMicro()), time.Unix(0, r.Time).UnixMicro(), int64(r.GlobalSeq)}, r.Settlement().Final == 0)
 	}
 }
 
@@ -163,7 +177,12 @@ func (k *facts) addBounds(t *tables.Table, f *warehouse.File) bool {
 		if !dated || !timed || first != last {
 			return false
 		}
-		k.addDay(settledDay{first, ends, int64(f.First)})
+		allFinal, anyFinal, known := f.Range("final")
+		isUniform := known && allFinal == anyFinal
+		if decimals, _, _ := f.Range("final_price_decimals"); decimals > 0 && !isUniform { // the exchange's daily ones have none
+			return false
+		}
+		k.addDay(settledDay{first, ends, int64(f.First)}, allFinal == 0)
 	}
 	return true
 }
@@ -232,12 +251,35 @@ type settledDays []settledDay
 
 // settledThrough returns the days that were settled up to a global sequence number.
 func (k *facts) settledThrough(seq uint64) settledDays {
-	days := slices.SortedFunc(maps.Values(k.days), func(a, b settledDay) int { return cmp.Compare(a.date, b.date) })
+	ends := k.days
+	if k.foreign { // its contracts may expire at any time
+		ends = k.daily
+	}
+	days := slices.SortedFunc(maps.Values(ends), func(a, b settledDay) int { return cmp.Compare(a.date, b.date) })
 	days = slices.DeleteFunc(days, func(d settledDay) bool { return d.firstSeq > int64(seq) })
 	for i := 1; i < len(days); i++ {
 		days[i].ends = max(days[i].ends, days[i-1].ends)
 	}
 	return days
+}
+
+// tradingDay returns the date of a time's trading day. Another engine has days of UTC until 24 hours before its first daily settlement.
+func (c *cut) tradingDay(t int64) int64 {
+	switch {
+	case c.facts.foreign && len(c.days) == 0:
+		return clock.Date(t)
+	case c.facts.foreign && t <= c.days[0].ends-(24*time.Hour).Microseconds():
+		return min(clock.Date(t), c.days[0].date)
+	}
+	return c.days.dayAt(t)
+}
+
+// booksBegin returns a position before all orders that rest at a time. Another engine's settlements leave its books alone.
+func (c *cut) booksBegin(t int64) int64 {
+	if c.facts.foreign {
+		return 0
+	}
+	return c.days.lastBefore(t)
 }
 
 // dayAt returns the date of the first settlement at or after a time.

@@ -27,7 +27,7 @@ func textColumn(name string, topic record.Topic) string {
 const storedPrefix = "internal_stored_"
 
 // extended are the tables that get more columns.
-var extended = []*tables.Table{tables.Trades, tables.Busts, tables.OrderEvents, tables.AssetEntries, tables.AccountUpdates, tables.CashMovements}
+var extended = []*tables.Table{tables.Trades, tables.Busts, tables.OrderEvents, tables.AssetEntries, tables.AccountUpdates, tables.CashMovements, tables.Settlements}
 
 func (s shape) extends(t *tables.Table) bool { return s.Foreign && slices.Contains(extended, t) }
 
@@ -60,7 +60,7 @@ func (s shape) extend(t *tables.Table) string {
 	const lots, quantity = " LEFT JOIN internal_lots() USING (instrument)", "base, quote, internal_quantity(volume, lot) AS quantity"
 	account := textColumn("account_text", record.TopicAccountText)
 	var columns []string
-	var joins string
+	var joins, afterData string
 	switch t {
 	case tables.Trades, tables.Busts:
 		joins = lots
@@ -77,12 +77,15 @@ func (s shape) extend(t *tables.Table) string {
 		}
 	case tables.AssetEntries:
 		columns = []string{account, textColumn("reference_text", record.TopicReferenceText)}
+		afterData = ", " + textColumn("reason", record.TopicCause) + ", " + textColumn("for_instrument", record.TopicInstrument)
+	case tables.Settlements:
 	default:
 		columns = []string{account}
 	}
-	return fmt.Sprintf("CREATE OR REPLACE TEMP VIEW %s AS SELECT t.* EXCLUDE (pieces, fee_pieces), %s, from_base64(internal_text(pieces, '%c')) AS data "+
+	columns = append(columns, fmt.Sprintf("from_base64(internal_text(pieces, '%c')) AS data", record.TopicData))
+	return fmt.Sprintf("CREATE OR REPLACE TEMP VIEW %s AS SELECT t.* EXCLUDE (pieces, fee_pieces), %s%s "+
 		"FROM (SELECT *, internal_texts(instrument, global_seq) AS pieces, internal_fees(instrument, global_seq) AS fee_pieces FROM %s) t%s",
-		t.Name, strings.Join(columns, ", "), record.TopicData, s.Stored(t.Name), joins)
+		t.Name, strings.Join(columns, ", "), afterData, s.Stored(t.Name), joins)
 }
 
 // lookUps returns the macros over the functions of companions.go. A history without such

@@ -28,8 +28,9 @@ CREATE OR REPLACE TEMP MACRO internal_quantity(lots, lot) AS try(CAST(lots AS DE
 
 -- Each instrument, with its latest tick.
 CREATE OR REPLACE TEMP VIEW instruments AS
-SELECT instrument, tick_size, base, quote, lot
-FROM (SELECT instrument, arg_max(tick_size, seq) AS tick_size FROM temp.main.terms GROUP BY instrument) LEFT JOIN internal_lots() USING (instrument);
+SELECT instrument, tick_size, base, quote, lot, if(ended > listed, ended_at, NULL) AS delisted_at
+FROM (SELECT instrument, arg_max(tick_size, seq) AS tick_size, max(seq) AS listed FROM temp.main.terms GROUP BY instrument) LEFT JOIN internal_lots() USING (instrument)
+LEFT JOIN (SELECT instrument, max(seq) AS ended, arg_max(time, seq) AS ended_at FROM temp.main.trading_states WHERE delisted GROUP BY instrument) USING (instrument);
 
 -- Each transaction of the engine, with its own number. One without a sequence mark has the next number. A mark that
 -- repeats the number ends a transaction of the writer itself.
@@ -44,6 +45,7 @@ SELECT sequence, time, first_global_seq, global_seq AS last_global_seq FROM (
       UNION ALL SELECT time, global_seq, NULL FROM temp.main.order_names WHERE transaction_end
       UNION ALL SELECT time, global_seq, NULL FROM internal_stored_account_updates() WHERE transaction_end
       UNION ALL SELECT time, global_seq, NULL FROM internal_stored_asset_entries() WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM internal_stored_settlements() WHERE transaction_end
     ) WINDOW w AS (ORDER BY global_seq)
   )
 ) QUALIFY sequence > lag(sequence, 1, 0) OVER (ORDER BY global_seq);

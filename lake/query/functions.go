@@ -141,8 +141,8 @@ type timeFunction struct {
 var timeFunctions = map[string]timeFunction{
 	"internal_bar_start":   {bindings.TypeTimestampTZ, barStart},
 	"internal_clock_day":   {bindings.TypeDate, clockDay},
-	"internal_settled_day": {bindings.TypeDate, ofSettlements(settledDays.dayAt)},
-	"internal_settled_seq": {bindings.TypeBigInt, ofSettlements(settledDays.lastBefore)},
+	"internal_settled_day": {bindings.TypeDate, ofSettlements((*cut).tradingDay)},
+	"internal_settled_seq": {bindings.TypeBigInt, ofSettlements((*cut).booksBegin)},
 }
 
 func (f timeFunction) run(e *Engine, arguments []Vector, rows int, out bindings.Vector) (err error) {
@@ -272,7 +272,7 @@ func clockOf(settings string, before ...any) (*clock.Clock, error) {
 }
 
 // ofSettlements returns a function whose settings are the key of a window.
-func ofSettlements(f func(settledDays, int64) int64) func(*Engine, string) (func(int64) int64, error) {
+func ofSettlements(f func(*cut, int64) int64) func(*Engine, string) (func(int64) int64, error) {
 	return func(e *Engine, key string) (func(int64) int64, error) {
 		r, err := e.readingOf(key)
 		if err != nil {
@@ -281,6 +281,6 @@ func ofSettlements(f func(settledDays, int64) int64) func(*Engine, string) (func
 		if err := r.cut.facts.daysErr; err != nil {
 			return nil, err
 		}
-		return func(t int64) int64 { return f(r.cut.days, t) }, nil
+		return func(t int64) int64 { return f(r.cut, t) }, nil
 	}
 }

@@ -284,7 +284,7 @@ func (m *model) rowOf(entry ch.Entry) row {
 func newModel(e *engine) *model {
 	m := &model{engine: e}
 	for _, p := range e.events {
-		m.rows = append(m.rows, m.rowOf(p.entry).with(row{"time": p.at, "time_ns": p.at.UnixNano()}))
+		m.rows = append(m.rows, m.rowOf(p.entry).with(row{"time": p.at, "time_ns": p.at.UnixNano(), "trading_day": p.at.Truncate(24 * time.Hour)}))
 	}
 	return m
 }
@@ -304,7 +304,7 @@ func (m *model) orderSteps(moment time.Time) (steps []row) {
 			continue
 		}
 		for _, role := range []string{"maker", "taker"} {
-			s := r.only("time instrument price volume quantity trade_id trade_text")
+			s := r.only("time trading_day instrument price volume quantity trade_id trade_text")
 			for _, column := range []string{"order_id", "order_text", "account", "account_text", "fee", "fee_asset", "fee_amount"} {
 				s[column] = r[role+"_"+column]
 			}
@@ -513,49 +513,62 @@ func (m *model) balances(moment time.Time) []row {
 	return latest(rows, "account")
 }
 
-func (m *model) statement(account uint64) []row {
+// statement books each microsecond's events one by one, and then compares the balance that they state.
+func (m *model) statement(account uint64) (days []row) {
 	own := func(rows []row) []row { return where(rows, func(r row) bool { return r.is("account", account) }) }
-	sum := func(rows []row, column string) *big.Rat {
-		total := new(big.Rat)
-		for _, r := range rows {
-			total.Add(total, r.number(column))
+	updates := own(m.of(m.end(), "account_updates"))
+	fills := where(own(m.orderSteps(m.end())), func(r row) bool { return r["trade_id"] != nil })
+	money := where(own(m.rows), func(r row) bool {
+		return r.is("table", "account_updates") || r.is("table", "cash_movements") || r.is("asset", currency)
+	})
+	events := slices.Concat(fills, money)
+	slices.SortStableFunc(events, func(a, b row) int { return cmp.Compare(a.at().UnixMicro(), b.at().UnixMicro()) })
+	var day row
+	var stated *big.Rat
+	book := func(column string, amount *big.Rat, sign int64) {
+		day[column] = new(big.Rat).Add(day.number(column), amount)
+		day["closing"] = new(big.Rat).Add(day.number("closing"), new(big.Rat).Mul(amount, big.NewRat(sign, 1)))
+	}
+	before := make(map[any]row)
+	for i, r := range events {
+		if !day.is("day", r["trading_day"]) {
+			busts := where(m.of(m.end(), "busts"), func(b row) bool { return b.is("maker_account", account) || b.is("taker_account", account) })
+			day = row{
+				"day": r["trading_day"], "opening": day.number("closing"), "closing": day.number("closing"),
+				"deposits": 0, "withdrawals": 0, "profit": 0, "fees": 0, "exchanged": 0, "adjustments": 0, "unexplained": 0,
+				"busted_trades": len(where(busts, func(b row) bool { return b.is("trading_day", r["trading_day"]) })),
+			}
+			days = append(days, day)
 		}
-		return total
-	}
-	moved := func(event string) *big.Rat {
-		return sum(where(own(m.of(m.end(), "asset_entries")), func(r row) bool { return r.is("event", event) && r.is("asset", currency) }), "amount")
-	}
-	positions := latest(own(m.of(m.end(), "account_updates")), "instrument")
-	busts := where(m.of(m.end(), "busts"), func(r row) bool { return r.is("maker_account", account) || r.is("taker_account", account) })
-	fees, exchanged := sum(positions, "fees"), any(0)
-	for table, change := range map[string]func(a, b *big.Rat) *big.Rat{"trades": fees.Add, "busts": fees.Sub} {
-		for _, t := range m.of(m.end(), table) {
-			stated := where(positions, func(r row) bool { return r.is("instrument", t["instrument"]) })
-			for _, role := range []string{"maker", "taker"} {
-				if len(stated) == 0 && t.is(role+"_account", account) {
-					if t.is(role+"_fee_asset", currency) {
-						change(fees, t.number(role+"_fee_amount"))
-					}
-					exchanged = nil
-				}
+		switch r["event"] {
+		case nil:
+			book("profit", new(big.Rat).Sub(r.number("realised"), before[r["instrument"]].number("realised")), 1)
+			book("fees", new(big.Rat).Sub(r.number("fees"), before[r["instrument"]].number("fees")), -1)
+			before[r["instrument"]], stated = r, r.number("balance")
+		case "balance":
+			stated = r.number("amount")
+		case "deposit":
+			book("deposits", r.number("amount"), 1)
+		case "withdraw":
+			book("withdrawals", r.number("amount"), -1)
+		case "trade", "bust":
+			statesFees := slices.ContainsFunc(updates, func(u row) bool { return u.is("instrument", r["instrument"]) && !u.is("fees", 0) })
+			if !statesFees && r.is("fee_asset", currency) {
+				book("fees", r.number("fee_amount"), -1)
 			}
 		}
-	}
-	balances := own(m.balances(m.end()))
-	if len(balances) == 0 && exchanged == nil {
-		balances = []row{{}}
-	}
-	return each(balances, func(r row) row {
-		return row{
-			"opening": 0, "deposits": moved("deposit"), "withdrawals": moved("withdraw"), "profit": sum(positions, "realised"), "fees": fees,
-			"exchanged": exchanged, "adjustments": 0, "closing": r["balance"], "busted_trades": len(busts),
+		endsMoment := i+1 == len(events) || !events[i+1].is("time", r["time"])
+		if endsMoment && stated != nil {
+			book("unexplained", stated.Sub(stated, day.number("closing")), 1)
+			stated = nil
 		}
-	})
+	}
+	return days
 }
 
 func (m *model) auditTrail() []row {
 	rows := each(m.orderSteps(m.end()), func(s row) row {
-		r := s.only("time instrument event detail side price volume quantity fee fee_asset fee_amount trade_id trade_text account_text order_text")
+		r := s.only("time trading_day instrument event detail side price volume quantity fee fee_asset fee_amount trade_id trade_text account_text order_text")
 		for _, id := range []string{"account", "order_id", "client_order_id"} {
 			if !s.is(id, 0) {
 				r[id] = s[id]
@@ -572,7 +585,7 @@ func (m *model) auditTrail() []row {
 		return r
 	})
 	return append(rows, each(m.of(m.end(), "account_updates", "cash_movements", "asset_entries"), func(s row) row {
-		r := s.only("time account account_text event")
+		r := s.only("time trading_day account account_text event")
 		switch s["event"] {
 		case nil:
 			return r.with(s.only("instrument balance")).with(row{"event": "account_update", "detail": fmt.Sprintf("long %d, short %d", s["long_today"], s["short_today"])})

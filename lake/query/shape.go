@@ -22,12 +22,14 @@ var (
 	viewsSQL string
 	//go:embed audit.sql
 	auditSQL string
+	//go:embed foreign_statement.sql
+	foreignStatementSQL string
 )
 
 // The scripts are templates of a shape. Each statement ends with a semicolon at the end of a line.
 var (
 	companionScript = template.Must(template.New("companions").Parse(notesSQL + "{{if .Foreign}}" + foreignSQL + "{{end}}"))
-	viewScript      = template.Must(template.New("views").Parse(viewsSQL + auditSQL))
+	viewScript      = template.Must(template.New("views").Parse(viewsSQL + auditSQL + "{{if .Foreign}}" + foreignStatementSQL + "{{end}}"))
 )
 
 // viewMacros has the parameters of the views, which are the same for every shape.

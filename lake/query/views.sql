@@ -131,7 +131,7 @@ CREATE OR REPLACE TEMP MACRO book_at(symbol, moment) AS TABLE
 WITH day AS (
   SELECT {{if .Common}}coalesce(max(global_seq), 0){{else}}CASE WHEN (SELECT count(*) FROM terms WHERE instrument = symbol) = 0 THEN error('there is no instrument "' || symbol || '": the table terms has all')
          ELSE coalesce(max(global_seq), 0) END{{end}} AS began
-  FROM settlements WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment))
+  FROM {{if .Foreign}}trading_states WHERE delisted AND{{else}}settlements WHERE{{end}} instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment))
 ), events AS (
   SELECT instrument, order_id, event, side, price, volume, global_seq,
          CASE event WHEN 'trigger' THEN true WHEN 'insert' THEN trigger IS NULL AND kind <> 'market' AND time_in_force NOT IN ('IOC', 'FOK')
@@ -167,6 +167,9 @@ WITH last AS (
 SELECT account, instrument, long_today, long_history, short_today, short_history, realised, fees{{if .Foreign}}, last.account_text{{end}}
 FROM account_updates JOIN last USING (account, instrument, global_seq)
 WHERE long_today + long_history + short_today + short_history <> 0
+{{- if .Foreign}}
+  AND NOT EXISTS (FROM trading_states d WHERE delisted AND d.instrument = last.instrument AND d.global_seq > last.global_seq AND d.time <= as_moment(moment))
+{{- end}}
   AND instrument NOT IN (SELECT instrument FROM trading_states WHERE base IS NOT NULL) ORDER BY account, instrument;
 
 -- The place of a cash movement's balance among those of its account. Another engine may open an account that has money already.
@@ -268,6 +271,7 @@ QUALIFY order_id = id_number(id) OR bool_or(named) OVER (PARTITION BY instrument
 -- The trading days of an account: what came in, what went out, what it earned and paid. exchanged is the money that it got for
 -- assets of pairs that it sold, less what it gave for those that it bought.
 -- The last row, without a day, is the day that was not settled yet. Days are in the order of their records, because a date may have been mistyped.
+{{- if not .Foreign}}
 CREATE OR REPLACE TEMP MACRO statement(id) AS TABLE
 WITH days AS (
   SELECT day, max(time) AS ends FROM settlements GROUP BY day
@@ -281,13 +285,8 @@ WITH days AS (
 ), updates AS (
   SELECT day, instrument, since, global_seq, balance, realised, fees FROM own ASOF LEFT JOIN days ON own.time <= days.ends
 ), moves AS (
-  SELECT day, event, amount, internal_balance_seq(event, global_seq) AS global_seq, balance FROM {{.Stored "cash_movements"}} c ASOF LEFT JOIN days ON c.time <= days.ends
+  SELECT day, event, amount, global_seq, balance FROM {{.Stored "cash_movements"}} c ASOF LEFT JOIN days ON c.time <= days.ends
   WHERE account = CAST(id AS UBIGINT) AND account <> 0
-{{- if .Assets}}
-  UNION ALL
-  SELECT NULL, event, amount, global_seq, if(event = 'balance', amount, NULL) FROM internal_stored_asset_entries()
-  WHERE account = CAST(id AS UBIGINT) AND asset = {{.Currency}} AND event IN ('deposit', 'withdraw', 'balance')
-{{- end}}
   UNION ALL
   SELECT day, 'adjustment', amount, global_seq, balance FROM adjustments a ASOF LEFT JOIN days ON a.time <= days.ends WHERE account = CAST(id AS UBIGINT)
 ), undone AS (
@@ -303,27 +302,16 @@ WITH days AS (
 ), cash AS (
   SELECT day, sum(amount) FILTER (event = 'deposit') AS deposits, sum(amount) FILTER (event = 'withdraw') AS withdrawals,
          sum(amount) FILTER (event = 'adjustment') AS adjusted FROM moves GROUP BY day
-{{- if .Foreign}}
-), unstated AS ( -- one row, null unless the account has traded instruments for which the engine has stated no update
-  SELECT sum(if(busted, -paid, paid)) AS paid FROM ( -- a named fee may be finer than the minor unit
-    SELECT instrument, account, busted, {{if .Assets}}if(fee_asset = {{.Currency}}, fee_amount, 0){{else}}fee{{end}} AS paid
-    FROM (SELECT *, false AS busted FROM internal_sides('temp.main.trades') UNION ALL SELECT *, true FROM internal_sides('temp.main.busts'))
-  ) s ANTI JOIN own USING (instrument) WHERE s.account = CAST(id AS UBIGINT)
-{{- end}}
 ), closing AS (
   SELECT day, arg_max(balance, global_seq) AS closing, max(global_seq) AS through FROM (
     SELECT day, balance, global_seq FROM updates UNION ALL SELECT day, balance, global_seq FROM moves
-    {{- if .Foreign}} UNION ALL SELECT NULL, NULL, 0 FROM unstated WHERE paid IS NOT NULL AND CAST(id AS UBIGINT) <> 0{{end}}
   ) GROUP BY day
 )
 SELECT closing.day, coalesce(lag(closing) OVER (ORDER BY through), 0) AS opening,
        coalesce(deposits, 0) AS deposits, coalesce(withdrawals, 0) AS withdrawals, coalesce(profit, 0) AS profit,
-{{- if .Foreign}}
-       if(paid IS NULL, coalesce(exchanged, 0), NULL) AS exchanged, coalesce(fees, 0) + coalesce(paid, 0) AS fees, closing,
-{{- else}}
        coalesce(exchanged, 0) AS exchanged, coalesce(fees, 0) AS fees, closing,
-{{- end}}
        coalesce(adjusted, 0) AS adjustments, coalesce(busted_trades, 0) AS busted_trades
 FROM closing LEFT JOIN earned ON closing.day IS NOT DISTINCT FROM earned.day LEFT JOIN cash ON closing.day IS NOT DISTINCT FROM cash.day
-  LEFT JOIN undone ON closing.day IS NOT DISTINCT FROM undone.day{{if .Foreign}} CROSS JOIN unstated{{end}}
+  LEFT JOIN undone ON closing.day IS NOT DISTINCT FROM undone.day
 ORDER BY through;
+{{end}}
