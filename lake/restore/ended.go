@@ -81,6 +81,10 @@ func (r *run) readEnded(ctx context.Context) error {
 	return r.readDelisted(ctx)
 }
 
+// delistedMax is the most delisted instruments whose records a pattern brings back to a shard. Each stream takes several syncs,
+// and years of expiries must not keep the engine waiting.
+const delistedMax = 1 << 13
+
 // readDelisted is readEnded for a foreign engine, which has no checkpoints. A shard gets the instruments that were delisted
 // last, as far as its list has room.
 func (r *run) readDelisted(ctx context.Context) error {
@@ -105,12 +109,16 @@ func (r *run) readDelisted(ctx context.Context) error {
 			taken[shard.Name]++
 		}
 	}
+	room := make(map[string]int)
+	for shard, n := range taken {
+		room[shard] = min(delistedMax, sharddir.InstrumentsMax-n)
+	}
 	r.ended.globalSeq, r.ended.fitting = through, make(map[record.Symbol]bool)
 	newestFirst := func(a, b record.Header) int { return cmp.Compare(b.GlobalSeq, a.GlobalSeq) }
 	for _, last := range slices.SortedFunc(maps.Values(delisted), newestFirst) {
 		r.ended.lastSeqs[last.Instrument] = last.Seq
-		if shard := r.Client.ByPattern(last.Instrument.String()); shard != nil && taken[shard.Name] < sharddir.InstrumentsMax {
-			taken[shard.Name]++
+		if shard := r.Client.ByPattern(last.Instrument.String()); shard != nil && room[shard.Name] > 0 {
+			room[shard.Name]--
 			r.ended.fitting[last.Instrument] = true
 		}
 	}
