@@ -152,6 +152,25 @@ func (s *sidecars) expect(method, url, body string, code int, text string) {
 	})
 }
 
+// expire publishes the last trade of ABC.
+func (s *sidecars) expire(i int) {
+	s.t.Helper()
+	const request = `{"after":%d,"durable":true,"transactions":[{"sequence":%d,"events":[
+		{"instrument":"ABC","trade":{"tradeId":%[2]d,"price":"1.25","volume":1}},
+		{"instrument":"ABC","settlement":{"day":20261218,"price":1.253}},
+		{"instrument":"ABC","adjustment":{"accountText":"alice","amount":"-1E-8","reason":"funding"}},
+		{"instrument":"ABC","delisting":{}}]}]}`
+	s.expect("POST", s.http[i]+"/v1/publish", fmt.Sprintf(request, s.sequence, s.sequence+10), http.StatusOK, "")
+	s.sequence += 10
+}
+
+// listAgain expects that ABC is still delisted.
+func (s *sidecars) listAgain(i int) {
+	s.t.Helper()
+	s.send(i, tradeAfter(s.sequence, true), codes.InvalidArgument)
+	s.expect("POST", s.http[i]+"/v1/list", `{"listings":[{"instrument":"ABC","tick":"0.01"}]}`, http.StatusOK, "")
+}
+
 func (s *sidecars) expectEachTradeOnce() {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
@@ -197,7 +216,9 @@ func TestASidecarsStandbyTakesOver(t *testing.T) {
 	active, standby := s.roles()
 	s.expect("GET", s.http[standby]+"/v1/status", "", http.StatusOK, `"standby"`)
 	s.expect("GET", s.probes[active]+"/stoppable", "", http.StatusOK, "")
+	s.expire(standby)
 	s.programs[active].Stop()
+	s.listAgain(standby)
 	s.publish(standby)
 	s.expect("GET", s.probes[standby]+"/metrics", "", http.StatusOK, "countinghouse_pair_active 1")
 	s.expect("GET", s.probes[standby]+"/stoppable", "", http.StatusConflict, "the other writer does not answer")
@@ -274,7 +295,7 @@ func TestPairsOfSidecarsSwitchSites(t *testing.T) {
 	}
 	for range 2 {
 		_, standby := here.roles()
-		here.publish(standby)
+		here.expire(standby)
 		there.expect("GET", there.http[0]+"/v1/status", "", http.StatusServiceUnavailable, "replica")
 		eventually(t, "switch", func() error {
 			_, _, err := execute(t, "site", "switch", "--exchange", here.grpc[standby], "--timeout", "1m")
@@ -282,6 +303,7 @@ func TestPairsOfSidecarsSwitchSites(t *testing.T) {
 		})
 		there.sequence = here.sequence
 		here, there = there, here
+		here.listAgain(0)
 	}
 	here.publish(0)
 	here.expectEachTradeOnce()
