@@ -355,7 +355,9 @@ func (s *stream) isPlain() bool { return s == nil || s.stated.Name == "" }
 
 // stageListing stages a listing with only a tick. Margins, fees and limits are the engine's own business.
 func (e *Encoder) stageListing(c *change) {
-	if c.to.tick != c.tick { // it stops the readers that would take the new tick for the unit
+	// The unit stops the readers that would take a new tick for it. After a delisting, it saves them a question to the shard.
+	returns := c.fresh && c.seq > 0
+	if c.to.tick != c.tick || returns {
 		e.stageUnit(c.stream, c.to.unit)
 	}
 	b := e.stage(c.stream, record.TypeInstrumentListed).InstrumentListed()

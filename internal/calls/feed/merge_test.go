@@ -46,7 +46,7 @@ func (c *counting) read(ctx context.Context, _ Viewer, req *feedpb.FollowRequest
 		case c.isBroken.Load():
 			return status.Error(codes.Unavailable, "shard s2 is down")
 		case c.isFrozen.Load():
-			sleep.For(ctx, 100 * time.Millisecond)
+			sleep.For(ctx, 100*time.Millisecond)
 		case at < c.end.Load():
 			at++
 			c.readThrough.Store(at)
@@ -55,7 +55,7 @@ func (c *counting) read(ctx context.Context, _ Viewer, req *feedpb.FollowRequest
 			return to.flush()
 		default:
 			err = to.flush()
-			sleep.For(ctx, 100 * time.Millisecond)
+			sleep.For(ctx, 100*time.Millisecond)
 		}
 	}
 	return cmp.Or(err, ctx.Err())

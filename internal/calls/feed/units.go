@@ -74,6 +74,10 @@ func (u *units) learn(r *record.Record) {
 		if r.TradingState().Delisted != 0 {
 			delete(u.scales, r.Instrument)
 		}
+	case record.TypePriceUnit: // either it is the first tick, or every later price has one too
+		if b := r.PriceUnit(); u.scales[r.Instrument] == nil {
+			u.scales[r.Instrument] = &scale{tick: int64(b.Size), decimals: b.Decimals}
+		}
 	case record.TypeOrderNamed:
 		u.names.Learn(r)
 	case record.TypeAccountOpened:
