@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
+	"github.com/countinghouse/countinghouse/internal/writer/engine"
 )
 
 // ClockJump is exported for the list of all metrics.
@@ -16,6 +17,9 @@ var ClockJump = prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 
 // Collector returns ClockJump, and the Prometheus metrics of delivery and journal, which are those of the exchange.
 func (w *Writer) Collector() prometheus.Collector { return metrics{w.recorder.Collector()} }
+
+// Node returns the embedded node, or nil.
+func (w *Writer) Node() *engine.Embedded { return w.embedded }
 
 type metrics struct{ delivery prometheus.Collector }
 

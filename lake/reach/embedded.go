@@ -44,7 +44,7 @@ func (s *Shards) startEmbedded(log *slog.Logger) (nextMap, func(), error) {
 	if err := os.MkdirAll(s.dataDir, 0o750); err != nil {
 		return nil, nil, fmt.Errorf("%w: --data-dir: %w", program.ErrUsage, err)
 	}
-	node, err := engine.StartEmbedded(s.dataDir)
+	node, err := engine.StartNode(s.dataDir)
 	if errors.Is(err, outbox.ErrLocked) {
 		return nil, nil, fmt.Errorf("%w: --data-dir: %w: give its shards.yaml with --shards", program.ErrUsage, err)
 	}

@@ -118,7 +118,7 @@ func imageOf(version, dir string, platform v1.Platform) (v1.Image, error) {
 }
 
 // layer returns a tar file with the contents of a directory. The files at its top are programs, and get bills of
-// materials. The programs may write to tmp. Nothing in the tar file depends on the time or on who builds it.
+// materials. Any user may write to tmp and data. Nothing in the tar file depends on the time or on who builds it.
 func layer(version, dir string) ([]byte, error) {
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)
@@ -134,8 +134,8 @@ func layer(version, dir string) ([]byte, error) {
 		switch {
 		case err != nil:
 			return fmt.Errorf("%s: %w", dir, err)
-		case name == "tmp":
-			return w.WriteHeader(&tar.Header{Name: "tmp/", Typeflag: tar.TypeDir, Mode: 0o755, Uid: user, Gid: user, Format: tar.FormatPAX})
+		case name == "tmp", name == "data":
+			return w.WriteHeader(&tar.Header{Name: name + "/", Typeflag: tar.TypeDir, Mode: 0o1777, Format: tar.FormatPAX})
 		case e.IsDir():
 			return nil
 		}

@@ -114,6 +114,9 @@ var programs = []struct {
 	{"countinghouse-sql", []string{"/lake/cmd/countinghouse-sql", "/lake/reach", "/internal/cli/program"}},
 }
 
+// ofOtherCommand matches the files of up and retire, which share the sidecar's package.
+var ofOtherCommand = regexp.MustCompile(`/sidecar/(up|retire)[^/]*$`)
+
 func TestFlagsPage(t *testing.T) {
 	c, page := theCode(t), strings.Builder{}
 	page.WriteString(flagsHead)
@@ -121,7 +124,9 @@ func TestFlagsPage(t *testing.T) {
 		all := map[string]boundFlag{}
 		for _, path := range p.packages {
 			for _, f := range c.boundFlags(module + path) {
-				all[f.name] = f
+				if !ofOtherCommand.MatchString(f.file) {
+					all[f.name] = f
+				}
 			}
 		}
 		if len(all) < 5 {
@@ -140,6 +145,7 @@ type boundFlag struct {
 	name, usage string
 	binds       string         // the method, such as IntVar
 	value       constant.Value // the default; nil if it is not a constant
+	file        string
 }
 
 // boundFlags returns the flags that a package binds.
@@ -164,7 +170,7 @@ func (c *code) boundFlags(path string) (all []boundFlag) {
 				return true
 			}
 			if name, usage := c.info.Types[args[0]].Value, c.info.Types[args[2]].Value; name != nil && usage != nil {
-				all = append(all, boundFlag{constant.StringVal(name), constant.StringVal(usage), fun.Sel.Name, c.info.Types[args[1]].Value})
+				all = append(all, boundFlag{constant.StringVal(name), constant.StringVal(usage), fun.Sel.Name, c.info.Types[args[1]].Value, c.fset.File(f.Pos()).Name()})
 			}
 			return true
 		})

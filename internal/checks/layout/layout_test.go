@@ -112,6 +112,7 @@ var allowed = map[string][]string{
 	"internal/calls/author":                 {"identity", "record"},
 	"exchange/internal/countdown":           {"record"},
 	"internal/recovery/history/whole":       {"record"},
+	"internal/testkit/manual":               {},
 	"internal/testkit/samples":              {},
 	"internal/testkit/wait":                 {},
 	"internal/testkit/testcluster":          {"lab/localcluster", "storagenode/node"},
@@ -287,7 +288,7 @@ var allowed = map[string][]string{
 	"examples/":               {public},
 	"internal/writer/engine":  {"internal/recovery/history", "storagenode/wal", "internal/writer/catalog", "exchange/outbox", "exchange/outbox/files", "exchange/streams", "internal/system/atomicfile", "internal/system/ports", "record", "storagenode/client", "storagenode/rpcerr", "internal/shards/member", "storagenode", "storagenode/datadir", "storagenode/replica", "version"},
 	"internal/writer/decimal": {},
-	"internal/writer/sidecar": {"exchange/outbox", "exchange/outbox/files", "internal/writer/catalog", "internal/shards/clusters", "internal/recovery/succession", "internal/recovery/succession/pairhost", "internal/writer", "internal/recovery/lakehead", "internal/calls/wire", "internal/calls/wire/", "internal/writer/decimal", "internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", "record", "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
+	"internal/writer/sidecar": {"internal/system/atomicfile", "exchange/outbox", "exchange/outbox/files", "internal/writer/catalog", "internal/shards/clusters", "internal/recovery/succession", "internal/recovery/succession/pairhost", "internal/writer", "internal/recovery/lakehead", "internal/calls/wire", "internal/calls/wire/", "internal/writer/decimal", "internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", "record", "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
 
 	"internal/writer/tradefile": {"internal/cli/table", "internal/writer/decimal", "record"},
 	"internal/writer/importer": {
@@ -341,7 +342,7 @@ var allowed = map[string][]string{
 	"lake/flightserver":       {"lake/metrics", "lake/pgserver/access", "lake/query"},
 	"lake/reach":              {"exchange/outbox", "exchange/streams", "identity", "internal/writer/engine", "internal/cli/program", "lab/localcluster", "lake/internal/secret", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile", "storagenode/node"},
 	"lake/restore":            {"exchange/checkpoint", "storagenode/sstable", "storagenode/store/sharddir", "exchange/order", "exchange/subscriber", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
-	"lake/restore/command":    {"internal/cli/output", "internal/cli/program", "lab/localcluster", "lake/reach", "lake/readback", "lake/restore", "lake/warehouse", "record", "storagenode/client"},
+	"lake/restore/command":    {"exchange/outbox", "internal/writer/engine", "internal/cli/output", "internal/cli/program", "lab/localcluster", "lake/reach", "lake/readback", "lake/restore", "lake/warehouse", "record", "storagenode/client"},
 	"lake/internal/backup":    {"internal/shards/clusters", "lake/internal/custody", "exchange/checkpoint", "internal/cli/output", "internal/cli/program", "lake/history", "lake/reach", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/storagepb"},
 	"lake/trim": {
 		"internal/shards/census", "internal/writer/catalog", "exchange/access", "exchange/checkpoint", "exchange/core", "exchange/exchangepb", "exchange/rebuild", "identity", "internal/system/wallclock", "lake/history", "lake/internal/custody", "lake/metrics", "lake/readback",

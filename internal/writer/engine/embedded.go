@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
@@ -36,9 +37,10 @@ type Embedded struct {
 	// Running ends when the node has stopped, with the reason as its cause.
 	Running context.Context
 
-	stop  context.CancelFunc
-	lock  *os.File
-	ports ports.Set
+	stop   context.CancelFunc
+	lock   *os.File
+	ports  ports.Set
+	server atomic.Pointer[storagenode.Server]
 }
 
 // embeddedSegmentBytes keeps a small store small. It is above the largest entry.
@@ -56,8 +58,20 @@ func isEmbedded(m *client.Map) bool {
 	return len(m.Shards) == 1 && m.Shards[0].Members[0].ID == embeddedName
 }
 
-// StartEmbedded starts the node in dir, and writes its shard map there. It does not wait for the node.
+// StartEmbedded is StartNode for a writer: it refuses a retired directory.
 func StartEmbedded(dir string) (*Embedded, error) {
+	e, err := StartNode(dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := CheckNotRetired(dir); err != nil { // only the node's lock keeps the answer true
+		return nil, errors.Join(err, e.Close())
+	}
+	return e, nil
+}
+
+// StartNode starts the node in dir, and writes its shard map there. It does not wait for the node.
+func StartNode(dir string) (*Embedded, error) {
 	lock, err := files.LockSigned(filepath.Join(dir, embeddedName+".lock"), outbox.ErrLocked)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
@@ -70,7 +84,7 @@ func StartEmbedded(dir string) (*Embedded, error) {
 	c := member.Config{
 		ID:      embeddedName,
 		Log:     slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})).With("member", embeddedName),
-		Prepare: func() (member.Start, error) { return prepareEmbedded(dir, m) },
+		Prepare: func() (member.Start, error) { return e.prepare(dir, m) },
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	running, stopped := context.WithCancelCause(context.Background())
@@ -79,10 +93,18 @@ func StartEmbedded(dir string) (*Embedded, error) {
 	return e, nil
 }
 
-func prepareEmbedded(dir string, m *client.Map) (member.Start, error) {
+// Server returns nil while the node starts, and once it has stopped.
+func (e *Embedded) Server() *storagenode.Server { return e.server.Load() }
+
+func (e *Embedded) noteServer(s *storagenode.Server) (stop func(), err error) {
+	e.server.Store(s)
+	return func() { e.server.Store(nil) }, nil
+}
+
+func (e *Embedded) prepare(dir string, m *client.Map) (member.Start, error) {
 	address := m.Shards[0].Members[0].Address
 	l, err := net.Listen("tcp", address)
-	return member.Start{Listener: l, Server: storagenode.Options{Version: version.String()}, Replica: replica.Config{
+	return member.Start{Listener: l, Beside: e.noteServer, Server: storagenode.Options{Version: version.String()}, Replica: replica.Config{
 		Cluster: m.Cluster, Shard: embeddedName, ID: embeddedName, Address: address, DataDir: filepath.Join(dir, embeddedName),
 		Peers: []datadir.Peer{{ID: embeddedName, Address: address}}, Instruments: []record.Symbol{record.MustSymbol(record.AccountStream)},
 		HeartbeatTimeout: 50 * time.Millisecond, // it waits for no other member

@@ -33,8 +33,9 @@ type flags struct {
 	listen      map[string]*string // by flag
 	log         program.Log
 	site        host.Flags
+	exposure    exposure // only up has flags for it
 	// beside, if set, takes the place of the line that says ready. It runs while the sidecar serves, and ends first.
-	beside func(context.Context, ready) error
+	beside func(context.Context, ready, *writer.Writer) error
 }
 
 // Command returns the command "sidecar".
@@ -103,8 +104,9 @@ func (f *flags) complete() (err error) {
 	if err := f.site.Check(); err != nil {
 		return fmt.Errorf("--other-site: %w", err)
 	}
+	needsLoopback := f.TLSDir == "" && !f.exposure.insecure
 	for _, flag := range []string{"listen", "http-listen"} {
-		if address := *f.listen[flag]; address != "" && f.TLSDir == "" && !isLoopback(address) {
+		if address := *f.listen[flag]; address != "" && needsLoopback && !isLoopback(address) {
 			return fmt.Errorf("--%s %s can be reached from other machines: give --tls-dir, or listen on 127.0.0.1", flag, address)
 		}
 	}
@@ -128,7 +130,7 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 		}
 		defer listeners[flag].Close()
 	}
-	s, registry := &server{log: f.Log, healthy: health.NewServer()}, program.Registry()
+	s, registry := &server{log: f.Log, exposure: f.exposure, healthy: health.NewServer()}, program.Registry()
 	announce := func() error {
 		s.announced.Store(true)
 		return f.printReady(p, s, listeners)
@@ -171,7 +173,7 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 	} else if f.beside != nil {
 		run = func(ctx context.Context) error {
 			g, ctx := errgroup.WithContext(ctx)
-			g.Go(func() error { return f.beside(ctx, f.readyAt(s, listeners)) })
+			g.Go(func() error { return f.beside(ctx, f.readyAt(s, listeners), s.engine.writer()) })
 			g.Go(func() error { return s.engine.await(ctx) })
 			return g.Wait()
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"path/filepath"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
@@ -26,6 +27,9 @@ const localBacklogBytes = 35 << 20
 
 // Run restores the store if only its lake is left, calls work with the open writer, and then completes the lake.
 func (l Local) Run(ctx context.Context, p *output.Printer, work func(calls pb.SidecarServer, shards, lake string) error) error {
+	if err := foreign.CheckNotRetired(filepath.Dir(l.Dir)); err != nil {
+		return err
+	}
 	e := &localEngine{stderr: l.Stderr}
 	e.Dir, e.Log, e.BacklogBytes = l.Dir, l.Log, localBacklogBytes
 	e.log = program.Log{Level: "warn", Format: "text"}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/writer"
 )
 
 // stoppableWait is how long storage may take to catch up before a stop counts as unsafe.
@@ -90,12 +91,17 @@ func (metrics) Describe(ch chan<- *prometheus.Desc) {
 }
 
 func (m metrics) Collect(ch chan<- prometheus.Metric) {
+	collectWriter(ch, m.s.engine.writer(), m.s.unready() == "")
+}
+
+// collectWriter takes a nil writer too.
+func collectWriter(ch chan<- prometheus.Metric, writer *writer.Writer, isReady bool) {
 	ready := 0.0
-	if m.s.unready() == "" {
+	if isReady {
 		ready = 1
 	}
 	ch <- prometheus.MustNewConstMetric(readyDesc, prometheus.GaugeValue, ready)
-	if writer := m.s.engine.writer(); writer != nil {
+	if writer != nil {
 		stats := writer.Stats()
 		ch <- prometheus.MustNewConstMetric(sequenceDesc, prometheus.GaugeValue, float64(stats.Sequence))
 		ch <- prometheus.MustNewConstMetric(publishedDesc, prometheus.GaugeValue, float64(stats.Published))

@@ -72,6 +72,7 @@ type server struct {
 	tls     *identity.Source // nil for none
 	log     *slog.Logger
 
+	exposure  exposure
 	announced atomic.Bool // it has said that it is ready
 }
 

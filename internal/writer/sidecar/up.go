@@ -4,24 +4,28 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/writer"
+	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 )
 
 // up is a sidecar with an embedded node for each engine, and the lake's programs beside it.
 type up struct {
-	localEngine // in --dir itself; the others start from a copy of its flags
-	engineFlags []string
-	given       []engineTerms // parsed from engineFlags
-	rootEngine  string        // the name of the engine in --dir itself, if enrol has found one
-	pg          string
-	ports       ports.Set
+	localEngine   // in --dir itself; the others start from a copy of its flags
+	engineFlags   []string
+	given         []engineTerms // parsed from engineFlags
+	rootEngine    string        // the name of the engine in --dir itself, if enrol has found one
+	host          string        // of the addresses that no flag gives
+	pg, metricsAt string
+	monitor       monitor
+	ports         ports.Set
 }
 
 // Up returns the command "up".
@@ -33,7 +37,7 @@ func Up(format *output.Format) *cobra.Command {
 		Long: "Run the whole storage on this machine: publishing, the feed, the lake and SQL.\n\n" +
 			"It prints commands that publish, follow and query, and runs until Ctrl-C. The next start goes on from there.\n" +
 			"DIR/lake is the backup. A stop completes it, and a start that finds only the lake restores from it.\n" +
-			"It listens on loopback. If a default port is in use, it takes a free one.\n\n" +
+			"It listens on loopback, and takes a free port if a default one is in use. In a container, give --host 0.0.0.0 --insecure.\n\n" +
 			"Each --engine gets its own cluster and lake in DIR/NAME, and DIR/clusters.yaml lists them. All share the ports: a request\n" +
 			"names its engine, and feed and SQL cover every cluster of the list. Later starts run them all, named or not. To add an\n" +
 			"engine while the others trade, give this command in a second terminal.",
@@ -46,6 +50,12 @@ func Up(format *output.Format) *cobra.Command {
 			}
 			if err := u.check(); err != nil {
 				return usage(err)
+			}
+			if err := u.checkAddresses(cmd.Flags()); err != nil {
+				return usage(err)
+			}
+			if err := foreign.CheckNotRetired(u.Dir); err != nil {
+				return err
 			}
 			defer u.ports.Release()
 			p := output.New(*format, cmd.OutOrStdout(), u.stderr)
@@ -64,11 +74,8 @@ func Up(format *output.Format) *cobra.Command {
 	fs.StringSliceVar(&u.engineFlags, "engine", nil, "an engine to run, as `NAME`, or with terms of its own as NAME,currency=USDT,minor-unit=0.0001,instrument=ABC=0.01; may be repeated")
 	u.bindTerms(fs)
 	program.Once(fs, "currency", "minor-unit") // one after each --engine would give all engines the last, for good
-	u.listen = map[string]*string{
-		"listen":      fs.String("listen", "127.0.0.1:7070", "host:port for publishing and the feed over gRPC"),
-		"http-listen": fs.String("http-listen", "127.0.0.1:7071", "host:port for the same over HTTP"),
-	}
-	fs.StringVar(&u.pg, "pg-listen", "127.0.0.1:7072", "host:port for PostgreSQL clients")
+	u.bindAddresses(fs)
+	fs.DurationVar(&u.keepHot, "keep-hot", 0, "trim records from the store after this `time`, such as 168h; the lake then has their only copy (default: never)")
 	u.log.Bind(fs)
 	fs.Lookup("log-level").DefValue, u.log.Level = "warn", "warn"
 	return cmd
@@ -80,37 +87,20 @@ func (u *up) check() (err error) {
 	if u.Dir == "" {
 		return errors.New("--dir: name a directory for the records")
 	}
+	if u.keepHot != 0 && u.keepHot < time.Second {
+		return fmt.Errorf("--keep-hot %v: use at least 1s, preferably days: trimmed records can be read only from the lake", u.keepHot)
+	}
 	u.given, err = parseEngines(u.engineFlags)
 	return err
 }
 
-func (u *up) claimPorts(cmd *cobra.Command) error {
-	for flag, address := range map[string]*string{"listen": u.listen["listen"], "http-listen": u.listen["http-listen"], "pg-listen": &u.pg} {
-		_, port, err := net.SplitHostPort(*address)
-		if err != nil || !isLoopback(*address) {
-			return fmt.Errorf("--%s %s: give a port of this machine, such as %s; for other machines, run countinghouse sidecar with certificates",
-				flag, *address, cmd.Flag(flag).DefValue)
-		}
-		if port != "0" && u.ports.Claim(*address) {
-			continue
-		}
-		if port != "0" && cmd.Flags().Changed(flag) {
-			return fmt.Errorf("--%s %s: the port is in use: stop the other process or choose another port", flag, *address)
-		}
-		free, err := u.ports.Free(1)
-		if err != nil {
-			return err
-		}
-		*address = free[0]
-	}
-	return nil
-}
-
 // runAlone serves the engine in --dir itself, without a list of clusters.
 func (u *up) runAlone(cmd *cobra.Command, p *output.Printer) error {
-	if err := u.claimPorts(cmd); err != nil {
-		return usage(err)
+	release, err := u.claimPorts(cmd.Flags())
+	if err != nil {
+		return err
 	}
+	defer release()
 	if len(u.given) > 0 {
 		u.given[0].applyTo(&u.flags)
 	}
@@ -121,13 +111,13 @@ func (u *up) runAlone(cmd *cobra.Command, p *output.Printer) error {
 		return err
 	}
 	u.noteUnlisted(p, nil)
-	u.beside = func(ctx context.Context, r ready) error { return u.serveLake(ctx, p, r) }
-	err := u.run(cmd.Context(), p)
+	u.beside = func(ctx context.Context, r ready, w *writer.Writer) error { return u.serveLake(ctx, p, r, w) }
+	err = u.run(cmd.Context(), p)
 	return errors.Join(err, u.exportRest(p))
 }
 
 // serveLake runs the lake's programs until ctx ends.
-func (u *up) serveLake(ctx context.Context, p *output.Printer, r ready) error {
+func (u *up) serveLake(ctx context.Context, p *output.Printer, r ready, w *writer.Writer) error {
 	steps, source := firstSteps{ready: r}, []string{"--shards", r.Shards}
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -136,6 +126,7 @@ func (u *up) serveLake(ctx context.Context, p *output.Printer, r ready) error {
 	} else {
 		steps.Lake, source = u.lake(), append(source, "--lake", u.lake())
 	}
+	u.monitor.watch(func() []part { return engineParts(rootCluster, "", w, u.exporterAt) })
 	return u.serveSQL(ctx, p, steps, source...)
 }
 
@@ -143,10 +134,10 @@ func (u *up) serveLake(ctx context.Context, p *output.Printer, r ready) error {
 func (u *up) serveSQL(ctx context.Context, p *output.Printer, steps firstSteps, source ...string) error {
 	var running sync.WaitGroup
 	defer running.Wait()
-	server, err := u.child("countinghouse-sql", append(source, "--pg-listen", u.pg)...)
+	server, err := u.sqlServer(source)
 	if err == nil {
 		running.Go(func() { server.keep(ctx) })
-		err = server.awaitListener(ctx, u.pg)
+		err = server.awaitListener(ctx, reachable(u.pg))
 	}
 	if ctx.Err() != nil {
 		return nil
@@ -154,7 +145,32 @@ func (u *up) serveSQL(ctx context.Context, p *output.Printer, steps firstSteps, 
 	if err != nil {
 		steps.lacks("SQL", err)
 	} else {
-		steps.SQL = "postgresql://reader@" + u.pg + "/countinghouse"
+		steps.SQL = "postgresql://reader@" + reachable(u.pg) + "/countinghouse"
 	}
-	return steps.print(p)
+	steps.GRPC, steps.HTTP, steps.Metrics = reachable(steps.GRPC), reachable(steps.HTTP), reachable(u.metricsAt)
+	steps.Open, steps.trims = u.openAddresses(), u.keepHot != 0
+	u.monitor.isServing.Store(true)
+	defer u.monitor.isServing.Store(false)
+	if err := steps.print(p); err != nil {
+		return err
+	}
+	<-ctx.Done()
+	p.Note("Stopping. The backup is not whole until a line says that the lake has all records.") // a supervisor may not wait for that
+	return nil
+}
+
+func (u *up) sqlServer(source []string) (*child, error) {
+	args := append(source, "--pg-listen", u.pg)
+	if !isLoopback(u.pg) {
+		args = append(args, "--insecure")
+	}
+	if u.hasMetrics {
+		free, err := u.ports.Free(1)
+		if err != nil {
+			return nil, err
+		}
+		args = append(args, "--metrics-listen", free[0])
+		u.monitor.watch(func() []part { return []part{childPart(partLabels("sql", "sql"), free[0])} })
+	}
+	return u.child("countinghouse-sql", args...)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/cli/shell"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
+	"github.com/countinghouse/countinghouse/internal/system/ports"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 )
 
@@ -29,6 +30,10 @@ type localEngine struct {
 	stderr  io.Writer
 	label   string // begins its notes, if there may be other engines
 	exports bool   // the exporter was started
+
+	keepHot    time.Duration
+	hasMetrics bool
+	exporterAt string // where the exporter serves its metrics, if hasMetrics
 }
 
 func (e *localEngine) lake() string { return foreign.LakeIn(realPath(e.Dir)) }
@@ -60,8 +65,23 @@ func (e *localEngine) startExporter(ctx context.Context, running *sync.WaitGroup
 	if err != nil {
 		return err
 	}
+	if e.keepHot != 0 {
+		exporter.args = append(exporter.args, "--keep-hot", e.keepHot.String())
+	}
+	var reserved ports.Set
+	if e.hasMetrics {
+		free, err := reserved.Free(1)
+		if err != nil {
+			return err
+		}
+		e.exporterAt = free[0]
+		exporter.args = append(exporter.args, "--metrics-listen", e.exporterAt)
+	}
 	e.exports = true
-	running.Go(func() { exporter.keep(ctx) })
+	running.Go(func() {
+		defer reserved.Release()
+		exporter.keep(ctx)
+	})
 	return nil
 }
 
@@ -80,6 +100,9 @@ func (e *localEngine) runExporter(ctx context.Context, result any, args ...strin
 
 // restore makes the store from the lake, if only the lake is there.
 func (e *localEngine) restore(ctx context.Context, p *output.Printer) error {
+	if err := foreign.CheckNotRetired(e.Dir); err != nil {
+		return err
+	}
 	if !foreign.LacksStore(e.Dir) {
 		return nil
 	}

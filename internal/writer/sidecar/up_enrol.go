@@ -170,12 +170,18 @@ func (u *up) enrolRoot(ctx context.Context, p *output.Printer, listed []clusters
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range []string{u.rootEngine, rootCluster} {
+	name, err := u.rootClusterName(u.rootEngine, listed)
+	return []clusters.Cluster{entryIn("", name)}, err
+}
+
+// rootClusterName returns the name under which the root engine joins the list.
+func (u *up) rootClusterName(engine string, listed []clusters.Cluster) (string, error) {
+	for _, name := range []string{engine, rootCluster} {
 		if clusters.CheckName(name) == nil && indexOfCluster(listed, name) < 0 {
-			return []clusters.Cluster{entryIn("", name)}, nil
+			return name, nil
 		}
 	}
-	return nil, usage(fmt.Errorf("%s: the records in %s need the name %s: rename the cluster that has it", u.list(), u.Dir, rootCluster))
+	return "", usage(fmt.Errorf("%s: the records in %s need the name %s: rename the cluster that has it", u.list(), u.Dir, rootCluster))
 }
 
 // recoverList returns entries for the engines of a directory without a list, such as a copy of only their lakes.

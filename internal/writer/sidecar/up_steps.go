@@ -3,6 +3,7 @@ package sidecar
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 )
@@ -14,12 +15,16 @@ type firstSteps struct {
 	Engines  []engineStart `json:"engines,omitempty"`
 	Lake     string        `json:"lake,omitempty"`
 	SQL      string        `json:"sql,omitempty"`
+	Metrics  string        `json:"metrics,omitempty"`
+	Open     []string      `json:"open,omitempty"` // the addresses beyond loopback
 	Missing  []string      `json:"missing,omitempty"`
 	Commands struct {
 		Publish string `json:"publish,omitempty"`
 		Follow  string `json:"follow"`
 		Query   string `json:"query,omitempty"`
 	} `json:"commands"`
+
+	trims bool
 }
 
 // engineStart says how the start of one engine of a list has gone.
@@ -63,7 +68,11 @@ func (s *firstSteps) setCommands() {
 			s.offerSample(e.Engine, *e.Sequence)
 		}
 	}
-	c.Follow = fmt.Sprintf("curl -sSN 'http://%s/v1/feed?corrections=true'", s.HTTP)
+	query := "corrections=true"
+	if s.trims || s.Clusters != "" { // the beginning of an ended cluster is only in its lake too
+		query += "&after=oldest"
+	}
+	c.Follow = fmt.Sprintf("curl -sSN 'http://%s/v1/feed?%s'", s.HTTP, query)
 	if s.SQL != "" {
 		c.Query = fmt.Sprintf("psql %s -c 'select %s from trades order by time desc limit 10'", s.SQL, columns)
 	}
@@ -83,6 +92,12 @@ func (s *firstSteps) print(p *output.Printer) error {
 		if e.runs() {
 			p.Line("Engine %s continues after sequence %d.", e.Cluster, *e.Sequence)
 		}
+	}
+	if s.Metrics != "" {
+		p.Line("Metrics are at http://%s/metrics.", s.Metrics)
+	}
+	if len(s.Open) > 0 {
+		p.Line("Open to other machines, without a password or encryption: %s.", strings.Join(s.Open, ", "))
 	}
 	c := s.Commands
 	if c.Publish != "" {

@@ -60,7 +60,7 @@ func (t engineTerms) applyTo(f *flags) {
 
 // engineIn returns the engine of a directory, with the terms that its cluster has.
 func (u *up) engineIn(dir, name string) *localEngine {
-	e := &localEngine{flags: flags{listen: u.listen, log: u.log}, stderr: u.stderr}
+	e := &localEngine{flags: flags{listen: u.listen, log: u.log, exposure: u.exposure}, stderr: u.stderr, keepHot: u.keepHot, hasMetrics: u.hasMetrics}
 	e.Dir, e.Engine, e.Log = dir, name, u.Log
 	if name != "" {
 		e.label, e.Log = name+": ", u.Log.With("engine", name)

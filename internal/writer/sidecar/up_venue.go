@@ -26,6 +26,10 @@ import (
 
 var errRunning = errors.New("countinghouse up runs there already")
 
+func (u *up) lock() (*os.File, error) {
+	return files.LockSigned(filepath.Join(u.Dir, "up.lock"), errRunning)
+}
+
 // runVenue serves all clusters of the directory's list. If another process does that, it adds engines to that one.
 func (u *up) runVenue(cmd *cobra.Command, p *output.Printer) error {
 	if u.FormerEngine != "" {
@@ -35,21 +39,27 @@ func (u *up) runVenue(cmd *cobra.Command, p *output.Printer) error {
 		return err
 	}
 	u.Dir = realPath(u.Dir)
-	lock, err := files.LockSigned(filepath.Join(u.Dir, "up.lock"), errRunning)
+	lock, err := u.lock()
 	if errors.Is(err, errRunning) {
+		if u.keepHot != 0 {
+			return usage(fmt.Errorf("--keep-hot: %s: %w, and trims all its engines alike: restart it to change that", u.Dir, err))
+		}
 		return u.join(cmd.Context(), p, fmt.Errorf("%s: %w", u.Dir, err))
 	}
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
-	if err := u.claimPorts(cmd); err != nil {
-		return usage(err)
+	release, err := u.claimPorts(cmd.Flags())
+	if err != nil {
+		return err
 	}
+	defer release()
 	if _, err := u.enrol(cmd.Context(), p); err != nil {
 		return err
 	}
 	v := &venue{up: u, printer: p}
+	u.monitor.watch(v.parts)
 	err = v.serve(cmd.Context())
 	return errors.Join(err, v.stop())
 }
@@ -89,7 +99,8 @@ func (v *venue) serve(ctx context.Context) error {
 		return err
 	}
 	defer common.Close()
-	s := &server{venue: v, log: u.Log, healthy: health.NewServer()}
+	u.monitor.watch(func() []part { return []part{feedPart(common)} })
+	s := &server{venue: v, exposure: u.exposure, log: u.Log, healthy: health.NewServer()}
 	s.common = feed.NewCommonServer(common, s.viewer, feed.Everybody)
 	s.healthy.SetServingStatus(pb.Sidecar_ServiceDesc.ServiceName, healthpb.HealthCheckResponse_SERVING)
 	return s.serve(ctx, grpcOn, httpOn, func(ctx context.Context) error {
@@ -204,10 +215,11 @@ type engineRun struct {
 	entry clusters.Cluster
 	stop  context.CancelFunc
 
-	opened    chan struct{} // closed once publisher is set
-	publisher *publisher
-	ended     context.Context // done once err is set
-	err       error
+	opened     chan struct{} // closed once publisher and exporterAt are set
+	exporterAt string
+	publisher  *publisher
+	ended      context.Context // done once err is set
+	err        error
 }
 
 func (v *venue) launch(c clusters.Cluster) *engineRun {
@@ -235,7 +247,7 @@ func (v *venue) run(ctx context.Context, r *engineRun) error {
 	}
 	var exporting sync.WaitGroup
 	_ = e.startExporter(ctx, &exporting, w.Shards()) // the first steps say that the program is missing
-	r.publisher = &publisher{writer: w}
+	r.publisher, r.exporterAt = &publisher{writer: w}, e.exporterAt
 	close(r.opened)
 	sleep.Until(ctx, w.Done())
 	failure := w.Err()

@@ -23,6 +23,7 @@ type serving struct {
 	pgListen, flightListen string
 	metrics                reach.Metrics
 	passwords              string
+	insecure               bool
 	connections            int
 	statementTimeout       time.Duration
 }
@@ -33,6 +34,7 @@ func (s *serving) bind(cmd *cobra.Command) {
 	fs.StringVar(&s.pgListen, "pg-listen", "", "`host:port` to answer PostgreSQL clients on, instead of one query")
 	fs.StringVar(&s.flightListen, "flight-listen", "", "`host:port` to answer Arrow Flight SQL clients on, for Python and large results")
 	fs.StringVar(&s.passwords, "password-file", "", "`file` with names and passwords of clients without a certificate")
+	fs.BoolVar(&s.insecure, "insecure", false, "allow addresses beyond loopback without --tls-dir: nothing is encrypted, and without --password-file anybody can read all records")
 	fs.IntVar(&s.connections, "connections-max", 100, "`number` of clients that may be connected")
 	fs.DurationVar(&s.statementTimeout, "statement-timeout", 5*time.Minute, "`time` after which a client's query ends, unless it asks for more")
 }
@@ -56,7 +58,7 @@ func (s *serving) check() error {
 
 // run serves until ctx ends.
 func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards, log *slog.Logger) error {
-	rules := access.Rules{Passwords: s.passwords}
+	rules := access.Rules{Passwords: s.passwords, Unencrypted: s.insecure}
 	if e.Clusters != nil {
 		rules.Admit = e.Clusters.Admit
 	}

@@ -19,7 +19,7 @@ func build(t *testing.T) string {
 	t.Helper()
 	dir, err := filepath.Abs("../../../bin/tested")
 	check(t, err)
-	for from, programs := range map[string][]string{"..": {"./exporter", "./countinghouse-sql"}, "../../..": {"./cmd/countinghouse"}} {
+	for from, programs := range map[string][]string{"..": {"./exporter", "./countinghouse-sql"}, "../../..": {"./cmd/countinghouse", "./cmd/storagenode"}} {
 		cmd := exec.CommandContext(t.Context(), "go", append([]string{"build", "-o", dir + "/"}, programs...)...)
 		cmd.Dir, cmd.Stdout, cmd.Stderr = from, os.Stderr, os.Stderr
 		if err := cmd.Run(); err != nil {

@@ -1,0 +1,73 @@
+package sidecar
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+)
+
+func TestOnlyInsecureOpensUp(t *testing.T) {
+	for args, want := range map[string]string{
+		"":                                       "",
+		"--host ::1":                             "",
+		"--host 0.0.0.0":                         "0.0.0.0:7070 0.0.0.0:7071 0.0.0.0:7072",
+		"--host :: --pg-listen 127.0.0.1:1":      "[::]:7070 [::]:7071",
+		"--pg-listen :1":                         ":1",
+		"--metrics-listen :1":                    ":1",
+		"--http-listen store:1 --listen [::1]:2": "store:1",
+	} {
+		for _, permission := range []string{"", " --insecure"} {
+			u, fs := new(up), new(pflag.FlagSet)
+			u.bindAddresses(fs)
+			must(0, fs.Parse(strings.Fields(args+permission)))
+			err := u.checkAddresses(fs)
+			mustRefuse := want != "" && permission == ""
+			if mustRefuse != (err != nil) {
+				t.Errorf("%s%s: %v", args, permission, err)
+			}
+			if got := strings.Join(u.openAddresses(), " "); err == nil && got != want {
+				t.Errorf("%s%s opens %s", args, permission, got)
+			}
+		}
+	}
+}
+
+func TestAnOpenServerRefusesOtherNames(t *testing.T) {
+	open := exposure{insecure: true, hosts: []string{"store"}}
+	for host, want := range map[string]bool{"192.0.2.1:7071": true, "[2001:db8::1]:1": true, "Store:7071": true, "store.example:7071": false, "": false} {
+		if open.answersTo(host) != want {
+			t.Errorf("%q: want %t", host, want)
+		}
+		if new(exposure).answersTo(host) {
+			t.Errorf("a closed server answers to %q", host)
+		}
+	}
+}
+
+func TestProbesNameThePartsThatAreDown(t *testing.T) {
+	dir := t.TempDir()
+	startUp(t, dir, "--engine spot --engine futures").endsWith(noError)
+	must(0, os.RemoveAll(filepath.Join(dir, "futures")))
+	u := startUp(t, dir, "--metrics-listen 127.0.0.1:0")
+	u.HTTP = u.Metrics
+	for path, wants := range map[string][]string{
+		"/healthz": {"200 OK"},
+		"/readyz":  {"503", "futures-writer:", "spot-exporter:", "sql:"},
+		"/metrics": {
+			`up{container="writer",countinghouse_io_cluster="futures",pod="futures-writer"} 0`,
+			`up{container="exporter",countinghouse_io_cluster="spot",pod="spot-exporter"} 0`,
+			`countinghouse_writer_ready{container="writer",countinghouse_io_cluster="spot",pod="spot-writer"} 1`,
+			"countinghouse_writer_ready 1",
+		},
+	} {
+		got := u.call("GET", path, "")
+		for _, want := range wants {
+			if !strings.Contains(got, want) {
+				t.Errorf("%s lacks %s:\n%s", path, want, got)
+			}
+		}
+	}
+}

@@ -1,0 +1,121 @@
+package sidecar
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+	"path/filepath"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	dto "github.com/prometheus/client_model/go"
+	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
+
+	"github.com/countinghouse/countinghouse/internal/writer"
+)
+
+var errDown = errors.New("it does not run: see the log")
+
+func partLabels(pod, container string) prometheus.Labels {
+	return prometheus.Labels{"pod": pod, "container": container}
+}
+
+func (v *venue) parts() (all []part) {
+	for _, r := range v.current() {
+		podPrefix := r.entry.Name + "-"
+		if filepath.Dir(r.entry.Shards) == v.up.Dir { // the alerts would miss the pods that it had while it was alone
+			podPrefix = ""
+		}
+		select {
+		case <-r.opened:
+			all = append(all, engineParts(r.entry.Name, podPrefix, r.publisher.writer, r.exporterAt)...)
+		default:
+			all = append(all, engineParts(r.entry.Name, podPrefix, nil, "")...)
+		}
+	}
+	return all
+}
+
+// engineParts returns an engine's writer, node and exporter. w is nil if it has not started.
+func engineParts(cluster, podPrefix string, w *writer.Writer, exporterAt string) []part {
+	labels := func(container string) prometheus.Labels {
+		l := partLabels(podPrefix+container, container)
+		l["countinghouse_io_cluster"] = cluster
+		return l
+	}
+	ofWriter, ofNode := labels("writer"), labels("node")
+	ofNode["countinghouse_io_shard"] = "embedded"
+	exporter := childPart(labels("exporter"), exporterAt)
+	if w == nil || w.Err() != nil {
+		return []part{downPart(ofWriter), downPart(ofNode), exporter}
+	}
+	own := prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) { collectWriter(ch, w, true) })
+	return []part{ownPart(ofWriter, own, w.Collector()), nodePart(ofNode, w), exporter}
+}
+
+func nodePart(labels prometheus.Labels, w *writer.Writer) part {
+	server := w.Node().Server()
+	if server == nil {
+		return downPart(labels)
+	}
+	return ownPart(labels, server, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{})) // an alert needs a node's start time
+}
+
+func feedPart(common prometheus.Collector) part { return ownPart(partLabels("feed", "feed"), common) }
+
+// ownPart returns a part that runs in this process.
+func ownPart(labels prometheus.Labels, all ...prometheus.Collector) part {
+	gather := func(context.Context) ([]*dto.MetricFamily, error) {
+		registry := prometheus.NewRegistry()
+		registry.MustRegister(all...)
+		return registry.Gather()
+	}
+	return part{labels, gather, func(context.Context) error { return nil }}
+}
+
+func downPart(labels prometheus.Labels) part {
+	gather := func(context.Context) ([]*dto.MetricFamily, error) { return nil, errDown }
+	return part{labels, gather, func(context.Context) error { return errDown }}
+}
+
+// childPart returns the program whose --metrics-listen is address. That is "" if it was not started.
+func childPart(labels prometheus.Labels, address string) part {
+	if address == "" {
+		return downPart(labels)
+	}
+	gather := func(ctx context.Context) ([]*dto.MetricFamily, error) {
+		text, err := fetch(ctx, "http://"+address+"/metrics")
+		if err != nil {
+			return nil, err
+		}
+		parser := expfmt.NewTextParser(model.UTF8Validation)
+		families, err := parser.TextToMetricFamilies(bytes.NewReader(text))
+		return slices.Collect(maps.Values(families)), err
+	}
+	ready := func(ctx context.Context) error {
+		_, err := fetch(ctx, "http://"+address+"/readyz")
+		return err
+	}
+	return part{labels, gather, ready}
+}
+
+func fetch(ctx context.Context, url string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusOK {
+		return nil, errors.New(answer.Status)
+	}
+	return io.ReadAll(answer.Body)
+}
