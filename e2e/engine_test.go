@@ -98,6 +98,18 @@ func (s *suite) installWriters(t *testing.T, b build, flags ...string) {
 // installValues is installWriters for any release and values. The lake always has today's image.
 func (s *suite) installValues(t *testing.T, release, values string, b build, flags ...string) {
 	t.Helper()
+	s.awaitEnginesGone(t)
+	repository, tag, _ := strings.Cut(b.image, ":")
+	lake, lakeTag, _ := strings.Cut(s.lakeImage, ":")
+	s.helm(t, append([]string{
+		"upgrade", "--install", release, b.chart, "--namespace=" + engineNamespace, "--create-namespace", "--values=" + b.chart + "/" + values, "--wait", "--timeout=4m",
+		"--set-string=image.repository=" + repository + ",image.tag=" + tag + ",history.image.repository=" + lake + ",history.image.tag=" + lakeTag,
+		`--set-json=history.nodeSelector={"` + controlPlane + `": ""},history.tolerations=[{"key": "` + controlPlane + `", "operator": "Exists"}]`,
+	}, flags...)...)
+}
+
+func (s *suite) awaitEnginesGone(t *testing.T) {
+	t.Helper()
 	await(t, settleWait, "an earlier step's namespace is gone", func(ctx context.Context) error {
 		var ns corev1.Namespace
 		err := s.Get(ctx, client.ObjectKey{Name: engineNamespace}, &ns)
@@ -106,13 +118,6 @@ func (s *suite) installValues(t *testing.T, release, values string, b build, fla
 		}
 		return client.IgnoreNotFound(err)
 	})
-	repository, tag, _ := strings.Cut(b.image, ":")
-	lake, lakeTag, _ := strings.Cut(s.lakeImage, ":")
-	s.helm(t, append([]string{
-		"upgrade", "--install", release, b.chart, "--namespace=" + engineNamespace, "--create-namespace", "--values=" + b.chart + "/" + values, "--wait", "--timeout=4m",
-		"--set-string=image.repository=" + repository + ",image.tag=" + tag + ",history.image.repository=" + lake + ",history.image.tag=" + lakeTag,
-		`--set-json=history.nodeSelector={"` + controlPlane + `": ""},history.tolerations=[{"key": "` + controlPlane + `", "operator": "Exists"}]`,
-	}, flags...)...)
 }
 
 // timePause logs the longest time between two durable answers, from an event until the pair is whole again.

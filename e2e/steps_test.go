@@ -50,6 +50,8 @@ var steps = []step{
 	{name: "outage-status", run: (*suite).outageStatus, needs: "cluster-wide", seconds: 80},
 	{name: ownEngine, run: (*suite).publish, needs: "cluster-wide", quiet: true, seconds: 140},
 	{name: severalEngines, run: (*suite).addEngine, needs: "cluster-wide", quiet: true, seconds: 80},
+	{name: "container", run: (*suite).runContainer, quiet: true, seconds: 15},
+	{name: "grow", run: (*suite).grow, needs: "cluster-wide", quiet: true, seconds: 90},
 	{name: "history", run: (*suite).exportHistory, seconds: 70}, // with namespaced roles again
 	{name: "shard-added", run: (*suite).addShard, quiet: true, seconds: 20},
 	{name: "operator-stopped", run: (*suite).stopOperator, seconds: 30},
