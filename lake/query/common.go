@@ -54,8 +54,11 @@ var relations = sync.OnceValue(func() map[string]relation {
 	return all
 })
 
-// relationsIn returns the relations among some words.
+// relationsIn returns the relations that a statement with these words may read.
 func relationsIn(words []string) map[string]relation {
+	if slices.ContainsFunc(words, computesName) {
+		return relations()
+	}
 	found := make(map[string]relation)
 	for _, word := range words {
 		if r, ok := relations()[word]; ok {
@@ -81,26 +84,51 @@ func (r relation) in(c *cut) string {
 	return c.of.prefix + r.name + "(" + strings.Join(r.macro.parameters, ", ") + ")"
 }
 
-// unions returns the definitions of the public names among some words, over the cuts that the connection sees.
-func (w *window) unions(ctx context.Context, words []string) (map[string]*definition, error) {
-	all := map[string]*definition{mayHave: mayHaveIn(w.seen)}
-	for name, r := range relationsIn(words) {
-		d, err := w.union(ctx, r)
-		if err != nil {
-			return nil, err
+// showCommon is show for the common view. A relation that the statement can only list gets no rows.
+func (w *window) showCommon(ctx context.Context, words []string) (err error) {
+	read := relationsIn(words)
+	shown := read
+	if w.engine.lists(words) {
+		shown = relations()
+		if err := w.dropInternalViews(ctx); err != nil {
+			return err
 		}
-		all[name] = d
 	}
-	return all, nil
+	unions := map[string]*definition{mayHave: mayHaveIn(w.seen)}
+	for name, r := range shown {
+		var cuts []*cut
+		if _, isRead := read[name]; isRead {
+			cuts = w.seen
+		}
+		if unions[name], err = w.union(ctx, r, cuts); err != nil {
+			return err
+		}
+		words = append(words, name)
+	}
+	return w.define(ctx, words, over(unions, w.finder(append([]*cut{plain()}, w.seen...)...)))
 }
 
-func (w *window) union(ctx context.Context, r relation) (*definition, error) {
+// dropInternalViews keeps the views of single clusters out of the lists of tables.
+func (w *window) dropInternalViews(ctx context.Context) error {
+	for name, d := range w.defined {
+		if strings.HasPrefix(name, internalPrefix) && strings.HasPrefix(d.text, createView) {
+			delete(w.defined, name)
+			if err := w.exec(context.WithoutCancel(ctx), "DROP VIEW IF EXISTS temp.main."+name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// union returns the definition of a relation over some cuts.
+func (w *window) union(ctx context.Context, r relation, cuts []*cut) (*definition, error) {
 	columns, err := w.commonColumns(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	var branches, uses []string
-	for _, c := range w.seen {
+	for _, c := range cuts {
 		own, err := w.columnsIn(ctx, r, c)
 		if err != nil {
 			return nil, err
@@ -116,7 +144,7 @@ func (w *window) union(ctx context.Context, r relation) (*definition, error) {
 	case len(branches) == 0:
 		branches = []string{selectAs(columns, nil, nil) + " WHERE false"}
 	case r.macro == viewMacros["book_at"]:
-		check, terms := instrumentCheck(w.seen)
+		check, terms := instrumentCheck(cuts)
 		branches = append(branches, "FROM ("+selectAs(columns, nil, map[string]string{clusterColumn: check})+") WHERE cluster <> ''")
 		uses = append(uses, terms...)
 	}
@@ -192,12 +220,29 @@ func (w *window) known() map[string]*cut {
 	return byForm
 }
 
+// specimens returns the known cuts of our exchange, and then those of other engines. A model stands in for a missing kind.
+func (w *window) specimens() (all []*cut) {
+	known := w.known()
+	for _, model := range models() {
+		before := len(all)
+		for _, form := range slices.Sorted(maps.Keys(known)) {
+			if known[form].facts.foreign == model.facts.foreign {
+				all = append(all, known[form])
+			}
+		}
+		if len(all) == before {
+			all = append(all, model)
+		}
+	}
+	return all
+}
+
 // commonColumns returns a relation's columns, with types that hold the values of all known clusters. A union would
 // choose types that round.
 func (w *window) commonColumns(ctx context.Context, r relation) ([]Column, error) {
 	var columns []Column
 	types := make(map[string]*Type)
-	for i, c := range slices.AppendSeq(slices.Clone(models()), maps.Values(w.known())) {
+	for _, c := range w.specimens() {
 		own, err := w.columnsIn(ctx, r, c)
 		if err != nil {
 			return nil, err
@@ -206,7 +251,7 @@ func (w *window) commonColumns(ctx context.Context, r relation) ([]Column, error
 			if indexOf(columns, column.Name) < 0 {
 				columns = append(columns, column)
 			}
-			if i >= len(models()) {
+			if !slices.Contains(models(), c) {
 				types[column.Name] = widest(types[column.Name], column.Type)
 			}
 		}

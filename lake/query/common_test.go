@@ -102,7 +102,6 @@ func TestTheCommonView(t *testing.T) {
 			"select cluster, trade_id from trades where trade_text in ('spot1', 'coin-m3') order by 1": "coin-m 3; spot 1",
 			"select cluster, sum(trades), max(high) from bars('1 day') group by all order by 1":        "coin-m 3 0.00000001; spot 2 0.01000000",
 			"select cluster, fees::numeric from (values (7)) a(account), statement(account)":           "spot 0.02000000",
-			"select count(*) from query_table('tra' || 'des')":                                         "6",
 			"select count(*) from (show tables) where name like '%trades'":                             "2",
 		})
 	})
@@ -173,6 +172,7 @@ func TestTheCommonView(t *testing.T) {
 			"select s.currency from trades t, statement(t.taker_account) s where t.cluster = 'coin-m' and s.cluster = 'coin-m'": "BTC",
 			"select cluster from trades where cluster = 'coin-m' qualify row_number() over (order by time) = 1":                 "coin-m",
 			"select data_type from information_schema.columns where table_name = 'trades' and column_name = 'price'":            "DECIMAL(38,8)",
+			"select count(*)::text from query_table('tra' || 'des') where cluster = 'coin-m'":                                   "3",
 			"describe select cluster from trades":                                                                               "cluster",
 			"summarize select cluster from trades where cluster = 'coin-m'":                                                     "cluster",
 			"explain from trades where cluster = 'coin-m'":                                                                      "physical_plan",

@@ -64,7 +64,7 @@ func (w *window) sketch(ctx context.Context, query string) error {
 		return err
 	}
 	words := wordsOf(query)
-	if query == everything || slices.ContainsFunc(words, computesName) {
+	if query == everything {
 		words = slices.AppendSeq(words, maps.Keys(relations()))
 	}
 	standIns := map[string]*definition{mayHave: mayHaveIn(nil)}
@@ -74,6 +74,7 @@ func (w *window) sketch(ctx context.Context, query string) error {
 			return err
 		}
 		standIns[name] = &definition{text: r.as(r.standIn(columns))}
+		words = append(words, name)
 	}
 	return w.outline.define(ctx, words, over(standIns, w.outline.finder(plain())))
 }
@@ -99,8 +100,7 @@ func (w *window) needed(ctx context.Context, all []*cluster, query string, args 
 	if w.engine.Clusters == nil {
 		return all, nil
 	}
-	words := wordsOf(query)
-	if len(relationsIn(words)) == 0 && !slices.ContainsFunc(words, computesName) {
+	if len(relationsIn(wordsOf(query))) == 0 {
 		return nil, nil
 	}
 	conditions, err := w.conditionsOf(ctx, withValues(query, args))

@@ -3,9 +3,7 @@ package query
 import (
 	"context"
 	"crypto/rand"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -80,35 +78,11 @@ func (w *window) seesRemote() bool {
 // show defines the tables, views and macros that a query may name, over the cuts that the connection sees.
 func (w *window) show(ctx context.Context, query string) error {
 	names := wordsOf(query)
-	isListing := w.engine.lists(names)
-	if w.engine.Clusters == nil {
-		if isListing {
-			names = w.seen[0].names()
-		}
-		return w.define(ctx, names, w.finder(w.seen...))
+	if w.engine.Clusters != nil {
+		return w.showCommon(ctx, names)
 	}
-	if isListing {
-		names = slices.AppendSeq(names, maps.Keys(relations()))
-		if err := w.dropInternalViews(ctx); err != nil {
-			return err
-		}
+	if w.engine.lists(names) {
+		names = w.seen[0].names()
 	}
-	united, err := w.unions(ctx, names)
-	if err != nil {
-		return err
-	}
-	return w.define(ctx, names, over(united, w.finder(append([]*cut{plain()}, w.seen...)...)))
-}
-
-// dropInternalViews keeps the views of single clusters out of the lists of tables.
-func (w *window) dropInternalViews(ctx context.Context) error {
-	for name, d := range w.defined {
-		if strings.HasPrefix(name, internalPrefix) && strings.HasPrefix(d.text, createView) {
-			delete(w.defined, name)
-			if err := w.exec(context.WithoutCancel(ctx), "DROP VIEW IF EXISTS temp.main."+name); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return w.define(ctx, names, w.finder(w.seen...))
 }
