@@ -169,14 +169,14 @@ func (cl *cluster) probe(ctx context.Context) error {
 	if shards == nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	_, err = shards.Journal(ctx)
-	deadline, _ := ctx.Deadline()
-	if err == nil || time.Now().Before(deadline) { // a refusal is an answer, which take reports
+	err = sleep.UnlessStuck(ctx, probeTimeout, func() uint64 { return 0 }, func(ctx context.Context) error {
+		_, err := shards.Journal(ctx)
+		return err
+	})
+	if !errors.Is(err, sleep.ErrStuck) { // a refusal is an answer, which take reports
 		return nil
 	}
-	return fmt.Errorf("%w (waited %v): %w", streams.ErrNoAnswer, probeTimeout, err)
+	return fmt.Errorf("%w (waited %v): ask \"countinghouse status\" about %s", streams.ErrNoAnswer, probeTimeout, cl.entry.Shards)
 }
 
 // checkDistinct refuses two cuts of one history, whose records a query would count twice.

@@ -173,6 +173,8 @@ func TestTheCommonView(t *testing.T) {
 			"select cluster from trades where cluster = 'coin-m' qualify row_number() over (order by time) = 1":                 "coin-m",
 			"select data_type from information_schema.columns where table_name = 'trades' and column_name = 'price'":            "DECIMAL(38,8)",
 			"select count(*)::text from query_table('tra' || 'des') where cluster = 'coin-m'":                                   "3",
+			countTrades + " where trade_id = 9223372036854775808":                                                               fails,
+			countTrades + " where price = 0.000000001":                                                                          fails,
 			"describe select cluster from trades":                                                                               "cluster",
 			"summarize select cluster from trades where cluster = 'coin-m'":                                                     "cluster",
 			"explain from trades where cluster = 'coin-m'":                                                                      "physical_plan",

@@ -2,9 +2,13 @@ package query
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/countinghouse/countinghouse/exchange/streams"
 )
 
 // Pinned is one state of all tables, which several statements can read; see Conn.RunAt. With Config.Clusters it has the
@@ -40,15 +44,23 @@ func (p *Pinned) Release() {
 	}
 }
 
+// readsAtOnce bounds the clusters that a statement reads at a time. More would starve the probes of a busy server.
+const readsAtOnce = 4
+
 // read returns the cuts of some clusters, which last until Release.
 func (p *Pinned) read(ctx context.Context, needed []*cluster) ([]*cut, error) {
 	cuts := make([]*cut, len(needed))
+	var metSilence atomic.Bool // then the statement fails, and must not wait for further clusters
 	var reading errgroup.Group
+	reading.SetLimit(readsAtOnce)
 	for i, cl := range needed {
 		at := slices.Index(p.clusters, cl)
 		reading.Go(func() (err error) {
-			if p.cuts[at] == nil {
+			if p.cuts[at] == nil && !metSilence.Load() {
 				p.cuts[at], err = cl.reach(ctx)
+			}
+			if errors.Is(err, streams.ErrNoAnswer) {
+				metSilence.Store(true)
 			}
 			cuts[i] = p.cuts[at]
 			return err
