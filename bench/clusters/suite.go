@@ -18,7 +18,7 @@ func Suite() measure.Suite {
 }
 
 func run(ctx context.Context, b *measure.Bench) error {
-	for _, compare := range []func(context.Context, *measure.Bench) error{compareRates, compareFeeds} {
+	for _, compare := range []func(context.Context, *measure.Bench) error{compareRates, compareQueries, compareFeeds} {
 		if err := compare(ctx, b); err != nil {
 			return err
 		}

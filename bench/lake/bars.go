@@ -74,7 +74,7 @@ func compareBars(ctx context.Context, b *measure.Bench, day []record.Record, tra
 	}
 	defer ours.Close()
 	// A session's first query reads the lake's metadata and makes the views.
-	first, err := ours.Query(ctx, "SELECT 1")
+	first, err := ours.Query(ctx, "FROM bars('1m') LIMIT 0")
 	if err != nil {
 		return err
 	}
