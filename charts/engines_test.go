@@ -110,8 +110,8 @@ exchange: {enabled: true, cluster: own}
 history: {enabled: true, lake: "s3://b/venue/", externalCatalog: {url: "https://catalog.example"}}
 engines:
 - {name: "on", shards: [{name: a, spec: {restore: {image: lake, lake: "s3://b/c", externalCatalog: {url: "https://catalog.example"}}}}]}
-- {name: old, ended: true, shards: [{name: a, spec: {}}]}
-view: {feed: null, sql: null, catalog: null, clusters: [{name: other, tls: false}]}`)
+- {name: old, ended: true, sqlOnly: true, shards: [{name: a, spec: {}}]}
+view: {feed: null, sql: null, catalog: null, clusters: [{name: other, tls: false, exchange: "a:1"}]}`)
 	dir := t.TempDir()
 	path := filepath.Join(dir, "clusters.yaml")
 	if err := os.WriteFile(path, []byte(find[corev1.ConfigMap](t, objects, "ConfigMap", "x-view").Data["clusters.yaml"]), 0o600); err != nil {
@@ -119,10 +119,10 @@ view: {feed: null, sql: null, catalog: null, clusters: [{name: other, tls: false
 	}
 	got, err := clusters.Load(path)
 	want := []clusters.Cluster{
-		{Name: "own", Shards: dir + "/own.shards.yaml", TLSDir: dir + "/own.*", Lake: "s3://b/venue"},
+		{Name: "own", Shards: dir + "/own.shards.yaml", TLSDir: dir + "/own.*", Lake: "s3://b/venue", Exchange: "x-exchange-0:7070,x-exchange-1:7070"},
 		{Name: "on", Shards: dir + "/on.shards.yaml", TLSDir: dir + "/on.*", Lake: "s3://b/venue/clusters/on", Namespace: "on"},
-		{Name: "old", Lake: "s3://b/venue/clusters/old", Namespace: "old"},
-		{Name: "other", Shards: dir + "/other.shards.yaml"},
+		{Name: "old", Lake: "s3://b/venue/clusters/old", Namespace: "old", SQLOnly: true},
+		{Name: "other", Shards: dir + "/other.shards.yaml", Exchange: "a:1"},
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("%+v, %v", got, err)

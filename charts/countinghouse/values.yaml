@@ -271,6 +271,7 @@ engine:
 #   shards   as below. Their names get the prefix <name>-.
 #   enabled  false stops its writers. Shards and exporter go on.
 #   ended    true stops its exporter too, and readers use only its lake.
+#   sqlOnly  true leaves it out of the feed.
 #   history  its own enabled, lake, keepHot, interval, keepFiles, keepSnapshots, tls.secretName, extraArgs and resources.
 #            The rest comes from history below. The lake is clusters/<name> in history.lake, or on the volume.
 # It takes the other values of engine too, and inherits all but instruments, currency, minorUnit, otherSite, tls and
@@ -285,6 +286,8 @@ view:
   #   lake       s3://BUCKET/PREFIX, or /lake/DIRECTORY on this release's volume
   #   namespace  its Iceberg namespace, if that is not the default
   #   ended      true if only its lake is left
+  #   sqlOnly    true leaves it out of the feed, as suits imported trades
+  #   exchange   for our exchange: host:port of each, separated by a comma. The feed asks it for trimmed terms
   #   tls        false if its shards have no TLS
   clusters: []
   # Clusters that may leave the view. Otherwise an upgrade that drops one is refused.

@@ -17,7 +17,8 @@ clusters:
 {{- if $hasOwn }}
   {{- $tls := and .Values.exchange.tls.enabled .Values.history.tls.enabled }}
   {{- $lake := and .Values.history.enabled (default "/lake" .Values.history.lake) }}
-  {{- include "countinghouse.clusterEntry" (dict "name" $own "lake" $lake "tls" $tls) }}
+  {{- $exchange := and .Values.exchange.enabled (include "countinghouse.exchangeAddresses" .) }}
+  {{- include "countinghouse.clusterEntry" (dict "name" $own "exchange" $exchange "lake" $lake "tls" $tls) }}
 {{- end }}
 {{- include "countinghouse.forEngines" (list . "countinghouse.engineEntry") }}
 {{- range (.Values.view).clusters }}
@@ -27,7 +28,7 @@ clusters:
 
 {{/* Takes an engine's context. */}}
 {{- define "countinghouse.engineEntry" }}
-{{- $entry := dict "name" .Values.engine.name "ended" .Part.ended }}
+{{- $entry := dict "name" .Values.engine.name "ended" .Part.ended "sqlOnly" .Values.engine.sqlOnly }}
 {{- if dig "history" "enabled" true .Values.engine }}
   {{- $entry = merge $entry (dict "lake" .Values.history.lake "namespace" .Part.namespace) }}
 {{- end }}
@@ -48,6 +49,12 @@ clusters:
     {{- end }}
     {{- with .namespace }}
     namespace: {{ quote . }}
+    {{- end }}
+    {{- with .exchange }}
+    exchange: {{ quote . }}
+    {{- end }}
+    {{- if .sqlOnly }}
+    sqlOnly: true
     {{- end }}
 {{- end }}
 
