@@ -62,6 +62,10 @@ func (j *job) eachInstant(ctx context.Context, yield func(*instant) error) error
 // unite finds the trades among an instant's rows.
 func (j *job) unite(in *instant) error {
 	in.trades, in.shares, in.stored = in.trades[:0], in.shares[:0], 0
+	if len(in.rows) == 1 && in.rows[0].series != inStore { // the usual case needs no maps
+		in.trades, in.shares = append(in.trades, in.rows[0]), append(in.shares, share{series: in.rows[0].series, to: 1})
+		return nil
+	}
 	slices.SortFunc(in.rows, j.bySource)
 	for rest := in.rows; len(rest) > 0; {
 		n := 1

@@ -7,10 +7,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"slices"
 
-	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/internal/writer/tradefile"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -35,7 +35,10 @@ const inStore = -1
 
 // byInstant puts the rows of one instrument and one time together.
 func byInstant(a, b row) int {
-	return cmp.Or(cmp.Compare(a.Time, b.Time), cmp.Compare(a.market, b.market))
+	if a.Time != b.Time {
+		return cmp.Compare(a.Time, b.Time)
+	}
+	return cmp.Compare(a.market, b.market)
 }
 
 // sorter sorts any number of rows by instant. It keeps sorted runs in a file without a name, which a crash cannot leave behind.
@@ -120,16 +123,18 @@ func (s *sorter) close() {
 	}
 }
 
-// rowNumbers is how many varints precede a row's id in the file.
-const rowNumbers = 10
+// headBytes precede a row's id in the file. The last of them is the id's length.
+const headBytes = 44
+
+var order = binary.LittleEndian
 
 func (r *row) appendTo(b []byte) []byte {
-	for _, n := range [rowNumbers]int64{
-		r.Time, r.Price.Units, int64(r.Price.Scale), r.Quantity.Units, int64(r.Quantity.Scale),
-		int64(r.Side), int64(r.market), int64(r.series), r.line, int64(len(r.ID)),
-	} {
-		b = binary.AppendVarint(b, n)
+	for _, n := range [...]int64{r.Time, r.Price.Units, r.Quantity.Units, r.line} {
+		b = order.AppendUint64(b, uint64(n))
 	}
+	b = order.AppendUint32(b, uint32(r.market))
+	b = order.AppendUint32(b, uint32(r.series))
+	b = append(b, r.Price.Scale, r.Quantity.Scale, byte(r.Side), byte(len(r.ID)))
 	return append(b, r.ID...)
 }
 
@@ -138,23 +143,21 @@ type cursor struct {
 	row
 	from *bufio.Reader
 	left int
-	id   []byte
+	room [headBytes + math.MaxUint8]byte
 }
 
-func (c *cursor) next() (err error) {
-	var n [rowNumbers]int64
-	for i := 0; i < len(n) && err == nil; i++ {
-		n[i], err = binary.ReadVarint(c.from)
-	}
-	if err == nil {
-		c.id = slices.Grow(c.id[:0], int(n[9]))[:n[9]]
-		_, err = io.ReadFull(c.from, c.id)
-	}
-	if err != nil {
+func (c *cursor) next() error {
+	b := c.room[:headBytes]
+	_, headErr := io.ReadFull(c.from, b)
+	id := c.room[headBytes:][:b[headBytes-1]]
+	_, idErr := io.ReadFull(c.from, id)
+	if err := cmp.Or(headErr, idErr); err != nil {
 		return fmt.Errorf("read the sorted rows: %w", err)
 	}
-	c.Time, c.Price, c.Quantity = n[0], decimal.Decimal{Units: n[1], Scale: uint8(n[2])}, decimal.Decimal{Units: n[3], Scale: uint8(n[4])}
-	c.Side, c.market, c.series, c.line, c.ID = record.Side(n[5]), int32(n[6]), int32(n[7]), n[8], string(c.id)
+	number := func(i int) int64 { return int64(order.Uint64(b[8*i:])) }
+	c.Time, c.Price.Units, c.Quantity.Units, c.line = number(0), number(1), number(2), number(3)
+	c.market, c.series = int32(order.Uint32(b[32:])), int32(order.Uint32(b[36:]))
+	c.Price.Scale, c.Quantity.Scale, c.Side, c.ID = b[40], b[41], record.Side(b[42]), string(id)
 	c.left--
 	return nil
 }

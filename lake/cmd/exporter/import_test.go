@@ -1,0 +1,118 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+)
+
+const anyPort = "127.0.0.1:0"
+
+// importRig runs the programs in bin.
+type importRig struct {
+	*testing.T
+	bin string
+}
+
+func (r importRig) command(program string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(r.Context(), filepath.Join(r.bin, program), args...)
+	cmd.Stderr, cmd.Cancel = os.Stderr, func() error { return cmd.Process.Signal(syscall.SIGINT) }
+	return cmd
+}
+
+// serve runs up or a sidecar until the test ends.
+func (r importRig) serve(args ...string) (ready struct{ GRPC, HTTP, Shards string }) {
+	cmd := r.command("countinghouse", append(args, "-o", "json", "--listen", anyPort, "--http-listen", anyPort)...)
+	printed, err := cmd.StdoutPipe()
+	check(r.T, err, cmd.Start())
+	r.Cleanup(func() { cmd.Wait() })
+	check(r.T, json.NewDecoder(printed).Decode(&ready))
+	return ready
+}
+
+// load imports the first rows of a file that grows.
+func (r importRig) load(rows, wantNew int, args ...string) {
+	r.Helper()
+	lines := []string{
+		"time,price,amount,side,id",
+		"2016-05-25 12:00:00.000000001,320.5,0.1,,",
+		"2016-05-25 13:00:00,318,0.25,buy,=a",
+		"2021-05-25 13:00:00,27000,1,sell,7",
+		"2016-05-25 11:00:00,319.125,0.00000001,,",
+		"2021-05-25 13:00:00,27001,1,sell,8",
+	}
+	file := filepath.Join(r.TempDir(), "btc-gbp.csv")
+	check(r.T, os.WriteFile(file, []byte(strings.Join(lines[:rows+1], "\n")), 0o600))
+	var result struct{ New int }
+	out, err := r.command("countinghouse", append([]string{"import", file, "-o", "json"}, args...)...).Output()
+	check(r.T, err, json.Unmarshal(out, &result))
+	if result.New != wantNew {
+		r.Fatalf("want %d new trades: %s", wantNew, out)
+	}
+}
+
+func (r importRig) besideAnEngine() {
+	first, dir := r.TempDir(), r.TempDir()
+	r.load(3, 3, "--dir", first)
+	check(r.T, os.CopyFS(filepath.Join(dir, "history/lake"), os.DirFS(filepath.Join(first, "history/lake"))))
+	r.load(4, 1, "--dir", dir) // restores
+	up := r.serve("up", "--dir", dir, "--instrument", "A=1", "--pg-listen", anyPort)
+	answer, err := http.Post("http://"+up.HTTP+"/v1/publish", "application/json", strings.NewReader(`{"durable": true, "transactions": [
+		{"sequence": 1, "time": "2025-01-02T12:00:00Z", "events": [{"instrument": "A", "trade": {"tradeId": 1, "price": "1", "volume": 1}}]}]}`))
+	check(r.T, err)
+	check(r.T, answer.Body.Close())
+	r.load(5, 1, "--dir", dir)
+	const query = "select cluster, trading_day, open::decimal(9, 3), close::decimal(9, 3), volume from daily_bars('UTC') order by 2"
+	const want = "history,2016-05-25,319.125,318.000,35000001\nhistory,2021-05-25,27000.000,27001.000,200000000\nmain,2025-01-02,1.000,1.000,1\n"
+	out, err := r.command("countinghouse-sql", "--clusters", filepath.Join(dir, "clusters.yaml"), "-o", "csv", "-c", query).Output()
+	if _, got, _ := strings.Cut(string(out), "\n"); got != want {
+		r.Errorf("%v: %s", err, out)
+	}
+}
+
+func (r importRig) afterTrimming() {
+	dir, lake := r.TempDir(), r.TempDir()
+	sidecar := r.serve("sidecar", "--dir", dir, "--engine", "history", "--backlog-bytes", "35MiB")
+	r.load(3, 3, "--server", sidecar.GRPC)
+	exporter := r.command("exporter", "--shards", sidecar.Shards, "--lake", lake, "--keep-hot", "1s", "--interval", "200ms")
+	exporter.Cancel = func() error { return exporter.Process.Kill() } // or it would wait for the sidecar, which stops too
+	check(r.T, exporter.Start())
+	r.Cleanup(func() { exporter.Wait() })
+	shards, err := client.LoadMap(sidecar.Shards)
+	check(r.T, err)
+	storage, err := client.New(shards, client.Options{})
+	check(r.T, err)
+	defer storage.Close()
+	wait.Limit(time.Minute).Until(r.T, "the trades are only in the lake", func() bool {
+		journal, err := storage.Journal(r.Context())
+		check(r.T, err)
+		_, err = storage.TrimJournal(r.Context(), &storagepb.JournalTrimRequest{Through: journal.Backup().Exported})
+		check(r.T, err)
+		for _, err := range countinghouse.Follow(r.Context(), countinghouse.FollowOptions{Shards: sidecar.Shards, UntilNow: true}) {
+			if errors.Is(err, countinghouse.ErrTrimmed) {
+				return true
+			}
+		}
+		return false
+	})
+	r.load(5, 2, "--server", sidecar.GRPC)
+	r.load(5, 0, "--server", sidecar.GRPC)
+}
+
+func TestImportGoesOnFromWhatIsStored(t *testing.T) {
+	bin := build(t)
+	t.Run("beside an engine", func(t *testing.T) { importRig{t, bin}.besideAnEngine() })
+	t.Run("after trimming", func(t *testing.T) { importRig{t, bin}.afterTrimming() })
+}
