@@ -47,32 +47,15 @@ func (j *job) readStore(ctx context.Context, from *store) error {
 		if !errors.Is(err, feed.ErrTrimmed) || !errors.As(err, &trimmed) {
 			return err
 		}
-		lake, end = trimmed.Lake, s.recordAt(trimmed.Resume)
+		lake, end = trimmed.Lake, numberOf(trimmed.Resume)
 		if end <= s.through {
 			return err
 		}
 	}
 }
 
-// recordAt returns the record's number in the position that the feed offers after trimming, or 0.
-func (s *stored) recordAt(position string) uint64 {
-	for part := range strings.SplitSeq(position, ",") { // the common feed has one for each cluster
-		if n := numberOf(strings.TrimPrefix(part, s.engine+":")); n > 0 {
-			return n
-		}
-	}
-	return 0
-}
-
 func (s *stored) readFeed(ctx context.Context) error {
 	req := &feedpb.FollowRequest{After: strconv.FormatUint(s.through, 10), Types: []string{"trade", "listing"}, UntilNow: true}
-	isCommon, err := s.isCommonFeed(ctx)
-	if err != nil {
-		return err
-	}
-	if isCommon {
-		req.After, req.Clusters = s.engine+":"+req.After, []string{s.engine}
-	}
 	return s.from.feed.Follow(ctx, req, func(t *feedpb.Transaction) error {
 		for _, e := range t.Events {
 			if err := s.takeEvent(e); err != nil {
@@ -82,19 +65,6 @@ func (s *stored) readFeed(ctx context.Context) error {
 		}
 		return nil
 	})
-}
-
-// isCommonFeed reports whether the server is an "up" with several engines.
-func (s *stored) isCommonFeed(ctx context.Context) (isCommon bool, err error) {
-	errAnswered := errors.New("one message is enough")
-	err = s.from.feed.Follow(ctx, &feedpb.FollowRequest{After: feed.Now, UntilNow: true}, func(t *feedpb.Transaction) error {
-		isCommon = strings.Contains(t.Position, ":")
-		return errAnswered
-	})
-	if errors.Is(err, errAnswered) {
-		return isCommon, nil
-	}
-	return false, err
 }
 
 func (s *stored) takeEvent(e *feedpb.Event) error {
