@@ -34,8 +34,8 @@ func (e *localEngine) prepare(ctx context.Context, p *output.Printer) (string, e
 	return w.Engine(), w.Close()
 }
 
-// nameWait is how long a running node may take to tell its engine's name.
-const nameWait = 10 * time.Second
+// nameWait is how long a node may take to start and tell its engine's name.
+const nameWait = 30 * time.Second
 
 // storedName returns the name of the engine in a directory, which may be running.
 func (u *up) storedName(ctx context.Context, p *output.Printer, dir string) (string, error) {
@@ -43,6 +43,11 @@ func (u *up) storedName(ctx context.Context, p *output.Printer, dir string) (str
 	if !errors.Is(err, outbox.ErrLocked) {
 		return name, err
 	}
+	return askName(ctx, dir)
+}
+
+// askName waits until the node in dir runs, and asks for its engine's name.
+func askName(ctx context.Context, dir string) (string, error) {
 	m, err := client.LoadMap(entryIn(dir, "").Shards)
 	if err != nil {
 		return "", err
@@ -56,7 +61,7 @@ func (u *up) storedName(ctx context.Context, p *output.Printer, dir string) (str
 	defer cancel()
 	terms, err := catalog.Find(ctx, c, foreign.Accounts, 0)
 	if err != nil {
-		return "", fmt.Errorf("%s is in use, and its node does not tell the engine's name: %w", dir, err)
+		return "", fmt.Errorf("the node in %s does not answer: see the log of the process that runs it: %w", dir, err)
 	}
 	return terms.Engine, nil
 }
@@ -191,7 +196,7 @@ func (u *up) recoverList(ctx context.Context, p *output.Printer) (found []cluste
 			continue
 		}
 		if writer.IsForImports(name) {
-			found = append(found, clusters.Cluster{Name: name, Lake: foreign.LakeIn(name)})
+			found = append(found, clusters.Cluster{Name: name, Lake: foreign.LakeIn(name), SQLOnly: true})
 			continue
 		}
 		dir := filepath.Join(u.Dir, name)
@@ -276,6 +281,14 @@ func (u *up) join(ctx context.Context, p *output.Printer, inUse error) error {
 	if len(names) == 0 {
 		return inUse
 	}
+	for _, c := range listed {
+		if !slices.Contains(names, c.Name) {
+			continue
+		}
+		if _, err := askName(ctx, u.dirOf(c)); err != nil {
+			return ofEngine(c.Name, err)
+		}
+	}
 	if p.Format == output.JSON {
 		return p.JSON(map[string][]string{"added": names})
 	}
@@ -298,5 +311,7 @@ func (u *up) revive(ctx context.Context, p *output.Printer, c clusters.Cluster) 
 	if err != nil {
 		return err
 	}
-	return clusters.Put(u.list(), entryIn(dir, c.Name))
+	relative := entryIn(dir, c.Name)
+	c.Shards, c.Lake = relative.Shards, relative.Lake
+	return clusters.Put(u.list(), c)
 }

@@ -33,10 +33,15 @@ func entryIn(dir, name string) clusters.Cluster {
 	return clusters.Cluster{Name: name, Shards: filepath.Join(dir, "shards.yaml"), Lake: foreign.LakeIn(dir)}
 }
 
+// isSameCluster ignores the fields that concern only readers.
+func isSameCluster(a, b clusters.Cluster) bool {
+	return a.Name == b.Name && a.Shards == b.Shards && a.Lake == b.Lake
+}
+
 // dirOf returns the directory of a listed cluster, or "" if the entry is not one that up writes.
 func (u *up) dirOf(c clusters.Cluster) string {
 	for _, dir := range []string{u.Dir, filepath.Join(u.Dir, c.Name)} {
-		if c == entryIn(dir, c.Name) && !hasOtherCluster(dir) {
+		if isSameCluster(c, entryIn(dir, c.Name)) && !hasOtherCluster(dir) {
 			return dir
 		}
 	}

@@ -21,6 +21,8 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/writer"
+	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
@@ -140,8 +142,32 @@ func (v *venue) start(ctx context.Context, steps *firstSteps) error {
 	}
 	if _, err := program.Beside("exporter"); err != nil {
 		steps.lacks("lake", err)
+		return nil
+	}
+	for _, c := range v.listed {
+		if err := v.completeEnded(ctx, c); err != nil {
+			steps.Missing = append(steps.Missing, fmt.Sprintf("Engine %s has ended, and its lake may lack records: %v", c.Name, err))
+		}
 	}
 	return nil
+}
+
+// completeEnded exports the rest of an ended engine that still has its store. It may have been ended after a crash.
+func (v *venue) completeEnded(ctx context.Context, c clusters.Cluster) error {
+	if !c.HasEnded() || writer.IsForImports(c.Name) {
+		return nil
+	}
+	c.Shards = entryIn(filepath.Dir(c.Lake), c.Name).Shards
+	dir := v.up.dirOf(c)
+	if dir == "" || foreign.LacksStore(dir) {
+		return nil
+	}
+	e := v.up.engineIn(dir, "")
+	if _, err := e.prepare(ctx, v.printer); err != nil {
+		return err
+	}
+	e.label, e.exports = c.Name+": ", true
+	return e.exportRest(v.printer)
 }
 
 func (v *venue) explainDown(r *engineRun, why error) string {
@@ -173,7 +199,7 @@ func (v *venue) refresh() error {
 	}
 	var runs []*engineRun
 	for _, c := range listed {
-		i := slices.IndexFunc(v.runs, func(r *engineRun) bool { return r.entry == c })
+		i := slices.IndexFunc(v.runs, func(r *engineRun) bool { return isSameCluster(r.entry, c) })
 		if i >= 0 && v.runs[i].ended.Err() == nil {
 			runs = append(runs, v.runs[i])
 		} else if v.up.dirOf(c) != "" {

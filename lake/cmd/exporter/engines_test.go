@@ -58,6 +58,11 @@ func (v *venueRig) start(flags string) {
 
 func (v *venueRig) stop() { check(v.T, v.up.Process.Signal(syscall.SIGINT), v.up.Wait()) }
 
+func (v *venueRig) kill() {
+	check(v.T, v.up.Process.Kill())
+	_ = v.up.Wait()
+}
+
 // trade has each engine publish ten trades after its last one, and does not wait until they are durable.
 func (v *venueRig) trade(engines ...string) {
 	v.Helper()
@@ -174,8 +179,7 @@ func TestSeveralEnginesHaveOneView(t *testing.T) {
 
 	t.Log("the writers are killed")
 	v.trade("spot", "futures")
-	check(t, v.up.Process.Kill())
-	_ = v.up.Wait()
+	v.kill()
 	v.start("")
 	v.consume(13)
 	v.expectEachTradeOnce()
@@ -206,12 +210,23 @@ func TestSeveralEnginesHaveOneView(t *testing.T) {
 
 	t.Log("a fourth engine is added")
 	check(t, v.command("up --engine options,instrument=IF2501=1 --dir", v.dir).Run())
+	check(t, v.command("status --shards", filepath.Join(v.dir, "options", "shards.yaml")).Run())
 	v.trade("spot", "futures", "options")
 	v.expectEachTradeOnce()
 	wait.Limit(time.Minute).Until(t, "all four lakes are verified", func() bool {
 		out, err := execute(t, "lake", "verify", "--clusters", v.at.Clusters)
 		return err == nil && strings.Count(out, "verified: ") == 4
 	})
+
+	t.Log("it is ended after a crash")
+	v.trade("options")
+	v.kill()
+	check(t, clusters.Put(v.at.Clusters, clusters.Cluster{Name: "options", Lake: "options/lake"}))
+	v.start("")
+	if found, err := v.query(); found[tradeKey{"options", "IF2501", 20}] != 1 {
+		t.Errorf("SQL lacks its last trade: %v", err)
+	}
+
 	check(t, os.RemoveAll(ours.Lake))
 	if _, err := execute(t, "lake", "verify", "--clusters", v.at.Clusters); !strings.Contains(fmt.Sprint(err), "cluster ours: ") {
 		t.Errorf("a lost lake: %v", err)
