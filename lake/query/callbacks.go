@@ -96,8 +96,12 @@ func writable(out bindings.Vector) *Vector {
 
 func (v *Vector) setNull(row int) { *(*uint64)(unsafe.Add(v.valid, row/64*8)) &^= 1 << (row % 64) }
 
-// registerScan defines scanFunction.
+// registerScan defines rowsFunction and scanFunction.
 func (e *Engine) registerScan(conn bindings.Connection) error {
+	rows := scalar{rowsFunction, []bindings.Type{bindings.TypeVarchar, bindings.TypeVarchar}, bindings.TypeVarchar, e.rowsQueries}
+	if err := rows.register(conn); err != nil {
+		return err
+	}
 	f := bindings.CreateTableFunction()
 	defer bindings.DestroyTableFunction(&f)
 	bindings.TableFunctionSetName(f, scanFunction)

@@ -16,6 +16,7 @@ import (
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
 	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -198,7 +199,8 @@ func (e *Engine) readPieces(r *reading, s stretch, where string) (map[int64][]by
 	all := make(map[int64][]byte)
 	var event int64
 	var pieces []byte // of that event, whose rows mostly follow each other
-	err := e.eachRow(r, s.of.table, s.first-1, s.last+companionDistanceMax, s.of.columns, where+" AND "+s.of.where, func(v []Vector, row int) bool {
+	first, last := s.first-1, s.last+companionDistanceMax
+	err := e.eachRow(r, s.of.table, r.cut.filesBetween(s.of.table, first, last), first, last, s.of.columns, where+" AND "+s.of.where, func(v []Vector, row int) bool {
 		if next := At[int64](&v[0], row); next != event {
 			all[event], event = bytes.Clone(pieces), next
 			pieces = append(pieces[:0], all[next]...)
@@ -210,8 +212,19 @@ func (e *Engine) readPieces(r *reading, s stretch, where string) (map[int64][]by
 	return all, err
 }
 
-// eachRow selects from a table's rows with a global_seq from first to last, until yield returns false.
-func (e *Engine) eachRow(r *reading, t *tables.Table, first, last int64, columns, where string, yield func(columns []Vector, row int) bool) error {
+// filesBetween returns the lake's files that may have a table's rows with a global_seq from first to last.
+func (c *cut) filesBetween(t *tables.Table, first, last int64) (files []warehouse.File) {
+	for _, f := range c.lake[t] {
+		if int64(f.Last) >= first && int64(f.First) <= last {
+			files = append(files, f)
+		}
+	}
+	return files
+}
+
+// eachRow selects from a table's rows with a global_seq from first to last, until yield returns false. It reads the given
+// files of the lake, and the rows from the shards.
+func (e *Engine) eachRow(r *reading, t *tables.Table, files []warehouse.File, first, last int64, columns, where string, yield func(columns []Vector, row int) bool) error {
 	conn, err := e.connectBare()
 	if err != nil {
 		return err
@@ -231,16 +244,16 @@ func (e *Engine) eachRow(r *reading, t *tables.Table, first, last int64, columns
 		return err
 	}
 	complete := int64(r.cut.complete)
-	for i := range r.cut.lake[t] {
-		f := &r.cut.lake[t][i]
-		if int64(f.Last) < first || int64(f.First) > last {
-			continue
-		}
-		done, err := r.cut.of.use(r.ctx, f)
+	atOnce := max(len(files), 1)
+	if r.cut.of.remote { // the cache may have room for only one copy
+		atOnce = 1
+	}
+	for some := range slices.Chunk(files, atOnce) {
+		done, err := r.cut.of.use(r.ctx, &some[0])
 		if err != nil {
 			return unreadable(t, err)
 		}
-		err = read([]string{r.cut.of.pathOf(f)}, first, min(last, complete))
+		err = read(r.cut.of.paths(some), first, min(last, complete))
 		if done(); err != nil || !more {
 			return err
 		}
@@ -286,6 +299,18 @@ type searches struct {
 	found   map[[2]string]string             // by topics and text
 	bearers map[int64]bool                   // of all of them
 	pieces  map[*companions]map[int64][]byte // of the bearers, once they are asked for
+
+	// Until searches are allowed, each finds all events, and only notes that it was asked.
+	allowed, asked bool
+	first, last    int64 // bound the global_seq of the lake's events that the statement needs
+}
+
+// allow lets searches read files, and reports whether one was asked for before.
+func (s *searches) allow(first, last uint64) (asked bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.allowed, s.first, s.last = true, int64(first), int64(last)
+	return s.asked
 }
 
 // bearers is the SQL function (topics, text, key of a window). It returns a list with the global_seq of every event that
@@ -317,9 +342,14 @@ func (e *Engine) search(r *reading, topics, text string) (string, error) {
 	s := &r.searches
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if !s.allowed {
+		s.asked = true
+		return "", nil
+	}
 	if found, ok := s.found[[2]string{topics, text}]; ok || len(s.found) == searchesMax {
 		return found, nil
 	}
+	files := r.cut.filesBetween(tables.OrderNames, s.first-1, s.last+companionDistanceMax)
 	var seqs []int64
 	for _, topic := range topics {
 		notes := record.AppendNotes(nil, record.Topic(topic), text)
@@ -330,7 +360,7 @@ func (e *Engine) search(r *reading, topics, text string) (string, error) {
 		if topic == topicClientText {
 			where = "order_id <> 0 AND client_order_text = " + quote(text)
 		}
-		err := e.eachRow(r, tables.OrderNames, 0, math.MaxInt64, notedEvent, where, func(v []Vector, row int) bool {
+		err := e.eachRow(r, tables.OrderNames, files, 0, math.MaxInt64, notedEvent, where, func(v []Vector, row int) bool {
 			seqs = append(seqs, At[int64](&v[0], row))
 			return len(seqs) <= bearersMax
 		})

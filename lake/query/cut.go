@@ -67,7 +67,8 @@ type lakeState struct {
 	money    map[*tables.Table]int              // of the tables that have files
 	wide     map[*tables.Table]bool             // see warehouse.IsWide
 	facts    *facts
-	read     map[string]*facts // of the files that learn had to read, by URL
+	read     map[string]*facts  // of the files that learn had to read, by URL
+	listers  []warehouse.Lister // in the order of tables.All
 }
 
 // live holds what was read from the shards.
@@ -248,11 +249,13 @@ func (cl *cluster) refreshLake(ctx context.Context) error {
 	}
 	state.complete, state.last, state.id, state.history = now.Through, now.Last, now.ID, now.History
 	files := make([][]warehouse.File, len(loaded))
+	state.listers = make([]warehouse.Lister, len(loaded))
+	copy(state.listers, cl.lake.listers)
 	var listing errgroup.Group
 	for i, table := range loaded {
 		if table != nil {
 			listing.Go(func() (err error) {
-				files[i], err = warehouse.FilesOf(ctx, table)
+				files[i], err = state.listers[i].Files(ctx, table)
 				return err
 			})
 		}

@@ -4,8 +4,8 @@
 //
 // Every statement sees all tables at the same global sequence number, the newest when the
 // statement begins. The lake's files never change. The engine writes newer records from
-// the shards to files of the same format. DuckDB reads both. Of a lake in a bucket, a statement
-// fetches only the files that its conditions leave; see window.begin and scanFunction.
+// the shards to files of the same format. DuckDB reads both. A statement
+// reads only the files that its conditions leave; see selection.go.
 //
 // With several clusters, all this holds for each of them; see common.go.
 package query

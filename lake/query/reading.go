@@ -4,20 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"slices"
-	"strings"
 
-	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
 	"github.com/countinghouse/countinghouse/lake/tables"
-	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
 // reading is what a connection's statement reads of one cluster. The SQL functions that are written in Go find it by window.keyOf.
 type reading struct {
 	ctx      context.Context
 	cut      *cut
-	needed   map[*tables.Table]selection // of a remote lake; a missing table is needed whole
+	needed   map[*tables.Table]selection // see selectFiles; a missing table is needed whole
 	planning bool                        // the statement is only planned; see standIn
 
 	searches  searches
@@ -27,18 +22,18 @@ type reading struct {
 }
 
 // resetReadings begins a statement's reading of each cut that the connection sees.
-func (w *window) resetReadings(ctx context.Context, planning bool) {
+func (w *window) resetReadings(ctx context.Context, planning bool) (readings []*reading) {
 	w.progress.rows.Store(0)
 	w.progress.rowsDone.Store(0)
 	for _, c := range w.seen {
-		w.engine.readings.Store(w.keyOf(c), &reading{ctx: ctx, cut: c, planning: planning, progress: w.progress})
+		r := &reading{ctx: ctx, cut: c, planning: planning, progress: w.progress}
+		if !w.selects() {
+			r.searches.allow(0, c.complete)
+		}
+		w.engine.readings.Store(w.keyOf(c), r)
+		readings = append(readings, r)
 	}
-}
-
-// selection is the part of a table that a statement needs.
-type selection struct {
-	files []warehouse.File
-	where string // empty for all rows
+	return readings
 }
 
 func (r *reading) selected(t *tables.Table) selection {
@@ -55,35 +50,20 @@ func (e *Engine) readingOf(key string) (*reading, error) {
 	return nil, errors.New("this function serves only the tables and views")
 }
 
-// standIn takes the place of a table's rows while begin plans a query, because DuckDB cannot write out a plan with
-// read_parquet or scanFunction. The optimizer assumes nothing about its values.
-const standIn = "repeat_row"
-
-// withStandIn adds standIn to the query for a table's rows. The optimizer keeps one of the two.
-func (w *window) withStandIn(t *tables.Table, c *cut, rows string) string {
-	var nulls, names strings.Builder
-	for _, column := range c.storedColumns(t) {
-		fmt.Fprintf(&nulls, ", NULL::%s", column.Type)
-		fmt.Fprintf(&names, `, "%s"`, column.Name)
-	}
-	table, key := quote(c.of.prefix+t.Name), quote(w.keyOf(c))
-	return fmt.Sprintf("SELECT * FROM (%s) WHERE NOT internal_planning(%s) UNION ALL ", rows, key) +
-		fmt.Sprintf("SELECT * EXCLUDE (source) FROM %s(%s%s, num_rows := 1000000000) t(source%s) WHERE internal_planning(%s)", standIn, table, &nulls, &names, key)
-}
-
-// begin selects the files of a remote lake that a query needs. The caller then runs the query with ctx, and calls end
+// begin selects the files that a query needs. The caller then runs the query with ctx, and calls end
 // when it is over.
 func (w *window) begin(ctx context.Context, query string, args ...*string) (end func(), err error) {
-	e := w.engine
-	if !w.seesRemote() {
+	if !w.selects() || !mayReadRows(query) {
 		return func() {}, nil
 	}
 	// Within a transaction, now() is the same in the plan and in the query.
 	always := context.WithoutCancel(ctx)
-	end = func() { _ = w.exec(always, "ROLLBACK") } // it fails if the transaction has not begun
-	var plan string
+	end = func() {
+		_ = w.exec(always, "ROLLBACK") // it fails if the transaction has not begun
+		w.resetReadings(always, false) // the next statement is described without these files
+	}
 	if err = w.exec(always, "BEGIN; SET SESSION "+freshTypes+" = true"); err == nil {
-		plan, err = w.plan(ctx, withValues(query, args))
+		err = w.selectFiles(ctx, withValues(query, args))
 	}
 	if err != nil {
 		end() // a transaction that has failed takes no SET
@@ -91,16 +71,6 @@ func (w *window) begin(ctx context.Context, query string, args ...*string) (end 
 	if err = cmp.Or(err, w.exec(always, "SET SESSION "+freshTypes+" = false")); err != nil {
 		end()
 		return nil, err
-	}
-	conditions := prune.Read([]byte(plan), standIn, prune.Context{Zone: w.zone, Rising: e.rising})
-	for _, seen := range w.seen {
-		r := &reading{ctx: ctx, cut: seen, progress: w.progress, needed: make(map[*tables.Table]selection)}
-		for t, files := range seen.lake {
-			if c, ok := conditions[seen.of.prefix+t.Name]; ok {
-				r.needed[t] = selection{slices.DeleteFunc(slices.Clone(files), func(f warehouse.File) bool { return c.Excludes(&f) }), c.SQL}
-			}
-		}
-		e.readings.Store(w.keyOf(seen), r)
 	}
 	return end, nil
 }
@@ -111,7 +81,5 @@ const freshTypes = "debug_verify_column_bindings"
 
 // plan returns a query's optimized plan as JSON, or DuckDB's reason for having none.
 func (w *window) plan(ctx context.Context, query string) (string, error) {
-	w.resetReadings(ctx, true)
-	defer w.resetReadings(ctx, false)
 	return w.text(ctx, "SELECT json_serialize_plan($1::VARCHAR, optimize := true, skip_null := true)::VARCHAR", query)
 }

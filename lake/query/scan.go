@@ -14,7 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
-// scanFunction(table, key of a window) yields a table's rows from a remote lake. It fetches each file when its turn
+// scanFunction(table, key of a window) yields a table's rows from the lake. It fetches each remote file when its turn
 // comes, reads the copy on a connection of its own, and gives the copy back. So a query may read more than the cache
 // holds.
 const scanFunction = "internal_lake_rows"
@@ -64,12 +64,7 @@ func storedType(t iceberg.Type) *Type {
 	return &Type{ID: storedTypes[t.Type()]}
 }
 
-func (s *source) rows() (n int64) {
-	for i := range s.files {
-		n += s.files[i].Rows
-	}
-	return n
-}
+func (s *source) rows() int64 { return rowsIn(s.files) }
 
 // scan is one pass over the files of a source. Several threads share it.
 type scan struct {
@@ -146,8 +141,11 @@ func (r *fileReader) open(s *scan, f *warehouse.File) (err error) {
 		return err
 	}
 	r.file = f
-	r.result, err = r.conn.stream(ctx, fmt.Sprintf("SELECT %s FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq <= %d AND (%s)",
-		s.selectList, quote(s.reading.cut.of.pathOf(f)), s.reading.cut.complete, cmp.Or(s.where, "true")))
+	r.result, err = r.conn.stream(ctx, fmt.Sprintf("SELECT %s FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq <= %d AND (%s) AND %s",
+		s.selectList, quote(s.reading.cut.of.pathOf(f)), s.reading.cut.complete, cmp.Or(s.where, "true"), cmp.Or(s.times, "true")))
+	if err != nil && ctx.Err() == nil {
+		return reason([]string{s.reading.cut.of.pathOf(f)}, err)
+	}
 	return err
 }
 

@@ -105,30 +105,39 @@ func reason(files []string, err error) error {
 // rowsOf returns the query for the stored rows of a table: from the lake's files up to
 // c.complete, from the shards after it. It returns "" if there is no file.
 func (w *window) rowsOf(t *tables.Table, c *cut) string {
-	lake, live := c.lake[t], []string(nil)
+	lake := c.lake[t]
+	switch {
+	case len(lake) == 0 && len(c.livePaths(t)) == 0:
+		return ""
+	case w.selects():
+		return fmt.Sprintf("SELECT * FROM query(%s(%s, %s))", rowsFunction, quote(t.Name), quote(w.keyOf(c)))
+	case len(lake) == 0:
+		return c.withLiveRows(t)
+	}
+	return c.withLiveRows(t, c.rowsInPlace(t, lake))
+}
+
+// rowsInPlace returns the query for some files of a lake in a directory. It ends with a condition.
+func (c *cut) rowsInPlace(t *tables.Table, files []warehouse.File) string {
+	return fmt.Sprintf("FROM read_parquet(%s, hive_partitioning = false, union_by_name = %t) WHERE global_seq <= %d",
+		list(c.of.paths(files)), c.wide[t], c.complete)
+}
+
+// withLiveRows unites queries with the one for a table's rows from the shards.
+func (c *cut) withLiveRows(t *tables.Table, parts ...string) string {
+	if live := c.livePaths(t); len(live) > 0 {
+		parts = append(parts, fmt.Sprintf("FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq > %d", list(live), c.complete))
+	}
+	return strings.Join(parts, " UNION ALL ")
+}
+
+func (c *cut) livePaths(t *tables.Table) (paths []string) {
 	for _, f := range c.live {
 		if f.table == t {
-			live = append(live, f.path)
+			paths = append(paths, f.path)
 		}
 	}
-	var parts []string
-	if len(lake) > 0 && c.of.remote {
-		parts = append(parts, fmt.Sprintf("SELECT * FROM %s(%s, %s)", scanFunction, quote(t.Name), quote(w.keyOf(c))))
-	} else if len(lake) > 0 {
-		parts = append(parts, fmt.Sprintf("SELECT * FROM read_parquet(%s, hive_partitioning = false, union_by_name = %t) WHERE global_seq <= %d",
-			list(c.of.paths(lake)), c.wide[t], c.complete))
-	}
-	if len(live) > 0 {
-		parts = append(parts, fmt.Sprintf("SELECT * FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq > %d", list(live), c.complete))
-	}
-	if len(parts) == 0 {
-		return ""
-	}
-	rows := strings.Join(parts, " UNION ALL ")
-	if w.seesRemote() {
-		rows = w.withStandIn(t, c, rows)
-	}
-	return rows
+	return paths
 }
 
 // noRows returns a query with the stored columns of a table and no rows. The optimizer removes joins with it.

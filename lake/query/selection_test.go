@@ -1,0 +1,69 @@
+package query
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	ch "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/lake/export"
+	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
+)
+
+// The first twelve days of March 2020 have a file each, and the others share one. A trade's id is its hour in that month, plus 1.
+func TestAQueryOpensOnlyItsFilesOfADirectory(t *testing.T) {
+	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Currency: currency, MinorUnit: ch.MustDecimal("0.01")}))
+	defer w.Close()
+	must(0, w.ListPairs(t.Context(), ch.Pair{Instrument: "A", Tick: ch.MustDecimal("5")}))
+	shards := must(client.New(must((&mapfile.File{Path: w.Shards()}).Read()), client.Options{}))
+	defer shards.Close()
+	lake := must(warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{}))
+	march := time.Date(2020, 3, 1, 0, 0, 0, 0, time.UTC)
+	for id := uint64(1); id <= 31*24; id++ {
+		trade := ch.Trade{Instrument: "A", ID: id, IDText: fmt.Sprint("t", id), Price: ch.MustDecimal("5"), Volume: 1, TakerSide: ch.Buy}
+		must(0, w.PublishAt(id, march.Add(time.Duration(id-1)*time.Hour), trade))
+		if id == 6*24 || id == 12*24 || id == 30*24 {
+			must(0, w.WaitDurable(t.Context()))
+			must(export.New(export.Config{Client: shards, Lake: lake}).Once(t.Context()))
+		}
+	}
+	must(0, w.WaitDurable(t.Context()))
+	c := connectTo(t, Config{Lake: lake, Client: shards})
+	check := func(want, query string, args ...string) {
+		t.Helper()
+		if got := answer(t, c, query, args...); got != want {
+			t.Errorf("%s: got %q, want %q", query, got, want)
+		}
+	}
+	spoilFirstDays := func(of *tables.Table) {
+		for _, f := range must(lake.Files(t.Context(), of)) {
+			if _, last := f.Days(); last < tables.DayOf(march.UnixNano())+4 {
+				path, _ := warehouse.LocalPath(f.Path)
+				must(0, os.Truncate(path, 10))
+			}
+		}
+	}
+	const ids = "select min(trade_id), count(*) from trades where "
+	check("1 744", ids+"true")
+	spoilFirstDays(tables.Trades)
+	check("460 2", ids+"trade_text in ('t460', 't744')")
+	spoilFirstDays(tables.OrderNames)
+	check("169 24", ids+"time >= '2020-03-08' and time < '2020-03-09'")
+	check("457 25", ids+"time between $1 and $2", "2020-03-20", "2020-03-21")
+	check("457 24", ids+"time::date = $1", "2020-03-20")
+	check("457 48", ids+"time::date in ('2020-03-20', '2020-03-31')")
+	check("174 23", ids+"(time at time zone 'America/New_York')::date = '2020-03-08'")
+	check("460 1", ids+"time::date = '2020-03-20' and trade_text = $1", "t460")
+	check("744 1", ids+"time::date = '2020-03-31' and trade_text = 't744'")
+	check("0", "select count(*) from trades where time < '2019-01-01'")
+	check("12; 12", "select trades from bars('12h') where time::date = '2020-03-20'")
+	check("24", "select trades from daily_bars('UTC') where trading_day = '2020-03-20'")
+	if _, err := openEngine(t, Config{Lake: lake}).Query(t.Context(), ids+"true"); !strings.Contains(fmt.Sprint(err), "time_day=2020-03-01") {
+		t.Errorf("a query that needs a damaged file: %v", err)
+	}
+}
