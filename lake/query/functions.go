@@ -33,7 +33,6 @@ func (e *Engine) defineFunctions() error {
 		{"internal_symbol", []bindings.Type{bindings.TypeVarchar}, bindings.TypeVarchar, symbols},
 		{"internal_time_and_seq", []bindings.Type{bindings.TypeTimestampTZ, bindings.TypeBigInt}, bindings.TypeHugeInt, timesAndSeqs},
 		{"internal_period", []bindings.Type{bindings.TypeInterval}, bindings.TypeVarchar, periods},
-		{"internal_planning", []bindings.Type{bindings.TypeVarchar}, bindings.TypeBoolean, e.planning},
 	}
 	for name, f := range timeFunctions {
 		run := func(arguments []Vector, rows int, out bindings.Vector) error { return f.run(e, arguments, rows, out) }
@@ -110,23 +109,6 @@ func timesAndSeqs(arguments []Vector, rows int, out bindings.Vector) error {
 	times, seqs, results := Slice[int64](&arguments[0], rows), Slice[int64](&arguments[1], rows), Slice[[2]int64](writable(out), rows)
 	for row := range results {
 		results[row] = [2]int64{seqs[row], times[row]} // a HUGEINT begins with its lower half
-	}
-	return nil
-}
-
-// planning returns reading.planning for the keys of windows.
-func (e *Engine) planning(arguments []Vector, rows int, out bindings.Vector) error {
-	keys, results := &arguments[0], writable(out)
-	for row := range rows {
-		if keys.Null(row) {
-			results.setNull(row)
-			continue
-		}
-		r, err := e.readingOf(string(keys.Bytes(row)))
-		if err != nil {
-			return err
-		}
-		Slice[bool](results, rows)[row] = r.planning
 	}
 	return nil
 }
