@@ -28,7 +28,7 @@ func (f *File) readStats() {
 	s.instrument.low, s.instrument.high, s.instrument.known = f.TextRange("instrument")
 }
 
-// Range returns what the manifest says of the lowest and highest value in a column of integers, dates (days since 1970)
+// Range returns what the manifest says of the lowest and highest value in a column of integers, booleans (0 or 1), dates (days since 1970)
 // or times (microseconds since 1970).
 func (f *File) Range(column string) (low, high int64, known bool) {
 	if e := &f.stats.time; column == "time" && e.known {
@@ -39,6 +39,10 @@ func (f *File) Range(column string) (low, high int64, known bool) {
 	case iceberg.Int64Type, iceberg.TimestampTzType:
 		if len(l) == 8 && len(h) == 8 {
 			return int64(binary.LittleEndian.Uint64(l)), int64(binary.LittleEndian.Uint64(h)), true
+		}
+	case iceberg.BooleanType:
+		if len(l) == 1 && len(h) == 1 {
+			return int64(l[0]), int64(h[0]), true
 		}
 	case iceberg.Int32Type, iceberg.DateType:
 		if len(l) == 4 && len(h) == 4 {
