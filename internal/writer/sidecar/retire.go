@@ -140,7 +140,10 @@ func (r *retirement) survey(ctx context.Context) (own, others []clusters.Cluster
 	if err != nil {
 		return nil, nil, err
 	}
-	r.noteUnlisted(r.printer, listed)
+	if left := r.unlistedEngines(listed); len(left) > 0 {
+		return nil, nil, usage(fmt.Errorf("%s has records that are not listed, and would be left behind: move it out of %s, or add it with: %s",
+			filepath.Join(r.Dir, left[0]), r.Dir, r.commandFor(left[0])))
+	}
 	for _, c := range listed {
 		if !r.owns(c) {
 			r.printer.Note("Cluster %s is not one of up, and stays where it is.", c.Name)

@@ -174,7 +174,9 @@ func TestRestoreFromBesideAStore(t *testing.T) {
 	kill()
 	m.refuses(restore, "are only there")
 
-	m.says("countinghouse retire --dir data --to venue", "up to transaction 2")
+	m.says("mkdir data/other; cp -r data/lake data/other", "")
+	m.refuses("countinghouse retire --dir data --to venue", "left behind")
+	m.says("rm -r data/other; countinghouse retire --dir data --to venue", "up to transaction 2")
 	m.says("rm data/retired.txt", "")
 	m.refuses("countinghouse retire --dir data --to venue", "exists")
 	m.says(restore, "transaction 2")
