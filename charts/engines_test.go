@@ -83,6 +83,7 @@ func TestAnEngineInheritsSettingsButNoIdentity(t *testing.T) {
 		"Deployment x-fx-swaps-history": {"--lake=/lake/clusters/fx-swaps --catalog-namespace=fx_swaps x-history-lake podAffinity", "countinghouse-sql"},
 		"Deployment x-sql":              {"x-view-exporter-tls x-history-lake podAffinity storage-access", "--password-file --shards"},
 		"Deployment x-feed":             {"x-view-reader-tls storage-access", "x-history-lake"},
+		"Service x-feed":                {"localhost", ""},
 		"PodMonitor x-spot-writer":      {`"replacement":"spot"`, ""},
 		"PodMonitor x-spot-history":     {`"replacement":"spot"`, "sql-metrics"},
 		"PodMonitor x-feed":             {`"replacement":"x-view"`, ""},

@@ -6,6 +6,8 @@
 {{- $f := .Values.view.feed }}
 {{- $h := .Values.history }}
 {{- $tls := printf "%s-reader-tls" .Part.instance }}
+{{- /* Unlike a server's, a reader's certificate lacks the names that a port-forward needs. */}}
+{{- $hosts := concat (list "localhost" "127.0.0.1") (default list .Values.view.hostNames) | uniq }}
 {{- $selector := include "countinghouse.feedSelector" . }}
 {{- $labels := print $selector "\n" (include "countinghouse.labels" .) }}
 ---
@@ -17,7 +19,7 @@ metadata:
   labels:
     {{- $labels | nindent 4 }}
   annotations:
-    {{- include "countinghouse.serviceAnnotations" (list $f.service.annotations .Values.view.hostNames $tls) | nindent 4 }}
+    {{- include "countinghouse.serviceAnnotations" (list $f.service.annotations $hosts $tls) | nindent 4 }}
     {{- include "countinghouse.viewRequest" .Part.parent | nindent 4 }}
 spec:
   {{- include "countinghouse.exposure" $f.service | nindent 2 }}
