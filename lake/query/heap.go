@@ -76,6 +76,9 @@ func translated(err error) error {
 		return ErrSpill
 	case strings.HasPrefix(m, "Out of Memory Error"), strings.Contains(m, "std::bad_alloc"), strings.Contains(m, ErrMemory.Error()):
 		return ErrMemory
+	case tooManyDigits.MatchString(m):
+		first, rest, _ := strings.Cut(m, "\n")
+		return &duckdb.Error{Type: database.Type, Msg: first + "\n" + digitsHint + "\n" + rest}
 	case strings.HasPrefix(m, "Conversion Error: Could not convert string") && strings.Contains(m, "to UINT64"):
 		first, rest, _ := strings.Cut(m, "\n")
 		return &duckdb.Error{Type: database.Type, Msg: first + "\n" + clientIDHint + "\n" + rest}

@@ -13,6 +13,7 @@ import (
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
 	"github.com/countinghouse/countinghouse/lake/internal/sqlshape"
+	"github.com/countinghouse/countinghouse/lake/query/internal/exact"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
@@ -35,7 +36,7 @@ var numericMacros = func() string {
 			cast = fmt.Sprintf("replace_type(%s, NULL::%s, NULL::%s)", cast, from, step.to)
 		}
 	}
-	return strings.NewReplacer("{cast}", cast, "{decimals}", strconv.Itoa(textDecimals)).Replace(`
+	return exact.Macros + strings.NewReplacer("{cast}", cast, "{decimals}", strconv.Itoa(textDecimals)).Replace(`
 CREATE OR REPLACE TEMP MACRO internal_as_decimal(x) AS +{cast};
 CREATE OR REPLACE TEMP MACRO internal_too_fine(x) AS typeof(x) IN ('VARCHAR', 'JSON') AND list_transform([CAST(x AS VARCHAR)], lambda s:
   len(regexp_extract(s, '\.(\d*[1-9])', 1)) - coalesce(TRY_CAST(regexp_extract(s, '[eE]([+-]?\d+)', 1) AS INTEGER), 0) > {decimals})[1];

@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,14 +12,17 @@ import (
 	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
 )
 
-// outline is a second connection of a window on the common view. Its relations have the right columns, but standIn for
-// their rows. It describes statements, and finds the clusters that they need, at a cost that does not grow with the clusters.
+// outline is a second connection of a window. Its relations have the right columns, but standIn for their rows, so its
+// plans are small. It finds what a statement would round. In the common view it also describes statements, and finds the
+// clusters that they need, at a cost that does not grow with the clusters.
 type outline struct {
 	*Conn
 	// The plan that Prepare has made serves the Run that follows at once.
 	planned    string
 	plannedAt  time.Time
 	conditions map[string]prune.Condition // by relation; nil if DuckDB has given no plan
+
+	mended map[[sha256.Size]byte]string // the results of window.unrounded
 }
 
 // planLife is how long a plan is used. It depends on now().
@@ -69,14 +73,25 @@ func (w *window) sketch(ctx context.Context, query string) error {
 	}
 	standIns := map[string]*definition{mayHave: mayHaveIn(nil)}
 	for name, r := range relationsIn(words) {
-		columns, err := w.commonColumns(ctx, r)
+		columns, err := w.publicColumns(ctx, r)
 		if err != nil {
 			return err
+		}
+		if columns == nil {
+			continue
 		}
 		standIns[name] = &definition{text: r.as(r.standIn(columns))}
 		words = append(words, name)
 	}
 	return w.outline.define(ctx, words, over(standIns, w.outline.finder(plain())))
+}
+
+// publicColumns returns the columns that statements see of a relation, or nil if the only cluster lacks it.
+func (w *window) publicColumns(ctx context.Context, r relation) ([]Column, error) {
+	if w.engine.Clusters == nil {
+		return w.columnsIn(ctx, r, w.seen[0])
+	}
+	return w.commonColumns(ctx, r)
 }
 
 // standIn returns the relation's query in the outline.

@@ -163,14 +163,14 @@ func typeOperands(tokens []sqltext.Token, types []string) (found bool) {
 	return found
 }
 
-// describeParameters sets what clients are told of the parameters, and finds the columns whose decimals depend on them.
+// describeParameters sets what clients are told of the parameters.
 func (c *Conn) describeParameters(ctx context.Context, s *Statement) error {
 	if len(s.types) == 0 {
 		return nil
 	}
-	nulls, finer := make([]string, len(s.types)), make([]string, len(s.types))
+	nulls := make([]string, len(s.types))
 	for i, t := range s.types {
-		if finer[i] = sized(t, digitsMax-digitsMin); finer[i] != t {
+		if sized(t, 0) != t {
 			t = decimalType(digitsMax, tables.PriceDecimals) + t[len(numeric):]
 		}
 		nulls[i] = "CAST(NULL AS " + t + ")"
@@ -179,21 +179,22 @@ func (c *Conn) describeParameters(ctx context.Context, s *Statement) error {
 	for _, column := range described {
 		s.Parameters = append(s.Parameters, column.Type)
 	}
-	if err != nil || slices.Equal(finer, s.types) || !slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Type.ID == bindings.TypeDecimal }) {
-		return err
+	return err
+}
+
+// markVarying finds the columns whose decimals depend on the parameters.
+func (c *Conn) markVarying(ctx context.Context, s *Statement) {
+	finer := make([]string, len(s.types))
+	for i, t := range s.types {
+		finer[i] = sized(t, digitsMax-digitsMin)
 	}
-	other, err := c.columns(ctx, s.widened(castParameters(sqltext.Tokens(s.uncast), finer)))
+	if slices.Equal(finer, s.types) || !slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Type.ID == bindings.TypeDecimal }) {
+		return
+	}
+	other, err := c.unroundedColumns(ctx, s, castParameters(sqltext.Tokens(s.uncast), finer), make([]*string, len(finer)))
 	for i, column := range s.Columns {
 		column.Type.Varies = err != nil || column.Type.String() != other[i].Type.String()
 	}
-	return nil
-}
-
-func (s *Statement) widened(text string) string {
-	if s.widens {
-		return widen(text)
-	}
-	return text
 }
 
 // withNumbers returns the text and the arguments to run. Each numeric parameter gets the type that holds its value. So
@@ -230,7 +231,7 @@ func (s *Statement) withNumbers(args []*string) (string, []*string, error) {
 			tokens[at].Kind, tokens[at].Text = sqltext.Word, "CAST("+t.Text+" AS BIGINT)"
 		}
 	}
-	return s.widened(castParameters(tokens, types)), args, nil
+	return castParameters(tokens, types), args, nil
 }
 
 // compared reports whether a token is the whole right side of a comparison.
@@ -251,7 +252,7 @@ func withValues(text string, values []*string) string {
 		case values[i] == nil:
 			tokens[at].Text = "NULL"
 		case bytes+len(*values[i]) > TextBytesMax:
-			tokens[at].Text = "random()::VARCHAR" // a value that the planner does not know
+			tokens[at].Text = unknownValue
 		default:
 			tokens[at].Text, bytes = quote(*values[i]), bytes+len(*values[i])
 		}

@@ -32,10 +32,13 @@ func (e *Engine) WriteParquet(ctx context.Context, query, path string) (rows int
 	if err := s.show(ctx, query); err != nil {
 		return 0, err
 	}
-	if wide := widen(query); wide != query && s.check(wide) == nil {
-		query = wide
-	}
 	if err := s.check(query); err != nil {
+		return 0, err
+	}
+	if query, err = s.unrounded(ctx, query, nil); err != nil {
+		return 0, err
+	}
+	if err := s.show(ctx, query); err != nil {
 		return 0, err
 	}
 	end, err := s.begin(ctx, query)

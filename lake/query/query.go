@@ -40,7 +40,10 @@ func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Ro
 	}
 	tokens := s.searchTexts(sqltext.Tokens(query))
 	chooseViews(tokens)
-	query = sqltext.Join(tokens)
+	query, err := s.unrounded(ctx, sqltext.Join(tokens), nil)
+	if err != nil {
+		return nil, err
+	}
 	if err := s.show(ctx, query); err != nil {
 		return nil, err
 	}

@@ -30,7 +30,6 @@ type Statement struct {
 	text   string   // with the parameters cast to their types
 	uncast string   // without these casts; see withNumbers
 	types  []string // of the parameters
-	widens bool     // text has gone through widen
 }
 
 // TextBytesMax bounds the text of a statement, because no limit of time or memory applies while it is split into tokens.
@@ -123,6 +122,10 @@ func (c *Conn) prepare(ctx context.Context, text string, types []string) (*State
 	for i, id := range announced {
 		s.Parameters[i] = &Type{ID: id}
 	}
+	if s.Columns, err = c.unroundedColumns(ctx, s, s.text, make([]*string, count)); err != nil {
+		return nil, err
+	}
+	c.markVarying(ctx, s)
 	return s, nil
 }
 
@@ -157,13 +160,8 @@ var guesses = []string{"VARCHAR", numeric, "INTERVAL"}
 
 // describe returns the statement for tokens whose parameters all have a type.
 func (c *Conn) describe(ctx context.Context, tokens []sqltext.Token, types []string) (s *Statement, err error) {
-	text := castParameters(tokens, types)
-	s = &Statement{text: widen(text), uncast: sqltext.Join(tokens), types: types, widens: true}
+	s = &Statement{text: castParameters(tokens, types), uncast: sqltext.Join(tokens), types: types}
 	s.Columns, err = c.columns(ctx, s.text)
-	if err != nil && s.text != text { // what widen took for numbers are lists or structs
-		s.text, s.widens = text, false
-		s.Columns, err = c.columns(ctx, s.text)
-	}
 	if err == nil {
 		err = c.describeParameters(ctx, s)
 	}
@@ -347,15 +345,11 @@ func (c *Conn) columns(ctx context.Context, text string) (columns []Column, err 
 
 // ColumnsFor returns the columns that Run would return for some arguments, on which the decimals of a column may depend.
 func (c *Conn) ColumnsFor(ctx context.Context, s *Statement, args []*string) ([]Column, error) {
-	text, _, err := s.withNumbers(args)
-	if err != nil || text == s.text {
+	text, args, err := s.withNumbers(args)
+	if err != nil {
 		return s.Columns, err
 	}
-	d, err := c.describer(ctx, text)
-	if err != nil {
-		return nil, err
-	}
-	return d.columns(ctx, text)
+	return c.unroundedColumns(ctx, s, text, args)
 }
 
 // Run runs a statement over the newest cut. Each argument is a value as text, nil for
@@ -373,6 +367,9 @@ func (c *Conn) RunAt(ctx context.Context, at *Pinned, s *Statement, args []*stri
 	if err := c.moveTo(ctx, at, text, args...); err != nil {
 		return nil, err
 	}
+	if text, err = c.unrounded(ctx, text, args); err != nil {
+		return nil, err
+	}
 	if err := c.show(ctx, text); err != nil {
 		return nil, err
 	}
@@ -382,7 +379,10 @@ func (c *Conn) RunAt(ctx context.Context, at *Pinned, s *Statement, args []*stri
 	if err == nil {
 		err = c.prepared(ctx, text, func(p bindings.PreparedStatement) error { return r.start(p, args) })
 	}
-	return r.started(err)
+	if r, err = r.started(err); err == nil && text != s.text {
+		s.name(r.Columns)
+	}
+	return r, err
 }
 
 func (r *Result) start(p bindings.PreparedStatement, args []*string) error {

@@ -1,0 +1,77 @@
+//go:build linux
+
+package query
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/countinghouse/countinghouse/lake/warehouse"
+)
+
+// withFees has two rows with the price 1.15 and the fee 0.004, in the types of the tables.
+const withFees = "with t as (select trade_id, price * 115 as price, volume, (taker_fee * 0.4)::decimal(38, 18) as fee from trades) "
+
+const refusal = "Cast both to one type, as in x::numeric(38, 18)"
+
+// unroundedAnswers has the sum of each query's first column, or a part of its error.
+var unroundedAnswers = map[string]string{
+	"select price * volume from t union all select fee from t":                                                               "2.308",
+	"select sum(price) x, 'a' y, null z from t union all by name select 'b' y, sum(fee) x, 1 z from t order by x limit 1":    "0.008",
+	"select price + fee from t except select price from t":                                                                   "1.154",
+	"select case when trade_id = 1 then price else fee end from t group by case when trade_id = 1 then t.price else fee end": "1.154",
+	"select coalesce(nullif(sum(price), 2.3), sum(fee)) from t":                                                              "0.008",
+	"select greatest(-price, least(price, fee)) from t":                                                                      "0.008",
+	"select count(*) from t where price in (select price + fee from t)":                                                      "0",
+	"select count(*) from t where (price, 1) in (select price + fee, 1 from t)":                                              "0",
+	"select count(*) from t where (price, 1) = (price + fee, 1) or price in [price + fee]":                                   "0",
+	"select count(*) from t join (select price + fee as price from t) using (price)":                                         "0",
+	"select x from t, lateral (values (price), (fee)) v(x)":                                                                  "2.308",
+	"select unnest([price, fee] || [price]) from t":                                                                          "4.608",
+	"select if(trade_id = 1, {a: price}, {a: fee}).a from t":                                                                 "1.154",
+	"select lag(price, 1, fee) over () from t":                                                                               "1.154",
+	"select median(price + trade_id * 0.01) from t":                                                                          "1.165",
+	"select count(*) from t where price in (1.154, 1.149) or price in (1.151) or price in (price + fee, 7)":                  "0",
+	"select (price / 2)::numeric(9, 2) from t":                                                                               "1.16",
+	"select price % fee from t":                                                                                              "0.004",
+	"select least(high, 0.001) from bars('1 day') limit 1":                                                                   "0.001",
+	"select least(price, fee::decimal(38, 2)) from t":                                                                        "0",
+	"select least(price, fee::decimal(38, 3)) from t":                                                                        "0.008",
+
+	"select floor(price / 0.01) from t":                                                                     "230",
+	"select (price + fee + 65000.001) // 0.001 from t limit 1":                                              "65001155",
+	"select round(sum(price - 0.145) / sum(volume), 2) from t":                                              "1.01",
+	"select trunc(max(price) / 1, 2) + 7 // 2 + hour(interval 4 hour / 2) from t having max(price) / 0 > 1": "6.15",
+
+	"select price from t full join (select fee as price from t) using (price)":            refusal,
+	"select value from (unpivot t on price, fee)":                                         refusal,
+	"with recursive r(x) as (select 0 union select x + fee from r, t where x = 0) from r": refusal,
+	"select price * 1000000000000000000000 from t union all select fee from t":            digitsHint,
+}
+
+func TestMoneyIsNotRoundedUnasked(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	_, _, entry := tradingCluster(t, "spot", "USD", "0.01", 7)
+	entry.Shards = ""
+	common, _ := commonView(t, entry)
+	alone := connectTo(t, Config{Lake: must(warehouse.Open(ctx, entry.Lake, warehouse.Options{}))})
+	for name, c := range map[string]*Conn{"alone": alone, "in the common view": common} {
+		for query, want := range unroundedAnswers {
+			got := firstText(ctx, c, nil, withFees+`select regexp_replace(sum(a)::text, '(\.\d*[1-9])0*$|\.0*$', '\1') from (`+query+") q(a)")
+			isRefused := strings.Contains(got, "\n"+want)
+			if got != want && !isRefused {
+				t.Errorf("%s: %s:\n got %s\nwant %s", name, query, got, want)
+			}
+		}
+		const query = "select least(price, 0.001) from trades"
+		if column := must(c.Prepare(ctx, query, nil)).Columns[0]; column.Type.Scale != 3 || strings.Contains(column.Name, "replace_type") {
+			t.Errorf("%s: the column is described as %s %s", name, column.Name, column.Type)
+		}
+	}
+	_, err := alone.engine.WriteParquet(ctx, withFees+"from (unpivot t on price, fee)", filepath.Join(t.TempDir(), "a.parquet"))
+	if err == nil || !strings.Contains(err.Error(), refusal) {
+		t.Errorf("into a file: %v", err)
+	}
+}
