@@ -176,14 +176,19 @@ CREATE OR REPLACE MACRO postgres.format_type(type, modifier) AS
 CREATE OR REPLACE MACRO postgres.regtype_name(x) AS postgres.format_type(x::BIGINT, NULL);
 
 CREATE OR REPLACE MACRO postgres.version() AS 'PostgreSQL {version} compatible, Countinghouse on DuckDB ' || (SELECT library_version FROM pragma_version());
--- Of settings that the statement names, translate.go knows what the session has set.
-CREATE OR REPLACE MACRO postgres.current_setting(x) AS (SELECT any_value(s.setting) FROM postgres.pg_settings s WHERE s.name = lower(x::VARCHAR));
+-- setconfig.go passes the session's settings, or a list that begins with the result.
+CREATE OR REPLACE MACRO postgres.pg_settings(given) AS TABLE SELECT * REPLACE (given[name] AS setting) FROM postgres.pg_settings;
+CREATE OR REPLACE MACRO postgres.setting_in(given, x, may_lack := false) AS
+  coalesce(given[lower(x::VARCHAR)], CASE WHEN NOT may_lack THEN error('there is no setting ' || x) END);
+CREATE OR REPLACE MACRO postgres.current_setting(x) AS x[1];
+CREATE OR REPLACE MACRO postgres.set_config(x) AS x[1];
 CREATE OR REPLACE MACRO postgres.current_database() AS 'countinghouse';
 CREATE OR REPLACE MACRO postgres.current_schema() AS 'public';
 CREATE OR REPLACE MACRO postgres.current_schemas(implicit) AS CASE WHEN implicit THEN ['pg_catalog', 'public'] ELSE ['public'] END;
 -- PostgreSQL's sum of bigints is a numeric, which / does not truncate.
-CREATE OR REPLACE MACRO postgres.summand(x BIGINT) AS x::DECIMAL(19, 0), (x INTEGER) AS x, (x) AS x;
-CREATE OR REPLACE MACRO postgres.not_integer(x BIGINT) AS x::DECIMAL(19, 0), (x INTEGER) AS x::DECIMAL(19, 0), (x TINYINT) AS x::DECIMAL(19, 0), (x) AS x;
+CREATE OR REPLACE MACRO postgres.summand(x) AS replace_type(x, NULL::BIGINT, NULL::DECIMAL(19, 0));
+CREATE OR REPLACE MACRO postgres.not_integer(x) AS postgres.summand(replace_type(replace_type(replace_type(replace_type(x,
+  NULL::TINYINT, NULL::BIGINT), NULL::SMALLINT, NULL::BIGINT), NULL::INTEGER, NULL::BIGINT), NULL::HUGEINT, NULL::DECIMAL(38, 0)));
 CREATE OR REPLACE MACRO postgres.to_hex(x) AS lower(hex(x));
 CREATE OR REPLACE MACRO postgres.continuous(x INTERVAL) AS x, (x TIMESTAMPTZ) AS x, (x) AS x::DOUBLE;
 CREATE OR REPLACE MACRO postgres.series_rows(a, b) AS unnest(generate_series(a, b)), (a, b, step) AS unnest(generate_series(a, b, step));

@@ -1,7 +1,6 @@
 package pgserver
 
 import (
-	"slices"
 	"strings"
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
@@ -32,6 +31,9 @@ func (c *session) commandOf(tokens []sqltext.Token) (*command, error) {
 		}
 		return ""
 	}
+	if len(tokens) == 3 && word(1) == "prepared" && tokens[2].Kind == sqltext.String {
+		return nil, &failure{code: featureNotSupported, message: "there are no prepared transactions"}
+	}
 	switch first := word(0); first {
 	case "begin", "start":
 		return &command{tag: "BEGIN", run: func() error {
@@ -60,25 +62,11 @@ func (c *session) commandOf(tokens []sqltext.Token) (*command, error) {
 	case "unlisten":
 		return &command{tag: "UNLISTEN"}, nil
 	case "discard":
-		return &command{tag: "DISCARD " + strings.ToUpper(word(1)), run: func() error {
-			clear(c.statements)
-			c.settings.reset("all")
-			if word(1) == "all" {
-				c.closeEveryPortal()
-			}
-			return nil
-		}}, nil
+		return c.discard(word(1))
 	case "deallocate":
-		name := word(len(tokens) - 1)
-		return &command{tag: "DEALLOCATE", run: func() error {
-			if name == "all" {
-				clear(c.statements)
-			}
-			delete(c.statements, name)
-			return nil
-		}}, nil
+		return c.deallocate(tokens[len(tokens)-1]), nil
 	case "reset":
-		return &command{tag: "RESET", run: func() error { c.settings.reset(word(1)); return nil }}, nil
+		return c.reset(tokens[1:])
 	case "set":
 		return c.set(tokens[1:])
 	case "show":
@@ -101,6 +89,9 @@ func (c *session) chained(k *command, tokens []sqltext.Token) *command {
 	}
 	end := k.run
 	k.run = func() error {
+		if c.state == idle {
+			return errNoTransaction
+		}
 		level := c.settings.get(isolation)
 		if err := end(); err != nil {
 			return err
@@ -124,61 +115,36 @@ func (c *session) commit() *command {
 	return k
 }
 
-// set parses the tokens after SET: SESSION or LOCAL, a name, TO or =, and a value.
-func (c *session) set(tokens []sqltext.Token) (*command, error) {
-	local := len(tokens) > 0 && tokens[0].Is("local")
-	if local || len(tokens) > 0 && tokens[0].Is("session") {
-		tokens = tokens[1:]
+func (c *session) discard(what string) (*command, error) {
+	switch what {
+	case "temp", "temporary":
+		return &command{tag: "DISCARD TEMP"}, nil
+	case "plans", "sequences":
+		return &command{tag: "DISCARD " + strings.ToUpper(what)}, nil
+	case "all":
+		return &command{tag: "DISCARD ALL", run: func() error {
+			if c.state != idle {
+				return &failure{code: activeTransaction, message: "DISCARD ALL cannot run in a transaction"}
+			}
+			clear(c.statements)
+			c.closeEveryPortal()
+			c.settings.resetAll()
+			c.enter(idle, true)
+			return nil
+		}}, nil
 	}
-	nothing := &command{tag: "SET"}
-	if len(tokens) < 2 {
-		return nil, &failure{code: syntaxError, message: "SET needs a name and a value"}
+	return nil, &failure{code: syntaxError, message: "DISCARD needs ALL, PLANS, SEQUENCES or TEMP"}
+}
+
+func (c *session) deallocate(name sqltext.Token) *command {
+	if name.Is("all") {
+		return &command{tag: "DEALLOCATE ALL", run: func() error { clear(c.statements); return nil }}
 	}
-	name, value := tokens[0].Name(), tokens[1:]
-	switch name {
-	case "transaction":
-		return &command{tag: "SET", run: func() error { return c.setLevel(isolation, levelIn(tokens)) }}, nil
-	case "characteristics":
-		return &command{tag: "SET", run: func() error { return c.setLevel(defaultIsolation, levelIn(tokens)) }}, nil
-	case "authorization", "role", "constraints":
-		return nothing, nil // they have no effect here
-	case "time": // SET TIME ZONE
-		name, value = "timezone", tokens[2:]
-	case "names":
-		name = "client_encoding"
-	}
-	if len(value) > 0 && (value[0].Is("=") || value[0].Is("to")) {
-		value = value[1:]
-	}
-	if strings.EqualFold(name, "timezone") {
-		return &command{tag: "SET", run: func() error { return c.settings.setFor(local, name, zoneText(value)) }}, nil
-	}
-	var parts []string
-	for _, t := range value {
-		if t.Is(",") {
-			continue
-		}
-		parts = append(parts, plain(t))
-	}
-	text := strings.Join(parts, ", ")
-	return &command{tag: "SET", run: func() error {
-		before := c.settings.get(name)
-		if strings.EqualFold(text, "default") {
-			c.settings.reset(name)
-		} else if err := c.settings.setFor(local && c.state != idle, name, text); err != nil {
-			return err
-		}
-		i := slices.IndexFunc(reportedSettings, func(s string) bool { return strings.EqualFold(s, name) })
-		if after := c.settings.get(name); i >= 0 && after != before {
-			c.backend.Send(&pgproto3.ParameterStatus{Name: reportedSettings[i], Value: after})
-		}
-		if hint := fixedSettings[name]; hint != "" && !strings.EqualFold(text, c.settings.get(name)) {
-			c.backend.Send(&pgproto3.NoticeResponse{
-				Severity: "WARNING", SeverityUnlocalized: "WARNING", Code: "01000", Message: name + " stays " + c.settings.get(name), Hint: hint,
-			})
-		}
-		return nil
-	}}, nil
+	return &command{tag: "DEALLOCATE", run: func() error {
+		_, err := c.statement(name.Name())
+		delete(c.statements, name.Name())
+		return err
+	}}
 }
 
 func plain(t sqltext.Token) string {
@@ -200,23 +166,17 @@ func (c *session) show(tokens []sqltext.Token) *command {
 		}
 		return columns
 	}
-	words := make([]string, len(tokens))
-	for i, t := range tokens {
-		words[i] = t.Name()
+	name, rest := settingName(tokens)
+	if len(rest) > 0 {
+		return nil
 	}
-	name := strings.Join(words, " ")
-	switch name {
-	case "all":
+	if name == "all" {
 		return &command{tag: "SHOW", columns: text("name", "setting", "description"), rows: func() (rows [][]string) {
 			for _, name := range c.settings.names() {
 				rows = append(rows, []string{name, c.settings.get(name), ""})
 			}
 			return rows
 		}}
-	case "transaction isolation level":
-		name = "transaction_isolation"
-	case "time zone":
-		name = "timezone"
 	}
 	if _, known := c.settings.values[name]; !known {
 		return nil

@@ -18,6 +18,8 @@ const (
 	outOfRange           = "22003"
 	invalidValue         = "22023"
 	invalidText          = "22P02"
+	activeTransaction    = "25001"
+	noTransaction        = "25P01"
 	readOnlyTransaction  = "25006"
 	failedTransaction    = "25P02"
 	invalidStatementName = "26000"

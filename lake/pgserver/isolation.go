@@ -33,20 +33,10 @@ func noLevel(level string) error {
 
 // setLevel sets isolation or defaultIsolation, unless level is empty.
 func (c *session) setLevel(name, level string) error {
-	level = strings.ToLower(level)
-	switch {
-	case level == "":
+	if level == "" {
 		return nil
-	case !isLevel(level):
-		return noLevel(level)
-	case name == isolation && c.pinned != nil && level != c.settings.get(isolation):
-		return &failure{code: "25001", message: "the isolation level must be set before any query"}
 	}
-	c.settings.values[name] = level
-	if c.state == idle {
-		c.unpin()
-	}
-	return nil
+	return c.change(change{name: name, value: level})
 }
 
 // pin returns the state that the transaction reads, or nil if each statement reads the newest. Nobody writes, so one state
@@ -64,5 +54,6 @@ func (c *session) unpin() {
 	if c.pinned != nil {
 		c.pinned.Release()
 	}
-	c.pinned, c.settings.values[isolation] = nil, c.settings.get(defaultIsolation)
+	c.pinned = nil
+	c.settings.put(isolation, c.settings.get(defaultIsolation))
 }

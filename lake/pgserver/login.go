@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"maps"
 	"net"
 	"regexp"
 	"runtime/debug"
@@ -109,22 +108,15 @@ func (c *session) login(m *pgproto3.StartupMessage) error {
 		return &failure{code: invalidCatalogName, message: "there is no database " + quoteName(name), hint: "The only one is " + databaseName + "."}
 	}
 	c.settings = newSettings(c.server.config, c.server.engine.Zone)
-	c.settings.checkSkipped = c.server.engine.CheckSkipped
-	for name, value := range startupSettings(m.Parameters) {
-		if err := c.settings.set(name, value); err != nil {
-			return err
-		}
+	c.settings.user, c.settings.checkSkipped = c.user, c.server.engine.CheckSkipped
+	if err := c.settings.logIn(startupSettings(m.Parameters)); err != nil {
+		return err
 	}
-	c.settings.login = maps.Clone(c.settings.values)
-	z := &c.settings.zones
-	z.login, z.reported = z.now, z.now
 	if !c.server.add(c) {
 		return &failure{code: tooManyConnections, message: "there are too many connections", hint: "Close some, or raise the limit of the server."}
 	}
 	c.backend.Send(&pgproto3.AuthenticationOk{})
-	for _, name := range reportedSettings {
-		c.backend.Send(&pgproto3.ParameterStatus{Name: name, Value: c.settings.get(name)})
-	}
+	c.reportSettings()
 	c.backend.Send(&pgproto3.BackendKeyData{ProcessID: c.id, SecretKey: c.key})
 	return nil
 }

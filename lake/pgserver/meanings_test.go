@@ -55,7 +55,7 @@ func testMeanings(t *testing.T, e *query.Engine) {
 		"BEGIN; SET LOCAL dialect = postgresql; COMMIT": ownDialect, "BEGIN; SET dialect = postgresql; ROLLBACK": ownDialect,
 		"BEGIN; SET LOCAL statement_timeout = 900000; SET dialect = postgresql; COMMIT": postgresDialect,
 	} {
-		_, err := conn.Exec(t.Context(), "RESET ALL; "+text)
+		_, err := conn.Exec(t.Context(), "RESET ALL; COMMIT; "+text)
 		if got, _ := one(t, conn, "SHOW dialect"); err != nil || got != want {
 			t.Errorf("%s: %v, %v", text, got, err)
 		}

@@ -33,7 +33,8 @@ type portal struct {
 	skips     bool // a MOVE is running
 	// holds is set for a cursor WITH HOLD, and isHeld once its transaction has committed.
 	holds, isHeld bool
-	declared      uint64 // the number of a cursor in its session
+	declared      uint64   // the number of a cursor in its session
+	changes       []change // see settingUse
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -179,6 +180,9 @@ func (p *portal) send(rowsMax int) (sent int, err error) {
 				return sent, nil
 			}
 		}
+		if err := p.makeChanges(); err != nil {
+			return sent, err
+		}
 		to := p.result.BatchEnd(p.next)
 		if rowsMax > 0 {
 			to = min(to, p.next+rowsMax-sent)
@@ -214,14 +218,18 @@ func (p *portal) start() (err error) {
 	if p.conn, err = p.session.engine(); err != nil {
 		return err
 	}
-	if err := p.conn.SetZone(p.ctx, p.session.settings.zones.now); err != nil {
+	if err := p.conn.SetZone(p.ctx, p.session.settings.zone); err != nil {
 		return err
 	}
 	at, err := p.session.pin(p.ctx)
 	if err != nil {
 		return err
 	}
-	p.result, err = p.conn.RunAt(p.session.skipping(p.ctx), at, p.of.query, p.values)
+	current, err := p.withSettings()
+	if err != nil {
+		return err
+	}
+	p.result, err = p.conn.RunAt(p.session.skipping(p.ctx), at, current, p.values)
 	if err == nil {
 		p.session.server.metrics.running.Inc()
 	}

@@ -63,6 +63,7 @@ type statement struct {
 	query      *query.Statement
 	parameters []uint32    // type OIDs
 	copy       *copyFormat // set if the query's rows are sent as those of COPY
+	source     *source     // set if the query uses settings
 }
 
 // run answers messages until the client disconnects or violates the protocol.
@@ -142,7 +143,11 @@ func (c *session) fatal(err error) {
 
 func (c *session) ready() error {
 	_ = c.conn.SetWriteDeadline(time.Time{}) // a canceled statement may have left a deadline
-	c.reportZone()
+	if c.state == idle {
+		c.enter(idle, true)
+	}
+	c.warnOfZone()
+	c.reportSettings()
 	c.backend.Send(&pgproto3.ReadyForQuery{TxStatus: c.state})
 	return c.backend.Flush()
 }
@@ -161,7 +166,9 @@ func (c *session) fail(err error) {
 		c.server.config.Log.Warn("a statement failed", "user", c.user, "error", err)
 	}
 	c.backend.Send(f.response("ERROR"))
-	if c.state == inTransaction {
+	if c.state == idle {
+		c.enter(idle, false)
+	} else {
 		c.state = failed
 	}
 }
@@ -276,7 +283,11 @@ func (c *session) prepareQuery(tokens []sqltext.Token, parameters []uint32) (*st
 	defer cancel(nil)
 	s := &statement{}
 	err = c.timed(ctx, cancel, func() (err error) {
-		text := c.translate(tokens)
+		var use settingUse
+		text := c.translate(tokens, &use)
+		if use.after != nil {
+			s.source = &source{text: sqltext.Join(tokens), types: types, translated: text}
+		}
 		if s.query, err = conn.Prepare(c.skipping(ctx), text, types); err != nil {
 			c.server.config.Log.Debug("a statement was refused", "user", c.user, "error", err, "statement", sqltext.Join(tokens), "translated", text)
 		}

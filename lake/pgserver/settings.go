@@ -1,7 +1,9 @@
 package pgserver
 
 import (
+	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,40 +26,56 @@ var reportedSettings = []string{
 	"is_superuser", "server_encoding", "server_version", "session_authorization", "standard_conforming_strings", "TimeZone",
 }
 
-// settings are what SHOW shows and SET changes. Only statement_timeout, timezone, dialect, skip_clusters and the isolation levels have an effect. The
-// others exist because clients expect them.
-type settings struct {
-	config  Config
+// snapshot has the values of all settings at one moment. Its map is never changed, so snapshots can share it.
+type snapshot struct {
 	values  map[string]string // by their names in lower case
-	login   map[string]string // what the connection began with, and RESET returns to
 	timeout time.Duration
-	zones   zones
-	// The end of the transaction restores one of these.
-	committing, rollingBack undoable
+	zone    *time.Location
+}
 
+func (s snapshot) get(name string) string { return s.values[strings.ToLower(name)] }
+
+func (s snapshot) names() []string { return slices.Sorted(maps.Keys(s.values)) }
+
+func (s *snapshot) put(name, value string) {
+	if old, found := s.values[name]; !found || old != value {
+		s.values = maps.Clone(s.values)
+		s.values[strings.Clone(name)] = strings.Clone(value) // not a part of a long statement
+	}
+}
+
+// take gives one setting the value that it has in another snapshot.
+func (s *snapshot) take(name string, from snapshot) {
+	s.put(name, from.values[name])
+	switch name {
+	case "timezone":
+		s.zone = from.zone
+	case "statement_timeout":
+		s.timeout = from.timeout
+	}
+}
+
+// settings are what SHOW shows and SET changes. Only statement_timeout, timezone, dialect, skip_clusters and the
+// isolation levels affect statements.
+type settings struct {
+	snapshot
+	login     snapshot // after RESET
+	committed snapshot // after ROLLBACK
+	lasting   snapshot // after COMMIT; SET LOCAL does not change it
+	reported  snapshot // what the client was told last
+	westward  string   // an offset that was read as in POSIX, until the client is warned
+
+	config       Config
+	user         string
+	namedZone    func(name string) (*time.Location, error)
 	checkSkipped func(names string) error
 }
 
-// undoable has the settings, besides the time zone, that a transaction can undo.
-type undoable struct{ dialect, skipped string }
-
-func (s *settings) undoable() undoable { return undoable{s.get(dialect), s.get(query.SkipSetting)} }
-
-func (s *settings) restore(u undoable) {
-	s.values[dialect], s.values[query.SkipSetting] = u.dialect, u.skipped
-}
-
-// keep makes the value of one setting, or of all, outlast a commit.
-func (s *settings) keep(name string) {
-	switch strings.ToLower(name) {
-	case "all":
-		s.committing = s.undoable()
-	case dialect:
-		s.committing.dialect = s.get(name)
-	case query.SkipSetting:
-		s.committing.skipped = s.get(name)
-	}
-}
+const (
+	settingsMax     = 256     // of a session
+	settingBytesMax = 8 << 10 // of a name with its value
+	sessionUser     = "session_authorization"
+)
 
 var defaultSettings = map[string]string{
 	"application_name": "", "bytea_output": "hex", "client_encoding": "UTF8", "client_min_messages": "notice", "datestyle": "ISO, MDY",
@@ -68,19 +86,69 @@ var defaultSettings = map[string]string{
 	"transaction_isolation": "read committed", "transaction_read_only": "on", dialect: ownDialect, query.SkipSetting: "",
 }
 
-// fixedSettings cannot be changed, because values are always sent in these formats.
-var fixedSettings = map[string]string{
-	"client_encoding": "Clients must use UTF8.", "datestyle": "Dates are written as ISO 8601.",
-	"intervalstyle": "", "server_version": "", "server_version_num": "",
-	"standard_conforming_strings": "Write E'' for a text with escapes.", "transaction_read_only": "", "default_transaction_read_only": "",
+var on = regexp.MustCompile(`(?i)^(on|t|true|y|yes|1)$`)
+
+// fixedSettings keep their values. Each accepts what drivers send when they connect, and refuses the rest.
+var fixedSettings = map[string]struct {
+	accepts *regexp.Regexp
+	warns   bool // if the value differs from the one that stays
+	hint    string
+}{
+	"client_encoding":             {accepts: regexp.MustCompile(`(?i)^'?(utf-?8|unicode)'?$`), hint: "Clients must use UTF8."},
+	"datestyle":                   {accepts: regexp.MustCompile(`(?i)^(iso|mdy|dmy|ymd|us|[, ])+$`), warns: true, hint: "Dates are written as ISO 8601."},
+	"intervalstyle":               {accepts: regexp.MustCompile(`(?i)^(postgres|iso_8601)$`), warns: true},
+	"bytea_output":                {accepts: regexp.MustCompile(`(?i)^(hex|escape)$`), warns: true},
+	"standard_conforming_strings": {accepts: on, hint: "Write E'' for a text with escapes."},
+	"transaction_read_only":       {accepts: onOrOff}, "default_transaction_read_only": {accepts: onOrOff},
+
+	"server_version": {}, "server_version_num": {}, "server_encoding": {}, "integer_datetimes": {}, "in_hot_standby": {}, "is_superuser": {},
+	"lc_collate": {}, "lc_ctype": {}, "max_identifier_length": {}, "max_index_keys": {},
+}
+
+func isUTF8(encoding string) bool {
+	return fixedSettings["client_encoding"].accepts.MatchString(encoding)
+}
+
+var onOrOff = regexp.MustCompile(on.String() + `|^(off|f|false|n|no|0)$`)
+
+// idleSetting matches the settings of PostgreSQL that change no answer here: those of its planner, memory, locks, logs
+// and writes. A session only remembers them.
+var idleSetting = regexp.MustCompile(`^(enable_\w*(scan|join|loop|agg|aggregate|sort|material|memoize|merge|append|hash|pruning)|` +
+	`(jit|geqo|log|track|tcp|ssl|lc|wal|idle|effective|parallel|max_parallel|min_parallel|default_table|xml)\w*|\w+_(cost|collapse_limit|buffers|deferrable)|` +
+	`(maintenance_)?work_mem|hash_mem_multiplier|temp_(file_limit|tablespaces)|(lock|deadlock|transaction)_timeout|client_connection_check_interval|` +
+	`plan_cache_mode|cursor_tuple_fraction|constraint_exclusion|synchronous_commit|synchronize_seqscans|check_function_bodies|escape_string_warning|` +
+	`backslash_quote|default_(statistics_target|text_search_config|with_oids)|session_replication_role|max_connections|block_size|role)$`)
+
+// isCustom reports whether a setting is an application's own variable, such as app.account.
+func isCustom(name string) bool { return strings.Contains(name, ".") }
+
+func noSetting(name string) error {
+	return &failure{code: undefinedObject, message: "there is no setting " + quoteName(name), hint: "SHOW ALL lists them. A variable of your own needs a dot, as in SET app.account = 7."}
 }
 
 func newSettings(c Config, zone func(name string) (*time.Location, error)) *settings {
-	s := &settings{config: c, values: maps.Clone(defaultSettings), login: defaultSettings, zones: zones{named: zone}}
-	s.zones.login, _ = zone("") // the default never fails
-	s.setZone(s.zones.login)
+	s := &settings{config: c, snapshot: snapshot{values: defaultSettings}, namedZone: zone}
+	z, _ := zone("") // the default never fails
+	s.setZone(z)
 	s.setTimeout(c.StatementTimeout)
+	s.login = s.snapshot
 	return s
+}
+
+// logIn takes the settings of a connection's first message. Clients read the fixed ones back, so of these only the
+// encoding must fit.
+func (s *settings) logIn(given map[string]string) error {
+	for name, value := range given {
+		name = strings.ToLower(name)
+		if _, isFixed := fixedSettings[name]; isFixed && name != "client_encoding" {
+			continue
+		}
+		if err := s.set(name, value); err != nil {
+			return err
+		}
+	}
+	s.login, s.lasting, s.committed = s.snapshot, s.snapshot, s.snapshot
+	return nil
 }
 
 func (s *settings) setTimeout(d time.Duration) {
@@ -88,81 +156,119 @@ func (s *settings) setTimeout(d time.Duration) {
 		d = s.config.StatementTimeoutMax
 	}
 	s.timeout = d
-	s.values["statement_timeout"] = strconv.FormatInt(d.Milliseconds(), 10) + "ms"
+	s.put("statement_timeout", strconv.FormatInt(d.Milliseconds(), 10)+"ms")
 }
 
-func (s *settings) get(name string) string { return s.values[strings.ToLower(name)] }
+// change is what a SET, a RESET or a call of set_config asks for.
+type change struct {
+	name, value string // the name is in lower case
+	resets      bool
+	local       bool // it ends with the transaction
+}
 
-func (s *settings) names() []string { return slices.Sorted(maps.Keys(s.values)) }
+func (s *settings) apply(k change) error {
+	_, exists := s.values[k.name]
+	switch {
+	case k.resets && k.name == "all":
+		s.resetAll()
+		return nil
+	case !exists && !isCustom(k.name) && !idleSetting.MatchString(k.name):
+		return noSetting(k.name)
+	case k.resets && !exists:
+		return nil
+	case k.resets:
+		s.take(k.name, s.login)
+	default:
+		if err := s.set(k.name, k.value); err != nil {
+			return err
+		}
+	}
+	if !k.local {
+		s.lasting.take(k.name, s.snapshot)
+	}
+	return nil
+}
 
-// set changes a setting. Fixed settings keep their value without an error, because nearly
-// every client sets its date style when it connects, and then reads it
-// back.
+func (s *settings) resetAll() {
+	level := s.get(isolation)
+	s.restore(s.login)
+	s.put(isolation, level)
+	s.lasting = s.snapshot
+}
+
+// restore returns to an earlier snapshot. As in PostgreSQL, a variable that has been set since stays, and is empty.
+func (s *settings) restore(earlier snapshot) {
+	for name := range s.values {
+		if isCustom(name) {
+			earlier.put(name, earlier.values[name])
+		}
+	}
+	s.snapshot = earlier
+}
+
+// endTransaction undoes SET LOCAL, and without a commit also SET.
+func (s *settings) endTransaction(commit bool) {
+	if commit {
+		s.committed = s.lasting
+	}
+	s.restore(s.committed)
+	s.lasting, s.committed = s.snapshot, s.snapshot
+}
+
+// set checks a value, and makes it the present one.
 func (s *settings) set(name, value string) error {
-	name = strings.ToLower(name)
-	if name == "statement_timeout" {
+	if err := s.checkRoom(name, value); err != nil {
+		return err
+	}
+	if fixed, isFixed := fixedSettings[name]; isFixed {
+		if fixed.accepts == nil || !fixed.accepts.MatchString(value) {
+			return &failure{code: invalidValue, message: name + " stays " + s.get(name) + ", and cannot be " + quoteName(value), hint: fixed.hint}
+		}
+		return nil
+	}
+	switch name {
+	case "statement_timeout":
 		d, err := parseDuration(value)
-		if err != nil {
+		if err != nil || d < 0 {
 			return &failure{code: invalidValue, message: "statement_timeout can not be " + quoteName(value), hint: "Give milliseconds, or a text such as '30s' or '5min'."}
 		}
 		s.setTimeout(d)
 		return nil
-	}
-	if name == "timezone" {
-		z, err := s.zones.parse(value)
+	case "timezone":
+		z, err := s.parseZone(value)
 		if err != nil {
 			return &failure{code: invalidValue, message: err.Error()}
 		}
 		s.setZone(z)
 		return nil
-	}
-	if name == query.SkipSetting {
+	case query.SkipSetting:
 		if err := s.checkSkipped(value); err != nil {
 			return &failure{code: invalidValue, message: err.Error()}
 		}
-	}
-	if name == dialect {
+	case dialect:
 		if value = strings.ToLower(value); value != ownDialect && value != postgresDialect {
 			return &failure{code: invalidValue, message: "there is no dialect " + quoteName(value), hint: "Use postgresql or duckdb."}
 		}
-	}
-	if (name == isolation || name == defaultIsolation) && !isLevel(value) {
-		return noLevel(value)
-	}
-	if name == "client_encoding" {
-		if !isUTF8(value) {
-			return &failure{code: invalidValue, message: "the encoding " + value + " is not supported", hint: fixedSettings[name]}
+	case isolation, defaultIsolation:
+		if value = strings.ToLower(value); !isLevel(value) {
+			return noLevel(value)
+		}
+	case "role", sessionUser:
+		if value != s.user && value != "none" {
+			return &failure{code: featureNotSupported, message: "a session cannot become " + quoteName(value), hint: "There are no roles: every user reads all rows."}
 		}
 	}
-	if _, fixed := fixedSettings[name]; !fixed {
-		s.values[name] = value
-	}
+	s.put(name, value)
 	return nil
 }
 
-func isUTF8(encoding string) bool {
-	plain := strings.ToUpper(strings.Trim(strings.ReplaceAll(encoding, "-", ""), "'"))
-	return plain == "UTF8" || plain == "UNICODE"
-}
-
-// reset restores the default of one setting, or of all.
-func (s *settings) reset(name string) {
-	name = strings.ToLower(name)
-	switch value, ok := s.login[name]; {
-	case name == "all":
-		s.values = maps.Clone(s.login)
-		s.setTimeout(s.config.StatementTimeout)
-		s.setZone(s.zones.login)
-	case name == "timezone", name == "time": // RESET TIME ZONE
-		s.setZone(s.zones.login)
-	case name == "statement_timeout":
-		s.setTimeout(s.config.StatementTimeout)
-	case ok:
-		s.values[name] = value
-	default:
-		delete(s.values, name)
+func (s *settings) checkRoom(name, value string) error {
+	_, exists := s.values[name]
+	isFull := !exists && len(s.values) >= settingsMax
+	if isFull || len(name)+len(value) > settingBytesMax {
+		return &failure{code: limitExceeded, message: fmt.Sprintf("a session has at most %d settings of %d bytes each", settingsMax, settingBytesMax)}
 	}
-	s.keep(name)
+	return nil
 }
 
 var durationUnits = map[string]time.Duration{

@@ -15,11 +15,11 @@ import (
 
 // translate returns a statement in DuckDB's dialect. It changes only references to
 // PostgreSQL's catalogs, types and settings, the aliases of functions in FROM, numbers with an exponent, and the forms of meanings.go and dialect.go.
-func (c *session) translate(tokens []sqltext.Token) string {
+func (c *session) translate(tokens []sqltext.Token, use *settingUse) string {
 	if c.settings.get(dialect) == postgresDialect {
 		tokens = inPostgresDialect(tokens)
 	}
-	t := translator{session: c, catalog: c.server.catalog, in: withEscapes(tokens), clauses: []string{""}}
+	t := translator{session: c, catalog: c.server.catalog, use: use, in: withEscapes(slices.Clone(tokens)), clauses: []string{""}}
 	for t.at < len(t.in) {
 		t.step()
 	}
@@ -29,6 +29,7 @@ func (c *session) translate(tokens []sqltext.Token) string {
 type translator struct {
 	*session
 	catalog *catalog
+	use     *settingUse
 	in, out []sqltext.Token
 	at      int // next token of in
 	// clauses holds the keyword of the current clause for each level of brackets.
@@ -153,6 +154,11 @@ func (t *translator) name() bool {
 		return false
 	case t.peek(1).Is("("):
 		return t.function(name)
+	case name == "pg_settings" && dot:
+		return false
+	case name == "pg_settings":
+		t.settingsView()
+		return true
 	case t.catalog.views[name] && strings.HasPrefix(name, "pg_"): // views without this prefix are internal
 		t.put(1, t.catalog.names[name])
 		return true
@@ -177,24 +183,14 @@ func literal(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + 
 
 // function translates the call of the function whose name is the next token.
 func (t *translator) function(name string) bool {
-	argument := t.peek(2)
 	switch {
 	case name == "lateral": // followed by a subquery
 		return false
-	case name == "current_setting" && argument.Kind == sqltext.String:
-		value, known := t.settings.values[strings.ToLower(plain(argument))]
-		if text := literal(value); known {
-			t.put(t.call(), text)
-		} else {
-			t.put(t.call(), "NULL")
-		}
+	case name == "current_setting":
+		t.currentSetting()
 		return true
-	case name == "set_config" && argument.Kind == sqltext.String && t.peek(4).Kind == sqltext.String:
-		if err := t.settings.setFor(t.peek(6).Is("true"), plain(argument), plain(t.peek(4))); err != nil {
-			t.put(t.call(), "error("+literal(err.Error())+")")
-			return true
-		}
-		t.put(t.call(), literal(t.settings.get(plain(argument))))
+	case name == "set_config":
+		t.setConfig()
 		return true
 	case name == "format" && t.format():
 		return true
@@ -258,7 +254,7 @@ func (t *translator) functionInFrom(name string) bool {
 	} else {
 		column = quoteName(column)
 	}
-	inner := translator{session: t.session, catalog: t.catalog, in: t.in[t.at : t.at+n : t.at+n], clauses: []string{""}}
+	inner := translator{session: t.session, catalog: t.catalog, use: t.use, in: t.in[t.at : t.at+n : t.at+n], clauses: []string{""}}
 	for inner.at < len(inner.in) {
 		inner.step()
 	}
@@ -413,7 +409,7 @@ func columnName(name string) string {
 	if t.call() != len(t.in) {
 		return name
 	}
-	if m[1] == "to_numeric" { // a cast has the name of its operand
+	if m[1] == "to_numeric" || m[1] == "not_integer" { // a cast has the name of its operand
 		return columnName(name[len(m[0]) : len(name)-1])
 	}
 	if m[1] == "count_star" {

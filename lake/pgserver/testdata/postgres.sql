@@ -1,5 +1,8 @@
 7 / 2, -7 / 2, 7.0 / 2, 7 / 2.0, 7::float / 2, 1 / 3::numeric
 sum(volume) / count(*), count(*) / 7, max(volume) / 2, sum(price * volume) / sum(volume), avg(price), avg(volume) from trades
+round(sum(price * volume) / sum(volume), 4), round(100.0 * count(*) filter (where volume = 1) / count(*), 1), round(count(*)) / 7 from trades
+floor(price / 0.2), round(sum(sum(volume)) over () / 7, 2), round(sum(price) / 40, 2) from trades group by floor(price / 0.2) order by 1
+sum(x) from (select price * volume as x from trades union all select maker_fee * 0.001 from trades) u
 sum(case when taker_side = 'buy' then 1 else 0 end) / count(*), 100 * sum(distinct volume) / 7 from trades
 sum(volume) filter (where taker_side = 'buy') / 7, sum(maker_fee) / 3 from trades
 sum(volume) over (order by global_seq) / 3 from trades order by global_seq limit 5
@@ -132,7 +135,6 @@ timestamptz '2026-12-14 10:30Z' at time zone 'UTC+8'
 count(t) from (select 1) a left join trades t on false
 t is null from (select 1) a left join trades t on false
 '01-02-03'::date
-lag(x, 1, 0.5) over () from (values (1)) v(x)
 array[1] || null::int[]
 "A" from (select 1 as "a", 2 as "A") t
 corr(price, 1) from trades
@@ -149,6 +151,7 @@ array_length(array[]::int[], 1)
 row(1, null) is not null
 'x' || 1.0::float8::text
 -- refused
+lag(x, 1, 0.5) over () from (values (1)) v(x)
 format(instrument, 1) from trades limit 1
 3 between symmetric 5 and 1
 'abc' like any(array['x%', 'a%'])
