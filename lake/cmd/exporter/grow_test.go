@@ -110,7 +110,7 @@ func (m *terminal) trade(n int, durable bool) {
 }
 
 // The page leads from an up that is killed to three members.
-func TestGrow(t *testing.T) {
+func TestUpGrows(t *testing.T) {
 	const up = "countinghouse up --dir data --listen 127.0.0.1:7070 --http-listen 127.0.0.1:7071 --pg-listen 127.0.0.1:7072 --metrics-listen 127.0.0.1:7073"
 	const load, trades = "countinghouse import --dir data trades.csv", "/v1/feed?types=trade&untilNow=true&after="
 	m, retire := newTerminal(t), manual.Script(t, growPage, "Retire the directory")
@@ -139,7 +139,7 @@ func TestGrow(t *testing.T) {
 	m.says(retire, "up to transaction 3")
 	for _, slip := range []string{
 		up, up + " --engine futures", load, "countinghouse sidecar --dir data/spot --listen 127.0.0.1:0",
-		"countinghouse retire --dir data --to second", "countinghouse restore --from data/spot/lake --shards new.yaml",
+		"countinghouse retire --dir data --to second",
 	} {
 		m.refuses(slip, "is retired")
 	}
@@ -159,8 +159,8 @@ func TestGrow(t *testing.T) {
 	})
 }
 
-// Without retire, a restore into other shards leaves no record behind, and no second writer.
-func TestRestoreFromBesideAStore(t *testing.T) {
+// A restore may be a drill, so only retire ends a directory.
+func TestOnlyRetireEndsADirectory(t *testing.T) {
 	const sidecar = "countinghouse sidecar --dir data --instrument BTC/USDT=1 --listen 127.0.0.1:7070 --http-listen 127.0.0.1:7071"
 	const restore = "countinghouse restore --from data/lake --shards new.yaml"
 	m := newTerminal(t)
@@ -169,17 +169,14 @@ func TestRestoreFromBesideAStore(t *testing.T) {
 	kill := m.start(sidecar)
 	m.trade(1, true)
 	m.says("exporter --once --shards data/shards.yaml --lake data/lake", "")
-	m.refuses(restore, "Stop its writer")
+	m.says(restore, "transaction 1")
 	m.trade(2, false)
 	kill()
-	m.refuses(restore, "are only there")
 
 	m.says("mkdir data/other; cp -r data/lake data/other", "")
 	m.refuses("countinghouse retire --dir data --to venue", "left behind")
 	m.says("rm -r data/other; countinghouse retire --dir data --to venue", "up to transaction 2")
+	m.refuses(sidecar, "is retired")
 	m.says("rm data/retired.txt", "")
 	m.refuses("countinghouse retire --dir data --to venue", "exists")
-	m.says(restore, "transaction 2")
-	m.says(restore, "transaction 2")
-	m.refuses(sidecar, "is retired")
 }

@@ -118,11 +118,6 @@ func (f *flags) run(cmd *cobra.Command) (err error) {
 	if err := f.describeCluster(ctx, contents, cut); err != nil {
 		return err
 	}
-	old, err := f.holdOldStore(ctx, lake, cut.GlobalSeq)
-	if err != nil {
-		return err
-	}
-	defer old.release()
 	return f.shards.Run(ctx, log, func(ctx context.Context, c *client.Client) error {
 		if f.shard != "" && c.Map().Shard(f.shard) == nil {
 			return f.awaitMap(ctx)
@@ -137,9 +132,6 @@ func (f *flags) run(cmd *cobra.Command) (err error) {
 		case errors.Is(err, restore.ErrNotEmpty), errors.Is(err, restore.ErrOwner), errors.Is(err, restore.ErrInUse):
 			return fmt.Errorf("%w: %s: %w", program.ErrUsage, f.target(), err)
 		case err != nil:
-			return err
-		}
-		if err := old.retire(p); err != nil {
 			return err
 		}
 		sequence, err := contents.Sequence(ctx, cut)
