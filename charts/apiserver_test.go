@@ -153,6 +153,11 @@ func TestAPIServerDropsNoCluster(t *testing.T) {
 		if (err != nil) != (step.refusal != "") || !strings.Contains(out, step.refusal) {
 			t.Fatalf("%+v: %s", step, out)
 		}
+		if step.engines == ended && err == nil {
+			if manifest, _ := helm("get", "manifest", "venue"); !strings.Contains(manifest, "name: venue-bonds-history\n") {
+				t.Errorf("an ended engine has shards and no exporter: %.200s", manifest)
+			}
+		}
 	}
 }
 

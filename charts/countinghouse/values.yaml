@@ -270,7 +270,7 @@ engine:
 #   name     of the engine and its cluster. It calls <release>-<name>-writer, with the secret <name>-exchange-tls.
 #   shards   as below. Their names get the prefix <name>-.
 #   enabled  false stops its writers. Shards and exporter go on.
-#   ended    true stops its exporter too, and readers use only its lake.
+#   ended    true makes readers use only its lake. Its exporter stays until an upgrade finds no shards.
 #   sqlOnly  true leaves it out of the feed.
 #   history  its own enabled, lake, keepHot, interval, keepFiles, keepSnapshots, tls.secretName, extraArgs and resources.
 #            The rest comes from history below. The lake is clusters/<name> in history.lake, or on the volume.

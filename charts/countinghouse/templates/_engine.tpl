@@ -15,6 +15,12 @@ An installed writer keeps that choice when the other site comes or goes. */}}
 {{- end }}
 {{- end }}
 
+{{/* The release's name, with a prefix if that name is reserved for imports. Takes the release's context. */}}
+{{- define "countinghouse.defaultEngine" -}}
+{{- $name := include "countinghouse.fullname" . }}
+{{- if regexMatch "^history(-|$)" $name }}engine-{{ end }}{{ $name }}
+{{- end }}
+
 {{- define "countinghouse.checkEngine" -}}
 {{- $other := default dict .values.otherSite }}
 {{- $needsAddress := or $other.replica $other.secretName }}

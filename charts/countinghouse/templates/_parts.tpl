@@ -39,7 +39,14 @@ one cluster, in a context with values of its own. That context also has .Part, w
   {{- $shards := list }}
   {{- if .ended }}
     {{- $_ = set $engine "enabled" false }}
-    {{- $_ = set $history "enabled" false }}
+    {{- /* Helm cannot tell whether the lake is whole, so the exporter and its alerts stay for as long as the shards. */}}
+    {{- $hasShards := false }}
+    {{- if $root.Capabilities.APIVersions.Has "countinghouse.io/v1/InstrumentShard" }}
+      {{- range (lookup "countinghouse.io/v1" "InstrumentShard" $root.Release.Namespace "").items }}
+        {{- $hasShards = or $hasShards (eq .spec.cluster $entry.name) }}
+      {{- end }}
+    {{- end }}
+    {{- $_ = set $history "enabled" (and $history.enabled $hasShards) }}
   {{- else }}
     {{- range .shards }}
       {{- $shards = append $shards (dict "name" (printf "%s-%s" $entry.name .name) "spec" .spec) }}

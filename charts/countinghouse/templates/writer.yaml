@@ -12,7 +12,7 @@
   "name" (include "countinghouse.writer" .)
   "cluster" (include "countinghouse.cluster" .)
   "selector" (include "countinghouse.writerSelector" .)
-  "defaultEngine" (include "countinghouse.fullname" .)
+  "defaultEngine" (include "countinghouse.defaultEngine" .)
   "exporter" (and .Values.history.enabled (printf "%s-checkpoints:7300" (include "countinghouse.history" .)))
 ) }}
 {{- end }}
