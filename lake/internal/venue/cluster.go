@@ -109,13 +109,16 @@ func (c *Cluster) openCertificates() (*identity.Source, error) {
 	return source, nil
 }
 
-// certifiedName returns what certificates call the cluster. Without one, the entry's name stands in.
+// certifiedName returns what certificates call the cluster. Without one, the shard map tells, or the entry's name stands in.
 func (c *Cluster) certifiedName() string {
 	source, _ := c.openCertificates() // Client reports the error
-	if source == nil {
-		return c.Name
+	if source != nil {
+		return source.Self().Cluster
 	}
-	return source.Self().Cluster
+	if m, err := client.LoadMap(c.Shards); err == nil {
+		return m.Cluster
+	}
+	return c.Name
 }
 
 // accepts reports whether the cluster's own servers are known to accept a client's certificate.
