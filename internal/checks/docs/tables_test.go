@@ -122,7 +122,7 @@ func TestBodiesSayTheirOffsets(t *testing.T) {
 	for record.Type(known + 1).Known() {
 		known++
 	}
-	if checked != known-2 { // Deposit and Withdraw share a body, and so do OrderInsert and OrderTriggered, and both asset entries; Countdown is a second one
+	if checked != known-4 { // Deposit and Withdraw share a body, and so do OrderInsert and OrderTriggered, the three asset entries, and both settlements; Countdown is a second one
 		t.Errorf("%d bodies were checked, for %d types of records", checked, known)
 	}
 }
