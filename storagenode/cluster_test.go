@@ -52,9 +52,10 @@ type member struct {
 
 // node is a running member.
 type node struct {
-	replica *replica.Replica
-	server  *storagenode.Server
-	conn    *grpc.ClientConn
+	listener net.Listener
+	replica  *replica.Replica
+	server   *storagenode.Server
+	conn     *grpc.ClientConn
 }
 
 type cluster struct {
@@ -157,7 +158,7 @@ func (m *member) start(l net.Listener) error {
 			return err
 		}
 	}
-	n := new(node)
+	n := &node{listener: l}
 	open := replica.Open
 	if m.cluster.heals {
 		open = replica.OpenOrRepair
@@ -202,6 +203,7 @@ func (m *member) stop() {
 		return
 	}
 	n.server.Stop()
+	n.listener.Close() // Serve may not have taken it yet
 	if err := n.replica.Close(); err != nil {
 		m.t.Errorf("close %s: %v", m.id, err)
 	}
