@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 
@@ -12,6 +14,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 )
 
@@ -38,7 +42,15 @@ type clusterResult struct {
 	Error   string        `json:"error,omitempty"`
 	Report  clusterReport `json:"report,omitempty"`
 
-	err error
+	history lineage.Name
+	err     error
+}
+
+// fail notes an error, unless it is nil.
+func (r *clusterResult) fail(err error) {
+	if err != nil {
+		r.OK, r.Error, r.err = false, err.Error(), fmt.Errorf("cluster %s: %w", r.Cluster, err)
+	}
 }
 
 // examiner makes the report of a running cluster.
@@ -54,14 +66,17 @@ func examineClusters(ctx context.Context, p *output.Printer, file string, timeou
 	results := make([]clusterResult, len(all))
 	var examining sync.WaitGroup
 	for i, c := range all {
-		examining.Go(func() { results[i] = examineCluster(c, timeout, examine) })
+		examining.Go(func() { results[i] = examineCluster(ctx, c, timeout, examine) })
 	}
 	examining.Wait()
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	var failed error
-	for _, r := range results {
+	seen := clusters.Histories{}
+	for i := range results {
+		r := &results[i]
+		r.fail(seen.Add(r.Cluster, r.history))
 		failed = errors.Join(failed, r.err)
 	}
 	if p.Format == output.JSON {
@@ -71,8 +86,8 @@ func examineClusters(ctx context.Context, p *output.Printer, file string, timeou
 	return failed
 }
 
-func examineCluster(c clusters.Cluster, timeout durationFlag, examine examiner) clusterResult {
-	r := clusterResult{Cluster: c.Name, Ended: c.HasEnded()}
+func examineCluster(ctx context.Context, c clusters.Cluster, timeout durationFlag, examine examiner) clusterResult {
+	r := clusterResult{Cluster: c.Name, OK: true, Ended: c.HasEnded()}
 	var err error
 	if c.HasEnded() {
 		err = findLake(c.Lake)
@@ -84,11 +99,36 @@ func examineCluster(c clusters.Cluster, timeout durationFlag, examine examiner) 
 	} else if r.Report != nil {
 		err = r.Report.check()
 	}
-	r.OK = err == nil
-	if err != nil {
-		r.Error, r.err = err.Error(), fmt.Errorf("cluster %s: %w", c.Name, err)
+	if err == nil {
+		r.history, err = historyOf(ctx, c, timeout)
 	}
+	r.fail(err)
 	return r
+}
+
+// historyOf fails if a cluster's lake belongs to other shards.
+func historyOf(ctx context.Context, c clusters.Cluster, timeout durationFlag) (lineage.Name, error) {
+	var lake lakehead.Head
+	if filepath.IsAbs(c.Lake) {
+		lake, _ = lakehead.Read(c.Lake) // it may be on another machine; "lake verify" judges it
+	}
+	if c.HasEnded() {
+		return lake.History, nil
+	}
+	t := target{shards: c.Shards, tlsDir: c.TLSDir, timeout: timeout}
+	shards, err := t.connect()
+	if err != nil {
+		return "", err
+	}
+	defer shards.Close()
+	if shards.JournalShard() == nil {
+		return lake.History, nil
+	}
+	ctx, cancel := t.bounded(ctx)
+	defer cancel()
+	journal, err := shards.Journal(ctx)
+	history := journal.GetIdentity().Name()
+	return history, cmp.Or(reached(err), c.CheckLake(lake.History, history))
 }
 
 // findLake fails if a lake's directory is missing or empty. This program cannot look into a bucket.

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -49,6 +50,18 @@ func TestStatusAndVerifyNameEachAbsentCluster(t *testing.T) {
 			if named != absent || program.ExitCode(failure) != wantCode || len(got.Clusters[0].Report) == 0 {
 				t.Errorf("%s: %v: %s", command, failure, out)
 			}
+		}
+	}
+	metadata := filepath.Join(dir, "other/exchange/terms/metadata")
+	os.MkdirAll(metadata, 0o700)
+	os.WriteFile(filepath.Join(metadata, "v1.metadata.json"), []byte(`{"properties": {"countinghouse.through": "9", "countinghouse.history": "00000000000000aa@0"}}`), 0o600)
+	os.Symlink(w.Shards(), filepath.Join(dir, "link.yaml"))
+	for want, c := range map[string]clusters.Cluster{
+		"own lake": {Name: "spot", Shards: w.Shards(), Lake: "other"}, "same history as cluster spot": {Name: "twin", Shards: "link.yaml"},
+	} {
+		clusters.Put(file, c)
+		if _, _, err := execute(t, "status", "--clusters", file, "--timeout", "1m"); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %s", err, want)
 		}
 	}
 	for _, line := range []string{"status --shards x", "status --exchange x", "verify x", "verify --clusters x"} {

@@ -98,7 +98,7 @@ func (f *feedTail) run(cmd *cobra.Command, t *target, req *feedpb.FollowRequest,
 	cmd.SetOut(file)
 	err = f.print(cmd, t, req, last, format, file.Mark)
 	if err != nil {
-		err = fmt.Errorf("%w (the position is kept in %s)", err, f.positionFile)
+		err = fmt.Errorf("%w (to go on from another position, write it into %s)", err, f.positionFile)
 	}
 	return errors.Join(err, file.Close(cmd.Context()))
 }

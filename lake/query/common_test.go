@@ -15,6 +15,7 @@ import (
 
 	ch "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/internal/venue"
 	"github.com/countinghouse/countinghouse/lake/laketest"
@@ -213,6 +214,15 @@ func TestTheCommonView(t *testing.T) {
 				t.Errorf("got %s, want %q", got, want)
 			}
 		}
+	})
+
+	t.Run("the catalog gets no other cluster's lake", func(t *testing.T) {
+		c, _ := commonView(t, clusters.Cluster{Name: "a", Shards: spot.Shards, Lake: coin.Lake})
+		listed := c.engine.Clusters.Clusters()[0]
+		wait.Limit(time.Minute).Until(t, "the shards have answered in time", func() bool {
+			_, err := listed.OwnLake(ctx)
+			return strings.Contains(fmt.Sprint(err), "own lake")
+		})
 	})
 
 	t.Run("silent shards are given up early", func(t *testing.T) {

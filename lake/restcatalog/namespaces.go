@@ -26,7 +26,7 @@ func lakesOf(v *venue.Venue) lakes {
 		switch {
 		case c.Lake == "":
 		case all[name] == nil:
-			all[name] = c.OpenLake
+			all[name] = c.OwnLake
 		default:
 			all[name] = func(context.Context) (*warehouse.Lake, error) {
 				return nil, fmt.Errorf("cluster %s and another one have the namespace %s: give each its own", c.Name, name)

@@ -64,7 +64,7 @@ func (v *venue) errNoEngine(engine string) error {
 	case engine == "":
 		return status.Errorf(codes.InvalidArgument, "several engines publish here: set the field engine to one of %s", known)
 	}
-	return status.Errorf(codes.PermissionDenied, "engine %.140q does not publish here, only %s: check the name, or add it with: %s", engine, known, v.up.commandFor("NAME"))
+	return status.Errorf(codes.PermissionDenied, "engine %.140q does not publish here, only %s: check the name, or add an engine under a new name with: %s", engine, known, v.up.commandFor("NAME"))
 }
 
 // Publish serves pb.SidecarServer.

@@ -111,6 +111,11 @@ func TestEnginesComeAndGoBesideEachOther(t *testing.T) {
 		t.Errorf("it prints %+v", u.firstSteps)
 	}
 	u.endsWith("engine futures: ")
+	must(0, os.Rename(filepath.Join(dir, "options"), home))
+	u = startUp(t, dir, "")
+	u.trade("spot", 2, "A", stored)
+	u.endsWith("has the records of another engine")
+	must(0, os.Rename(home, filepath.Join(dir, "options")))
 	u = startUp(t, dir, "")
 	must(0, os.Rename(away, home))
 	startUp(t, dir, "--engine futures").endsWith(noError)

@@ -268,6 +268,9 @@ func (v *venue) run(ctx context.Context, r *engineRun) error {
 		return err
 	}
 	w, err := e.open(ctx, v.printer)
+	if errors.Is(err, writer.ErrOtherEngine) && e.Dir != v.up.Dir { // the fault is in the directory, not in the flags
+		return fmt.Errorf("%s has the records of another engine: move that directory away, and put this engine's lake at %s", e.Dir, r.entry.Lake)
+	}
 	if err != nil {
 		return err
 	}

@@ -28,11 +28,15 @@ func (f *flags) verifyClusters(ctx context.Context, p *output.Printer, log *slog
 		return program.Exit(program.ExitUsage, err)
 	}
 	var results []clusterResult
+	seen := clusters.Histories{}
 	for _, c := range all {
 		p.Note("verifying cluster %s", c.Name)
 		r, err := f.verifyCluster(ctx, p, log, c)
 		if ctx.Err() != nil {
 			return ctx.Err()
+		}
+		if r != nil {
+			err = errors.Join(err, seen.Add(c.Name, r.History))
 		}
 		result := clusterResult{Cluster: c.Name, OK: err == nil, Ended: c.HasEnded(), Report: r}
 		if err != nil {

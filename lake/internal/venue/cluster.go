@@ -19,8 +19,9 @@ import (
 // Cluster is one entry of the file. What cannot be opened yet is tried again at the next call.
 type Cluster struct {
 	clusters.Cluster
-	options warehouse.Options
-	lake    atomic.Pointer[warehouse.Lake]
+	options  warehouse.Options
+	lake     atomic.Pointer[warehouse.Lake]
+	ownsLake atomic.Bool // lake and shards were seen to have one history
 
 	listed    context.Context // ends when the entry leaves the file
 	unlist    context.CancelFunc
