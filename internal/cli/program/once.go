@@ -7,11 +7,10 @@ import (
 )
 
 // sourceFlags name what a command reads, writes or acts on. If the last value won, as it does for a setting, the command
-// would succeed and leave out the first.
+// would succeed and leave out the first. Flags that an alias or a chart's extraArgs may well override are not among them.
 var sourceFlags = []string{
-	"clusters", "shards", "lake", "catalog-url", "catalog-namespace", "data-dir", "dir", "outbox", "from", "to",
-	"cluster", "engine", "shard", "member", "replica", "survivor", "release", "of", "exporter", "other-site", "after",
-	"file", "filename", "instruments", "prices", "keys", "password-file", "out",
+	"clusters", "shards", "lake", "catalog-namespace", "data-dir", "dir", "from", "to",
+	"cluster", "engine", "shard", "member", "replica", "survivor", "of", "file", "filename", "prices",
 }
 
 // Once makes flags refuse a second, different value. It skips names that are not those of a flag with one string. Execute
