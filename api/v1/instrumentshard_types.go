@@ -194,7 +194,6 @@ func (s Switch) IsOn() bool { return s.Enabled == nil || *s.Enabled }
 // RestoreSpec says which records a new shard gets from a lake.
 //
 // +kubebuilder:validation:XValidation:rule="(has(self.lake) && self.lake.size() > 0) != (has(self.claimName) && self.claimName.size() > 0)",message="say where the lake is: lake: s3://BUCKET/PREFIX, or claimName for a volume claim, and not both"
-// +kubebuilder:validation:XValidation:rule="!has(self.directory) || !has(self.lake) || self.directory.size() == 0 || self.lake.size() == 0",message="directory goes with claimName: for a bucket, make it part of lake"
 type RestoreSpec struct {
 	// Lake is the lake in a bucket, as s3://BUCKET/PREFIX.
 	//
@@ -207,7 +206,7 @@ type RestoreSpec struct {
 	// +kubebuilder:validation:MaxLength=253
 	ClaimName string `json:"claimName,omitempty"`
 
-	// Directory is the lake's place in that claim, such as clusters/spot; its root when empty.
+	// Directory is the lake's place in that claim or below that prefix, such as clusters/spot; its root when empty.
 	//
 	// +kubebuilder:validation:MaxLength=253
 	Directory string `json:"directory,omitempty"`

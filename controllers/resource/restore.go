@@ -3,6 +3,7 @@ package resource
 import (
 	"cmp"
 	"path"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -54,7 +55,7 @@ func Restore(s *v1.InstrumentShard) (*corev1.Pod, error) {
 				Name: RestoreContainer, Image: r.Image, ImagePullPolicy: s.Spec.ImagePullPolicy,
 				Command: []string{"/exporter", "restore"}, Env: environment(),
 				Args: []string{
-					"--from=" + cmp.Or(r.Lake, path.Join(lakeMount, r.Directory)), "--shards=/shards/" + ShardMapKey, "--shard=" + s.Name,
+					"--from=" + below(cmp.Or(r.Lake, lakeMount), r.Directory), "--shards=/shards/" + ShardMapKey, "--shard=" + s.Name,
 				},
 				Resources: sizes[0],
 				// Put the reason for a failure into the pod's status.
@@ -136,4 +137,12 @@ func catalogArgs(c v1.CatalogSpec) (args []string) {
 		}
 	}
 	return args
+}
+
+// below returns a directory's place in a path or URL.
+func below(root, directory string) string {
+	if directory == "" {
+		return root
+	}
+	return strings.TrimSuffix(root, "/") + path.Join("/", directory)
 }

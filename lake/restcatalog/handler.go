@@ -40,7 +40,8 @@ type Options struct {
 // Handler serves the catalog under /v1. It is safe for concurrent use.
 type Handler struct {
 	options Options
-	lakes   func() lakes
+	only    *warehouse.Lake // either this is set,
+	venue   *venue.Venue    // or this
 	metrics *meters
 	mux     *http.ServeMux
 }
@@ -51,20 +52,19 @@ func New(lake *warehouse.Lake, o Options) (*Handler, error) {
 	if !lake.HasOwnCatalog() {
 		return nil, fmt.Errorf("lake %s: another catalog manages its tables; attach to that one", lake.Root())
 	}
-	only := lakes{lake.Namespace(): func(context.Context) (*warehouse.Lake, error) { return lake, nil }}
-	return newHandler(func() lakes { return only }, o), nil
+	return newHandler(lake, nil, o), nil
 }
 
 // ForClusters returns a handler with a namespace for each cluster's lake.
 func ForClusters(v *venue.Venue, o Options) *Handler {
-	return newHandler(func() lakes { return lakesOf(v) }, o)
+	return newHandler(nil, v, o)
 }
 
-func newHandler(all func() lakes, o Options) *Handler {
+func newHandler(only *warehouse.Lake, v *venue.Venue, o Options) *Handler {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	h := &Handler{options: o, lakes: all, metrics: newMeters(), mux: http.NewServeMux()}
+	h := &Handler{options: o, only: only, venue: v, metrics: newMeters(), mux: http.NewServeMux()}
 	for _, e := range served() {
 		h.mux.Handle(e.pattern(), h.bounded(e.operation, e.serve))
 	}

@@ -18,6 +18,13 @@ type lakes map[string]func(context.Context) (*warehouse.Lake, error)
 
 func (l lakes) names() []string { return slices.Sorted(maps.Keys(l)) }
 
+func (h *Handler) lakes() lakes {
+	if h.venue != nil {
+		return lakesOf(h.venue)
+	}
+	return lakes{h.only.Namespace(): func(context.Context) (*warehouse.Lake, error) { return h.only, nil }}
+}
+
 // lakesOf gives each cluster with a lake the namespace of its entry, or else its name.
 func lakesOf(v *venue.Venue) lakes {
 	all := make(lakes)

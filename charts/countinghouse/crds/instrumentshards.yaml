@@ -783,8 +783,8 @@ spec:
                     maxLength: 253
                     type: string
                   directory:
-                    description: Directory is the lake's place in that claim, such
-                      as clusters/spot; its root when empty.
+                    description: Directory is the lake's place in that claim or below
+                      that prefix, such as clusters/spot; its root when empty.
                     maxLength: 253
                     type: string
                   externalCatalog:
@@ -937,10 +937,6 @@ spec:
                     for a volume claim, and not both'
                   rule: (has(self.lake) && self.lake.size() > 0) != (has(self.claimName)
                     && self.claimName.size() > 0)
-                - message: 'directory goes with claimName: for a bucket, make it part
-                    of lake'
-                  rule: '!has(self.directory) || !has(self.lake) || self.directory.size()
-                    == 0 || self.lake.size() == 0'
               scheduling:
                 default: {}
                 description: Scheduling says where members may run.

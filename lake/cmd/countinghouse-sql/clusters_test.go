@@ -55,7 +55,7 @@ func TestClustersAtThePromptAndInBothServers(t *testing.T) {
 	// clients starts both servers with a certificate of a cluster, and connects with it.
 	clients := func(cluster string) (*pgx.Conn, *flightsql.Client) {
 		source := identitytest.Source(t, authority, reader(cluster))
-		rules := access.Rules{TLS: source, Admit: all.Admit}
+		rules := access.Rules{TLS: source, Gate: all}
 		pg, flight := must(pgserver.New(e, pgserver.Config{Access: rules})), must(flightserver.New(e, flightserver.Config{Access: rules}))
 		pgAt, flightAt := must(net.Listen("tcp", "127.0.0.1:0")), must(net.Listen("tcp", "127.0.0.1:0"))
 		go pg.Serve(pgAt)

@@ -60,7 +60,7 @@ func (s *serving) check() error {
 func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards, log *slog.Logger) error {
 	rules := access.Rules{Passwords: s.passwords, Unencrypted: s.insecure}
 	if e.Clusters != nil {
-		rules.Admit = e.Clusters.Admit
+		rules.Gate = e.Clusters
 	}
 	if shards.TLSDir != "" {
 		source, err := identity.Open(shards.TLSDir, identity.Options{Logger: log})

@@ -26,8 +26,10 @@ type Rules struct {
 	// Passwords is a file with a line name:verifier for each user; see Verifier. It is
 	// read at each login.
 	Passwords string
-	// Admit, if set, can refuse a certificate that TLS accepts. Its answer may change while the client is connected.
-	Admit func(tls.ConnectionState) error
+	// Gate, if set, can refuse a certificate that TLS accepts. Its answer may change while the client is connected.
+	Gate interface {
+		Admit(tls.ConnectionState) error
+	}
 	// Unencrypted allows listeners without TLS that other machines can reach.
 	Unencrypted bool
 }
@@ -83,10 +85,10 @@ func Client(state tls.ConnectionState) (identity.Identity, error) {
 	return id, nil
 }
 
-// Admits is Client, and asks Admit too.
+// Admits is Client, and asks Gate too.
 func (r *Rules) Admits(state tls.ConnectionState) error {
-	if _, err := Client(state); err != nil || r.Admit == nil {
+	if _, err := Client(state); err != nil || r.Gate == nil {
 		return err
 	}
-	return r.Admit(state)
+	return r.Gate.Admit(state)
 }
