@@ -149,14 +149,13 @@ func TestAPIServerDropsNoCluster(t *testing.T) {
 		{lone + ",history.lake=s3://new", ended, "nothing would fill a new lake"},
 		{lone + ",view.forget={bonds}", "", ""},
 	} {
-		out, err := helm("upgrade", "--install", "venue", chart, "--create-namespace", "--set=operator.enabled=false,"+step.values, "--set-json=engines=["+step.engines+"]")
+		out, err := helm("upgrade", "--install", "venue", chart, "--create-namespace", "--output=json", "--set=operator.enabled=false,"+step.values, "--set-json=engines=["+step.engines+"]")
 		if (err != nil) != (step.refusal != "") || !strings.Contains(out, step.refusal) {
 			t.Fatalf("%+v: %s", step, out)
 		}
-		if step.engines == ended && err == nil {
-			if manifest, _ := helm("get", "manifest", "venue"); !strings.Contains(manifest, "name: venue-bonds-history\n") {
-				t.Errorf("an ended engine has shards and no exporter: %.200s", manifest)
-			}
+		hasEnded := step.engines == ended && err == nil
+		if hasEnded && !strings.Contains(out, "--lake=/lake/clusters/bonds") {
+			t.Error("an ended engine has shards and no exporter")
 		}
 	}
 }
