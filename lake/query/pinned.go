@@ -13,7 +13,10 @@ import (
 
 // Pinned is one state of all tables, which several statements can read; see Conn.RunAt. With Config.Clusters it has the
 // clusters that Pin found listed, each as of the first statement that reads it, and serves one statement at a time.
-type Pinned struct {
+type Pinned struct{ *pins }
+
+// pins is behind a pointer, so that values of Pinned can be compared.
+type pins struct {
 	clusters []*cluster
 	cuts     []*cut // for each cluster; nil until it is read
 }
@@ -32,7 +35,7 @@ func (e *Engine) Pin(ctx context.Context) (*Pinned, error) {
 
 func (e *Engine) pinLater() *Pinned {
 	all := e.clusters()
-	return &Pinned{clusters: all, cuts: make([]*cut, len(all))}
+	return &Pinned{&pins{clusters: all, cuts: make([]*cut, len(all))}}
 }
 
 // Release must be called once. Results that are open go on.
