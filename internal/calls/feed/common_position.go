@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/countinghouse/countinghouse/internal/calls/wire"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 )
 
@@ -23,6 +24,8 @@ type commonPosition struct {
 
 	// Transactions come in runs of one cluster, so the text around that cluster's position is kept.
 	moving, before, after string
+	text                  []byte // room in which they are joined
+	texts                 wire.Texts
 }
 
 func isCommon(position string) bool { return strings.Contains(position, ":") && !isTime(position) }
@@ -79,7 +82,8 @@ func (p *commonPosition) advance(name, own string) string {
 		start := strings.Index(","+text, ","+name+":") + len(name+":")
 		p.moving, p.before, p.after = name, text[:start], text[start+len(own):]
 	}
-	return p.before + own + p.after
+	p.text = append(append(append(p.text[:0], p.before...), own...), p.after...)
+	return p.texts.String(p.text)
 }
 
 // ofCluster names the cluster in an error with a gRPC status.
