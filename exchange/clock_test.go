@@ -6,6 +6,10 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/countinghouse/countinghouse/exchange/core"
+	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // The checkpoint of a shutdown is all that the next start knows of the records' times.
@@ -59,4 +63,31 @@ func TestAStartFarAheadOfTheShardsIsRefused(t *testing.T) {
 	}
 	closeDrained(t, open(t, ahead(-time.Hour)))
 	closeDrained(t, open(t, ahead(time.Minute)))
+}
+
+func TestNothingTradesWhileTheClockIsInDoubt(t *testing.T) {
+	config := testConfig(t, startStorage(t, 1).Map())
+	var isInDoubt atomic.Bool
+	config.Clock, config.isClockInDoubt = func() int64 { return time.Now().UnixNano() }, isInDoubt.Load
+	x := open(t, config)
+	fund(t, x)
+	view, _ := x.Router().Instrument(symbols[0])
+	submit := func(id uint64) core.Result {
+		return x.Router().Submit(&core.NewOrder{Instrument: symbols[0], Account: 1, ClientOrderID: id, Resend: true,
+			Side: record.Buy, Offset: record.Open, Price: view.Terms.LowerLimit, Volume: 1})
+	}
+	first := submit(1)
+
+	isInDoubt.Store(true)
+	if res := submit(2); res.Reason != risk.ClockInDoubt {
+		t.Errorf("a new order: %+v", res)
+	}
+	if res := submit(1); res.Reason != risk.OK || res.OrderID != first.OrderID {
+		t.Errorf("a resent order: %+v, at first %+v", res, first)
+	}
+
+	isInDoubt.Store(false)
+	if res := submit(2); res.Reason != risk.OK {
+		t.Errorf("after the doubt: %+v", res)
+	}
 }

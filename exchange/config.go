@@ -50,6 +50,8 @@ type Config struct {
 	successor *Successor
 	// systemClock is set if Clock is the default.
 	systemClock bool
+	// isClockInDoubt is nil unless Clock is the default. It is about the time that Clock told last.
+	isClockInDoubt func() bool
 	// hours, if set, has newer calendars than Instruments: those of a file that could be read but not used.
 	hours *order.Set
 	// OutboxDir is the outbox's directory; its parent must exist. Required.
@@ -218,7 +220,8 @@ func (c *Config) complete() error {
 		c.Progress = func(Progress) {}
 	}
 	if c.Clock == nil {
-		c.Clock, c.systemClock = wallclock.Fast(), true
+		c.Clock, c.isClockInDoubt = wallclock.Doubting()
+		c.systemClock = true
 	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)

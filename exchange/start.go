@@ -136,6 +136,7 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 	ex.SetLiveOrdersMax(r.config.LiveOrdersMax)
 	ex.AwaitUpgrade(r.Exchange.pastRollback)
 	ex.AwaitComplete(r.Exchange.complete)
+	ex.AwaitClock(r.config.isClockInDoubt)
 	if r.known.IDs > 0 { // a start without the shards stays in the previous id range: the outbox has every id issued from it
 		ex.BeginIDs(r.known.IDs)
 	}

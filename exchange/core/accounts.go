@@ -65,6 +65,8 @@ func (e *Exchange) Deposit(now int64, id uint64, amount int64, reference uint64)
 	switch {
 	case !ok:
 		return Receipt{Reason: risk.UnknownAccount}
+	case e.isClockInDoubt():
+		return Receipt{Reason: risk.ClockInDoubt}
 	case amount <= 0 || amount > account.MaxBalance || e.ledger.Account(i).Balance > account.MaxBalance-amount:
 		return Receipt{Reason: risk.BadAmount}
 	case !e.gw.Begin(1, gateway.Urgent):
@@ -85,6 +87,8 @@ func (e *Exchange) Withdraw(now int64, id uint64, amount int64, reference uint64
 	switch {
 	case !ok:
 		return Receipt{Reason: risk.UnknownAccount}
+	case e.isClockInDoubt():
+		return Receipt{Reason: risk.ClockInDoubt}
 	case amount <= 0:
 		return Receipt{Reason: risk.BadAmount}
 	case amount > e.ledger.Withdrawable(i, e.marks):
@@ -116,6 +120,9 @@ func (e *Exchange) MoveAsset(now int64, typ record.Type, name record.Symbol, id 
 	if !ok {
 		return Receipt{Reason: risk.UnknownAccount}
 	}
+	if e.isClockInDoubt() {
+		return Receipt{Reason: risk.ClockInDoubt}
+	}
 	asset := e.ledger.Asset(name)
 	if r := risk.Move(asset, typ, i, amount); r != risk.OK {
 		return Receipt{Reason: r}
@@ -140,6 +147,9 @@ func (e *Exchange) MoveLots(now int64, typ record.Type, instrument record.Symbol
 	i, ok := e.ledger.Find(id)
 	if !ok {
 		return Receipt{Reason: risk.UnknownAccount}
+	}
+	if e.isClockInDoubt() {
+		return Receipt{Reason: risk.ClockInDoubt}
 	}
 	if !e.finish(now) {
 		return Receipt{Reason: risk.BacklogFull}

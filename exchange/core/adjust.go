@@ -24,6 +24,9 @@ func (e *Exchange) AdjustCash(now int64, a record.CashAdjusted) Receipt {
 	if !e.Complete() {
 		return Receipt{Reason: risk.NotUpgraded}
 	}
+	if e.isClockInDoubt() {
+		return Receipt{Reason: risk.ClockInDoubt}
+	}
 	parts := []*record.CashAdjusted{&a}
 	if a.Counterparty != 0 { // its record comes first, so that the one with the reference ends the transaction
 		parts = []*record.CashAdjusted{{Account: a.Counterparty, Counterparty: a.Account, Amount: -a.Amount, Volume: -a.Volume, Asset: a.Asset, TradeID: a.TradeID}, &a}

@@ -45,6 +45,8 @@ func (e *Exchange) Bust(now int64, t *bust.Trade, dryRun bool) (res Busted) {
 		return noBust(risk.NotUpgraded, "trade %d", t.TradeID)
 	case m == nil || t.Settled || t.Seq <= m.DaySeq:
 		return noBust(risk.TradeSettled, "trade %d", t.TradeID)
+	case e.isClockInDoubt():
+		return noBust(risk.ClockInDoubt, "trade %d", t.TradeID)
 	case !e.finish(now):
 		return noBust(risk.BacklogFull, "trade %d", t.TradeID)
 	case t.LastTrimmed && m.Traffic.Volume == t.Day.Volume:

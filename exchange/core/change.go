@@ -186,6 +186,9 @@ func (e *Exchange) Amend(now int64, a *AmendOrder) (res Result) {
 	if reason != risk.OK {
 		return e.refuseChange(now, asked, nil, reason)
 	}
+	if e.isClockInDoubt() {
+		return e.refuseChange(now, asked, o, risk.ClockInDoubt)
+	}
 	draft := *o
 	if a.Price != 0 || a.ToZero {
 		draft.Price = a.Price

@@ -67,6 +67,7 @@ type Exchange struct {
 	countdownsAt uint64      // no record of a countdown has a higher global sequence number
 	upgraded     func() bool // see AwaitUpgrade
 	complete     func() bool // see AwaitComplete
+	clockDoubt   func() bool // see AwaitClock
 	byOperator   bool        // see As
 }
 

@@ -29,6 +29,9 @@ func (e *Exchange) SetPhase(now int64, instrument record.Symbol, to calendar.Pha
 	if ends && m.Halted {
 		return Receipt{Reason: risk.TradingHalted}
 	}
+	if ends && e.isClockInDoubt() {
+		return Receipt{Reason: risk.ClockInDoubt}
+	}
 	if e.sweep(now); e.sweeping || !e.finish(now) || begins && !e.cover(now, m) || ends && !e.match(now, m) || !e.recordPhase(now, m, to) {
 		return Receipt{Reason: risk.BacklogFull}
 	}

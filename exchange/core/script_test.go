@@ -202,6 +202,9 @@ func (s *script) run(f []string) string {
 	case "free": // an account's free funds
 		view, _ := s.e.Account(num[uint64](s.t, f[1]))
 		return fmt.Sprintln(view.Available)
+	case "doubt":
+		s.e.AwaitClock(func() bool { return f[1] == "begins" })
+		return ""
 	case "room":
 		s.sink.room = num[int](s.t, f[1])
 		return ""

@@ -61,6 +61,9 @@ func (e *Exchange) mayGoBack(now int64, day uint32) bool {
 }
 
 func (e *Exchange) settleDay(now int64, day uint32, prices []SettlementPrice) Settled {
+	if e.isClockInDoubt() {
+		return Settled{Reason: risk.ClockInDoubt}
+	}
 	byMarket, refused := e.checkSettlement(day, prices)
 	if refused.Reason != risk.OK {
 		return refused

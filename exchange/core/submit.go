@@ -23,6 +23,9 @@ func (e *Exchange) Submit(now int64, n *NewOrder) (res Result) {
 		if first := e.answers.Find(draft.AccountIndex, n.Account, n.ClientOrderID); first != nil {
 			return e.again(now, m, n, &draft, first)
 		}
+		if e.isClockInDoubt() {
+			return e.Refuse(now, n, risk.ClockInDoubt)
+		}
 		if n.ValidUntil != 0 && n.ValidUntil <= e.passed(m, e.day) {
 			return e.Refuse(now, n, risk.BadDay)
 		}

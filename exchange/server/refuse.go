@@ -33,6 +33,7 @@ var grpcCodes = map[risk.Reason]codes.Code{
 	risk.Overloaded:           codes.ResourceExhausted,
 	risk.TooManyCountdowns:    codes.ResourceExhausted,
 	risk.NotUpgraded:          codes.FailedPrecondition,
+	risk.ClockInDoubt:         codes.FailedPrecondition,
 	risk.Unavailable:          codes.Unavailable,
 	risk.Uncertain:            codes.Unknown,
 	risk.TooOld:               codes.Unknown,

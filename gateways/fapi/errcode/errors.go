@@ -40,7 +40,7 @@ var reasons = map[string]int{
 	"trading-halted": Closed, "wrong-phase": Closed, "expired": Closed, "bad-volume": Volume, "off-tick": OffTick, "outside-limits": OutsideLimits,
 	"insufficient-funds": Margin, "would-trade": WouldTrade, "would-trigger": TriggersAtOnce, "position-limit": PositionLimit, "duplicate-id": DuplicateID,
 	"reduce-only": ReduceOnly, "insufficient-position": ReduceOnly, "order-lots": Volume, "too-many-requests": TooMany, "not-upgraded": NotSupported,
-	"overloaded": Busy, "backlog-full": Busy, "book-full": Busy, "unavailable": Busy, "uncertain": Unknown, "too-old": Unknown,
+	"overloaded": Busy, "backlog-full": Busy, "book-full": Busy, "unavailable": Busy, "clock-in-doubt": Busy, "uncertain": Unknown, "too-old": Unknown,
 }
 
 // texts are the messages by which ccxt recognizes some errors. It knows these codes only if they come from the host

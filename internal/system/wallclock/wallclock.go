@@ -7,7 +7,8 @@
 //
 // Steps back are followed at once. Sleeping, as a laptop does, is not a jump, but pausing a virtual machine usually is. Only other
 // clocks can tell such a pause from a wrong jump, so this clock follows as soon as a Witness confirms the new time. If no witness
-// can tell, the machine's time service may confirm it. Otherwise it keeps the old time, except for the users of Trusting.
+// can tell, the machine's time service may confirm it. Otherwise the time is in doubt: see Doubting and Trusting.
+// A jump that the witnesses deny is never followed.
 package wallclock
 
 import (
@@ -87,7 +88,7 @@ type guard struct {
 	since   time.Duration // uptime at which that jump was noticed
 
 	witnesses []*Witness
-	isWrong   bool // the jump is too large for a pause, or the witnesses have another time
+	isDenied  bool // the witnesses have another time than the jump's
 }
 
 func newGuard(read func() (time.Time, time.Duration)) *guard {
@@ -98,17 +99,18 @@ func newGuard(read func() (time.Time, time.Duration)) *guard {
 }
 
 // now returns the system's time, and how much of it is due to a jump that is not followed.
-func (g *guard) now() (system time.Time, refused time.Duration) { return g.nowFor(false) }
+func (g *guard) now() (system time.Time, refused time.Duration) {
+	system, refused, _ = g.judge()
+	return system, refused
+}
 
-// nowFor is now for any user. A trusting one is refused only a jump that is known to be wrong.
-func (g *guard) nowFor(isTrusting bool) (system time.Time, refused time.Duration) {
+// judge is now, and also reports whether the jump that is not followed may be right.
+func (g *guard) judge() (system time.Time, refused time.Duration, isInDoubt bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	system, refused = g.check()
-	if isTrusting && !g.isWrong {
-		return system, 0
-	}
-	return system, refused
+	mayBePause := 0 < refused && refused <= pauseMax
+	return system, refused, mayBePause && !g.isDenied
 }
 
 // check is now for a caller that holds mu. It logs in the background, because an order may be waiting for it.
@@ -121,23 +123,22 @@ func (g *guard) check() (system time.Time, refused time.Duration) {
 		return system, 0
 	}
 	if isNew := boot.Sub(g.jumped).Abs() > StepMax; isNew {
-		mayBePause := step <= pauseMax
-		verdict := Denied
-		if mayBePause {
+		verdict := Silent
+		if step <= pauseMax {
 			verdict = g.withService(ask(g.witnesses, system, firstAnswerWait), boot)
 		}
 		if verdict == Confirmed {
 			g.follow(boot)
 			return system, 0
 		}
-		g.jumped, g.since, g.isWrong = boot, uptime, verdict == Denied
+		g.jumped, g.since, g.isDenied = boot, uptime, verdict == Denied
 		go g.log.Warn("the system clock has jumped ahead, and no other clock confirms it: correct it, or restart this program if it is right",
-			"by", step.Round(time.Second), "followed_in", min(step, uptime-g.began).Round(time.Second))
-		if mayBePause && len(g.witnesses) > 0 {
+			"by", step.Round(time.Second), "followed_in", min(step, uptime-g.began).Round(time.Second), "unless", "the storage nodes have another time")
+		if len(g.witnesses) > 0 {
 			go g.askAgain(boot)
 		}
 	}
-	if uptime-g.since < min(step, g.since-g.began) {
+	if g.isDenied || uptime-g.since < min(step, g.since-g.began) {
 		return system, step
 	}
 	g.follow(boot)

@@ -82,14 +82,15 @@ func (g *guard) askAgain(jumped time.Time) {
 func (g *guard) hear(jumped time.Time, verdict Verdict) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.isWrong {
+	if !g.isDenied {
 		verdict = g.withService(verdict, jumped)
 	}
 	if verdict == Silent || !g.jumped.Equal(jumped) {
 		return
 	}
-	g.isWrong = verdict == Denied
-	if verdict == Confirmed {
+	g.isDenied = verdict == Denied
+	mayBePause := jumped.Sub(g.boot) <= pauseMax
+	if verdict == Confirmed && mayBePause {
 		g.follow(jumped)
 	}
 }

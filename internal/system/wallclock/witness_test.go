@@ -2,6 +2,7 @@ package wallclock
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -23,6 +24,7 @@ func TestAWitnessTellsAPauseFromAWrongJump(t *testing.T) {
 		"a pause while storage is down":      {time.Hour, []stage{silent, silent, confirmed}},
 		"a wrong jump, then storage is down": {time.Hour, []stage{denied, denied, {Silent, false, false}}},
 		"a wrong jump while storage is down": {time.Hour, []stage{silent, denied}},
+		"a wrong jump outlasts its size":     {20 * time.Minute, slices.Repeat([]stage{denied}, 30)},
 		"all clocks jump":                    {time.Hour, []stage{shared, shared}},
 		"the other clocks jump later":        {time.Hour, []stage{denied, shared}},
 		"a jump by a year":                   {year, []stage{{Confirmed, false, false}, {Shared, false, false}}},
@@ -58,6 +60,9 @@ func TestAWitnessTellsAPauseFromAWrongJump(t *testing.T) {
 					asked := time.Now()
 					if got := (stage{want.verdict, follows(false), follows(true)}); got != want {
 						t.Errorf("stage %d: %+v, want %+v", i, got, want)
+					}
+					if _, _, isInDoubt := g.judge(); isInDoubt != (want.strict != want.trusting) {
+						t.Errorf("stage %d: the time is in doubt: %t", i, isInDoubt)
 					}
 					if waited := time.Since(asked); waited > firstAnswerWait {
 						t.Errorf("stage %d took %v", i, waited)
