@@ -40,7 +40,7 @@ type Writer struct {
 
 // Publish stores the entries as one transaction, under the engine's own sequence number. It copies them to mapped
 // memory and does not wait for storage. They survive a crash of the process at once, and the loss of the machine once
-// they are durable; see WaitDurable.
+// they are durable; see WaitDurable. While a new writer's files grow, a large burst may wait up to 2 seconds for the disk.
 //
 // Sequence numbers must rise, from 1 on. They may have gaps; each gap costs one more record. A transaction needs
 // at least one entry: skip the number of an input that had no effect.
