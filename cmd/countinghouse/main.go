@@ -38,8 +38,8 @@ func newRoot() *cobra.Command {
 	s := &settings{format: output.Human}
 	root := &cobra.Command{
 		Use:   "countinghouse",
-		Short: "An exchange that stores every record exactly once, without making trading wait",
-		Long: "An exchange that stores every record exactly once, without making trading wait.\n\n" +
+		Short: "Store an exchange's records exactly once, without making trading wait",
+		Long: "Store an exchange's records exactly once, without making trading wait. Use your own matching engine, or ours.\n\n" +
 			"Exit codes: 0 all is well; 1 the work was done, and something is wrong, such as a lost record;\n" +
 			"2 a flag, an argument or a file is wrong; 3 a server does not answer; 130 interrupted.",
 		Version: version.String(),
@@ -53,5 +53,6 @@ func newRoot() *cobra.Command {
 	root.AddCommand(sidecar.Command(&s.format), sidecar.Up(&s.format), sidecar.Retire(&s.format), importer.Command(&s.format), feedcmd.Command(&s.format))
 	root.AddCommand(processes.Commands()...)
 	root.AddCommand(newDesk(s)...)
+	helpLayout.Apply(root)
 	return root
 }

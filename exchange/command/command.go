@@ -77,6 +77,7 @@ func New() *cobra.Command {
 			"It first recovers: it delivers what the outbox holds, rebuilds books and accounts from the shards, and\n" +
 			"compares them with the last known state. It prints one line when it takes orders, and logs to standard\n" +
 			"error. On SIGTERM, SIGINT or SIGHUP it stops taking orders, delivers what it can, saves its state and exits.",
+		Example: "  exchange --shards shards.yaml --outbox outbox --listen 127.0.0.1:7070",
 		Version: version.String(),
 		Args:    program.FlagsOnly,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -88,6 +89,7 @@ func New() *cobra.Command {
 		},
 	}
 	f.bind(cmd)
+	helpLayout.Apply(cmd)
 	return cmd
 }
 

@@ -106,7 +106,7 @@ func (p programs) record() (lines []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		_, usage, _ := strings.Cut(help, "Usage:\n")
+		usage := listsOf(help)
 		flags, err := p.flags(command, usage)
 		if err != nil {
 			return nil, err
@@ -120,12 +120,24 @@ func (p programs) record() (lines []string, err error) {
 	return lines, nil
 }
 
+// listsOf returns the sections of a help that list commands or flags, whatever their titles are.
+func listsOf(help string) (usage string) {
+	_, help, _ = strings.Cut(help, "Usage:\n")
+	for _, section := range strings.Split(help, "\n\n")[1:] {
+		title, body, _ := strings.Cut(section, ":\n")
+		if title != "Aliases" && title != "Examples" {
+			usage += body + "\n"
+		}
+	}
+	return usage
+}
+
+var commandLine = regexp.MustCompile(`(?m)^  (\w[\w-]*)`)
+
 // subcommands returns the commands that a usage text lists, except for cobra's own.
 func subcommands(usage string) (names []string) {
-	_, list, _ := strings.Cut(usage, "Available Commands:\n")
-	list, _, _ = strings.Cut(list, "\n\n")
-	for line := range strings.Lines(list) {
-		if name := strings.Fields(line)[0]; name != "help" && name != "completion" {
+	for _, m := range commandLine.FindAllStringSubmatch(usage, -1) {
+		if name := m[1]; name != "help" && name != "completion" {
 			names = append(names, name)
 		}
 	}
@@ -140,7 +152,6 @@ var (
 
 // flags returns each flag of a usage text, in its long and short form, with a value that the command accepts.
 func (p programs) flags(command []string, usage string) (flags []string, err error) {
-	_, usage, _ = strings.Cut(usage, "\nFlags:\n")
 	for _, m := range flagLine.FindAllStringSubmatch(usage, -1) {
 		short, long, value := m[1], m[2], ""
 		if long == "--help" {

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/exp/apidiff"
 	"sigs.k8s.io/yaml"
 
+	"github.com/countinghouse/countinghouse/internal/cli/help"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 
@@ -28,7 +29,12 @@ func TestMain(m *testing.M) {
 	root, scan := &cobra.Command{Use: "tool", Args: cobra.NoArgs, Run: work}, &cobra.Command{Use: "scan", Run: work}
 	root.AddCommand(scan)
 	if fs := scan.Flags(); build == "released" {
-		root.AddCommand(&cobra.Command{Use: "gone", Run: work})
+		gone := &cobra.Command{Use: "gone", Aliases: []string{"left"}, Example: "  tool gone", Run: work} // has cobra's help
+		gone.AddCommand(&cobra.Command{Use: "too", Run: work})
+		gone.Flags().Bool("far", false, "")
+		root.AddCommand(gone)
+		help.Layout{Commands: []help.Group{{Title: "Read", Names: []string{"scan"}}}, Examples: map[string]string{"scan": "--all"}}.Apply(root)
+		help.Layout{Flags: []help.Group{{Title: "Basics", Names: []string{"all", "file"}}}}.Apply(scan)
 		fs.Bool("all", false, "")
 		fs.StringP("file", "f", "", "")
 		fs.String("gone", "", "")
@@ -67,10 +73,10 @@ func TestCommandBreaks(t *testing.T) {
 	t.Setenv(buildVariable, "released")
 	lines, err := p.record()
 	must(t, err)
-	expect(t, lines, "tool:", "tool gone:", "tool scan: --all --file=x -f=x --gone=x --old=x --wait=1s")
+	expect(t, lines, "tool:", "tool gone: --far", "tool gone too:", "tool scan: --all --file=x -f=x --gone=x --old=x --wait=1s")
 	expect(t, p.breaks(lines))
 	t.Setenv(buildVariable, "changed")
-	expect(t, p.breaks(append(lines, "other:")), "other: removed", "tool gone: removed",
+	expect(t, p.breaks(append(lines, "other:")), "other: removed", "tool gone: removed", "tool gone too: removed",
 		"tool scan --all: refused", "tool scan -f=x: refused", "tool scan --gone=x: refused", "tool scan --wait=1s: refused")
 }
 

@@ -1,0 +1,13 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/helptest"
+)
+
+func TestHelpIsGroupedAndItsExamplesParse(t *testing.T) {
+	for _, fault := range helptest.Faults(newRoot) {
+		t.Error(fault)
+	}
+}

@@ -1,0 +1,14 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/countinghouse/countinghouse/exchange/command"
+	"github.com/countinghouse/countinghouse/internal/testkit/helptest"
+)
+
+func TestHelpIsGroupedAndItsExamplesParse(t *testing.T) {
+	for _, fault := range helptest.Faults(command.New) {
+		t.Error(fault)
+	}
+}
