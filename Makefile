@@ -111,7 +111,7 @@ check: chart compat test-import ## formatting, lint (which vets), the chart, com
 	$(GO) -C charts/alerts vet ./...
 	cd bench && $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
 	$(MAKE) --no-print-directory generate
-	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml gateways/fix/internal/standard/fix44.txt api config $(CHART)/files $(CHART)/crds docs/reference/metrics.md docs/reference/flags.md docs/reference/instrumentshard.md docs/reference/performance.md docs/reference/performance.svg 'docs/reference/latency-*.svg' bench/RESULTS.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
+	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml gateways/fix/internal/standard/fix44.txt api config $(CHART)/files $(CHART)/crds docs/reference/metrics.md docs/reference/flags.md docs/reference/instrumentshard.md docs/reference/performance.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
 
 .PHONY: compat compat-add
 compat: ## check Go API, protobuf, HTTP routes, flags, CRD and chart values against the releases (needs the git history)
@@ -149,10 +149,10 @@ chart: helm ## lint the Helm chart and render it with Helm 3 and 4, which must a
 	@$(HELM4) template x $(CHART) $(CHARTARGS) >$(BIN)/chart/helm4.yaml
 	@diff -bB $(BIN)/chart/helm3.yaml $(BIN)/chart/helm4.yaml
 
-bench: ## benchmark against other systems and the machine's limits: tables, and JSON in bench/out (BENCH_ARGS: see bench -help)
+bench: ## rates and latencies, in part beside NATS: tables, and JSON in bench/out (BENCH_ARGS: see bench -help)
 	$(GO) -C bench run . $(BENCH_ARGS)
 
-bench-quick: ## three minutes of bench, one run of the most telling cases: bench/out/quick.json
+bench-quick: ## one run of short cases, which shows that the benchmarks work: bench/out/quick.json
 	$(GO) -C bench run . -quick $(BENCH_ARGS)
 
 .PHONY: simulate plant-bugs

@@ -1,3 +1,4 @@
+// Package child builds the programs that are measured, and runs them as child processes.
 package child
 
 import (
@@ -46,8 +47,7 @@ func buildProgram(variable, folder, name string) (program string, err error) {
 // Command returns the command line that runs countinghouse with args. The first call builds the program, for which the
 // working directory must be in the repository, unless BENCH_PROGRAM names one. It is safe for concurrent use.
 //
-// The benchmark's own binary would distort the figures, because it links the peers. It takes over 100 ms and 40 MB to
-// initialize, and NATS wakes it every second.
+// The benchmark's own binary would distort the figures, because it links NATS, which wakes it every second.
 func Command(args ...string) ([]string, error) {
 	program, err := build()
 	return append([]string{program}, args...), err

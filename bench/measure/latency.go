@@ -29,9 +29,6 @@ func (h *Histogram) Record(d time.Duration) {
 	_ = h.h.RecordValue(min(max(int64(d), 1), int64(10*time.Minute))) // can not fail within the range
 }
 
-// Merge adds what another histogram holds.
-func (h *Histogram) Merge(other *Histogram) { h.h.Merge(other.h) }
-
 // Latency returns nil if nothing was recorded.
 func (h *Histogram) Latency() *Latency {
 	if h == nil || h.h.TotalCount() == 0 {

@@ -49,10 +49,9 @@ func TestTablesShowTimesAsDurations(t *testing.T) {
 	if err := r.Print(&out); err != nil {
 		t.Fatal(err)
 	}
-	for _, table := range []string{out.String(), r.Markdown()} {
-		if !strings.Contains(table, "1.50s") || !strings.Contains(table, "75ms–2.25s") || strings.Contains(table, " ns ") {
-			t.Error(table)
-		}
+	table := out.String()
+	if !strings.Contains(table, "1.50s") || !strings.Contains(table, "75ms–2.25s") || strings.Contains(table, " ns ") {
+		t.Error(table)
 	}
 }
 

@@ -13,16 +13,13 @@ import (
 type Suite struct {
 	Name  string // one word: the argument that selects it, and the name of its JSON file
 	About string // one line: what is asked, and what the figures mean
-	// MoreProcessors is added to GOMAXPROCS, unless the environment sets that, while the
-	// suite runs.
-	MoreProcessors int
-	Run            func(ctx context.Context, b *Bench) error
+	Run   func(ctx context.Context, b *Bench) error
 }
 
 // Bench runs the cases of one suite and keeps what they measure. It is not safe for
 // concurrent use.
 type Bench struct {
-	// Quick selects the most telling cases, each about two seconds long.
+	// Quick shortens the cases.
 	Quick bool
 	// Runs is how often each contestant is measured, at least once.
 	Runs int
@@ -63,24 +60,21 @@ type Sample struct {
 	Latency *Histogram // of single operations, or nil
 	// More are further figures, by name and unit: "gc pause max µs".
 	More map[string]float64
-	// Windows are the latencies in successive parts of the run, by kind of operation.
-	Windows map[string][]Latency
 }
 
 // Point is the result of one contestant in one case.
 type Point struct {
-	Case          string               `json:"case"`
-	System        string               `json:"system"`
-	Ours          bool                 `json:"ours"`
-	Unit          string               `json:"unit"`
-	LowerIsBetter bool                 `json:"lower_is_better"`
-	Value         float64              `json:"median"`
-	Values        []float64            `json:"runs"`
-	Latency       *Latency             `json:"latency,omitempty"` // of the run with the median
-	Durable       string               `json:"durable"`
-	Note          string               `json:"note,omitempty"`
-	More          map[string]float64   `json:"more,omitempty"`    // of the run with the median
-	Windows       map[string][]Latency `json:"windows,omitempty"` // of the run with the median
+	Case          string             `json:"case"`
+	System        string             `json:"system"`
+	Ours          bool               `json:"ours"`
+	Unit          string             `json:"unit"`
+	LowerIsBetter bool               `json:"lower_is_better"`
+	Value         float64            `json:"median"`
+	Values        []float64          `json:"runs"`
+	Latency       *Latency           `json:"latency,omitempty"` // of the run with the median
+	Durable       string             `json:"durable"`
+	Note          string             `json:"note,omitempty"`
+	More          map[string]float64 `json:"more,omitempty"` // of the run with the median
 }
 
 // Min returns the lowest run.
@@ -148,7 +142,7 @@ func pointOf(c Case, who Contestant, samples []Sample) Point {
 		return 0
 	})
 	median := sorted[len(sorted)/2]
-	p.Value, p.Latency, p.More, p.Windows = median.Value, median.Latency.Latency(), median.More, median.Windows
+	p.Value, p.Latency, p.More = median.Value, median.Latency.Latency(), median.More
 	return p
 }
 

@@ -44,53 +44,25 @@ func concurrently(roles map[int]string, call func() error, done func()) *connect
 	}
 }
 
-// calls sends each order in a call of its own.
-func (v *venue) calls(at target, durable bool) connector {
-	return func(ctx context.Context) (*connection, error) {
-		roles, err := v.roles(ctx)
-		entry := v.entry(at)
-		return concurrently(roles, func() error {
-			o := v.crossing()
-			o.Durable = durable
-			answer, err := entry.Submit(ctx, o)
-			if err != nil {
-				return err
-			}
-			return checkAnswer(answer, durable)
-		}, func() {}), err
-	}
-}
-
 // addresses returns those of the exchanges, the active one's first.
 func (v *venue) addresses() []string {
 	return []string{v.Exchanges.Addresses[v.active], v.Exchanges.Addresses[1-v.active]}[:len(v.Conns)]
 }
 
-// trader trades with the public client. With handOver, the roles change after its first order.
-func (v *venue) trader(handOver bool) connector {
-	return func(ctx context.Context) (*connection, error) {
-		t, err := v.dialTrader()
-		if err != nil {
-			return nil, err
-		}
-		submit := func() error {
-			_, err := t.Submit(ctx, v.durableOrder())
-			return err
-		}
-		c := concurrently(nil, submit, func() { _ = t.Close() })
-		c.counters = func() (map[string]float64, error) { return v.upkeep(ctx) }
-		c.metrics = v.metricsByProcess()
-		if err = submit(); err == nil && handOver {
-			err = v.handOver(ctx)
-		}
-		if err == nil {
-			c.roles, err = v.roles(ctx)
-		}
-		if err != nil {
-			c.close()
-		}
-		return c, err
+// trader sends each order with Submit.
+func (v *venue) trader(ctx context.Context) (*connection, error) {
+	t, err := v.dialTrader()
+	if err != nil {
+		return nil, err
 	}
+	roles, err := v.roles(ctx)
+	c := concurrently(roles, func() error {
+		_, err := t.Submit(ctx, v.durableOrder())
+		return err
+	}, func() { _ = t.Close() })
+	c.counters = func() (map[string]float64, error) { return v.upkeep(ctx) }
+	c.metrics = v.metricsByProcess()
+	return c, err
 }
 
 // traderInBulk sends the waiting orders with SubmitAll.

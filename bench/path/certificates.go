@@ -66,12 +66,9 @@ func (a *authority) dial(address string, role identity.Role) (*grpc.ClientConn, 
 	return grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(transport))
 }
 
-// natsTLS returns the settings for NATS servers and their client, or nil without a directory. They check no names, because
+// natsTLS returns the settings for NATS servers and their client. They check no names, because
 // our certificates have none for hosts, and handshakes are not timed.
 func natsTLS(dir string) (*tls.Config, error) {
-	if dir == "" {
-		return nil, nil
-	}
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"))
 	return &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS13, InsecureSkipVerify: true}, err
 }

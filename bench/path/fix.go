@@ -6,14 +6,10 @@ import (
 	"fmt"
 	"net"
 	"strconv"
-	"strings"
 	"time"
-
-	"github.com/quickfixgo/quickfix"
 
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
-	"github.com/countinghouse/countinghouse/internal/system/ports"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
@@ -97,64 +93,4 @@ func (c *fixClient) order(id int) error {
 	b.Add(tags.TransactTime, time.Now().UTC().Format(sendingTime))
 	b.Add(tags.PositionEffect, "O")
 	return c.write("D", b)
-}
-
-// overEcho is the floor: a quickfixgo session without an exchange.
-func overEcho(ctx context.Context) (*connection, error) {
-	var reserved ports.Set
-	defer reserved.Release() // the acceptor listens by then
-	free, err := reserved.Free(1)
-	if err != nil {
-		return nil, err
-	}
-	address := free[0]
-	_, port, _ := net.SplitHostPort(address)
-	settings, err := quickfix.ParseSettings(strings.NewReader("[DEFAULT]\nSocketAcceptHost=127.0.0.1\nSocketAcceptPort=" + port +
-		"\n[SESSION]\nBeginString=FIX.4.4\nSenderCompID=COUNTINGHOUSE\nTargetCompID=BENCH\n"))
-	if err != nil {
-		return nil, err
-	}
-	acceptor, err := quickfix.NewAcceptor(echo{}, quickfix.NewMemoryStoreFactory(), settings, quickfix.NewNullLogFactory())
-	if err != nil {
-		return nil, err
-	}
-	if err := acceptor.Start(); err != nil {
-		return nil, err
-	}
-	c, err := overFIX(ctx, login{fix: address})
-	if err != nil {
-		acceptor.Stop()
-		return nil, err
-	}
-	return &connection{send: c.send, receive: c.receive, close: func() { c.close(); acceptor.Stop() }}, nil
-}
-
-// echo answers each order with a report that has the same fields as the gateway's.
-type echo struct{}
-
-func (echo) OnCreate(quickfix.SessionID)                                                 {}
-func (echo) OnLogon(quickfix.SessionID)                                                  {}
-func (echo) OnLogout(quickfix.SessionID)                                                 {}
-func (echo) ToAdmin(*quickfix.Message, quickfix.SessionID)                               {}
-func (echo) ToApp(*quickfix.Message, quickfix.SessionID) error                           { return nil }
-func (echo) FromAdmin(*quickfix.Message, quickfix.SessionID) quickfix.MessageRejectError { return nil }
-
-func (echo) FromApp(m *quickfix.Message, id quickfix.SessionID) quickfix.MessageRejectError {
-	order, err := m.Body.GetString(tags.ClOrdID)
-	if err != nil {
-		return err
-	}
-	report := quickfix.NewMessage()
-	report.Header.SetString(tags.MsgType, "8")
-	for tag, value := range map[quickfix.Tag]string{
-		tags.OrderID: "68719476798", tags.ClOrdID: order, tags.ExecID: instrument + "-39", tags.ExecType: expired, tags.OrdStatus: expired, tags.Account: strconv.Itoa(buyer),
-		tags.Symbol: instrument, tags.Side: "1", tags.OrderQty: "1", tags.OrdType: "2", tags.Price: price, tags.TimeInForce: "3", tags.LeavesQty: "0", tags.CumQty: "0",
-		tags.AvgPx: "0", tags.TransactTime: time.Now().UTC().Format(sendingTime), tags.PositionEffect: "O",
-	} {
-		report.Body.SetString(tag, value)
-	}
-	if err := quickfix.SendToTarget(report, id); err != nil {
-		return quickfix.NewBusinessMessageRejectError(err.Error(), 0, nil)
-	}
-	return nil
 }

@@ -28,8 +28,6 @@ type connection struct {
 	peaks func(began time.Time) map[string]float64
 	// counters, if set, returns further figures that only rise.
 	counters func() (map[string]float64, error)
-	// plain, if set, takes half of a load with windows.
-	plain *connection
 	// beside, if set, measures something else during the load. The p99 of that is the trial's figure.
 	beside func() (stop func() (*measure.Histogram, error))
 
@@ -55,16 +53,14 @@ type connector func(context.Context) (*connection, error)
 // A load keeps a number of orders in flight, or offers a rate. With a rate or one order its figure is the latency,
 // otherwise the rate.
 type load struct {
-	name      string
-	unit      string // of its rate, unless that counts orders
-	window    int
-	sustained bool // it runs twice as long, and the time to drain the backlog counts
-	times     int  // if not 0, it runs so many times as long
-	warmUp    int  // if not 0, the warm-up takes so many lengths
+	name   string
+	unit   string // of its rate, unless that counts orders
+	window int
+	times  int // if not 0, it runs so many times as long
+	warmUp int // if not 0, the warm-up takes so many lengths
 
-	rate    func() int // orders a second, in place of window
-	windows int        // parts of the run whose latencies are kept
-	needs   *trial     // must have run before rate is called
+	rate  func() int // orders a second, in place of window
+	needs *trial     // must have run before rate is called
 }
 
 func (l *load) asCase() measure.Case {
@@ -75,12 +71,6 @@ func (l *load) asCase() measure.Case {
 }
 
 func (l *load) measure(c *connection, length time.Duration) (s measure.Sample, err error) {
-	switch {
-	case l.window == 1:
-		length /= 2
-	case l.sustained:
-		length *= 2
-	}
 	if _, _, err := l.run(c, max(length/4, length*time.Duration(l.warmUp))); err != nil {
 		return s, fmt.Errorf("warm-up: %w", err)
 	}
@@ -165,9 +155,6 @@ func (l *load) drive(c *connection, length time.Duration) (latency *measure.Hist
 	}
 	if c.drain != nil {
 		err = c.drain()
-	}
-	if l.sustained {
-		took = time.Since(start)
 	}
 	return latency, took, err
 }

@@ -16,6 +16,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/countinghouse/countinghouse/bench/measure"
+	"github.com/countinghouse/countinghouse/bench/results"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
@@ -28,6 +30,8 @@ const (
 	natsAttempt = time.Second
 	natsPause   = 100 * time.Millisecond
 )
+
+var natsPeer = measure.Contestant{System: results.NATS, Durable: quorum, Note: "sync_interval: always; one message of 128 bytes an order, published to the stream's leader"}
 
 // natsServer is the settings of one server. It is named after its address for clients.
 type natsServer struct {
@@ -63,7 +67,6 @@ func RunNATSChild() (was bool, err error) {
 
 // natsCluster is three servers with one stream.
 type natsCluster struct {
-	secure  bool
 	keep    time.Duration // 0 for ever
 	dir     string
 	tlsDir  string
@@ -73,15 +76,13 @@ type natsCluster struct {
 }
 
 func (n *natsCluster) start(ctx context.Context, dir string) error {
-	*n = natsCluster{secure: n.secure, keep: n.keep, dir: dir, ports: new(ports.Set), servers: map[string]*exec.Cmd{}}
-	if n.secure {
-		a, err := newAuthority(dir)
-		if err == nil {
-			n.tlsDir, err = a.issue(identity.Exchange, "")
-		}
-		if err != nil {
-			return err
-		}
+	*n = natsCluster{keep: n.keep, dir: dir, ports: new(ports.Set), servers: map[string]*exec.Cmd{}}
+	a, err := newAuthority(dir)
+	if err == nil {
+		n.tlsDir, err = a.issue(identity.Exchange, "")
+	}
+	if err != nil {
+		return err
 	}
 	free, err := n.ports.Free(2 * members)
 	if err != nil {
@@ -134,7 +135,7 @@ func (n *natsCluster) createStream(ctx context.Context, address string) error {
 	defer js.Conn().Close()
 	ctx, cancel := context.WithTimeout(ctx, natsAttempt)
 	defer cancel()
-	stream, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: natsSubject, Replicas: members, Storage: jetstream.FileStorage, AllowBatchPublish: true, MaxAge: n.keep})
+	stream, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: natsSubject, Replicas: members, Storage: jetstream.FileStorage, MaxAge: n.keep})
 	if err != nil {
 		return err
 	}
@@ -148,7 +149,7 @@ func (n *natsCluster) createStream(ctx context.Context, address string) error {
 
 func (n *natsCluster) dial(address string) (jetstream.JetStream, error) {
 	conn, err := nats.Connect(address, func(o *nats.Options) (err error) {
-		o.Secure = n.secure
+		o.Secure = true
 		o.TLSConfig, err = natsTLS(n.tlsDir)
 		return err
 	})

@@ -1,15 +1,16 @@
 package path
 
 import (
-	"io"
 	"log"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/countinghouse/countinghouse/bench/child"
 	"github.com/countinghouse/countinghouse/bench/measure"
+	"github.com/countinghouse/countinghouse/bench/results"
 )
 
 func TestMain(m *testing.M) {
@@ -20,40 +21,48 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// Every order is answered, by every system.
-func TestSuite(t *testing.T) {
-	b := &measure.Bench{Runs: 1, Root: t.TempDir(), Progress: io.Discard}
-	if err := run(t.Context(), b, 20*time.Millisecond, layout{4, 2}); err != nil {
-		t.Fatal(err)
-	}
-	r := b.Report(Suite(), measure.Machine{}, time.Now())
-	if len(r.Points) != 17 || len(r.Comparisons) != 14 {
-		t.Errorf("%d points, %d comparisons", len(r.Points), len(r.Comparisons))
-	}
-	for _, p := range r.Points {
-		if p.Value <= 0 || p.Latency.Samples == 0 || p.Ours && p.More["exchange"+measure.PerOrder] <= 0 {
-			t.Errorf("%s: %s: %v, %+v", p.Case, p.System, p.Value, p.Latency)
-		}
-		t.Logf("%s: %s: %v %+v", p.Case, p.System, p.Value, p.Latency)
-	}
-	if left, err := filepath.Glob(filepath.Join(b.Root, "*")); err != nil || len(left) > 0 {
-		t.Errorf("left behind: %v, %v", left, err)
+func TestEverySystemAnswersAndIsInItsTables(t *testing.T) {
+	for _, suite := range []struct {
+		name   string
+		length time.Duration
+		rigs   []*rig
+		points int
+	}{
+		{results.LastingSuite, 10 * time.Millisecond, lasting(), 6},
+		{results.AloneSuite, 10 * time.Millisecond, alone(), 2},
+		{results.PeerSuite, 10 * time.Millisecond, besideThePeer(2, 100), 5},
+		{results.PathSuite, 20 * time.Millisecond, eachProtocol(), 8},
+		{results.SitesSuite, 50 * time.Millisecond, twoSites(), 2},
+	} {
+		t.Run(suite.name, func(t *testing.T) {
+			b := &measure.Bench{Runs: 1, Root: t.TempDir(), Progress: t.Output()}
+			if err := runRigs(t.Context(), b, suite.length, suite.rigs); err != nil {
+				t.Fatal(err)
+			}
+			r := b.Report(measure.Suite{Name: suite.name}, measure.Machine{}, time.Now())
+			tables := results.Tables(&r)
+			if len(r.Points) != suite.points || strings.Contains(tables, "NaN") {
+				t.Errorf("%d points:\n%s", len(r.Points), tables)
+			}
+			for _, p := range r.Points {
+				if p.Value <= 0 || p.Latency.Samples == 0 || p.More["leader"+measure.PerOrder] <= 0 {
+					t.Errorf("%+v", p)
+				}
+				if !strings.Contains(tables, "| "+p.System+" |") {
+					t.Errorf("no row for %s:\n%s", p.System, tables)
+				}
+			}
+			if left, err := filepath.Glob(filepath.Join(b.Root, "*")); err != nil || len(left) > 0 {
+				t.Errorf("left behind: %v, %v", left, err)
+			}
+		})
 	}
 }
 
-func TestOnlyASustainedRateCountsTheDrain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		for sustained, want := range map[bool]time.Duration{false: 13 * time.Second, true: 73 * time.Second} {
-			answered := 0
-			c := &connection{
-				send:    func(int) error { return nil },
-				receive: func() (int, error) { <-time.After(time.Second); answered++; return answered, nil },
-				drain:   func() error { <-time.After(time.Minute); return nil },
-			}
-			latency, took, err := (&load{window: 4, sustained: sustained}).drive(c, 10*time.Second)
-			if l := latency.Latency(); err != nil || took != want || l.Samples != 13 || time.Duration(l.P50).Round(time.Second) != 4*time.Second {
-				t.Errorf("sustained %v: took %v, %+v, %v", sustained, took, l, err)
-			}
-		}
-	})
+func TestOnlyKeepsTheTrialThatACaseNeeds(t *testing.T) {
+	rigs := besideThePeer(0, 0)
+	all := choose(&measure.Bench{Only: regexp.MustCompile("^half.*countinghouse")}, rigs)
+	if len(all) != 2 || all[0].load.name != results.TopRate || all[0].who.Ours || all[1].load.name != results.HalfRate {
+		t.Errorf("%+v", all)
+	}
 }

@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"sort"
 	"sync"
 	"time"
 
-	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/bench/measure"
 	"github.com/countinghouse/countinghouse/bench/results"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -25,12 +23,12 @@ import (
 func SitesSuite() measure.Suite {
 	return measure.Suite{
 		Name:  results.SitesSuite,
-		About: "two venues as deployed, 50 ms apart: the replica's lag, and what it costs the site that trades",
+		About: "two venues as deployed, 50 ms apart: the replica's lag",
 		Run: func(ctx context.Context, b *measure.Bench) error {
 			if b.Quick {
-				return runSites(ctx, b, time.Second/4)
+				return runRigs(ctx, b, time.Second/4, twoSites())
 			}
-			return runSites(ctx, b, 4*time.Second)
+			return runRigs(ctx, b, 4*time.Second, twoSites())
 		},
 	}
 }
@@ -42,18 +40,15 @@ type sitePair struct {
 
 const firstSite = "first"
 
-func runSites(ctx context.Context, b *measure.Bench, length time.Duration) error {
+func twoSites() []*rig {
 	newVenue := func() *venue {
-		return &venue{layout: layout{100, 1}, setup: setup{deployed: true, secure: true, traders: 49}}
+		return &venue{setup: setup{instruments: 100, deployed: true, traders: 49}}
 	}
 	p := &sitePair{first: newVenue(), second: newVenue()}
-	top := trials(ours(results.WithReplica), p.followed, &load{name: results.TopRate, window: 1024, times: 2})[0]
-	half := func() int { return int(top.samples[len(top.samples)-1].Value/2) + 1 }
-	latency, lag := &load{name: results.SiteLatency, times: 4, needs: top, rate: half}, &load{name: results.SiteLag, times: 4, needs: top, rate: half}
-	return runRigs(ctx, b, length, []*rig{{p.start, p.stop, slices.Concat([]*trial{top},
-		trials(ours(results.WithReplica), p.watched, lag), trials(ours(results.WithReplica), p.followed, latency),
-		trials(ours(results.LinkDown), p.cut, latency), trials(ours(results.WithReader), p.read, latency),
-	)}}, nil)
+	who := measure.Contestant{System: results.WithReplica, Ours: true}
+	top := trials(who, p.followed, &load{name: results.TopRate, window: 1024, times: 2})[0]
+	lag := trials(who, p.watched, &load{name: results.SiteLag, times: 4, needs: top, rate: top.halfRate})[0]
+	return []*rig{{p.start, p.stop, []*trial{top, lag}}}
 }
 
 func (p *sitePair) start(ctx context.Context, dir string) error {
@@ -75,15 +70,10 @@ func (p *sitePair) start(ctx context.Context, dir string) error {
 	return p.second.start(ctx, second)
 }
 
-func (p *sitePair) stopSecond() {
+func (p *sitePair) stop() {
 	if p.second.network != nil {
 		p.second.stop()
-		p.second.network = nil
 	}
-}
-
-func (p *sitePair) stop() {
-	p.stopSecond()
 	p.first.stop()
 }
 
@@ -150,43 +140,5 @@ func (p *sitePair) watched(ctx context.Context) (*connection, error) {
 			return lag, err
 		}
 	}
-	return c, nil
-}
-
-// cut silences the link, so that the first site's send waits.
-func (p *sitePair) cut(ctx context.Context) (*connection, error) {
-	c, err := p.followed(ctx)
-	p.first.network.Impose(netfault.Fault{Blackhole: true}, netfault.Both(firstSite, "")...)
-	return c, err
-}
-
-// read replaces the replica with a reader of the whole feed in this process.
-func (p *sitePair) read(ctx context.Context) (*connection, error) {
-	p.stopSecond()
-	certificate, err := p.first.authority.issue(identity.Reader, "")
-	if err != nil {
-		return nil, err
-	}
-	c, err := p.first.session(p.first.crossing, true)(ctx)
-	if err != nil {
-		return nil, err
-	}
-	reading, stop := context.WithCancel(ctx)
-	ended := make(chan error, 1)
-	go func() {
-		for _, err := range countinghouse.Follow(reading, countinghouse.FollowOptions{Shards: p.first.MapPath, TLSDir: certificate, After: countinghouse.Now}) {
-			if err != nil {
-				ended <- err
-			}
-		}
-	}()
-	counters, closeSession := c.counters, c.close
-	c.counters = func() (map[string]float64, error) {
-		if len(ended) > 0 {
-			return nil, fmt.Errorf("the feed has ended: %w", <-ended)
-		}
-		return counters()
-	}
-	c.close = func() { stop(); closeSession() }
 	return c, nil
 }

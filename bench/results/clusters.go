@@ -28,30 +28,12 @@ func Clusters(n int) string {
 	return fmt.Sprintf("%d clusters", n)
 }
 
-// ClusterAims returns a Markdown table of the aims whose figures a report of ClustersSuite has.
-func ClusterAims(r *measure.Report) string { return tableOf(r, clusterAims()) }
-
-func clusterAims() []aim {
-	all := []aim{
-		{"4 clusters against 1: records/s", CommonRate, Clusters(4), Clusters(1), median, 3.6},
-		{"8 clusters against 1: records/s", CommonRate, Clusters(8), Clusters(1), median, 7},
-		{"16 clusters against 1: " + CountOfOne, CountOfOne, Clusters(16), Clusters(1), median, 1.5},
-		{"16 clusters against 1: " + BarsOfOne, BarsOfOne, Clusters(16), Clusters(1), median, 1.5},
-	}
-	for _, way := range []string{FeedInGo, FeedByGRPC, FeedByHTTP} {
-		for _, n := range []int{4, 8, 16} {
-			all = append(all, aim{Clusters(n) + " against 1: " + way, way, Clusters(n), Clusters(1), median, 1.2})
-		}
-	}
-	return all
-}
-
 func writeClusters(b *strings.Builder, r *measure.Report) {
+	perQuery := against(r, Clusters(1), func(p *measure.Point) string { return measure.Number(p.Value) + p.Unit })
+	perRecord := against(r, Clusters(1), func(p *measure.Point) string { return measure.Span(int64(p.Value)) })
 	writeGrid(b, r, []string{Clusters(1), Clusters(4), Clusters(8), Clusters(16)}, []column{
-		{"Records/s in feed and SQL", CommonRate, rate},
-		{"SQL for one cluster: a count", CountOfOne, figure}, {"Minute bars", BarsOfOne, figure},
-		{"The feed's processor time: Go", FeedInGo, figure}, {"gRPC, both ends", FeedByGRPC, figure}, {"Server-sent events, the server", FeedByHTTP, figure},
+		{"Records/s", CommonRate, against(r, Clusters(1), rate)},
+		{"SQL: a count", CountOfOne, perQuery}, {"SQL: minute bars", BarsOfOne, perQuery},
+		{"Feed: Go", FeedInGo, perRecord}, {"Feed: gRPC, both ends", FeedByGRPC, perRecord}, {"Feed: HTTP, the server", FeedByHTTP, perRecord},
 	})
-	writeQuotients(b, r, clusterAims())
-	writeSource(b, r)
 }

@@ -10,14 +10,15 @@ import (
 // LastingSuite measures the rate that all stages behind the writer keep up with.
 const LastingSuite = "lasting"
 
-// Its cases, and its systems besides PackedNATS.
+// Its cases and systems.
 const (
 	LastingRate    = "rate that lasts, 8192 in flight"
 	TenMinutes     = "ten minutes, 8192 in flight"
 	OfferedRecords = "50k records/s offered: latency, p50"
 
-	WholePipe = "countinghouse"
-	Untrimmed = "countinghouse, without trimming"
+	WholePipe  = "countinghouse"
+	Untrimmed  = "countinghouse, without trimming"
+	PackedNATS = NATS + ", 256 records in a message"
 )
 
 // The figures whose peak is reported for each of Thirds.
@@ -41,18 +42,14 @@ const (
 func writeLasting(b *strings.Builder, r *measure.Report) {
 	writeGrid(b, r, []string{WholePipe, Untrimmed, PackedNATS}, []column{
 		{"Records/s for ten minutes", TenMinutes, rate}, {"For one minute", LastingRate, rate}, {"Processor time per record", LastingRate, processorTime},
-		{"At 50,000/s: p50 until durable", OfferedRecords, figure}, {"p99", OfferedRecords, p99},
+		{"At 50,000/s: p50 until durable", OfferedRecords, p50}, {"p99", OfferedRecords, p99},
 	})
-	writeQuotients(b, r, peerAims())
+	writeRatio(b, "Over one minute, the rate with trimming is **%.2f times** that of NATS.", find(r, LastingRate, WholePipe), find(r, LastingRate, PackedNATS))
 	if p := find(r, TenMinutes, WholePipe); p != nil {
 		b.WriteString("\n| Peaks of the ten minutes | First third | Second | Last |\n|---|---|---|---|\n")
 		for _, name := range []string{ShardLag, ConsumerLag, LakeLag, TrimLag, Disk} {
 			fmt.Fprintf(b, "| %s | %.1f | %.1f | %.1f |\n", name, p.More[name+Thirds[0]], p.More[name+Thirds[1]], p.More[name+Thirds[2]])
 		}
-		b.WriteString("\n| For each record | Processor time | Allocations | Writes |\n|---|---|---|---|\n")
-		for _, role := range []string{"client", "leader", "followers", "exporter"} {
-			fmt.Fprintf(b, "| %s | %.2fµs | %.2f | %.4f |\n", role, p.More[role+measure.PerOrder], p.More[role+Allocations], p.More[role+Writes])
-		}
+		writeCosts(b, "Processor time per record in the ten minutes", p, "client", "leader", "followers", "exporter")
 	}
-	writeSource(b, r)
 }
