@@ -20,7 +20,7 @@ import (
 const memberBytesPerSecond = 200_000
 
 func compareRates(ctx context.Context, b *measure.Bench) error {
-	trades, sizes := 24_000, []int{1, 4, 8}
+	trades, sizes := 60_000, []int{1, 4, 8}
 	if b.Quick {
 		trades, sizes = 4_000, []int{1, 4}
 	}
