@@ -46,6 +46,9 @@ type Embedded struct {
 // embeddedSegmentBytes keeps a small store small. It is above the largest entry.
 const embeddedSegmentBytes = 8 << 20
 
+// embeddedCacheBytes is the memory for recent log entries. It is small, because no follower asks for them.
+const embeddedCacheBytes = 8 << 20
+
 const mapFile = "shards.yaml"
 
 // HasEmbedded reports whether the cluster in dir is an embedded node. If dir has none, the error wraps fs.ErrNotExist.
@@ -108,8 +111,11 @@ func (e *Embedded) prepare(dir string, m *client.Map) (member.Start, error) {
 		Cluster: m.Cluster, Shard: embeddedName, ID: embeddedName, Address: address, DataDir: filepath.Join(dir, embeddedName),
 		Peers: []datadir.Peer{{ID: embeddedName, Address: address}}, Instruments: []record.Symbol{record.MustSymbol(record.AccountStream)},
 		HeartbeatTimeout: 50 * time.Millisecond, // it waits for no other member
-		WAL:              wal.Options{SegmentBytes: embeddedSegmentBytes, RecycleFiles: wal.DefaultRecycleFiles * wal.DefaultSegmentBytes / embeddedSegmentBytes},
-		BallastBytes:     embeddedSegmentBytes,
+		WAL: wal.Options{
+			SegmentBytes: embeddedSegmentBytes, RecycleFiles: wal.DefaultRecycleFiles * wal.DefaultSegmentBytes / embeddedSegmentBytes,
+			CacheBytes: embeddedCacheBytes, ReplayBytes: embeddedCacheBytes,
+		},
+		BallastBytes: embeddedSegmentBytes,
 	}}, err
 }
 

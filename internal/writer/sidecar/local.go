@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"path/filepath"
+	"runtime/debug"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
@@ -47,6 +48,7 @@ func (l Local) Run(ctx context.Context, p *output.Printer, work func(calls pb.Si
 	if err := errors.Join(err, w.Close()); err != nil {
 		return err
 	}
+	debug.FreeOSMemory() // the exporter runs the node again, and this process only waits
 	p.Note("Completing the lake.")
 	if err := e.runExporter(ctx, new(struct{}), "--once", "--data-dir", l.Dir, "--lake", e.lake()); err != nil {
 		return fmt.Errorf("all is stored, but the lake is not complete: run the same command again: %w", err)
