@@ -62,7 +62,7 @@ func seed(f *testing.F, kinds ...proto.Message) {
 	}
 }
 
-// agree compares a decoder, and an encoder unless it is nil, with the library. It returns nil if both refuse the input.
+// agree compares a decoder and an encoder with the library. It returns nil if both refuse the input.
 func agree[M any, P interface {
 	*M
 	proto.Message
@@ -78,9 +78,6 @@ func agree[M any, P interface {
 	clear(input)
 	if !proto.Equal(got, want) {
 		t.Fatalf("decoded %v, want %v", got, want)
-	}
-	if encode == nil {
-		return want
 	}
 	if err := proto.Unmarshal(encode(nil, want), got); err != nil || !proto.Equal(got, want) {
 		t.Fatalf("encoded %v, want %v: %v", got, want, err)
@@ -103,9 +100,9 @@ func FuzzSidecar(f *testing.F) {
 	seed(f, new(sidecarpb.PublishRequest), new(sidecarpb.ListRequest))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var d sidecarwire.Decoder
-		agree(t, b, d.PublishRequest, nil)
-		agree(t, b, d.ListRequest, nil)
-		agree(t, b, d.StatusRequest, nil)
+		agree(t, b, d.PublishRequest, sidecarwire.AppendPublishRequest)
+		agree(t, b, d.ListRequest, sidecarwire.AppendListRequest)
+		agree(t, b, d.StatusRequest, sidecarwire.AppendStatusRequest)
 	})
 }
 
@@ -119,7 +116,7 @@ func TestAReusedDecoderKeepsNothingOfEarlierRequests(t *testing.T) {
 		if i%5 == 0 {
 			b = b[:len(b)/2]
 		}
-		agree(t, b, d.PublishRequest, nil)
+		agree(t, b, d.PublishRequest, sidecarwire.AppendPublishRequest)
 		d.Reuse()
 	}
 }

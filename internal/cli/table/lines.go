@@ -35,7 +35,8 @@ func NewLines(r io.Reader) (*Lines, error) {
 
 // cutLine is bufio.ScanLines, but a lone carriage return ends a line too.
 func cutLine(data []byte, atEOF bool) (int, []byte, error) {
-	if i := bytes.IndexAny(data, "\r\n"); i >= 0 && data[i] == '\r' && i+1 < len(data) && data[i+1] != '\n' {
+	line, _, _ := bytes.Cut(data, []byte{'\n'})
+	if i := bytes.IndexByte(line, '\r'); i >= 0 && i+1 < len(line) {
 		return i + 1, data[:i], nil
 	}
 	return bufio.ScanLines(data, atEOF)

@@ -19,6 +19,10 @@ func encoders(o out, messages []*protogen.Message) {
 				o.line("if m.%s != nil {\nb = wire.AppendText(b, %d, *m.%[1]s)\n}", f.GoName, f.Desc.Number())
 				continue
 			}
+			if shapeOf(f) == optional && f.Desc.Kind() == protoreflect.Uint64Kind {
+				o.line("if m.%s != nil {\nb = wire.AppendVarint(b, %d, *m.%[1]s)\n}", f.GoName, f.Desc.Number())
+				continue
+			}
 			eachInner(o, f)
 			o.line("head, body := wire.Begin(b, %d)\nb = wire.End(Append%s(head, v), body)\n}", f.Desc.Number(), f.Message.GoIdent.GoName)
 		}

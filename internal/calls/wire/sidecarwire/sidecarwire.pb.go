@@ -552,6 +552,461 @@ func (d *Decoder) StatusRequest(r wire.Reader, m *sidecarpb.StatusRequest) error
 	return r.Err
 }
 
+// AppendPublishRequest adds the encoding of m.
+func AppendPublishRequest(b []byte, m *sidecarpb.PublishRequest) []byte {
+	for _, v := range m.Transactions {
+		head, body := wire.Begin(b, 1)
+		b = wire.End(AppendTransaction(head, v), body)
+	}
+	if m.Durable {
+		b = wire.AppendVarint(b, 2, 1)
+	}
+	if m.After != nil {
+		b = wire.AppendVarint(b, 3, *m.After)
+	}
+	if len(m.Engine) > 0 {
+		b = wire.AppendText(b, 4, m.Engine)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendTransaction adds the encoding of m.
+func AppendTransaction(b []byte, m *sidecarpb.Transaction) []byte {
+	if m.Sequence != 0 {
+		b = wire.AppendVarint(b, 1, uint64(m.Sequence))
+	}
+	for _, v := range m.Events {
+		head, body := wire.Begin(b, 2)
+		b = wire.End(AppendEvent(head, v), body)
+	}
+	if m.Time != 0 {
+		b = wire.AppendVarint(b, 3, uint64(m.Time))
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendEvent adds the encoding of m.
+func AppendEvent(b []byte, m *sidecarpb.Event) []byte {
+	if len(m.Instrument) > 0 {
+		b = wire.AppendText(b, 1, m.Instrument)
+	}
+	if v := m.GetTrade(); v != nil {
+		head, body := wire.Begin(b, 2)
+		b = wire.End(AppendTrade(head, v), body)
+	}
+	if v := m.GetOrder(); v != nil {
+		head, body := wire.Begin(b, 3)
+		b = wire.End(AppendOrder(head, v), body)
+	}
+	if v := m.GetAmend(); v != nil {
+		head, body := wire.Begin(b, 4)
+		b = wire.End(AppendAmend(head, v), body)
+	}
+	if v := m.GetCancel(); v != nil {
+		head, body := wire.Begin(b, 5)
+		b = wire.End(AppendCancel(head, v), body)
+	}
+	if v := m.GetAccountUpdate(); v != nil {
+		head, body := wire.Begin(b, 6)
+		b = wire.End(AppendAccountUpdate(head, v), body)
+	}
+	if v := m.GetAccountOpened(); v != nil {
+		head, body := wire.Begin(b, 7)
+		b = wire.End(AppendAccountOpened(head, v), body)
+	}
+	if v := m.GetBust(); v != nil {
+		head, body := wire.Begin(b, 8)
+		b = wire.End(AppendTrade(head, v), body)
+	}
+	if v := m.GetDeposit(); v != nil {
+		head, body := wire.Begin(b, 9)
+		b = wire.End(AppendTransfer(head, v), body)
+	}
+	if v := m.GetWithdrawal(); v != nil {
+		head, body := wire.Begin(b, 10)
+		b = wire.End(AppendTransfer(head, v), body)
+	}
+	if v := m.GetBalance(); v != nil {
+		head, body := wire.Begin(b, 11)
+		b = wire.End(AppendBalance(head, v), body)
+	}
+	if v := m.GetAdjustment(); v != nil {
+		head, body := wire.Begin(b, 13)
+		b = wire.End(AppendAdjustment(head, v), body)
+	}
+	if v := m.GetSettlement(); v != nil {
+		head, body := wire.Begin(b, 14)
+		b = wire.End(AppendSettlement(head, v), body)
+	}
+	if v := m.GetDelisting(); v != nil {
+		head, body := wire.Begin(b, 15)
+		b = wire.End(AppendDelisting(head, v), body)
+	}
+	if len(m.Data) > 0 {
+		b = wire.AppendBytes(b, 12, m.Data)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendTrade adds the encoding of m.
+func AppendTrade(b []byte, m *sidecarpb.Trade) []byte {
+	if m.TradeId != 0 {
+		b = wire.AppendVarint(b, 1, uint64(m.TradeId))
+	}
+	if len(m.Price) > 0 {
+		b = wire.AppendText(b, 2, m.Price)
+	}
+	if m.Volume != 0 {
+		b = wire.AppendVarint(b, 3, uint64(m.Volume))
+	}
+	if m.TakerSide != 0 {
+		b = wire.AppendVarint(b, 4, uint64(m.TakerSide))
+	}
+	if m.MakerOrderId != 0 {
+		b = wire.AppendVarint(b, 5, uint64(m.MakerOrderId))
+	}
+	if m.MakerAccount != 0 {
+		b = wire.AppendVarint(b, 6, uint64(m.MakerAccount))
+	}
+	if len(m.MakerFee) > 0 {
+		b = wire.AppendText(b, 7, m.MakerFee)
+	}
+	if m.MakerOffset != 0 {
+		b = wire.AppendVarint(b, 8, uint64(m.MakerOffset))
+	}
+	if m.TakerOrderId != 0 {
+		b = wire.AppendVarint(b, 9, uint64(m.TakerOrderId))
+	}
+	if m.TakerAccount != 0 {
+		b = wire.AppendVarint(b, 10, uint64(m.TakerAccount))
+	}
+	if len(m.TakerFee) > 0 {
+		b = wire.AppendText(b, 11, m.TakerFee)
+	}
+	if m.TakerOffset != 0 {
+		b = wire.AppendVarint(b, 12, uint64(m.TakerOffset))
+	}
+	if len(m.MakerFeeAsset) > 0 {
+		b = wire.AppendText(b, 13, m.MakerFeeAsset)
+	}
+	if len(m.TakerFeeAsset) > 0 {
+		b = wire.AppendText(b, 14, m.TakerFeeAsset)
+	}
+	if len(m.TradeText) > 0 {
+		b = wire.AppendText(b, 15, m.TradeText)
+	}
+	if len(m.MakerOrderText) > 0 {
+		b = wire.AppendText(b, 16, m.MakerOrderText)
+	}
+	if len(m.TakerOrderText) > 0 {
+		b = wire.AppendText(b, 17, m.TakerOrderText)
+	}
+	if len(m.MakerAccountText) > 0 {
+		b = wire.AppendText(b, 18, m.MakerAccountText)
+	}
+	if len(m.TakerAccountText) > 0 {
+		b = wire.AppendText(b, 19, m.TakerAccountText)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendOrder adds the encoding of m.
+func AppendOrder(b []byte, m *sidecarpb.Order) []byte {
+	if m.OrderId != 0 {
+		b = wire.AppendVarint(b, 1, uint64(m.OrderId))
+	}
+	if len(m.Price) > 0 {
+		b = wire.AppendText(b, 2, m.Price)
+	}
+	if m.Volume != 0 {
+		b = wire.AppendVarint(b, 3, uint64(m.Volume))
+	}
+	if m.Side != 0 {
+		b = wire.AppendVarint(b, 4, uint64(m.Side))
+	}
+	if m.Account != 0 {
+		b = wire.AppendVarint(b, 5, uint64(m.Account))
+	}
+	if m.ClientOrderId != 0 {
+		b = wire.AppendVarint(b, 6, uint64(m.ClientOrderId))
+	}
+	if m.Offset != 0 {
+		b = wire.AppendVarint(b, 7, uint64(m.Offset))
+	}
+	if m.Kind != 0 {
+		b = wire.AppendVarint(b, 8, uint64(m.Kind))
+	}
+	if m.TimeInForce != 0 {
+		b = wire.AppendVarint(b, 9, uint64(m.TimeInForce))
+	}
+	if len(m.OrderText) > 0 {
+		b = wire.AppendText(b, 10, m.OrderText)
+	}
+	if len(m.ClientOrderText) > 0 {
+		b = wire.AppendText(b, 11, m.ClientOrderText)
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 12, m.AccountText)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendAmend adds the encoding of m.
+func AppendAmend(b []byte, m *sidecarpb.Amend) []byte {
+	if m.OrderId != 0 {
+		b = wire.AppendVarint(b, 1, uint64(m.OrderId))
+	}
+	if len(m.Price) > 0 {
+		b = wire.AppendText(b, 2, m.Price)
+	}
+	if m.Volume != 0 {
+		b = wire.AppendVarint(b, 3, uint64(m.Volume))
+	}
+	if m.Side != 0 {
+		b = wire.AppendVarint(b, 4, uint64(m.Side))
+	}
+	if m.Account != 0 {
+		b = wire.AppendVarint(b, 5, uint64(m.Account))
+	}
+	if m.ClientOrderId != 0 {
+		b = wire.AppendVarint(b, 6, uint64(m.ClientOrderId))
+	}
+	if m.Offset != 0 {
+		b = wire.AppendVarint(b, 7, uint64(m.Offset))
+	}
+	if len(m.OldPrice) > 0 {
+		b = wire.AppendText(b, 8, m.OldPrice)
+	}
+	if m.OldVolume != 0 {
+		b = wire.AppendVarint(b, 9, uint64(m.OldVolume))
+	}
+	if m.KeptPriority {
+		b = wire.AppendVarint(b, 10, 1)
+	}
+	if len(m.OrderText) > 0 {
+		b = wire.AppendText(b, 11, m.OrderText)
+	}
+	if len(m.ClientOrderText) > 0 {
+		b = wire.AppendText(b, 12, m.ClientOrderText)
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 13, m.AccountText)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendCancel adds the encoding of m.
+func AppendCancel(b []byte, m *sidecarpb.Cancel) []byte {
+	if m.OrderId != 0 {
+		b = wire.AppendVarint(b, 1, uint64(m.OrderId))
+	}
+	if len(m.Price) > 0 {
+		b = wire.AppendText(b, 2, m.Price)
+	}
+	if m.Volume != 0 {
+		b = wire.AppendVarint(b, 3, uint64(m.Volume))
+	}
+	if m.Side != 0 {
+		b = wire.AppendVarint(b, 4, uint64(m.Side))
+	}
+	if m.Account != 0 {
+		b = wire.AppendVarint(b, 5, uint64(m.Account))
+	}
+	if m.ClientOrderId != 0 {
+		b = wire.AppendVarint(b, 6, uint64(m.ClientOrderId))
+	}
+	if m.Offset != 0 {
+		b = wire.AppendVarint(b, 7, uint64(m.Offset))
+	}
+	if m.Reason != 0 {
+		b = wire.AppendVarint(b, 8, uint64(m.Reason))
+	}
+	if len(m.OrderText) > 0 {
+		b = wire.AppendText(b, 9, m.OrderText)
+	}
+	if len(m.ClientOrderText) > 0 {
+		b = wire.AppendText(b, 10, m.ClientOrderText)
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 11, m.AccountText)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendAccountUpdate adds the encoding of m.
+func AppendAccountUpdate(b []byte, m *sidecarpb.AccountUpdate) []byte {
+	if m.Account != 0 {
+		b = wire.AppendVarint(b, 1, uint64(m.Account))
+	}
+	if len(m.Balance) > 0 {
+		b = wire.AppendText(b, 2, m.Balance)
+	}
+	if len(m.Frozen) > 0 {
+		b = wire.AppendText(b, 3, m.Frozen)
+	}
+	if len(m.Margin) > 0 {
+		b = wire.AppendText(b, 4, m.Margin)
+	}
+	if len(m.Realised) > 0 {
+		b = wire.AppendText(b, 5, m.Realised)
+	}
+	if len(m.Fees) > 0 {
+		b = wire.AppendText(b, 6, m.Fees)
+	}
+	if m.Long != 0 {
+		b = wire.AppendVarint(b, 7, uint64(m.Long))
+	}
+	if m.Short != 0 {
+		b = wire.AppendVarint(b, 8, uint64(m.Short))
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 9, m.AccountText)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendAccountOpened adds the encoding of m.
+func AppendAccountOpened(b []byte, m *sidecarpb.AccountOpened) []byte {
+	if m.Account != 0 {
+		b = wire.AppendVarint(b, 1, uint64(m.Account))
+	}
+	if len(m.Participant) > 0 {
+		b = wire.AppendText(b, 2, m.Participant)
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 3, m.AccountText)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendTransfer adds the encoding of m.
+func AppendTransfer(b []byte, m *sidecarpb.Transfer) []byte {
+	if m.Account != 0 {
+		b = wire.AppendVarint(b, 1, uint64(m.Account))
+	}
+	if len(m.Asset) > 0 {
+		b = wire.AppendText(b, 2, m.Asset)
+	}
+	if len(m.Amount) > 0 {
+		b = wire.AppendText(b, 3, m.Amount)
+	}
+	if m.Reference != 0 {
+		b = wire.AppendVarint(b, 4, uint64(m.Reference))
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 5, m.AccountText)
+	}
+	if len(m.ReferenceText) > 0 {
+		b = wire.AppendText(b, 6, m.ReferenceText)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendBalance adds the encoding of m.
+func AppendBalance(b []byte, m *sidecarpb.Balance) []byte {
+	if m.Account != 0 {
+		b = wire.AppendVarint(b, 1, uint64(m.Account))
+	}
+	if len(m.Asset) > 0 {
+		b = wire.AppendText(b, 2, m.Asset)
+	}
+	if len(m.Total) > 0 {
+		b = wire.AppendText(b, 3, m.Total)
+	}
+	if len(m.Locked) > 0 {
+		b = wire.AppendText(b, 4, m.Locked)
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 5, m.AccountText)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendAdjustment adds the encoding of m.
+func AppendAdjustment(b []byte, m *sidecarpb.Adjustment) []byte {
+	if m.Account != 0 {
+		b = wire.AppendVarint(b, 1, uint64(m.Account))
+	}
+	if len(m.Asset) > 0 {
+		b = wire.AppendText(b, 2, m.Asset)
+	}
+	if len(m.Amount) > 0 {
+		b = wire.AppendText(b, 3, m.Amount)
+	}
+	if len(m.Reason) > 0 {
+		b = wire.AppendText(b, 4, m.Reason)
+	}
+	if m.Reference != 0 {
+		b = wire.AppendVarint(b, 5, uint64(m.Reference))
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 6, m.AccountText)
+	}
+	if len(m.ReferenceText) > 0 {
+		b = wire.AppendText(b, 7, m.ReferenceText)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendSettlement adds the encoding of m.
+func AppendSettlement(b []byte, m *sidecarpb.Settlement) []byte {
+	if m.Day != 0 {
+		b = wire.AppendVarint(b, 1, uint64(m.Day))
+	}
+	if len(m.Price) > 0 {
+		b = wire.AppendText(b, 2, m.Price)
+	}
+	if m.Final {
+		b = wire.AppendVarint(b, 3, 1)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendDelisting adds the encoding of m.
+func AppendDelisting(b []byte, m *sidecarpb.Delisting) []byte {
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendListRequest adds the encoding of m.
+func AppendListRequest(b []byte, m *sidecarpb.ListRequest) []byte {
+	for _, v := range m.Listings {
+		head, body := wire.Begin(b, 1)
+		b = wire.End(AppendListing(head, v), body)
+	}
+	if len(m.Engine) > 0 {
+		b = wire.AppendText(b, 2, m.Engine)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendListing adds the encoding of m.
+func AppendListing(b []byte, m *sidecarpb.Listing) []byte {
+	if len(m.Instrument) > 0 {
+		b = wire.AppendText(b, 1, m.Instrument)
+	}
+	if len(m.Tick) > 0 {
+		b = wire.AppendText(b, 2, m.Tick)
+	}
+	if len(m.Base) > 0 {
+		b = wire.AppendText(b, 3, m.Base)
+	}
+	if len(m.Quote) > 0 {
+		b = wire.AppendText(b, 4, m.Quote)
+	}
+	if len(m.Lot) > 0 {
+		b = wire.AppendText(b, 5, m.Lot)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendStatusRequest adds the encoding of m.
+func AppendStatusRequest(b []byte, m *sidecarpb.StatusRequest) []byte {
+	if len(m.Engine) > 0 {
+		b = wire.AppendText(b, 1, m.Engine)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
 // PublishRequestJSON reads an object into m, which is empty; see wire.ReadJSON.
 func (d *Decoder) PublishRequestJSON(r *wire.JSONReader, m *sidecarpb.PublishRequest) {
 	object := r.Object()
