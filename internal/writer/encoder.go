@@ -148,20 +148,24 @@ func (e Stager[D]) Trade(t *Trade[D], kind record.Type) {
 		e.requirePrice(Decimal(t.Price))
 	}
 	if t.hasDetails() {
-		e.stageDetails(t)
+		e.stageDetails(t, kind)
 		return
 	}
-	required := t.ID
-	if e.imports && kind == record.TypeTradeExecuted {
-		required = max(t.ID, 1)
-	}
-	e.checkIDs(required, t.MakerOrderID|t.TakerOrderID|t.MakerAccount|t.TakerAccount)
+	e.checkIDs(e.requiredTradeID(t.ID, kind), t.MakerOrderID|t.TakerOrderID|t.MakerAccount|t.TakerAccount)
 	b.TradeID, b.MakerOrderID, b.TakerOrderID, b.MakerAccount, b.TakerAccount = t.ID, t.MakerOrderID, t.TakerOrderID, t.MakerAccount, t.TakerAccount
 	makerFee, takerFee := Decimal(t.MakerFee), Decimal(t.TakerFee)
 	b.MakerFee, b.TakerFee = makerFee.Units, takerFee.Units
 	if !e.minor(makerFee) || !e.minor(takerFee) {
 		b.MakerFee, b.TakerFee = e.amount("MakerFee", makerFee), e.amount("TakerFee", takerFee)
 	}
+}
+
+// requiredTradeID returns what checkIDs gets for a trade's id. Only an imported trade may have none.
+func (e *Encoder) requiredTradeID(id uint64, kind record.Type) uint64 {
+	if e.imports && kind == record.TypeTradeExecuted {
+		return max(id, 1)
+	}
+	return id
 }
 
 // Order stages an accepted order.

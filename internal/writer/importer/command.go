@@ -28,6 +28,7 @@ type flags struct {
 	base, quote         string
 	tickText, lotText   string
 	tick, lot           decimal.Decimal
+	equalRows           string
 	merge, dryRun       bool
 }
 
@@ -73,10 +74,11 @@ func Command(format *output.Format) *cobra.Command {
 	fs.StringVar(&f.DateOrder, "date-order", "", "`dmy or mdy`, for dates like 01/02/2025")
 	fs.BoolVar(&f.Floats, "floats", false, "take the noise off printed floating-point numbers: read 236.61000000000001 as 236.61")
 	fs.StringVar(&f.tickText, "tick", "", "`step` of prices (default: their last decimal)")
-	fs.StringVar(&f.lotText, "lot", "", "`quantity` of a volume of 1, which never changes (default: 1 for whole numbers, otherwise 0.00000001 if that fits)")
+	fs.StringVar(&f.lotText, "lot", "", "`quantity` of a volume of 1, which never changes (default: 0.00000001 if that fits)")
 	fs.StringVar(&f.base, "base", "", "`asset` of the quantities (default: none is stated)")
 	fs.StringVar(&f.quote, "quote", "", "`asset` of the prices (default: none is stated)")
 	fs.BoolVar(&f.merge, "merge", false, "add a file's trades although the store or another file has other trades of that instrument in the same time")
+	fs.StringVar(&f.equalRows, "equal-rows", "", "`same or distinct`: whether equal rows without ids are one trade, where one file ends and another begins (default: refuse them)")
 	program.Once(fs, "server", "instrument", "base", "quote")
 	return cmd
 }
@@ -124,6 +126,8 @@ func (f *flags) complete() (err error) {
 		return fmt.Errorf("--engine %s: use history, or a name like history-binance; other names are those of live engines", f.engine)
 	case !slices.Contains([]string{"", "dmy", "mdy"}, f.DateOrder):
 		return fmt.Errorf("--date-order %s: use dmy or mdy", f.DateOrder)
+	case !slices.Contains([]string{"", equalAreSame, equalAreDistinct}, f.equalRows):
+		return fmt.Errorf("--equal-rows %s: use same or distinct", f.equalRows)
 	case strings.Contains(f.Instrument, "="):
 		return fmt.Errorf("--instrument %s: give only the name, and the tick with --tick", f.Instrument)
 	}

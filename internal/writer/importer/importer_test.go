@@ -58,8 +58,13 @@ func prepare(t *testing.T, server, instrument, files string) (*job, *store) {
 	f := &flags{server: server, engine: "history", namesEngine: true}
 	f.Instrument = instrument
 	files, f.merge = strings.CutPrefix(files, "merge ")
+	for _, word := range []string{equalAreSame, equalAreDistinct} {
+		if rest, found := strings.CutPrefix(files, word); found {
+			files, f.equalRows = rest, word
+		}
+	}
 	j := newJob(f, output.New(output.JSON, io.Discard, nil))
-	j.sorter = sorter{dir: t.TempDir(), rows: make([]row, 0, 2)}
+	j.sorter = sorter{dir: t.TempDir(), rowsMax: 2 + len(files)/100}
 	t.Cleanup(j.sorter.close)
 	var paths []string
 	for rows := range strings.SplitSeq(files, "|") {
@@ -119,12 +124,24 @@ func TestEachTradeIsStoredOnce(t *testing.T) {
 		{"newest first", "2,8,1,d 2,7,1,x 1,6,1,b 1,5,1,y", "1,5,1,y 1,6,1,b 2,7,1,x 2,8,1,d", ""},
 		{"unsorted", "2,7,1,10 1,5,1,8 3,8,1,11 2,6,1,9", "1,5,1,8 2,6,1,9 2,7,1,10 3,8,1,11", ""},
 		{"cut in an instant", "2,5,1,3 3,5,1,4 | 1,5,1,1 2,5,1,2", "1,5,1,1 2,5,1,2 2,5,1,3 3,5,1,4", ""},
-		{"ids dropped", "1,5,1,0 2,5,1,007 ; 1,5,1, 2,5,1, ; 1,5,1,0", "1,5,1,0 2,5,1,007", ""},
+		{"ids dropped", "1,5,1,00 2,5,1,007 ; 1,5,1, 2,5,1, ; 1,5,1,00", "1,5,1,00 2,5,1,007", ""},
 		{"ids begin again", "1,5,1,1 1,5,1,1 ; 2,5,1,1", "1,5,1,1 2,5,1,1", ""},
-		{"finer", "1,5,1.0, ; 2,-5.125,0.00001, ; 3,0,1,", "1,5,1, 2,-5.125,0.00001, 3,0,1,", ""},
+		{"finer", "1,5,1, ; 2,-5.125,0.00001, ; 3,0,1,", "1,5,1, 2,-5.125,0.00001, 3,0,1,", ""},
 		{"huge", "1,0.00000001,900000000000.5,", "1,0.00000001,900000000000.5,", ""},
 		{"merged", "1,5,1, 3,5,1, ; merge 2,5,1, 4,5,1, ; 2,5,1, 4,5,1,", "1,5,1, 3,5,1, 2,5,1, 4,5,1,", ""},
-		{"too fine", "1,5,1, ; 2,5,1, 3,5,0.5,", "1,5,1,", "line 3: the quantity 0.5"},
+		{"too fine", "1,5,1, ; 2,5,1, 3,5,0.000000005,", "1,5,1,", "line 3: the quantity 0.000000005"},
+		{"cut between equal rows", "1,4,1, 2,5,1, | 2,5,1, 3,6,1,", "", "--equal-rows distinct"},
+		{"cut before the last row", "1,4,1, 2,5,1, ; 2,5,1,", "1,4,1, 2,5,1,", "--equal-rows distinct"},
+		{"the earlier piece later", "2,5,1, 3,6,1, ; 1,4,1, 2,5,1,", "2,5,1, 3,6,1,", "--equal-rows distinct"},
+		{"pieces and the whole", "1,4,1, 2,5,1, ; distinct 2,5,1, ; distinct 2,5,1, ; 2,5,1, ; distinct 1,4,1, 2,5,1, 2,5,1, 3,6,1,", "1,4,1, 2,5,1, 2,5,1, 3,6,1,", ""},
+		{"the whole and pieces", "1,4,1, 2,5,1, 2,5,1, 3,6,1, ; 1,4,1, 2,5,1, | 2,5,1, 3,6,1,", "1,4,1, 2,5,1, 2,5,1, 3,6,1,", ""},
+		{"a row in both", "1,4,1, 2,5,1, ; same 2,5,1, 3,6,1,", "1,4,1, 2,5,1, 3,6,1,", ""},
+		{"merged equal rows", "1,5,1, 3,5,1, 5,5,1, ; merge 2,5,1, 3,5,1, 6,5,1,", "1,5,1, 3,5,1, 5,5,1,", "join both files"},
+		{"merged with a row in both", "merge same 1,5,1, 3,5,1, 5,5,1, | 2,5,1, 3,5,1, 6,5,1,", "1,5,1, 2,5,1, 3,5,1, 5,5,1, 6,5,1,", ""},
+		{"some ids missing", "1,4,1, 2,5,1,k ; 1,4,1, 2,5,1, 2,5,1,k", "1,4,1, 2,5,1,k 2,5,1,", ""},
+		{"placeholders as ids", "1,5,1,0 1,5,1,0 2,5,1,NULL 2,5,1,NULL", "1,5,1, 1,5,1, 2,5,1, 2,5,1,", ""},
+		{"ids of orders", "1,5,1,7 1,5,1,7 2,5,1,7", "", "share an id"},
+		{"renumbered", "1,5,1,8 2,6,1,9 ; 1,5,1,1 2,6,1,2", "1,5,1,8 2,6,1,9", "count twice"},
 		{"rounded times", "1.5,5,1, 2.5,6,1, ; 1,5,1, 2,6,1,", "1.5,5,1, 2.5,6,1,", "count twice"},
 		{"aggregated", "1,5,1, 2,5,1, 2,5,1, 3,5,1, | 1,5,1, 2,5,2, 3,5,1,", "", "count twice"},
 		{"last row edited", "1,5,1, 2,6,1, ; 1,5,1, 2,6,12,", "1,5,1, 2,6,1,", "count twice"},
@@ -147,20 +164,43 @@ func TestEachTradeIsStoredOnce(t *testing.T) {
 			}
 		})
 	}
-	t.Run("interrupted after each trade", func(t *testing.T) {
-		const files = "1,5,1, 1,5,1, 2,6,1, | 2,7,1, 3,8,1,"
-		all, errKilled := strings.Fields(strings.Replace(files, "|", "", 1)), errors.New("killed")
-		for i := range all {
-			j, to := prepare(t, server, "I", files)
-			direct := to.sidecarCalls
-			to.sidecarCalls = intercepted{direct, func(req *pb.PublishRequest) error {
-				req.Transactions = req.Transactions[:1]
-				must(direct.Publish(t.Context(), req))
-				return errKilled
-			}}
-			err := j.load(t.Context(), to)
-			if got := tradesIn(t, to, "I"); !errors.Is(err, errKilled) || got != strings.Join(all[:i+1], " ") {
-				t.Fatalf("run %d: %q, %v", i, got, err)
+	for _, c := range []struct{ name, stored, files, added string }{
+		{"two files", "0,4,1,", "1,5,1, 1,5,1, 2,6,1, | 2,7,1, 3,8,1,", "1,5,1, 1,5,1, 2,6,1, 2,7,1, 3,8,1,"},
+		{"an earlier piece", "2,7,1,3 3,8,1,4", "1,5,1,1 2,6,1,2", "1,5,1,1 2,6,1,2"},
+		{"equal rows at both ends", "0,4,1, 1,5,1, | 2,6,1, 3,7,1,", "distinct 1,5,1, 1,5,1, 2,6,1,", "1,5,1, 1,5,1, 2,6,1,"},
+		{"a merge", "0,4,1, 2,4,1,", "merge 1,5,1, 3,5,1, 4,5,1,", "1,5,1, 3,5,1, 4,5,1,"},
+	} {
+		t.Run("interrupted after each trade of "+c.name, func(t *testing.T) {
+			j, to := prepare(t, server, c.name, c.stored)
+			must(0, j.load(t.Context(), to))
+			want, added, errKilled := tradesIn(t, to, c.name), strings.Fields(c.added), errors.New("killed")
+			for i, next := range added {
+				j, to := prepare(t, server, c.name, c.files)
+				direct := to.sidecarCalls
+				to.sidecarCalls = intercepted{direct, func(req *pb.PublishRequest) error {
+					req.Transactions = req.Transactions[:1]
+					must(direct.Publish(t.Context(), req))
+					return errKilled
+				}}
+				err := j.load(t.Context(), to)
+				want += " " + next
+				if got := tradesIn(t, to, c.name); !errors.Is(err, errKilled) || got != want || int(j.added) != len(added)-i {
+					t.Fatalf("run %d: %q, %d new, %v", i, got, j.added, err)
+				}
+			}
+		})
+	}
+	t.Run("grown, with a quiet instrument and a finer tick", func(t *testing.T) {
+		file, text := filepath.Join(t.TempDir(), "all.csv"), "time,symbol,price,qty\n1700000000,QUIET,5,1\n1700000001,BUSY,5,1\n"
+		for _, c := range [][3]string{
+			{"1700000002,BUSY,5.5,1", "--tick=0.5", "Stored 3 trades"},
+			{"1700000003,BUSY,5.1,1", "--tick=", "Stored 1 trades"},
+			{"1700000004,BUSY,5,1", "--equal-rows=distinct", "Stored 1 trades"},
+		} {
+			text += c[0] + "\n"
+			must(0, os.WriteFile(file, []byte(text), 0o600))
+			if _, out := execute(t, "--server", server, c[1], file); !strings.Contains(out, c[2]) {
+				t.Errorf("%s: %s", c[0], out)
 			}
 		}
 	})
@@ -187,6 +227,17 @@ func TestEachTradeIsStoredOnce(t *testing.T) {
 			if _, out := execute(t, "--server", server, write(t, c[0], "1,77,1,")); !strings.Contains(out, c[1]) {
 				t.Errorf("%s: %s", c[0], out)
 			}
+		}
+	})
+	t.Run("several requests", func(t *testing.T) {
+		var rows []string
+		for i := range 2*requestTrades + 1 {
+			rows = append(rows, fmt.Sprintf("%d,5,%d,", i/2000, i+1))
+		}
+		want := strings.Join(rows, " ")
+		j, to := prepare(t, server, "S", want)
+		if err := j.load(t.Context(), to); err != nil || tradesIn(t, to, "S") != want {
+			t.Errorf("other trades are stored: %v", err)
 		}
 	})
 }

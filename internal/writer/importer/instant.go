@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-
-	"github.com/countinghouse/countinghouse/internal/writer/tradefile"
 )
 
 // instantRowsMax is the most rows of one instrument with the same time, in the files and the store together.
@@ -49,6 +47,9 @@ func (j *job) eachInstant(ctx context.Context, yield func(*instant) error) error
 		}
 		if len(in.rows) == instantRowsMax {
 			return fmt.Errorf("%s: over %d rows have the time %s: use a column with finer times", j.placeOf(r), instantRowsMax, timeText(r.Time))
+		}
+		if r.series != inStore {
+			r.origin = j.series[r.series].originAt(r.Time)
 		}
 		in.rows = append(in.rows, r)
 		return nil
@@ -115,56 +116,4 @@ func numberOf(id string) uint64 {
 		return 0
 	}
 	return n
-}
-
-// join adds the rows of one series that are not among the instant's trades yet. Two rows with ids are one trade if the ids are
-// equal. Otherwise each row stands for one earlier trade with its price and quantity, so equal rows of one file stay apart.
-func (j *job) join(in *instant, rows []row) error {
-	s := share{series: rows[0].series, from: len(in.trades), has: make([]bool, len(in.trades))}
-	withID := make(map[string]int)
-	alike := make(map[tradefile.Trade][]int)
-	for i, t := range in.trades {
-		withID[t.ID] = i
-		alike[bare(t.Trade)] = append(alike[bare(t.Trade)], i)
-	}
-	for _, r := range rows {
-		i, isKnown := withID[r.ID]
-		if !isKnown || r.ID == "" {
-			i = s.takeAlike(in.trades, alike, r)
-		}
-		switch {
-		case i < 0:
-			i = len(in.trades)
-			in.trades = append(in.trades, r)
-		case !agree(r.Trade, in.trades[i].Trade):
-			return fmt.Errorf("%s: the id %s stands for another trade of the same time in %s: mend the file, or leave its ids out with --columns id=",
-				j.placeOf(r), r.ID, j.placeOf(in.trades[i]))
-		case i < s.from:
-			s.has[i] = true
-		}
-		withID[r.ID] = i
-	}
-	s.to = len(in.trades)
-	in.shares = append(in.shares, s)
-	return nil
-}
-
-// takeAlike returns the index of an earlier trade that r may be and no other row of its series is, or -1.
-func (s *share) takeAlike(trades []row, alike map[tradefile.Trade][]int, r row) int {
-	candidates := alike[bare(r.Trade)]
-	for at, i := range candidates {
-		if !s.has[i] && agree(r.Trade, trades[i].Trade) {
-			candidates[at] = candidates[0]
-			alike[bare(r.Trade)] = candidates[1:]
-			return i
-		}
-	}
-	return -1
-}
-
-// agree reports whether two rows differ in nothing that both state.
-func agree(a, b tradefile.Trade) bool {
-	idsAgree := a.ID == b.ID || a.ID == "" || b.ID == ""
-	sidesAgree := a.Side == b.Side || a.Side == 0 || b.Side == 0
-	return idsAgree && sidesAgree && bare(a) == bare(b)
 }

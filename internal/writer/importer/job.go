@@ -1,5 +1,5 @@
 // Package importer is the command "import". It sorts the trades of files together with the stored trades of their time,
-// checks them all, and then publishes those that the store lacks. It keeps no state, so an interrupted import is just run again.
+// checks them all, and then publishes those that the store lacks. So an interrupted import is just run again.
 package importer
 
 import (
@@ -31,6 +31,7 @@ type job struct {
 	named   map[string]*market
 	series  []*series
 	twins   twins
+	seams   seams
 
 	first, last int64 // times of the stored trades that matter
 	rows, added int64 // of the files, and those that the store lacks
@@ -39,10 +40,12 @@ type job struct {
 // series is the trades of one instrument in one file.
 type series struct {
 	file     string
+	digest   uint64 // see origin.file
 	market   *market
 	opener   tradefile.Trade // the earliest
 	closer   tradefile.Trade // the latest
-	previous int64           // time of the last row read
+	previous tradefile.Trade // the last row read
+	reusesID int             // a line that has the id of the row before, but another trade; or 0
 	trend    int             // steps forward in time, less those back
 	likeness
 	overlap
@@ -50,8 +53,8 @@ type series struct {
 
 func newJob(f *flags, p *output.Printer) *job {
 	return &job{
-		flags: f, print: p, sorter: sorter{dir: f.dir, rows: make([]row, 0, runRows)},
-		named: make(map[string]*market), twins: make(twins), first: math.MaxInt64,
+		flags: f, print: p, sorter: sorter{dir: f.dir, rowsMax: runRows},
+		named: make(map[string]*market), twins: make(twins), seams: seams{inDoubt: make(map[filePair]bool)}, first: math.MaxInt64,
 	}
 }
 
@@ -74,6 +77,7 @@ func (j *job) readFiles(ctx context.Context, paths []string) error {
 
 func (j *job) readFile(ctx context.Context, name string, from io.Reader) error {
 	own := make(map[*market]int32)
+	var digest uint64
 	found, err := tradefile.Read(name, from, j.Options, func(instrument string, t tradefile.Trade, line int) error {
 		m, err := j.marketOf(instrument)
 		if err != nil {
@@ -83,9 +87,10 @@ func (j *job) readFile(ctx context.Context, name string, from io.Reader) error {
 		i, isKnown := own[m]
 		if !isKnown {
 			i = int32(len(j.series))
-			own[m], j.series = i, append(j.series, &series{file: name, market: m, opener: t, previous: t.Time})
+			own[m], j.series = i, append(j.series, &series{file: name, market: m, opener: t, previous: t})
 		}
-		j.series[i].note(t)
+		j.series[i].note(t, line)
+		digest += digestOf(t)
 		j.rows++
 		if j.rows%progressRows == 0 {
 			j.print.Progress("read %s rows, now in %s", output.Count(j.rows), output.Visible(name))
@@ -93,13 +98,13 @@ func (j *job) readFile(ctx context.Context, name string, from io.Reader) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		return j.sorter.add(row{t, m.index, i, int64(line)})
+		return j.sorter.add(row{Trade: t, market: m.index, series: i, line: int64(line)})
 	})
 	if err != nil {
 		return err
 	}
-	for m, i := range own {
-		m.hasFractions = m.hasFractions || found.HasFractions
+	for _, i := range own {
+		j.series[i].digest = digest
 		j.twins.watch(j.series[i], found)
 	}
 	j.files = append(j.files, found)
@@ -122,10 +127,13 @@ func (j *job) marketOf(name string) (*market, error) {
 	return m, nil
 }
 
-func (s *series) note(t tradefile.Trade) {
-	if t.Time > s.previous {
+func (s *series) note(t tradefile.Trade, line int) {
+	if t.ID != "" && t.ID == s.previous.ID && t != s.previous {
+		s.reusesID = line
+	}
+	if t.Time > s.previous.Time {
 		s.trend++
-	} else if t.Time < s.previous {
+	} else if t.Time < s.previous.Time {
 		s.trend--
 	}
 	if t.Time < s.opener.Time {
@@ -134,7 +142,7 @@ func (s *series) note(t tradefile.Trade) {
 	if t.Time > s.closer.Time {
 		s.closer = t
 	}
-	s.previous = t.Time
+	s.previous = t
 	s.market.note(t)
 }
 
@@ -150,6 +158,13 @@ func (j *job) check(ctx context.Context) error {
 		if err := m.chooseTerms(j.tick, j.lot); err != nil {
 			return err
 		}
+	}
+	if j.equalRows == equalAreDistinct {
+		j.print.Progress("looking where the files were cut")
+		if err := j.eachInstant(ctx, func(*instant) error { return nil }); err != nil {
+			return err
+		}
+		j.seams.areCuts = true
 	}
 	var checked int64
 	spans := newSpans(j.series)
@@ -175,7 +190,7 @@ func (j *job) check(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return j.checkSeams()
 }
 
 func (j *job) placeOf(r row) string {

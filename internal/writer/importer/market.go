@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// lotDecimals is how fine a lot is made for quantities with decimals. A lot never changes, and later files may be finer.
+	// lotDecimals is how fine a lot is made, even for whole numbers. A lot never changes, and later files may be finer.
 	lotDecimals = 8
 	// spareDigits leaves room for later quantities that are larger.
 	spareDigits = 4
@@ -25,10 +25,10 @@ type market struct {
 
 	priceDecimals, quantityDecimals uint8
 	quantityDigits                  int // before the point
-	hasFractions                    bool
 
 	storedTick, storedLot decimal.Decimal // zero if the store has none
 	tick, lot             decimal.Decimal
+	finestTick            decimal.Decimal // replaces the stored tick if a price needs it
 
 	added     int64
 	addedLots big.Int
@@ -47,26 +47,23 @@ func (m *market) note(t tradefile.Trade) {
 
 // chooseTerms takes the values of the flags, which may be zero.
 func (m *market) chooseTerms(tick, lot decimal.Decimal) error {
-	decimals := int(m.quantityDecimals)
-	if m.hasFractions {
-		decimals = max(decimals, min(lotDecimals, decimal.DigitsMax-spareDigits-m.quantityDigits))
-	}
+	decimals := max(int(m.quantityDecimals), min(lotDecimals, decimal.DigitsMax-spareDigits-m.quantityDigits))
 	m.lot = cmp.Or(m.storedLot, lot, decimal.Decimal{Units: 1, Scale: uint8(decimals)})
 	if lot.Units != 0 && lot != m.lot {
 		return fmt.Errorf("--lot %s: %s is stored with the lot %s, which cannot change", lot, m.name, m.lot)
 	}
-	m.tick = cmp.Or(tick, m.storedTick)
-	isTooCoarse := tick.Units == 0 && m.storedTick.Units == 1 && m.storedTick.Scale < m.priceDecimals
-	if m.tick.Units == 0 || isTooCoarse {
-		m.tick = decimal.Decimal{Units: 1, Scale: m.priceDecimals}
-	}
+	m.finestTick = cmp.Or(tick, decimal.Decimal{Units: 1, Scale: max(m.priceDecimals, m.storedTick.Scale)})
+	m.tick = cmp.Or(tick, m.storedTick, m.finestTick)
 	return nil
 }
 
 // count adds a new trade, if it fits the terms.
 func (m *market) count(t tradefile.Trade) error {
 	if _, fits := steps(t.Price, m.tick); !fits {
-		return fmt.Errorf("the price %s is no multiple of the tick %s, or has over %d digits with its decimals: give another --tick", t.Price, m.tick, decimal.DigitsMax)
+		m.tick = m.finestTick
+	}
+	if _, fits := steps(t.Price, m.finestTick); !fits {
+		return fmt.Errorf("the price %s is no multiple of the tick %s, or has over %d digits with its decimals: give another --tick", t.Price, m.finestTick, decimal.DigitsMax)
 	}
 	lots, fits := steps(t.Quantity, m.lot)
 	if !fits {

@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 )
@@ -12,10 +11,7 @@ import (
 // overlap says how a series compares with the others of its instrument. Each row is the first of its kind, or nil.
 type overlap struct {
 	adds, lacks *row
-	// replaces is an earlier trade that the series lacks at an instant where it adds one. At its first and last instant that
-	// is no fault if two files were only cut there, and so have no other instant in common.
-	replaces *row
-	repeats  bool // it has an earlier trade at another instant
+	guessed     *guess
 }
 
 // spans follows which series cover the present instant.
@@ -39,17 +35,27 @@ func (p *spans) note(in *instant) {
 		if s.opener.Time == now {
 			open = append(open, own.series)
 		}
-		adds, lacked := own.to > own.from, slices.Index(own.has, false)
-		if adds && s.adds == nil {
+		if own.to == own.from {
+			continue
+		}
+		if s.adds == nil {
 			s.adds = new(in.trades[own.from])
 		}
-		if adds && lacked >= 0 {
-			s.replaces = cmp.Or(s.replaces, new(in.trades[lacked]))
-		} else if slices.Contains(own.has, true) {
-			s.repeats = true
+		if s.lacks == nil {
+			s.lacks = in.replacedBy(own)
 		}
 	}
 	p.open[market] = open
+}
+
+// replacedBy returns an earlier trade that a series lacks although it adds one, or nil. A file that it only touches does not count.
+func (in *instant) replacedBy(own share) *row {
+	for i, has := range own.has {
+		if !has && !in.trades[i].touches(in.trades[own.from].origin) {
+			return new(in.trades[i])
+		}
+	}
+	return nil
 }
 
 // lackedBy returns a trade that a series does not have, or nil.
@@ -67,22 +73,30 @@ func (in *instant) lackedBy(series int32) *row {
 	return nil
 }
 
-func (j *job) checkOverlap(s *series) error {
-	if s.adds == nil || j.merge {
+// checkMerge refuses to guess for a file that is no copy of the others: its row may equal one of theirs by chance.
+func (j *job) checkMerge(s *series) error {
+	if s.lacks == nil || s.guessed == nil || j.equalRows == equalAreSame {
 		return nil
+	}
+	return j.errGuess(*s.guessed, "If it is a further trade, join both files into one, and import that")
+}
+
+func (j *job) checkOverlap(s *series) error {
+	if s.adds == nil {
+		return nil
+	}
+	if j.merge {
+		return j.checkMerge(s)
 	}
 	if err := s.checkTwins(); err != nil {
 		return err
 	}
 	lacks := s.lacks
-	if lacks == nil && s.repeats {
-		lacks = s.replaces
-	}
 	if lacks == nil {
 		return nil
 	}
 	return fmt.Errorf("%s is new, but the file lacks a trade of %s within its time: %s at %s on %s, in %s. "+
-		"If these are the same trades with other times, amounts or ids, they would count twice. "+
+		"If these are the same trades with other times, amounts or ids, they would count twice; --columns id= compares them without ids. "+
 		"If they are of another market, give another --instrument. If they are further trades of this one, give --merge",
 		j.placeOf(*s.adds), s.market.name, lacks.Quantity, lacks.Price, timeText(lacks.Time), j.placeOf(*lacks))
 }

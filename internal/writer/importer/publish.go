@@ -1,11 +1,13 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -85,38 +87,54 @@ type slot struct {
 	trade       pb.Trade
 }
 
-func (s *slot) fill(sequence uint64, m *market, r row) *pb.Transaction {
+func (s *slot) fill(sequence uint64, from *series, r row) *pb.Transaction {
+	m := from.market
 	lots, _ := steps(r.Quantity, m.lot) // check has seen that it fits
 	s.trade = pb.Trade{TradeId: numberOf(r.ID), Price: r.Price.String(), Volume: lots, TakerSide: pb.Side(r.Side)}
 	if s.trade.TradeId == 0 {
 		s.trade.TradeText = r.ID
 	}
 	s.body.Trade, s.events[0] = &s.trade, &s.event
-	s.event = pb.Event{Instrument: m.name, Body: &s.body}
+	s.event = pb.Event{Instrument: m.name, Body: &s.body, Data: from.dataOf(r)}
 	s.transaction = pb.Transaction{Sequence: sequence, Time: r.Time, Events: s.events[:]}
 	return &s.transaction
 }
 
+// request is a PublishRequest with the memory of its transactions.
+type request struct {
+	pb.PublishRequest
+	slots []slot
+}
+
+func (j *job) newRequest() *request {
+	return &request{pb.PublishRequest{Engine: j.engine, Durable: true}, make([]slot, min(requestTrades, j.added))}
+}
+
+// publish fills one request while the store takes the other.
 func (j *job) publish(ctx context.Context, to *store, after uint64) error {
-	slots := make([]slot, min(requestTrades, j.added))
-	req := &pb.PublishRequest{Engine: j.engine, Durable: true}
+	next, sent := j.newRequest(), j.newRequest()
+	var sending errgroup.Group
 	var count int64
 	err := j.eachInstant(ctx, func(in *instant) error {
 		sortByID(in.added())
 		for _, r := range in.added() {
 			count++
-			req.Transactions = append(req.Transactions, slots[len(req.Transactions)].fill(after+uint64(count), j.markets[r.market], r))
-			if len(req.Transactions) < len(slots) && count < j.added {
+			next.Transactions = append(next.Transactions, next.slots[len(next.Transactions)].fill(after+uint64(count), j.series[r.series], r))
+			if len(next.Transactions) < len(next.slots) && count < j.added {
 				continue
 			}
-			if _, err := call(ctx, to.Publish, req); err != nil {
+			if err := sending.Wait(); err != nil {
 				return err
 			}
-			req.Transactions = req.Transactions[:0]
-			j.print.Progress("stored %s of %s trades", output.Count(count), output.Count(j.added))
+			next, sent = sent, next
+			next.Transactions = next.Transactions[:0]
+			through := count
+			sending.Go(func() error { return j.send(ctx, to, sent, through) })
 		}
 		return nil
 	})
+	lastErr := sending.Wait()
+	err = cmp.Or(err, lastErr)
 	if status.Code(err) == codes.AlreadyExists {
 		return errOvertaken
 	}
@@ -124,6 +142,14 @@ func (j *job) publish(ctx context.Context, to *store, after uint64) error {
 		j.print.Note("Some trades may be stored. The same command stores the rest.")
 	}
 	return err
+}
+
+func (j *job) send(ctx context.Context, to *store, req *request, through int64) error {
+	if _, err := call(ctx, to.Publish, &req.PublishRequest); err != nil {
+		return err
+	}
+	j.print.Progress("stored %s of %s trades", output.Count(through), output.Count(j.added))
+	return nil
 }
 
 // call repeats an idempotent call while the store is away or its backlog is full.

@@ -57,6 +57,9 @@ func (j *job) showFile(f tradefile.Found) {
 			j.print.Line("  %-8s %s", fact[0], fact[1])
 		}
 	}
+	if f.Voided > 0 {
+		j.print.Line("  left out %s further rows that the venue has voided: their price and quantity are 0", output.Count(f.Voided))
+	}
 }
 
 func (j *job) showMarkets() {

@@ -28,6 +28,7 @@ type row struct {
 	market int32 // index in job.markets
 	series int32 // index in job.series, or inStore
 	line   int64
+	origin
 }
 
 // inStore is the series of the trades that are stored already.
@@ -43,11 +44,12 @@ func byInstant(a, b row) int {
 
 // sorter sorts any number of rows by instant. It keeps sorted runs in a file without a name, which a crash cannot leave behind.
 type sorter struct {
-	dir  string
-	rows []row // the next run; its capacity is the length of a run
-	file *os.File
-	runs []extent
-	size int64 // of the file
+	dir     string
+	rowsMax int   // of a run
+	rows    []row // the next run
+	file    *os.File
+	runs    []extent
+	size    int64 // of the file
 }
 
 type extent struct {
@@ -57,7 +59,7 @@ type extent struct {
 
 func (s *sorter) add(r row) error {
 	s.rows = append(s.rows, r)
-	if len(s.rows) < cap(s.rows) {
+	if len(s.rows) < s.rowsMax {
 		return nil
 	}
 	return s.spill()
@@ -95,7 +97,7 @@ func (s *sorter) each(yield func(row) error) error {
 	var open cursors
 	for _, run := range s.runs {
 		from := io.NewSectionReader(s.file, run.offset, run.bytes)
-		c := &cursor{from: bufio.NewReaderSize(from, mergeBytes/len(s.runs)), left: run.rows}
+		c := &cursor{from: bufio.NewReaderSize(from, min(int(run.bytes), mergeBytes/len(s.runs))), left: run.rows}
 		if err := c.next(); err != nil {
 			return err
 		}
@@ -121,20 +123,21 @@ func (s *sorter) close() {
 	if s.file != nil {
 		s.file.Close()
 	}
+	s.file, s.rows = nil, nil
 }
 
 // headBytes precede a row's id in the file. The last of them is the id's length.
-const headBytes = 44
+const headBytes = 53
 
 var order = binary.LittleEndian
 
 func (r *row) appendTo(b []byte) []byte {
-	for _, n := range [...]int64{r.Time, r.Price.Units, r.Quantity.Units, r.line} {
+	for _, n := range [...]int64{r.Time, r.Price.Units, r.Quantity.Units, r.line, int64(r.file)} {
 		b = order.AppendUint64(b, uint64(n))
 	}
 	b = order.AppendUint32(b, uint32(r.market))
 	b = order.AppendUint32(b, uint32(r.series))
-	b = append(b, r.Price.Scale, r.Quantity.Scale, byte(r.Side), byte(len(r.ID)))
+	b = append(b, r.Price.Scale, r.Quantity.Scale, byte(r.Side), r.edges, byte(len(r.ID)))
 	return append(b, r.ID...)
 }
 
@@ -156,8 +159,9 @@ func (c *cursor) next() error {
 	}
 	number := func(i int) int64 { return int64(order.Uint64(b[8*i:])) }
 	c.Time, c.Price.Units, c.Quantity.Units, c.line = number(0), number(1), number(2), number(3)
-	c.market, c.series = int32(order.Uint32(b[32:])), int32(order.Uint32(b[36:]))
-	c.Price.Scale, c.Quantity.Scale, c.Side, c.ID = b[40], b[41], record.Side(b[42]), string(id)
+	c.market, c.series = int32(order.Uint32(b[40:])), int32(order.Uint32(b[44:]))
+	c.Price.Scale, c.Quantity.Scale, c.Side, c.ID = b[48], b[49], record.Side(b[50]), string(id)
+	c.origin = origin{uint64(number(4)), b[51]}
 	c.left--
 	return nil
 }

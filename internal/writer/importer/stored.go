@@ -76,7 +76,7 @@ func (s *stored) takeEvent(e *feedpb.Event) error {
 	if id == "" && t.GetTradeId() != 0 {
 		id = strconv.FormatUint(t.GetTradeId(), 10)
 	}
-	return s.takeTrade(e.Instrument, tradefile.Trade{Time: e.Time, ID: id, Side: record.Side(t.GetTakerSide())}, t.GetPrice(), t.GetQuantity())
+	return s.takeTrade(e.Instrument, tradefile.Trade{Time: e.Time, ID: id, Side: record.Side(t.GetTakerSide())}, t.GetPrice(), t.GetQuantity(), string(e.Data))
 }
 
 func (s *stored) takeTerms(instrument, tick, lot string) (err error) {
@@ -91,7 +91,7 @@ func (s *stored) takeTerms(instrument, tick, lot string) (err error) {
 	return err
 }
 
-func (s *stored) takeTrade(instrument string, t tradefile.Trade, price, quantity string) error {
+func (s *stored) takeTrade(instrument string, t tradefile.Trade, price, quantity, data string) error {
 	s.trades++
 	if s.trades%progressRows == 0 {
 		s.print.Progress("read %s stored trades", output.Count(s.trades))
@@ -111,7 +111,7 @@ func (s *stored) takeTrade(instrument string, t tradefile.Trade, price, quantity
 		return nil
 	}
 	t.ID = strings.Clone(t.ID)
-	return s.sorter.add(row{Trade: t, market: m.index, series: inStore})
+	return s.sorter.add(row{Trade: t, market: m.index, series: inStore, origin: parseOrigin(data)})
 }
 
 func parseExact(text string) (decimal.Decimal, error) {
@@ -124,9 +124,9 @@ func parseExact(text string) (decimal.Decimal, error) {
 }
 
 // lakeQuery gives rows of three kinds: the last sequence mark, which is never trimmed, the terms, and the trades.
-const lakeQuery = `SELECT 'end', '', coalesce(max(global_seq), 0), '', '', '', '' FROM cash_movements
-UNION ALL SELECT 'terms', instrument, 0, tick_size::VARCHAR, lot::VARCHAR, '', '' FROM instruments
-UNION ALL SELECT 'trade', instrument, time_ns, price::VARCHAR, quantity::VARCHAR, taker_side, coalesce(trade_text, nullif(trade_id, 0)::VARCHAR)
+const lakeQuery = `SELECT 'end', '', coalesce(max(global_seq), 0), '', '', '', '', '' FROM cash_movements
+UNION ALL SELECT 'terms', instrument, 0, tick_size::VARCHAR, lot::VARCHAR, '', '', '' FROM instruments
+UNION ALL SELECT 'trade', instrument, time_ns, price::VARCHAR, quantity::VARCHAR, taker_side, coalesce(trade_text, nullif(trade_id, 0)::VARCHAR), data::VARCHAR
 FROM trades WHERE global_seq > %d AND global_seq <= %d AND time BETWEEN '%s' AND '%s'`
 
 var sides = map[string]record.Side{"buy": record.Buy, "sell": record.Sell}
@@ -148,7 +148,7 @@ func (s *stored) readLake(ctx context.Context, lake string, end uint64) error {
 		case "terms":
 			return s.takeTerms(cells[1], cells[3], cells[4])
 		}
-		return s.takeTrade(cells[1], tradefile.Trade{Time: number, Side: sides[cells[5]], ID: cells[6]}, cells[3], cells[4])
+		return s.takeTrade(cells[1], tradefile.Trade{Time: number, Side: sides[cells[5]], ID: cells[6]}, cells[3], cells[4], cells[7])
 	})
 	if err == nil && uint64(reach) < end && lake != s.from.lake {
 		return fmt.Errorf("it ends before record %d, so it is not the cluster's lake: import on a machine that can read that", end)

@@ -13,6 +13,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
@@ -20,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/calls/resend"
+	"github.com/countinghouse/countinghouse/internal/calls/wire/sidecarwire"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/cli/shell"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
@@ -96,6 +99,7 @@ func (j *job) loadLocal(ctx context.Context, calls pb.SidecarServer, shards, lak
 	}
 	defer events.Close()
 	events.StuckMax = outageWait
+	defer j.sorter.close() // before the exporter needs the room
 	return j.load(ctx, &store{calls, events, lake, head.End})
 }
 
@@ -131,7 +135,17 @@ func (j *job) prepareDirectory() error {
 type remote struct{ client pb.SidecarClient }
 
 func (r remote) Publish(ctx context.Context, req *pb.PublishRequest) (*pb.Status, error) {
-	return r.client.Publish(ctx, req)
+	return r.client.Publish(ctx, req, grpc.ForceCodecV2(publishCodec{encoding.GetCodecV2("proto")}))
+}
+
+// publishCodec encodes a PublishRequest without reflection.
+type publishCodec struct{ encoding.CodecV2 }
+
+func (publishCodec) Marshal(message any) (mem.BufferSlice, error) {
+	const usualTradeBytes = 64
+	req := message.(*pb.PublishRequest)
+	room := make([]byte, 0, usualTradeBytes*len(req.Transactions))
+	return mem.BufferSlice{mem.SliceBuffer(sidecarwire.AppendPublishRequest(room, req))}, nil
 }
 
 func (r remote) List(ctx context.Context, req *pb.ListRequest) (*pb.Status, error) {

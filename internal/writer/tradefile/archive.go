@@ -11,7 +11,7 @@ import (
 )
 
 // noTable matches the members of an archive that are folders, hidden, or documents.
-var noTable = regexp.MustCompile(`(?i)/$|(^|/)(\.|readme|licen[cs]e|manifest)[^/]*$|\.(checksum|md|pdf)$`)
+var noTable = regexp.MustCompile(`(?i)/$|(^|/)(\.|(readme|licen[cs]e|manifest)(\b|_))[^/]*$|\.(checksum|md|pdf)$`)
 
 // Each calls read for a file, or for each table in it if it is a zip archive. Errors begin with the name.
 func Each(path string, read func(name string, from io.Reader) error) error {

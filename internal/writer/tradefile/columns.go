@@ -76,6 +76,10 @@ func (r *reader) locate(head *table.Head) ([]int, error) {
 	if slices.Equal(names, bybitSpot) {
 		head.Spare = 1
 	}
+	if slices.Equal(names, krakenHeader) {
+		names, head.Spare = krakenColumns, 1
+		r.found.Dump, given["side"] = "Kraken quarterly", "Type"
+	}
 	maps.Copy(given, r.Columns)
 	at, err := assign(names, given)
 	if err != nil {

@@ -20,7 +20,7 @@ var anyName = regexp.MustCompile(``)
 var dumps = []dump{
 	{"Binance trades", regexp.MustCompile(`(?i)^(\d\S* ){5}(true|false)( true| false)?$`), anyName,
 		map[string]string{"id": "1", "price": "2", "quantity": "3", "time": "5", "buyer-is-maker": "6"}},
-	{"Binance aggTrades", regexp.MustCompile(`(?i)^(\d\S* ){6}(true|false)( true| false)?$`), anyName,
+	{"Binance aggTrades", regexp.MustCompile(`(?i)^(-?\d\S* ){6}(true|false)( true| false)?$`), anyName,
 		map[string]string{"id": "1", "price": "2", "quantity": "3", "time": "6", "buyer-is-maker": "7"}},
 	{"Kraken", regexp.MustCompile(`^\d{10}([.,]\d+)? \d\S* \d\S*$`), regexp.MustCompile(`^[A-Z0-9]{4,}[._ ]`),
 		map[string]string{"time": "1", "price": "2", "quantity": "3"}},
@@ -28,6 +28,12 @@ var dumps = []dump{
 
 // bybitSpot is a header that may lack the name of a sixth column, rpi.
 var bybitSpot = []string{"id", "timestamp", "price", "volume", "side"}
+
+// Kraken's quarterly files have a header that leaves out the fifth of their columns.
+var (
+	krakenHeader  = []string{"Price", "Volume", "Timestamp", "Type", "Miscellaneous", "Trade ID"}
+	krakenColumns = []string{"Price", "Volume", "Timestamp", "Type", "Order Type", "Miscellaneous", "Trade ID"}
+)
 
 // dumpOf returns the zero value for an unknown layout.
 func dumpOf(path string, first []string) dump {
@@ -43,6 +49,7 @@ func dumpOf(path string, first []string) dump {
 var fileNames = []*regexp.Regexp{
 	regexp.MustCompile(`^([A-Z0-9][A-Z0-9_-]+)-(trades|aggTrades)-\d{4}`),  // Binance
 	regexp.MustCompile(`^([A-Z0-9]*[A-Z])([-_]?\d{4}-\d\d|\.[a-zA-Z]{3})`), // Bybit and Kraken
+	regexp.MustCompile(`^([A-Z0-9]+USD1|ETH2\.SETH)[-_.]`),                 // their names with a digit at the end, or with a point
 	regexp.MustCompile(`(?i)^([a-z0-9]{2,5}[-_]?(usd[tc]?|eur|gbp|jpy|chf|cad|aud|cny|krw|brl|btc|eth))([. ]|[-_](trades|\d{4}\D))`),
 }
 

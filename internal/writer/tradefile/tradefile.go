@@ -40,14 +40,14 @@ type Trade struct {
 type Found struct {
 	Name    string            `json:"name"`
 	Rows    int64             `json:"rows"`
-	Dump    string            `json:"dump,omitempty"` // the known layout of a file without a header
+	Dump    string            `json:"dump,omitempty"` // the known layout of a file without a usable header
 	Columns map[string]string `json:"columns"`        // as in Options
 	Ignored []string          `json:"ignored,omitempty"`
 	Times   string            `json:"times"`
 	// Instrument is the instrument, if only the file's name gives it.
 	Instrument string `json:"instrument,omitempty"`
-	// HasFractions says that a quantity is written with decimals, even if they are zeros.
-	HasFractions bool `json:"-"`
+	// Voided counts the rows that the venue has marked as no trades. They are not among Rows.
+	Voided int64 `json:"voided,omitempty"`
 	// LacksZone says that a time was read in Options.Zone.
 	LacksZone bool `json:"-"`
 }
@@ -73,6 +73,10 @@ func Read(name string, from io.Reader, o Options, yield Yield) (Found, error) {
 	}
 	for r.Next() {
 		if r.RepeatsHeader() {
+			continue
+		}
+		if r.isVoided() {
+			r.found.Voided++
 			continue
 		}
 		r.checkAction()
@@ -123,6 +127,12 @@ func (r *reader) instrument() string {
 	return cmp.Or(own, r.Instrument, r.found.Instrument)
 }
 
+// isVoided finds the rows that Binance has withdrawn. They stay in its files, with zeros.
+func (r *reader) isVoided() bool {
+	isZero := func(text string) bool { return strings.HasPrefix(text, "0") && strings.Trim(text, "0.,") == "" }
+	return r.Has(buyerIsMaker) && isZero(r.Text(price)) && isZero(r.Text(quantity))
+}
+
 // checkAction keeps out files of orders, which have times, prices and quantities too.
 func (r *reader) checkAction() {
 	switch strings.ToLower(r.Text(action)) {
@@ -156,7 +166,6 @@ func (r *reader) quantity() decimal.Decimal {
 	if d.Units <= 0 {
 		r.Fail(quantity, "%.40q is not above 0", r.Text(quantity))
 	}
-	r.found.HasFractions = r.found.HasFractions || d.Scale > 0 || zeroFraction.MatchString(r.Text(quantity))
 	return d
 }
 
@@ -168,14 +177,25 @@ const (
 	cutIDsMin = 4
 )
 
-var (
-	zeroFraction = regexp.MustCompile(`[.,]0+$`)
-	// floatID matches what becomes of an id in a column of floating-point numbers.
-	floatID = regexp.MustCompile(`^\d+([.,]0+|([.,]\d+)?[eE]\+\d+)$|^\d{1,3}([, ]\d{3})+$`)
-)
+// floatID matches what becomes of an id in a column of floating-point numbers.
+var floatID = regexp.MustCompile(`^\d+([.,]0+|([.,]\d+)?[eE]\+\d+)$|^\d{1,3}([, ]\d{3})+$`)
+
+// isNoID reports whether a text is what programs write for a missing id.
+func (r *reader) isNoID(text string) bool {
+	switch text {
+	case "", "-", "-1", `\N`, "null", "NULL", "None", "nan", "NaN", "NA", "N/A", "n/a", "#N/A":
+		return true
+	case "0", "0.0":
+		return !r.Has(buyerIsMaker) // Binance counts from 0
+	}
+	return false
+}
 
 func (r *reader) id() string {
 	text := r.Text(id)
+	if r.isNoID(text) {
+		return ""
+	}
 	if strings.ContainsAny(text, ".,+ ") && floatID.MatchString(text) {
 		n := r.Number(id)
 		if n.Magnitude() > floatDigits || strings.Contains(text, "+") {

@@ -35,6 +35,8 @@ func TestThePublicDumps(t *testing.T) {
 		{"bybit.csv", "timestamp,symbol,side,size,price,tickDirection,trdMatchID,grossValue,homeNotional,foreignNotional\n1700000000.1234,ETHUSDT,Sell,3,2e-05,PlusTick,1e5-f0,6e+09,3,1",
 			"ETHUSDT 2023-11-14T22:13:20.1234Z 0.00002 3 sell 1e5-f0"},
 		{"ETHUSDT_2023-11-14.csv.gz", "id,timestamp,price,volume,side\n1,1700000000123,20.5,3,buy,0", "ETHUSDT 2023-11-14T22:13:20.123Z 20.5 3 buy 1"},
+		{"XBTUSD1.csv", "Price,Volume,Timestamp,Type,Miscellaneous,Trade ID\n20.5,3,1700000000.1234567,s,l,,7", "XBTUSD1 2023-11-14T22:13:20.1234567Z 20.5 3 sell 7"},
+		{"ETHBTC-aggTrades-2023-11.csv", "6,0.00000000,0.00000000,-1,-1,1700000000123,True,True\n7,20.5,3,8,9,1700000000123,True,True", "ETHBTC 2023-11-14T22:13:20.123Z 20.5 3 sell 7"},
 		{"all.zip/XBTEUR.csv", "1700000000,20.50000,3.00000000", "XBTEUR 2023-11-14T22:13:20Z 20.5 3 -"},
 	} {
 		if got, err := rowsOf(c[0], strings.NewReader(c[1]), Options{}); got != c[2] || err != nil {
@@ -109,7 +111,7 @@ func TestWhatIsUnclearIsRefused(t *testing.T) {
 func TestAnArchiveGivesAllItsTables(t *testing.T) {
 	var packed bytes.Buffer
 	archive := zip.NewWriter(&packed)
-	for _, name := range []string{"q4/XBTEUR.csv", "__MACOSX/q4/._XBTEUR.csv", "README.txt", "q4/ETHEUR.csv"} {
+	for _, name := range []string{"q4/XBTEUR.csv", "__MACOSX/q4/._XBTEUR.csv", "README.txt", "q4/MANIFESTEUR.csv"} {
 		w, _ := archive.Create(name)
 		io.WriteString(w, "1700000000,2,3")
 	}
@@ -122,7 +124,7 @@ func TestAnArchiveGivesAllItsTables(t *testing.T) {
 		got += rows + ";"
 		return err
 	})
-	if got != "XBTEUR 2023-11-14T22:13:20Z 2 3 -;ETHEUR 2023-11-14T22:13:20Z 2 3 -;" || err != nil {
+	if got != "XBTEUR 2023-11-14T22:13:20Z 2 3 -;MANIFESTEUR 2023-11-14T22:13:20Z 2 3 -;" || err != nil {
 		t.Errorf("%q, %v", got, err)
 	}
 }
