@@ -44,10 +44,7 @@ func startSidecar(t *testing.T) string {
 
 // write saves rows such as "1,10.5,2,id 2,10.5,1,": one digit of seconds, the price, the quantity and the id.
 func write(t *testing.T, name, rows string) string {
-	text := "time,price,qty,id\n"
-	for row := range strings.FieldsSeq(rows) {
-		text += "170000000" + row + "\n"
-	}
+	text := "time,price,qty,id\n170000000" + strings.Join(strings.Fields(rows), "\n170000000")
 	path := filepath.Join(t.TempDir(), name+".csv")
 	must(0, os.WriteFile(path, []byte(text), 0o600))
 	return path

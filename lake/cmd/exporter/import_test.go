@@ -107,12 +107,26 @@ func (r importRig) afterTrimming() {
 		}
 		return false
 	})
+	check(r.T, exporter.Process.Kill()) // so the last import must read both the lake and the feed
+	earlier := filepath.Join(r.TempDir(), "btc-gbp.csv")
+	check(r.T, os.WriteFile(earlier, []byte("time,price,amount\n2016-05-25 12:00:00.000000001,320.5,0.1"), 0o600))
+	cut := r.command("countinghouse", "import", earlier, "--server", sidecar.GRPC)
+	cut.Stderr = nil
+	if out, err := cut.CombinedOutput(); err == nil || !strings.Contains(string(out), "--equal-rows") {
+		r.Errorf("the lake does not show where the first file began: %v: %s", err, out)
+	}
 	r.load(5, 2, "--server", sidecar.GRPC)
 	r.load(5, 0, "--server", sidecar.GRPC)
 }
 
 func TestImportGoesOnFromWhatIsStored(t *testing.T) {
 	bin := build(t)
-	t.Run("beside an engine", func(t *testing.T) { importRig{t, bin}.besideAnEngine() })
-	t.Run("after trimming", func(t *testing.T) { importRig{t, bin}.afterTrimming() })
+	t.Run("beside an engine", func(t *testing.T) {
+		t.Parallel()
+		importRig{t, bin}.besideAnEngine()
+	})
+	t.Run("after trimming", func(t *testing.T) {
+		t.Parallel()
+		importRig{t, bin}.afterTrimming()
+	})
 }
