@@ -295,7 +295,7 @@ var allowed = map[string][]string{
 	"internal/writer/tradefile": {"internal/cli/table", "internal/writer/decimal", "record"},
 	"internal/writer/importer": {
 		"exchange/outbox", "exchange/outbox/files", "feedpb", "identity", "internal/calls/feed", "internal/calls/resend", "internal/cli/output", "internal/cli/program", "internal/cli/table",
-		"internal/recovery/lakehead", "internal/shards/clusters", "internal/writer", "internal/writer/", "record", "sidecarpb",
+		"internal/calls/wire/sidecarwire", "internal/recovery/lakehead", "internal/shards/clusters", "internal/writer", "internal/writer/", "record", "sidecarpb",
 	},
 	"internal/writer": {
 		"exchange/rebuild", "exchange/router", "internal/recovery/history", "internal/recovery/succession/pairhost", "internal/recovery/succession/pairing", "exchange", "exchange/clientid", "exchange/outbox", "exchange/subscriber", "identity", "internal/calls/connlimit", "internal/recovery/lakehead",
