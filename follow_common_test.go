@@ -3,20 +3,24 @@
 package countinghouse_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 )
 
@@ -128,19 +132,39 @@ func TestTheCommonFeed(t *testing.T) {
 	})
 	t.Run("follows its file", func(t *testing.T) {
 		file := listOf(t, ofA)
-		changes := map[string]entry{"a": ofB, "b": {Name: "b", Lake: "s3://lake"}}
-		var last error
-		for tx, err := range countinghouse.Follow(t.Context(), following{Clusters: file, Types: onlyTrades, Log: quiet}) {
-			last = err
-			if err == nil {
+		ended := entry{Name: "b", Lake: "s3://lake"}
+		changes := map[string]entry{"a": ofB, "b": ended}
+		var at string
+		for tx, err := range countinghouse.Follow(t.Context(), following{Clusters: file, Types: onlyTrades, Progress: true, Log: quiet}) {
+			succeed(t, err)
+			at = tx.Position
+			if len(tx.Events) > 0 {
 				succeed(t, clusters.Put(file, changes[tx.Cluster]))
+			} else if strings.Contains(fmt.Sprint(tx.Absent), "it has ended") {
+				break
 			}
 		}
-		e, is := errors.AsType[*countinghouse.PositionError](last)
-		if !is || !strings.HasSuffix(e.Resume, ",b:ended") {
-			t.Fatal(last)
+		last, _, _ := strings.Cut(strings.TrimPrefix(endOfB, "b:"), "-")
+		succeed(t, ended.End.UnmarshalText([]byte(last+"-0@2001-01-01T08:00:00+08:00")))
+		succeed(t, clusters.Put(file, ended))
+		expectTrades(t, following{Clusters: file}, at)
+		expectTrades(t, following{Clusters: file}, "2001-01-02", "a 3900.0")
+	})
+	t.Run("takes up a cluster that was made anew", func(t *testing.T) {
+		link := filepath.Join(t.TempDir(), "shards.yaml")
+		succeed(t, os.Symlink(b.shards, link))
+		server, _ := serveCommon(t, listOf(t, entry{Name: "x", Shards: link}))
+		o := following{Servers: []string{server}}
+		old := expectTrades(t, o, "", "x 3901.0")
+		succeed(t, errors.Join(b.Cluster.KillNode("s1-0"), os.Remove(link), os.Symlink(a.shards, link)))
+		defer b.Cluster.StartNode(context.Background(), "s1-0") // its exchange would wait for it
+		wait.Limit(time.Minute).Until(t, "the feed has the new cluster", func() bool {
+			trades, _, _ := commonTrades(t, o, "")
+			return slices.Equal(trades, []string{"x 3900.0"})
+		})
+		if _, _, err := commonTrades(t, o, old); !errors.Is(err, countinghouse.ErrRewritten) {
+			t.Errorf("a position of the old one: %v", err)
 		}
-		expectTrades(t, following{Clusters: file}, e.Resume)
 	})
 
 	expectResume := func(after string, reason error, want ...string) {

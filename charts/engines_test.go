@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -111,7 +112,7 @@ exchange: {enabled: true, cluster: own}
 history: {enabled: true, lake: "s3://b/venue/", externalCatalog: {url: "https://catalog.example"}}
 engines:
 - {name: "on", shards: [{name: a, spec: {restore: {image: lake, lake: "s3://b/c", externalCatalog: {url: "https://catalog.example"}}}}]}
-- {name: old, ended: true, sqlOnly: true, shards: [{name: a, spec: {}}]}
+- {name: old, ended: true, end: "12345678-0@2001-09-09T01:46:40Z", sqlOnly: true, shards: [{name: a, spec: {}}]}
 view: {feed: null, sql: null, catalog: null, clusters: [{name: other, tls: false, exchange: "a:1"}]}`)
 	dir := t.TempDir()
 	path := filepath.Join(dir, "clusters.yaml")
@@ -122,7 +123,7 @@ view: {feed: null, sql: null, catalog: null, clusters: [{name: other, tls: false
 	want := []clusters.Cluster{
 		{Name: "own", Shards: dir + "/own.shards.yaml", TLSDir: dir + "/own.*", Lake: "s3://b/venue", Exchange: "x-exchange-0:7070,x-exchange-1:7070"},
 		{Name: "on", Shards: dir + "/on.shards.yaml", TLSDir: dir + "/on.*", Lake: "s3://b/venue/clusters/on", Namespace: "on"},
-		{Name: "old", Lake: "s3://b/venue/clusters/old", Namespace: "old", SQLOnly: true},
+		{Name: "old", Lake: "s3://b/venue/clusters/old", Namespace: "old", SQLOnly: true, End: clusters.End{GlobalSeq: 12345678, Time: time.Unix(1e9, 0).UTC()}},
 		{Name: "other", Shards: dir + "/other.shards.yaml", Exchange: "a:1"},
 	}
 	if !slices.Equal(got, want) {

@@ -271,6 +271,7 @@ engine:
 #   shards   as below. Their names get the prefix <name>-.
 #   enabled  false stops its writers. Shards and exporter go on.
 #   ended    true makes readers use only its lake. Its exporter stays until an upgrade finds no shards.
+#   end      with ended: the end that "countinghouse lake verify" prints. Without it, the feed reports the cluster as absent.
 #   sqlOnly  true leaves it out of the feed.
 #   history  its own enabled, lake, keepHot, interval, keepFiles, keepSnapshots, tls.secretName, extraArgs and resources.
 #            The rest comes from history below. The lake is clusters/<name> in history.lake, or on the volume.
@@ -286,6 +287,7 @@ view:
   #   lake       s3://BUCKET/PREFIX, or /lake/DIRECTORY on this release's volume
   #   namespace  its Iceberg namespace, if that is not the default
   #   ended      true if only its lake is left
+  #   end        as for engines
   #   sqlOnly    true leaves it out of the feed, as suits imported trades
   #   exchange   for our exchange: host:port of each, separated by a comma. The feed asks it for trimmed terms
   #   tls        false if its shards have no TLS

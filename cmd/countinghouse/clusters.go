@@ -1,20 +1,15 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 )
@@ -36,19 +31,22 @@ type clusterReport interface {
 
 // clusterResult is a cluster's part of the output.
 type clusterResult struct {
-	Cluster string        `json:"cluster"`
-	OK      bool          `json:"ok"`
-	Ended   bool          `json:"ended,omitempty"`
-	Error   string        `json:"error,omitempty"`
-	Report  clusterReport `json:"report,omitempty"`
+	Cluster   string        `json:"cluster"`
+	OK        bool          `json:"ok"`
+	Ended     bool          `json:"ended,omitempty"`
+	Error     string        `json:"error,omitempty"`
+	Unchecked string        `json:"unchecked,omitempty"` // what this program cannot tell
+	Report    clusterReport `json:"report,omitempty"`
 
-	history lineage.Name
+	history *clusters.History // nil if Error or Unchecked says why
 	err     error
 }
 
-// fail notes an error, unless it is nil.
+// fail notes an error, unless it is nil. A comparison that needs the lake's program is no fault of the cluster.
 func (r *clusterResult) fail(err error) {
-	if err != nil {
+	if errors.Is(err, clusters.ErrUnknown) {
+		r.Unchecked = err.Error()
+	} else if err != nil {
 		r.OK, r.Error, r.err = false, err.Error(), fmt.Errorf("cluster %s: %w", r.Cluster, err)
 	}
 }
@@ -63,6 +61,8 @@ func examineClusters(ctx context.Context, p *output.Printer, file string, timeou
 	if err != nil {
 		return program.Exit(program.ExitUsage, err)
 	}
+	ctx, disconnect := context.WithCancel(ctx)
+	defer disconnect()
 	results := make([]clusterResult, len(all))
 	var examining sync.WaitGroup
 	for i, c := range all {
@@ -76,7 +76,9 @@ func examineClusters(ctx context.Context, p *output.Printer, file string, timeou
 	seen := clusters.Histories{}
 	for i := range results {
 		r := &results[i]
-		r.fail(seen.Add(r.Cluster, r.history))
+		if r.history != nil {
+			r.fail(seen.Add(ctx, r.Cluster, *r.history))
+		}
 		failed = errors.Join(failed, r.err)
 	}
 	if p.Format == output.JSON {
@@ -89,9 +91,7 @@ func examineClusters(ctx context.Context, p *output.Printer, file string, timeou
 func examineCluster(ctx context.Context, c clusters.Cluster, timeout durationFlag, examine examiner) clusterResult {
 	r := clusterResult{Cluster: c.Name, OK: true, Ended: c.HasEnded()}
 	var err error
-	if c.HasEnded() {
-		err = findLake(c.Lake)
-	} else {
+	if !c.HasEnded() {
 		r.Report, err = examine(&target{shards: c.Shards, tlsDir: c.TLSDir, timeout: timeout})
 	}
 	if err != nil {
@@ -106,44 +106,51 @@ func examineCluster(ctx context.Context, c clusters.Cluster, timeout durationFla
 	return r
 }
 
-// historyOf fails if a cluster's lake belongs to other shards.
-func historyOf(ctx context.Context, c clusters.Cluster, timeout durationFlag) (lineage.Name, error) {
-	var lake lakehead.Head
-	if filepath.IsAbs(c.Lake) {
-		lake, _ = lakehead.Read(c.Lake) // it may be on another machine; "lake verify" judges it
-	}
+// historyOf fails unless a cluster's lake is known to be its own. The history is valid until ctx ends, also beside an error.
+func historyOf(ctx context.Context, c clusters.Cluster, timeout durationFlag) (*clusters.History, error) {
 	if c.HasEnded() {
-		return lake.History, nil
+		return historyOfLake(c, 0)
 	}
 	t := target{shards: c.Shards, tlsDir: c.TLSDir, timeout: timeout}
 	shards, err := t.connect()
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	defer shards.Close()
-	if shards.JournalShard() == nil {
-		return lake.History, nil
-	}
+	context.AfterFunc(ctx, func() { shards.Close() })
 	ctx, cancel := t.bounded(ctx)
 	defer cancel()
-	journal, err := shards.Journal(ctx)
-	history := journal.GetIdentity().Name()
-	return history, cmp.Or(reached(err), c.CheckLake(lake.History, history))
+	ofShards, exported, err := clusters.AskShards(ctx, shards)
+	if err != nil {
+		return nil, reached(err)
+	}
+	ofLake, err := historyOfLake(c, exported)
+	if ofLake != nil {
+		err = c.CheckLake(ctx, *ofLake, ofShards)
+	}
+	return &ofShards, err
 }
 
-// findLake fails if a lake's directory is missing or empty. This program cannot look into a bucket.
-func findLake(lake string) error {
-	if strings.Contains(lake, "://") {
-		return nil
+// historyOfLake returns nil without an error for a cluster that has exported nothing.
+func historyOfLake(c clusters.Cluster, exported uint64) (*clusters.History, error) {
+	if c.Lake == "" {
+		return nil, nil
 	}
-	entries, err := os.ReadDir(lake)
+	if c.LakeDir() == "" {
+		return nil, fmt.Errorf("a lake in a bucket %w by this command", clusters.ErrUnknown)
+	}
+	head, err := lakehead.Read(c.LakeDir())
+	switch {
+	case head.End > 0:
+		return &clusters.History{Name: head.History, Last: head.Last}, nil
+	case lakehead.HasOtherCatalog(c.LakeDir()):
+		return nil, fmt.Errorf("a lake in another catalog %w by this command", clusters.ErrUnknown)
+	case err == nil, errors.Is(err, lakehead.ErrUnfinished):
+		err = c.CheckEmptyLake(exported)
+	}
 	if err != nil {
-		return fmt.Errorf("its lake: %w", err)
+		return nil, program.Exit(program.ExitUnavailable, err)
 	}
-	if len(entries) == 0 {
-		return fmt.Errorf("its lake %s is empty", lake)
-	}
-	return nil
+	return nil, nil
 }
 
 func printClusters(p *output.Printer, results []clusterResult) {
@@ -162,6 +169,8 @@ func printClusters(p *output.Printer, results []clusterResult) {
 			state = p.Bad("needs attention")
 		case r.Ended:
 			state = `ended: "lake verify" checks its lake`
+		case r.Unchecked != "":
+			state = `its shards are ok; only "lake verify" can check its lake`
 		}
 		rows = append(rows, []string{r.Cluster, state})
 	}

@@ -20,8 +20,15 @@ func TestStatusAndVerifyNameEachAbsentCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer w.Close()
+	for lake, properties := range map[string]string{
+		"old": `"countinghouse.history": "00000000000000bb@0"`, "other": `"countinghouse.history": "00000000000000aa@0"`, "torn": `"count`,
+	} {
+		metadata := filepath.Join(dir, lake, "exchange/terms/metadata")
+		os.MkdirAll(metadata, 0o700)
+		os.WriteFile(filepath.Join(metadata, "v1.metadata.json"), []byte(`{"properties": {"countinghouse.through": "9", `+properties+`}}`), 0o600)
+	}
 	file, absent := filepath.Join(dir, "clusters.yaml"), ""
-	for i, c := range []clusters.Cluster{{Name: "spot", Shards: w.Shards()}, {Name: "old", Lake: "."}, {Name: "no-map", Shards: "x"}, {Name: "no-lake", Lake: "x"}} {
+	for i, c := range []clusters.Cluster{{Name: "spot", Shards: w.Shards()}, {Name: "old", Lake: "old"}, {Name: "no-map", Shards: "x"}, {Name: "no-lake", Lake: "x"}} {
 		if err := clusters.Put(file, c); err != nil {
 			t.Fatal(err)
 		}
@@ -52,15 +59,13 @@ func TestStatusAndVerifyNameEachAbsentCluster(t *testing.T) {
 			}
 		}
 	}
-	metadata := filepath.Join(dir, "other/exchange/terms/metadata")
-	os.MkdirAll(metadata, 0o700)
-	os.WriteFile(filepath.Join(metadata, "v1.metadata.json"), []byte(`{"properties": {"countinghouse.through": "9", "countinghouse.history": "00000000000000aa@0"}}`), 0o600)
 	os.Symlink(w.Shards(), filepath.Join(dir, "link.yaml"))
 	for want, c := range map[string]clusters.Cluster{
 		"own lake": {Name: "spot", Shards: w.Shards(), Lake: "other"}, "same history as cluster spot": {Name: "twin", Shards: "link.yaml"},
+		"torn/exchange": {Name: "spot", Shards: w.Shards(), Lake: "torn"}, `"unchecked"`: {Name: "spot", Shards: w.Shards(), Lake: "s3://lake"},
 	} {
 		clusters.Put(file, c)
-		if _, _, err := execute(t, "status", "--clusters", file, "--timeout", "1m"); !strings.Contains(fmt.Sprint(err), want) {
+		if out, _, err := execute(t, "status", "--clusters", file, "--timeout", "1m", "-o", "json"); !strings.Contains(out, want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}

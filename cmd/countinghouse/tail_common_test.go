@@ -28,7 +28,7 @@ func TestTailBeginsWithTheLastEventsOfEachCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := clusters.Put(file, clusters.Cluster{Name: "old", Lake: "s3://lake"}); err != nil {
+	if err := clusters.Put(file, clusters.Cluster{Name: "old", Lake: "s3://lake", End: clusters.End{GlobalSeq: 12345678}}); err != nil {
 		t.Fatal(err)
 	}
 	for args, want := range map[string]string{

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lake/internal/venue"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -123,7 +124,7 @@ func (cl *cluster) open(ctx context.Context) error {
 	if shards == nil { // a mistyped place would look like a cluster without records
 		through, err := lake.Complete(ctx)
 		if through == 0 {
-			return cmp.Or(err, fmt.Errorf("its lake %s holds no records", lake.Root()))
+			return cmp.Or(err, cl.entry.CheckEmptyLake(0))
 		}
 	}
 	cl.Lake, cl.Client = lake, shards
@@ -157,6 +158,7 @@ func (cl *cluster) reach(ctx context.Context) (*cut, error) {
 	c, err := cl.take(ctx)
 	cl.absent.Store(err != nil)
 	if err != nil {
+		cl.entry.NoteFailure(err)
 		const remedy = "to do without it, add the condition cluster <> '%[2]s', or set " + SkipSetting + " = '%[2]s'"
 		return nil, fmt.Errorf("%w %s: %w; "+remedy, ErrCluster, cl.entry.Name, cmp.Or(context.Cause(ctx), err))
 	}
@@ -180,14 +182,24 @@ func (cl *cluster) probe(ctx context.Context) error {
 }
 
 // checkDistinct refuses two cuts of one history, whose records a query would count twice.
-func checkDistinct(cuts []*cut) error {
-	for i, a := range cuts {
-		for _, b := range cuts[:i] {
-			sameHistory := a.history != "" && a.history.Root() == b.history.Root()
-			sameLake := a.lakeID != "" && a.lakeID == b.lakeID
-			if sameHistory || sameLake {
-				return fmt.Errorf("%w %s, which has the same history as cluster %s: remove one of them from the list", ErrCluster, a.of.entry.Name, b.of.entry.Name)
-			}
+func checkDistinct(ctx context.Context, cuts []*cut) error {
+	if len(cuts) < 2 {
+		return nil
+	}
+	seen := clusters.Histories{}
+	for _, c := range cuts {
+		entry := c.of.entry
+		var history clusters.History
+		switch {
+		case c.through == 0:
+			continue
+		case entry.HasEnded():
+			history = entry.LakeHistory(c.lakeID, c.history)
+		default:
+			history = clusters.OfShards(c.of.Client, c.history)
+		}
+		if err := seen.Add(ctx, entry.Name, history); err != nil {
+			return fmt.Errorf("%w %s: %w", ErrCluster, entry.Name, err)
 		}
 	}
 	return nil

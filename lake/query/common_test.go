@@ -205,9 +205,10 @@ func TestTheCommonView(t *testing.T) {
 
 	t.Run("wrong entries are refused", func(t *testing.T) {
 		for want, entries := range map[string][]clusters.Cluster{
-			"another exchange": {{Name: "a", Shards: spot.Shards, Lake: coin.Lake}},
-			"holds no records": {{Name: "a", Lake: t.TempDir()}},
-			"same history":     {{Name: "a", Shards: coin.Shards}, {Name: "b", Lake: coin.Lake}},
+			"another exchange":            {{Name: "a", Shards: spot.Shards, Lake: coin.Lake}},
+			"holds no records":            {{Name: "a", Lake: t.TempDir()}},
+			"same history":                {{Name: "a", Shards: coin.Shards}, {Name: "b", Lake: coin.Lake}},
+			"same history as cluster old": {{Name: "old", Lake: own.Lake}, spot, {Name: "unnamed", Shards: must(shards.WriteMap())}},
 		} {
 			c, _ := commonView(t, entries...)
 			if got := firstText(ctx, c, nil, "select cluster from terms"); !strings.Contains(got, want) {
@@ -223,6 +224,28 @@ func TestTheCommonView(t *testing.T) {
 			_, err := listed.OwnLake(ctx)
 			return strings.Contains(fmt.Sprint(err), "own lake")
 		})
+	})
+
+	t.Run("a lake's last record stands in for its name", func(t *testing.T) {
+		lake := clusters.History{Last: must(ownLake.Head(ctx)).Last}
+		if err := own.CheckLake(ctx, lake, clusters.OfShards(shards.Client, "")); err != nil {
+			t.Error(err)
+		}
+		if err := own.CheckLake(ctx, lake, clusters.History{Last: "A 1 0"}); !errors.Is(err, clusters.ErrUnknown) {
+			t.Error(err)
+		}
+	})
+
+	t.Run("the catalog gets no lake that is missing or unconfirmed", func(t *testing.T) {
+		c, _ := commonView(t, clusters.Cluster{Name: "a", Lake: t.TempDir()}, clusters.Cluster{Name: "b", Shards: spot.Shards, Lake: t.TempDir()},
+			clusters.Cluster{Name: "c", Shards: "missing", Lake: coin.Lake})
+		must(0, must(c.engine.Clusters.Clusters()[1].Client()).NoteExported(ctx, 1))
+		for i, want := range []string{"holds no records", "holds no records", "must confirm"} {
+			wait.Limit(time.Minute).Until(t, want, func() bool {
+				_, err := c.engine.Clusters.Clusters()[i].OwnLake(ctx)
+				return strings.Contains(fmt.Sprint(err), want)
+			})
+		}
 	})
 
 	t.Run("silent shards are given up early", func(t *testing.T) {

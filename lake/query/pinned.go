@@ -72,5 +72,5 @@ func (p *Pinned) read(ctx context.Context, needed []*cluster) ([]*cut, error) {
 	if err := reading.Wait(); err != nil {
 		return nil, err
 	}
-	return cuts, checkDistinct(cuts)
+	return cuts, checkDistinct(ctx, cuts)
 }

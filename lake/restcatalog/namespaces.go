@@ -59,9 +59,12 @@ func (h *Handler) lakeOf(r *http.Request) (*warehouse.Lake, error) {
 
 // storageProperties says how to reach the buckets. One environment configures them all.
 func (h *Handler) storageProperties(ctx context.Context) map[string]string {
+	if h.venue == nil {
+		return h.only.StorageProperties()
+	}
 	properties := make(map[string]string)
-	for _, open := range h.lakes() {
-		if lake, err := open(ctx); err == nil { // the requests for its namespace report an error
+	for _, c := range h.venue.Clusters() {
+		if lake, _ := c.OpenLake(ctx); lake != nil { // the requests for its namespace report an error
 			maps.Copy(properties, lake.StorageProperties())
 		}
 	}

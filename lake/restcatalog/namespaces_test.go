@@ -29,6 +29,10 @@ func TestEachClusterIsANamespace(t *testing.T) {
 		lake, err := warehouse.Open(ctx, entry.Lake, warehouse.Options{})
 		check(err)
 		_, err = lake.Make(ctx, tables.Trades, decimals)
+		check(err)
+		terms, err := lake.Make(ctx, tables.TermsTable, decimals)
+		check(err)
+		_, err = warehouse.Complete(ctx, terms, warehouse.State{Through: 1}, nil)
 		check(errors.Join(err, clusters.Put(path, entry)))
 	}
 	all, err := venue.Open(path, warehouse.Options{}, slog.New(slog.DiscardHandler))

@@ -155,7 +155,7 @@ func (f *files) checkNotCopied(ctx context.Context, t *table.Table) error {
 	}
 	names, err := f.open(ctx).list(here+"/metadata", "")
 	if len(names) > 0 {
-		return fmt.Errorf("the catalog has its table at %s, so open %s without --catalog-url: %w", t.Location(), f.root, ErrMoved)
+		return fmt.Errorf("the catalog has its table at %s, so open %s without --catalog-url, or with its own namespace: %w", t.Location(), f.root, ErrMoved)
 	}
 	if isForbidden(err) {
 		return nil

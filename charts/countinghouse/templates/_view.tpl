@@ -28,7 +28,7 @@ clusters:
 
 {{/* Takes an engine's context. */}}
 {{- define "countinghouse.engineEntry" }}
-{{- $entry := dict "name" .Values.engine.name "ended" .Part.ended "sqlOnly" .Values.engine.sqlOnly }}
+{{- $entry := dict "name" .Values.engine.name "ended" .Part.ended "end" .Values.engine.end "sqlOnly" .Values.engine.sqlOnly }}
 {{- if dig "history" "enabled" true .Values.engine }}
   {{- $entry = merge $entry (dict "lake" .Values.history.lake "namespace" .Part.namespace) }}
 {{- end }}
@@ -43,6 +43,9 @@ clusters:
     {{- if dig "tls" true . }}
     tlsDir: {{ .name }}.*
     {{- end }}
+    {{- end }}
+    {{- if and .ended .end }}
+    end: {{ quote .end }}
     {{- end }}
     {{- with .lake }}
     lake: {{ trimSuffix "/" . | quote }}

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -106,6 +105,7 @@ type origin interface {
 	// locate returns the position that Now or Oldest stands for.
 	locate(ctx context.Context, name string) (string, error)
 	lacks(ctx context.Context, instrument string) bool
+	history(context.Context) (clusters.History, error)
 }
 
 // cluster is one entry of the file.
@@ -120,6 +120,9 @@ type cluster struct {
 
 // clusterState is what was last seen of a cluster.
 type clusterState struct {
+	life       context.Context // of the connections; it ends with the entry, or when new ones replace them
+	disconnect context.CancelFunc
+
 	origin origin           // nil while the cluster's files cannot be used
 	tls    *identity.Source // nil for none
 	fault  error            // why it is absent
@@ -136,13 +139,15 @@ func (c *Common) open(ctx context.Context, entry clusters.Cluster) *cluster {
 	c.running.Go(func() {
 		wasAbsent := false
 		for {
-			if shards, has := state.origin.(Source); has {
-				state.ask(cl.life, shards)
-			}
+			before := state
+			state = c.look(cl, state, log)
 			if cl.life.Err() != nil {
 				return
 			}
 			cl.state.Store(new(state))
+			if state.life != before.life {
+				before.disconnect()
+			}
 			switch {
 			case state.fault != nil && !wasAbsent:
 				log.Warn("the cluster is absent", "error", state.fault)
@@ -150,68 +155,89 @@ func (c *Common) open(ctx context.Context, entry clusters.Cluster) *cluster {
 				log.Info("the cluster is back")
 			}
 			wasAbsent = state.fault != nil
-			if sleep.Together(cl.life, lookEvery) && state.origin == nil {
-				state = c.connect(cl, log)
-			}
+			sleep.Together(cl.life, lookEvery)
 		}
 	})
 	return cl
 }
 
-// connect reads a cluster's files, and follows them for the cluster's life.
+// look asks a cluster for its end. An absent one is also tried with new connections: it may have been made anew, and a
+// client keeps to the history and the shards that it has met first.
+func (c *Common) look(cl *cluster, state clusterState, log *slog.Logger) clusterState {
+	if state.fault != nil {
+		fresh := c.connect(cl, log)
+		fresh.ask()
+		if fresh.fault == nil || state.origin == nil {
+			return fresh
+		}
+		fresh.disconnect()
+	}
+	state.ask()
+	return state
+}
+
+// connect reads a cluster's files, and follows them for the state's life.
 func (c *Common) connect(cl *cluster, log *slog.Logger) (state clusterState) {
+	state.life, state.disconnect = context.WithCancel(cl.life)
 	if cl.TLSDir != "" {
 		state.tls, state.fault = identity.Open(cl.TLSDir, identity.Options{Logger: log})
 	}
 	if cl.HasEnded() { // its certificate may have expired
-		return clusterState{origin: endedCluster{lake: cl.Lake}, tls: state.tls}
+		state.origin, state.fault = endedCluster{cl.Cluster}, nil
+	} else if state.fault == nil {
+		state.origin, state.fault = c.dial(state.life, cl, state.tls, log)
 	}
-	if state.fault != nil {
-		return state
-	}
-	file := &mapfile.File{Path: cl.Shards, Log: log}
-	m, err := file.Read()
-	if err != nil {
-		return clusterState{fault: err}
-	}
-	storage, err := client.New(m, client.Options{TLS: state.tls})
-	if err != nil {
-		return clusterState{fault: err}
-	}
-	exchange, err := cl.dialExchange(state.tls)
-	if err != nil {
-		return clusterState{fault: errors.Join(err, storage.Close())}
-	}
-	c.running.Go(func() {
-		file.Follow(cl.life, storage)
-		_ = storage.Close() // it has only read
-	})
-	if source := state.tls; source != nil {
-		c.running.Go(func() { source.Run(cl.life) })
-	}
-	state.origin = Source{Storage: storage, Exchange: exchange, isOneOfMany: true}
 	return state
 }
 
-// dialExchange returns a connection for the cluster's life, or nil if its entry names no exchange.
-func (cl *cluster) dialExchange(source *identity.Source) (exchange grpc.ClientConnInterface, err error) {
-	if len(cl.Exchanges()) == 0 {
-		return exchange, nil
-	}
-	conn, err := connect.Dial(cl.life, cl.Exchanges(), source)
+// dial connects to a cluster's shards and exchange until ctx ends.
+func (c *Common) dial(ctx context.Context, cl *cluster, certificates *identity.Source, log *slog.Logger) (origin, error) {
+	file := &mapfile.File{Path: cl.Shards, Log: log}
+	m, err := file.Read()
 	if err != nil {
 		return nil, err
 	}
-	context.AfterFunc(cl.life, func() { _ = conn.Close() }) // it has only read
-	return conn, nil
+	storage, err := client.New(m, client.Options{TLS: certificates})
+	if err != nil {
+		return nil, err
+	}
+	c.running.Go(func() {
+		file.Follow(ctx, storage)
+		_ = storage.Close() // it has only read
+	})
+	if certificates != nil {
+		c.running.Go(func() { certificates.Run(ctx) })
+	}
+	source := Source{Storage: storage, isOneOfMany: true}
+	if len(cl.Exchanges()) == 0 {
+		return source, nil
+	}
+	conn, err := connect.Dial(ctx, cl.Exchanges(), certificates)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { _ = conn.Close() }) // it has only read
+	source.Exchange = conn
+	return source, nil
 }
 
-func (s *clusterState) ask(ctx context.Context, shards Source) {
-	end, err := shards.named(ctx, Now)
+func (s *clusterState) ask() {
+	shards, has := s.origin.(Source)
+	if !has {
+		return
+	}
+	end, err := shards.named(s.life, Now)
 	s.fault, s.isUp = err, err == nil
 	if err == nil {
 		s.end = end
 	}
+}
+
+func (s Source) history(ctx context.Context) (clusters.History, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	h, _, err := clusters.AskShards(ctx, s.Storage)
+	return h, err
 }
 
 // named returns the position that Now or Oldest stands for, with its history.
@@ -257,7 +283,7 @@ type Permit func(ctx context.Context, cluster clusters.Cluster, source *identity
 func Everybody(context.Context, clusters.Cluster, *identity.Source) error { return nil }
 
 // read is one attempt to read the cluster.
-func (cl *cluster) read(ctx context.Context, permit Permit, req *feedpb.FollowRequest, to consumer) error {
+func (cl *cluster) read(ctx context.Context, permit Permit, to *lane) error {
 	state := cl.state.Load()
 	if state.origin == nil {
 		return status.Error(codes.Unavailable, state.fault.Error())
@@ -267,14 +293,19 @@ func (cl *cluster) read(ctx context.Context, permit Permit, req *feedpb.FollowRe
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(cl.life, cancel)()
+	defer context.AfterFunc(state.life, cancel)()
 	cl.consumers.Add(1)
 	defer cl.consumers.Add(-1)
-	err := state.origin.read(ctx, Viewer{All: true}, req, to)
-	if cl.life.Err() != nil {
-		return errEntryChanged
+	history, err := state.origin.history(ctx)
+	err = asStatus(ctx, err)
+	if err == nil {
+		to.history = &history
+		err = state.origin.read(ctx, Viewer{All: true}, to.req, to)
+	}
+	if state.life.Err() != nil {
+		return errReconnected
 	}
 	return err
 }
 
-var errEntryChanged = errors.New("the cluster's entry has changed")
+var errReconnected = errors.New("the cluster has a new entry or new connections")

@@ -4,25 +4,35 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
 // endedCluster is a cluster of which only the lake is left. It has no transactions to give, so it takes only a consumer
 // that has them all.
-type endedCluster struct{ lake string }
+type endedCluster struct{ clusters.Cluster }
 
-// head reports where the lake ends. That is unknown for a bucket, and for a directory that is not on this machine.
+// head reports where the cluster ends. For a bucket, and for a directory on another machine, only the entry can tell.
 func (e endedCluster) head() (head lakehead.Head, isKnown bool) {
-	dir := strings.TrimPrefix(e.lake, "file://")
-	if strings.Contains(dir, "://") {
-		return head, false
+	if dir := e.LakeDir(); dir != "" {
+		head, _ = lakehead.Read(dir) // after an error, End is 0
 	}
-	head, err := lakehead.Read(dir)
-	return head, err == nil && head.End > 0
+	if e.End.GlobalSeq >= head.End {
+		head.End, head.Marks, head.Written = e.End.GlobalSeq, e.End.Marks, e.End.Time
+	}
+	return head, head.End > 0
+}
+
+func (e endedCluster) history(context.Context) (clusters.History, error) {
+	head, _ := e.head()
+	return clusters.History{Name: head.History}, nil
 }
 
 func endOf(head lakehead.Head) string {
@@ -38,33 +48,60 @@ func (e endedCluster) locate(context.Context, string) (string, error) {
 
 func (endedCluster) lacks(context.Context, string) bool { return false }
 
+// read keeps checking, because the last export may still be running. It also lasts because the cluster may get shards again.
 func (e endedCluster) read(ctx context.Context, _ Viewer, req *feedpb.FollowRequest, to consumer) error {
-	if err := e.check(req.After); err != nil {
+	at, err := e.resolve(req.After)
+	if err != nil {
 		return err
 	}
-	err := cmp.Or(to.take(&feedpb.Transaction{Position: req.After}), to.flush())
-	if err != nil || req.UntilNow {
-		return err
+	for {
+		if err := e.check(at); err != nil {
+			return err
+		}
+		err := cmp.Or(to.take(&feedpb.Transaction{Position: at}), to.flush())
+		if err != nil || req.UntilNow {
+			return err
+		}
+		if !sleep.For(ctx, reportEvery) {
+			return ctx.Err()
+		}
 	}
-	<-ctx.Done() // it may get shards again
-	return ctx.Err()
 }
 
-// check fails unless a position is at the cluster's end.
+// resolve turns a time after the cluster's end into a position.
+func (e endedCluster) resolve(after string) (string, error) {
+	if !isTime(after) {
+		return after, nil
+	}
+	t, err := parseTime(after)
+	if err != nil {
+		return "", err
+	}
+	head, isKnown := e.head()
+	switch {
+	case !isKnown:
+		return "", e.errEndUnknown()
+	case t.After(head.Written):
+		return endOf(head), nil
+	}
+	return "", e.errRest("since "+after, endOf(head))
+}
+
+// check fails unless a position is at the cluster's end. While that is in doubt, the cluster is absent.
 func (e endedCluster) check(after string) error {
 	if after == pastEnd {
 		return nil
-	}
-	if isTime(after) { // the lake may have later records
-		after = beginning
 	}
 	p, err := parsePosition(after)
 	if err != nil {
 		return err
 	}
 	head, isKnown := e.head()
-	if !isKnown {
-		return e.errRest(p, pastEnd)
+	switch {
+	case !isKnown && p.globalSeq == 0:
+		return e.errRest("from the beginning", pastEnd)
+	case !isKnown:
+		return e.errEndUnknown()
 	}
 	if p.history != "" && head.History != "" {
 		err = p.checkIn(head.History)
@@ -75,17 +112,21 @@ func (e endedCluster) check(after string) error {
 		return errVoided(p, lastValid)
 	case err != nil:
 		return err
-	case p.globalSeq < head.End:
-		return e.errRest(p, endOf(head))
+	case p.globalSeq < head.End-head.Marks: // marks give no events
+		return e.errRest(fmt.Sprint("with global_seq above ", p.globalSeq), endOf(head))
 	case p.globalSeq > head.End:
-		return &PositionError{Resume: endOf(head), Lake: e.lake, reason: ErrRewritten, message: fmt.Sprintf(
-			"it has ended, and its lake %s lacks the records %d to %d that you have taken: export them from its shards, or undo them and follow after %d",
-			e.lake, head.End+1, p.globalSeq, head.End)}
+		return status.Errorf(codes.Unavailable, "it has ended, and its lake %s still lacks the records %d to %d that you have taken: "+
+			"export them from its shards, or undo them and follow after %d", e.Lake, head.End+1, p.globalSeq, head.End)
 	}
 	return nil
 }
 
-func (e endedCluster) errRest(p position, resume string) error {
-	return &PositionError{Resume: resume, Lake: e.lake, reason: ErrTrimmed, message: fmt.Sprintf(
-		"it has ended: read its records with global_seq above %d by SQL from the lake %s, and then follow after %q", p.globalSeq, e.lake, resume)}
+func (e endedCluster) errEndUnknown() error {
+	return status.Errorf(codes.Unavailable, `it has ended, and the feed cannot see how far its lake %s goes: give its entry the "end" that "countinghouse lake verify" prints, `+
+		"or read the rest by SQL and put %s:%s into your position", e.Lake, e.Name, pastEnd)
+}
+
+func (e endedCluster) errRest(which, resume string) error {
+	return &PositionError{Resume: resume, Lake: e.Lake, reason: ErrTrimmed, message: fmt.Sprintf(
+		"it has ended: read its records %s by SQL from the lake %s, and then follow after %q", which, e.Lake, resume)}
 }

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
@@ -26,6 +27,7 @@ var processLanes = semaphore.NewWeighted(lanesMax)
 type turn struct {
 	cluster      string
 	transactions []*feedpb.Transaction // with the cluster's own positions
+	history      *clusters.History     // of the transactions; another pointer after each attempt
 	isDrained    bool                  // the lane has no more at hand
 
 	fault  error
@@ -40,6 +42,7 @@ type lane struct {
 	opened <-chan struct{} // the lane waits for it after its first turn
 	done   <-chan struct{}
 
+	history  *clusters.History
 	after    string // the position of the last transaction taken
 	gathered []*feedpb.Transaction
 	events   int  // in gathered
@@ -60,7 +63,7 @@ func (l *lane) run(ctx context.Context, common *Common, permit Permit) {
 		switch {
 		case ctx.Err() != nil:
 			return
-		case errors.Is(err, errEntryChanged):
+		case errors.Is(err, errReconnected):
 		case !temporary(err):
 			_ = l.hand(turn{fault: err, isLast: true}) // it ends either way
 			return
@@ -80,7 +83,7 @@ func (l *lane) attempt(ctx context.Context, cl *cluster, permit Permit) error {
 		return status.Errorf(codes.FailedPrecondition, "it has shards again: in your position, replace %q by the global_seq of the last record that you have of it", pastEnd)
 	}
 	l.req.After = l.after
-	return cl.read(ctx, permit, l.req, l)
+	return cl.read(ctx, permit, l)
 }
 
 func (l *lane) take(t *feedpb.Transaction) error {
@@ -103,7 +106,7 @@ func (l *lane) flush() error {
 
 // hand waits for the lane's turn. A channel serves its senders in order, so a busy lane starves no other.
 func (l *lane) hand(t turn) error {
-	t.cluster, t.transactions = l.name, l.gathered
+	t.cluster, t.transactions, t.history = l.name, l.gathered, l.history
 	l.gathered, l.events = make([]*feedpb.Transaction, 0, len(l.gathered)), 0
 	select {
 	case l.turns <- t:

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 )
 
 // returnWait is how long a read until now waits for an absent cluster, before it fails.
@@ -26,11 +27,12 @@ type merge struct {
 	req    *feedpb.FollowRequest
 	to     consumer
 
-	at      *commonPosition // after all that the consumer has taken
-	lanes   map[string]*progress
-	turns   chan turn
-	opened  chan struct{}
-	running sync.WaitGroup
+	at        *commonPosition // after all that the consumer has taken
+	lanes     map[string]*progress
+	histories clusters.Histories
+	turns     chan turn
+	opened    chan struct{}
+	running   sync.WaitGroup
 
 	reportedAt     time.Time
 	reportedAbsent []string
@@ -42,7 +44,7 @@ type progress struct {
 	hasAnswered bool
 	hasMoved    bool // since the last look
 	isDone      bool
-	history     string // the id in its position
+	history     *clusters.History // the last one that was compared
 
 	// A lane confirms its position before it knows that it can go on. So a fault stands until the lane moves, or has
 	// reported its position twice.
@@ -55,7 +57,7 @@ type progress struct {
 
 // read is Source.read for all clusters.
 func (c *Common) read(ctx context.Context, permit Permit, req *feedpb.FollowRequest, to consumer) error {
-	m := &merge{common: c, permit: permit, req: req, to: to, lanes: map[string]*progress{}, turns: make(chan turn), opened: make(chan struct{})}
+	m := &merge{common: c, permit: permit, req: req, to: to, lanes: map[string]*progress{}, histories: clusters.Histories{}, turns: make(chan turn), opened: make(chan struct{})}
 	defer m.running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -133,9 +135,10 @@ func (m *merge) pass(ctx context.Context, t turn) error {
 	p.hasAnswered = true
 	m.owesFlush = m.owesFlush || t.isDrained
 	if len(t.transactions) > 0 {
-		if err := m.note(t.cluster, t.transactions[len(t.transactions)-1]); err != nil {
+		if err := m.checkDistinct(ctx, t); err != nil {
 			return err
 		}
+		m.note(t.cluster, t.transactions[len(t.transactions)-1])
 		if err := m.send(ctx, t.cluster, t.transactions); err != nil {
 			return err
 		}
@@ -154,8 +157,8 @@ func (m *merge) pass(ctx context.Context, t turn) error {
 	return nil
 }
 
-// note learns from the last transaction of a turn. It fails if two entries of the file lead to the same records.
-func (m *merge) note(name string, last *feedpb.Transaction) error {
+// note learns from the last transaction of a turn.
+func (m *merge) note(name string, last *feedpb.Transaction) {
 	p := m.lanes[name]
 	p.reports++
 	if last.Position != m.at.of[name] {
@@ -163,16 +166,23 @@ func (m *merge) note(name string, last *feedpb.Transaction) error {
 	} else if p.reports > 1 {
 		p.fault = nil
 	}
-	history := historyIn(last.Position)
-	if history == "" || history == p.history {
+}
+
+// checkDistinct fails if a turn's records may also come under another name.
+func (m *merge) checkDistinct(ctx context.Context, t turn) error {
+	p := m.lanes[t.cluster]
+	hasRecords := t.transactions[len(t.transactions)-1].Position != beginning
+	if !hasRecords || t.history == p.history {
 		return nil
 	}
-	for other, o := range m.lanes {
-		if o.history == history {
-			return status.Errorf(codes.FailedPrecondition, "the clusters %s and %s have the same history, %s, so their records would come twice: list only one", other, name, history)
-		}
+	p.history = t.history
+	switch err := m.histories.Add(ctx, t.cluster, *t.history); {
+	case errors.Is(err, clusters.ErrNoWitness): // one of the two has ended, so it gives no records
+	case errors.Is(err, clusters.ErrUnknown):
+		return ofCluster(t.cluster, status.Error(codes.Unavailable, err.Error()))
+	case err != nil:
+		return ofCluster(t.cluster, status.Error(codes.FailedPrecondition, err.Error()))
 	}
-	p.history = history
 	return nil
 }
 

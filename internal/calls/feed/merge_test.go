@@ -38,6 +38,8 @@ func (c *counting) locate(context.Context, string) (string, error) {
 
 func (*counting) lacks(context.Context, string) bool { return false }
 
+func (*counting) history(context.Context) (clusters.History, error) { return clusters.History{}, nil }
+
 func (c *counting) read(ctx context.Context, _ Viewer, req *feedpb.FollowRequest, to consumer) error {
 	at, _ := strconv.ParseUint(req.After, 10, 64)
 	err := cmp.Or(to.take(&feedpb.Transaction{Position: req.After}), to.flush())
@@ -63,7 +65,7 @@ func (c *counting) read(ctx context.Context, _ Viewer, req *feedpb.FollowRequest
 
 func (c *counting) freeze(isFrozen bool) {
 	c.isFrozen.Store(isFrozen)
-	state := &clusterState{origin: c}
+	state := &clusterState{origin: c, life: c.life}
 	if isFrozen {
 		state.fault = context.DeadlineExceeded
 	}

@@ -9,6 +9,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
+	"time"
 
 	"github.com/countinghouse/countinghouse/internal/cli/shell"
 )
@@ -19,6 +22,15 @@ const (
 	versionName = "v%d.metadata.json"
 	dataFiles   = "exchange/*/data/*/*.parquet"
 )
+
+// ErrUnfinished is the error of a torn copy, and of a lake during its first export.
+var ErrUnfinished = errors.New("has rows, but no complete export")
+
+// HasOtherCatalog reports whether a REST catalog has written metadata in a directory. Only that catalog knows the head.
+func HasOtherCatalog(dir string) bool {
+	versions, _ := fs.Glob(os.DirFS(dir), lastTable+"/[0-9]*.metadata.json") // the pattern is valid
+	return len(versions) > 0
+}
 
 // Read returns the head of the lake in a directory, which may be missing. For a torn copy, that is what its newest readable
 // metadata claims.
@@ -45,7 +57,7 @@ func Read(dir string) (Head, error) {
 	}
 	rows, err := fs.Glob(os.DirFS(dir), dataFiles)
 	if len(rows) > 0 {
-		err = fmt.Errorf("the lake %s has rows, but no complete export: copy it again, or move it away", dir)
+		err = fmt.Errorf("the lake %s %w: copy it again, or move it away", dir, ErrUnfinished)
 	}
 	return Head{}, cmp.Or(unreadable, err)
 }
@@ -56,9 +68,11 @@ func readVersion(path string) (Head, error) {
 		return Head{}, err
 	}
 	var metadata struct {
-		Properties struct {
+		UpdatedMillis int64 `json:"last-updated-ms"`
+		Properties    struct {
 			History string `json:"countinghouse.history"`
 			Last    string `json:"countinghouse.last"`
+			Marks   string `json:"countinghouse.marks"`
 			Through uint64 `json:"countinghouse.through,string"`
 		} `json:"properties"`
 	}
@@ -66,7 +80,10 @@ func readVersion(path string) (Head, error) {
 		return Head{}, fmt.Errorf("%s: %w", path, err)
 	}
 	head, err := parse(metadata.Properties.History, metadata.Properties.Through)
-	head.Last = metadata.Properties.Last
+	head.Last, head.Written = metadata.Properties.Last, time.UnixMilli(metadata.UpdatedMillis+1)
+	if marks, isCurrent := strings.CutSuffix(metadata.Properties.Marks, fmt.Sprint(" ", head.End)); isCurrent {
+		head.Marks, _ = strconv.ParseUint(marks, 10, 64) // none are known then
+	}
 	return head, err
 }
 

@@ -22,7 +22,9 @@ import (
 type Head struct {
 	History lineage.Name
 	End     uint64
-	Last    string // the stream, seq and CRC32C of the record at End; only Read sets it
+	Last    string    // the stream, seq and CRC32C of the record at End; only Read sets it
+	Marks   uint64    // how many of the last records are known to be sequence marks; only Read sets it
+	Written time.Time // when the lake last changed, rounded up; only Read sets it
 }
 
 // IsAhead reports whether the lake has records of a history after end. Records of another venue do not count, nor do those

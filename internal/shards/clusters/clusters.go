@@ -30,12 +30,22 @@ type Cluster struct {
 	TLSDir string `json:"tlsDir,omitempty"`
 	// Exchange has the addresses of our own exchange, with commas between them. The feed asks it for terms that were trimmed.
 	Exchange string `json:"exchange,omitempty"`
+	// End tells the feed where a cluster without shards has ended, if the feed cannot read the lake.
+	End End `json:"end,omitzero"`
 	// SQLOnly leaves the cluster out of the feed.
 	SQLOnly bool `json:"sqlOnly,omitempty"`
 }
 
 // HasEnded reports whether only the cluster's lake is left.
 func (c Cluster) HasEnded() bool { return c.Shards == "" }
+
+// LakeDir returns the directory of the lake, or "" if that is in a bucket.
+func (c Cluster) LakeDir() string {
+	if dir := strings.TrimPrefix(c.Lake, "file://"); filepath.IsAbs(dir) {
+		return dir
+	}
+	return ""
+}
 
 // Exchanges returns the addresses in Exchange.
 func (c Cluster) Exchanges() []string {
@@ -110,6 +120,9 @@ func check(all []Cluster) error {
 		}
 		if c.Shards == "" && c.Lake == "" {
 			return fmt.Errorf("clusters[%d]: give %s its shards, its lake, or both", i, c.Name)
+		}
+		if c.End.GlobalSeq > 0 && !c.HasEnded() {
+			return fmt.Errorf("clusters[%d].end: %s has shards, so it has not ended: remove one of the two", i, c.Name)
 		}
 		for _, address := range c.Exchanges() {
 			if _, _, err := net.SplitHostPort(address); err != nil {

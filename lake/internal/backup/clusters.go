@@ -10,6 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/lake/reach"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // clusterResult is a cluster's part of the output in JSON.
@@ -36,7 +37,7 @@ func (f *flags) verifyClusters(ctx context.Context, p *output.Printer, log *slog
 			return ctx.Err()
 		}
 		if r != nil {
-			err = errors.Join(err, seen.Add(c.Name, r.History))
+			err = errors.Join(err, seen.Add(ctx, c.Name, r.history()), r.checkEnd(c.End))
 		}
 		result := clusterResult{Cluster: c.Name, OK: err == nil, Ended: c.HasEnded(), Report: r}
 		if err != nil {
@@ -54,6 +55,19 @@ func (f *flags) verifyClusters(ctx context.Context, p *output.Printer, log *slog
 		return errors.Join(failed, p.JSON(map[string]any{"ok": failed == nil, "clusters": results}))
 	}
 	return failed
+}
+
+func (r *report) history() clusters.History {
+	return clusters.History{Name: r.History, Opening: func(context.Context) (*record.Record, error) { return r.opening, nil }}
+}
+
+// checkEnd fails if an entry's end would mislead the feed.
+func (r *report) checkEnd(listed clusters.End) error {
+	fits := listed.GlobalSeq == r.End.GlobalSeq && listed.Marks <= r.End.Marks && !listed.Time.Before(r.End.Time)
+	if fits || listed.GlobalSeq == 0 {
+		return nil
+	}
+	return fmt.Errorf("its entry has the end %s, and its lake %s: correct the entry, or complete the lake", listed, r.End)
 }
 
 func (f *flags) verifyCluster(ctx context.Context, p *output.Printer, log *slog.Logger, c clusters.Cluster) (found *report, err error) {

@@ -183,7 +183,7 @@ func (f *flags) print(p *output.Printer, r *report) error {
 	p.Table([]string{"stream", "records", "chain hash", "compared with shards"}, rows)
 	p.Line("\nverified: %s records, up to number %d of %s", output.Count(r.Records), r.GlobalSeq, r.Time.Format("2006-01-02 15:04:05.000 UTC"))
 	r.printReach(p)
-	p.Line("lake %s, of history %s", r.ID, r.History.ID())
+	p.Line("lake %s, of history %s, with the end %s", r.ID, r.History.ID(), r.End)
 	if r.Checkpoints > 0 {
 		p.Line("checkpoints: %d, of cluster %q", r.Checkpoints, r.Cluster)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -27,6 +28,7 @@ type report struct {
 	History     lineage.Name   `json:"history,omitempty"`
 	GlobalSeq   uint64         `json:"global_seq"`
 	Time        time.Time      `json:"time"`
+	End         clusters.End   `json:"end"`
 	Records     uint64         `json:"records"`
 	Checkpoints int            `json:"checkpoints"`
 	Cluster     string         `json:"cluster,omitempty"` // as the checkpoints name it
@@ -39,6 +41,8 @@ type report struct {
 	// If shards were compared: their last durable record, and how many records the lake lacks.
 	Stored  *uint64 `json:"stored_global_seq,omitempty"`
 	Missing *uint64 `json:"missing_records,omitempty"`
+
+	opening *record.Record // see clusters.History
 }
 
 type streamReport struct {
@@ -75,10 +79,19 @@ func verify(ctx context.Context, l *warehouse.Lake, c *client.Client, progress f
 		}
 		r.Stored, r.Missing = &stored, new(stored-min(stored, r.GlobalSeq))
 	}
-	last := ""
+	last, latest, beforeMarks := "", int64(0), uint64(0)
 	if err := contents.Read(ctx, 0, contents.Through, record.Symbol{}, func(rs []record.Record) error {
 		if end := &rs[len(rs)-1]; end.GlobalSeq == contents.Through {
 			last = history.NameOf(end)
+		}
+		if rs[0].Seq == 1 && rs[0].Instrument.String() == record.AccountStream {
+			r.opening = new(rs[0])
+		}
+		for i := range rs {
+			latest = max(latest, rs[i].Time)
+			if !rs[i].IsSequenceMark() {
+				beforeMarks = max(beforeMarks, rs[i].GlobalSeq)
+			}
 		}
 		r.Records += uint64(len(rs))
 		progress(r.Records, cut.Records)
@@ -86,6 +99,7 @@ func verify(ctx context.Context, l *warehouse.Lake, c *client.Client, progress f
 	}); err != nil {
 		return nil, err
 	}
+	r.End = clusters.End{GlobalSeq: contents.Through, Marks: contents.Through - beforeMarks, Time: time.Unix(0, latest).UTC()}
 	if r.Records != cut.Records || last != contents.Last {
 		return nil, fmt.Errorf("%w: it should have %d that end with %q, and has %d that end with %q", readback.ErrMissingRecords, cut.Records, contents.Last, r.Records, last)
 	}

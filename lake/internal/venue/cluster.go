@@ -19,9 +19,10 @@ import (
 // Cluster is one entry of the file. What cannot be opened yet is tried again at the next call.
 type Cluster struct {
 	clusters.Cluster
-	options  warehouse.Options
-	lake     atomic.Pointer[warehouse.Lake]
-	ownsLake atomic.Bool // lake and shards were seen to have one history
+	options       warehouse.Options
+	lake          atomic.Pointer[warehouse.Lake]
+	confirmedLake atomic.Value // the id of a lake that was seen to have the shards' history
+	opening       atomic.Pointer[opening]
 
 	listed    context.Context // ends when the entry leaves the file
 	unlist    context.CancelFunc
