@@ -22,11 +22,12 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// The test binary also serves as the program itself.
+// The test binary also serves as the program itself, and as the other programs of a venue.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "--lake" {
 		main()
 	}
+	runIfProgram()
 	laketest.Main(m)
 }
 

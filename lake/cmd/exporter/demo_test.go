@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange"
@@ -17,17 +18,25 @@ import (
 // build builds all programs as they are installed, and returns their directory. That stays, so they are linked only once.
 func build(t *testing.T) string {
 	t.Helper()
-	dir, err := filepath.Abs("../../../bin/tested")
+	dir, err := buildOnce()
 	check(t, err)
-	for from, programs := range map[string][]string{"..": {"./exporter", "./countinghouse-sql"}, "../../..": {"./cmd/countinghouse", "./cmd/storagenode"}} {
-		cmd := exec.CommandContext(t.Context(), "go", append([]string{"build", "-o", dir + "/"}, programs...)...)
-		cmd.Dir, cmd.Stdout, cmd.Stderr = from, os.Stderr, os.Stderr
-		if err := cmd.Run(); err != nil {
-			t.Fatal(err)
-		}
-	}
 	return dir
 }
+
+var buildOnce = sync.OnceValues(func() (string, error) {
+	dir, err := filepath.Abs("../../../bin/tested")
+	if err != nil {
+		return "", err
+	}
+	for from, programs := range map[string][]string{"..": {"./exporter", "./countinghouse-sql"}, "../../..": {"./cmd/countinghouse", "./cmd/storagenode"}} {
+		cmd := exec.Command("go", append([]string{"build", "-ldflags=-s", "-o", dir + "/"}, programs...)...)
+		cmd.Dir, cmd.Stdout, cmd.Stderr = from, os.Stderr, os.Stderr
+		if err := cmd.Run(); err != nil {
+			return "", err
+		}
+	}
+	return dir, nil
+})
 
 // A demo's data is exported and queried with SQL, as in the README. Counts, fees and balances match an
 // exchange that starts on the same data.

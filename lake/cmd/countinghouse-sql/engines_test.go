@@ -1,10 +1,11 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -19,9 +20,16 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/exchange/connect"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/cli/desk"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
-	"github.com/countinghouse/countinghouse/lake/laketest"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/record"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
@@ -34,10 +42,10 @@ type tradeKey struct {
 // venueRig is countinghouse up, its engines and one consumer.
 type venueRig struct {
 	*testing.T
-	ctx          context.Context
-	program, dir string
-	up           *exec.Cmd
-	at           struct{ GRPC, SQL, Clusters string }
+	ctx         context.Context
+	dir, ledger string
+	up          *exec.Cmd
+	at          struct{ GRPC, SQL, Clusters string }
 
 	made     map[string]int // trades by cluster
 	position string         // the consumer's
@@ -45,11 +53,12 @@ type venueRig struct {
 }
 
 func (v *venueRig) command(line string, more ...string) *exec.Cmd {
-	return exec.CommandContext(v.ctx, v.program, append(strings.Fields(line), more...)...)
+	words := append(strings.Fields(line), more...)
+	return exec.CommandContext(v.ctx, words[0], words[1:]...)
 }
 
 func (v *venueRig) start(flags string) {
-	v.up = v.command("up -o json --listen 127.0.0.1:0 --http-listen 127.0.0.1:0 --pg-listen 127.0.0.1:0 "+flags, "--dir", v.dir)
+	v.up = v.command("up --listen 127.0.0.1:0 --http-listen 127.0.0.1:0 --pg-listen 127.0.0.1:0 "+flags, "--dir", v.dir)
 	v.up.Stderr = os.Stderr
 	printed, err := v.up.StdoutPipe()
 	check(v.T, err, v.up.Start())
@@ -82,22 +91,49 @@ func (v *venueRig) trade(engines ...string) {
 	}
 }
 
-// consume runs a new consumer from the stored position. It dies after n trades, with all that it has received beyond them.
-// For n = 0 it reads to the end.
+// consume starts the consumer, and kills it after n trades.
 func (v *venueRig) consume(n int) {
 	v.Helper()
-	o := countinghouse.FollowOptions{Servers: []string{v.at.GRPC}, After: v.position, Types: []string{"trade"}, UntilNow: n == 0}
+	if n == 0 {
+		return
+	}
+	consumer := v.command("consumer", v.at.GRPC, v.ledger)
+	consumer.Stderr = os.Stderr
+	permits, dots := must(consumer.StdinPipe()), must(consumer.StdoutPipe())
+	check(v.T, consumer.Start())
+	must(permits.Write(make([]byte, n-1)))
+	_, err := io.ReadFull(dots, make([]byte, n))
+	check(v.T, err, consumer.Process.Kill())
+	_ = consumer.Wait()
+	v.consumed, v.position = readLedger(v.ledger)
+}
+
+// checkNoTrade reads the feed to its end.
+func (v *venueRig) checkNoTrade(after string, only ...string) error {
+	o := countinghouse.FollowOptions{Servers: []string{v.at.GRPC}, After: after, OnlyClusters: only, Types: []string{"trade"}, UntilNow: true}
 	for tx, err := range countinghouse.Follow(v.ctx, o) {
-		check(v.T, err)
-		for _, e := range tx.Events {
-			v.consumed[tradeKey{cmp.Or(tx.Cluster, "spot"), e.Instrument, e.Trade.ID}]++
-			n--
-		}
-		v.position = tx.Position
-		if n == 0 {
-			return
+		return errors.Join(fmt.Errorf("after %s: %v", after, tx), err)
+	}
+	return nil
+}
+
+// order sends orders to our exchange, as the command line does.
+func (v *venueRig) order(ours *localcluster.Venue, lines ...string) error {
+	for _, line := range lines {
+		d := &desk.Desk{Format: new(output.Human), Timeout: new(time.Minute), Dial: func(ctx context.Context, _ identity.Role) (*grpc.ClientConn, error) {
+			return connect.Dial(ctx, ours.Exchanges.Addresses[:1], nil)
+		}}
+		root, out := d.Order(), new(strings.Builder)
+		if program.Run(v.ctx, root, strings.Fields(line), out, out) != program.ExitOK {
+			return fmt.Errorf("%s: %s", line, out)
 		}
 	}
+	return nil
+}
+
+func (v *venueRig) verifyLakes() (string, error) {
+	out, err := v.command("exporter lake verify --clusters", v.at.Clusters).CombinedOutput()
+	return string(out), err
 }
 
 func (v *venueRig) catchUp() {
@@ -126,7 +162,7 @@ func (v *venueRig) query() (map[tradeKey]int, error) {
 func (v *venueRig) expectEachTradeOnce() {
 	v.Helper()
 	v.catchUp()
-	v.consume(0)
+	check(v.T, v.checkNoTrade(v.position))
 	counts := make(map[string]int)
 	for key, times := range v.consumed {
 		counts[key.cluster]++
@@ -150,7 +186,8 @@ func (v *venueRig) expectEachTradeOnce() {
 }
 
 func TestSeveralEnginesHaveOneView(t *testing.T) {
-	v := &venueRig{T: t, program: filepath.Join(build(t), "countinghouse"), dir: t.TempDir(), made: map[string]int{}, consumed: map[tradeKey]int{}}
+	install(t)
+	v := &venueRig{T: t, ledger: filepath.Join(t.TempDir(), "ledger"), dir: t.TempDir(), made: map[string]int{}}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	v.ctx = ctx
@@ -159,18 +196,18 @@ func TestSeveralEnginesHaveOneView(t *testing.T) {
 	v.start("--instrument IF2501=1")
 	v.trade("spot")
 	v.consume(4)
-	v.position = "spot:" + v.position
 	v.stop()
 
 	t.Log("a second engine and our exchange join it")
-	shards := laketest.StartShards(t, 1)
-	shardMap, err := shards.WriteMap()
-	ours := clusters.Cluster{Name: "ours", Shards: shardMap, Lake: t.TempDir()}
-	check(t, err, clusters.Put(filepath.Join(v.dir, "clusters.yaml"), ours))
-	x := shards.StartExchange(t)
+	shards := testcluster.Start(t, localcluster.Shard{Name: "s1", Instruments: []string{record.AccountStream}, Patterns: []string{"*"}, Replicas: 1})
+	ours := clusters.Cluster{Name: "ours", Shards: shards.MapPath, Lake: t.TempDir()}
+	check(t, clusters.Put(filepath.Join(v.dir, "clusters.yaml"), ours), shards.RunExchanges([]string{"exchange", "--quota=64MiB"}, false))
+	check(t, shards.Fund(ctx, 1, 1<<50), shards.Fund(ctx, 2, 1<<50))
 	tradeOurs := func() {
-		laketest.Trade(t, x, 3)
-		v.made["ours"] += 9
+		for range 5 {
+			check(t, v.order(shards, "sell 1 IF2501 --price 3921.4 --account 1", "buy 1 IF2501 --price 3921.4 --account 2"))
+			v.made["ours"]++
+		}
 	}
 	v.start("--engine futures,currency=EUR,instrument=IF2501=1")
 	tradeOurs()
@@ -179,25 +216,27 @@ func TestSeveralEnginesHaveOneView(t *testing.T) {
 
 	t.Log("the writers are killed")
 	v.trade("spot", "futures")
+	tradeOurs()
+	shards.Exchanges.Kill(0)
 	v.kill()
 	v.start("")
+	check(t, shards.Exchanges.Start(0))
+	must(shards.Active(ctx))
+	tradeOurs()
 	v.consume(13)
 	v.expectEachTradeOnce()
-	mustSay(t, "trades", "--once", "--shards", ours.Shards, "--lake", ours.Lake)
+	check(t, v.command("exporter --once --shards", ours.Shards, "--lake", ours.Lake).Run())
 
 	t.Log("one cluster is down")
-	check(t, shards.KillNode("s1-0"), shards.KillNode("s2-0"))
+	check(t, shards.KillNode("s1-0"))
 	v.trade("spot", "futures")
 	v.catchUp()
-	tradeOurs()
 	if _, err := v.query(); !strings.Contains(fmt.Sprint(err), "ours") {
 		t.Errorf("SQL: %v", err)
 	}
-	if out, err := v.command("status --timeout 2s --clusters", v.at.Clusters).CombinedOutput(); err == nil || !strings.Contains(string(out), "cluster ours: ") {
-		t.Errorf("status: %v: %s", err, out)
-	}
-	check(t, shards.StartNode(ctx, "s1-0"), shards.StartNode(ctx, "s2-0"))
-	v.consume(5)
+	check(t, shards.StartNode(ctx, "s1-0"))
+	tradeOurs()
+	v.consume(3)
 
 	t.Log("the directory moves, and one engine has only its lake")
 	v.trade("futures")
@@ -210,26 +249,34 @@ func TestSeveralEnginesHaveOneView(t *testing.T) {
 
 	t.Log("a fourth engine is added")
 	check(t, v.command("up --engine options,instrument=IF2501=1 --dir", v.dir).Run())
-	check(t, v.command("status --shards", filepath.Join(v.dir, "options", "shards.yaml")).Run())
 	v.trade("spot", "futures", "options")
 	v.expectEachTradeOnce()
 	wait.Limit(time.Minute).Until(t, "all four lakes are verified", func() bool {
-		out, err := execute(t, "lake", "verify", "--clusters", v.at.Clusters)
+		out, err := v.verifyLakes()
 		return err == nil && strings.Count(out, "verified: ") == 4
 	})
 
-	t.Log("it is ended after a crash")
+	t.Log("two engines are ended after a crash, and the consumer has all trades of one")
+	v.trade("futures")
+	v.catchUp()
 	v.trade("options")
 	v.kill()
-	check(t, clusters.Put(v.at.Clusters, clusters.Cluster{Name: "options", Lake: "options/lake"}))
+	for _, name := range []string{"futures", "options"} {
+		check(t, clusters.Put(v.at.Clusters, clusters.Cluster{Name: name, Lake: name + "/lake"}))
+	}
 	v.start("")
+	check(t, v.checkNoTrade(time.Now().Format(time.RFC3339Nano)))
+	if err := v.checkNoTrade(v.position, "options"); !errors.Is(err, countinghouse.ErrTrimmed) {
+		t.Errorf("the consumer is not told what it lacks: %v", err)
+	}
 	if found, err := v.query(); found[tradeKey{"options", "IF2501", 20}] != 1 {
 		t.Errorf("SQL lacks its last trade: %v", err)
 	}
 
-	check(t, os.RemoveAll(ours.Lake))
-	if _, err := execute(t, "lake", "verify", "--clusters", v.at.Clusters); !strings.Contains(fmt.Sprint(err), "cluster ours: ") {
-		t.Errorf("a lost lake: %v", err)
+	tooEarly := clusters.Cluster{Name: "options", Lake: "options/lake", End: clusters.End{GlobalSeq: 1, Time: time.Now()}}
+	check(t, os.RemoveAll(ours.Lake), clusters.Put(v.at.Clusters, tooEarly))
+	if out, _ := v.verifyLakes(); !strings.Contains(out, "cluster ours: ") || !strings.Contains(out, "options: its entry has the end") {
+		t.Errorf("a lost lake and a wrong end: %s", out)
 	}
 	v.stop()
 }
