@@ -49,7 +49,7 @@ var allowed = map[string][]string{
 	"internal/recovery/presence":        {"storagenode/storagepb"},
 	"internal/system/hugepages":         {},
 	"internal/system/wallclock":         {},
-	"internal/shards/clusters":          {"internal/system/atomicfile", "internal/cli/yamlfile"},
+	"internal/shards/clusters":          {"record", "storagenode/client", "internal/system/atomicfile", "internal/cli/yamlfile"},
 	"internal/shards/mapedit":           {"internal/system/atomicfile", "internal/cli/yamlfile", "storagenode/client"},
 	"internal/writer/catalog":           {"record", "storagenode/client", "storagenode/rpcerr"},
 	"internal/shards/placement":         {"record"},
@@ -332,12 +332,12 @@ var allowed = map[string][]string{
 	"lake/readback":           {"exchange/rebuild", "lake/tables", "lake/warehouse", "record"},
 	"lake/restcatalog":        {"lake/internal/venue", "lake/metrics", "lake/tables", "lake/warehouse"},
 	"lake/internal/custody":   {"storagenode/client", "storagenode/storagepb"},
-	"lake/internal/venue":     {"identity", "internal/shards/clusters", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile"},
+	"lake/internal/venue":     {"lake/readback", "record", "storagenode/rpcerr", "identity", "internal/shards/clusters", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile"},
 	"lake/internal/secret":    {},
 	"lake/internal/corrected": {"record"},
 	"lake/export":             {"lake/internal/custody", "exchange/streams", "lake/history", "lake/metrics", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
 	"lake/internal/sqlshape":  {"lake/query/sqltext"},
-	"lake/query":              {"lake/internal/venue", "lake/internal/sqlshape", "exchange/clientid", "exchange/order", "exchange/streams", "lake/history", "lake/metrics", "lake/query/internal/", "lake/query/sqltext", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
+	"lake/query":              {"internal/shards/clusters", "lake/internal/venue", "lake/internal/sqlshape", "exchange/clientid", "exchange/order", "exchange/streams", "lake/history", "lake/metrics", "lake/query/internal/", "lake/query/sqltext", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
 	"lake/pgserver/access":    {"identity"},
 	"lake/query/internal/":    {"lake/query/internal/clock"},
 	"lake/pgserver":           {"lake/internal/sqlshape", "lake/metrics", "lake/pgserver/access", "lake/query", "lake/query/sqltext", "lake/tables"},
@@ -357,7 +357,10 @@ var allowed = map[string][]string{
 
 	// Test tools. Only cmd/countinghouse imports them, for commands such as demo, torture and verify, and the lake's
 	// programs import localcluster for the flag --data-dir.
-	"lake/laketest":          {"exchange", "exchange/", "lab/", "record", "storagenode/client", "internal/testkit/testcluster"},
+	"lake/laketest": {"exchange", "exchange/", "lab/", "record", "storagenode/client", "internal/testkit/testcluster"},
+
+	"lake/internal/catalogtest": {"lake/tables", "lake/warehouse"},
+
 	"lab/":                   {"lab/", "internal/system/atomicfile", "internal/cli/output", "internal/cli/program", "record", "exchange", "exchange/", "storagenode/", "version"},
 	"lab/diskfault":          {},
 	"lab/netfault":           {},
