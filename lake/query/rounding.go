@@ -8,6 +8,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/countinghouse/countinghouse/lake/query/internal/exact"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
@@ -39,7 +40,8 @@ func (w *window) unrounded(ctx context.Context, query string, args []*string) (s
 	}
 	needsValues := false // as round(x, $1) does
 	mended, err := exact.Database{
-		Text: func(query, argument string) (string, error) { return o.text(ctx, query, argument) },
+		Text:   func(query, argument string) (string, error) { return o.text(ctx, query, argument) },
+		Define: func(statement string) error { return w.sketch(ctx, statement) },
 		Fillings: []func(string) string{withUnknownValues, func(text string) string {
 			needsValues = true
 			return withValues(text, args)
@@ -58,8 +60,8 @@ func (w *window) unrounded(ctx context.Context, query string, args []*string) (s
 	return mended, nil
 }
 
-// unitingToken matches what can give two values one type, or divide them, without a comma in brackets.
-var unitingToken = regexp.MustCompile(`(?i)^(union|intersect|except|case|any|some|values|using|natural|unpivot|pivot_longer|(list|array|map|struct)\w*|row|median|[\[{%]|//?)$`)
+// unitingToken matches what can give two values one type, divide them or interpolate, without a comma in brackets.
+var unitingToken = regexp.MustCompile(`(?i)^(union|intersect|except|case|any|some|values|using|natural|unpivot|pivot_longer|(list|array|map|struct)\w*|row|median|mad|fill|\w+_cont|aggregate|[\[{%]|//?)$`)
 
 // mayRound spares plain queries the check.
 func mayRound(tokens []sqltext.Token) bool {
@@ -73,7 +75,7 @@ func mayRound(tokens []sqltext.Token) bool {
 			depth--
 		case t.Is("in") && !slices.ContainsFunc(next, literal), t.Is("all") && has(next, "("), t.Is("from") && depth > 0:
 			return true
-		case t.Is(",") && depth > 0, unitingToken.MatchString(t.Text):
+		case t.Is(",") && depth > 0, unitingToken.MatchString(strings.Trim(t.Text, `"`)):
 			return true
 		}
 	}
@@ -133,7 +135,7 @@ func (c *Conn) unroundedColumns(ctx context.Context, s *Statement, text string, 
 	return columns, err
 }
 
-// name gives the columns of a mended text the names that the statement's own text has.
+// name gives the columns of a mended or wrapped text the names that the statement's own text has.
 func (s *Statement) name(columns []Column) {
 	if len(columns) != len(s.Columns) {
 		return

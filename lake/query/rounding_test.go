@@ -15,6 +15,8 @@ const withFees = "with t as (select trade_id, price * 115 as price, volume, (tak
 
 const refusal = "Cast both to one type, as in x::numeric(38, 18)"
 
+const floatHint = "Cast them to a float"
+
 // unroundedAnswers has the sum of each query's first column, or a part of its error.
 var unroundedAnswers = map[string]string{
 	"select price * volume from t union all select fee from t":                                                               "2.308",
@@ -38,6 +40,18 @@ var unroundedAnswers = map[string]string{
 	"select least(high, 0.001) from bars('1 day') limit 1":                                                                   "0.001",
 	"select least(price, fee::decimal(38, 2)) from t":                                                                        "0",
 	"select least(price, fee::decimal(38, 3)) from t":                                                                        "0.008",
+
+	"select median(fee + trade_id * 400000.000000000000000001) from t":                                  "600000.0040000000000000015",
+	"select median(price * trade_id) over (order by trade_id) from t":                                   "2.875",
+	"select quantile_cont(price * trade_id, 0.29) m from t having median(volume) = 1 order by m":        "1.4835",
+	"select percentile_cont(0.29) within group (order by price * trade_id desc) from t":                 "1.9665",
+	"select unnest(quantile_cont(price * trade_id, [0.01, 1])) from t":                                  "3.4615",
+	"select quantile_cont(distinct x, 1 / 4) filter (x < 9) from unnest([0.1, 0.1, 0.2, null, 9]) v(x)": "0.125",
+	"select mad(price * trade_id) from t":                                                               "0.575",
+	"select mod(price, fee) from t":                                                                     "0.004",
+	"select mad(price) over () from t":                                                                  floatHint,
+	"select list_median(list(price)) from t":                                                            floatHint,
+	"select fill(price) over (order by trade_id) from t":                                                floatHint,
 
 	"select floor(price / 0.01) from t":                                                                     "230",
 	"select (price + fee + 65000.001) // 0.001 from t limit 1":                                              "65001155",

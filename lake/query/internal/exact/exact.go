@@ -16,15 +16,24 @@ import (
 type Database struct {
 	// Text runs a query with one parameter, whose result is one text.
 	Text func(query, argument string) (string, error)
+	// Define defines the Macros that a statement calls.
+	Define func(statement string) error
 	// Fillings each return a statement with values in place of its parameters. The first that DuckDB can plan is used.
 	Fillings []func(statement string) string
 }
 
 // RoundingError means that a statement would round a value.
-type RoundingError struct{ loss }
+type RoundingError struct {
+	loss
+	function string // that would round, in place of a loss
+}
 
 // Error implements error. Its second line is the remedy.
 func (e RoundingError) Error() string {
+	if e.function != "" {
+		return "in this form, " + e.function + " would round its result to the decimals of its values\n" +
+			"Cast them to a float, as in x::float8, or use the aggregates median(x), quantile_cont(x, 0.9) and mad(x), which are exact."
+	}
 	return fmt.Sprintf("a value with %d decimals would be rounded to %d, to match the type of another\n"+
 		"Cast both to one type, as in x::numeric(38, %[1]d), or write round(x, %[2]d).", e.from.scale, e.to.scale)
 }
@@ -42,18 +51,19 @@ func (db Database) Mend(statement string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if len(found.medians) > 0 {
-		if statement, err = db.rewrite(statement, found.medianForm(), widenMedian); err != nil {
-			return "", err
+	if function := found.between; function != "" {
+		statement, found, err = db.keepQuantiles(statement)
+		if errors.Is(err, errRefused) {
+			return "", RoundingError{function: function}
 		}
-		if found, err = db.inspect(statement); err != nil {
+		if err != nil {
 			return "", err
 		}
 	}
 	if len(found.losses) > 0 {
 		statement, err = db.keepDecimals(statement)
 		if errors.Is(err, errRefused) {
-			return "", RoundingError{found.losses[0]}
+			return "", RoundingError{loss: found.losses[0]}
 		}
 		if err != nil {
 			return "", err
@@ -82,7 +92,7 @@ func (db Database) keepDecimals(statement string) (string, error) {
 		case round == 0:
 			first = found.losses[0]
 		case round == roundsMax:
-			return "", RoundingError{first}
+			return "", RoundingError{loss: first}
 		}
 		if statement, err = db.rewrite(statement, found.wideningForms(), widen); err != nil {
 			return "", err

@@ -22,25 +22,26 @@ type loss struct{ from, to decimal }
 
 // findings are what a plan does with decimals.
 type findings struct {
-	losses   []loss
-	types    []decimal       // all that occur
-	medians  []decimal       // the types of which it takes a median
-	inFloats map[string]bool // the functions that make a float of a decimal
-	rounds   bool            // it rounds a number as asked
+	losses        []loss
+	types         []decimal       // all that occur
+	between       string          // a function that computes a decimal between two others, or ""
+	decimalFields map[string]bool // of structs; see callsOnDecimals
+	inFloats      map[string]bool // the functions that make a float of a decimal
+	rounds        bool            // it rounds a number as asked
 }
 
 var (
 	// nonFinite matches what DuckDB writes for some floats, although JSON does not allow it.
 	nonFinite = regexp.MustCompile(`"value":(-?Infinity|NaN)`)
 	// decimalArgument matches in each plan that casts a decimal, or passes one to a function.
-	decimalArgument = regexp.MustCompile(`"arguments":\[\{"id":"(DECIMAL|LIST|ARRAY|STRUCT|TUPLE|MAP|UNION)"`)
+	decimalArgument = regexp.MustCompile(`"arguments":\[\{"id":"(DECIMAL|LIST|ARRAY|STRUCT|TUPLE|MAP|UNION)"|WINDOW_FILL`)
 )
 
 // inspect reads a statement's plan before the optimizer has folded its constants.
 func (db Database) inspect(statement string) (*findings, error) {
-	f := &findings{inFloats: make(map[string]bool)}
+	f := &findings{inFloats: make(map[string]bool), decimalFields: make(map[string]bool)}
 	for _, fill := range db.Fillings {
-		text, err := db.Text("SELECT json_serialize_plan($1::VARCHAR, optimize := false, skip_null := true, skip_empty := true, skip_default := true)::VARCHAR", fill(statement))
+		text, err := db.Text("FROM repeat(json_serialize_plan($1::VARCHAR, optimize := false, skip_null := true, skip_empty := true, skip_default := true)::VARCHAR, 1)", fill(statement))
 		if err != nil {
 			return nil, err
 		}
@@ -60,7 +61,14 @@ func (f *findings) read(n node) {
 	if d, ok := decimalOf(n); ok && !slices.Contains(f.types, d) {
 		f.types = append(f.types, d)
 	}
+	if child(n, "second")["id"] == "DECIMAL" {
+		f.decimalFields[fmt.Sprint(n["first"])] = true
+	}
 	switch n["type"] {
+	case "WINDOW_FILL":
+		if returnsDecimals(n) {
+			f.between = "fill"
+		}
 	case "OPERATOR_CAST":
 		if !keepsConstant(n) {
 			f.compare(castFrom(n), child(n, "return_type"))
@@ -74,15 +82,21 @@ func (f *findings) read(n node) {
 }
 
 func (f *findings) readCall(name string, call node) {
-	result, isDecimal := decimalOf(child(call, "return_type"))
+	_, isDecimal := decimalOf(child(call, "return_type"))
 	switch {
 	case slices.Contains([]string{"round", "trunc", "floor", "ceil", "ceiling"}, name), isDecimal && castFrom(call)["id"] == "DOUBLE":
 		f.rounds = true
-	case isDecimal && name == "median":
-		f.medians = append(f.medians, result)
+	case slices.Contains(interpolating, name) && returnsDecimals(call):
+		f.between = name
 	case child(call, "return_type")["id"] == "DOUBLE":
 		f.readFloatCall(name, nodes(call["children"]))
 	}
+}
+
+// returnsDecimals reports whether an expression is a decimal, or a list of them.
+func returnsDecimals(n node) bool {
+	result := child(n, "return_type")
+	return result["id"] == "DECIMAL" || child(result, "type_info", "child_type")["id"] == "DECIMAL"
 }
 
 func (f *findings) readFloatCall(name string, arguments []node) {
@@ -94,7 +108,8 @@ func (f *findings) readFloatCall(name string, arguments []node) {
 			}
 		}
 	}
-	if name == "%" && len(decimals) == 2 { // DuckDB takes floats if no decimal holds both
+	isRemainder := name == "%" || name == "mod"
+	if isRemainder && len(decimals) == 2 { // DuckDB takes floats if no decimal holds both
 		slices.SortFunc(decimals, func(a, b decimal) int { return b.scale - a.scale })
 		f.losses = append(f.losses, loss{decimals[0], decimals[1]})
 	}

@@ -10,7 +10,7 @@ import (
 // shown with. They keep DuckDB's types. list_transform makes them evaluate each argument once.
 
 // Macros defines what mended statements call. Each statement ends with a semicolon at the end of a line.
-const Macros = `
+const Macros = quantileMacros + `
 CREATE OR REPLACE TEMP MACRO internal_scale(x) AS coalesce(TRY_CAST(regexp_extract(typeof(x), '(\d+)\)', 1) AS INTEGER), 0);
 CREATE OR REPLACE TEMP MACRO internal_small_ratio(a, b, factor) AS
   CASE WHEN greatest(abs(a), abs(b)) * factor < 1e15 THEN round(a * factor) / nullif(round(b * factor), 0) END;

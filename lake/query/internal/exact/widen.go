@@ -30,25 +30,6 @@ func (d decimal) withScale(value string, scale int) string {
 	return fmt.Sprintf("replace_type(%s, NULL::%s, NULL::%s)", value, d, decimal{min(d.wholeDigits()+scale, digitsMax), scale})
 }
 
-// medianForm adds the decimal that the middle between two values needs.
-func (f *findings) medianForm() string {
-	value := "hole"
-	for _, d := range f.types {
-		if slices.Contains(f.medians, d) {
-			value = d.withScale(value, min(d.scale+1, digitsMax))
-		}
-	}
-	return value
-}
-
-func widenMedian(n node, forms []node) {
-	if calledName(n) == "median" {
-		for _, value := range each(n["arguments"], "expression") {
-			replace(value, filled(forms[0], value))
-		}
-	}
-}
-
 // widen applies wideningForms to the values and queries to which a node gives one type.
 func widen(n node, forms []node) {
 	values, queries := united(n)
@@ -70,7 +51,7 @@ func widen(n node, forms []node) {
 func isOtherLiteral(n node) bool { return n["class"] == "CONSTANT" && literalKind(n) != "NUMERIC" }
 
 // uniting are the functions that give their arguments, or the elements of these, one type.
-var uniting = strings.Fields(`greatest least if lag lead % || contains list_value list_contains list_position list_concat list_append list_prepend
+var uniting = strings.Fields(`greatest least if lag lead % mod || contains list_value list_contains list_position list_concat list_append list_prepend
 	list_has_any list_has_all array_value array_contains array_position array_cat array_append array_prepend`)
 
 // united returns the values and queries to which a node gives one type.
