@@ -29,9 +29,10 @@ CREATE OR REPLACE MACRO postgres.type_number(type) AS CASE WHEN type NOT LIKE '%
   ELSE coalesce((SELECT MAP(list(oid), list(array_oid)) FROM postgres.types WHERE oid <> 114)[postgres.simple_type_number(type[:-3])], 114) END;
 
 CREATE OR REPLACE VIEW postgres.relations AS
-SELECT postgres.number_of(view_name) AS oid, view_name AS name, column_count AS columns, sql,
+SELECT postgres.number_of(view_name) AS oid, view_name AS name, columns, replace(sql, ' WITH (DEFER_BINDING)', '') AS sql,
        CASE WHEN list_contains({tables}, view_name) THEN 'r' ELSE 'v' END AS kind
-FROM duckdb_views() WHERE database_name = 'temp' AND NOT internal;
+FROM duckdb_views() LEFT JOIN (SELECT table_oid, count(*) AS columns FROM duckdb_columns() GROUP BY table_oid) ON table_oid = view_oid
+WHERE database_name = 'temp' AND NOT internal;
 
 CREATE OR REPLACE VIEW postgres.pg_namespace AS
 SELECT * FROM (VALUES (11::BIGINT, 'pg_catalog', 10::BIGINT, NULL::VARCHAR[]), (2200, 'public', 10, NULL), (13000, 'information_schema', 10, NULL))
@@ -176,12 +177,13 @@ CREATE OR REPLACE MACRO postgres.format_type(type, modifier) AS
 CREATE OR REPLACE MACRO postgres.regtype_name(x) AS postgres.format_type(x::BIGINT, NULL);
 
 CREATE OR REPLACE MACRO postgres.version() AS 'PostgreSQL {version} compatible, Countinghouse on DuckDB ' || (SELECT library_version FROM pragma_version());
--- setconfig.go passes the session's settings, or a list that begins with the result.
-CREATE OR REPLACE MACRO postgres.pg_settings(given) AS TABLE SELECT * REPLACE (given[name] AS setting) FROM postgres.pg_settings;
-CREATE OR REPLACE MACRO postgres.setting_in(given, x, may_lack := false) AS
-  coalesce(given[lower(x::VARCHAR)], CASE WHEN NOT may_lack THEN error('there is no setting ' || x) END);
-CREATE OR REPLACE MACRO postgres.current_setting(x) AS x[1];
-CREATE OR REPLACE MACRO postgres.set_config(x) AS x[1];
+-- These call setconfig.go. unplanned keeps the planner from making a call ahead of its time.
+CREATE OR REPLACE MACRO postgres.unplanned(x) AS x || left(random()::VARCHAR, 0);
+CREATE OR REPLACE MACRO postgres.current_setting(run, x, may_lack := false) AS
+  internal_lent(run, json_object('Name', x::VARCHAR, 'MayLack', may_lack::BOOLEAN)::VARCHAR);
+CREATE OR REPLACE MACRO postgres.set_config(run, x, given, is_local) AS
+  internal_lent(run, json_object('Name', x::VARCHAR, 'Sets', true, 'Value', given::VARCHAR, 'Local', is_local::BOOLEAN)::VARCHAR);
+CREATE OR REPLACE MACRO postgres.pg_settings(run) AS TABLE SELECT * REPLACE (postgres.current_setting(run, name) AS setting) FROM postgres.pg_settings;
 CREATE OR REPLACE MACRO postgres.current_database() AS 'countinghouse';
 CREATE OR REPLACE MACRO postgres.current_schema() AS 'public';
 CREATE OR REPLACE MACRO postgres.current_schemas(implicit) AS CASE WHEN implicit THEN ['pg_catalog', 'public'] ELSE ['public'] END;

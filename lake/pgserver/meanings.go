@@ -149,7 +149,7 @@ func (t *translator) formatted(kind string, argument []sqltext.Token) string {
 	if t.formats++; t.formats > directivesMax { // nested calls would multiply the text
 		return "error('the statement has too many directives of format')"
 	}
-	inner := translator{session: t.session, catalog: t.catalog, use: t.use, in: slices.Clone(argument), clauses: []string{""}, formats: t.formats}
+	inner := translator{session: t.session, catalog: t.catalog, in: slices.Clone(argument), clauses: []string{""}, formats: t.formats}
 	for inner.at < len(inner.in) {
 		inner.step()
 	}

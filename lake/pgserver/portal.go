@@ -33,8 +33,8 @@ type portal struct {
 	skips     bool // a MOVE is running
 	// holds is set for a cursor WITH HOLD, and isHeld once its transaction has committed.
 	holds, isHeld bool
-	declared      uint64   // the number of a cursor in its session
-	changes       []change // see settingUse
+	declared      uint64      // the number of a cursor in its session
+	use           *settingUse // set once a statement that uses settings has begun
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -89,6 +89,9 @@ func (p *portal) close() {
 		p.result.Close()
 		p.result = nil
 		p.session.server.metrics.running.Dec()
+	}
+	if p.use != nil {
+		p.use.end()
 	}
 	if p.conn != nil {
 		p.session.spare = append(p.session.spare, p.conn)
@@ -145,7 +148,7 @@ func (p *portal) copyAll() error {
 func (p *portal) fetch(rowsMax int) (sent int, err error) {
 	err = p.session.timed(p.ctx, p.cancel, func() (err error) {
 		sent, err = p.send(rowsMax)
-		return err
+		return p.use.cause(err)
 	})
 	if !p.skips {
 		p.session.server.metrics.rows.Add(float64(sent))

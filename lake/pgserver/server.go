@@ -95,21 +95,24 @@ type Server struct {
 
 // New returns a server that runs queries on an engine. The engine must outlive it.
 func New(engine *query.Engine, config Config) (*Server, error) {
+	defined, err := defineCatalog(context.Background(), engine)
+	if err != nil {
+		return nil, fmt.Errorf("system catalogs: %w", err)
+	}
+	return newServer(engine, defined, config), nil
+}
+
+func newServer(engine *query.Engine, defined *catalog, config Config) *Server {
 	s := &Server{
-		config: config.withDefaults(), engine: engine, metrics: newMeters(),
+		config: config.withDefaults(), engine: engine, catalog: defined, metrics: newMeters(),
 		listeners: make(map[net.Listener]struct{}), sessions: make(map[uint32]*session),
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
-	var err error
-	if s.catalog, err = defineCatalog(s.ctx, engine); err != nil {
-		s.stop()
-		return nil, fmt.Errorf("system catalogs: %w", err)
-	}
 	s.done.Go(s.watchClients)
 	if s.config.Access.TLS != nil {
 		s.done.Go(s.watchTrust)
 	}
-	return s, nil
+	return s
 }
 
 // ErrClosed is returned by Serve after Close.

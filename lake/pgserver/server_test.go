@@ -51,12 +51,21 @@ func openEngine(t testing.TB) *query.Engine {
 	return e
 }
 
+// catalogs has the *catalog of each engine, which takes long to define.
+var catalogs sync.Map
+
 func serve(t testing.TB, e *query.Engine, c Config) (*Server, string) {
 	t.Helper()
-	s, err := New(e, c)
-	if err != nil {
-		t.Fatal(err)
+	defined, found := catalogs.Load(e)
+	if !found {
+		var err error
+		defined, err = defineCatalog(t.Context(), e)
+		if err != nil {
+			t.Fatal(err)
+		}
+		catalogs.Store(e, defined)
 	}
+	s := newServer(e, defined.(*catalog), c)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -114,7 +123,7 @@ func TestServer(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *query.Engine){
 		"sessions": testSessions, "recordings": testRecordings, "psql": testPsql, "types": testTypes, "parameters": testParameters, "errors": testErrors,
 		"bounds": testBounds, "idle": testIdle, "cursors": testCursors, "cursors of SQL": testCursorsOfSQL, "access": testAccess, "prepared statements": testPreparedStatements,
-		"zones": testZones, "meanings": testMeanings, "values of Go": testValuesOfGo,
+		"idle timeouts": testIdleTimeouts, "settings as values": testSettingsAsValues, "zones": testZones, "meanings": testMeanings, "values of Go": testValuesOfGo,
 		"numeric parameters": testNumericParameters, "numeric texts": testNumericTexts, "numeric arithmetic": testNumericArithmetic,
 		"copy formats": testCopyFormats, "copy refusals": testCopyRefusals, "copy streams": testCopyStreams, "copy extended": testCopyExtended,
 		"panic": testPanic, "hostile texts": testHostileTexts, "no descriptors": testNoDescriptors, "silent strangers": testSilentStrangers, "long login": testLongLogin, "answers without sync": testAnswersWithoutSync,

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -44,6 +45,7 @@ type session struct {
 
 	settings   *settings
 	state      byte
+	isReady    bool          // the client has sent nothing since ReadyForQuery
 	pinned     *query.Pinned // what the transaction reads, if it reads one state
 	savepoints []savepoint
 	declared   uint64 // counts cursors
@@ -76,12 +78,14 @@ func (c *session) run() {
 	}
 	skip := false // after an error, until the next Sync
 	for n := 1; ; n++ {
-		_ = c.conn.SetReadDeadline(time.Now().Add(c.server.config.IdleTimeout))
+		patience, expired := c.patience()
+		_ = c.conn.SetReadDeadline(time.Now().Add(patience))
 		m, err := c.backend.Receive()
 		if err != nil {
-			c.leave(err)
+			c.leave(err, expired)
 			return
 		}
+		c.isReady = false
 		switch m := m.(type) {
 		case *pgproto3.Terminate:
 			return
@@ -120,12 +124,12 @@ func (c *session) run() {
 }
 
 // leave tells the client why its connection is closed, unless the client has closed it.
-func (c *session) leave(err error) {
+func (c *session) leave(err, expired error) {
 	var long *pgproto3.ExceededMaxBodyLenErr
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		c.server.metrics.idle.Inc()
-		c.fatal(&failure{code: "57P05", message: "the connection was idle for too long"})
+		c.fatal(expired)
 	case errors.As(err, &long):
 		c.fatal(&failure{code: limitExceeded, message: err.Error()})
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, net.ErrClosed):
@@ -146,6 +150,7 @@ func (c *session) ready() error {
 	if c.state == idle {
 		c.enter(idle, true)
 	}
+	c.isReady = true
 	c.warnOfZone()
 	c.reportSettings()
 	c.backend.Send(&pgproto3.ReadyForQuery{TxStatus: c.state})
@@ -283,10 +288,15 @@ func (c *session) prepareQuery(tokens []sqltext.Token, parameters []uint32) (*st
 	defer cancel(nil)
 	s := &statement{}
 	err = c.timed(ctx, cancel, func() (err error) {
-		var use settingUse
-		text := c.translate(tokens, &use)
-		if use.after != nil {
-			s.source = &source{text: sqltext.Join(tokens), types: types, translated: text}
+		text := c.translate(tokens)
+		if strings.Contains(text, misplacedSet) {
+			return errMisplacedSet
+		}
+		if strings.Contains(text, settingsKey) {
+			s.source = &source{text: text, types: types}
+			var use *settingUse
+			text, use = c.useSettings(text)
+			defer use.end()
 		}
 		if s.query, err = conn.Prepare(c.skipping(ctx), text, types); err != nil {
 			c.server.config.Log.Debug("a statement was refused", "user", c.user, "error", err, "statement", sqltext.Join(tokens), "translated", text)

@@ -89,6 +89,9 @@ func settingText(name string, value []sqltext.Token) (text string, ok bool) {
 		if text, ok = constantText(part[0]); !ok {
 			return "", false
 		}
+		if name == searchPath && text == "$user" { // tools look for it in quotes
+			text = quoteName(text)
+		}
 		parts = append(parts, sign+text)
 	}
 	return strings.Join(parts, ", "), true
@@ -127,7 +130,10 @@ func (c *session) change(k change) error {
 	}
 	c.reportSettings()
 	now := c.settings.get(k.name)
-	if fixed := fixedSettings[k.name]; fixed.warns && !strings.HasPrefix(strings.ToLower(now), strings.ToLower(k.value)) {
+	fixed := fixedSettings[k.name]
+	keepsStyle := fixed.warns && !strings.HasPrefix(strings.ToLower(now), strings.ToLower(k.value))
+	keepsPath := k.name == searchPath && k.value == catalogPath
+	if keepsStyle || keepsPath {
 		warning := failure{code: plainWarning, message: k.name + " stays " + now, hint: fixed.hint}
 		c.backend.Send((*pgproto3.NoticeResponse)(warning.response("WARNING")))
 	}

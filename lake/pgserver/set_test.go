@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/countinghouse/countinghouse/lake/query"
 )
 
 // sessionSteps are separated by lines and by " | ". Values of parameters follow " <- ". "prepared" reads app.account.
@@ -22,6 +25,9 @@ begin | select set_config($1, $2, $3), current_setting('app.account') <- app.acc
 select set_config('app.account', '8', false) where false | prepared | select set_config('app.account', null, false) | prepared
 set timezon = 'UTC' | reset timezon | select current_setting('timezon') | set statement_timeout = -1 | set app.account = 1 + 1
 set work_mem = '64MB' | show work_mem | set lock_timeout = 0 | set enable_seqscan = off | set datestyle = iso | set names 'utf8' | set schema 'public'
+set lock_timeout = 120000 | show lock_timeout | set lock_timeout = 'soon' | set idle_timeout = 1 | show idle_session_timeout
+set idle_in_transaction_session_timeout = '600s' | show idle_in_transaction_session_timeout | set search_path = "$user", other, public | show search_path
+select set_config('app.' || 'account', (4 + 5)::text, false) | prepared
 begin isolation level serializable | select 1 | set transaction_isolation = 'read committed' | rollback | show transaction isolation level
 set session authorization default; reset role; reset all; close all; unlisten *; discard sequences; discard temp | prepared | deallocate all | prepared | discard all`
 
@@ -41,6 +47,7 @@ func compareSessions(t *testing.T, ours, theirs *pgconn.PgConn) {
 	}
 	for _, refused := range []string{
 		"set role auditor", "set session authorization auditor", "set transaction snapshot '1'", "set transform_null_equals = on", "set datestyle = german",
+		"set search_path = other", "set search_path = ''", "set search_path = information_schema, public", "set transaction_timeout = 1", "set temp_file_limit = 1",
 		"set standard_conforming_strings = off", "set is_superuser = on", "commit prepared 'a'", "select set_config('app.a', instrument, false) from terms",
 		"select case when false then set_config('app.a', '1', false) end", "set app.a = '" + strings.Repeat("a", settingBytesMax) + "'",
 	} {
@@ -73,4 +80,36 @@ func outcome(t *testing.T, conn *pgconn.PgConn, step string) string {
 		answer = codeOf(r.Err)
 	}
 	return fmt.Sprintf("%s, state %c, in %s as %q", answer, conn.TxStatus(), conn.ParameterStatus("TimeZone"), conn.ParameterStatus("application_name"))
+}
+
+func testIdleTimeouts(t *testing.T, e *query.Engine) {
+	_, address := serve(t, e, Config{})
+	for statements, want := range map[string]string{
+		"set idle_in_transaction_session_timeout = 1; set idle_session_timeout = 20":        "57P05",
+		"set idle_in_transaction_session_timeout = 20; set idle_session_timeout = 1; begin": "25P03",
+	} {
+		_, client := startUp[*pgproto3.ReadyForQuery](t, address)
+		client.Send(&pgproto3.Query{String: statements})
+		await[*pgproto3.ReadyForQuery](t, client)
+		m, err := client.Receive()
+		if last, ok := m.(*pgproto3.ErrorResponse); !ok || last.Code != want {
+			t.Errorf("%s: got %v, %v, want %s", statements, m, err, want)
+		}
+	}
+}
+
+// Drivers learn the types of set_config's parameters, and a setting can stand where DuckDB needs a constant.
+func testSettingsAsValues(t *testing.T, e *query.Engine) {
+	_, address := serve(t, e, Config{})
+	conn := connect(t, address)
+	for value, want := range map[string]string{"%Y": "2020", "%m": "03"} {
+		if _, err := conn.Exec(t.Context(), "select set_config($1, $2, $3)", "app.format", value, false); err != nil {
+			t.Fatal(err)
+		}
+		var got string
+		err := conn.QueryRow(t.Context(), "select strftime(date '2020-03-01', current_setting('app.format'))").Scan(&got)
+		if got != want {
+			t.Errorf("got %q, %v, want %q", got, err, want)
+		}
+	}
 }

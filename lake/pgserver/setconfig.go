@@ -1,130 +1,118 @@
 package pgserver
 
-// DuckDB knows nothing of a session's settings. So current_setting, set_config and pg_settings become constants, and a
-// statement that has them is translated again each time that it runs.
+// DuckDB knows nothing of a session's settings. So the macros current_setting, set_config and pg_settings call back, by
+// a key that each run of a statement gets anew.
 
 import (
+	"crypto/rand"
+	"encoding/json"
 	"slices"
-	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/countinghouse/countinghouse/lake/query"
-	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
-// settingUse is what one translation of a statement does with the settings.
+// settingsKey stands for that key in a translated statement. No user's text has it by chance.
+var settingsKey = rand.Text()
+
+// misplacedSet stands for a call of set_config that the server refuses.
+var misplacedSet = "misplaced_" + settingsKey
+
+var errMisplacedSet = &failure{code: featureNotSupported, message: "set_config must be a column of the outermost SELECT"}
+
+// settingUse is what one run of a statement does with the settings. DuckDB's threads call it, so it works on a copy.
 type settingUse struct {
-	values  []*string // of the parameters; nil until the statement runs
-	after   *settings // a copy with the changes so far; nil if the statement uses no setting
-	changes []change  // the session makes them when the statement returns a row
-	err     error
+	end func()
+
+	mu       sync.Mutex
+	settings settings
+	changes  []change // at most one for each setting
+	made     int      // how many of the changes the session has made
+	err      error    // the last refusal, of which DuckDB keeps only the text
 }
 
-// used returns the settings that the statement sees at this point.
-func (t *translator) used() *settings {
-	if t.use.after == nil {
-		copied := *t.settings
-		t.use.after = &copied
-	}
-	return t.use.after
+// useSettings returns a translated statement with a key to the present settings. The caller ends the use.
+func (c *session) useSettings(text string) (string, *settingUse) {
+	u := &settingUse{settings: *c.settings}
+	var key string
+	key, u.end = c.server.engine.Lend(u.answer)
+	return strings.ReplaceAll(text, settingsKey, key), u
 }
 
-// settingArguments reads the arguments of the next call, if all are constants or parameters. A NULL is nil. mention is
-// an expression that keeps the parameters in the statement, with the given types.
-func (t *translator) settingArguments(types ...string) (values []*string, mention string, ok bool) {
-	n := t.call()
-	if n < 4 {
-		return nil, "", false
-	}
-	for i, argument := range splitArguments(t.in[t.at+2 : t.at+n-1]) {
-		if len(argument) == 3 && argument[1].Is("::") && slices.ContainsFunc([]string{"text", "varchar", "bool", "boolean"}, argument[2].Is) {
-			argument = argument[:1]
-		}
-		if len(argument) != 1 || i == len(types) {
-			return nil, "", false
-		}
-		var value *string
-		switch text, isConstant := constantText(argument[0]); {
-		case argument[0].Kind == sqltext.Parameter:
-			mention += ", " + text + "::" + types[i] + "::VARCHAR"
-			if number, _ := strconv.Atoi(text[1:]); number > 0 && number <= len(t.use.values) {
-				value = t.use.values[number-1]
-			}
-		case argument[0].Is("null"):
-		case argument[0].Is("true"), argument[0].Is("false"), isConstant && argument[0].Name() == "":
-			value = &text
-		default:
-			return nil, "", false
-		}
-		values = append(values, value)
-	}
-	return values, mention, true
+// settingCall is a call of current_setting or set_config, as catalog.sql writes it.
+type settingCall struct {
+	Name, Value          *string
+	MayLack, Sets, Local bool
 }
 
-func isTrue(value *string) bool { return value != nil && on.MatchString(*value) }
-
-// currentSetting translates a call of current_setting.
-func (t *translator) currentSetting() {
-	s := t.used()
-	arguments, mention, ok := t.settingArguments("VARCHAR", "BOOLEAN")
-	if !ok {
-		t.put(2, catalogSchema+".setting_in("+s.asMap()+",")
-		t.clauses = append(t.clauses, "")
-		return
+func (u *settingUse) answer(argument string) (*string, error) {
+	var call settingCall
+	if err := json.Unmarshal([]byte(argument), &call); err != nil {
+		return nil, err
 	}
-	result := "NULL::VARCHAR"
-	if arguments[0] != nil {
-		name := strings.ToLower(*arguments[0])
-		mayLack := len(arguments) == 2 && isTrue(arguments[1])
-		if value, found := s.values[name]; found {
-			result = literal(value)
-		} else if !mayLack && !idleSetting.MatchString(name) {
-			t.use.err = noSetting(name)
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if call.Sets {
+		if err := u.set(call); err != nil {
+			u.err = err
+			return nil, err
 		}
 	}
-	if mention != "" {
-		result = catalogSchema + ".current_setting([" + result + mention + "])"
+	if call.Name == nil {
+		return nil, nil
 	}
-	t.put(t.call(), result)
+	name := strings.ToLower(*call.Name)
+	if value, found := u.settings.values[name]; found {
+		return &value, nil
+	}
+	if call.MayLack || call.Sets || idleSetting.MatchString(name) {
+		return nil, nil
+	}
+	u.err = noSetting(name)
+	return nil, u.err
 }
 
-// setConfig translates a call of set_config.
-func (t *translator) setConfig() {
-	s, result := t.used(), "NULL::VARCHAR"
-	arguments, mention, _ := t.settingArguments("VARCHAR", "VARCHAR", "BOOLEAN")
-	isColumn := slices.Equal(t.clauses, []string{"select"}) && slices.ContainsFunc([]string{"select", ","}, t.last().Is)
-	if !isColumn || len(arguments) != 3 || arguments[0] == nil {
-		t.use.err = &failure{code: featureNotSupported, message: "set_config must be a column of the outermost SELECT, and takes three constants or parameters"}
-	} else {
-		k := change{name: strings.ToLower(*arguments[0]), resets: arguments[1] == nil, local: isTrue(arguments[2])}
-		if !k.resets {
-			k.value = *arguments[1]
-		}
-		if err := s.apply(k); err != nil {
-			t.use.err = err
-		}
-		t.use.changes, result = append(t.use.changes, k), literal(s.get(k.name))
+func (u *settingUse) set(call settingCall) error {
+	if call.Name == nil {
+		return &failure{code: invalidValue, message: "set_config needs a name"}
 	}
-	t.put(t.call(), catalogSchema+".set_config(["+result+mention+"])")
+	k := change{name: strings.ToLower(*call.Name), resets: call.Value == nil, local: call.Local}
+	if !k.resets {
+		k.value = *call.Value
+	}
+	switch {
+	case slices.Contains(u.changes, k):
+		return nil
+	case slices.ContainsFunc(u.changes, func(earlier change) bool { return earlier.name == k.name }): // DuckDB computes rows in any order
+		return &failure{code: featureNotSupported, message: "a statement can give " + quoteName(k.name) + " only one value"}
+	case len(u.changes) == settingsMax:
+		return &failure{code: limitExceeded, message: "the statement changes too many settings"}
+	}
+	if err := u.settings.apply(k); err != nil {
+		return err
+	}
+	u.changes = append(u.changes, k)
+	return nil
 }
 
-// settingsView translates pg_settings in FROM.
-func (t *translator) settingsView() {
-	call, next := catalogSchema+".pg_settings("+t.used().asMap()+")", t.peek(1).Name()
-	isAlias := next != "" && !keywords[next]
-	if !isAlias && next != "as" {
-		call += " AS pg_settings"
+// cause returns the refusal that has made a statement fail, or else err. u may be nil.
+func (u *settingUse) cause(err error) error {
+	if u == nil || err == nil {
+		return err
 	}
-	t.put(1, call)
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.err != nil && strings.Contains(err.Error(), u.err.Error()) {
+		return u.err
+	}
+	return err
 }
 
-// asMap returns the settings as an SQL expression.
-func (s snapshot) asMap() string {
-	var entries []string
-	for _, name := range s.names() {
-		entries = append(entries, literal(name)+": "+literal(s.values[name]))
-	}
-	return "MAP {" + strings.Join(entries, ", ") + "}"
+// source is what a statement that uses settings is prepared from.
+type source struct {
+	text  string // translated
+	types []string
 }
 
 // withSettings returns the portal's query for the session's present settings.
@@ -133,29 +121,23 @@ func (p *portal) withSettings() (*query.Statement, error) {
 	if s.source == nil {
 		return s.query, nil
 	}
-	use := settingUse{values: p.values}
-	text := c.translate(sqltext.Tokens(s.source.text), &use)
-	p.changes = use.changes
-	if use.err != nil || text == s.source.translated {
-		return s.query, use.err
-	}
+	var text string
+	text, p.use = c.useSettings(s.source.text)
 	return p.conn.Prepare(c.skipping(p.ctx), text, s.source.types)
 }
 
-// source is what a statement that uses settings is prepared from.
-type source struct {
-	text       string
-	types      []string
-	translated string
-}
-
-// makeChanges does what the portal's calls of set_config ask for.
+// makeChanges does what the portal's calls of set_config have asked for so far.
 func (p *portal) makeChanges() error {
-	for _, k := range p.changes {
-		if err := p.session.change(k); err != nil {
+	u := p.use
+	if u == nil {
+		return nil
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for ; u.made < len(u.changes); u.made++ {
+		if err := p.session.change(u.changes[u.made]); err != nil {
 			return err
 		}
 	}
-	p.changes = nil
 	return nil
 }

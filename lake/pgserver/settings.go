@@ -3,6 +3,7 @@ package pgserver
 import (
 	"fmt"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -55,7 +56,7 @@ func (s *snapshot) take(name string, from snapshot) {
 	}
 }
 
-// settings are what SHOW shows and SET changes. Only statement_timeout, timezone, dialect, skip_clusters and the
+// settings are what SHOW shows and SET changes. Only the timeouts, timezone, dialect, skip_clusters and the
 // isolation levels affect statements.
 type settings struct {
 	snapshot
@@ -84,6 +85,7 @@ var defaultSettings = map[string]string{
 	"max_index_keys": "32", "row_security": "on", "search_path": `"$user", public`, "server_encoding": "UTF8", "server_version": serverVersion,
 	"server_version_num": serverVersionNum, "session_authorization": "", "standard_conforming_strings": "on", "timezone": "UTC",
 	"transaction_isolation": "read committed", "transaction_read_only": "on", dialect: ownDialect, query.SkipSetting: "",
+	lockTimeout: "0", idleTimeout: "0", idleTransactionTimeout: "0", "transaction_timeout": "0", "temp_file_limit": "-1",
 }
 
 var on = regexp.MustCompile(`(?i)^(on|t|true|y|yes|1)$`)
@@ -99,6 +101,8 @@ var fixedSettings = map[string]struct {
 	"intervalstyle":               {accepts: regexp.MustCompile(`(?i)^(postgres|iso_8601)$`), warns: true},
 	"bytea_output":                {accepts: regexp.MustCompile(`(?i)^(hex|escape)$`), warns: true},
 	"standard_conforming_strings": {accepts: on, hint: "Write E'' for a text with escapes."},
+	"transaction_timeout":         {accepts: regexp.MustCompile(`^0+ *[a-z]*$`), hint: "Set statement_timeout and " + idleTransactionTimeout + "."},
+	"temp_file_limit":             {accepts: regexp.MustCompile(`^-1$`), hint: "All sessions share the server's bound."},
 	"transaction_read_only":       {accepts: onOrOff}, "default_transaction_read_only": {accepts: onOrOff},
 
 	"server_version": {}, "server_version_num": {}, "server_encoding": {}, "integer_datetimes": {}, "in_hot_standby": {}, "is_superuser": {},
@@ -114,8 +118,8 @@ var onOrOff = regexp.MustCompile(on.String() + `|^(off|f|false|n|no|0)$`)
 // idleSetting matches the settings of PostgreSQL that change no answer here: those of its planner, memory, locks, logs
 // and writes. A session only remembers them.
 var idleSetting = regexp.MustCompile(`^(enable_\w*(scan|join|loop|agg|aggregate|sort|material|memoize|merge|append|hash|pruning)|` +
-	`(jit|geqo|log|track|tcp|ssl|lc|wal|idle|effective|parallel|max_parallel|min_parallel|default_table|xml)\w*|\w+_(cost|collapse_limit|buffers|deferrable)|` +
-	`(maintenance_)?work_mem|hash_mem_multiplier|temp_(file_limit|tablespaces)|(lock|deadlock|transaction)_timeout|client_connection_check_interval|` +
+	`(jit|geqo|log|track|tcp|ssl|lc|wal|effective|parallel|max_parallel|min_parallel|default_table|xml)\w*|\w+_(cost|collapse_limit|buffers|deferrable)|` +
+	`(maintenance_)?work_mem|hash_mem_multiplier|temp_tablespaces|deadlock_timeout|client_connection_check_interval|` +
 	`plan_cache_mode|cursor_tuple_fraction|constraint_exclusion|synchronous_commit|synchronize_seqscans|check_function_bodies|escape_string_warning|` +
 	`backslash_quote|default_(statistics_target|text_search_config|with_oids)|session_replication_role|max_connections|block_size|role)$`)
 
@@ -227,13 +231,15 @@ func (s *settings) set(name, value string) error {
 		return nil
 	}
 	switch name {
-	case "statement_timeout":
-		d, err := parseDuration(value)
-		if err != nil || d < 0 {
-			return &failure{code: invalidValue, message: "statement_timeout can not be " + quoteName(value), hint: "Give milliseconds, or a text such as '30s' or '5min'."}
+	case "statement_timeout", lockTimeout, idleTimeout, idleTransactionTimeout:
+		return s.setDuration(name, value)
+	case searchPath:
+		if value == catalogPath {
+			return nil
 		}
-		s.setTimeout(d)
-		return nil
+		if err := checkPath(value); err != nil {
+			return err
+		}
 	case "timezone":
 		z, err := s.parseZone(value)
 		if err != nil {
@@ -283,6 +289,9 @@ func parseDuration(s string) (time.Duration, error) {
 	n, err := strconv.ParseInt(digits, 10, 32)
 	if err == nil && !ok {
 		err = strconv.ErrSyntax
+	}
+	if err == nil && n > int64(math.MaxInt64/unit) {
+		err = strconv.ErrRange
 	}
 	return time.Duration(n) * unit, err
 }

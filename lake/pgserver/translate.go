@@ -15,11 +15,11 @@ import (
 
 // translate returns a statement in DuckDB's dialect. It changes only references to
 // PostgreSQL's catalogs, types and settings, the aliases of functions in FROM, numbers with an exponent, and the forms of meanings.go and dialect.go.
-func (c *session) translate(tokens []sqltext.Token, use *settingUse) string {
+func (c *session) translate(tokens []sqltext.Token) string {
 	if c.settings.get(dialect) == postgresDialect {
 		tokens = inPostgresDialect(tokens)
 	}
-	t := translator{session: c, catalog: c.server.catalog, use: use, in: withEscapes(slices.Clone(tokens)), clauses: []string{""}}
+	t := translator{session: c, catalog: c.server.catalog, in: withEscapes(tokens), clauses: []string{""}}
 	for t.at < len(t.in) {
 		t.step()
 	}
@@ -29,12 +29,12 @@ func (c *session) translate(tokens []sqltext.Token, use *settingUse) string {
 type translator struct {
 	*session
 	catalog *catalog
-	use     *settingUse
 	in, out []sqltext.Token
 	at      int // next token of in
 	// clauses holds the keyword of the current clause for each level of brackets.
 	clauses []string
-	formats int // directives translated so far
+	formats int  // directives translated so far
+	sets    bool // a set_config has been translated
 }
 
 func (t *translator) peek(i int) sqltext.Token {
@@ -157,7 +157,12 @@ func (t *translator) name() bool {
 	case name == "pg_settings" && dot:
 		return false
 	case name == "pg_settings":
-		t.settingsView()
+		t.put(1, catalogSchema+".pg_settings("+literal(settingsKey)+")")
+		next := t.peek(0).Name()
+		isAlias := next != "" && !keywords[next]
+		if !isAlias && next != "as" {
+			t.out[len(t.out)-1].Text += " AS pg_settings"
+		}
 		return true
 	case t.catalog.views[name] && strings.HasPrefix(name, "pg_"): // views without this prefix are internal
 		t.put(1, t.catalog.names[name])
@@ -186,11 +191,17 @@ func (t *translator) function(name string) bool {
 	switch {
 	case name == "lateral": // followed by a subquery
 		return false
-	case name == "current_setting":
-		t.currentSetting()
+	case name == "set_config" && !t.beginsColumn(): // DuckDB leaves out what the result does not need
+		t.put(t.call(), misplacedSet)
 		return true
-	case name == "set_config":
-		t.setConfig()
+	case name == "current_setting", name == "set_config":
+		key := literal(settingsKey)
+		t.sets = t.sets || name == "set_config"
+		if t.sets {
+			key = catalogSchema + ".unplanned(" + key + ")"
+		}
+		t.put(2, catalogSchema+"."+name+"("+key+", ")
+		t.clauses = append(t.clauses, "")
 		return true
 	case name == "format" && t.format():
 		return true
@@ -215,6 +226,11 @@ func (t *translator) function(name string) bool {
 		return true
 	}
 	return false
+}
+
+// beginsColumn reports whether the next token begins a column of the outermost SELECT.
+func (t *translator) beginsColumn() bool {
+	return slices.Equal(t.clauses, []string{"select"}) && slices.ContainsFunc([]string{"select", ","}, t.last().Is)
 }
 
 // call returns the number of tokens of the function call that begins at the next token.
@@ -254,7 +270,7 @@ func (t *translator) functionInFrom(name string) bool {
 	} else {
 		column = quoteName(column)
 	}
-	inner := translator{session: t.session, catalog: t.catalog, use: t.use, in: t.in[t.at : t.at+n : t.at+n], clauses: []string{""}}
+	inner := translator{session: t.session, catalog: t.catalog, in: t.in[t.at : t.at+n : t.at+n], clauses: []string{""}}
 	for inner.at < len(inner.in) {
 		inner.step()
 	}

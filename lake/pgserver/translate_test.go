@@ -47,11 +47,11 @@ func TestTranslate(t *testing.T) {
 		"SELECT x = ANY ('{a,b}')":                                                       `SELECT x IN ('a', 'b')`,
 		"SELECT '{a,\"b c\"}'::text[]":                                                   `SELECT '["a", "b c"]'::text[]`,
 		"SELECT current_user, session_user AS user, t.user":                              "SELECT 'o''hara', 'o''hara' AS user, t.user",
-		"SELECT current_setting('server_version_num')::int":                              "SELECT '140000'::int",
+		"SELECT current_setting('server_version_num')::int":                              "SELECT postgres.current_setting('" + settingsKey + "', 'server_version_num')::int",
 		"SELECT s[i] FROM generate_series(1, 2) AS i, lower(public.f()) s":               "SELECT s[i] FROM generate_series(1, 2) AS i(i), (SELECT lower(f())) AS s(s)",
 		"SELECT * FROM generate_series(1, 2) AS s(r) JOIN lower('A') ON true":            `SELECT * FROM generate_series(1, 2) AS s(r) JOIN (SELECT lower('A')) AS "lower"("lower") ON true`,
 	} {
-		if got := c.translate(sqltext.Tokens(in), new(settingUse)); got != want {
+		if got := c.translate(sqltext.Tokens(in)); got != want {
 			t.Errorf("%s\n got %s\nwant %s", in, got, want)
 		}
 	}
@@ -79,7 +79,7 @@ func TestFragments(t *testing.T) {
 					_, _ = c.commandOf(part)
 					_, _, _ = parseCopy(part)
 					columnName(sqltext.Join(part))
-					c.translate(part, new(settingUse))
+					c.translate(part)
 				}
 			}
 		}

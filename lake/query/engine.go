@@ -76,6 +76,7 @@ type Engine struct {
 	readings  sync.Map // the *reading of each window and cluster; see window.keyOf
 
 	listings sync.Map // the names from Define that list tables; see lists
+	lent     sync.Map // the functions of Lend, by key
 
 	// lakeDirs are the lakes that DuckDB may read. It takes no more once it runs, so it gets copies of later ones.
 	lakeDirs []string

@@ -30,6 +30,7 @@ func (e *Engine) defineFunctions() error {
 		{"internal_text_pieces", []bindings.Type{bindings.TypeVarchar, bindings.TypeBigInt, bindings.TypeVarchar}, bindings.TypeVarchar, e.piecesOf(textCompanions)},
 		{"internal_fee_pieces", []bindings.Type{bindings.TypeVarchar, bindings.TypeBigInt, bindings.TypeVarchar}, bindings.TypeVarchar, e.piecesOf(feeCompanions)},
 		{"internal_bearers", []bindings.Type{bindings.TypeVarchar, bindings.TypeVarchar, bindings.TypeVarchar}, bindings.TypeVarchar, e.bearers},
+		{"internal_lent", []bindings.Type{bindings.TypeVarchar, bindings.TypeVarchar}, bindings.TypeVarchar, e.callLent},
 		{"internal_symbol", []bindings.Type{bindings.TypeVarchar}, bindings.TypeVarchar, symbols},
 		{"internal_time_and_seq", []bindings.Type{bindings.TypeTimestampTZ, bindings.TypeBigInt}, bindings.TypeHugeInt, timesAndSeqs},
 		{"internal_period", []bindings.Type{bindings.TypeInterval}, bindings.TypeVarchar, periods},
