@@ -87,12 +87,9 @@ func (r relation) in(c *cut) string {
 // showCommon is show for the common view. A relation that the statement can only list gets no rows.
 func (w *window) showCommon(ctx context.Context, words []string) (err error) {
 	read := relationsIn(words)
-	shown := read
-	if w.engine.lists(words) {
+	shown, lists := read, w.engine.lists(words)
+	if lists {
 		shown = relations()
-		if err := w.dropInternalViews(ctx); err != nil {
-			return err
-		}
 	}
 	unions := map[string]*definition{mayHave: mayHaveIn(w.seen)}
 	for name, r := range shown {
@@ -104,6 +101,11 @@ func (w *window) showCommon(ctx context.Context, words []string) (err error) {
 			return err
 		}
 		words = append(words, name)
+	}
+	if lists { // only now, because union may have defined some
+		if err := w.dropInternalViews(ctx); err != nil {
+			return err
+		}
 	}
 	return w.define(ctx, words, over(unions, w.finder(append([]*cut{plain()}, w.seen...)...)))
 }
@@ -297,7 +299,7 @@ func (w *window) columnsIn(ctx context.Context, r relation, c *cut) ([]Column, e
 	if err := w.openOutline(ctx); err != nil {
 		return nil, err
 	}
-	columns, err := w.outline.describeIn(ctx, r, c)
+	columns, err := w.describeIn(ctx, r, c)
 	if err != nil {
 		return nil, err
 	}

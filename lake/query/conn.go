@@ -123,14 +123,7 @@ func (c *Conn) execute(ctx context.Context, statement string) error {
 // stream starts one of the engine's own queries, without checking it.
 func (c *Conn) stream(ctx context.Context, query string, args ...*string) (*Result, error) {
 	r := &Result{conn: c, ctx: ctx}
-	return r.started(c.interruptible(ctx, func() error {
-		var p bindings.PreparedStatement
-		defer bindings.DestroyPrepare(&p)
-		if bindings.Prepare(c.conn, query, &p) == bindings.StateError {
-			return newError(bindings.PrepareError(p))
-		}
-		return r.start(p, args)
-	}))
+	return r.started(r.startUnchecked(query, args))
 }
 
 // queryText is window.text.
@@ -180,5 +173,5 @@ func (c *Conn) interruptible(ctx context.Context, call func() error) error {
 }
 
 func newError(message string) error {
-	return translated(&duckdb.Error{Msg: message})
+	return translated(&duckdb.Error{Msg: outerLine.ReplaceAllString(message, "")})
 }

@@ -24,9 +24,8 @@ type definition struct {
 	uses []string // the names that must be defined before
 	form string   // the cut.form of its tables, because DuckDB remembers a view's types
 
-	// Only for a table with files:
-	empty   string             // defines it without rows
-	failing func(error) string // defines it so that queries report why text has failed
+	// failing, for a table with files, defines it so that queries report why text has failed.
+	failing func(error) string
 }
 
 func (d *definition) equals(other *definition) bool {
@@ -52,8 +51,8 @@ type named struct {
 	*definition
 }
 
-// outdated returns the definitions that the connection lacks for some names. Each view comes after those that it uses.
-func (w *window) outdated(names []string, find finder) (withFiles, views []named) {
+// outdated returns the definitions that the connection lacks for some names. Each comes after those that it uses.
+func (w *window) outdated(names []string, find finder) (lacking []named) {
 	visited := make(map[string]bool)
 	var visit func(names []string)
 	visit = func(names []string) {
@@ -67,28 +66,18 @@ func (w *window) outdated(names []string, find finder) (withFiles, views []named
 				continue
 			}
 			visit(d.uses)
-			switch {
-			case d.equals(w.defined[name]):
-			case d.empty != "":
-				withFiles = append(withFiles, named{name, d})
-			default:
-				views = append(views, named{name, d})
+			if !d.equals(w.defined[name]) {
+				lacking = append(lacking, named{name, d})
 			}
 		}
 	}
 	visit(names)
-	return withFiles, views
+	return lacking
 }
 
 // define brings the definitions of some names up to date.
 func (w *window) define(ctx context.Context, names []string, find finder) error {
-	withFiles, views := w.outdated(names, find)
-	if len(views) > 0 { // DuckDB checks each view, and would look at a table's files for every mention of it
-		for _, t := range withFiles {
-			views = slices.Insert(views, 0, named{t.name, &definition{text: t.empty}})
-		}
-	}
-	for _, d := range append(views, withFiles...) {
+	for _, d := range w.outdated(names, find) {
 		err := w.apply(ctx, d)
 		if err != nil && d.failing != nil && ctx.Err() == nil { // a damaged file must fail only the queries that read its table
 			err = w.apply(ctx, named{d.name, &definition{text: d.failing(err)}})
@@ -102,11 +91,48 @@ func (w *window) define(ctx context.Context, names []string, find finder) error 
 
 func (w *window) apply(ctx context.Context, d named) error {
 	delete(w.defined, d.name) // an interrupt leaves it unknown
-	if err := w.exec(ctx, d.text); err != nil {
+	text := d.text
+	if d.failing == nil {
+		text = unchecked(text)
+	}
+	if err := w.exec(ctx, text); err != nil {
 		return err
 	}
 	w.defined[d.name] = d.definition
 	return nil
+}
+
+var viewHead = regexp.MustCompile(`^CREATE OR REPLACE (TEMP )?VIEW [\w.]+ AS`)
+
+// unchecked makes DuckDB bind a view only when it is used, because that takes as long as a small query. Other statements stay.
+func unchecked(statement string) string {
+	head := viewHead.FindString(statement)
+	if head == "" {
+		return statement
+	}
+	return strings.TrimSuffix(head, "AS") + "WITH (DEFER_BINDING) AS" + statement[len(head):]
+}
+
+// WarmUp reads the clusters and leaves a connection with the table trades, so that a server's first query is quick.
+// It reports no error: a query that meets the same one does.
+func (e *Engine) WarmUp(ctx context.Context) {
+	c, err := e.Connect()
+	if err != nil {
+		return
+	}
+	defer c.Close()
+	const query = "FROM trades"
+	_, err = c.Prepare(ctx, query, nil)
+	if err == nil {
+		err = c.moveTo(ctx, nil, query)
+	}
+	if err == nil {
+		_ = c.show(ctx, query)
+		return
+	}
+	for _, cl := range e.clusters() {
+		cl.absent.Store(false) // it may only be starting
+	}
 }
 
 // wordsOf returns all that may be one of our names in a text. It includes strings, as in FROM 'trades'.
@@ -137,11 +163,19 @@ const everything = "SHOW TABLES"
 // connections. Each statement ends with a semicolon at the end of a line. Define does not
 // check them: they must not come from users.
 func (e *Engine) Define(ctx context.Context, script string) error {
+	c, err := e.connectBare()
+	if err != nil {
+		return err
+	}
+	defer c.disconnect()
+	if err := c.execute(ctx, "BEGIN"); err != nil { // each commit syncs a file
+		return err
+	}
 	for statement := range strings.SplitSeq(script, ";\n") {
 		if strings.TrimSpace(statement) == "" {
 			continue
 		}
-		if _, err := e.db.ExecContext(ctx, statement); err != nil {
+		if err := c.execute(ctx, statement); err != nil {
 			return fmt.Errorf("%.60s …: %w", strings.TrimSpace(statement), err)
 		}
 		name, text := nameOf(statement)
@@ -149,7 +183,7 @@ func (e *Engine) Define(ctx context.Context, script string) error {
 			e.listings.Store(strings.ToLower(name), true)
 		}
 	}
-	return nil
+	return c.execute(ctx, "COMMIT")
 }
 
 var definedName = regexp.MustCompile(`(?im)^CREATE [A-Z ]*?(?:VIEW|MACRO) (?:\w+\.)?(\w+)`)

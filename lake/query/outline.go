@@ -47,19 +47,26 @@ func (w *window) openOutline(ctx context.Context) error {
 	return w.outline.SetZone(ctx, w.zone)
 }
 
-// describeIn is window.columnsIn without the cache.
-func (o *outline) describeIn(ctx context.Context, r relation, c *cut) ([]Column, error) {
-	name, find := c.of.prefix+r.name, o.finder(c.withoutRows())
+// describeIn is columnsIn without the cache. It defines the views on the window's own connection, which will need them.
+func (w *window) describeIn(ctx context.Context, r relation, c *cut) ([]Column, error) {
+	if !slices.Contains(w.seen, c) {
+		c = c.withoutRows()
+	}
+	name, find := c.of.prefix+r.name, w.finder(c)
 	if find(name) == nil {
 		return nil, nil
 	}
-	if err := o.define(ctx, []string{name}, find); err != nil {
+	if err := w.define(ctx, []string{name}, find); err != nil {
 		return nil, err
 	}
 	if r.macro != nil {
 		name += "(" + strings.Join(slices.Repeat([]string{"NULL"}, r.macro.required), ", ") + ")"
 	}
-	return o.columns(ctx, "FROM "+name+" LIMIT 0")
+	nulls, err := w.text(ctx, `SELECT string_agg(format('NULL::{} AS "{}"', column_type, column_name)) FROM query($1)`, "DESCRIBE FROM "+name)
+	if err != nil {
+		return nil, err
+	}
+	return w.outline.columns(ctx, "SELECT "+nulls)
 }
 
 // sketch defines on the outline what a query may name.

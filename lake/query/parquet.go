@@ -29,10 +29,7 @@ func (e *Engine) WriteParquet(ctx context.Context, query, path string) (rows int
 	}
 	chooseViews(tokens)
 	query = sqltext.Join(tokens)
-	if err := s.show(ctx, query); err != nil {
-		return 0, err
-	}
-	if err := s.check(query); err != nil {
+	if err := s.check(ctx, query); err != nil {
 		return 0, err
 	}
 	if query, err = s.unrounded(ctx, query, nil); err != nil {

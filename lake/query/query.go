@@ -35,7 +35,7 @@ func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Ro
 	if err := s.open(ctx, query); err != nil {
 		return nil, err
 	}
-	if err := s.check(query); err != nil {
+	if err := s.check(ctx, query); err != nil {
 		return nil, err
 	}
 	tokens := s.searchTexts(sqltext.Tokens(query))
@@ -56,7 +56,7 @@ func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Ro
 	return rows, translated(err)
 }
 
-// open makes the session see the newest cuts that a query needs, and what it names.
+// open makes the session see the newest cuts that a query needs.
 func (s *Session) open(ctx context.Context, query string) error {
 	if len(query) > TextBytesMax {
 		return ErrLong
@@ -64,18 +64,23 @@ func (s *Session) open(ctx context.Context, query string) error {
 	if err := refuseWriting(query); err != nil {
 		return err
 	}
-	if err := s.moveTo(ctx, nil, query); err != nil {
-		return err
-	}
-	return s.show(ctx, query)
+	return s.moveTo(ctx, nil, query)
 }
 
 // check returns an error unless the text is exactly one query.
-func (s *Session) check(query string) error {
+func (s *Session) check(ctx context.Context, query string) error {
 	if len(query) > TextBytesMax {
 		return ErrLong
 	}
 	if err := refuseWriting(query); err != nil {
+		return err
+	}
+	// The parser writes out only SELECT statements, and is much quicker than the binder.
+	selects, err := s.text(ctx, "SELECT coalesce(json_array_length(json_serialize_sql($1::VARCHAR), 'statements'), 0)::VARCHAR", query)
+	if err != nil || selects == "1" {
+		return err
+	}
+	if err := s.show(ctx, query); err != nil {
 		return err
 	}
 	return s.conn.Raw(func(raw any) error {

@@ -227,11 +227,13 @@ func TestLiveFilesAreCompacted(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer slow.Close()
+	count := "select count(*) from (select 1 from " + strings.Join([]string{
+		"order_events", "trades", "account_updates", "cash_movements", "terms", "settlements", "trading_states", "participant_states", "order_names",
+	}, " union all select 1 from ") + ")"
 	parts, before := 3*liveFilesMax, 0
 	for i, part := range laketest.Parts(records, parts) {
 		s.Store(t, part)
-		if n := one[int64](t, q, "select (select count(*) from order_events) + (select count(*) from trades) + (select count(*) from account_updates)"+
-			" + (select count(*) from cash_movements) + (select count(*) from terms) + (select count(*) from settlements) + (select count(*) from trading_states) + (select count(*) from participant_states) + (select count(*) from order_names)"); n != int64(part[len(part)-1].GlobalSeq) {
+		if n := one[int64](t, q, count); n != int64(part[len(part)-1].GlobalSeq) {
 			t.Fatalf("%d rows, want %d", n, part[len(part)-1].GlobalSeq)
 		}
 		if i == 0 {

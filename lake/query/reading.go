@@ -79,7 +79,8 @@ func (w *window) begin(ctx context.Context, query string, args ...*string) (end 
 // json_serialize_plan checks some plans against outdated types, and fails.
 const freshTypes = "debug_verify_column_bindings"
 
-// plan returns a query's optimized plan as JSON, or DuckDB's reason for having none.
+// plan returns a query's optimized plan as JSON, or DuckDB's reason for having none. This thread computes the
+// argument of a table function. For a select list it would spin while another thread works.
 func (w *window) plan(ctx context.Context, query string) (string, error) {
-	return w.text(ctx, "SELECT json_serialize_plan($1::VARCHAR, optimize := true, skip_null := true)::VARCHAR", query)
+	return w.text(ctx, "FROM repeat(json_serialize_plan($1::VARCHAR, optimize := true, skip_null := true)::VARCHAR, 1)", query)
 }

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"text/template"
 
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -73,7 +74,8 @@ func (s shape) render(script *template.Template) []string {
 }
 
 // script has a cluster's views and macros, by their names without the cluster's prefix. The tables are not in it.
-type script map[string]definition
+// Each is compiled when it is first needed.
+type script map[string]func() definition
 
 // mention matches where a script defines or uses a name.
 var mention = regexp.MustCompile(`(temp\.main\.|TEMP VIEW )\w+|\w+\(`)
@@ -92,22 +94,26 @@ func (s shape) compile(prefix string) script {
 	all := make(script)
 	for _, statement := range statements {
 		if name, text := nameOf(statement); name != "" {
-			all[name], isOurs[name] = definition{text: text}, true
+			isOurs[name] = true
+			all[name] = sync.OnceValue(func() definition { return withPrefix(text, prefix, isOurs) })
 		}
 	}
-	for name, d := range all {
-		d.text = mention.ReplaceAllStringFunc(d.text, func(found string) string {
-			at := strings.LastIndexAny(found, ". ") + 1
-			used := strings.TrimSuffix(found[at:], "(")
-			if !isOurs[used] {
-				return found
-			}
-			d.uses = append(d.uses, prefix+used)
-			return found[:at] + prefix + found[at:]
-		})
-		all[name] = d
-	}
 	return all
+}
+
+// withPrefix returns the definition for a statement, with a prefix before each of our names.
+func withPrefix(statement, prefix string, isOurs map[string]bool) definition {
+	var uses []string
+	text := mention.ReplaceAllStringFunc(statement, func(found string) string {
+		at := strings.LastIndexAny(found, ". ") + 1
+		used := strings.TrimSuffix(found[at:], "(")
+		if !isOurs[used] {
+			return found
+		}
+		uses = append(uses, prefix+used)
+		return found[:at] + prefix + found[at:]
+	})
+	return definition{text: text, uses: uses}
 }
 
 // settleForm sets the form and the script of a new cut. before is the cluster's previous cut, or nil.

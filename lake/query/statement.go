@@ -377,12 +377,51 @@ func (c *Conn) RunAt(ctx context.Context, at *Pinned, s *Statement, args []*stri
 	end, err := c.begin(fetching, text, args...)
 	r := &Result{conn: c, ctx: ctx, cancel: cancel, end: end}
 	if err == nil {
-		err = c.prepared(ctx, text, func(p bindings.PreparedStatement) error { return r.start(p, args) })
+		err = r.run(text, args)
 	}
-	if r, err = r.started(err); err == nil && text != s.text {
+	r, err = r.started(err)
+	if err == nil {
 		s.name(r.Columns)
 	}
 	return r, err
+}
+
+// run starts a text of a checked statement. DuckDB binds a statement when it is prepared, and again when it runs, and
+// that is most of a small query's time. As a parameter of query(), which takes only one SELECT, it is bound once.
+func (r *Result) run(text string, args []*string) error {
+	if !isSelect(text) {
+		return r.conn.prepared(r.ctx, text, func(p bindings.PreparedStatement) error { return r.start(p, args) })
+	}
+	if err := refuseWriting(text); err != nil {
+		return err
+	}
+	var outer strings.Builder
+	outer.WriteString("WITH internal_given AS (SELECT 0") // it declares the text's own parameters
+	for i := range args {
+		fmt.Fprintf(&outer, ", $%d", i+1)
+	}
+	fmt.Fprintf(&outer, ") FROM query($%d)", len(args)+1)
+	return r.startUnchecked(outer.String(), append(slices.Clip(args), &text))
+}
+
+// outerLine matches the end of an error that quotes the statement which run puts around a text.
+var outerLine = regexp.MustCompile(`(?s)\s*LINE 1: [^\n]*(internal_given|FROM query\(\$).*`)
+
+// isSelect reports whether a checked statement is certainly a plain SELECT.
+func isSelect(text string) bool {
+	tokens := sqltext.Tokens(text)
+	return len(tokens) > 0 && has(tokens[:1], "select", "with", "from", "(") && !has(tokens, "pivot", "pivot_wider")
+}
+
+func (r *Result) startUnchecked(query string, args []*string) error {
+	return r.conn.interruptible(r.ctx, func() error {
+		var p bindings.PreparedStatement
+		defer bindings.DestroyPrepare(&p)
+		if bindings.Prepare(r.conn.conn, query, &p) == bindings.StateError {
+			return newError(bindings.PrepareError(p))
+		}
+		return r.start(p, args)
+	})
 }
 
 func (r *Result) start(p bindings.PreparedStatement, args []*string) error {

@@ -47,7 +47,8 @@ func (w *window) definitionIn(c *cut, name string) *definition {
 	case own == shownMacro:
 		return &definition{text: fmt.Sprintf("%s(price) AS CAST(price AS DECIMAL(38, %d))", createMacro+name, c.facts.priceDecimals())}
 	}
-	if d, found := c.script[own]; found {
+	if compiled, found := c.script[own]; found {
+		d := compiled()
 		d.form = c.form
 		return &d
 	}
@@ -72,7 +73,7 @@ func (w *window) table(t *tables.Table, c *cut) *definition {
 		message := quote(unreadable(t, reason(c.of.paths(c.lake[t]), err)).Error())
 		return as(fmt.Sprintf("SELECT e.* FROM (SELECT 1) LEFT JOIN (%s) e ON false WHERE error(%s) IS NULL", none, message))
 	}
-	return &definition{text: as(selectFrom + "(" + rows + ")"), form: c.form, empty: as(none), failing: failing}
+	return &definition{text: as(selectFrom + "(" + rows + ")"), form: c.form, failing: failing}
 }
 
 // withoutRows returns a cut with the same columns.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -112,6 +113,11 @@ func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards
 		return err
 	}
 	defer stopMetrics()
+	var warming sync.WaitGroup
+	defer warming.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	warming.Go(func() { e.WarmUp(ctx) })
 	select {
 	case <-ctx.Done():
 		return nil
