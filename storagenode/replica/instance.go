@@ -304,6 +304,8 @@ func (r *Replica) beginToLead() {
 // setFirstInstruments proposes the configured instruments if the shard owns none. It can fail temporarily, for example
 // on a full disk, so the caller retries.
 func (r *Replica) setFirstInstruments() error {
+	r.ownedMu.Lock()
+	defer r.ownedMu.Unlock()
 	if view, err := r.Read(r.ctx, true); err == nil {
 		assigned := view.Shard.Assigned()
 		view.Release()
@@ -311,7 +313,7 @@ func (r *Replica) setFirstInstruments() error {
 			return nil
 		}
 	}
-	return r.SetOwned(r.ctx, r.cfg.Instruments)
+	return r.proposeOwned(r.ctx, r.cfg.Instruments)
 }
 
 // HasFirstInstruments reports whether this member assigns instruments to a new shard that it leads.

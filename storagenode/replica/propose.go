@@ -127,6 +127,12 @@ func (r *Replica) Trim(ctx context.Context, trims []store.StreamTrim) error {
 
 // SetOwned replaces the list of instruments that the shard owns.
 func (r *Replica) SetOwned(ctx context.Context, instruments []record.Symbol) error {
+	r.ownedMu.Lock()
+	defer r.ownedMu.Unlock()
+	return r.proposeOwned(ctx, instruments)
+}
+
+func (r *Replica) proposeOwned(ctx context.Context, instruments []record.Symbol) error {
 	_, err := r.propose(ctx, statemachine.SetOwnedEntry(instruments), 0).wait()
 	return err
 }

@@ -38,6 +38,8 @@ const (
 // Replica is one member of a shard: its log, its store and its Raft instance. All methods
 // may be called from any goroutine.
 type Replica struct {
+	ownedMu sync.Mutex // keeps the first instruments from replacing a list that was just assigned
+
 	cfg       Config
 	transport *transport.Transport
 	snapshots *snapshots.Store
