@@ -77,6 +77,9 @@ func (r *retirement) retireAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	for _, c := range others {
+		r.printer.Note("Cluster %s is not one of up, and stays where it is.", c.Name)
+	}
 	var lakes []retiredLake
 	var entries []clusters.Cluster
 	for _, c := range own {
@@ -86,7 +89,10 @@ func (r *retirement) retireAll(ctx context.Context) error {
 		}
 		lakes, entries = append(lakes, lake), append(entries, successorOf(c))
 	}
-	if err := r.finish(slices.Concat(entries, others)); err != nil {
+	if err := r.close(ctx, len(own)); err != nil {
+		return err
+	}
+	if err := r.listSuccessors(slices.Concat(entries, others)); err != nil {
 		return err
 	}
 	if r.printer.Format == output.JSON {
@@ -146,7 +152,6 @@ func (r *retirement) survey(ctx context.Context) (own, others []clusters.Cluster
 	}
 	for _, c := range listed {
 		if !r.owns(c) {
-			r.printer.Note("Cluster %s is not one of up, and stays where it is.", c.Name)
 			others = append(others, c)
 			continue
 		}
@@ -204,6 +209,8 @@ func (r *retirement) checkTarget(c clusters.Cluster) error {
 		return foreign.CheckNotRetired(dir)
 	case mayExist(target):
 		return fmt.Errorf("--to: %s exists: choose a new directory", target)
+	case r.isInNewList(c):
+		return fmt.Errorf("--to: %s lists another cluster %s, so readers would not find these records: choose a new directory", r.newList(), c.Name)
 	case !mayHaveRecords(dir):
 		return fmt.Errorf("%s has neither its store nor its lake: put a copy of the lake at %s, or remove it from %s", dir, c.Lake, r.list())
 	}
@@ -262,8 +269,8 @@ func (r *retirement) drain(ctx context.Context, e *localEngine, target string) (
 	return foreign.Retire(e.Dir, target)
 }
 
-// finish keeps new engines and imports out of the old directory, and lists the clusters in the new one.
-func (r *retirement) finish(entries []clusters.Cluster) error {
+// close keeps new engines and imports out of the old directory. It fails if one has added a cluster since the survey.
+func (r *retirement) close(ctx context.Context, retired int) error {
 	successor, err := foreign.Successor(r.Dir)
 	if err == nil && successor == "" {
 		err = foreign.Retire(r.Dir, r.to)
@@ -271,13 +278,26 @@ func (r *retirement) finish(entries []clusters.Cluster) error {
 	if err != nil {
 		return err
 	}
-	list := filepath.Join(r.to, listName)
-	listed, _ := clusters.Load(list) // it may be missing, and Put reports other errors
+	own, _, err := r.survey(ctx)
+	if err == nil && len(own) != retired {
+		return fmt.Errorf("the clusters in %s have changed meanwhile: run this command again", r.Dir)
+	}
+	return err
+}
+
+func (r *retirement) newList() string { return filepath.Join(r.to, listName) }
+
+func (r *retirement) isInNewList(c clusters.Cluster) bool {
+	listed, _ := clusters.Load(r.newList()) // it may be missing, and Put reports other errors
+	return indexOfCluster(listed, c.Name) >= 0
+}
+
+func (r *retirement) listSuccessors(entries []clusters.Cluster) error {
 	for _, c := range entries {
-		if indexOfCluster(listed, c.Name) >= 0 { // somebody may have edited it since an earlier run
+		if r.isInNewList(c) { // somebody may have edited it since an earlier run
 			continue
 		}
-		if err := clusters.Put(list, c); err != nil {
+		if err := clusters.Put(r.newList(), c); err != nil {
 			return err
 		}
 	}

@@ -175,7 +175,9 @@ func TestOnlyRetireEndsADirectory(t *testing.T) {
 
 	m.says("mkdir data/other; cp -r data/lake data/other", "")
 	m.refuses("countinghouse retire --dir data --to venue", "left behind")
-	m.says("rm -r data/other; countinghouse retire --dir data --to venue", "up to transaction 2")
+	m.says(`rm -r data/other; mkdir used; echo 'clusters: [{name: spot, lake: a}, {name: main, lake: b}]' >used/clusters.yaml`, "")
+	m.refuses("countinghouse retire --dir data --to used", "lists another cluster")
+	m.says("countinghouse retire --dir data --to venue", "up to transaction 2")
 	m.refuses(sidecar, "is retired")
 	m.says("rm data/retired.txt", "")
 	m.refuses("countinghouse retire --dir data --to venue", "exists")
