@@ -38,17 +38,20 @@ func TestAnotherEnginesDaysAndStatements(t *testing.T) {
 	if got := answer(t, live, days); got != "2; 3" {
 		t.Errorf("without daily settlements, the days are %s", got)
 	}
-	publish(5, 21, trade("PERP"))
+	inOther := trade("PERP")
+	inOther.ID, inOther.TakerFee, inOther.TakerFeeAsset = 100, d("0.002"), "BNB"
+	publish(5, 21, trade("PERP"), inOther, ch.Deposit{Account: 1, Asset: "ETH", Amount: d("10")})
 	publish(6, 15, ch.Settlement{Instrument: "PERP", Day: 20250306, Price: d("100.5"), Data: "x"})
 	publish(6, 21, ch.Adjustment{Account: 1, Asset: "ETH", Amount: d("1"), Reason: "rebate"})
 	lake := must(warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{}))
 	checkReadBack(t, lake, shards, must(export.New(export.Config{Client: shards, Lake: lake}).Once(t.Context())))
-	const statement = "select day(day), (columns(* exclude (day, withdrawals, busted_trades)) * 10)::int from statement(1)"
+	const statement = "select day(day), (columns(* exclude (day, withdrawals, busted_trades, other_assets)) * 10)::int from statement(1) where day is not null"
 	for _, c := range []*Conn{live, connectTo(t, Config{Lake: lake})} {
 		for _, q := range [][2]string{
 			{days, "2; 3; 6"},
 			// In tenths: opening, deposits, profit, exchanged, fees, closing, adjustments, unexplained.
 			{statement, "1 0 10000 0 0 0 10000 0 0; 2 10000 0 50 0 10 10040 0 0; 3 10040 0 0 -200 10 9830 0 0; 4 9830 0 0 0 0 9735 -25 -70; 6 9735 0 0 0 10 9725 0 0"},
+			{"select other_assets, (closing * 10)::int from statement(1) where other_assets is not null", "deposits 10 ETH, fees 0.002 BNB 9725; adjustments 1 ETH 9725"},
 			{"select price, data is null from settlements order by day", "0.000000001000 true; 100.500000000000 false"},
 			{"select concat_ws(' ', reason, instrument, asset) from audit_trail where event = 'adjustment' order by time", "funding PERP USD; rebate ETH"},
 			{"select instrument from instruments where delisted_at is not null", changing},

@@ -521,13 +521,33 @@ func (m *model) statement(account uint64) (days []row) {
 	money := where(own(m.rows), func(r row) bool {
 		return r.is("table", "account_updates") || r.is("table", "cash_movements") || r.is("asset", currency)
 	})
-	events := slices.Concat(fills, money)
+	others := where(own(m.of(m.end(), "asset_entries")), func(r row) bool { return !r.is("asset", currency) && !r.is("event", "balance") })
+	events := slices.Concat(fills, money, others)
 	slices.SortStableFunc(events, func(a, b row) int { return cmp.Compare(a.at().UnixMicro(), b.at().UnixMicro()) })
 	var day row
 	var stated *big.Rat
 	book := func(column string, amount *big.Rat, sign int64) {
 		day[column] = new(big.Rat).Add(day.number(column), amount)
 		day["closing"] = new(big.Rat).Add(day.number("closing"), new(big.Rat).Mul(amount, big.NewRat(sign, 1)))
+	}
+	var sums map[[2]any]*big.Rat
+	bookOther := func(kind, asset any, amount *big.Rat) {
+		k := [2]any{kind, asset}
+		sums[k] = new(big.Rat).Add(cmp.Or(sums[k], new(big.Rat)), amount)
+		var texts []string
+		for k, sum := range sums {
+			decimals, _ := sum.FloatPrec()
+			texts = append(texts, fmt.Sprintf("%s %s %s", k[0], sum.FloatString(decimals), k[1]))
+		}
+		slices.Sort(texts)
+		day["other_assets"] = strings.Join(texts, ", ")
+	}
+	move := func(column string, r row, sign int64) {
+		if r.is("asset", currency) {
+			book(column, r.number("amount"), sign)
+		} else {
+			bookOther(column, r["asset"], r.number("amount"))
+		}
 	}
 	before := make(map[any]row)
 	for i, r := range events {
@@ -538,7 +558,7 @@ func (m *model) statement(account uint64) (days []row) {
 				"deposits": 0, "withdrawals": 0, "profit": 0, "fees": 0, "exchanged": 0, "adjustments": 0, "unexplained": 0,
 				"busted_trades": len(where(busts, func(b row) bool { return b.is("trading_day", r["trading_day"]) })),
 			}
-			days = append(days, day)
+			days, sums = append(days, day), make(map[[2]any]*big.Rat)
 		}
 		switch r["event"] {
 		case nil:
@@ -548,11 +568,14 @@ func (m *model) statement(account uint64) (days []row) {
 		case "balance":
 			stated = r.number("amount")
 		case "deposit":
-			book("deposits", r.number("amount"), 1)
+			move("deposits", r, 1)
 		case "withdraw":
-			book("withdrawals", r.number("amount"), -1)
+			move("withdrawals", r, -1)
 		case "trade", "bust":
 			statesFees := slices.ContainsFunc(updates, func(u row) bool { return u.is("instrument", r["instrument"]) && !u.is("fees", 0) })
+			if !r.is("fee_asset", currency) && !r.is("fee_amount", 0) {
+				bookOther("fees", r["fee_asset"], r.number("fee_amount"))
+			}
 			if !statesFees && r.is("fee_asset", currency) {
 				book("fees", r.number("fee_amount"), -1)
 			}
