@@ -84,11 +84,12 @@ func checkOnce(t testing.TB, l *warehouse.Lake, last int, what string) {
 	t.Helper()
 	times := make([]int, last+1)
 	for _, table := range tables.All {
-		if made, err := l.Table(t.Context(), table); made == nil || err != nil {
+		made, err := l.Table(t.Context(), table)
+		if made == nil || err != nil {
 			t.Errorf("%s: table %s is not there: %v", what, table.Name, err)
 			continue
 		}
-		files, err := l.Files(t.Context(), table)
+		files, err := warehouse.FilesOf(t.Context(), made)
 		if err != nil {
 			t.Error(err)
 		}
@@ -117,8 +118,8 @@ func checkOnce(t testing.TB, l *warehouse.Lake, last int, what string) {
 }
 
 // twoDays returns records that need every kind of commit, but few requests. On the first
-// day two tables and OrderEvents get rows, on the second only OrderEvents, which exists
-// by then.
+// day two tables and OrderEvents get rows, on the second only OrderEvents, which so needs
+// a file of several days.
 func twoDays(t testing.TB) []record.Record {
 	records := laketest.Day(t, 1, 100)
 	first := slices.IndexFunc(records, func(r record.Record) bool { return r.Type == record.TypeOrderInsert }) + 1

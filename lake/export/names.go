@@ -42,6 +42,9 @@ func (x *Exporter) mendAllNames(ctx context.Context) error {
 	names := sync.OnceValues(func() (map[string]string, error) { return x.freeNames(ctx) })
 	var failed error
 	for _, t := range slices.Backward(tables.All) { // terms first: the SQL server takes its names from there
+		if !warehouse.WasExported(last, t) {
+			continue
+		}
 		if err := x.mendNamesOf(ctx, t, complete, names); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("table %s: %w", t.Name, err))
 		}

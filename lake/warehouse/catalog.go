@@ -59,26 +59,47 @@ func (c *ownCatalog) hintPath(id table.Identifier) string {
 	return c.tableRoot(id) + "/metadata/" + hintName
 }
 
-// newest returns the highest version of the table's metadata, 0 if there is none.
-func (c *ownCatalog) newest(io fullIO, id table.Identifier) (int, error) {
-	version := 0
+// newest returns the highest version of the table's metadata and its text, or the error of whyAbsent. Each request to a bucket
+// takes a round trip, so it makes few while the hint is right.
+func (c *ownCatalog) newest(io fullIO, id table.Identifier) (version int, text []byte, err error) {
 	if hint, err := io.ReadFile(c.hintPath(id)); err == nil {
 		version, _ = strconv.Atoi(strings.TrimSpace(string(hint)))
 	}
-	there, err := exists(io, c.versionPath(id, version))
+	if version > 0 {
+		version, text, err = c.readFrom(io, id, version)
+		if !errors.Is(err, fs.ErrNotExist) {
+			return version, text, err
+		}
+	}
+	names, err := io.list(c.tableRoot(id)+"/metadata", "")
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
-	if !there { // no hint, or an outdated one
-		if version, err = c.listed(io, id); err != nil || version == 0 {
-			return 0, err
+	versions := versionsIn(names)
+	if len(versions) == 0 {
+		return 0, nil, whyAbsent(names)
+	}
+	return c.readFrom(io, id, slices.Max(versions))
+}
+
+// readFrom reads the last of the versions that follow first without a gap. If first is gone, the error wraps fs.ErrNotExist.
+func (c *ownCatalog) readFrom(io fullIO, id table.Identifier, first int) (version int, text []byte, err error) {
+	for version = first; ; version++ {
+		more, err := exists(io, c.versionPath(id, version+1))
+		if err != nil {
+			return 0, nil, err
+		}
+		if !more {
+			break
 		}
 	}
-	for ; ; version++ {
-		if more, err := exists(io, c.versionPath(id, version+1)); err != nil || !more {
-			return version, err
+	if version > first { // a power failure may have brought back some removed versions
+		if _, err := io.Stat(c.versionPath(id, first)); err != nil {
+			return 0, nil, err
 		}
 	}
+	text, err = io.ReadFile(c.versionPath(id, version))
+	return version, text, err
 }
 
 func exists(io fullIO, name string) (bool, error) {
@@ -100,13 +121,17 @@ func (c *ownCatalog) listed(io fullIO, id table.Identifier) (highest int, err er
 
 func (c *ownCatalog) versions(io fullIO, id table.Identifier) (versions []int, err error) {
 	names, err := io.list(c.tableRoot(id)+"/metadata", "v")
+	return versionsIn(names), err
+}
+
+func versionsIn(names []string) (versions []int) {
 	for _, name := range names {
 		if m := versionName.FindStringSubmatch(name); m != nil {
 			v, _ := strconv.Atoi(m[1])
 			versions = append(versions, v)
 		}
 	}
-	return versions, err
+	return versions
 }
 
 // LoadTable returns the newest version of the table, or in a copy the surveyed one. If the table does not exist, the
@@ -127,16 +152,12 @@ func (c *ownCatalog) LoadTable(ctx context.Context, id table.Identifier) (*table
 }
 
 func (c *ownCatalog) load(ctx context.Context, id table.Identifier) (*table.Table, int, error) {
-	io := c.open(ctx)
-	version, err := c.newest(io, id)
+	version, text, err := c.newest(c.open(ctx), id)
 	if err != nil {
 		return nil, 0, fmt.Errorf("table %s: %w", c.tableRoot(id), err)
 	}
-	if version == 0 {
-		return nil, 0, fmt.Errorf("table %s: %w", c.tableRoot(id), c.whyAbsent(io, id))
-	}
 	location := c.versionPath(id, version)
-	metadata, err := c.read(io, id, location)
+	metadata, err := c.parse(id, text, location)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -149,11 +170,7 @@ func (c *ownCatalog) load(ctx context.Context, id table.Identifier) (*table.Tabl
 
 // whyAbsent returns the error for a table without a version. If a REST catalog has written metadata there, a new table must not
 // take its place: a sweep would remove its files.
-func (c *ownCatalog) whyAbsent(io fullIO, id table.Identifier) error {
-	names, err := io.list(c.tableRoot(id)+"/metadata", "")
-	if err != nil {
-		return err
-	}
+func whyAbsent(names []string) error {
 	if slices.ContainsFunc(names, func(name string) bool { return anyVersionName.MatchString(name) && !versionName.MatchString(name) }) {
 		return ErrMoved
 	}
@@ -169,15 +186,7 @@ func (c *ownCatalog) checkOwn(t *table.Table) error {
 	return nil
 }
 
-// read is readMetadata, but does not parse a table's text again while it stays the same.
-func (c *ownCatalog) read(io fullIO, id table.Identifier, location string) (table.Metadata, error) {
-	text, err := io.ReadFile(location)
-	if err != nil {
-		return nil, err
-	}
-	return c.parse(id, text, location)
-}
-
+// parse is parseMetadata, but does not parse a table's text again while it stays the same.
 func (c *ownCatalog) parse(id table.Identifier, text []byte, location string) (table.Metadata, error) {
 	known, _ := c.parsed.Load(c.tableRoot(id))
 	if v, ok := known.(*parsedVersion); ok && bytes.Equal(v.text, text) && !isAhead(v.metadata) {

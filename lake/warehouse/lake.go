@@ -138,8 +138,10 @@ func (l *Lake) Exists(ctx context.Context, t *tables.Table) (bool, error) {
 	if !ok {
 		return false, errForeignCatalog
 	}
-	io := c.open(ctx)
-	version, err := c.newest(io, ID(t))
+	version, _, err := c.newest(c.open(ctx), ID(t))
+	if errors.Is(err, catalog.ErrNoSuchTable) || errors.Is(err, ErrMoved) {
+		return false, nil
+	}
 	return version > 0, err
 }
 

@@ -23,17 +23,27 @@ const upgradeNotice = "; the lake has busts, cash adjustments, asset entries or 
 // laterTables are those whose rows call for upgradeNotice. bust_bases has rows only if busts has.
 var laterTables = []*tables.Table{tables.Busts, tables.Adjustments, tables.AssetEntries, tables.PriceUnits}
 
+// lifecycleProperty is set once the lake has a record of feature.Lifecycle. Such rows lie in tables that v0.5 knows, but would
+// misread. It takes the property for that of an unknown table, and its refusal quotes the name.
+const lifecycleProperty = eachProperty + "rows of feature level 5"
+
 // parseMark reads the value of an eachProperty.
 func parseMark(text string) (uint64, error) {
 	return strconv.ParseUint(strings.TrimSuffix(text, upgradeNotice), 10, 64)
 }
 
-// addUpgradeNotice adds upgradeNotice to a change of the last table's properties, if one of laterTables then has rows.
+// WasExported reports whether the last table says that a finished export has committed to t.
+func WasExported(last *table.Table, t *tables.Table) bool {
+	return t == tables.TermsTable || last.Properties()[eachProperty+t.Name] != ""
+}
+
+// addUpgradeNotice adds upgradeNotice to a change of the last table's properties, if the lake then has rows that call for it.
 func addUpgradeNotice(change, before iceberg.Properties) {
 	mark := func(t *tables.Table) string {
 		return cmp.Or(change[eachProperty+t.Name], before[eachProperty+t.Name], "0")
 	}
-	if slices.ContainsFunc(laterTables, func(t *tables.Table) bool { return mark(t) != "0" }) {
+	hasLifecycle := cmp.Or(change[lifecycleProperty], before[lifecycleProperty]) != ""
+	if hasLifecycle || slices.ContainsFunc(laterTables, func(t *tables.Table) bool { return mark(t) != "0" }) {
 		change[eachProperty+tables.Voids.Name] = strings.TrimSuffix(mark(tables.Voids), upgradeNotice) + upgradeNotice
 	}
 }
@@ -41,6 +51,9 @@ func addUpgradeNotice(change, before iceberg.Properties) {
 // checkTablesKnown fails if a later release has exported rows to a table that this one does not know.
 func checkTablesKnown(last *table.Table) error {
 	for key, mark := range last.Properties() {
+		if key == lifecycleProperty {
+			continue
+		}
 		name, is := strings.CutPrefix(key, eachProperty)
 		if is && mark != "0" && !slices.ContainsFunc(tables.All, func(t *tables.Table) bool { return t.Name == name }) {
 			return fmt.Errorf("%w: the lake has the table %s, which this release cannot read: upgrade it", record.ErrVersion, name)

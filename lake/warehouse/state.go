@@ -10,6 +10,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/tables"
 )
@@ -31,6 +32,8 @@ type State struct {
 	History lineage.Name
 	// ID identifies the lake; see LakeID. Commits ignore it.
 	ID string
+	// Level is the highest feature level among the records of a commit. Only Complete uses it.
+	Level feature.Level
 }
 
 // names returns the properties that say whose records a table has.
@@ -136,6 +139,9 @@ func Complete(ctx context.Context, t *table.Table, s State, others map[*tables.T
 			return nil, err
 		}
 		notes[eachProperty+other.Name] = strconv.FormatUint(min(through, s.Through), 10)
+	}
+	if s.Level >= feature.Lifecycle {
+		notes[lifecycleProperty] = "1"
 	}
 	addUpgradeNotice(notes, t.Properties())
 	return commitFiles(ctx, t, func(tx *table.Transaction) error { return appendNoting(ctx, tx, t, s.Through, notes, files) })

@@ -44,7 +44,7 @@ type Plan struct {
 type Proxy struct {
 	URL string
 
-	to      string
+	to      *Server
 	mu      sync.Mutex
 	buckets map[string]*traffic
 }
@@ -59,7 +59,7 @@ type traffic struct {
 // NewProxy starts a proxy in front of a server.
 func NewProxy(t testing.TB, to *Server) *Proxy {
 	t.Helper()
-	p := &Proxy{to: to.URL, buckets: make(map[string]*traffic)}
+	p := &Proxy{to: to, buckets: make(map[string]*traffic)}
 	s := httptest.NewServer(p)
 	t.Cleanup(s.Close)
 	p.URL = s.URL
@@ -167,12 +167,17 @@ func (p *Proxy) planOf(r *http.Request) Plan {
 
 // forward sends the request with its headers, so that its signature stays valid.
 func (p *Proxy) forward(ctx context.Context, r *http.Request, body []byte) (*http.Response, error) {
-	out, err := http.NewRequestWithContext(ctx, r.Method, p.to+r.URL.RequestURI(), bytes.NewReader(body))
+	out, err := http.NewRequestWithContext(ctx, r.Method, p.to.URL+r.URL.RequestURI(), bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
 	out.Header, out.Host = r.Header.Clone(), r.Host
-	return http.DefaultTransport.RoundTrip(out)
+	if p.to.handler == nil {
+		return http.DefaultTransport.RoundTrip(out)
+	}
+	response := httptest.NewRecorder() // this saves half of the connections
+	p.to.handler.ServeHTTP(response, out)
+	return response.Result(), nil
 }
 
 func hangUp(w http.ResponseWriter) {

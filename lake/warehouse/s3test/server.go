@@ -38,6 +38,8 @@ type Server struct {
 	URL string
 	// MakeBucket creates a bucket. It is safe for concurrent use.
 	MakeBucket func(name string) error
+
+	handler http.Handler // nil for another process
 }
 
 // Memory starts a server that keeps its objects in memory.
@@ -48,7 +50,7 @@ func Memory(t testing.TB) *Server {
 	s.Config.ErrorLog = log.New(io.Discard, "", 0) // it logs errors about headers that it sends twice
 	s.Start()
 	t.Cleanup(s.Close)
-	return &Server{URL: s.URL, MakeBucket: objects.CreateBucket}
+	return &Server{URL: s.URL, MakeBucket: objects.CreateBucket, handler: s.Config.Handler}
 }
 
 // Versity starts versitygw, which keeps its objects in a directory. The first call on a
