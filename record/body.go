@@ -471,8 +471,8 @@ type TradingState struct {
 // opened today become history, and the limits of the next day apply. A final one closes all
 // positions at the final price, after which the instrument has expired.
 //
-// A foreign engine states only Day, Final and FinalPrice, with at least one decimal. Unless it is final, its settlement has
-// TypeDailySettlement, because the price need not be on a tick, and orders stay in the book.
+// A foreign engine's has TypeEngineSettlement, because the price need not be on a tick, and orders stay in the book. It states
+// only Day, Final and FinalPrice, with at least one decimal. Its LowerLimit is 1 and its UpperLimit 0, by which the lake knows its type.
 type Settlement struct {
 	Header
 	Day           uint32 // 48: yyyymmdd of the day that ends
@@ -538,7 +538,7 @@ func (r *Record) InstrumentListed() *InstrumentListed { return (*InstrumentListe
 // TradingState views r, whose Type is TypeTradingState.
 func (r *Record) TradingState() *TradingState { return (*TradingState)(unsafe.Pointer(r)) }
 
-// Settlement views r, whose Type is TypeSettlement or TypeDailySettlement.
+// Settlement views r, whose Type is TypeSettlement or TypeEngineSettlement.
 func (r *Record) Settlement() *Settlement { return (*Settlement)(unsafe.Pointer(r)) }
 
 // HistoryCut views r, whose Type is TypeHistoryCut.

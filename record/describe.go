@@ -222,8 +222,11 @@ func (r *Record) Fields() []Field {
 		}
 	case TypeDelisting:
 		b := r.Delisting()
-		return []Field{{"delisted", uint64(b.Delisted)}, {"unit_size", b.UnitSize}, {"unit_decimals", uint64(b.UnitDecimals)}, {"terms", string(b.Terms[:])}}
-	case TypeSettlement, TypeDailySettlement:
+		return []Field{
+			{"delisted", uint64(b.Delisted)}, {"unit_size", uint64(b.UnitSize)}, {"tick_size", uint64(b.TickSize)},
+			{"unit_decimals", uint64(b.UnitDecimals)}, {"tick_decimals", uint64(b.TickDecimals)}, {"terms", string(b.Terms[:])},
+		}
+	case TypeSettlement, TypeEngineSettlement:
 		b := r.Settlement()
 		return []Field{
 			{"day", uint64(b.Day)}, {"price", b.Price}, {"previous", b.Previous},

@@ -29,10 +29,12 @@ type Delisting struct {
 	_            byte
 	Delisted     uint8 // 49: always 1
 	_            [14]byte
-	UnitSize     int64 // 64: see PriceUnit
+	UnitSize     uint32 // 64: see PriceUnit
+	TickSize     uint32 // 68: of the first listing
 	_            [32]byte
 	UnitDecimals uint8 // 104
-	_            [7]byte
+	TickDecimals uint8 // 105
+	_            [6]byte
 	Terms        [8]byte // 112: a digest of name, base, quote and lot, in hexadecimal
 	_            [8]byte
 }

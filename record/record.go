@@ -53,7 +53,7 @@ const (
 	TypeAssetEntry       Type = 20
 	TypeWideAssetEntry   Type = 21
 	TypeAssetAdjusted    Type = 22
-	TypeDailySettlement  Type = 23
+	TypeEngineSettlement Type = 23
 	TypeDelisting        Type = 24
 
 	typeLimit = 25
@@ -82,7 +82,7 @@ var typeNames = [typeLimit]string{
 	TypeAssetEntry:       "AssetEntry",
 	TypeWideAssetEntry:   "WideAssetEntry",
 	TypeAssetAdjusted:    "AssetAdjusted",
-	TypeDailySettlement:  "DailySettlement",
+	TypeEngineSettlement: "EngineSettlement",
 	TypeDelisting:        "Delisting",
 }
 

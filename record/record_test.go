@@ -52,7 +52,7 @@ func sample(t Type) Record {
 	case TypePriceUnit:
 		r.PriceUnit().Size, r.PriceUnit().Decimals = 1, 2
 	case TypeDelisting:
-		*r.Delisting() = Delisting{Header: r.Header, Delisted: 1, UnitSize: 2, UnitDecimals: 3, Terms: [8]byte([]byte("0123abcd"))}
+		*r.Delisting() = Delisting{Header: r.Header, Delisted: 1, UnitSize: 2, TickSize: 3, UnitDecimals: 4, TickDecimals: 5, Terms: [8]byte([]byte("0123abcd"))}
 	case TypeAssetEntry, TypeWideAssetEntry, TypeAssetAdjusted:
 		b := r.AssetEntry()
 		b.Account, b.Amount, b.Locked, b.Reference, b.Asset = 1, -2, 3, 4, MustSymbol("BTC")
@@ -99,7 +99,7 @@ func sample(t Type) Record {
 	case TypeHistoryCut:
 		b := r.HistoryCut()
 		b.From, b.To, b.Records, b.LastOrderID, b.LastTradeID = 1, 2, 3, 4, 5
-	case TypeSettlement, TypeDailySettlement:
+	case TypeSettlement, TypeEngineSettlement:
 		b := r.Settlement()
 		b.Day, b.Price, b.Previous, b.UpperLimit, b.LowerLimit = 20250117, 2, 3, 4, 5
 		b.Final, b.FinalPrice, b.FinalDecimals = 1, 6, 7

@@ -127,7 +127,7 @@ func (f *typesFlag) set() (map[record.Type]bool, error) {
 	}
 	for general, foreign := range map[record.Type]record.Type{
 		record.TypeAssetEntry: record.TypeWideAssetEntry, record.TypeCashAdjusted: record.TypeAssetAdjusted,
-		record.TypeSettlement: record.TypeDailySettlement, record.TypeTradingState: record.TypeDelisting,
+		record.TypeSettlement: record.TypeEngineSettlement, record.TypeTradingState: record.TypeDelisting,
 	} {
 		if only[general] {
 			only[foreign] = true

@@ -80,7 +80,7 @@ func (e *Encoder) recall(name string) *stream {
 
 // retire forgets an instrument whose delisting is being committed. The caller holds mu.
 func (w *Writer) retire(s *stream, d *record.Delisting) {
-	w.formers.Add(s.symbol, engine.FormerOf(s.stored(), d))
+	w.formers.Add(s.symbol, engine.FormerOf(d))
 	delete(w.streams, s.name)
 	delete(w.longNames, s.symbol)
 	s.stated = catalog.Terms{} // restate drops it from the catalog

@@ -37,12 +37,11 @@ func (e Stager[D]) Settlement(s *Settlement[D]) {
 	if s == nil || !e.find(s.Instrument) {
 		return
 	}
-	kind, final := record.TypeDailySettlement, uint8(0)
+	b := e.stage(e.current, record.TypeEngineSettlement).Settlement()
+	b.Day, b.LowerLimit = s.Day, 1
 	if s.Final {
-		kind, final = record.TypeSettlement, 1
+		b.Final = 1
 	}
-	b := e.stage(e.current, kind).Settlement()
-	b.Day, b.Final = s.Day, final
 	if !isDate(s.Day) {
 		e.refuse("Day %d: use a date from 1971 to 2199 as yyyymmdd, such as 20261218", s.Day)
 	}
@@ -75,7 +74,9 @@ func (e Stager[D]) Delisting(d *Delisting) {
 	}
 	s := e.current
 	b := e.stage(s, record.TypeDelisting).Delisting()
-	b.Delisted, b.UnitSize, b.UnitDecimals, b.Terms = 1, s.unit.Units, s.unit.Scale, digestOf(s.name, s.base, s.quote, s.lot)
+	b.Delisted, b.Terms = 1, digestOf(s.name, s.base, s.quote, s.lot)
+	b.UnitSize, b.UnitDecimals = uint32(s.unit.Units), s.unit.Scale
+	b.TickSize, b.TickDecimals = uint32(s.first.Units), s.first.Scale
 	s.delistedIn, e.current = e.turn, nil
 	e.inAccounts = true // with a mark, the stream is never needed to count the engine's numbers
 }

@@ -21,9 +21,6 @@ func (e *Encoder) isBasic() bool { return e.types&^basicTypes == 0 }
 
 // stagedLevel returns the feature level that the staged records need.
 func (e *Encoder) stagedLevel() (level feature.Level) {
-	if e.types&(1<<record.TypeSettlement) != 0 { // v0.5 knows the type, but its SQL would take it for the exchange's
-		level = feature.Lifecycle
-	}
 	for i := range e.staged {
 		level = max(level, feature.Of(&e.slots[i]))
 	}

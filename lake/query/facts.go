@@ -128,7 +128,7 @@ func (k *facts) addRecord(r *record.Record) {
 		if b := r.TradingState(); b.Quote != (record.Symbol{}) {
 			k.quotes[r.Instrument.String()] = asset{b.Quote.String(), int(b.QuoteDecimals)}
 		}
-	case record.TypeSettlement, record.TypeDailySettlement:
+	case record.TypeSettlement, record.TypeEngineSettlement:
 		day := int(r.Settlement().Day)
 		date := time.Date(day/10000, time.Month(day/100%100), day%100, 0, 0, 0, 0, time.UTC)
 		k.addDay(settledDay{clock.Date(date.UnixMicro()), time.Unix(0, r.Time).UnixMicro(), int64(r.GlobalSeq)}, r.Settlement().Final == 0)

@@ -189,7 +189,8 @@ func (r *run) storeStubs(ctx context.Context) error {
 		return err
 	}
 	byShard := make(map[string][]*storagepb.Stub)
-	for name, s := range lacked {
+	for _, name := range slices.Sorted(maps.Keys(lacked)) { // in another order, a shard would compress all its stubs again for each call
+		s := lacked[name]
 		if sym := record.MustSymbol(name); s.Seq != r.ended.lastSeqs[sym] { // it was listed again
 			return errOwner(sym)
 		}

@@ -318,14 +318,14 @@ func (s *Settlement) set(r *record.Record, sc Scale) {
 	s.Day, s.Price, s.PriceTicks, s.PreviousTicks = dateOf(b.Day), sc.price(b.Price), b.Price, b.Previous
 	s.UpperTicks, s.LowerTicks = b.UpperLimit, b.LowerLimit
 	s.Final, s.FinalUnits, s.FinalDecimals = b.Final != 0, b.FinalPrice, int32(b.FinalDecimals)
-	if s.Final || r.Type == record.TypeDailySettlement {
+	if s.Final || r.Type == record.TypeEngineSettlement {
 		s.Price = finalPrice(b.FinalPrice, int(b.FinalDecimals))
 	}
 }
 
 func (s *Settlement) recordType() (record.Type, error) {
-	if !s.Final && s.FinalDecimals > 0 {
-		return record.TypeDailySettlement, nil
+	if s.FinalDecimals > 0 && s.LowerTicks == 1 && s.UpperTicks == 0 { // the exchange has no such limits
+		return record.TypeEngineSettlement, nil
 	}
 	return record.TypeSettlement, nil
 }

@@ -1,21 +1,28 @@
 package trim
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/restore"
+	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 func TestAnEnginesDelistedInstrumentLeavesAndReturns(t *testing.T) {
@@ -37,6 +44,14 @@ func TestAnEnginesDelistedInstrumentLeavesAndReturns(t *testing.T) {
 		must(x.Once(ctx, time.Now().Add(48*time.Hour)))
 	}
 	late := countinghouse.Adjustment{Account: 1, Asset: "以太", WideAmount: "-12345678901234567890.5", Reason: "funding", Instrument: name}
+	// v0.5 refuses a lake with this property.
+	isMarked := func() bool {
+		return must(l.Table(ctx, tables.TermsTable)).Properties()["countinghouse.through.rows of feature level 5"] == "1"
+	}
+	bring(t, s, l, nil)
+	if isMarked() {
+		t.Error("v0.5 would refuse a lake that it can read")
+	}
 	must(0, w.Publish(1, trade, late, countinghouse.Settlement{Instrument: name, Day: 20241226, Price: countinghouse.MustDecimal("0")},
 		countinghouse.Settlement{Instrument: name, Day: 20241227, Price: price, Final: true}, countinghouse.Delisting{Instrument: name}))
 	trim() // the last transaction stays
@@ -51,6 +66,10 @@ func TestAnEnginesDelistedInstrumentLeavesAndReturns(t *testing.T) {
 	}
 	trim()
 	must(0, w.Close())
+	if !isMarked() {
+		t.Error("v0.5 would misread the lake")
+	}
+	checkCostOfReleased(t, shards, record.MustSymbol(symbol))
 
 	cut := must(must(readback.Load(ctx, l)).Cut(ctx, readback.Point{}))
 	takesName := map[string]bool{shards: true}
@@ -71,6 +90,39 @@ func TestAnEnginesDelistedInstrumentLeavesAndReturns(t *testing.T) {
 			must(0, errors.Join(w.List(ctx, listing), w.Publish(3, trade), w.Close()))
 			must(0, open(path).Publish(4, trade))
 		}
+	}
+}
+
+// checkCostOfReleased fails if a start would scan a released stream, or list all streams to open it. A shard may have 262,144.
+func checkCostOfReleased(t *testing.T, shards string, released record.Symbol) {
+	var calls, scans atomic.Int64
+	c := must(client.New(must(client.LoadMap(shards)), client.Options{Dial: []grpc.DialOption{
+		grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, in, out any, to *grpc.ClientConn, next grpc.UnaryInvoker, o ...grpc.CallOption) error {
+			if method == storagepb.Moves_Holdings_FullMethodName {
+				calls.Add(1)
+			}
+			return next(ctx, method, in, out, to, o...)
+		}),
+		grpc.WithChainStreamInterceptor(func(ctx context.Context, d *grpc.StreamDesc, to *grpc.ClientConn, method string, next grpc.Streamer, o ...grpc.CallOption) (grpc.ClientStream, error) {
+			scans.Add(1)
+			return next(ctx, d, to, method, o...)
+		}),
+	}}))
+	defer c.Close()
+	must(c.OpenStream(t.Context(), released, 1))
+	if calls.Load() != 0 {
+		t.Error("all streams were listed to open one")
+	}
+	ends := must(streams.ReadEnds(t.Context(), c, nil))
+	state := must(engine.ReadState(t.Context(), c, ends, func() {}))
+	if former, _ := state.Formers.Find(released); former.TickSize != 15 || former.Decimals != 1 || former.Seq != ends[released].Seq {
+		t.Errorf("the state has %+v", former)
+	}
+	with := scans.Swap(0)
+	delete(ends, released)
+	must(engine.ReadState(t.Context(), c, ends, func() {}))
+	if with > scans.Load() {
+		t.Errorf("%d scans with the released stream, and %d without", with, scans.Load())
 	}
 }
 

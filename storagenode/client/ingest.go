@@ -47,19 +47,7 @@ func (c *Client) OpenStreams(ctx context.Context, syms []record.Symbol, epoch ui
 	for _, sym := range syms[1:min(len(syms), openStreamsMax)] {
 		req.More = append(req.More, sym.String())
 	}
-	if c.Map().HasPatterns() {
-		if err := c.claimToOpen(ctx, s.def.Name, append([]string{req.Instrument}, req.More...)); err != nil {
-			return nil, fmt.Errorf("open stream %s: %w", syms[0], err)
-		}
-	}
-	var answer *storagepb.OpenStreamResponse
-	err = c.onLeader(ctx, s, func(ctx context.Context, conn *grpc.ClientConn) error {
-		ctx, cancel := c.attempt(ctx)
-		defer cancel()
-		var err error
-		answer, err = storagepb.NewIngestClient(conn).OpenStream(ctx, req)
-		return err
-	})
+	answer, err := c.openOrClaim(ctx, s, req)
 	if err == nil && len(answer.More) > len(req.More) {
 		err = fmt.Errorf("%w: %d answers for %d streams", record.ErrCorrupt, 1+len(answer.More), 1+len(req.More))
 	}
@@ -73,6 +61,29 @@ func (c *Client) OpenStreams(ctx context.Context, syms []record.Symbol, epoch ui
 		}
 	}
 	return opened, nil
+}
+
+// openOrClaim claims streams only once the shard has refused the first, because that takes the list of all that it holds.
+func (c *Client) openOrClaim(ctx context.Context, s *shard, req *storagepb.OpenStreamRequest) (answer *storagepb.OpenStreamResponse, err error) {
+	open := func(ctx context.Context, conn *grpc.ClientConn) (err error) {
+		ctx, cancel := c.attempt(ctx)
+		defer cancel()
+		answer, err = storagepb.NewIngestClient(conn).OpenStream(ctx, req)
+		return err
+	}
+	mayClaim := c.ByPattern(req.Instrument) != nil
+	if mayClaim {
+		ctx = c.markUnnamed(ctx, s.def.Name)
+	}
+	err = c.onLeader(ctx, s, open)
+	if !mayClaim || !errors.Is(err, rpcerr.ErrNotOwner) {
+		return answer, err
+	}
+	if err := c.claimToOpen(ctx, s.def.Name, append([]string{req.Instrument}, req.More...)); err != nil {
+		return nil, err
+	}
+	err = c.onLeader(ctx, s, open)
+	return answer, err
 }
 
 func openResult(sym record.Symbol, answer *storagepb.OpenStreamResponse) (OpenResult, error) {

@@ -106,7 +106,7 @@ func (c *converter) findUnits(ctx context.Context, r *record.Record) (err error)
 	}
 	switch r.Type {
 	case record.TypeInstrumentListed, record.TypeTradingState, record.TypeAssetEntry, record.TypeWideAssetEntry:
-	case record.TypeAssetAdjusted, record.TypeDailySettlement, record.TypeDelisting:
+	case record.TypeAssetAdjusted, record.TypeEngineSettlement, record.TypeDelisting:
 	case record.TypeSettlement:
 		c.scale, err = c.units.scale(ctx, r.Instrument)
 	case record.TypeAccountOpened, record.TypeParticipantState:
@@ -187,7 +187,7 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 		e.Body = &feedpb.Event_TradingState{TradingState: tradingState(r.TradingState())}
 	case record.TypeDelisting:
 		e.Body = &feedpb.Event_TradingState{TradingState: &feedpb.TradingState{Delisted: true, Phase: feedpb.Phase_PHASE_CLOSED}}
-	case record.TypeSettlement, record.TypeDailySettlement:
+	case record.TypeSettlement, record.TypeEngineSettlement:
 		e.Body = &feedpb.Event_Settlement{Settlement: c.settlement(r.Settlement())}
 	}
 	return e, err
@@ -300,7 +300,7 @@ func tradingState(b *record.TradingState) *feedpb.TradingState {
 }
 
 func (c *converter) settlement(b *record.Settlement) *feedpb.Settlement {
-	if b.Final != 0 || b.Type == record.TypeDailySettlement {
+	if b.Final != 0 || b.Type == record.TypeEngineSettlement {
 		return &feedpb.Settlement{Day: b.Day, Price: decimal(b.FinalPrice, b.FinalDecimals), Final: b.Final != 0}
 	}
 	return &feedpb.Settlement{Day: b.Day, Price: c.price(b.Price), UpperLimit: c.price(b.UpperLimit), LowerLimit: c.price(b.LowerLimit)}

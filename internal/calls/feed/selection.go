@@ -54,7 +54,7 @@ func typeOf(r *record.Record) string {
 // likeExchange returns the type with which the exchange states the same as a foreign engine.
 func likeExchange(t record.Type) record.Type {
 	switch t {
-	case record.TypeDailySettlement:
+	case record.TypeEngineSettlement:
 		return record.TypeSettlement
 	case record.TypeDelisting:
 		return record.TypeTradingState

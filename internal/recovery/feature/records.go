@@ -27,7 +27,7 @@ var typeLevels = [256]Level{
 	record.TypeAssetEntry:       Named,
 	record.TypeWideAssetEntry:   Wide,
 	record.TypeAssetAdjusted:    Lifecycle,
-	record.TypeDailySettlement:  Lifecycle,
+	record.TypeEngineSettlement: Lifecycle,
 	record.TypeDelisting:        Lifecycle,
 }
 

@@ -36,3 +36,14 @@ func (s Source) AddReleased(ctx context.Context, ends Ends) error {
 	}
 	return nil
 }
+
+// ReleasedByShard returns the names of the released streams.
+func ReleasedByShard(ends Ends) map[string][]string {
+	names := make(map[string][]string)
+	for sym, end := range ends {
+		if end.released {
+			names[end.shard] = append(names[end.shard], sym.String())
+		}
+	}
+	return names
+}

@@ -32,6 +32,7 @@ type End struct {
 	TrimmedGlobalSeq uint64 // of that record
 	Where            string // where the records up to Trimmed are
 
+	shard    string
 	released bool // see storagepb.InstrumentStats
 }
 
@@ -145,7 +146,7 @@ func (e Ends) add(c Shards, shard string, from client.Replica, answer *storagepb
 		}
 		e[sym] = End{Symbol: sym, From: from, Seq: st.LastSeq, GlobalSeq: st.LastGlobalSeq, Epoch: st.Epoch,
 			CompleteThrough: answer.CompleteThrough, DeliveryEpoch: answer.DeliveryEpoch, History: answer.GetIdentity().Name(),
-			Trimmed: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq, Where: st.Where, released: st.Released}
+			Trimmed: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq, Where: st.Where, shard: shard, released: st.Released}
 	}
 	return nil
 }

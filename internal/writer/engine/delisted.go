@@ -20,8 +20,8 @@ type Former struct {
 }
 
 // FormerOf returns what a delisting leaves of a stream.
-func FormerOf(s Stream, d *record.Delisting) Former {
-	return Former{Seq: s.Seq, Terms: d.Terms, TickSize: s.TickSize, Decimals: s.Decimals, UnitSize: uint32(d.UnitSize), UnitDecimals: d.UnitDecimals}
+func FormerOf(d *record.Delisting) Former {
+	return Former{Seq: d.Seq, Terms: d.Terms, TickSize: d.TickSize, Decimals: d.TickDecimals, UnitSize: d.UnitSize, UnitDecimals: d.UnitDecimals}
 }
 
 // Formers holds the delisted instruments. They are many and seldom change, so a copy costs nothing until they do. The zero value is empty.

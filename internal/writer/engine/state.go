@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -87,12 +88,17 @@ func ReadState(ctx context.Context, c *client.Client, ends streams.Ends, progres
 		return nil, err
 	}
 	s := newState(mark)
+	if err := s.readReleased(ctx, c, ends, progress); err != nil {
+		return nil, err
+	}
+	released := s.Formers.Copy()
 	var mu sync.Mutex
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(16)
 	g.Go(func() error { return s.readCatalog(ctx, c, progress) })
 	for sym, end := range ends {
-		if end.Seq == 0 || sym == Accounts {
+		_, isReleased := released.Find(sym)
+		if end.Seq == 0 || sym == Accounts || isReleased {
 			continue
 		}
 		g.Go(func() error {
@@ -108,6 +114,33 @@ func ReadState(ctx context.Context, c *client.Client, ends streams.Ends, progres
 		})
 	}
 	return s, g.Wait()
+}
+
+// releasedAtOnce is how many released streams are asked for between two signs of progress.
+const releasedAtOnce = 1024
+
+// readReleased adds the delisted instruments that the shards have released. They are too many to ask for each.
+func (s *State) readReleased(ctx context.Context, c *client.Client, ends streams.Ends, progress func()) error {
+	for shard, all := range history.ReleasedByShard(ends) {
+		for names := range slices.Chunk(all, releasedAtOnce) {
+			found, err := c.Stubs(ctx, shard, client.Replica{}, names)
+			if err != nil {
+				return err
+			}
+			progress()
+			last, err := record.View(found.LastRecords)
+			if err != nil {
+				return err
+			}
+			for i := range last {
+				r := &last[i]
+				if r.Type == record.TypeDelisting && r.Seq == ends[r.Instrument].Seq { // otherwise it was listed again meanwhile
+					s.Formers.Add(r.Instrument, FormerOf(r.Delisting()))
+				}
+			}
+		}
+	}
+	return nil
 }
 
 // firstAndLast reads both ends of a stream. last is zero if it is the first too, or if the stream has grown and was trimmed meanwhile.
@@ -137,7 +170,7 @@ func firstAndLast(ctx context.Context, c *client.Client, sym record.Symbol, end 
 func (s *State) place(sym record.Symbol, stream Stream, last *record.Record) {
 	if last.Type == record.TypeDelisting {
 		delete(s.Streams, sym)
-		s.Formers.Add(sym, FormerOf(stream, last.Delisting()))
+		s.Formers.Add(sym, FormerOf(last.Delisting()))
 	} else {
 		s.Streams[sym] = stream
 	}
