@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
 	"github.com/parquet-go/parquet-go"
 
 	"github.com/countinghouse/countinghouse/lake/laketest"
@@ -51,6 +52,7 @@ func exportAsV04(t *testing.T, l *warehouse.Lake, records []record.Record) {
 	var batch tables.Batch
 	batch.Reset(records[0].GlobalSeq - 1)
 	batch.Add(laketest.Refs(records), 0)
+	others := make(map[*tables.Table]*table.Table)
 	for _, of := range []*tables.Table{tables.CashMovements, tables.Trades, tables.OrderNames, tables.TermsTable} {
 		loaded, err := l.Make(t.Context(), of, 0)
 		check(err)
@@ -69,11 +71,16 @@ func exportAsV04(t *testing.T, l *warehouse.Lake, records []record.Record) {
 		}
 		const named = "countinghouse.named"
 		before := iceberg.Properties{named: loaded.Properties()[named]}
-		loaded, err = warehouse.Append(t.Context(), loaded, warehouse.State{Through: batch.Through}, files...)
+		state := warehouse.State{Through: batch.Through}
+		if of == tables.TermsTable {
+			loaded, err = warehouse.Complete(t.Context(), loaded, state, others, files...)
+		} else {
+			loaded, err = warehouse.Append(t.Context(), loaded, state, files...)
+		}
 		check(err)
 		tx := loaded.NewTransaction()
 		check(tx.SetProperties(before))
-		_, err = tx.Commit(t.Context())
+		others[of], err = tx.Commit(t.Context())
 		check(err)
 	}
 }
