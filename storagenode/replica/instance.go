@@ -306,12 +306,14 @@ func (r *Replica) beginToLead() {
 func (r *Replica) setFirstInstruments() error {
 	r.ownedMu.Lock()
 	defer r.ownedMu.Unlock()
-	if view, err := r.Read(r.ctx, true); err == nil {
-		assigned := view.Shard.Assigned()
-		view.Release()
-		if assigned {
-			return nil
-		}
+	view, err := r.Read(r.ctx, true)
+	if err != nil {
+		return err
+	}
+	assigned := view.Shard.Assigned()
+	view.Release()
+	if assigned {
+		return nil
 	}
 	return r.proposeOwned(r.ctx, r.cfg.Instruments)
 }
