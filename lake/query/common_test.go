@@ -248,6 +248,16 @@ func TestTheCommonView(t *testing.T) {
 		}
 	})
 
+	t.Run("a cluster that was made anew is taken up", func(t *testing.T) {
+		c, _ := commonView(t, clusters.Cluster{Name: "a", Shards: coin.Shards})
+		must(c.engine.Clusters.Clusters()[0].Client()).Expect("00000000000000aa@0") // the history before
+		wait.Limit(time.Minute).NoError(t, "it is read", func() error {
+			_, err := c.Prepare(ctx, countTrades, nil)
+			return err
+		})
+		expect(t, c, map[string]string{countTrades: "3"})
+	})
+
 	t.Run("silent shards are given up early", func(t *testing.T) {
 		must(0, coinWriter.Close())
 		err := drain(t, c, countTrades)

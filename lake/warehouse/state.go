@@ -32,6 +32,8 @@ type State struct {
 	History lineage.Name
 	// ID identifies the lake; see LakeID. Commits ignore it.
 	ID string
+	// Marks is how many of the last records are known to be sequence marks. Only Complete uses it.
+	Marks uint64
 	// Level is the highest feature level among the records of a commit. Only Complete uses it.
 	Level feature.Level
 }
@@ -47,6 +49,9 @@ func (s State) names() iceberg.Properties {
 
 const (
 	lastProperty = "countinghouse.last"
+	// marksProperty is "MARKS THROUGH", for package lakehead. It is void unless THROUGH is the lake's end, because
+	// earlier releases append without it.
+	marksProperty = "countinghouse.marks"
 	// eachProperty, followed by a table's name, is the global sequence number up to which
 	// that table is complete.
 	eachProperty = "countinghouse.through."
@@ -129,10 +134,23 @@ func (l *Lake) Contents(ctx context.Context, last *table.Table) (s State, all []
 	return s, all, nil
 }
 
+// marksAtEnd adds the marks with which the lake has ended so far, if only marks have followed.
+func marksAtEnd(last *table.Table, s State) uint64 {
+	var marks, through uint64
+	_, err := fmt.Sscan(last.Properties()[marksProperty], &marks, &through)
+	before, _ := Through(last) // the commit reports the error
+	isCurrent := err == nil && through == before
+	if !isCurrent || s.Through-before > s.Marks {
+		return s.Marks
+	}
+	return marks + s.Through - before
+}
+
 // Complete commits t, the last table in commit order, and marks the whole lake as complete up to s.Through. others
 // holds the current versions of the tables that were committed since t's previous commit.
 func Complete(ctx context.Context, t *table.Table, s State, others map[*tables.Table]*table.Table, files ...File) (*table.Table, error) {
 	notes := s.names()
+	notes[marksProperty] = fmt.Sprintf("%d %d", marksAtEnd(t, s), s.Through)
 	for other, loaded := range others {
 		through, err := Through(loaded)
 		if err != nil {

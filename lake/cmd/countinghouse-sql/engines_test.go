@@ -265,7 +265,7 @@ func TestSeveralEnginesHaveOneView(t *testing.T) {
 		check(t, clusters.Put(v.at.Clusters, clusters.Cluster{Name: name, Lake: name + "/lake"}))
 	}
 	v.start("")
-	check(t, v.checkNoTrade(time.Now().Format(time.RFC3339Nano)))
+	check(t, v.checkNoTrade(v.position, "futures"), v.checkNoTrade(time.Now().Format(time.RFC3339Nano)))
 	if err := v.checkNoTrade(v.position, "options"); !errors.Is(err, countinghouse.ErrTrimmed) {
 		t.Errorf("the consumer is not told what it lacks: %v", err)
 	}
