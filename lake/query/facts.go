@@ -45,7 +45,8 @@ type asset struct {
 // settledDay is a trading day that has ended.
 type settledDay struct {
 	date     int64 // days since 1970
-	ends     int64 // microseconds since 1970
+	firstAt  int64 // the time of its first settlement, in microseconds since 1970
+	ends     int64 // that of its last one
 	firstSeq int64 // no settlement of the day has a lower global sequence number
 }
 
@@ -79,6 +80,7 @@ type dayEnds map[int64]settledDay
 func (days dayEnds) add(d settledDay) {
 	if known, ok := days[d.date]; ok {
 		d.ends, d.firstSeq = max(d.ends, known.ends), min(d.firstSeq, known.firstSeq)
+		d.firstAt = min(d.firstAt, known.firstAt)
 	}
 	days[d.date] = d
 }
@@ -131,7 +133,8 @@ func (k *facts) addRecord(r *record.Record) {
 	case record.TypeSettlement, record.TypeEngineSettlement:
 		day := int(r.Settlement().Day)
 		date := time.Date(day/10000, time.Month(day/100%100), day%100, 0, 0, 0, 0, time.UTC)
-		k.addDay(settledDay{clock.Date(date.UnixMicro()), time.Unix(0, r.Time).UnixMicro(), int64(r.GlobalSeq)}, r.Settlement().Final == 0)
+		at := time.Unix(0, r.Time).UnixMicro()
+		k.addDay(settledDay{clock.Date(date.UnixMicro()), at, at, int64(r.GlobalSeq)}, r.Settlement().Final == 0)
 	}
 }
 
@@ -173,7 +176,7 @@ func (k *facts) addBounds(t *tables.Table, f *warehouse.File) bool {
 		return f.AllNull("quote")
 	case tables.Settlements:
 		first, last, dated := f.Range("day")
-		_, ends, timed := f.Range("time")
+		firstAt, ends, timed := f.Range("time")
 		if !dated || !timed || first != last {
 			return false
 		}
@@ -182,7 +185,7 @@ func (k *facts) addBounds(t *tables.Table, f *warehouse.File) bool {
 		if decimals, _, _ := f.Range("final_price_decimals"); decimals > 0 && !isUniform { // the exchange's daily ones have none
 			return false
 		}
-		k.addDay(settledDay{first, ends, int64(f.First)}, allFinal == 0)
+		k.addDay(settledDay{first, firstAt, ends, int64(f.First)}, allFinal == 0)
 	}
 	return true
 }
@@ -257,6 +260,9 @@ func (k *facts) settledThrough(seq uint64) settledDays {
 	}
 	days := slices.SortedFunc(maps.Values(ends), func(a, b settledDay) int { return cmp.Compare(a.date, b.date) })
 	days = slices.DeleteFunc(days, func(d settledDay) bool { return d.firstSeq > int64(seq) })
+	if k.foreign {
+		days = inTurn(days)
+	}
 	for i := 1; i < len(days); i++ {
 		days[i].ends = max(days[i].ends, days[i-1].ends)
 	}

@@ -28,6 +28,8 @@ CREATE OR REPLACE TEMP MACRO internal_as_shown(x) AS CASE WHEN typeof(x) = 'DOUB
 CREATE OR REPLACE TEMP MACRO internal_rounded(shown, plain) AS coalesce(cast_to_type(shown::VARCHAR, plain), plain);
 CREATE OR REPLACE TEMP MACRO internal_round(x, n) AS list_transform([x], lambda v: internal_rounded(round(internal_as_shown(v), n), round(v, n)))[1];
 CREATE OR REPLACE TEMP MACRO internal_trunc(x, n) AS list_transform([x], lambda v: internal_rounded(trunc(internal_as_shown(v), n), trunc(v, n)))[1];
+CREATE OR REPLACE TEMP MACRO internal_with_cents(x) AS CASE WHEN typeof(x) = 'DOUBLE' AND abs(TRY_CAST(x AS DOUBLE)) >= 1e13
+  THEN error('a quotient has 15 reliable digits, too few for the cents of ' || x::VARCHAR || chr(10) || 'Multiply instead, as by 0.01, or leave it a float.') ELSE x END;
 `
 
 // needsExactQuotients reports whether the last bit of a quotient matters. It does if the statement rounds, and in
@@ -39,7 +41,7 @@ func (f *findings) needsExactQuotients() bool {
 }
 
 // quotientForms has a macro for each of quotientCalls, and then the operand for a cast to DECIMAL.
-const quotientForms = "internal_divide(), internal_divide_whole(), internal_round(), internal_trunc(), replace_type(hole, NULL::DOUBLE, NULL::VARCHAR)"
+const quotientForms = "internal_divide(), internal_divide_whole(), internal_round(), internal_trunc(), replace_type(internal_with_cents(hole), NULL::DOUBLE, NULL::VARCHAR)"
 
 var quotientCalls = []string{"/", "//", "round", "trunc"}
 
