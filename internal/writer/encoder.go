@@ -156,7 +156,7 @@ func (e Stager[D]) Trade(t *Trade[D], kind record.Type) {
 	makerFee, takerFee := Decimal(t.MakerFee), Decimal(t.TakerFee)
 	b.MakerFee, b.TakerFee = makerFee.Units, takerFee.Units
 	if !e.minor(makerFee) || !e.minor(takerFee) {
-		b.MakerFee, b.TakerFee = e.amount("MakerFee", makerFee), e.amount("TakerFee", takerFee)
+		b.MakerFee, b.TakerFee = e.fee("MakerFee", makerFee), e.fee("TakerFee", takerFee)
 	}
 }
 
@@ -360,6 +360,15 @@ func (e *Encoder) anyTicks(field string, price Decimal) int64 {
 // minor is the inlined fast path of amount: if it is true, the result is d.Units.
 func (e *Encoder) minor(d Decimal) bool {
 	return d.Scale == e.money.decimals && uint64(d.Units>>59+1) <= 1 || d.Units == 0 // ±2^59 is within unitsMax
+}
+
+// fee is amount for a fee, which may be finer if it names its asset.
+func (e *Encoder) fee(field string, fee Decimal) int64 {
+	units, exact := rescale(fee, e.money.decimals)
+	if !exact {
+		e.refuse("%s %s: use a multiple of %s, of at most %d digits, or keep it exact by naming its asset in %[1]sAsset", field, fee, e.money, digitsMax)
+	}
+	return units
 }
 
 func (e *Encoder) amount(field string, amount Decimal) int64 {

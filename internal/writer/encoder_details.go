@@ -157,12 +157,12 @@ func (e *Encoder) stageFee(event int, kind record.AssetKind, asset string, fee D
 		field, assetField, topic, account, inCurrency = "TakerFee", "TakerFeeAsset", record.TopicTakerAsset, trade.TakerAccount, &trade.TakerFee
 	}
 	if asset == "" && wide == "" {
-		*inCurrency = e.amount(field, fee)
+		*inCurrency = e.fee(field, fee)
 		return
 	}
 	amount := e.assetAmount(field, fee, wide)
 	if fee = (Decimal{Units: amount.low, Scale: amount.decimals}); asset == "" {
-		if *inCurrency = e.amount(field, fee); amount.high != 0 {
+		if *inCurrency = e.fee(field, fee); amount.high != 0 {
 			e.refuse("%s %s: a fee of over %d digits must name its asset", field, strings.Clone(wide), digitsMax)
 		}
 		return

@@ -71,7 +71,7 @@ func (m *merge) checkListed() error {
 	}
 	for _, name := range m.req.Clusters {
 		if !slices.Contains(listed, name) {
-			return status.Errorf(codes.NotFound, "clusters: %.70q is unknown to the feed: there are %s", name, strings.Join(listed, ", "))
+			return status.Errorf(codes.NotFound, "clusters: %.70q is unknown to the feed: there are %s; imports and other sqlOnly clusters are not in it", name, strings.Join(listed, ", "))
 		}
 	}
 	for _, name := range m.at.names() {

@@ -13,7 +13,13 @@ import (
 
 // MayBegin is succession.Config.MayBegin. It fails unless the lake and the other site are known to have no records: empty
 // shards beside them are what a lost site looks like.
-func (d *Driver) MayBegin(ctx context.Context) (err error) {
+func (d *Driver) MayBegin(ctx context.Context) error {
+	err := d.checkOthersEmpty(ctx)
+	d.report(beginProblem, err)
+	return err
+}
+
+func (d *Driver) checkOthersEmpty(ctx context.Context) (err error) {
 	if d.Lake != nil {
 		_, err = d.checkEmpty(ctx, d.Lake.Source, "the lake of the exporter at "+d.Lake.Address,
 			"restore the shards from it, with spec.restore or \"countinghouse restore\", or give a new venue a new lake")
@@ -25,7 +31,6 @@ func (d *Driver) MayBegin(ctx context.Context) (err error) {
 			err = otherErr
 		}
 	}
-	d.report(beginProblem, err)
 	return err
 }
 
@@ -53,14 +58,27 @@ func (d *Driver) awaitBeginning(ctx context.Context) (follows bool) {
 		if d.mustFollow(own, false) {
 			return true
 		}
-		if own.GetEnd() > 0 || d.MayBegin(ctx) == nil {
+		if own.GetEnd() > 0 {
 			return false
 		}
+		err := d.checkOthersEmpty(ctx)
+		if err == nil || d.isRestored(ctx) {
+			return false
+		}
+		d.report(beginProblem, err)
 		if ends, _ := d.Storage().ReadEnds(ctx); ends.GlobalSeq() > 0 { // it waits for a restore that is under way
 			return false
 		}
 	}
 	return false
+}
+
+// isRestored reports whether the shards soon say that they have records. After a restore, their journal has none.
+func (d *Driver) isRestored(ctx context.Context) bool {
+	ctx, cancel := d.Host.WithTimeout(ctx, answerWait)
+	defer cancel()
+	ends, _ := d.Storage().ReadEnds(ctx)
+	return ends.GlobalSeq() > 0
 }
 
 // Refusal returns why this process takes no requests, or "" if the site is no reason.

@@ -399,7 +399,7 @@ func (s *start) settle(ctx context.Context) error {
 	if s.plan.history, err = s.plan.history.Branch(s.Host.Random(), fork); err != nil {
 		return err
 	}
-	s.Log.Warn("the history branches: later records of the old one no longer count", "after", fork, "history", s.plan.history)
+	s.Log.Warn("the history branches: if the old one has later records, they no longer count", "after", fork, "history", s.plan.history)
 	return s.relabel(Label{History: s.plan.history, Level: s.plan.level, Provisional: true})
 }
 
