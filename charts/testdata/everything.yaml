@@ -360,7 +360,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "deriv((max by (namespace, countinghouse_io_cluster) (countinghouse_exchange_published_records{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"} or countinghouse_writer_published_records{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}))[2m:])",
+              "expr": "deriv((max by (namespace, countinghouse_io_cluster) (countinghouse_exchange_published_records{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"} or countinghouse_writer_published_records{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}))[2m:15s])",
               "legendFormat": "{{namespace}}/{{countinghouse_io_cluster}}"
             }
           ]
@@ -688,7 +688,7 @@ data:
             {
               "refId": "A",
               "expr": "countinghouse_subscriber_lag_records{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}",
-              "legendFormat": "{{shard}}"
+              "legendFormat": "{{countinghouse_io_cluster}} {{shard}}"
             }
           ]
         },
@@ -726,7 +726,7 @@ data:
             {
               "refId": "A",
               "expr": "countinghouse_subscriber_lag_age_seconds{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}",
-              "legendFormat": "{{shard}}"
+              "legendFormat": "{{countinghouse_io_cluster}} {{shard}}"
             }
           ]
         },
@@ -807,7 +807,7 @@ data:
             {
               "refId": "A",
               "expr": "rate(countinghouse_subscriber_errors_total{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster\"}[1m])",
-              "legendFormat": "{{shard}}"
+              "legendFormat": "{{countinghouse_io_cluster}} {{shard}}"
             }
           ]
         },
@@ -1090,7 +1090,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "sum by (pod) (countinghouse_raft_leader{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"})",
+              "expr": "sum by (pod) (countinghouse_raft_leader{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster|\",countinghouse_io_shard=~\"$shard\"})",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -1128,8 +1128,8 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "sum by (countinghouse_io_shard) (rate(countinghouse_node_records_acknowledged_total{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}[1m]))",
-              "legendFormat": "{{countinghouse_io_shard}}"
+              "expr": "sum by (countinghouse_io_cluster, countinghouse_io_shard) (rate(countinghouse_node_records_acknowledged_total{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster|\",countinghouse_io_shard=~\"$shard\"}[1m]))",
+              "legendFormat": "{{countinghouse_io_cluster}} {{countinghouse_io_shard}}"
             }
           ]
         },
@@ -1166,8 +1166,8 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "histogram_quantile(0.99, sum by (le, countinghouse_io_shard) (rate(countinghouse_node_append_seconds_bucket{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}[1m])))",
-              "legendFormat": "p99 {{countinghouse_io_shard}}"
+              "expr": "histogram_quantile(0.99, sum by (le, countinghouse_io_cluster, countinghouse_io_shard) (rate(countinghouse_node_append_seconds_bucket{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster|\",countinghouse_io_shard=~\"$shard\"}[1m])))",
+              "legendFormat": "p99 {{countinghouse_io_cluster}} {{countinghouse_io_shard}}"
             }
           ]
         },
@@ -1204,7 +1204,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "countinghouse_raft_member_lag_entries{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
+              "expr": "countinghouse_raft_member_lag_entries{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster|\",countinghouse_io_shard=~\"$shard\"}",
               "legendFormat": "{{member}}"
             }
           ]
@@ -1242,7 +1242,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "histogram_quantile(0.99, sum by (le, pod) (rate(countinghouse_wal_fsync_seconds_bucket{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}[1m])))",
+              "expr": "histogram_quantile(0.99, sum by (le, pod) (rate(countinghouse_wal_fsync_seconds_bucket{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster|\",countinghouse_io_shard=~\"$shard\"}[1m])))",
               "legendFormat": "p99 {{pod}}"
             }
           ]
@@ -1280,7 +1280,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "countinghouse_raft_disk_free_bytes{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
+              "expr": "countinghouse_raft_disk_free_bytes{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster|\",countinghouse_io_shard=~\"$shard\"}",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -1318,7 +1318,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "countinghouse_raft_term{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
+              "expr": "countinghouse_raft_term{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster|\",countinghouse_io_shard=~\"$shard\"}",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -1356,7 +1356,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "countinghouse_store_table_bytes{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
+              "expr": "countinghouse_store_table_bytes{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster|\",countinghouse_io_shard=~\"$shard\"}",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -1394,17 +1394,17 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "countinghouse_raft_damaged{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
+              "expr": "countinghouse_raft_damaged{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster|\",countinghouse_io_shard=~\"$shard\"}",
               "legendFormat": "damaged {{pod}}"
             },
             {
               "refId": "B",
-              "expr": "countinghouse_raft_disk_full{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
+              "expr": "countinghouse_raft_disk_full{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster|\",countinghouse_io_shard=~\"$shard\"}",
               "legendFormat": "full {{pod}}"
             },
             {
               "refId": "C",
-              "expr": "countinghouse_replica_in_doubt{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
+              "expr": "countinghouse_replica_in_doubt{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster|\",countinghouse_io_shard=~\"$shard\"}",
               "legendFormat": "in doubt {{pod}}"
             }
           ]
@@ -1442,7 +1442,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "increase(countinghouse_replica_repairs_total{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}[1h]) > 0",
+              "expr": "increase(countinghouse_replica_repairs_total{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster|\",countinghouse_io_shard=~\"$shard\"}[1h]) > 0",
               "legendFormat": "{{what}} {{pod}}"
             }
           ]
@@ -1480,7 +1480,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "time() - (countinghouse_replica_scrub_completed_timestamp_seconds{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"} > 0)",
+              "expr": "time() - (countinghouse_replica_scrub_completed_timestamp_seconds{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster|\",countinghouse_io_shard=~\"$shard\"} > 0)",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -1518,7 +1518,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "rate(countinghouse_replica_scrubbed_bytes_total{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}[5m])",
+              "expr": "rate(countinghouse_replica_scrubbed_bytes_total{namespace=~\"$namespace\",countinghouse_io_cluster=~\"$cluster|\",countinghouse_io_shard=~\"$shard\"}[5m])",
               "legendFormat": "{{pod}}"
             }
           ]
