@@ -66,7 +66,7 @@ func (r *journalRead) step(ctx context.Context) (more <-chan struct{}, err error
 	if r.next > carriers.Last {
 		return more, nil
 	}
-	c := &chunker{server: r.server, stream: r, packed: true}
+	c := &chunker{server: r.server, stream: r, packed: true, isJournal: true}
 	if _, err := scanInto(c, view, frame.Stream, store.ScanOptions{FromSeq: r.next, ToSeq: carriers.Last}); err != nil {
 		return nil, retryTrimmed(err)
 	}

@@ -59,12 +59,21 @@ type chunker struct {
 	packed  bool   // buf is a record.PageList
 	buf     []byte
 	records int // in buf
+
+	isJournal bool
 }
+
+// journalShare makes a message of the journal about as large as a packed one of an instrument. Its carriers do not pack
+// again, and a reader gives up on a message that takes seconds to cross a slow link.
+const journalShare = 4
 
 // add copies the records, because a message outlives the memory that they are read from. It sends each message that
 // is full. from is the scan that has returned rs; it may be nil unless c.packed is set.
 func (c *chunker) add(rs []record.Record, from *store.Iterator) error {
 	full := c.server.opts.ChunkBytes / record.Size
+	if c.isJournal {
+		full = max(full/journalShare, 1)
+	}
 	for len(rs) > 0 {
 		if c.buf == nil {
 			expected := uint64(len(rs))

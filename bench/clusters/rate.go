@@ -15,8 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 )
 
-// memberBytesPerSecond is so low that eight clusters leave two cores partly idle. With half as much, a large message of the
-// journal outlasts its reader's patience.
+// memberBytesPerSecond is so low that eight clusters leave two cores partly idle.
 const memberBytesPerSecond = 200_000
 
 func compareRates(ctx context.Context, b *measure.Bench) error {

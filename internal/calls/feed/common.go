@@ -127,6 +127,7 @@ type clusterState struct {
 	tls    *identity.Source // nil for none
 	fault  error            // why it is absent
 	end    position         // when it last answered
+	passed int64            // the cluster's transactions before the last question
 	isUp   bool             // it has answered the last question
 }
 
@@ -162,10 +163,15 @@ func (c *Common) open(ctx context.Context, entry clusters.Cluster) *cluster {
 }
 
 // look asks a cluster for its end. An absent one is also tried with new connections: it may have been made anew, and a
-// client keeps to the history and the shards that it has met first.
+// client keeps to the history and the shards that it has met first. One that still delivers is only slow, and
+// new connections would drop what is on its way.
 func (c *Common) look(cl *cluster, state clusterState, log *slog.Logger) clusterState {
-	if state.fault != nil {
+	passed := cl.transactions.Load()
+	isDelivering := passed > state.passed
+	state.passed = passed
+	if state.fault != nil && !isDelivering {
 		fresh := c.connect(cl, log)
+		fresh.passed = passed
 		fresh.ask()
 		if fresh.fault == nil || state.origin == nil {
 			return fresh
