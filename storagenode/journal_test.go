@@ -2,6 +2,7 @@ package storagenode_test
 
 import (
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -149,4 +150,26 @@ func TestADeliveryIsOneEntry(t *testing.T) {
 	c.same("B", 10)
 	_, err = cl.AssignInstruments(t.Context(), shardName, []string{"A", "B", record.JournalStream})
 	wantRefusal(t, err, rpcerr.ErrInvalid)
+}
+
+// A reader waits only seconds for a message, however slow its link is.
+func TestTheJournalComesInSmallMessages(t *testing.T) {
+	c, _, s := journalCluster(t)
+	rs, random := transaction("A", 1, 60_000), rand.New(rand.NewPCG(1, 1))
+	for i := range rs {
+		rs[i].Time = random.Int64() // which does not pack
+	}
+	writeJournal(t, s, rs)
+	stream, err := storagepb.NewJournalClient(c.leader().conn()).Read(t.Context(), &storagepb.JournalReadRequest{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const messageBytesMax = 256 << 10
+	for total := 0; total <= messageBytesMax; {
+		message, err := stream.Recv()
+		if err != nil || len(message.Pages) > messageBytesMax {
+			t.Fatalf("after %d bytes, a message of %d: %v", total, len(message.GetPages()), err)
+		}
+		total += len(message.Pages)
+	}
 }
