@@ -160,7 +160,7 @@ func TestTheJournalComesInSmallMessages(t *testing.T) {
 		rs[i].Time = random.Int64() // which does not pack
 	}
 	writeJournal(t, s, rs)
-	stream, err := storagepb.NewJournalClient(c.leader().conn()).Read(t.Context(), &storagepb.JournalReadRequest{})
+	stream, err := storagepb.NewJournalClient(c.leader().conn()).Read(testContext(t), &storagepb.JournalReadRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
