@@ -127,7 +127,6 @@ type clusterState struct {
 	tls    *identity.Source // nil for none
 	fault  error            // why it is absent
 	end    position         // when it last answered
-	passed int64            // the cluster's transactions before the last question
 	isUp   bool             // it has answered the last question
 }
 
@@ -163,23 +162,26 @@ func (c *Common) open(ctx context.Context, entry clusters.Cluster) *cluster {
 }
 
 // look asks a cluster for its end. An absent one is also tried with new connections: it may have been made anew, and a
-// client keeps to the history and the shards that it has met first. One that still delivers is only slow, and
-// new connections would drop what is on its way.
+// client keeps to the history and the shards that it has met first.
 func (c *Common) look(cl *cluster, state clusterState, log *slog.Logger) clusterState {
-	passed := cl.transactions.Load()
-	isDelivering := passed > state.passed
-	state.passed = passed
-	if state.fault != nil && !isDelivering {
+	if state.fault != nil {
 		fresh := c.connect(cl, log)
-		fresh.passed = passed
 		fresh.ask()
-		if fresh.fault == nil || state.origin == nil {
+		isBetter := fresh.fault == nil && !state.isOnlySlow(fresh)
+		if isBetter || state.origin == nil {
 			return fresh
 		}
 		fresh.disconnect()
 	}
 	state.ask()
 	return state
+}
+
+// isOnlySlow reports whether a question has only waited too long, as it does behind the records on a full link. New
+// connections would then drop what is on its way.
+func (s *clusterState) isOnlySlow(fresh clusterState) bool {
+	hasSameHistory := s.end.history != "" && s.end.history == fresh.end.history
+	return hasSameHistory && errors.Is(s.fault, context.DeadlineExceeded)
 }
 
 // connect reads a cluster's files, and follows them for the state's life.
