@@ -199,6 +199,6 @@ func printCluster(p *output.Printer, path string, m *client.Map) {
 	}
 	p.Table([]string{"shard", "member", "address", "instruments"}, rows)
 	p.Line("\nshard map: %s", path)
-	p.Line("try:  countinghouse stats --shards %s", path)
+	p.Line("try:  countinghouse status --shards %s", path)
 	p.Line("Ctrl-C stops the nodes; the data stays.")
 }

@@ -6,7 +6,7 @@ var helpLayout = help.Layout{
 	Commands: []help.Group{
 		{Title: "Start here", Names: []string{"up", "import", "playground"}},
 		{Title: "Read records", Names: []string{"tail", "get", "scan"}},
-		{Title: "Check health", Names: []string{"stats", "verify", "journal", "probe"}},
+		{Title: "Check health", Names: []string{"status", "verify", "journal", "probe"}},
 		{Title: "Run one part", Names: []string{"sidecar", "feed", "cluster", "subscriber"}},
 		{Title: "Run a market on our exchange", Names: []string{"account", "order", "participant", "halt", "settle", "close-outs", "bust", "instruments"}},
 		{Title: "Change a cluster", Names: []string{"move", "assign", "handover", "retire", "revoke"}},
@@ -18,7 +18,7 @@ var helpLayout = help.Layout{
 		"import":         "--dir data BTCUSDT-trades-2025-01.zip",
 		"playground":     "",
 		"tail":           "--server 127.0.0.1:7070 -f",
-		"stats":          "--shards shards.yaml",
+		"status":         "--shards shards.yaml",
 		"sidecar":        "--engine spot --dir writer --shards shards.yaml",
 		"order":          "buy 1 IF2501 --price 3900 --account 100 --exchange 127.0.0.1:7070",
 		"move":           "IF2501 --to s2 --shards shards.yaml",

@@ -40,8 +40,8 @@ func newStats(s *settings) *cobra.Command {
 	var exchanges []string
 	var clustersFile string
 	cmd := &cobra.Command{
-		Use:     "stats",
-		Aliases: []string{"status"},
+		Use:     "status",
+		Aliases: []string{"stats"},
 		Short:   "Show each shard's leader, members and streams, and the roles of exchanges",
 		Long: "Show each shard's leader, members and streams, the backup, and the roles of exchanges.\n\n" +
 			"Exits with 1 if a shard has no leader, the backup needs attention, no --exchange answers, or a takeover waits.\n" +
