@@ -41,7 +41,7 @@ const (
 
 func writeLasting(b *strings.Builder, r *measure.Report) {
 	writeGrid(b, r, []string{WholePipe, Untrimmed, PackedNATS}, []column{
-		{"Records/s for ten minutes", TenMinutes, rate}, {"For one minute", LastingRate, rate}, {"Processor time per record", LastingRate, processorTime},
+		{"Records/s for ten minutes", TenMinutes, rate}, {"For one minute", LastingRate, rate}, {"Processor time per record in that minute", LastingRate, processorTime},
 		{"At 50,000/s: p50 until durable", OfferedRecords, p50}, {"p99", OfferedRecords, p99},
 	})
 	writeRatio(b, "Over one minute, the rate with trimming is **%.2f times** that of NATS.", find(r, LastingRate, WholePipe), find(r, LastingRate, PackedNATS))
