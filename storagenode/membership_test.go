@@ -1,6 +1,7 @@
 package storagenode_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
@@ -131,12 +133,46 @@ func receiving(t *testing.T, leader *member, id string) *storagepb.SnapshotTrans
 	return nil
 }
 
+// pauseSnapshots makes each snapshot transfer wait after so many bytes, until resume is closed.
+func pauseSnapshots(bytes int, resume <-chan struct{}) grpc.DialOption {
+	return grpc.WithChainStreamInterceptor(func(
+		ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, begin grpc.Streamer, options ...grpc.CallOption,
+	) (grpc.ClientStream, error) {
+		stream, err := begin(ctx, desc, conn, method, options...)
+		if err != nil {
+			return nil, err
+		}
+		return &pausingStream{ClientStream: stream, bytesLeft: bytes, resume: resume}, nil
+	})
+}
+
+type pausingStream struct {
+	grpc.ClientStream
+	bytesLeft int
+	resume    <-chan struct{}
+}
+
+func (s *pausingStream) SendMsg(m any) error {
+	if s.bytesLeft < 0 {
+		select {
+		case <-s.resume:
+		case <-s.Context().Done():
+		}
+	}
+	if chunk, isSnapshot := m.(*storagepb.InstallSnapshotRequest); isSnapshot {
+		s.bytesLeft -= len(chunk.Data)
+	}
+	return s.ClientStream.SendMsg(m)
+}
+
 // Appends are acknowledged during a slow snapshot transfer. Sender and receiver both show
 // its progress. A restarted receiver need not receive again what it holds.
 func TestAppendsGoOnWhileASnapshotIsSent(t *testing.T) {
 	const pace = 1 << 20
+	resume := make(chan struct{})
 	c := newCluster(t, 3, func(cfg *replica.Config) {
 		patient(cfg)
+		cfg.Transport.DialOptions = []grpc.DialOption{pauseSnapshots(2*pace+pace/4, resume)}
 		cfg.Transport.SnapshotBytesPerSecond, cfg.Transport.SnapshotChunkBytes = pace, 64<<10
 		cfg.Store.TableBytesMax = 512 << 10
 	})
@@ -160,12 +196,13 @@ func TestAppendsGoOnWhileASnapshotIsSent(t *testing.T) {
 	last := write(t, leader, "A", 3, 2000, 10)
 	during := receiving(t, leader, "m3")
 	if during == nil || during.DoneBytes >= during.TotalBytes {
-		t.Fatalf("200 batches took longer than the transfer: %v", during)
+		t.Fatalf("the paused transfer has ended: %v", during)
 	}
 	if own := status(t, learner).Receiving; own == nil || own.Index != during.Index || own.TotalBytes != during.TotalBytes || own.DoneBytes == 0 {
 		t.Errorf("the learner says %v, the leader %v", own, during)
 	}
 	learner.stop()
+	close(resume)
 	learner.restart()
 	eventually(t, "the transfer goes on", func() bool {
 		leader = c.leader() // may have changed if the machine was too busy
