@@ -296,7 +296,15 @@ func TestSession(t *testing.T) {
 
 func TestSessionBounds(t *testing.T) {
 	f := start(t, Options{SessionDurableWaitsMax: 2, SessionAnswersMax: 4})
-	s := f.session(t)
+	// Each answer has its own deadline, because the time for all of them depends on the machine.
+	const silenceMax = 20 * time.Second
+	ctx, cancel := context.WithCancel(t.Context())
+	silence := time.AfterFunc(silenceMax, cancel)
+	defer silence.Stop()
+	s, err := f.entry.Session(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
 	durable := buy()
 	durable.Durable = true
 	for id := uint64(1); id <= 3; id++ {
@@ -325,6 +333,7 @@ func TestSessionBounds(t *testing.T) {
 	time.Sleep(50 * time.Millisecond)
 	for id := uint64(1); id <= many; id++ {
 		expect(t, s, id, rejected)
+		silence.Reset(silenceMax)
 	}
 	if _, err := s.Recv(); !errors.Is(err, io.EOF) {
 		t.Errorf("at the end: %v", err)
