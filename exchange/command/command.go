@@ -77,7 +77,8 @@ func New() *cobra.Command {
 			"It first recovers: it delivers what the outbox holds, rebuilds books and accounts from the shards, and\n" +
 			"compares them with the last known state. It prints one line when it takes orders, and logs to standard\n" +
 			"error. On SIGTERM, SIGINT or SIGHUP it stops taking orders, delivers what it can, saves its state and exits.",
-		Example: "  countinghouse cluster up --data-dir local    # in another terminal\n" +
+		Example: "  # Each needs a terminal.\n" +
+			"  countinghouse cluster up --data-dir local\n" +
 			"  exchange --shards local/shards.yaml --outbox outbox --listen 127.0.0.1:7070",
 		Version: version.String(),
 		Args:    program.FlagsOnly,
