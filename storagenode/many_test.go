@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -64,25 +65,42 @@ func TestTenThousandInstrumentsReachALearner(t *testing.T) {
 	takeSnapshot(t, leader)
 	write(t, leader, names[0], 2, 100, 1) // so that the log begins after the snapshot
 	takeSnapshot(t, leader)
+	written, _ := leader.running.Load().replica.Applied()
 	learner := c.join("m1")
 	if _, err := leader.admin().AddLearner(testContext(t), &storagepb.AddLearnerRequest{Id: "m1", Address: learner.address}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the learner holds all instruments", func() bool {
-		held, err := learner.query().Instruments(testContext(t), &storagepb.InstrumentsRequest{Stale: true})
-		if err != nil || len(held.Instruments) != n {
-			return false
+	awaitApplied(t, learner, written)
+	held, err := learner.query().Instruments(testContext(t), &storagepb.InstrumentsRequest{Stale: true})
+	if err != nil || len(held.Instruments) != n {
+		t.Fatalf("the learner holds %d of %d instruments: %v", len(held.GetInstruments()), n, err)
+	}
+	for _, st := range held.Instruments {
+		if st.LastSeq == 0 {
+			t.Fatalf("the learner has no record of %v", st)
 		}
-		for _, st := range held.Instruments {
-			if st.LastSeq == 0 {
-				return false
-			}
-		}
-		return true
-	})
+	}
 	if status(t, learner).SnapshotIndex == 0 {
 		t.Error("the learner got no snapshot")
 	}
 	c.same(names[n-1], 1)
 	c.same(names[0], 101)
+}
+
+// awaitApplied waits until a member has applied a log index. A large snapshot takes seconds of processor time, of which a
+// busy machine gives a test a small share, so the limit is only there to end a hang.
+func awaitApplied(t *testing.T, m *member, index uint64) {
+	t.Helper()
+	hung := time.After(3 * time.Minute)
+	for {
+		applied, changed := m.running.Load().replica.Applied()
+		if applied >= index {
+			return
+		}
+		select {
+		case <-changed:
+		case <-hung:
+			t.Fatalf("%s has applied %d of %d entries", m.id, applied, index)
+		}
+	}
 }
