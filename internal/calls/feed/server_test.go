@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -60,6 +61,22 @@ func TestALargeTransactionArrivesWholeAndOnce(t *testing.T) {
 	})
 	if err != nil || !slices.Equal(sizes, []int{0, largeEvents}) {
 		t.Error(sizes, err)
+	}
+}
+
+func TestAServerWithoutAFeedIsNamed(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := grpc.NewServer()
+	go s.Serve(l)
+	defer s.Stop()
+	address := l.Addr().String()
+	c, _ := OfServers([]string{address}, nil, slog.New(slog.DiscardHandler))
+	err = c.Follow(t.Context(), &feedpb.FollowRequest{After: Now}, func(*feedpb.Transaction) error { return nil })
+	if status.Code(err) != codes.Unimplemented || !strings.HasPrefix(status.Convert(err).Message(), address+" serves no feed") {
+		t.Error(err)
 	}
 }
 

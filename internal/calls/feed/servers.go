@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -48,7 +49,16 @@ func (s *servers) call(ctx context.Context, address string, req *feedpb.FollowRe
 		return err
 	}
 	defer conn.Close()
-	return receive(ctx, conn, req, yield)
+	err = receive(ctx, conn, req, yield)
+	if lacksService(err) {
+		return status.Errorf(codes.Unimplemented, `%s serves no feed: name a gateway, a sidecar, "countinghouse up" or "countinghouse feed", not an exchange or a storage node`, address)
+	}
+	return err
+}
+
+// lacksService reports whether gRPC itself has refused a call, because the server is of another kind.
+func lacksService(err error) bool {
+	return status.Code(err) == codes.Unimplemented && strings.HasPrefix(status.Convert(err).Message(), "unknown service")
 }
 
 // compare fails if two servers refuse each other's position. One refusal proves nothing: a replica may lag. A server that
