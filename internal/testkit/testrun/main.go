@@ -42,6 +42,8 @@ func main() {
 		steps = ciSteps(*shards)
 	case *rest:
 		steps = restSteps()
+	case *hard == 0:
+		wakeLessOften()
 	}
 	var err error
 	switch {
