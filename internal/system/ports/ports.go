@@ -69,17 +69,30 @@ func (p *Set) Claim(address string) bool {
 	}
 	// The claim is a socket in the abstract namespace (unix(7)), whose name ends with the process.
 	name := "@countinghouse/" + address
-	var l net.Listener
 	if err = syscall.Bind(fd, &syscall.SockaddrUnix{Name: name}); err == nil {
-		l, err = net.Listen("tcp", address)
+		err = tryListening(address)
 	}
 	if err != nil {
 		_ = syscall.Close(fd)
 		return false
 	}
-	_ = l.Close() // if another program takes the port now, the real listener reports it
 	p.note(name, fd)
 	return true
+}
+
+// tryListening leaves the port free. If another program takes it then, the real listener reports that.
+func tryListening(address string) error {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return err
+	}
+	defer l.Close()
+	socket, err := l.(*net.TCPListener).SyscallConn()
+	if err != nil {
+		return err
+	}
+	// Closing is not enough: a child process that is just starting has a copy of the socket, which would go on listening.
+	return socket.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RDWR) })
 }
 
 // hold reserves an address. If shared, other sockets may be bound to it without

@@ -3,6 +3,8 @@ package ports
 import (
 	"errors"
 	"net"
+	"os/exec"
+	"sync"
 	"syscall"
 	"testing"
 )
@@ -122,5 +124,35 @@ func TestClaim(t *testing.T) {
 	l.Close()
 	if !second.Claim(address) {
 		t.Error("not claimed although it is free")
+	}
+}
+
+// A new process has copies of all its parent's sockets until its own program runs.
+func TestAClaimedPortIsFreeWhileProcessesStart(t *testing.T) {
+	var starting sync.WaitGroup
+	t.Cleanup(starting.Wait)
+	done := make(chan struct{})
+	starting.Go(func() {
+		defer close(done)
+		for range 100 {
+			if err := exec.Command("true").Run(); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	address := For(t)
+	for {
+		var p Set
+		isClaimed := p.Claim(address)
+		err := p.hold(address, true) // binds as a server does
+		p.Release()
+		if isClaimed && err != nil {
+			t.Fatal(err)
+		}
+		select {
+		case <-done:
+			return
+		default:
+		}
 	}
 }

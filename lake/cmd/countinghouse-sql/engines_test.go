@@ -45,7 +45,10 @@ type venueRig struct {
 	ctx         context.Context
 	dir, ledger string
 	up          *exec.Cmd
-	at          struct{ GRPC, SQL, Clusters string }
+	at          struct {
+		GRPC, SQL, Clusters string
+		Missing             []string
+	}
 
 	made     map[string]int // trades by cluster
 	position string         // the consumer's
@@ -63,6 +66,9 @@ func (v *venueRig) start(flags string) {
 	printed, err := v.up.StdoutPipe()
 	check(v.T, err, v.up.Start())
 	check(v.T, json.NewDecoder(printed).Decode(&v.at))
+	if len(v.at.Missing) > 0 {
+		v.Fatalf("up has started in part: %q", v.at.Missing)
+	}
 }
 
 func (v *venueRig) stop() { check(v.T, v.up.Process.Signal(syscall.SIGINT), v.up.Wait()) }
