@@ -5,6 +5,8 @@
 //
 //	go test ./internal/testkit/samples -run TestSamples -record NAME -programs DIR/bin
 //	go -C lake test ./cmd/exporter -run TestSamples -record NAME -programs DIR/bin
+//
+// The second command records both the exchange's lake and the directories of up.
 package samples
 
 import (
@@ -18,18 +20,13 @@ import (
 	"testing"
 )
 
-//go:embed testdata/*.zip
+//go:embed testdata/*.zip testdata/up/*.zip
 var archives embed.FS
 
 // Each runs test for every sample in parallel. dir is a copy of the sample's files.
 func Each(t *testing.T, test func(t *testing.T, dir string)) {
 	t.Helper()
-	entries, err := archives.ReadDir("testdata")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, e := range entries {
-		name := strings.TrimSuffix(e.Name(), ".zip")
+	for _, name := range namesIn(t, "testdata") {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(t, Unpack(t, name))
@@ -37,8 +34,27 @@ func Each(t *testing.T, test func(t *testing.T, dir string)) {
 	}
 }
 
+func namesIn(t *testing.T, dir string) (names []string) {
+	t.Helper()
+	entries, err := archives.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range entries {
+		if name, isArchive := strings.CutSuffix(e.Name(), ".zip"); isArchive {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // Unpack returns a directory with a copy of the named sample.
 func Unpack(t *testing.T, name string) string {
+	t.Helper()
+	return unpack(t, open(t, name))
+}
+
+func open(t *testing.T, name string) fs.FS {
 	t.Helper()
 	b, err := archives.ReadFile("testdata/" + name + ".zip")
 	if err != nil {
@@ -48,6 +64,11 @@ func Unpack(t *testing.T, name string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return files
+}
+
+func unpack(t *testing.T, files fs.FS) string {
+	t.Helper()
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, files); err != nil {
 		t.Fatal(err)

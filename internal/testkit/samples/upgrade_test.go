@@ -38,6 +38,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 		{"155ac92", feature.Journal, feature.Journal},
 		{"c0d6e99", feature.Named, feature.Named},
 		{"88718c8", feature.Named, feature.Wide},
+		{"cf6c0aeb", feature.Named, feature.Lifecycle},
 	} {
 		t.Run(release.commit, func(t *testing.T) {
 			old := buildRelease(t, release.commit)

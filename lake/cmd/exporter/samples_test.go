@@ -68,9 +68,14 @@ func shardsWith(t *testing.T, records []record.Record) (shards *laketest.Shards,
 }
 
 func recordLake(t *testing.T) {
-	bucket := sampleBucket(t)
 	_, file := shardsWith(t, sampleRecords(t, samples.Unpack(t, *recordAs)))
-	cmd := exec.Command(filepath.Join(*programs, "exporter"), "--shards", file, "--lake", sampleLake, "--once")
+	samples.Pack(t, filepath.Join("testdata", *recordAs+".zip"), exportToBucket(t, "--shards", file))
+}
+
+// exportToBucket has the release's exporter write sampleLake, and returns the bucket's objects.
+func exportToBucket(t *testing.T, source ...string) fs.FS {
+	bucket := sampleBucket(t)
+	cmd := exec.Command(filepath.Join(*programs, "exporter"), append(source, "--lake", sampleLake, "--once")...)
 	cmd.Stderr = t.Output()
 	check(t, cmd.Run())
 	files := fstest.MapFS{}
@@ -84,7 +89,7 @@ func recordLake(t *testing.T) {
 		check(t, err)
 		files[o.Key] = &fstest.MapFile{Data: b, Mode: 0o644}
 	}
-	samples.Pack(t, filepath.Join("testdata", *recordAs+".zip"), files)
+	return files
 }
 
 // The lake of each release is restored to the state of its records, and takes further trades. So do its copies.
