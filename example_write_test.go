@@ -37,7 +37,7 @@ func ExampleOpenWriter() {
 	if err := w.WaitDurable(ctx); err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println("durable through", w.Sequence())
+	fmt.Println("durable through", w.DurableSequence())
 	// Output: durable through 1
 }
 

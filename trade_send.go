@@ -8,38 +8,24 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/calls/batch"
+	"github.com/countinghouse/countinghouse/internal/calls/outcome"
 	"github.com/countinghouse/countinghouse/internal/calls/resend"
 	"github.com/countinghouse/countinghouse/internal/calls/wire"
 )
 
-// sending repeats the requests of one call of a Trader until their outcomes are known. It is reused.
+// sending repeats the requests of one call of a Trader until their outcomes are known. It is the call's outcome.Exchange,
+// and is reused.
 type sending struct {
-	trader   *Trader
-	deadline time.Time // zero if the context has one
-	ended    error     // why there was no further attempt, if time was over
-	requests []orderRequest
-	open     []*orderRequest // of the present attempt
-	calls    []batch.Call
-	texts    wire.Texts
-}
-
-// orderRequest is an order, amend or cancel, and what is known of its outcome.
-type orderRequest struct {
-	message       proto.Message
-	order         pb.SubmitRequest // the message of an order
-	id, sentAfter uint64
-	durable       bool
-
-	mayHaveRun bool
-	isOpen     bool  // another attempt may settle it
-	err        error // in place of the answer
-	answer     pb.OrderResponse
+	outcome.Call
+	trader *Trader
+	ended  error // why there was no further attempt, if time was over
+	texts  wire.Texts
 }
 
 var (
@@ -48,33 +34,36 @@ var (
 	errResendWithoutID = errors.New("countinghouse: Resend needs the ClientOrderID of the first attempt")
 )
 
-func (t *Trader) newSending(requests int) *sending {
+func (t *Trader) newSending(ctx context.Context, requests int) *sending {
 	s := sendings.Get().(*sending)
-	s.trader, s.deadline, s.ended = t, time.Time{}, nil
-	s.requests = slices.Grow(s.requests[:0], requests)
+	s.trader, s.Deadline, s.ended = t, time.Time{}, nil
+	if _, has := ctx.Deadline(); !has {
+		s.Deadline = time.Now().Add(requestTimeout)
+	}
+	s.Requests = slices.Grow(s.Requests[:0], requests)
 	return s
 }
 
 func (s *sending) release() {
-	if len(s.requests) <= batch.CallsMax {
+	if len(s.Requests) <= batch.CallsMax {
 		sendings.Put(s)
 	}
 }
 
-// add returns a new request, which still needs its message.
-func (s *sending) add(id uint64, isResend, durable bool) *orderRequest {
-	s.requests = append(s.requests, orderRequest{id: id, durable: durable, mayHaveRun: isResend, isOpen: true, err: batch.ErrNotRun})
-	q := &s.requests[len(s.requests)-1]
+// add returns a new request, which still needs its message, and the value for its sent_after_global_seq.
+func (s *sending) add(id uint64, isResend, durable bool) (q *outcome.Request, sentAfter uint64) {
+	s.Requests = append(s.Requests, outcome.Request{ID: id, Durable: durable, MayHaveRun: isResend, IsOpen: true, Err: batch.ErrNotRun})
+	q = &s.Requests[len(s.Requests)-1]
 	switch {
 	case isResend && id == 0:
-		q.isOpen, q.err = false, errResendWithoutID
+		q.IsOpen, q.Err = false, errResendWithoutID
 	case id == 0:
-		q.id = s.trader.nextID()
+		q.ID = s.trader.nextID()
 	}
 	if !isResend {
-		q.sentAfter = s.trader.durable.Load()
+		sentAfter = s.trader.durable.Load()
 	}
-	return q
+	return q, sentAfter
 }
 
 // text returns a price as the protocol has it, or "" for nil.
@@ -86,97 +75,73 @@ func (s *sending) text(price *Decimal) string {
 	return s.texts.String(price.appendTo(room[:0]))
 }
 
-// runOne runs a lone request, and releases s.
-func (s *sending) runOne(ctx context.Context) (OrderResponse, error) {
+// runOne runs a lone request of an account, and releases s.
+func (s *sending) runOne(ctx context.Context, account uint64) (OrderResponse, error) {
 	defer s.release()
 	s.run(ctx)
-	return s.result(0)
+	return s.result(0, account)
 }
 
 func (s *sending) run(ctx context.Context) {
-	if _, has := ctx.Deadline(); !has {
-		s.deadline = time.Now().Add(requestTimeout)
-	}
-	err := resend.Loop{Until: s.deadline}.Do(ctx, s.attempt)
+	err := resend.Loop{Until: s.Deadline}.Do(ctx, func(ctx context.Context) error { return s.Attempt(ctx, s) })
+	s.Finish()
 	s.ended = ctx.Err()
 	if s.ended == nil && err != nil && resend.Unanswered(err) {
 		s.ended = context.DeadlineExceeded
 	}
 }
 
-// attempt sends the open requests. If any stays open, it returns the error of the first.
-func (s *sending) attempt(ctx context.Context) error {
+// Do implements outcome.Exchange.
+func (s *sending) Do(ctx context.Context, deadline time.Time, calls []batch.Call) {
 	conn := s.trader.batches
-	if len(s.requests) > 1 {
+	if len(s.Requests) > 1 {
 		conn = s.trader.ordered
-		if err := s.keepOrder(ctx); err != nil {
-			return err
-		}
 	}
-	s.open, s.calls = s.open[:0], s.calls[:0]
-	for i := range s.requests {
-		if q := &s.requests[i]; q.isOpen {
-			s.open, s.calls = append(s.open, q), append(s.calls, q.call())
-		}
-	}
-	var firstOpen error
-	for from := 0; from < len(s.calls) && firstOpen == nil; from += batch.CallsMax {
-		to := min(from+batch.CallsMax, len(s.calls))
-		conn.Do(ctx, s.deadline, s.calls[from:to])
-		for i := from; i < to; i++ {
-			s.open[i].take(&s.calls[i])
-			if s.open[i].isOpen && firstOpen == nil {
-				firstOpen = s.open[i].err
-			}
-		}
-	}
-	return firstOpen
+	conn.Do(ctx, deadline, calls)
 }
 
-func (q *orderRequest) call() batch.Call {
-	switch m := q.message.(type) {
-	case *pb.SubmitRequest:
-		m.Resend = q.mayHaveRun
-	case *pb.AmendRequest:
-		m.Resend = q.mayHaveRun
+// bounded returns a context that ends at the call's deadline.
+func (s *sending) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+	if s.Deadline.IsZero() {
+		return ctx, func() {}
 	}
-	return batch.Call{Request: q.message, Answer: &q.answer}
+	return context.WithDeadline(ctx, s.Deadline)
 }
 
-// take draws the conclusions from one attempt.
-func (q *orderRequest) take(call *batch.Call) {
-	q.err = call.Err
-	mayBeUndone := q.isAccepted() && q.durable && !q.answer.Durable // by a takeover: the next exchange knows
-	isInconclusive := q.err == nil && q.answer.Inconclusive(q.mayHaveRun)
-	if mayBeUndone || isInconclusive {
-		q.err = status.Error(codes.Unavailable, q.answer.Message)
+func isRateLimited(err error) bool { return status.Code(err) == codes.ResourceExhausted }
+
+// LookUp implements outcome.Exchange.
+func (s *sending) LookUp(ctx context.Context, inquiries []*outcome.Inquiry) error {
+	ctx, cancel := s.bounded(ctx)
+	defer cancel()
+	lookUps, ctx := errgroup.WithContext(ctx)
+	for _, q := range inquiries {
+		lookUps.Go(func() error {
+			return resend.Loop{Again: isRateLimited}.Do(ctx, func(ctx context.Context) error {
+				got, err := pb.NewOrderEntryClient(s.trader.conn).OrderStatus(ctx, &pb.OrderStatusRequest{Account: q.Account, ClientOrderId: q.ClientOrderID})
+				return q.Take(got.GetAnswer(), err)
+			})
+		})
 	}
-	q.isOpen = q.err != nil && resend.Unanswered(q.err)
-	switch status.Code(q.err) {
-	case codes.PermissionDenied, codes.Unauthenticated, codes.Unimplemented, codes.InvalidArgument:
-	default:
-		q.mayHaveRun = q.mayHaveRun || call.Reached != nil
-	}
+	return lookUps.Wait()
 }
 
-func (q *orderRequest) isAccepted() bool { return q.err == nil && q.answer.RejectReason == "" }
-
-func (s *sending) result(i int) (OrderResponse, error) {
-	q := &s.requests[i]
-	unanswered := OrderResponse{ClientOrderID: q.id}
+func (s *sending) result(i int, account uint64) (OrderResponse, error) {
+	q := &s.Requests[i]
+	unanswered := OrderResponse{ClientOrderID: q.ID}
 	switch {
-	case q.id == 0:
-		return unanswered, q.err
-	case q.err != nil && !q.mayHaveRun:
-		return unanswered, fmt.Errorf("countinghouse: the request had no effect: %w", errors.Join(q.err, s.ended))
-	case q.err != nil:
-		return unanswered, fmt.Errorf("countinghouse: client order id %d: %w: %w", q.id, ErrUnknownOutcome, errors.Join(q.err, s.ended))
-	case q.answer.TooOld():
-		return unanswered, fmt.Errorf("countinghouse: client order id %d: %w: %s", q.id, ErrUnknownOutcome, q.answer.Message)
-	case q.answer.RejectReason != "":
-		return unanswered, &RejectedError{q.answer.RejectReason, q.answer.Message}
-	case q.answer.Durable:
-		s.trader.durable.Store(q.answer.GlobalSeq)
+	case q.ID == 0:
+		return unanswered, q.Err
+	case q.Err != nil && !q.MayHaveRun:
+		return unanswered, fmt.Errorf("countinghouse: the request had no effect: %w", errors.Join(q.Err, s.ended))
+	case q.Err != nil:
+		return unanswered, fmt.Errorf("countinghouse: client order id %d: %w: %w", q.ID, ErrUnknownOutcome, errors.Join(q.Err, s.ended))
+	case q.Answer.TooOld():
+		return unanswered, fmt.Errorf("countinghouse: client order id %d: %w: %s", q.ID, ErrUnknownOutcome, q.Answer.Message)
+	case q.Answer.RejectReason != "":
+		return unanswered, &RejectedError{q.Answer.RejectReason, q.Answer.Message}
+	case q.Answer.Durable:
+		s.trader.durable.Store(q.Answer.GlobalSeq)
 	}
-	return responseOf(&q.answer), nil
+	return responseOf(&q.Answer, account), nil
 }

@@ -63,6 +63,10 @@ func (w *Writer) PublishAt(sequence uint64, at time.Time, entries ...Entry) erro
 // transaction and all before it are durable, and no later one will appear: the engine continues after it.
 func (w *Writer) Sequence() uint64 { return w.inner.Sequence() }
 
+// DurableSequence returns the engine's number of the last durable transaction, 0 for none. The engine may drop its input up
+// to there. It does not wait.
+func (w *Writer) DurableSequence() uint64 { return w.inner.DurableSequence() }
+
 // Engine returns the name of the cluster's engine, or "" if it has none; see WriterOptions.Engine.
 func (w *Writer) Engine() string { return w.inner.Engine() }
 

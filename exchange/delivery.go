@@ -32,10 +32,28 @@ func (x *Exchange) startDelivery() (err error) {
 			}
 		})
 	}
-	if err != nil || x.config.ExternalSubscriber {
+	if err != nil {
 		return err
 	}
+	if x.config.ExternalSubscriber {
+		x.background.Go(x.shareDetour)
+		return nil
+	}
 	return x.startSubscriber()
+}
+
+// shareDetour tells a subscriber in another process which way to take to the journal, until the exchange ends.
+func (x *Exchange) shareDetour() {
+	regrant := func() {
+		if err := x.writer.Regrant(); err != nil {
+			x.config.Log.Error("the subscriber cannot be told its way to storage", "error", err)
+		}
+	}
+	defer x.config.Client.Detour.Watch(regrant)()
+	if x.config.Client.Detour.Via() != "" { // it may have changed since the first grant
+		regrant()
+	}
+	<-x.alive.Done()
 }
 
 // startSubscriber runs the subscriber as a goroutine.
@@ -63,7 +81,7 @@ func (x *Exchange) grant(p succession.Permit) error {
 	}
 	g := subscriber.NewGrant(x.config.Shards, x.outbox.OpenCount(), p.Incarnation, p.Known)
 	g.SetLevel(p.Level)
-	g.History, g.Journal = p.History, p.Journals()
+	g.History, g.Journal, g.Detour = p.History, p.Journals(), x.config.Client.Detour.Via()
 	return g.Write(x.config.OutboxDir)
 }
 

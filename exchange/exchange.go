@@ -169,6 +169,9 @@ func (x *Exchange) Grown(globalSeq uint64) <-chan struct{} { return x.outbox.Gro
 // Durable returns the global sequence number up to which all records are durable.
 func (x *Exchange) Durable() uint64 { return x.delivery.Durable() }
 
+// Stall returns for how long records have waited while none has become durable.
+func (x *Exchange) Stall() time.Duration { return x.delivery.Stall() }
+
 // NeverStored reports whether the venue was begun without storage, which has not confirmed a record since.
 func (x *Exchange) NeverStored() bool { return x.config.Init && !x.recovery.Fenced && x.Durable() == 0 }
 

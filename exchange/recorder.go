@@ -137,6 +137,9 @@ func (r *Recorder) Client() *client.Client { return r.x.client }
 // Durable is Exchange.Durable.
 func (r *Recorder) Durable() uint64 { return r.x.Durable() }
 
+// Stall is Exchange.Stall.
+func (r *Recorder) Stall() time.Duration { return r.x.Stall() }
+
 // WaitDurable blocks until all records that are published now are durable.
 func (r *Recorder) WaitDurable(ctx context.Context) error {
 	return r.reword(r.x.delivery.WaitDrained(ctx))

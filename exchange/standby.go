@@ -117,6 +117,9 @@ func (s *Standby) stop() {
 	s.router.Close()
 }
 
+// Client returns the client of the storage nodes, for reading.
+func (s *Standby) Client() *client.Client { return s.client }
+
 // Close ends the standby.
 func (s *Standby) Close() error {
 	s.stop()

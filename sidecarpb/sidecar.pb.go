@@ -1901,7 +1901,11 @@ type ListRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Listings []*Listing             `protobuf:"bytes,1,rep,name=listings,proto3" json:"listings,omitempty"`
 	// See PublishRequest.
-	Engine        string `protobuf:"bytes,2,opt,name=engine,proto3" json:"engine,omitempty"`
+	Engine string `protobuf:"bytes,2,opt,name=engine,proto3" json:"engine,omitempty"`
+	// The sequence number of the engine's last transaction before this call, 0 for none. The call fails with
+	// FAILED_PRECONDITION if a takeover has lost that transaction, or if it would change something after a later one.
+	// Set it when you change a tick. Without it, the listings take effect after whichever transaction is the last.
+	After         *uint64 `protobuf:"varint,3,opt,name=after,proto3,oneof" json:"after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1948,6 +1952,13 @@ func (x *ListRequest) GetEngine() string {
 		return x.Engine
 	}
 	return ""
+}
+
+func (x *ListRequest) GetAfter() uint64 {
+	if x != nil && x.After != nil {
+		return *x.After
+	}
+	return 0
 }
 
 type Listing struct {
@@ -2081,6 +2092,8 @@ type Status struct {
 	// The engine's number of the last published transaction, 0 for none. In the answer to List or a durable Publish, that
 	// transaction is durable. After a takeover, it can be lower than in other answers before.
 	Sequence uint64 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	// The engine's number of the last durable transaction, 0 for none. The engine may drop its input up to there.
+	DurableSequence uint64 `protobuf:"varint,16,opt,name=durable_sequence,json=durableSequence,proto3" json:"durable_sequence,omitempty"`
 	// The position of the last published record, the one up to which all are durable, and the one up to which the
 	// instruments' shards have them too.
 	Published uint64 `protobuf:"varint,2,opt,name=published,proto3" json:"published,omitempty"`
@@ -2136,6 +2149,13 @@ func (*Status) Descriptor() ([]byte, []int) {
 func (x *Status) GetSequence() uint64 {
 	if x != nil {
 		return x.Sequence
+	}
+	return 0
+}
+
+func (x *Status) GetDurableSequence() uint64 {
+	if x != nil {
+		return x.DurableSequence
 	}
 	return 0
 }
@@ -2425,10 +2445,12 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\x03day\x18\x01 \x01(\x04R\x03day\x12\x14\n" +
 	"\x05price\x18\x02 \x01(\tR\x05price\x12\x14\n" +
 	"\x05final\x18\x03 \x01(\bR\x05final\"\v\n" +
-	"\tDelisting\"d\n" +
+	"\tDelisting\"\x89\x01\n" +
 	"\vListRequest\x12=\n" +
 	"\blistings\x18\x01 \x03(\v2!.countinghouse.sidecar.v1.ListingR\blistings\x12\x16\n" +
-	"\x06engine\x18\x02 \x01(\tR\x06engine\"y\n" +
+	"\x06engine\x18\x02 \x01(\tR\x06engine\x12\x19\n" +
+	"\x05after\x18\x03 \x01(\x04H\x00R\x05after\x88\x01\x01B\b\n" +
+	"\x06_after\"y\n" +
 	"\aListing\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -2438,9 +2460,10 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\x05quote\x18\x04 \x01(\tR\x05quote\x12\x10\n" +
 	"\x03lot\x18\x05 \x01(\tR\x03lot\"'\n" +
 	"\rStatusRequest\x12\x16\n" +
-	"\x06engine\x18\x01 \x01(\tR\x06engine\"\xe2\x02\n" +
+	"\x06engine\x18\x01 \x01(\tR\x06engine\"\x8d\x03\n" +
 	"\x06Status\x12\x1a\n" +
-	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12\x1c\n" +
+	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12)\n" +
+	"\x10durable_sequence\x18\x10 \x01(\x04R\x0fdurableSequence\x12\x1c\n" +
 	"\tpublished\x18\x02 \x01(\x04R\tpublished\x12\x18\n" +
 	"\adurable\x18\x03 \x01(\x04R\adurable\x12\x1c\n" +
 	"\tdelivered\x18\x04 \x01(\x04R\tdelivered\x12\x18\n" +
@@ -2614,6 +2637,7 @@ func file_sidecarpb_sidecar_proto_init() {
 		(*Event_Settlement)(nil),
 		(*Event_Delisting)(nil),
 	}
+	file_sidecarpb_sidecar_proto_msgTypes[14].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -48,6 +48,7 @@ type SidecarClient interface {
 	//	PERMISSION_DENIED               the cluster belongs to another engine, or the certificate has another role
 	Publish(ctx context.Context, in *PublishRequest, opts ...grpc.CallOption) (*Status, error)
 	// List adds instruments, also delisted ones, or changes their ticks, and waits until that is durable. It is idempotent.
+	// Its errors are those of Publish.
 	List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*Status, error)
 	// GetStatus tells an engine that starts how far it has got.
 	GetStatus(ctx context.Context, in *StatusRequest, opts ...grpc.CallOption) (*Status, error)
@@ -109,6 +110,7 @@ type SidecarServer interface {
 	//	PERMISSION_DENIED               the cluster belongs to another engine, or the certificate has another role
 	Publish(context.Context, *PublishRequest) (*Status, error)
 	// List adds instruments, also delisted ones, or changes their ticks, and waits until that is durable. It is idempotent.
+	// Its errors are those of Publish.
 	List(context.Context, *ListRequest) (*Status, error)
 	// GetStatus tells an engine that starts how far it has got.
 	GetStatus(context.Context, *StatusRequest) (*Status, error)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -75,13 +76,20 @@ func printRoles(p *output.Printer, all []exchangeRole) {
 	}
 }
 
-// checkRoles fails if the answers show that nobody takes requests.
+// stallMax is longer than the election of a new leader for the journal.
+const stallMax = 5 * time.Second
+
+// checkRoles fails if the answers show that nobody takes requests, or that nothing becomes durable.
 func checkRoles(all []exchangeRole) error {
 	down := 0
 	for _, x := range all {
 		if missing := x.Role.GetMissingRecords(); missing > 0 {
 			return program.Exit(program.ExitFailed, fmt.Errorf("%s waits for %d records of its partner's outbox: start the partner on that outbox, "+
 				"or give them up with: countinghouse takeover %[1]s --accept-loss", x.Address, missing))
+		}
+		if x.Role.GetActive() && x.Role.StalledSeconds > stallMax.Seconds() {
+			return program.Exit(program.ExitFailed, fmt.Errorf("no record of %s has become durable for %.0f s: check that it reaches the journal's shard, "+
+				"and that its subscriber runs if it has a separate one", x.Address, x.Role.StalledSeconds))
 		}
 		if x.Role == nil {
 			down++

@@ -49,8 +49,14 @@ func (s *said) get() string {
 
 func twoMembers(t *testing.T, shards string, external bool) (both [2]*member) {
 	t.Helper()
+	return twoMembersOn(t, [2]string{shards, shards}, external)
+}
+
+// twoMembersOn gives each exchange its own shard map.
+func twoMembersOn(t *testing.T, maps [2]string, external bool) (both [2]*member) {
+	t.Helper()
 	addresses := [2]string{ports.For(t), ports.For(t)}
-	for i := range both {
+	for i, shards := range maps {
 		outbox := filepath.Join(t.TempDir(), "outbox")
 		both[i] = &member{address: addresses[i], outbox: outbox, args: []string{
 			"--shards", shards, "--outbox", outbox, "--segment-records", "4096", "--quota", "64MiB",

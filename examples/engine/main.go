@@ -49,11 +49,20 @@ func main() {
 		log.Fatal(err)
 	}
 	fmt.Println("continuing after", w.Sequence())
+	var kept []uint64 // stands for the input from which a real engine could make its transactions again
 	for n := w.Sequence() + 1; n <= last; n = w.Sequence() + 1 {
 		time.Sleep(time.Millisecond) // a real engine would match orders here
 		trade := ch.Trade{Instrument: "ABC", ID: n, Price: ch.Decimal{Units: 10000 + int64(n%100), Scale: 2}, Volume: 3, TakerSide: ch.Buy}
-		if err := w.Publish(n, trade); err != nil && !errors.Is(err, ch.ErrFull) {
+		err := w.Publish(n, trade)
+		if errors.Is(err, ch.ErrFull) {
+			continue
+		}
+		if err != nil {
 			log.Fatal(err)
+		}
+		kept = append(kept, n)
+		for durable := w.DurableSequence(); len(kept) > 0 && kept[0] <= durable; {
+			kept = kept[1:]
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -61,5 +70,5 @@ func main() {
 	if err := errors.Join(w.WaitDurable(ctx), w.Close()); err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println("durable through", w.Sequence())
+	fmt.Println("durable through", w.DurableSequence())
 }

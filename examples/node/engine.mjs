@@ -25,10 +25,20 @@ async function call(method, request) {
   }
 }
 
-// A real engine keeps its input until the results are durable, so that it can make a transaction again.
+// The transactions that are not durable yet, by number. A takeover may lose them, and they are then sent again.
+const kept = new Map()
+
 function transaction(n) {
   const trade = { tradeId: String(n), price: `100.${String(n % 100n).padStart(2, '0')}`, volume: 3, takerSide: 'SIDE_BUY' }
-  return { sequence: String(n), events: [{ instrument: 'XYZ', trade }] }
+  if (!kept.has(n)) kept.set(n, { sequence: String(n), events: [{ instrument: 'XYZ', trade }] })
+  return kept.get(n)
+}
+
+function dropDurable({ durableSequence }) {
+  for (const n of kept.keys()) {
+    if (n > BigInt(durableSequence)) break
+    kept.delete(n)
+  }
 }
 
 async function publishTheRest() {
@@ -36,9 +46,9 @@ async function publishTheRest() {
   console.log('continuing after', stored.sequence)
   let after = BigInt(stored.sequence)
   for (; after < BigInt(last); after++) {
-    await call('publish', { after: String(after), transactions: [transaction(after + 1n)] })
+    dropDurable(await call('publish', { after: String(after), transactions: [transaction(after + 1n)] }))
   }
-  await call('publish', { after: String(after), durable: true })
+  dropDurable(await call('publish', { after: String(after), durable: true }))
   console.log('durable through', String(after))
 }
 

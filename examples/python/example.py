@@ -104,7 +104,7 @@ def main() -> None:
     parser.add_argument("--sql", default="postgresql://reader@127.0.0.1:5432/countinghouse", help="the SQL server")
     arguments = parser.parse_args()
     with closing(Sidecar(arguments.sidecar.split(","))) as sidecar:
-        print("durable through", publish(sidecar, arguments.engine).sequence)
+        print("durable through", publish(sidecar, arguments.engine).durable_sequence)
         for trade in follow(sidecar.channel):
             print(f"trade {trade.trade_id}: {trade.volume} at {trade.price}")
     lowest = FILLS[0][0]

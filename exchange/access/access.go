@@ -8,6 +8,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 var (
@@ -68,6 +69,8 @@ var Methods = identity.Access{
 	pb.Pair_Heartbeats_FullMethodName: {identity.Exchange},
 	pb.Pair_Checkpoint_FullMethodName: {identity.Exchange},
 	pb.Pair_Handover_FullMethodName:   operators,
+
+	storagepb.Relay_Tunnel_FullMethodName: {identity.Exchange},
 
 	pb.Takeover_AcceptLoss_FullMethodName: operators,
 

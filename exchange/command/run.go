@@ -98,7 +98,8 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.C
 	options := server.Options{
 		ConnectionsMax: f.connectionsMax, TLS: config.Client.TLS, Metrics: []prometheus.Collector{shards, site}, Sites: site, Refusal: site.Refusal,
 	}
-	both, err := f.pair(cmd, &config, l)
+	var s *server.Server
+	both, err := f.pair(cmd, &config, l, func() uint64 { return s.Answered() })
 	if err != nil {
 		return err
 	}
@@ -108,7 +109,7 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.C
 		options.Pair, options.Partner, options.Describe = both, both.Partner(), both.DescribeRole
 		options.Metrics = append(options.Metrics, both)
 	}
-	s, err := server.New(options)
+	s, err = server.New(options)
 	if err != nil {
 		return err
 	}
@@ -157,13 +158,14 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.C
 }
 
 // pair returns this exchange's node of the pair, or nil if it has no partner.
-func (f *flags) pair(cmd *cobra.Command, config *exchange.Config, l net.Listener) (*pair.Node, error) {
+func (f *flags) pair(cmd *cobra.Command, config *exchange.Config, l net.Listener, answered func() uint64) (*pair.Node, error) {
 	if f.partner == "" {
 		return nil, nil
 	}
 	return pair.New(pair.Config{
 		Cluster: config.Shards.Cluster, Partner: f.partner, TLS: config.Client.TLS, TakeoverAfter: f.takeoverAfter, Log: config.Log, Dial: config.Client.Dial,
 		Displace:  f.displace,
+		Answered:  answered,
 		OnActive:  func(x *exchange.Exchange) { opened(cmd, x, l) },
 		OnStandby: func(s *exchange.Standby) { standing(cmd, s, l) },
 	})

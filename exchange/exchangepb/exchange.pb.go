@@ -1281,9 +1281,13 @@ type OrderResponse struct {
 	Durable bool `protobuf:"varint,10,opt,name=durable,proto3" json:"durable,omitempty"`
 	// For this request's fills: the average price as a decimal with up to four more decimals than the tick, empty if
 	// nothing traded; and the fees in minor units, of the quote asset if the instrument has one.
-	AveragePrice  string `protobuf:"bytes,11,opt,name=average_price,json=averagePrice,proto3" json:"average_price,omitempty"`
-	Fees          int64  `protobuf:"varint,12,opt,name=fees,proto3" json:"fees,omitempty"`
-	FeesDecimal   string `protobuf:"bytes,13,opt,name=fees_decimal,json=feesDecimal,proto3" json:"fees_decimal,omitempty"`
+	AveragePrice string `protobuf:"bytes,11,opt,name=average_price,json=averagePrice,proto3" json:"average_price,omitempty"`
+	Fees         int64  `protobuf:"varint,12,opt,name=fees,proto3" json:"fees,omitempty"`
+	FeesDecimal  string `protobuf:"bytes,13,opt,name=fees_decimal,json=feesDecimal,proto3" json:"fees_decimal,omitempty"`
+	// A random number that changes whenever an exchange starts or takes over; 0 if it is unknown, as from v0.6 and earlier.
+	// A durable answer also proves the answers with the same epoch and a lower global_seq. It proves none of another
+	// epoch: a takeover may have undone those, so look them up with OrderStatus. A repeated answer has the present epoch.
+	Epoch         uint32 `protobuf:"varint,14,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1407,6 +1411,13 @@ func (x *OrderResponse) GetFeesDecimal() string {
 		return x.FeesDecimal
 	}
 	return ""
+}
+
+func (x *OrderResponse) GetEpoch() uint32 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
 }
 
 type CancelAllRequest struct {
@@ -1939,7 +1950,9 @@ type LiveOrdersResponse struct {
 	// There are further orders: ask again after the last one.
 	More bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	// The request said durable, and the wait was in vain. A takeover may still undo what the answer shows.
-	NotDurable    bool `protobuf:"varint,3,opt,name=not_durable,json=notDurable,proto3" json:"not_durable,omitempty"`
+	NotDurable bool `protobuf:"varint,3,opt,name=not_durable,json=notDurable,proto3" json:"not_durable,omitempty"`
+	// Set if the request said durable and the wait has succeeded. All earlier answers with this OrderResponse.epoch are durable.
+	Epoch         uint32 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1993,6 +2006,13 @@ func (x *LiveOrdersResponse) GetNotDurable() bool {
 		return x.NotDurable
 	}
 	return false
+}
+
+func (x *LiveOrdersResponse) GetEpoch() uint32 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
 }
 
 // ErrorDetail is the gRPC status detail of a rejected request other than an order, cancel or amend.
@@ -4347,7 +4367,9 @@ type AccountResponse struct {
 	// There are further positions: call Account after the last one. Deposits and withdrawals answer with up to 10000.
 	MorePositions bool `protobuf:"varint,15,opt,name=more_positions,json=morePositions,proto3" json:"more_positions,omitempty"`
 	// As in HaltResponse. A deposit or withdrawal without durable does not wait, and sets it. A query never does.
-	NotDurable    bool `protobuf:"varint,16,opt,name=not_durable,json=notDurable,proto3" json:"not_durable,omitempty"`
+	NotDurable bool `protobuf:"varint,16,opt,name=not_durable,json=notDurable,proto3" json:"not_durable,omitempty"`
+	// As in OrderResponse. Only the answer to a deposit or withdrawal has it.
+	Epoch         uint32 `protobuf:"varint,17,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4492,6 +4514,13 @@ func (x *AccountResponse) GetNotDurable() bool {
 		return x.NotDurable
 	}
 	return false
+}
+
+func (x *AccountResponse) GetEpoch() uint32 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
 }
 
 // Decimal amounts.
@@ -5289,9 +5318,11 @@ type RoleResponse struct {
 	// This standby or read replica has not been up to date for 5 s.
 	Stale bool `protobuf:"varint,10,opt,name=stale,proto3" json:"stale,omitempty"`
 	// Why no exchange of this site takes requests, such as that it is a replica; empty if the site is no reason.
-	Refusal       string `protobuf:"bytes,11,opt,name=refusal,proto3" json:"refusal,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Refusal string `protobuf:"bytes,11,opt,name=refusal,proto3" json:"refusal,omitempty"`
+	// How long the active exchange has had records of which none has become durable; 0 while they do.
+	StalledSeconds float64 `protobuf:"fixed64,12,opt,name=stalled_seconds,json=stalledSeconds,proto3" json:"stalled_seconds,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RoleResponse) Reset() {
@@ -5399,6 +5430,13 @@ func (x *RoleResponse) GetRefusal() string {
 		return x.Refusal
 	}
 	return ""
+}
+
+func (x *RoleResponse) GetStalledSeconds() float64 {
+	if x != nil {
+		return x.StalledSeconds
+	}
+	return 0
 }
 
 type HaltRequest struct {
@@ -6571,8 +6609,8 @@ type HeartbeatRequest struct {
 	Priority uint64 `protobuf:"varint,3,opt,name=priority,proto3" json:"priority,omitempty"`
 	// Nanoseconds; must be the same for both.
 	TakeoverAfter int64 `protobuf:"varint,4,opt,name=takeover_after,json=takeoverAfter,proto3" json:"takeover_after,omitempty"`
-	// The sender's last record, if one has been undelivered for 1 s, or if it leaves with undelivered ones; else 0. The
-	// standby does not take over by itself before storage has them.
+	// The last record that the sender has answered for, if that is not durable, and a record has been undelivered for 1 s or
+	// the sender leaves; else 0. The standby does not take over by itself before storage has it.
 	BacklogThrough uint64 `protobuf:"varint,5,opt,name=backlog_through,json=backlogThrough,proto3" json:"backlog_through,omitempty"`
 	// The end of a transaction up to which the sender's records are durable; 0 if unknown. The standby does not take over
 	// unless it finds them.
@@ -6585,7 +6623,9 @@ type HeartbeatRequest struct {
 	// with a role fails with AlreadyExists.
 	Process uint64 `protobuf:"varint,9,opt,name=process,proto3" json:"process,omitempty"`
 	// The history in which the positions count; empty if it has no name.
-	History       string `protobuf:"bytes,10,opt,name=history,proto3" json:"history,omitempty"`
+	History string `protobuf:"bytes,10,opt,name=history,proto3" json:"history,omitempty"`
+	// Asks a standby to try the journal's shard before it answers.
+	TriesStorage  bool `protobuf:"varint,11,opt,name=tries_storage,json=triesStorage,proto3" json:"tries_storage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6690,6 +6730,13 @@ func (x *HeartbeatRequest) GetHistory() string {
 	return ""
 }
 
+func (x *HeartbeatRequest) GetTriesStorage() bool {
+	if x != nil {
+		return x.TriesStorage
+	}
+	return false
+}
+
 type HeartbeatResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Role     PairRole               `protobuf:"varint,1,opt,name=role,proto3,enum=countinghouse.exchange.v1.PairRole" json:"role,omitempty"`
@@ -6712,6 +6759,8 @@ type HeartbeatResponse struct {
 	History string `protobuf:"bytes,10,opt,name=history,proto3" json:"history,omitempty"`
 	// The history in which backlog_through counts.
 	BacklogHistory string `protobuf:"bytes,11,opt,name=backlog_history,json=backlogHistory,proto3" json:"backlog_history,omitempty"`
+	// The request had tries_storage, the callee is the standby, and the journal's shard would accept its records.
+	ReachesStorage bool `protobuf:"varint,12,opt,name=reaches_storage,json=reachesStorage,proto3" json:"reaches_storage,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -6823,6 +6872,13 @@ func (x *HeartbeatResponse) GetBacklogHistory() string {
 	return ""
 }
 
+func (x *HeartbeatResponse) GetReachesStorage() bool {
+	if x != nil {
+		return x.ReachesStorage
+	}
+	return false
+}
+
 var File_exchange_exchangepb_exchange_proto protoreflect.FileDescriptor
 
 const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
@@ -6883,7 +6939,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x11client_order_text\x18\t \x01(\tR\x0fclientOrderText\x12\x16\n" +
 	"\x06resend\x18\n" +
 	" \x01(\bR\x06resend\x121\n" +
-	"\x15sent_after_global_seq\x18\v \x01(\x04R\x12sentAfterGlobalSeq\"\xab\x03\n" +
+	"\x15sent_after_global_seq\x18\v \x01(\x04R\x12sentAfterGlobalSeq\"\xc1\x03\n" +
 	"\rOrderResponse\x12\x19\n" +
 	"\border_id\x18\x01 \x01(\x04R\aorderId\x12&\n" +
 	"\x0fclient_order_id\x18\x02 \x01(\x04R\rclientOrderId\x12;\n" +
@@ -6899,7 +6955,8 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	" \x01(\bR\adurable\x12#\n" +
 	"\raverage_price\x18\v \x01(\tR\faveragePrice\x12\x12\n" +
 	"\x04fees\x18\f \x01(\x03R\x04fees\x12!\n" +
-	"\ffees_decimal\x18\r \x01(\tR\vfeesDecimal\"d\n" +
+	"\ffees_decimal\x18\r \x01(\tR\vfeesDecimal\x12\x14\n" +
+	"\x05epoch\x18\x0e \x01(\rR\x05epoch\"d\n" +
 	"\x10CancelAllRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x1e\n" +
 	"\n" +
@@ -6952,12 +7009,13 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"validUntil\x12\x18\n" +
 	"\adisplay\x18\x11 \x01(\x03R\adisplay\x12*\n" +
 	"\x11client_order_text\x18\x12 \x01(\tR\x0fclientOrderText\x12\x16\n" +
-	"\x06forced\x18\x13 \x01(\bR\x06forced\"\x87\x01\n" +
+	"\x06forced\x18\x13 \x01(\bR\x06forced\"\x9d\x01\n" +
 	"\x12LiveOrdersResponse\x12<\n" +
 	"\x06orders\x18\x01 \x03(\v2$.countinghouse.exchange.v1.LiveOrderR\x06orders\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x1f\n" +
 	"\vnot_durable\x18\x03 \x01(\bR\n" +
-	"notDurable\"?\n" +
+	"notDurable\x12\x14\n" +
+	"\x05epoch\x18\x04 \x01(\rR\x05epoch\"?\n" +
 	"\vErrorDetail\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\"\xb5\x02\n" +
@@ -7189,7 +7247,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\n" +
 	"long_price\x18\x10 \x01(\tR\tlongPrice\x12\x1f\n" +
 	"\vshort_price\x18\x11 \x01(\tR\n" +
-	"shortPrice\"\xf5\x04\n" +
+	"shortPrice\"\x8b\x05\n" +
 	"\x0fAccountResponse\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x18\n" +
 	"\abalance\x18\x02 \x01(\x03R\abalance\x12\x16\n" +
@@ -7208,7 +7266,8 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x06assets\x18\x0e \x03(\v2'.countinghouse.exchange.v1.AssetBalanceR\x06assets\x12%\n" +
 	"\x0emore_positions\x18\x0f \x01(\bR\rmorePositions\x12\x1f\n" +
 	"\vnot_durable\x18\x10 \x01(\bR\n" +
-	"notDurable\"j\n" +
+	"notDurable\x12\x14\n" +
+	"\x05epoch\x18\x11 \x01(\rR\x05epoch\"j\n" +
 	"\fAssetBalance\x12\x14\n" +
 	"\x05asset\x18\x01 \x01(\tR\x05asset\x12\x18\n" +
 	"\abalance\x18\x02 \x01(\tR\abalance\x12\x16\n" +
@@ -7267,7 +7326,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x11CloseOutsResponse\x12?\n" +
 	"\baccounts\x18\x01 \x03(\v2#.countinghouse.exchange.v1.CloseOutR\baccounts\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\r\n" +
-	"\vRoleRequest\"\xff\x02\n" +
+	"\vRoleRequest\"\xa8\x03\n" +
 	"\fRoleResponse\x12\x16\n" +
 	"\x06active\x18\x01 \x01(\bR\x06active\x12\x1d\n" +
 	"\n" +
@@ -7282,7 +7341,8 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x0fmissing_records\x18\t \x01(\x04R\x0emissingRecords\x12\x14\n" +
 	"\x05stale\x18\n" +
 	" \x01(\bR\x05stale\x12\x18\n" +
-	"\arefusal\x18\v \x01(\tR\arefusal\"Y\n" +
+	"\arefusal\x18\v \x01(\tR\arefusal\x12'\n" +
+	"\x0fstalled_seconds\x18\f \x01(\x01R\x0estalledSeconds\"Y\n" +
 	"\vHaltRequest\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -7374,7 +7434,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x0fHandoverRequest\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\"6\n" +
 	"\x10HandoverResponse\x12\"\n" +
-	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\xa0\x03\n" +
+	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\xc5\x03\n" +
 	"\x10HeartbeatRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x127\n" +
 	"\x04role\x18\x02 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x1a\n" +
@@ -7386,8 +7446,9 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x10pair_incarnation\x18\b \x01(\x04H\x00R\x0fpairIncarnation\x88\x01\x01\x12\x18\n" +
 	"\aprocess\x18\t \x01(\x04R\aprocess\x12\x18\n" +
 	"\ahistory\x18\n" +
-	" \x01(\tR\ahistoryB\x13\n" +
-	"\x11_pair_incarnation\"\xb4\x03\n" +
+	" \x01(\tR\ahistory\x12#\n" +
+	"\rtries_storage\x18\v \x01(\bR\ftriesStorageB\x13\n" +
+	"\x11_pair_incarnation\"\xdd\x03\n" +
 	"\x11HeartbeatResponse\x127\n" +
 	"\x04role\x18\x01 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x1a\n" +
 	"\bpriority\x18\x02 \x01(\x04R\bpriority\x12\x1d\n" +
@@ -7402,7 +7463,8 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"knowsLevel\x12\x18\n" +
 	"\ahistory\x18\n" +
 	" \x01(\tR\ahistory\x12'\n" +
-	"\x0fbacklog_history\x18\v \x01(\tR\x0ebacklogHistoryB\x13\n" +
+	"\x0fbacklog_history\x18\v \x01(\tR\x0ebacklogHistory\x12'\n" +
+	"\x0freaches_storage\x18\f \x01(\bR\x0ereachesStorageB\x13\n" +
 	"\x11_pair_incarnation*9\n" +
 	"\x04Side\x12\x14\n" +
 	"\x10SIDE_UNSPECIFIED\x10\x00\x12\f\n" +

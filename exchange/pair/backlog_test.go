@@ -77,7 +77,7 @@ func TestOnlyAPersonGivesUpABacklog(t *testing.T) {
 	w.awaitHold(1-active, other)
 
 	fresh := newNode(t, "127.0.0.1:1")
-	fresh.base = exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox")}
+	fresh.base.Store(&exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox")})
 	w.until("the journal hears of the backlog", func() bool { return fresh.driver.CheckOwed(t.Context()) != nil })
 	if _, err := fresh.driver.Open(t.Context()); !errors.Is(err, pairing.ErrOwed) {
 		t.Fatalf("an exchange with an empty disk: %v", err)
@@ -120,7 +120,7 @@ func TestAChangeOfRolesThatLeavesABacklogIsUndone(t *testing.T) {
 	failAfterFence(resumes) // a slow takeover still announces itself
 
 	earlier := newNode(t, "127.0.0.1:1")
-	earlier.base = config
+	earlier.base.Store(new(config))
 	w.until("an older outbox gives way", func() bool { return errors.Is(earlier.driver.CheckOwed(t.Context()), pairing.ErrOwed) })
 }
 

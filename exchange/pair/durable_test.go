@@ -189,18 +189,18 @@ func TestAnExchangeWithoutAnOutboxGivesWay(t *testing.T) {
 	go other.Serve(l)
 	defer other.Stop()
 	n := newNode(t, l.Addr().String())
-	n.base = config
-	n.base.OutboxDir = filepath.Join(t.TempDir(), "outbox")
+	n.base.Store(new(config))
+	n.base.Load().OutboxDir = filepath.Join(t.TempDir(), "outbox")
 
-	n.base.Instruments.Currency = "USD" // fails after the fence
+	n.base.Load().Instruments.Currency = "USD" // fails after the fence
 	if _, err := n.driver.Open(t.Context()); !errors.Is(err, exchange.ErrConfig) {
 		t.Fatal(err)
 	}
-	if last, err := exchange.LastIncarnation(n.base); last != 0 || err != nil {
+	if last, err := exchange.LastIncarnation(*n.base.Load()); last != 0 || err != nil {
 		t.Errorf("a failed start has the rank %d: %v", last, err)
 	}
 
-	n.base.Instruments = w.set
+	n.base.Load().Instruments = w.set
 	n.driver.TakeoverAfter = time.Minute // a slow answer is still an answer
 	partner.up.Store(true)               // after this exchange has decided to start
 	if x, err := n.driver.Open(t.Context()); !errors.Is(err, pairing.ErrSuperseded) {
@@ -240,8 +240,8 @@ func TestAFirstStartThatFindsAGapDoesNotStandBy(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := newNode(t, "127.0.0.1:1")
-	n.base = config
-	n.base.OutboxDir = filepath.Join(t.TempDir(), "outbox")
+	n.base.Store(new(config))
+	n.base.Load().OutboxDir = filepath.Join(t.TempDir(), "outbox")
 	if _, err := n.driver.Open(t.Context()); !errors.Is(err, exchange.ErrDiverged) || errors.Is(err, pairing.ErrSuperseded) {
 		t.Errorf("%v", err)
 	}

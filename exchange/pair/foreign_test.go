@@ -14,7 +14,7 @@ import (
 func TestAnExchangeWithForeignFilesStandsBy(t *testing.T) {
 	earlier, dir := newWorld(t, 1), filepath.Join(t.TempDir(), "outbox")
 	n := newNode(t, "127.0.0.1:1")
-	n.base = exchange.Config{Shards: earlier.direct, Instruments: earlier.set, OutboxDir: dir, SegmentRecords: 4096, QuotaBytes: 64 << 20}
+	n.base.Store(&exchange.Config{Shards: earlier.direct, Instruments: earlier.set, OutboxDir: dir, SegmentRecords: 4096, QuotaBytes: 64 << 20})
 	trade := func(c exchange.Config, account uint64) lineage.Name {
 		x, err := exchange.Open(t.Context(), c)
 		if err != nil {
@@ -24,15 +24,15 @@ func TestAnExchangeWithForeignFilesStandsBy(t *testing.T) {
 		x.Router().OpenAccount(account)
 		return x.History()
 	}
-	owed := pairing.Owed{Through: 1000, History: trade(n.base, 77)}
+	owed := pairing.Owed{Through: 1000, History: trade(*n.base.Load(), 77)}
 	err := n.driver.Site.WriteOwed(owed)
 	if got, readErr := n.driver.Site.ReadOwed(); got != owed || owed.History == "" {
 		t.Fatalf("%v, %v, %v; want %v", got, err, readErr, owed)
 	}
 
 	w := newWorld(t, 1)
-	n.base.Shards, n.base.OutboxDir = w.direct, filepath.Join(t.TempDir(), "outbox")
-	trade(n.base, 1)
+	n.base.Load().Shards, n.base.Load().OutboxDir = w.direct, filepath.Join(t.TempDir(), "outbox")
+	trade(*n.base.Load(), 1)
 	w.dirs[0], w.takeoverAfter = dir, 2*time.Second
 	w.run()
 	w.until("it stands by", func() bool { return w.nodes[1].driver.Status().Covered })

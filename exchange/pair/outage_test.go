@@ -200,7 +200,7 @@ func TestLongRequestsAreNoSilence(t *testing.T) {
 	defer x.Close()
 	n := newNode(t, "127.0.0.1:1")
 	n.driver.Become(pb.PairRole_PAIR_ROLE_ACTIVE, nil)
-	n.driver.Use(trading{x, n})
+	n.driver.Use(trading{Exchange: x, node: n})
 	reported := make(chan uint64, 1)
 	x.Router().Exclusive(func() {
 		go func() { reported <- n.driver.Request(pb.PairRole_PAIR_ROLE_ACTIVE).PublishedThrough }()

@@ -1,7 +1,7 @@
 // Package pair runs one of the two exchanges of a cluster. The active exchange accepts requests. The standby follows
 // it, and takes over when it falls silent.
 //
-// Both are never active at once, and a standby does not give up records that were undelivered for more than a second
+// Both are never active at once, and a standby does not give up answered records that were undelivered for more than a second
 // unless a person says so. Package internal/recovery/pairrules has these rules and the reasons. Package internal/recovery/succession/pairing
 // drives them, and a Node connects that driver to gRPC and to package exchange.
 package pair
@@ -23,6 +23,8 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // Limits of Config.TakeoverAfter. Below TakeoverMin, the standby would mistake an ordinary pause of the active process
@@ -51,6 +53,9 @@ type Config struct {
 	TakeoverAfter time.Duration
 	// Displace lets the pair's first start fence a live exchange that is not of this pair. Otherwise it waits.
 	Displace bool
+	// Answered, if set, returns the last record that a client was told of without a durable answer, as server.Server.Answered
+	// does. A standby then waits for no later record. Leave it nil if the program calls the exchange's Router itself.
+	Answered func() uint64
 	// OnActive, if set, is called whenever this exchange becomes active, and OnStandby whenever it becomes the standby.
 	OnActive  func(*exchange.Exchange)
 	OnStandby func(*exchange.Standby)
@@ -61,23 +66,25 @@ type Config struct {
 type Node struct {
 	pb.UnimplementedPairServer
 	pb.UnimplementedTakeoverServer
+	storagepb.UnimplementedRelayServer
 	config      Config
 	member      *pairhost.Member
-	driver      *pairing.Driver                // the member's
-	host        Host                           // set by Run
-	base        exchange.Config                // set by Run, without Lease and Yield
-	checkpoints atomic.Pointer[checkpoint.Dir] // nil before Run
-	warm        *exchange.Standby              // see RunFrom; nil once it is used
+	driver      *pairing.Driver                 // the member's
+	host        Host                            // set by Run
+	base        atomic.Pointer[exchange.Config] // set by Run, without Lease and Yield
+	checkpoints atomic.Pointer[checkpoint.Dir]  // nil before Run
+	warm        *exchange.Standby               // see RunFrom; nil once it is used
 }
 
 // New returns a node, which answers Heartbeat at once. Call Run once, and Close after it.
 func New(c Config) (*Node, error) {
 	n := &Node{config: c}
+	n.base.Store(new(exchange.Config))
 	windows := []grpc.DialOption{grpc.WithStaticStreamWindowSize(server.WindowBytes), grpc.WithStaticConnWindowSize(server.WindowBytes)}
 	member, err := pairhost.New(pairhost.Config{
 		Cluster: c.Cluster, Partner: c.Partner, TLS: c.TLS, Dial: append(windows, c.Dial...), TakeoverAfter: c.TakeoverAfter,
 		Displace: c.Displace, Log: c.Log, Services: []string{server.ActiveService},
-	}, site{n, func() *exchange.Config { return &n.base }})
+	}, site{n, n.base.Load})
 	if err != nil {
 		return nil, err
 	}
@@ -132,10 +139,17 @@ func (n *Node) Rest() { n.driver.Rest() }
 func (n *Node) End() { n.member.End() }
 
 func (n *Node) configure(c exchange.Config) error {
-	c.FetchCheckpoint = n.fetch
-	n.base = c
+	c.FetchCheckpoint, c.Client.Detour = n.fetch, &n.member.Detour
+	n.base.Store(&c)
 	n.checkpoints.Store(new(exchange.CheckpointDir(c)))
 	return pairhost.CheckMovable(c.OutboxDir)
+}
+
+// useShards makes later starts begin with a newer shard map, which may have new instruments and members.
+func (n *Node) useShards(m *client.Map) {
+	c := *n.base.Load()
+	c.Shards = m
+	n.base.Store(&c)
 }
 
 func (n *Node) takeWarm() (warm *exchange.Standby) {
@@ -167,6 +181,9 @@ func (n *Node) Heartbeat(ctx context.Context, r *pb.HeartbeatRequest) (*pb.Heart
 
 // Heartbeats answers each request of the stream as Heartbeat does, until Run has returned.
 func (n *Node) Heartbeats(stream pb.Pair_HeartbeatsServer) error { return n.member.Heartbeats(stream) }
+
+// Tunnel relays a connection to storage for an active partner that is cut off from it.
+func (n *Node) Tunnel(stream storagepb.Relay_TunnelServer) error { return n.member.Tunnel(stream) }
 
 // Describe implements prometheus.Collector.
 func (n *Node) Describe(ch chan<- *prometheus.Desc) { n.member.Describe(ch) }

@@ -61,7 +61,9 @@ func (s *sender) run(ctx context.Context) {
 		}
 		order.Resend = true
 		old := s.account<<32 + s.rng.Uint64N(id-s.account<<32+1)
-		if first := s.answers[id]; !proto.Equal(s.insist(order), first) {
+		first, again := s.answers[id], s.insist(order)
+		again.Epoch = first.Epoch // that of the exchange which answers
+		if !proto.Equal(again, first) {
 			s.t.Errorf("order %d: the first answer was %v, another one differs", id, first)
 		}
 		s.checkStatus(ctx, s.entries[s.rng.IntN(2)], old)

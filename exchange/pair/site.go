@@ -2,6 +2,7 @@ package pair
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
@@ -16,7 +17,7 @@ type site struct {
 
 // leased returns the configuration for an exchange that accepts requests only under its lease.
 func (n *Node) leased(yield pairing.Yield) exchange.Config {
-	return n.member.Leased(n.base, yield)
+	return n.member.Leased(*n.base.Load(), yield)
 }
 
 func (s site) Open(ctx context.Context, yield pairing.Yield) (pairing.Active, error) {
@@ -30,7 +31,7 @@ func (n *Node) opened(x *exchange.Exchange, err error) (pairing.Active, error) {
 	if err != nil {
 		return nil, err
 	}
-	return trading{x, n}, nil
+	return trading{x, n, new(atomic.Bool)}, nil
 }
 
 func (s site) Follow(ctx context.Context) (pairing.Standby, error) {
@@ -47,14 +48,26 @@ func (s site) Follow(ctx context.Context) (pairing.Standby, error) {
 // trading is pairing.Active.
 type trading struct {
 	*exchange.Exchange
-	node *Node
+	node     *Node
+	isServed *atomic.Bool // the host has it
 }
 
 func (x trading) Inherited() uint64 { return x.Recovery().Outbox.Published }
 
+func (x trading) Answered() uint64 {
+	switch {
+	case x.node.config.Answered == nil:
+		return x.Published()
+	case !x.isServed.Load(): // the host would speak of its last exchange
+		return 0
+	}
+	return x.node.config.Answered()
+}
+
 func (x trading) Serve() error {
 	x.Router().ActivateElected() // before any request; x had no lease when it started
 	err := x.node.host.Start(x.Exchange)
+	x.isServed.Store(true)
 	if err == nil && x.node.config.OnActive != nil {
 		x.node.config.OnActive(x.Exchange)
 	}
@@ -63,7 +76,7 @@ func (x trading) Serve() error {
 
 func (x trading) Stop() (globalSeq uint64, drained bool, err error) {
 	closed, err := x.Close()
-	x.node.base.Shards = x.Client().CurrentMap() // the shards may have new instruments and members
+	x.node.useShards(x.Client().CurrentMap())
 	return closed.State.GlobalSeq, closed.Drained, err
 }
 
@@ -82,6 +95,6 @@ func (s following) Serve() error {
 }
 
 func (s following) TakeOver(ctx context.Context, yield pairing.Yield) (pairing.Active, error) {
-	s.node.base.Shards = s.Shards() // the shards may have new instruments and members
+	s.node.useShards(s.Shards())
 	return s.node.opened(s.Standby.TakeOver(ctx, s.node.leased(yield)))
 }

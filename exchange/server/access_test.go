@@ -20,6 +20,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 func (s *Server) methods() (all []string) {
@@ -36,6 +37,7 @@ func TestEveryMethodStandsInTheTable(t *testing.T) {
 	s, err := New(Options{Pair: struct {
 		pb.UnimplementedPairServer
 		pb.UnimplementedTakeoverServer
+		storagepb.UnimplementedRelayServer
 	}{}, Sites: pb.UnimplementedSitesServer{}})
 	if err != nil {
 		t.Fatal(err)

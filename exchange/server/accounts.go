@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"google.golang.org/grpc/status"
 
@@ -75,6 +76,7 @@ func (a *accounts) move(ctx context.Context, r *pb.CashRequest, typ record.Type)
 		}
 		defer a.durableWaits.Add(-1)
 	}
+	began := a.x.Load()
 	res, view := a.x.Router().AccountRequest(r.Account, by.sign(func(now int64, e *core.Exchange) core.Receipt {
 		return e.SentAfter(r.SentAfterGlobalSeq, func() core.Receipt { return do(now, e) })
 	}))
@@ -96,7 +98,7 @@ func (a *accounts) move(ctx context.Context, r *pb.CashRequest, typ record.Type)
 	out, err := a.answer(r.Account, r.Asset, res, view)
 	if err == nil {
 		out.Balance, out.BalanceDecimal = res.Balance, a.money().FormatMoney(res.Balance)
-		out.NotDurable = !r.Durable
+		out.NotDurable, out.Epoch = !r.Durable, a.epochSince(began)
 	}
 	return out, err
 }
@@ -347,6 +349,9 @@ func (c *control) Role(context.Context, *pb.RoleRequest) (*pb.RoleResponse, erro
 	out := &pb.RoleResponse{
 		Active: now.active, Stale: now.stale(), Refusal: c.refusal(), GlobalSeq: stats.Outbox.Published, LagRecords: stats.Subscriber.LagRecords,
 		UnsavedRecords: stats.Outbox.Published - min(stats.Outbox.Published, stats.Checkpoint.Newest), CheckpointSeconds: metrics.CheckpointAge(&stats),
+	}
+	if x, delivers := now.backend.(interface{ Stall() time.Duration }); delivers {
+		out.StalledSeconds = x.Stall().Seconds()
 	}
 	if c.options.Describe != nil {
 		c.options.Describe(out)

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -112,11 +113,20 @@ func (s *Server) actUnary(ctx context.Context, in any, info *grpc.UnaryServerInf
 	if unwritten != nil {
 		s.noteAfter(unwritten, err == nil && !before.active)
 	}
+	if before != nil && err == nil && isAdministrative(info.FullMethod) {
+		before.noteAnswerToAll()
+	}
 	_, optional := in.(interface{ GetDurable() bool }) // such a call has its own rules
 	if answer, waits := out.(interface{ GetNotDurable() bool }); waits && answer.GetNotDurable() && !optional && !s.stillActive(before) {
 		return nil, uncertain("this exchange has ceased to be active before the journal confirmed the change")
 	}
 	return out, err
+}
+
+// isAdministrative reports whether a method changes the exchange's state, and is not one of the order entry.
+func isAdministrative(method string) bool {
+	isReadOnly := queries[method] || method == pb.Operations_PreviewSettlement_FullMethodName
+	return slices.Contains(services, serviceOf(method)) && !isReadOnly && !takesOrders(method)
 }
 
 func (s *Server) stillActive(t *backendState) bool {

@@ -94,7 +94,12 @@ func TestTheAnswerOutlivesTheInstrument(t *testing.T) {
 	if err := f.server.Start(f.x); err != nil {
 		t.Fatal(err)
 	}
-	if again := f.submit(t, order); !proto.Equal(again, first) {
+	again := f.submit(t, order)
+	if again.Epoch == first.Epoch {
+		t.Error("a new start has the same epoch")
+	}
+	again.Epoch = first.Epoch
+	if !proto.Equal(again, first) {
 		t.Errorf("%v\nat first %v", again, first)
 	}
 }

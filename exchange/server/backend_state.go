@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,6 +42,9 @@ type backendState struct {
 	lease   *router.Lease // of an active exchange in a pair
 	over    chan struct{} // closed when the backend is replaced
 	money   order.Set     // only the currency is used
+	epoch   uint32        // see pb.OrderResponse; 0 unless it is active
+
+	answered atomic.Uint64 // see Server.Answered
 
 	// Caches, valid for one backend. The next may have different accounts and listings, if this one's records were
 	// lost.
@@ -65,7 +69,7 @@ func (c *current) Collector() prometheus.Collector      { return c.Load().backen
 // Start makes the server accept calls for the active exchange x, and adds its metrics. All streams of the previous
 // backend end.
 func (s *Server) Start(x Backend) error {
-	t := &backendState{backend: x, active: true, lease: x.Config().Lease, over: make(chan struct{})}
+	t := &backendState{backend: x, active: true, lease: x.Config().Lease, over: make(chan struct{}), epoch: max(rand.Uint32(), 1)}
 	t.loadRateLimits()
 	if err := s.begin(t); err != nil {
 		return err

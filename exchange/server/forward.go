@@ -70,6 +70,7 @@ func (s *Server) forward(ctx context.Context, method string, in, out proto.Messa
 			return err
 		case err != nil && reached.Addr != nil && !isUnavailable(err) && !idempotent[method] && !queries[method]:
 			return uncertain(s.whyInterrupted(in, err)) // it may have been executed
+		case ctx.Err() != nil: // the caller may have sent later requests since
 		case here():
 			return nil
 		case s.refusal() != "": // the site has handed over meanwhile

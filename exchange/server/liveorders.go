@@ -41,10 +41,15 @@ func (e *orderEntry) LiveOrders(ctx context.Context, r *pb.LiveOrdersRequest) (*
 	}
 	return answerQuery(e.Server, r.Current || r.Durable, func() (*pb.LiveOrdersResponse, error) {
 		out, err := e.liveOrders(r)
-		if err == nil && r.Durable {
-			out.NotDurable = !e.stored(ctx, published(e.x.Load().backend))
+		if err != nil || !r.Durable {
+			return out, err
 		}
-		return out, err
+		t := e.x.Load()
+		out.NotDurable = !e.stored(ctx, published(t.backend))
+		if !out.NotDurable {
+			out.Epoch = t.epoch
+		}
+		return out, nil
 	})
 }
 

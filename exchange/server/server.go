@@ -35,7 +35,9 @@ import (
 	_ "github.com/countinghouse/countinghouse/feedpb" // gateways serve the feed, and forward reflection to the exchange
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
+	"github.com/countinghouse/countinghouse/internal/calls/hangup"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // Backend is the part of an exchange that the server needs; *exchange.Exchange is one.
@@ -74,7 +76,7 @@ type Options struct {
 	// ReaderAge is how long a connection of ServeReaders lasts. Default 30 s.
 	ReaderAge time.Duration
 	// Pair, if set, serves the calls of the cluster's other exchange. It answers even before Start. It may also be a
-	// pb.TakeoverServer.
+	// pb.TakeoverServer and a storagepb.RelayServer.
 	Pair pb.PairServer
 	// Describe, if set, adds the pair's state to the answer of Control.Role.
 	Describe func(*pb.RoleResponse)
@@ -204,7 +206,7 @@ func (s *Server) serving(age time.Duration) *grpc.Server {
 		grpc.MaxRecvMsgSize(max(s.options.MessageBytesMax, pb.SettleBytesMax)),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 30 * time.Second, Timeout: unacknowledgedMax, MaxConnectionAge: age}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
-		grpc.ChainUnaryInterceptor(s.sizeUnary, s.forwardUnary, s.admitUnary, s.actUnary),
+		grpc.ChainUnaryInterceptor(s.arriveUnary, s.forwardUnary, s.admitUnary, s.actUnary),
 		grpc.ChainStreamInterceptor(s.sizeStream, s.admitStream), measuringCodec(),
 	)...)
 	pb.RegisterOrderEntryServer(g, &orderEntry{Server: s})
@@ -221,6 +223,9 @@ func (s *Server) serving(age time.Duration) *grpc.Server {
 	}
 	if takeover, is := s.options.Pair.(pb.TakeoverServer); is {
 		pb.RegisterTakeoverServer(g, takeover)
+	}
+	if relay, is := s.options.Pair.(storagepb.RelayServer); is {
+		storagepb.RegisterRelayServer(g, relay)
 	}
 	if s.options.Sites != nil {
 		pb.RegisterSitesServer(g, s.options.Sites)
@@ -251,7 +256,7 @@ func (s *Server) setHealth(status grpc_health_v1.HealthCheckResponse_ServingStat
 
 // admit rejects calls to the exchange's own services that the current backend cannot answer.
 func (s *Server) admit(method string) error {
-	service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/")
+	service := serviceOf(method)
 	if !slices.Contains(services, service) && method != pb.Sites_Switch_FullMethodName {
 		return nil
 	}
@@ -267,6 +272,11 @@ func (s *Server) admit(method string) error {
 		return nil
 	}
 	return statusOf(risk.Unavailable, "this exchange stands by")
+}
+
+func serviceOf(method string) string {
+	service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/")
+	return service
 }
 
 // takesOrders reports whether a method belongs to the order entry, which forwards requests by itself.
@@ -287,6 +297,19 @@ func (s *Server) refusal() string {
 		return ""
 	}
 	return s.options.Refusal()
+}
+
+// arriveUnary is an interceptor that refuses a request which is too large, or would change something for a caller that has gone.
+func (s *Server) arriveUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	if err := s.checkSize(request); err != nil {
+		return nil, err
+	}
+	if !queries[info.FullMethod] {
+		if err := hangup.Check(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return next(ctx, request)
 }
 
 func (s *Server) admitUnary(ctx context.Context, r any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
@@ -345,7 +368,7 @@ func (l userTimeout) Accept() (net.Conn, error) {
 }
 
 func (s *Server) serve(g *grpc.Server, l net.Listener) error {
-	if err := g.Serve(s.limit.Listen(userTimeout{l})); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
+	if err := g.Serve(s.limit.Listen(hangup.Listen(userTimeout{l}))); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
 		return fmt.Errorf("exchange server: %w", err)
 	}
 	return nil

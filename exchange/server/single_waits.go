@@ -69,7 +69,7 @@ func (s *Server) awaitSingle(ctx context.Context, out *pb.OrderResponse) (*pb.Or
 	case err := <-done:
 		return setDurability(out, err), nil
 	case <-down:
-		return setDurability(out, errCannotWait), nil
+		return s.giveUpWait(out), nil
 	case <-ctx.Done():
 		return nil, status.FromContextError(ctx.Err()).Err()
 	}

@@ -1,8 +1,6 @@
 package server
 
 import (
-	"context"
-
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/encoding"
@@ -27,13 +25,6 @@ func (s *Server) checkBytes(size int) error {
 		return status.Errorf(codes.ResourceExhausted, "the request has %d bytes: send at most %d", size, s.options.MessageBytesMax)
 	}
 	return nil
-}
-
-func (s *Server) sizeUnary(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-	if err := s.checkSize(request); err != nil {
-		return nil, err
-	}
-	return next(ctx, request)
 }
 
 func (s *Server) sizeStream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {

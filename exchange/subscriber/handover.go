@@ -55,6 +55,8 @@ type Grant struct {
 	Level feature.Level `json:"level,omitempty"`
 	// History is the name of the outbox's history, if it has one.
 	History lineage.Name `json:"history,omitempty"`
+	// Detour is the address of the exchange's partner, while the journal's shard must be reached through it.
+	Detour string `json:"detour,omitempty"`
 }
 
 // SetLevel sets Level. From feature.Journal on it calls RequireJournal, for subscribers that know no levels.

@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/outbox/dirwatch"
 	"github.com/countinghouse/countinghouse/exchange/outbox/wakeup"
+	"github.com/countinghouse/countinghouse/internal/calls/detour"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -51,6 +52,8 @@ type ProcessConfig struct {
 	Lost func() uint64
 	// Tracker, if set, is that of an exchange in this process. The two then wake each other without the sockets.
 	Tracker *Tracker
+	// Detour, if set, is that of Client's options. The Process sets it as the exchange in another process says.
+	Detour *detour.Switch
 	// Waiting, if set, gives the metrics of the senders while there are none.
 	Waiting prometheus.Collector
 	// Log receives messages for operators. Default: nothing is logged.
@@ -316,6 +319,7 @@ func (p *Process) watch(ctx context.Context, grant *Grant, socket *wakeup.Socket
 		if err != nil {
 			continue
 		}
+		p.config.Detour.Set(now.Detour)
 		if read = info; now.Level != grant.Level || now.History != grant.History {
 			cancel(errRegranted)
 			return

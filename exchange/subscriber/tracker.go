@@ -43,6 +43,7 @@ type Tracker struct {
 	whole   watermark
 	waits   chan struct{} // signalled when there is a new waiter
 	delay   atomic.Pointer[delay]
+	stall   stall
 }
 
 // senderView is a read-only view of a sender's cursor.
@@ -157,6 +158,7 @@ func (t *Tracker) follow(ctx context.Context) error {
 	openCount := t.config.Outbox.OpenCount()
 	for woken := false; ctx.Err() == nil; woken = t.socket.Wait(t.recheck) {
 		t.poll()
+		t.stall.observe(t.config.Outbox.Published(), t.whole.load())
 		for _, sd := range *t.senders.Load() {
 			if report := sd.cursor.Note(openCount); len(report) > 0 {
 				return reportedError(report)

@@ -1022,6 +1022,10 @@ components:
                 notDurable:
                     type: boolean
                     description: As in HaltResponse. A deposit or withdrawal without durable does not wait, and sets it. A query never does.
+                epoch:
+                    type: integer
+                    description: As in OrderResponse. Only the answer to a deposit or withdrawal has it.
+                    format: uint32
         AdjustCashRequest:
             type: object
             properties:
@@ -2342,6 +2346,10 @@ components:
                 notDurable:
                     type: boolean
                     description: The request said durable, and the wait was in vain. A takeover may still undo what the answer shows.
+                epoch:
+                    type: integer
+                    description: Set if the request said durable and the wait has succeeded. All earlier answers with this OrderResponse.epoch are durable.
+                    format: uint32
         OpenAccountRequest:
             type: object
             properties:
@@ -2520,6 +2528,13 @@ components:
                     type: string
                 feesDecimal:
                     type: string
+                epoch:
+                    type: integer
+                    description: |-
+                        A random number that changes whenever an exchange starts or takes over; 0 if it is unknown, as from v0.6 and earlier.
+                         A durable answer also proves the answers with the same epoch and a lower global_seq. It proves none of another
+                         epoch: a takeover may have undone those, so look them up with OrderStatus. A repeated answer has the present epoch.
+                    format: uint32
         OrderStatusResponse:
             type: object
             properties:
@@ -2692,6 +2707,10 @@ components:
                 refusal:
                     type: string
                     description: Why no exchange of this site takes requests, such as that it is a replica; empty if the site is no reason.
+                stalledSeconds:
+                    type: number
+                    description: How long the active exchange has had records of which none has become durable; 0 while they do.
+                    format: double
         SetLimitsRequest:
             type: object
             properties:

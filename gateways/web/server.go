@@ -39,6 +39,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/web/page"
 	"github.com/countinghouse/countinghouse/gateways/web/watch"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
+	"github.com/countinghouse/countinghouse/internal/calls/hangup"
 	"github.com/countinghouse/countinghouse/internal/calls/httpapi"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -364,6 +365,10 @@ func (s *Server) guard(next *http.ServeMux) http.Handler {
 				s.refuse(w, "body", bodyCode(err), status.Errorf(codes.InvalidArgument, "the body: %v: send at most %d bytes within %v", err, most, s.options.Limits.CallMax))
 				return
 			}
+			if err := hangup.Check(r.Context()); err != nil {
+				httpapi.Refuse(w, err)
+				return
+			}
 		}
 		s.metrics.requests.Inc()
 		next.ServeHTTP(w, r)
@@ -422,7 +427,7 @@ func (s *Server) Serve(l net.Listener) error {
 	if s.options.Access.TLS == nil && (!is || !tcp.IP.IsLoopback()) {
 		return fmt.Errorf("gateway: %s can be reached from other machines: give certificates, or listen on 127.0.0.1", l.Addr())
 	}
-	l = s.Bound(l)
+	l = s.Bound(hangup.Listen(l))
 	var err error
 	if s.options.Access.TLS == nil {
 		err = s.http.Serve(l)

@@ -156,7 +156,12 @@ func storedStream(symbol record.Symbol, stored engine.Stream, stated catalog.Ter
 
 // ListPairs adds instruments or changes their terms, and waits until that is durable.
 func (w *Writer) ListPairs(ctx context.Context, pairs ...Pair) error {
-	if err := w.listAll(ctx, pairs, byEngine); err != nil {
+	return w.ListAt(ctx, engine.Place{}, pairs)
+}
+
+// ListAt is ListPairs at a place in the engine's order. If the listings do not fit there, the error wraps engine.ErrPlace.
+func (w *Writer) ListAt(ctx context.Context, at engine.Place, pairs []Pair) error {
+	if err := w.listAllAt(ctx, at, pairs, byEngine); err != nil {
 		return err
 	}
 	return w.WaitDurable(ctx)
@@ -164,21 +169,43 @@ func (w *Writer) ListPairs(ctx context.Context, pairs ...Pair) error {
 
 // listAll publishes listings. If one has a fault, it publishes none.
 func (w *Writer) listAll(ctx context.Context, pairs []Pair, by lister) error {
+	return w.listAllAt(ctx, engine.Place{}, pairs, by)
+}
+
+func (w *Writer) listAllAt(ctx context.Context, at engine.Place, pairs []Pair, by lister) error {
 	w.slow.Lock()
 	defer w.slow.Unlock()
 	changes, err := w.changesBy(pairs, by)
 	if err != nil {
 		return err
 	}
+	if err := checkPlace(at, w.Sequence(), changes); err != nil {
+		return err
+	}
 	if err := w.admit(ctx, changes); err != nil {
 		return err
 	}
 	for part := range slices.Chunk(changes, listingsMax) {
-		if err := w.list(part); err != nil {
+		if by == byEngine && ctx.Err() != nil { // the engine may have sent later listings since
+			return ctx.Err()
+		}
+		if err := w.list(at, part); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func checkPlace(at engine.Place, last uint64, changes []*change) error {
+	changesTerms := slices.ContainsFunc(changes, func(c *change) bool { return !c.isOnlyOrigin() })
+	if at.Admits(last, changesTerms) {
+		return nil
+	}
+	remedy := "it would undo what came since: if you still want the change, send it with the present number in after"
+	if at.After > last {
+		remedy = "publish from there first"
+	}
+	return fmt.Errorf("%w: it follows sequence %d, but the last one is %d: %s", engine.ErrPlace, at.After, last, remedy)
 }
 
 // change is a stream and the terms that it is to get.
@@ -312,11 +339,14 @@ func (w *Writer) shardFor(name string) (*client.Shard, error) {
 	return shard, nil
 }
 
-func (w *Writer) list(changes []*change) error {
+func (w *Writer) list(at engine.Place, changes []*change) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.err != nil {
 		return w.err
+	}
+	if err := checkPlace(at, w.sequence, changes); err != nil { // the engine may have published meanwhile
+		return err
 	}
 	// An instrument that was delisted meanwhile stays so, as if its change had come first.
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c *change) bool { return !c.fresh && w.streams[c.name] == nil })

@@ -102,6 +102,7 @@ func (w *Writer) open(ctx context.Context, o *Options) (err error) {
 	if err := w.resume(ctx, o); err != nil {
 		return err
 	}
+	w.endings.durable = w.sequence
 	if err := w.takeEngineName(o); err != nil {
 		return err
 	}

@@ -50,7 +50,11 @@ func NewPaired(o Options, c pairhost.Config, seat Seat) (*Paired, error) {
 	p := &Paired{options: o, first: first.ForEngine(), seat: seat}
 	c.Cluster, c.Displace, c.Log = first.Shards.Cluster, o.Displace, p.first.Log
 	p.Member, err = pairhost.New(c, site{p.config, p})
-	return p, err
+	if err != nil {
+		return nil, err
+	}
+	p.first.Client.Detour = &p.Detour
+	return p, nil
 }
 
 // Run takes one role after the other until ctx ends or a fatal error. drained is exchange.Config.Drained.
@@ -66,6 +70,7 @@ func (p *Paired) config() *exchange.Config {
 	if err != nil || c.Shards.Cluster != p.first.Shards.Cluster {
 		return new(p.first)
 	}
+	c.Client.Detour = &p.Detour
 	return new(c.ForEngine())
 }
 
@@ -128,6 +133,7 @@ func (a *active) History() lineage.Name              { return a.recorder.Success
 func (a *active) Level() feature.Level               { return a.recorder.Level() }
 func (a *active) Published() uint64                  { return a.outbox.Published() }
 func (a *active) Durable() uint64                    { return a.recorder.Durable() }
+func (a *active) Answered() uint64                   { return a.answered.Load() }
 func (a *active) Grown(after uint64) <-chan struct{} { return a.outbox.Grown(after) }
 func (a *active) Failed() <-chan struct{}            { return a.stopped }
 func (a *active) Undelivered() error                 { return a.undelivered }

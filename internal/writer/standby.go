@@ -117,6 +117,7 @@ func (s *standby) state() *engine.State {
 func (*standby) Show(*rebuild.Rebuilder) {}
 func (*standby) Exclusive(change func()) { change() }
 
+func (s *standby) Client() *client.Client  { return s.client }
 func (s *standby) Serve() error            { return s.paired.seat.Stand() }
 func (s *standby) History() lineage.Name   { return s.Lag().History }
 func (s *standby) Published() uint64       { return s.Lag().Applied }

@@ -67,6 +67,8 @@ type Writer struct {
 	now      func() int64
 	err      error // why stopped is closed
 	owners   owners
+	endings  endings
+	answered atomic.Uint64 // see NoteAnswer; written with mu held
 
 	confirmed feature.Level // by the members; see checkLevel
 	longNames map[record.Symbol]string
@@ -187,6 +189,9 @@ func (w *Writer) commit(sequence uint64, at int64, marked bool) error {
 			w.retire(s, r.Delisting())
 		}
 	}
+	if sequence > w.sequence {
+		w.noteEnding(r.GlobalSeq, sequence)
+	}
 	if w.sequence, w.latest, w.unmarked = sequence, at, w.unmarked+len(w.staged); marked {
 		r.SetLast()
 		w.unmarked = 0
@@ -279,6 +284,9 @@ func (w *Writer) Err() error {
 	defer w.mu.Unlock()
 	return w.err
 }
+
+// Stall returns for how long records have waited while none has become durable.
+func (w *Writer) Stall() time.Duration { return w.recorder.Stall() }
 
 // Shards returns the path of the shard map, for followers, the exporter and the commands.
 func (w *Writer) Shards() string { return w.shards }

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/calls/detour"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/codec"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
@@ -66,6 +67,8 @@ type Options struct {
 	Lookup hosts.LookupFunc
 	// Dial holds further gRPC options.
 	Dial []grpc.DialOption
+	// Detour is set by a pair of exchanges or sidecars. While it is on, the journal's shard is reached through the partner.
+	Detour *detour.Switch
 }
 
 const (
@@ -90,7 +93,7 @@ type Client struct {
 	m     atomic.Pointer[routes]
 	o     Options
 	hosts *hosts.Book
-	end   context.CancelFunc // stops the goroutines that LookAhead starts
+	end   context.CancelFunc // stops the goroutines that LookAhead starts, and the watch on Detour
 
 	pin         pin
 	journalAway atomic.Bool // the last read did without the journal
@@ -125,7 +128,11 @@ func New(m *Map, o Options) (*Client, error) {
 		c.add(&m.Shards[i])
 	}
 	ctx, end := context.WithCancel(context.Background())
-	c.end = end
+	stopWatching := o.Detour.Watch(c.reconnectJournal)
+	c.end = func() {
+		stopWatching()
+		end()
+	}
 	if o.LookAhead {
 		c.lookAhead()
 		go c.hosts.Run(ctx)
@@ -137,6 +144,7 @@ func New(m *Map, o Options) (*Client, error) {
 func (c *Client) add(def *Shard) {
 	s := newShard(c.Map().Cluster, def, c.hosts.Dial)
 	s.options, s.pin = c.dialOptions(s), &c.pin
+	s.route = func() []grpc.DialOption { return c.partnerRoute(s) }
 	c.shards[def.Name] = s
 }
 

@@ -73,15 +73,18 @@ func (s *shard) suspect(address string) {
 	}()
 }
 
-// examine moves a link to a route that works, and prefers the direct one. Only examine changes l.conn and l.detour.
+// examine moves a link to a route that works, and prefers the direct one.
 func (s *shard) examine(address string, l *link) {
-	if l.detour {
+	s.mu.Lock()
+	was := *l
+	s.mu.Unlock()
+	if was.detour {
 		if direct := s.try(address, detourTimeout); direct != nil {
 			s.reroute(address, l, direct, false)
 			return
 		}
 	}
-	if ping(s.life, l.conn, suspectAfter) {
+	if ping(s.life, was.conn, suspectAfter) {
 		return
 	}
 	for _, via := range s.allMembers() {
@@ -94,7 +97,7 @@ func (s *shard) examine(address string, l *link) {
 			continue
 		}
 		// The member is alive now. It may only have been paused, busy or starting, so the old route gets another chance.
-		if s.routeWorks(address, l, max(suspectAfter, 2*time.Since(began))) {
+		if s.routeWorks(address, &was, max(suspectAfter, 2*time.Since(began))) {
 			detour.Close()
 		} else {
 			s.reroute(address, l, detour, true)
@@ -168,24 +171,29 @@ func (s *shard) through(via string) hosts.DialFunc {
 		if err != nil {
 			return nil, err
 		}
-		defer context.AfterFunc(dialling, func() { conn.Close() })()
-		stream, err := storagepb.NewRelayClient(conn).Tunnel(metadata.AppendToOutgoingContext(s.life, ClusterKey, s.cluster, ShardKey, s.def.Name))
-		if err == nil {
-			err = stream.Send(&storagepb.TunnelBytes{Member: s.nameOf(address)})
-		}
-		if err != nil {
-			conn.Close()
-			return nil, err
-		}
-		near, far := net.Pipe()
-		life, end := context.WithCancel(s.life)
-		go func() {
-			defer conn.Close()
-			defer end()
-			tunnel.Join(life, stream, far)
-		}()
-		return tunnelEnd{near, end}, nil
+		return s.tunnel(dialling, conn.ClientConn, address)
 	}
+}
+
+// tunnel connects to the member at an address through a relay. It closes the relay's connection when the tunnel ends.
+func (s *shard) tunnel(dialling context.Context, relay *grpc.ClientConn, address string) (net.Conn, error) {
+	defer context.AfterFunc(dialling, func() { relay.Close() })()
+	stream, err := storagepb.NewRelayClient(relay).Tunnel(metadata.AppendToOutgoingContext(s.life, ClusterKey, s.cluster, ShardKey, s.def.Name))
+	if err == nil {
+		err = stream.Send(&storagepb.TunnelBytes{Member: s.nameOf(address)})
+	}
+	if err != nil {
+		relay.Close()
+		return nil, err
+	}
+	near, far := net.Pipe()
+	life, end := context.WithCancel(s.life)
+	go func() {
+		defer relay.Close()
+		defer end()
+		tunnel.Join(life, stream, far)
+	}()
+	return tunnelEnd{near, end}, nil
 }
 
 // tunnelEnd ends its tunnel when it is closed, even if the relay has fallen silent.

@@ -28,6 +28,7 @@ type shard struct {
 	def     *Shard
 	options []grpc.DialOption
 	connect hosts.DialFunc
+	route   func() []grpc.DialOption // further options of a connection that is made now
 	pin     *pin
 	life    context.Context // done once the shard is closed
 	end     context.CancelFunc
@@ -66,7 +67,7 @@ type connection struct {
 func newShard(cluster string, def *Shard, connect hosts.DialFunc) *shard {
 	life, end := context.WithCancel(context.Background())
 	return &shard{
-		cluster: cluster, def: def, connect: connect, life: life, end: end,
+		cluster: cluster, def: def, connect: connect, life: life, end: end, route: func() []grpc.DialOption { return nil },
 		members: slices.Concat(def.Members, def.learned), listed: len(def.Members), links: make(map[string]*link),
 	}
 }
@@ -81,7 +82,7 @@ func (s *shard) newConn(address string, more ...grpc.DialOption) (c *connection,
 		}
 		return socket, err
 	})
-	c.ClientConn, err = grpc.NewClient(passthrough+address, slices.Concat([]grpc.DialOption{dialler}, s.options, more)...)
+	c.ClientConn, err = grpc.NewClient(passthrough+address, slices.Concat([]grpc.DialOption{dialler}, s.options, s.route(), more)...)
 	return c, err
 }
 

@@ -28,7 +28,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Relay is answered by every member.
+// Relay is answered by every member. The standby of a pair answers it too, for an active partner that is cut off.
 type RelayClient interface {
 	// Tunnel carries the bytes of one connection to another member of the same shard. TLS runs through it from end to end,
 	// so that member checks the caller's own certificate.
@@ -60,7 +60,7 @@ type Relay_TunnelClient = grpc.BidiStreamingClient[TunnelBytes, TunnelBytes]
 // All implementations must embed UnimplementedRelayServer
 // for forward compatibility.
 //
-// Relay is answered by every member.
+// Relay is answered by every member. The standby of a pair answers it too, for an active partner that is cut off.
 type RelayServer interface {
 	// Tunnel carries the bytes of one connection to another member of the same shard. TLS runs through it from end to end,
 	// so that member checks the caller's own certificate.

@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/launch"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
+	"github.com/countinghouse/countinghouse/internal/calls/detour"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
@@ -89,14 +90,15 @@ func (f *options) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	c, err := client.New(m, client.Options{TLS: certificates, LookAhead: true, Dial: []grpc.DialOption{connlimit.Reserved()}})
+	way := new(detour.Switch)
+	c, err := client.New(m, client.Options{TLS: certificates, LookAhead: true, Dial: []grpc.DialOption{connlimit.Reserved()}, Detour: way})
 	if err != nil {
 		return fmt.Errorf("%w: --shards: %w", program.ErrUsage, err)
 	}
 	defer c.Close()
 	p, err := subscriber.NewProcess(subscriber.ProcessConfig{
 		OutboxDir: f.outbox, Shards: m, Storage: subscriber.FromClient(c), Log: log,
-		Options: settings,
+		Options: settings, Detour: way,
 	})
 	if err != nil {
 		return fmt.Errorf("%w: %w", program.ErrUsage, err)

@@ -206,6 +206,9 @@ type localAddr struct {
 	conn *Conn
 }
 
+// Unwrap returns the address of the connection below, which package hangup uses in the same way.
+func (a localAddr) Unwrap() net.Addr { return a.Addr }
+
 // LocalAddr implements net.Conn.
 func (c *Conn) LocalAddr() net.Addr { return localAddr{c.Conn.LocalAddr(), c} }
 

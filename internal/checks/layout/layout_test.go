@@ -90,7 +90,7 @@ var allowed = map[string][]string{
 	"storagenode":                       {"storagenode/internal/tunnel", "internal/shards/move/pull", "storagenode/client", "internal/calls/connlimit", "internal/recovery/journal/frame", "identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/replica", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/store/memtable", "storagenode/store/sharddir", "storagenode/transport"},
 	"storagenode/node":                  {"internal/cli/program", "identity", "record", "storagenode", "storagenode/datadir", "storagenode/replica", "version", "internal/shards/member"},
 	"internal/shards/census":            {"internal/system/wallclock", "storagenode/client", "storagenode/storagepb"},
-	"storagenode/client":                {"storagenode/internal/leadrule", "storagenode/internal/tunnel", "internal/shards/placement", "internal/recovery/journal/frame", "internal/cli/yamlfile", "storagenode/hosts", "identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/storagepb"},
+	"storagenode/client":                {"internal/calls/detour", "storagenode/internal/leadrule", "storagenode/internal/tunnel", "internal/shards/placement", "internal/recovery/journal/frame", "internal/cli/yamlfile", "storagenode/hosts", "identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/storagepb"},
 	"storagenode/client/mapfile":        {"internal/shards/placement", "internal/system/atomicfile", "storagenode/client"},
 
 	"storagenode/internal/leadrule":         {},
@@ -104,7 +104,7 @@ var allowed = map[string][]string{
 	"internal/recovery/journal":             {"internal/recovery/task", "storagenode/rpcerr", "internal/recovery/journal/frame", "record", "storagenode/client", "storagenode/storagepb"},
 	"internal/shards/move/pull":             {"record", "storagenode/rpcerr", "storagenode/storagepb"},
 	"internal/shards/move":                  {"record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
-	"internal/testkit/sim":                  {"internal/writer/engine", "internal/recovery/sites", "exchange/checkpoint", "exchange/core", "exchange/exchangepb", "exchange/gateway", "exchange/loss", "exchange/order", "exchange/rebuild", "exchange/statefile", "internal/recovery/history", "internal/recovery/journal", "internal/recovery/journal/direct", "internal/recovery/journal/frame", "internal/shards/move/pull", "internal/recovery/pairrules", "internal/recovery/presence", "internal/recovery/succession", "internal/recovery/succession/pairing", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"internal/testkit/sim":                  {"internal/calls/outcome", "internal/calls/batch", "exchange/request", "exchange/risk", "internal/writer/engine", "internal/recovery/sites", "exchange/checkpoint", "exchange/core", "exchange/exchangepb", "exchange/gateway", "exchange/loss", "exchange/order", "exchange/rebuild", "exchange/statefile", "internal/recovery/history", "internal/recovery/journal", "internal/recovery/journal/direct", "internal/recovery/journal/frame", "internal/shards/move/pull", "internal/recovery/pairrules", "internal/recovery/presence", "internal/recovery/succession", "internal/recovery/succession/pairing", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"internal/recovery/sites":               {"exchange/exchangepb", "internal/recovery/history", "internal/recovery/history/whole", "internal/recovery/journal", "internal/recovery/journal/frame", "internal/recovery/presence", "internal/recovery/succession", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"internal/recovery/sites/host":          {"exchange", "exchange/exchangepb", "exchange/streams", "feedpb", "identity", "internal/calls/author", "internal/calls/feed", "internal/recovery/presence", "internal/cli/program", "internal/recovery/sites", "internal/recovery/succession", "record", "storagenode/client", "storagenode/client/mapfile", "storagenode/storagepb"},
 	"internal/testkit/twosites":             {public, "exchange/exchangepb", "feedpb", "internal/system/ports", "internal/recovery/sites/host", "lab/localcluster", "lab/netfault", "record"},
@@ -117,7 +117,7 @@ var allowed = map[string][]string{
 	"internal/testkit/manual":               {},
 	"internal/testkit/samples":              {},
 	"internal/testkit/wait":                 {},
-	"internal/testkit/testcluster":          {"lab/localcluster", "storagenode/node"},
+	"internal/testkit/testcluster":          {"lab/localcluster", "lab/netfault", "storagenode/node"},
 	"internal/shards/member":                {"storagenode", "storagenode/replica"},
 	"internal/testkit/sweep":                {},
 
@@ -125,7 +125,7 @@ var allowed = map[string][]string{
 	"exchange/internal/bust/busttest": {"record", "exchange/internal/bust"},
 
 	"exchange/exchangepb":      {},
-	"exchange/access":          {"exchange/exchangepb", "identity"},
+	"exchange/access":          {"storagenode/storagepb", "exchange/exchangepb", "identity"},
 	"exchange/venues":          {},
 	"exchange/calendar":        {"record"},
 	"exchange/order":           {"internal/cli/yamlfile", "record", "exchange/calendar"},
@@ -167,7 +167,7 @@ var allowed = map[string][]string{
 	"exchange/streams":          {"internal/recovery/history", "record", "exchange/rebuild", "storagenode/client"},
 	"internal/recovery/history": {"internal/shards/placement", "internal/recovery/history/", "internal/recovery/task", "record", "exchange/rebuild", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"exchange/subscriber": {
-		"internal/shards/placement", "internal/recovery/journal", "internal/recovery/journal/direct", "internal/recovery/task", "internal/system/atomicfile", "record", "exchange/outbox", "exchange/outbox/files", "exchange/outbox/dirwatch", "exchange/outbox/wakeup", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
+		"internal/calls/detour", "internal/shards/placement", "internal/recovery/journal", "internal/recovery/journal/direct", "internal/recovery/task", "internal/system/atomicfile", "record", "exchange/outbox", "exchange/outbox/files", "exchange/outbox/dirwatch", "exchange/outbox/wakeup", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"internal/recovery/succession": {
 		"internal/recovery/history", "internal/recovery/journal", "internal/recovery/presence", "record", "exchange/checkpoint", "exchange/core", "exchange/gateway", "exchange/outbox", "exchange/rebuild", "exchange/statefile",
@@ -175,16 +175,16 @@ var allowed = map[string][]string{
 	},
 	"exchange/held":                         {"internal/recovery/history", "internal/recovery/succession", "internal/shards/placement", "record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
 	"exchange":                              {"internal/shards/census", "internal/recovery/history", "internal/recovery/succession", "internal/recovery/journal/direct", "internal/shards/placement", "internal/recovery/journal", "internal/system/atomicfile", "internal/system/hugepages", "internal/recovery/presence", "internal/system/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
-	"internal/recovery/succession/pairhost": {"exchange", "exchange/exchangepb", "exchange/loss", "exchange/router", "identity", "internal/system/atomicfile", "internal/recovery/succession/pairing", "storagenode/hosts"},
+	"internal/recovery/succession/pairhost": {"internal/calls/detour", "storagenode/client", "storagenode/storagepb", "exchange", "exchange/exchangepb", "exchange/loss", "exchange/router", "identity", "internal/system/atomicfile", "internal/recovery/succession/pairing", "storagenode/hosts"},
 	"internal/recovery/succession/pairing":  {"exchange/exchangepb", "exchange/listing", "exchange/loss", "exchange/rebuild", "internal/recovery/journal", "internal/recovery/pairrules", "internal/recovery/presence", "internal/recovery/succession", "storagenode/rpcerr"},
 
-	"exchange/pair":   {"internal/recovery/succession/pairhost", "exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/server", "identity", "internal/recovery/succession/pairing"},
+	"exchange/pair":   {"storagenode/client", "storagenode/storagepb", "internal/recovery/succession/pairhost", "exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/server", "identity", "internal/recovery/succession/pairing"},
 	"exchange/launch": {"exchange/subscriber", "identity", "internal/cli/program"},
 	"exchange/command": {
 		"internal/cli/help", "internal/recovery/succession/pairhost", "internal/recovery/lakehead", "internal/recovery/sites", "internal/recovery/sites/host", "internal/recovery/succession", "internal/calls/connlimit", "identity", "internal/cli/program", "internal/system/wallclock", "record", "exchange", "exchange/checkpoint", "exchange/core", "exchange/listing", "exchange/gateway", "exchange/launch", "exchange/order", "exchange/pair", "exchange/server",
 		"storagenode/client", "storagenode/client/mapfile", "version",
 	},
-	"exchange/server":         {"internal/calls/wire", "internal/calls/wire/", "internal/calls/batch", "internal/calls/author", "feedpb", "internal/calls/connlimit", "identity", "record", "exchange", "exchange/", "version", "storagenode/client"},
+	"exchange/server":         {"internal/calls/hangup", "storagenode/storagepb", "internal/calls/wire", "internal/calls/wire/", "internal/calls/batch", "internal/calls/author", "feedpb", "internal/calls/connlimit", "identity", "record", "exchange", "exchange/", "version", "storagenode/client"},
 	"exchange/clientid":       {},
 	"exchange/server/quota":   {},
 	"exchange/server/typos":   {"exchange/calendar", "exchange/core", "exchange/order", "record"},
@@ -196,6 +196,9 @@ var allowed = map[string][]string{
 	"gateways/internal/rest/openapi": {"gateways/internal/rest"},
 	"internal/calls/resend":          {"exchange/exchangepb"},
 	"internal/calls/wire":            {},
+	"internal/calls/hangup":          {},
+	"internal/calls/detour":          {},
+	"internal/calls/outcome":         {"exchange/exchangepb", "internal/calls/batch", "internal/calls/resend"},
 	"internal/calls/wire/":           {"internal/calls/wire", "sidecarpb", "exchange/exchangepb", "feedpb"},
 	"internal/calls/batch":           {"internal/calls/wire", "internal/calls/wire/", "exchange/exchangepb", "internal/calls/resend"},
 
@@ -258,7 +261,7 @@ var allowed = map[string][]string{
 	"gateways/gatewaytest":          {"exchange", "exchange/exchangepb", "exchange/order", "exchange/server", "gateways/tape", "internal/system/ports", "lab/localcluster", "record", "storagenode/client", "internal/testkit/testcluster"},
 	"gateways/internal/certmetrics": {},
 	"gateways/web": {
-		"gateways/internal/certmetrics", "internal/calls/author", "feedpb", "internal/calls/feed", "internal/calls/httpapi", "gateways/internal/rest", "record", "exchange/clientid", "exchange/exchangepb", "gateways/fapi", "gateways/fix", "gateways/tape", "gateways/web/page", "gateways/web/watch", "identity", "internal/system/atomicfile", "internal/cli/program", "storagenode/client", "storagenode/rpcerr",
+		"internal/calls/hangup", "gateways/internal/certmetrics", "internal/calls/author", "feedpb", "internal/calls/feed", "internal/calls/httpapi", "gateways/internal/rest", "record", "exchange/clientid", "exchange/exchangepb", "gateways/fapi", "gateways/fix", "gateways/tape", "gateways/web/page", "gateways/web/watch", "identity", "internal/system/atomicfile", "internal/cli/program", "storagenode/client", "storagenode/rpcerr",
 	},
 	"gateways/command": {
 		"gateways/internal/certmetrics", "internal/shards/census", "exchange/access", "exchange/connect", "gateways/fix", "gateways/tape", "gateways/web", "gateways/web/watch", "identity", "internal/cli/program", "internal/system/wallclock", "storagenode/client", "storagenode/client/mapfile", "version",
@@ -290,7 +293,7 @@ var allowed = map[string][]string{
 	"examples/":               {public},
 	"internal/writer/engine":  {"internal/recovery/history", "storagenode/wal", "internal/writer/catalog", "exchange/outbox", "exchange/outbox/files", "exchange/streams", "internal/system/atomicfile", "internal/system/ports", "record", "storagenode/client", "storagenode/rpcerr", "internal/shards/member", "storagenode", "storagenode/datadir", "storagenode/replica", "version"},
 	"internal/writer/decimal": {},
-	"internal/writer/sidecar": {"internal/system/atomicfile", "exchange/outbox", "exchange/outbox/files", "internal/writer/catalog", "internal/shards/clusters", "internal/recovery/succession", "internal/recovery/succession/pairhost", "internal/writer", "internal/recovery/lakehead", "internal/calls/wire", "internal/calls/wire/", "internal/writer/decimal", "internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", "record", "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
+	"internal/writer/sidecar": {"internal/calls/hangup", "storagenode/storagepb", "internal/system/atomicfile", "exchange/outbox", "exchange/outbox/files", "internal/writer/catalog", "internal/shards/clusters", "internal/recovery/succession", "internal/recovery/succession/pairhost", "internal/writer", "internal/recovery/lakehead", "internal/calls/wire", "internal/calls/wire/", "internal/writer/decimal", "internal/system/ports", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", "record", "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
 
 	"internal/writer/tradefile": {"internal/cli/table", "internal/writer/decimal", "record"},
 	"internal/writer/importer": {
@@ -303,7 +306,7 @@ var allowed = map[string][]string{
 		"record", "storagenode/client", "storagenode/client/mapfile", "storagenode/rpcerr",
 	},
 	public: {
-		"exchange/connect", "exchange/exchangepb", "feedpb", "identity", "internal/calls/batch", "internal/calls/feed", "internal/calls/resend",
+		"internal/calls/outcome", "exchange/connect", "exchange/exchangepb", "feedpb", "identity", "internal/calls/batch", "internal/calls/feed", "internal/calls/resend",
 		"internal/calls/wire", "internal/writer", "internal/writer/decimal", "record",
 	},
 
@@ -383,7 +386,7 @@ var allowed = map[string][]string{
 	},
 	"cmd/countinghouse/instruments":   {"exchange/order", "exchange/venues", "internal/cli/output", "internal/cli/program"},
 	"cmd/countinghouse/processes":     {"exchange/command", "gateways/command", "storagenode/node"},
-	"cmd/countinghouse/subscribercmd": {"internal/calls/connlimit", "exchange/launch", "exchange/subscriber", "internal/cli/program", "storagenode/client", "storagenode/client/mapfile"},
+	"cmd/countinghouse/subscribercmd": {"internal/calls/detour", "internal/calls/connlimit", "exchange/launch", "exchange/subscriber", "internal/cli/program", "storagenode/client", "storagenode/client/mapfile"},
 	"cmd/countinghouse/roles":         {"exchange/exchangepb", "internal/cli/output"},
 	"cmd/countinghouse/":              {"record", "storagenode/client", "storagenode/storagepb"},
 	"cmd/countinghouse/participants":  {"internal/cli/desk", "exchange/connect", "exchange/exchangepb", "identity", "internal/cli/output", "internal/cli/program"},

@@ -11,10 +11,12 @@ const behindRecordsMax = 1_000_000
 // tenure is the state of the active exchange.
 type tenure struct {
 	incarnation uint64
+	hasOpened   bool
 	lease       time.Time
-	// Invariant: durable ≤ published, and owed is 0 or published.
-	published, durable, owed uint64
-	undelivered              []sighting // oldest first; at most two are overdue
+	// Invariant: durable ≤ published, answered ≤ published, and owed is 0 or answered.
+	published, durable, answered, owed uint64
+	undelivered                        []sighting // oldest first; at most two are overdue
+	isOverdue                          bool       // the oldest is
 }
 
 // sighting is a published position, and when it was first seen.
@@ -27,8 +29,9 @@ type sighting struct {
 // durable moves only to positions that were seen as published.
 func (t *tenure) observe(p Position, now time.Time) {
 	if p.Published < t.published { // the exchange is closing
-		p = Position{t.published, t.durable}
+		p = Position{t.published, t.durable, t.published - t.answered}
 	}
+	t.answered = max(t.answered, p.Published-p.Unanswered)
 	for len(t.undelivered) > 0 && t.undelivered[0].published <= p.Durable {
 		t.durable, t.undelivered = t.undelivered[0].published, t.undelivered[1:]
 	}
@@ -43,14 +46,30 @@ func (t *tenure) observe(p Position, now time.Time) {
 	for overdue(2) {
 		t.undelivered = slices.Delete(t.undelivered, 1, 2)
 	}
-	if overdue(0) {
-		t.owed = p.Published
+	t.isOverdue = overdue(0)
+	if t.isOverdue {
+		t.owe(p.Durable)
 	}
 }
 
+// owe makes a successor wait for the answered records. Whoever has had no answer sends the request again.
+func (t *tenure) owe(durable uint64) {
+	if t.answered > durable {
+		t.owed = t.answered
+	}
+}
+
+// IsStalled reports whether the active exchange has overdue records, answered or not, or is slow to open.
+func (m *Machine) IsStalled(now time.Time) bool {
+	isSlowToOpen := !m.own.hasOpened && now.Sub(m.since) >= OverdueAfter
+	return m.role == Active && (m.own.isOverdue || isSlowToOpen)
+}
+
 func (e Opened) apply(m *Machine, now time.Time) []Action {
-	if m.accepted, m.own.incarnation = false, e.Incarnation; e.Inherited > 0 {
-		m.own.published, m.own.undelivered = e.Inherited, []sighting{{e.Inherited, now.Add(-OverdueAfter)}}
+	m.accepted, m.own.incarnation, m.own.hasOpened = false, e.Incarnation, true
+	if e.Inherited > 0 { // nobody knows which of them were answered
+		m.own.published, m.own.answered = e.Inherited, e.Inherited
+		m.own.undelivered = []sighting{{e.Inherited, now.Add(-OverdueAfter)}}
 	}
 	return m.setOwed(0)
 }
@@ -100,9 +119,8 @@ func (e Leave) apply(m *Machine, now time.Time) []Action {
 	if m.role != Active {
 		return nil
 	}
-	if m.own.observe(e.Position, now); m.own.durable < m.own.published {
-		m.own.owed = m.own.published
-	}
+	m.own.observe(e.Position, now)
+	m.own.owe(m.own.durable)
 	m.role = Leaving
 	return []Action{EndLease{}, Send{m.Heartbeat(Leaving)}}
 }

@@ -12,9 +12,10 @@
 //
 // # What a takeover may lose
 //
-// Once a record has been undelivered for OverdueAfter, the active exchange owes all that it has published, and says so
+// Once a record has been undelivered for OverdueAfter, the active exchange owes all that it has answered, and says so
 // with every renewal of its lease. So does one that leaves with undelivered records. Only an exchange with an outbox
-// becomes active before storage has what is owed, unless a person accepts the loss.
+// becomes active before storage has what is owed, unless a person accepts the loss. The records after the last answer
+// are not owed.
 //
 // # How to drive it
 //

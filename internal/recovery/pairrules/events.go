@@ -19,7 +19,7 @@ type Heartbeat struct {
 	Priority  uint64
 	Published uint64 // 0 before the sender has opened, and from a release without the journal
 	Durable   uint64 // 0 if unknown
-	Owed      uint64 // Published, if records are overdue or left behind; else 0
+	Owed      uint64 // the last answered record, if it is not durable, and records are overdue or left behind; else 0
 }
 
 // Answer is the answer to a Heartbeat.
@@ -31,7 +31,10 @@ type Answer struct {
 }
 
 // Position is how far the active exchange is. It is zero while none is open.
-type Position struct{ Published, Durable uint64 }
+type Position struct {
+	Published, Durable uint64
+	Unanswered         uint64 // how many of the last records nobody has been told of
+}
 
 // Event is something that the driver reports.
 type Event interface {

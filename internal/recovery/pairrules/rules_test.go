@@ -129,13 +129,13 @@ func TestWhatHoldsUpATakeover(t *testing.T) {
 		noted, missing uint64
 	}{
 		"a young backlog":        {events: []Event{Beat{behind}, Beat{behind}}},
-		"steady delivery":        {events: []Event{Beat{Position{3, 1}}, Beat{Position{5, 3}}, Beat{behind}}},
-		"an old backlog":         {events: []Event{Beat{Position{6, 5}}, Beat{Position{7, 5}}, Beat{behind}}, missing: 4},
+		"steady delivery":        {events: []Event{Beat{Position{Published: 3, Durable: 1}}, Beat{Position{Published: 5, Durable: 3}}, Beat{behind}}},
+		"an old backlog":         {events: []Event{Beat{Position{Published: 6, Durable: 5}}, Beat{Position{Published: 7, Durable: 5}}, Beat{behind}}, missing: 4},
 		"a farewell":             {events: []Event{Leave{behind}}, missing: 4},
 		"a note in the journal":  {noted: 9, missing: 4},
 		"a restart that fails":   {events: []Event{Leave{behind}, Become{Active}, Beat{}, Beat{}}, missing: 4},
 		"an inherited backlog":   {events: []Event{Opened{Inherited: 9}, Beat{behind}}, missing: 4},
-		"an outbox that was cut": {events: []Event{Leave{behind}, Become{Active}, Beat{}, Beat{Position{5, 5}}}},
+		"an outbox that was cut": {events: []Event{Leave{behind}, Become{Active}, Beat{}, Beat{Position{Published: 5, Durable: 5}}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newPair()
@@ -155,10 +155,10 @@ func TestWhatHoldsUpATakeover(t *testing.T) {
 
 func TestAnAcceptedLossCoversOneSilenceAndNothingDurable(t *testing.T) {
 	p := newPair()
-	p.tell(0, Beat{Position{5, 5}})
-	p.tell(0, Beat{Position{9, 5}})
+	p.tell(0, Beat{Position{Published: 5, Durable: 5}})
+	p.tell(0, Beat{Position{Published: 9, Durable: 5}})
 	for range 2 {
-		p.tell(OverdueAfter, Beat{Position{9, 5}})
+		p.tell(OverdueAfter, Beat{Position{Published: 9, Durable: 5}})
 		if _, yes := p.silence(Probed{End: 5}); yes {
 			t.Fatal("it takes over by itself")
 		}
@@ -174,7 +174,7 @@ func TestAnAcceptedLossCoversOneSilenceAndNothingDurable(t *testing.T) {
 
 func TestABacklogOutlivesBothProcesses(t *testing.T) {
 	p := newPair()
-	kept, _ := find[Remember](p.tell(0, Leave{Position{9, 5}}))
+	kept, _ := find[Remember](p.tell(0, Leave{Position{Published: 9, Durable: 5}}))
 	restarted, empty := New(time.Second), New(time.Second)
 	restarted.Step(Start{Random: 1, Owed: kept.Owed}, p.now)
 	empty.Step(Start{Random: 2}, p.now)
@@ -195,5 +195,20 @@ func TestALongOutageIsNotedInBoundedMemory(t *testing.T) {
 	ask, _ := find[AskStorage](p.active.Step(Renew{Position{Published: 1000}}, p.now))
 	if kept := len(p.active.own.undelivered); ask.Note != 1000 || kept > 7 {
 		t.Errorf("it notes %d, and keeps %d positions", ask.Note, kept)
+	}
+}
+
+func TestOnlyAnsweredRecordsHoldUpATakeover(t *testing.T) {
+	for _, c := range []struct {
+		unanswered, stored uint64
+		takesOver          bool
+	}{{10, 10, true}, {5, 10, false}, {5, 15, true}, {0, 15, false}} {
+		p := newPair()
+		at := Position{Published: 20, Durable: 10, Unanswered: c.unanswered}
+		p.tell(0, Beat{at})
+		p.tell(OverdueAfter, Beat{at})
+		if _, tookOver := p.silence(Probed{End: c.stored}); tookOver != c.takesOver || !p.active.IsStalled(p.now) {
+			t.Errorf("%+v: it takes over: %t", c, tookOver)
+		}
 	}
 }

@@ -82,6 +82,16 @@ func (w *Writer) amend(change func(*Permit)) error {
 	return nil
 }
 
+// Regrant passes the present permit to Config.Grant again, if a subscriber may deliver.
+func (w *Writer) Regrant() error {
+	w.amending.Lock()
+	defer w.amending.Unlock()
+	if w.Permit().Incarnation == 0 {
+		return nil
+	}
+	return w.Grant(*w.Permit())
+}
+
 // SaveCheckpoint saves a state whose records are durable.
 func (w *Writer) SaveCheckpoint(s *core.Snapshot) error {
 	s.History = string(w.Permit().History)

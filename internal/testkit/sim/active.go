@@ -23,6 +23,8 @@ type active struct {
 	known     *statefile.State
 	engine    *core.Exchange
 	inherited uint64
+	epoch     uint32 // of its answers
+	answered  uint64
 
 	restartSubscriber context.CancelFunc
 	holdsOrders       bool
@@ -39,6 +41,10 @@ func (x *exchange) start(ctx context.Context, c *caller, yield pairing.Yield, fr
 		config.Saved = from.Saved
 	} else if x.disk.outbox != nil {
 		a.inherited = x.disk.outbox.Published()
+	}
+	if x.knows == feature.Newest { // an earlier release names none
+		x.epochs++
+		a.epoch = x.epochs
 	}
 	a.Writer = succession.NewWriter(a.alive, config)
 	started, err := a.Start(ctx, a.known, from)
@@ -178,7 +184,10 @@ func (a *active) Level() feature.Level  { return a.Permit().Level }
 func (a *active) Inherited() uint64     { return a.inherited }
 func (a *active) Published() uint64     { return a.outbox.Published() }
 func (a *active) Durable() uint64       { return a.outbox.Durable() }
+func (a *active) Answered() uint64      { return a.answered }
 func (a *active) Undelivered() error    { return a.undelivered }
+
+func (a *active) noteAnswer(globalSeq uint64) { a.answered = max(a.answered, globalSeq) }
 
 func (a *active) Grown(uint64) <-chan struct{} {
 	a.outbox.grown = make(chan struct{})

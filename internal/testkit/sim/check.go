@@ -364,7 +364,7 @@ func (w *world) checkGivenUp(o *outbox) {
 	}
 	givenUp := time.Duration(0)
 	for t := w.traded; t != nil && t != o.last && !t.wasFinal && t.records[0].Time > w.unnoted; t = t.parent {
-		if t.state != nil {
+		if t.state != nil && !w.allWait {
 			givenUp += orderEvery
 		}
 	}

@@ -30,7 +30,7 @@ const (
 )
 
 // exchange is one process of the pair. It wires the real parts together as package exchange does, and implements
-// pairing.Site and pairing.Lease.
+// pairing.Site, pairing.Lease and pairing.Detour.
 type exchange struct {
 	*process
 	disk       *disk
@@ -44,6 +44,7 @@ type exchange struct {
 	terminate context.CancelFunc
 	lease     time.Time
 	trading   *active // nil unless it serves
+	writing   *writer // the last one that has served an engine
 	following *standby
 
 	site    *sites.Driver // nil with one site, and until the process runs
@@ -61,6 +62,7 @@ func (m *machine) launch(index int, d *disk, delay time.Duration) *exchange {
 		x.note(x.name, "starts", uint64(x.knows))
 		x.driver = pairing.New(pairing.Config{
 			Cluster: cluster, Address: x.partner().name, TakeoverAfter: takeoverAfter, Knows: x.knows, Host: x.host, Log: x.log, Site: x, Partner: partnerLink{x}, Lease: x,
+			Detour: x,
 		})
 		run := x.driver.Run
 		if x.other != nil {
@@ -90,6 +92,13 @@ func (x *exchange) End() { x.lease = time.Time{} }
 func (x *exchange) Extend(until time.Time) {
 	x.lease = until
 	x.checkLeases()
+}
+
+func (x *exchange) Set(via string) {
+	x.detouring = nil
+	if via != "" {
+		x.detouring = x
+	}
 }
 
 func (x *exchange) journalConfig(c *caller, wait time.Duration) *journal.Config {

@@ -71,6 +71,7 @@ var (
 		{name: "cut pair", inject: func(t target) { t.cut(&t.apart) }},
 		{name: "one-way pair", inject: func(t target) { t.extend(&t.apart[t.rand.IntN(2)]) }},
 		{name: "isolate", inject: func(t target) { t.cut(&t.apart); t.cut(&t.x.links[t.owners[accounts].index]) }},
+		{name: "cut from clients", inject: func(t target) { t.extend(&t.x.clients[t.rand.IntN(2)]) }},
 		{name: "lossy network", inject: func(t target) { t.extend(&t.lossyUntil) }},
 		{name: "spoiled answers", inject: func(t target) { t.extend(&t.spoiledUntil) }},
 	}

@@ -68,6 +68,37 @@ type connection struct {
 	to    leader
 }
 
+// cutFrom returns until when one direction of the way to a shard is cut.
+func (p *process) cutFrom(s *shard, direction int) time.Duration {
+	if p.detouring == nil || s != p.owners[accounts] {
+		return p.links[s.index][direction]
+	}
+	relay := p.detouring.partner()
+	if relay.driver == nil {
+		return p.now + forever
+	}
+	return max(p.apart[p.detouring.index^direction], relay.frozenUntil, relay.links[s.index][direction])
+}
+
+// request carries a client's request to either exchange, and has the active one serve it. It may arrive long after the
+// client has given up. If neither accepts requests, it gets no answer.
+func (p *process) request(serve func(active *exchange, reply func(arrive func()))) {
+	to := p.active()
+	if p.oneIn(16) {
+		to = to.partner()
+	}
+	reply := func(arrive func()) { p.transmit(to.clients[1], arrive) }
+	p.transmit(to.clients[0], func() {
+		to.Go(func() {
+			x := p.active()
+			isReached := x == to || max(p.apart[0], p.apart[1], x.frozenUntil) <= p.now
+			if isReached && x.leased() && x.trading.outbox.last != nil {
+				serve(x, reply)
+			}
+		})
+	})
+}
+
 // call runs serve on the shard. After an error, serve may have run, or may still run.
 func call[T any](c connection, what string, serve func(*shard) (T, error)) (T, error) {
 	return post(c, what, serve)()
@@ -87,9 +118,9 @@ func post[T any](c connection, what string, serve func(*shard) (T, error)) func(
 		if p.hash(p.name, what, s.applied) {
 			p.print("%s > %s %s: %v", p.name, s.name, what, cmp.Or(err, errors.New("ok")))
 		}
-		p.transmit(p.links[s.index][1], func() { answered = true })
+		p.transmit(p.cutFrom(s, 1), func() { answered = true })
 	}
-	p.transmit(p.links[s.index][0], func() {
+	p.transmit(p.cutFrom(s, 0), func() {
 		if s.busyUntil > p.now {
 			p.after(p.upTo(callTimeout*9/8), take)
 		} else {

@@ -128,6 +128,49 @@ func (p *person) strand(ctx context.Context) {
 	p.healedAt = p.now + t.lasts
 }
 
+// depose kills the active exchange while its last answers are not durable, again and again.
+func (p *person) depose(ctx context.Context) {
+	for p.awaitTrading(ctx); p.sleep(ctx, time.Second+p.upTo(time.Second)) && p.now < faultsFor; {
+		t := target{p.world, p.active(), p.owners[accounts], p.upTo(takeoverAfter)}
+		p.note("fault "+t.x.name, "deposed", 0)
+		t.cut(&t.x.links[t.s.index])
+		p.sleep(ctx, t.lasts/2)
+		t.x.restart(t.x.disk, 2*takeoverAfter)
+		p.healedAt = p.now + 2*takeoverAfter
+	}
+}
+
+// maroonMax is how long a pair may make nothing durable while its standby reaches storage.
+const maroonMax = 15 * time.Second
+
+// maroon cuts the active exchange off from storage, but not from its standby. No answered record may be lost, and
+// nobody helps. If all its clients wait for durable answers, it may also die with its disk.
+func (p *person) maroon(ctx context.Context) {
+	p.Park(ctx, settleMax, func() bool { return p.tip().end > 0 && p.active().partner().following != nil })
+	p.sleep(ctx, takeoverAfter+p.upTo(time.Second))
+	t := target{p.world, p.active(), p.owners[accounts], forever / 2}
+	p.note("fault "+t.x.name, "marooned", 0)
+	for i := range t.x.links {
+		t.cut(&t.x.links[i])
+	}
+	p.sleep(ctx, 2*time.Second)
+	cutAt, answered := p.tip(), p.traded
+	for answered.end > t.x.trading.answered {
+		answered = answered.parent
+	}
+	t.lasts = 0
+	switch {
+	case p.allWait && p.oneIn(2):
+		t.replaceDisk(new(disk))
+	case p.oneIn(3):
+		t.x.restart(t.x.disk, 0)
+	}
+	goesOn := p.await(ctx, maroonMax-2*time.Second, func() bool { return t.x.partner().leased() && p.tip() != cutAt })
+	p.require(goesOn, "progress", "the standby does not take over from an exchange that is cut off from storage")
+	p.require(p.isFinal(answered), "loss", "an exchange that was cut off has lost answered record %d", answered.end)
+	t.x.links = [shardCount]path{}
+}
+
 // hollow takes records from a shard after a tight journal has dropped them, and a restart has forgotten them. No
 // checkpoint has them yet.
 func (p *person) hollow(ctx context.Context) {
@@ -218,6 +261,9 @@ func (p *person) resetReaders() (helped bool) {
 	for _, x := range p.pair {
 		if s, _, _ := x.disk.Newest(); s != nil && s.History == "" && p.byTime[s.Time] != nil && !p.isFinal(p.byTime[s.Time]) && x.trading == nil {
 			x.restart(new(disk), 0)
+			helped = true
+		} else if x.following != nil && x.following.Lag().Lost { // it has applied them since its last checkpoint
+			x.restart(x.disk, 0)
 			helped = true
 		}
 	}

@@ -120,6 +120,7 @@ type machine struct {
 	name     string
 	permille time.Duration // the rate of its clock
 	links    [shardCount]path
+	clients  path // from the clients to an exchange's machine
 
 	frozenUntil, slowUntil time.Duration
 }
@@ -139,6 +140,8 @@ type process struct {
 	host task.Host
 	log  *slog.Logger
 	dead bool
+
+	detouring *exchange // this process, while it reaches the journal's shard through its partner
 }
 
 func (m *machine) newProcess() *process {

@@ -40,6 +40,7 @@ type universe struct {
 	byTime   map[int64]*transaction
 	lastTime int64
 	over     bool
+	epochs   uint32 // that exchanges have begun
 
 	result  Result
 	trace   io.Writer
@@ -60,6 +61,7 @@ type world struct {
 	pieces []piece
 
 	publisher *publisher // nil if the pair are exchanges
+	trader    *trader    // may be nil
 
 	apart                              path // from x0 to x1
 	lossyUntil, spoiledUntil, healedAt time.Duration
@@ -77,13 +79,14 @@ type settings struct {
 	retention                   journal.Retention
 	giantDue                    bool // a transaction is to come that no frame can hold
 	notesEarly                  bool // the state file is written before its records are durable, as by v0.5
+	allWait                     bool // the exchanges' own requests get no plain answers
 }
 
 // Run runs one seed. It prints each event to trace, unless that is nil.
 func Run(seed uint64, trace io.Writer) Result {
 	w := newWorld(seed, trace)
 	faults := (*person).storm
-	switch w.rand.IntN(16) {
+	switch w.rand.IntN(18) {
 	case 0:
 		faults = (*person).rewind
 	case 1, 2:
@@ -104,10 +107,19 @@ func Run(seed uint64, trace io.Writer) Result {
 	case 14:
 		faults = (*person).blackout
 	case 15:
+		faults = (*person).harass
+		w.addPublisher()
+	case 16:
+		faults, w.unattended, w.allWait = (*person).maroon, true, w.oneIn(2)
+		w.giantDue, w.retention.BytesMax = false, math.MaxInt64
 		if w.oneIn(2) {
-			faults = (*person).harass
 			w.addPublisher()
 		}
+	case 17:
+		faults = (*person).depose
+	}
+	if w.publisher == nil && !w.allWait && w.oneIn(2) {
+		w.addTrader()
 	}
 	w.play(faults)
 	return w.result
@@ -145,6 +157,12 @@ func (w *world) build() {
 	}
 	w.lake = &exporter{process: w.newMachine("exporter").newProcess()}
 	w.lake.Go(w.lake.export)
+	if w.trader != nil {
+		w.trader.Go(w.trader.trade)
+	}
+	if w.publisher != nil {
+		w.publisher.Go(w.publisher.publish)
+	}
 }
 
 // play starts the sites, injects faults, and waits for them to settle.
@@ -161,6 +179,9 @@ func (w *world) play(faults func(*person, context.Context)) {
 		}
 		if w.publisher != nil {
 			w.checkTrades()
+		}
+		if w.trader != nil && w.other == nil {
+			w.trader.checkOrders()
 		}
 		w.over = true
 	})

@@ -43,6 +43,9 @@ func (a *active) trade(ctx context.Context) error {
 			a.request()
 			x.traded = a.outbox.last
 			x.traded.state, x.traded.incarnation = a.engine.SparseSnapshot(), a.known.IDs
+			if !x.allWait {
+				a.noteAnswer(a.Published())
+			}
 		}
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
@@ -13,31 +12,6 @@ import (
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/record"
 )
-
-// publisher is a user's engine. In a world that has one, the pair are its writers instead of exchanges.
-type publisher struct {
-	numbers []uint64 // of its transactions so far, with gaps; each has one trade, whose id is the number
-	durable uint64   // the highest one that a writer has called durable
-}
-
-func (w *world) addPublisher() {
-	w.publisher, w.retention.BytesMax = new(publisher), math.MaxInt64
-}
-
-// numberAfter returns the engine's next number after the last one that a writer has.
-func (w *world) numberAfter(last uint64) uint64 {
-	e := w.publisher
-	if i := slices.Index(e.numbers, last) + 1; i < len(e.numbers) {
-		w.note("the engine", "sends again", e.numbers[i])
-		return e.numbers[i]
-	}
-	next := last + 1
-	if w.oneIn(8) {
-		next += w.rand.Uint64N(5)
-	}
-	e.numbers = append(e.numbers, next)
-	return next
-}
 
 func forEngine(c *succession.Config) {
 	c.Engine = func(*record.AccountOpened) error { return nil }
@@ -98,28 +72,64 @@ func (w *writer) resume(ctx context.Context, state *engine.State) (err error) {
 func (w *writer) Serve() error {
 	w.x.trading = w.active
 	w.x.checkLeases()
-	w.spawn(w.publish)
+	w.x.writing = w
 	return nil
 }
 
-// publish takes the engine's transactions while the lease holds.
-func (w *writer) publish(ctx context.Context) error {
-	x, e := w.x, w.x.publisher
-	for x.sleep(ctx, orderEvery) {
-		if !x.leased() || x.closed {
-			continue
-		}
-		x.require(w.sequence >= e.durable, "once", "%s continues after sequence %d, but %d was durable", x.name, w.sequence, e.durable)
-		if w.Durable() == w.Published() {
-			e.durable = w.sequence
-		}
-		if w.Published() == 0 {
-			w.list()
-		}
-		w.store(x.numberAfter(w.sequence))
-		x.traded = w.outbox.last
+// reply follows the sidecar's Status.
+type reply struct {
+	sequence, durable uint64
+	isOutOfOrder      bool
+}
+
+// serve follows the sidecar's Publish and List. It returns false if the request gets no answer.
+func (w *writer) serve(in input) (r reply, isAnswered bool) {
+	x := w.x
+	x.require(w.sequence >= x.publisher.durable, "once", "%s continues after sequence %d, but %d was durable", x.name, w.sequence, x.publisher.durable)
+	if w.Published() == 0 {
+		w.list()
 	}
-	return nil
+	isNew := in.sequence > w.sequence
+	if in.isListing() {
+		isNew = in.tick != w.tick()
+	}
+	if w.Durable() == w.Published() {
+		r.durable = w.sequence
+	}
+	place := engine.Place{After: in.after, IsGiven: true}
+	switch {
+	case !place.Admits(w.sequence, isNew):
+		return reply{sequence: w.sequence, isOutOfOrder: true}, true
+	case isNew && x.closed:
+		return r, false
+	case isNew && in.isListing():
+		w.changeTick(in.tick)
+	case isNew:
+		w.store(in)
+	}
+	x.traded, r.sequence = w.outbox.last, w.sequence
+	if in.isListing() || x.allWait {
+		r.durable = r.sequence
+		return r, w.WaitDurable(w.alive, w.Published()) == nil
+	}
+	w.noteAnswer(w.Published())
+	return r, true
+}
+
+// tick returns the tick that was listed last. The checks' tree of transactions stands in for the writer's catalog.
+func (w *writer) tick() uint32 {
+	for t := w.outbox.last; ; t = t.parent {
+		if r := &t.records[0]; r.Type == record.TypeInstrumentListed {
+			return r.InstrumentListed().TickSize
+		}
+	}
+}
+
+func (w *writer) changeTick(tick uint32) {
+	now := w.x.recordTime()
+	w.stage(symbols[1], record.TypeInstrumentListed, now).InstrumentListed().TickSize = tick
+	w.mark(now)
+	w.outbox.Commit()
 }
 
 func (w *writer) list() {
@@ -131,10 +141,11 @@ func (w *writer) list() {
 	w.outbox.Commit()
 }
 
-func (w *writer) store(sequence uint64) {
-	now, hasGap := w.x.recordTime(), sequence != w.sequence+1
-	w.sequence = sequence
-	w.stage(pick(w.x.world, symbols[1:]), record.TypeTradeExecuted, now).TradeExecuted().TradeID = sequence
+func (w *writer) store(in input) {
+	now, hasGap := w.x.recordTime(), in.sequence != w.sequence+1
+	w.sequence = in.sequence
+	trade := w.stage(pick(w.x.world, symbols[1:]), record.TypeTradeExecuted, now).TradeExecuted()
+	trade.TradeID, trade.Price = in.sequence, int64(in.tick)
 	if hasGap || w.x.oneIn(40) {
 		w.mark(now)
 	}
@@ -151,20 +162,6 @@ func (w *writer) stage(sym record.Symbol, kind record.Type, now int64) *record.R
 	r := w.outbox.Next()
 	r.Type, r.Instrument, r.Seq, r.Time = kind, sym, w.seqs[sym], now
 	return r
-}
-
-// checkTrades runs at the end. The lake has each of the engine's trades once, in order.
-func (w *world) checkTrades() {
-	var ids []uint64
-	for _, t := range w.lake.read {
-		if r := t.rows[0]; r.Type == record.TypeTradeExecuted {
-			ids = append(ids, r.TradeExecuted().TradeID)
-		}
-	}
-	e := w.publisher
-	sent := e.numbers[:min(len(ids), len(e.numbers))]
-	w.require(slices.Equal(ids, sent), "once", "the lake has the trades %v, not %v", ids, sent)
-	w.require(e.durable == 0 || slices.Contains(ids, e.durable), "once", "the lake lacks trade %d, which was durable", e.durable)
 }
 
 // writerFaults destroy no stored record.

@@ -47,6 +47,7 @@ func (c control) Role(context.Context, *exchangepb.RoleRequest) (*exchangepb.Rol
 	if w := c.seat.writer(); w != nil {
 		s := w.Stats()
 		r.Active, r.GlobalSeq, r.LagRecords = w.Err() == nil, s.Published, s.Published-min(s.Delivered, s.Published)
+		r.StalledSeconds = w.Stall().Seconds()
 	}
 	p := c.seat.paired()
 	if p == nil {

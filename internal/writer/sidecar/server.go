@@ -22,9 +22,11 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
+	"github.com/countinghouse/countinghouse/internal/calls/hangup"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 const (
@@ -55,6 +57,7 @@ var access = identity.Access{
 	exchangepb.Pair_Heartbeats_FullMethodName:     {identity.Exchange},
 	exchangepb.Pair_Handover_FullMethodName:       {identity.Exchange, identity.Operator}, // see pairSites
 	exchangepb.Takeover_AcceptLoss_FullMethodName: {identity.Operator},
+	storagepb.Relay_Tunnel_FullMethodName:         {identity.Exchange},
 
 	healthpb.Health_Check_FullMethodName: everybody,
 	healthpb.Health_List_FullMethodName:  everybody,
@@ -111,12 +114,13 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run fun
 	if pair != nil {
 		exchangepb.RegisterPairServer(calls, pair.Member)
 		exchangepb.RegisterTakeoverServer(calls, pair.Member)
+		storagepb.RegisterRelayServer(calls, pair.Member)
 	}
 	g, serving := errgroup.WithContext(ctx)
-	g.Go(func() error { return calls.Serve(limit.Listen(grpcOn)) })
+	g.Go(func() error { return calls.Serve(limit.Listen(hangup.Listen(grpcOn))) })
 	web := &http.Server{Handler: s.handler(events), ReadHeaderTimeout: stopGrace, IdleTimeout: time.Minute, ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug)}
 	if httpOn != nil {
-		if httpOn = netutil.LimitListener(httpOn, connectionsMax); s.tls != nil {
+		if httpOn = netutil.LimitListener(hangup.Listen(httpOn), connectionsMax); s.tls != nil {
 			config := s.tls.ServerConfig()
 			config.NextProtos = []string{"http/1.1"}
 			httpOn = tls.NewListener(httpOn, config)
@@ -156,12 +160,21 @@ func (s *server) grpcOptions() []grpc.ServerOption {
 	options := []grpc.ServerOption{
 		grpc.MaxRecvMsgSize(requestBytesMax), grpc.MaxConcurrentStreams(callsMax),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
+		grpc.UnaryInterceptor(dropAbandoned),
 	}
 	if s.tls == nil {
 		return options
 	}
 	gate := identity.Gate{Access: access, Refused: func(method string, role identity.Role) { s.log.Debug("refused", "method", method, "role", role) }}
 	return append(options, grpc.Creds(s.tls.Server()), grpc.ChainUnaryInterceptor(gate.Unary), grpc.ChainStreamInterceptor(gate.Stream))
+}
+
+// dropAbandoned is an interceptor that runs no request whose caller has gone.
+func dropAbandoned(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	if err := hangup.Check(ctx); err != nil {
+		return nil, err
+	}
+	return next(ctx, request)
 }
 
 // callerKey is the context key of an HTTP caller's identity.

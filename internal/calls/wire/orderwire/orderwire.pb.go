@@ -158,6 +158,8 @@ func (d *Decoder) OrderResponse(r wire.Reader, m *exchangepb.OrderResponse) erro
 			m.Fees = int64(r.Value)
 		case 13<<3 | wire.Delimited:
 			m.FeesDecimal = r.Text(&d.Texts, "fees_decimal")
+		case 14<<3 | wire.Varint:
+			m.Epoch = uint32(r.Value)
 		default:
 			r.KeepUnknown(m)
 		}
@@ -343,6 +345,9 @@ func AppendOrderResponse(b []byte, m *exchangepb.OrderResponse) []byte {
 	}
 	if len(m.FeesDecimal) > 0 {
 		b = wire.AppendText(b, 13, m.FeesDecimal)
+	}
+	if m.Epoch != 0 {
+		b = wire.AppendVarint(b, 14, uint64(m.Epoch))
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }

@@ -511,6 +511,8 @@ func (d *Decoder) ListRequest(r wire.Reader, m *sidecarpb.ListRequest) error {
 			r.Err = d.Listing(r.Inner(), next)
 		case 2<<3 | wire.Delimited:
 			m.Engine = r.Text(&d.Texts, "engine")
+		case 3<<3 | wire.Varint:
+			m.After = new(uint64(r.Value))
 		default:
 			r.KeepUnknown(m)
 		}
@@ -975,6 +977,9 @@ func AppendListRequest(b []byte, m *sidecarpb.ListRequest) []byte {
 	}
 	if len(m.Engine) > 0 {
 		b = wire.AppendText(b, 2, m.Engine)
+	}
+	if m.After != nil {
+		b = wire.AppendVarint(b, 3, *m.After)
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
@@ -1706,6 +1711,10 @@ func (d *Decoder) ListRequestJSON(r *wire.JSONReader, m *sidecarpb.ListRequest) 
 		case "engine":
 			if object.Take(1) {
 				m.Engine = r.Text(&d.Texts)
+			}
+		case "after":
+			if object.Take(2) {
+				m.After = new(r.Uint64())
 			}
 		default:
 			object.Unknown()

@@ -15,16 +15,21 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/calls/detour"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // The default and the limits of Config.TakeoverAfter.
@@ -47,11 +52,13 @@ type Config struct {
 	Services []string
 }
 
-// Member is one process of a pair. It is a pb.PairServer, a pb.TakeoverServer and a prometheus.Collector.
+// Member is one process of a pair. It is a pb.PairServer, a pb.TakeoverServer, a storagepb.RelayServer and a prometheus.Collector.
 type Member struct {
 	pb.UnimplementedPairServer
 	pb.UnimplementedTakeoverServer
+	storagepb.UnimplementedRelayServer
 	Driver *pairing.Driver
+	Detour detour.Switch // for the options of all storage clients of the Site
 	Lease  router.Lease
 	Conn   *grpc.ClientConn // to the partner; the caller closes it
 
@@ -74,7 +81,7 @@ func New(c Config, site pairing.Site) (_ *Member, err error) {
 	}
 	m.Driver = pairing.New(pairing.Config{
 		Cluster: c.Cluster, Address: c.Partner, TakeoverAfter: c.TakeoverAfter, Displace: c.Displace, Knows: feature.Newest,
-		Log: cmp.Or(c.Log, slog.New(slog.DiscardHandler)), Site: site, Lease: &m.Lease,
+		Log: cmp.Or(c.Log, slog.New(slog.DiscardHandler)), Site: site, Lease: &m.Lease, Detour: &m.Detour,
 		Partner: &link{heartbeats{partner: pb.NewPairClient(m.Conn)}, grpc_health_v1.NewHealthClient(m.Conn), c.Services},
 	})
 	return m, nil
@@ -123,6 +130,15 @@ func (m *Member) Handover(ctx context.Context, _ *pb.HandoverRequest) (*pb.Hando
 // AcceptLoss serves pb.TakeoverServer.
 func (m *Member) AcceptLoss(ctx context.Context, _ *pb.AcceptLossRequest) (*pb.AcceptLossResponse, error) {
 	return m.Driver.AcceptLoss(ctx)
+}
+
+// Tunnel serves storagepb.RelayServer, for an active partner that is cut off from storage.
+func (m *Member) Tunnel(stream storagepb.Relay_TunnelServer) error {
+	standby, standsBy := m.Driver.Status().Standby.(interface{ Client() *client.Client })
+	if !standsBy {
+		return status.Error(codes.Unavailable, "only a standby relays its partner's connections")
+	}
+	return standby.Client().Tunnel(stream)
 }
 
 // PartnerIn returns the partner's address in the value of --partner, which may have this machine's too.

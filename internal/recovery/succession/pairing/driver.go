@@ -32,6 +32,7 @@ type Config struct {
 	Site    Site
 	Partner Partner
 	Lease   Lease
+	Detour  Detour
 }
 
 // Partner reaches the other exchange. Errors have gRPC's codes.
@@ -49,6 +50,12 @@ type Lease interface {
 	Extend(until time.Time)
 	End()
 	Left() time.Duration
+}
+
+// Detour chooses this process's way to the journal's shard; *detour.Switch is one.
+type Detour interface {
+	// Set takes the partner's address, or "" for the direct way.
+	Set(via string)
 }
 
 // Site has this exchange's files and its way to storage. Package exchange documents the functions of the same names.
@@ -94,6 +101,8 @@ type Active interface {
 	Inherited() uint64
 	Level() feature.Level
 	Durable() uint64
+	// Answered is the last record that a client was told of without a durable answer.
+	Answered() uint64
 	Grown(after uint64) <-chan struct{}
 	WaitDurable(ctx context.Context, globalSeq uint64) error
 	NoteOverdue(ctx context.Context, globalSeq uint64) error
@@ -145,6 +154,7 @@ type Driver struct {
 	hurry       chan struct{} // signalled when the active exchange is away
 	acts        chan struct{} // signalled when this exchange becomes active
 	attention   chan struct{} // signalled when renewAt or handsOver changes
+	stalled     chan struct{} // signalled while the standby answers, and this exchange is stalled
 
 	undelivered error // set by Run as it ends
 }
@@ -154,6 +164,7 @@ func New(c Config) *Driver {
 	return &Driver{
 		Config: c, rules: pairrules.New(c.TakeoverAfter), process: max(c.Host.Random(), 1),
 		owedChanged: make(chan struct{}, 1), hurry: make(chan struct{}, 1), acts: make(chan struct{}, 1), attention: make(chan struct{}, 1),
+		stalled: make(chan struct{}, 1),
 	}
 }
 

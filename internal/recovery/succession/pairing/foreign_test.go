@@ -18,6 +18,7 @@ type trader struct {
 
 func (x trader) History() lineage.Name { return x.name }
 func (trader) Published() uint64       { return 10 }
+func (trader) Answered() uint64        { return 10 }
 func (trader) Durable() uint64         { return 0 }
 
 type follower struct {

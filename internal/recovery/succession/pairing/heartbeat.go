@@ -38,6 +38,7 @@ func (d *Driver) Heartbeat(ctx context.Context, r *pb.HeartbeatRequest) (*pb.Hea
 	if r.TakeoverAfter != int64(d.TakeoverAfter) {
 		return nil, status.Errorf(codes.FailedPrecondition, "this exchange takes over after %v, not %v: set the same on both", d.TakeoverAfter, time.Duration(r.TakeoverAfter))
 	}
+	reachesStorage := r.TriesStorage && d.standbyReachesStorage(ctx)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	received, obstacle := pairrules.Received{Heartbeat: pairrules.Heartbeat{
@@ -63,7 +64,7 @@ func (d *Driver) Heartbeat(ctx context.Context, r *pb.HeartbeatRequest) (*pb.Hea
 	return &pb.HeartbeatResponse{
 		Role: pb.PairRole(a.Role), Priority: a.Priority, GlobalSeq: a.Applied, BacklogThrough: a.Owed, KnowsJournal: d.Knows >= feature.Journal, Obstacle: obstacle,
 		PairIncarnation: fenced, Process: d.process, KnowsLevel: uint32(d.Knows), History: string(d.history()),
-		BacklogHistory: string(d.owed.History),
+		BacklogHistory: string(d.owed.History), ReachesStorage: reachesStorage && obstacle == "",
 	}, nil
 }
 
@@ -162,6 +163,9 @@ func (d *Driver) sendHeartbeats(ctx context.Context) {
 				every = d.rules.IdleInterval()
 			}
 			d.scheduleRenewal(every)
+			if d.isStalled() {
+				signal(d.stalled)
+			}
 		}
 		d.covered.Store(d.obstacleOf(answer) == "" && locked(d, func() bool { return d.rules.Covered(answerOf(answer)) }))
 		if d.Host.Wait(ctx, d.untilTick(every), traded) {

@@ -96,6 +96,7 @@ func (d *Driver) Run(ctx context.Context) error {
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx)) // outlives ctx; see awaitSuccessor
 	defer d.Host.Join(d.Host.Go(func() { d.sendHeartbeats(running) }))
 	defer d.Host.Join(d.Host.Go(func() { d.keepOwed(running) }))
+	defer d.Host.Join(d.Host.Go(func() { d.escapeCutOffs(running) }))
 	defer cancel()
 	err := d.alternate(ctx)
 	if cause := context.Cause(ctx); errors.Is(cause, errThird) {
@@ -182,9 +183,7 @@ func (d *Driver) awaitTurn(ctx context.Context) (active bool) {
 	priority := d.Request(pb.PairRole_PAIR_ROLE_STARTING).Priority
 	opening := uint64(0) // the priority of the partner's process that was seen active
 	for ; !d.StartsActive(ctx); d.pause(ctx) {
-		asking, cancel := d.Host.WithTimeout(ctx, d.TakeoverAfter/3)
-		yields := !pairrules.HasOutbox(priority) || d.Partner.Takes(asking)
-		if cancel(); yields {
+		if !pairrules.HasOutbox(priority) || d.partnerTakes(ctx) {
 			return false
 		}
 		switch answer, err := d.Ask(ctx, pb.PairRole_PAIR_ROLE_STARTING); {
@@ -238,9 +237,7 @@ func (d *Driver) partnerIsActive(ctx context.Context, err error) bool {
 	case codes.Unimplemented:
 		return true
 	case codes.FailedPrecondition:
-		ctx, cancel := d.Host.WithTimeout(ctx, d.TakeoverAfter/3)
-		defer cancel()
-		return d.Partner.Takes(ctx)
+		return d.partnerTakes(ctx)
 	}
 	return false
 }
@@ -394,5 +391,6 @@ func (d *Driver) position() pairrules.Position {
 	if d.active == nil {
 		return pairrules.Position{}
 	}
-	return pairrules.Position{Published: d.active.Published(), Durable: d.active.Durable()}
+	published := d.active.Published()
+	return pairrules.Position{Published: published, Durable: d.active.Durable(), Unanswered: published - min(d.active.Answered(), published)}
 }

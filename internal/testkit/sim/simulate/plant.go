@@ -48,6 +48,13 @@ var bugs = []bug{
 	{"a refusal is taken for a lost site", "recovery/sites/promote.go", "reacts != fact.No", "reacts == fact.Unknown"},
 	{"a half-copied site is taken for a whole one", "recovery/sites/promote.go", "fact.Of(p.end >= p.held)", "fact.Yes"},
 	{"a higher term is taken for the later promotion", "recovery/sites/rank.go", "return ownIsNew && otherIsNew", "return ownIsNew && otherIsNew && false"},
+	{"a call keeps the answers of a dead exchange", "calls/outcome/order.go", "if q.IsAccepted() && isVoid {", "if isVoid && false {"},
+	{"a call overlooks a takeover between its messages", "calls/outcome/order.go", "q.Answer.Epoch != last.Answer.Epoch", "false"},
+	{"a listing passes a lost transaction", "writer/engine/place.go", "case p.After > last:", "case p.After > last:\nreturn true\ncase false:"},
+	{"a late listing puts back an old tick", "writer/engine/place.go", "p.After == last || !changesSomething", "true"},
+	{"an exchange that is cut off stays active", "recovery/succession/pairing/cutoff.go", "if d.isCutOff(ctx) {", "if false {"},
+	{"an exchange that is cut off leaves its backlog", "recovery/succession/pairing/cutoff.go", "d.Detour.Set(d.Address)", "d.Resign()"},
+	{"a standby waits for unanswered records", "recovery/pairrules/active.go", "p.Published-p.Unanswered", "p.Published"},
 	{"a move ends without comparing chains", "shards/move/pull/pull.go", "t.prove(ctx); err != nil", "t.prove(ctx); false"},
 	{"a late call-off drops the only copy", "shards/move/pull/answers.go", "leaving == nil && !req.Moved && s.dropped(req.Id) != nil", "false"},
 }
