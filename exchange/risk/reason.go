@@ -187,7 +187,7 @@ var names = [reasonLimit]struct{ name, message string }{
 	ForcedClose:          {"forced-close", "an operator's order is closing the position, and this request would change or displace it; only an operator can cancel that order"},
 	UnknownTrade:         {"unknown-trade", "the instrument's shard has no trade of that id; for one that is only in the lake, adjust cash instead"},
 	TradeSettled:         {"trade-settled", "the trade is settled and cannot be busted; adjust cash instead"},
-	ClockInDoubt:         {"clock-in-doubt", "the machine's clock has jumped ahead, and no other clock can tell whether it is right; cancels are taken; correct the clock, or restart the exchange if it is right"},
+	ClockInDoubt:         {"clock-in-doubt", "the machine's clock has jumped ahead, and no other clock can tell whether it is right; cancels are taken; correct the clock if it is wrong; otherwise restart the exchange, or wait: after a night's pause this ends within an hour"},
 }
 
 // String returns the reason's name, such as "insufficient-funds"; "" for OK.

@@ -8,6 +8,7 @@
 // Steps back are followed at once. Sleeping, as a laptop does, is not a jump, but pausing a virtual machine usually is. Only other
 // clocks can tell such a pause from a wrong jump, so this clock follows as soon as a Witness confirms the new time. If no witness
 // can tell, the machine's time service may confirm it. Otherwise the time is in doubt: see Doubting and Trusting.
+// An exchange takes no orders then, so a jump that may be a pause waits less: see doubtWait. Further pauses do not add to the wait.
 // A jump that the witnesses deny is never followed.
 package wallclock
 
@@ -24,6 +25,10 @@ import (
 
 // StepMax is the largest step ahead that is followed at once. It is NTP's panic threshold (RFC 5905, PANICT).
 const StepMax = 1000 * time.Second
+
+// doubtWait is how long a jump that may be a pause must last: an hour for each of its days. A shorter jump still gets an hour,
+// in which a person can correct the clock.
+func doubtWait(jump time.Duration) time.Duration { return max(jump/24, time.Hour) }
 
 // process is the only guard that tells the time, so that all parts of a process agree, whenever they were started.
 var process = newGuard(readSystem).askingService(isSynchronized)
@@ -84,8 +89,9 @@ type guard struct {
 	log     *slog.Logger
 	boot    time.Time     // the machine's start, by the last reading that was followed
 	highest time.Time     // the latest boot so far: undoing a step back is no jump
-	jumped  time.Time     // the machine's start, by the jump that is not followed; zero without one
-	since   time.Duration // uptime at which that jump was noticed
+	jumped  time.Time     // the machine's start, by the jumps that are not followed; zero without one
+	since   time.Duration // uptime at which the first of those jumps was noticed
+	largest time.Duration // of those jumps
 
 	witnesses []*Witness
 	isDenied  bool // the witnesses have another time than the jump's
@@ -109,8 +115,32 @@ func (g *guard) judge() (system time.Time, refused time.Duration, isInDoubt bool
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	system, refused = g.check()
-	mayBePause := 0 < refused && refused <= pauseMax
-	return system, refused, mayBePause && !g.isDenied
+	return system, refused, refused > 0 && g.mayBePauses() && !g.isDenied
+}
+
+// mayBePauses reports whether each jump that is not followed may have been a pause. The caller holds mu.
+func (g *guard) mayBePauses() bool { return g.largest <= pauseMax }
+
+// wait returns how long after the first jump the system's clock is followed, unless the witnesses deny it. The caller holds mu.
+func (g *guard) wait() time.Duration {
+	wait := min(g.largest, g.since-g.began)
+	if g.mayBePauses() {
+		return min(wait, doubtWait(g.largest))
+	}
+	return wait
+}
+
+// note takes a new jump. Another pause continues the wait: if it began anew, a machine that is paused each night might never
+// get through it. The caller holds mu.
+func (g *guard) note(boot time.Time, uptime time.Duration) {
+	isWaiting := !g.jumped.IsZero() && !g.isDenied
+	further := boot.Sub(g.jumped)
+	mayBePause := 0 < further && further <= pauseMax
+	if isWaiting && mayBePause {
+		g.largest = max(g.largest, further)
+		return
+	}
+	g.since, g.largest = uptime, boot.Sub(g.boot)
 }
 
 // check is now for a caller that holds mu. It logs in the background, because an order may be waiting for it.
@@ -123,22 +153,23 @@ func (g *guard) check() (system time.Time, refused time.Duration) {
 		return system, 0
 	}
 	if isNew := boot.Sub(g.jumped).Abs() > StepMax; isNew {
+		g.note(boot, uptime)
 		verdict := Silent
-		if step <= pauseMax {
+		if g.mayBePauses() {
 			verdict = g.withService(ask(g.witnesses, system, firstAnswerWait), boot)
 		}
 		if verdict == Confirmed {
 			g.follow(boot)
 			return system, 0
 		}
-		g.jumped, g.since, g.isDenied = boot, uptime, verdict == Denied
+		g.jumped, g.isDenied = boot, verdict == Denied
 		go g.log.Warn("the system clock has jumped ahead, and no other clock confirms it: correct it, or restart this program if it is right",
-			"by", step.Round(time.Second), "followed_in", min(step, uptime-g.began).Round(time.Second), "unless", "the storage nodes have another time")
+			"by", step.Round(time.Second), "followed_in", max(g.since+g.wait()-uptime, 0).Round(time.Second), "unless", "the storage nodes have another time")
 		if len(g.witnesses) > 0 {
 			go g.askAgain(boot)
 		}
 	}
-	if g.isDenied || uptime-g.since < min(step, g.since-g.began) {
+	if g.isDenied || uptime-g.since < g.wait() {
 		return system, step
 	}
 	g.follow(boot)

@@ -54,6 +54,11 @@ func TestALargeJumpAheadIsNotFollowed(t *testing.T) {
 		"a jump after a step back":   {0, []step{{day, -time.Hour, -time.Hour}, {day, year, -time.Hour}, {time.Hour, 0, 0}}},
 		"a second jump waits anew":   {0, []step{{day, year, 0}, {day - 1, 2 * year, 0}, {day, 2 * year, 0}}},
 		"so does a repeated one":     {0, []step{{day, time.Hour, 0}, {time.Minute, 0, 0}, {day, time.Hour, 0}}},
+		"a night":                    {0, []step{{day, 14 * time.Hour, 0}, {time.Hour - 1, 14 * time.Hour, 0}, {1, 14 * time.Hour, 14 * time.Hour}}},
+		"an hour for each day":       {0, []step{{year, 20 * day, 0}, {20*time.Hour - 1, 20 * day, 0}, {1, 20 * day, 20 * day}}},
+		"a larger jump after one":    {0, []step{{year, day, 0}, {time.Minute, 21 * day, 0}, {19 * time.Hour, 21 * day, 0}, {time.Hour, 21 * day, 21 * day}}},
+		"a year after a night":       {0, []step{{year, day, 0}, {time.Minute, year, 0}, {300 * day, year, 0}}},
+		"a jump too large to pause":  {0, []step{{year, 31 * day, 0}, {31*day - 1, 31 * day, 0}, {1, 31 * day, 31 * day}}},
 		"a jump of centuries":        {0, []step{{day, 290 * year, 0}, {time.Hour, 0, 0}}},
 	} {
 		t.Run(name, func(t *testing.T) {

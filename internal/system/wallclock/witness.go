@@ -89,8 +89,7 @@ func (g *guard) hear(jumped time.Time, verdict Verdict) {
 		return
 	}
 	g.isDenied = verdict == Denied
-	mayBePause := jumped.Sub(g.boot) <= pauseMax
-	if verdict == Confirmed && mayBePause {
+	if verdict == Confirmed && g.mayBePauses() {
 		g.follow(jumped)
 	}
 }
