@@ -124,21 +124,6 @@ func (s *standby) Published() uint64       { return s.Lag().Applied }
 func (s *standby) Failed() <-chan struct{} { return s.failed }
 func (s *standby) Err() error              { return s.failure }
 
-// leaderWait is how long a standby waits for the journal's leader before it asks again.
-const leaderWait = 500 * time.Millisecond
-
-// Reaches asks the journal's shard itself. If that shard's leader has died with the active writer, the Mirror waits many
-// seconds for it, while short deadlines soon make the client look for the next one.
-func (s *standby) Reaches(ctx context.Context, within time.Duration) bool {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaderWait)
-	defer cancel()
-	_, err := s.client.Journal(ctx)
-	if err != nil { // storage may only be slow
-		return time.Since(s.Lag().Heard) <= within
-	}
-	return !s.Lag().Heard.IsZero() // otherwise it has no state yet
-}
-
 func (s *standby) Obstacle() error {
 	if s.Lag().Heard.IsZero() {
 		return errors.New("the standby has not read the shards yet: see its log")

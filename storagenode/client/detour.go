@@ -32,7 +32,7 @@ const (
 	examineEvery = time.Second
 )
 
-var errRouteChanged = status.Error(codes.Unavailable, "the connection has moved to another route")
+var errRouteChanged = status.Error(codes.Unavailable, "the connection has moved to another linkRoute")
 
 // ping reports whether the node answers in time. An error of its own is an answer too.
 func ping(ctx context.Context, conn grpc.ClientConnInterface, within time.Duration) bool {
@@ -52,12 +52,16 @@ func (s *shard) expect(address string) *time.Timer {
 	return time.AfterFunc(suspectAfter, func() { s.suspect(address) })
 }
 
-// suspect examines the link to an address in the background, unless that is under way.
+// suspect examines the link to an address in the background, at most once in examineEvery.
 func (s *shard) suspect(address string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.links[address]
-	if l == nil || l.examined || len(s.members) == 1 && s.has(address) {
+	if l == nil || len(s.members) == 1 && s.has(address) {
+		return
+	}
+	if l.examined {
+		l.doubted = true
 		return
 	}
 	l.examined = true
@@ -66,8 +70,9 @@ func (s *shard) suspect(address string) {
 			s.examine(address, l)
 			sleep.For(s.life, examineEvery)
 			s.mu.Lock()
-			again = l.detour && s.links[address] == l && s.life.Err() == nil
-			l.examined = again
+			mayBeStuck := l.doubted && l.users > 0
+			again = (l.detour || mayBeStuck) && s.links[address] == l && s.life.Err() == nil
+			l.examined, l.doubted = again, false
 			s.mu.Unlock()
 		}
 	}()
@@ -75,18 +80,17 @@ func (s *shard) suspect(address string) {
 
 // examine moves a link to a route that works, and prefers the direct one.
 func (s *shard) examine(address string, l *link) {
-	s.mu.Lock()
-	was := *l
-	s.mu.Unlock()
-	if was.detour {
+	old := s.routeOf(l)
+	if old.detour {
 		if direct := s.try(address, detourTimeout); direct != nil {
-			s.reroute(address, l, direct, false)
+			s.reroute(address, l, linkRoute{conn: direct})
 			return
 		}
 	}
-	if ping(s.life, was.conn, suspectAfter) {
+	if ping(s.life, old.conn, suspectAfter) {
 		return
 	}
+	go s.watchSilent(address, l)
 	for _, via := range s.allMembers() {
 		if via.Address == address {
 			continue
@@ -97,19 +101,25 @@ func (s *shard) examine(address string, l *link) {
 			continue
 		}
 		// The member is alive now. It may only have been paused, busy or starting, so the old route gets another chance.
-		if s.routeWorks(address, &was, max(suspectAfter, 2*time.Since(began))) {
+		if s.routeWorks(address, s.routeOf(l), max(suspectAfter, 2*time.Since(began))) {
 			detour.Close()
 		} else {
-			s.reroute(address, l, detour, true)
+			s.reroute(address, l, linkRoute{conn: detour, detour: true})
 		}
 		return
 	}
 }
 
+func (s *shard) routeOf(l *link) linkRoute {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return l.linkRoute
+}
+
 // routeWorks tests a direct route with a new connection, because the old one may be crowded or waiting to reconnect.
-func (s *shard) routeWorks(address string, l *link, within time.Duration) bool {
-	if l.detour {
-		return ping(s.life, l.conn, within)
+func (s *shard) routeWorks(address string, r linkRoute, within time.Duration) bool {
+	if r.detour {
+		return ping(s.life, r.conn, within)
 	}
 	direct := s.try(address, within)
 	if direct != nil {
@@ -119,8 +129,8 @@ func (s *shard) routeWorks(address string, l *link, within time.Duration) bool {
 }
 
 // try returns a new connection on which the member has answered, or nil.
-func (s *shard) try(address string, within time.Duration, route ...grpc.DialOption) *connection {
-	conn, err := s.newConn(address, route...)
+func (s *shard) try(address string, within time.Duration, options ...grpc.DialOption) *connection {
+	conn, err := s.newConn(address, options...)
 	if err != nil {
 		return nil
 	}
@@ -132,16 +142,16 @@ func (s *shard) try(address string, within time.Duration, route ...grpc.DialOpti
 }
 
 // reroute gives a link another connection. The calls on the old one fail, and are retried.
-func (s *shard) reroute(address string, l *link, conn *connection, detour bool) {
+func (s *shard) reroute(address string, l *link, r linkRoute) {
 	s.mu.Lock()
 	if s.links[address] == l {
-		l.conn, l.detour, conn = conn, detour, l.conn
+		l.linkRoute, r = r, l.linkRoute
 		if l.kept {
 			go hosts.KeepConnected(l.conn.ClientConn)
 		}
 	}
 	s.mu.Unlock()
-	conn.Close()
+	r.conn.Close()
 }
 
 // rerouted makes the error of a call temporary if reroute has cancelled the call.

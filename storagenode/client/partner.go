@@ -66,7 +66,7 @@ func (s *shard) reconnect() {
 	s.mu.Unlock()
 	for address, l := range links {
 		if conn, err := s.newConn(address); err == nil { // the same address has worked before
-			s.reroute(address, l, conn, false)
+			s.reroute(address, l, linkRoute{conn: conn})
 		}
 	}
 }

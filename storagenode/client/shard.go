@@ -51,11 +51,18 @@ type shard struct {
 
 // link is a connection and how many calls use it.
 type link struct {
-	conn     *connection
+	linkRoute
 	users    int
 	kept     bool // see keepConnected
-	detour   bool // conn leads through another member
 	examined bool // see suspect
+	doubted  bool // suspect was called since the last examination began
+	silent   bool // see watchSilent
+}
+
+// linkRoute is how a link reaches its member.
+type linkRoute struct {
+	conn   *connection
+	detour bool // conn leads through another member
 }
 
 // connection is a gRPC connection that knows its socket.
@@ -220,7 +227,7 @@ func (s *shard) acquire(address string) (*grpc.ClientConn, error) {
 		if err != nil {
 			return nil, fmt.Errorf("connect to %s: %w", address, err)
 		}
-		l = &link{conn: conn}
+		l = &link{linkRoute: linkRoute{conn: conn}}
 		s.links[address] = l
 	}
 	l.users++
