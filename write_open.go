@@ -56,6 +56,9 @@ type WriterOptions struct {
 // OpenWriter becomes the cluster's only writer. It first stores what an earlier run has left in Dir, and so needs
 // the journal's shard; with a new Dir it needs all shards.
 // The engine then continues after Writer.Sequence. ctx bounds only the opening.
+//
+// If another writer has taken over and written since, that one's records count. What only Dir has is then kept in
+// Dir/engine-outbox.lost-TIME, and reported to Log.
 func OpenWriter(ctx context.Context, o WriterOptions) (*Writer, error) {
 	inner, err := writer.Open(ctx, o.inner())
 	if err != nil {

@@ -177,7 +177,7 @@ func (r *Recorder) Close() error {
 		defer cancel()
 		x.leaveDurable(ctx)
 	case errors.Is(errors.Join(err, x.Err()), subscriber.ErrFenced):
-		err = r.reword(fmt.Errorf("%w: %w: only what that writer has found counts; to write from here again, "+journal.AdviceMoveOutbox, ErrUndelivered, subscriber.ErrFenced))
+		err = r.reword(fmt.Errorf("%w: %w: only what that writer has found counts; the next start sets the rest aside", ErrUndelivered, subscriber.ErrFenced))
 	default:
 		err = fmt.Errorf("%w: records %d to %d may be only in %s, so keep it for the next start: %w", ErrUndelivered, x.Durable()+1, x.Published(), x.config.OutboxDir, err)
 	}

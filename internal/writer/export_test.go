@@ -3,6 +3,7 @@
 package writer
 
 import (
+	"context"
 	"reflect"
 	"sync"
 
@@ -43,4 +44,9 @@ func (w *Writer) Kept() int {
 func (w *Writer) Halt() {
 	w.stop(ErrClosed)
 	w.keeping.Wait()
+}
+
+// RetireOutbox is the step of a start after storage has shown another writer's records.
+func RetireOutbox(ctx context.Context, dir, shards string) error {
+	return (&Options{Dir: dir}).retireOutbox(ctx, shards, exchange.ErrDiverged)
 }

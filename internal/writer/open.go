@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
@@ -85,13 +86,15 @@ func (w *Writer) open(ctx context.Context, o *Options) (err error) {
 		w.shards = w.embedded.MapPath
 		defer context.AfterFunc(w.embedded.Running, cancel)()
 	}
-	config, lake, err := o.prepare(ctx, w.shards)
-	if err != nil {
-		return err
+	lake, err := w.openRecorder(ctx, o)
+	isLone := o.turn == nil // in a pair, the driver decides what becomes of the outbox
+	if isLone && errors.Is(err, journal.ErrAnotherHasWritten) {
+		if err := o.retireOutbox(ctx, w.shards, err); err != nil {
+			return err
+		}
+		lake, err = w.openRecorder(ctx, o)
 	}
-	config.MayRecord = func(ctx context.Context, c *client.Client) error { return w.askEngineName(ctx, c, o) }
-	w.lease = config.Lease
-	if w.recorder, err = exchange.OpenRecorder(ctx, config, func(first *record.AccountOpened) error { return w.adoptMoney(o, first) }); err != nil {
+	if err != nil {
 		return err
 	}
 	w.outbox, w.levels = w.recorder.Outbox(), w.recorder.Levels()
@@ -115,6 +118,18 @@ func (w *Writer) open(ctx context.Context, o *Options) (err error) {
 	w.note()
 	w.checkpoint()
 	return nil
+}
+
+// openRecorder returns the lake's head, if that is known.
+func (w *Writer) openRecorder(ctx context.Context, o *Options) (lakehead.Head, error) {
+	config, lake, err := o.prepare(ctx, w.shards)
+	if err != nil {
+		return lake, err
+	}
+	config.MayRecord = func(ctx context.Context, c *client.Client) error { return w.askEngineName(ctx, c, o) }
+	w.lease = config.Lease
+	w.recorder, err = exchange.OpenRecorder(ctx, config, func(first *record.AccountOpened) error { return w.adoptMoney(o, first) })
+	return lake, err
 }
 
 func (o *Options) money() (money, error) {

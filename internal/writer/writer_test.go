@@ -456,25 +456,6 @@ func TestARecentResendNeedsNoStorage(t *testing.T) {
 	noError(t, errors.Join(w.WaitDurable(t.Context()), w.Close()))
 }
 
-func TestADisplacedWriterGetsAdviceThatWorks(t *testing.T) {
-	t.Parallel()
-	o := writerOptions(t, startNode(t, t.TempDir()).MapPath)
-	first, other := openWriter(t, o), writerOptions(t, o.Shards)
-	other.Displace = true
-	second := openWriter(t, other)
-	_ = first.Publish(1, tradeOf(10)) // it may know already
-	<-first.Done()
-	if err := first.Close(); err != nil {
-		wantError(t, err, ErrFenced, "engine-outbox away")
-	}
-	publishTrades(t, second, 1, 2, 3)
-	noError(t, second.Close())
-	_, err := OpenWriter(t.Context(), o)
-	wantError(t, err, exchange.ErrDiverged, "another writer has written since; move "+writer.Inside(first).Outbox().Dir()+" away")
-	noError(t, os.RemoveAll(writer.Inside(first).Outbox().Dir()))
-	wantTrades(t, openWriter(t, o), 1, 2, 3)
-}
-
 func TestWriterTakesNoStateOfAnotherHistory(t *testing.T) {
 	t.Parallel()
 	o := writerOptions(t, "")

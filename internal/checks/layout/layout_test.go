@@ -302,7 +302,7 @@ var allowed = map[string][]string{
 	},
 	"internal/writer": {
 		"exchange/rebuild", "exchange/router", "internal/recovery/history", "internal/recovery/succession/pairhost", "internal/recovery/succession/pairing", "exchange", "exchange/clientid", "exchange/outbox", "exchange/subscriber", "identity", "internal/calls/connlimit", "internal/recovery/lakehead",
-		"internal/recovery/succession", "internal/shards/census", "internal/shards/placement", "internal/system/wallclock", "internal/writer/catalog", "internal/writer/decimal", "internal/writer/engine",
+		"exchange/outbox/files", "internal/recovery/journal", "internal/recovery/succession", "internal/shards/census", "internal/shards/placement", "internal/system/wallclock", "internal/writer/catalog", "internal/writer/decimal", "internal/writer/engine",
 		"record", "storagenode/client", "storagenode/client/mapfile", "storagenode/rpcerr",
 	},
 	public: {

@@ -1,6 +1,9 @@
 package journal
 
-import "strings"
+import (
+	"errors"
+	"strings"
+)
 
 // onKubernetes says how to move an outbox away where there is no shell.
 const onKubernetes = " (on Kubernetes, delete the pod's volume claim and then the pod: see \"Files in a pod\" in docs/repair/README.md)"
@@ -15,6 +18,9 @@ const (
 	AdviceStartEmpty  = "start once with an empty outbox and --accept-loss"
 	AdviceRestart     = "restart the exchange"
 )
+
+// ErrAnotherHasWritten is the cause of an ErrDiverged if storage has records that the outbox lacks, or has others in their place.
+var ErrAnotherHasWritten = errors.New(AnotherHasWritten)
 
 // ForWriter rewords an error for the writer of a foreign engine, which makes no history cut and can publish again.
 func ForWriter(err error, outboxDir string) error {

@@ -238,9 +238,9 @@ func Compare(ctx context.Context, s Storage, after, through uint64, own func(uin
 	_, err := s.Read(ctx, client.JournalRange{After: after}, func(rs []record.Record) error {
 		for i := range rs {
 			if r, ok := own(rs[i].GlobalSeq); ok && *r != rs[i] {
-				return fmt.Errorf("%w: record %d in the journal is not what the outbox has in its place: %s: "+AnotherHasWritten+", and "+
+				return fmt.Errorf("%w: record %d in the journal is not what the outbox has in its place: %s: %w, and "+
 					"they belong to different histories; "+AdviceMoveOutbox+", or "+AdviceOwnShards,
-					ErrDiverged, r.GlobalSeq, strings.Join(rs[i].Diff(r), ", "))
+					ErrDiverged, r.GlobalSeq, strings.Join(rs[i].Diff(r), ", "), ErrAnotherHasWritten)
 			}
 			if after++; after == through {
 				return errEnough

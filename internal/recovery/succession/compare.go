@@ -99,7 +99,7 @@ func (c *Config) compareBefore(ctx context.Context, own Records, state *journal.
 		return err
 	}
 	return refuse("the journal begins after record %d, but the shards lack what the outbox has as record %d: "+
-		journal.AnotherHasWritten+"; "+journal.AdviceMoveOutbox, state.Start, r.GlobalSeq)
+		"%w; "+journal.AdviceMoveOutbox, state.Start, r.GlobalSeq, journal.ErrAnotherHasWritten)
 }
 
 // CompareShards compares the outbox with the last record of each stream, and with all that is stored from the first
@@ -131,8 +131,8 @@ func CompareShards(ctx context.Context, src history.Source, own Records, ends hi
 			}
 			switch kept, has := own.At(r.GlobalSeq); {
 			case has && *kept != *r:
-				return refuse("record %d in the shard of %s is not what the outbox has in its place: %s: "+journal.AnotherHasWritten+"; "+
-					journal.AdviceMoveOutbox+", or "+journal.AdviceOwnShards, r.GlobalSeq, r.Instrument, strings.Join(r.Diff(kept), ", "))
+				return refuse("record %d in the shard of %s is not what the outbox has in its place: %s: %w; "+
+					journal.AdviceMoveOutbox+", or "+journal.AdviceOwnShards, r.GlobalSeq, r.Instrument, strings.Join(r.Diff(kept), ", "), journal.ErrAnotherHasWritten)
 			case r.GlobalSeq > published && r.Type == record.TypeHistoryCut && r.HistoryCut().From < published:
 				return refuse("another exchange has voided records %d to %d, of which the outbox still holds some; "+journal.AdviceMoveOutbox,
 					r.HistoryCut().From+1, r.HistoryCut().To)

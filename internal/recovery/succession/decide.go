@@ -91,7 +91,7 @@ func (f *facts) decide() (plan, error) {
 		return p, refuse("--init declares a first start, but the shards hold records up to global sequence number %d: start without it to continue from there", s.end)
 	case wasSucceeded:
 		return p, refuse("the shards hold records up to global sequence number %d, the outbox %s ends with %d although the machine did not go down: "+
-			journal.AnotherHasWritten+"; "+journal.AdviceMoveOutbox, s.end, f.dir, f.published)
+			"%w; "+journal.AdviceMoveOutbox, s.end, f.dir, f.published, journal.ErrAnotherHasWritten)
 	case lacksFinalRecords:
 		return p, refuse("%w: records %d to %d were durable, and are lost: bring back the outbox that has them, correct the shard map, or restore the shard's data "+
 			"from its volumes or the lake. Only if no copy is left, "+journal.AdviceAcceptLoss, rebuild.ErrGap, left+1, final)

@@ -82,6 +82,9 @@ func (c *Config) covered(ctx context.Context, own Records, label lineage.Name, f
 		agreed, err := c.compareJournal(ctx, own, state)
 		if errors.Is(err, journal.ErrDiverged) {
 			err = nil
+			if agreed < trusted { // storage has lost an acknowledged record, so the earlier ones are unproven too
+				agreed, err = c.compareFromOldest(ctx, own, state, agreed)
+			}
 		}
 		return min(agreed, shared), err
 	}
@@ -91,6 +94,19 @@ func (c *Config) covered(ctx context.Context, own Records, label lineage.Name, f
 		}
 	}
 	return c.inShards(ctx, own, trusted, min(own.Published(), shared))
+}
+
+// compareFromOldest returns how far storage has the outbox's records, up to a position. It trusts no acknowledgement.
+func (c *Config) compareFromOldest(ctx context.Context, own Records, state *journal.State, through uint64) (uint64, error) {
+	after := max(state.Start, own.Oldest())
+	agreed, err := journal.Compare(ctx, c.Journal(c.StorageWait).Storage, after, through, own.At)
+	if err != nil && !errors.Is(err, journal.ErrDiverged) {
+		return 0, err
+	}
+	if agreed > after {
+		return agreed, nil
+	}
+	return c.inShards(ctx, own, own.Oldest(), agreed)
 }
 
 // inShards returns how far the shards have the outbox's records after one position, up to another.
