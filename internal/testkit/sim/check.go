@@ -337,7 +337,9 @@ func (w *world) checkDeleted(o *outbox) {
 
 // checkStored runs for the last record of an outbox that is given up without being called lost.
 func (w *world) checkStored(o *outbox, globalSeq uint64) {
-	if r, has := o.At(globalSeq); has && !w.over {
+	r, has := o.At(globalSeq)
+	isOwn := has && w.byTime[r.Time] != nil // an outbox without a name may be another venue's, whose shards are not modelled
+	if isOwn && !w.over {
 		w.require(!slices.Contains(w.byTime[r.Time].stored, false), "final", "%s deletes the only copy of record %d", o.name, r.GlobalSeq)
 	}
 }

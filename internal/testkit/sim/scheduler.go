@@ -3,11 +3,13 @@ package sim
 import (
 	"container/heap"
 	"context"
+	"fmt"
 	"errors"
 	"iter"
 	"log/slog"
 	"math/rand/v2"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -174,9 +176,17 @@ func (p *process) Go(body func()) {
 	t := &coroutine{of: p, ready: never}
 	t.resume, t.stop = iter.Pull(func(park func(struct{}) bool) {
 		t.park = park
+		defer showPanic()
 		body()
 	})
 	p.tasks = append(p.tasks, t)
+}
+
+// showPanic adds a task's stack to its panic, because iter.Pull passes on only the value.
+func showPanic() {
+	if value := recover(); value != nil {
+		panic(fmt.Sprintf("%v\n%s", value, debug.Stack()))
+	}
 }
 
 func (p *process) Park(ctx context.Context, d time.Duration, ready func() bool) {
