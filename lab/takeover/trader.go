@@ -78,6 +78,7 @@ func (c *trader) repeat(ctx context.Context, order *pb.SubmitRequest, first *pb.
 	}
 	c.repeated++
 	again.Durable, again.Message = first.Durable, first.Message // these depend on the wait for durability
+	again.Epoch = first.Epoch                                   // it is that of the exchange that answers now
 	if !proto.Equal(again, first) {
 		c.changed++
 	}
