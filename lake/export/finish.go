@@ -25,7 +25,7 @@ func (x *Exporter) Finish(ctx context.Context) error {
 	exporting, cancel := context.WithTimeout(ctx, finishWithin)
 	defer cancel()
 	x.follower, x.continuous, x.pause = nil, false, func() {} // Run may have read beyond its last commit
-	through, err := x.Once(exporting)
+	through, err := x.Export(exporting)
 	if err == nil {
 		x.Log.Info("the lake has all records", "through", through)
 		return nil

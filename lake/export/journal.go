@@ -60,6 +60,9 @@ func (x *Exporter) problem() string {
 	if missing, since := x.follower.Missing(); missing > 0 && time.Since(since) > time.Minute {
 		return fmt.Sprintf("no shard has record %d, and the export cannot continue without it", missing)
 	}
+	if x.unfinishable.Load() {
+		return "the lake has all records, but some rows cannot be finished: read the exporter's log"
+	}
 	return ""
 }
 

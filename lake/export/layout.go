@@ -84,7 +84,7 @@ func split(groups []tables.Group, areFirst bool) []part {
 			p := &parts[i]
 			if lastSource[i] != source {
 				lastSource[i] = source
-				p.groups = append(p.groups, tables.Group{Instrument: g.Instrument, Scale: g.Scale})
+				p.groups = append(p.groups, tables.Group{Instrument: g.Instrument, Scale: g.Scale, Details: g.Details})
 			}
 			to := &p.groups[len(p.groups)-1]
 			to.Records = append(to.Records, r)

@@ -11,6 +11,7 @@ type meters struct {
 	*metrics.Set
 	lagGauges
 	stuck, lastTime, damaged, failing     prometheus.Gauge
+	unfinished                            prometheus.Gauge
 	records, bytes                        prometheus.Counter
 	commits, retries, failures, compacted prometheus.Counter
 	upkeepFailures                        prometheus.Counter
@@ -25,6 +26,7 @@ func newMeters() *meters {
 	m.lastTime = s.Gauge("last_commit_timestamp_seconds", "Unix time of the last commit that advanced the lake.")
 	m.damaged = s.Gauge("damaged_files", "Data files of the lake that are missing or have the wrong size, checked every ten minutes.")
 	m.failing = s.Gauge("failing", "1 while the last export has failed.")
+	m.unfinished = s.Gauge("unfinished_rows", "Rows of a user's engine that still lack their texts, fees or quantity in the lake's files.")
 	m.records = s.Counter("records_total", "Records exported to the lake.")
 	m.bytes = s.Counter("written_bytes_total", "Bytes of data files written, compactions included.")
 	m.commits = s.Counter("commits_total", "Commits to tables.")

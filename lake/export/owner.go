@@ -126,6 +126,13 @@ func (x *Exporter) loadLast(ctx context.Context) (*table.Table, error) {
 // load returns a table that may get rows of the batch. A commit fails if the table has got a batch since, or was replaced.
 func (x *Exporter) load(ctx context.Context, t *tables.Table) (*table.Table, error) {
 	if t == tables.TermsTable {
+		last, err := x.loadLast(ctx)
+		if err != nil || !x.foreign || warehouse.HasDerived(last) {
+			return last, err
+		}
+		if _, err := x.withDerived(ctx, t, last); err != nil {
+			return nil, err
+		}
 		return x.loadLast(ctx)
 	}
 	loaded, err := x.make(ctx, t)

@@ -36,13 +36,13 @@ type Follower struct {
 	scales map[record.Symbol]tables.Scale
 	names  *record.Names
 	assets *tables.AssetNames
-	money  int // decimals of the currency, -1 while unknown
+	opened *record.Record // the first of the account stream; zero while unknown
 }
 
 // Follow returns a follower that begins after the global sequence number through, which
 // must be the last of a transaction, or 0.
 func Follow(c *client.Client, through uint64) *Follower {
-	return &Follower{Follower: streams.Follow(c, through), client: c, scales: make(map[record.Symbol]tables.Scale), names: new(record.Names), assets: new(tables.AssetNames), money: -1}
+	return &Follower{Follower: streams.Follow(c, through), client: c, scales: make(map[record.Symbol]tables.Scale), names: new(record.Names), assets: new(tables.AssetNames), opened: new(record.Record)}
 }
 
 // Continue is Follow after the end of a lake. It checks the lake's last record, which last names, as Check does. terms
@@ -80,6 +80,8 @@ func (f *Follower) learn(r *record.Record) {
 	switch {
 	case r.Type == record.TypeOrderNamed:
 		f.names.Learn(r)
+	case r.Seq == 1 && r.Type == record.TypeAccountOpened:
+		*f.opened = *r
 	case r.Seq == 1 && r.Type == record.TypeInstrumentListed:
 		f.scales[r.Instrument] = tables.ScaleOf(r.InstrumentListed())
 	}
@@ -135,17 +137,32 @@ func (f *Follower) Scale(ctx context.Context, sym record.Symbol) (tables.Scale, 
 // record of the account stream says so. Without an account there is no money, and the
 // result is 0.
 func (f *Follower) MoneyDecimals(ctx context.Context) (int, error) {
-	if f.money >= 0 {
-		return f.money, nil
+	if err := f.findOpening(ctx); err != nil {
+		return 0, err
 	}
-	err := f.client.Scan(ctx, record.MustSymbol(record.AccountStream), client.Range{FromSeq: 1, ToSeq: 1}, client.Replica{}, func(rs []record.Record) error {
+	return int(f.opened.AccountOpened().Decimals), nil
+}
+
+// Currency returns the currency of the accounts, and whether a user's engine has written the records. Its writer begins
+// the account stream before any other.
+func (f *Follower) Currency(ctx context.Context) (currency string, foreign bool, err error) {
+	if err := f.findOpening(ctx); err != nil {
+		return "", false, err
+	}
+	return tables.CurrencyOf(f.opened), f.opened.IsSequenceMark(), nil
+}
+
+func (f *Follower) findOpening(ctx context.Context) error {
+	if f.opened.Seq != 0 {
+		return nil
+	}
+	return f.client.Scan(ctx, record.MustSymbol(record.AccountStream), client.Range{FromSeq: 1, ToSeq: 1}, client.Replica{}, func(rs []record.Record) error {
 		if rs[0].Type != record.TypeAccountOpened {
 			return fmt.Errorf("the account stream begins with a %s: %w", rs[0].Type, record.ErrCorrupt)
 		}
-		f.money = int(rs[0].AccountOpened().Decimals)
+		*f.opened = rs[0]
 		return nil
 	})
-	return max(f.money, 0), err
 }
 
 // ErrOtherExchange means that the shards do not hold the record that was read last.

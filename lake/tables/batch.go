@@ -19,6 +19,7 @@ type Batch struct {
 	rows           map[*Table]map[record.Symbol]*run
 	recent         [len(byType)]recent // by record type
 	units          map[record.Symbol][]unit
+	details        *Details // nil unless Finish was called
 }
 
 // run holds the records of one table and instrument, in the order of seq.
@@ -60,7 +61,7 @@ func (b *Batch) Reset(after uint64) {
 			r.records = r.records[:0]
 		}
 	}
-	b.recent, b.units = [len(byType)]recent{}, nil
+	b.recent, b.units, b.details = [len(byType)]recent{}, nil, nil
 }
 
 // Add adds whole transactions. voids is the number of void records at the start; they go to the table Voids.
@@ -143,7 +144,7 @@ func (b *Batch) Groups(t *Table, after uint64, scale func(record.Symbol) (Scale,
 		if err != nil {
 			return nil, err
 		}
-		out = appendGroups(out, Group{Instrument: cmp.Or(s.name, sym.String()), Scale: s, Records: r.records[first:]}, b.units[sym])
+		out = appendGroups(out, Group{Instrument: cmp.Or(s.name, sym.String()), Scale: s, Records: r.records[first:], Details: b.details}, b.units[sym])
 	}
 	slices.SortStableFunc(out, func(a, b Group) int { return a.Records[0].Instrument.Compare(b.Records[0].Instrument) })
 	return out, nil
@@ -164,7 +165,7 @@ func appendGroups(out []Group, g Group, units []unit) []Group {
 			scale = units[0].scale.WithAssets(g.Scale.assets)
 		}
 		if i == 0 || scale != out[len(out)-1].Scale {
-			out, begin = append(out, Group{Instrument: g.Instrument, Scale: scale}), i
+			out, begin = append(out, Group{Instrument: g.Instrument, Scale: scale, Details: g.Details}), i
 		}
 		out[len(out)-1].Records = g.Records[begin : i+1]
 	}

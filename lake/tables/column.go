@@ -123,6 +123,8 @@ func storeIn(rows reflect.Value, field reflect.StructField) (store, error) {
 		return storeWith(rows, field, func(v parquet.Value) [16]byte { return priceOf(v) }), nil
 	case Price:
 		return storeWith(rows, field, priceOf), nil
+	case *[16]byte:
+		return storeWith(rows, field, func(v parquet.Value) *[16]byte { return new([16]byte(priceOf(v))) }), nil
 	case *int64:
 		return storeWith(rows, field, func(v parquet.Value) *int64 { return new(v.Int64()) }), nil
 	case *int32:

@@ -65,11 +65,12 @@ func SearchPlaces(r io.ReaderAt, size int64, wants func(globalSeq uint64) bool, 
 	})
 }
 
+type number struct {
+	GlobalSeq int64 `parquet:"global_seq"`
+}
+
 // CountThrough returns the number of a file's rows up to a global sequence number.
 func CountThrough(r io.ReaderAt, size int64, through uint64) (n uint64, err error) {
-	type number struct {
-		GlobalSeq int64 `parquet:"global_seq"`
-	}
 	err = readColumns(r, size, func(row *number) bool {
 		if uint64(row.GlobalSeq) <= through {
 			n++

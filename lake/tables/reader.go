@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -39,7 +40,10 @@ func openReader[R any](r io.ReaderAt, size int64) (*reader[R], *parquet.File, er
 	return in, f, err
 }
 
-func newReader[R any](f *parquet.File) (*reader[R], error) {
+func newReader[R any](f *parquet.File) (*reader[R], error) { return newReaderOf[R](f, math.MaxInt) }
+
+// newReaderOf reads only the first columns of R.
+func newReaderOf[R any](f *parquet.File, columns int) (*reader[R], error) {
 	r := &reader[R]{rows: f.NumRows()}
 	if r.rows <= 0 {
 		return r, nil
@@ -51,6 +55,10 @@ func newReader[R any](f *parquet.File) (*reader[R], error) {
 		if field.Anonymous {
 			continue
 		}
+		if columns == 0 {
+			break
+		}
+		columns--
 		name, _, _ := strings.Cut(field.Tag.Get("parquet"), ",")
 		wanted, _ := schema.Lookup(name)
 		stored, there := f.Schema().Lookup(name)

@@ -44,7 +44,7 @@ func (t *Table) NeedsWide(content []byte) (bool, error) {
 	}
 	for _, g := range f.RowGroups() {
 		for i, chunk := range g.ColumnChunks() {
-			if !t.fields[i].money {
+			if i >= len(t.fields) || !t.fields[i].money { // no derived column is money
 				continue
 			}
 			if low, high, known := chunk.(*parquet.FileColumnChunk).Bounds(); known && (low.Int64() <= -narrowLimit || high.Int64() >= narrowLimit) {
@@ -61,6 +61,7 @@ func (t *Table) Widened(content []byte, money int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	t = t.formOf(in)
 	var b bytes.Buffer
 	out := parquet.NewGenericWriter[any](&b, append(t.fileOptions(), t.wideSchema(money))...)
 	rows := parquet.MultiRowGroup(in.RowGroups()...).Rows()

@@ -153,7 +153,7 @@ func (s *Survey) adoptTable(ctx context.Context, t *tables.Table, adoption strin
 		if spec == nil {
 			return fmt.Errorf("%s: the table lacks its partition spec %d", f.Path, f.data.SpecID())
 		}
-		if f.Last > s.Through {
+		if f.Last > s.Through || f.Highest(tables.FinishedColumn) > s.Through {
 			files[i], err = l.shorten(ctx, t, empty, f, s.Through)
 		} else {
 			files[i].data, err = renamed(*spec, f.data, f.Path)

@@ -52,21 +52,26 @@ func (l *Lake) widen(ctx context.Context, t *table.Table) error {
 	if err := CheckLive(ctx, t); err != nil {
 		return err
 	}
-	narrow, wide := t.Schema().ID, tables.MoneyAs(tables.WideDigits, t.Schema())
+	return l.setSchema(ctx, t, tables.MoneyAs(tables.WideDigits, t.Schema()))
+}
+
+// setSchema gives a schema the next id, and makes it the current one.
+func (l *Lake) setSchema(ctx context.Context, t *table.Table, next *iceberg.Schema) error {
+	previous := t.Schema().ID
 	for _, s := range t.Schemas() {
-		wide.ID = max(wide.ID, s.ID+1)
+		next.ID = max(next.ID, s.ID+1)
 	}
-	requirements := []table.Requirement{table.AssertTableUUID(t.Metadata().TableUUID()), table.AssertCurrentSchemaID(narrow)}
-	updates := []table.Update{table.NewAddSchemaUpdate(wide), table.NewSetCurrentSchemaUpdate(-1)}
-	if l.own && len(t.Metadata().Snapshots()) == 0 { // nothing refers to the narrow one
+	requirements := []table.Requirement{table.AssertTableUUID(t.Metadata().TableUUID()), table.AssertCurrentSchemaID(previous)}
+	updates := []table.Update{table.NewAddSchemaUpdate(next), table.NewSetCurrentSchemaUpdate(-1)}
+	if l.own && len(t.Metadata().Snapshots()) == 0 { // nothing refers to the previous one
 		requirements = append(requirements, table.AssertRefSnapshotID(table.MainBranch, nil))
-		updates = append(updates, table.NewRemoveSchemasUpdate([]int{narrow}))
+		updates = append(updates, table.NewRemoveSchemasUpdate([]int{previous}))
 	}
 	_, _, err := l.CommitTable(ctx, t.Identifier(), requirements, updates)
 	return err
 }
 
-// lacksSchemaOfSnapshot reports whether the current snapshot was made for a schema that widen has removed since.
+// lacksSchemaOfSnapshot reports whether the current snapshot was made for a schema that setSchema has removed since.
 func lacksSchemaOfSnapshot(m table.Metadata) bool {
 	s := m.CurrentSnapshot()
 	return s != nil && s.SchemaID != nil && !slices.ContainsFunc(m.Schemas(), func(has *iceberg.Schema) bool { return has.ID == *s.SchemaID })

@@ -325,7 +325,7 @@ var allowed = map[string][]string{
 	"storagenode/refusal":       {"storagenode/rpcerr", "storagenode/storagepb"},
 
 	"lake/":                   {},
-	"lake/tables":             {"internal/system/prefetch", "record"},
+	"lake/tables":             {"internal/system/prefetch", "internal/writer/catalog", "internal/writer/decimal", "record"},
 	"lake/warehouse":          {"internal/system/atomicfile", "lake/internal/secret", "lake/tables", "record"},
 	"lake/warehouse/s3test":   {"internal/system/ports"},
 	"lake/history":            {"exchange/streams", "lake/tables", "record", "storagenode/client", "storagenode/storagepb"},
@@ -335,7 +335,9 @@ var allowed = map[string][]string{
 	"lake/internal/venue":     {"lake/readback", "record", "storagenode/rpcerr", "identity", "internal/shards/clusters", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile"},
 	"lake/internal/secret":    {},
 	"lake/internal/corrected": {"record"},
-	"lake/export":             {"lake/internal/custody", "exchange/streams", "lake/history", "lake/metrics", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
+	"lake/internal/oldlake":   {"lake/tables", "lake/warehouse"},
+	"lake/internal/derive":    {"lake/tables", "lake/warehouse", "record"},
+	"lake/export":             {"lake/internal/custody", "lake/internal/derive", "exchange/streams", "lake/history", "lake/metrics", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
 	"lake/internal/sqlshape":  {"lake/query/sqltext"},
 	"lake/query":              {"internal/shards/clusters", "lake/internal/venue", "lake/internal/sqlshape", "exchange/clientid", "exchange/order", "exchange/streams", "lake/history", "lake/metrics", "lake/query/internal/", "lake/query/sqltext", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
 	"lake/pgserver/access":    {"identity"},
@@ -345,7 +347,7 @@ var allowed = map[string][]string{
 	"lake/reach":              {"exchange/outbox", "exchange/streams", "identity", "internal/writer/engine", "internal/cli/program", "lab/localcluster", "lake/internal/secret", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile", "storagenode/node"},
 	"lake/restore":            {"exchange/checkpoint", "storagenode/sstable", "storagenode/store/sharddir", "exchange/order", "exchange/subscriber", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"lake/restore/command":    {"exchange/outbox", "internal/writer/engine", "internal/cli/output", "internal/cli/program", "lab/localcluster", "lake/reach", "lake/readback", "lake/restore", "lake/warehouse", "record", "storagenode/client"},
-	"lake/internal/backup":    {"internal/shards/clusters", "lake/internal/custody", "exchange/checkpoint", "internal/cli/output", "internal/cli/program", "lake/history", "lake/reach", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/storagepb"},
+	"lake/internal/backup":    {"internal/shards/clusters", "lake/internal/custody", "lake/internal/derive", "lake/tables", "exchange/checkpoint", "internal/cli/output", "internal/cli/program", "lake/history", "lake/reach", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/storagepb"},
 	"lake/trim": {
 		"internal/shards/census", "internal/writer/catalog", "exchange/access", "exchange/checkpoint", "exchange/core", "exchange/exchangepb", "exchange/rebuild", "identity", "internal/system/wallclock", "lake/history", "lake/internal/custody", "lake/metrics", "lake/readback",
 		"lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",

@@ -144,7 +144,7 @@ func (e *localEngine) exportRest(p *output.Printer) error {
 	var exported struct {
 		Through uint64 `json:"through"`
 	}
-	if err := e.runExporter(ctx, &exported, "--once", "--data-dir", e.Dir, "--lake", e.lake()); err != nil {
+	if err := e.runExporter(ctx, &exported, "--once", "--only-records", "--data-dir", e.Dir, "--lake", e.lake()); err != nil {
 		return e.explainLastExport(err)
 	}
 	p.Note("%sThe lake has all %s records.", e.label, output.Count(exported.Through))

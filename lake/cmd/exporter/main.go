@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"sync"
 	"time"
@@ -42,6 +43,7 @@ type flags struct {
 	lake          string
 	catalog       warehouse.Options
 	once          bool
+	onlyRecords   bool
 	format        output.Format
 	interval      time.Duration
 	keep          time.Duration
@@ -76,7 +78,9 @@ func newCommand() *cobra.Command {
 	fs := cmd.Flags()
 	fs.StringVar(&f.lake, "lake", "", "`directory or URL` (s3://BUCKET/PREFIX) of the lake, which is created if missing")
 	reach.BindCatalog(cmd, &f.catalog)
-	fs.BoolVar(&f.once, "once", false, "export what the shards hold now, and end")
+	fs.BoolVar(&f.once, "once", false, "export what the shards hold now, finish the lake's rows, and end; without shards, only check and finish the rows")
+	fs.BoolVar(&f.onlyRecords, "only-records", false, "with --once: leave older rows unfinished, as \"up\" does when it stops")
+	_ = fs.MarkHidden("only-records") // it exists
 	fs.VarP(&f.format, "output", "o", "with --once: \"table\" for people, \"json\" for machines")
 	fs.DurationVar(&f.interval, "interval", 3*time.Second, "`time` between two commits while records come")
 	fs.DurationVar(&f.keep, "keep-files", time.Hour, "`time` to keep unreferenced files for running queries; they stay at least 10m")
@@ -124,6 +128,9 @@ func (f *flags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return f.reported(ctx, log, err)
 	}
+	if f.once && !f.shards.Given() {
+		return f.finishEnded(ctx, cmd, lake, log)
+	}
 	if err := f.prepare(ctx, lake, log); err != nil {
 		return f.reported(ctx, log, err)
 	}
@@ -155,7 +162,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 	return f.shards.Follow(ctx, log, func(ctx context.Context, c *client.Client) error {
 		x := export.New(export.Config{Client: c, Lake: lake, Interval: f.interval, Keep: f.keep, KeepSnapshots: f.keepSnapshots, Log: log})
 		if f.once {
-			return f.exportOnce(ctx, cmd, x, lake)
+			return f.exportOnce(ctx, cmd, x)
 		}
 		f.metrics.MustRegister(x.Collector())
 		defer f.metrics.Unregister(x.Collector())
@@ -204,15 +211,40 @@ type tableState struct {
 	Bytes int64  `json:"bytes"`
 }
 
-func (f *flags) exportOnce(ctx context.Context, cmd *cobra.Command, x *export.Exporter, lake *warehouse.Lake) error {
+func (f *flags) exportOnce(ctx context.Context, cmd *cobra.Command, x *export.Exporter) error {
 	began := time.Now()
-	through, err := x.Once(ctx)
+	through, err := x.Export(ctx)
 	if err != nil {
 		return err
 	}
-	r := result{Lake: lake.Root(), Through: through, Seconds: time.Since(began).Seconds()}
+	if !f.onlyRecords {
+		err = x.FinishRows(ctx)
+	}
+	return errors.Join(err, f.report(ctx, cmd, x, through, began))
+}
+
+// finishEnded finishes the rows of a lake whose shards are gone.
+func (f *flags) finishEnded(ctx context.Context, cmd *cobra.Command, lake *warehouse.Lake, log *slog.Logger) error {
+	began := time.Now()
+	if err := lake.CheckLive(ctx); err != nil {
+		return fmt.Errorf("%w: --lake: %w", program.ErrUsage, err)
+	}
+	through, err := lake.Complete(ctx)
+	if err != nil {
+		return err
+	}
+	if through == 0 {
+		return fmt.Errorf("%w: --shards: is required: name the shard map's file", program.ErrUsage)
+	}
+	log.Warn("without --shards or --data-dir nothing is exported: the lake's rows are only checked and finished")
+	x := export.New(export.Config{Lake: lake, Log: log})
+	return errors.Join(x.RepairRows(ctx), f.report(ctx, cmd, x, through, began))
+}
+
+func (f *flags) report(ctx context.Context, cmd *cobra.Command, x *export.Exporter, through uint64, began time.Time) error {
+	r := result{Lake: x.Lake.Root(), Through: through, Seconds: time.Since(began).Seconds()}
 	for _, t := range tables.All {
-		files, err := lake.Files(ctx, t)
+		files, err := x.Lake.Files(ctx, t)
 		if err != nil {
 			return err
 		}

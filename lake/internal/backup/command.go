@@ -42,6 +42,7 @@ func Command() *cobra.Command {
 		Use:   "verify --lake DIR|URL [--shards FILE]",
 		Short: "Read every record of a lake, and check it",
 		Long: "Checks the checksum of every file, that no record is missing or doubled, and prints each stream's chain hash.\n" +
+			"In the lake of a user's engine it also computes the derived columns again.\n" +
 			"With --shards or --data-dir it compares those with the shards', also for trimmed records. It changes nothing in the lake.",
 		Example: "  countinghouse lake verify --lake /backup/lake --shards shards.yaml\n  countinghouse lake verify --clusters clusters.yaml",
 	}), (&flags{adopt: true}).bind(&cobra.Command{
@@ -118,6 +119,11 @@ func (f *flags) examine(ctx context.Context, p *output.Printer, lake *warehouse.
 	if err != nil {
 		return err
 	}
+	if !f.adopt { // the records are whole, and an adoption must not wait for more
+		if err := r.checkDerived(ctx, s.Lake(), p); err != nil {
+			return err
+		}
+	}
 	if r.Copy = s.IsCopy && !f.adopt; s.Torn != nil {
 		r.Torn = fmt.Sprintf("%d later records are left out: %v", s.Claimed-s.Through, s.Torn)
 	}
@@ -183,6 +189,9 @@ func (f *flags) print(p *output.Printer, r *report) error {
 	p.Table([]string{"stream", "records", "chain hash", "compared with shards"}, rows)
 	p.Line("\nverified: %s records, up to number %d of %s", output.Count(r.Records), r.GlobalSeq, r.Time.Format("2006-01-02 15:04:05.000 UTC"))
 	r.printReach(p)
+	if r.Unfinished > 0 {
+		p.Line("%s rows are not finished yet: a running exporter finishes them, and so does \"exporter --once\"", output.Count(r.Unfinished))
+	}
 	p.Line("lake %s, of history %s, with the end %s", r.ID, r.History.ID(), r.End)
 	if r.Checkpoints > 0 {
 		p.Line("checkpoints: %d, of cluster %q", r.Checkpoints, r.Cluster)

@@ -38,6 +38,7 @@ type report struct {
 	Adopted     bool           `json:"adopted"`
 	Backup      bool           `json:"backup,omitempty"`   // the adoption has registered it with the shards
 	Sequence    *uint64        `json:"sequence,omitempty"` // of a foreign engine's last transaction
+	Unfinished  int64          `json:"unfinished_rows,omitempty"`
 	// If shards were compared: their last durable record, and how many records the lake lacks.
 	Stored  *uint64 `json:"stored_global_seq,omitempty"`
 	Missing *uint64 `json:"missing_records,omitempty"`

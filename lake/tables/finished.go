@@ -1,0 +1,182 @@
+package tables
+
+// In the lake of a user's engine, an event's row is finished: after the columns of its own record, it has what other
+// records say about it. Those keep their own rows, and only they count when records are restored.
+
+import (
+	"slices"
+
+	"github.com/apache/iceberg-go"
+	"github.com/parquet-go/parquet-go"
+
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// FinishedColumn is the last derived column. It is null in a row that is not finished. Otherwise the row has all that
+// was stated up to this global sequence number.
+const FinishedColumn = "finished_through"
+
+// finisher is implemented by finished rows. finish sets all derived columns from the row's other columns.
+type finisher interface{ finish(*cursor) }
+
+// inAssets says what an event's lots stand for.
+type inAssets struct {
+	Base     string    `parquet:"base,dict,optional"`
+	Quote    string    `parquet:"quote,dict,optional"`
+	Quantity *[16]byte `parquet:"quantity,dict,decimal(12:38),optional"`
+}
+
+type finishedTrade struct {
+	Trade
+	inAssets
+	MakerFeeAsset    string    `parquet:"maker_fee_asset,dict,optional"`
+	MakerFeeAmount   *[16]byte `parquet:"maker_fee_amount,decimal(18:38),optional"`
+	TakerFeeAsset    string    `parquet:"taker_fee_asset,dict,optional"`
+	TakerFeeAmount   *[16]byte `parquet:"taker_fee_amount,decimal(18:38),optional"`
+	TradeText        string    `parquet:"trade_text,optional"`
+	MakerOrderText   string    `parquet:"maker_order_text,optional"`
+	TakerOrderText   string    `parquet:"taker_order_text,optional"`
+	MakerAccountText string    `parquet:"maker_account_text,dict,optional"`
+	TakerAccountText string    `parquet:"taker_account_text,dict,optional"`
+	Data             []byte    `parquet:"data,optional"`
+	FinishedThrough  int64     `parquet:"finished_through,delta,optional"`
+}
+
+func (t *finishedTrade) finish(c *cursor) {
+	c.moveTo(t.GlobalSeq)
+	t.inAssets = c.inAssets(t.Volume)
+	t.MakerFeeAsset, t.MakerFeeAmount = c.fee(record.AssetMakerFee, record.TopicAsset, t.MakerFee)
+	t.TakerFeeAsset, t.TakerFeeAmount = c.fee(record.AssetTakerFee, record.TopicTakerAsset, t.TakerFee)
+	t.TradeText = c.text(record.TopicTradeText)
+	t.MakerOrderText, t.TakerOrderText = c.text(record.TopicMakerOrderText), c.text(record.TopicTakerOrderText)
+	t.MakerAccountText, t.TakerAccountText = c.text(record.TopicMakerAccountText), c.text(record.TopicTakerAccountText)
+	t.Data, t.FinishedThrough = c.data(), c.through
+}
+
+type finishedBust struct{ finishedTrade }
+
+func (b *finishedBust) recordType() (record.Type, error) { return record.TypeTradeBusted, nil }
+
+type finishedOrderEvent struct {
+	orderEvent
+	inAssets
+	OldPrice        *[16]byte `parquet:"old_price,dict,decimal(12:38),optional"`
+	OrderText       string    `parquet:"order_text,optional"`
+	ClientOrderText string    `parquet:"client_order_text,optional"`
+	AccountText     string    `parquet:"account_text,dict,optional"`
+	Data            []byte    `parquet:"data,optional"`
+	FinishedThrough int64     `parquet:"finished_through,delta,optional"`
+}
+
+func (e *finishedOrderEvent) finish(c *cursor) {
+	c.moveTo(e.GlobalSeq)
+	e.inAssets, e.OldPrice = c.inAssets(e.Volume), nil
+	if e.Event == orderType[record.TypeOrderAmend] {
+		e.OldPrice = c.price(orZero(e.OldPriceTicks)) // earlier releases store 0 as null
+	}
+	e.OrderText, e.ClientOrderText, e.AccountText = c.text(record.TopicOrderText), c.clientText, c.text(record.TopicAccountText)
+	e.Data, e.FinishedThrough = c.data(), c.through
+}
+
+type finishedAccountUpdate struct {
+	AccountUpdate
+	AccountText     string `parquet:"account_text,dict,optional"`
+	Data            []byte `parquet:"data,optional"`
+	FinishedThrough int64  `parquet:"finished_through,delta,optional"`
+}
+
+func (u *finishedAccountUpdate) finish(c *cursor) {
+	c.moveTo(u.GlobalSeq)
+	u.AccountText, u.Data, u.FinishedThrough = c.text(record.TopicAccountText), c.data(), c.through
+}
+
+type finishedAssetEntry struct {
+	assetEntry
+	AccountText     string `parquet:"account_text,dict,optional"`
+	ReferenceText   string `parquet:"reference_text,optional"`
+	Data            []byte `parquet:"data,optional"`
+	Reason          string `parquet:"reason,dict,optional"`
+	ForInstrument   string `parquet:"for_instrument,dict,optional"`
+	FinishedThrough int64  `parquet:"finished_through,delta,optional"`
+}
+
+func (a *finishedAssetEntry) finish(c *cursor) {
+	c.moveTo(a.GlobalSeq)
+	a.AccountText, a.ReferenceText = c.text(record.TopicAccountText), c.text(record.TopicReferenceText)
+	a.Reason, a.ForInstrument = c.text(record.TopicCause), c.text(record.TopicInstrument)
+	a.Data, a.FinishedThrough = c.data(), c.through
+}
+
+type finishedSettlement struct {
+	Settlement
+	Data            []byte `parquet:"data,optional"`
+	FinishedThrough int64  `parquet:"finished_through,delta,optional"`
+}
+
+func (s *finishedSettlement) finish(c *cursor) {
+	c.moveTo(s.GlobalSeq)
+	s.Data, s.FinishedThrough = c.data(), c.through
+}
+
+// finishedTerms lets Lots be loaded without the large table order_names.
+type finishedTerms struct {
+	terms
+	Base            string    `parquet:"base,dict,optional"`
+	Quote           string    `parquet:"quote,dict,optional"`
+	Lot             *[16]byte `parquet:"lot,decimal(12:38),optional"`
+	StatedGlobalSeq int64     `parquet:"stated_global_seq,optional"` // of the note that has added the last of these three
+	FinishedThrough int64     `parquet:"finished_through,delta,optional"`
+}
+
+func (t *finishedTerms) finish(c *cursor) {
+	t.Base, t.Quote, t.Lot = c.lot.base, c.lot.quote, c.inAssets(1).Quantity
+	t.StatedGlobalSeq, t.FinishedThrough = int64(c.lot.at), c.through
+}
+
+// finishedAs gives a table the type of its finished rows.
+func finishedAs[R any, P interface {
+	row[R]
+	finisher
+}](t *Table) *Table {
+	t.finished = newTable[R, P](t.Name)
+	return t
+}
+
+// Derived returns the names of the columns that finished rows add, or nil if the table has none.
+func (t *Table) Derived() (names []string) {
+	if t.finished != nil {
+		for _, f := range t.finished.fields[len(t.fields):] {
+			names = append(names, f.name)
+		}
+	}
+	return names
+}
+
+// FinishedSchema is Schema with the derived columns.
+func (t *Table) FinishedSchema(money int) *iceberg.Schema {
+	if t.finished == nil {
+		return t.Schema(money)
+	}
+	return t.finished.Schema(money)
+}
+
+// formOf returns the table with the derived columns if all files have them, and otherwise t.
+func (t *Table) formOf(files ...*parquet.File) *Table {
+	lacksThem := func(f *parquet.File) bool {
+		_, has := f.Schema().Lookup(FinishedColumn)
+		return !has
+	}
+	if t.finished == nil || len(files) == 0 || slices.ContainsFunc(files, lacksThem) {
+		return t
+	}
+	return t.finished
+}
+
+// formFor returns the table with the derived columns if all groups have details, and otherwise t.
+func (t *Table) formFor(groups []Group) *Table {
+	lacksThem := func(g Group) bool { return g.Details == nil }
+	if t.finished == nil || len(groups) == 0 || slices.ContainsFunc(groups, lacksThem) {
+		return t
+	}
+	return t.finished
+}
