@@ -103,6 +103,8 @@ type Backup struct {
 	Exported   uint64 // position up to which it is complete; 0 if no exporter has said so
 	LagRecords uint64 // durable records that it lacks
 	Problem    string // why it is stuck or not whole; empty if no reason is known
+
+	UnfinishedRows uint64 // that the exporter has yet to rewrite with their texts, fees and quantity; their records are whole
 }
 
 // Backup asks storage how far the lake is. It waits for the journal's shard until ctx ends.

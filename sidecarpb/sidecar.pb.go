@@ -2218,9 +2218,11 @@ type Backup struct {
 	// The durable records that it lacks.
 	LagRecords uint64 `protobuf:"varint,2,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`
 	// Why it is stuck or not whole, or why its state is unknown; otherwise empty.
-	Problem       string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Problem string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
+	// The rows that the exporter has yet to rewrite with their texts, fees and quantity. Their records are whole.
+	UnfinishedRows uint64 `protobuf:"varint,4,opt,name=unfinished_rows,json=unfinishedRows,proto3" json:"unfinished_rows,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Backup) Reset() {
@@ -2272,6 +2274,13 @@ func (x *Backup) GetProblem() string {
 		return x.Problem
 	}
 	return ""
+}
+
+func (x *Backup) GetUnfinishedRows() uint64 {
+	if x != nil {
+		return x.UnfinishedRows
+	}
+	return 0
 }
 
 var File_sidecarpb_sidecar_proto protoreflect.FileDescriptor
@@ -2450,12 +2459,13 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\x06engine\x18\b \x01(\tR\x06engine\x12+\n" +
 	"\x11instrument_faults\x18\t \x03(\tR\x10instrumentFaults\x12\x12\n" +
 	"\x04role\x18\x0e \x01(\tR\x04role\x12#\n" +
-	"\rstandby_ready\x18\x0f \x01(\bR\fstandbyReady\"_\n" +
+	"\rstandby_ready\x18\x0f \x01(\bR\fstandbyReady\"\x88\x01\n" +
 	"\x06Backup\x12\x1a\n" +
 	"\bexported\x18\x01 \x01(\x04R\bexported\x12\x1f\n" +
 	"\vlag_records\x18\x02 \x01(\x04R\n" +
 	"lagRecords\x12\x18\n" +
-	"\aproblem\x18\x03 \x01(\tR\aproblem*9\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem\x12'\n" +
+	"\x0funfinished_rows\x18\x04 \x01(\x04R\x0eunfinishedRows*9\n" +
 	"\x04Side\x12\x14\n" +
 	"\x10SIDE_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bSIDE_BUY\x10\x01\x12\r\n" +

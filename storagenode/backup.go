@@ -28,8 +28,9 @@ type exporterNotes struct {
 }
 
 type exporterNote struct {
-	at      time.Time
-	problem string
+	at         time.Time
+	problem    string
+	unfinished uint64 // rows
 }
 
 // enter forgets the notes of an earlier leadership. The caller holds mu.
@@ -43,12 +44,20 @@ func (n *exporterNotes) add(lead <-chan struct{}, req *storagepb.JournalNote) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.enter(lead)
-	note := exporterNote{time.Now(), fmt.Sprintf("%.*s", problemRunesMax, req.Problem)}
+	note := exporterNote{time.Now(), fmt.Sprintf("%.*s", problemRunesMax, req.Problem), req.UnfinishedRows}
 	if req.Failed {
 		n.failure = note
 		return
 	}
 	n.export, n.since, n.failure = note, note.at, exporterNote{}
+}
+
+// describe adds what the exporters have said to a state.
+func (n *exporterNotes) describe(lead <-chan struct{}, state *storagepb.JournalState) {
+	state.BackupProblem = n.problem(lead, state)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	state.UnfinishedRows = n.export.unfinished
 }
 
 // problem returns JournalState.BackupProblem.
@@ -77,6 +86,6 @@ func (s *Server) backup(ctx context.Context) *storagepb.Backup {
 	if err != nil { // the journal has moved away, or the status reports the damage
 		return nil
 	}
-	state.BackupProblem = s.exporters.problem(s.replica.LeadEnds(), state)
+	s.exporters.describe(s.replica.LeadEnds(), state)
 	return state.Backup()
 }

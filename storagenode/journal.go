@@ -123,7 +123,7 @@ func (j *journal) State(ctx context.Context, req *storagepb.JournalStateRequest)
 	if err != nil {
 		return nil, err
 	}
-	state.BackupProblem = j.server.exporters.problem(j.server.replica.LeadEnds(), state)
+	j.server.exporters.describe(j.server.replica.LeadEnds(), state)
 	return state, nil
 }
 

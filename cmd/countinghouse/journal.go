@@ -163,6 +163,9 @@ func (r *journalReport) print(p *output.Printer) {
 	if r.Exported > 0 {
 		p.Line("the lake is %s records behind", behind(r.Exported))
 	}
+	if rows := r.Backup.GetUnfinishedRows(); rows > 0 {
+		p.Line("the exporter has %s rows left to finish", output.Count(rows))
+	}
 	if problem := r.Backup.GetProblem(); problem != "" {
 		p.Line("the backup needs attention: %s", problem)
 	}

@@ -26,6 +26,8 @@ type Backup struct {
 	Exported   uint64
 	LagRecords uint64
 	Problem    string
+
+	UnfinishedRows uint64
 }
 
 // Backup asks storage how far the lake is. It waits for the journal's shard until ctx ends.
@@ -38,7 +40,7 @@ func (w *Writer) Backup(ctx context.Context) (Backup, error) {
 	if b == nil {
 		return Backup{}, errors.New("the journal is not open")
 	}
-	return Backup{Exported: b.Exported, LagRecords: b.LagRecords, Problem: b.Problem}, nil
+	return Backup{Exported: b.Exported, LagRecords: b.LagRecords, Problem: b.Problem, UnfinishedRows: b.UnfinishedRows}, nil
 }
 
 // heedLake makes the start fail beside a lake that holds more than storage. A lake that cannot be read stops only a

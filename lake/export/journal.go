@@ -36,7 +36,7 @@ func (x *Exporter) noteExported(ctx context.Context) {
 	}
 	err := check(bounded)
 	if err == nil {
-		x.notBackup, err = false, lake.Note(bounded, x.batch.After, x.problem())
+		x.notBackup, err = false, lake.Note(bounded, x.batch.After, x.problem(), uint64(x.unfinished.Load()))
 	}
 	if x.continuous && errors.Is(err, custody.ErrNotBackup) {
 		custody.ReportFailure(ctx, x.Client, fmt.Errorf("lake %s: %w", x.Lake.Root(), err))

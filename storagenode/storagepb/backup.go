@@ -7,7 +7,7 @@ func (x *JournalState) Backup() *Backup {
 	if !x.IsOpen() {
 		return nil
 	}
-	return &Backup{Exported: x.Exported, LagRecords: x.End - min(x.Exported, x.End), Problem: x.BackupProblem}
+	return &Backup{Exported: x.Exported, LagRecords: x.End - min(x.Exported, x.End), Problem: x.BackupProblem, UnfinishedRows: x.UnfinishedRows}
 }
 
 // Summary is what a status shows people under the heading "backup".
@@ -15,6 +15,9 @@ func (x *Backup) Summary() string {
 	text := fmt.Sprintf("up to record %d, %d records behind", x.Exported, x.LagRecords)
 	if x.Exported == 0 {
 		text = "no lake is known to have records"
+	}
+	if x.UnfinishedRows > 0 {
+		text += fmt.Sprintf("; %d rows are left to finish", x.UnfinishedRows)
 	}
 	if x.Problem != "" {
 		text += "; needs attention: " + x.Problem

@@ -104,8 +104,10 @@ type JournalState struct {
 	IdentityBytes []byte `protobuf:"bytes,14,opt,name=identity_bytes,json=identityBytes,proto3" json:"identity_bytes,omitempty"`
 	// Why the backup is stuck or not whole; empty if no reason is known. Only the call State sets it.
 	BackupProblem string `protobuf:"bytes,20,opt,name=backup_problem,json=backupProblem,proto3" json:"backup_problem,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// See Backup.unfinished_rows. Only the call State sets it.
+	UnfinishedRows uint64 `protobuf:"varint,21,opt,name=unfinished_rows,json=unfinishedRows,proto3" json:"unfinished_rows,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *JournalState) Reset() {
@@ -241,6 +243,13 @@ func (x *JournalState) GetBackupProblem() string {
 		return x.BackupProblem
 	}
 	return ""
+}
+
+func (x *JournalState) GetUnfinishedRows() uint64 {
+	if x != nil {
+		return x.UnfinishedRows
+	}
+	return 0
 }
 
 type JournalStateRequest struct {
@@ -578,9 +587,11 @@ type JournalNote struct {
 	// For NoteExported: why the lake is stuck or not whole. The leader keeps up to 1000 characters, in memory.
 	Problem string `protobuf:"bytes,10,opt,name=problem,proto3" json:"problem,omitempty"`
 	// For NoteExported: the exporter cannot advance the backup. Only problem counts, and the call needs no lake.
-	Failed        bool `protobuf:"varint,11,opt,name=failed,proto3" json:"failed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Failed bool `protobuf:"varint,11,opt,name=failed,proto3" json:"failed,omitempty"`
+	// For NoteExported: see Backup.unfinished_rows. The leader keeps it in memory.
+	UnfinishedRows uint64 `protobuf:"varint,12,opt,name=unfinished_rows,json=unfinishedRows,proto3" json:"unfinished_rows,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *JournalNote) Reset() {
@@ -639,6 +650,13 @@ func (x *JournalNote) GetFailed() bool {
 		return x.Failed
 	}
 	return false
+}
+
+func (x *JournalNote) GetUnfinishedRows() uint64 {
+	if x != nil {
+		return x.UnfinishedRows
+	}
+	return 0
 }
 
 // Delivery is one Raft entry, unless it has no batches and is not to be persisted.
@@ -832,7 +850,7 @@ var File_storagenode_storagepb_journal_proto protoreflect.FileDescriptor
 
 const file_storagenode_storagepb_journal_proto_rawDesc = "" +
 	"\n" +
-	"#storagenode/storagepb/journal.proto\x12\x18countinghouse.storage.v1\"\xc3\x03\n" +
+	"#storagenode/storagepb/journal.proto\x12\x18countinghouse.storage.v1\"\xec\x03\n" +
 	"\fJournalState\x12?\n" +
 	"\x06status\x18\x01 \x01(\x0e2'.countinghouse.storage.v1.JournalStatusR\x06status\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x14\n" +
@@ -849,7 +867,8 @@ const file_storagenode_storagepb_journal_proto_rawDesc = "" +
 	"\bexported\x18\f \x01(\x04R\bexported\x12\x1c\n" +
 	"\tpublished\x18\r \x01(\x04R\tpublished\x12%\n" +
 	"\x0eidentity_bytes\x18\x0e \x01(\fR\ridentityBytes\x12%\n" +
-	"\x0ebackup_problem\x18\x14 \x01(\tR\rbackupProblem\"L\n" +
+	"\x0ebackup_problem\x18\x14 \x01(\tR\rbackupProblem\x12'\n" +
+	"\x0funfinished_rows\x18\x15 \x01(\x04R\x0eunfinishedRows\"L\n" +
 	"\x13JournalStateRequest\x12\x1f\n" +
 	"\vwait_millis\x18\x01 \x01(\rR\n" +
 	"waitMillis\x12\x14\n" +
@@ -872,13 +891,14 @@ const file_storagenode_storagepb_journal_proto_rawDesc = "" +
 	"\x05pages\x18\x02 \x01(\fR\x05pages\"T\n" +
 	"\x12JournalTrimRequest\x12\x18\n" +
 	"\athrough\x18\x01 \x01(\x04R\athrough\x12$\n" +
-	"\x0ekeep_from_time\x18\x02 \x01(\x03R\fkeepFromTime\"q\n" +
+	"\x0ekeep_from_time\x18\x02 \x01(\x03R\fkeepFromTime\"\x9a\x01\n" +
 	"\vJournalNote\x12\x1a\n" +
 	"\bposition\x18\x01 \x01(\x04R\bposition\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x18\n" +
 	"\aproblem\x18\n" +
 	" \x01(\tR\aproblem\x12\x16\n" +
-	"\x06failed\x18\v \x01(\bR\x06failed\"\x86\x01\n" +
+	"\x06failed\x18\v \x01(\bR\x06failed\x12'\n" +
+	"\x0funfinished_rows\x18\f \x01(\x04R\x0eunfinishedRows\"\x86\x01\n" +
 	"\bDelivery\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x18\n" +
 	"\abatches\x18\x02 \x03(\fR\abatches\x12\x16\n" +

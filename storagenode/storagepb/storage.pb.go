@@ -1979,9 +1979,11 @@ type Backup struct {
 	// The durable records that it lacks.
 	LagRecords uint64 `protobuf:"varint,2,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`
 	// Why it is stuck or not whole; empty if no reason is known.
-	Problem       string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Problem string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
+	// The rows that the exporter has yet to rewrite with their texts, fees and quantity. Their records are whole.
+	UnfinishedRows uint64 `protobuf:"varint,4,opt,name=unfinished_rows,json=unfinishedRows,proto3" json:"unfinished_rows,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Backup) Reset() {
@@ -2033,6 +2035,13 @@ func (x *Backup) GetProblem() string {
 		return x.Problem
 	}
 	return ""
+}
+
+func (x *Backup) GetUnfinishedRows() uint64 {
+	if x != nil {
+		return x.UnfinishedRows
+	}
+	return 0
 }
 
 // TermStart is the first entry of a Raft term that a member knows.
@@ -3644,12 +3653,13 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\rstarted_empty\x185 \x01(\bR\fstartedEmpty\x12J\n" +
 	"\x0esnapshot_terms\x186 \x03(\v2#.countinghouse.storage.v1.TermStartR\rsnapshotTerms\x128\n" +
 	"\x06backup\x18< \x01(\v2 .countinghouse.storage.v1.BackupR\x06backup\x12!\n" +
-	"\fclock_steady\x18= \x01(\bR\vclockSteady\"_\n" +
+	"\fclock_steady\x18= \x01(\bR\vclockSteady\"\x88\x01\n" +
 	"\x06Backup\x12\x1a\n" +
 	"\bexported\x18\x01 \x01(\x04R\bexported\x12\x1f\n" +
 	"\vlag_records\x18\x02 \x01(\x04R\n" +
 	"lagRecords\x12\x18\n" +
-	"\aproblem\x18\x03 \x01(\tR\aproblem\"5\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem\x12'\n" +
+	"\x0funfinished_rows\x18\x04 \x01(\x04R\x0eunfinishedRows\"5\n" +
 	"\tTermStart\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\"\xb6\x01\n" +

@@ -68,9 +68,9 @@ func (l Lake) Spread(ctx context.Context) error {
 	return nil
 }
 
-// Note tells the journal how far the backup is complete, and its problem if it has one.
-func (l Lake) Note(ctx context.Context, through uint64, problem string) error {
-	return l.Client.NoteBackup(client.AsLake(ctx, l.ID), &storagepb.JournalNote{Position: through, Problem: problem})
+// Note tells the journal how far the backup is complete, its problem if it has one, and how many rows are not finished.
+func (l Lake) Note(ctx context.Context, through uint64, problem string, unfinished uint64) error {
+	return l.Client.NoteBackup(client.AsLake(ctx, l.ID), &storagepb.JournalNote{Position: through, Problem: problem, UnfinishedRows: unfinished})
 }
 
 const reportTimeout = 2 * time.Second
@@ -95,7 +95,7 @@ func (l Lake) Transfer(ctx context.Context, through uint64) (bool, error) {
 		return false, err
 	}
 	if state.Exported > through { // first, so that the journal never counts on records that the backup lacks
-		err = Lake{l.Client, state.GetIdentity().Lake}.Note(ctx, through, "")
+		err = Lake{l.Client, state.GetIdentity().Lake}.Note(ctx, through, "", 0)
 	}
 	if err == nil {
 		err = l.Client.RegisterLake(ctx, l.Client.JournalShard().Name, state.GetIdentity().Lake, l.ID)
@@ -103,5 +103,5 @@ func (l Lake) Transfer(ctx context.Context, through uint64) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return true, errors.Join(l.Note(ctx, through, ""), l.Spread(ctx))
+	return true, errors.Join(l.Note(ctx, through, "", 0), l.Spread(ctx))
 }

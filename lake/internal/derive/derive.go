@@ -59,17 +59,14 @@ func (v *View) Refresh(ctx context.Context) (foreign bool, err error) {
 		v.lots, v.tables = &warehouse.LotsReader{FromNotes: v.FromNotes}, make(map[*tables.Table]*stored)
 	}
 	v.complete = complete
-	if v.opening != nil && !v.opening.IsSequenceMark() {
-		return false, nil
-	}
-	if err := v.list(ctx, last); err != nil {
-		return false, err
-	}
 	if err := v.findOpening(ctx); err != nil {
 		return false, err
 	}
 	if v.opening == nil || !v.opening.IsSequenceMark() {
 		return false, nil
+	}
+	if err := v.list(ctx, last); err != nil {
+		return false, err
 	}
 	return true, v.lots.Read(ctx, complete, v.tables[tables.TermsTable].files, v.tables[tables.OrderNames].files, v.Lake.ReadFile)
 }
@@ -89,21 +86,27 @@ func (v *View) list(ctx context.Context, last *table.Table) error {
 		if s.files, err = s.lister.Files(ctx, s.loaded); err != nil {
 			return fmt.Errorf("list the files of table %s: %w", t.Name, err)
 		}
-		slices.SortFunc(s.files, func(a, b warehouse.File) int { return cmp.Compare(a.First, b.First) })
+		slices.SortFunc(s.files, byFirst)
 	}
 	return nil
 }
 
+func byFirst(a, b warehouse.File) int { return cmp.Compare(a.First, b.First) }
+
 func (v *View) findOpening(ctx context.Context) error {
-	files := v.tables[tables.CashMovements].files
-	if v.opening != nil || len(files) == 0 {
+	if v.opening != nil {
 		return nil
 	}
-	content, err := v.Lake.ReadFile(ctx, files[0])
+	files, err := v.Lake.Files(ctx, tables.CashMovements)
+	if len(files) == 0 || err != nil {
+		return err
+	}
+	oldest := slices.MinFunc(files, byFirst)
+	content, err := v.Lake.ReadFile(ctx, oldest)
 	if err != nil {
 		return err
 	}
-	first := tables.Selection{Through: files[0].First}
+	first := tables.Selection{Through: oldest.First}
 	return tables.CashMovements.ReadSelected(bytes.NewReader(content), int64(len(content)), first, func(r *record.Record) error {
 		if v.opening == nil || r.GlobalSeq < v.opening.GlobalSeq {
 			v.opening = new(*r)
