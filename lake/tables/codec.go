@@ -14,14 +14,17 @@ type codec struct {
 	encoders sync.Pool
 }
 
-var compression = new(codec)
+var textCodec = new(codec)
+
+// windowBytes covers a page. Each encoder allocates it.
+const windowBytes = 1 << 19
 
 // Encode implements compress.Codec.
 func (c *codec) Encode(dst, src []byte) ([]byte, error) {
 	e, _ := c.encoders.Get().(*zstd.Encoder)
 	if e == nil {
 		var err error
-		e, err = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest),
+		e, err = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(windowBytes),
 			zstd.WithZeroFrames(true), zstd.WithEncoderCRC(false), zstd.WithAllLitEntropyCompression(true))
 		if err != nil {
 			return nil, err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+	"unsafe"
 
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -166,7 +167,13 @@ func (e *orderEvent) set(r *record.Record, s Scale) {
 
 func (n *OrderName) set(r *record.Record, _ Scale) {
 	b := r.OrderNamed()
-	n.OrderID, n.ClientOrderID, n.Account, n.ClientOrderText = int64(b.OrderID), int64(b.ClientOrderID), int64(b.Account), b.Text()
+	n.OrderID, n.ClientOrderID, n.Account, n.ClientOrderText = int64(b.OrderID), int64(b.ClientOrderID), int64(b.Account), textIn(r)
+}
+
+// textIn is OrderNamed.Text without a copy. The record must not change while the text is in use.
+func textIn(r *record.Record) string {
+	text := bytes.TrimRight(r.Bytes()[record.Size-record.OrderNameMax:], "\x00")
+	return unsafe.String(unsafe.SliceData(text), len(text))
 }
 
 func (n *OrderName) recordType() (record.Type, error) { return record.TypeOrderNamed, nil }

@@ -134,7 +134,7 @@ func (c *cursor) moveTo(globalSeq int64) {
 	c.event, c.clientText = event, ""
 	c.ahead.names = from(c.ahead.names, event-1)
 	if name := about(c.ahead.names, event); len(name) > 0 && !name[0].IsNote() {
-		c.clientText = name[0].OrderNamed().Text()
+		c.clientText = textIn(name[0])
 	}
 	c.notes = about(from(c.ahead.names, event), event)
 }
@@ -142,8 +142,8 @@ func (c *cursor) moveTo(globalSeq int64) {
 // text returns the event's text of a topic, or "".
 func (c *cursor) text(topic record.Topic) (text string) {
 	for _, r := range c.notes {
-		if n := r.Note(); n.Topic == topic {
-			text += n.Piece()
+		if r.Note().Topic == topic {
+			text += textIn(r)[1:]
 		}
 	}
 	return text

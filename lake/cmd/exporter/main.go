@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"runtime/debug"
 	"sync"
 	"time"
 
@@ -34,9 +33,6 @@ func main() {
 // trimGrace gives a starting exchange time to read the records between two checkpoints of the
 // lake.
 const trimGrace = 5 * time.Minute
-
-// garbagePercent is below Go's default. Records and files have no pointers, so a collection costs little.
-const garbagePercent = 30
 
 // keepSnapshotsMax is a century.
 const keepSnapshotsMax = 100 * 365 * 24 * time.Hour
@@ -127,9 +123,6 @@ func (f *flags) run(cmd *cobra.Command) error {
 		return err
 	}
 	ctx := cmd.Context()
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(garbagePercent)
-	}
 	go wallclock.Watch(ctx, log)
 	lake, err := reach.OpenLake(ctx, f.lake, f.catalog)
 	if err != nil {
