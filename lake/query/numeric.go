@@ -36,15 +36,15 @@ var numericMacros = func() string {
 			cast = fmt.Sprintf("replace_type(%s, NULL::%s, NULL::%s)", cast, from, step.to)
 		}
 	}
-	return exact.Macros + strings.NewReplacer("{cast}", cast, "{decimals}", strconv.Itoa(textDecimals)).Replace(`
+	return exact.Macros + strings.NewReplacer("{cast}", cast, "{decimals}", strconv.Itoa(textDecimals)).Replace(exact.WithOwnNames(`
 CREATE OR REPLACE TEMP MACRO internal_as_decimal(x) AS +{cast};
-CREATE OR REPLACE TEMP MACRO internal_too_fine(x) AS typeof(x) IN ('VARCHAR', 'JSON') AND list_transform([CAST(x AS VARCHAR)], lambda s:
-  len(regexp_extract(s, '\.(\d*[1-9])', 1)) - coalesce(TRY_CAST(regexp_extract(s, '[eE]([+-]?\d+)', 1) AS INTEGER), 0) > {decimals})[1];
+CREATE OR REPLACE TEMP MACRO internal_too_fine(x) AS typeof(x) IN ('VARCHAR', 'JSON') AND list_transform([CAST(x AS VARCHAR)], lambda #s:
+  len(regexp_extract(#s, '\.(\d*[1-9])', 1)) - coalesce(TRY_CAST(regexp_extract(#s, '[eE]([+-]?\d+)', 1) AS INTEGER), 0) > {decimals})[1];
 CREATE OR REPLACE TEMP MACRO to_numeric(x) AS CASE WHEN internal_too_fine(x)
   THEN error('a text has more than {decimals} decimals: name them in the cast, as in numeric(38, 30)') ELSE internal_as_decimal(x) END;
-CREATE OR REPLACE TEMP MACRO to_numerics(x) AS list_transform(x, lambda element: to_numeric(element));
-CREATE OR REPLACE TEMP MACRO try_numeric(x) AS list_transform([x], lambda v: TRY(CASE WHEN internal_too_fine(v) THEN NULL ELSE internal_as_decimal(v) END))[1];
-CREATE OR REPLACE TEMP MACRO try_numerics(x) AS list_transform(x, lambda element: try_numeric(element))`)
+CREATE OR REPLACE TEMP MACRO to_numerics(x) AS list_transform(x, lambda #element: to_numeric(#element));
+CREATE OR REPLACE TEMP MACRO try_numeric(x) AS list_transform([x], lambda #v: TRY(CASE WHEN internal_too_fine(#v) THEN NULL ELSE internal_as_decimal(#v) END))[1];
+CREATE OR REPLACE TEMP MACRO try_numerics(x) AS list_transform(x, lambda #element: try_numeric(#element))`))
 }()
 
 // numericAt returns the number of tokens if they begin with the type NUMERIC or NUMERIC[] without a precision, or 0.

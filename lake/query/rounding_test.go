@@ -4,9 +4,11 @@ package query
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/lake/query/internal/exact"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
@@ -89,5 +91,33 @@ func TestMoneyIsNotRoundedUnasked(t *testing.T) {
 	_, err := alone.engine.WriteParquet(ctx, withFees+"from (unpivot t on price, fee)", filepath.Join(t.TempDir(), "a.parquet"))
 	if err == nil || !strings.Contains(err.Error(), refusal) {
 		t.Errorf("into a file: %v", err)
+	}
+}
+
+var lambdaParameter = regexp.MustCompile(`lambda (\w+):`)
+
+// The names include those that the macros of earlier releases gave to their own values.
+func TestAnAnswerDoesNotDependOnAnAlias(t *testing.T) {
+	t.Parallel()
+	c := connect(t)
+	const rows = " from (values (1, 1.13), (2, 1.15), (2, 1.18)) t(lots, price) group by NAME order by 1"
+	for query, want := range map[string]string{
+		"select lots as NAME, round(avg(price), 2), trunc(avg(price), 2)" + rows:                                  "1 1.13 1.13; 2 1.17 1.16",
+		"select lots as NAME, floor(sum(price) / 0.01), sum(price) * 1000000000000000 // 1000000000000000" + rows: "1 113.0 1.13; 2 233.0 2.33",
+		"select lots as NAME, mad(price), quantile_cont(price, [0.5])[1]::float8" + rows:                          "1 0.0000 1.13; 2 0.0150 1.165",
+		"select lots as NAME, try_cast(max(price) as numeric), max(price)::text::numeric::float8" + rows:          "1 1.13 1.13; 2 1.18 1.18",
+		"select lots as NAME, ([max(price)]::numeric[])[1], try_cast([max(price)] as numeric[])[1]" + rows:        "1 1.13 1.13; 2 1.18 1.18",
+	} {
+		for name := range strings.FieldsSeq("plain v pair ab s element internal_q internal_x") {
+			named := strings.ReplaceAll(query, "NAME", name)
+			if got := answer(t, c, named); got != want {
+				t.Errorf("%s:\n got %s\nwant %s", named, got, want)
+			}
+		}
+	}
+	for _, match := range lambdaParameter.FindAllStringSubmatch(numericMacros, -1) {
+		if !strings.HasPrefix(match[1], exact.WithOwnNames("#")) {
+			t.Errorf("a statement can have the name %s too", match[1])
+		}
 	}
 }

@@ -24,9 +24,9 @@ CREATE OR REPLACE TEMP MACRO internal_share(q, descends) AS
   abs((descends <> (q < 0))::TINYINT - abs(replace_type(replace_type(q, NULL::DOUBLE, NULL::VARCHAR), NULL::VARCHAR, NULL::DECIMAL(19, 18))));
 CREATE OR REPLACE TEMP MACRO internal_quantile(xs, q, descends) AS internal_between(list_sort(xs), internal_share(q, descends) * (list_count(xs) - 1));
 CREATE OR REPLACE TEMP MACRO internal_quantiles(xs, qs, descends) AS
-  CASE WHEN list_count(xs) > 0 THEN list_transform(qs, lambda internal_q: internal_quantile(xs, internal_q, descends)) END;
+  CASE WHEN list_count(xs) > 0 THEN list_transform(qs, lambda #q: internal_quantile(xs, #q, descends)) END;
 CREATE OR REPLACE TEMP MACRO internal_mad(xs, middle) AS internal_between(
-  list_sort(list_transform(xs, lambda internal_x: abs(internal_x - middle))), (list_count(xs) - 1) * 0.5);
+  list_sort(list_transform(xs, lambda #x: abs(#x - middle))), (list_count(xs) - 1) * 0.5);
 `
 
 // keepQuantiles replaces the interpolating calls on decimals, and returns the findings for the new statement.
@@ -67,7 +67,7 @@ func (db Database) rewriteCalls(statement, forms string, change func(number int,
 // callsOnDecimals says of each interpolating call whether its values are decimals. A plan does not say where a call
 // was written, so each value passes through a struct whose field has the call's number.
 func (db Database) callsOnDecimals(statement string) ([]bool, error) {
-	const field = "internal_value_"
+	field := ownPrefix + "value_"
 	var markers []string
 	_, err := db.rewriteCalls(statement, "0", func(number int, _ node, _ []node) {
 		markers = append(markers, fmt.Sprintf("struct_extract(struct_pack(%[1]s%[2]d := coalesce(hole, NULL)), '%[1]s%[2]d')", field, number))

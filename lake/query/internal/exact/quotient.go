@@ -10,27 +10,27 @@ import (
 // shown with. They keep DuckDB's types. list_transform makes them evaluate each argument once.
 
 // Macros defines what mended statements call. Each statement ends with a semicolon at the end of a line.
-const Macros = quantileMacros + `
+var Macros = WithOwnNames(quantileMacros + `
 CREATE OR REPLACE TEMP MACRO internal_scale(x) AS coalesce(TRY_CAST(regexp_extract(typeof(x), '(\d+)\)', 1) AS INTEGER), 0);
 CREATE OR REPLACE TEMP MACRO internal_small_ratio(a, b, factor) AS
   CASE WHEN greatest(abs(a), abs(b)) * factor < 1e15 THEN round(a * factor) / nullif(round(b * factor), 0) END;
 CREATE OR REPLACE TEMP MACRO internal_digits(x, other) AS
   TRY_CAST(replace(x::VARCHAR, '.', '') || repeat('0', internal_scale(other) - internal_scale(x)) AS HUGEINT);
 CREATE OR REPLACE TEMP MACRO internal_large_ratio(a, b) AS
-  list_transform([[a, b]], lambda ab: (ab[1] // gcd(ab[1], nullif(ab[2], 0))) / (ab[2] // gcd(ab[1], nullif(ab[2], 0))))[1];
+  list_transform([[a, b]], lambda #ab: (#ab[1] // gcd(#ab[1], nullif(#ab[2], 0))) / (#ab[2] // gcd(#ab[1], nullif(#ab[2], 0))))[1];
 CREATE OR REPLACE TEMP MACRO internal_quotient(a, b, plain) AS
   CASE WHEN typeof(plain) = 'DOUBLE' AND NOT regexp_matches(typeof(a) || typeof(b), 'DOUBLE|FLOAT|INTERVAL') THEN coalesce(cast_to_type(coalesce(
     internal_small_ratio(TRY_CAST(a AS DOUBLE), TRY_CAST(b AS DOUBLE), pow(10, greatest(internal_scale(a), internal_scale(b)))),
     internal_large_ratio(internal_digits(a, b), internal_digits(b, a))), plain), plain) ELSE plain END;
-CREATE OR REPLACE TEMP MACRO internal_divide(a, b) AS list_transform([row(a, b)], lambda pair: internal_quotient(pair[1], pair[2], pair[1] / pair[2]))[1];
-CREATE OR REPLACE TEMP MACRO internal_divide_whole(a, b) AS list_transform([row(a, b)], lambda pair: internal_quotient(pair[1], pair[2], pair[1] // pair[2]))[1];
+CREATE OR REPLACE TEMP MACRO internal_divide(a, b) AS list_transform([row(a, b)], lambda #pair: internal_quotient(#pair[1], #pair[2], #pair[1] / #pair[2]))[1];
+CREATE OR REPLACE TEMP MACRO internal_divide_whole(a, b) AS list_transform([row(a, b)], lambda #pair: internal_quotient(#pair[1], #pair[2], #pair[1] // #pair[2]))[1];
 CREATE OR REPLACE TEMP MACRO internal_as_shown(x) AS CASE WHEN typeof(x) = 'DOUBLE' AND abs(x) > 1e-15 THEN TRY_CAST(x::VARCHAR AS DECIMAL(38, 22)) END;
 CREATE OR REPLACE TEMP MACRO internal_rounded(shown, plain) AS coalesce(cast_to_type(shown::VARCHAR, plain), plain);
-CREATE OR REPLACE TEMP MACRO internal_round(x, n) AS list_transform([x], lambda v: internal_rounded(round(internal_as_shown(v), n), round(v, n)))[1];
-CREATE OR REPLACE TEMP MACRO internal_trunc(x, n) AS list_transform([x], lambda v: internal_rounded(trunc(internal_as_shown(v), n), trunc(v, n)))[1];
+CREATE OR REPLACE TEMP MACRO internal_round(x, n) AS list_transform([x], lambda #v: internal_rounded(round(internal_as_shown(#v), n), round(#v, n)))[1];
+CREATE OR REPLACE TEMP MACRO internal_trunc(x, n) AS list_transform([x], lambda #v: internal_rounded(trunc(internal_as_shown(#v), n), trunc(#v, n)))[1];
 CREATE OR REPLACE TEMP MACRO internal_with_cents(x) AS CASE WHEN typeof(x) = 'DOUBLE' AND abs(TRY_CAST(x AS DOUBLE)) >= 1e13
   THEN error('a quotient has 15 reliable digits, too few for the cents of ' || x::VARCHAR || chr(10) || 'Multiply instead, as by 0.01, or leave it a float.') ELSE x END;
-`
+`)
 
 // needsExactQuotients reports whether the last bit of a quotient matters. It does if the statement rounds, and in
 // PostgreSQL's dialect, which divides by //.
