@@ -62,7 +62,7 @@ FROM (
   SELECT time, u.global_seq, instrument, account, if(s.global_seq < u.global_seq, 'settlement', 'account_update') AS event, balance,{{if .Foreign}} account_text,{{end}}
          if(base IS NULL, concat('long ', long_today + long_history, ', short ', short_today + short_history), NULL) AS detail
   FROM temp.main.account_updates u LEFT JOIN internal_pairs() USING (instrument)
-  LEFT JOIN (SELECT time, instrument, min(global_seq) AS global_seq FROM {{.Stored "settlements"}} GROUP BY ALL) s USING (time, instrument)
+  LEFT JOIN (SELECT time, instrument, min(global_seq) AS global_seq FROM temp.main.settlements GROUP BY ALL) s USING (time, instrument)
   UNION ALL BY NAME -- a participant's restrictions concern the accounts that it had then
   SELECT p.time, p.global_seq, coalesce(o.account, nullif(p.account, 0)) AS account, 'restriction' AS event,
          concat_ws(', ', 'participant ' || p.participant, 'operator ' || coalesce(operator, 'allowed'), 'own ' || coalesce(own, 'allowed'), 'requests ' || nullif(requests, 0),
@@ -76,7 +76,7 @@ FROM (
   SELECT time, global_seq, instrument, 'trading_state' AS event, CASE WHEN delisted THEN 'delisted' WHEN halted THEN 'halted' ELSE phase END AS detail FROM temp.main.trading_states
   UNION ALL BY NAME
   SELECT time, global_seq, instrument, 'settlement' AS event, if(final OR shown(price) <> price, NULL, shown(price)) AS price,
-         concat(day, CASE WHEN final THEN ', final at ' || price WHEN shown(price) <> price THEN ', at ' || price END) AS detail FROM {{.Stored "settlements"}}
+         concat(day, CASE WHEN final THEN ', final at ' || price WHEN shown(price) <> price THEN ', at ' || price END) AS detail FROM temp.main.settlements
   UNION ALL BY NAME -- an act that has no other records
   SELECT time, first_global_seq AS global_seq, 'act' AS event FROM internal_notes() WHERE topic IN ('A', 'C', 'V', 'R')
   GROUP BY time, first_global_seq, last_global_seq HAVING count(*) > last_global_seq - first_global_seq

@@ -42,10 +42,10 @@ func TestCorrectionsAndTheirAuthorsInSQL(t *testing.T) {
 			}
 		}
 	}
-	for query, want := range map[string]string{ // the owners are in a file of the 1st, and the bust in one of the 3rd
+	for query, want := range map[string]string{ // the owners are in a file of the 1st, and the trade of the 3rd's bust has been found
 		"from audit_trail where account = 1 and time::date = '2026-12-01'": "01",
-		"from bars('1m') where time::date = '2026-12-01'":                  "01 03",
-		"from daily_bars() where trading_day = '2026-12-01'":               "01 03",
+		"from bars('1m') where time::date = '2026-12-01'":                  "01",
+		"from daily_bars() where trading_day = '2026-12-01'":               "01",
 	} {
 		copiedDays(t, remote.engine)
 		same := answer(t, remote, query+" order by all") == answer(t, live, query+" order by all")

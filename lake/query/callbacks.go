@@ -53,8 +53,8 @@ func withType(t *Type, use func(bindings.LogicalType)) {
 // scalar is an SQL function that computes a vector of results at a time.
 type scalar struct {
 	name       string
-	parameters []bindings.Type
-	result     bindings.Type
+	parameters []*Type
+	result     *Type
 	run        func(arguments []Vector, rows int, out bindings.Vector) error
 }
 
@@ -62,10 +62,10 @@ func (s scalar) register(conn bindings.Connection) error {
 	f := bindings.CreateScalarFunction()
 	defer bindings.DestroyScalarFunction(&f)
 	bindings.ScalarFunctionSetName(f, s.name)
-	for _, id := range s.parameters {
-		withType(&Type{ID: id}, func(l bindings.LogicalType) { bindings.ScalarFunctionAddParameter(f, l) })
+	for _, t := range s.parameters {
+		withType(t, func(l bindings.LogicalType) { bindings.ScalarFunctionAddParameter(f, l) })
 	}
-	withType(&Type{ID: s.result}, func(l bindings.LogicalType) { bindings.ScalarFunctionSetReturnType(f, l) })
+	withType(s.result, func(l bindings.LogicalType) { bindings.ScalarFunctionSetReturnType(f, l) })
 	bindings.ScalarFunctionSetSpecialHandling(f) // the result may be null although no argument is
 	bindings.ScalarFunctionSetExtraInfo(f, lend(s), C.countinghouse_forget)
 	bindings.ScalarFunctionSetFunction(f, C.countinghouse_scalar)
@@ -80,8 +80,8 @@ func countinghouse_scalar(p, input, output unsafe.Pointer) {
 	info, chunk, out := bindings.FunctionInfo{Ptr: p}, bindings.DataChunk{Ptr: input}, bindings.Vector{Ptr: output}
 	s := lent[scalar](bindings.ScalarFunctionGetExtraInfo(info))
 	arguments := make([]Vector, len(s.parameters))
-	for i, id := range s.parameters {
-		arguments[i] = newVector(&Type{ID: id}, bindings.DataChunkGetVector(chunk, bindings.IdxT(i)))
+	for i, t := range s.parameters {
+		arguments[i] = newVector(t, bindings.DataChunkGetVector(chunk, bindings.IdxT(i)))
 	}
 	if err := s.run(arguments, int(bindings.DataChunkGetSize(chunk)), out); err != nil {
 		bindings.ScalarFunctionSetError(info, err.Error())
@@ -98,7 +98,7 @@ func (v *Vector) setNull(row int) { *(*uint64)(unsafe.Add(v.valid, row/64*8)) &^
 
 // registerScan defines rowsFunction and scanFunction.
 func (e *Engine) registerScan(conn bindings.Connection) error {
-	rows := scalar{rowsFunction, []bindings.Type{bindings.TypeVarchar, bindings.TypeVarchar}, bindings.TypeVarchar, e.rowsQueries}
+	rows := scalar{rowsFunction, []*Type{textType, textType}, textType, e.rowsQueries}
 	if err := rows.register(conn); err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func countinghouse_scan_bind(p unsafe.Pointer) {
 	for _, c := range s.columns {
 		withType(c.Type, func(l bindings.LogicalType) { bindings.BindAddResultColumn(info, c.Name, l) })
 	}
-	bindings.BindSetCardinality(info, bindings.IdxT(s.rows()), false)
+	bindings.BindSetCardinality(info, bindings.IdxT(rowsIn(s.scanned)), false)
 	bindings.BindSetBindData(info, lend(s), C.countinghouse_forget)
 }
 

@@ -32,11 +32,12 @@ type cluster struct {
 	Lake   *warehouse.Lake
 	Client *client.Client
 
-	refreshing chan struct{}         // holds a token while a goroutine looks for new records; guards live, lake and unlisted
+	refreshing chan struct{}         // holds a token while a goroutine looks for new records; guards live, lake, lots and unlisted
 	failure    atomic.Pointer[error] // of the last refresh that failed; see take
 	absent     atomic.Bool           // the last call of reach has failed
 	live       live
 	lake       lakeState
+	lots       *lotsState
 	unlisted   bool
 
 	mu  sync.Mutex // guards now, and the users of cuts and files
@@ -46,7 +47,7 @@ type cluster struct {
 // newCluster returns a cluster whose lake is at a location, or "" for none.
 func (e *Engine) newCluster(location string) *cluster {
 	e.made++
-	cl := &cluster{engine: e, stem: filepath.Join(e.dir, fmt.Sprint(e.made, "-")), refreshing: make(chan struct{}, 1)}
+	cl := &cluster{engine: e, stem: filepath.Join(e.dir, fmt.Sprint(e.made, "-")), refreshing: make(chan struct{}, 1), lots: new(lotsState)}
 	dir := directoryOf(location)
 	isAllowed := slices.ContainsFunc(e.lakeDirs, func(allowed string) bool { return strings.HasPrefix(dir+"/", allowed+"/") })
 	cl.remote = location != "" && !isAllowed

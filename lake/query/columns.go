@@ -13,7 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// columnsOf holds the names of the stored columns.
+// columnsOf holds the names of the columns that the files of all releases have.
 var columnsOf = func() map[*tables.Table][]string {
 	names := make(map[*tables.Table][]string)
 	for _, t := range tables.All {
@@ -23,6 +23,24 @@ var columnsOf = func() map[*tables.Table][]string {
 	}
 	return names
 }()
+
+// derivedColumns holds the names of the further columns that SQL shows of another engine's finished files.
+var derivedColumns = func() map[*tables.Table][]string {
+	names := make(map[*tables.Table][]string)
+	for _, t := range tables.All {
+		if derived := t.Derived(); derived != nil && t != tables.TermsTable {
+			names[t] = slices.DeleteFunc(slices.Clone(derived), func(name string) bool { return name == tables.FinishedColumn })
+		}
+	}
+	return names
+}()
+
+func (c *cut) derived(t *tables.Table) []string {
+	if !c.facts.foreign {
+		return nil
+	}
+	return derivedColumns[t]
+}
 
 // idColumns are shown as unsigned only if some id needs it, because DuckDB cannot skip rows by a converted column.
 var idColumns = map[string]record.IDKind{
@@ -52,17 +70,12 @@ var isForced = fmt.Sprintf("coalesce(display = %d AND volume < display, false)",
 
 // shownColumns returns the select list of a table. key is that of the window.
 func (c *cut) shownColumns(t *tables.Table, key string) string {
-	var changed []string
+	var stored []string
 	prices := t.Prices()
 	for _, name := range columnsOf[t] {
-		if as := c.shownAs(t, name, slices.Contains(prices, name)); as != name {
-			changed = append(changed, as+" AS "+name)
-		}
+		stored = append(stored, withName(c.shownAs(t, name, slices.Contains(prices, name)), name))
 	}
-	columns := "*"
-	if len(changed) > 0 {
-		columns += " REPLACE (" + strings.Join(changed, ", ") + ")"
-	}
+	columns := strings.Join(stored, ", ")
 	if t == tables.Trades || t == tables.Busts || t == tables.OrderEvents {
 		columns += ", " + c.byQuote("NULL", "VARCHAR", func(a asset) string { return quote(a.name) }) + " AS fee_asset"
 	}
@@ -73,7 +86,31 @@ func (c *cut) shownColumns(t *tables.Table, key string) string {
 	if t == tables.OrderEvents {
 		columns += ", " + isForced + " AS forced"
 	}
+	for _, name := range c.derived(t) {
+		columns += ", " + withName(c.shownDerived(name), name)
+	}
+	if t == tables.CashMovements && c.facts.foreign { // as in the other tables of events, although no writer fills them
+		columns += ", NULL::VARCHAR AS account_text, NULL::BLOB AS data"
+	}
 	return columns
+}
+
+func withName(expression, name string) string {
+	if expression == name {
+		return `"` + name + `"`
+	}
+	return expression + ` AS "` + name + `"`
+}
+
+func (c *cut) shownDerived(name string) string {
+	needsLots := name == "base" || name == "quote" || name == "quantity"
+	switch {
+	case name == "old_price":
+		return withDecimals(name, c.facts.priceDecimals())
+	case needsLots && c.lots.err != nil:
+		return fmt.Sprintf("cast_to_type(error(%s), %s)", quote(unreadableLots(c.lots.err).Error()), name)
+	}
+	return name
 }
 
 func (c *cut) shownAs(t *tables.Table, name string, price bool) string {
@@ -88,7 +125,7 @@ func (c *cut) shownAs(t *tables.Table, name string, price bool) string {
 		} else if t == tables.Settlements { // final settlement prices have more decimals
 			decimals = min(decimals+order.FinalDecimalsMore, tables.PriceDecimals)
 		}
-		return fmt.Sprintf("CAST(%s AS DECIMAL(38, %d))", name, decimals)
+		return withDecimals(name, decimals)
 	case name == "client_order_id", name == "reference", id && c.facts.large[kind]: // Iceberg has no unsigned integers
 		return fmt.Sprintf("CAST(%[1]s & 9223372036854775807 AS UBIGINT) | if(%[1]s < 0, 9223372036854775808::UBIGINT, 0::UBIGINT)", name)
 	case name == "maker_fee", name == "taker_fee", name == "frozen_fee", name == "frozen_margin":

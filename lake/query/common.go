@@ -19,7 +19,7 @@ const clusterColumn, currencyColumn = "cluster", "currency"
 
 // blank returns a cut without records.
 func blank(prefix string, foreign bool) *cut {
-	c := &cut{of: &cluster{prefix: prefix}, facts: newFacts()}
+	c := &cut{of: &cluster{prefix: prefix}, facts: newFacts(), lots: new(lots)}
 	c.facts.foreign = foreign
 	c.settleForm(nil)
 	return c
@@ -91,7 +91,7 @@ func (w *window) showCommon(ctx context.Context, words []string) (err error) {
 	if lists {
 		shown = relations()
 	}
-	unions := map[string]*definition{mayHave: mayHaveIn(w.seen)}
+	unions := make(map[string]*definition)
 	for name, r := range shown {
 		var cuts []*cut
 		if _, isRead := read[name]; isRead {
@@ -186,26 +186,6 @@ func selectAs(columns, own []Column, values map[string]string) string {
 
 func indexOf(columns []Column, name string) int {
 	return slices.IndexFunc(columns, func(c Column) bool { return c.Name == name })
-}
-
-// mayHave is the macro that searchTexts puts into statements.
-const mayHave = "internal_may_have"
-
-// mayHaveIn defines mayHave for several clusters. It also passes a row whose global_seq has the text in another cluster.
-// The statement's own comparison then drops that row.
-func mayHaveIn(cuts []*cut) *definition {
-	d, alternatives := new(definition), []string{"false"}
-	for _, c := range cuts {
-		if c.shape().Notes {
-			d.uses = append(d.uses, c.of.prefix+mayHave)
-			alternatives = append(alternatives, c.of.prefix+mayHave+"(seq, topics, sought)")
-		}
-	}
-	if len(d.uses) == 0 {
-		alternatives = []string{"true"}
-	}
-	d.text = createMacro + mayHave + "(seq, topics, sought) AS " + strings.Join(alternatives, " OR ")
-	return d
 }
 
 // known returns a cut of each form that the clusters are known to have.

@@ -71,14 +71,19 @@ func (cl *cluster) dropCopies() {
 // decoder yields the records of a file, as tables.Table.Read does.
 type decoder func(r io.ReaderAt, size int64, yield func(*record.Record) error) error
 
-// readRecords yields the records of one of the lake's files.
-func (cl *cluster) readRecords(ctx context.Context, read decoder, f *warehouse.File, yield func(*record.Record) error) error {
-	done, err := cl.use(ctx, f)
+// readFile returns the content of one of the lake's files.
+func (cl *cluster) readFile(ctx context.Context, f warehouse.File) ([]byte, error) {
+	done, err := cl.use(ctx, &f)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer done()
-	content, err := os.ReadFile(cl.pathOf(f))
+	return os.ReadFile(cl.pathOf(&f))
+}
+
+// readRecords yields the records of one of the lake's files.
+func (cl *cluster) readRecords(ctx context.Context, read decoder, f *warehouse.File, yield func(*record.Record) error) error {
+	content, err := cl.readFile(ctx, *f)
 	if err != nil {
 		return err
 	}

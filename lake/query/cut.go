@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -48,6 +49,8 @@ type cut struct {
 	money    map[*tables.Table]int // decimals of the stored sums of money
 	wide     map[*tables.Table]bool
 	facts    *facts
+	lots     *lots
+	busted   *busted
 	days     settledDays
 	form     string // equal in cuts whose views have the same columns and types
 	script   script
@@ -86,12 +89,13 @@ type live struct {
 // ownFile is a file that the engine has written, with rows of one table from the shards.
 // The cluster's mutex guards users and old.
 type ownFile struct {
-	table *tables.Table
-	path  string
-	bytes int64
-	last  uint64 // global sequence number of the last row that it may have
-	users int    // number of cuts that include it
-	old   bool   // no new cut will include it
+	table    *tables.Table
+	path     string
+	bytes    int64
+	last     uint64 // global sequence number of the last row that it may have
+	finished uint64 // its rows have the lots that were stated up to this global sequence number
+	users    int    // number of cuts that include it
+	old      bool   // no new cut will include it
 }
 
 // take returns the newest cut, which the caller must release. If another caller is
@@ -115,11 +119,11 @@ func (cl *cluster) take(ctx context.Context) (*cut, error) {
 		}
 		return nil, err
 	}
-	next := &cut{of: cl, history: cl.lake.history, lakeID: cl.lake.id,
+	next := &cut{of: cl, history: cl.history(), lakeID: cl.lake.id,
 		complete: cl.lake.complete, through: cl.lake.complete, loaded: cl.lake.loaded, lake: cl.lake.files, wide: cl.lake.wide,
 		live: slices.Clone(cl.live.files)}
 	if cl.live.follower != nil {
-		next.through, next.history = cl.live.follower.Through(), cmp.Or(cl.live.follower.History(), next.history)
+		next.through = cl.live.follower.Through()
 	}
 	cl.mu.Lock()
 	now := cl.now
@@ -131,6 +135,7 @@ func (cl *cluster) take(ctx context.Context) (*cut, error) {
 	cl.mu.Unlock()
 	cl.describe(next)
 	next.settleForm(now)
+	next.inheritBusted(now)
 	cl.mu.Lock()
 	defer cl.mu.Unlock()
 	for _, f := range next.live {
@@ -146,7 +151,7 @@ func (cl *cluster) take(ctx context.Context) (*cut, error) {
 
 // describe gives a new cut what is known of the lake and of the records after it.
 func (cl *cluster) describe(c *cut) {
-	c.facts, c.money = newFacts(), make(map[*tables.Table]int)
+	c.facts, c.money, c.lots = newFacts(), make(map[*tables.Table]int), cl.currentLots()
 	c.facts.add(cl.lake.facts)
 	c.facts.add(cl.live.facts)
 	if cl.entry != nil { // a cluster without instruments must not add decimals to the prices of the others
@@ -213,10 +218,17 @@ func (cl *cluster) refresh(ctx context.Context) error {
 	if err := cl.refreshLake(ctx); err != nil {
 		return fmt.Errorf("read the lake %s: %w", cl.Lake.Root(), err)
 	}
-	if err := cl.refreshLive(ctx); err != nil {
-		return fmt.Errorf("read the shards: %w", err)
+	for {
+		if err := cl.refreshLots(ctx); err != nil {
+			return fmt.Errorf("read the lake %s: %w", cl.Lake.Root(), err)
+		}
+		if err := cl.refreshLive(ctx); err != nil {
+			return fmt.Errorf("read the shards: %w", err)
+		}
+		if cl.confirmLots() {
+			return nil
+		}
 	}
-	return nil
 }
 
 func (cl *cluster) refreshLake(ctx context.Context) error {
@@ -323,6 +335,9 @@ func (cl *cluster) refreshLive(ctx context.Context) error {
 		l.batch.Add(t.Records, t.Voids)
 		for _, r := range t.Records[t.Voids:] {
 			l.facts.addRecord(r)
+			if r.IsNote() && r.Note().Topic == record.TopicTerms {
+				cl.lots.now = nil
+			}
 		}
 		if l.batch.Records < batchRecords {
 			return nil
@@ -346,12 +361,15 @@ func (cl *cluster) refreshLive(ctx context.Context) error {
 		err = cl.compactLive(ctx)
 	}
 	if err != nil {
-		// Records that were yielded but not written would be missing. Begin again after
-		// the lake.
-		l.follower = nil
-		cl.retire(func(*ownFile) bool { return true })
+		cl.dropLive() // records that were yielded but not written would be missing
 	}
 	return err
+}
+
+// dropLive makes the next refresh begin again after the lake.
+func (cl *cluster) dropLive() {
+	cl.live.follower = nil
+	cl.retire(func(*ownFile) bool { return true })
 }
 
 const (
@@ -386,7 +404,7 @@ func (cl *cluster) compactFiles(ctx context.Context, t *tables.Table, small []*o
 		return err
 	}
 	var inputs []*parquet.File
-	last := uint64(0)
+	merged := &ownFile{table: t, finished: math.MaxUint64}
 	for _, f := range small {
 		b, err := os.ReadFile(f.path)
 		if err != nil {
@@ -396,9 +414,10 @@ func (cl *cluster) compactFiles(ctx context.Context, t *tables.Table, small []*o
 		if err != nil {
 			return err
 		}
-		inputs, last = append(inputs, in), max(last, f.last)
+		inputs = append(inputs, in)
+		merged.last, merged.finished = max(merged.last, f.last), min(merged.finished, f.finished)
 	}
-	err = cl.addLive(t, last, func(w io.Writer) error {
+	err = cl.addLive(merged, func(w io.Writer) error {
 		_, err := t.Merge(w, inputs, money)
 		return err
 	})
@@ -408,10 +427,10 @@ func (cl *cluster) compactFiles(ctx context.Context, t *tables.Table, small []*o
 	return err
 }
 
-// addLive writes a file with rows from the shards.
-func (cl *cluster) addLive(t *tables.Table, last uint64, write func(io.Writer) error) error {
+// addLive writes a file with rows from the shards, and sets its path and size.
+func (cl *cluster) addLive(own *ownFile, write func(io.Writer) error) error {
 	cl.live.made++
-	path := fmt.Sprintf("%s%s-%d.parquet", cl.stem, t.Name, cl.live.made)
+	path := fmt.Sprintf("%s%s-%d.parquet", cl.stem, own.table.Name, cl.live.made)
 	f, err := os.Create(path)
 	if err != nil {
 		return err
@@ -421,7 +440,8 @@ func (cl *cluster) addLive(t *tables.Table, last uint64, write func(io.Writer) e
 	if err := errors.Join(err, sizeErr, f.Close()); err != nil {
 		return errors.Join(err, os.Remove(path))
 	}
-	cl.live.files = append(cl.live.files, &ownFile{table: t, path: path, bytes: size, last: last})
+	own.path, own.bytes = path, size
+	cl.live.files = append(cl.live.files, own)
 	cl.engine.files.Add(float64(size))
 	return nil
 }
@@ -434,6 +454,7 @@ func (cl *cluster) writeLive(ctx context.Context) error {
 		return err
 	}
 	l.money = money
+	finished := cl.finishLive()
 	for _, t := range tables.All {
 		if !l.batch.Has(t) {
 			continue
@@ -442,7 +463,7 @@ func (cl *cluster) writeLive(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		err = cl.addLive(t, l.batch.Through, func(w io.Writer) error {
+		err = cl.addLive(&ownFile{table: t, last: l.batch.Through, finished: finished}, func(w io.Writer) error {
 			_, err := t.Write(w, groups, money)
 			return err
 		})

@@ -32,7 +32,7 @@ type facts struct {
 	foreign       bool   // another engine than our exchange has written the records
 	currency      string // of the accounts
 	assets, units bool   // the tables asset_entries and price_units have rows
-	notes, busts  bool   // so have order_names and busts
+	lastBust      uint64 // no bust has a higher global sequence number; 0 without busts
 
 	quotesErr, daysErr error // a damaged file leaves quotes or days incomplete
 }
@@ -62,7 +62,7 @@ func (k *facts) add(other *facts) {
 	k.lotsMax, k.ticksMax = max(k.lotsMax, other.lotsMax), max(k.ticksMax, other.ticksMax)
 	k.foreign, k.currency = k.foreign || other.foreign, cmp.Or(k.currency, other.currency)
 	k.assets, k.units = k.assets || other.assets, k.units || other.units
-	k.notes, k.busts = k.notes || other.notes, k.busts || other.busts
+	k.lastBust = max(k.lastBust, other.lastBust)
 	k.quotesErr, k.daysErr = cmp.Or(k.quotesErr, other.quotesErr), cmp.Or(k.daysErr, other.daysErr)
 	maps.Copy(k.quotes, other.quotes)
 	maps.Copy(k.large, other.large)
@@ -116,10 +116,8 @@ func (k *facts) addRecord(r *record.Record) {
 		if k.currency == "" {
 			k.currency = strings.TrimRight(string(r.AccountOpened().Currency[:]), "\x00")
 		}
-	case record.TypeOrderNamed:
-		k.notes = true
 	case record.TypeTradeBusted:
-		k.busts = true
+		k.lastBust = max(k.lastBust, r.GlobalSeq)
 	case record.TypeAssetEntry, record.TypeWideAssetEntry, record.TypeAssetAdjusted:
 		k.assets = true
 	case record.TypePriceUnit:
@@ -160,10 +158,8 @@ func (k *facts) addBounds(t *tables.Table, f *warehouse.File) bool {
 		_, last, _ := f.TextRange("event")
 		currency, _, _ := f.TextRange("currency")
 		k.foreign, k.currency = k.foreign || last == "sequence", cmp.Or(k.currency, currency)
-	case tables.OrderNames:
-		k.notes = true
 	case tables.Busts:
-		k.busts = true
+		k.lastBust = max(k.lastBust, f.Last)
 	case tables.AssetEntries:
 		k.assets = true
 	case tables.PriceUnits:

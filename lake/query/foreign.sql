@@ -1,28 +1,10 @@
--- What another engine says about its events, in records beside them. foreign.go joins these macros to the tables. Each
--- is grouped by the columns of its join, so the optimizer drops the join for a query that needs none of its columns.
--- A history without such records gets a macro without rows, which is quicker to plan.
+-- The views that only another engine's history has.
 
--- What ticks count: the first tick, or the finest unit that was stated before them. A transaction repeats its unit, so
--- the units of the same time are enough.
-CREATE OR REPLACE TEMP MACRO internal_first_ticks() AS TABLE
-SELECT instrument, any_value(tick_size) AS first_tick FROM temp.main.terms WHERE seq = 1 GROUP BY instrument;
-CREATE OR REPLACE TEMP MACRO internal_units() AS TABLE
-{{- if .Units}}
-SELECT time, instrument, list({'seq': seq, 'unit': unit}) AS units
-FROM (SELECT time, instrument, unit, min(seq) AS seq FROM temp.main.price_units GROUP BY ALL) GROUP BY time, instrument
-{{- else}} SELECT NULL::TIMESTAMPTZ AS time, NULL::VARCHAR AS instrument, NULL AS units WHERE false
-{{- end}};
-CREATE OR REPLACE TEMP MACRO internal_price(ticks, place, first_tick, units) AS
-  shown(ticks * {{if .Units}}coalesce(list_min([u.unit FOR u IN units IF u.seq < place]), first_tick){{else}}first_tick{{end}});
-
--- The assets and the lot of each instrument; see record.TopicTerms. They never change once they are stated.
+-- The assets and the lot of an instrument; see record.TopicTerms. They never change once they are stated.
+CREATE OR REPLACE TEMP MACRO internal_lot(instrument) AS CAST(internal_stated(instrument, 'lot', internal_key()) AS DECIMAL(20, 12));
 CREATE OR REPLACE TEMP MACRO internal_lots() AS TABLE
-{{- if .Notes}}
-SELECT f[1] AS instrument, max(nullif(f[4], '')) AS base, max(nullif(f[5], '')) AS quote, max(CAST(nullif(f[6], '') AS DECIMAL(20, 12))) AS lot FROM (
-  SELECT [replace(field, chr(31), ' ') FOR field IN string_split(string_agg(piece, '' ORDER BY global_seq), ' ')] AS f FROM internal_notes() WHERE instrument = '__ACCOUNT__' AND topic = 'L' GROUP BY first_global_seq
-) GROUP BY f[1]
-{{- else}} SELECT NULL::VARCHAR AS instrument, NULL::VARCHAR AS base, NULL::VARCHAR AS quote, NULL::DECIMAL(20, 12) AS lot WHERE false
-{{- end}};
+SELECT instrument, internal_stated(instrument, 'base', internal_key()) AS base, internal_stated(instrument, 'quote', internal_key()) AS quote,
+       internal_lot(instrument) AS lot FROM temp.main.terms GROUP BY instrument;
 -- Only a sum of lots can exceed the 26 digits before the point, and is then null.
 CREATE OR REPLACE TEMP MACRO internal_quantity(lots, lot) AS try(CAST(lots AS DECIMAL(26, 0)) * lot);
 
@@ -38,14 +20,14 @@ CREATE OR REPLACE TEMP VIEW transactions AS
 SELECT sequence, time, first_global_seq, global_seq AS last_global_seq FROM (
   SELECT *, counted + last_value(mark - counted IGNORE NULLS) OVER (ORDER BY global_seq) AS sequence FROM (
     SELECT *, row_number() OVER w AS counted, lag(global_seq, 1, 0) OVER w + 1 AS first_global_seq FROM (
-      SELECT time, global_seq, if(event = 'sequence', CAST(reference AS BIGINT), NULL) AS mark FROM internal_stored_cash_movements() WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM internal_stored_trades() WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM internal_stored_busts() WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM internal_stored_order_events() WHERE transaction_end
+      SELECT time, global_seq, if(event = 'sequence', CAST(reference AS BIGINT), NULL) AS mark FROM temp.main.cash_movements WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.trades WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.busts WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.order_events WHERE transaction_end
       UNION ALL SELECT time, global_seq, NULL FROM temp.main.order_names WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM internal_stored_account_updates() WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM internal_stored_asset_entries() WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM internal_stored_settlements() WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.account_updates WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.asset_entries WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.settlements WHERE transaction_end
     ) WINDOW w AS (ORDER BY global_seq)
   )
 ) QUALIFY sequence > lag(sequence, 1, 0) OVER (ORDER BY global_seq);

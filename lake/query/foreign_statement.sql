@@ -2,13 +2,13 @@
 -- A stated balance may differ from that by a gap, and a change of the gap is unexplained.
 CREATE OR REPLACE TEMP MACRO statement(id) AS TABLE
 WITH own AS ( -- profits and fees of an instrument count from its last delisting
-  SELECT u.*, d.global_seq AS since FROM internal_stored_account_updates() u
+  SELECT u.*, d.global_seq AS since FROM temp.main.account_updates u
   ASOF LEFT JOIN (FROM trading_states WHERE delisted) d ON u.instrument = d.instrument AND u.global_seq >= d.global_seq WHERE account = CAST(id AS UBIGINT)
 ), updated AS (
   SELECT instrument, bool_or(fees <> 0) AS states_fees FROM own GROUP BY instrument
 {{- if .Assets}}
 ), entries AS (
-  SELECT time, global_seq, event, asset, amount FROM internal_stored_asset_entries()
+  SELECT time, global_seq, event, asset, amount FROM temp.main.asset_entries
   WHERE account = CAST(id AS UBIGINT) AND event IN ('deposit', 'withdraw', 'adjustment', 'balance')
 ), spot AS ( -- the pairs of the currency with another asset that the account has
   SELECT instrument, base = {{.Currency}} AS is_base FROM internal_lots()
@@ -32,7 +32,7 @@ WITH own AS ( -- profits and fees of an instrument count from its last delisting
   SELECT time, global_seq, unnest(['balance', 'profit', 'profit', 'fee', 'fee']) AS event, unnest([balance, realised, -realised_before, -fees, fees_before]) AS amount FROM (
     SELECT *, lag(realised) OVER w AS realised_before, lag(fees) OVER w AS fees_before FROM own WINDOW w AS (PARTITION BY instrument, since ORDER BY time, global_seq)
   )
-  UNION ALL SELECT time, global_seq, event, NULL FROM internal_stored_cash_movements() WHERE account = CAST(id AS UBIGINT) AND account <> 0
+  UNION ALL SELECT time, global_seq, event, NULL FROM temp.main.cash_movements WHERE account = CAST(id AS UBIGINT) AND account <> 0
   UNION ALL SELECT time, global_seq, if(sign = 1, 'fee', 'refund'), if(sign = 1, -paid, paid) FROM fills
   UNION ALL SELECT time, global_seq, 'exchange', if(sign = 1, got, -got) FROM fills
 {{- if .Assets}}

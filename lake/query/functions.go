@@ -15,6 +15,13 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
+var (
+	textType     = &Type{ID: bindings.TypeVarchar}
+	bigintType   = &Type{ID: bindings.TypeBigInt}
+	unsignedType = &Type{ID: bindings.TypeUBigInt}
+	momentType   = &Type{ID: bindings.TypeTimestampTZ}
+)
+
 // defineFunctions defines the SQL functions that are written in Go.
 func (e *Engine) defineFunctions() error {
 	c, err := e.connectBare()
@@ -22,22 +29,20 @@ func (e *Engine) defineFunctions() error {
 		return err
 	}
 	defer c.disconnect()
-	all := []scalar{
-		{"client_id", []bindings.Type{bindings.TypeVarchar}, bindings.TypeUBigInt, clientIDs},
-		{"internal_client_text", []bindings.Type{bindings.TypeUBigInt}, bindings.TypeVarchar, clientTexts},
-		{"text_id", []bindings.Type{bindings.TypeVarchar}, bindings.TypeBigInt, textIDs},
-		{"internal_text", []bindings.Type{bindings.TypeVarchar, bindings.TypeVarchar}, bindings.TypeVarchar, eventTexts},
-		{"internal_text_pieces", []bindings.Type{bindings.TypeVarchar, bindings.TypeBigInt, bindings.TypeVarchar}, bindings.TypeVarchar, e.piecesOf(textCompanions)},
-		{"internal_fee_pieces", []bindings.Type{bindings.TypeVarchar, bindings.TypeBigInt, bindings.TypeVarchar}, bindings.TypeVarchar, e.piecesOf(feeCompanions)},
-		{"internal_bearers", []bindings.Type{bindings.TypeVarchar, bindings.TypeVarchar, bindings.TypeVarchar}, bindings.TypeVarchar, e.bearers},
-		{"internal_lent", []bindings.Type{bindings.TypeVarchar, bindings.TypeVarchar}, bindings.TypeVarchar, e.callLent},
-		{"internal_symbol", []bindings.Type{bindings.TypeVarchar}, bindings.TypeVarchar, symbols},
-		{"internal_time_and_seq", []bindings.Type{bindings.TypeTimestampTZ, bindings.TypeBigInt}, bindings.TypeHugeInt, timesAndSeqs},
-		{"internal_period", []bindings.Type{bindings.TypeInterval}, bindings.TypeVarchar, periods},
-	}
+	all := append(priceFunctions(), []scalar{
+		{"client_id", []*Type{textType}, unsignedType, clientIDs},
+		{"internal_client_text", []*Type{unsignedType}, textType, clientTexts},
+		{"text_id", []*Type{textType}, bigintType, textIDs},
+		{"internal_stated", []*Type{textType, textType, textType}, textType, e.statedTerms},
+		{"internal_stands", []*Type{bigintType, textType}, &Type{ID: bindings.TypeBoolean}, e.areStanding},
+		{"internal_lent", []*Type{textType, textType}, textType, e.callLent},
+		{"internal_symbol", []*Type{textType}, textType, symbols},
+		{"internal_time_and_seq", []*Type{momentType, bigintType}, &Type{ID: bindings.TypeHugeInt}, timesAndSeqs},
+		{"internal_period", []*Type{{ID: bindings.TypeInterval}}, textType, periods},
+	}...)
 	for name, f := range timeFunctions {
 		run := func(arguments []Vector, rows int, out bindings.Vector) error { return f.run(e, arguments, rows, out) }
-		all = append(all, scalar{name, []bindings.Type{bindings.TypeTimestampTZ, bindings.TypeVarchar}, f.result, run})
+		all = append(all, scalar{name, []*Type{momentType, textType}, &Type{ID: f.result}, run})
 	}
 	for _, s := range all {
 		if err := s.register(c.conn); err != nil {

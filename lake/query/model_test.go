@@ -18,6 +18,7 @@ import (
 	ch "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/exchange/clientid"
 	"github.com/countinghouse/countinghouse/lake/export"
+	"github.com/countinghouse/countinghouse/lake/internal/oldlake"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -112,6 +113,10 @@ func checkEngine(t *testing.T, e *engine, shards *client.Client) {
 	}
 	m.check(t, "lake", openEngine(t, Config{Lake: lake}), true, "")
 	checkReadBack(t, lake, shards, through)
+	if e.details {
+		oldlake.Unfinish(t, lake, nil, tables.All...)
+		m.check(t, "lake of an earlier release", openEngine(t, Config{Lake: lake}), true, "")
+	}
 	if e.details { // a query skips the files of a bucket by its conditions
 		server := s3test.Memory(t)
 		must(0, server.MakeBucket("lake"))
@@ -120,6 +125,8 @@ func checkEngine(t *testing.T, e *engine, shards *client.Client) {
 		lake = must(warehouse.Open(t.Context(), "s3://lake/history", warehouse.Options{}))
 		must(exporter().Once(t.Context()))
 		m.check(t, "bucket", openEngine(t, Config{Lake: lake}), true, "from trades where")
+		oldlake.Unfinish(t, lake, nil, tables.Trades)
+		m.check(t, "bucket of an earlier release", openEngine(t, Config{Lake: lake}), true, "from trades where")
 	}
 }
 

@@ -119,7 +119,7 @@ func TestExportAndSQLGoOnWithoutAnInstrumentsShard(t *testing.T) {
 			head, err := l.Head(ctx)
 			if err == nil {
 				backup := custody.Lake{Client: s.Client, ID: head.ID}
-				err = errors.Join(backup.Claim(ctx), backup.Note(ctx, head.Through, ""))
+				err = errors.Join(backup.Claim(ctx), backup.Note(ctx, head.Through, "", 0))
 			}
 			if err != nil {
 				t.Fatal(err)

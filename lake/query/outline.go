@@ -78,7 +78,7 @@ func (w *window) sketch(ctx context.Context, query string) error {
 	if query == everything {
 		words = slices.AppendSeq(words, maps.Keys(relations()))
 	}
-	standIns := map[string]*definition{mayHave: mayHaveIn(nil)}
+	standIns := make(map[string]*definition)
 	for name, r := range relationsIn(words) {
 		columns, err := w.publicColumns(ctx, r)
 		if err != nil {

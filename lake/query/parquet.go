@@ -23,7 +23,7 @@ func (e *Engine) WriteParquet(ctx context.Context, query, path string) (rows int
 	if err := s.open(ctx, query); err != nil {
 		return 0, err
 	}
-	tokens, err := exactCasts(s.searchTexts(sqltext.Tokens(query)), nil)
+	tokens, err := exactCasts(sqltext.Tokens(query), nil)
 	if err != nil {
 		return 0, err
 	}

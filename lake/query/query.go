@@ -38,7 +38,7 @@ func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Ro
 	if err := s.check(ctx, query); err != nil {
 		return nil, err
 	}
-	tokens := s.searchTexts(sqltext.Tokens(query))
+	tokens := sqltext.Tokens(query)
 	chooseViews(tokens)
 	query, err := s.unrounded(ctx, sqltext.Join(tokens), nil)
 	if err != nil {

@@ -14,9 +14,8 @@ type reading struct {
 	cut      *cut
 	needed   map[*tables.Table]selection // see selectFiles; a missing table is needed whole
 	planning bool                        // the statement is only planned; see standIn
-
-	searches  searches
-	stretches stretches
+	// underived leaves out the derived columns, and so lets DuckDB read finished and unfinished files together.
+	underived bool
 
 	*progress
 }
@@ -27,9 +26,6 @@ func (w *window) resetReadings(ctx context.Context, planning bool) (readings []*
 	w.progress.rowsDone.Store(0)
 	for _, c := range w.seen {
 		r := &reading{ctx: ctx, cut: c, planning: planning, progress: w.progress}
-		if !w.selects() {
-			r.searches.allow(0, c.complete)
-		}
 		w.engine.readings.Store(w.keyOf(c), r)
 		readings = append(readings, r)
 	}
@@ -40,7 +36,7 @@ func (r *reading) selected(t *tables.Table) selection {
 	if s, ok := r.needed[t]; ok {
 		return s
 	}
-	return selection{files: r.cut.lake[t]}
+	return selection{scanned: r.cut.lake[t]}
 }
 
 func (e *Engine) readingOf(key string) (*reading, error) {
@@ -48,6 +44,14 @@ func (e *Engine) readingOf(key string) (*reading, error) {
 		return r.(*reading), nil
 	}
 	return nil, errors.New("this function serves only the tables and views")
+}
+
+// readingIn is readingOf for the argument of an SQL function, which is the same in all rows.
+func (e *Engine) readingIn(keys *Vector, rows int) (*reading, error) {
+	if rows == 0 || keys.Null(0) {
+		return e.readingOf("")
+	}
+	return e.readingOf(string(keys.Bytes(0)))
 }
 
 // begin selects the files that a query needs. The caller then runs the query with ctx, and calls end

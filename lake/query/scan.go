@@ -37,17 +37,27 @@ func (e *Engine) source(table, key string) (*source, error) {
 	if i < 0 {
 		return nil, fmt.Errorf("there is no table %q", table)
 	}
-	t := tables.All[i]
-	return &source{selection: r.selected(t), engine: e, reading: r, table: t, columns: r.cut.storedColumns(t)}, nil
+	return r.source(tables.All[i]), nil
 }
 
+func (r *reading) source(t *tables.Table) *source {
+	columns := r.cut.storedColumns(t)
+	if r.underived {
+		columns = columns[:len(columnsOf[t])]
+	}
+	return &source{selection: r.selected(t), engine: r.cut.of.engine, reading: r, table: t, columns: columns}
+}
+
+// storedColumns returns the columns that are read of a table's files. The derived ones come last.
 func (c *cut) storedColumns(t *tables.Table) (columns []Column) {
-	schema := t.Schema(c.money[t])
+	schema := t.FinishedSchema(c.money[t])
 	if c.wide[t] {
 		schema = tables.MoneyAs(tables.WideDigits, schema)
 	}
 	for _, f := range schema.Fields() {
-		columns = append(columns, Column{f.Name, storedType(f.Type)})
+		if slices.Contains(columnsOf[t], f.Name) || slices.Contains(c.derived(t), f.Name) {
+			columns = append(columns, Column{f.Name, storedType(f.Type)})
+		}
 	}
 	return columns
 }
@@ -64,13 +74,20 @@ func storedType(t iceberg.Type) *Type {
 	return &Type{ID: storedTypes[t.Type()]}
 }
 
-func (s *source) rows() int64 { return rowsIn(s.files) }
-
-// scan is one pass over the files of a source. Several threads share it.
+// scan is one pass over the scanned files of a source. Several threads share it.
 type scan struct {
 	*source
 	selectList string
-	taken      atomic.Int64 // number of files that threads have begun
+	derived    []string // the derived columns that it needs
+	parts      []part
+	taken      atomic.Int64 // number of parts that threads have begun
+}
+
+// part is the rows of a file with a global_seq from first to last.
+type part struct {
+	file        *warehouse.File
+	first, last uint64
+	rows        int64 // about
 }
 
 func (s *source) scan(columns []uint64) *scan {
@@ -81,8 +98,30 @@ func (s *source) scan(columns []uint64) *scan {
 			each[i] = fmt.Sprintf(`CAST("%s" AS %s)`, s.columns[at].Name, s.columns[at].Type)
 		}
 	}
-	s.reading.rows.Add(s.rows())
-	return &scan{source: s, selectList: strings.Join(each, ", ")}
+	sc := &scan{source: s, selectList: strings.Join(each, ", ")}
+	sc.derived = derivedIn(s.table, sc.selectList+s.where)
+	for i := range s.scanned {
+		f := &s.scanned[i]
+		whole := part{file: f, first: f.First, last: min(f.Last, s.reading.cut.complete), rows: f.Rows}
+		if sc.joins(whole) {
+			sc.parts = append(sc.parts, whole.split()...)
+		} else {
+			sc.parts = append(sc.parts, whole)
+		}
+	}
+	s.reading.rows.Add(rowsIn(s.scanned))
+	return sc
+}
+
+// joins reports whether a part lacks columns that the scan needs.
+func (s *scan) joins(p part) bool {
+	return len(s.derived) > 0 && s.reading.cut.lots.unfinished[p.file.Path]
+}
+
+// storedRows returns the query for some columns of the rows in a part that meet a condition.
+func (s *scan) storedRows(p part, columns []string, where string) string {
+	return fmt.Sprintf("SELECT %s FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq BETWEEN %d AND %d AND (%s) AND %s",
+		nameList(columns), quote(s.reading.cut.of.pathOf(p.file)), p.first, p.last, where, cmp.Or(s.times, "true"))
 }
 
 // scansAtOnce is how many scans should find room in the cache together.
@@ -91,17 +130,21 @@ const scansAtOnce = 8
 // threads returns how many files may be read at once.
 func (s *scan) threads() int64 {
 	largest := int64(1)
-	for i := range s.files {
-		largest = max(largest, s.files[i].Bytes)
+	for i := range s.scanned {
+		largest = max(largest, s.scanned[i].Bytes)
 	}
-	return max(1, min(int64(len(s.files)), s.engine.CopyBytes/largest/scansAtOnce))
+	threads := min(int64(len(s.parts)), s.engine.CopyBytes/largest/scansAtOnce)
+	if slices.ContainsFunc(s.parts, s.joins) {
+		threads = min(threads, joinsAtOnce)
+	}
+	return max(1, threads)
 }
 
-// fileReader is one thread's part of a scan. All fields are nil between two files.
+// fileReader is one thread's share of a scan. All fields are zero between two parts.
 type fileReader struct {
-	file   *warehouse.File
+	rows   int64
 	done   func() // gives the copy back
-	conn   *Conn
+	conn   *aside
 	result *Result
 }
 
@@ -110,10 +153,10 @@ func (r *fileReader) next(s *scan, out bindings.DataChunk) error {
 	for {
 		if r.result == nil {
 			i := s.taken.Add(1) - 1
-			if i >= int64(len(s.files)) {
+			if i >= int64(len(s.parts)) {
 				return nil
 			}
-			if err := r.open(s, &s.files[i]); err != nil {
+			if err := r.open(s, s.parts[i]); err != nil {
 				return err
 			}
 		}
@@ -127,24 +170,27 @@ func (r *fileReader) next(s *scan, out bindings.DataChunk) error {
 			bindings.DataChunkSetSize(out, bindings.DataChunkGetSize(in))
 			return nil
 		}
-		s.reading.rowsDone.Add(r.file.Rows)
+		s.reading.rowsDone.Add(r.rows)
 		r.close()
 	}
 }
 
-func (r *fileReader) open(s *scan, f *warehouse.File) (err error) {
-	ctx := s.reading.ctx
-	if r.done, err = s.reading.cut.of.use(ctx, f); err != nil {
+func (r *fileReader) open(s *scan, p part) (err error) {
+	ctx, c := s.reading.ctx, s.reading.cut
+	if r.done, err = c.of.use(ctx, p.file); err != nil {
 		return err
 	}
-	if r.conn, err = s.engine.connectBare(); err != nil {
+	if r.conn, err = c.openAside(ctx); err != nil {
 		return err
 	}
-	r.file = f
-	r.result, err = r.conn.stream(ctx, fmt.Sprintf("SELECT %s FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq <= %d AND (%s) AND %s",
-		s.selectList, quote(s.reading.cut.of.pathOf(f)), s.reading.cut.complete, cmp.Or(s.where, "true"), cmp.Or(s.times, "true")))
+	rows := s.storedRows(p, slices.Concat(columnsOf[s.table], s.derived), cmp.Or(s.where, "true"))
+	if s.joins(p) {
+		rows = s.unfinishedRows(r.conn, p)
+	}
+	r.rows = p.rows
+	r.result, err = r.conn.stream(ctx, fmt.Sprintf("SELECT %s FROM (%s)", s.selectList, rows))
 	if err != nil && ctx.Err() == nil {
-		return reason([]string{s.reading.cut.of.pathOf(f)}, err)
+		return reason([]string{c.of.pathOf(p.file)}, err)
 	}
 	return err
 }

@@ -4,6 +4,7 @@ package query
 // are then defined by rowsFunction, which DuckDB calls each time that it binds one.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -26,7 +27,7 @@ const (
 
 // selects reports whether the connection's statements select their files.
 func (w *window) selects() bool {
-	return w.seesRemote() || slices.ContainsFunc(w.seen, (*cut).isLarge)
+	return w.seesRemote() || slices.ContainsFunc(w.seen, func(c *cut) bool { return c.isLarge() || len(c.lots.unfinished) > 0 })
 }
 
 // mayReadRows reports whether a query names a table, a view or a function over them. Others are not worth a plan.
@@ -53,11 +54,14 @@ func rowsIn(files []warehouse.File) (n int64) {
 
 // selection is the part of a table that a statement needs.
 type selection struct {
-	files []warehouse.File
+	// DuckDB's own reader gets the finished files of a directory, because it can also skip rows for joins and limits.
+	// scanFunction serves the others: it opens no file until rows are wanted.
+	inPlace, scanned []warehouse.File
 	// Two conditions that each needed row meets. They are empty for all rows.
 	where, times string
 }
 
+// selectionOf returns the files that a condition leaves, as scanned ones.
 func selectionOf(files []warehouse.File, c prune.Condition) selection {
 	s := selection{where: c.SQL}
 	first, last, timed := timesIn(files)
@@ -75,7 +79,7 @@ func selectionOf(files []warehouse.File, c prune.Condition) selection {
 			continue
 		}
 		if !c.Excludes(&files[i]) {
-			s.files = append(s.files, files[i])
+			s.scanned = append(s.scanned, files[i])
 		}
 	}
 	return s
@@ -94,69 +98,69 @@ func timesIn(files []warehouse.File) (first, last int64, known bool) {
 	return first, last, len(files) > 0
 }
 
-// selectFiles tells the connection's readings what a query needs. A search for a text waits for the first plan, and so
-// looks only beside the events that the other conditions leave. What it finds can exclude more files, in a second plan.
+// selectFiles plans a query, and tells the connection's readings what it needs.
 func (w *window) selectFiles(ctx context.Context, query string) error {
 	if inner, ok := explained(query); ok {
 		query = inner
 	}
 	readings := w.resetReadings(ctx, true)
-	if err := w.narrow(ctx, query, readings); err != nil {
-		return err
-	}
-	again := false
-	for _, r := range readings {
-		first, last, severalFiles := r.eventsNeeded()
-		isAsked := r.searches.allow(first, last)
-		if isAsked && severalFiles {
-			again = true
-		}
-	}
-	if again {
-		if err := w.narrow(ctx, query, readings); err != nil {
-			return err
-		}
-	}
-	for _, r := range readings {
-		r.planning = false
-	}
-	return nil
-}
-
-// narrow plans a query, and sets reading.needed.
-func (w *window) narrow(ctx context.Context, query string, readings []*reading) error {
 	plan, err := w.plan(ctx, query)
 	if err != nil {
 		return err
 	}
 	conditions := prune.Read([]byte(plan), standIn, prune.Context{Zone: w.zone, Rising: w.engine.rising})
 	for _, r := range readings {
-		r.needed = make(map[*tables.Table]selection)
+		r.needed, r.planning = make(map[*tables.Table]selection), false
 		for t, files := range r.cut.lake {
-			if c, isRead := conditions[r.cut.of.prefix+t.Name]; isRead || conditions == nil {
-				r.needed[t] = selectionOf(files, c)
+			c, isRead := conditions[r.cut.of.prefix+t.Name]
+			if isRead || conditions == nil {
+				s := selectionOf(files, c)
+				s.scanned = r.cut.leading(s.scanned, c.Top)
+				r.needed[t] = r.place(s)
 			}
 		}
 	}
 	return nil
 }
 
-// textless are the tables that are joined to events, and whose own rows have no texts.
-var textless = []*tables.Table{tables.TermsTable, tables.OrderNames, tables.PriceUnits}
+// sortKeys are the columns by which a query's order selects files. All tables have them, and without nulls.
+var sortKeys = []string{"time", "time_ns", "global_seq"}
 
-// eventsNeeded bounds the global_seq of the lake's events that a statement needs, and says whether one table has them in several files.
-func (r *reading) eventsNeeded() (first, last uint64, severalFiles bool) {
-	first = r.cut.complete + 1
-	for t, s := range r.needed {
-		if slices.Contains(textless, t) {
-			continue
+// leading returns the files that may have the first rows of an order, in that order.
+func (c *cut) leading(files []warehouse.File, top prune.Top) []warehouse.File {
+	if !slices.Contains(sortKeys, top.Column) {
+		return files
+	}
+	return prune.Leading(top, files, func(f *warehouse.File) int64 {
+		if f.Last > c.complete { // the cut lacks some of its rows
+			return 0
 		}
-		severalFiles = severalFiles || len(s.files) > 1
-		for i := range s.files {
-			first, last = min(first, s.files[i].First), max(last, s.files[i].Last)
+		return f.Rows
+	})
+}
+
+// place gives DuckDB's own reader the files of a selection that it can read. A missing file is left to scanFunction,
+// which names it.
+func (r *reading) place(s selection) selection {
+	files := s.scanned
+	s.scanned = nil
+	for _, f := range files {
+		needsJoin := !r.underived && r.cut.lots.unfinished[f.Path]
+		if needsJoin || !r.cut.of.isInPlace(&f) {
+			s.scanned = append(s.scanned, f)
+		} else {
+			s.inPlace = append(s.inPlace, f)
 		}
 	}
-	return first, min(last, r.cut.complete), severalFiles
+	return s
+}
+
+func (cl *cluster) isInPlace(f *warehouse.File) bool {
+	if cl.remote {
+		return false
+	}
+	_, err := os.Stat(cl.pathOf(f))
+	return err == nil
 }
 
 // rowsFunction(table, key of a window) returns the query for the table's rows in the window's statement.
@@ -179,37 +183,22 @@ func (e *Engine) rowsQueries(arguments []Vector, rows int, out bindings.Vector) 
 	return nil
 }
 
-// query is the result of rowsFunction. DuckDB's own reader gets the selected files of a directory, because it can also
-// skip rows for joins and limits. scanFunction serves the other cases: it opens no file until rows are wanted.
+// query is the result of rowsFunction.
 func (s *source) query(key string) string {
 	c, t := s.reading.cut, s.table
 	if s.reading.planning {
 		return s.standIn()
 	}
-	_, isSelected := s.reading.needed[t]
-	if !isSelected || !s.isInPlace() {
-		return c.withLiveRows(t, fmt.Sprintf("FROM %s(%s, %s)", scanFunction, quote(t.Name), quote(key)))
+	var parts []string
+	if len(s.inPlace) > 0 {
+		parts = append(parts, c.rowsInPlace(t, s.columns, s.inPlace)+" AND "+cmp.Or(s.times, "true"))
 	}
-	rows := c.rowsInPlace(t, s.files)
-	if s.times != "" {
-		rows += " AND " + s.times
+	if len(s.scanned) > 0 || len(s.inPlace) == 0 {
+		parts = append(parts, fmt.Sprintf("FROM %s(%s, %s)", scanFunction, quote(t.Name), quote(key)))
+	} else if c.wide[t] { // the selected files may all have the narrow type
+		parts = append(parts, noRows(s.columns))
 	}
-	if c.wide[t] { // the selected files may all have the narrow type
-		rows += " UNION ALL " + c.noRows(t)
-	}
-	return c.withLiveRows(t, rows)
-}
-
-// isInPlace reports whether files are selected, and all of them are in the lake's directory.
-func (s *source) isInPlace() bool {
-	cl := s.reading.cut.of
-	if cl.remote || len(s.files) == 0 {
-		return false
-	}
-	return !slices.ContainsFunc(cl.paths(s.files), func(path string) bool {
-		_, err := os.Stat(path)
-		return err != nil
-	})
+	return c.withLiveRows(t, s.columns, parts...)
 }
 
 // standIn takes the place of a table's rows while a query is planned, because DuckDB cannot write out a plan with

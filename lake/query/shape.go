@@ -29,8 +29,8 @@ var (
 
 // The scripts are templates of a shape. Each statement ends with a semicolon at the end of a line.
 var (
-	companionScript = template.Must(template.New("companions").Parse(notesSQL + "{{if .Foreign}}" + foreignSQL + "{{end}}"))
-	viewScript      = template.Must(template.New("views").Parse(viewsSQL + auditSQL + "{{if .Foreign}}" + foreignStatementSQL + "{{end}}"))
+	notesScript = template.Must(template.New("notes").Parse(notesSQL + "{{if .Foreign}}" + foreignSQL + "{{end}}"))
+	viewScript  = template.Must(template.New("views").Parse(viewsSQL + auditSQL + "{{if .Foreign}}" + foreignStatementSQL + "{{end}}"))
 )
 
 // viewMacros has the parameters of the views, which are the same for every shape.
@@ -45,7 +45,7 @@ type shape struct {
 	Foreign      bool   // another engine has written the records
 	Currency     string // its currency, as an SQL literal
 	Assets       bool   // it has stated amounts of named assets, which have more decimals than the currency
-	Notes, Busts bool   // it has written texts or terms; it has busted a trade
+	Busts        bool   // a trade was busted
 	Units        bool   // ticks of one instrument may count different units
 	WideLots     bool   // a sum of lots may exceed BIGINT
 	WideTurnover bool   // ticks times lots may exceed BIGINT
@@ -55,7 +55,7 @@ func (c *cut) shape() shape {
 	k := c.facts
 	return shape{
 		Common: c.of.prefix != "", Foreign: k.foreign, Currency: quote(k.currency), Assets: k.foreign && k.assets, Units: k.units,
-		Notes: k.foreign && k.notes, Busts: k.foreign && k.busts,
+		Busts:    k.lastBust > 0,
 		WideLots: overflows(k.lotsMax, c.through), WideTurnover: overflows(k.lotsMax, k.ticksMax),
 	}
 }
@@ -83,13 +83,10 @@ var mention = regexp.MustCompile(`(temp\.main\.|TEMP VIEW )\w+|\w+\(`)
 // compile returns the script of a shape, in which all names begin with a prefix.
 func (s shape) compile(prefix string) script {
 	views, _ := definitions(s.render(viewScript))
-	statements := slices.Concat(views, s.lookUps(), s.render(companionScript), strings.Split(numericMacros, ";\n"))
+	statements := slices.Concat(views, s.render(notesScript), strings.Split(numericMacros, ";\n"))
 	isOurs := map[string]bool{keyMacro: true, shownMacro: true}
 	for _, t := range tables.All {
-		isOurs[s.storedName(t)] = true
-		if s.extends(t) {
-			statements = append(statements, s.extend(t))
-		}
+		isOurs[t.Name] = true
 	}
 	all := make(script)
 	for _, statement := range statements {

@@ -49,9 +49,6 @@ func (c *Conn) Prepare(ctx context.Context, text string, types []string) (*State
 	if c.engine.Clusters != nil {
 		return c.prepareCommon(ctx, func() (*Statement, error) { return c.prepare(ctx, text, types) })
 	}
-	if _, err := c.describer(ctx, ""); err != nil { // searchTexts needs a cut
-		return nil, err
-	}
 	return c.prepare(ctx, text, types)
 }
 
@@ -93,7 +90,6 @@ func (c *Conn) prepare(ctx context.Context, text string, types []string) (*State
 		return nil, err
 	}
 	announced := typeArguments(tokens, types)
-	tokens = c.searchTexts(tokens)
 	chooseViews(tokens)
 	d, err := c.describer(ctx, sqltext.Join(tokens))
 	if err != nil {

@@ -52,20 +52,19 @@ func (w *window) definitionIn(c *cut, name string) *definition {
 		d.form = c.form
 		return &d
 	}
-	s := c.shape()
 	for _, t := range tables.All {
-		if s.storedName(t) == own {
+		if t.Name == own {
 			return w.table(t, c)
 		}
 	}
 	return nil
 }
 
-// table returns the definition of a table's stored rows.
+// table returns the definition of a table.
 func (w *window) table(t *tables.Table, c *cut) *definition {
-	as := func(rows string) string { return c.shape().define(c.of.prefix, t, rows) }
+	as := func(rows string) string { return createView + c.of.prefix + t.Name + " AS " + rows }
 	selectFrom := "SELECT " + c.shownColumns(t, w.keyOf(c)) + " FROM "
-	none, rows := selectFrom+"("+c.noRows(t)+")", w.rowsOf(t, c)
+	none, rows := selectFrom+"("+noRows(c.storedColumns(t))+")", w.rowsOf(t, c)
 	if rows == "" {
 		return &definition{text: as(none)}
 	}
@@ -78,7 +77,7 @@ func (w *window) table(t *tables.Table, c *cut) *definition {
 
 // withoutRows returns a cut with the same columns.
 func (c *cut) withoutRows() *cut {
-	return &cut{of: c.of, money: c.money, wide: c.wide, facts: c.facts, form: c.form, script: c.script}
+	return &cut{of: c.of, money: c.money, wide: c.wide, facts: c.facts, lots: c.lots, form: c.form, script: c.script}
 }
 
 func unreadable(t *tables.Table, why error) error {
@@ -112,25 +111,38 @@ func (w *window) rowsOf(t *tables.Table, c *cut) string {
 		return ""
 	case w.selects():
 		return fmt.Sprintf("SELECT * FROM query(%s(%s, %s))", rowsFunction, quote(t.Name), quote(w.keyOf(c)))
-	case len(lake) == 0:
-		return c.withLiveRows(t)
 	}
-	return c.withLiveRows(t, c.rowsInPlace(t, lake))
+	columns := c.storedColumns(t)
+	if len(lake) == 0 {
+		return c.withLiveRows(t, columns)
+	}
+	return c.withLiveRows(t, columns, c.rowsInPlace(t, columns, lake))
 }
 
 // rowsInPlace returns the query for some files of a lake in a directory. It ends with a condition.
-func (c *cut) rowsInPlace(t *tables.Table, files []warehouse.File) string {
-	return fmt.Sprintf("FROM read_parquet(%s, hive_partitioning = false, union_by_name = %t) WHERE global_seq <= %d",
-		list(c.of.paths(files)), c.wide[t], c.complete)
+func (c *cut) rowsInPlace(t *tables.Table, columns []Column, files []warehouse.File) string {
+	return fmt.Sprintf("SELECT %s FROM read_parquet(%s, hive_partitioning = false, union_by_name = %t) WHERE global_seq <= %d",
+		nameList(namesOf(columns)), list(c.of.paths(files)), c.wide[t], c.complete)
 }
 
 // withLiveRows unites queries with the one for a table's rows from the shards.
-func (c *cut) withLiveRows(t *tables.Table, parts ...string) string {
+func (c *cut) withLiveRows(t *tables.Table, columns []Column, parts ...string) string {
 	if live := c.livePaths(t); len(live) > 0 {
-		parts = append(parts, fmt.Sprintf("FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq > %d", list(live), c.complete))
+		parts = append(parts, fmt.Sprintf("SELECT %s FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq > %d", nameList(namesOf(columns)), list(live), c.complete))
 	}
 	return strings.Join(parts, " UNION ALL ")
 }
+
+func namesOf(columns []Column) []string {
+	names := make([]string, len(columns))
+	for i, column := range columns {
+		names[i] = column.Name
+	}
+	return names
+}
+
+// nameList returns a select list.
+func nameList(names []string) string { return `"` + strings.Join(names, `", "`) + `"` }
 
 func (c *cut) livePaths(t *tables.Table) (paths []string) {
 	for _, f := range c.live {
@@ -141,10 +153,10 @@ func (c *cut) livePaths(t *tables.Table) (paths []string) {
 	return paths
 }
 
-// noRows returns a query with the stored columns of a table and no rows. The optimizer removes joins with it.
-func (c *cut) noRows(t *tables.Table) string {
+// noRows returns a query with some columns and no rows. The optimizer removes joins with it.
+func noRows(columns []Column) string {
 	var nulls []string
-	for _, column := range c.storedColumns(t) {
+	for _, column := range columns {
 		nulls = append(nulls, fmt.Sprintf(`NULL::%s AS "%s"`, column.Type, column.Name))
 	}
 	return "SELECT " + strings.Join(nulls, ", ") + " WHERE false"

@@ -39,17 +39,8 @@ FROM temp.main.order_events LEFT JOIN (
 ) USING (time, order_id, client_order_id)
 {{- end}} WHERE event = 'insert';
 
--- The trades that were not busted. Another engine may reuse trade ids. Its bust means the latest earlier trade with that
--- id, and rather one with the same price and volume.
-{{- define "standing"}}
-{{- if .Busts}} ANTI JOIN (
-  SELECT arg_max(t.global_seq, (t.price = b.price AND t.volume = b.volume, t.global_seq)) AS global_seq FROM internal_stored_trades() t
-  JOIN internal_stored_busts() b ON t.instrument = b.instrument AND t.trade_id = b.trade_id AND t.global_seq < b.global_seq GROUP BY b.global_seq
-) USING (global_seq)
-{{- else if not .Foreign}} ANTI JOIN temp.main.busts USING (instrument, trade_id)
-{{- end}}
-{{- end}}
-CREATE OR REPLACE TEMP VIEW standing_trades AS FROM temp.main.trades{{template "standing" .}};
+-- The trades that were not busted; see standing.go.
+CREATE OR REPLACE TEMP VIEW standing_trades AS FROM temp.main.trades{{if .Busts}} WHERE internal_stands(global_seq, internal_key()){{end}};
 
 -- Each change of a dead man's switch. A null instrument stands for all.
 CREATE OR REPLACE TEMP VIEW countdowns AS
@@ -63,19 +54,19 @@ CREATE OR REPLACE TEMP MACRO exec_seq(id) AS try_cast(regexp_extract(CAST(id AS 
 CREATE OR REPLACE TEMP MACRO find_order(id) AS TABLE
 WITH found AS (
   SELECT 'order_id' AS id_kind, order_id, account, instrument, time FROM order_events
-  WHERE order_id = id_number(id){{if .Foreign}} OR internal_has_text(instrument, global_seq, 'o', id){{end}}
+  WHERE order_id = id_number(id){{if .Foreign}} OR order_text = CAST(id AS VARCHAR){{end}}
   UNION ALL
   SELECT 'client_order_id', order_id, account, instrument, time FROM order_events
-  WHERE is_client_id(client_order_id, id){{if .Foreign}} OR internal_has_text(instrument, global_seq, '#', id){{end}}
+  WHERE is_client_id(client_order_id, id){{if .Foreign}} OR client_order_text = CAST(id AS VARCHAR){{end}}
   UNION ALL
   SELECT 'trade_id', unnest([maker_order_id, taker_order_id]), unnest([maker_account, taker_account]), instrument, time FROM trades
-  WHERE trade_id = id_number(id){{if .Foreign}} OR internal_has_text(instrument, global_seq, 't', id){{end}}
+  WHERE trade_id = id_number(id){{if .Foreign}} OR trade_text = CAST(id AS VARCHAR){{end}}
   UNION ALL
-  SELECT 'exec_id', order_id, account, instrument, time FROM {{.Stored "order_events"}} WHERE seq = exec_seq(id) AND instrument || '-' || seq = CAST(id AS VARCHAR)
+  SELECT 'exec_id', order_id, account, instrument, time FROM temp.main.order_events WHERE seq = exec_seq(id) AND instrument || '-' || seq = CAST(id AS VARCHAR)
   UNION ALL
-  SELECT 'exec_id', maker_order_id, maker_account, instrument, time FROM (FROM {{.Stored "trades"}} UNION ALL FROM {{.Stored "busts"}}) WHERE seq = exec_seq(id) AND instrument || '-' || seq || '-m' = CAST(id AS VARCHAR)
+  SELECT 'exec_id', maker_order_id, maker_account, instrument, time FROM (FROM temp.main.trades UNION ALL FROM temp.main.busts) WHERE seq = exec_seq(id) AND instrument || '-' || seq || '-m' = CAST(id AS VARCHAR)
   UNION ALL
-  SELECT 'exec_id', taker_order_id, taker_account, instrument, time FROM (FROM {{.Stored "trades"}} UNION ALL FROM {{.Stored "busts"}}) WHERE seq = exec_seq(id) AND instrument || '-' || seq || '-t' = CAST(id AS VARCHAR)
+  SELECT 'exec_id', taker_order_id, taker_account, instrument, time FROM (FROM temp.main.trades UNION ALL FROM temp.main.busts) WHERE seq = exec_seq(id) AND instrument || '-' || seq || '-t' = CAST(id AS VARCHAR)
 )
 SELECT order_id, account, instrument, id_kind, min(time) AS time FROM found WHERE order_id <> 0 GROUP BY order_id, account, instrument, id_kind
 QUALIFY account <> 0 OR count(*) OVER (PARTITION BY order_id, instrument, id_kind) = 1 -- another engine need not repeat the account in each event
@@ -95,7 +86,7 @@ CREATE OR REPLACE TEMP MACRO internal_volume(lots) AS CAST(lots AS {{if .WideLot
 -- once a tick has changed. place orders the trades, because another engine may report one late.
 CREATE OR REPLACE TEMP MACRO internal_levels() AS TABLE
 SELECT instrument, time, trading_day, volume, {{if .Units}}price{{else}}price_ticks{{end}} AS level,
-       {{if .Foreign}}internal_time_and_seq(time, seq){{else}}seq{{end}} AS place FROM {{.Stored "trades"}}{{template "standing" .}};
+       {{if .Foreign}}internal_time_and_seq(time, seq){{else}}seq{{end}} AS place FROM temp.main.standing_trades;
 CREATE OR REPLACE TEMP MACRO internal_steps() AS TABLE
 SELECT instrument, {{if .Units}}1{{else}}arg_min(tick_size, seq){{end}} AS tick, max(decimals) AS decimals FROM temp.main.terms GROUP BY instrument;
 CREATE OR REPLACE TEMP MACRO internal_turnover(level, lots) AS {{if or .Units .WideTurnover}}fsum(CAST(level AS DOUBLE) * lots){{else}}sum(level * lots){{end}};
@@ -109,8 +100,8 @@ WITH b AS (
   FROM internal_levels() GROUP BY ALL
 )
 SELECT instrument, step AS time, shown(open * tick) AS open, shown(high * tick) AS high, shown(low * tick) AS low, shown(close * tick) AS close,
-       volume, vwap_of(turnover, volume, tick, decimals) AS vwap, trades{{if .Foreign}}, internal_quantity(volume, lot) AS quantity{{end}}
-FROM b JOIN internal_steps() USING (instrument){{if .Foreign}} LEFT JOIN internal_lots() USING (instrument){{end}} ORDER BY instrument, time;
+       volume, vwap_of(turnover, volume, tick, decimals) AS vwap, trades{{if .Foreign}}, internal_quantity(volume, internal_lot(instrument)) AS quantity{{end}}
+FROM b JOIN internal_steps() USING (instrument) ORDER BY instrument, time;
 
 -- The same for each trading day: by the settlements, or with arguments by the clock.
 CREATE OR REPLACE TEMP MACRO daily_bars(time_zone := NULL, day_starts := NULL, weekends := false) AS TABLE
@@ -122,8 +113,8 @@ WITH b AS (
   FROM internal_levels() GROUP BY ALL
 )
 SELECT instrument, step AS trading_day, shown(open * tick) AS open, shown(high * tick) AS high, shown(low * tick) AS low, shown(close * tick) AS close,
-       volume, vwap_of(turnover, volume, tick, decimals) AS vwap, trades{{if .Foreign}}, internal_quantity(volume, lot) AS quantity{{end}}
-FROM b JOIN internal_steps() USING (instrument){{if .Foreign}} LEFT JOIN internal_lots() USING (instrument){{end}} ORDER BY instrument, trading_day;
+       volume, vwap_of(turnover, volume, tick, decimals) AS vwap, trades{{if .Foreign}}, internal_quantity(volume, internal_lot(instrument)) AS quantity{{end}}
+FROM b JOIN internal_steps() USING (instrument) ORDER BY instrument, trading_day;
 
 -- The orders that rested in an instrument's book at a time, by price, with the lots that icebergs hid. Unlike began,
 -- last_settled is known before the query runs, and so skips the files of earlier days. The common view has instrumentCheck.
@@ -136,7 +127,7 @@ WITH day AS (
   SELECT instrument, order_id, event, side, price, volume, global_seq,
          CASE event WHEN 'trigger' THEN true WHEN 'insert' THEN trigger IS NULL AND kind <> 'market' AND time_in_force NOT IN ('IOC', 'FOK')
                     {{if .Foreign}}ELSE true {{end}}END AS rests -- an amend of our exchange may be of an order that waits for a price
-  FROM {{.Stored "order_events"}}, day
+  FROM temp.main.order_events, day
   WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment)) AND global_seq > began
 ), orders AS (
   SELECT instrument, order_id, arg_max(side, global_seq) AS side, arg_max(price, global_seq) AS price, arg_max(volume, global_seq) AS volume, max(global_seq) AS since
@@ -144,19 +135,18 @@ WITH day AS (
 ), taken AS (
   SELECT order_id, volume, global_seq FROM events WHERE event = 'cancel'
   UNION ALL
-  SELECT maker_order_id, volume, global_seq FROM {{.Stored "trades"}}, day
+  SELECT maker_order_id, volume, global_seq FROM temp.main.trades, day
   WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment)) AND global_seq > began
   UNION ALL
-  SELECT taker_order_id, volume, global_seq FROM {{.Stored "trades"}}, day
+  SELECT taker_order_id, volume, global_seq FROM temp.main.trades, day
   WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment)) AND global_seq > began
 ), gone AS (
   SELECT order_id, sum(m.volume) AS volume FROM taken m JOIN orders USING (order_id) WHERE m.global_seq > since GROUP BY order_id
 ), resting AS (
   SELECT instrument, side, price, orders.volume - coalesce(gone.volume, 0) AS volume FROM orders LEFT JOIN gone USING (order_id)
 )
-SELECT side, price, internal_volume(lots) AS volume, orders{{if .Foreign}}, internal_quantity(lots, lot) AS quantity{{end}}
-FROM (SELECT instrument, side, price, sum(volume) AS lots, count(*) AS orders FROM resting WHERE volume > 0 GROUP BY ALL)
-{{- if .Foreign}} LEFT JOIN internal_lots() USING (instrument){{end}} ORDER BY price DESC, side DESC;
+SELECT side, price, internal_volume(lots) AS volume, orders{{if .Foreign}}, internal_quantity(lots, internal_lot(instrument)) AS quantity{{end}}
+FROM (SELECT instrument, side, price, sum(volume) AS lots, count(*) AS orders FROM resting WHERE volume > 0 GROUP BY ALL) ORDER BY price DESC, side DESC;
 
 -- What every account held at a time. Instruments that exchange assets have no positions: see assets_at.
 CREATE OR REPLACE TEMP MACRO positions_at(moment) AS TABLE
@@ -225,13 +215,13 @@ CREATE OR REPLACE TEMP MACRO internal_sides(source) AS TABLE
 SELECT time, global_seq, instrument, trade_id, price, volume, fee_asset AS asset, maker_account AS account, maker_order_id AS order_id,
        if(taker_side = 'buy', 'sell', 'buy') AS side, maker_fee AS fee, internal_role(taker_side, 'maker') || maker_position_effect AS detail
 {{- if .Foreign}},
-       quantity, trade_text, maker_order_text AS order_text, maker_account_text AS account_text, maker_fee_asset AS fee_asset, maker_fee_amount AS fee_amount, 'm' AS role
+       quantity, trade_text, maker_order_text AS order_text, maker_account_text AS account_text, maker_fee_asset AS fee_asset, maker_fee_amount AS fee_amount
 {{- end}} FROM query_table(source)
 UNION ALL
 SELECT time, global_seq, instrument, trade_id, price, volume, fee_asset, taker_account, taker_order_id,
        if(taker_side = 'buy', 'buy', 'sell'), taker_fee, internal_role(taker_side, 'taker') || taker_position_effect
 {{- if .Foreign}},
-       quantity, trade_text, taker_order_text, taker_account_text, taker_fee_asset, taker_fee_amount, 't'
+       quantity, trade_text, taker_order_text, taker_account_text, taker_fee_asset, taker_fee_amount
 {{- end}} FROM query_table(source);
 
 -- All that happened to an order. remaining is what was left of its volume afterwards, fee
@@ -241,14 +231,14 @@ SELECT time, global_seq, instrument, trade_id, price, volume, fee_asset, taker_a
 CREATE OR REPLACE TEMP MACRO order_life(id) AS TABLE
 WITH events AS NOT MATERIALIZED (
   SELECT order_id, global_seq, time, instrument, event, account, side, price, volume, fee_asset AS asset,
-         coalesce(reason, if(forced, 'forced', NULL), trigger || ' to ' || shown(trigger_price)) AS reason{{if .Foreign}}, quantity{{end}},
-         id_is_text(id) AND (is_client_id(client_order_id, id){{if .Foreign}} OR internal_has_text(instrument, global_seq, 'o', id) OR internal_has_text(instrument, global_seq, '#', id){{end}}) AS named FROM order_events
+         coalesce(reason, if(forced, 'forced', NULL), trigger || ' to ' || shown(trigger_price)) AS reason{{if .Foreign}}, quantity, order_text{{end}},
+         id_is_text(id) AND (is_client_id(client_order_id, id){{if .Foreign}} OR order_text = CAST(id AS VARCHAR) OR client_order_text = CAST(id AS VARCHAR){{end}}) AS named FROM order_events
 ), fills AS NOT MATERIALIZED (
   SELECT *, 'trade' AS event FROM internal_sides('temp.main.trades')
   UNION ALL BY NAME
-  SELECT * REPLACE (-fee AS fee), 'bust' AS event, 'trade ' || trade_id AS reason FROM internal_sides('temp.main.busts')
+  SELECT * REPLACE (-fee AS fee{{if .Foreign}}, -fee_amount AS fee_amount{{end}}), 'bust' AS event, 'trade ' || trade_id AS reason FROM internal_sides('temp.main.busts')
 ), steps AS NOT MATERIALIZED (
-  FROM events UNION ALL BY NAME SELECT *{{if .Foreign}}, id_is_text(id) AND if(role = 'm', internal_has_text(instrument, global_seq, 'm', id), internal_has_text(instrument, global_seq, 'k', id)) AS named{{end}} FROM fills
+  FROM events UNION ALL BY NAME SELECT *{{if .Foreign}}, id_is_text(id) AND order_text = CAST(id AS VARCHAR) AS named{{end}} FROM fills
 ), meant AS (
   SELECT id_number(id) AS order_id UNION SELECT order_id FROM {{if .Foreign}}steps{{else}}events{{end}} WHERE named
 ), since AS (
@@ -259,12 +249,7 @@ WITH events AS NOT MATERIALIZED (
 SELECT time, instrument, event, account, side, price, volume,
        if(version = 0, NULL, greatest(0, first_value(volume) OVER w - coalesce(sum(volume) FILTER (event IN ('trade', 'cancel')) OVER w, 0)))::BIGINT AS remaining,
        if(asset IS NULL, fee, NULL) AS fee, reason, global_seq, CAST(if(asset IS NULL, NULL, fee) AS DECIMAL(32, 12)) AS quote_fee, order_id
-{{- if .Foreign}},
-       -- Only now, for few rows.
-       internal_text(internal_texts(instrument, global_seq), CASE role WHEN 'm' THEN 'm' WHEN 't' THEN 'k' ELSE 'o' END) AS order_text, quantity,
-       if(role IS NULL, NULL, internal_fee_asset(internal_fees(instrument, global_seq), role)) AS fee_asset,
-       if(event = 'bust', -internal_fee_amount(internal_fees(instrument, global_seq), role, -fee), internal_fee_amount(internal_fees(instrument, global_seq), role, fee)) AS fee_amount
-{{- end}}
+{{- if .Foreign}}, order_text, quantity, fee_asset, fee_amount{{end}}
 FROM since WINDOW w AS (PARTITION BY instrument, order_id, version ORDER BY global_seq)
 QUALIFY order_id = id_number(id) OR bool_or(named) OVER (PARTITION BY instrument, order_id, life) ORDER BY order_id, instrument, global_seq;
 
@@ -281,16 +266,16 @@ WITH days AS (
   SELECT l.instrument, min(t.global_seq) AS since FROM left_list l JOIN terms t ON t.instrument = l.instrument AND t.global_seq > l.global_seq
   GROUP BY l.instrument, l.global_seq
 ), own AS (
-  SELECT u.*, since FROM {{.Stored "account_updates"}} u ASOF LEFT JOIN listed_again a ON u.instrument = a.instrument AND u.global_seq >= a.since WHERE account = CAST(id AS UBIGINT)
+  SELECT u.*, since FROM temp.main.account_updates u ASOF LEFT JOIN listed_again a ON u.instrument = a.instrument AND u.global_seq >= a.since WHERE account = CAST(id AS UBIGINT)
 ), updates AS (
   SELECT day, instrument, since, global_seq, balance, realised, fees FROM own ASOF LEFT JOIN days ON own.time <= days.ends
 ), moves AS (
-  SELECT day, event, amount, global_seq, balance FROM {{.Stored "cash_movements"}} c ASOF LEFT JOIN days ON c.time <= days.ends
+  SELECT day, event, amount, global_seq, balance FROM temp.main.cash_movements c ASOF LEFT JOIN days ON c.time <= days.ends
   WHERE account = CAST(id AS UBIGINT) AND account <> 0
   UNION ALL
   SELECT day, 'adjustment', amount, global_seq, balance FROM adjustments a ASOF LEFT JOIN days ON a.time <= days.ends WHERE account = CAST(id AS UBIGINT)
 ), undone AS (
-  SELECT day, count(*) AS busted_trades FROM {{.Stored "busts"}} b ASOF LEFT JOIN days ON b.time <= days.ends WHERE maker_account = CAST(id AS UBIGINT) OR taker_account = CAST(id AS UBIGINT) GROUP BY day
+  SELECT day, count(*) AS busted_trades FROM temp.main.busts b ASOF LEFT JOIN days ON b.time <= days.ends WHERE maker_account = CAST(id AS UBIGINT) OR taker_account = CAST(id AS UBIGINT) GROUP BY day
 ), ends AS (
   SELECT day, instrument, since, arg_max(realised, global_seq) AS realised, arg_max(fees, global_seq) AS fees, max(global_seq) AS through FROM updates GROUP BY day, instrument, since
 ), steps AS (

@@ -46,13 +46,13 @@ func (w *window) moveTo(ctx context.Context, at *Pinned, query string, args ...*
 }
 
 // see replaces the cuts that the connection sees.
-func (w *window) see(ctx context.Context, cuts []*cut) {
+func (w *window) see(ctx context.Context, cuts []*cut) []*reading {
 	w.letGo()
 	for _, c := range cuts {
 		c.hold()
 	}
 	w.seen = cuts
-	w.resetReadings(ctx, false)
+	return w.resetReadings(ctx, false)
 }
 
 func (w *window) letGo() {

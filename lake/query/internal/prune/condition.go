@@ -31,7 +31,9 @@ type Context struct {
 // Condition selects rows. The zero value selects all. It is not goroutine-safe.
 type Condition struct {
 	// SQL is true for at least the selected rows. It is empty for all rows.
-	SQL      string
+	SQL string
+	// Top is set if the plan reads the table once, and needs only its first rows in some order.
+	Top      Top
 	excludes func(File) bool
 }
 
@@ -39,7 +41,7 @@ type Condition struct {
 func (c Condition) Excludes(f File) bool { return c.excludes != nil && c.excludes(f) }
 
 func allOf(parts ...Condition) Condition {
-	return Condition{join(parts, " AND "), func(f File) bool {
+	return Condition{SQL: join(parts, " AND "), excludes: func(f File) bool {
 		return slices.ContainsFunc(parts, func(c Condition) bool { return c.Excludes(f) })
 	}}
 }
@@ -130,8 +132,8 @@ func (c Context) compare(e *expression, op string, constant value) Condition {
 	}
 	if text, ok := constant.text(); ok && e.column != "" && !strings.Contains(text, "\x00") {
 		return Condition{
-			fmt.Sprintf(`"%s" %s '%s'`, e.column, op, strings.ReplaceAll(text, "'", "''")),
-			excluder(func(f File) (string, string, bool) { return f.TextRange(e.column) }, op, text),
+			SQL:      fmt.Sprintf(`"%s" %s '%s'`, e.column, op, strings.ReplaceAll(text, "'", "''")),
+			excludes: excluder(func(f File) (string, string, bool) { return f.TextRange(e.column) }, op, text),
 		}
 	}
 	var n int64

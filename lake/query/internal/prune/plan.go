@@ -18,6 +18,11 @@ type operator struct {
 	SortedMap     *[]int `json:"projections"` // the same of a sort
 	KeepsAll      bool   `json:"setop_all"`   // of a union
 
+	// Of a sort with a limit:
+	Orders []order         `json:"orders"`
+	Limit  json.RawMessage `json:"limit"`
+	Offset json.RawMessage `json:"offset"`
+
 	// Of a join:
 	Join       string `json:"join_type"`
 	LeftMap    *[]int `json:"left_projection_map"`
@@ -119,6 +124,8 @@ type scan struct {
 	table   string
 	output  []*expression
 	filters []*expression
+	isWhole bool // each of its rows reaches the operator that walk has come to
+	top     Top
 }
 
 // Read returns, by table, a condition that holds for every row that a plan needs. function is the table function that
@@ -132,13 +139,18 @@ func Read(plan []byte, function string, c Context) map[string]Condition {
 	}
 	var scans []*scan
 	parsed.Plans[0].walk(function, &scans)
-	byTable := make(map[string][]Condition)
+	byTable, tops := make(map[string][]Condition), make(map[string]Top)
 	for _, s := range scans {
 		byTable[s.table] = append(byTable[s.table], allOf(c.conditions(s.filters)...))
+		tops[s.table] = s.top
 	}
 	needed := make(map[string]Condition)
 	for table, each := range byTable {
-		needed[table] = anyOf(each...)
+		all := anyOf(each...)
+		if len(each) == 1 {
+			all.Top = tops[table]
+		}
+		needed[table] = all
 	}
 	return needed
 }
@@ -154,6 +166,7 @@ func (o *operator) walk(function string, all *[]*scan) (passed []*scan) {
 			if in := o.membership(s.output); in != nil && o.Join == "SEMI" {
 				s.filters = append(s.filters, in)
 			}
+			s.top, s.isWhole = o.top(s), s.isWhole && o.keepsRows()
 			if s.output = o.passOn(side, s.output); s.output != nil {
 				passed = append(passed, s)
 			}
@@ -227,7 +240,7 @@ func (o *operator) leftColumns() int {
 }
 
 func (o *operator) scan() *scan {
-	s := &scan{}
+	s := &scan{isWhole: true}
 	s.table, _ = o.Parameters[0].text()
 	for _, c := range o.Columns {
 		e := &expression{}

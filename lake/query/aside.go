@@ -1,0 +1,59 @@
+package query
+
+import (
+	"context"
+
+	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
+)
+
+// aside is a connection on which the engine itself reads rows of a cut, without their derived columns, while a statement
+// waits for the result.
+type aside struct {
+	*Conn
+	reading *reading
+}
+
+// openAside opens a connection, which the caller ends with disconnect.
+func (c *cut) openAside(ctx context.Context) (*aside, error) {
+	conn, err := c.of.engine.connectBare()
+	if err != nil {
+		return nil, err
+	}
+	a := &aside{Conn: conn, reading: conn.see(ctx, []*cut{c})[0]}
+	a.reading.needed, a.reading.underived = make(map[*tables.Table]selection), true
+	return a, nil
+}
+
+// rows returns the query for a table's rows in some files of the lake, and from the shards. It replaces the table's last such query.
+func (a *aside) rows(t *tables.Table, files []warehouse.File) string {
+	a.reading.needed[t] = a.reading.place(selection{scanned: files})
+	return a.reading.source(t).query(a.keyOf(a.reading.cut))
+}
+
+func (a *aside) eachRow(query string, yield func(columns []Vector, row int)) error {
+	result, err := a.stream(a.reading.ctx, query)
+	if err != nil {
+		return err
+	}
+	defer result.Close()
+	for {
+		vectors, rows, err := result.Next()
+		if err != nil || rows == 0 {
+			return err
+		}
+		for row := range rows {
+			yield(vectors, row)
+		}
+	}
+}
+
+// filesBetween returns the lake's files that may have a table's rows with a global_seq from first to last.
+func (c *cut) filesBetween(t *tables.Table, first, last uint64) (files []warehouse.File) {
+	for _, f := range c.lake[t] {
+		if f.Last >= first && f.First <= last {
+			files = append(files, f)
+		}
+	}
+	return files
+}

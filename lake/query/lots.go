@@ -1,0 +1,159 @@
+package query
+
+// Another engine states the assets and the lot of each instrument, perhaps after its first trades. The rows that were
+// finished before then lack them.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	bindings "github.com/duckdb/duckdb-go-bindings"
+
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
+)
+
+// lots is what had been stated when a cut was taken. It does not change.
+type lots struct {
+	byInstrument map[string]tables.Lot
+	unfinished   map[string]bool // by URL, the lake's files whose derived columns must not be used
+	err          error           // a damaged file has left byInstrument incomplete
+}
+
+// lotsState is what a cluster has learnt of the lots of one history.
+type lotsState struct {
+	reader   warehouse.LotsReader
+	lakeID   string
+	history  lineage.Name
+	complete uint64    // of the lake that was read last
+	loaded   time.Time // lakeState.loaded of that lake
+	err      error     // see lots
+	now      *lots     // nil if the reader may know more
+}
+
+// history returns the name of the history that the cluster has read.
+func (cl *cluster) history() lineage.Name {
+	if f := cl.live.follower; f != nil && f.History() != "" {
+		return f.History()
+	}
+	return cl.lake.history
+}
+
+// refreshLots reads the lots that the lake has gained.
+func (cl *cluster) refreshLots(ctx context.Context) error {
+	s := cl.lots
+	isOtherLake := s.lakeID != cl.lake.id || s.complete > cl.lake.complete
+	if isOtherLake {
+		s = cl.forgetLots()
+	}
+	isForeign := cl.lake.facts != nil && cl.lake.facts.foreign
+	if !isForeign || s.loaded.Equal(cl.lake.loaded) {
+		return nil
+	}
+	err := s.reader.Read(ctx, cl.lake.complete, cl.lake.files[tables.TermsTable], cl.lake.files[tables.OrderNames], cl.readFile)
+	mayPass := ctx.Err() != nil || cl.remote && !errors.As(err, new(warehouse.Damage))
+	if err != nil && mayPass {
+		return err
+	}
+	if err == nil && s.err != nil { // the rows from the shards were finished without some lots
+		cl.dropLive()
+	}
+	s.complete, s.loaded, s.err, s.now = cl.lake.complete, cl.lake.loaded, err, nil
+	return nil
+}
+
+// forgetLots begins anew, and drops the rows that were finished with the old lots.
+func (cl *cluster) forgetLots() *lotsState {
+	cl.lots = &lotsState{lakeID: cl.lake.id}
+	cl.dropLive()
+	return cl.lots
+}
+
+// confirmLots reports whether the rows from the shards have the right lots. If not, it drops them.
+func (cl *cluster) confirmLots() bool {
+	history := cl.history()
+	if known := cl.lots.history; known != "" && known != history { // the record that stated a lot may be lost
+		cl.forgetLots()
+		return false
+	}
+	cl.lots.history = history
+	late := cl.lots.reader.Lots.Late()
+	if slices.ContainsFunc(cl.live.files, func(f *ownFile) bool { return f.finished < late }) {
+		cl.dropLive()
+		return false
+	}
+	return true
+}
+
+// finishLive finishes the batch of rows from the shards, and returns ownFile.finished for its files.
+func (cl *cluster) finishLive() uint64 {
+	l, known := &cl.live, cmp.Or(cl.lake.facts, cl.live.facts)
+	if l.batch.Records > 0 && (known.foreign || l.facts.foreign) {
+		l.batch.Finish(cmp.Or(known.currency, l.facts.currency), &cl.lots.reader.Lots)
+	}
+	return max(l.batch.Through, cl.lots.reader.Lots.Late())
+}
+
+// currentLots returns the lots for a new cut.
+func (cl *cluster) currentLots() *lots {
+	s := cl.lots
+	if s.now != nil {
+		return s.now
+	}
+	s.now = &lots{byInstrument: make(map[string]tables.Lot), unfinished: make(map[string]bool), err: s.err}
+	for _, lot := range s.reader.Lots.All() {
+		s.now.byInstrument[lot.Instrument] = lot
+	}
+	if cl.lake.facts == nil || !cl.lake.facts.foreign {
+		return s.now
+	}
+	for t := range derivedColumns {
+		for _, f := range cl.lake.files[t] {
+			if !f.IsFinished(&s.reader.Lots) {
+				s.now.unfinished[f.Path] = true
+			}
+		}
+	}
+	return s.now
+}
+
+// statedTerms is the SQL function (instrument, 'base' or 'quote' or 'lot', key of a window). It is null for a term
+// that was not stated.
+func (e *Engine) statedTerms(arguments []Vector, rows int, out bindings.Vector) error {
+	names, terms, results := &arguments[0], &arguments[1], writable(out)
+	r, err := e.readingIn(&arguments[2], rows)
+	if err != nil {
+		return err
+	}
+	if err := r.cut.lots.err; err != nil {
+		return unreadableLots(err)
+	}
+	for row := range rows {
+		text := ""
+		if !names.Null(row) && !terms.Null(row) {
+			text = termOf(r.cut.lots.byInstrument[string(names.Bytes(row))], string(terms.Bytes(row)))
+		}
+		if text == "" {
+			results.setNull(row)
+			continue
+		}
+		bindings.VectorAssignStringElement(out, bindings.IdxT(row), text)
+	}
+	return nil
+}
+
+func termOf(lot tables.Lot, term string) string {
+	switch term {
+	case "base":
+		return lot.Base
+	case "quote":
+		return lot.Quote
+	}
+	return lot.Size
+}
+
+func unreadableLots(why error) error { return unreadable(tables.TermsTable, why) }

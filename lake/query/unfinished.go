@@ -1,0 +1,165 @@
+package query
+
+// An earlier release has stored another engine's texts and fees only as rows of other tables. Until the exporter has
+// finished such a file, a join gives its events their derived columns.
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+const (
+	// joinRows is about how many events are joined at a time, because DuckDB cannot spill the texts that it assembles.
+	joinRows = 1 << 16
+	// joinsAtOnce bounds the joins of one scan.
+	joinsAtOnce = 2
+	// detailDistanceMax bounds how many records lie between an event and its details. The writer adds at most 20.
+	detailDistanceMax = 128
+)
+
+// topicClientText stands for the text of a client order id, which is no note, and comes just before its event.
+const topicClientText = '#'
+
+var topicsOfColumns = map[string]record.Topic{
+	"trade_text": record.TopicTradeText, "order_text": record.TopicOrderText, "client_order_text": topicClientText,
+	"maker_order_text": record.TopicMakerOrderText, "taker_order_text": record.TopicTakerOrderText,
+	"account_text": record.TopicAccountText, "maker_account_text": record.TopicMakerAccountText, "taker_account_text": record.TopicTakerAccountText,
+	"reference_text": record.TopicReferenceText, "reason": record.TopicCause, "for_instrument": record.TopicInstrument, "data": record.TopicData,
+}
+
+// join is the query for the events of one part of an unfinished file.
+type join struct {
+	*aside
+	part        part
+	texts, fees []string // the aggregates of the details that are needed
+	topics      []string // of those texts
+	lots, units bool
+}
+
+// joined returns a query for the rows of events, with some derived columns. events has the rows of a part.
+func (a *aside) joined(p part, events string, derived []string) string {
+	j, columns := join{aside: a, part: p}, []string{"e.*"}
+	for _, name := range derived {
+		columns = append(columns, j.value(name)+` AS "`+name+`"`)
+	}
+	return fmt.Sprintf("WITH e AS MATERIALIZED (%s) SELECT %s FROM e%s", events, strings.Join(columns, ", "), j.textsJoin()+j.feesJoin()+j.lotsJoin()+j.unitsJoin())
+}
+
+// value returns the expression of a derived column, and notes what it needs.
+func (j *join) value(name string) string {
+	if topic, isText := topicsOfColumns[name]; isText {
+		j.topics = append(j.topics, string(rune(topic)))
+		j.texts = append(j.texts, fmt.Sprintf(`string_agg(place || piece, chr(0)) FILTER (topic = '%c') AS "%s"`, topic, name))
+		if topic == record.TopicData {
+			return "from_base64(" + assembled("texts.data") + ")"
+		}
+		return assembled(`texts."` + name + `"`)
+	}
+	if side, what, isFee := strings.Cut(name, "_fee_"); isFee {
+		j.fees = append(j.fees, fmt.Sprintf("any_value(%s) FILTER (event = '%s-fee') AS %s", what, side, name))
+		if what == "asset" {
+			return fmt.Sprintf("coalesce(fees.%s, %s)", name, quote(j.reading.cut.facts.currency))
+		}
+		return fmt.Sprintf("coalesce(fees.%s, CAST(%s_fee AS DECIMAL(38, %d)))", name, side, record.AssetDecimalsMax)
+	}
+	switch name {
+	case "old_price":
+		j.units = true
+		return "if(event = 'amend', coalesce(old_price_ticks, 0), NULL) * coalesce(list_min([u.unit FOR u IN units IF u.seq < e.seq]), first_tick)"
+	case "quantity":
+		j.lots = true
+		return "try(CAST(volume AS DECIMAL(26, 0)) * lots.lot)"
+	}
+	j.lots = true
+	return "lots." + name
+}
+
+// assembled returns the text of some pieces. They come in any order, with zeros between them, and each begins with a
+// character for its place. An ordered aggregate would take ten times as long.
+func assembled(pieces string) string {
+	return fmt.Sprintf("if(contains(%[1]s, chr(0)), array_to_string([p[2:] FOR p IN list_sort(string_split(%[1]s, chr(0)))], ''), %[1]s[2:])", pieces)
+}
+
+// details returns the rows of a table that lie beside the events.
+func (j *join) details(t *tables.Table) string {
+	first, last := max(j.part.first, 1)-1, j.part.last+detailDistanceMax
+	return fmt.Sprintf("(FROM (%s) WHERE global_seq BETWEEN %d AND %d)", j.rows(t, j.reading.cut.filesBetween(t, first, last)), first, last)
+}
+
+func (j *join) textsJoin() string {
+	if len(j.texts) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(` LEFT JOIN (SELECT noted, %s FROM (
+		SELECT if(order_id = 0, client_order_id >> 32, -1) AS distance, global_seq - distance AS noted, chr(CAST(least(distance, %d) + 2 AS INTEGER)) AS place,
+		       if(order_id = 0, left(client_order_text, 1), '%c') AS topic, if(order_id = 0, substr(client_order_text, 2), client_order_text) AS piece FROM %s
+		) WHERE topic IN %s AND noted IN (SELECT global_seq FROM e) GROUP BY noted) texts ON noted = e.global_seq`,
+		strings.Join(j.texts, ", "), detailDistanceMax, topicClientText, j.details(tables.OrderNames), list(j.topics))
+}
+
+func (j *join) feesJoin() string {
+	if len(j.fees) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(` LEFT JOIN (SELECT event_global_seq, %s FROM %s WHERE event_global_seq IN (SELECT global_seq FROM e) GROUP BY event_global_seq) fees
+		ON fees.event_global_seq = e.global_seq`, strings.Join(j.fees, ", "), j.details(tables.AssetEntries))
+}
+
+func (j *join) lotsJoin() string {
+	if !j.lots {
+		return ""
+	}
+	return fmt.Sprintf(` LEFT JOIN (SELECT instrument, internal_stated(instrument, 'base', %[1]s) AS base, internal_stated(instrument, 'quote', %[1]s) AS quote,
+		CAST(internal_stated(instrument, 'lot', %[1]s) AS DECIMAL(20, 12)) AS lot FROM e GROUP BY instrument) lots ON lots.instrument = e.instrument`, quote(j.keyOf(j.reading.cut)))
+}
+
+// unitsJoin adds what ticks count: the first tick, or the finest unit that was stated before them. A transaction repeats
+// its unit, so the units of the same time are enough.
+func (j *join) unitsJoin() string {
+	if !j.units {
+		return ""
+	}
+	lake := j.reading.cut.lake
+	first, last, timed := j.part.file.Range("time")
+	units := slices.DeleteFunc(slices.Clone(lake[tables.PriceUnits]), func(f warehouse.File) bool {
+		low, high, known := f.Range("time")
+		isOutside := high < first || low > last
+		return timed && known && isOutside
+	})
+	return fmt.Sprintf(` LEFT JOIN (SELECT instrument, any_value(tick_size) AS first_tick FROM (%s) WHERE seq = 1 GROUP BY instrument) ticks ON ticks.instrument = e.instrument
+		LEFT JOIN (SELECT time, instrument, list({'seq': seq, 'unit': unit}) AS units FROM (
+			SELECT time, instrument, unit, min(seq) AS seq FROM (%s) WHERE time IN (SELECT time FROM e WHERE event = 'amend') GROUP BY ALL
+		) GROUP BY time, instrument) stated ON stated.time = e.time AND stated.instrument = e.instrument`,
+		j.rows(tables.TermsTable, lake[tables.TermsTable]), j.rows(tables.PriceUnits, units))
+}
+
+// derivedIn returns the derived columns of a table that a text may name. It must put all names in double quotes.
+func derivedIn(t *tables.Table, text string) []string {
+	return slices.DeleteFunc(slices.Clone(derivedColumns[t]), func(name string) bool { return !strings.Contains(text, `"`+name+`"`) })
+}
+
+// split divides a part into some of about joinRows rows.
+func (p part) split() (parts []part) {
+	count := uint64(p.file.Rows/joinRows + 1)
+	step := (p.last-min(p.first, p.last))/count + 1
+	for first := p.first; first <= p.last; first += step {
+		parts = append(parts, part{file: p.file, first: first, last: min(first+step-1, p.last), rows: p.rows / int64(count)})
+	}
+	return parts
+}
+
+// unfinishedRows returns the query for a part's rows that meet the scan's conditions, with the derived columns that it needs.
+func (s *scan) unfinishedRows(a *aside, p part) string {
+	where, released := cmp.Or(s.where, "true"), columnsOf[s.table]
+	events := s.storedRows(p, released, where)
+	if compared := derivedIn(s.table, where); len(compared) > 0 { // only the rows that pass get the other columns
+		events = fmt.Sprintf("SELECT %s FROM (%s) WHERE %s", nameList(released), a.joined(p, s.storedRows(p, released, "true"), compared), where)
+	}
+	return a.joined(p, events, s.derived)
+}
