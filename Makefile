@@ -38,7 +38,7 @@ STAMP      = -X github.com/countinghouse/countinghouse/version.Build=$(GIT_DESC)
 LDFLAGS    = -ldflags "-w $(STAMP)"
 
 .DEFAULT_GOAL := help
-.PHONY: help demo playground browser ccxt fix own-engine python test test-all test-ci test-rest test-hard kube check chart helm generate bench bench-quick build lake images lake-image release test-arm64 e2e e2e-long kind-up kind-down fuzz clean
+.PHONY: help demo playground browser ccxt fix own-engine python trino test test-all test-ci test-rest test-hard kube check chart helm generate bench bench-quick build lake images lake-image release test-arm64 e2e e2e-long kind-up kind-down fuzz clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -85,6 +85,10 @@ python: build lake ## Python's SQL drivers, pandas, pyiceberg, Polars and the ex
 	ruff format --check $(RUFF)
 	cd examples/python && MYPYPATH=$(STUBS) mypy --strict --cache-dir=$(STUBS)/.mypy example.py
 	BIN=$(abspath $(BIN)) PYTHONPATH=$(STUBS) PYTHONDONTWRITEBYTECODE=1 pytest -q -p no:cacheprovider lake/readers/python
+
+trino: build lake ## a real Trino gives the answers of our SQL, also after it has compacted the lake (needs python3 and conda-forge's trino-server)
+	@command -v trino-server >/dev/null || { echo "activate an environment with conda-forge's trino-server" >&2; exit 1; }
+	python3 lake/readers/python/trino.py $(BIN) trino-server
 
 fix: build $(BIN)/fix-trade gateways/fix/jspurefix/node_modules/.package-lock.json ## trade on a playground with the libraries QuickFIX/C++ and jspurefix (needs g++, libquickfix-dev, node and npm)
 	cd gateways/fix && node --test clients.test.mjs
