@@ -3,15 +3,18 @@ package export
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"math/big"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/apache/iceberg-go"
 	"github.com/parquet-go/parquet-go"
@@ -22,6 +25,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/lake/warehouse/s3test"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 )
@@ -45,11 +49,15 @@ var number = ch.MustDecimal
 
 func newEngine(t *testing.T) *engine {
 	t.Parallel()
+	return engineWith(t, t.TempDir())
+}
+
+func engineWith(t *testing.T, lake string) *engine {
 	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Currency: "USD", MinorUnit: number("0.01")}))
 	t.Cleanup(func() { w.Close() })
 	shards := must(client.New(must((&mapfile.File{Path: w.Shards()}).Read()), client.Options{}))
 	t.Cleanup(func() { shards.Close() })
-	return &engine{t, w, shards, openLake(t, t.TempDir())}
+	return &engine{t, w, shards, openLake(t, lake)}
 }
 
 func (e *engine) list(p ch.Pair) { must(0, e.writer.ListPairs(e.Context(), p)) }
@@ -355,4 +363,77 @@ func TestAWrongDerivedColumnIsFoundAndMended(t *testing.T) {
 		e.expectUnfinished(0)
 	}
 	e.expect("after the repair", want)
+}
+
+func TestFinishingMayBeKilledAfterAnyWrite(t *testing.T) {
+	server := s3test.Memory(t)
+	proxy := s3test.NewProxy(t, server)
+	must(0, server.MakeBucket("lake"))
+	s3test.Use(t, proxy.URL)
+	t.Setenv("AWS_MAX_ATTEMPTS", "1")
+	e := engineWith(t, "s3://lake/history")
+	e.list(ch.Pair{Instrument: "A", Tick: number("5")})
+	want := e.publishTexts(10)
+	e.export()
+	records := slices.Collect(maps.Values(content(t, e.lake)))
+	for write, wasKilled := 1, true; wasKilled; write++ {
+		oldlake.Unfinish(t, e.lake, nil, tables.Trades)
+		ctx, kill := context.WithCancel(t.Context())
+		proxy.Plan("lake", s3test.Plan{Fault: s3test.Last, At: write, Writes: true, Kill: kill})
+		x := New(Config{Lake: e.lake})
+		x.view.PartRecords = 10
+		err := x.FinishRows(ctx)
+		wasKilled = ctx.Err() != nil
+		kill()
+		if proxy.Release("lake") == 0 || err != nil && !wasKilled {
+			t.Fatalf("write %d was not made: %v", write, err)
+		}
+		checkContent(t, e.lake, records)
+		must(0, x.FinishRows(t.Context()))
+		e.expect(fmt.Sprint("after a kill at write ", write), map[*tables.Table][]string{tables.Trades: want})
+	}
+}
+
+// The copy's trades are newer than its terms. The engine may state another lot after the adoption.
+func TestAnAdoptedCopyHasNoLotThatWasStatedAfterItsEnd(t *testing.T) {
+	e := newEngine(t)
+	e.list(ch.Pair{Instrument: "A", Tick: number("5")})
+	e.publish(bareTrade("A", 1))
+	e.export()
+	original, _ := warehouse.LocalPath(e.lake.Root())
+	copied := t.TempDir()
+	must(0, os.CopyFS(copied, os.DirFS(original)))
+	e.list(ch.Pair{Instrument: "A", Tick: number("5"), Lot: number("2")})
+	must(e.exporter().Once(t.Context()))
+	const trades = "exchange/trades"
+	must(0, os.RemoveAll(filepath.Join(copied, trades)))
+	must(0, os.CopyFS(filepath.Join(copied, trades), os.DirFS(filepath.Join(original, trades))))
+
+	survey := must(openLake(t, copied).Survey(t.Context()))
+	e.lake = survey.Lake()
+	e.expectUnfinished(0)
+	must(survey.Adopt(t.Context(), func(string) {}))
+	e.lake = openLake(t, copied)
+	must(0, New(Config{Lake: e.lake}).FinishRows(t.Context()))
+	e.expect("in the copy", map[*tables.Table][]string{tables.Trades: {bareFees}})
+}
+
+func TestTheStatusCountsUnfinishedRows(t *testing.T) {
+	e := newEngine(t)
+	e.list(ch.Pair{Instrument: "A", Tick: number("5")})
+	e.publishTexts(3)
+	x := e.exporter()
+	x.continuous = true
+	must(x.Export(t.Context()))
+	oldlake.Unfinish(t, e.lake, nil, tables.Trades)
+	for _, step := range []struct {
+		limit time.Duration
+		left  uint64
+	}{{0, 3}, {time.Hour, 0}} {
+		x.keepFinished(t.Context(), step.limit)
+		must(x.Export(t.Context()))
+		if backup := must(e.writer.Backup(t.Context())); backup.UnfinishedRows != step.left || backup.Problem != "" {
+			t.Errorf("%+v, want %d rows", backup, step.left)
+		}
+	}
 }

@@ -69,6 +69,9 @@ func (f *File) IsFinished(lots *tables.Lots) bool {
 	return !mayLack || !lots.Outdates(uint64(through), f.Last)
 }
 
+// FileReader returns the content of a data file, as Lake.ReadFile does.
+type FileReader = func(context.Context, File) ([]byte, error)
+
 // LotsReader keeps Lots up to date with the lake of a user's engine. The zero value is ready. Read is not goroutine-safe.
 type LotsReader struct {
 	Lots tables.Lots
@@ -81,7 +84,8 @@ type LotsReader struct {
 // Read learns the statements up to the global sequence number complete. terms and names are the files of tables.TermsTable
 // and tables.OrderNames. It reads the new files of terms. Unless those are finished, it also reads the files of names that
 // have the same transactions.
-func (r *LotsReader) Read(ctx context.Context, complete uint64, terms, names []File, read func(context.Context, File) ([]byte, error)) error {
+func (r *LotsReader) Read(ctx context.Context, complete uint64, terms, names []File, read FileReader) error {
+	read = withProgress(read)
 	var listings []uint64
 	done := make(map[string]bool, len(terms))
 	for _, f := range terms {
@@ -107,7 +111,18 @@ func (r *LotsReader) Read(ctx context.Context, complete uint64, terms, names []F
 	return nil
 }
 
-func (r *LotsReader) readNotes(ctx context.Context, complete uint64, listings []uint64, names []File, read func(context.Context, File) ([]byte, error)) error {
+// withProgress makes reads from a directory count as progress, and end with their context, as those from a bucket do.
+func withProgress(read FileReader) FileReader {
+	return func(ctx context.Context, f File) ([]byte, error) {
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		defer progressOf(ctx)()
+		return read(ctx, f)
+	}
+}
+
+func (r *LotsReader) readNotes(ctx context.Context, complete uint64, listings []uint64, names []File, read FileReader) error {
 	var notes []record.Record
 	for _, f := range names {
 		if f.First > complete || !f.mayHaveStatements(listings) {
