@@ -75,6 +75,8 @@ type Engine struct {
 	zoneNames func() map[string]string
 	readings  sync.Map // the *reading of each window and cluster; see window.keyOf
 
+	statements preparedStatements
+
 	listings sync.Map // the names from Define that list tables; see lists
 	lent     sync.Map // the functions of Lend, by key
 

@@ -13,6 +13,7 @@ type reading struct {
 	ctx      context.Context
 	cut      *cut
 	needed   map[*tables.Table]selection // see selectFiles; a missing table is needed whole
+	needsAll bool                        // the statement was not planned; needed gets each table when DuckDB binds it
 	planning bool                        // the statement is only planned; see standIn
 	// underived leaves out the derived columns, and so lets DuckDB read finished and unfinished files together.
 	underived bool
@@ -36,7 +37,12 @@ func (r *reading) selected(t *tables.Table) selection {
 	if s, ok := r.needed[t]; ok {
 		return s
 	}
-	return selection{scanned: r.cut.lake[t]}
+	whole := selection{scanned: r.cut.lake[t]}
+	if r.needsAll {
+		whole = r.place(whole)
+		r.needed[t] = whole
+	}
+	return whole
 }
 
 func (e *Engine) readingOf(key string) (*reading, error) {
@@ -60,8 +66,14 @@ func (w *window) begin(ctx context.Context, query string, args ...*string) (end 
 	if !w.selects() || !mayReadRows(query) {
 		return func() {}, nil
 	}
-	// Within a transaction, now() is the same in the plan and in the query.
 	always := context.WithoutCancel(ctx)
+	if readsAllRows(query) {
+		for _, r := range w.resetReadings(ctx, false) {
+			r.needed, r.needsAll = make(map[*tables.Table]selection), true
+		}
+		return func() { w.resetReadings(always, false) }, nil
+	}
+	// Within a transaction, now() is the same in the plan and in the query.
 	end = func() {
 		_ = w.exec(always, "ROLLBACK") // it fails if the transaction has not begun
 		w.resetReadings(always, false) // the next statement is described without these files

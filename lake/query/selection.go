@@ -36,6 +36,24 @@ func mayReadRows(query string) bool {
 	return len(relationsIn(words)) > 0 || slices.ContainsFunc(words, computesName)
 }
 
+// narrowingWords are those without which a statement has no condition and no limit.
+var narrowingWords = []string{"where", "having", "qualify", "join", "limit", "fetch"}
+
+// wholeViews have no conditions of their own that could exclude a file.
+var wholeViews = []string{"standing_trades", "bars", "daily_bars"}
+
+// readsAllRows reports whether a query needs all files of its tables, so that a plan would be in vain.
+func readsAllRows(query string) bool {
+	words := wordsOf(query)
+	for name := range relationsIn(words) {
+		isTable := slices.ContainsFunc(tables.All, func(t *tables.Table) bool { return t.Name == name })
+		if !isTable && !slices.Contains(wholeViews, strings.TrimPrefix(name, constantPrefix)) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(words, func(word string) bool { return slices.Contains(narrowingWords, word) })
+}
+
 func (c *cut) isLarge() bool {
 	for _, files := range c.lake {
 		if len(files) > fewFiles || rowsIn(files) > fewRows {
@@ -62,7 +80,7 @@ type selection struct {
 }
 
 // selectionOf returns the files that a condition leaves, as scanned ones.
-func selectionOf(files []warehouse.File, c prune.Condition) selection {
+func (r *reading) selectionOf(files []warehouse.File, c prune.Condition) selection {
 	s := selection{where: c.SQL}
 	first, last, timed := timesIn(files)
 	if timed {
@@ -78,9 +96,11 @@ func selectionOf(files []warehouse.File, c prune.Condition) selection {
 		if timed && isOutside { // quicker than Excludes
 			continue
 		}
-		if !c.Excludes(&files[i]) {
+		probed := &probedFile{File: &files[i], cut: r.cut}
+		if !c.Excludes(probed) {
 			s.scanned = append(s.scanned, files[i])
 		}
+		probed.close()
 	}
 	return s
 }
@@ -114,7 +134,7 @@ func (w *window) selectFiles(ctx context.Context, query string) error {
 		for t, files := range r.cut.lake {
 			c, isRead := conditions[r.cut.of.prefix+t.Name]
 			if isRead || conditions == nil {
-				s := selectionOf(files, c)
+				s := r.selectionOf(files, c)
 				s.scanned = r.cut.leading(s.scanned, c.Top)
 				r.needed[t] = r.place(s)
 			}
@@ -212,5 +232,5 @@ func (s *source) standIn() string {
 		fmt.Fprintf(&names, `, "%s"`, column.Name)
 	}
 	table := quote(s.reading.cut.of.prefix + s.table.Name)
-	return fmt.Sprintf("SELECT * EXCLUDE (source) FROM %s(%s%s, num_rows := 1000000000) t(source%s)", standIn, table, &nulls, &names)
+	return fmt.Sprintf("FROM %s(%s%s, num_rows := 1000000000) t(source%s)", standIn, table, &nulls, &names)
 }

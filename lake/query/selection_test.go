@@ -9,6 +9,7 @@ import (
 
 	ch "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/lake/export"
+	"github.com/countinghouse/countinghouse/lake/internal/oldlake"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -65,4 +66,43 @@ func TestAQueryOpensOnlyItsFilesOfADirectory(t *testing.T) {
 	if _, err := openEngine(t, Config{Lake: lake}).Query(t.Context(), ids+"true"); !strings.Contains(fmt.Sprint(err), "time_day=2020-03-01") {
 		t.Errorf("a query that needs a damaged file: %v", err)
 	}
+}
+
+// The bounds of every file include all ids, so only their filters tell them apart.
+func TestAnOrdersFillsNeedOnlyTheirFiles(t *testing.T) {
+	t.Parallel()
+	m := openMarket(t)
+	for day := range 14 {
+		var trades []ch.Entry
+		for _, order := range []int{10, 20 + day, 99} {
+			trade := tradeOf(uint64(day+1), 1)
+			trade.MakerOrderID, trade.MakerOrderText = uint64(order), fmt.Sprint("o", order)
+			trade.TakerOrderID, trade.TakerOrderText = uint64(order+1), fmt.Sprint("o", order+1)
+			trades = append(trades, trade)
+		}
+		m.publish(24*day, trades...)
+		if day%7 == 6 {
+			m.export()
+		}
+	}
+	c := connectTo(t, Config{Lake: m.lake})
+	check := func(condition string, wantFiles int) {
+		t.Helper()
+		query := "select trade_id from trades where " + condition + " order by 1"
+		if got := answer(t, c, query); got != "5; 6" {
+			t.Errorf("%s: %s", query, got)
+		}
+		r := run(t, t.Context(), c, query)
+		defer r.Close()
+		s := must(c.engine.readingOf(c.key)).selected(tables.Trades)
+		if got := len(s.inPlace) + len(s.scanned); got != wantFiles {
+			t.Errorf("%s reads %d files, want %d", query, got, wantFiles)
+		}
+	}
+	const byText = "maker_order_text = 'o25' or taker_order_text = 'o25'"
+	check(byText, 2)
+	check("maker_order_id = 25 or taker_order_id = 25", 2)
+	oldlake.Unfinish(t, m.lake, nil, tables.All...)
+	c = connectTo(t, Config{Lake: m.lake})
+	check(byText, 14)
 }

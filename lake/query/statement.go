@@ -47,9 +47,25 @@ func (c *Conn) Prepare(ctx context.Context, text string, types []string) (*State
 		return nil, ErrLong
 	}
 	if c.engine.Clusters != nil {
-		return c.prepareCommon(ctx, func() (*Statement, error) { return c.prepare(ctx, text, types) })
+		return c.prepareCommon(ctx, func() (*Statement, error) { return c.prepareOnce(ctx, text, types) })
 	}
-	return c.prepare(ctx, text, types)
+	if _, err := c.describer(ctx, ""); err != nil { // preparedKey needs a cut
+		return nil, err
+	}
+	return c.prepareOnce(ctx, text, types)
+}
+
+// prepareOnce is prepare, unless the engine remembers the result.
+func (c *Conn) prepareOnce(ctx context.Context, text string, types []string) (*Statement, error) {
+	key := c.preparedKey(text, types)
+	if s := c.engine.statements.find(key); s != nil {
+		return s, nil
+	}
+	s, err := c.prepare(ctx, text, types)
+	if err == nil && key == c.preparedKey(text, types) { // another statement may have read a cluster meanwhile
+		c.engine.statements.keep(key, s)
+	}
+	return s, err
 }
 
 // describer returns the connection that describes a query, on which all that the query names is defined.

@@ -72,7 +72,7 @@ func (w *window) table(t *tables.Table, c *cut) *definition {
 		message := quote(unreadable(t, reason(c.of.paths(c.lake[t]), err)).Error())
 		return as(fmt.Sprintf("SELECT e.* FROM (SELECT 1) LEFT JOIN (%s) e ON false WHERE error(%s) IS NULL", none, message))
 	}
-	return &definition{text: as(selectFrom + "(" + rows + ")"), form: c.form, failing: failing}
+	return &definition{text: as(selectFrom + rows), form: c.form, failing: failing}
 }
 
 // withoutRows returns a cut with the same columns.
@@ -102,7 +102,7 @@ func reason(files []string, err error) error {
 	return errors.New(first)
 }
 
-// rowsOf returns the query for the stored rows of a table: from the lake's files up to
+// rowsOf returns the stored rows of a table, for FROM: from the lake's files up to
 // c.complete, from the shards after it. It returns "" if there is no file.
 func (w *window) rowsOf(t *tables.Table, c *cut) string {
 	lake := c.lake[t]
@@ -110,13 +110,13 @@ func (w *window) rowsOf(t *tables.Table, c *cut) string {
 	case len(lake) == 0 && len(c.livePaths(t)) == 0:
 		return ""
 	case w.selects():
-		return fmt.Sprintf("SELECT * FROM query(%s(%s, %s))", rowsFunction, quote(t.Name), quote(w.keyOf(c)))
+		return fmt.Sprintf("query(%s(%s, %s))", rowsFunction, quote(t.Name), quote(w.keyOf(c)))
 	}
 	columns := c.storedColumns(t)
 	if len(lake) == 0 {
-		return c.withLiveRows(t, columns)
+		return "(" + c.withLiveRows(t, columns) + ")"
 	}
-	return c.withLiveRows(t, columns, c.rowsInPlace(t, columns, lake))
+	return "(" + c.withLiveRows(t, columns, c.rowsInPlace(t, columns, lake)) + ")"
 }
 
 // rowsInPlace returns the query for some files of a lake in a directory. It ends with a condition.

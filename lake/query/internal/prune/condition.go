@@ -18,6 +18,11 @@ type File interface {
 	TextRange(column string) (low, high string, known bool)
 }
 
+// Filtered is a File that may know that a column lacks a value within its bounds. The value is an int64 or a string.
+type Filtered interface {
+	Lacks(column string, value any) bool
+}
+
 // Null is the result of a rising function that stands for null.
 const Null = math.MaxInt64
 
@@ -133,7 +138,7 @@ func (c Context) compare(e *expression, op string, constant value) Condition {
 	if text, ok := constant.text(); ok && e.column != "" && !strings.Contains(text, "\x00") {
 		return Condition{
 			SQL:      fmt.Sprintf(`"%s" %s '%s'`, e.column, op, strings.ReplaceAll(text, "'", "''")),
-			excludes: excluder(func(f File) (string, string, bool) { return f.TextRange(e.column) }, op, text),
+			excludes: orLacks(excluder(func(f File) (string, string, bool) { return f.TextRange(e.column) }, op, text), e.column, op, text),
 		}
 	}
 	var n int64
@@ -145,10 +150,22 @@ func (c Context) compare(e *expression, op string, constant value) Condition {
 	case e.column == "":
 	case e.Result.ID == "BIGINT":
 		out.SQL = fmt.Sprintf(`"%s" %s %d`, e.column, op, n)
+		out.excludes = orLacks(out.excludes, e.column, op, n)
 	case e.Result.ID == typeMoment && max(n, -n) != math.MaxInt64: // which is infinity
 		out.SQL = fmt.Sprintf(`"%s" %s make_timestamptz(%d::BIGINT)`, e.column, op, n)
 	}
 	return out
+}
+
+// orLacks also excludes a Filtered file that lacks the value to which a column must be equal.
+func orLacks(excludes func(File) bool, column, op string, value any) func(File) bool {
+	if op != "=" {
+		return excludes
+	}
+	return func(f File) bool {
+		filtered, isFiltered := f.(Filtered)
+		return excludes(f) || isFiltered && filtered.Lacks(column, value)
+	}
 }
 
 // bounds returns the lowest and highest value that an expression may have in a file.
