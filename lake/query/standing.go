@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -93,58 +94,86 @@ func (c *cut) undoings(ctx context.Context) (*undoings, error) {
 	return all, nil
 }
 
-// A bust mostly follows its trade soon. So the search begins with firstFiles files before the first bust, and then
-// takes filesGrowth times as many, until each bust has a trade with its price and volume.
+// A bust mostly follows its trade soon. So the search begins with firstFiles files before each bust. It takes filesGrowth
+// times as many for the busts that have no trade with their price and volume there.
 const (
 	firstFiles  = 2
 	filesGrowth = 4
 )
 
 // findBusted returns the trades of the busts after a global sequence number.
-func (c *cut) findBusted(ctx context.Context, after uint64) ([]undoing, error) {
+func (c *cut) findBusted(ctx context.Context, after uint64) (found []undoing, err error) {
 	a, err := c.openAside(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer a.disconnect()
 	busts := fmt.Sprintf("(FROM (%s) WHERE global_seq > %d)", a.rows(tables.Busts, c.filesBetween(tables.Busts, after+1, c.complete)), after)
-	var count, first, lowestID, highestID int64
-	err = a.eachRow("SELECT count(*), min(global_seq), min(trade_id), max(trade_id) FROM "+busts+" HAVING count(*) > 0", func(v []Vector, row int) {
-		count, first, lowestID, highestID = At[int64](&v[0], row), At[int64](&v[1], row), At[int64](&v[2], row), At[int64](&v[3], row)
+	search := bustSearch{files: c.lake[tables.Trades], taken: firstFiles, open: make(map[int64]int64)}
+	err = a.eachRow("SELECT global_seq, trade_id FROM "+busts, func(v []Vector, row int) {
+		search.open[At[int64](&v[0], row)] = At[int64](&v[1], row)
 	})
-	if err != nil || count == 0 {
-		return nil, err
+	for ; err == nil && len(search.open) > 0; search.taken *= filesGrowth {
+		query := fmt.Sprintf(`SELECT b.global_seq, max(t.global_seq), coalesce(max(t.global_seq) FILTER (t.price = b.price AND t.volume = b.volume), 0)
+			FROM (%s) t JOIN %s b ON t.instrument = b.instrument AND t.trade_id = b.trade_id AND t.global_seq < b.global_seq GROUP BY b.global_seq`,
+			a.rows(tables.Trades, search.needed()), busts)
+		err = a.eachRow(query, func(v []Vector, row int) {
+			bust, latest, same := At[int64](&v[0], row), At[int64](&v[1], row), At[int64](&v[2], row)
+			_, isOpen := search.open[bust]
+			if isOpen && uint64(same) >= search.from(search.before(bust)) {
+				found = append(found, undoing{trade: cmp.Or(same, latest), bust: bust})
+				delete(search.open, bust)
+			}
+		})
+		maps.DeleteFunc(search.open, func(bust, _ int64) bool { return search.from(search.before(bust)) == 0 }) // these have no trade
 	}
-	files := slices.DeleteFunc(slices.Clone(c.lake[tables.Trades]), func(f warehouse.File) bool {
-		low, high, known := f.Range("trade_id")
-		return known && (high < lowestID || low > highestID)
-	})
-	earlier, _ := slices.BinarySearchFunc(files, uint64(first), func(f warehouse.File, seq uint64) int { return cmp.Compare(f.First, seq) })
-	for taken := firstFiles; ; taken *= filesGrowth {
-		from := uint64(0)
-		if taken < earlier {
-			from = files[earlier-taken].First
-		}
-		trades := a.rows(tables.Trades, slices.DeleteFunc(slices.Clone(files), func(f warehouse.File) bool { return f.Last < from }))
-		found, certain, err := a.matchBusts(busts, fmt.Sprintf("(FROM (%s) WHERE global_seq >= %d)", trades, from))
-		if err != nil || certain == count || from == 0 {
-			return found, err
-		}
-	}
+	return found, err
 }
 
-// matchBusts returns the trade of each bust that has one, and how many of them have the bust's price and volume.
-func (a *aside) matchBusts(busts, trades string) (found []undoing, certain int64, err error) {
-	const isSame = "t.price = b.price AND t.volume = b.volume"
-	query := fmt.Sprintf(`SELECT b.global_seq, max(t.global_seq), max(t.global_seq) FILTER (%s) FROM %s t
-		JOIN %s b ON t.instrument = b.instrument AND t.trade_id = b.trade_id AND t.global_seq < b.global_seq GROUP BY b.global_seq`, isSame, trades, busts)
-	err = a.eachRow(query, func(v []Vector, row int) {
-		u := undoing{bust: At[int64](&v[0], row), trade: At[int64](&v[1], row)}
-		if !v[2].Null(row) {
-			u.trade = At[int64](&v[2], row)
-			certain++
+// bustSearch chooses the files in which the trades of some busts are sought.
+type bustSearch struct {
+	files []warehouse.File // of trades, sorted by First
+	taken int              // how many files before each bust are read
+	open  map[int64]int64  // by global_seq, the trade ids of the busts whose trades are not known yet
+}
+
+// before returns the number of files that begin before a bust.
+func (s *bustSearch) before(bust int64) int {
+	n, _ := slices.BinarySearchFunc(s.files, uint64(bust), func(f warehouse.File, seq uint64) int { return cmp.Compare(f.First, seq) })
+	return n
+}
+
+// from returns the global_seq from which on all trades are read, for a bust with so many files before it.
+func (s *bustSearch) from(before int) uint64 {
+	if before <= s.taken {
+		return 0
+	}
+	return s.files[before-s.taken].First
+}
+
+// needed returns the files that may have the trade of an open bust.
+func (s *bustSearch) needed() (files []warehouse.File) {
+	ids := make(map[int][]int64) // by the number of files before the bust
+	for bust, id := range s.open {
+		before := s.before(bust)
+		ids[before] = append(ids[before], id)
+	}
+	isNeeded := make([]bool, len(s.files))
+	for before, some := range ids {
+		lowest, highest := slices.Min(some), slices.Max(some)
+		for i := range s.files[:before] {
+			if s.files[i].Last < s.from(before) {
+				continue
+			}
+			low, high, known := s.files[i].Range("trade_id")
+			lacksIDs := known && (high < lowest || low > highest)
+			isNeeded[i] = isNeeded[i] || !lacksIDs
 		}
-		found = append(found, u)
-	})
-	return found, certain, err
+	}
+	for i, f := range s.files {
+		if isNeeded[i] {
+			files = append(files, f)
+		}
+	}
+	return files
 }

@@ -1,12 +1,16 @@
 package query
 
 import (
+	"cmp"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	ch "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/lake/export"
+	"github.com/countinghouse/countinghouse/lake/internal/oldlake"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -88,6 +92,30 @@ func TestABustsTradeIsFoundOnce(t *testing.T) {
 	})
 }
 
+// The engine uses the id 1 on each of 14 days, and busts the trades of the second and the last day at once.
+func TestBustsNeedOnlyTheFilesBeforeThem(t *testing.T) {
+	t.Parallel()
+	m := openMarket(t)
+	for day := range 14 {
+		m.publish(24*day, tradeOf(1, 1))
+		if day%12 == 1 {
+			m.publish(24*day+1, ch.Bust(tradeOf(1, 1)))
+		}
+		if day%7 == 6 {
+			m.export()
+		}
+	}
+	isOld := false
+	oldlake.Unfinish(t, m.lake, func(warehouse.File) bool {
+		isOld = !isOld
+		return !isOld
+	}, tables.All...)
+	m.spoilTrades(3, 10)
+	expect(t, connectTo(t, Config{Lake: m.lake}), map[string]string{
+		"select day(time), taker_fee_asset from standing_trades where time < '2020-03-03' or time >= '2020-03-13' order by 1": "1 USDT; 13 USDT",
+	})
+}
+
 // Each of 14 days has two trades. A last one is reported late, for the third day.
 func TestTheFirstRowsOfAnOrderNeedOnlyTheirFiles(t *testing.T) {
 	t.Parallel()
@@ -138,4 +166,18 @@ func TestALotThatIsStatedLateCountsForAllTrades(t *testing.T) {
 	expect(t, c, want)
 	m.export()
 	expect(t, c, want)
+
+	files := must(m.lake.Files(t.Context(), tables.TermsTable))
+	first := slices.MinFunc(files, func(a, b warehouse.File) int { return cmp.Compare(a.First, b.First) })
+	oldlake.Unfinish(t, m.lake, func(f warehouse.File) bool { return f.Path == first.Path }, tables.TermsTable)
+	want["select count(*), max(lot)::float8 from terms join instruments using (instrument)"] = "2 0.5"
+	expect(t, connectTo(t, Config{Lake: m.lake}), want)
+
+	path, _ := warehouse.LocalPath(first.Path)
+	must(0, os.Truncate(path, 10))
+	damaged := connectTo(t, Config{Lake: m.lake})
+	expect(t, damaged, map[string]string{"select count(trade_text), sum(volume) from trades": "1 6"})
+	if got := firstText(t.Context(), damaged, nil, "select max(quantity)::text from trades"); !strings.Contains(got, "table terms can not be read") {
+		t.Errorf("without the lots: %s", got)
+	}
 }
