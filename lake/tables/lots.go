@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
-	"github.com/countinghouse/countinghouse/internal/writer/decimal"
+	stated "github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -75,7 +75,7 @@ func (l *Lots) Learn(r *record.Record) {
 		return
 	}
 	s := statement{name: terms.Name, base: terms.Base, quote: terms.Quote, at: r.GlobalSeq}
-	if size, err := decimal.Parse(terms.Lot); err == nil && size.Scale <= PriceDecimals {
+	if size, err := stated.Parse(terms.Lot); err == nil && size.Scale <= PriceDecimals {
 		s.size = finalPrice(size.Units, int(size.Scale))
 	}
 	l.addStatement(sym, s)
