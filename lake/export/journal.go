@@ -36,7 +36,7 @@ func (x *Exporter) noteExported(ctx context.Context) {
 	}
 	err := check(bounded)
 	if err == nil {
-		x.notBackup, err = false, lake.Note(bounded, x.batch.After, x.problem())
+		x.notBackup, err = false, lake.Note(bounded, x.batch.After, x.problem(), uint64(x.unfinished.Load()))
 	}
 	if x.continuous && errors.Is(err, custody.ErrNotBackup) {
 		custody.ReportFailure(ctx, x.Client, fmt.Errorf("lake %s: %w", x.Lake.Root(), err))
@@ -59,6 +59,9 @@ func (x *Exporter) problem() string {
 	}
 	if missing, since := x.follower.Missing(); missing > 0 && time.Since(since) > time.Minute {
 		return fmt.Sprintf("no shard has record %d, and the export cannot continue without it", missing)
+	}
+	if x.unfinishable.Load() {
+		return "the lake has all records, but some rows cannot be finished: read the exporter's log"
 	}
 	return ""
 }

@@ -13,10 +13,10 @@ type reading struct {
 	ctx      context.Context
 	cut      *cut
 	needed   map[*tables.Table]selection // see selectFiles; a missing table is needed whole
+	needsAll bool                        // the statement was not planned; needed gets each table when DuckDB binds it
 	planning bool                        // the statement is only planned; see standIn
-
-	searches  searches
-	stretches stretches
+	// underived leaves out the derived columns, and so lets DuckDB read finished and unfinished files together.
+	underived bool
 
 	*progress
 }
@@ -27,9 +27,6 @@ func (w *window) resetReadings(ctx context.Context, planning bool) (readings []*
 	w.progress.rowsDone.Store(0)
 	for _, c := range w.seen {
 		r := &reading{ctx: ctx, cut: c, planning: planning, progress: w.progress}
-		if !w.selects() {
-			r.searches.allow(0, c.complete)
-		}
 		w.engine.readings.Store(w.keyOf(c), r)
 		readings = append(readings, r)
 	}
@@ -40,7 +37,12 @@ func (r *reading) selected(t *tables.Table) selection {
 	if s, ok := r.needed[t]; ok {
 		return s
 	}
-	return selection{files: r.cut.lake[t]}
+	whole := selection{scanned: r.cut.lake[t]}
+	if r.needsAll {
+		whole = r.place(whole)
+		r.needed[t] = whole
+	}
+	return whole
 }
 
 func (e *Engine) readingOf(key string) (*reading, error) {
@@ -50,14 +52,28 @@ func (e *Engine) readingOf(key string) (*reading, error) {
 	return nil, errors.New("this function serves only the tables and views")
 }
 
+// readingIn is readingOf for the argument of an SQL function, which is the same in all rows.
+func (e *Engine) readingIn(keys *Vector, rows int) (*reading, error) {
+	if rows == 0 || keys.Null(0) {
+		return e.readingOf("")
+	}
+	return e.readingOf(string(keys.Bytes(0)))
+}
+
 // begin selects the files that a query needs. The caller then runs the query with ctx, and calls end
 // when it is over.
 func (w *window) begin(ctx context.Context, query string, args ...*string) (end func(), err error) {
 	if !w.selects() || !mayReadRows(query) {
 		return func() {}, nil
 	}
-	// Within a transaction, now() is the same in the plan and in the query.
 	always := context.WithoutCancel(ctx)
+	if readsAllRows(query) {
+		for _, r := range w.resetReadings(ctx, false) {
+			r.needed, r.needsAll = make(map[*tables.Table]selection), true
+		}
+		return func() { w.resetReadings(always, false) }, nil
+	}
+	// Within a transaction, now() is the same in the plan and in the query.
 	end = func() {
 		_ = w.exec(always, "ROLLBACK") // it fails if the transaction has not begun
 		w.resetReadings(always, false) // the next statement is described without these files

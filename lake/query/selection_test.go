@@ -9,6 +9,7 @@ import (
 
 	ch "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/lake/export"
+	"github.com/countinghouse/countinghouse/lake/internal/oldlake"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -23,7 +24,6 @@ func TestAQueryOpensOnlyItsFilesOfADirectory(t *testing.T) {
 	shards := must(client.New(must((&mapfile.File{Path: w.Shards()}).Read()), client.Options{}))
 	defer shards.Close()
 	lake := must(warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{}))
-	march := time.Date(2020, 3, 1, 0, 0, 0, 0, time.UTC)
 	for id := uint64(1); id <= 31*24; id++ {
 		trade := ch.Trade{Instrument: "A", ID: id, IDText: fmt.Sprint("t", id), Price: ch.MustDecimal("5"), Volume: 1, TakerSide: ch.Buy}
 		must(0, w.PublishAt(id, march.Add(time.Duration(id-1)*time.Hour), trade))
@@ -50,8 +50,8 @@ func TestAQueryOpensOnlyItsFilesOfADirectory(t *testing.T) {
 	}
 	const ids = "select min(trade_id), count(*) from trades where "
 	check("1 744", ids+"true")
-	spoilFirstDays(tables.Trades)
 	check("460 2", ids+"trade_text in ('t460', 't744')")
+	spoilFirstDays(tables.Trades)
 	spoilFirstDays(tables.OrderNames)
 	check("169 24", ids+"time >= '2020-03-08' and time < '2020-03-09'")
 	check("457 25", ids+"time between $1 and $2", "2020-03-20", "2020-03-21")
@@ -66,4 +66,43 @@ func TestAQueryOpensOnlyItsFilesOfADirectory(t *testing.T) {
 	if _, err := openEngine(t, Config{Lake: lake}).Query(t.Context(), ids+"true"); !strings.Contains(fmt.Sprint(err), "time_day=2020-03-01") {
 		t.Errorf("a query that needs a damaged file: %v", err)
 	}
+}
+
+// The bounds of every file include all ids, so only their filters tell them apart.
+func TestAnOrdersFillsNeedOnlyTheirFiles(t *testing.T) {
+	t.Parallel()
+	m := openMarket(t)
+	for day := range 14 {
+		var trades []ch.Entry
+		for _, order := range []int{10, 20 + day, 99} {
+			trade := tradeOf(uint64(day+1), 1)
+			trade.MakerOrderID, trade.MakerOrderText = uint64(order), fmt.Sprint("o", order)
+			trade.TakerOrderID, trade.TakerOrderText = uint64(order+1), fmt.Sprint("o", order+1)
+			trades = append(trades, trade)
+		}
+		m.publish(24*day, trades...)
+		if day%7 == 6 {
+			m.export()
+		}
+	}
+	c := connectTo(t, Config{Lake: m.lake})
+	check := func(condition string, wantFiles int) {
+		t.Helper()
+		query := "select trade_id from trades where " + condition + " order by 1"
+		if got := answer(t, c, query); got != "5; 6" {
+			t.Errorf("%s: %s", query, got)
+		}
+		r := run(t, t.Context(), c, query)
+		defer r.Close()
+		s := must(c.engine.readingOf(c.key)).selected(tables.Trades)
+		if got := len(s.inPlace) + len(s.scanned); got != wantFiles {
+			t.Errorf("%s reads %d files, want %d", query, got, wantFiles)
+		}
+	}
+	const byText = "maker_order_text = 'o25' or taker_order_text = 'o25'"
+	check(byText, 2)
+	check("maker_order_id = 25 or taker_order_id = 25", 2)
+	oldlake.Unfinish(t, m.lake, nil, tables.All...)
+	c = connectTo(t, Config{Lake: m.lake})
+	check(byText, 14)
 }

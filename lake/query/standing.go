@@ -1,0 +1,179 @@
+package query
+
+// A bust names its trade by an id, and another engine may reuse ids. The bust means the latest earlier trade with that
+// id, and rather one with the same price and volume. Later records cannot change that, so the engine finds each bust's
+// trade once, and standing_trades is a condition on global_seq.
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	bindings "github.com/duckdb/duckdb-go-bindings"
+
+	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
+)
+
+// undoing has the global_seq of a trade, and that of a bust which undoes it.
+type undoing struct{ trade, bust int64 }
+
+// undoings has the trades of all busts up to a global sequence number. It does not change.
+type undoings struct {
+	through uint64
+	sorted  []undoing // by trade, then by bust
+}
+
+// undoes reports whether a bust up to a global sequence number undoes a trade.
+func (u *undoings) undoes(trade int64, through uint64) bool {
+	i, found := slices.BinarySearchFunc(u.sorted, trade, func(e undoing, trade int64) int { return cmp.Compare(e.trade, trade) })
+	return found && u.sorted[i].bust <= int64(through)
+}
+
+// busted is what has been found of the busts of one history. Its cuts share it.
+type busted struct {
+	searching chan struct{} // holds a token while a statement extends found
+	found     atomic.Pointer[undoings]
+}
+
+// inheritBusted sets c.busted. before is the cluster's previous cut, or nil.
+func (c *cut) inheritBusted(before *cut) {
+	isSameHistory := before != nil && before.history == c.history && before.lakeID == c.lakeID
+	if isSameHistory && before.through <= c.through {
+		c.busted = before.busted
+		return
+	}
+	c.busted = &busted{searching: make(chan struct{}, 1)}
+	c.busted.found.Store(new(undoings))
+}
+
+// areStanding is the SQL function (global_seq of a trade, key of a window).
+func (e *Engine) areStanding(arguments []Vector, rows int, out bindings.Vector) error {
+	trades, results := &arguments[0], writable(out)
+	r, err := e.readingIn(&arguments[1], rows)
+	if err != nil {
+		return err
+	}
+	found, err := r.cut.undoings(r.ctx)
+	if err != nil {
+		return err
+	}
+	stands := Slice[bool](results, rows)
+	for row, trade := range Slice[int64](trades, rows) {
+		stands[row] = trades.Null(row) || !found.undoes(trade, r.cut.through)
+	}
+	return nil
+}
+
+// undoings returns the trades of all busts of the cut, and perhaps of later ones.
+func (c *cut) undoings(ctx context.Context) (*undoings, error) {
+	b, needed := c.busted, min(c.facts.lastBust, c.through)
+	if known := b.found.Load(); known.through >= needed {
+		return known, nil
+	}
+	select {
+	case b.searching <- struct{}{}:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	defer func() { <-b.searching }()
+	known := b.found.Load()
+	if known.through >= needed {
+		return known, nil
+	}
+	more, err := c.findBusted(ctx, known.through)
+	if err != nil {
+		return nil, err
+	}
+	all := &undoings{through: c.through, sorted: slices.Concat(known.sorted, more)}
+	slices.SortFunc(all.sorted, func(a, b undoing) int { return cmp.Or(cmp.Compare(a.trade, b.trade), cmp.Compare(a.bust, b.bust)) })
+	b.found.Store(all)
+	return all, nil
+}
+
+// A bust mostly follows its trade soon. So the search begins with firstFiles files before each bust. It takes filesGrowth
+// times as many for the busts that have no trade with their price and volume there.
+const (
+	firstFiles  = 2
+	filesGrowth = 4
+)
+
+// findBusted returns the trades of the busts after a global sequence number.
+func (c *cut) findBusted(ctx context.Context, after uint64) (found []undoing, err error) {
+	a, err := c.openAside(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer a.disconnect()
+	busts := fmt.Sprintf("(FROM (%s) WHERE global_seq > %d)", a.rows(tables.Busts, c.filesBetween(tables.Busts, after+1, c.complete)), after)
+	search := bustSearch{files: c.lake[tables.Trades], taken: firstFiles, open: make(map[int64]int64)}
+	err = a.eachRow("SELECT global_seq, trade_id FROM "+busts, func(v []Vector, row int) {
+		search.open[At[int64](&v[0], row)] = At[int64](&v[1], row)
+	})
+	for ; err == nil && len(search.open) > 0; search.taken *= filesGrowth {
+		query := fmt.Sprintf(`SELECT b.global_seq, max(t.global_seq), coalesce(max(t.global_seq) FILTER (t.price = b.price AND t.volume = b.volume), 0)
+			FROM (%s) t JOIN %s b ON t.instrument = b.instrument AND t.trade_id = b.trade_id AND t.global_seq < b.global_seq GROUP BY b.global_seq`,
+			a.rows(tables.Trades, search.needed()), busts)
+		err = a.eachRow(query, func(v []Vector, row int) {
+			bust, latest, same := At[int64](&v[0], row), At[int64](&v[1], row), At[int64](&v[2], row)
+			_, isOpen := search.open[bust]
+			if isOpen && uint64(same) >= search.from(search.before(bust)) {
+				found = append(found, undoing{trade: cmp.Or(same, latest), bust: bust})
+				delete(search.open, bust)
+			}
+		})
+		maps.DeleteFunc(search.open, func(bust, _ int64) bool { return search.from(search.before(bust)) == 0 }) // these have no trade
+	}
+	return found, err
+}
+
+// bustSearch chooses the files in which the trades of some busts are sought.
+type bustSearch struct {
+	files []warehouse.File // of trades, sorted by First
+	taken int              // how many files before each bust are read
+	open  map[int64]int64  // by global_seq, the trade ids of the busts whose trades are not known yet
+}
+
+// before returns the number of files that begin before a bust.
+func (s *bustSearch) before(bust int64) int {
+	n, _ := slices.BinarySearchFunc(s.files, uint64(bust), func(f warehouse.File, seq uint64) int { return cmp.Compare(f.First, seq) })
+	return n
+}
+
+// from returns the global_seq from which on all trades are read, for a bust with so many files before it.
+func (s *bustSearch) from(before int) uint64 {
+	if before <= s.taken {
+		return 0
+	}
+	return s.files[before-s.taken].First
+}
+
+// needed returns the files that may have the trade of an open bust.
+func (s *bustSearch) needed() (files []warehouse.File) {
+	ids := make(map[int][]int64) // by the number of files before the bust
+	for bust, id := range s.open {
+		before := s.before(bust)
+		ids[before] = append(ids[before], id)
+	}
+	isNeeded := make([]bool, len(s.files))
+	for before, some := range ids {
+		lowest, highest := slices.Min(some), slices.Max(some)
+		for i := range s.files[:before] {
+			if s.files[i].Last < s.from(before) {
+				continue
+			}
+			low, high, known := s.files[i].Range("trade_id")
+			lacksIDs := known && (high < lowest || low > highest)
+			isNeeded[i] = isNeeded[i] || !lacksIDs
+		}
+	}
+	for i, f := range s.files {
+		if isNeeded[i] {
+			files = append(files, f)
+		}
+	}
+	return files
+}
