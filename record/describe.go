@@ -153,6 +153,8 @@ func (r *Record) Fields() []Field {
 		return r.BustBasis().fields()
 	case TypeCashAdjusted:
 		return r.CashAdjusted().fields()
+	case TypePackedTexts:
+		return r.PackedTexts().fields()
 	case TypePriceUnit:
 		return []Field{{"size", uint64(r.PriceUnit().Size)}, {"decimals", uint64(r.PriceUnit().Decimals)}}
 	case TypeAssetEntry, TypeWideAssetEntry, TypeAssetAdjusted:

@@ -144,7 +144,7 @@ var (
 )
 
 // The topics of notes about one event. They follow its record in its stream. Note.Before is the distance to that
-// record, and After and Account are 0.
+// record, and After and Account are 0. From feature level 6 on, PackedTexts hold all but the names of assets.
 const (
 	TopicTradeText        Topic = 't'
 	TopicOrderText        Topic = 'o'
@@ -154,7 +154,7 @@ const (
 	TopicMakerAccountText Topic = 'b'
 	TopicTakerAccountText Topic = 'c'
 	TopicReferenceText    Topic = 'r'
-	TopicData             Topic = 'd' // the engine's own bytes, in standard base64 with padding
+	TopicData             Topic = 'd' // the engine's own bytes; notes have them in standard base64 with padding
 	TopicAsset            Topic = 'n' // the name of an asset that is no symbol, also of a maker's fee
 	TopicTakerAsset       Topic = 'q'
 	TopicCause            Topic = 'w' // the reason of an adjustment

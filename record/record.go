@@ -55,8 +55,9 @@ const (
 	TypeAssetAdjusted    Type = 22
 	TypeEngineSettlement Type = 23
 	TypeDelisting        Type = 24
+	TypePackedTexts      Type = 25
 
-	typeLimit = 25
+	typeLimit = 26
 )
 
 var typeNames = [typeLimit]string{
@@ -84,6 +85,7 @@ var typeNames = [typeLimit]string{
 	TypeAssetAdjusted:    "AssetAdjusted",
 	TypeEngineSettlement: "EngineSettlement",
 	TypeDelisting:        "Delisting",
+	TypePackedTexts:      "PackedTexts",
 }
 
 // Known reports whether t is a type of this version.

@@ -49,6 +49,13 @@ func sample(t Type) Record {
 	case TypeBustBasis:
 		b := r.BustBasis()
 		b.TradeSeq, b.LastPrice, b.Maker, b.Taker = 1, -2, Reopened{3, 4, 5, 6}, Reopened{7, 8, 9, 10}
+	case TypePackedTexts:
+		var p Packer
+		p.Add(TopicTradeText, "0192f3a4-5b6c-7d8e-9fa0-b1c2d3e4f506")
+		p.Add(TopicMakerOrderText, "0192F3A45B6C7D8E9FA0B1C2D3E4F507")
+		p.Add(TopicTakerAccountText, "user-é")
+		p.Add(TopicData, "\x00\xff")
+		p.Take(r.PackedTexts(), 3)
 	case TypePriceUnit:
 		r.PriceUnit().Size, r.PriceUnit().Decimals = 1, 2
 	case TypeDelisting:
@@ -189,7 +196,7 @@ func TestCheckNamesWhatIsWrong(t *testing.T) {
 	}{
 		{"version", func(r *Record) { r.Version = 2 }, ErrVersion, "version 2"},
 		{"zeroed", func(r *Record) { *r = Record{} }, ErrVersion, "version 0"},
-		{"type", func(r *Record) { r.Type = typeLimit }, ErrVersion, "record type 25"},
+		{"type", func(r *Record) { r.Type = typeLimit }, ErrVersion, "record type 26"},
 		{"flags", func(r *Record) { r.Flags = 0x8000 }, ErrVersion, "flags 0x8000"},
 		{"seq", func(r *Record) { r.Seq = 0 }, ErrCorrupt, "start at 1"},
 		{"global sequence number", func(r *Record) { r.GlobalSeq = 0 }, ErrCorrupt, "start at 1"},

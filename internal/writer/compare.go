@@ -3,7 +3,9 @@
 package writer
 
 import (
+	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"math/big"
 	"slices"
@@ -38,28 +40,57 @@ func (t repeated) difference(stored []record.Record, at int64) string {
 		return fmt.Sprintf("it has %d entries, not %d", len(have), len(want))
 	}
 	for i := range have {
-		if len(have[i]) != len(want[i]) {
+		if len(have[i].records) != len(want[i].records) {
 			return fmt.Sprintf("entry %d has other texts, data or assets of fees", i)
 		}
-		for j, old := range have[i] {
+		for j, old := range have[i].records {
 			if unit, finer := now[old.Instrument]; finer && t.first[old.Instrument].Units != 0 {
 				countIn(&old, cmp.Or(then[old.Instrument], t.first[old.Instrument]), unit)
 			}
-			r, again := old, &want[i][j]
+			r, again := old, &want[i].records[j]
 			r.Type, r.Instrument, r.Body, r.Time = again.Type, again.Instrument, again.Body, cmp.Or(at, r.Time)
 			if r != old {
 				return fmt.Sprintf("entry %d has %s", i, strings.Join(old.Diff(&r), ", "))
 			}
 		}
+		if difference := have[i].differenceOfTexts(&want[i]); difference != "" {
+			return fmt.Sprintf("entry %d has %s", i, difference)
+		}
 	}
 	return ""
 }
 
-// entriesIn returns copies of each entry's records, in which equal amounts have equal bytes, and the units of prices.
-func entriesIn(transaction []record.Record) (entries [][]record.Record, units map[record.Symbol]Decimal) {
+// entry holds copies of the records of one entry.
+type entry struct {
+	records []record.Record  // without texts
+	texts   []*record.Record // notes or packed texts, numbered as if the event had the global sequence number 0
+}
+
+// differenceOfTexts compares what the texts say, because one side may have them packed and the other in notes.
+func (e *entry) differenceOfTexts(again *entry) string {
+	var old, now record.Details
+	if err := errors.Join(old.Read(0, e.texts), now.Read(0, again.texts)); err != nil {
+		return "unreadable texts: " + err.Error()
+	}
+	for topic := record.Topic('a'); topic.OfEvent(); topic++ {
+		if !bytes.Equal(old.Text(topic), now.Text(topic)) {
+			return fmt.Sprintf("other texts, data or assets of fees: %q, not %q", old.Text(topic), now.Text(topic))
+		}
+	}
+	return ""
+}
+
+// entriesIn returns the entries, in which equal amounts have equal bytes, and the units of prices.
+func entriesIn(transaction []record.Record) (entries []entry, units map[record.Symbol]Decimal) {
 	units = make(map[record.Symbol]Decimal)
 	named := false // the last record was the name of the next one
 	for _, r := range transaction {
+		if isText := r.Back() > 0 && !r.Type.IsAssetEntry(); isText && entries != nil {
+			last := &entries[len(entries)-1]
+			r.GlobalSeq = uint64(r.Back())
+			last.texts = append(last.texts, new(r))
+			continue
+		}
 		follows := named || r.IsNote()
 		switch b := r.AssetEntry(); r.Type {
 		case record.TypePriceUnit:
@@ -77,9 +108,10 @@ func entriesIn(transaction []record.Record) (entries [][]record.Record, units ma
 			follows = b.Back > 0
 		}
 		if named = r.Type == record.TypeOrderNamed && !r.IsNote(); !follows || entries == nil {
-			entries = append(entries, nil)
+			entries = append(entries, entry{})
 		}
-		entries[len(entries)-1] = append(entries[len(entries)-1], r)
+		last := &entries[len(entries)-1]
+		last.records = append(last.records, r)
 	}
 	return entries, units
 }

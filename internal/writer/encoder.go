@@ -63,6 +63,10 @@ type Encoder struct {
 	imports    bool // it is imported, so its trades may lack an id
 	inAccounts bool // it has a record in the account stream
 	hasAssets  bool // some transaction had an AssetEntry there
+
+	packs         bool // texts go into packer, and not into notes; see packing.go
+	packer        record.Packer
+	hasNotedTexts bool // some transaction had texts while packs was false
 }
 
 // begin starts a transaction of n entries and perhaps a mark. It stages them in the outbox's upcoming slots if they fit,

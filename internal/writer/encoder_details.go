@@ -21,7 +21,7 @@ const (
 	// TextBytesMax is the maximum length of a textual id. A client's order id has at most record.OrderNameMax bytes.
 	TextBytesMax = 100
 	// DataBytesMax is the maximum length of an entry's Data.
-	DataBytesMax = 256
+	DataBytesMax = record.PackedTextMax
 )
 
 // more stages a record that the transaction's entries do not count. It may move the staged records.
@@ -65,22 +65,48 @@ func idOf(number uint64, text string) uint64 {
 
 // stageText adds a textual id to the staged event with the given index.
 func (e *Encoder) stageText(event int, topic record.Topic, field, text string) {
-	if text != "" && e.checkText(field, text, TextBytesMax) {
+	switch {
+	case text == "", !e.checkText(field, text, TextBytesMax):
+	case e.packs:
+		e.packer.Add(topic, text)
+	default:
+		e.hasNotedTexts = true
 		e.stagePieces(event, topic, text)
 	}
 }
 
+// stagePacked must follow the last stageText and stageData of an event.
+func (e *Encoder) stagePacked(event int) {
+	for e.packer.HasPiece() {
+		piece := e.more(e.staged[event], record.TypePackedTexts).PackedTexts()
+		e.packer.Take(piece, len(e.staged)-1-event)
+	}
+}
+
 func (e *Encoder) checkText(field, text string, bytesMax int) bool {
-	if len(text) > bytesMax || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
+	if len(text) > bytesMax || !isPrintable(text) {
 		e.refuse("%s %.40q: use at most %d bytes of UTF-8, without control characters", field, strings.Clone(text), bytesMax)
 	}
 	return e.fault == nil
 }
 
+func isPrintable(text string) bool {
+	for i := range len(text) {
+		if isPrintableASCII := ' ' <= text[i] && text[i] <= '~'; !isPrintableASCII {
+			return utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
+		}
+	}
+	return true
+}
+
 func (e *Encoder) stageData(event int, data string) {
-	if len(data) > DataBytesMax {
+	switch {
+	case data == "":
+	case len(data) > DataBytesMax:
 		e.refuse("Data has %d bytes: use at most %d", len(data), DataBytesMax)
-	} else if data != "" {
+	case e.packs:
+		e.packer.Add(record.TopicData, data)
+	default:
 		var plain [DataBytesMax]byte
 		var room [2 * DataBytesMax]byte
 		text := base64.StdEncoding.AppendEncode(room[:0], append(plain[:0], data...))
@@ -125,6 +151,7 @@ func (e *Encoder) stageTexts(field, orderText, accountText, data string) {
 	e.stageText(event, record.TopicOrderText, field, orderText)
 	e.stageText(event, record.TopicAccountText, "AccountText", accountText)
 	e.stageData(event, data)
+	e.stagePacked(event)
 }
 
 func (t *Trade[D]) hasDetails() bool {
@@ -147,6 +174,7 @@ func (e Stager[D]) stageDetails(t *Trade[D], kind record.Type) {
 	e.stageText(event, record.TopicMakerAccountText, "MakerAccountText", t.MakerAccountText)
 	e.stageText(event, record.TopicTakerAccountText, "TakerAccountText", t.TakerAccountText)
 	e.stageData(event, t.Data)
+	e.stagePacked(event)
 }
 
 // stageFee puts a fee into its trade if it is in minor units of the currency. If it names its asset, it gets a record too.
@@ -192,6 +220,7 @@ func (e Stager[D]) Transfer(t *Transfer[D], kind record.AssetKind) {
 	}
 	e.finishAssetEntry(event, t.Asset, t.AccountText, t.Data)
 	e.stageText(event, record.TopicReferenceText, "ReferenceText", t.ReferenceText)
+	e.stagePacked(event)
 }
 
 // Balance stages what an account has of an asset.
@@ -206,6 +235,7 @@ func (e Stager[D]) Balance(u *Balance[D]) {
 	b.Amount, b.AmountHigh, b.Decimals = total.low, total.high, total.decimals
 	b.Locked, b.LockedHigh, b.LockedDecimals = locked.low, locked.high, locked.decimals
 	e.finishAssetEntry(event, u.Asset, u.AccountText, u.Data)
+	e.stagePacked(event)
 }
 
 func (e *Encoder) stageAssetEntry(kind record.AssetKind, account uint64) *record.AssetEntry {

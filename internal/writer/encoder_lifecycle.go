@@ -30,6 +30,7 @@ func (e Stager[D]) Adjustment(a *Adjustment[D]) {
 	e.stageText(event, record.TopicReferenceText, "ReferenceText", a.ReferenceText)
 	e.stageText(event, record.TopicCause, "Reason", a.Reason)
 	e.stageText(event, record.TopicInstrument, "Instrument", a.Instrument)
+	e.stagePacked(event)
 }
 
 // Settlement stages a daily or a final settlement.
@@ -46,7 +47,9 @@ func (e Stager[D]) Settlement(s *Settlement[D]) {
 		e.refuse("Day %d: use a date from 1971 to 2199 as yyyymmdd, such as 20261218", s.Day)
 	}
 	b.FinalPrice, b.FinalDecimals = e.settlementPrice(Decimal(s.Price))
-	e.stageData(len(e.staged)-1, s.Data)
+	event := len(e.staged) - 1
+	e.stageData(event, s.Data)
+	e.stagePacked(event)
 }
 
 func isDate(yyyymmdd uint32) bool {

@@ -32,6 +32,13 @@ func (w *Writer) SetLevels(levels *census.Levels) { w.levels = levels }
 func (w *Writer) ForgetOwners()                   { clear(w.owners.of) }
 func (w *Writer) ForgetLastSeq(instrument string) { w.streams[instrument].seq-- }
 
+// SetPacking makes the writer pack texts, or use notes as v0.6 did, whatever the members say.
+func (w *Writer) SetPacking(packs bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.packs, w.hasPacked = packs, true
+}
+
 // Kept returns the number of entries that the writer has for listed instruments.
 func (w *Writer) Kept() int {
 	w.mu.Lock()

@@ -19,10 +19,15 @@ const basicTypes = 1<<record.TypeTradeExecuted | 1<<record.TypeOrderInsert | 1<<
 
 func (e *Encoder) isBasic() bool { return e.types&^basicTypes == 0 }
 
-// stagedLevel returns the feature level that the staged records need.
+// stagedLevel returns the feature level that the staged records need. Packed texts count as the notes that they replace,
+// because the encoder makes them only if it may.
 func (e *Encoder) stagedLevel() (level feature.Level) {
 	for i := range e.staged {
-		level = max(level, feature.Of(&e.slots[i]))
+		needed := feature.Of(&e.slots[i])
+		if needed == feature.Packed {
+			needed = feature.Named
+		}
+		level = max(level, needed)
 	}
 	return level
 }

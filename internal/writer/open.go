@@ -64,6 +64,7 @@ func Open(ctx context.Context, o Options) (*Writer, error) {
 	}
 	w.keeping.Go(w.keep)
 	w.keeping.Go(w.relist)
+	w.keeping.Go(w.watchPacking)
 	return w, nil
 }
 
@@ -114,6 +115,9 @@ func (w *Writer) open(ctx context.Context, o *Options) (err error) {
 	defer cancel()
 	if err := w.listAtStart(ctx, o); err != nil {
 		return err
+	}
+	if takesOver := o.turn != nil && o.turn.takesOver; !takesOver { // a takeover must not wait for a silent machine
+		w.reviewPacking(ctx)
 	}
 	w.note()
 	w.checkpoint()
@@ -245,6 +249,7 @@ func (w *Writer) resume(ctx context.Context, o *Options) error {
 	}
 	w.adoptEngineName(state.Terms[engine.Accounts])
 	w.restated, w.formers = state.Restated, state.Formers
+	w.hasPacked, w.packs = state.HasPacked, state.HasPacked
 	for _, owner := range state.Owners {
 		w.owners.add(owner)
 	}

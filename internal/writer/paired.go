@@ -79,6 +79,8 @@ type turn struct {
 	config exchange.Config
 	lake   lakehead.Head
 	state  *engine.State // the standby's; nil if it has none
+
+	takesOver bool
 }
 
 func (p *Paired) open(ctx context.Context, t turn, yield pairing.Yield) (pairing.Active, error) {

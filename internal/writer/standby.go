@@ -142,7 +142,7 @@ func (s *standby) TakeOver(ctx context.Context, yield pairing.Yield) (pairing.Ac
 	if s.failure != nil {
 		return nil, s.failure
 	}
-	return s.paired.open(ctx, turn{config: s.ready.TakingOver(s.config), state: s.state()}, yield)
+	return s.paired.open(ctx, turn{takesOver: true, config: s.ready.TakingOver(s.config), state: s.state()}, yield)
 }
 
 func (s *standby) stop() {

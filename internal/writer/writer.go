@@ -74,6 +74,9 @@ type Writer struct {
 	longNames map[record.Symbol]string
 	restatement
 
+	hasPacked        bool // the cluster has packed texts
+	hasNamedObstacle bool // see reviewPacking
+
 	engineName engineName
 	skipped    []InstrumentError // see relist
 	log        *slog.Logger
@@ -189,6 +192,7 @@ func (w *Writer) commit(sequence uint64, at int64, marked bool) error {
 			w.retire(s, r.Delisting())
 		}
 	}
+	w.hasPacked = w.hasPacked || w.hasStagedPacked()
 	if sequence > w.sequence {
 		w.noteEnding(r.GlobalSeq, sequence)
 	}

@@ -25,6 +25,7 @@ SELECT sequence, time, first_global_seq, global_seq AS last_global_seq FROM (
       UNION ALL SELECT time, global_seq, NULL FROM temp.main.busts WHERE transaction_end
       UNION ALL SELECT time, global_seq, NULL FROM temp.main.order_events WHERE transaction_end
       UNION ALL SELECT time, global_seq, NULL FROM temp.main.order_names WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.packed_texts WHERE transaction_end
       UNION ALL SELECT time, global_seq, NULL FROM temp.main.account_updates WHERE transaction_end
       UNION ALL SELECT time, global_seq, NULL FROM temp.main.asset_entries WHERE transaction_end
       UNION ALL SELECT time, global_seq, NULL FROM temp.main.settlements WHERE transaction_end

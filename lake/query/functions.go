@@ -35,6 +35,7 @@ func (e *Engine) defineFunctions() error {
 		{"text_id", []*Type{textType}, bigintType, textIDs},
 		{"internal_stated", []*Type{textType, textType, textType}, textType, e.statedTerms},
 		{"internal_stands", []*Type{bigintType, textType}, &Type{ID: bindings.TypeBoolean}, e.areStanding},
+		{"internal_unpacked", []*Type{textType, textType}, &Type{ID: bindings.TypeBlob}, unpacked},
 		{"internal_lent", []*Type{textType, textType}, textType, e.callLent},
 		{"internal_symbol", []*Type{textType}, textType, symbols},
 		{"internal_time_and_seq", []*Type{momentType, bigintType}, &Type{ID: bindings.TypeHugeInt}, timesAndSeqs},

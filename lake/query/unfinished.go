@@ -4,10 +4,14 @@ package query
 // finished such a file, a join gives its events their derived columns.
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
+
+	bindings "github.com/duckdb/duckdb-go-bindings"
 
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -48,7 +52,7 @@ func (a *aside) joined(p part, events string, derived []string) string {
 	for _, name := range derived {
 		columns = append(columns, j.value(name)+` AS "`+name+`"`)
 	}
-	return fmt.Sprintf("WITH e AS MATERIALIZED (%s) SELECT %s FROM e%s", events, strings.Join(columns, ", "), j.textsJoin()+j.feesJoin()+j.lotsJoin()+j.unitsJoin())
+	return fmt.Sprintf("WITH e AS MATERIALIZED (%s) SELECT %s FROM e%s", events, strings.Join(columns, ", "), j.textsJoin()+j.packedJoin()+j.feesJoin()+j.lotsJoin()+j.unitsJoin())
 }
 
 // value returns the expression of a derived column, and notes what it needs.
@@ -56,10 +60,11 @@ func (j *join) value(name string) string {
 	if topic, isText := topicsOfColumns[name]; isText {
 		j.topics = append(j.topics, string(rune(topic)))
 		j.texts = append(j.texts, fmt.Sprintf(`string_agg(place || piece, chr(0)) FILTER (topic = '%c') AS "%s"`, topic, name))
+		noted, packed := assembled(`texts."`+name+`"`), fmt.Sprintf("internal_unpacked(packed.pieces, '%c')", topic)
 		if topic == record.TopicData {
-			return "from_base64(" + assembled("texts.data") + ")"
+			return fmt.Sprintf("coalesce(from_base64(%s), %s)", noted, packed)
 		}
-		return assembled(`texts."` + name + `"`)
+		return fmt.Sprintf("coalesce(%s, decode(%s))", noted, packed)
 	}
 	if side, what, isFee := strings.Cut(name, "_fee_"); isFee {
 		j.fees = append(j.fees, fmt.Sprintf("any_value(%s) FILTER (event = '%s-fee') AS %s", what, side, name))
@@ -101,6 +106,57 @@ func (j *join) textsJoin() string {
 		       if(order_id = 0, left(client_order_text, 1), '%c') AS topic, if(order_id = 0, substr(client_order_text, 2), client_order_text) AS piece FROM %s
 		) WHERE topic IN %s AND noted IN (SELECT global_seq FROM e) GROUP BY noted) texts ON noted = e.global_seq`,
 		strings.Join(j.texts, ", "), detailDistanceMax, topicClientText, j.details(tables.OrderNames), list(j.topics))
+}
+
+// packedJoin serves a file that has become unfinished by a late lot, or by a merge with an unfinished one.
+func (j *join) packedJoin() string {
+	if len(j.texts) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(` LEFT JOIN (SELECT event_global_seq AS packed_for, string_agg(hex(packed), ',') AS pieces FROM %s
+		WHERE event_global_seq IN (SELECT global_seq FROM e) GROUP BY event_global_seq) packed ON packed_for = e.global_seq`, j.details(tables.PackedTexts))
+}
+
+// unpacked returns the texts of one topic. Its first argument has the pieces of an event, in hexadecimal and in any order.
+func unpacked(arguments []Vector, rows int, out bindings.Vector) error {
+	pieces, topics, texts := &arguments[0], &arguments[1], writable(out)
+	var details record.Details
+	for row := range rows {
+		if pieces.Null(row) || topics.Null(row) || len(topics.Bytes(row)) != 1 {
+			texts.setNull(row)
+			continue
+		}
+		records, err := packedRecords(pieces.Bytes(row))
+		if err != nil {
+			return err
+		}
+		if err := details.Read(0, records); err != nil {
+			return err
+		}
+		if text := details.Text(record.Topic(topics.Bytes(row)[0])); len(text) > 0 {
+			bindings.VectorAssignStringElementLen(out, bindings.IdxT(row), text)
+		} else {
+			texts.setNull(row)
+		}
+	}
+	return nil
+}
+
+// packedRecords numbers the pieces as if their event had the global sequence number 0.
+func packedRecords(pieces []byte) (records []*record.Record, err error) {
+	for digits := range bytes.SplitSeq(pieces, []byte(",")) {
+		r := &record.Record{Header: record.Header{Type: record.TypePackedTexts}}
+		if len(digits) > hex.EncodedLen(len(r.Body)) {
+			return nil, fmt.Errorf("%w: a piece of packed texts is too long", record.ErrCorrupt)
+		}
+		if _, err := hex.Decode(r.Body[:], digits); err != nil {
+			return nil, err
+		}
+		r.GlobalSeq = uint64(r.Back())
+		records = append(records, r)
+	}
+	slices.SortFunc(records, func(a, b *record.Record) int { return cmp.Compare(a.GlobalSeq, b.GlobalSeq) })
+	return records, nil
 }
 
 func (j *join) feesJoin() string {

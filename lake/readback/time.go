@@ -75,8 +75,8 @@ type query struct {
 	events bool
 }
 
-// eventless are the tables without events of a foreign engine. A note or price unit that comes with an event has the event's time.
-var eventless = []*tables.Table{tables.TermsTable, tables.OrderNames, tables.Voids, tables.PriceUnits}
+// eventless are the tables without events of a foreign engine. A text or price unit that comes with an event has the event's time.
+var eventless = []*tables.Table{tables.TermsTable, tables.OrderNames, tables.Voids, tables.PriceUnits, tables.PackedTexts}
 
 // laterThan returns the query for the records that a restore to a time must not have.
 func (c *Contents) laterThan(ctx context.Context, by int64, through uint64) (query, error) {

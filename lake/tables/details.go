@@ -3,9 +3,9 @@ package tables
 import (
 	"bytes"
 	"cmp"
-	"encoding/base64"
 	"slices"
 
+	"github.com/countinghouse/countinghouse/internal/calls/wire"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -17,8 +17,8 @@ type Details struct {
 	streams  map[record.Symbol]*streamDetails
 }
 
-// streamDetails holds one stream's records of order_names, asset_entries and price_units, each in the order of seq.
-type streamDetails struct{ names, entries, units []*record.Record }
+// streamDetails holds one stream's records of order_names, packed_texts, asset_entries and price_units, each in the order of seq.
+type streamDetails struct{ names, packed, entries, units []*record.Record }
 
 // NewDetails returns details without records. currency is that of the accounts. lots must have all statements up to the
 // global sequence number through.
@@ -50,6 +50,9 @@ func (b *Batch) Finish(currency string, lots *Lots) {
 	for sym, names := range b.rows[OrderNames] {
 		b.details.of(sym).names = names.records
 	}
+	for sym, packed := range b.rows[PackedTexts] {
+		b.details.of(sym).packed = packed.records
+	}
 	for sym, entries := range b.rows[AssetEntries] {
 		b.details.of(sym).entries = entries.records
 	}
@@ -58,16 +61,14 @@ func (b *Batch) Finish(currency string, lots *Lots) {
 
 // eventOf returns the global sequence number of the event that a record is about. ok is false if it is no detail.
 func eventOf(r *record.Record) (event uint64, ok bool) {
-	switch {
-	case r.IsNote():
-		return r.GlobalSeq - uint64(r.Note().Before), r.Note().Topic.OfEvent()
-	case r.Type == record.TypeOrderNamed: // a client's text precedes its order
+	if isClientText(r) {
 		return r.GlobalSeq + 1, true
-	case r.Type.IsAssetEntry():
-		return r.GlobalSeq - uint64(r.AssetEntry().Back), r.AssetEntry().Back != 0
 	}
-	return 0, false
+	return r.GlobalSeq - uint64(r.Back()), r.Back() != 0
 }
+
+// isClientText reports whether a record has the text of a client's order id. It precedes its event.
+func isClientText(r *record.Record) bool { return r.Type == record.TypeOrderNamed && !r.IsNote() }
 
 // cursor finds the details of one stream's events. It is quickest if they come in order.
 type cursor struct {
@@ -81,12 +82,14 @@ type cursor struct {
 	scale      Scale // of prices, unless the stream has a unit before the event
 
 	event      uint64
-	notes      []*record.Record
+	said       record.Details // about event
 	clientText string
+	texts      wire.Texts
+	err        error // the first damaged detail
 }
 
 func (d *Details) cursor(money int) *cursor {
-	return &cursor{details: d, through: int64(d.through), money: Scale{tick: 1, power: assetPower(uint8(money))}}
+	return &cursor{details: d, through: int64(d.through), texts: wire.Texts{Large: true}, money: Scale{tick: 1, power: assetPower(uint8(money))}}
 }
 
 // cursor returns a cursor for the group's records.
@@ -116,67 +119,49 @@ func from(records []*record.Record, globalSeq uint64) []*record.Record {
 	return records[i:]
 }
 
-// about returns the first records, as far as they are about an event.
-func about(records []*record.Record, event uint64) []*record.Record {
-	for i, r := range records {
-		if of, ok := eventOf(r); !ok || of != event {
-			return records[:i]
-		}
-	}
-	return records
-}
-
 func (c *cursor) moveTo(globalSeq int64) {
 	event := uint64(globalSeq)
 	if event < c.event { // another engine has sorted the file in its own way
 		c.ahead = c.all
 	}
 	c.event, c.clientText = event, ""
-	c.ahead.names = from(c.ahead.names, event-1)
-	if name := about(c.ahead.names, event); len(name) > 0 && !name[0].IsNote() {
-		c.clientText = textIn(name[0])
+	names := from(c.ahead.names, event-1)
+	if len(names) > 0 && names[0].GlobalSeq == event-1 && isClientText(names[0]) {
+		c.clientText = textIn(names[0])
 	}
-	c.notes = about(from(c.ahead.names, event), event)
+	c.ahead.names, c.ahead.packed, c.ahead.entries = names, from(c.ahead.packed, event), from(c.ahead.entries, event+1)
+	if err := c.said.Read(event, c.ahead.entries, from(names, event), c.ahead.packed); err != nil {
+		c.err = cmp.Or(c.err, err)
+	}
 }
 
 // text returns the event's text of a topic, or "".
-func (c *cursor) text(topic record.Topic) (text string) {
-	for _, r := range c.notes {
-		if r.Note().Topic == topic {
-			text += textIn(r)[1:]
-		}
+func (c *cursor) text(topic record.Topic) string {
+	if text := c.said.Text(topic); len(text) > 0 {
+		return c.texts.String(text)
 	}
-	return text
+	return ""
 }
 
 // data returns the engine's own bytes, or nil.
 func (c *cursor) data() []byte {
-	text := c.text(record.TopicData)
-	if text == "" {
-		return nil
+	if data := c.said.Text(record.TopicData); len(data) > 0 {
+		return c.texts.Bytes(data)
 	}
-	data, err := base64.StdEncoding.DecodeString(text)
-	if err != nil { // no writer makes such notes, and they stay in order_names
-		return nil
-	}
-	return data
+	return nil
 }
 
 // fee returns the asset and the amount of one side's fee. Unless an entry names its asset, it is minorUnits of the currency.
-func (c *cursor) fee(kind record.AssetKind, assetTopic record.Topic, minorUnits int64) (string, *[16]byte) {
-	c.ahead.entries = from(c.ahead.entries, c.event)
-	for _, r := range about(c.ahead.entries, c.event) {
-		b := r.AssetEntry()
-		if b.Kind != kind {
-			continue
-		}
-		amount, _ := assetAmount(b.Amount, b.AmountHigh, b.Decimals)
-		if name := c.text(assetTopic); name != "" {
-			return name, c.keep(amount)
-		}
-		return b.Asset.String(), c.keep(amount)
+func (c *cursor) fee(named *record.AssetEntry, assetTopic record.Topic, minorUnits int64) (string, *[16]byte) {
+	if named == nil {
+		return c.details.currency, c.keep(c.money.price(minorUnits))
 	}
-	return c.details.currency, c.keep(c.money.price(minorUnits))
+	asset := c.said.Text(assetTopic)
+	if len(asset) == 0 {
+		asset = bytes.TrimRight(named.Asset[:], "\x00")
+	}
+	amount, _ := assetAmount(named.Amount, named.AmountHigh, named.Decimals)
+	return c.texts.String(asset), c.keep(amount)
 }
 
 func (c *cursor) inAssets(volume int64) inAssets {

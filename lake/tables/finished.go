@@ -45,8 +45,8 @@ type finishedTrade struct {
 func (t *finishedTrade) finish(c *cursor) {
 	c.moveTo(t.GlobalSeq)
 	t.inAssets = c.inAssets(t.Volume)
-	t.MakerFeeAsset, t.MakerFeeAmount = c.fee(record.AssetMakerFee, record.TopicAsset, t.MakerFee)
-	t.TakerFeeAsset, t.TakerFeeAmount = c.fee(record.AssetTakerFee, record.TopicTakerAsset, t.TakerFee)
+	t.MakerFeeAsset, t.MakerFeeAmount = c.fee(c.said.MakerFee, record.TopicAsset, t.MakerFee)
+	t.TakerFeeAsset, t.TakerFeeAmount = c.fee(c.said.TakerFee, record.TopicTakerAsset, t.TakerFee)
 	t.TradeText = c.text(record.TopicTradeText)
 	t.MakerOrderText, t.TakerOrderText = c.text(record.TopicMakerOrderText), c.text(record.TopicTakerOrderText)
 	t.MakerAccountText, t.TakerAccountText = c.text(record.TopicMakerAccountText), c.text(record.TopicTakerAccountText)

@@ -3,6 +3,8 @@ package tables
 // Only a foreign engine's records become the rows of this file.
 
 import (
+	"bytes"
+	"fmt"
 	"math/big"
 	"sync"
 
@@ -32,6 +34,27 @@ func (u *priceUnit) restore(r *record.Record) error {
 	b := r.PriceUnit()
 	b.Size, b.Decimals = uint32(u.Size), uint8(u.Decimals)
 	return nil
+}
+
+// packedTexts is a row of the table packed_texts. Queries find its texts in the derived columns of the event.
+type packedTexts struct {
+	Head
+	EventGlobalSeq int64  `parquet:"event_global_seq,delta"`
+	Packed         []byte `parquet:"packed"` // the body of a record.PackedTexts, without zeros at its end
+}
+
+func (p *packedTexts) set(r *record.Record, _ Scale) {
+	p.EventGlobalSeq, p.Packed = p.GlobalSeq-int64(r.Back()), bytes.TrimRight(r.Body[:], "\x00")
+}
+
+func (p *packedTexts) recordType() (record.Type, error) { return record.TypePackedTexts, nil }
+
+func (p *packedTexts) restore(r *record.Record) error {
+	if len(p.Packed) > len(r.Body) {
+		return fmt.Errorf("%w: packed texts of %d bytes", record.ErrCorrupt, len(p.Packed))
+	}
+	copy(r.Body[:], p.Packed)
+	return r.PackedTexts().Verify()
 }
 
 // assetEntry is a row of the table asset_entries: a deposit, withdrawal, adjustment, balance or fee in a named asset.

@@ -38,11 +38,11 @@ func GlobalSeqs(r io.ReaderAt, size int64) (all []uint64, err error) {
 func (t *Table) DetailTables() []*Table {
 	switch t {
 	case Trades, Busts:
-		return []*Table{OrderNames, AssetEntries}
+		return []*Table{OrderNames, PackedTexts, AssetEntries}
 	case OrderEvents:
-		return []*Table{OrderNames, PriceUnits}
+		return []*Table{OrderNames, PackedTexts, PriceUnits}
 	case AccountUpdates, AssetEntries, Settlements:
-		return []*Table{OrderNames}
+		return []*Table{OrderNames, PackedTexts}
 	}
 	return nil
 }
@@ -111,6 +111,8 @@ func (s *streamDetails) listOf(t *Table) *[]*record.Record {
 	switch t {
 	case OrderNames:
 		return &s.names
+	case PackedTexts:
+		return &s.packed
 	case AssetEntries:
 		return &s.entries
 	}
@@ -185,7 +187,7 @@ func (c *storedCursor) finish(h *Head, row finisher) error {
 		c.enter(sym)
 	}
 	row.finish(c.cursor)
-	return nil
+	return c.err
 }
 
 func rewriteRows[R any, P row[R]](out *parquet.GenericWriter[R], stored storedRows, d *Details, money int, pause func()) (total int, err error) {

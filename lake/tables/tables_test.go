@@ -74,7 +74,7 @@ func TestEveryRecordComesBack(t *testing.T) {
 	records := corrected.Append(laketest.Day(t, 1, 30_000))
 	byTable := groups(records)
 	for _, table := range All {
-		if table != Voids && table != AssetEntries && table != PriceUnits && byTable[table] == nil {
+		if table != Voids && table != AssetEntries && table != PriceUnits && table != PackedTexts && byTable[table] == nil {
 			t.Errorf("the day has no rows for %s", table.Name)
 		}
 	}

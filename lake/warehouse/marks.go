@@ -21,7 +21,7 @@ import (
 const upgradeNotice = "; the lake has busts, cash adjustments, asset entries or changed ticks, which this release cannot read: upgrade it"
 
 // laterTables are those whose rows call for upgradeNotice. bust_bases has rows only if busts has.
-var laterTables = []*tables.Table{tables.Busts, tables.Adjustments, tables.AssetEntries, tables.PriceUnits}
+var laterTables = []*tables.Table{tables.Busts, tables.Adjustments, tables.AssetEntries, tables.PriceUnits, tables.PackedTexts}
 
 // lifecycleProperty is set once the lake has a record of feature.Lifecycle. Such rows lie in tables that v0.5 knows, but would
 // misread. It takes the property for that of an unknown table, and its refusal quotes the name.

@@ -172,7 +172,7 @@ func (v *view) chainAt(seq uint64, each func([]record.Record)) (uint32, error) {
 }
 
 // Trim removes records from the shard. A read of trimmed records fails with an error that says where they are now.
-// Whole tables are deleted in the background, after their chain is checked against the trim's. Repeating a trim has no
+// After the next flush or snapshot, whole tables are deleted in the background, if their chain is the trim's. Repeating a trim has no
 // effect. trims come from PlanTrim, on any member. FSM goroutine only.
 func (s *Shard) Trim(index uint64, trims []StreamTrim) error {
 	if err := s.writable(); err != nil {
@@ -195,9 +195,6 @@ func (s *Shard) Trim(index uint64, trims []StreamTrim) error {
 		if err != nil && first == nil {
 			s.metrics.refusedErr(err)
 			first = err
-		}
-		if err == nil && !s.owned.Load().isQuiet(in, in.view.Load()) { // the next snapshot saves all quiet streams at once
-			s.work.flush(in)
 		}
 	}
 	return first

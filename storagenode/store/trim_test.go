@@ -45,6 +45,21 @@ func tableFiles(t *testing.T, s *Shard) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return !sharddir.IsTable(name) })
 }
 
+func TestATrimAsksForNoFlush(t *testing.T) {
+	s := trimmable(t, vfs.NewMem())
+	defer mustClose(t, s)
+	in := s.owned.Load().bySymbol[sym]
+	in.diskMu.Lock() // a flush that has begun waits here
+	err := s.Trim(14, []StreamTrim{trimOf(sym, 35)})
+	mustAppend(t, s, 15, 111, 10)
+	isQueued := in.queued.Load()
+	in.diskMu.Unlock()
+	noError(t, err, s.Flush(), awaitTrimmed(s))
+	if files := tableFiles(t, s); isQueued || files[len(files)-1] != sharddir.TableName(101, 120) {
+		t.Errorf("a flush was queued: %v; the tables are %v", isQueued, files)
+	}
+}
+
 // A trim deletes whole tables. A partly trimmed table stays, but readers do not see its trimmed records.
 func TestTrimDeletesWholeTables(t *testing.T) {
 	s := trimmable(t, vfs.NewMem())
@@ -288,7 +303,7 @@ func TestReadersBesideTrims(t *testing.T) {
 	for i := range uint64(batches) {
 		mustAppend(t, s, index, 1+size*i, size)
 		if index++; i%20 == 19 {
-			if err := s.Trim(index, []StreamTrim{trimOf(sym, size*i-100)}); err != nil {
+			if err := errors.Join(s.Trim(index, []StreamTrim{trimOf(sym, size*i-100)}), s.Flush()); err != nil {
 				t.Fatal(err)
 			}
 			index++

@@ -41,8 +41,8 @@ type converter struct {
 	quote *order.Asset // of margins and fees
 
 	// Of the present record, if a foreign engine has written it.
-	terms catalog.Terms
-	details
+	terms   catalog.Terms
+	details *record.Details
 }
 
 // learn must see each record of the transaction before it is converted.
@@ -137,7 +137,10 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 	if err := c.findUnits(ctx, r); err != nil {
 		return nil, err
 	}
-	e, c.details = c.units.slabs.events.New(), detailsOf(rs[1:])
+	if err := c.details.Read(r.GlobalSeq, rs[1:]); err != nil {
+		return nil, err
+	}
+	e = c.units.slabs.events.New()
 	e.Type, e.GlobalSeq, e.Time, e.Seq = typeOf(r), r.GlobalSeq, r.Time, r.Seq
 	if r.Instrument != accountStream {
 		if e.Instrument, err = c.units.name(ctx, r.Instrument); err != nil {
@@ -196,7 +199,7 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 func (c *converter) trade(instrument string, b *record.TradeExecuted, shown parts) *feedpb.Trade {
 	t := c.units.slabs.trades.New()
 	*t = feedpb.Trade{
-		TradeId: b.TradeID, TradeText: c.texts[record.TopicTradeText], Price: c.price(b.Price), Volume: b.Volume, TakerSide: feedpb.Side(b.TakerSide), Currency: c.symbol(c.quote.Name),
+		TradeId: b.TradeID, TradeText: c.said(record.TopicTradeText), Price: c.price(b.Price), Volume: b.Volume, TakerSide: feedpb.Side(b.TakerSide), Currency: c.symbol(c.quote.Name),
 	}
 	if c.units.foreign != nil {
 		t.Currency, t.Quantity = priceAsset(instrument, c.terms.Quote, t.Currency), quantity(b.Volume, c.terms.Lot)
@@ -205,13 +208,13 @@ func (c *converter) trade(instrument string, b *record.TradeExecuted, shown part
 	}
 	if shown.maker {
 		t.MakerOrderId, t.MakerAccount, t.MakerOffset = b.MakerOrderID, b.MakerAccount, feedpb.Offset(b.MakerOffset)
-		t.MakerOrderText, t.MakerAccountText = c.texts[record.TopicMakerOrderText], c.texts[record.TopicMakerAccountText]
-		t.MakerFee, t.MakerFeeAsset = c.fee(b.MakerFee, c.makerFee, record.TopicAsset, t.Currency)
+		t.MakerOrderText, t.MakerAccountText = c.said(record.TopicMakerOrderText), c.said(record.TopicMakerAccountText)
+		t.MakerFee, t.MakerFeeAsset = c.fee(b.MakerFee, c.details.MakerFee, record.TopicAsset, t.Currency)
 	}
 	if shown.taker {
 		t.TakerOrderId, t.TakerAccount, t.TakerOffset = b.TakerOrderID, b.TakerAccount, feedpb.Offset(b.TakerOffset)
-		t.TakerOrderText, t.TakerAccountText = c.texts[record.TopicTakerOrderText], c.texts[record.TopicTakerAccountText]
-		t.TakerFee, t.TakerFeeAsset = c.fee(b.TakerFee, c.takerFee, record.TopicTakerAsset, t.Currency)
+		t.TakerOrderText, t.TakerAccountText = c.said(record.TopicTakerOrderText), c.said(record.TopicTakerAccountText)
+		t.TakerFee, t.TakerFeeAsset = c.fee(b.TakerFee, c.details.TakerFee, record.TopicTakerAsset, t.Currency)
 	}
 	return t
 }
@@ -219,7 +222,7 @@ func (c *converter) trade(instrument string, b *record.TradeExecuted, shown part
 func (c *converter) order(b *record.OrderInsert) *feedpb.Order {
 	o := &feedpb.Order{
 		OrderId: b.OrderID, ClientOrderId: b.ClientOrderID, ClientOrderText: c.text(b.OrderID, b.ClientOrderID), Account: b.Account,
-		OrderText: c.texts[record.TopicOrderText], AccountText: c.texts[record.TopicAccountText],
+		OrderText: c.said(record.TopicOrderText), AccountText: c.said(record.TopicAccountText),
 		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.price(b.Price), Volume: b.Volume,
 		Kind: feedpb.Kind(b.Kind), TimeInForce: feedpb.TimeInForce(b.TimeInForce), ValidUntil: b.ValidUntil, Display: b.Iceberg(), Forced: b.Forced(),
 		FrozenMargin: c.amount(c.quote, b.FrozenMargin), FrozenFee: c.amount(c.quote, b.FrozenFee),
@@ -233,7 +236,7 @@ func (c *converter) order(b *record.OrderInsert) *feedpb.Order {
 func (c *converter) amend(b *record.OrderAmend) *feedpb.Amend {
 	return &feedpb.Amend{
 		OrderId: b.OrderID, ClientOrderId: b.ClientOrderID, ClientOrderText: c.text(b.OrderID, b.ClientOrderID), Account: b.Account,
-		OrderText: c.texts[record.TopicOrderText], AccountText: c.texts[record.TopicAccountText],
+		OrderText: c.said(record.TopicOrderText), AccountText: c.said(record.TopicAccountText),
 		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.price(b.Price), Volume: b.Volume,
 		OldPrice: c.price(b.OldPrice), OldVolume: b.OldVolume, KeptPriority: b.KeptPriority != 0,
 		FrozenMargin: c.amount(c.quote, b.FrozenMargin), FrozenFee: c.amount(c.quote, b.FrozenFee),
@@ -243,7 +246,7 @@ func (c *converter) amend(b *record.OrderAmend) *feedpb.Amend {
 func (c *converter) cancel(b *record.OrderCancel) *feedpb.Cancel {
 	return &feedpb.Cancel{
 		OrderId: b.OrderID, ClientOrderId: b.ClientOrderID, ClientOrderText: c.text(b.OrderID, b.ClientOrderID), Account: b.Account,
-		OrderText: c.texts[record.TopicOrderText], AccountText: c.texts[record.TopicAccountText],
+		OrderText: c.said(record.TopicOrderText), AccountText: c.said(record.TopicAccountText),
 		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.price(b.Price), Volume: b.Volume, Reason: feedpb.CancelReason(b.Reason),
 		ReleasedMargin: c.amount(c.quote, b.ReleasedMargin), ReleasedFee: c.amount(c.quote, b.ReleasedFee),
 	}
@@ -252,7 +255,7 @@ func (c *converter) cancel(b *record.OrderCancel) *feedpb.Cancel {
 func (c *converter) update(b *record.AccountUpdate) *feedpb.AccountUpdate {
 	u := &feedpb.AccountUpdate{
 		Account: b.Account, Balance: c.amount(c.money, b.Balance), Frozen: c.amount(c.money, b.Frozen), Margin: c.amount(c.money, b.Margin),
-		Realised: c.amount(c.money, b.Realised), Fees: c.amount(c.money, b.Fees), AccountText: c.texts[record.TopicAccountText],
+		Realised: c.amount(c.money, b.Realised), Fees: c.amount(c.money, b.Fees), AccountText: c.said(record.TopicAccountText),
 	}
 	if !c.Paired() {
 		u.Long, u.Short, u.LongToday, u.ShortToday = b.LongToday+b.LongHistory, b.ShortToday+b.ShortHistory, b.LongToday, b.ShortToday

@@ -95,13 +95,14 @@ type selection struct {
 	sight       *sight
 	units       *units
 	head        []*record.Record // the records of the first transaction before the consumer's position
+	details     record.Details   // of the event that is being converted
 }
 
 func (s Source) selection(ctx context.Context, v Viewer, req *feedpb.FollowRequest) (*selection, error) {
 	if n := max(len(req.Instruments), len(req.Accounts)+len(req.AccountTexts), len(req.Types)); n > filterValuesMax {
 		return nil, status.Errorf(codes.InvalidArgument, "a filter has %d values: give at most %d", n, filterValuesMax)
 	}
-	sel := &selection{filter[record.Symbol]{}, filter[uint64]{}, filter[string]{}, nil, newSight(s, v), newUnits(s), nil}
+	sel := &selection{instruments: filter[record.Symbol]{}, accounts: filter[uint64]{}, types: filter[string]{}, sight: newSight(s, v), units: newUnits(s)}
 	for _, name := range req.Types {
 		t, err := ParseType(name)
 		if err != nil {
@@ -174,7 +175,7 @@ func (s *selection) begin(ctx context.Context, first *record.Record) (err error)
 
 // transaction returns the selected part of a transaction, without a position.
 func (s *selection) transaction(ctx context.Context, rs []*record.Record) (*feedpb.Transaction, error) {
-	t, c, skipped := s.units.slabs.transactions.New(), converter{units: s.units}, len(s.head)
+	t, c, skipped := s.units.slabs.transactions.New(), converter{units: s.units, details: &s.details}, len(s.head)
 	if skipped > 0 {
 		rs, s.head = append(s.head, rs...), nil
 	}
@@ -197,7 +198,7 @@ func (s *selection) transaction(ctx context.Context, rs []*record.Record) (*feed
 		}
 		e, err := c.event(ctx, rs[i:], shown)
 		if err == nil && s.sight.All {
-			e.Data, err = c.data()
+			e.Data = c.data()
 		}
 		if err != nil {
 			return nil, err
@@ -215,8 +216,10 @@ func (s *selection) transaction(ctx context.Context, rs []*record.Record) (*feed
 // wants judges the first record. The others are the rest of its transaction.
 func (s *selection) wants(rs []*record.Record) bool {
 	r := rs[0]
-	if len(s.instruments) > 0 && !s.instruments[instrumentOf(rs)] {
-		return false
+	if len(s.instruments) > 0 {
+		if instrument, isKnown := instrumentOf(rs); isKnown && !s.instruments[instrument] { // the conversion reports damage
+			return false
+		}
 	}
 	statesCurrency := r.Type == record.TypeAccountOpened && r.AccountOpened().Account == 0
 	if name := typeOf(r); name == "" || statesCurrency || !s.types.passes(name) {

@@ -19,9 +19,11 @@ const (
 	Wide Level = 4
 	// Lifecycle adds a foreign engine's adjustments, settlements and delistings. As for Wide, the writer asks the members.
 	Lifecycle Level = 5
+	// Packed adds a foreign engine's packed texts. No cluster stores it either. The writer uses notes until all programs follow.
+	Packed Level = 6
 
 	// Newest is the highest level that a cluster stores, and the level of a cluster that this build begins.
 	Newest = Named
-	// Known is the highest level that a member of this build can follow.
-	Known = Lifecycle
+	// Known is the highest level that this build can follow.
+	Known = Packed
 )

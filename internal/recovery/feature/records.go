@@ -29,6 +29,7 @@ var typeLevels = [256]Level{
 	record.TypeAssetAdjusted:    Lifecycle,
 	record.TypeEngineSettlement: Lifecycle,
 	record.TypeDelisting:        Lifecycle,
+	record.TypePackedTexts:      Packed,
 }
 
 // Of returns the level that a record needs, or 0 for an unknown type. Readers skip topics that they do not know, so all notes need

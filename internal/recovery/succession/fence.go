@@ -148,8 +148,8 @@ func (s *start) openOwned(ctx context.Context, syms []record.Symbol, epoch uint6
 func (s *start) register(ctx context.Context, unwritten bool) error {
 	p := &s.plan
 	if unwritten && !s.DeferJournal && p.level < feature.Newest {
-		level, _ := s.membersLevel(ctx) // a new cluster does not wait for a silent member
-		if s.stored.end > 0 {           // restored records are named once the senders have proven them
+		level, _ := s.membersLevel(ctx, feature.Newest) // a new cluster does not wait for a silent member
+		if s.stored.end > 0 {                           // restored records are named once the senders have proven them
 			level = min(level, feature.Journal)
 		}
 		p.level = max(p.level, level)

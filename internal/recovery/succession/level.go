@@ -22,14 +22,14 @@ const (
 	beginPause = 5 * time.Millisecond
 )
 
-// membersLevel returns the highest level that all members that answer can follow. The error names one that holds the
+// membersLevel returns the highest level, up to most, that all members that answer can follow. The error names one that holds the
 // level down, and wraps errUnheard if some member was not heard.
-func (c *Config) membersLevel(ctx context.Context) (level feature.Level, why error) {
+func (c *Config) membersLevel(ctx context.Context, most feature.Level) (level feature.Level, why error) {
 	ctx, cancel := c.Host.WithTimeout(ctx, statusWait)
 	defer cancel()
 	var mu sync.Mutex
 	var unheard error
-	level = feature.Newest
+	level = most
 	g, ctx := c.Host.Group(ctx)
 	for _, shard := range c.Shards.CurrentMap().Shards {
 		for _, m := range shard.Members {
@@ -58,9 +58,9 @@ func (c *Config) membersLevel(ctx context.Context) (level feature.Level, why err
 
 var errUnheard = errors.New("a member may be of an earlier release")
 
-// checkFollowed returns an error unless the partner and every member say that they can follow a level.
-func (c *Config) checkFollowed(ctx context.Context, wanted feature.Level) error {
-	if level, why := c.membersLevel(ctx); level < wanted || errors.Is(why, errUnheard) {
+// CheckFollowed returns an error unless the partner and every member say that they can follow a level.
+func (c *Config) CheckFollowed(ctx context.Context, wanted feature.Level) error {
+	if level, why := c.membersLevel(ctx, wanted); level < wanted || errors.Is(why, errUnheard) {
 		return why
 	}
 	if c.PartnerLevel == nil {
@@ -92,7 +92,7 @@ func (w *Writer) Begin(ctx context.Context) error {
 }
 
 func (w *Writer) allowJournal(ctx context.Context) error {
-	if err := w.checkFollowed(ctx, feature.Journal); err != nil {
+	if err := w.CheckFollowed(ctx, feature.Journal); err != nil {
 		return fmt.Errorf("%w: %w", ErrNotUpgraded, err)
 	}
 	return w.amend(func(p *Permit) { p.Begin = true })
@@ -117,7 +117,7 @@ func (w *Writer) rise(ctx context.Context, state *journal.State) error {
 	case own.Level < state.Level():
 		return w.adopt(state)
 	case name == "" && own.History == "" && !w.DeferJournal:
-		if err := w.checkFollowed(ctx, feature.Named); err != nil {
+		if err := w.CheckFollowed(ctx, feature.Named); err != nil {
 			return err
 		}
 		if own.Known.GlobalSeq < state.Start && w.CheckpointEvery > 0 && w.Engine == nil {

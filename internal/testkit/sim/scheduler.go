@@ -3,8 +3,8 @@ package sim
 import (
 	"container/heap"
 	"context"
-	"fmt"
 	"errors"
+	"fmt"
 	"iter"
 	"log/slog"
 	"math/rand/v2"

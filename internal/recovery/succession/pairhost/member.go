@@ -80,7 +80,7 @@ func New(c Config, site pairing.Site) (_ *Member, err error) {
 		return nil, fmt.Errorf("%w: Partner: %w", exchange.ErrConfig, err)
 	}
 	m.Driver = pairing.New(pairing.Config{
-		Cluster: c.Cluster, Address: c.Partner, TakeoverAfter: c.TakeoverAfter, Displace: c.Displace, Knows: feature.Newest,
+		Cluster: c.Cluster, Address: c.Partner, TakeoverAfter: c.TakeoverAfter, Displace: c.Displace, Knows: feature.Known,
 		Log: cmp.Or(c.Log, slog.New(slog.DiscardHandler)), Site: site, Lease: &m.Lease, Detour: &m.Detour,
 		Partner: &link{heartbeats{partner: pb.NewPairClient(m.Conn)}, grpc_health_v1.NewHealthClient(m.Conn), c.Services},
 	})
