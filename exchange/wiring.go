@@ -70,7 +70,7 @@ func (c *Config) partnerLevel(ctx context.Context) (feature.Level, error) {
 	case c.PartnerKnowsJournal != nil:
 		return feature.Journal, c.PartnerKnowsJournal(ctx)
 	}
-	return feature.Newest, nil
+	return feature.Known, nil
 }
 
 // ask puts a question to storage for an exchange that is not running. The client follows changes of the shard map.

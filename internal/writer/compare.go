@@ -73,8 +73,12 @@ func (e *entry) differenceOfTexts(again *entry) string {
 		return "unreadable texts: " + err.Error()
 	}
 	for topic := record.Topic('a'); topic.OfEvent(); topic++ {
-		if !bytes.Equal(old.Text(topic), now.Text(topic)) {
-			return fmt.Sprintf("other texts, data or assets of fees: %q, not %q", old.Text(topic), now.Text(topic))
+		switch stored, sent := old.Text(topic), now.Text(topic); {
+		case bytes.Equal(stored, sent):
+		case len(stored) == 0, len(sent) == 0:
+			return "other texts, data or assets of fees"
+		default:
+			return fmt.Sprintf("text %q, not %q", stored, sent)
 		}
 	}
 	return ""
