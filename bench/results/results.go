@@ -18,6 +18,7 @@ var writers = map[string]func(*strings.Builder, *measure.Report){
 	LastingSuite:  writeLasting,
 	AloneSuite:    writeAlone,
 	ClustersSuite: writeClusters,
+	QueriesSuite:  writeQueries,
 	PeerSuite:     writePeer,
 	PathSuite:     writePath,
 	SitesSuite:    writeSites,

@@ -1,0 +1,114 @@
+package queries
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os/exec"
+	"path/filepath"
+	"time"
+
+	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/bench/child"
+)
+
+const (
+	instruments = 100
+	accounts    = 2000
+)
+
+var firstDay = time.Date(2020, 9, 14, 0, 0, 0, 0, time.UTC)
+
+// venue is the lakes of a spot venue.
+type venue struct {
+	dir    string
+	perDay int
+	first  countinghouse.Trade
+}
+
+func (v *venue) lake() string { return filepath.Join(v.dir, "lake") }
+
+// shortLake has the first tenth of the days.
+func (v *venue) shortLake() string { return filepath.Join(v.dir, "short") }
+
+// oneFile has the rows of the whole lake. It lies in the lake's directory, because the server reads no other.
+func (v *venue) oneFile() string { return filepath.Join(v.lake(), "one.parquet") }
+
+// fill writes both lakes and the file.
+func (v *venue) fill(ctx context.Context) error {
+	w, err := countinghouse.OpenWriter(ctx, countinghouse.WriterOptions{Dir: filepath.Join(v.dir, "writer"), Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	pairs := make([]countinghouse.Pair, instruments)
+	for i := range pairs {
+		pairs[i] = countinghouse.Pair{
+			Instrument: instrument(i), Base: "AAA", Quote: "USD", Tick: countinghouse.MustDecimal("0.01"), Lot: countinghouse.MustDecimal("0.0001"),
+		}
+	}
+	if err := w.ListPairs(ctx, pairs...); err != nil {
+		return err
+	}
+	random, day := rand.New(rand.NewPCG(1, 1)), 0
+	for _, stage := range []struct {
+		days int
+		lake string
+	}{{days / 10, v.shortLake()}, {days, v.lake()}} {
+		for ; day < stage.days; day++ {
+			if err := v.publishDay(ctx, w, random, day); err != nil {
+				return err
+			}
+		}
+		if err := runToEnd(ctx, child.Exporter, "--shards", w.Shards(), "--lake", stage.lake, "--once"); err != nil {
+			return err
+		}
+	}
+	return runToEnd(ctx, child.SQL, "--lake", v.lake(), "-o", "parquet", "--out", v.oneFile(), "-c", "select time, "+wholeTrade+" from trades order by time")
+}
+
+func instrument(i int) string { return fmt.Sprintf("C%02d-USD", i) }
+
+func (v *venue) publishDay(ctx context.Context, w *countinghouse.Writer, random *rand.Rand, day int) error {
+	for i := range v.perDay {
+		trade, sequence := spotTrade(random), uint64(day*v.perDay+i+1)
+		if sequence == 1 {
+			v.first = trade
+		}
+		at := firstDay.AddDate(0, 0, day).Add(24 * time.Hour / time.Duration(v.perDay) * time.Duration(i))
+		if err := w.PublishAt(sequence, at, trade); err != nil {
+			return err
+		}
+	}
+	return w.WaitDurable(ctx)
+}
+
+// spotTrade returns a trade with UUIDs for itself and both orders, named accounts, and both fees in a token.
+func spotTrade(random *rand.Rand) countinghouse.Trade {
+	uuid := func() string {
+		return fmt.Sprintf("%08x-%04x-4%03x-a%03x-%012x", random.Uint32(), random.IntN(1<<16), random.IntN(1<<12), random.IntN(1<<12), random.Int64N(1<<48))
+	}
+	account := func() string { return fmt.Sprintf("user-%06d", random.IntN(accounts)) }
+	fee := func() countinghouse.Decimal {
+		return countinghouse.Decimal{Units: 1 + random.Int64N(1_000_000), Scale: 8}
+	}
+	return countinghouse.Trade{
+		Instrument: instrument(random.IntN(instruments)), TakerSide: countinghouse.Buy,
+		Price: countinghouse.Decimal{Units: 6_000_000 + random.Int64N(1000), Scale: 2}, Volume: 1 + random.Int64N(9000),
+		IDText: uuid(), MakerOrderText: uuid(), TakerOrderText: uuid(), MakerAccountText: account(), TakerAccountText: account(),
+		MakerFee: fee(), MakerFeeAsset: "TOK", TakerFee: fee(), TakerFeeAsset: "TOK",
+	}
+}
+
+func runToEnd(ctx context.Context, program func(...string) ([]string, error), args ...string) error {
+	command, err := program(args...)
+	if err != nil {
+		return err
+	}
+	out, err := exec.CommandContext(ctx, command[0], command[1:]...).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("%s: %w: %s", filepath.Base(command[0]), err, out)
+	}
+	return nil
+}
