@@ -18,7 +18,7 @@ const (
 )
 
 func writeQueries(b *strings.Builder, r *measure.Report) {
-	inMillis := func(p *measure.Point) string { return measure.Number(p.Value) + p.Unit }
+	span := func(p *measure.Point) string { return measure.Span(int64(p.Value * 1e6)) }
 	b.WriteString("| | One file | The lake | A lake of the first ten days |\n|---|---|---|---|\n")
 	for i, p := range r.Points {
 		if i > 0 && r.Points[i-1].Case == p.Case {
@@ -30,6 +30,6 @@ func writeQueries(b *strings.Builder, r *measure.Report) {
 			}
 			return ""
 		}
-		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", p.Case, cell(OnOneFile, inMillis), cell(OnTheLake, against(r, OnOneFile, inMillis)), cell(OnATenth, inMillis))
+		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", p.Case, cell(OnOneFile, span), cell(OnTheLake, against(r, OnOneFile, span)), cell(OnATenth, span))
 	}
 }
