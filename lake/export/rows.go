@@ -191,12 +191,19 @@ func (x *Exporter) dueFiles(ctx context.Context, view *derive.View, checks bool)
 		return nil, err
 	}
 	due, rows := make(map[*tables.Table][]warehouse.File), int64(0)
+	logged := time.Now()
 	for _, t := range tables.All {
-		for _, f := range view.Files(t) {
+		files := view.Files(t)
+		for i, f := range files {
 			isDue := !view.IsFinished(f)
 			if checks && !isDue {
+				if time.Since(logged) >= commitEvery {
+					logged = time.Now()
+					x.Log.Info("checking finished rows", "table", t.Name, "files", i, "of", len(files))
+				}
 				err := view.Check(ctx, t, f)
-				if isDue = errors.Is(err, tables.ErrDerived); err != nil && !isDue {
+				isDue = errors.Is(err, tables.ErrDerived)
+				if err != nil && !isDue {
 					return nil, err
 				}
 			}

@@ -93,8 +93,9 @@ func (l *Lots) ReadTerms(r io.ReaderAt, size int64, trustsDerived bool) (unfinis
 	var names symbols
 	var invalid error
 	err = readColumns(r, size, func(t *finishedTerms) bool {
-		var sym record.Symbol
-		if sym, invalid = record.MakeSymbol(names.of(t.Instrument)); invalid != nil {
+		sym, err := record.MakeSymbol(names.of(t.Instrument))
+		if err != nil {
+			invalid = err
 			return false
 		}
 		l.mu.Lock()

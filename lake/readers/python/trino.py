@@ -185,7 +185,8 @@ def main(programs: Path, launcher: str) -> bool:
         serving = [programs / "exporter", "catalog", "--clusters", clusters, "--catalog-listen", catalog]
         running.enter_context(server(serving, directory / "catalog.log", lambda: call(f"http://{catalog}/v1/config")))
         configure(directory / "etc", port, f"http://{catalog}")
-        trino: list[str | Path] = [launcher, "run", "--etc-dir", directory / "etc", "--data-dir", directory / "trino"]
+        in_shell = ["sh", "-c", 'exec "$0" "$@"']  # conda-forge's launcher names no interpreter
+        trino: list[str | Path] = [*in_shell, launcher, "run", "--etc-dir", directory / "etc", "--data-dir", directory / "trino"]
         running.enter_context(server(trino, directory / "trino.log", lambda: ask_trino(port, "select max(seq) from terms")))
         agree = compare(programs, lake, port, trade)
         print("after Trino has compacted the trades:", flush=True)
