@@ -137,6 +137,9 @@ func (r *Recorder) Client() *client.Client { return r.x.client }
 // Durable is Exchange.Durable.
 func (r *Recorder) Durable() uint64 { return r.x.Durable() }
 
+// Stall is Exchange.Stall.
+func (r *Recorder) Stall() time.Duration { return r.x.Stall() }
+
 // WaitDurable blocks until all records that are published now are durable.
 func (r *Recorder) WaitDurable(ctx context.Context) error {
 	return r.reword(r.x.delivery.WaitDrained(ctx))
@@ -174,7 +177,7 @@ func (r *Recorder) Close() error {
 		defer cancel()
 		x.leaveDurable(ctx)
 	case errors.Is(errors.Join(err, x.Err()), subscriber.ErrFenced):
-		err = r.reword(fmt.Errorf("%w: %w: only what that writer has found counts; to write from here again, "+journal.AdviceMoveOutbox, ErrUndelivered, subscriber.ErrFenced))
+		err = r.reword(fmt.Errorf("%w: %w: only what that writer has found counts; the next start sets the rest aside", ErrUndelivered, subscriber.ErrFenced))
 	default:
 		err = fmt.Errorf("%w: records %d to %d may be only in %s, so keep it for the next start: %w", ErrUndelivered, x.Durable()+1, x.Published(), x.config.OutboxDir, err)
 	}

@@ -28,6 +28,7 @@ type shard struct {
 	def     *Shard
 	options []grpc.DialOption
 	connect hosts.DialFunc
+	route   func() []grpc.DialOption // further options of a connection that is made now
 	pin     *pin
 	life    context.Context // done once the shard is closed
 	end     context.CancelFunc
@@ -50,11 +51,18 @@ type shard struct {
 
 // link is a connection and how many calls use it.
 type link struct {
-	conn     *connection
+	linkRoute
 	users    int
 	kept     bool // see keepConnected
-	detour   bool // conn leads through another member
 	examined bool // see suspect
+	doubted  bool // suspect was called since the last examination began
+	silent   bool // see watchSilent
+}
+
+// linkRoute is how a link reaches its member.
+type linkRoute struct {
+	conn   *connection
+	detour bool // conn leads through another member
 }
 
 // connection is a gRPC connection that knows its socket.
@@ -66,7 +74,7 @@ type connection struct {
 func newShard(cluster string, def *Shard, connect hosts.DialFunc) *shard {
 	life, end := context.WithCancel(context.Background())
 	return &shard{
-		cluster: cluster, def: def, connect: connect, life: life, end: end,
+		cluster: cluster, def: def, connect: connect, life: life, end: end, route: func() []grpc.DialOption { return nil },
 		members: slices.Concat(def.Members, def.learned), listed: len(def.Members), links: make(map[string]*link),
 	}
 }
@@ -81,7 +89,7 @@ func (s *shard) newConn(address string, more ...grpc.DialOption) (c *connection,
 		}
 		return socket, err
 	})
-	c.ClientConn, err = grpc.NewClient(passthrough+address, slices.Concat([]grpc.DialOption{dialler}, s.options, more)...)
+	c.ClientConn, err = grpc.NewClient(passthrough+address, slices.Concat([]grpc.DialOption{dialler}, s.options, s.route(), more)...)
 	return c, err
 }
 
@@ -219,7 +227,7 @@ func (s *shard) acquire(address string) (*grpc.ClientConn, error) {
 		if err != nil {
 			return nil, fmt.Errorf("connect to %s: %w", address, err)
 		}
-		l = &link{conn: conn}
+		l = &link{linkRoute: linkRoute{conn: conn}}
 		s.links[address] = l
 	}
 	l.users++
