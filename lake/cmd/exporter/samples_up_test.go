@@ -108,8 +108,11 @@ func TestLakesOfRealTrades(t *testing.T) {
 			t.Run("as stored", compare)
 			store := samples.UnpackUp(t, release, samples.Venue+"/spot")
 			_, exportErr := execute(t, "--once", "--lake", sampleLake, "--data-dir", store)
-			_, err := execute(t, "lake", "verify", "--lake", sampleLake, "--data-dir", store)
+			verified, err := execute(t, "lake", "verify", "--lake", sampleLake, "--data-dir", store, "-o", "json")
 			check(t, exportErr, err)
+			if strings.Contains(verified, "unfinished_rows") {
+				t.Errorf("the export has left rows unfinished: %s", verified)
+			}
 			t.Run("after an export", compare)
 		})
 	}
