@@ -58,7 +58,7 @@ func TestWhatHasGatheredIsSentTogether(t *testing.T) {
 			d.sendRun(t.Context(), run)
 			to.flush()
 		})
-		if each := allocations / float64(len(run)); each > 2 {
+		if each := allocations / float64(len(run)); each > 1 {
 			t.Errorf("%T: %v allocations for each record", to, each)
 		}
 	}

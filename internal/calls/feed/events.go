@@ -202,7 +202,7 @@ func (c *converter) trade(instrument string, b *record.TradeExecuted, shown part
 		TradeId: b.TradeID, TradeText: c.said(record.TopicTradeText), Price: c.price(b.Price), Volume: b.Volume, TakerSide: feedpb.Side(b.TakerSide), Currency: c.symbol(c.quote.Name),
 	}
 	if c.units.foreign != nil {
-		t.Currency, t.Quantity = priceAsset(instrument, c.terms.Quote, t.Currency), quantity(b.Volume, c.terms.Lot)
+		t.Currency, t.Quantity = priceAsset(instrument, c.terms.Quote, t.Currency), c.quantity(b.Volume, c.terms.Lot)
 	} else if c.Paired() {
 		t.Quantity = c.Base.Format(b.Volume * c.BaseLot)
 	}

@@ -40,7 +40,7 @@ func (s *selection) unknownInstruments(run []step) (unknown []record.Symbol) {
 	for _, st := range run {
 		for i, r := range st.records {
 			switch {
-			case s.units.scales[r.Instrument] != nil, seen[r.Instrument]:
+			case r.Back() != 0, s.units.scales[r.Instrument] != nil, seen[r.Instrument]:
 			case r.Seq == 1:
 				seen[r.Instrument] = true
 			case s.wants(st.records[i:]):
