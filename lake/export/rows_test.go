@@ -300,7 +300,7 @@ func TestADamagedFileHoldsUpOnlyTheRowsThatNeedIt(t *testing.T) {
 	e.expectUnfinished(1)
 
 	oldlake.Unfinish(t, e.lake, nil, tables.Trades)
-	damaged := e.files(tables.OrderNames)[0]
+	damaged := e.files(tables.PackedTexts)[0]
 	restore = hide(damaged)
 	x := e.exporter()
 	must(x.Once(t.Context()))

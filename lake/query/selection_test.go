@@ -52,7 +52,7 @@ func TestAQueryOpensOnlyItsFilesOfADirectory(t *testing.T) {
 	check("1 744", ids+"true")
 	check("460 2", ids+"trade_text in ('t460', 't744')")
 	spoilFirstDays(tables.Trades)
-	spoilFirstDays(tables.OrderNames)
+	spoilFirstDays(tables.PackedTexts)
 	check("169 24", ids+"time >= '2020-03-08' and time < '2020-03-09'")
 	check("457 25", ids+"time between $1 and $2", "2020-03-20", "2020-03-21")
 	check("457 24", ids+"time::date = $1", "2020-03-20")

@@ -48,7 +48,7 @@ func TestATradesTextsAreInItsRow(t *testing.T) {
 	if got := answer(t, c, "select trade_id from trades where trade_text = ? and volume = ?", "t401", "1"); got != "401" {
 		t.Errorf("with parameters: %q", got)
 	}
-	for _, details := range must(lake.Files(t.Context(), tables.OrderNames)) {
+	for _, details := range must(lake.Files(t.Context(), tables.PackedTexts)) {
 		path, _ := warehouse.LocalPath(details.Path)
 		must(0, os.Remove(path))
 	}

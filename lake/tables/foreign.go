@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/big"
 	"sync"
+	"unsafe"
 
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -99,13 +100,15 @@ func (n *AssetNames) Learn(r *record.Record) {
 	}
 }
 
-func (n *AssetNames) of(symbol record.Symbol) string {
+// of may return a string that shares its memory with symbol.
+func (n *AssetNames) of(symbol *record.Symbol) string {
 	if n != nil && symbol[0] == '~' {
-		if name, known := n.names.Load(symbol); known {
+		if name, known := n.names.Load(*symbol); known {
 			return name.(string)
 		}
 	}
-	return symbol.String()
+	name := bytes.TrimRight(symbol[:], "\x00")
+	return unsafe.String(unsafe.SliceData(name), len(name))
 }
 
 // WithAssets returns the scale with the names of assets.
@@ -151,7 +154,7 @@ func assetUnits(amount [16]byte, units int64, decimals uint8) (low, high int64) 
 
 func (a *assetEntry) set(r *record.Record, s Scale) {
 	b := r.AssetEntry()
-	a.Event, a.Account, a.Asset = assetEvents.of(uint8(b.Kind)), int64(b.Account), s.assets.of(b.Asset)
+	a.Event, a.Account, a.Asset = assetEvents.of(uint8(b.Kind)), int64(b.Account), s.assets.of(&b.Asset)
 	a.Amount, a.AmountUnits = assetAmount(b.Amount, b.AmountHigh, b.Decimals)
 	a.Locked, a.LockedUnits = assetAmount(b.Locked, b.LockedHigh, b.LockedDecimals)
 	a.AmountDecimals, a.LockedDecimals = int32(b.Decimals), int32(b.LockedDecimals)
