@@ -68,7 +68,7 @@ func TestAnIdlePair(t *testing.T) {
 
 func TestPartnerKnowsJournal(t *testing.T) {
 	for want, partner := range map[string]pb.PairServer{
-		fmt.Sprint(feature.Newest, nil): newNode(t, "127.0.0.1:1"),
+		fmt.Sprint(feature.Known, nil):  newNode(t, "127.0.0.1:1"),
 		fmt.Sprint(feature.Direct, nil): opening{away: new(atomic.Bool)},
 		"does not answer":               booting{up: new(atomic.Bool)},
 	} {

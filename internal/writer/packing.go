@@ -57,6 +57,9 @@ func (w *Writer) reviewPacking(ctx context.Context) {
 	if w.hasPacked {
 		return
 	}
+	if obstacle == nil && !w.packs && w.hasNamedObstacle {
+		w.log.Info("texts are packed from now on: after the first, no member or writer can go back to v0.6")
+	}
 	w.packs = obstacle == nil
 	if obstacle != nil && w.hasNotedTexts && !w.hasNamedObstacle && ctx.Err() == nil {
 		w.hasNamedObstacle = true

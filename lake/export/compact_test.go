@@ -48,7 +48,7 @@ func TestAMergeTakesBoundedMemoryAndHurriesOnlyWhenFilesPileUp(t *testing.T) {
 }
 
 func TestAMergeHurriesWhenMoreFilesPileUpThanFitIntoOne(t *testing.T) {
-	files := slices.Repeat([]warehouse.File{{Rows: 1 << 18, Bytes: 4 << 20}}, behindFiles)
+	files := slices.Repeat([]warehouse.File{{Rows: largeRows - 1, Bytes: 4 << 20}}, behindFiles)
 	if _, paced := nextMerge(smallFiles(files, 0), files); paced {
 		t.Error("the merge is paced")
 	}

@@ -117,8 +117,9 @@ func TestWhichFilesOfThePastAreMerged(t *testing.T) {
 		"enough for a full span":     {10, 1, 10_000, 10_000, 6},
 		"busy days":                  {100, 1, thinRows, thinRows, 0},
 		"a busy venue's small table": {100, 1, batchRecordsMax, 1, 0},
-		"one loaded day":             {behindFiles - 1, 0, 1 << 18, 1 << 18, 0},
-		"one very large day":         {behindFiles, 0, 1 << 18, 1 << 18, compactedBytesMax / (20 << 18)},
+		"one loaded day":             {behindFiles - 1, 0, 1 << 16, 1 << 16, 0},
+		"one very large day":         {behindFiles, 0, 1 << 16, 1 << 16, compactionFiles},
+		"a day of large files":       {behindFiles, 0, largeRows, largeRows, 0},
 	} {
 		var files []warehouse.File
 		for i := range c.files {

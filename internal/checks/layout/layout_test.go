@@ -328,7 +328,7 @@ var allowed = map[string][]string{
 	"storagenode/refusal":       {"storagenode/rpcerr", "storagenode/storagepb"},
 
 	"lake/":                   {},
-	"lake/tables":             {"internal/system/prefetch", "internal/writer/catalog", "internal/writer/decimal", "record"},
+	"lake/tables":             {"internal/calls/wire", "internal/system/prefetch", "internal/writer/catalog", "internal/writer/decimal", "record"},
 	"lake/warehouse":          {"internal/system/atomicfile", "lake/internal/secret", "lake/tables", "record"},
 	"lake/warehouse/s3test":   {"internal/system/ports"},
 	"lake/history":            {"exchange/streams", "lake/tables", "record", "storagenode/client", "storagenode/storagepb"},

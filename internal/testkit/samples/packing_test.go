@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse"
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	stored "github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
@@ -41,9 +41,9 @@ func TestTextsArePackedOnceNoMemberOfV06IsLeft(t *testing.T) {
 	isNextPacked := func(ctx context.Context) (isPacked bool) {
 		next := w.Sequence() + 1
 		check(t, errors.Join(w.Publish(next, tradeWithTexts(next)), w.WaitDurable(ctx)))
-		must(streams.Follow(r.shards, 0).Read(ctx, func(got streams.Transactions) error {
-			for _, stored := range got.Records {
-				isPacked = isPacked || stored.Type == record.TypePackedTexts
+		must(stored.Follow(r.shards, 0).Read(ctx, func(got stored.Transactions) error {
+			for _, one := range got.Records {
+				isPacked = isPacked || one.Type == record.TypePackedTexts
 			}
 			return nil
 		}))(t)
