@@ -80,7 +80,6 @@ func newCommand() *cobra.Command {
 	reach.BindCatalog(cmd, &f.catalog)
 	fs.BoolVar(&f.once, "once", false, "export what the shards hold now, finish the lake's rows, and end; without shards, only check and finish the rows")
 	fs.BoolVar(&f.onlyRecords, "only-records", false, "with --once: leave older rows unfinished, as \"up\" does when it stops")
-	_ = fs.MarkHidden("only-records") // it exists
 	fs.VarP(&f.format, "output", "o", "with --once: \"table\" for people, \"json\" for machines")
 	fs.DurationVar(&f.interval, "interval", 3*time.Second, "`time` between two commits while records come")
 	fs.DurationVar(&f.keep, "keep-files", time.Hour, "`time` to keep unreferenced files for running queries; they stay at least 10m")
