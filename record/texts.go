@@ -90,7 +90,7 @@ func (p *Packer) Reset() { p.packed, p.taken, p.next = p.packed[:0], 0, 0 }
 // neither TopicAsset nor TopicTakerAsset. Add panics for another length or topic.
 func (p *Packer) Add(topic Topic, text string) {
 	if text == "" || len(text) > PackedTextMax {
-		panic("record: a packed text is empty or too long")
+		panic("record: a packed text is empty or too long") //nolint:forbidigo // the caller has checked the length
 	}
 	p.turnTo(topic)
 	id, form, isUUID := parseUUID(text)
@@ -115,7 +115,7 @@ func (p *Packer) turnTo(topic Topic) {
 		p.next = i + 1
 		return
 	}
-	panic("record: texts of this topic cannot be packed")
+	panic("record: texts of this topic cannot be packed") //nolint:forbidigo // the caller's constant is wrong
 }
 
 // HasPiece reports whether Take must be called.

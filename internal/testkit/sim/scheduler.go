@@ -185,7 +185,7 @@ func (p *process) Go(body func()) {
 // showPanic adds a task's stack to its panic, because iter.Pull passes on only the value.
 func showPanic() {
 	if value := recover(); value != nil {
-		panic(fmt.Sprintf("%v\n%s", value, debug.Stack()))
+		panic(fmt.Sprintf("%v\n%s", value, debug.Stack())) //nolint:forbidigo // it passes one on
 	}
 }
 
