@@ -28,7 +28,7 @@ func TestEverySystemAnswersAndIsInItsTables(t *testing.T) {
 		rigs   []*rig
 		points int
 	}{
-		{results.LastingSuite, 10 * time.Millisecond, lasting(), 6},
+		{results.LastingSuite, 10 * time.Millisecond, lasting(), 7},
 		{results.AloneSuite, 10 * time.Millisecond, alone(), 2},
 		{results.PeerSuite, 10 * time.Millisecond, besideThePeer(2, 100), 5},
 		{results.PathSuite, 20 * time.Millisecond, eachProtocol(), 8},

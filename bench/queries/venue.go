@@ -11,6 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/bench/child"
+	"github.com/countinghouse/countinghouse/bench/spot"
 )
 
 const (
@@ -72,7 +73,7 @@ func instrument(i int) string { return fmt.Sprintf("C%02d-USD", i) }
 
 func (v *venue) publishDay(ctx context.Context, w *countinghouse.Writer, random *rand.Rand, day int) error {
 	for i := range v.perDay {
-		trade, sequence := spotTrade(random), uint64(day*v.perDay+i+1)
+		trade, sequence := spot.Trade(random, instrument(random.IntN(instruments))), uint64(day*v.perDay+i+1)
 		if sequence == 1 {
 			v.first = trade
 		}
@@ -82,23 +83,6 @@ func (v *venue) publishDay(ctx context.Context, w *countinghouse.Writer, random 
 		}
 	}
 	return w.WaitDurable(ctx)
-}
-
-// spotTrade returns a trade with UUIDs for itself and both orders, named accounts, and both fees in a token.
-func spotTrade(random *rand.Rand) countinghouse.Trade {
-	uuid := func() string {
-		return fmt.Sprintf("%08x-%04x-4%03x-a%03x-%012x", random.Uint32(), random.IntN(1<<16), random.IntN(1<<12), random.IntN(1<<12), random.Int64N(1<<48))
-	}
-	account := func() string { return fmt.Sprintf("user-%06d", random.IntN(accounts)) }
-	fee := func() countinghouse.Decimal {
-		return countinghouse.Decimal{Units: 1 + random.Int64N(1_000_000), Scale: 8}
-	}
-	return countinghouse.Trade{
-		Instrument: instrument(random.IntN(instruments)), TakerSide: countinghouse.Buy,
-		Price: countinghouse.Decimal{Units: 6_000_000 + random.Int64N(1000), Scale: 2}, Volume: 1 + random.Int64N(9000),
-		IDText: uuid(), MakerOrderText: uuid(), TakerOrderText: uuid(), MakerAccountText: account(), TakerAccountText: account(),
-		MakerFee: fee(), MakerFeeAsset: "TOK", TakerFee: fee(), TakerFeeAsset: "TOK",
-	}
 }
 
 func runToEnd(ctx context.Context, program func(...string) ([]string, error), args ...string) error {

@@ -12,13 +12,14 @@ const LastingSuite = "lasting"
 
 // Its cases and systems.
 const (
-	LastingRate    = "rate that lasts, 8192 in flight"
-	TenMinutes     = "ten minutes, 8192 in flight"
-	OfferedRecords = "50k records/s offered: latency, p50"
+	LastingRate   = "rate that lasts, 8192 in flight"
+	TenMinutes    = "ten minutes, 8192 in flight"
+	OfferedTrades = "10k trades/s offered: latency, p50"
 
-	WholePipe  = "countinghouse"
-	Untrimmed  = "countinghouse, without trimming"
-	PackedNATS = NATS + ", 256 records in a message"
+	WholePipe  = "countinghouse, real trades"
+	PackedNATS = NATS + ", 256 real trades in a message"
+	BarePipe   = "countinghouse, bare trades"
+	BareNATS   = NATS + ", 256 bare trades in a message"
 )
 
 // The figures whose peak is reported for each of Thirds.
@@ -40,16 +41,17 @@ const (
 )
 
 func writeLasting(b *strings.Builder, r *measure.Report) {
-	writeGrid(b, r, []string{WholePipe, Untrimmed, PackedNATS}, []column{
-		{"Records/s for ten minutes", TenMinutes, rate}, {"For one minute", LastingRate, rate}, {"Processor time per record in that minute", LastingRate, processorTime},
-		{"At 50,000/s: p50 until durable", OfferedRecords, p50}, {"p99", OfferedRecords, p99},
+	writeGrid(b, r, []string{WholePipe, PackedNATS, BarePipe, BareNATS}, []column{
+		{"Trades/s for ten minutes", TenMinutes, rate}, {"For one minute", LastingRate, rate}, {"Processor time per trade in that minute", LastingRate, processorTime},
+		{"At 10,000/s: p50 until durable", OfferedTrades, p50}, {"p99", OfferedTrades, p99},
 	})
-	writeRatio(b, "Over one minute, the rate with trimming is **%.2f times** that of NATS.", find(r, LastingRate, WholePipe), find(r, LastingRate, PackedNATS))
+	writeRatio(b, "Over one minute, the rate of real trades is **%.2f times** that of NATS.", find(r, LastingRate, WholePipe), find(r, LastingRate, PackedNATS))
+	writeRatio(b, "That of bare trades is %.2f times.", find(r, LastingRate, BarePipe), find(r, LastingRate, BareNATS))
 	if p := find(r, TenMinutes, WholePipe); p != nil {
 		b.WriteString("\n| Peaks of the ten minutes | First third | Second | Last |\n|---|---|---|---|\n")
 		for _, name := range []string{ShardLag, ConsumerLag, LakeLag, TrimLag, Disk} {
 			fmt.Fprintf(b, "| %s | %.1f | %.1f | %.1f |\n", name, p.More[name+Thirds[0]], p.More[name+Thirds[1]], p.More[name+Thirds[2]])
 		}
-		writeCosts(b, "Processor time per record in the ten minutes", p, "client", "leader", "followers", "exporter")
+		writeCosts(b, "Processor time per trade in the ten minutes", p, "client", "leader", "followers", "exporter")
 	}
 }
