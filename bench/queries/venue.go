@@ -16,7 +16,6 @@ import (
 
 const (
 	instruments = 100
-	accounts    = 2000
 )
 
 var firstDay = time.Date(2020, 9, 14, 0, 0, 0, 0, time.UTC)
