@@ -3,7 +3,7 @@
 package writer
 
 // A release up to v0.6 stops at a record of packed texts. So the writer uses notes, which say the same, until every member and
-// its partner have said that they can follow. After the first such record it asks no more, and packs whoever is silent.
+// its partner have said that they can follow. After the first such record it stops asking, because none can go back.
 
 import (
 	"context"
