@@ -42,10 +42,22 @@ type Contents struct {
 	foreign *bool // once known
 	lake    *warehouse.Lake
 	groups  [][]file // see the package documentation
+	tables  []warehouse.Listing
 }
 
 // Load lists the files of a lake.
 func Load(ctx context.Context, l *warehouse.Lake) (*Contents, error) {
+	return new(Loader).Load(ctx, l)
+}
+
+// Loader loads one lake again and again, and reads each manifest once. The zero value is ready. It is not goroutine-safe.
+type Loader struct{ listers []warehouse.Lister }
+
+// Load is the function of that name.
+func (o *Loader) Load(ctx context.Context, l *warehouse.Lake) (*Contents, error) {
+	if o.listers == nil {
+		o.listers = make([]warehouse.Lister, len(tables.All))
+	}
 	state, err := l.State(ctx)
 	if err != nil {
 		return nil, err
@@ -55,12 +67,13 @@ func Load(ctx context.Context, l *warehouse.Lake) (*Contents, error) {
 	}
 	c := &Contents{Through: state.Through, Last: state.Last, History: state.History, ID: state.ID, lake: l}
 	var all []file
-	for _, t := range tables.All {
-		files, err := l.Files(ctx, t)
+	for i, t := range tables.All {
+		listing, err := l.List(ctx, t, &o.listers[i])
 		if err != nil {
 			return nil, fmt.Errorf("list the files of table %s: %w", t.Name, err)
 		}
-		for _, f := range files {
+		c.tables = append(c.tables, listing)
+		for _, f := range listing.Files {
 			if f.Rows > 0 && f.First <= c.Through {
 				all = append(all, file{f, t})
 			}
@@ -102,8 +115,8 @@ func (c *Contents) Check(ctx context.Context, through uint64) error {
 		}
 	}
 	var first *DamagedError
-	for _, t := range tables.All {
-		damaged, err := c.lake.Damaged(ctx, t)
+	for _, listing := range c.tables {
+		damaged, err := c.lake.DamagedIn(ctx, listing)
 		if err != nil {
 			return err
 		}

@@ -1,7 +1,6 @@
 package tables
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
+	"github.com/countinghouse/countinghouse/internal/calls/wire"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -118,13 +118,14 @@ func storeIn(rows reflect.Value, field reflect.StructField) (store, error) {
 	case string:
 		return storeWith(rows, field, new(texts).of), nil
 	case []byte:
-		return storeWith(rows, field, func(v parquet.Value) []byte { return bytes.Clone(v.ByteArray()) }), nil
+		copies := &wire.Texts{Large: true}
+		return storeWith(rows, field, func(v parquet.Value) []byte { return copies.Bytes(v.ByteArray()) }), nil
 	case [16]byte:
 		return storeWith(rows, field, func(v parquet.Value) [16]byte { return priceOf(v) }), nil
 	case Price:
 		return storeWith(rows, field, priceOf), nil
-	case *[16]byte:
-		return storeWith(rows, field, func(v parquet.Value) *[16]byte { return new([16]byte(priceOf(v))) }), nil
+	case derivedAmount:
+		return storeWith(rows, field, func(v parquet.Value) derivedAmount { return new(priceOf(v))[:] }), nil
 	case *int64:
 		return storeWith(rows, field, func(v parquet.Value) *int64 { return new(v.Int64()) }), nil
 	case *int32:

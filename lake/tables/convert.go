@@ -86,17 +86,13 @@ func floorMicros(ns int64) int64 {
 	return us
 }
 
-// header is the inverse of setHead, once Instrument is a symbol.
-func (h *Head) header(t record.Type) (record.Header, error) {
-	sym, err := record.MakeSymbol(h.Instrument)
-	if err != nil {
-		return record.Header{}, err
-	}
+// header is the inverse of setHead. sym is the symbol of Instrument.
+func (h *Head) header(t record.Type, sym record.Symbol) record.Header {
 	out := record.Header{Version: record.Version, Type: t, Seq: uint64(h.Seq), GlobalSeq: uint64(h.GlobalSeq), Time: h.TimeNS, Instrument: sym}
 	if h.TransactionEnd {
 		out.Flags = record.FlagLast
 	}
-	return out, nil
+	return out
 }
 
 // words parses enumerations and keeps the first error.

@@ -84,6 +84,7 @@ type cursor struct {
 	event      uint64
 	said       record.Details // about event
 	clientText string
+	feeAsset   string // the last that an entry has named
 	texts      wire.Texts
 	err        error // the first damaged detail
 }
@@ -152,7 +153,7 @@ func (c *cursor) data() []byte {
 }
 
 // fee returns the asset and the amount of one side's fee. Unless an entry names its asset, it is minorUnits of the currency.
-func (c *cursor) fee(named *record.AssetEntry, assetTopic record.Topic, minorUnits int64) (string, *[16]byte) {
+func (c *cursor) fee(named *record.AssetEntry, assetTopic record.Topic, minorUnits int64) (string, derivedAmount) {
 	if named == nil {
 		return c.details.currency, c.keep(c.money.price(minorUnits))
 	}
@@ -160,8 +161,11 @@ func (c *cursor) fee(named *record.AssetEntry, assetTopic record.Topic, minorUni
 	if len(asset) == 0 {
 		asset = bytes.TrimRight(named.Asset[:], "\x00")
 	}
+	if string(asset) != c.feeAsset {
+		c.feeAsset = c.texts.String(asset)
+	}
 	amount, _ := assetAmount(named.Amount, named.AmountHigh, named.Decimals)
-	return c.texts.String(asset), c.keep(amount)
+	return c.feeAsset, c.keep(amount)
 }
 
 func (c *cursor) inAssets(volume int64) inAssets {
@@ -173,7 +177,7 @@ func (c *cursor) inAssets(volume int64) inAssets {
 }
 
 // price converts ticks as of the event. A unit that was stated once is repeated or refined in all later transactions.
-func (c *cursor) price(ticks int64) *[16]byte {
+func (c *cursor) price(ticks int64) derivedAmount {
 	scale := c.scale
 	if before := len(c.all.units) - len(from(c.all.units, c.event)); before > 0 {
 		scale = scaleOfUnit(c.all.units[before-1].PriceUnit())
@@ -183,14 +187,14 @@ func (c *cursor) price(ticks int64) *[16]byte {
 
 var zeroAmount [16]byte
 
-// keep returns a pointer to an amount, without an allocation for each.
-func (c *cursor) keep(amount [16]byte) *[16]byte {
+// keep returns a copy of an amount, without an allocation for each.
+func (c *cursor) keep(amount [16]byte) derivedAmount {
 	if amount == zeroAmount {
-		return &zeroAmount
+		return zeroAmount[:]
 	}
 	if len(c.amounts) == cap(c.amounts) {
 		c.amounts = make([][16]byte, 0, pieceRows)
 	}
 	c.amounts = append(c.amounts, amount)
-	return &c.amounts[len(c.amounts)-1]
+	return c.amounts[len(c.amounts)-1][:]
 }

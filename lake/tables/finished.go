@@ -19,27 +19,36 @@ const FinishedColumn = "finished_through"
 // finisher is implemented by finished rows. finish sets all derived columns from the row's other columns.
 type finisher interface{ finish(*cursor) }
 
+// derivedAmount is a decimal of 16 bytes, or nil for null. Package parquet writes slices in bulk, and pointers one by one.
+type derivedAmount []byte
+
+// bytes returns zeros for null.
+func (a derivedAmount) bytes() (all [16]byte) {
+	copy(all[:], a)
+	return all
+}
+
 // inAssets says what an event's lots stand for.
 type inAssets struct {
-	Base     string    `parquet:"base,dict,optional"`
-	Quote    string    `parquet:"quote,dict,optional"`
-	Quantity *[16]byte `parquet:"quantity,dict,decimal(12:38),optional"`
+	Base     string        `parquet:"base,dict,optional"`
+	Quote    string        `parquet:"quote,dict,optional"`
+	Quantity derivedAmount `parquet:"quantity,dict,decimal(12:38),optional"`
 }
 
 type finishedTrade struct {
 	Trade
 	inAssets
-	MakerFeeAsset    string    `parquet:"maker_fee_asset,dict,optional"`
-	MakerFeeAmount   *[16]byte `parquet:"maker_fee_amount,decimal(18:38),optional"`
-	TakerFeeAsset    string    `parquet:"taker_fee_asset,dict,optional"`
-	TakerFeeAmount   *[16]byte `parquet:"taker_fee_amount,decimal(18:38),optional"`
-	TradeText        string    `parquet:"trade_text,optional"`
-	MakerOrderText   string    `parquet:"maker_order_text,optional"`
-	TakerOrderText   string    `parquet:"taker_order_text,optional"`
-	MakerAccountText string    `parquet:"maker_account_text,dict,optional"`
-	TakerAccountText string    `parquet:"taker_account_text,dict,optional"`
-	Data             []byte    `parquet:"data,optional"`
-	FinishedThrough  int64     `parquet:"finished_through,delta,optional"`
+	MakerFeeAsset    string        `parquet:"maker_fee_asset,dict,optional"`
+	MakerFeeAmount   derivedAmount `parquet:"maker_fee_amount,decimal(18:38),optional"`
+	TakerFeeAsset    string        `parquet:"taker_fee_asset,dict,optional"`
+	TakerFeeAmount   derivedAmount `parquet:"taker_fee_amount,decimal(18:38),optional"`
+	TradeText        string        `parquet:"trade_text,optional"`
+	MakerOrderText   string        `parquet:"maker_order_text,optional"`
+	TakerOrderText   string        `parquet:"taker_order_text,optional"`
+	MakerAccountText string        `parquet:"maker_account_text,dict,optional"`
+	TakerAccountText string        `parquet:"taker_account_text,dict,optional"`
+	Data             []byte        `parquet:"data,optional"`
+	FinishedThrough  int64         `parquet:"finished_through,delta,optional"`
 }
 
 func (t *finishedTrade) finish(c *cursor) {
@@ -60,12 +69,12 @@ func (b *finishedBust) recordType() (record.Type, error) { return record.TypeTra
 type finishedOrderEvent struct {
 	orderEvent
 	inAssets
-	OldPrice        *[16]byte `parquet:"old_price,dict,decimal(12:38),optional"`
-	OrderText       string    `parquet:"order_text,optional"`
-	ClientOrderText string    `parquet:"client_order_text,optional"`
-	AccountText     string    `parquet:"account_text,dict,optional"`
-	Data            []byte    `parquet:"data,optional"`
-	FinishedThrough int64     `parquet:"finished_through,delta,optional"`
+	OldPrice        derivedAmount `parquet:"old_price,dict,decimal(12:38),optional"`
+	OrderText       string        `parquet:"order_text,optional"`
+	ClientOrderText string        `parquet:"client_order_text,optional"`
+	AccountText     string        `parquet:"account_text,dict,optional"`
+	Data            []byte        `parquet:"data,optional"`
+	FinishedThrough int64         `parquet:"finished_through,delta,optional"`
 }
 
 func (e *finishedOrderEvent) finish(c *cursor) {
@@ -121,11 +130,11 @@ func (s *finishedSettlement) finish(c *cursor) {
 // finishedTerms lets Lots be loaded without the large table order_names.
 type finishedTerms struct {
 	terms
-	Base            string    `parquet:"base,dict,optional"`
-	Quote           string    `parquet:"quote,dict,optional"`
-	Lot             *[16]byte `parquet:"lot,decimal(12:38),optional"`
-	StatedGlobalSeq int64     `parquet:"stated_global_seq,optional"` // of the note that has added the last of these three
-	FinishedThrough int64     `parquet:"finished_through,delta,optional"`
+	Base            string        `parquet:"base,dict,optional"`
+	Quote           string        `parquet:"quote,dict,optional"`
+	Lot             derivedAmount `parquet:"lot,decimal(12:38),optional"`
+	StatedGlobalSeq int64         `parquet:"stated_global_seq,optional"` // of the note that has added the last of these three
+	FinishedThrough int64         `parquet:"finished_through,delta,optional"`
 }
 
 func (t *finishedTerms) finish(c *cursor) {

@@ -119,11 +119,7 @@ func (s Scale) WithAssets(names *AssetNames) Scale {
 
 // assetPower returns how many units of 10^-record.AssetDecimalsMax are in one of 10^-decimals.
 func assetPower(decimals uint8) uint64 {
-	power := uint64(1)
-	for ; decimals < record.AssetDecimalsMax; decimals++ {
-		power *= 10
-	}
-	return power
+	return powers[record.AssetDecimalsMax-min(decimals, record.AssetDecimalsMax)]
 }
 
 // wrap is the range of a column of 128 bits, by which a negative number is raised.

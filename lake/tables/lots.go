@@ -102,7 +102,7 @@ func (l *Lots) ReadTerms(r io.ReaderAt, size int64, trustsDerived bool) (unfinis
 		defer l.mu.Unlock()
 		l.addListing(sym, uint64(t.Seq), uint64(t.GlobalSeq), ScaleOf(&record.InstrumentListed{TickSize: uint32(t.TickUnits), Decimals: uint8(t.Decimals)}))
 		if trustsDerived && t.FinishedThrough != 0 {
-			l.addStatement(sym, statement{name: t.Instrument, base: t.Base, quote: t.Quote, size: orZero(t.Lot), at: uint64(t.StatedGlobalSeq)})
+			l.addStatement(sym, statement{name: t.Instrument, base: t.Base, quote: t.Quote, size: t.Lot.bytes(), at: uint64(t.StatedGlobalSeq)})
 		} else {
 			unfinished = append(unfinished, uint64(t.GlobalSeq))
 		}

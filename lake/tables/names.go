@@ -10,14 +10,11 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// symbols finds the symbols of names. It remembers the last long name, because an instrument's rows follow each other.
+// symbols finds the symbols of names. It remembers the last name, because an instrument's rows follow each other.
 type symbols struct{ name, symbol string }
 
 // of returns the text of a name's symbol. It returns an invalid name unchanged.
 func (s *symbols) of(name string) string {
-	if record.IsSymbol(name) {
-		return name
-	}
 	if name != s.name {
 		symbol, err := record.PublishedSymbol(name)
 		if err != nil {

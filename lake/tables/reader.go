@@ -154,6 +154,8 @@ func readRecords[R any, P row[R]](r io.ReaderAt, size int64, s Selection, yield 
 		}
 	}
 	var restored record.Record
+	var sym record.Symbol
+	symText := "" // of sym
 	readErr := in.each(func(row *R) bool {
 		h := P(row).head()
 		h.Instrument = names.of(h.Instrument)
@@ -163,7 +165,14 @@ func readRecords[R any, P row[R]](r io.ReaderAt, size int64, s Selection, yield 
 		if !s.has(uint64(h.GlobalSeq)) {
 			return true
 		}
-		if err = restore[R, P](row, &restored); err == nil {
+		if symText == "" || h.Instrument != symText {
+			symText = h.Instrument
+			sym, err = record.MakeSymbol(symText)
+		}
+		if err == nil {
+			err = restore[R, P](row, sym, &restored)
+		}
+		if err == nil {
 			err = yield(&restored)
 		}
 		return err == nil
@@ -171,15 +180,11 @@ func readRecords[R any, P row[R]](r io.ReaderAt, size int64, s Selection, yield 
 	return errors.Join(readErr, err)
 }
 
-func restore[R any, P row[R]](row P, r *record.Record) error {
+func restore[R any, P row[R]](row P, sym record.Symbol, r *record.Record) error {
 	kind, err := row.recordType()
 	if err != nil {
 		return err
 	}
-	header, err := row.header(kind)
-	if err != nil {
-		return err
-	}
-	*r = record.Record{Header: header}
+	*r = record.Record{Header: row.head().header(kind, sym)}
 	return row.restore(r)
 }

@@ -225,7 +225,7 @@ type Scale struct {
 	assets *AssetNames // nil for none
 }
 
-var powers = func() (p [PriceDecimals + 1]uint64) {
+var powers = func() (p [record.AssetDecimalsMax + 1]uint64) {
 	p[0] = 1
 	for i := 1; i < len(p); i++ {
 		p[i] = p[i-1] * 10

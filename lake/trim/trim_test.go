@@ -200,6 +200,26 @@ func TestNothingLeavesWithoutAWholeLake(t *testing.T) {
 	}
 }
 
+// A trimmer reads each manifest once, but a restore needs the file.
+func TestNothingLeavesOnceAKnownManifestIsLost(t *testing.T) {
+	s, l := laketest.StartShards(t, 1), openLake(t)
+	records := laketest.Day(t, 2, 200)
+	bring(t, s, l, records)
+	x := trimmer(t, s, l)
+	if through, err := x.Once(t.Context(), time.Unix(0, records[0].Time)); through != 0 || err != nil {
+		t.Fatalf("before any record is old: %d, %v", through, err)
+	}
+	trades := must(l.Table(t.Context(), tables.Trades))
+	manifest := must(trades.CurrentSnapshot().Manifests(must(trades.FS(t.Context()))))[0].FilePath()
+	if err := os.Remove(strings.TrimPrefix(manifest, "file://")); err != nil {
+		t.Fatal(err)
+	}
+	_, err := x.Once(t.Context(), time.Unix(0, records[len(records)-1].Time).Add(2*time.Hour))
+	if !errors.Is(err, warehouse.ErrDamaged) || trimmedCount(t, x) != 0 {
+		t.Errorf("%d records were trimmed: %v", trimmedCount(t, x), err)
+	}
+}
+
 // A round is repeated if it was interrupted between the checkpoint and the last shard, or if its checkpoints are lost.
 func TestRoundsAreRepeated(t *testing.T) {
 	s, l := laketest.StartShards(t, 1), openLake(t)

@@ -38,21 +38,34 @@ func (d Damage) Error() string {
 // Damaged returns the data files of a table that are missing or have the wrong size. It reads no file. In a bucket it
 // lists the table's files, which takes one request per thousand.
 func (l *Lake) Damaged(ctx context.Context, t *tables.Table) ([]Damage, error) {
-	loaded, err := l.Table(ctx, t)
-	if loaded == nil || err != nil {
-		return nil, err
-	}
-	// Files that a compaction replaces from now on stay long enough for this check.
-	files, err := FilesOf(ctx, loaded)
-	if err != nil || len(files) == 0 {
-		return nil, err
-	}
-	present, err := takeInventory(l.open(ctx), loaded.Location())
+	listing, err := l.List(ctx, t, new(Lister))
 	if err != nil {
 		return nil, err
 	}
+	return l.DamagedIn(ctx, listing)
+}
+
+// DamagedIn is Damaged for a recent listing: files that a compaction replaces stay long enough for this check. A manifest
+// that the listing has not read again must still exist.
+func (l *Lake) DamagedIn(ctx context.Context, listing Listing) ([]Damage, error) {
+	if len(listing.Files) == 0 {
+		return nil, nil
+	}
+	present, err := takeInventory(l.open(ctx), listing.location)
+	if err != nil {
+		return nil, err
+	}
+	for _, manifest := range listing.unread {
+		_, there, err := present.size(manifest)
+		if err != nil {
+			return nil, err
+		}
+		if !there {
+			return nil, fmt.Errorf("the manifest %s is missing: %w", manifest, ErrDamaged)
+		}
+	}
 	var damaged []Damage
-	for _, f := range files {
+	for _, f := range listing.Files {
 		err := present.check(f.Path, f.Bytes)
 		if d, is := errors.AsType[Damage](err); is {
 			damaged = append(damaged, d)
@@ -83,16 +96,26 @@ func takeInventory(from fullIO, location string) (inventory, error) {
 	})
 }
 
+func (v inventory) size(path string) (bytes int64, there bool, err error) {
+	if v.sizes != nil && strings.HasPrefix(path, v.dir) {
+		bytes, there = v.sizes[path]
+		return bytes, there, nil
+	}
+	info, err := v.from.Stat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return 0, false, nil
+	case err != nil:
+		return 0, false, err
+	}
+	return info.Size(), true, nil
+}
+
 // check returns a Damage if a file is missing or has another size.
 func (v inventory) check(path string, bytes int64) error {
-	found, there := v.sizes[path]
-	if v.sizes == nil || !strings.HasPrefix(path, v.dir) {
-		info, err := v.from.Stat(path)
-		if there = err == nil; there {
-			found = info.Size()
-		} else if !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
+	found, there, err := v.size(path)
+	if err != nil {
+		return err
 	}
 	if !there || found != bytes {
 		return Damage{Path: path, Bytes: bytes, Missing: !there, Found: found}

@@ -8,6 +8,8 @@ import (
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/countinghouse/countinghouse/lake/tables"
 )
 
 // manifestsAtOnce is how many manifests of a table are read at the same time.
@@ -17,10 +19,12 @@ const manifestsAtOnce = 8
 // have, because a manifest never changes. The zero value is ready. It is not goroutine-safe.
 type Lister struct {
 	byManifest map[string][]File
+	unread     []string // the manifests that the last listing has taken from the one before
 }
 
 // Files returns the data files of the table's current snapshot.
 func (l *Lister) Files(ctx context.Context, t *table.Table) ([]File, error) {
+	l.unread = nil
 	if t.CurrentSnapshot() == nil {
 		return nil, nil
 	}
@@ -37,7 +41,7 @@ func (l *Lister) Files(ctx context.Context, t *table.Table) ([]File, error) {
 	reading.SetLimit(manifestsAtOnce)
 	for i, m := range manifests {
 		if files, known := l.byManifest[m.FilePath()]; known {
-			each[i] = files
+			each[i], l.unread = files, append(l.unread, m.FilePath())
 			continue
 		}
 		reading.Go(func() (err error) {
@@ -56,6 +60,24 @@ func (l *Lister) Files(ctx context.Context, t *table.Table) ([]File, error) {
 		return c.locate(slices.Concat(each...))
 	}
 	return slices.Concat(each...), nil
+}
+
+// Listing is what a table had at one moment.
+type Listing struct {
+	Files []File
+
+	location string
+	unread   []string // see Lister
+}
+
+// List loads a table, and lists it with a Lister. A table that does not exist has no files.
+func (l *Lake) List(ctx context.Context, t *tables.Table, with *Lister) (Listing, error) {
+	loaded, err := l.Table(ctx, t)
+	if loaded == nil || err != nil {
+		return Listing{}, err
+	}
+	files, err := with.Files(ctx, loaded)
+	return Listing{Files: files, location: loaded.Location(), unread: with.unread}, err
 }
 
 func filesIn(from iceio.IO, m iceberg.ManifestFile, schema *iceberg.Schema) (files []File, err error) {

@@ -22,10 +22,26 @@ type slabs struct {
 	tradeBodies  wire.Slab[feedpb.Event_Trade]
 	trades       wire.Slab[feedpb.Trade]
 	texts        wire.Texts
+	assets       [2]assetName // the last two; a trade has a currency, and mostly one asset for both fees
+}
+
+type assetName struct {
+	symbol record.Symbol
+	text   string
 }
 
 func (s *slabs) symbol(name record.Symbol) string {
 	return s.texts.String(bytes.TrimRight(name[:], "\x00"))
+}
+
+func (s *slabs) asset(name record.Symbol) string {
+	for i := range s.assets {
+		if s.assets[i].symbol == name {
+			return s.assets[i].text
+		}
+	}
+	s.assets[0], s.assets[1] = assetName{name, s.symbol(name)}, s.assets[0]
+	return s.assets[0].text
 }
 
 // converter turns the records of one transaction into events.
@@ -67,12 +83,18 @@ func (c *converter) amount(of *order.Asset, minorUnits int64) string {
 	return c.decimal(minorUnits, of.Decimals)
 }
 
+// zeros begins with the text of 0 for each number of decimals.
+const zeros = "0.000000000000000000"
+
 func (c *converter) decimal(units int64, decimals uint8) string {
+	if length := len("0.") + int(decimals); units == 0 && decimals > 0 && length <= len(zeros) {
+		return zeros[:length]
+	}
 	var room [32]byte
 	return c.units.slabs.texts.String(exact.Decimal{Units: units, Scale: decimals}.AppendTo(room[:0]))
 }
 
-func (c *converter) symbol(s record.Symbol) string { return c.units.slabs.symbol(s) }
+func (c *converter) symbol(s record.Symbol) string { return c.units.slabs.asset(s) }
 
 func (c *converter) name(b *record.OrderNamed) {
 	if c.names == nil {

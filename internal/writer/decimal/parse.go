@@ -38,6 +38,9 @@ func cutDigits(s string) (digits, rest string) {
 
 // Parse reads a number. It never rounds.
 func Parse(text string) (Decimal, error) {
+	if d, isUsual := parseUsual(text); isUsual {
+		return d, nil
+	}
 	digits, err := Split(text)
 	if err != nil {
 		return Decimal{}, err
@@ -47,6 +50,26 @@ func Parse(text string) (Decimal, error) {
 		return Decimal{}, fmt.Errorf("%.40q has more than %d digits", text, DigitsMax)
 	}
 	return d, nil
+}
+
+// parseUsual reads, in one pass, a number that has no sign and is too short to overflow.
+func parseUsual(text string) (d Decimal, isUsual bool) {
+	if text == "" || len(text) > DigitsMax {
+		return d, false
+	}
+	for i := range len(text) {
+		digit, decimals := text[i]-'0', len(text)-1-i
+		isInner := i > 0 && decimals > 0
+		switch {
+		case digit <= 9:
+			d.Units = 10*d.Units + int64(digit)
+		case text[i] == '.' && isInner && d.Scale == 0:
+			d.Scale = uint8(decimals)
+		default:
+			return d, false
+		}
+	}
+	return cmp.Or(d, statedZero), true
 }
 
 // Decimal returns the number, if it fits. It drops trailing zeros only if it must.
