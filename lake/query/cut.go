@@ -152,6 +152,7 @@ func (cl *cluster) take(ctx context.Context) (*cut, error) {
 // describe gives a new cut what is known of the lake and of the records after it.
 func (cl *cluster) describe(c *cut) {
 	c.facts, c.money, c.lots = newFacts(), make(map[*tables.Table]int), cl.currentLots()
+	cl.live.facts.forgetMilestones(cl.lake.complete)
 	c.facts.add(cl.lake.facts)
 	c.facts.add(cl.live.facts)
 	if cl.entry != nil { // a cluster without instruments must not add decimals to the prices of the others

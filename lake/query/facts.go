@@ -34,6 +34,8 @@ type facts struct {
 	assets, units bool   // the tables asset_entries and price_units have rows
 	lastBust      uint64 // no bust has a higher global sequence number; 0 without busts
 
+	milestones []milestone // at least those that matter; see learnExpiries
+
 	quotesErr, daysErr error // a damaged file leaves quotes or days incomplete
 }
 
@@ -48,6 +50,8 @@ type settledDay struct {
 	firstAt  int64 // the time of its first settlement, in microseconds since 1970
 	ends     int64 // that of its last one
 	firstSeq int64 // no settlement of the day has a lower global sequence number
+	// calendarFrom is the date of the next day, if that and later ones go by the calendar. Otherwise it is 0.
+	calendarFrom int64
 }
 
 func newFacts() *facts {
@@ -64,6 +68,7 @@ func (k *facts) add(other *facts) {
 	k.assets, k.units = k.assets || other.assets, k.units || other.units
 	k.lastBust = max(k.lastBust, other.lastBust)
 	k.quotesErr, k.daysErr = cmp.Or(k.quotesErr, other.quotesErr), cmp.Or(k.daysErr, other.daysErr)
+	k.milestones = append(k.milestones, other.milestones...)
 	maps.Copy(k.quotes, other.quotes)
 	maps.Copy(k.large, other.large)
 	for _, d := range other.days {
@@ -131,8 +136,14 @@ func (k *facts) addRecord(r *record.Record) {
 	case record.TypeSettlement, record.TypeEngineSettlement:
 		day := int(r.Settlement().Day)
 		date := time.Date(day/10000, time.Month(day/100%100), day%100, 0, 0, 0, 0, time.UTC)
-		at := time.Unix(0, r.Time).UnixMicro()
-		k.addDay(settledDay{clock.Date(date.UnixMicro()), at, at, int64(r.GlobalSeq)}, r.Settlement().Final == 0)
+		at, isDaily := time.Unix(0, r.Time).UnixMicro(), r.Settlement().Final == 0
+		d := settledDay{date: clock.Date(date.UnixMicro()), firstAt: at, ends: at, firstSeq: int64(r.GlobalSeq)}
+		k.addDay(d, isDaily)
+		if r.Type == record.TypeEngineSettlement {
+			k.milestones = append(k.milestones, milestone{r.Instrument, r.GlobalSeq, at, d.date, !isDaily})
+		}
+	case record.TypeDelisting:
+		k.milestones = append(k.milestones, milestone{r.Instrument, r.GlobalSeq, time.Unix(0, r.Time).UnixMicro(), noDate, true})
 	}
 }
 
@@ -181,7 +192,7 @@ func (k *facts) addBounds(t *tables.Table, f *warehouse.File) bool {
 		if decimals, _, _ := f.Range("final_price_decimals"); decimals > 0 && !isUniform { // the exchange's daily ones have none
 			return false
 		}
-		k.addDay(settledDay{first, firstAt, ends, int64(f.First)}, allFinal == 0)
+		k.addDay(settledDay{date: first, firstAt: firstAt, ends: ends, firstSeq: int64(f.First)}, allFinal == 0)
 	}
 	return true
 }
@@ -206,22 +217,29 @@ func (cl *cluster) learn(ctx context.Context, s *lakeState) error {
 			if s.facts.addBounds(t, f) {
 				continue
 			}
-			of, err := cl.factsOf(ctx, t, f)
-			switch {
-			case err == nil:
-				s.read[f.Path] = of
-				s.facts.add(of)
-			case ctx.Err() != nil || cl.remote && !errors.As(err, new(warehouse.Damage)):
+			if err := cl.learnFile(ctx, s, t, f); err != nil {
 				return err
-			// A damaged file must fail only the queries that depend on it.
-			case t == tables.TradingStates:
-				s.facts.quotesErr = unreadable(t, err)
-			case t == tables.Settlements:
-				s.facts.daysErr = unreadable(t, err)
-			default:
-				s.facts.decimals = tables.PriceDecimals
 			}
 		}
+	}
+	return cl.learnExpiries(ctx, s)
+}
+
+func (cl *cluster) learnFile(ctx context.Context, s *lakeState, t *tables.Table, f *warehouse.File) error {
+	of, err := cl.factsOf(ctx, t, f)
+	switch {
+	case err == nil:
+		s.read[f.Path] = of
+		s.facts.add(of)
+	case ctx.Err() != nil || cl.remote && !errors.As(err, new(warehouse.Damage)):
+		return err
+	// A damaged file must fail only the queries that depend on it.
+	case t == tables.TradingStates:
+		s.facts.quotesErr = unreadable(t, err)
+	case t == tables.Settlements:
+		s.facts.daysErr = unreadable(t, err)
+	default:
+		s.facts.decimals = tables.PriceDecimals
 	}
 	return nil
 }
@@ -258,6 +276,7 @@ func (k *facts) settledThrough(seq uint64) settledDays {
 	days = slices.DeleteFunc(days, func(d settledDay) bool { return d.firstSeq > int64(seq) })
 	if k.foreign {
 		days = inTurn(days)
+		settledDays(days).markExpiries(k.milestones, seq)
 	}
 	for i := 1; i < len(days); i++ {
 		days[i].ends = max(days[i].ends, days[i-1].ends)
@@ -265,13 +284,10 @@ func (k *facts) settledThrough(seq uint64) settledDays {
 	return days
 }
 
-// tradingDay returns the date of a time's trading day. Another engine has days of UTC until 24 hours before its first daily settlement.
+// tradingDay returns the date of a time's trading day.
 func (c *cut) tradingDay(t int64) int64 {
-	switch {
-	case c.facts.foreign && len(c.days) == 0:
-		return clock.Date(t)
-	case c.facts.foreign && t <= c.days[0].ends-(24*time.Hour).Microseconds():
-		return min(clock.Date(t), c.days[0].date)
+	if c.facts.foreign {
+		return c.days.foreignDayAt(t)
 	}
 	return c.days.dayAt(t)
 }

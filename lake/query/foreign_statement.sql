@@ -1,26 +1,60 @@
+-- The trading day of a time, in a form that can be compared: the day that is not settled yet is the last.
+CREATE OR REPLACE TEMP MACRO internal_day_rank(moment) AS CASE WHEN moment IS NOT NULL THEN coalesce(internal_trading_day(moment), DATE 'infinity') END;
+
+-- The listings that made a pair with a lot of an instrument that was listed before. catalog.Terms has the fields of a note.
+CREATE OR REPLACE TEMP MACRO internal_late_pairs() AS TABLE
+SELECT instrument, min(global_seq) AS paired_seq, internal_day_rank(min(time)) AS paired_on FROM temp.main.terms SEMI JOIN (
+  SELECT replace(fields[1], chr(31), ' ') AS instrument, arg_min(time, first_global_seq) AS time FROM (
+    SELECT time, first_global_seq, string_split(string_agg(piece, '' ORDER BY global_seq), ' ') AS fields
+    FROM internal_notes() WHERE instrument = '__ACCOUNT__' AND topic = 'L' GROUP BY time, first_global_seq
+  ) WHERE NOT list_contains(fields[4:6], '') GROUP BY fields[1]
+) USING (instrument, time) WHERE seq > 1 GROUP BY instrument;
+
 -- statement() for another engine, which states balances and their causes apart. All causes up to a time give a reckoned balance.
 -- A stated balance may differ from that by a gap, and a change of the gap is unexplained.
+-- Invariant: a day's row depends only on what was stated until its end.
 CREATE OR REPLACE TEMP MACRO statement(id) AS TABLE
-WITH own AS ( -- profits and fees of an instrument count from its last delisting
-  SELECT u.*, d.global_seq AS since FROM temp.main.account_updates u
-  ASOF LEFT JOIN (FROM trading_states WHERE delisted) d ON u.instrument = d.instrument AND u.global_seq >= d.global_seq WHERE account = CAST(id AS UBIGINT)
+WITH delistings AS ( -- profits and fees of an instrument count from its last delisting
+  SELECT instrument, global_seq FROM trading_states WHERE delisted
+), own AS (
+  SELECT u.*, coalesce(d.global_seq, 0) AS since FROM temp.main.account_updates u
+  ASOF LEFT JOIN delistings d ON u.instrument = d.instrument AND u.global_seq >= d.global_seq WHERE account = CAST(id AS UBIGINT)
 ), updated AS (
-  SELECT instrument, bool_or(fees <> 0) AS states_fees FROM own GROUP BY instrument
-{{- if .Assets}}
+  SELECT instrument, internal_day_rank(min(time)) AS updated_on FROM own GROUP BY instrument
+), charged AS (
+  SELECT instrument, since, min(time) AS fees_stated_at FROM own WHERE fees <> 0 GROUP BY instrument, since
 ), entries AS (
   SELECT time, global_seq, event, asset, amount FROM temp.main.asset_entries
   WHERE account = CAST(id AS UBIGINT) AND event IN ('deposit', 'withdraw', 'adjustment', 'balance')
-), spot AS ( -- the pairs of the currency with another asset that the account has
-  SELECT instrument, base = {{.Currency}} AS is_base FROM internal_lots()
-  WHERE CASE {{.Currency}} WHEN base THEN quote WHEN quote THEN base END IN (SELECT asset FROM entries)
-{{- end}}
+), pairs AS ( -- of the currency with another asset
+  SELECT instrument, base = {{.Currency}} AS is_base, CASE {{.Currency}} WHEN base THEN quote WHEN quote THEN base END AS other_asset, paired_seq, paired_on
+  FROM internal_lots() LEFT JOIN internal_late_pairs() USING (instrument) WHERE lot IS NOT NULL AND other_asset IS NOT NULL
+), held AS (
+  SELECT asset AS other_asset, internal_day_rank(min(time)) AS held_on FROM entries GROUP BY asset
+), sides AS (
+  SELECT s.*, internal_day_rank(s.time) AS traded_on, coalesce(d.global_seq, 0) AS since
+  FROM (SELECT *, 1 AS sign FROM internal_sides('temp.main.trades') UNION ALL SELECT *, -1 FROM internal_sides('temp.main.busts')) s
+  ASOF LEFT JOIN delistings d ON s.instrument = d.instrument AND s.global_seq >= d.global_seq WHERE account = CAST(id AS UBIGINT) AND account <> 0
+), judged AS (
+  -- A trade of a pair exchanges assets, or changes a position. An entry in the other asset shows the first, and an update of
+  -- the pair the second. The earlier of them decides.
+  SELECT *, CASE WHEN is_base IS NULL THEN NULL WHEN global_seq < paired_seq THEN greatest(traded_on, paired_on) ELSE traded_on END AS doubted_on,
+         coalesce(updated_on <= greatest(traded_on, held_on), false) AS is_position,
+         doubted_on = traded_on AND held_on IS NOT NULL AND NOT is_position AS is_exchange
+  FROM sides LEFT JOIN updated USING (instrument) LEFT JOIN charged USING (instrument, since) LEFT JOIN pairs USING (instrument) LEFT JOIN held USING (other_asset)
 ), fills AS (
-  SELECT time, global_seq, sign, {{if .Assets}}fee_asset, fee_amount, {{end}}CASE
-           WHEN states_fees THEN NULL ELSE {{if .Assets}}if(fee_asset = {{.Currency}}, fee_amount, NULL){{else}}fee{{end}} END AS paid,
-         CASE WHEN states_fees IS NOT NULL THEN cast_to_type(0, paid)
-           {{- if .Assets}} ELSE try(if(side = 'buy', 1, -1) * CASE is_base WHEN true THEN CAST(quantity AS DECIMAL(38, 18)) WHEN false THEN CAST(-price * quantity AS DECIMAL(38, 18)) END){{end}} END AS got
-  FROM (SELECT *, 1 AS sign FROM internal_sides('temp.main.trades') UNION ALL SELECT *, -1 FROM internal_sides('temp.main.busts'))
-  LEFT JOIN updated USING (instrument){{if .Assets}} LEFT JOIN spot USING (instrument){{end}} WHERE account = CAST(id AS UBIGINT) AND account <> 0
+  SELECT time, global_seq, sign, fees_stated_at, traded_on, doubted_on,
+{{- if .Assets}} fee_asset, fee_amount,
+         CASE WHEN time >= fees_stated_at THEN NULL WHEN fee_asset = {{.Currency}} THEN if(sign = 1, fee_amount, -fee_amount) END AS paid,
+         CASE WHEN is_exchange THEN try(if(side = 'buy', sign, -sign) * if(is_base, CAST(quantity AS DECIMAL(38, 18)), CAST(-price * quantity AS DECIMAL(38, 18)))) END AS got,
+         CASE WHEN got IS NOT NULL THEN held_on WHEN NOT is_exchange THEN updated_on END AS decided_on
+{{- else}}
+         CASE WHEN time >= fees_stated_at THEN NULL ELSE if(sign = 1, fee, -fee) END AS paid, updated_on AS decided_on
+{{- end}}
+  FROM judged
+), doubts AS ( -- the trades whose money is open from one day until before another
+  SELECT traded_on, doubted_on, decided_on, min(time) AS first_at, max(time) AS last_at FROM fills
+  WHERE doubted_on IS NOT NULL AND coalesce(doubted_on < decided_on, true) GROUP BY traded_on, doubted_on, decided_on
 {{- if .Assets}}
 ), others AS ( -- what the other columns leave out
   SELECT internal_trading_day(time) AS day, max(time) AS time, asset, kind, rtrim(rtrim(CAST(sum(amount) AS VARCHAR), '0'), '.') AS total FROM (
@@ -33,9 +67,10 @@ WITH own AS ( -- profits and fees of an instrument count from its last delisting
     SELECT *, lag(realised) OVER w AS realised_before, lag(fees) OVER w AS fees_before FROM own WINDOW w AS (PARTITION BY instrument, since ORDER BY time, global_seq)
   )
   UNION ALL SELECT time, global_seq, event, NULL FROM temp.main.cash_movements WHERE account = CAST(id AS UBIGINT) AND account <> 0
-  UNION ALL SELECT time, global_seq, if(sign = 1, 'fee', 'refund'), if(sign = 1, -paid, paid) FROM fills
-  UNION ALL SELECT time, global_seq, 'exchange', if(sign = 1, got, -got) FROM fills
+  UNION ALL SELECT time, global_seq, if(sign = 1, 'fee', 'refund'), -paid FROM fills
+  UNION ALL SELECT fees_stated_at, global_seq, 'fee', paid FROM fills WHERE time < fees_stated_at -- the first stated fees include these
 {{- if .Assets}}
+  UNION ALL SELECT time, global_seq, 'exchange', got FROM fills WHERE got IS NOT NULL
   UNION ALL SELECT time, global_seq, event, if(event = 'withdraw', -amount, amount) FROM entries WHERE asset = {{.Currency}}
   UNION ALL BY NAME SELECT time, 'other' AS event, concat_ws(' ', kind, total, asset) AS other FROM others
 {{- end}}
@@ -43,7 +78,7 @@ WITH own AS ( -- profits and fees of an instrument count from its last delisting
   SELECT *, coalesce(sum(if(event = 'balance', NULL, amount)) OVER (ORDER BY time), 0) AS reckoned FROM steps
 ), days AS (
   SELECT internal_trading_day(time) AS day, max(time) AS ends, arg_max(reckoned, time) AS reckoned_at_end,
-         arg_max(amount - reckoned, (time, global_seq)) FILTER (event = 'balance') AS stated_gap,
+         arg_max(amount - reckoned, (time, global_seq)) FILTER (event = 'balance') AS stated_gap, max(time) FILTER (event = 'balance') AS stated_at,
          sum(amount) FILTER (event = 'deposit') AS deposits, -sum(amount) FILTER (event = 'withdraw') AS withdrawals,
          sum(amount) FILTER (event = 'profit') AS profit, -sum(amount) FILTER (event IN ('fee', 'refund')) AS fees,
          sum(amount) FILTER (event = 'adjustment') AS adjusted, sum(amount) FILTER (event = 'exchange') AS exchanged,
@@ -51,10 +86,19 @@ WITH own AS ( -- profits and fees of an instrument count from its last delisting
          count(DISTINCT global_seq) FILTER (event = 'refund') AS busted_trades,
          {{if .Assets}}string_agg(other, ', ' ORDER BY other){{else}}NULL::VARCHAR{{end}} AS other_assets
   FROM running GROUP BY day
-), gaps AS ( -- an account of which only trades are known has no balance
-  SELECT *, if(bool_or(has_money) OVER (), coalesce(last_value(stated_gap IGNORE NULLS) OVER (ORDER BY ends), 0), NULL) AS gap FROM days
+), gaps AS ( -- an account has no balance while only its trades are known
+  SELECT *, if(bool_or(has_money) OVER w, coalesce(last_value(stated_gap IGNORE NULLS) OVER w, 0), NULL) AS gap, internal_day_rank(ends) AS day_rank,
+         coalesce(max(stated_at) OVER (ORDER BY ends ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING), '-infinity') AS stated_before
+  FROM days WINDOW w AS (ORDER BY ends)
+), unknown AS (
+  SELECT ends, bool_or(traded_on = day_rank) AS exchanged_is_open, bool_or(last_at > coalesce(stated_at, stated_before)) AS closing_is_open,
+         bool_or(last_at > stated_before AND first_at <= stated_at) AS unexplained_is_open
+  FROM gaps JOIN doubts ON doubted_on <= day_rank AND coalesce(day_rank < decided_on, true) GROUP BY ends
+), closed AS (
+  SELECT *, if(closing_is_open, NULL, reckoned_at_end + gap) AS closing FROM gaps LEFT JOIN unknown USING (ends)
 )
-SELECT day, coalesce(lag(reckoned_at_end + gap) OVER (ORDER BY ends), 0) AS opening, coalesce(deposits, 0) AS deposits, coalesce(withdrawals, 0) AS withdrawals,
-       coalesce(profit, 0) AS profit, if(gap IS NULL, exchanged, coalesce(exchanged, 0)) AS exchanged, coalesce(fees, 0) AS fees, reckoned_at_end + gap AS closing,
-       coalesce(adjusted, 0) AS adjustments, busted_trades, gap - lag(gap, 1, 0) OVER (ORDER BY ends) AS unexplained, other_assets
-FROM gaps ORDER BY ends;
+SELECT day, if(gap IS NULL, NULL, lag(closing, 1, 0) OVER (ORDER BY ends)) AS opening, coalesce(deposits, 0) AS deposits, coalesce(withdrawals, 0) AS withdrawals,
+       coalesce(profit, 0) AS profit, CASE WHEN exchanged_is_open THEN NULL WHEN gap IS NULL THEN exchanged ELSE coalesce(exchanged, 0) END AS exchanged,
+       coalesce(fees, 0) AS fees, closing, coalesce(adjusted, 0) AS adjustments, busted_trades,
+       if(unexplained_is_open, NULL, gap - coalesce(lag(gap) OVER (ORDER BY ends), 0)) AS unexplained, other_assets
+FROM closed ORDER BY ends;

@@ -48,9 +48,9 @@ func TestAnotherEnginesDaysAndStatements(t *testing.T) {
 	const statement = "select day(day), (columns(* exclude (day, withdrawals, busted_trades, other_assets)) * 10)::int from statement(1) where day is not null"
 	for _, c := range []*Conn{live, connectTo(t, Config{Lake: lake})} {
 		for _, q := range [][2]string{
-			{days, "2; 3; 6"},
+			{days, "2; 3; 5"},
 			// In tenths: opening, deposits, profit, exchanged, fees, closing, adjustments, unexplained.
-			{statement, "1 0 10000 0 0 0 10000 0 0; 2 10000 0 50 0 10 10040 0 0; 3 10040 0 0 -200 10 9830 0 0; 4 9830 0 0 0 0 9735 -25 -70; 6 9735 0 0 0 10 9725 0 0"},
+			{statement, "1 0 10000 0 0 0 10000 0 0; 2 10000 0 50 0 10 10040 0 0; 3 10040 0 0 -200 10 9830 0 0; 4 9830 0 0 0 0 9735 -25 -70; 5 9735 0 0 0 10 9725 0 0"},
 			{"select other_assets, (closing * 10)::int from statement(1) where other_assets is not null", "deposits 10 ETH, fees 0.002 BNB 9725; adjustments 1 ETH 9725"},
 			{"select price, data is null from settlements order by day", "0.000000001000 true; 100.500000000000 false"},
 			{"select concat_ws(' ', reason, instrument, asset) from audit_trail where event = 'adjustment' order by time", "funding PERP USD; rebate ETH"},

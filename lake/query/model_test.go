@@ -291,7 +291,9 @@ func (m *model) rowOf(entry ch.Entry) row {
 func newModel(e *engine) *model {
 	m := &model{engine: e}
 	for _, p := range e.events {
-		m.rows = append(m.rows, m.rowOf(p.entry).with(row{"time": p.at, "time_ns": p.at.UnixNano(), "trading_day": p.at.Truncate(24 * time.Hour)}))
+		r := m.rowOf(p.entry)
+		inCurrency := p.pairs[show(r["instrument"])].Quote == currency
+		m.rows = append(m.rows, r.with(row{"time": p.at, "time_ns": p.at.UnixNano(), "trading_day": p.at.Truncate(24 * time.Hour), "in_currency": inCurrency}))
 	}
 	return m
 }
@@ -311,7 +313,7 @@ func (m *model) orderSteps(moment time.Time) (steps []row) {
 			continue
 		}
 		for _, role := range []string{"maker", "taker"} {
-			s := r.only("time trading_day instrument price volume quantity trade_id trade_text")
+			s := r.only("time trading_day instrument price volume quantity trade_id trade_text in_currency")
 			for _, column := range []string{"order_id", "order_text", "account", "account_text", "fee", "fee_asset", "fee_amount"} {
 				s[column] = r[role+"_"+column]
 			}
@@ -556,7 +558,7 @@ func (m *model) statement(account uint64) (days []row) {
 			bookOther(column, r["asset"], r.number("amount"))
 		}
 	}
-	before := make(map[any]row)
+	before, statesFees, paid := make(map[any]row), make(map[any]bool), make(map[any]*big.Rat)
 	for i, r := range events {
 		if !day.is("day", r["trading_day"]) {
 			busts := where(m.of(m.end(), "busts"), func(b row) bool { return b.is("maker_account", account) || b.is("taker_account", account) })
@@ -572,6 +574,10 @@ func (m *model) statement(account uint64) (days []row) {
 			book("profit", new(big.Rat).Sub(r.number("realised"), before[r["instrument"]].number("realised")), 1)
 			book("fees", new(big.Rat).Sub(r.number("fees"), before[r["instrument"]].number("fees")), -1)
 			before[r["instrument"]], stated = r, r.number("balance")
+			if !statesFees[r["instrument"]] && !r.is("fees", 0) {
+				statesFees[r["instrument"]] = true
+				book("fees", new(big.Rat).Neg(cmp.Or(paid[r["instrument"]], new(big.Rat))), -1)
+			}
 		case "balance":
 			stated = r.number("amount")
 		case "deposit":
@@ -579,12 +585,12 @@ func (m *model) statement(account uint64) (days []row) {
 		case "withdraw":
 			move("withdrawals", r, -1)
 		case "trade", "bust":
-			statesFees := slices.ContainsFunc(updates, func(u row) bool { return u.is("instrument", r["instrument"]) && !u.is("fees", 0) })
 			if !r.is("fee_asset", currency) && !r.is("fee_amount", 0) {
 				bookOther("fees", r["fee_asset"], r.number("fee_amount"))
 			}
-			if !statesFees && r.is("fee_asset", currency) {
+			if !statesFees[r["instrument"]] && r.is("fee_asset", currency) {
 				book("fees", r.number("fee_amount"), -1)
+				paid[r["instrument"]] = new(big.Rat).Add(cmp.Or(paid[r["instrument"]], new(big.Rat)), r.number("fee_amount"))
 			}
 		}
 		endsMoment := i+1 == len(events) || !events[i+1].is("time", r["time"])
@@ -593,7 +599,43 @@ func (m *model) statement(account uint64) (days []row) {
 			stated = nil
 		}
 	}
+	withoutOpenFigures(days, fills, money, updates)
 	return days
+}
+
+// withoutOpenFigures removes from a statement what the records up to each day leave open. No account has a pair's other asset.
+func withoutOpenFigures(days, fills, money, updates []row) {
+	var statedBefore int64
+	for i, day := range days {
+		byThen := func(r row) bool { return show(r["trading_day"]) <= show(day["day"]) }
+		statedAt := statedBefore
+		for _, r := range where(money, byThen) {
+			if r.is("event", nil) || r.is("event", "balance") {
+				statedAt = max(statedAt, r.at().UnixMicro())
+			}
+		}
+		for _, fill := range where(fills, byThen) {
+			isPosition := slices.ContainsFunc(where(updates, byThen), func(u row) bool { return u.is("instrument", fill["instrument"]) })
+			if isPosition || fill.is("in_currency", false) {
+				continue
+			}
+			if fill.is("trading_day", day["day"]) {
+				day["exchanged"] = nil
+			}
+			if at := fill.at().UnixMicro(); at > statedAt {
+				day["closing"] = nil
+			} else if at > statedBefore {
+				day["unexplained"] = nil
+			}
+		}
+		if i > 0 {
+			day["opening"] = days[i-1]["closing"]
+		}
+		if !slices.ContainsFunc(money, byThen) {
+			day["opening"], day["closing"], day["exchanged"], day["unexplained"] = nil, nil, nil, nil
+		}
+		statedBefore = statedAt
+	}
 }
 
 func (m *model) auditTrail() []row {

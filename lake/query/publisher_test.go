@@ -6,6 +6,7 @@ package query
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"math/big"
 	"math/rand/v2"
@@ -23,6 +24,7 @@ const largest = 999_999_999_999_999_999 // of lots, prices and amounts
 type published struct {
 	at    time.Time
 	entry ch.Entry
+	pairs map[string]ch.Pair // as they were listed by then
 }
 
 // engine publishes random entries, and remembers them.
@@ -67,7 +69,7 @@ func (e *engine) publish(n int) {
 		entries := make([]ch.Entry, 1+e.IntN(4))
 		for i := range entries {
 			entries[i] = e.entry()
-			e.events = append(e.events, published{at, entries[i]})
+			e.events = append(e.events, published{at, entries[i], maps.Clone(e.pairs)})
 		}
 		e.sequence += pick[uint64](e, 1, 1, 1, 5)
 		if err := e.w.PublishAt(e.sequence, at, entries...); err != nil {
