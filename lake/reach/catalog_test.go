@@ -47,6 +47,8 @@ func (c *guardedCatalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	mayLogIn := r.FormValue("client_id")+":"+r.FormValue("client_secret") == credential && r.FormValue("scope") == c.scope
 	w.Header().Set("Content-Type", "application/json")
 	switch {
+	case r.URL.Path == "/down":
+		http.Error(w, "try later", http.StatusServiceUnavailable)
 	case r.URL.Path == c.tokenPath && mayLogIn:
 		c.logins.Add(1)
 		fmt.Fprintf(w, `{"access_token": %q, "token_type": "bearer", "expires_in": %d}`, token, c.tokenSeconds)
@@ -58,7 +60,7 @@ func (c *guardedCatalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case strings.Contains(r.URL.Path, "/tables/"):
 		http.Error(w, `{"error": {"type": "NoSuchTableException"}}`, http.StatusNotFound)
 	default:
-		fmt.Fprint(w, `{"defaults": {}, "overrides": {}}`)
+		fmt.Fprint(w, `{"defaults": {"scope": "catalog"}, "overrides": {}}`)
 	}
 }
 
@@ -120,6 +122,8 @@ func TestWrongCatalogFlagsAreNamed(t *testing.T) {
 		at + " --catalog-token-file empty":      "--catalog-token-file: empty is empty",
 		at + " --catalog-credential-file two":   "must have one line",
 		at + " --catalog-credential-file wrong": "invalid_client",
+
+		at + " --catalog-credential-file wrong --catalog-oauth-url " + server.URL + "/down": `503 Service Unavailable: "try later`,
 
 		at + " --catalog-credential-file wrong --catalog-token-file wrong": "cannot be combined",
 		at + " --catalog-credential-file wrong --catalog-oauth-url login":  "--catalog-oauth-url: use a URL",

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"sync/atomic"
 
+	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog/rest"
 
 	"github.com/countinghouse/countinghouse/lake/internal/secret"
@@ -25,7 +26,10 @@ func (s *session) logIn(ctx context.Context) error {
 	o := s.options
 	base, warehouse := cutWarehouse(o.CatalogURL)
 	options := []rest.Option{
-		rest.WithCustomTransport(s.transport), rest.WithWarehouseLocation(warehouse), rest.WithOAuthToken(o.Token), rest.WithScope(o.OAuthScope),
+		rest.WithCustomTransport(s.transport), rest.WithWarehouseLocation(warehouse), rest.WithOAuthToken(o.Token),
+	}
+	if o.OAuthScope != "" { // only as a property does it precede the catalog's default
+		options = append(options, rest.WithScope(o.OAuthScope), rest.WithAdditionalProps(iceberg.Properties{"scope": o.OAuthScope}))
 	}
 	if o.CredentialFile != "" {
 		credential, err := secret.Read(o.CredentialFile)

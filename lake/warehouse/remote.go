@@ -127,6 +127,10 @@ func (t catalogTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	isLogin := r.Header.Get("Content-Type") == "application/x-www-form-urlencoded"
+	if isLogin && answer.StatusCode >= http.StatusBadRequest { // the library drops the status, and a body that is not OAuth's
+		return nil, fmt.Errorf("the login server answers %s: %.200q", answer.Status, body)
+	}
 	if answer.StatusCode == http.StatusUnauthorized { // the library overlooks this status if a proxy has written the body
 		return nil, fmt.Errorf("%w: %.200q", rest.ErrUnauthorized, body)
 	}
