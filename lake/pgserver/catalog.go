@@ -2,6 +2,7 @@ package pgserver
 
 import (
 	"context"
+	"crypto/rand"
 	_ "embed"
 	"fmt"
 	"maps"
@@ -83,6 +84,7 @@ func filled() string {
 	}
 	return strings.NewReplacer(
 		"{tables}", "["+strings.Join(names, ", ")+"]", "{settings}", strings.Join(settings, ", "), "{version}", serverVersion,
+		"#", "own_"+rand.Text()+"_",
 	).Replace(catalogSQL)
 }
 

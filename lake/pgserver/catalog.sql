@@ -2,6 +2,9 @@
 -- public, with the tables and views that every connection to the engine has. Names that
 -- begin with information_ stand for those of information_schema. Catalogs of what this
 -- server does not have are in empty.txt.
+--
+-- DuckDB puts a macro's arguments into its text, where they would meet the macro's own columns and
+-- the parameters of its lambdas. So those names begin with a sign that catalog.go makes unique.
 
 -- Clients keep the numbers of objects, and those of DuckDB change with every view that is
 -- made anew.
@@ -114,6 +117,9 @@ CREATE OR REPLACE VIEW postgres.pg_tables AS
 SELECT 'public' AS schemaname, name AS tablename, 'countinghouse' AS tableowner, NULL::VARCHAR AS tablespace, false AS hasindexes, false AS hasrules,
        false AS hastriggers, false AS rowsecurity FROM postgres.relations WHERE kind = 'r';
 
+CREATE OR REPLACE VIEW postgres.pg_stat_user_tables AS
+SELECT oid AS relid, 'public' AS schemaname, name AS relname, NULL::BIGINT AS n_live_tup FROM postgres.relations WHERE kind = 'r';
+
 CREATE OR REPLACE VIEW postgres.pg_views AS
 SELECT 'public' AS schemaname, name AS viewname, 'countinghouse' AS viewowner, sql AS definition FROM postgres.relations WHERE kind = 'v';
 
@@ -150,29 +156,35 @@ CREATE OR REPLACE VIEW postgres.information_routines AS
 SELECT 'countinghouse' AS specific_catalog, 'public' AS specific_schema, name AS specific_name, 'countinghouse' AS routine_catalog, 'public' AS routine_schema,
        name AS routine_name, 'FUNCTION' AS routine_type, 'record' AS data_type, 'SQL' AS routine_body FROM postgres.functions;
 
+-- The objects that macros look up.
+CREATE OR REPLACE VIEW postgres.own_relations AS SELECT oid AS #oid, name AS #name, sql AS #sql FROM postgres.relations;
+CREATE OR REPLACE VIEW postgres.own_types AS SELECT oid AS #oid, name AS #name, title AS #title, array_oid AS #array_oid FROM postgres.types;
+CREATE OR REPLACE VIEW postgres.own_namespaces AS SELECT oid AS #oid, nspname AS #name FROM postgres.pg_namespace;
+CREATE OR REPLACE VIEW postgres.own_functions AS SELECT oid AS #oid, parameters AS #parameters, definition AS #definition FROM postgres.functions;
+
 -- What a list of numbers has at each of its places, as JDBC asks for the columns of keys.
-CREATE OR REPLACE MACRO postgres.information__pg_expandarray(list) AS unnest([{'x': list[i], 'n': i} for i in range(1, len(list) + 1)]);
+CREATE OR REPLACE MACRO postgres.information__pg_expandarray(list) AS unnest([{'x': list[#i], 'n': #i} for #i in range(1, len(list) + 1)]);
 
 -- Casts to regclass and the like: _of makes a number of a name, and _name the other way.
 -- Functions are known by their names where no number is asked for.
 CREATE OR REPLACE MACRO postgres.regclass_of(x) AS
   CASE WHEN regexp_full_match(x::VARCHAR, '[0-9]+') THEN x::BIGINT ELSE postgres.number_of(replace(regexp_replace(x::VARCHAR, '^(public|pg_catalog)\.', ''), '"', '')) END;
-CREATE OR REPLACE MACRO postgres.regclass_name(x) AS coalesce((SELECT any_value(r.name) FROM postgres.relations r WHERE r.oid = x), CASE x WHEN 0 THEN '-' ELSE x::VARCHAR END);
-CREATE OR REPLACE MACRO postgres.regtype_of(x) AS (SELECT any_value(t.oid)::BIGINT FROM postgres.types t WHERE x::VARCHAR IN (t.name, t.title, t.oid::VARCHAR));
-CREATE OR REPLACE MACRO postgres.regnamespace_of(x) AS (SELECT any_value(n.oid) FROM postgres.pg_namespace n WHERE x::VARCHAR IN (n.nspname, n.oid::VARCHAR));
-CREATE OR REPLACE MACRO postgres.regnamespace_name(x) AS (SELECT any_value(n.nspname) FROM postgres.pg_namespace n WHERE n.oid = x);
+CREATE OR REPLACE MACRO postgres.regclass_name(x) AS coalesce((SELECT any_value(#name) FROM postgres.own_relations #t WHERE #oid = x), CASE x WHEN 0 THEN '-' ELSE x::VARCHAR END);
+CREATE OR REPLACE MACRO postgres.regtype_of(x) AS (SELECT any_value(#oid)::BIGINT FROM postgres.own_types #t WHERE x::VARCHAR IN (#name, #title, #oid::VARCHAR));
+CREATE OR REPLACE MACRO postgres.regnamespace_of(x) AS (SELECT any_value(#oid) FROM postgres.own_namespaces #t WHERE x::VARCHAR IN (#name, #oid::VARCHAR));
+CREATE OR REPLACE MACRO postgres.regnamespace_name(x) AS (SELECT any_value(#name) FROM postgres.own_namespaces #t WHERE #oid = x);
 CREATE OR REPLACE MACRO postgres.regproc_of(x) AS postgres.number_of(x);
 CREATE OR REPLACE MACRO postgres.regproc_name(x) AS regexp_replace(x::VARCHAR, '^pg_catalog\.', '');
 CREATE OR REPLACE MACRO postgres.regprocedure_of(x) AS postgres.number_of(x);
 CREATE OR REPLACE MACRO postgres.regprocedure_name(x) AS regexp_replace(x::VARCHAR, '^pg_catalog\.', '');
 CREATE OR REPLACE MACRO postgres.regrole_of(x) AS 10::BIGINT;
 CREATE OR REPLACE MACRO postgres.regrole_name(x) AS 'countinghouse';
-CREATE OR REPLACE MACRO postgres.to_regclass(x) AS (SELECT any_value(r.oid) FROM postgres.relations r WHERE r.oid = postgres.regclass_of(x));
+CREATE OR REPLACE MACRO postgres.to_regclass(x) AS (SELECT any_value(#oid) FROM postgres.own_relations #t WHERE #oid = postgres.regclass_of(x));
 CREATE OR REPLACE MACRO postgres.to_regtype(x) AS postgres.regtype_of(x);
 
 CREATE OR REPLACE MACRO postgres.format_type(type, modifier) AS
-  (SELECT any_value(t.title || CASE WHEN type = 1700 AND modifier > 4 THEN '(' || ((modifier - 4) >> 16) || ',' || ((modifier - 4) & 65535) || ')' ELSE '' END
-     || CASE WHEN type = t.array_oid THEN '[]' ELSE '' END) FROM postgres.types t WHERE type IN (t.oid, t.array_oid) AND type > 0);
+  (SELECT any_value(#title || CASE WHEN type = 1700 AND modifier > 4 THEN '(' || ((modifier - 4) >> 16) || ',' || ((modifier - 4) & 65535) || ')' ELSE '' END
+     || CASE WHEN type = #array_oid THEN '[]' ELSE '' END) FROM postgres.own_types #t WHERE type IN (#oid, #array_oid) AND type > 0);
 
 CREATE OR REPLACE MACRO postgres.regtype_name(x) AS postgres.format_type(x::BIGINT, NULL);
 
@@ -184,6 +196,21 @@ CREATE OR REPLACE MACRO postgres.current_setting(run, x, may_lack := false) AS
 CREATE OR REPLACE MACRO postgres.set_config(run, x, given, is_local) AS
   internal_lent(run, json_object('Name', x::VARCHAR, 'Sets', true, 'Value', given::VARCHAR, 'Local', is_local::BOOLEAN)::VARCHAR);
 CREATE OR REPLACE MACRO postgres.pg_settings(run) AS TABLE SELECT * REPLACE (postgres.current_setting(run, name) AS setting) FROM postgres.pg_settings;
+-- These call activity.go.
+CREATE OR REPLACE MACRO postgres.live_rows(run, view, columns) AS TABLE
+SELECT unnest(from_json(internal_lent(run, json_object('View', view)::VARCHAR), columns), recursive := true);
+CREATE OR REPLACE MACRO postgres.pg_stat_activity(run) AS TABLE
+SELECT 16384::BIGINT AS datid, 'countinghouse' AS datname, pid, NULL::INTEGER AS leader_pid, 10::BIGINT AS usesysid, usename, application_name, client_addr,
+       NULL::VARCHAR AS client_hostname, client_port, backend_start, xact_start, query_start, state_change, if(state = 'active', NULL, 'Client') AS wait_event_type,
+       if(state = 'active', NULL, 'ClientRead') AS wait_event, state, NULL::BIGINT AS backend_xid, NULL::BIGINT AS backend_xmin, NULL::BIGINT AS query_id, query,
+       'client backend' AS backend_type
+FROM postgres.live_rows(run, 'pg_stat_activity', '[{"pid": "INTEGER", "usename": "VARCHAR", "application_name": "VARCHAR", "client_addr": "VARCHAR", "client_port": "INTEGER",
+  "backend_start": "TIMESTAMPTZ", "xact_start": "TIMESTAMPTZ", "query_start": "TIMESTAMPTZ", "state_change": "TIMESTAMPTZ", "state": "VARCHAR", "query": "VARCHAR"}]');
+CREATE OR REPLACE MACRO postgres.pg_prepared_statements(run) AS TABLE
+SELECT name, statement, prepare_time, [titles[#oid] for #oid in parameter_types] AS parameter_types, false AS from_sql
+FROM postgres.live_rows(run, 'pg_prepared_statements', '[{"name": "VARCHAR", "statement": "VARCHAR", "prepare_time": "TIMESTAMPTZ", "parameter_types": ["INTEGER"]}]'),
+     (SELECT MAP(list(oid), list(title)) AS titles FROM (SELECT oid, title FROM postgres.types UNION ALL SELECT array_oid, title || '[]' FROM postgres.types WHERE array_oid > 0));
+CREATE OR REPLACE MACRO postgres.pg_backend_pid(id) AS id::INTEGER;
 CREATE OR REPLACE MACRO postgres.current_database() AS 'countinghouse';
 CREATE OR REPLACE MACRO postgres.current_schema() AS 'public';
 CREATE OR REPLACE MACRO postgres.current_schemas(implicit) AS CASE WHEN implicit THEN ['pg_catalog', 'public'] ELSE ['public'] END;
@@ -196,14 +223,19 @@ CREATE OR REPLACE MACRO postgres.continuous(x INTERVAL) AS x, (x TIMESTAMPTZ) AS
 CREATE OR REPLACE MACRO postgres.series_rows(a, b) AS unnest(generate_series(a, b)), (a, b, step) AS unnest(generate_series(a, b, step));
 CREATE OR REPLACE MACRO postgres.btrim(x) AS trim(x), (x, letters) AS trim(x, letters);
 CREATE OR REPLACE MACRO postgres.date_bin(width, x, origin) AS time_bucket(width::INTERVAL, x, cast_to_type(origin, x));
+CREATE OR REPLACE MACRO postgres.wall_clock(x) AS replace_type(x, NULL::TIMESTAMPTZ, NULL::TIMESTAMP);
+CREATE OR REPLACE MACRO postgres.ident_pattern() AS '"(?:[^"]|"")+"|[\pL_][\pL\d_$]*';
+CREATE OR REPLACE MACRO postgres.parse_ident(name) AS
+  CASE WHEN NOT regexp_full_match(name, replace('\s*(I)\s*(\.\s*(I)\s*)*', 'I', postgres.ident_pattern())) THEN error('"' || name || '" is no identifier')
+  ELSE [if(#part[1] = '"', replace(#part[2:-2], '""', '"'), lower(#part)) for #part in regexp_extract_all(name, postgres.ident_pattern())] END;
 CREATE OR REPLACE MACRO postgres.quote_ident(name) AS
   CASE WHEN regexp_full_match(name, '[a-z_][a-z0-9_]*') THEN name ELSE '"' || replace(name, '"', '""') || '"' END;
 CREATE OR REPLACE MACRO postgres.quote_literal(x) AS '''' || replace(x::VARCHAR, '''', '''''') || '''';
 CREATE OR REPLACE MACRO postgres.array_lower(list, dimension) AS CASE WHEN len(list) > 0 THEN 1 END;
 CREATE OR REPLACE MACRO postgres.array_upper(list, dimension) AS CASE WHEN len(list) > 0 THEN len(list) END;
-CREATE OR REPLACE MACRO postgres.array_to_string(list, separator) AS list_aggregate([x::VARCHAR for x in list], 'string_agg', separator);
+CREATE OR REPLACE MACRO postgres.array_to_string(list, separator) AS list_aggregate([#x::VARCHAR for #x in list], 'string_agg', separator);
 CREATE OR REPLACE MACRO postgres.array_text(list) AS
-  '{' || coalesce(list_aggregate([coalesce('"' || regexp_replace(x::VARCHAR, '["\\]', '\\\0', 'g') || '"', 'NULL') for x in list], 'string_agg', ','), '') || CASE WHEN list IS NOT NULL THEN '}' END;
+  '{' || coalesce(list_aggregate([coalesce('"' || regexp_replace(#x::VARCHAR, '["\\]', '\\\0', 'g') || '"', 'NULL') for #x in list], 'string_agg', ','), '') || CASE WHEN list IS NOT NULL THEN '}' END;
 CREATE OR REPLACE MACRO postgres.pg_advisory_unlock_all() AS '';
 CREATE OR REPLACE MACRO postgres.pg_get_serial_sequence(relation, name) AS NULL;
 CREATE OR REPLACE MACRO postgres.pg_collation_is_visible(x) AS true;
@@ -215,19 +247,19 @@ CREATE OR REPLACE MACRO postgres.pg_type_is_visible(x) AS true;
 CREATE OR REPLACE MACRO postgres.pg_function_is_visible(x) AS true;
 CREATE OR REPLACE MACRO postgres.pg_relation_is_publishable(x) AS false;
 CREATE OR REPLACE MACRO postgres.pg_get_expr(expression, relation) AS expression, (expression, relation, pretty) AS expression;
-CREATE OR REPLACE MACRO postgres.pg_get_viewdef(x) AS (SELECT any_value(r.sql) FROM postgres.relations r WHERE r.oid = x),
-  (x, pretty) AS (SELECT any_value(r.sql) FROM postgres.relations r WHERE r.oid = x);
+CREATE OR REPLACE MACRO postgres.pg_get_viewdef(x) AS (SELECT any_value(#sql) FROM postgres.own_relations #t WHERE #oid = x),
+  (x, pretty) AS (SELECT any_value(#sql) FROM postgres.own_relations #t WHERE #oid = x);
 CREATE OR REPLACE MACRO postgres.pg_get_constraintdef(x) AS NULL::VARCHAR, (x, pretty) AS NULL::VARCHAR;
 CREATE OR REPLACE MACRO postgres.pg_get_indexdef(x) AS NULL::VARCHAR, (x, y, pretty) AS NULL::VARCHAR;
 CREATE OR REPLACE MACRO postgres.pg_get_triggerdef(x) AS NULL::VARCHAR, (x, pretty) AS NULL::VARCHAR;
 CREATE OR REPLACE MACRO postgres.pg_get_ruledef(x) AS NULL::VARCHAR, (x, pretty) AS NULL::VARCHAR;
 CREATE OR REPLACE MACRO postgres.pg_get_partkeydef(x) AS NULL::VARCHAR;
 CREATE OR REPLACE MACRO postgres.pg_get_statisticsobjdef_columns(x) AS NULL::VARCHAR;
-CREATE OR REPLACE MACRO postgres.pg_get_functiondef(x) AS (SELECT any_value(f.definition) FROM postgres.functions f WHERE f.oid = x);
+CREATE OR REPLACE MACRO postgres.pg_get_functiondef(x) AS (SELECT any_value(#definition) FROM postgres.own_functions #t WHERE #oid = x);
 CREATE OR REPLACE MACRO postgres.pg_get_function_sqlbody(x) AS NULL::VARCHAR;
-CREATE OR REPLACE MACRO postgres.pg_get_function_result(x) AS (SELECT any_value('SETOF record') FROM postgres.functions f WHERE f.oid = x);
-CREATE OR REPLACE MACRO postgres.pg_get_function_arguments(x) AS (SELECT any_value(array_to_string(f.parameters, ', ')) FROM postgres.functions f WHERE f.oid = x);
-CREATE OR REPLACE MACRO postgres.pg_get_function_identity_arguments(x) AS (SELECT any_value(array_to_string(f.parameters, ', ')) FROM postgres.functions f WHERE f.oid = x);
+CREATE OR REPLACE MACRO postgres.pg_get_function_result(x) AS (SELECT any_value('SETOF record') FROM postgres.own_functions #t WHERE #oid = x);
+CREATE OR REPLACE MACRO postgres.pg_get_function_arguments(x) AS (SELECT any_value(array_to_string(#parameters, ', ')) FROM postgres.own_functions #t WHERE #oid = x);
+CREATE OR REPLACE MACRO postgres.pg_get_function_identity_arguments(x) AS (SELECT any_value(array_to_string(#parameters, ', ')) FROM postgres.own_functions #t WHERE #oid = x);
 CREATE OR REPLACE MACRO postgres.pg_relation_size(x) AS 0::BIGINT;
 CREATE OR REPLACE MACRO postgres.pg_table_size(x) AS 0::BIGINT;
 CREATE OR REPLACE MACRO postgres.pg_total_relation_size(x) AS 0::BIGINT;

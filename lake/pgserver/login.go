@@ -32,7 +32,7 @@ func (s *Server) serve(conn net.Conn) {
 	}()
 	leave := context.AfterFunc(s.ctx, func() { conn.Close() })
 	defer leave()
-	c := &session{server: s, conn: conn, socket: conn, backend: pgproto3.NewBackend(conn, conn)}
+	c := &session{server: s, conn: conn, socket: conn, backend: pgproto3.NewBackend(conn, conn), activity: activity{Start: time.Now()}}
 	_ = conn.SetDeadline(time.Now().Add(loginTimeout))
 	startup, err := c.greet()
 	if err == nil && startup == nil {

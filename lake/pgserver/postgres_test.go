@@ -99,6 +99,7 @@ func TestAnswersAreThoseOfPostgreSQL(t *testing.T) {
 	defer ours.Close(context.Background())
 	theirs := startPostgres(t)
 	t.Run("session statements", func(t *testing.T) { compareSessions(t, connect(t, address).PgConn(), theirs) })
+	t.Run("times and patterns", func(t *testing.T) { compareTimes(t, ours, theirs) })
 	for _, table := range []string{"trades", "order_events"} {
 		columns, err := cells(t, ours, "SELECT '\"' || attname || '\" ' || format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = '"+table+"'::regclass ORDER BY attnum")
 		if err == nil {

@@ -54,8 +54,9 @@ type session struct {
 	spare      []*query.Conn // connections to the engine without a portal
 	types      *pgtype.Map
 
-	mu      sync.Mutex
-	running context.CancelCauseFunc // ends the running statement; nil if none runs
+	mu       sync.Mutex
+	running  context.CancelCauseFunc // ends the running statement; nil if none runs
+	activity activity
 }
 
 // statement is a prepared statement. Either command or query is set. Both are nil for an
@@ -66,6 +67,10 @@ type statement struct {
 	parameters []uint32    // type OIDs
 	copy       *copyFormat // set if the query's rows are sent as those of COPY
 	source     *source     // set if the query uses settings
+
+	// Of one that Parse has prepared:
+	text     string // see shown
+	prepared time.Time
 }
 
 // run answers messages until the client disconnects or violates the protocol.
@@ -151,6 +156,7 @@ func (c *session) ready() error {
 		c.enter(idle, true)
 	}
 	c.isReady = true
+	c.noteIdle()
 	c.warnOfZone()
 	c.reportSettings()
 	c.backend.Send(&pgproto3.ReadyForQuery{TxStatus: c.state})
@@ -327,6 +333,7 @@ func statementsOf(text string) ([][]sqltext.Token, error) {
 
 // simpleQuery runs all statements of a text.
 func (c *session) simpleQuery(text string) error {
+	c.noteActive(shown(text))
 	all, err := statementsOf(text)
 	if err != nil {
 		return err
@@ -392,6 +399,7 @@ func (c *session) extended(m pgproto3.FrontendMessage) error {
 		if err != nil {
 			return err
 		}
+		c.noteActive(p.of.text)
 		return p.execute(int(m.MaxRows))
 	case *pgproto3.Close:
 		if m.ObjectType == 'P' {
@@ -420,6 +428,8 @@ func (c *session) portal(name string) (*portal, error) {
 }
 
 func (c *session) parse(m *pgproto3.Parse) error {
+	text := shown(m.Query)
+	c.noteActive(text)
 	all, err := statementsOf(m.Query)
 	if err != nil {
 		return err
@@ -438,6 +448,7 @@ func (c *session) parse(m *pgproto3.Parse) error {
 	if err != nil {
 		return err
 	}
+	s.text, s.prepared = text, time.Now()
 	c.statements[m.Name] = s
 	c.backend.Send(&pgproto3.ParseComplete{})
 	return nil

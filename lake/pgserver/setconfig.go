@@ -23,7 +23,8 @@ var errMisplacedSet = &failure{code: featureNotSupported, message: "set_config m
 
 // settingUse is what one run of a statement does with the settings. DuckDB's threads call it, so it works on a copy.
 type settingUse struct {
-	end func()
+	end  func()
+	rows map[string]string // see liveRows
 
 	mu       sync.Mutex
 	settings settings
@@ -34,22 +35,26 @@ type settingUse struct {
 
 // useSettings returns a translated statement with a key to the present settings. The caller ends the use.
 func (c *session) useSettings(text string) (string, *settingUse) {
-	u := &settingUse{settings: *c.settings}
+	u := &settingUse{settings: *c.settings, rows: c.liveRows(text)}
 	var key string
 	key, u.end = c.server.engine.Lend(u.answer)
 	return strings.ReplaceAll(text, settingsKey, key), u
 }
 
-// settingCall is a call of current_setting or set_config, as catalog.sql writes it.
+// settingCall is a call of current_setting or set_config, or for the rows of a view, as catalog.sql writes it.
 type settingCall struct {
 	Name, Value          *string
 	MayLack, Sets, Local bool
+	View                 string
 }
 
 func (u *settingUse) answer(argument string) (*string, error) {
 	var call settingCall
 	if err := json.Unmarshal([]byte(argument), &call); err != nil {
 		return nil, err
+	}
+	if rows, isView := u.rows[call.View]; isView {
+		return &rows, nil
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -14,12 +14,12 @@ import (
 )
 
 // translate returns a statement in DuckDB's dialect. It changes only references to
-// PostgreSQL's catalogs, types and settings, the aliases of functions in FROM, numbers with an exponent, and the forms of meanings.go and dialect.go.
+// PostgreSQL's catalogs, types and settings, the aliases of functions in FROM, numbers with an exponent, and the forms of meanings.go, times.go and dialect.go.
 func (c *session) translate(tokens []sqltext.Token) string {
 	if c.settings.get(dialect) == postgresDialect {
 		tokens = inPostgresDialect(tokens)
 	}
-	t := translator{session: c, catalog: c.server.catalog, in: withEscapes(tokens), clauses: []string{""}}
+	t := translator{session: c, catalog: c.server.catalog, in: withEscapes(withWallClocks(tokens)), clauses: []string{""}}
 	for t.at < len(t.in) {
 		t.step()
 	}
@@ -88,7 +88,7 @@ func (t *translator) step() {
 		if t.collation() {
 			return
 		}
-	case next.Kind == sqltext.String && (t.hexBytes() || t.zoneAbbreviation()):
+	case next.Kind == sqltext.String && (t.hexBytes() || t.zoneAbbreviation() || t.offsetAfterSpace()):
 		return
 	case next.Kind == sqltext.String && t.last().Is("("):
 		if t.array() {
@@ -137,6 +137,7 @@ func (t *translator) collation() bool {
 // name translates a name without a schema, or the first part of a qualified name.
 func (t *translator) name() bool {
 	name, dot := t.peek(0).Name(), t.peek(1).Is(".")
+	callsBack := name == "pg_settings" || liveViews[name] != nil
 	switch {
 	case dot && name == databaseName && (isSchema(t.peek(2).Name()) || t.peek(2).Name() == "information_schema") && t.peek(3).Is("."):
 		t.drop(2)
@@ -150,18 +151,18 @@ func (t *translator) name() bool {
 			return true
 		}
 		return false
-	case t.last().Is("as") || t.peek(0).Kind == sqltext.Quoted && !t.catalog.views[name]:
+	case t.last().Is("as") || t.peek(0).Kind == sqltext.Quoted && !t.catalog.views[name] && !callsBack:
 		return false
 	case t.peek(1).Is("("):
 		return t.function(name)
-	case name == "pg_settings" && dot:
+	case callsBack && dot:
 		return false
-	case name == "pg_settings":
-		t.put(1, catalogSchema+".pg_settings("+literal(settingsKey)+")")
+	case callsBack:
+		t.put(1, catalogSchema+"."+name+"("+literal(settingsKey)+")")
 		next := t.peek(0).Name()
 		isAlias := next != "" && !keywords[next]
 		if !isAlias && next != "as" {
-			t.out[len(t.out)-1].Text += " AS pg_settings"
+			t.out[len(t.out)-1].Text += " AS " + name
 		}
 		return true
 	case t.catalog.views[name] && strings.HasPrefix(name, "pg_"): // views without this prefix are internal
@@ -211,7 +212,7 @@ func (t *translator) function(name string) bool {
 		t.put(1, "json_object")
 		return true
 	case name == "pg_backend_pid":
-		t.put(t.call(), "0")
+		t.put(t.call(), catalogSchema+".pg_backend_pid("+strconv.FormatUint(uint64(t.id), 10)+")")
 		return true
 	}
 	inFrom := t.clauses[len(t.clauses)-1] == "from" || t.clauses[len(t.clauses)-1] == "join"
@@ -417,6 +418,7 @@ var catalogCall = regexp.MustCompile(`^(?:` + catalogSchema + `\.)?"?(\w+)"?\(`)
 // columnName names columns without an alias as PostgreSQL does: a function call gets the
 // name of its function.
 func columnName(name string) string {
+	name = wallClockCast.ReplaceAllString(name, "CAST($1 AS $2)")
 	m := catalogCall.FindStringSubmatch(name)
 	if m == nil {
 		return name

@@ -50,7 +50,7 @@ func (e *Engine) defineFunctions() error {
 			return err
 		}
 	}
-	return e.registerScan(c.conn)
+	return errors.Join(e.registerScan(c.conn), e.defineEveryday(c.conn))
 }
 
 func clientIDs(arguments []Vector, rows int, out bindings.Vector) error {
@@ -209,10 +209,6 @@ func (e *Engine) rising(name, settings string) func(int64) int64 {
 
 // periods writes intervals as barStart reads them.
 func periods(arguments []Vector, rows int, out bindings.Vector) error {
-	type interval struct {
-		Months, Days int32
-		Micros       int64
-	}
 	intervals, texts := &arguments[0], writable(out)
 	for row := range rows {
 		if intervals.Null(row) {

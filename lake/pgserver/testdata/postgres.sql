@@ -114,7 +114,34 @@ count(*) from trades where price = (select max(price) from trades) and time > no
 percentile_cont(0.37) within group (order by price desc), percentile_cont(0.5) within group (order by volume) from trades
 round(7) / 2, trunc(7) / 2, sign(7) / 2, round(price, 1) / 2, to_hex(255) from trades order by global_seq limit 1
 'a_c' operator(pg_catalog.~~) 'a\_c', format('{} %s', 'a')
+initcap('ab cd')
+to_char(timestamp '2026-12-14 10:30:05', 'YYYY-MM-DD HH24:MI:SS')
+to_char(1234.5, 'FM9999.00')
+to_date('2026-12-14', 'YYYY-MM-DD')
+date_trunc('day', timestamptz '2026-12-14 20:30Z', 'Asia/Shanghai')
+make_interval(days => 2)
+width_bucket(5.35, 0, 10, 5)
+initcap('hello wORLD a-b c1d it''s'), initcap(''), initcap(null), make_interval(1, 2, 3, 4, 5, 6, 7.5)
+width_bucket(x, 1.10, 1.20, 10), width_bucket(x, 1.20, 1.10, 10), width_bucket(x::float8, 0, 2, 4) from (values (1.09), (1.10), (1.13), (1.15), (1.20), (null)) v(x)
+parse_ident('Public."a.""B"'), parse_ident(' trades '), parse_ident(null)
+format_type(t.oid, null), format_type(oid, null), t.oid::regtype::text from pg_type t where oid in (20, 25) order by oid
+count(*) as x, array_to_string(array_agg(volume order by global_seq), ',') = '' from trades
+instrument as x, array_to_string(array[min(volume), max(volume)], ',') from trades group by x order by 1
+to_char(min(time), 'YYYY-MM'), date_trunc('day', max(time)), date_trunc('hour', min(time), 'asia/kolkata'), to_char(sum(price * volume), 'FM999,999,990.00') from trades
+to_char(date_trunc('minute', time), 'HH24:MI'), date_trunc('minute', time) as time, count(*) from trades group by date_trunc('minute', time) order by 2
+date_trunc('hour', lag(time) over (order by global_seq)), time::time, cast(t.time as time without time zone), (time at time zone 'Asia/Tokyo')::time from trades t order by global_seq limit 2
+date_trunc('day', interval '3 days 4 hours'), date_trunc(unit, timestamptz '2026-12-14 10:30:05Z') from (values ('hour'), ('decade'), ('Week'), (null)) v(unit)
+date_trunc('decade', timestamptz '2026-12-14 10:30Z', 'Asia/Tokyo'), date_trunc('day', timestamptz 'infinity'), to_char(timestamptz 'infinity', 'YYYY'), to_char(now(), '')
+to_char(2.01 / 2, '0.00'), to_char(1.5::float8, '990.000'), to_char(7, 'FM000'), to_char(date '2026-12-14', 'Dy DD Mon TZ'), to_char(time '14:30', 'HH12:MI am')
+to_char(interval '1 year 2 months 3 days 40:05:06.7', 'YYYY MM DD HH24 HH MI SS MS'), to_char(interval '-3 days -4:05:06.007', 'DD HH24:MI:SS MS')
+timestamptz '2026-12-14 10:30:00.000 +02:00', '2026-12-14 10:30:00 Z'::timestamptz, count(*) from trades where time < '2026-12-14 03:00:01 +0200'
 -- fail
+to_date('2026-02-30', 'YYYY-MM-DD')
+to_timestamp('13', 'HH12')
+to_char('1'::text, '9')
+width_bucket(1, 2, 2, 3)
+date_trunc('day', now(), 'Nowhere')
+parse_ident('a..b')
 1 / 0
 1.0 / 0
 1 % 0
@@ -157,15 +184,10 @@ format(instrument, 1) from trades limit 1
 'abc' like any(array['x%', 'a%'])
 regexp_match('a1b22', '\d+')
 substring('IF2501' from '[0-9]+')
-initcap('ab cd')
-to_char(timestamp '2026-12-14 10:30:05', 'YYYY-MM-DD HH24:MI:SS')
-to_char(1234.5, 'FM9999.00')
-to_date('2026-12-14', 'YYYY-MM-DD')
-date_trunc('day', timestamptz '2026-12-14 20:30Z', 'Asia/Shanghai')
 timestamptz '2026-12-14 10:30Z' at time zone '+08'
-make_interval(days => 2)
 '{"a": [5, 6]}'::jsonb #>> '{a,1}'
 json_agg(x) ->> 1 from (values (1), (2)) v(x)
-width_bucket(5.35, 0, 10, 5)
 encode('ab'::bytea, 'hex')
 interval '1 day' / 2
+to_char(12, 'RN')
+to_date('2461389', 'J')

@@ -38,6 +38,7 @@ type Clock struct {
 	Zone *time.Location
 
 	offset, from, to int64 // the offset that was looked up last applies from from until to
+	truncated        truncation
 }
 
 // Wall returns what the clock shows at a time.
@@ -57,15 +58,33 @@ func (c *Clock) Wall(t int64) int64 {
 	return t + c.offset
 }
 
-// WallRange returns bounds of what the clock shows between two times. It may be set back between them.
-func (c *Clock) WallRange(first, last int64) (low, high int64) {
-	high = c.Wall(last)
-	for low = high; c.from > first; {
-		change := c.from
-		low = min(low, c.Wall(change))
-		high = max(high, c.Wall(change-1))
+// Instant returns the time at which the clock shows a reading. As in PostgreSQL, it is the later of two, and a skipped
+// reading counts from before the change.
+func (c *Clock) Instant(wall int64) int64 {
+	c.Wall(wall - Day)
+	before, change := wall-c.offset, c.to
+	if change > wall+Day {
+		return before
 	}
-	return min(low, c.Wall(first)), high
+	c.Wall(change)
+	if after := wall - c.offset; after >= change {
+		return after
+	}
+	return before
+}
+
+// WallRange returns bounds of what the clock shows between two times. It may be set back between them.
+func (c *Clock) WallRange(first, last int64) (low, high int64) { return c.Range(first, last, c.Wall) }
+
+// Range returns bounds of a function between two times. The function may fall only when the clock is changed.
+func (c *Clock) Range(first, last int64, f func(int64) int64) (low, high int64) {
+	low, high = f(first), f(last)
+	for c.Wall(last); c.from > first; {
+		change := c.from
+		low, high = min(low, f(change)), max(high, f(change-1))
+		c.Wall(change - 1)
+	}
+	return low, high
 }
 
 // Date returns the date of a reading of the clock.

@@ -198,6 +198,9 @@ func (c Context) bounds(e *expression) bounds[int64] {
 			return wall(c.bounds(of[1]), zone)
 		}
 	}
+	if e.Function.last() == Truncated && len(of) == 3 {
+		return truncated(c.bounds(of[0]), of[1].Constant, of[2].Constant)
+	}
 	if e.Type != "OPERATOR_CAST" || len(of) != 1 {
 		return nil
 	}
@@ -226,6 +229,23 @@ func (c Context) rising(e *expression) func(int64) int64 {
 
 func wall(of bounds[int64], zone *time.Location) bounds[int64] {
 	return through(of, (&clock.Clock{Zone: zone}).WallRange)
+}
+
+// Truncated is the SQL function (time, unit, time zone) that calls clock.Clock.Truncate.
+const Truncated = "internal_truncated"
+
+func truncated(of bounds[int64], unit, zone value) bounds[int64] {
+	unitName, _ := unit.text()
+	zoneName, isConstant := zone.text()
+	period, isKnown := clock.Unit(unitName)
+	location, err := clock.Zone(zoneName)
+	if !isKnown || !isConstant || err != nil {
+		return nil
+	}
+	c := &clock.Clock{Zone: location}
+	return through(of, func(low, high int64) (int64, int64) {
+		return c.Range(low, high, func(t int64) int64 { return c.Truncate(t, period) })
+	})
 }
 
 func bothEnds(f func(int64) int64) func(low, high int64) (int64, int64) {
