@@ -23,14 +23,17 @@ WITH delistings AS ( -- profits and fees of an instrument count from its last de
   SELECT instrument, internal_day_rank(min(time)) AS updated_on FROM own GROUP BY instrument
 ), charged AS (
   SELECT instrument, since, min(time) AS fees_stated_at FROM own WHERE fees <> 0 GROUP BY instrument, since
+{{- if .Assets}}
 ), entries AS (
   SELECT time, global_seq, event, asset, amount FROM temp.main.asset_entries
   WHERE account = CAST(id AS UBIGINT) AND event IN ('deposit', 'withdraw', 'adjustment', 'balance')
+{{- end}}
 ), pairs AS ( -- of the currency with another asset
-  SELECT instrument, base = {{.Currency}} AS is_base, CASE {{.Currency}} WHEN base THEN quote WHEN quote THEN base END AS other_asset, paired_seq, paired_on
-  FROM internal_lots() LEFT JOIN internal_late_pairs() USING (instrument) WHERE lot IS NOT NULL AND other_asset IS NOT NULL
+  SELECT instrument, base = {{.Currency}} AS is_base, CASE {{.Currency}} WHEN base THEN quote WHEN quote THEN base END AS other_asset,
+{{- if .LateLots}} paired_seq, paired_on FROM internal_lots() LEFT JOIN internal_late_pairs() USING (instrument)
+{{- else}} 0 AS paired_seq, NULL::DATE AS paired_on FROM internal_lots(){{end}} WHERE lot IS NOT NULL AND other_asset IS NOT NULL
 ), held AS (
-  SELECT asset AS other_asset, internal_day_rank(min(time)) AS held_on FROM entries GROUP BY asset
+  {{if .Assets}}SELECT asset AS other_asset, internal_day_rank(min(time)) AS held_on FROM entries GROUP BY asset{{else}}SELECT '' AS other_asset, NULL::DATE AS held_on{{end}}
 ), sides AS (
   SELECT s.*, internal_day_rank(s.time) AS traded_on, coalesce(d.global_seq, 0) AS since
   FROM (SELECT *, 1 AS sign FROM internal_sides('temp.main.trades') UNION ALL SELECT *, -1 FROM internal_sides('temp.main.busts')) s

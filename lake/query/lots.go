@@ -21,6 +21,7 @@ import (
 type lots struct {
 	byInstrument map[string]tables.Lot
 	unfinished   map[string]bool // by URL, the lake's files whose derived columns must not be used
+	anyLate      bool            // some were stated after their instrument's first listing
 	err          error           // a damaged file has left byInstrument incomplete
 }
 
@@ -104,7 +105,7 @@ func (cl *cluster) currentLots() *lots {
 	if s.now != nil {
 		return s.now
 	}
-	s.now = &lots{byInstrument: make(map[string]tables.Lot), unfinished: make(map[string]bool), err: s.err}
+	s.now = &lots{byInstrument: make(map[string]tables.Lot), unfinished: make(map[string]bool), anyLate: s.reader.Lots.Late() > 0, err: s.err}
 	for _, lot := range s.reader.Lots.All() {
 		s.now.byInstrument[lot.Instrument] = lot
 	}

@@ -46,6 +46,7 @@ type shape struct {
 	Currency     string // its currency, as an SQL literal
 	Assets       bool   // it has stated amounts of named assets, which have more decimals than the currency
 	Busts        bool   // a trade was busted
+	LateLots     bool   // a listing has added assets or a lot to an instrument
 	Units        bool   // ticks of one instrument may count different units
 	WideLots     bool   // a sum of lots may exceed BIGINT
 	WideTurnover bool   // ticks times lots may exceed BIGINT
@@ -55,7 +56,7 @@ func (c *cut) shape() shape {
 	k := c.facts
 	return shape{
 		Common: c.of.prefix != "", Foreign: k.foreign, Currency: quote(k.currency), Assets: k.foreign && k.assets, Units: k.units,
-		Busts:    k.lastBust > 0,
+		Busts: k.lastBust > 0, LateLots: c.lots.anyLate,
 		WideLots: overflows(k.lotsMax, c.through), WideTurnover: overflows(k.lotsMax, k.ticksMax),
 	}
 }
