@@ -10,6 +10,7 @@ import (
 	"math"
 	"math/big"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -19,7 +20,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/clientid"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/internal/oldlake"
-	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -105,17 +105,20 @@ func checkEngine(t *testing.T, e *engine, shards *client.Client) {
 	}
 	e.publish(20)
 	m := newModel(e)
-	m.check(t, "shards", live, false, "")
-	m.check(t, "lake and shards", openEngine(t, Config{Lake: lake, Client: shards}), true, "from trades")
+	// The views are the same over every source of rows. So the others answer only for the tables, and for the views that
+	// depend on what the engine learns from a source: lots, busts and the sizes of values.
+	const ofSource = `transaction_end|from (terms|instruments|transactions|bars)`
+	m.check(t, "shards", live, "")
+	m.check(t, "lake and shards", openEngine(t, Config{Lake: lake, Client: shards}), `from trades( where time|$)`)
 	through := must(exporter().Once(t.Context()))
 	for _, table := range tables.All {
 		must(exporter().Compact(t.Context(), table))
 	}
-	m.check(t, "lake", openEngine(t, Config{Lake: lake}), true, "")
+	m.check(t, "lake", openEngine(t, Config{Lake: lake}), ofSource)
 	checkReadBack(t, lake, shards, through)
 	if e.details {
 		oldlake.Unfinish(t, lake, nil, tables.All...)
-		m.check(t, "lake of an earlier release", openEngine(t, Config{Lake: lake}), true, "")
+		m.check(t, "lake of an earlier release", openEngine(t, Config{Lake: lake}), ofSource+`|find_order\('007`) // which selects files
 	}
 	if e.details { // a query skips the files of a bucket by its conditions
 		server := s3test.Memory(t)
@@ -124,9 +127,9 @@ func checkEngine(t *testing.T, e *engine, shards *client.Client) {
 		s3test.Use(t, server.URL)
 		lake = must(warehouse.Open(t.Context(), "s3://lake/history", warehouse.Options{}))
 		must(exporter().Once(t.Context()))
-		m.check(t, "bucket", openEngine(t, Config{Lake: lake}), true, "from trades where")
+		m.check(t, "bucket", openEngine(t, Config{Lake: lake}), "from trades where")
 		oldlake.Unfinish(t, lake, nil, tables.Trades)
-		m.check(t, "bucket of an earlier release", openEngine(t, Config{Lake: lake}), true, "from trades where")
+		m.check(t, "bucket of an earlier release", openEngine(t, Config{Lake: lake}), `from trades where (time|.*'007')`)
 	}
 }
 
@@ -163,7 +166,8 @@ func checkReadBack(t *testing.T, lake *warehouse.Lake, shards *client.Client, th
 // model holds the rows of the tables, in the order in which they were published.
 type model struct {
 	*engine
-	rows []row // "table" names the table
+	rows     []row            // "table" names the table
+	expected map[string][]row // the result of answers, once it is needed
 }
 
 func orNull[T comparable](v T) any {
@@ -743,20 +747,20 @@ func (m *model) answers() map[string][]row {
 	return answers
 }
 
-// check compares every column of the queries that contain a text. constant selects the views for constant arguments.
-func (m *model) check(t *testing.T, source string, s *Session, constant bool, only string) {
-	for query, want := range m.answers() {
-		if !strings.Contains(query, only) {
+// check compares every column of the queries that match a pattern.
+func (m *model) check(t *testing.T, source string, s *Session, only string) {
+	if m.expected == nil {
+		m.expected = m.answers()
+	}
+	pattern := regexp.MustCompile(only)
+	for query, want := range m.expected {
+		if !pattern.MatchString(query) {
 			continue
 		}
 		if len(want) == 0 {
 			t.Errorf("%s: the model has no rows: choose another seed", query)
 		}
-		tokens := sqltext.Tokens(query)
-		if constant {
-			chooseViews(tokens)
-		}
-		columns, got, err := rowsOf(t, s, sqltext.Join(tokens))
+		columns, got, err := rowsOf(t, s, query)
 		if err != nil {
 			t.Errorf("%s: %s: %v", source, query, err)
 			continue
