@@ -147,13 +147,13 @@ func (w *window) union(ctx context.Context, r relation, cuts []*cut) (*definitio
 		branches = []string{selectAs(columns, nil, nil) + " WHERE false"}
 	case r.macro == viewMacros["book_at"]:
 		check, terms := instrumentCheck(cuts)
-		branches = append(branches, "FROM ("+selectAs(columns, nil, map[string]string{clusterColumn: check})+") WHERE cluster <> ''")
+		branches = append(branches, "FROM ("+selectAs(columns, nil, map[string]string{clusterColumn: check})+" FROM (SELECT symbol) arguments(given)) WHERE cluster <> ''")
 		uses = append(uses, terms...)
 	}
 	return &definition{text: r.as(strings.Join(branches, " UNION ALL ")), uses: uses}, nil
 }
 
-// instrumentCheck returns an expression that fails unless some cluster has the instrument of book_at, and the tables
+// instrumentCheck returns an expression that fails unless some cluster has the instrument in the column given, and the tables
 // that it reads.
 func instrumentCheck(cuts []*cut) (check string, terms []string) {
 	var listed []string
@@ -161,8 +161,8 @@ func instrumentCheck(cuts []*cut) (check string, terms []string) {
 		terms = append(terms, c.of.prefix+"terms")
 		listed = append(listed, "SELECT instrument AS internal_listed FROM temp.main."+c.of.prefix+"terms")
 	}
-	return fmt.Sprintf(`CASE WHEN (SELECT count(*) FROM (%s) WHERE internal_listed = symbol) = 0
-		THEN error('there is no instrument "' || symbol || '": the table terms has all') ELSE '' END`, strings.Join(listed, " UNION ALL ")), terms
+	return fmt.Sprintf(`CASE WHEN (SELECT count(*) FROM (%s) WHERE internal_listed = given) = 0
+		THEN error('there is no instrument "' || given || '": the table terms has all') ELSE '' END`, strings.Join(listed, " UNION ALL ")), terms
 }
 
 // selectAs returns a SELECT of some columns. Each is one of the values, or else one of own, or else null.

@@ -81,17 +81,15 @@ func (m *macro) signature() string {
 
 // scoped returns the definition of the view that evaluates its arguments in a scope without columns.
 func (m *macro) scoped() string {
-	given := make([]string, len(m.parameters))
-	for i, p := range m.parameters {
-		given[i] = p + " AS given_" + p
-	}
+	// The names stand outside the SELECT, where an argument cannot meet them.
+	given := "given(given_" + strings.Join(m.parameters, ", given_") + ") AS (SELECT " + strings.Join(m.parameters, ", ") + "),"
 	body := slices.Clone(m.body)
 	for i := range body {
 		if t := &body[i]; t.Kind == sqltext.Word && slices.Contains(m.parameters, t.Name()) {
 			t.Text = "(SELECT given_" + t.Name() + " FROM given)"
 		}
 	}
-	return sqltext.Join(m.begin) + " WITH given AS (SELECT " + strings.Join(given, ", ") + ")," + sqltext.Join(body)
+	return sqltext.Join(m.begin) + " WITH " + given + sqltext.Join(body)
 }
 
 // constant returns the definition of the view for constant arguments.

@@ -113,7 +113,7 @@ func (r relation) standIn(columns []Column) string {
 		return "SELECT * EXCLUDE (internal_source) FROM " + rows
 	}
 	// The arguments must stay in the plan, because they may read other clusters.
-	return fmt.Sprintf("SELECT t.* EXCLUDE (internal_source) FROM (SELECT concat(%s) AS given), %s WHERE internal_source <> given",
+	return fmt.Sprintf("SELECT t.* EXCLUDE (internal_source) FROM (SELECT concat(%s)) arguments(given), %s WHERE internal_source <> given",
 		strings.Join(r.macro.parameters, ", "), rows)
 }
 
