@@ -47,6 +47,9 @@ func withType(t *Type, use func(bindings.LogicalType)) {
 		l = bindings.CreateLogicalType(t.ID)
 	}
 	defer bindings.DestroyLogicalType(&l)
+	if t == operandType {
+		bindings.LogicalTypeSetAlias(l, operandName)
+	}
 	use(l)
 }
 

@@ -174,6 +174,9 @@ func (e *Engine) start() error {
 	if err := e.defineFunctions(); err != nil {
 		return err
 	}
+	if err := e.defineArithmetic(); err != nil {
+		return err
+	}
 	spill := filepath.Join(e.dir, "spill")
 	// Statements can reach only the data directories. They cannot write there, because
 	// sessions reject every statement that is not a query.

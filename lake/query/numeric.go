@@ -10,8 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	bindings "github.com/duckdb/duckdb-go-bindings"
-
 	"github.com/countinghouse/countinghouse/lake/internal/sqlshape"
 	"github.com/countinghouse/countinghouse/lake/query/internal/exact"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
@@ -150,59 +148,34 @@ func sized(sqlType string, scale int) string {
 // exactStrings gives strings such as '1.5' a decimal type where they stand for numbers. Drivers that put parameters
 // into the text write them so.
 func (c *Conn) exactStrings(ctx context.Context, tokens []sqltext.Token, types []string) []sqltext.Token {
-	var computed, compared, others []int // indexes of such strings
-	inList := false
+	n := &inference{Conn: c, tokens: slices.Clone(tokens), types: types}
+	cast := func(at int) {
+		f, _ := fit(strings.Trim(tokens[at].Text, "'"), false)
+		n.tokens[at].Text = " " + sqltext.Join(f.tokens())
+	}
+	var asked []int
 	for at := 1; at < len(tokens); at++ {
 		t, before, near := tokens[at], tokens[at-1], tokens[at-1:min(at+2, len(tokens))]
-		inList = t.Is("(") && before.Is("in") || inList && !t.Is(")")
 		typed := before.Kind != sqltext.Symbol && !sqlshape.BeginsValue(before) || has(near, "::") || before.Is("(") && has(near, "as")
 		if t.Kind != sqltext.String || typed {
 			continue
 		}
 		switch f, err := fit(strings.Trim(t.Text, "'"), false); {
 		case err != nil || f.whole || !strings.HasPrefix(f.sqlType, "DECIMAL"):
-		case has(near, "+", "-", "*", "/", "%"):
-			computed = append(computed, at)
-		case inList || has(near, "=", "<", ">", "<=", ">=", "<>", "!=", "between", "and"):
-			compared = append(compared, at)
+		case has(near, "+", "-", "*", "/", "//", "%"):
+			cast(at)
 		default:
-			others = append(others, at)
+			asked = append(asked, at)
 		}
 	}
-	// One parameter whose type DuckDB cannot infer hides the types of all. That is likely among the others.
-	return c.asNumbers(ctx, c.asNumbers(ctx, tokens, types, computed, compared), types, nil, others)
-}
-
-// asNumbers casts some strings to decimals: those at the indexes in sure, and those in asked if DuckDB infers a number
-// for a parameter in their place.
-func (c *Conn) asNumbers(ctx context.Context, tokens []sqltext.Token, types []string, sure, asked []int) []sqltext.Token {
-	if len(sure)+len(asked) == 0 {
-		return tokens
-	}
-	out := slices.Clone(tokens)
-	cast := func(at int) {
-		f, _ := fit(strings.Trim(tokens[at].Text, "'"), false)
-		out[at].Text = " " + sqltext.Join(f.tokens())
-	}
-	for _, at := range sure {
-		cast(at)
-	}
-	probe := slices.Clone(out)
-	for k, at := range asked {
-		probe[at].Text = " $" + strconv.Itoa(len(types)+k+1) + " "
-	}
-	err := c.prepared(ctx, castParameters(probe, types), func(p bindings.PreparedStatement) error {
-		for k, at := range asked {
-			if t, _ := parameterType(p, len(types)+k); t == numeric || isInteger(t) {
-				cast(at)
-			}
+	found := make(map[int]string)
+	n.typesAt(ctx, asked, found)
+	for at, sqlType := range found {
+		if isExactNumber(sqlType) {
+			cast(at)
 		}
-		return nil
-	})
-	if err != nil { // the strings are no numbers, or the statement itself reports why
-		return tokens
 	}
-	return out
+	return n.tokens
 }
 
 // has reports whether one of the tokens is one of some keywords or symbols.
@@ -213,3 +186,5 @@ func has(tokens []sqltext.Token, words ...string) bool {
 func isInteger(sqlType string) bool {
 	return strings.HasSuffix(sqlType, "INT") || strings.HasSuffix(sqlType, "INTEGER")
 }
+
+func isExactNumber(sqlType string) bool { return sqlType == numeric || isInteger(sqlType) }

@@ -1,7 +1,6 @@
 package query
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,7 +9,6 @@ import (
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
-	"github.com/countinghouse/countinghouse/lake/internal/sqlshape"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 	"github.com/countinghouse/countinghouse/lake/tables"
 )
@@ -71,96 +69,6 @@ func typeArguments(tokens []sqltext.Token, types []string) map[int]bindings.Type
 		}
 	}
 	return announced
-}
-
-// typeLists fills in the missing types of parameters that are lists. DuckDB infers none in "x = ANY($1)", so typeLists
-// asks it about "x = ($1)".
-func (c *Conn) typeLists(ctx context.Context, tokens []sqltext.Token, types []string) {
-	elements, single := make(map[int]string), slices.Clone(tokens)
-	for at := 2; at+1 < len(tokens); at++ {
-		i := parameterIndex(tokens[at], len(types))
-		if i >= 0 && types[i] == "" && tokens[at+1].Is(")") && tokens[at-1].Is("(") && slices.ContainsFunc([]string{"any", "some", "all"}, tokens[at-2].Is) {
-			elements[i], single[at-2].Text = "", ""
-		}
-	}
-	if len(elements) == 0 {
-		return
-	}
-	// If this fails, the statement itself reports why.
-	_ = c.prepared(ctx, castParameters(single, types), func(p bindings.PreparedStatement) error {
-		for i := range elements {
-			elements[i], _ = parameterType(p, i)
-		}
-		return nil
-	})
-	for i, element := range elements {
-		types[i] = cmp.Or(element, "VARCHAR") + "[]"
-	}
-}
-
-// inferTypes fills in the missing types that DuckDB infers, and returns the indexes of the others.
-func (c *Conn) inferTypes(ctx context.Context, tokens []sqltext.Token, types []string) (unknown []int, err error) {
-	if !slices.Contains(types, "") {
-		return nil, nil
-	}
-	err = c.prepared(ctx, castParameters(tokens, types), func(p bindings.PreparedStatement) (err error) {
-		for i := range types {
-			if types[i] != "" {
-				continue
-			}
-			if types[i], err = parameterType(p, i); err != nil {
-				return err
-			}
-			if types[i] == "" {
-				unknown = append(unknown, i)
-			}
-		}
-		return nil
-	})
-	if err == nil && len(unknown) > 0 && (c.typeCasts(ctx, tokens, types) || len(unknown) > 1 && typeOperands(tokens, types)) {
-		return c.inferTypes(ctx, tokens, types) // one unknown type can hide others
-	}
-	return unknown, err
-}
-
-// typeCasts fills in missing types by casts such as $1::INTEGER, and reports whether it found one.
-func (c *Conn) typeCasts(ctx context.Context, tokens []sqltext.Token, types []string) (found bool) {
-	ends, inferred := sqlshape.Groups(tokens), make(map[string]string)
-	for at := 0; at+2 < len(tokens); at++ {
-		i, end := parameterIndex(tokens[at], len(types)), at+3
-		if i < 0 || types[i] != "" || !tokens[at+1].Is("::") {
-			continue
-		}
-		for end < len(tokens) && has(tokens[end:end+1], "(", "[", "with", "without", "time", "zone", "precision", "varying") {
-			end = max(end, ends[end]) + 1
-		}
-		cast := sqltext.Join(tokens[at+1 : end])
-		if _, asked := inferred[cast]; !asked {
-			_ = c.prepared(ctx, "SELECT $1"+cast, func(p bindings.PreparedStatement) (err error) { // the statement itself reports errors
-				inferred[cast], err = parameterType(p, 0)
-				return err
-			})
-		}
-		types[i] = inferred[cast]
-		found = found || types[i] != ""
-	}
-	return found
-}
-
-// operandTypes holds the type of a parameter next to an operator, if DuckDB infers none.
-var operandTypes = map[string]string{"*": numeric, "/": numeric, "%": numeric, "||": "VARCHAR"}
-
-// typeOperands fills in missing types by operandTypes, and reports whether it found one.
-func typeOperands(tokens []sqltext.Token, types []string) (found bool) {
-	for at, t := range tokens {
-		i := parameterIndex(t, len(types))
-		for _, near := range tokens[max(at-1, 0):min(at+2, len(tokens))] {
-			if sqlType := operandTypes[near.Text]; i >= 0 && types[i] == "" && sqlType != "" {
-				types[i], found = sqlType, true
-			}
-		}
-	}
-	return found
 }
 
 // describeParameters sets what clients are told of the parameters.

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/big"
@@ -263,10 +264,12 @@ func (i Int128) Big(unsigned bool) *big.Int {
 // Decimal returns a decimal times 10 to the power of its scale.
 func (v *Vector) Decimal(row int) Int128 { return v.stored(row) }
 
-// stored returns the integer that stores a decimal or an enumeration's value.
+// stored returns an integer, or the one that stores a decimal or an enumeration's value.
 func (v *Vector) stored(row int) Int128 {
 	signed := func(i int64) Int128 { return Int128{Low: uint64(i), High: i >> 63} }
-	switch v.Type.stored {
+	switch cmp.Or(v.Type.stored, v.Type.ID) {
+	case bindings.TypeTinyInt:
+		return signed(int64(At[int8](v, row)))
 	case bindings.TypeSmallInt:
 		return signed(int64(At[int16](v, row)))
 	case bindings.TypeInteger:
@@ -279,6 +282,8 @@ func (v *Vector) stored(row int) Int128 {
 		return Int128{Low: uint64(At[uint16](v, row))}
 	case bindings.TypeUInteger:
 		return Int128{Low: uint64(At[uint32](v, row))}
+	case bindings.TypeUBigInt:
+		return Int128{Low: At[uint64](v, row)}
 	}
 	return At[Int128](v, row)
 }

@@ -19,8 +19,8 @@ const mendedMax = 64
 
 // unrounded returns a form of a query that rounds no decimal unasked, or an error that says what to write.
 func (w *window) unrounded(ctx context.Context, query string, args []*string) (string, error) {
-	tokens := withoutInLists(sqltext.Tokens(query))
-	if _, isExplain := explained(query); isExplain || !mayRound(tokens) || w.engine.onlyLists(tokens) {
+	mayRound := slices.ContainsFunc(sqltext.Tokens(query), func(t sqltext.Token) bool { return exact.Word.MatchString(strings.Trim(t.Text, `"`)) })
+	if _, isExplain := explained(query); isExplain || !mayRound {
 		return query, nil
 	}
 	if w.engine.Clusters == nil && w.seen == nil { // another connection has prepared the query
@@ -34,9 +34,6 @@ func (w *window) unrounded(ctx context.Context, query string, args []*string) (s
 	o, key := w.outline, sha256.Sum256(fmt.Append(nil, slices.Sorted(maps.Keys(w.known())), query))
 	if mended, found := o.mended[key]; found {
 		return mended, nil
-	}
-	if err := w.sketch(ctx, query); err != nil {
-		return "", err
 	}
 	needsValues := false // as round(x, $1) does
 	mended, err := exact.Database{
@@ -60,29 +57,7 @@ func (w *window) unrounded(ctx context.Context, query string, args []*string) (s
 	return mended, nil
 }
 
-// unitingToken matches what can give two values one type, divide them or interpolate, without a comma in brackets.
-var unitingToken = regexp.MustCompile(`(?i)^(union|intersect|except|case|any|some|values|using|natural|unpivot|pivot_longer|(list|array|map|struct)\w*|row|median|mad|fill|\w+_cont|aggregate|[\[{%]|//?)$`)
-
-// mayRound spares plain queries the check.
-func mayRound(tokens []sqltext.Token) bool {
-	depth := 0
-	for i, t := range tokens {
-		next := tokens[i+1 : min(i+3, len(tokens))]
-		switch {
-		case t.Is("("):
-			depth++
-		case t.Is(")"):
-			depth--
-		case t.Is("in") && !slices.ContainsFunc(next, literal), t.Is("all") && has(next, "("), t.Is("from") && depth > 0:
-			return true
-		case t.Is(",") && depth > 0, unitingToken.MatchString(strings.Trim(t.Text, `"`)):
-			return true
-		}
-	}
-	return false
-}
-
-// withoutInLists leaves one constant of IN (1, 2, 3). DuckDB compares these exactly, and tools send thousands.
+// withoutInLists leaves one constant of IN (1, 2, 3). Tools send thousands.
 func withoutInLists(tokens []sqltext.Token) (out []sqltext.Token) {
 	if has(tokens, "pivot", "pivot_wider", "unpivot", "pivot_longer") { // their lists name columns
 		return tokens
@@ -95,15 +70,6 @@ func withoutInLists(tokens []sqltext.Token) (out []sqltext.Token) {
 		}
 	}
 	return out
-}
-
-// onlyLists reports whether a query reads the catalog and no table. Tools send many of these, and their plans are large.
-func (e *Engine) onlyLists(tokens []sqltext.Token) bool {
-	var names []string
-	for _, t := range tokens {
-		names = append(names, wordsOf(t.Name())...)
-	}
-	return e.lists(names) && len(relationsIn(names)) == 0
 }
 
 // unknownValue is a text that the planner does not know.
@@ -146,6 +112,7 @@ func (s *Statement) name(columns []Column) {
 }
 
 // tooManyDigits matches DuckDB's errors for a value that the widest decimal cannot hold.
-var tooManyDigits = regexp.MustCompile(`^[\w ]+Error: (Casting value|Could not cast value|Overflow in).*DECIMAL\(38`)
+var tooManyDigits = regexp.MustCompile(`(?i)^[\w ]+Error: ((Casting value|Could not cast value|Overflow in).*(DECIMAL\(38|HUGEINT)|Needed scale)`)
 
-const digitsHint = "A decimal has 38 digits, with its decimals. Give the finer value fewer, as in round(x, 8), or compute with x::float8."
+const digitsHint = "A decimal has 38 digits, with its decimals, and a product has the decimals of both factors. " +
+	"Give a value fewer, as in round(price, 2) * quantity, or compute with x::float8."

@@ -62,10 +62,14 @@ var unroundedAnswers = map[string]string{
 	"select round(sum(price - 0.145) / sum(volume), 2) from t":                                              "1.01",
 	"select trunc(max(price) / 1, 2) + 7 // 2 + hour(interval 4 hour / 2) from t having max(price) / 0 > 1": "6.15",
 
-	"select price from t full join (select fee as price from t) using (price)":            refusal,
-	"select value from (unpivot t on price, fee)":                                         refusal,
-	"with recursive r(x) as (select 0 union select x + fee from r, t where x = 0) from r": refusal,
-	"select price * 1000000000000000000000 from t union all select fee from t":            digitsHint,
+	"select price from t full join (select fee as price from t) using (price)":                           "2.308",
+	"select value from (unpivot t on price, fee)":                                                        "2.308",
+	"select lag(volume, 1, fee) over () from t":                                                          "1.004",
+	"select list_resize([price], 2, fee)[2] from t":                                                      refusal,
+	"select list_reduce([fee, fee], lambda a, b: a * 0.5) from t":                                        "Cast both to one type",
+	"with recursive r(x) as (select 9.00 union select (x / 2)::numeric(3, 2) from r where x > 4) from r": "15.75",
+	"with recursive r(x) as (select 0 union select x + fee from r, t where x = 0) from r":                refusal,
+	"select price * 1000000000000000000000 from t union all select fee from t":                           digitsHint,
 }
 
 func TestMoneyIsNotRoundedUnasked(t *testing.T) {
@@ -88,7 +92,7 @@ func TestMoneyIsNotRoundedUnasked(t *testing.T) {
 			t.Errorf("%s: the column is described as %s %s", name, column.Name, column.Type)
 		}
 	}
-	_, err := alone.engine.WriteParquet(ctx, withFees+"from (unpivot t on price, fee)", filepath.Join(t.TempDir(), "a.parquet"))
+	_, err := alone.engine.WriteParquet(ctx, withFees+"select list_resize([price], 2, fee) from t", filepath.Join(t.TempDir(), "a.parquet"))
 	if err == nil || !strings.Contains(err.Error(), refusal) {
 		t.Errorf("into a file: %v", err)
 	}
@@ -108,7 +112,7 @@ func TestAnAnswerDoesNotDependOnAnAlias(t *testing.T) {
 		"select lots as NAME, try_cast(max(price) as numeric), max(price)::text::numeric::float8" + rows:          "1 1.13 1.13; 2 1.18 1.18",
 		"select lots as NAME, ([max(price)]::numeric[])[1], try_cast([max(price)] as numeric[])[1]" + rows:        "1 1.13 1.13; 2 1.18 1.18",
 	} {
-		for name := range strings.FieldsSeq("plain v pair ab s element internal_q internal_x") {
+		for name := range strings.FieldsSeq("plain v pair ab s element internal_q internal_x sorted tables") {
 			named := strings.ReplaceAll(query, "NAME", name)
 			if got := answer(t, c, named); got != want {
 				t.Errorf("%s:\n got %s\nwant %s", named, got, want)

@@ -111,7 +111,6 @@ func (c *Conn) prepare(ctx context.Context, text string, types []string) (*State
 	if err != nil {
 		return nil, err
 	}
-	d.typeLists(ctx, tokens, types)
 	s, err := d.prepareTyped(ctx, tokens, slices.Clone(types))
 	if err != nil && strings.HasPrefix(err.Error(), "Catalog Error") { // DuckDB suggests only names that are defined
 		if _, err := c.describer(ctx, everything); err != nil {
@@ -166,10 +165,6 @@ func (c *Conn) prepareTyped(ctx context.Context, tokens []sqltext.Token, types [
 	return nil, first
 }
 
-// guesses are tried in this order for parameters whose type DuckDB cannot infer, as in
-// "$1 || name", "price * $1" and "time - $1".
-var guesses = []string{"VARCHAR", numeric, "INTERVAL"}
-
 // describe returns the statement for tokens whose parameters all have a type.
 func (c *Conn) describe(ctx context.Context, tokens []sqltext.Token, types []string) (s *Statement, err error) {
 	s = &Statement{text: castParameters(tokens, types), uncast: sqltext.Join(tokens), types: types}
@@ -215,31 +210,6 @@ func castParameters(tokens []sqltext.Token, types []string) string {
 		out[i] = t
 	}
 	return sqltext.Join(out)
-}
-
-// parameterType returns the type that DuckDB has inferred for a parameter, or "".
-func parameterType(p bindings.PreparedStatement, i int) (string, error) {
-	l := bindings.ParamLogicalType(p, bindings.IdxT(i+1))
-	defer bindings.DestroyLogicalType(&l)
-	if l.Ptr == nil {
-		return "", nil // the statement does not use this number
-	}
-	switch bindings.GetTypeId(l) {
-	case bindings.TypeInvalid, bindings.TypeSQLNull, bindings.TypeAny:
-		return "", nil
-	}
-	t, err := typeOf(l)
-	if err != nil {
-		return "", fmt.Errorf("parameter $%d: %w", i+1, err)
-	}
-	// A value that is compared with a column may have more decimals than the column.
-	if t.ID == bindings.TypeDecimal {
-		return numeric, nil
-	}
-	if t.ID == bindings.TypeList && t.Children[0].ID == bindings.TypeDecimal {
-		return numeric + "[]", nil
-	}
-	return t.String(), nil
 }
 
 // prepared prepares a text, which must be one query, and calls f with the prepared

@@ -30,6 +30,7 @@ percentile_disc(0.5) within group (order by x) from (values (1), (2), (3), (4)) 
 bool_and(volume > 0), bool_or(volume > 1000000), count(distinct instrument), count(old_volume) from order_events
 sum(volume), max(volume), avg(volume), array_agg(volume), string_agg(instrument, ',') from trades where false
 lag(price) over w, lead(price, 2, 0) over w, ntile(3) over w, rank() over w, first_value(price) over w from trades window w as (order by global_seq) order by global_seq limit 5
+lag(x, 1, 0.5) over () from (values (1)) v(x)
 global_seq from trades order by 1 offset 3 rows fetch first 2 rows only
 count(*) from trades t where exists (select 1 from order_events e where e.order_id = t.maker_order_id)
 1 in (2, null), 1 not in (2, null), 1 = any(array[1, 2]), 1 <> all(array[2, 3]), null is distinct from 1
@@ -178,7 +179,6 @@ array_length(array[]::int[], 1)
 row(1, null) is not null
 'x' || 1.0::float8::text
 -- refused
-lag(x, 1, 0.5) over () from (values (1)) v(x)
 format(instrument, 1) from trades limit 1
 3 between symmetric 5 and 1
 'abc' like any(array['x%', 'a%'])

@@ -76,10 +76,14 @@ func decode(text string) (tree node, err error) {
 	return tree, nil
 }
 
-// rewrite returns a statement after change has seen each node of its parse tree. forms is a select list, whose
-// expressions change may put into the tree.
-func (db Database) rewrite(statement, forms string, change func(n node, forms []node)) (string, error) {
-	text, err := db.Text("SELECT json_serialize_sql($1::VARCHAR)::VARCHAR", "SELECT "+forms+";"+statement)
+// forms are expressions that a change may put into a parse tree.
+type forms struct{ call, toText, orNull, half, halfFromEnd, no, yes, text node }
+
+const formsQuery = "SELECT f(), CAST(0 AS VARCHAR), coalesce(0, NULL), 0.5, -0.5, false, true, ''"
+
+// rewrite returns a statement after change has seen each node of its parse tree.
+func (db Database) rewrite(statement string, change func(node, forms)) (string, error) {
+	text, err := db.Text("SELECT json_serialize_sql($1::VARCHAR)::VARCHAR", formsQuery+";"+statement)
 	if err != nil {
 		return "", err
 	}
@@ -88,8 +92,9 @@ func (db Database) rewrite(statement, forms string, change func(n node, forms []
 		return "", err
 	}
 	both := nodes(tree["statements"])
-	parsedForms := nodes(child(both[0], "node")["select_list"])
-	walk(both[1], func(n node) { change(n, parsedForms) })
+	list := nodes(child(both[0], "node")["select_list"])
+	f := forms{list[0], list[1], list[2], list[3], list[4], list[5], list[6], list[7]}
+	walk(both[1], func(n node) { change(n, f) })
 	tree["statements"] = both[1:]
 	changed, err := json.Marshal(tree)
 	if err != nil {
@@ -98,42 +103,39 @@ func (db Database) rewrite(statement, forms string, change func(n node, forms []
 	return db.Text("SELECT json_deserialize_sql($1::VARCHAR::JSON)", string(changed))
 }
 
-// filled returns a copy of a form with a value in place of the column "hole".
-func filled(form, value node) node {
-	var fill func(part any) any
-	fill = func(part any) any {
-		switch part := part.(type) {
-		case []any:
-			out := make([]any, len(part))
-			for i := range part {
-				out[i] = fill(part[i])
-			}
-			return out
-		case node:
-			if part["class"] == "COLUMN_REF" {
-				return maps.Clone(value)
-			}
-			out := make(node, len(part))
-			for key := range part {
-				out[key] = fill(part[key])
-			}
-			return out
-		}
-		return part
+// throughField returns an expression that puts a value into a struct, and takes it out again.
+func (f forms) throughField(name string, value node) node {
+	field := with(f.orNull, node{"children": []any{maps.Clone(value), nodes(f.orNull["children"])[1]}})
+	packed := calling(f.call, "struct_pack", field)
+	nodes(packed["arguments"])[0]["name"] = name
+	return calling(f.call, "struct_extract", packed, with(f.text, node{"literal": with(child(f.text, "literal"), node{"text": name})}))
+}
+
+// with returns a copy of a node with other values for some keys.
+func with(n, values node) node {
+	n = maps.Clone(n)
+	maps.Copy(n, values)
+	return n
+}
+
+// calling returns a copy of a call with another function and other arguments.
+func calling(like node, function string, arguments ...node) node {
+	var list []any
+	for _, argument := range arguments {
+		list = append(list, node{"name": "", "expression": maps.Clone(argument)})
 	}
-	return fill(form).(node)
+	return with(like, node{"function_name": function, "qualified_name": node{"path": []any{function}}, "arguments": list, "alias": ""})
 }
 
-func replace(n, with node) {
+func replace(n, by node) {
 	clear(n)
-	maps.Copy(n, with)
+	maps.Copy(n, by)
 }
 
-// literalKind returns the kind of a constant in a parse tree, such as INTEGER, and "" for other expressions.
-func literalKind(n node) string {
-	kind, _ := child(n, "literal")["kind"].(string)
-	return kind
-}
+// replaceCall keeps the alias of the call.
+func replaceCall(call, by node) { replace(call, with(by, node{"alias": call["alias"]})) }
+
+func argumentsOf(call node) []node { return each(call["arguments"], "expression") }
 
 // calledName returns the function or operator that a node of a parse tree calls, or "".
 func calledName(n node) string {

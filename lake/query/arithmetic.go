@@ -1,0 +1,177 @@
+package query
+
+// This file mends DuckDB's arithmetic in the database itself. So it holds for every expression, whatever else its
+// statement has.
+//
+// DuckDB makes floats of two decimals before it divides them, so 1.15 / 0.01 is 114.99999999999999. And it rounds a
+// float in binary, so 1.005 becomes 1.00.
+
+// #include <stdlib.h>
+// #include "arithmetic.h"
+import "C"
+
+import (
+	"errors"
+	"fmt"
+	"unsafe"
+
+	bindings "github.com/duckdb/duckdb-go-bindings"
+
+	"github.com/countinghouse/countinghouse/lake/query/internal/floats"
+)
+
+// operandType holds an floats.Number. No function of ours can take every DECIMAL, so DuckDB casts them to this type.
+// It is an integer by another name, because DuckDB casts literals such as 2 only to those.
+var operandType = &Type{ID: bindings.TypeHugeInt}
+
+const operandName = "EXACT_NUMBER"
+
+var (
+	floatType    = &Type{ID: bindings.TypeDouble}
+	integerTypes = []bindings.Type{
+		bindings.TypeTinyInt, bindings.TypeSmallInt, bindings.TypeInteger, bindings.TypeBigInt, bindings.TypeHugeInt,
+		bindings.TypeUTinyInt, bindings.TypeUSmallInt, bindings.TypeUInteger, bindings.TypeUBigInt,
+	}
+)
+
+// DuckDB calls the function whose implicit casts cost least. With these costs, a division is ours if one of its
+// operands is a decimal, and the other one is a decimal or an integer.
+const (
+	onlyIfWritten      = -1
+	costOfFloat        = 104 // DuckDB's own
+	costOfExactDecimal = 100
+	costOfExactInteger = 106
+)
+
+func (e *Engine) defineArithmetic() error {
+	c, err := e.connectBare()
+	if err != nil {
+		return err
+	}
+	defer c.disconnect()
+	conn := c.conn
+	C.arithmetic_keep_decimals(conn.Ptr)
+	operands, withDecimals := []*Type{operandType, operandType}, []*Type{floatType, {ID: bindings.TypeInteger}}
+	errs := []error{
+		scalar{"/", operands, floatType, quotients}.register(conn),
+		scalar{"//", operands, floatType, finiteQuotients}.register(conn),
+		scalar{"round", withDecimals, floatType, shortened(floats.Round)}.register(conn),
+		scalar{"trunc", withDecimals, floatType, shortened(floats.Trunc)}.register(conn),
+		registerCast(conn, &Type{ID: bindings.TypeStringLiteral}, operandType, onlyIfWritten),
+	}
+	for _, id := range integerTypes {
+		errs = append(errs, registerCast(conn, &Type{ID: id}, operandType, costOfExactInteger))
+	}
+	for width := uint8(1); width <= digitsMax; width++ {
+		for scale := range width + 1 {
+			decimal := &Type{ID: bindings.TypeDecimal, Width: width, Scale: scale}
+			errs = append(errs, registerCast(conn, decimal, operandType, costOfExactDecimal),
+				registerCast(conn, decimal, floatType, costOfFloat), registerCast(conn, floatType, decimal, onlyIfWritten))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func quotients(arguments []Vector, rows int, out bindings.Vector) error {
+	dividends, divisors, results := &arguments[0], &arguments[1], writable(out)
+	for row := range rows {
+		if dividends.Null(row) || divisors.Null(row) {
+			results.setNull(row)
+			continue
+		}
+		Slice[float64](results, rows)[row] = At[floats.Number](dividends, row).Over(At[floats.Number](divisors, row)).Float()
+	}
+	return nil
+}
+
+func finiteQuotients(arguments []Vector, rows int, out bindings.Vector) error {
+	dividends, divisors := &arguments[0], &arguments[1]
+	for row := range rows {
+		if !dividends.Null(row) && !divisors.Null(row) && At[floats.Number](divisors, row).IsZero() {
+			return errors.New("division by zero")
+		}
+	}
+	return quotients(arguments, rows, out)
+}
+
+// shortened returns the SQL function of a float and a number of decimals.
+func shortened(shorten func(float64, int) float64) func([]Vector, int, bindings.Vector) error {
+	return func(arguments []Vector, rows int, out bindings.Vector) error {
+		values, decimals, results := &arguments[0], &arguments[1], writable(out)
+		for row := range rows {
+			if values.Null(row) || decimals.Null(row) {
+				results.setNull(row)
+				continue
+			}
+			Slice[float64](results, rows)[row] = shorten(At[float64](values, row), int(At[int32](decimals, row)))
+		}
+		return nil
+	}
+}
+
+func registerCast(conn bindings.Connection, from, to *Type, cost int64) error {
+	cast := C.duckdb_create_cast_function()
+	defer C.duckdb_destroy_cast_function(&cast)
+	withType(from, func(l bindings.LogicalType) { C.duckdb_cast_function_set_source_type(cast, l.Ptr) })
+	withType(to, func(l bindings.LogicalType) { C.duckdb_cast_function_set_target_type(cast, l.Ptr) })
+	C.duckdb_cast_function_set_implicit_cast_cost(cast, C.int64_t(cost))
+	C.duckdb_cast_function_set_function(cast, C.countinghouse_cast)
+	if C.duckdb_register_cast_function(conn.Ptr, cast) != 0 {
+		return fmt.Errorf("DuckDB refuses the cast from %s to %s", from, to)
+	}
+	return nil
+}
+
+func typeIn(v bindings.Vector) *Type {
+	l := bindings.VectorGetColumnType(v)
+	defer bindings.DestroyLogicalType(&l)
+	t, _ := typeOf(l) // it knows all numbers
+	return t
+}
+
+//export countinghouse_cast
+func countinghouse_cast(info unsafe.Pointer, count C.uint64_t, input, output unsafe.Pointer) (succeeded C.bool) {
+	in, out, rows := bindings.Vector{Ptr: input}, bindings.Vector{Ptr: output}, int(count)
+	values, results := newVector(typeIn(in), in), writable(out)
+	results.Type, succeeded = typeIn(out), true
+	for row := range rows {
+		switch {
+		case values.Null(row):
+			results.setNull(row)
+		case results.Type.ID == floatType.ID:
+			Slice[float64](results, rows)[row] = values.exactNumber(row).Float()
+		case results.Type.ID == operandType.ID:
+			Slice[floats.Number](results, rows)[row] = values.exactNumber(row)
+		default:
+			high, low, err := floats.Decimal(At[float64](&values, row), int(results.Type.Width), int(results.Type.Scale))
+			results.store(row, Int128{Low: low, High: high})
+			if err != nil {
+				message := C.CString(err.Error())
+				C.duckdb_cast_function_set_row_error(info, message, C.uint64_t(row), output)
+				C.free(unsafe.Pointer(message))
+				succeeded = false
+			}
+		}
+	}
+	return succeeded
+}
+
+// exactNumber returns an integer or a decimal.
+func (v *Vector) exactNumber(row int) floats.Number {
+	units := v.stored(row)
+	return floats.Integer(units.High, units.Low).Scaled(v.Type.Scale)
+}
+
+// store sets a decimal.
+func (v *Vector) store(row int, units Int128) {
+	switch v.Type.stored {
+	case bindings.TypeSmallInt:
+		Slice[int16](v, row+1)[row] = int16(units.Low)
+	case bindings.TypeInteger:
+		Slice[int32](v, row+1)[row] = int32(units.Low)
+	case bindings.TypeBigInt:
+		Slice[int64](v, row+1)[row] = int64(units.Low)
+	default:
+		Slice[Int128](v, row+1)[row] = units
+	}
+}
