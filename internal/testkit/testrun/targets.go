@@ -80,7 +80,7 @@ const manyShards = "TestAPIServerManyShards"
 // build all of our own, and those of test-hard build with the race detector.
 func (t test) needsTool() bool {
 	return t.pkg == "charts" || t.pkg == "lake/readers" || strings.HasPrefix(t.name, "TestAPIServer") || strings.HasSuffix(t.name, "Versitygw") ||
-		t.name == "TestAnswersAreThoseOfPostgreSQL" ||
+		strings.HasSuffix(t.name, "AnswersAreThoseOfPostgreSQL") ||
 		t.name == upgrade || t.pkg == "lake/cmd/exporter" && (t.name == "TestDemo" || strings.HasPrefix(t.name, "TestUp") || t.name == "TestYear") ||
 		t.pkg == "internal/testkit/testrun" && strings.HasPrefix(t.name, "TestHard")
 }
