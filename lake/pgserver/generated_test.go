@@ -139,10 +139,11 @@ func TestAnAnswerDependsOnItsQuestionAlone(t *testing.T) {
 		s := g.statement()
 		plain := s.text("", "own_key")
 		want := firstColumn(t, conn, plain, false)
+		const unrelated = ", round(1.0 / 3, 2), greatest(0::numeric(38, 1), 0.001)"
 		for change, text := range map[string]string{
 			"other aliases":    s.text("", usedNames...),
-			"a further column": s.text(", "+s.neighbour, "own_key"),
-			"a subquery":       "select result, round(1.0 / 3, 2), greatest(0::numeric(38, 1), 0.001) from (" + plain + ") v order by own_key",
+			"a further column": s.text(unrelated+", "+s.neighbour, "own_key"),
+			"a subquery":       "select result" + unrelated + " from (" + plain + ") v order by own_key",
 		} {
 			expectValues(t, change, text, firstColumn(t, conn, text, false), want, false)
 		}
