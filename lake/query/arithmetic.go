@@ -20,7 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/query/internal/floats"
 )
 
-// operandType holds an floats.Number. No function of ours can take every DECIMAL, so DuckDB casts them to this type.
+// operandType holds a floats.Number. No function of ours can take every DECIMAL, so DuckDB casts them to this type.
 // It is an integer by another name, because DuckDB casts literals such as 2 only to those.
 var operandType = &Type{ID: bindings.TypeHugeInt}
 
@@ -59,6 +59,9 @@ func (e *Engine) defineArithmetic() error {
 		scalar{"trunc", withDecimals, floatType, shortened(floats.Trunc)}.register(conn),
 		registerCast(conn, &Type{ID: bindings.TypeStringLiteral}, operandType, onlyIfWritten),
 	}
+	for name, toWhole := range wholeNumbers {
+		errs = append(errs, scalar{name, []*Type{floatType}, floatType, eachFloat(toWhole)}.register(conn))
+	}
 	for _, id := range integerTypes {
 		errs = append(errs, registerCast(conn, &Type{ID: id}, operandType, costOfExactInteger))
 	}
@@ -92,6 +95,28 @@ func finiteQuotients(arguments []Vector, rows int, out bindings.Vector) error {
 		}
 	}
 	return quotients(arguments, rows, out)
+}
+
+// wholeNumbers has the functions that drop all decimals of a float.
+var wholeNumbers = map[string]func(float64) float64{
+	"floor": floats.Floor, "ceil": floats.Ceil, "ceiling": floats.Ceil,
+	"round": func(x float64) float64 { return floats.Round(x, 0) },
+	"trunc": func(x float64) float64 { return floats.Trunc(x, 0) },
+}
+
+// eachFloat returns the SQL function of one float.
+func eachFloat(of func(float64) float64) func([]Vector, int, bindings.Vector) error {
+	return func(arguments []Vector, rows int, out bindings.Vector) error {
+		values, results := &arguments[0], writable(out)
+		for row := range rows {
+			if values.Null(row) {
+				results.setNull(row)
+				continue
+			}
+			Slice[float64](results, rows)[row] = of(At[float64](values, row))
+		}
+		return nil
+	}
 }
 
 // shortened returns the SQL function of a float and a number of decimals.

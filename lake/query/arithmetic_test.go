@@ -62,6 +62,20 @@ func TestAValueDoesNotDependOnItsNeighbours(t *testing.T) {
 	}
 }
 
+func TestAFurtherStepAfterAQuotientIsRoundedRightly(t *testing.T) {
+	t.Parallel()
+	c := connect(t)
+	for expression, want := range map[string]string{
+		"round(1.90 * (1 + 5 / 100.0), 2)": "2.0", "(1.15::float8 * 1.5)::numeric(18, 2)": "1.73", "round(1.13 / 2 * 3, 2)": "1.7", "round(1.005 / 1 * 100)": "101.0",
+		"floor(avg(1.13) / 0.01)": "113.0", "floor(1.15 / (1 / 100.0))": "115.0", "ceil(1.1 / 1 * 100)": "110.0", "trunc(1.13 / 1 * 100)": "113.0",
+		"floor(-0.5::float8)": "-1.0", "typeof(floor(1.5))": "DECIMAL(2,0)", "floor(null::float8) is null": "true",
+	} {
+		if got := firstText(t.Context(), c, nil, "select ("+expression+")::text"); got != want {
+			t.Errorf("%s: %.200q, want %s", expression, got, want)
+		}
+	}
+}
+
 func TestTheAdviceForAnOverflowHelps(t *testing.T) {
 	t.Parallel()
 	c := connect(t)

@@ -39,6 +39,7 @@ func TestAFloatIsRoundedAsItIsShown(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
 	for range 20_000 {
 		x, decimals := float64(random.Int64()>>random.IntN(63)-1000)/math.Pow10(random.IntN(30)), random.IntN(25)
+		x = quiet(x, roundingNoise)
 		shown, _ := new(big.Rat).SetString(strconv.FormatFloat(x, 'e', -1, 64))
 		rounded, _ := strconv.ParseFloat(shown.FloatString(decimals), 64)
 		units := new(big.Int).Mul(shown.Num(), power(decimals))
@@ -53,5 +54,32 @@ func TestAFloatIsRoundedAsItIsShown(t *testing.T) {
 	}
 	if got := Round(1250, -2); got != 1300 {
 		t.Errorf("1250 to hundreds is %v", got)
+	}
+}
+
+func TestNoiseOfFurtherStepsMovesNoResult(t *testing.T) {
+	for cents := int64(1); cents < 30_000; cents++ {
+		price := float64(cents) / 100
+		if got, want := Round(price*1.05, 2), float64((cents*105+50)/100)/100; got != want {
+			t.Fatalf("%v and 5 %% is %v, want %v", price, got, want)
+		}
+		if _, got, err := Decimal(price/2*3, 18, 2); int64(got) != (cents*3+1)/2 || err != nil {
+			t.Fatalf("three halves of %v are %d cents: %v", price, got, err)
+		}
+		for _, x := range []float64{price * 100, price / 0.01} {
+			if got := [3]float64{Floor(x), Ceil(x), Trunc(x, 0)}; got != [3]float64{float64(cents), float64(cents), float64(cents)} {
+				t.Fatalf("%v has %v cents", price, got)
+			}
+		}
+	}
+}
+
+func TestAMinuteKeepsItsLastMicrosecond(t *testing.T) {
+	const year2050 = 2_524_608_000
+	for minute := int64(1); minute < year2050/60; minute += 997 {
+		seconds := float64(minute*60_000_000-1) / 1e6
+		if got := Floor(seconds / 60); got != float64(minute-1) {
+			t.Fatalf("%f is in minute %v", seconds, got)
+		}
 	}
 }

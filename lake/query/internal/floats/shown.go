@@ -54,12 +54,12 @@ func (s shown) shortened(decimals int, tenths uint64) shown {
 }
 
 // Round rounds a float as it is printed, half away from zero. decimals may be negative.
-func Round(x float64, decimals int) float64 { return shorten(x, decimals, 5) }
+func Round(x float64, decimals int) float64 { return shorten(x, decimals, 5, roundingNoise) }
 
 // Trunc drops decimals of a float as it is printed.
-func Trunc(x float64, decimals int) float64 { return shorten(x, decimals, 0) }
+func Trunc(x float64, decimals int) float64 { return shorten(x, decimals, 0, cuttingNoise) }
 
-func shorten(x float64, decimals int, tenths uint64) float64 {
+func shorten(x float64, decimals int, tenths uint64, noise float64) float64 {
 	if !isFinite(x) {
 		return x
 	}
@@ -69,7 +69,7 @@ func shorten(x float64, decimals int, tenths uint64) float64 {
 			return math.Copysign(math.Floor(steps)/math.Pow10(decimals), x)
 		}
 	}
-	s := show(x).shortened(decimals, tenths)
+	s := show(quiet(x, noise)).shortened(decimals, tenths)
 	if s.digits < 1<<53 && -exactPowerMax <= s.exponent && s.exponent <= 0 {
 		return math.Copysign(float64(s.digits)/math.Pow10(-s.exponent), x)
 	}
@@ -81,7 +81,7 @@ func shorten(x float64, decimals int, tenths uint64) float64 {
 func Decimal(x float64, width, scale int) (high int64, low uint64, err error) {
 	var s shown
 	if isFinite(x) {
-		s = show(x)
+		s = show(quiet(x, roundingNoise))
 	}
 	lacksCents := s.length() > reliableDigits && s.length()+s.exponent+min(scale, 2) > reliableDigits
 	s = s.shortened(scale, 5)
