@@ -5,8 +5,8 @@ CREATE OR REPLACE TEMP MACRO internal_lot(instrument) AS CAST(internal_stated(in
 CREATE OR REPLACE TEMP MACRO internal_lots() AS TABLE
 SELECT instrument, internal_stated(instrument, 'base', internal_key()) AS base, internal_stated(instrument, 'quote', internal_key()) AS quote,
        internal_lot(instrument) AS lot FROM temp.main.terms GROUP BY instrument;
--- Only a sum of lots can exceed the 26 digits before the point, and is then null.
-CREATE OR REPLACE TEMP MACRO internal_quantity(lots, lot) AS try(CAST(lots AS DECIMAL(26, 0)) * lot);
+-- A lot that is not stated is 1. Only a sum of lots can exceed the 26 digits before the point, and is then null.
+CREATE OR REPLACE TEMP MACRO internal_quantity(lots, lot) AS try(CAST(lots AS DECIMAL(26, 0)) * coalesce(lot, 1));
 
 -- Each instrument, with its latest tick.
 CREATE OR REPLACE TEMP VIEW instruments AS

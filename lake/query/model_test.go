@@ -195,9 +195,9 @@ func negated(v any) any {
 func effect(o ch.Offset) string { return cmp.Or(o, record.Net).String() }
 
 func (m *model) quantity(instrument any, lots *big.Rat) any {
-	lot := m.pairs[instrument.(string)].Lot
+	lot := cmp.Or(m.pairs[instrument.(string)].Lot, ch.Decimal{Units: 1})
 	q := new(big.Rat).Mul(lots, lot.Rat())
-	if digits := len(new(big.Int).Quo(q.Num(), q.Denom()).String()); lot.Units == 0 || digits > 26 {
+	if digits := len(new(big.Int).Quo(q.Num(), q.Denom()).String()); digits > 26 {
 		return nil
 	}
 	return q
