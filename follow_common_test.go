@@ -35,7 +35,7 @@ func listOf(t *testing.T, entries ...entry) string {
 }
 
 func serveCommon(t *testing.T, file string) (grpcAt, httpAt string) {
-	common, err := feed.OpenCommon(file, quiet)
+	common, err := feed.OpenCommon(clusters.List{Path: file}, quiet)
 	succeed(t, err)
 	t.Cleanup(common.Close)
 	var on [2]net.Listener

@@ -161,7 +161,7 @@ func (cl *cluster) reach(ctx context.Context) (*cut, error) {
 	if err != nil {
 		cl.entry.NoteFailure(err)
 		const remedy = "to do without it, add the condition cluster <> '%[2]s', or set " + SkipSetting + " = '%[2]s'"
-		return nil, fmt.Errorf("%w %s: %w; "+remedy, ErrCluster, cl.entry.Name, cmp.Or(context.Cause(ctx), err))
+		return nil, fmt.Errorf("%w %s: %w; "+remedy+"%[4]s", ErrCluster, cl.entry.Name, cmp.Or(context.Cause(ctx), err), cl.engine.Clusters.WayOut(cl.entry.Cluster))
 	}
 	return c, nil
 }

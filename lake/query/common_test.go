@@ -16,6 +16,7 @@ import (
 	ch "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/internal/venue"
 	"github.com/countinghouse/countinghouse/lake/laketest"
@@ -50,7 +51,7 @@ func commonView(t *testing.T, entries ...clusters.Cluster) (*Conn, string) {
 	for _, entry := range entries {
 		must(0, clusters.Put(path, entry))
 	}
-	v := must(venue.Open(path, warehouse.Options{}, slog.New(slog.DiscardHandler)))
+	v := must(venue.Open(clusters.List{Path: path}, warehouse.Options{}, slog.New(slog.DiscardHandler)))
 	t.Cleanup(v.Close)
 	return connectTo(t, Config{Clusters: v}), path
 }
@@ -84,6 +85,34 @@ func firstText(ctx context.Context, c *Conn, at *Pinned, query string, args ...*
 
 const countTrades = "select count(*)::text from trades"
 
+func TestAClusterCountsAsEmptyOnlyIfItsShardsSaySo(t *testing.T) {
+	t.Parallel()
+	_, _, spot := tradingCluster(t, "spot", "USD", "0.01", 7)
+	dir := t.TempDir()
+	bonds := clusters.Cluster{Name: "bonds", Shards: filepath.Join(dir, "shards.yaml"), Lake: filepath.Join(dir, "lake")}
+	c, path := commonView(t, spot, bonds)
+	if got := firstText(t.Context(), c, nil, countTrades); !strings.Contains(got, "needs cluster bonds") {
+		t.Errorf("without a shard map: %s", got)
+	}
+	node := must(foreign.StartEmbedded(dir)) // no writer has ever opened it
+	defer node.Close()
+	wait.Limit(time.Minute).Until(t, "SQL answers", func() bool { return firstText(t.Context(), c, nil, countTrades) == "3" })
+	position := ""
+	follow := func() {
+		for tx, err := range ch.Follow(t.Context(), ch.FollowOptions{Clusters: path, After: position, UntilNow: true, Progress: true}) {
+			must(0, err)
+			position = tx.Position
+		}
+	}
+	follow()
+	if !strings.HasPrefix(position, "bonds:0,spot:") {
+		t.Errorf("the feed ends at %s", position)
+	}
+	must(0, clusters.Remove(path, "bonds"))
+	follow()
+	expect(t, c, map[string]string{"select count(*), sum(quantity)::int from trades": "3 3"})
+}
+
 func TestTheCommonView(t *testing.T) {
 	ctx := t.Context()
 	spotWriter, trade, spot := tradingCluster(t, "spot", "USD", "0.01", 7)
@@ -114,9 +143,6 @@ func TestTheCommonView(t *testing.T) {
 		must(0, spotWriter.Publish(5, trade))
 		must(0, spotWriter.WaitDurable(ctx))
 		must(0, clusters.Put(path, own))
-		for tick := time.Tick(10 * time.Millisecond); len(c.engine.clusters()) < 3; {
-			<-tick
-		}
 		if after := firstText(ctx, c, at, countTrades); before != "6" || after != "6" {
 			t.Errorf("pinned: %s trades, then %s", before, after)
 		}

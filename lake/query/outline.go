@@ -122,8 +122,12 @@ func (w *window) needed(ctx context.Context, all []*cluster, query string, args 
 	if w.engine.Clusters == nil {
 		return all, nil
 	}
-	if len(relationsIn(wordsOf(query))) == 0 {
+	words := wordsOf(query)
+	if len(relationsIn(words)) == 0 {
 		return nil, nil
+	}
+	if len(all) == 1 && !slices.Contains(words, clusterColumn) { // a plan would only cost time
+		return unskipped(ctx, all), nil
 	}
 	conditions, err := w.conditionsOf(ctx, withValues(query, args))
 	if err != nil {

@@ -35,7 +35,7 @@ func TestEachClusterIsANamespace(t *testing.T) {
 		_, err = warehouse.Complete(ctx, terms, warehouse.State{Through: 1}, nil)
 		check(errors.Join(err, clusters.Put(path, entry)))
 	}
-	all, err := venue.Open(path, warehouse.Options{}, slog.New(slog.DiscardHandler))
+	all, err := venue.Open(clusters.List{Path: path}, warehouse.Options{}, slog.New(slog.DiscardHandler))
 	check(err)
 	defer all.Close()
 	server := httptest.NewServer(ForClusters(all, Options{}))

@@ -12,11 +12,12 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 )
 
 // OfClusters returns a client of the common feed that reads the shards of the clusters in a file.
 func OfClusters(path string, log *slog.Logger) (*Client, error) {
-	common, err := OpenCommon(path, log)
+	common, err := OpenCommon(clusters.List{Path: path}, log)
 	if err != nil {
 		return nil, err
 	}
@@ -73,9 +74,9 @@ func IsIncomplete(err error) bool {
 
 // Rewind returns a position before the feed's end. For each cluster that answers, back gets a client of that cluster alone
 // and the number of its last final record, and returns a position in it. The name is empty unless the feed is common.
-func (c *Client) Rewind(ctx context.Context, clusters []string, back func(name string, own *Client, end uint64) (string, error)) (string, error) {
+func (c *Client) Rewind(ctx context.Context, selected []string, back func(name string, own *Client, end uint64) (string, error)) (string, error) {
 	now, err := firstMessage(func(yield Yield) error {
-		return c.Follow(ctx, &feedpb.FollowRequest{After: Now, Clusters: clusters}, yield)
+		return c.Follow(ctx, &feedpb.FollowRequest{After: Now, Clusters: selected}, yield)
 	})
 	if err != nil {
 		return "", err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/connect"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -28,75 +28,57 @@ const (
 	absentAfter = 5 * time.Second
 )
 
-// Common is the source of the common feed: the clusters of a file, whose changes it follows. Its consumers share the
+// Common is the source of the common feed: the clusters of a list, whose changes it follows. Its consumers share the
 // connections. It is a prometheus.Collector.
 type Common struct {
-	log     *slog.Logger
-	stop    context.CancelFunc
-	running sync.WaitGroup
+	// HomeLake, if set, is the lake of the cluster whose own feed this server has replaced. A bare number is a position in it.
+	HomeLake string
 
-	mu     sync.Mutex
-	listed []*cluster // guarded by mu; replaced, never changed
+	list interface {
+		Now() []clusters.Listed[*cluster]
+		Last() []clusters.Listed[*cluster]
+		Close()
+	}
+	implied clusters.Cluster
+	log     *slog.Logger
+	running sync.WaitGroup
 }
 
 // OpenCommon fails only if the file is wrong. A cluster whose shard map or certificate is missing is absent until they come.
-func OpenCommon(path string, log *slog.Logger) (*Common, error) {
-	entries, err := clusters.Load(path)
+func OpenCommon(list clusters.List, log *slog.Logger) (*Common, error) {
+	c := &Common{log: log, implied: list.Implied}
+	follower, err := clusters.Follow(list, clusters.Members[*cluster]{Open: c.open, Close: func(cl *cluster) { cl.retire() }}, log)
 	if err != nil {
 		return nil, err
 	}
-	ctx, stop := context.WithCancel(context.Background())
-	c := &Common{log: log, stop: stop}
-	c.adopt(ctx, entries)
-	c.running.Go(func() {
-		clusters.Watch(ctx, path, entries, log, func(changed []clusters.Cluster) { c.adopt(ctx, changed) })
-	})
+	c.list = follower
 	return c, nil
 }
 
 // Close ends the connections.
 func (c *Common) Close() {
-	c.stop()
+	c.list.Close()
 	c.running.Wait()
 }
 
-func (c *Common) all() []*cluster {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.listed
+// all returns the clusters of the feed.
+func (c *Common) all() (all []*cluster) {
+	for _, l := range c.list.Last() {
+		if !l.SQLOnly {
+			all = append(all, l.Member)
+		}
+	}
+	return all
 }
 
-// named returns nil for a cluster that the file lacks.
-func (c *Common) named(name string) *cluster {
-	for _, cl := range c.all() {
+// named returns nil for a name that no cluster has.
+func named(all []*cluster, name string) *cluster {
+	for _, cl := range all {
 		if cl.Name == name {
 			return cl
 		}
 	}
 	return nil
-}
-
-// adopt keeps the clusters whose entries are unchanged, and replaces the others.
-func (c *Common) adopt(ctx context.Context, entries []clusters.Cluster) {
-	var next []*cluster
-	for _, entry := range entries {
-		if entry.SQLOnly {
-			continue
-		}
-		cl := c.named(entry.Name)
-		if cl == nil || cl.Cluster != entry {
-			cl = c.open(ctx, entry)
-		}
-		next = append(next, cl)
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, cl := range c.listed {
-		if !slices.Contains(next, cl) {
-			cl.retire()
-		}
-	}
-	c.listed = next
 }
 
 // origin is where the transactions of one cluster come from: its shards, or an endedCluster.
@@ -106,6 +88,8 @@ type origin interface {
 	locate(ctx context.Context, name string) (string, error)
 	lacks(ctx context.Context, instrument string) bool
 	history(context.Context) (clusters.History, error)
+	// hasGiven reports whether a position, which has a history or a checksum, is one of this cluster.
+	hasGiven(context.Context, position) (bool, error)
 }
 
 // cluster is one entry of the file.
@@ -114,6 +98,7 @@ type cluster struct {
 	life   context.Context // ends when the entry changes
 	retire context.CancelFunc
 	state  atomic.Pointer[clusterState]
+	asked  chan struct{} // closed once state has the result of the first question
 
 	consumers, transactions, interruptions atomic.Int64
 }
@@ -127,17 +112,22 @@ type clusterState struct {
 	tls    *identity.Source // nil for none
 	fault  error            // why it is absent
 	end    position         // when it last answered
+	name   lineage.Name     // of its history, at that time
 	isUp   bool             // it has answered the last question
 }
 
-func (c *Common) open(ctx context.Context, entry clusters.Cluster) *cluster {
-	cl := &cluster{Cluster: entry}
-	cl.life, cl.retire = context.WithCancel(ctx)
+func (c *Common) open(entry clusters.Cluster) *cluster {
+	cl := &cluster{Cluster: entry, asked: make(chan struct{})}
+	cl.life, cl.retire = context.WithCancel(context.Background())
+	if entry.SQLOnly {
+		return cl
+	}
 	log := c.log.With("cluster", entry.Name)
 	state := c.connect(cl, log)
 	cl.state.Store(new(state))
 	c.running.Go(func() {
-		wasAbsent := false
+		wasAbsent, noteAsked := false, sync.OnceFunc(func() { close(cl.asked) })
+		defer noteAsked()
 		for {
 			before := state
 			state = c.look(cl, state, log)
@@ -145,6 +135,7 @@ func (c *Common) open(ctx context.Context, entry clusters.Cluster) *cluster {
 				return
 			}
 			cl.state.Store(new(state))
+			noteAsked()
 			if state.life != before.life {
 				before.disconnect()
 			}
@@ -234,10 +225,10 @@ func (s *clusterState) ask() {
 	if !has {
 		return
 	}
-	end, err := shards.named(s.life, Now)
+	end, name, err := shards.named(s.life, Now)
 	s.fault, s.isUp = err, err == nil
 	if err == nil {
-		s.end = end
+		s.end, s.name = end, name
 	}
 }
 
@@ -248,19 +239,19 @@ func (s Source) history(ctx context.Context) (clusters.History, error) {
 	return h, err
 }
 
-// named returns the position that Now or Oldest stands for, with its history.
-func (s Source) named(ctx context.Context, name string) (position, error) {
+// named returns the position that Now or Oldest stands for, with its history, and the name of that history.
+func (s Source) named(ctx context.Context, name string) (position, lineage.Name, error) {
 	ctx, cancel := context.WithTimeout(ctx, absentAfter)
 	defer cancel()
 	p, journal, err := s.resolve(ctx, name)
 	if p.globalSeq > 0 {
 		p.history = author(journal.GetIdentity().Name(), p.globalSeq)
 	}
-	return p, err
+	return p, journal.GetIdentity().Name(), err
 }
 
 func (s Source) locate(ctx context.Context, name string) (string, error) {
-	p, err := s.named(ctx, name)
+	p, _, err := s.named(ctx, name)
 	return p.String(), err
 }
 
@@ -290,13 +281,21 @@ type Permit func(ctx context.Context, cluster clusters.Cluster, source *identity
 // Everybody is the Permit for all callers and clusters.
 func Everybody(context.Context, clusters.Cluster, *identity.Source) error { return nil }
 
-// read is one attempt to read the cluster.
-func (cl *cluster) read(ctx context.Context, permit Permit, to *lane) error {
+// checkPermit passes a cluster whose files are missing, because read asks again.
+func (cl *cluster) checkPermit(ctx context.Context, permit Permit, state *clusterState) error {
+	if state.origin == nil {
+		return nil
+	}
+	return permit(ctx, cl.Cluster, state.tls)
+}
+
+// read is one attempt to read the cluster, which it leaves to do.
+func (cl *cluster) read(ctx context.Context, permit Permit, do func(context.Context, origin) error) error {
 	state := cl.state.Load()
 	if state.origin == nil {
 		return status.Error(codes.Unavailable, state.fault.Error())
 	}
-	if err := permit(ctx, cl.Cluster, state.tls); err != nil {
+	if err := cl.checkPermit(ctx, permit, state); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -304,12 +303,7 @@ func (cl *cluster) read(ctx context.Context, permit Permit, to *lane) error {
 	defer context.AfterFunc(state.life, cancel)()
 	cl.consumers.Add(1)
 	defer cl.consumers.Add(-1)
-	history, err := state.origin.history(ctx)
-	err = asStatus(ctx, err)
-	if err == nil {
-		to.history = &history
-		err = state.origin.read(ctx, Viewer{All: true}, to.req, to)
-	}
+	err := do(ctx, state.origin)
 	if state.life.Err() != nil {
 		return errReconnected
 	}

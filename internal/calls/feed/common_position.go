@@ -20,7 +20,8 @@ const (
 
 // commonPosition has a position for each cluster. Its text is "name:position,name:position", sorted by name.
 type commonPosition struct {
-	of map[string]string
+	of         map[string]string
+	wasRenamed bool // parts have changed their names since the consumer was last told
 
 	// Transactions come in runs of one cluster, so the text around that cluster's position is kept.
 	moving, before, after string
@@ -32,6 +33,11 @@ func isCommon(position string) bool { return strings.Contains(position, ":") && 
 
 func isNamed(position string) bool { return position == Now || position == Oldest }
 
+// isStart reports whether a text says where to begin in any cluster.
+func isStart(text string) bool {
+	return text == "" || text == beginning || isNamed(text) || isTime(text)
+}
+
 func parseCommon(text string) (*commonPosition, error) {
 	p := &commonPosition{of: map[string]string{}}
 	if text == "" || text == beginning {
@@ -41,8 +47,7 @@ func parseCommon(text string) (*commonPosition, error) {
 		name, own, _ := strings.Cut(part, ":")
 		switch {
 		case own == "", clusters.CheckName(name) != nil:
-			return nil, status.Errorf(codes.InvalidArgument, "%.120q is no position of the common feed: give one that it has sent, a time, %q or %q. "+
-				"To go on from a position of one cluster, write NAME:POSITION", part, Oldest, Now)
+			return nil, status.Errorf(codes.InvalidArgument, "%.120q is no position of the common feed: give one that it has sent, a time, %q or %q", part, Oldest, Now)
 		case p.of[name] != "":
 			return nil, status.Errorf(codes.InvalidArgument, "the position has the cluster %s twice", name)
 		case len(p.of) == clusters.Max:
@@ -71,6 +76,21 @@ func (p *commonPosition) set(name, own string) {
 	p.of[name] = own
 	if name != p.moving {
 		p.moving = ""
+	}
+}
+
+func (p *commonPosition) remove(name string) {
+	delete(p.of, name)
+	p.moving = ""
+}
+
+// swap exchanges the names of a part and of another, which may be missing.
+func (p *commonPosition) swap(from, to string) {
+	own, other := p.of[from], p.of[to]
+	p.remove(from)
+	p.of[to], p.wasRenamed = own, true
+	if other != "" && other != beginning {
+		p.of[from] = other
 	}
 }
 

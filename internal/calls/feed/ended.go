@@ -46,6 +46,18 @@ func (e endedCluster) locate(context.Context, string) (string, error) {
 	return pastEnd, nil
 }
 
+func (e endedCluster) hasGiven(_ context.Context, p position) (bool, error) {
+	head, _ := e.head()
+	return p.isOf(head.History), nil
+}
+
+// mayHaveGiven reports whether a position is at the cluster's end, where one of the two names no history.
+func (e endedCluster) mayHaveGiven(p position) bool {
+	head, isKnown := e.head()
+	isNameless := p.history == "" || head.History == ""
+	return isKnown && isNameless && head.End-head.Marks <= p.globalSeq && p.globalSeq <= head.End
+}
+
 func (endedCluster) lacks(context.Context, string) bool { return false }
 
 // read keeps checking, because the last export may still be running. It also lasts because the cluster may get shards again.
@@ -124,6 +136,11 @@ func (e endedCluster) check(after string) error {
 func (e endedCluster) errEndUnknown() error {
 	return status.Errorf(codes.Unavailable, `it has ended, and the feed cannot see how far its lake %s goes: give its entry the "end" that "countinghouse lake verify" prints, `+
 		"or read the rest by SQL and put %s:%s into your position", e.Lake, e.Name, pastEnd)
+}
+
+// errLeftOut is the absence of a cluster that has ended before a consumer has taken any of it.
+func (e endedCluster) errLeftOut() error {
+	return fmt.Errorf("it has ended, and is left out: read its records by SQL from the lake %s. To hear no more of it, add %s:%s to your position", e.Lake, e.Name, Now)
 }
 
 func (e endedCluster) errRest(which, resume string) error {

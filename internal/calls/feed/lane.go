@@ -25,18 +25,18 @@ var processLanes = semaphore.NewWeighted(lanesMax)
 
 // turn is what a lane hands to its merge: transactions, or the end of an attempt.
 type turn struct {
-	cluster      string
+	cluster      *cluster
 	transactions []*feedpb.Transaction // with the cluster's own positions
 	history      *clusters.History     // of the transactions; another pointer after each attempt
 	isDrained    bool                  // the lane has no more at hand
 
 	fault  error
-	isLast bool // the lane ends: by its fault, or because it has read until now
+	isLast bool // the lane ends: by its fault, which is errReconnected if its entry has changed, or because it has read until now
 }
 
-// lane reads one cluster for one consumer of the common feed, and resumes after failures. It is that cluster's consumer.
+// lane reads one entry for one consumer of the common feed, and resumes after failures. It is that cluster's consumer.
 type lane struct {
-	name   string
+	*cluster
 	req    *feedpb.FollowRequest
 	turns  chan<- turn
 	opened <-chan struct{} // the lane waits for it after its first turn
@@ -49,26 +49,22 @@ type lane struct {
 	hasTaken bool // since the last flush
 }
 
-func (l *lane) run(ctx context.Context, common *Common, permit Permit) {
+func (l *lane) run(ctx context.Context, permit Permit) {
 	for pause := resumePauseMin; ; pause = min(2*pause, resumePauseMax) {
-		cl := common.named(l.name)
-		if cl == nil { // the merge ends at its next look, unless the cluster is back by then
-			if !sleep.For(ctx, lookEvery) {
-				return
-			}
-			continue
-		}
 		began := time.Now()
-		err := l.attempt(ctx, cl, permit)
+		err := l.attempt(ctx, permit)
 		switch {
 		case ctx.Err() != nil:
+			return
+		case l.life.Err() != nil:
+			_ = l.hand(turn{fault: errReconnected, isLast: true}) // it ends either way
 			return
 		case errors.Is(err, errReconnected):
 		case !temporary(err):
 			_ = l.hand(turn{fault: err, isLast: true}) // it ends either way
 			return
 		default:
-			cl.interruptions.Add(1)
+			l.interruptions.Add(1)
 			_ = l.hand(turn{fault: err}) // it fails only when ctx is done
 		}
 		if time.Since(began) > resumePauseMax {
@@ -78,13 +74,22 @@ func (l *lane) run(ctx context.Context, common *Common, permit Permit) {
 	}
 }
 
-func (l *lane) attempt(ctx context.Context, cl *cluster, permit Permit) error {
-	if l.after == pastEnd && !cl.HasEnded() {
+func (l *lane) attempt(ctx context.Context, permit Permit) error {
+	if l.after == pastEnd && !l.HasEnded() {
 		return status.Errorf(codes.FailedPrecondition, "it has shards again: in your position, replace %q by the global_seq of the last record that you have of it", pastEnd)
 	}
 	l.req.After = l.after
-	return cl.read(ctx, permit, l)
+	return l.read(ctx, permit, func(ctx context.Context, from origin) error {
+		history, err := from.history(ctx)
+		if err != nil {
+			return asStatus(ctx, err)
+		}
+		l.history = &history
+		return from.read(ctx, Viewer{All: true}, l.req, l)
+	})
 }
+
+func (*lane) goesOn() {}
 
 func (l *lane) take(t *feedpb.Transaction) error {
 	l.gathered = append(l.gathered, t)
@@ -106,7 +111,7 @@ func (l *lane) flush() error {
 
 // hand waits for the lane's turn. A channel serves its senders in order, so a busy lane starves no other.
 func (l *lane) hand(t turn) error {
-	t.cluster, t.transactions, t.history = l.name, l.gathered, l.history
+	t.cluster, t.transactions, t.history = l.cluster, l.gathered, l.history
 	l.gathered, l.events = make([]*feedpb.Transaction, 0, len(l.gathered)), 0
 	select {
 	case l.turns <- t:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -11,7 +12,6 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
@@ -27,8 +27,8 @@ type merge struct {
 	req    *feedpb.FollowRequest
 	to     consumer
 
-	at        *commonPosition // after all that the consumer has taken
-	lanes     map[string]*progress
+	at        *commonPosition      // after all that the consumer has taken
+	lanes     map[string]*progress // one for each selected cluster
 	histories clusters.Histories
 	turns     chan turn
 	opened    chan struct{}
@@ -36,11 +36,15 @@ type merge struct {
 
 	reportedAt     time.Time
 	reportedAbsent []string
+	reportedAfter  string // the position
 	owesFlush      bool
 }
 
-// progress is what a merge knows of a lane.
+// progress is what a merge knows of a cluster.
 type progress struct {
+	*cluster
+	hasLane     bool  // false while it waits for its part of the position, and once its entry has changed
+	leftOut     error // why it gets no lane, and has no part
 	hasAnswered bool
 	hasMoved    bool // since the last look
 	isDone      bool
@@ -55,8 +59,8 @@ type progress struct {
 	absentSince time.Time
 }
 
-// read is Source.read for all clusters.
-func (c *Common) read(ctx context.Context, permit Permit, req *feedpb.FollowRequest, to consumer) error {
+// readAll is Source.read with a common position.
+func (c *Common) readAll(ctx context.Context, permit Permit, req *feedpb.FollowRequest, to consumer) error {
 	m := &merge{common: c, permit: permit, req: req, to: to, lanes: map[string]*progress{}, histories: clusters.Histories{}, turns: make(chan turn), opened: make(chan struct{})}
 	defer m.running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -89,10 +93,21 @@ func (m *merge) run(ctx context.Context) error {
 	if err := m.report(); err != nil {
 		return err
 	}
-	if absent := m.absent(); absent != nil {
-		return status.Errorf(codes.Unavailable, "%s: %s", incomplete, describe(absent))
+	return m.checkComplete()
+}
+
+// checkComplete fails if a read until now has given up on a cluster.
+func (m *merge) checkComplete() error {
+	var texts []string
+	for _, a := range m.absent().GetClusters() {
+		if m.lanes[a.Cluster].leftOut == nil {
+			texts = append(texts, "cluster "+a.Cluster+" is absent: "+a.Reason)
+		}
 	}
-	return nil
+	if texts == nil {
+		return nil
+	}
+	return status.Errorf(codes.Unavailable, "%s: %s", incomplete, strings.Join(texts, "; "))
 }
 
 // incomplete begins the error of a read until now that has given up on a cluster.
@@ -105,7 +120,7 @@ func (m *merge) hasReadUntilNow() bool {
 	}
 	for _, p := range m.lanes {
 		isGivenUp := p.absence != nil && time.Since(p.absentSince) >= returnWait
-		if !p.isDone && !isGivenUp {
+		if !p.isDone && !isGivenUp && p.leftOut == nil {
 			return false
 		}
 	}
@@ -131,30 +146,45 @@ func (m *merge) passWaiting(ctx context.Context, first turn) error {
 }
 
 func (m *merge) pass(ctx context.Context, t turn) error {
-	p := m.lanes[t.cluster]
+	name := t.cluster.Name
+	p := m.lanes[name]
 	p.hasAnswered = true
 	m.owesFlush = m.owesFlush || t.isDrained
 	if len(t.transactions) > 0 {
 		if err := m.checkDistinct(ctx, t); err != nil {
 			return err
 		}
-		m.note(t.cluster, t.transactions[len(t.transactions)-1])
+		m.note(name, t.transactions[len(t.transactions)-1])
 		if err := m.send(ctx, t.cluster, t.transactions); err != nil {
 			return err
 		}
 	}
-	if own, is := errors.AsType[*PositionError](t.fault); is {
-		return m.at.widen(t.cluster, own)
-	}
 	switch {
+	case errors.Is(t.fault, errReconnected):
+		p.hasLane = false
 	case t.isLast && t.fault != nil:
-		return ofCluster(t.cluster, t.fault)
+		return m.stopAt(name, t.fault)
 	case t.isLast:
 		p.isDone, p.absence = true, nil
 	case t.fault != nil:
 		p.fault, p.reports = t.fault, 0
 	}
 	return nil
+}
+
+func (m *merge) hasBegun() bool { return m.reportedAfter != "" }
+
+// stopAt is delivery.stopAt for the error of one cluster.
+func (m *merge) stopAt(name string, fault error) error {
+	if m.hasBegun() && m.at.String() != m.reportedAfter {
+		if err := m.report(); err != nil {
+			return err
+		}
+	}
+	if own, is := errors.AsType[*PositionError](fault); is {
+		return m.at.widen(name, own)
+	}
+	return ofCluster(name, fault)
 }
 
 // note learns from the last transaction of a turn.
@@ -170,23 +200,28 @@ func (m *merge) note(name string, last *feedpb.Transaction) {
 
 // checkDistinct fails if a turn's records may also come under another name.
 func (m *merge) checkDistinct(ctx context.Context, t turn) error {
-	p := m.lanes[t.cluster]
+	name := t.cluster.Name
+	p := m.lanes[name]
 	hasRecords := t.transactions[len(t.transactions)-1].Position != beginning
 	if !hasRecords || t.history == p.history {
 		return nil
 	}
 	p.history = t.history
-	switch err := m.histories.Add(ctx, t.cluster, *t.history); {
+	if err := m.checkNoOtherPart(name, t.history.Name); err != nil {
+		return ofCluster(name, err)
+	}
+	switch err := m.histories.Add(ctx, name, *t.history); {
 	case errors.Is(err, clusters.ErrNoWitness): // one of the two has ended, so it gives no records
 	case errors.Is(err, clusters.ErrUnknown):
-		return ofCluster(t.cluster, status.Error(codes.Unavailable, err.Error()))
+		return ofCluster(name, status.Error(codes.Unavailable, err.Error()))
 	case err != nil:
-		return ofCluster(t.cluster, status.Error(codes.FailedPrecondition, err.Error()))
+		return ofCluster(name, status.Error(codes.FailedPrecondition, err.Error()))
 	}
 	return nil
 }
 
-func (m *merge) send(ctx context.Context, name string, transactions []*feedpb.Transaction) error {
+func (m *merge) send(ctx context.Context, cl *cluster, transactions []*feedpb.Transaction) error {
+	name := cl.Name
 	last, sent := transactions[len(transactions)-1].Position, int64(0)
 	for _, t := range transactions {
 		if ctx.Err() != nil {
@@ -205,59 +240,31 @@ func (m *merge) send(ctx context.Context, name string, transactions []*feedpb.Tr
 		sent++
 	}
 	m.at.set(name, last)
-	if cl := m.common.named(name); cl != nil {
-		cl.transactions.Add(sent)
-	}
+	cl.transactions.Add(sent)
 	return nil
 }
 
 // look follows changes of the file and of the clusters, and reports when that is due.
 func (m *merge) look(ctx context.Context) error {
-	if err := m.checkListed(); err != nil {
-		return err
-	}
-	before := len(m.lanes)
-	if err := m.addLanes(ctx, m.selected()); err != nil {
+	before := m.at.names()
+	if err := m.arrange(ctx, m.common.all()); err != nil {
 		return err
 	}
 	m.judgeLanes()
-	hasChanged := len(m.lanes) > before || !slices.Equal(namesOf(m.absent()), m.reportedAbsent)
+	hasChanged := m.at.wasRenamed || !slices.Equal(m.at.names(), before) || !slices.Equal(namesOf(m.absent()), m.reportedAbsent)
 	if !hasChanged && time.Since(m.reportedAt) < reportEvery-lookEvery/2 {
 		return nil
 	}
-	if err := m.checkPermits(ctx); err != nil { // a certificate may have been revoked
+	if err := m.checkPermits(ctx, m.common.all()); err != nil { // a certificate may have been revoked
 		return err
 	}
 	return m.report()
 }
 
-// addLanes starts a lane for each cluster that has none.
-func (m *merge) addLanes(ctx context.Context, selected []*cluster) error {
-	for _, cl := range selected {
-		if m.lanes[cl.Name] != nil {
-			continue
-		}
-		if !processLanes.TryAcquire(1) {
-			return status.Errorf(codes.ResourceExhausted, "the consumers of this process read %d clusters in all already: select fewer, or use another server", lanesMax)
-		}
-		l := &lane{name: cl.Name, req: proto.CloneOf(m.req), turns: m.turns, opened: m.opened, done: ctx.Done(), after: cmp.Or(m.at.of[cl.Name], beginning)}
-		m.lanes[cl.Name] = new(progress)
-		m.at.set(cl.Name, l.after)
-		m.running.Go(func() {
-			defer processLanes.Release(1)
-			l.run(ctx, m.common, m.permit)
-		})
-	}
-	return nil
-}
-
 // judgeLanes decides which clusters are absent.
 func (m *merge) judgeLanes() {
-	for name, p := range m.lanes {
-		why := p.fault
-		if cl := m.common.named(name); cl != nil {
-			why = cmp.Or(cl.state.Load().fault, why)
-		}
+	for _, p := range m.lanes {
+		why := cmp.Or(p.leftOut, p.state.Load().fault, p.fault)
 		if p.isDone || p.hasMoved {
 			why = nil
 		}
@@ -271,8 +278,8 @@ func (m *merge) judgeLanes() {
 // absent returns nil if no cluster is absent.
 func (m *merge) absent() *feedpb.Absent {
 	var all []*feedpb.Absence
-	for _, name := range m.at.names() {
-		if p := m.lanes[name]; p != nil && p.absence != nil {
+	for _, name := range slices.Sorted(maps.Keys(m.lanes)) {
+		if p := m.lanes[name]; p.absence != nil {
 			reason := strings.TrimPrefix(status.Convert(p.absence).Message(), interrupted)
 			all = append(all, &feedpb.Absence{Cluster: name, Reason: strings.ToValidUTF8(reason, "?")})
 		}
@@ -285,7 +292,8 @@ func (m *merge) absent() *feedpb.Absent {
 
 func (m *merge) report() error {
 	t := &feedpb.Transaction{Position: m.at.String(), Absent: m.absent()}
-	m.reportedAt, m.reportedAbsent = time.Now(), namesOf(t.Absent)
+	m.reportedAt, m.reportedAbsent, m.reportedAfter = time.Now(), namesOf(t.Absent), t.Position
+	m.at.wasRenamed = false
 	return cmp.Or(m.to.take(t), m.to.flush())
 }
 
@@ -294,12 +302,4 @@ func namesOf(absent *feedpb.Absent) (names []string) {
 		names = append(names, a.Cluster)
 	}
 	return names
-}
-
-func describe(absent *feedpb.Absent) string {
-	var texts []string
-	for _, a := range absent.GetClusters() {
-		texts = append(texts, "cluster "+a.Cluster+" is absent: "+a.Reason)
-	}
-	return strings.Join(texts, "; ")
 }

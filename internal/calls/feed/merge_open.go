@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -18,79 +19,84 @@ func (m *merge) open(ctx context.Context) error {
 	if len(m.req.Clusters) > clusters.Max {
 		return status.Errorf(codes.InvalidArgument, "clusters: give at most %d", clusters.Max)
 	}
-	selected := m.selected()
-	if err := m.parseStart(selected); err != nil {
+	all := m.common.all()
+	selected := m.selected(all)
+	if err := m.checkSelection(all); err != nil {
 		return err
 	}
-	if err := m.checkListed(); err != nil {
-		return err
-	}
-	if err := m.checkPermits(ctx); err != nil {
+	if err := m.checkPermits(ctx, all); err != nil {
 		return err
 	}
 	if err := m.checkFilters(ctx, selected); err != nil {
 		return err
 	}
+	if err := m.parseStart(ctx, selected); err != nil {
+		return err
+	}
 	faults := m.locate(ctx, selected)
-	if err := m.addLanes(ctx, selected); err != nil {
+	awaitAsked(ctx, m.unproven(all), lookEvery)
+	if err := m.arrange(ctx, all); err != nil {
 		return err
 	}
 	for i, cl := range selected {
-		m.lanes[cl.Name].fault = faults[i]
+		m.lanes[cl.Name].fault = cmp.Or(faults[i], m.lanes[cl.Name].fault)
 	}
 	return m.awaitLanes(ctx)
 }
 
-func (m *merge) selected() []*cluster {
+func (m *merge) selected(all []*cluster) []*cluster {
 	if len(m.req.Clusters) == 0 {
-		return m.common.all()
+		return all
 	}
-	return slices.DeleteFunc(slices.Clone(m.common.all()), func(cl *cluster) bool { return !slices.Contains(m.req.Clusters, cl.Name) })
+	return slices.DeleteFunc(slices.Clone(all), func(cl *cluster) bool { return !slices.Contains(m.req.Clusters, cl.Name) })
 }
 
-func (m *merge) parseStart(selected []*cluster) (err error) {
-	if isNamed(m.req.After) || isTime(m.req.After) {
-		m.at = &commonPosition{of: map[string]string{}}
+func (m *merge) parseStart(ctx context.Context, selected []*cluster) (err error) {
+	after := cmp.Or(m.req.After, beginning)
+	m.at = &commonPosition{of: map[string]string{}}
+	switch {
+	case isStart(after):
 		for _, cl := range selected {
-			m.at.set(cl.Name, m.req.After)
+			m.at.set(cl.Name, after)
 		}
-		return nil
+	case isCommon(after):
+		m.at, err = parseCommon(after)
+	default: // a consumer that selects clusters knows the common form
+		cl, err := m.common.clusterOf(ctx, after)
+		if err != nil {
+			return err
+		}
+		m.at.set(cl.Name, after)
 	}
-	m.at, err = parseCommon(m.req.After)
 	return err
 }
 
-// checkListed fails if the request or the position has a cluster that the file lacks.
-func (m *merge) checkListed() error {
-	var listed []string
-	for _, cl := range m.common.all() {
-		listed = append(listed, cl.Name)
+func namesIn(all []*cluster) string {
+	var names []string
+	for _, cl := range all {
+		names = append(names, cl.Name)
 	}
-	if len(listed) == 0 {
-		return status.Error(codes.FailedPrecondition, "the feed has no cluster: all that are listed are sqlOnly")
+	return strings.Join(names, ", ")
+}
+
+var errNoCluster = status.Error(codes.FailedPrecondition, "the feed has no cluster: all that are listed are sqlOnly")
+
+// checkSelection fails if the request names a cluster that the feed lacks.
+func (m *merge) checkSelection(all []*cluster) error {
+	if len(all) == 0 {
+		return errNoCluster
 	}
 	for _, name := range m.req.Clusters {
-		if !slices.Contains(listed, name) {
-			return status.Errorf(codes.NotFound, "clusters: %.70q is unknown to the feed: there are %s; imports and other sqlOnly clusters are not in it", name, strings.Join(listed, ", "))
-		}
-	}
-	for _, name := range m.at.names() {
-		if !slices.Contains(listed, name) {
-			return status.Errorf(codes.FailedPrecondition, "the position has the cluster %s, but only %s are listed: list it again, or give it up by taking its part out of the position %s",
-				name, strings.Join(listed, ", "), m.at)
+		if named(all, name) == nil {
+			return status.Errorf(codes.NotFound, "clusters: %.70q is unknown to the feed: there are %s; imports and other sqlOnly clusters are not in it", name, namesIn(all))
 		}
 	}
 	return nil
 }
 
-// checkPermits leaves a cluster whose files are missing to its lane, which asks before it reads.
-func (m *merge) checkPermits(ctx context.Context) error {
-	for _, cl := range m.selected() {
-		state := cl.state.Load()
-		if state.origin == nil {
-			continue
-		}
-		if err := m.permit(ctx, cl.Cluster, state.tls); err != nil {
+func (m *merge) checkPermits(ctx context.Context, all []*cluster) error {
+	for _, cl := range m.selected(all) {
+		if err := cl.checkPermit(ctx, m.permit, cl.state.Load()); err != nil {
 			return ofCluster(cl.Name, err)
 		}
 	}
@@ -158,7 +164,7 @@ func (m *merge) awaitLanes(ctx context.Context) error {
 
 func (m *merge) awaitsLane() bool {
 	for _, p := range m.lanes {
-		if !p.hasAnswered && p.absence == nil {
+		if p.hasLane && !p.hasAnswered && p.absence == nil {
 			return true
 		}
 	}

@@ -40,6 +40,8 @@ func (*counting) lacks(context.Context, string) bool { return false }
 
 func (*counting) history(context.Context) (clusters.History, error) { return clusters.History{}, nil }
 
+func (*counting) hasGiven(context.Context, position) (bool, error) { return false, nil }
+
 func (c *counting) read(ctx context.Context, _ Viewer, req *feedpb.FollowRequest, to consumer) error {
 	at, _ := strconv.ParseUint(req.After, 10, 64)
 	err := cmp.Or(to.take(&feedpb.Transaction{Position: req.After}), to.flush())
@@ -72,13 +74,33 @@ func (c *counting) freeze(isFrozen bool) {
 	c.state.Store(state)
 }
 
+// fakeList stands in for a clusters.Follower.
+type fakeList struct {
+	atomic.Pointer[[]clusters.Listed[*cluster]]
+}
+
+func (l *fakeList) Now() []clusters.Listed[*cluster]  { return *l.Load() }
+func (l *fakeList) Last() []clusters.Listed[*cluster] { return *l.Load() }
+func (*fakeList) Close()                              {}
+
+func newFakeCommon() *Common {
+	list := new(fakeList)
+	list.Store(new([]clusters.Listed[*cluster]))
+	return &Common{list: list}
+}
+
+func newFakeCluster(entry clusters.Cluster) *cluster {
+	cl := &cluster{Cluster: entry, asked: make(chan struct{})}
+	cl.life, cl.retire = context.WithCancel(context.Background())
+	close(cl.asked)
+	return cl
+}
+
 func (c *Common) add(name string, end uint64) *counting {
-	one := &counting{cluster: &cluster{Cluster: clusters.Cluster{Name: name, Shards: name}, life: context.Background()}}
+	one := &counting{cluster: newFakeCluster(clusters.Cluster{Name: name, Shards: name})}
 	one.end.Store(end)
 	one.freeze(false)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.listed = append(slices.Clone(c.listed), one.cluster)
+	c.list.(*fakeList).Store(new(append(slices.Clone(c.list.Last()), clusters.Listed[*cluster]{Cluster: one.Cluster, Member: one.cluster})))
 	return one
 }
 
@@ -128,7 +150,7 @@ func toTheEnd() bool { return false }
 
 func TestEachCommonPositionResumesExactly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, l, want := new(Common), newLedger(t), map[string]uint64{"b": 700, "a-b": 300, "a": 5}
+		c, l, want := newFakeCommon(), newLedger(t), map[string]uint64{"b": 700, "a-b": 300, "a": 5}
 		for name, end := range want {
 			c.add(name, end)
 		}
@@ -148,7 +170,7 @@ func TestEachCommonPositionResumesExactly(t *testing.T) {
 func TestAnAbsentClusterIsReportedAndHoldsUpNoOther(t *testing.T) {
 	for _, fail := range []func(*counting, bool){(*counting).freeze, func(c *counting, is bool) { c.isBroken.Store(is) }} {
 		synctest.Test(t, func(t *testing.T) {
-			c, l := new(Common), newLedger(t)
+			c, l := newFakeCommon(), newLedger(t)
 			spot, futures := c.add("spot", 3), c.add("futures", 4)
 			fail(futures, true)
 			err := l.follow(c, &feedpb.FollowRequest{UntilNow: true}, toTheEnd)
@@ -175,7 +197,7 @@ func TestAnAbsentClusterIsReportedAndHoldsUpNoOther(t *testing.T) {
 
 func TestANamedPositionSkipsNothingOfAnAbsentCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := new(Common)
+		c := newFakeCommon()
 		c.add("a", 3)
 		c.add("unseen", 9).freeze(true)
 		seen := c.add("seen", 9)
@@ -191,7 +213,7 @@ func TestANamedPositionSkipsNothingOfAnAbsentCluster(t *testing.T) {
 
 func TestABusyClusterStarvesNoOtherAndIsNotReadFarAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, l := new(Common), newLedger(t)
+		c, l := newFakeCommon(), newLedger(t)
 		busy := c.add("busy", 100*turnEvents)
 		c.add("quiet", 2*turnEvents)
 		l.follow(c, new(feedpb.FollowRequest), func() bool {
@@ -205,7 +227,7 @@ func TestABusyClusterStarvesNoOtherAndIsNotReadFarAhead(t *testing.T) {
 }
 
 func TestTheLanesOfAProcessAreBounded(t *testing.T) {
-	c := new(Common)
+	c := newFakeCommon()
 	c.add("a", 1)
 	c.add("b", 1)
 	if !processLanes.TryAcquire(lanesMax - 1) {
@@ -224,7 +246,7 @@ func TestTheLanesOfAProcessAreBounded(t *testing.T) {
 func TestAStreamEndsWhenAClusterIsForbiddenOrUnlisted(t *testing.T) {
 	for name, want := range map[string]codes.Code{"added": codes.PermissionDenied, "revoked": codes.PermissionDenied, "unlisted": codes.FailedPrecondition} {
 		synctest.Test(t, func(t *testing.T) {
-			c, isRevoked := new(Common), new(atomic.Bool)
+			c, isRevoked := newFakeCommon(), new(atomic.Bool)
 			c.add("own", 1)
 			permit := func(_ context.Context, cl clusters.Cluster, _ *identity.Source) error {
 				if cl.Name != "own" || isRevoked.Load() {
@@ -245,7 +267,7 @@ func TestAStreamEndsWhenAClusterIsForbiddenOrUnlisted(t *testing.T) {
 					isRevoked.Store(true)
 				default:
 					synctest.Wait()
-					c.listed = nil
+					c.list.(*fakeList).Store(new([]clusters.Listed[*cluster]))
 				}
 				return nil
 			}))

@@ -82,6 +82,12 @@ func (s *servers) compare(ctx context.Context, clusters []string) error {
 		_, err := ask(server, ends[other])
 		return isForeign(err)
 	}
+	differ := func(a, b int) bool {
+		if isCommon(ends[a]) != isCommon(ends[b]) { // the common feed takes the other's positions, but has more
+			return true
+		}
+		return ends[a] != ends[b] && refuses(a, b) && refuses(b, a)
+	}
 	first := slices.Index(faults, nil)
 	if first < 0 {
 		return nil // the next attempt compares them
@@ -90,7 +96,7 @@ func (s *servers) compare(ctx context.Context, clusters []string) error {
 		switch {
 		case faults[i] != nil:
 			s.log.Warn("cannot check that a server has the same feed as the others", "server", address, "error", status.Convert(faults[i]).Message())
-		case ends[i] != ends[first] && refuses(i, first) && refuses(first, i):
+		case differ(first, i):
 			return status.Errorf(codes.InvalidArgument, "the servers %s and %s have the feeds of different clusters, and only one would be read: "+
 				`name servers of one feed, or read the common feed, with a list of clusters or from "countinghouse feed"`, s.addresses[first], address)
 		}

@@ -114,9 +114,6 @@ var programs = []struct {
 	{"countinghouse-sql", []string{"/lake/cmd/countinghouse-sql", "/lake/reach", "/internal/cli/program"}},
 }
 
-// ofOtherCommand matches the files of up and retire, which share the sidecar's package.
-var ofOtherCommand = regexp.MustCompile(`/sidecar/(up|retire)[^/]*$`)
-
 func TestFlagsPage(t *testing.T) {
 	c, page := theCode(t), strings.Builder{}
 	page.WriteString(flagsHead)
@@ -124,9 +121,7 @@ func TestFlagsPage(t *testing.T) {
 		all := map[string]boundFlag{}
 		for _, path := range p.packages {
 			for _, f := range c.boundFlags(module + path) {
-				if !ofOtherCommand.MatchString(f.file) {
-					all[f.name] = f
-				}
+				all[f.name] = f
 			}
 		}
 		if len(all) < 5 {

@@ -35,7 +35,7 @@ func TestOperationsNameWhatThereIs(t *testing.T) {
 	metrics, flags, values := realMetrics(t), theCode(t).serverFlags(), chartValues(t)
 	for _, program := range []string{
 		"/cmd/operator", "/cmd/kubectl-countinghouse", "/cmd/countinghouse", "/cmd/countinghouse/participants", "/lake/cmd/exporter", "/lake/cmd/countinghouse-sql",
-		"/internal/cli/desk", "/internal/cli/feedcmd", "/internal/recovery/sites/host", "/internal/writer/sidecar", "/internal/writer/importer", "/lake/restore/command",
+		"/internal/cli/desk", "/internal/cli/feedcmd", "/internal/recovery/sites/host", "/internal/writer/sidecar", "/internal/writer/up", "/internal/writer/importer", "/lake/restore/command",
 	} {
 		for name, value := range theCode(t).flags(module + program) {
 			flags[name] = append(flags[name], value)

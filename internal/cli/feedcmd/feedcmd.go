@@ -13,6 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 )
 
@@ -81,7 +82,7 @@ func (f *flags) run(ctx context.Context, log *slog.Logger, p *output.Printer) (e
 		registry.MustRegister(server.TLS)
 		go server.TLS.Run(ctx)
 	}
-	server.Clusters, err = feed.OpenCommon(f.clusters, log)
+	server.Clusters, err = feed.OpenCommon(clusters.List{Path: f.clusters}, log)
 	if err != nil {
 		return fmt.Errorf("%w: --clusters: %w", program.ErrUsage, err)
 	}

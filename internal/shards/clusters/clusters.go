@@ -140,9 +140,14 @@ func check(all []Cluster) error {
 
 // sharedField names a field in which two clusters must differ and do not, or returns "".
 func sharedField(a, b Cluster) string {
-	switch {
-	case a.Name == b.Name:
+	if a.Name == b.Name {
 		return "name"
+	}
+	return sharedPlace(a, b)
+}
+
+func sharedPlace(a, b Cluster) string {
+	switch {
 	case a.Shards != "" && a.Shards == b.Shards:
 		return "shards"
 	case a.Lake != "" && a.Lake == b.Lake:

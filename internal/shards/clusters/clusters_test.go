@@ -67,22 +67,70 @@ func TestPutLosesNoEntry(t *testing.T) {
 	}
 }
 
-func TestWatchPassesOnOnlyGoodChanges(t *testing.T) {
+func TestOnlyALakeThatIsGoneHasAWayOut(t *testing.T) {
+	dir := t.TempDir()
+	list := List{Path: filepath.Join(dir, "clusters.yaml")}
+	write(t, list.Path, "")
+	for c, want := range map[Cluster]string{
+		{Name: "history", Lake: dir + "/history/lake"}:      "countinghouse forget --dir " + dir + " history",
+		{Name: "far", Lake: dir + "/a/b/lake"}:              "take it out of " + list.Path,
+		{Name: "there", Lake: dir}:                          "",
+		{Name: "bucket", Lake: "s3://b"}:                    "",
+		{Name: "new", Shards: "m", Lake: dir + "/new/lake"}: "",
+	} {
+		if got := list.WayOut(c); !strings.HasSuffix(got, want) || (got == "") != (want == "") {
+			t.Errorf("%s: %q", c.Name, got)
+		}
+	}
+}
+
+// logged follows a list, and notes which members open and close.
+func logged(t *testing.T, list List) (*Follower[string], *[]string) {
+	events := new([]string)
+	open := func(c Cluster) string {
+		*events = append(*events, "+"+c.Name)
+		return c.Name
+	}
+	f, err := Follow(list, Members[string]{Open: open, Close: func(name string) { *events = append(*events, "-"+name) }}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f, events
+}
+
+func TestAFollowerTakesOnlyGoodChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "clusters.yaml")
-		counts := make(chan int, 16)
-		go Watch(t.Context(), path, nil, slog.New(slog.DiscardHandler), func(all []Cluster) { counts <- len(all) })
 		const one = "clusters:\n- {name: a, lake: a}\n"
-		for _, text := range []string{one, one + "- {nam", one, one + "- {name: b, lake: b}"} {
+		write(t, path, one)
+		f, events := logged(t, List{Path: path})
+		for _, text := range []string{one + "- {nam", one, one + "- {name: b, lake: b}", one + "- {name: c, lake: b}"} {
 			write(t, path, text)
 			time.Sleep(3 * pollInterval)
-			synctest.Wait()
 		}
-		if len(counts) != 2 {
-			t.Fatalf("%d changes, want 2", len(counts))
-		}
-		if got := [2]int{<-counts, <-counts}; got != [2]int{1, 2} {
-			t.Errorf("got %v clusters", got)
+		f.Close()
+		if got := strings.Join(*events, " "); got != "+a +b +c -b -a -c" {
+			t.Error(got)
 		}
 	})
+}
+
+func TestAnImpliedClusterStaysUntilAnEntryHasItsPlace(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "clusters.yaml")
+	f, events := logged(t, List{Path: path, Implied: Cluster{Name: Main, Lake: filepath.Join(dir, "lake")}})
+	for _, change := range []func() error{
+		func() error { return Put(path, Cluster{Name: "history", Lake: "history/lake"}) },
+		func() error { return Remove(path, "history") },
+		func() error { return Put(path, Cluster{Name: "spot", Lake: "lake"}) },
+	} {
+		if err := change(); err != nil {
+			t.Fatal(err)
+		}
+		f.Now()
+	}
+	f.Close()
+	if got := strings.Join(*events, " "); got != "+main +history -history +spot -main -spot" {
+		t.Error(got)
+	}
 }

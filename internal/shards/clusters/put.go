@@ -17,6 +17,24 @@ import (
 // Put adds a cluster to a file, or replaces the one of its name. It creates a missing file, and keeps other entries and
 // comments. Several programs may call it at once.
 func Put(path string, c Cluster) error {
+	return edit(path, func(all []Cluster) []Cluster {
+		i := slices.IndexFunc(all, func(other Cluster) bool { return other.Name == c.Name })
+		if i < 0 {
+			return append(all, c)
+		}
+		all[i] = c
+		return all
+	})
+}
+
+// Remove is the inverse of Put. It deletes a file that would be left without clusters.
+func Remove(path, name string) error {
+	return edit(path, func(all []Cluster) []Cluster {
+		return slices.DeleteFunc(all, func(c Cluster) bool { return c.Name == name })
+	})
+}
+
+func edit(path string, change func([]Cluster) []Cluster) error {
 	lock, err := os.OpenFile(filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return err
@@ -32,7 +50,15 @@ func Put(path string, c Cluster) error {
 	if err != nil {
 		return err
 	}
-	text, err := withCluster(old, c)
+	var d document
+	if err := yamlfile.Decode(old, &d); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	d.Clusters = change(d.Clusters)
+	if len(d.Clusters) == 0 {
+		return errors.Join(os.Remove(path), atomicfile.SyncDir(filepath.Dir(path)))
+	}
+	text, err := d.styledAs(old)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
@@ -42,17 +68,7 @@ func Put(path string, c Cluster) error {
 	return atomicfile.Write(path, text)
 }
 
-func withCluster(old []byte, c Cluster) ([]byte, error) {
-	var d document
-	if err := yamlfile.Decode(old, &d); err != nil {
-		return nil, err
-	}
-	i := slices.IndexFunc(d.Clusters, func(other Cluster) bool { return other.Name == c.Name })
-	if i < 0 {
-		d.Clusters = append(d.Clusters, c)
-	} else {
-		d.Clusters[i] = c
-	}
+func (d document) styledAs(old []byte) ([]byte, error) {
 	text, err := yamlfile.Encode(d)
 	if err != nil {
 		return nil, err

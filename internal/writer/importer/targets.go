@@ -28,7 +28,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
-	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
+	"github.com/countinghouse/countinghouse/internal/writer/up"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
@@ -37,7 +37,7 @@ const noCurrency = "XXX"
 
 // intoDirectory loads a cluster below --dir, and adds its lake to the clusters that "up" serves there.
 func (j *job) intoDirectory(ctx context.Context, stderr io.Writer, log *slog.Logger) error {
-	lock, err := files.LockSigned(filepath.Join(j.dir, "."+j.engine+".lock"), errors.New("another import is running"))
+	lock, err := files.LockSigned(up.ImportLock(filepath.Join(j.dir, j.engine)), errors.New("another import is running"))
 	if err != nil {
 		return fmt.Errorf("%s: %w", j.dir, err)
 	}
@@ -47,7 +47,7 @@ func (j *job) intoDirectory(ctx context.Context, stderr io.Writer, log *slog.Log
 	if err != nil {
 		return err
 	}
-	local := sidecar.Local{Dir: filepath.Join(j.dir, j.engine), Currency: noCurrency, Log: log, Stderr: stderr}
+	local := up.Local{Dir: filepath.Join(j.dir, j.engine), Currency: noCurrency, Log: log, Stderr: stderr}
 	err = local.Run(ctx, j.print, func(calls pb.SidecarServer, shards, lake string) error {
 		return j.loadLocal(ctx, calls, shards, lake, log)
 	})
@@ -60,7 +60,7 @@ func (j *job) intoDirectory(ctx context.Context, stderr io.Writer, log *slog.Log
 	if err := clusters.Put(view, clusters.Cluster{Name: j.engine, Lake: engine.LakeIn(j.engine), SQLOnly: true}); err != nil {
 		return err
 	}
-	j.print.Note("To query the trades, start or restart: countinghouse up --dir %s", shell.Quote(j.dir))
+	j.print.Note("A running up shows the trades now. Otherwise start it: countinghouse up --dir %s", shell.Quote(j.dir))
 	return nil
 }
 

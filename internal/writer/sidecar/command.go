@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
+	"os"
 	"path/filepath"
 	"sync"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
-	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/health"
 
 	"github.com/countinghouse/countinghouse/exchange"
@@ -18,24 +18,17 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
-	"github.com/countinghouse/countinghouse/internal/writer"
-	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 )
 
 type flags struct {
-	writer.Options
+	WriterFlags
 	pairFlags
-	minorUnit   string
-	instruments []string
-	listen      map[string]*string // by flag
-	log         program.Log
-	site        host.Flags
-	exposure    exposure // only up has flags for it
-	// beside, if set, takes the place of the line that says ready. It runs while the sidecar serves, and ends first.
-	beside func(context.Context, ready, *writer.Writer) error
+	listen map[string]*string // by flag
+	log    program.Log
+	site   host.Flags
 }
 
 // Command returns the command "sidecar".
@@ -65,7 +58,7 @@ func Command(format *output.Format) *cobra.Command {
 	fs.StringVar(&f.Shards, "shards", "", "shard map `file` (YAML), which may change at any time")
 	fs.StringVar(&f.TLSDir, "tls-dir", "", "`directory` with tls.crt, tls.key and ca.crt of the role exchange; all callers then need a certificate")
 	fs.StringVar(&f.Engine, "engine", "", "`name` of your engine: the cluster keeps it, and refuses writers and requests that give another (default: the cluster's)")
-	f.bindTerms(fs)
+	f.BindTerms(fs)
 	fs.BoolVar(&f.Displace, "displace", false, "take over from another writer that is alive, and lose what it has not made durable")
 	sizes.BytesVar(&f.BacklogBytes, "backlog-bytes", 1<<30, "bound of the records in --dir")
 	sizes.BytesVar(&f.JournalBytes, "journal-bytes", exchange.DefaultJournalBytes, "bound of the journal, which grows while a shard is down")
@@ -82,19 +75,12 @@ func Command(format *output.Format) *cobra.Command {
 	return cmd
 }
 
-func (f *flags) bindTerms(fs *pflag.FlagSet) {
-	fs.StringVar(&f.FormerEngine, "former-engine", "", "rename the engine that has this `name` to --engine; requests may give either")
-	fs.StringSliceVar(&f.instruments, "instrument", nil, "an instrument to list, as `NAME=TICK` or NAME=TICK:BASE:QUOTE:LOT; may be repeated")
-	fs.StringVar(&f.Currency, "currency", "", "currency of the amounts that name no asset (default: the cluster's, or USD)")
-	fs.StringVar(&f.minorUnit, "minor-unit", "", "its smallest `amount` (default: the cluster's, or 0.01)")
-}
-
-func (f *flags) complete() (err error) {
+func (f *flags) complete() error {
 	if err := f.completePair(); err != nil {
 		return err
 	}
 	switch {
-	case f.Dir == "" && (f.Shards == "" || len(f.instruments) > 0 || f.Currency+f.minorUnit+f.Engine != "" || f.Displace):
+	case f.Dir == "" && (f.Shards == "" || len(f.Listings) > 0 || f.Currency+f.MinorUnitText+f.Engine != "" || f.Displace):
 		return errors.New("--dir: name a directory to store records, or give only --shards to serve their feed")
 	case *f.listen["listen"] == "":
 		return errors.New("--listen: give host:port")
@@ -104,18 +90,13 @@ func (f *flags) complete() (err error) {
 	if err := f.site.Check(); err != nil {
 		return fmt.Errorf("--other-site: %w", err)
 	}
-	needsLoopback := f.TLSDir == "" && !f.exposure.insecure
 	for _, flag := range []string{"listen", "http-listen"} {
-		if address := *f.listen[flag]; address != "" && needsLoopback && !isLoopback(address) {
+		if address := *f.listen[flag]; address != "" && f.TLSDir == "" && !IsLoopback(address) {
 			return fmt.Errorf("--%s %s can be reached from other machines: give --tls-dir, or listen on 127.0.0.1", flag, address)
 		}
 	}
-	if f.minorUnit != "" {
-		if f.MinorUnit, err = decimal.Parse(f.minorUnit); err != nil || f.MinorUnit.Units == 0 {
-			return fmt.Errorf("--minor-unit %s: write it like 0.01", f.minorUnit)
-		}
-	}
-	return f.parseInstruments()
+	_, err := os.Stat(f.Dir)
+	return f.ParseTerms(f.Shards == "" && errors.Is(err, fs.ErrNotExist))
 }
 
 // run listens first, so that a sidecar that cannot serve fences nobody.
@@ -130,7 +111,7 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 		}
 		defer listeners[flag].Close()
 	}
-	s, registry := &server{log: f.Log, exposure: f.exposure, healthy: health.NewServer()}, program.Registry()
+	s, registry := &server{log: f.Log, healthy: health.NewServer()}, program.Registry()
 	announce := func() error {
 		s.announced.Store(true)
 		return f.printReady(p, s, listeners)
@@ -170,13 +151,6 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 	}
 	if f.changesRoles() {
 		run = s.site.Run
-	} else if f.beside != nil {
-		run = func(ctx context.Context) error {
-			g, ctx := errgroup.WithContext(ctx)
-			g.Go(func() error { return f.beside(ctx, f.readyAt(s, listeners), s.engine.writer()) })
-			g.Go(func() error { return s.engine.await(ctx) })
-			return g.Wait()
-		}
 	} else if err := announce(); err != nil {
 		return err
 	}
@@ -185,25 +159,6 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 
 // changesRoles reports whether the sidecar serves before it has a writer.
 func (f *flags) changesRoles() bool { return f.site.Other != "" || f.Exporter != "" || f.partner != "" }
-
-func (f *flags) openWriter(ctx context.Context) (*writer.Writer, error) {
-	f.Log.Info("asking the shards, and delivering what the last run has left", "dir", f.Dir)
-	w, err := writer.Open(ctx, f.Options)
-	return w, exitOf(err)
-}
-
-// exitOf gives an error of the writer its exit code, and the names of the flags.
-func exitOf(err error) error {
-	switch {
-	case errors.Is(err, writer.ErrInvalid), errors.Is(err, writer.ErrConflict), errors.Is(err, writer.ErrOtherEngine):
-		err = program.Exit(program.ExitUsage, inTermsOfFlags(err))
-	case errors.Is(err, exchange.ErrShards):
-		err = program.Exit(program.ExitUnavailable, err)
-	case err != nil:
-		err = renamedError{err}
-	}
-	return err
-}
 
 // connect gives the server its certificates and the feed's connection to the shards, and keeps both up to date.
 func (f *flags) connect(ctx context.Context, s *server) (disconnect func(), err error) {

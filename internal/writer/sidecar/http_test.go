@@ -27,26 +27,26 @@ func TestPublishingAsJSON(t *testing.T) {
 		code               int
 		answer             string
 	}{
-		{engine, publishPath, first, "Origin: https://example.org", 403, "web page"},
-		{engine, publishPath, first, "Sec-Fetch-Site: same-site", 403, "web page"},
-		{engine, publishPath, first, "Content-Type: text/plain", 400, "application/json"},
-		{reader, publishPath, first, "", 403, "role reader"},
-		{engine, publishPath, strings.Replace(first, "durable", "durabel", 1), "", 400, "durabel"},
-		{engine, publishPath, `{"transactions": [` + numbered(2) + `]}`, "", 400, "the last one is 0"},
-		{reader, statusPath, "", "", 200, `"sequence":"0"`},
-		{engine, publishPath, first, "", 200, `"sequence":"1"`},
-		{engine, publishPath, packed.String(), "Content-Encoding: gzip", 200, `"sequence":"1"`},
-		{engine, publishPath, strings.Replace(first, `"0"`, `"5"`, 1), "", 409, "sequence 1"},
-		{engine, publishPath, first + strings.Repeat(" ", requestBytesMax), "Expect: 100-continue", 400, "32 MiB"},
-		{engine, publishPath, strings.Replace(first, "true", "1", 1), "", 400, "field durable"},
-		{engine, listPath, `{"listings": [{"instrument": "XYZ", "tick": 1e-08}]}`, "", 200, `"sequence":"1"`},
-		{engine, listPath, `{"engine": "spot"}`, "", 200, `"sequence":"1"`},
-		{engine, listPath, `{"engine": "futures"}`, "", 403, "another engine"},
-		{reader, statusPath + "?engine=futures", "", "", 403, "another engine"},
-		{reader, statusPath, "", "", 200, `"engine":"spot"`},
+		{engine, PublishPath, first, "Origin: https://example.org", 403, "web page"},
+		{engine, PublishPath, first, "Sec-Fetch-Site: same-site", 403, "web page"},
+		{engine, PublishPath, first, "Content-Type: text/plain", 400, "application/json"},
+		{reader, PublishPath, first, "", 403, "role reader"},
+		{engine, PublishPath, strings.Replace(first, "durable", "durabel", 1), "", 400, "durabel"},
+		{engine, PublishPath, `{"transactions": [` + numbered(2) + `]}`, "", 400, "the last one is 0"},
+		{reader, StatusPath, "", "", 200, `"sequence":"0"`},
+		{engine, PublishPath, first, "", 200, `"sequence":"1"`},
+		{engine, PublishPath, packed.String(), "Content-Encoding: gzip", 200, `"sequence":"1"`},
+		{engine, PublishPath, strings.Replace(first, `"0"`, `"5"`, 1), "", 409, "sequence 1"},
+		{engine, PublishPath, first + strings.Repeat(" ", requestBytesMax), "Expect: 100-continue", 400, "32 MiB"},
+		{engine, PublishPath, strings.Replace(first, "true", "1", 1), "", 400, "field durable"},
+		{engine, ListPath, `{"listings": [{"instrument": "XYZ", "tick": 1e-08}]}`, "", 200, `"sequence":"1"`},
+		{engine, ListPath, `{"engine": "spot"}`, "", 200, `"sequence":"1"`},
+		{engine, ListPath, `{"engine": "futures"}`, "", 403, "another engine"},
+		{reader, StatusPath + "?engine=futures", "", "", 403, "another engine"},
+		{reader, StatusPath, "", "", 200, `"engine":"spot"`},
 	} {
 		request := must(http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+r.httpOn.Addr().String()+c.path, strings.NewReader(c.body)))
-		if request.Header.Set("Content-Type", "application/json; charset=utf-8"); strings.HasPrefix(c.path, statusPath) {
+		if request.Header.Set("Content-Type", "application/json; charset=utf-8"); strings.HasPrefix(c.path, StatusPath) {
 			request.Method = http.MethodGet
 		}
 		if name, value, has := strings.Cut(c.header, ": "); has {
@@ -69,7 +69,7 @@ func TestATooLargeBodyIsAnswered(t *testing.T) {
 	r := newRig(t)
 	conn := must(tls.Dial("tcp", r.httpOn.Addr().String(), r.certificate(engine).ClientConfig(engine)))
 	defer conn.Close()
-	request := must(http.NewRequestWithContext(t.Context(), http.MethodPost, "https://localhost"+publishPath, bytes.NewReader(make([]byte, 2*requestBytesMax))))
+	request := must(http.NewRequestWithContext(t.Context(), http.MethodPost, "https://localhost"+PublishPath, bytes.NewReader(make([]byte, 2*requestBytesMax))))
 	request.Header.Set("Content-Type", "application/json")
 	if err := request.Write(conn); err != nil {
 		t.Fatal(err)

@@ -91,11 +91,11 @@ func (metrics) Describe(ch chan<- *prometheus.Desc) {
 }
 
 func (m metrics) Collect(ch chan<- prometheus.Metric) {
-	collectWriter(ch, m.s.engine.writer(), m.s.unready() == "")
+	CollectWriter(ch, m.s.engine.writer(), m.s.unready() == "")
 }
 
-// collectWriter takes a nil writer too.
-func collectWriter(ch chan<- prometheus.Metric, writer *writer.Writer, isReady bool) {
+// CollectWriter sends the metrics that a sidecar adds to those of its writer, which may be nil.
+func CollectWriter(ch chan<- prometheus.Metric, writer *writer.Writer, isReady bool) {
 	ready := 0.0
 	if isReady {
 		ready = 1

@@ -19,10 +19,10 @@ import (
 
 // publisherWith starts a writer with a new directory, and with the given values of --instrument.
 func publisherWith(t *testing.T, shards string, instruments ...string) (*publisher, error) {
-	f := flags{instruments: instruments}
+	f := WriterFlags{Listings: instruments}
 	f.Options = writer.Options{Dir: t.TempDir(), Shards: shards, BacklogBytes: 35 << 20, Displace: true, Log: slog.New(slog.DiscardHandler)}
-	must(0, f.parseInstruments())
-	w, err := f.openWriter(t.Context())
+	must(0, f.ParseTerms(false))
+	w, err := f.OpenWriter(t.Context())
 	if err == nil {
 		t.Cleanup(func() { w.Close() })
 	}

@@ -52,7 +52,7 @@ func (s *seat) setHealth(to healthpb.HealthCheckResponse_ServingStatus, services
 }
 
 func (s *seat) open(ctx context.Context) error {
-	w, err := s.flags.openWriter(ctx)
+	w, err := s.flags.OpenWriter(ctx)
 	if err != nil {
 		return err
 	}

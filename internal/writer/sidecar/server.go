@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/url"
 	"sync/atomic"
 	"time"
 
@@ -66,16 +65,16 @@ var access = identity.Access{
 
 // server is a running sidecar.
 type server struct {
-	engine  *seat        // nil if it serves only the feed
-	venue   *venue       // of up; if set, it takes the place of engine
-	site    *host.Site   // nil if it serves only the common feed
-	common  *feed.Server // if set, it takes the place of the feed of storage
+	engine  *seat            // nil if it serves only the feed
+	venue   pb.SidecarServer // if set, it publishes in place of engine
+	site    *host.Site       // nil if it serves only the common feed
+	common  *feed.Server     // if set, it takes the place of the feed of storage
 	healthy *health.Server
 	storage *client.Client
 	tls     *identity.Source // nil for none
 	log     *slog.Logger
 
-	exposure  exposure
+	exposure  Exposure
 	announced atomic.Bool // it has said that it is ready
 }
 
@@ -189,10 +188,4 @@ func (s *server) viewer(ctx context.Context) (feed.Viewer, error) {
 		id, _ = identity.FromContext(ctx) // ViewerOf refuses the zero value
 	}
 	return feed.ViewerOf(id)
-}
-
-// isLoopback takes a host, with or without a port.
-func isLoopback(address string) bool {
-	host := (&url.URL{Host: address}).Hostname()
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }

@@ -56,7 +56,7 @@ func newRig(t *testing.T) *rig {
 	s := &server{healthy: health.NewServer(), storage: must(client.New(must(client.LoadMap(w.Shards())), client.Options{})), log: slog.New(slog.DiscardHandler)}
 	s.engine = &seat{server: s}
 	s.engine.sit(w)
-	if err := (&flags{Options: writer.Options{Shards: w.Shards(), Log: s.log}}).connectSite(s, s.storage.Map()); err != nil {
+	if err := (&flags{WriterFlags: WriterFlags{Options: writer.Options{Shards: w.Shards(), Log: s.log}}}).connectSite(s, s.storage.Map()); err != nil {
 		t.Fatal(err)
 	}
 	r.writer, s.tls = w, r.certificate(engine)
@@ -123,7 +123,7 @@ func TestErrorsNameFieldsAndFlags(t *testing.T) {
 		"--former-engine needs":    {FormerEngine: "a"},
 	} {
 		o.Dir, o.Log = t.TempDir(), slog.New(slog.DiscardHandler)
-		if _, err := (&flags{Options: o}).openWriter(t.Context()); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := (&flags{WriterFlags: WriterFlags{Options: o}}).OpenWriter(t.Context()); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
@@ -213,7 +213,7 @@ func TestTheFeedHasEveryFieldForThoseWhoMaySeeIt(t *testing.T) {
 
 func TestPlaintextStaysOnLoopback(t *testing.T) {
 	for address, ok := range map[string]bool{"127.0.0.1:0": true, "[::1]:0": true, "localhost:1": true, ":7070": false, "0.0.0.0:0": false} {
-		f := flags{Options: writer.Options{Dir: "d"}, listen: map[string]*string{"listen": &address, "http-listen": new("")}}
+		f := flags{WriterFlags: WriterFlags{Options: writer.Options{Dir: "d"}}, listen: map[string]*string{"listen": &address, "http-listen": new("")}}
 		if err := f.complete(); (err == nil) != ok {
 			t.Errorf("%s: %v", address, err)
 		}
@@ -251,12 +251,12 @@ func TestHealthFollowsTheWriter(t *testing.T) {
 }
 
 func TestTheInstrumentFlag(t *testing.T) {
-	f := flags{Options: writer.Options{Dir: "d"}, listen: map[string]*string{"listen": new("localhost:1"), "http-listen": new("")}}
-	f.instruments = []string{"A=1", "E/B=0.5:E:B:0.01"}
+	f := flags{WriterFlags: WriterFlags{Options: writer.Options{Dir: "d"}}, listen: map[string]*string{"listen": new("localhost:1"), "http-listen": new("")}}
+	f.Listings = []string{"A=1", "E/B=0.5:E:B:0.01"}
 	if err := f.complete(); err != nil || fmt.Sprint(f.Pairs) != "[{A 1   0} {E/B 0.5 E B 0.01}]" {
 		t.Error(f.Pairs, err)
 	}
-	if f.instruments = []string{"A=1:E:B:1:1"}; f.complete() == nil {
+	if f.Listings = []string{"A=1:E:B:1:1"}; f.complete() == nil {
 		t.Error("a fifth part is accepted")
 	}
 }

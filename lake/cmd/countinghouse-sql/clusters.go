@@ -7,11 +7,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/lake/query"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
-// checkSource returns an error unless the flags name either one cluster or a list.
+// checkSource returns an error unless the flags name one cluster, a list, or a list and shards.
 func (f *flags) checkSource(cmd *cobra.Command) error {
 	if f.clusters == "" {
 		if f.lake == "" && !f.shards.Given() {
@@ -19,8 +20,9 @@ func (f *flags) checkSource(cmd *cobra.Command) error {
 		}
 		return nil
 	}
-	for _, name := range []string{"lake", "shards", "data-dir", "catalog-namespace"} {
-		if cmd.Flags().Changed(name) {
+	for _, name := range []string{"lake", "data-dir", "catalog-namespace"} {
+		isOfShards := name == "lake" && f.shards.File != ""
+		if cmd.Flags().Changed(name) && !isOfShards {
 			return fmt.Errorf("%w: --%s: cannot be combined with --clusters, whose entries say where each cluster is", program.ErrUsage, name)
 		}
 	}
@@ -28,6 +30,16 @@ func (f *flags) checkSource(cmd *cobra.Command) error {
 		return fmt.Errorf("%w: --tls-dir: with --clusters it is only for a server's own certificate: give each entry its tlsDir", program.ErrUsage)
 	}
 	return nil
+}
+
+// takeList returns the list of --clusters. It takes --shards and --lake away from the flags, and makes them its implied cluster.
+func (f *flags) takeList() (list clusters.List, err error) {
+	list.Path = f.clusters
+	if f.shards.File != "" {
+		list.Implied, err = clusters.Unnamed(f.shards.File, f.lake)
+		f.shards.File, f.lake = "", ""
+	}
+	return list, err
 }
 
 // isSkipSetting reports whether a statement sets or resets query.SkipSetting.

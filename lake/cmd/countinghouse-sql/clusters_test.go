@@ -47,7 +47,7 @@ func TestClustersAtThePromptAndInBothServers(t *testing.T) {
 	certificates.Put(identitytest.Pair(t, authority, reader("spot")), identitytest.Bundle(authority))
 	path := filepath.Join(dir, "clusters.yaml")
 	must(0, clusters.Put(path, clusters.Cluster{Name: "old", Lake: "lake", TLSDir: certificates.Path}))
-	all := must(venue.Open(path, warehouse.Options{}, quiet))
+	all := must(venue.Open(clusters.List{Path: path}, warehouse.Options{}, quiet))
 	defer all.Close()
 	e := must(query.Open(query.Config{Clusters: all}))
 	t.Cleanup(func() { e.Close() })

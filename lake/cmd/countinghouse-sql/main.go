@@ -100,7 +100,7 @@ func newCommand() *cobra.Command {
 	cmd.AddCommand(newPasswordCommand())
 	fs := cmd.Flags()
 	fs.StringVar(&f.lake, "lake", "", "`directory or URL` (s3://BUCKET/PREFIX) of the lake")
-	fs.StringVar(&f.clusters, "clusters", "", "`file` that lists several clusters (YAML), to query them together; it may change at any time")
+	fs.StringVar(&f.clusters, "clusters", "", "`file` that lists several clusters (YAML), to query them together; it may change at any time; beside --shards, which join it as main, it may be missing")
 	reach.BindCatalog(cmd, &f.catalog)
 	fs.StringArrayVarP(&f.commands, "command", "c", nil, "`query` to run; for several, separate them by semicolons or repeat the flag")
 	fs.StringVarP(&f.file, "file", "f", "", "`file` with queries to run")
@@ -161,7 +161,11 @@ func (f *flags) run(cmd *cobra.Command) error {
 	config := query.Config{MemoryBytes: f.memory, CopyBytes: f.copies, Threads: f.threads, TimeZone: f.timeZone(), Progress: p.Progress}
 	ctx := cmd.Context()
 	if f.clusters != "" {
-		if config.Clusters, err = venue.Open(f.clusters, f.catalog, log); err != nil {
+		list, err := f.takeList()
+		if err == nil {
+			config.Clusters, err = venue.Open(list, f.catalog, log)
+		}
+		if err != nil {
 			return fmt.Errorf("%w: --clusters: %w", program.ErrUsage, err)
 		}
 		defer config.Clusters.Close()

@@ -14,7 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/command"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
+	"github.com/countinghouse/countinghouse/internal/writer/up"
 )
 
 // install puts the programs of a venue on the PATH. All but the exporter are links to the test binary, which saves linking them.
@@ -36,7 +36,7 @@ func runIfProgram() {
 	case "countinghouse-sql":
 		main()
 	case "up":
-		os.Exit(program.Run(ctx, sidecar.Up(new(output.JSON)), args, os.Stdout, os.Stderr))
+		os.Exit(program.Run(ctx, up.Command(new(output.JSON)), args, os.Stdout, os.Stderr))
 	case "exchange":
 		os.Exit(program.Run(ctx, command.New(), args, os.Stdout, os.Stderr))
 	case "consumer":
@@ -52,7 +52,7 @@ func runConsumer(ctx context.Context, server, path string) {
 	_, position := readLedger(path)
 	for tx, err := range countinghouse.Follow(ctx, countinghouse.FollowOptions{Servers: []string{server}, After: position, Types: []string{"trade"}}) {
 		must(0, err)
-		if tx.Cluster == "" { // spot is still alone
+		if tx.Cluster == "" { // spot is still alone, and this consumer wants the engines that come
 			tx.Position = "spot:" + tx.Position
 		}
 		for _, e := range tx.Events {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/lake/internal/venue"
 	"github.com/countinghouse/countinghouse/lake/reach"
 	"github.com/countinghouse/countinghouse/lake/restcatalog"
@@ -54,7 +55,7 @@ func (f *flags) serveClusters(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
-	all, err := venue.Open(path, warehouse.Options{}, log)
+	all, err := venue.Open(clusters.List{Path: path}, warehouse.Options{}, log)
 	if err != nil {
 		return fmt.Errorf("%w: --clusters: %w", program.ErrUsage, err)
 	}

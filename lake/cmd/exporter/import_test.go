@@ -33,7 +33,7 @@ func (r importRig) command(program string, args ...string) *exec.Cmd {
 }
 
 // serve runs up or a sidecar until the test ends.
-func (r importRig) serve(args ...string) (ready struct{ GRPC, HTTP, Shards string }) {
+func (r importRig) serve(args ...string) (ready struct{ GRPC, HTTP, Shards, SQL string }) {
 	cmd := r.command("countinghouse", append(args, "-o", "json", "--listen", anyPort, "--http-listen", anyPort)...)
 	printed, err := cmd.StdoutPipe()
 	check(r.T, err, cmd.Start())
@@ -66,20 +66,31 @@ func (r importRig) load(rows, wantNew int, args ...string) {
 func (r importRig) besideAnEngine() {
 	first, dir := r.TempDir(), r.TempDir()
 	r.load(3, 3, "--dir", first)
-	check(r.T, os.CopyFS(filepath.Join(dir, "history/lake"), os.DirFS(filepath.Join(first, "history/lake"))))
-	r.load(4, 1, "--dir", dir) // restores
 	up := r.serve("up", "--dir", dir, "--instrument", "A=1", "--pg-listen", anyPort)
 	answer, err := http.Post("http://"+up.HTTP+"/v1/publish", "application/json", strings.NewReader(`{"durable": true, "transactions": [
 		{"sequence": 1, "time": "2025-01-02T12:00:00Z", "events": [{"instrument": "A", "trade": {"tradeId": 1, "price": "1", "volume": 1}}]}]}`))
 	check(r.T, err)
 	check(r.T, answer.Body.Close())
+	sql := connectSQL(r.T, up.SQL)
+	expectSum := func(want string) {
+		r.Helper()
+		if got := *sql.table("select sum(quantity)::decimal(9, 2)::text from trades").Rows[0][0]; got != want {
+			r.Errorf("the quantities add up to %s, not %s", got, want)
+		}
+	}
+	expectSum("1.00")
+	check(r.T, os.CopyFS(filepath.Join(dir, "history/lake"), os.DirFS(filepath.Join(first, "history/lake"))))
+	r.load(4, 1, "--dir", dir) // restores
 	r.load(5, 1, "--dir", dir)
+	expectSum("3.35")
 	const query = "select cluster, trading_day, open::decimal(9, 3), close::decimal(9, 3), volume from daily_bars('UTC') order by 2"
 	const want = "history,2016-05-25,319.125,318.000,35000001\nhistory,2021-05-25,27000.000,27001.000,200000000\nmain,2025-01-02,1.000,1.000,1\n"
-	out, err := r.command("countinghouse-sql", "--clusters", filepath.Join(dir, "clusters.yaml"), "-o", "csv", "-c", query).Output()
+	out, err := r.command("countinghouse-sql", "--clusters", filepath.Join(dir, "clusters.yaml"), "--shards", up.Shards, "-o", "csv", "-c", query).Output()
 	if _, got, _ := strings.Cut(string(out), "\n"); got != want {
 		r.Errorf("%v: %s", err, out)
 	}
+	check(r.T, r.command("countinghouse", "forget", "--dir", dir, "history").Run())
+	expectSum("1.00")
 }
 
 func (r importRig) afterTrimming() {

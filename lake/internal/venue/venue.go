@@ -2,74 +2,43 @@
 package venue
 
 import (
-	"context"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
-	"sync/atomic"
 
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
-// Venue is the clusters of a file. It is safe for concurrent use.
+// Venue is the clusters of a list. It is safe for concurrent use.
 type Venue struct {
-	catalog  warehouse.Options
-	log      *slog.Logger
-	listed   atomic.Pointer[[]*Cluster]
-	stop     context.CancelFunc
-	watching sync.WaitGroup
+	clusters.List
+	follower *clusters.Follower[*Cluster]
 }
 
-// Open reads the file, and follows it until Close. All lakes have the same catalog.
-func Open(path string, catalog warehouse.Options, log *slog.Logger) (*Venue, error) {
-	entries, err := clusters.Load(path)
+// Open reads the list, and follows it until Close. All lakes have the same catalog.
+func Open(list clusters.List, catalog warehouse.Options, log *slog.Logger) (*Venue, error) {
+	open := func(entry clusters.Cluster) *Cluster {
+		return newCluster(entry, catalog, log.With("cluster", entry.Name))
+	}
+	follower, err := clusters.Follow(list, clusters.Members[*Cluster]{Open: open, Close: (*Cluster).close}, log)
 	if err != nil {
 		return nil, err
 	}
-	ctx, stop := context.WithCancel(context.Background())
-	v := &Venue{catalog: catalog, log: log, stop: stop}
-	v.listed.Store(new([]*Cluster))
-	v.list(entries)
-	v.watching.Go(func() {
-		clusters.Watch(ctx, path, entries, log, func(entries []clusters.Cluster) {
-			v.list(entries)
-			log.Info("the list of clusters has changed", "clusters", len(entries))
-		})
-	})
-	return v, nil
+	return &Venue{list, follower}, nil
 }
 
 // Close ends the connections to all clusters.
-func (v *Venue) Close() {
-	v.stop()
-	v.watching.Wait()
-	v.list(nil)
-}
+func (v *Venue) Close() { v.follower.Close() }
 
-// Clusters returns the clusters in the file's order. An entry that has changed gets a new Cluster.
-func (v *Venue) Clusters() []*Cluster { return *v.listed.Load() }
-
-func (v *Venue) list(entries []clusters.Cluster) {
-	old := make(map[clusters.Cluster]*Cluster)
-	for _, c := range v.Clusters() {
-		old[c.Cluster] = c
+// Clusters returns the clusters that are listed now, in the file's order. An entry that has changed gets a new Cluster.
+func (v *Venue) Clusters() (all []*Cluster) {
+	for _, l := range v.follower.Now() {
+		all = append(all, l.Member)
 	}
-	next := make([]*Cluster, len(entries))
-	for i, entry := range entries {
-		next[i] = old[entry]
-		delete(old, entry)
-		if next[i] == nil {
-			next[i] = newCluster(entry, v.catalog, v.log.With("cluster", entry.Name))
-		}
-	}
-	v.listed.Store(&next)
-	for _, c := range old {
-		c.close()
-	}
+	return all
 }
 
 // Admit decides whether a client, whose certificate the server has verified, may read all clusters. A certificate that

@@ -1,4 +1,4 @@
-package sidecar
+package up
 
 import (
 	"context"

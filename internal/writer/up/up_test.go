@@ -1,4 +1,4 @@
-package sidecar
+package up
 
 import (
 	"bufio"
@@ -19,7 +19,15 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 )
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
 
 // upRun is the command up without the lake's programs. The exporter's tests run it with them.
 type upRun struct {
@@ -32,7 +40,7 @@ type upRun struct {
 func startUp(t *testing.T, dir, flags string) *upRun {
 	t.Setenv("PATH", "")
 	printed, out := io.Pipe()
-	cmd := Up(new(output.JSON))
+	cmd := Command(new(output.JSON))
 	cmd.SetArgs(append(strings.Fields(flags+" --listen 127.0.0.1:0 --http-listen 127.0.0.1:0 --pg-listen 127.0.0.1:0 --dir"), dir))
 	cmd.SetOut(out)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -75,7 +83,7 @@ func (u *upRun) call(method, path, body string) string {
 
 func (u *upRun) trade(engine string, sequence int, instrument, want string) {
 	u.t.Helper()
-	got := u.call("POST", publishPath, fmt.Sprintf(`{"engine": %q, "durable": true, "transactions": [{"sequence": %d, "events": [
+	got := u.call("POST", sidecar.PublishPath, fmt.Sprintf(`{"engine": %q, "durable": true, "transactions": [{"sequence": %d, "events": [
 		{"instrument": %q, "trade": {"tradeId": %[2]d, "price": "1", "volume": 1}}]}]}`, engine, sequence, instrument))
 	if !strings.Contains(got, want) {
 		u.t.Fatalf("trade %d of %q: got %s, want %s", sequence, engine, got, want)
@@ -96,7 +104,7 @@ func TestEnginesComeAndGoBesideEachOther(t *testing.T) {
 	startUp(t, dir, "--engine spot --engine options,instrument=O=1").endsWith(noError)
 	u.trade("options", 1, "O", stored)
 	must(0, clusters.Put(u.Clusters, clusters.Cluster{Name: "options", Lake: "options/lake"}))
-	wait.Limit(time.Minute).Until(t, "the ended engine is refused", func() bool { return strings.HasPrefix(u.call("GET", statusPath+"?engine=options", ""), "403") })
+	wait.Limit(time.Minute).Until(t, "the ended engine is refused", func() bool { return strings.HasPrefix(u.call("GET", sidecar.StatusPath+"?engine=options", ""), "403") })
 	u.endsWith(noError)
 
 	startUp(t, dir, "--engine options").endsWith("has ended")
@@ -151,7 +159,7 @@ func TestAPlainDirectoryKeepsItsEngine(t *testing.T) {
 	u := startUp(t, dir, "--instrument A=1")
 	u.trade("spot", 1, "A", stored)
 	u.trade("futures", 2, "A", "403")
-	startUp(t, dir, "--engine futures").endsWith("process")
+	startUp(t, dir, "--engine spot").endsWith("runs there already")
 	u.endsWith(noError)
 	u = startUp(t, dir, "--engine spot")
 	u.trade("futures", 2, "A", "403")

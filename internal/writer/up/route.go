@@ -1,8 +1,8 @@
-package sidecar
+package up
 
 import (
+	"cmp"
 	"context"
-	"path/filepath"
 	"strings"
 
 	"google.golang.org/grpc/codes"
@@ -12,50 +12,56 @@ import (
 )
 
 // route returns the publisher of the engine that a request names. That one checks the name again, against its cluster's.
-func (v *venue) route(ctx context.Context, engine string) (*publisher, error) {
-	r := v.find(engine)
-	if r == nil || r.entry.Name != engine || r.ended.Err() != nil {
-		_ = v.refresh() // the engine may just have been added; the feed logs a faulty list
-		r = v.find(engine)
+func (v *venue) route(ctx context.Context, engine string) (pb.SidecarServer, error) {
+	l := v.find(v.list.Last(), engine)
+	if l.Member == nil || !l.Member.isFor(engine) || l.Member.ended.Err() != nil {
+		l = v.find(v.list.Now(), engine) // the engine may just have been added
 	}
-	if r == nil {
+	if l.Member == nil {
 		return nil, v.errNoEngine(engine)
 	}
-	p, err := r.await(ctx)
+	err := l.Member.await(ctx)
 	if ctx.Err() != nil {
-		return nil, statusOf(ctx.Err())
+		return nil, status.FromContextError(ctx.Err()).Err()
 	}
 	if err != nil {
-		return nil, status.Error(codes.Unavailable, v.explainDown(r, err))
+		return nil, status.Error(codes.Unavailable, v.explainDown(l.Cluster, err))
 	}
-	return p, nil
+	return l.Member.publisher, nil
 }
 
-// find returns nil if no engine may be meant.
-func (v *venue) find(engine string) (found *engineRun) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	for _, r := range v.runs {
-		if r.entry.Name == engine {
-			return r
+// find returns no member if no engine may be meant. The root engine may have any name that nothing else has.
+func (v *venue) find(all []listed, engine string) listed {
+	var root, last listed
+	count, isTaken := 0, false
+	for _, l := range all {
+		isRoot := l.Member != nil && l.Member.dir == v.up.Dir
+		isTaken = isTaken || l.Name == engine && !isRoot
+		if l.Member == nil {
+			continue
 		}
-		if r.entry.Name == rootCluster && filepath.Dir(r.entry.Shards) == v.up.Dir { // only its cluster knows the engine's name
-			found = r
+		if engine != "" && l.Member.name == engine {
+			return l
 		}
+		if isRoot {
+			root = l
+		}
+		last = l
+		count++
 	}
 	switch {
-	case engine == "" && len(v.runs) == 1:
-		return v.runs[0]
-	case engine == "", indexOfCluster(v.listed, engine) >= 0:
-		return nil
+	case engine == "" && count == 1:
+		return last
+	case engine == "", root.Member == nil, isTaken && !root.Member.isFor(engine):
+		return listed{}
 	}
-	return found
+	return root
 }
 
 func (v *venue) errNoEngine(engine string) error {
 	var names []string
-	for _, r := range v.current() {
-		names = append(names, r.entry.Name)
+	for _, l := range engines(v.list.Last()) {
+		names = append(names, cmp.Or(l.Member.name, l.Name))
 	}
 	known := strings.Join(names, ", ")
 	switch {

@@ -1,4 +1,4 @@
-package sidecar
+package up
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
@@ -40,11 +41,11 @@ func (l Local) Run(ctx context.Context, p *output.Printer, work func(calls pb.Si
 	if foreign.LacksStore(l.Dir) {
 		e.Currency = l.Currency
 	}
-	w, err := e.openWriter(ctx)
+	w, err := e.OpenWriter(ctx)
 	if err != nil {
 		return err
 	}
-	err = work(&publisher{writer: w}, w.Shards(), e.lake())
+	err = work(sidecar.Publisher(w), w.Shards(), e.lake())
 	if err := errors.Join(err, w.Close()); err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package sidecar
+package up
 
 import (
 	"bytes"
@@ -7,7 +7,6 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"path/filepath"
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,6 +16,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/countinghouse/countinghouse/internal/writer"
+	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 )
 
 var errDown = errors.New("it does not run: see the log")
@@ -26,16 +26,16 @@ func partLabels(pod, container string) prometheus.Labels {
 }
 
 func (v *venue) parts() (all []part) {
-	for _, r := range v.current() {
-		podPrefix := r.entry.Name + "-"
-		if filepath.Dir(r.entry.Shards) == v.up.Dir { // the alerts would miss the pods that it had while it was alone
+	for _, l := range engines(v.list.Last()) {
+		r, podPrefix := l.Member, l.Name+"-"
+		if r.dir == v.up.Dir { // the alerts would miss the pods that it had while it was alone
 			podPrefix = ""
 		}
 		select {
 		case <-r.opened:
-			all = append(all, engineParts(r.entry.Name, podPrefix, r.publisher.writer, r.exporterAt)...)
+			all = append(all, engineParts(l.Name, podPrefix, r.writer, r.exporterAt)...)
 		default:
-			all = append(all, engineParts(r.entry.Name, podPrefix, nil, "")...)
+			all = append(all, engineParts(l.Name, podPrefix, nil, "")...)
 		}
 	}
 	return all
@@ -54,7 +54,7 @@ func engineParts(cluster, podPrefix string, w *writer.Writer, exporterAt string)
 	if w == nil || w.Err() != nil {
 		return []part{downPart(ofWriter), downPart(ofNode), exporter}
 	}
-	own := prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) { collectWriter(ch, w, true) })
+	own := prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) { sidecar.CollectWriter(ch, w, true) })
 	return []part{ownPart(ofWriter, own, w.Collector()), nodePart(ofNode, w), exporter}
 }
 

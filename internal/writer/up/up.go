@@ -1,35 +1,45 @@
-package sidecar
+// Package up has the commands for a directory that holds a whole venue: up runs it, forget takes a cluster out of it, and
+// retire ends it.
+//
+// up always runs a list of clusters, perhaps of one. Its engines, its feed and its SQL server each follow that list.
+package up
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
-	"github.com/countinghouse/countinghouse/internal/writer"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 )
 
 // up is a sidecar with an embedded node for each engine, and the lake's programs beside it.
 type up struct {
-	localEngine   // in --dir itself; the others start from a copy of its flags
+	localEngine   // has the flags, of which each engine gets a copy
 	engineFlags   []string
 	given         []engineTerms // parsed from engineFlags
 	rootEngine    string        // the name of the engine in --dir itself, if enrol has found one
-	host          string        // of the addresses that no flag gives
+	isRootImplied bool          // that engine runs, although the file did not list it at the start
+	exposure      sidecar.Exposure
+	grpc, http    string
+	host          string // of the addresses that no flag gives
 	pg, metricsAt string
 	monitor       monitor
 	ports         ports.Set
 }
 
-// Up returns the command "up".
-func Up(format *output.Format) *cobra.Command {
+// Command returns the command "up".
+func Command(format *output.Format) *cobra.Command {
 	var u up
 	cmd := &cobra.Command{
 		Use:   "up --dir DIR [--engine NAME]...",
@@ -58,21 +68,13 @@ func Up(format *output.Format) *cobra.Command {
 				return err
 			}
 			defer u.ports.Release()
-			p := output.New(*format, cmd.OutOrStdout(), u.stderr)
-			alone, err := u.isAlone(cmd.Context(), p)
-			if err != nil {
-				return err
-			}
-			if alone {
-				return u.runAlone(cmd, p)
-			}
-			return u.runVenue(cmd, p)
+			return u.run(cmd, output.New(*format, cmd.OutOrStdout(), u.stderr))
 		},
 	}
 	fs := cmd.Flags()
 	fs.StringVar(&u.Dir, "dir", "", "`directory` for all records and the lake; it is created if it is missing")
 	fs.StringSliceVar(&u.engineFlags, "engine", nil, "an engine to run, as `NAME`, or with terms of its own as NAME,currency=USDT,minor-unit=0.0001,instrument=ABC=0.01; may be repeated")
-	u.bindTerms(fs)
+	u.BindTerms(fs)
 	program.Once(fs, "currency", "minor-unit") // one after each --engine would give all engines the last, for good
 	u.bindAddresses(fs)
 	fs.DurationVar(&u.keepHot, "keep-hot", 0, "trim records from the store after this `time`, such as 168h; the lake then has their only copy (default: never)")
@@ -94,47 +96,45 @@ func (u *up) check() (err error) {
 	return err
 }
 
-// runAlone serves the engine in --dir itself, without a list of clusters.
-func (u *up) runAlone(cmd *cobra.Command, p *output.Printer) error {
+var errRunning = errors.New("countinghouse up runs there already")
+
+func (u *up) lock() (*os.File, error) {
+	return files.LockSigned(filepath.Join(u.Dir, "up.lock"), errRunning)
+}
+
+// run serves all clusters of the directory. If another process does that, it adds engines to that one.
+func (u *up) run(cmd *cobra.Command, p *output.Printer) error {
+	if err := os.MkdirAll(u.Dir, 0o750); err != nil {
+		return err
+	}
+	u.Dir = realPath(u.Dir)
+	lock, err := u.lock()
+	if errors.Is(err, errRunning) {
+		if u.keepHot != 0 {
+			return usage(fmt.Errorf("--keep-hot: %s: %w, and trims all its engines alike: restart it to change that", u.Dir, err))
+		}
+		return u.join(cmd.Context(), p, fmt.Errorf("%s: %w", u.Dir, err))
+	}
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
 	release, err := u.claimPorts(cmd.Flags())
 	if err != nil {
 		return err
 	}
 	defer release()
-	if len(u.given) > 0 {
-		u.given[0].applyTo(&u.flags)
-	}
-	if err := u.complete(); err != nil {
-		return usage(err)
-	}
-	if err := u.restore(cmd.Context(), p); err != nil {
+	if _, err := u.enrol(cmd.Context(), p, false); err != nil {
 		return err
 	}
-	u.noteUnlisted(p, nil)
-	u.beside = func(ctx context.Context, r ready, w *writer.Writer) error { return u.serveLake(ctx, p, r, w) }
-	err = u.run(cmd.Context(), p)
-	return errors.Join(err, u.exportRest(p))
-}
-
-// serveLake runs the lake's programs until ctx ends.
-func (u *up) serveLake(ctx context.Context, p *output.Printer, r ready, w *writer.Writer) error {
-	steps, source := firstSteps{ready: r}, []string{"--shards", r.Shards}
-	var running sync.WaitGroup
-	defer running.Wait()
-	if err := u.startExporter(ctx, &running, r.Shards); err != nil {
-		steps.lacks("lake", err)
-	} else {
-		steps.Lake, source = u.lake(), append(source, "--lake", u.lake())
-	}
-	u.monitor.watch(func() []part { return engineParts(rootCluster, "", w, u.exporterAt) })
-	return u.serveSQL(ctx, p, steps, source...)
+	return (&venue{up: u, printer: p, failures: make(chan struct{}, 1)}).run(cmd.Context())
 }
 
 // serveSQL runs the SQL server until ctx ends. It prints the first steps once that answers, or has failed.
-func (u *up) serveSQL(ctx context.Context, p *output.Printer, steps firstSteps, source ...string) error {
+func (u *up) serveSQL(ctx context.Context, p *output.Printer, steps firstSteps) error {
 	var running sync.WaitGroup
 	defer running.Wait()
-	server, err := u.sqlServer(source)
+	server, err := u.sqlServer()
 	if err == nil {
 		running.Go(func() { server.keep(ctx) })
 		err = server.awaitListener(ctx, reachable(u.pg))
@@ -159,9 +159,12 @@ func (u *up) serveSQL(ctx context.Context, p *output.Printer, steps firstSteps, 
 	return nil
 }
 
-func (u *up) sqlServer(source []string) (*child, error) {
-	args := append(source, "--pg-listen", u.pg)
-	if !isLoopback(u.pg) {
+func (u *up) sqlServer() (*child, error) {
+	args := []string{"--clusters", u.list(), "--pg-listen", u.pg}
+	if root := u.clusterList().Implied; u.isRootImplied {
+		args = append(args, "--shards", root.Shards, "--lake", root.Lake)
+	}
+	if !sidecar.IsLoopback(u.pg) {
 		args = append(args, "--insecure")
 	}
 	if u.hasMetrics {

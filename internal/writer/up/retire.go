@@ -1,4 +1,4 @@
-package sidecar
+package up
 
 import (
 	"context"
@@ -151,7 +151,7 @@ func (r *retirement) survey(ctx context.Context) (own, others []clusters.Cluster
 			filepath.Join(r.Dir, left[0]), r.Dir, r.commandFor(left[0])))
 	}
 	for _, c := range listed {
-		if !r.owns(c) {
+		if r.homeOf(c) == "" {
 			others = append(others, c)
 			continue
 		}
@@ -189,14 +189,6 @@ func (r *retirement) allClusters(ctx context.Context) (listed []clusters.Cluster
 	}
 	name, err = r.rootClusterName(name, listed)
 	return append(listed, entryIn(r.Dir, name)), err
-}
-
-func (r *retirement) owns(c clusters.Cluster) bool {
-	if c.HasEnded() {
-		live := entryIn(filepath.Dir(c.Lake), c.Name)
-		return live.Lake == c.Lake && r.dirOf(live) != ""
-	}
-	return r.dirOf(c) != ""
 }
 
 // checkTarget refuses a second successor, and a place that this command has not filled. Either lake could lack records.

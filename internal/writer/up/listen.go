@@ -1,45 +1,26 @@
-package sidecar
+package up
 
 import (
 	"fmt"
 	"net"
-	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 )
 
 const loopback = "127.0.0.1"
 
-// exposure says who may call a server that has no certificates. The zero value is for this machine only.
-type exposure struct {
-	insecure bool
-	hosts    []string
-}
-
-// answersTo takes the Host of an HTTP request. A web page can point a name of its own at this machine, but not an IP address.
-func (e exposure) answersTo(host string) bool {
-	name := hostOf(host)
-	isAllowed := slices.ContainsFunc(e.hosts, func(allowed string) bool { return strings.EqualFold(hostOf(allowed), name) })
-	isOpenAddress := e.insecure && net.ParseIP(name) != nil
-	return isLoopback(host) || isAllowed || isOpenAddress
-}
-
-func hostOf(address string) string { return (&url.URL{Host: address}).Hostname() }
-
 func (u *up) bindAddresses(fs *pflag.FlagSet) {
-	u.listen = map[string]*string{
-		"listen":      fs.String("listen", loopback+":7070", "host:port for publishing and the feed over gRPC"),
-		"http-listen": fs.String("http-listen", loopback+":7071", "host:port for the same over HTTP"),
-	}
+	fs.StringVar(&u.grpc, "listen", loopback+":7070", "host:port for publishing and the feed over gRPC")
+	fs.StringVar(&u.http, "http-listen", loopback+":7071", "host:port for the same over HTTP")
 	fs.StringVar(&u.pg, "pg-listen", loopback+":7072", "host:port for PostgreSQL clients")
 	fs.StringVar(&u.metricsAt, "metrics-listen", "", "host:port for the Prometheus metrics of all parts, at /metrics, and for /healthz and /readyz (default: none)")
 	fs.StringVar(&u.host, "host", loopback, "`address` to listen on with the default ports, such as 0.0.0.0 in a container")
-	fs.BoolVar(&u.exposure.insecure, "insecure", false, "allow addresses beyond loopback: whoever reaches them can publish and read all records, unencrypted")
-	fs.StringSliceVar(&u.exposure.hosts, "allow-host", nil, "a host `name` by which HTTP clients may call; may be repeated")
+	fs.BoolVar(&u.exposure.Insecure, "insecure", false, "allow addresses beyond loopback: whoever reaches them can publish and read all records, unencrypted")
+	fs.StringSliceVar(&u.exposure.Hosts, "allow-host", nil, "a host `name` by which HTTP clients may call; may be repeated")
 }
 
 // endpoint is an address that up listens on.
@@ -49,7 +30,7 @@ type endpoint struct {
 }
 
 func (u *up) endpoints() []endpoint {
-	all := []endpoint{{"listen", u.listen["listen"]}, {"http-listen", u.listen["http-listen"]}, {"pg-listen", &u.pg}}
+	all := []endpoint{{"listen", &u.grpc}, {"http-listen", &u.http}, {"pg-listen", &u.pg}}
 	if u.hasMetrics {
 		all = append(all, endpoint{"metrics-listen", &u.metricsAt})
 	}
@@ -68,12 +49,12 @@ func (u *up) checkAddresses(fs *pflag.FlagSet) error {
 		if !fs.Changed(e.flag) {
 			given, *e.address = "--host "+u.host, net.JoinHostPort(strings.Trim(u.host, "[]"), port)
 		}
-		if !isLoopback(*e.address) && !u.exposure.insecure {
+		if !sidecar.IsLoopback(*e.address) && !u.exposure.Insecure {
 			return fmt.Errorf("%s can be reached from other machines, and up asks nobody for a password: listen on %s, run countinghouse sidecar "+
 				"with certificates, or accept that with --insecure", given, loopback)
 		}
 	}
-	u.exposure.hosts = append(u.exposure.hosts, reachable(*u.listen["http-listen"])) // the printed commands use it
+	u.exposure.Hosts = append(u.exposure.Hosts, reachable(u.http)) // the printed commands use it
 	return nil
 }
 
@@ -107,14 +88,15 @@ func (u *up) claimPort(e endpoint, isChosen bool) error {
 	if err != nil {
 		return err
 	}
+	host, _, _ := net.SplitHostPort(*e.address) // checkAddresses has read it
 	_, port, err := net.SplitHostPort(free[0])
-	*e.address = net.JoinHostPort(hostOf(*e.address), port)
+	*e.address = net.JoinHostPort(host, port)
 	return err
 }
 
 func (u *up) openAddresses() (open []string) {
 	for _, e := range u.endpoints() {
-		if !isLoopback(*e.address) {
+		if !sidecar.IsLoopback(*e.address) {
 			open = append(open, *e.address)
 		}
 	}

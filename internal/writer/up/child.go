@@ -1,4 +1,4 @@
-package sidecar
+package up
 
 import (
 	"context"
@@ -19,6 +19,7 @@ import (
 const (
 	restartPauseMin, restartPauseMax = time.Second, time.Minute
 	listenWait                       = 30 * time.Second
+	stopGrace                        = 5 * time.Second
 )
 
 // child is another program that runs as long as this one.

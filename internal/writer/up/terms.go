@@ -1,10 +1,12 @@
-package sidecar
+package up
 
 import (
 	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 )
 
 // engineTerms is one --engine of up.
@@ -52,15 +54,15 @@ func indexOfEngine(all []engineTerms, name string) int {
 }
 
 // applyTo adds the engine's own terms to those that the flags give to every engine.
-func (t engineTerms) applyTo(f *flags) {
+func (t engineTerms) applyTo(f *sidecar.WriterFlags) {
 	f.Engine = t.name
-	f.Currency, f.minorUnit = cmp.Or(t.currency, f.Currency), cmp.Or(t.minorUnit, f.minorUnit)
-	f.instruments = slices.Concat(f.instruments, t.instruments)
+	f.Currency, f.MinorUnitText = cmp.Or(t.currency, f.Currency), cmp.Or(t.minorUnit, f.MinorUnitText)
+	f.Listings = slices.Concat(f.Listings, t.instruments)
 }
 
 // engineIn returns the engine of a directory, with the terms that its cluster has.
 func (u *up) engineIn(dir, name string) *localEngine {
-	e := &localEngine{flags: flags{listen: u.listen, log: u.log, exposure: u.exposure}, stderr: u.stderr, keepHot: u.keepHot, hasMetrics: u.hasMetrics}
+	e := &localEngine{log: u.log, stderr: u.stderr, keepHot: u.keepHot, hasMetrics: u.hasMetrics}
 	e.Dir, e.Engine, e.Log = dir, name, u.Log
 	if name != "" {
 		e.label, e.Log = name+": ", u.Log.With("engine", name)
@@ -72,12 +74,21 @@ func (u *up) engineIn(dir, name string) *localEngine {
 func (u *up) configuredEngine(dir, name string) (*localEngine, error) {
 	e, i := u.engineIn(dir, name), indexOfEngine(u.given, name)
 	if i >= 0 || len(u.given) == 0 {
-		e.Currency, e.minorUnit, e.instruments = u.Currency, u.minorUnit, u.instruments
+		e.Currency, e.MinorUnitText, e.Listings = u.Currency, u.MinorUnitText, u.Listings
 	}
 	if i >= 0 {
-		u.given[i].applyTo(&e.flags)
+		u.given[i].applyTo(&e.WriterFlags)
 	}
-	if err := e.complete(); err != nil {
+	if dir == u.Dir {
+		e.FormerEngine = u.FormerEngine
+	}
+	if dir == u.Dir && i < 0 { // its name may be only that of its entry
+		e.Engine = ""
+	}
+	if dir == u.Dir && u.isRootImplied {
+		e.label = ""
+	}
+	if err := e.ParseTerms(!mayHaveRecords(dir)); err != nil {
 		return nil, usage(err)
 	}
 	return e, nil

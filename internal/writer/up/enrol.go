@@ -1,6 +1,7 @@
-package sidecar
+package up
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,23 +17,6 @@ import (
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
-
-// open restores the store if only the lake is there, and opens the writer.
-func (e *localEngine) open(ctx context.Context, p *output.Printer) (*writer.Writer, error) {
-	if err := e.restore(ctx, p); err != nil {
-		return nil, err
-	}
-	return e.openWriter(ctx)
-}
-
-// prepare makes or checks the engine's cluster, stores its terms, and returns its name.
-func (e *localEngine) prepare(ctx context.Context, p *output.Printer) (string, error) {
-	w, err := e.open(ctx, p)
-	if err != nil {
-		return "", err
-	}
-	return w.Engine(), w.Close()
-}
 
 // nameWait is how long a node may take to start and tell its engine's name.
 const nameWait = 30 * time.Second
@@ -74,13 +58,21 @@ func (u *up) rootEngineName(ctx context.Context, p *output.Printer) (string, err
 	}
 	name = u.given[0].name
 	if len(u.given) > 1 || mayHaveRecords(filepath.Join(u.Dir, name)) {
-		return "", usage(fmt.Errorf("the engine whose records are in %s has no name. Before you add others, start once with only its name: %s", u.Dir, u.commandFor("NAME")))
+		return "", u.errNameless()
 	}
-	if err := u.prepareEngine(ctx, p, u.Dir, name); err != nil {
+	err = u.prepareEngine(ctx, p, u.Dir, name)
+	if errors.Is(err, outbox.ErrLocked) {
+		return "", fmt.Errorf("%w (%w)", u.errNameless(), err)
+	}
+	if err != nil {
 		return "", err
 	}
 	p.Note("The records in %s are now those of engine %s.", u.Dir, name)
 	return name, nil
+}
+
+func (u *up) errNameless() error {
+	return usage(fmt.Errorf("the engine whose records are in %s has no name. Before you add others, start once with only its name: %s", u.Dir, u.commandFor("NAME")))
 }
 
 func (u *up) prepareEngine(ctx context.Context, p *output.Printer, dir, name string) error {
@@ -103,19 +95,18 @@ func indexOfCluster(all []clusters.Cluster, name string) int {
 }
 
 // enrol adds the engines that the list lacks, and returns their names. Each gets its cluster before its entry, so an
-// entry without records means that they were lost.
-func (u *up) enrol(ctx context.Context, p *output.Printer) (names []string, err error) {
-	var listed []clusters.Cluster
-	if mayExist(u.list()) {
-		if listed, err = clusters.Load(u.list()); err != nil {
-			return nil, usage(err)
-		}
-	}
-	added, err := u.enrolRoot(ctx, p, listed)
+// entry without records means that they were lost. With isRunning, another up has the directory.
+func (u *up) enrol(ctx context.Context, p *output.Printer, isRunning bool) (names []string, err error) {
+	listed, err := u.loadFile()
 	if err != nil {
+		return nil, usage(err)
+	}
+	if err := u.findRootEngine(ctx, p, listed); err != nil {
 		return nil, err
 	}
-	if len(listed)+len(added) == 0 {
+	lacksRoot := isUnlisted(u.Dir, listed)
+	var added []clusters.Cluster
+	if len(listed) == 0 && !lacksRoot {
 		if added, err = u.recoverList(ctx, p); err != nil {
 			return nil, err
 		}
@@ -123,6 +114,15 @@ func (u *up) enrol(ctx context.Context, p *output.Printer) (names []string, err 
 	fresh, err := u.newEngines(listed, added)
 	if err != nil {
 		return nil, usage(err)
+	}
+	if len(listed)+len(added)+len(fresh) == 0 {
+		u.isRootImplied = true
+		return nil, nil
+	}
+	if lacksRoot {
+		if listed, err = u.listRoot(ctx, p, listed, fresh, isRunning); err != nil {
+			return nil, err
+		}
 	}
 	for _, name := range fresh {
 		if err := u.prepareEngine(ctx, p, filepath.Join(u.Dir, name), name); err != nil {
@@ -134,7 +134,7 @@ func (u *up) enrol(ctx context.Context, p *output.Printer) (names []string, err 
 		if err := u.prepareEngine(ctx, p, u.Dir, ""); err != nil {
 			return nil, err
 		}
-		added = append(added, entryIn("", rootCluster))
+		added = append(added, entryIn("", clusters.Main))
 	}
 	for _, c := range added {
 		if err := clusters.Put(u.list(), c); err != nil {
@@ -149,26 +149,64 @@ func (u *up) enrol(ctx context.Context, p *output.Printer) (names []string, err 
 func (u *up) needsRootEngine(listed, added []clusters.Cluster) bool {
 	hasEngine := slices.ContainsFunc(listed, func(c clusters.Cluster) bool { return u.dirOf(c) != "" })
 	gainsEngine := slices.ContainsFunc(added, func(c clusters.Cluster) bool { return !c.HasEnded() })
-	return !hasEngine && !gainsEngine && isUnclaimed(u.Dir, listed) && indexOfCluster(listed, rootCluster) < 0
+	return !hasEngine && !gainsEngine && isUnclaimed(u.Dir, listed) && indexOfCluster(listed, clusters.Main) < 0
 }
 
-// enrolRoot sets rootEngine, and returns the root engine's entry if the list lacks it.
-func (u *up) enrolRoot(ctx context.Context, p *output.Printer, listed []clusters.Cluster) (added []clusters.Cluster, err error) {
+// loadFile returns nothing if there is no file.
+func (u *up) loadFile() ([]clusters.Cluster, error) {
+	if !mayExist(u.list()) {
+		return nil, nil
+	}
+	return clusters.Load(u.list())
+}
+
+// findRootEngine sets rootEngine, at least if --engine may mean it.
+func (u *up) findRootEngine(ctx context.Context, p *output.Printer, listed []clusters.Cluster) (err error) {
 	i := slices.IndexFunc(listed, func(c clusters.Cluster) bool { return u.dirOf(c) == u.Dir })
-	switch {
-	case i >= 0 && listed[i].Name != rootCluster:
+	if i >= 0 && listed[i].Name != clusters.Main {
 		u.rootEngine = listed[i].Name
-		return nil, nil
-	case i >= 0 && len(u.given) > 0 && mayHaveRecords(u.Dir):
+	}
+	hasRecords := isUnlisted(u.Dir, listed) || i >= 0 && mayHaveRecords(u.Dir)
+	switch {
+	case u.FormerEngine != "":
+		return u.renameRootEngine(listed, hasRecords)
+	case !hasRecords, len(u.given) == 0, indexOfEngine(u.given, u.rootEngine) >= 0:
+		return nil
+	case u.rootEngine == "":
 		u.rootEngine, err = u.rootEngineName(ctx, p)
-		return nil, err
-	case !isUnlisted(u.Dir, listed):
-		return nil, nil
+		return err
 	}
-	if u.rootEngine, err = u.rootEngineName(ctx, p); err != nil {
-		return nil, err
+	stored, _ := u.storedName(ctx, p, u.Dir) // if it cannot start, the others can
+	u.rootEngine = cmp.Or(stored, u.rootEngine)
+	return nil
+}
+
+// renameRootEngine checks --former-engine. The writer does the rest.
+func (u *up) renameRootEngine(listed []clusters.Cluster, hasRecords bool) error {
+	if len(u.given) != 1 {
+		return usage(errors.New("--former-engine needs --engine, and only one"))
 	}
-	err = u.prepareEngine(ctx, p, u.Dir, u.rootEngine)
+	hasSubdirectory := func(c clusters.Cluster) bool {
+		return c.Lake == entryIn(filepath.Join(u.Dir, u.FormerEngine), "").Lake || c.Lake == entryIn(filepath.Join(u.Dir, u.given[0].name), "").Lake
+	}
+	if !hasRecords || slices.ContainsFunc(listed, hasSubdirectory) {
+		return usage(fmt.Errorf("--former-engine: only the engine in %s itself can be renamed, and not to the name of a subdirectory. "+
+			"To change what readers call a cluster, change its name in %s", u.Dir, listName))
+	}
+	u.rootEngine = u.given[0].name
+	return nil
+}
+
+// listRoot gives the root engine an entry, and returns the new list.
+func (u *up) listRoot(ctx context.Context, p *output.Printer, listed []clusters.Cluster, fresh []string, isRunning bool) (_ []clusters.Cluster, err error) {
+	if len(u.given) == 0 {
+		if u.rootEngine, err = u.rootEngineName(ctx, p); err != nil {
+			return nil, err
+		}
+	}
+	if !isRunning {
+		err = u.prepareEngine(ctx, p, u.Dir, u.rootEngine)
+	}
 	if errors.Is(err, outbox.ErrLocked) {
 		return nil, fmt.Errorf("%w: it was started for one engine, and must be stopped before it can gain others", err)
 	}
@@ -176,17 +214,26 @@ func (u *up) enrolRoot(ctx context.Context, p *output.Printer, listed []clusters
 		return nil, err
 	}
 	name, err := u.rootClusterName(u.rootEngine, listed)
-	return []clusters.Cluster{entryIn("", name)}, err
+	if err != nil {
+		return nil, err
+	}
+	if slices.Contains(fresh, name) {
+		return nil, usage(fmt.Errorf("--engine %s: readers know the records in %s by that name: choose another", name, u.Dir))
+	}
+	if err := clusters.Put(u.list(), entryIn("", name)); err != nil {
+		return nil, err
+	}
+	return clusters.Load(u.list())
 }
 
 // rootClusterName returns the name under which the root engine joins the list.
 func (u *up) rootClusterName(engine string, listed []clusters.Cluster) (string, error) {
-	for _, name := range []string{engine, rootCluster} {
+	for _, name := range []string{engine, clusters.Main} {
 		if clusters.CheckName(name) == nil && indexOfCluster(listed, name) < 0 {
 			return name, nil
 		}
 	}
-	return "", usage(fmt.Errorf("%s: the records in %s need the name %s: rename the cluster that has it", u.list(), u.Dir, rootCluster))
+	return "", usage(fmt.Errorf("%s: the records in %s need the name %s: rename the cluster that has it", u.list(), u.Dir, clusters.Main))
 }
 
 // recoverList returns entries for the engines of a directory without a list, such as a copy of only their lakes.
@@ -215,13 +262,12 @@ func (u *up) recoverList(ctx context.Context, p *output.Printer) (found []cluste
 // newEngines returns the names of --engine that have no cluster.
 func (u *up) newEngines(listed, added []clusters.Cluster) (names []string, err error) {
 	for _, t := range u.given {
-		i := indexOfCluster(listed, t.name)
+		dir := filepath.Join(u.Dir, t.name)
+		runsThere := func(c clusters.Cluster) bool { return u.dirOf(c) == dir }
 		switch {
-		case t.name == u.rootEngine:
+		case t.name == u.rootEngine, slices.ContainsFunc(listed, runsThere):
 			continue
-		case i >= 0 && u.dirOf(listed[i]) == filepath.Join(u.Dir, t.name):
-			continue
-		case i >= 0, indexOfCluster(added, t.name) >= 0:
+		case indexOfCluster(listed, t.name) >= 0, indexOfCluster(added, t.name) >= 0, !isUnclaimed(dir, listed):
 			return nil, fmt.Errorf("--engine %s: in %s that is a cluster which has ended, or has another writer: choose another name", t.name, u.list())
 		case writer.IsForImports(t.name):
 			return nil, fmt.Errorf("--engine %s: that name is for imported trades: choose another", t.name)
@@ -240,78 +286,17 @@ func (u *up) newEngines(listed, added []clusters.Cluster) (names []string, err e
 // listedEngine returns the engine of an entry that up runs.
 func (u *up) listedEngine(c clusters.Cluster) (*localEngine, error) {
 	dir := filepath.Dir(c.Shards)
-	if !mayHaveRecords(dir) {
-		return nil, fmt.Errorf("%s has neither its store nor its lake: put a copy of the lake at %s, or give its records up by removing it from %s", dir, c.Lake, u.list())
+	mayBeNew := c == u.clusterList().Implied
+	if !mayBeNew && !mayHaveRecords(dir) {
+		return nil, fmt.Errorf("%s has neither its store nor its lake: put a copy of the lake at %s, or give its records up with: %s", dir, c.Lake, u.forgetCommand(c.Name))
 	}
 	return u.configuredEngine(dir, u.engineNameOf(c))
 }
 
 func (u *up) engineNameOf(c clusters.Cluster) string {
-	if filepath.Dir(c.Shards) == u.Dir {
+	dir := filepath.Dir(c.Shards)
+	if dir == u.Dir {
 		return u.rootEngine
 	}
-	return c.Name
-}
-
-// join has the up that runs in the directory start the engines of --engine: the new ones, and those that are down. inUse is
-// the error if there are none.
-func (u *up) join(ctx context.Context, p *output.Printer, inUse error) error {
-	names, err := u.enrol(ctx, p)
-	if err != nil {
-		return err
-	}
-	listed, err := clusters.Load(u.list())
-	if err != nil {
-		return err
-	}
-	for _, c := range listed {
-		isGiven := u.dirOf(c) != "" && indexOfEngine(u.given, u.engineNameOf(c)) >= 0
-		if !isGiven || slices.Contains(names, c.Name) {
-			continue
-		}
-		switch err := u.revive(ctx, p, c); {
-		case errors.Is(err, outbox.ErrLocked):
-			p.Note("Engine %s runs already, and keeps its terms.", c.Name)
-		case err != nil:
-			return ofEngine(c.Name, err)
-		default:
-			names = append(names, c.Name)
-		}
-	}
-	if len(names) == 0 {
-		return inUse
-	}
-	for _, c := range listed {
-		if !slices.Contains(names, c.Name) {
-			continue
-		}
-		if _, err := askName(ctx, u.dirOf(c)); err != nil {
-			return ofEngine(c.Name, err)
-		}
-	}
-	if p.Format == output.JSON {
-		return p.JSON(map[string][]string{"added": names})
-	}
-	for _, name := range names {
-		p.Line("Engine %s is added to the running countinghouse up, on the same ports.", name)
-	}
-	return nil
-}
-
-// revive checks that an engine can start, and writes its entry again. The running up then tries it once more.
-func (u *up) revive(ctx context.Context, p *output.Printer, c clusters.Cluster) error {
-	e, err := u.listedEngine(c)
-	if err != nil {
-		return err
-	}
-	if _, err := e.prepare(ctx, p); err != nil {
-		return err
-	}
-	dir, err := filepath.Rel(u.Dir, e.Dir)
-	if err != nil {
-		return err
-	}
-	relative := entryIn(dir, c.Name)
-	c.Shards, c.Lake = relative.Shards, relative.Lake
-	return clusters.Put(u.list(), c)
+	return filepath.Base(dir)
 }

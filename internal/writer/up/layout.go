@@ -1,7 +1,6 @@
-package sidecar
+package up
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/shell"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
@@ -17,15 +17,17 @@ import (
 )
 
 // The directory of up may hold one engine's files itself: that is the root engine. Each other engine has a subdirectory with its
-// name. The list of clusters names them all, and clusters that up does not run. A root engine alone has no list.
-const (
-	listName = "clusters.yaml"
-	// rootCluster is the root engine's name in the list, unless the engine has one that a cluster can have.
-	rootCluster = "main"
-)
+// name. The list of clusters names them all, and clusters that up does not run. A root engine alone needs no file: it is implied.
+const listName = "clusters.yaml"
 
 // rootEngineDirs cannot be names of engines.
 var rootEngineDirs = []string{"lake", "other-lake", "embedded", "restoring", foreign.OutboxName, foreign.CacheName}
+
+// rootEngineFiles are the root engine's other files, apart from nodeLock.
+var rootEngineFiles = []string{"shards.yaml", statefile.Path(foreign.OutboxName)}
+
+// nodeLock is locked while an embedded node runs.
+const nodeLock = "embedded.lock"
 
 func (u *up) list() string { return filepath.Join(u.Dir, listName) }
 
@@ -33,19 +35,33 @@ func entryIn(dir, name string) clusters.Cluster {
 	return clusters.Cluster{Name: name, Shards: filepath.Join(dir, "shards.yaml"), Lake: foreign.LakeIn(dir)}
 }
 
-// isSameCluster ignores the fields that concern only readers.
-func isSameCluster(a, b clusters.Cluster) bool {
-	return a.Name == b.Name && a.Shards == b.Shards && a.Lake == b.Lake
+func (u *up) clusterList() clusters.List {
+	if !u.isRootImplied {
+		return clusters.List{Path: u.list()}
+	}
+	return clusters.List{Path: u.list(), Implied: entryIn(u.Dir, clusters.Main)}
 }
 
-// dirOf returns the directory of a listed cluster, or "" if the entry is not one that up writes.
+// dirOf returns the directory of a listed cluster, or "" if the entry is not one that up writes. Its name may have changed since.
 func (u *up) dirOf(c clusters.Cluster) string {
-	for _, dir := range []string{u.Dir, filepath.Join(u.Dir, c.Name)} {
-		if isSameCluster(c, entryIn(dir, c.Name)) && !hasOtherCluster(dir) {
-			return dir
-		}
+	if u.isRootImplied && c == u.clusterList().Implied {
+		return u.Dir
 	}
-	return ""
+	dir := filepath.Dir(c.Shards)
+	own := entryIn(dir, c.Name)
+	isInPlace := dir == u.Dir || filepath.Dir(dir) == u.Dir
+	if !isInPlace || c.Shards != own.Shards || c.Lake != own.Lake || hasOtherCluster(dir) {
+		return ""
+	}
+	return dir
+}
+
+// homeOf is dirOf that also finds the directory of an ended engine, or of imported trades.
+func (u *up) homeOf(c clusters.Cluster) string {
+	if c.HasEnded() {
+		c.Shards = entryIn(filepath.Dir(c.Lake), c.Name).Shards
+	}
+	return u.dirOf(c)
 }
 
 // hasOtherCluster reports whether dir has the shard map of anything but an embedded node.
@@ -111,16 +127,4 @@ func (u *up) commandFor(engine string) string {
 	return fmt.Sprintf("countinghouse up --dir %s --engine %s", shell.Quote(u.Dir), engine)
 }
 
-// isAlone reports whether the root engine is all that there is to serve.
-func (u *up) isAlone(ctx context.Context, p *output.Printer) (bool, error) {
-	switch {
-	case mayExist(u.list()), len(u.given) > 1:
-		return false, nil
-	case !mayHaveRecords(u.Dir):
-		return len(u.given)+len(u.unlistedEngines(nil)) == 0, nil
-	case len(u.given) == 0, u.FormerEngine != "":
-		return true, nil
-	}
-	name, err := u.rootEngineName(ctx, p)
-	return name == u.given[0].name, err
-}
+func (u *up) forgetCommand(name string) string { return clusters.ForgetCommand(u.Dir, name) }

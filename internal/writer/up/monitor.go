@@ -1,4 +1,4 @@
-package sidecar
+package up
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 )
 
 // partWait is how long a part may take to answer. Prometheus gives a whole scrape 10 s.
@@ -57,7 +58,7 @@ func askParts[T any](m *monitor, ask func(context.Context, part) T) []T {
 
 func (m *monitor) probes(log *slog.Logger) program.Probes {
 	own := program.Registry()
-	own.MustRegister(prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) { collectWriter(ch, nil, m.isServing.Load()) }))
+	own.MustRegister(prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) { sidecar.CollectWriter(ch, nil, m.isServing.Load()) }))
 	all := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		return prometheus.Gatherers(append(askParts(m, scrapePart), own)).Gather()
 	})

@@ -1,4 +1,4 @@
-package sidecar
+package up
 
 import (
 	"cmp"
@@ -6,14 +6,21 @@ import (
 	"strings"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 )
 
 // firstSteps is what up prints.
 type firstSteps struct {
-	ready
+	GRPC string `json:"grpc"`
+	HTTP string `json:"http,omitempty"`
+	// These four repeat the root engine's entry in Engines.
+	Shards   string  `json:"shards,omitempty"`
+	Engine   string  `json:"engine,omitempty"`
+	Sequence *uint64 `json:"sequence,omitempty,string"`
+	Lake     string  `json:"lake,omitempty"`
+
 	Clusters string        `json:"clusters,omitempty"`
 	Engines  []engineStart `json:"engines,omitempty"`
-	Lake     string        `json:"lake,omitempty"`
 	SQL      string        `json:"sql,omitempty"`
 	Metrics  string        `json:"metrics,omitempty"`
 	Open     []string      `json:"open,omitempty"` // the addresses beyond loopback
@@ -53,14 +60,12 @@ func (s *firstSteps) offerSample(engine string, last uint64) {
 	const trade = `"transactions": [{"sequence": 1, "events": [{"instrument": "DEMO", ` +
 		`"trade": {"tradeId": 1, "price": "100.25", "volume": 3, "takerSide": "SIDE_BUY"}}]}], "durable": true`
 	engine = cmp.Or(engine, "example")
-	s.Commands.Publish = fmt.Sprintf("curl "+post+" --next "+post, s.HTTP, listPath, engine, listing, s.HTTP, publishPath, engine, trade)
+	s.Commands.Publish = fmt.Sprintf("curl "+post+" --next "+post, s.HTTP, sidecar.ListPath, engine, listing, s.HTTP, sidecar.PublishPath, engine, trade)
 }
 
 func (s *firstSteps) setCommands() {
 	c, columns := &s.Commands, "time, instrument, price, volume"
-	if s.Clusters == "" {
-		s.offerSample(s.Engine, *s.Sequence)
-	} else {
+	if s.Clusters != "" {
 		columns = "cluster, " + columns
 	}
 	for _, e := range s.Engines {
@@ -83,13 +88,13 @@ func (s *firstSteps) print(p *output.Printer) error {
 	if p.Format == output.JSON {
 		return p.JSON(s)
 	}
-	if s.Clusters == "" {
+	if s.Clusters == "" && s.Sequence != nil {
 		p.Line("Countinghouse is up until Ctrl-C. It continues after sequence %d, and takes gRPC on %s.", *s.Sequence, s.GRPC)
 	} else {
 		p.Line("Countinghouse is up until Ctrl-C. It serves the clusters of %s, and takes gRPC on %s.", s.Clusters, s.GRPC)
 	}
 	for _, e := range s.Engines {
-		if e.runs() {
+		if e.runs() && s.Clusters != "" {
 			p.Line("Engine %s continues after sequence %d.", e.Cluster, *e.Sequence)
 		}
 	}

@@ -1,4 +1,4 @@
-package sidecar
+package up
 
 import (
 	"os"
@@ -31,18 +31,6 @@ func TestOnlyInsecureOpensUp(t *testing.T) {
 			if got := strings.Join(u.openAddresses(), " "); err == nil && got != want {
 				t.Errorf("%s%s opens %s", args, permission, got)
 			}
-		}
-	}
-}
-
-func TestAnOpenServerRefusesOtherNames(t *testing.T) {
-	open := exposure{insecure: true, hosts: []string{"store"}}
-	for host, want := range map[string]bool{"192.0.2.1:7071": true, "[2001:db8::1]:1": true, "Store:7071": true, "store.example:7071": false, "": false} {
-		if open.answersTo(host) != want {
-			t.Errorf("%q: want %t", host, want)
-		}
-		if new(exposure).answersTo(host) {
-			t.Errorf("a closed server answers to %q", host)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package sidecar
+package up
 
 import (
 	"bytes"
@@ -18,7 +18,9 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/shell"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/writer"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 )
 
 // lastExportWait bounds the export at a stop.
@@ -26,7 +28,8 @@ const lastExportWait = 40 * time.Second
 
 // localEngine is the directory of one engine, with its embedded node and its lake.
 type localEngine struct {
-	flags
+	sidecar.WriterFlags
+	log     program.Log
 	stderr  io.Writer
 	label   string // begins its notes, if there may be other engines
 	exports bool   // the exporter was started
@@ -48,6 +51,23 @@ func realPath(dir string) string {
 		return dir
 	}
 	return resolved
+}
+
+// open restores the store if only the lake is there, and opens the writer.
+func (e *localEngine) open(ctx context.Context, p *output.Printer) (*writer.Writer, error) {
+	if err := e.restore(ctx, p); err != nil {
+		return nil, err
+	}
+	return e.OpenWriter(ctx)
+}
+
+// prepare makes or checks the engine's cluster, stores its terms, and returns its name.
+func (e *localEngine) prepare(ctx context.Context, p *output.Printer) (string, error) {
+	w, err := e.open(ctx, p)
+	if err != nil {
+		return "", err
+	}
+	return w.Engine(), w.Close()
 }
 
 // child returns another of the project's programs, which logs as this one does.

@@ -1,0 +1,190 @@
+package up
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/countinghouse/countinghouse/internal/calls/feed"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/writer"
+	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
+	pb "github.com/countinghouse/countinghouse/sidecarpb"
+)
+
+// venue runs the engines of the list, each on its own. It is a pb.SidecarServer for them all.
+type venue struct {
+	pb.UnimplementedSidecarServer
+	up       *up
+	printer  *output.Printer
+	list     *clusters.Follower[*engineRun]
+	running  sync.WaitGroup
+	failures chan struct{} // has a token once an engine has failed
+}
+
+// listed is an entry with its latest run, or with nil if up does not run that cluster.
+type listed = clusters.Listed[*engineRun]
+
+func engines(all []listed) []listed {
+	return slices.DeleteFunc(slices.Clone(all), func(l listed) bool { return l.Member == nil })
+}
+
+// errAllDown ends an up that has nothing left to serve, so that a supervisor can start it again.
+var errAllDown = errors.New("no engine can run")
+
+// run returns the errors of the engines that were down in the end, or could not complete their lakes.
+func (v *venue) run(ctx context.Context) error {
+	grpcOn, err := program.Listen("listen", v.up.grpc)
+	if err != nil {
+		return err
+	}
+	defer grpcOn.Close()
+	httpOn, err := program.Listen("http-listen", v.up.http)
+	if err != nil {
+		return err
+	}
+	defer httpOn.Close()
+	members := clusters.Members[*engineRun]{Open: v.launch, Close: (*engineRun).close, Serves: v.goesOn}
+	v.list, err = clusters.Follow(v.up.clusterList(), members, slog.New(slog.DiscardHandler)) // the feed logs a faulty list
+	if err != nil {
+		return usage(err)
+	}
+	v.up.monitor.watch(v.parts)
+	err = v.serve(ctx, grpcOn, httpOn)
+	v.list.Close()
+	v.running.Wait()
+	all := v.list.Last()
+	if len(all) == 1 && all[0].Member != nil && all[0].Member.err != nil { // that says it all
+		return ofEngine(v.up.engineNameOf(all[0].Cluster), all[0].Member.err)
+	}
+	for _, l := range engines(all) {
+		err = errors.Join(err, ofEngine(l.Name, l.Member.err))
+	}
+	return err
+}
+
+func (v *venue) serve(ctx context.Context, grpcOn, httpOn net.Listener) error {
+	u := v.up
+	steps := firstSteps{GRPC: grpcOn.Addr().String(), HTTP: httpOn.Addr().String()}
+	if !u.isRootImplied {
+		steps.Clusters = u.list()
+	}
+	server := sidecar.Venue{Engines: v, Exposure: u.exposure, Log: u.Log, HomeDir: u.Dir}
+	home, err := v.start(ctx, &steps)
+	if err != nil {
+		return err
+	}
+	common, err := feed.OpenCommon(u.clusterList(), u.Log)
+	if err != nil {
+		return err
+	}
+	defer common.Close()
+	common.HomeLake = foreign.LakeIn(u.Dir)
+	server.Clusters, server.Home = common, home
+	u.monitor.watch(func() []part { return []part{feedPart(common)} })
+	return server.Serve(ctx, grpcOn, httpOn, func(ctx context.Context) error {
+		g, ctx := errgroup.WithContext(ctx)
+		g.Go(func() error { return u.serveSQL(ctx, v.printer, steps) })
+		g.Go(func() error { return v.awaitAllDown(ctx) })
+		return g.Wait()
+	})
+}
+
+// start waits until each engine runs or has failed, adds that to steps, and returns the root engine's writer or nil. It fails
+// if the flags contradict a cluster, or if no cluster is left to serve. The engines have the reasons.
+func (v *venue) start(ctx context.Context, steps *firstSteps) (home *writer.Writer, err error) {
+	all, down := v.list.Last(), 0
+	var entries []clusters.Cluster
+	for _, l := range all {
+		entries = append(entries, l.Cluster)
+	}
+	v.up.noteUnlisted(v.printer, entries)
+	for _, l := range engines(all) {
+		start := engineStart{Cluster: l.Name, Shards: l.Shards, Lake: l.Lake}
+		switch err := l.Member.await(ctx); {
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case program.ExitCode(err) == program.ExitUsage:
+			return nil, usage(errors.New("the flags do not fit all engines"))
+		case err != nil:
+			down++
+			start.Error = err.Error()
+			steps.Missing = append(steps.Missing, v.explainDown(l.Cluster, err))
+		default:
+			start.Engine, start.Sequence = l.Member.writer.Engine(), new(l.Member.writer.Sequence())
+		}
+		if start.runs() && l.Member.dir == v.up.Dir {
+			home = l.Member.writer
+			steps.Shards, steps.Engine, steps.Sequence, steps.Lake = start.Shards, start.Engine, start.Sequence, start.Lake
+		}
+		steps.Engines = append(steps.Engines, start)
+	}
+	if down == len(all) {
+		return nil, errAllDown
+	}
+	if _, err := program.Beside("exporter"); err != nil {
+		steps.Lake = ""
+		steps.lacks("lake", err)
+		return home, nil
+	}
+	for _, c := range entries {
+		if fault := v.completeEnded(ctx, c); fault != "" {
+			steps.Missing = append(steps.Missing, fault)
+		}
+	}
+	return home, nil
+}
+
+// completeEnded exports the rest of an ended engine that still has its store. It may have been ended after a crash. It returns
+// what is wrong with the lake, or "".
+func (v *venue) completeEnded(ctx context.Context, c clusters.Cluster) string {
+	dir := v.up.homeOf(c)
+	isOfImports := dir != v.up.Dir && writer.IsForImports(filepath.Base(dir))
+	switch {
+	case !c.HasEnded(), dir == "":
+		return ""
+	case !mayHaveRecords(dir) && !lakehead.HasOtherCatalog(c.Lake):
+		return fmt.Sprintf("SQL lacks the cluster %s, whose lake is gone: put a copy at %s, or give its records up with: %s", c.Name, c.Lake, v.up.forgetCommand(c.Name))
+	case isOfImports, foreign.LacksStore(dir):
+		return ""
+	}
+	e := v.up.engineIn(dir, "")
+	_, err := e.prepare(ctx, v.printer)
+	if err == nil {
+		e.label, e.exports = c.Name+": ", true
+		err = e.exportRest(v.printer)
+	}
+	if err != nil {
+		return fmt.Sprintf("Engine %s has ended, and its lake may lack records: %v", c.Name, err)
+	}
+	return ""
+}
+
+func (v *venue) explainDown(c clusters.Cluster, why error) string {
+	command := v.up.commandFor(cmp.Or(v.up.engineNameOf(c), "NAME"))
+	return fmt.Sprintf("Engine %s is down: %v. Once that is mended, start it beside the others with: %s", c.Name, why, command)
+}
+
+// awaitAllDown returns errAllDown once the list has nothing but failed engines, or nil when ctx ends.
+func (v *venue) awaitAllDown(ctx context.Context) error {
+	isServed := func(l listed) bool { return l.Member == nil || !l.Member.hasFailed() }
+	for sleep.Until(ctx, v.failures) {
+		if !slices.ContainsFunc(v.list.Last(), isServed) {
+			return errAllDown
+		}
+	}
+	return nil
+}
