@@ -357,6 +357,7 @@ var allowed = map[string][]string{
 		"lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"lake/cmd/": {
+		"internal/shards/clusters",
 		"lake/internal/custody", "exchange/exchangepb", "lake/readback", "record", "identity", "internal/cli/output", "internal/cli/program", "internal/system/wallclock", "lake/export", "lake/flightserver", "lake/pgserver", "lake/pgserver/access", "lake/query", "lake/query/sqltext",
 		"lake/internal/backup", "lake/internal/venue", "lake/reach", "lake/restcatalog", "lake/restore/command", "lake/tables", "lake/trim", "lake/warehouse", "storagenode/client", "version",
 	},

@@ -300,9 +300,24 @@ func rowText(row []*string) string {
 	return string(text)
 }
 
+// correctQuantities changes what releases up to v0.6 showed for an instrument without a lot: null, where now is the volume.
+func correctQuantities(shown samples.Table) {
+	quantity, volume := slices.Index(shown.Columns, "quantity"), slices.Index(shown.Columns, "volume")
+	if quantity < 0 || volume < 0 {
+		return
+	}
+	for _, row := range shown.Rows {
+		if row[quantity] == nil && row[volume] != nil {
+			row[quantity] = new(*row[volume] + ".000000000000")
+		}
+	}
+	sortRows(shown.Rows)
+}
+
 // compare checks the columns that the release had.
 func (c sqlClient) compare(name string, want samples.Table) {
 	c.t.Helper()
+	correctQuantities(want)
 	got := c.table(`select "` + strings.Join(want.Columns, `", "`) + `" from ` + name)
 	if len(got.Rows) != len(want.Rows) {
 		c.t.Errorf("%s has %d rows, and had %d", name, len(got.Rows), len(want.Rows))
