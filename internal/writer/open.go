@@ -46,6 +46,10 @@ type Options struct {
 	MinorUnit Decimal
 	Pairs     []Pair // begins with the Instruments
 
+	// The defaults, which only a sidecar has, count for a new cluster. One that has records keeps its own.
+	DefaultCurrency  string
+	DefaultMinorUnit Decimal
+
 	BacklogBytes int64
 	JournalKeep  time.Duration
 	JournalBytes int64
@@ -137,7 +141,7 @@ func (w *Writer) openRecorder(ctx context.Context, o *Options) (lakehead.Head, e
 }
 
 func (o *Options) money() (money, error) {
-	return moneyOf(cmp.Or(o.Currency, "USD"), cmp.Or(o.MinorUnit, Decimal{Units: 1, Scale: 2}))
+	return moneyOf(cmp.Or(o.Currency, o.DefaultCurrency, "USD"), cmp.Or(o.MinorUnit, o.DefaultMinorUnit, Decimal{Units: 1, Scale: 2}))
 }
 
 // prepare returns the recorder's configuration, and the lake's head if that is known.

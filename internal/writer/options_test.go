@@ -132,3 +132,16 @@ func TestAFaultyInstrumentHarmsOnlyItself(t *testing.T) {
 	}
 	noError(t, w.Publish(2, everyField("NEW", tick)[0], everyField("LATE", tick)[0]))
 }
+
+func TestADefaultCurrencyCountsOnlyForANewCluster(t *testing.T) {
+	t.Parallel()
+	o := writer.Options{Dir: t.TempDir(), Shards: startNode(t, t.TempDir()).MapPath, BacklogBytes: 35 << 20, DefaultMinorUnit: writer.Decimal{Units: 1}}
+	for _, o.DefaultCurrency = range []string{"JPY", "EUR"} {
+		w, err := writer.Open(t.Context(), o)
+		noError(t, err)
+		noError(t, w.Close())
+	}
+	o.Currency = "EUR"
+	_, err := writer.Open(t.Context(), o)
+	wantError(t, err, ErrConflict, "1 JPY")
+}

@@ -64,6 +64,7 @@ func Command(format *output.Format) *cobra.Command {
 	sizes.BytesVar(&f.JournalBytes, "journal-bytes", exchange.DefaultJournalBytes, "bound of the journal, which grows while a shard is down")
 	fs.DurationVar(&f.JournalKeep, "journal-keep", exchange.DefaultJournalKeep, "how long the journal keeps records that all shards have")
 	fs.StringVar(&f.Exporter, "exporter", "", "host:port of the --checkpoint-listen of this cluster's exporter: the writer does not start if its lake has more than the shards; it also serves trimmed records for a replica (default: none)")
+	f.bindDefaults(fs)
 	f.bindPair(fs)
 	f.site.Bind(fs)
 	f.listen = map[string]*string{
