@@ -12,6 +12,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/flightserver"
+	"github.com/countinghouse/countinghouse/lake/internal/selfcheck"
+	"github.com/countinghouse/countinghouse/lake/internal/space"
 	"github.com/countinghouse/countinghouse/lake/pgserver"
 	"github.com/countinghouse/countinghouse/lake/query"
 	"github.com/countinghouse/countinghouse/lake/restcatalog"
@@ -67,7 +69,7 @@ func collectors(t *testing.T) []prometheus.Collector {
 		t.Fatal(err)
 	}
 	trimmer := trim.New(trim.Config{Lake: lake})
-	return []prometheus.Collector{trimmer.Collector(), engine.Collector(), export.New(export.Config{Lake: lake}).Collector(), sql.Collector(), flight.Collector(), catalog.Collector()}
+	return []prometheus.Collector{selfcheck.New(engine).Collector(), space.Collector(lake.Root()), trimmer.Collector(), engine.Collector(), export.New(export.Config{Lake: lake}).Collector(), sql.Collector(), flight.Collector(), catalog.Collector()}
 }
 
 var fqName = regexp.MustCompile(`fqName: "([^"]+)"`)

@@ -2,6 +2,7 @@ package reach
 
 import (
 	"log/slog"
+	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
@@ -12,7 +13,9 @@ import (
 // Metrics holds a program's metrics and the flag for the address where they are served.
 type Metrics struct {
 	*prometheus.Registry // set by Bind, with the metrics of the process
-	listen               string
+	// Ready, if set, answers /readyz.
+	Ready  http.Handler
+	listen string
 }
 
 // Bind adds the flag to a command.
@@ -30,6 +33,6 @@ func (m *Metrics) Serve(log *slog.Logger) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	h := program.Probes{Metrics: program.Handler(m.Registry)}.Serve(l, log)
+	h := program.Probes{Metrics: program.Handler(m.Registry), Ready: m.Ready}.Serve(l, log)
 	return func() { _ = h.Close() }, nil
 }

@@ -89,7 +89,7 @@ func (f *flags) run(ctx context.Context, log *slog.Logger, p *output.Printer) (e
 	defer server.Clusters.Close()
 	registry.MustRegister(server.Clusters)
 	if l := listeners["metrics-listen"]; l != nil {
-		defer program.Probes{Metrics: program.Handler(registry)}.Serve(l, log).Close()
+		defer program.Probes{Metrics: program.Handler(registry), Ready: ready(registry)}.Serve(l, log).Close()
 	}
 	if err := f.printReady(p, listeners); err != nil {
 		return err

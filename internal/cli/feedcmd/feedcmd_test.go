@@ -96,6 +96,9 @@ func TestTheServerIsReadyAndShowsAnAbsentCluster(t *testing.T) {
 	if code, body := get(t, http.DefaultClient, "http://"+at.Metrics+"/readyz"); code != http.StatusOK {
 		t.Error(code, body)
 	}
+	if code, body := get(t, http.DefaultClient, "http://"+at.Metrics+"/readyz?service=clusters"); code == http.StatusOK || !strings.Contains(body, "read new:") {
+		t.Error(code, body)
+	}
 	_, body := get(t, http.DefaultClient, "http://"+at.Metrics+"/metrics")
 	if !strings.Contains(body, `countinghouse_feed_cluster_up{name="new"} 0`) || strings.Contains(body, `"old"`) {
 		t.Error(body)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -19,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/flightserver"
+	"github.com/countinghouse/countinghouse/lake/internal/selfcheck"
 	"github.com/countinghouse/countinghouse/lake/internal/venue"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/pgserver"
@@ -87,6 +90,14 @@ func TestClustersAtThePromptAndInBothServers(t *testing.T) {
 		check(before+"; "+q, got, err, want)
 	}
 
+	probe := func(query, want string) {
+		t.Helper()
+		answer := httptest.NewRecorder()
+		selfcheck.New(e).ServeHTTP(answer, httptest.NewRequestWithContext(ctx, http.MethodGet, "/readyz"+query, nil))
+		check("the probe "+query, answer.Body, nil, want)
+	}
+
+	probe("?service=clusters", "ALIVE")
 	pg, flight := clients("spot")
 	ask(pg, "", names, "old")
 	must(0, clusters.Put(path, clusters.Cluster{Name: "late", Shards: "missing.yaml"}))
@@ -97,6 +108,8 @@ func TestClustersAtThePromptAndInBothServers(t *testing.T) {
 	_, err := flight.Execute(ctx, names)
 	check("Flight with one cluster's certificate", nil, err, refused)
 
+	probe("", "ALIVE")
+	probe("?service=clusters", absent)
 	pg, flight = clients("view")
 	ask(pg, "", names, absent)
 	ask(pg, "", names+" where cluster = any($1)", "old", []string{"old"})

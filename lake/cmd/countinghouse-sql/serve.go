@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/lake/flightserver"
+	"github.com/countinghouse/countinghouse/lake/internal/selfcheck"
 	"github.com/countinghouse/countinghouse/lake/pgserver"
 	"github.com/countinghouse/countinghouse/lake/pgserver/access"
 	"github.com/countinghouse/countinghouse/lake/query"
@@ -72,7 +73,9 @@ func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards
 		rules.TLS = source
 		s.metrics.MustRegister(source)
 	}
-	s.metrics.MustRegister(e.Collector())
+	checker := selfcheck.New(e)
+	s.metrics.Ready = checker
+	s.metrics.MustRegister(e.Collector(), checker.Collector())
 	failed := make(chan error, 2)
 	begin := func(flag, address string, server server) error {
 		s.metrics.MustRegister(server.Collector())
@@ -117,7 +120,10 @@ func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards
 	defer warming.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	warming.Go(func() { e.WarmUp(ctx) })
+	warming.Go(func() {
+		e.WarmUp(ctx)
+		checker.Run(ctx)
+	})
 	select {
 	case <-ctx.Done():
 		return nil

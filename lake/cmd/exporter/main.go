@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/internal/backup"
+	"github.com/countinghouse/countinghouse/lake/internal/space"
 	"github.com/countinghouse/countinghouse/lake/reach"
 	restorecommand "github.com/countinghouse/countinghouse/lake/restore/command"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -153,6 +154,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 		return err
 	}
 	defer stopCheckpoints()
+	f.metrics.MustRegister(space.Collector(lake.Root()))
 	stop, err := f.metrics.Serve(log) // start last: once the probes answer, the exporter counts as ready
 	if err != nil {
 		return err

@@ -1,0 +1,33 @@
+// Package space reports the free space of a lake on a disk.
+package space
+
+import (
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sys/unix"
+
+	"github.com/countinghouse/countinghouse/lake/metrics"
+)
+
+type collector struct {
+	*metrics.Set
+	root string
+	free prometheus.Gauge
+}
+
+// Collector takes the root of a lake. For a bucket it reports nothing.
+func Collector(root string) prometheus.Collector {
+	m := metrics.New("exporter")
+	return collector{m, root, m.Gauge("disk_free_bytes", "Free bytes of the lake's disk. A lake in a bucket has no series.")}
+}
+
+func (c collector) Collect(ch chan<- prometheus.Metric) {
+	dir := strings.TrimPrefix(c.root, "file://")
+	var disk unix.Statfs_t
+	if strings.Contains(dir, "://") || unix.Statfs(dir, &disk) != nil {
+		return
+	}
+	c.free.Set(float64(disk.Bavail) * float64(disk.Bsize))
+	c.Set.Collect(ch)
+}
