@@ -28,6 +28,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
+	"github.com/countinghouse/countinghouse/controllers/internal/growth"
 	"github.com/countinghouse/countinghouse/controllers/internal/stranded"
 	"github.com/countinghouse/countinghouse/controllers/internal/topology"
 	"github.com/countinghouse/countinghouse/controllers/podstate"
@@ -89,6 +90,8 @@ type Reconciler struct {
 	topology topology.Cache
 	// inventories holds an inventory for each shard, by namespaced name.
 	inventories sync.Map
+	// faulty holds the result of FaultyClusters.
+	faulty sync.Map
 	// dialShards, if set, stands in for the function of that name.
 	dialShards func(*storage.Map, *identity.Source, hosts.LookupFunc) (*storage.Client, error)
 
@@ -118,6 +121,12 @@ func (r *Reconciler) SetupWithManager(m ctrl.Manager) error {
 		return err
 	}
 	if err := r.setupViews(m); err != nil {
+		return err
+	}
+	if err := r.setupRosters(m); err != nil {
+		return err
+	}
+	if err := (&growth.Reconciler{Client: r.Client, Events: r.Events}).SetupWithManager(m); err != nil {
 		return err
 	}
 	return ctrl.NewControllerManagedBy(m).

@@ -19,11 +19,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/source"
+	"sigs.k8s.io/yaml"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/retry"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 )
 
 // A view is an SQL server and a feed that read several clusters. Their Services ask the operator for two things:
@@ -31,11 +33,12 @@ import (
 //   - Certificates, as if the view were a cluster without shards. Its own authority keeps the readers of one
 //     cluster out of the others.
 //   - One secret with each cluster's shard map and reader's certificate. A running pod cannot mount another volume,
-//     but it sees new keys in a secret.
+//     but it sees new keys in a secret. The secret also has the list of clusters as the roster completes it. The pods
+//     mount it over the chart's list.
 const (
 	// labelView is the view's name, on its Services and pods.
 	labelView = "countinghouse.io/view"
-	// annotationClusters on those Services lists the view's live clusters, separated by commas.
+	// annotationClusters on those Services lists the view's live clusters. No watch reports the ConfigMap, but one reports this.
 	annotationClusters = "countinghouse.io/clusters"
 
 	// viewRecheck is how often a view is reconciled without an event. No watch reports a provided certificate.
@@ -123,19 +126,49 @@ func (p *pass) keepView(ctx context.Context) error {
 	return errors.Join(p.certificates(ctx), p.gatherClusters(ctx))
 }
 
-// gatherClusters writes the secret with the files of the view's clusters.
-func (p *pass) gatherClusters(ctx context.Context) error {
-	want := resource.CertificateObject(p.shard, p.shard.Name+"-clusters")
-	want.Type, want.Data = corev1.SecretTypeOpaque, make(map[string][]byte)
-	for _, cluster := range strings.FieldsFunc(p.view.Annotations[annotationClusters], func(r rune) bool { return r == ',' }) {
-		files, err := p.filesOf(ctx, cluster)
+// viewFiles returns the list of the view's clusters and their files, by name.
+func (p *pass) viewFiles(ctx context.Context) (map[string][]byte, error) {
+	survey, err := p.r.surveyClusters(ctx, p.shard.Namespace)
+	if err != nil {
+		return nil, err
+	}
+	if !survey.now.Views[p.shard.Name].Runs {
+		return nil, fmt.Errorf("ConfigMap %s is missing, or lists no cluster: apply the release again", p.shard.Name)
+	}
+	all := make(map[string][]byte)
+	list := survey.roster.List(p.shard.Name, survey.now)
+	var begun []clusters.Cluster
+	for _, entry := range list {
+		var files map[string][]byte
+		if !entry.HasEnded() {
+			files, err = p.filesOf(ctx, entry.Name)
+		}
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for name, content := range files {
-			want.Data[cluster+"."+name] = content
+			all[entry.Name+"."+name] = content
+		}
+		// No writer can start without a shard map. Readers would fail on such a cluster, so they do not learn of it yet.
+		if entry.HasEnded() || files != nil || survey.roster[entry.Name].HadRecords {
+			begun = append(begun, entry)
 		}
 	}
+	if len(begun) > 0 { // readers refuse an empty list
+		list = begun
+	}
+	all[keyClusters], err = yaml.Marshal(clustersFile{list})
+	return all, err
+}
+
+// gatherClusters writes the secret with the files of the view's clusters.
+func (p *pass) gatherClusters(ctx context.Context) error {
+	files, err := p.viewFiles(ctx)
+	if err != nil {
+		return err
+	}
+	want := resource.CertificateObject(p.shard, p.shard.Name+"-clusters")
+	want.Type, want.Data = corev1.SecretTypeOpaque, files
 	have, err := p.secret(ctx, want.Name)
 	switch {
 	case err != nil:

@@ -2,6 +2,8 @@ package controllers
 
 import (
 	"bytes"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +18,7 @@ import (
 	built "github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/revocation"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -32,7 +35,9 @@ func newViewRig(t *testing.T) *viewRig {
 		Namespace: "trading", Name: "x-feed", Labels: map[string]string{labelView: "x-view"},
 		Annotations: map[string]string{annotationClusters: "futures,spot", annotationCertificate: "x-view-reader-tls"},
 	}}
-	c := fake.NewClientBuilder().WithScheme(newScheme(t)).WithObjects(&corev1.Service{ObjectMeta: v.meta}, &corev1.Pod{ObjectMeta: v.meta}).Build()
+	values := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "trading", Name: "x-view"}}
+	values.Data = map[string]string{keyClusters: "clusters: [{name: futures, shards: f}, {name: spot, shards: s}]"}
+	c := fake.NewClientBuilder().WithScheme(newScheme(t)).WithObjects(values, &corev1.Service{ObjectMeta: v.meta}, &corev1.Pod{ObjectMeta: v.meta}).Build()
 	v.Reconciler = &Reconciler{Client: c, Uncached: c, Now: func() time.Time { return v.clock }}
 	return v
 }
@@ -61,7 +66,7 @@ func TestAViewGetsTheFilesOfItsClusters(t *testing.T) {
 	for _, step := range []struct {
 		cluster string
 		files   int
-	}{{"spot", 2}, {"unlisted", 2}, {"futures", 4}} {
+	}{{"spot", 3}, {"unlisted", 3}, {"futures", 5}} {
 		v.must(v.Create(t.Context(), built.ShardMapObject("trading", step.cluster, large)))
 		v.must(v.Create(t.Context(), &corev1.Secret{
 			ObjectMeta: metav1.ObjectMeta{Namespace: "trading", Name: step.cluster + "-reader-tls"},
@@ -72,6 +77,9 @@ func TestAViewGetsTheFilesOfItsClusters(t *testing.T) {
 		v.must(v.Get(t.Context(), client.ObjectKeyFromObject(pod), pod))
 		if len(got.Data) != step.files || pod.Annotations[built.AnnotationShardMap] != got.ResourceVersion {
 			t.Fatalf("with %s: %d files in version %s, and the pod has %v", step.cluster, len(got.Data), got.ResourceVersion, pod.Annotations)
+		}
+		if list := string(got.Data[keyClusters]); strings.Contains(list, "futures") != (step.cluster == "futures") {
+			t.Errorf("only a cluster that has begun may be listed, but with %s there are %s", step.cluster, list)
 		}
 	}
 	files := v.secret("x-view-clusters").Data
@@ -117,5 +125,58 @@ func TestAViewSharesNoAuthorityWithACluster(t *testing.T) {
 	err := v.turn()
 	if err == nil || v.secret("x-view-clusters").Name != "" {
 		t.Errorf("the view can start: %v", err)
+	}
+}
+
+func TestAViewKeepsAClusterThatLeavesItsValues(t *testing.T) {
+	v := newViewRig(t)
+	named := func(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: "trading", Name: name} }
+	writer, exporter := &corev1.Service{ObjectMeta: named("x-007-writer")}, &corev1.Service{ObjectMeta: named("x-007-history-checkpoints")}
+	writer.Labels = map[string]string{built.LabelName: "countinghouse", built.LabelComponent: "writer", built.LabelCluster: "007"}
+	exporter.Labels = map[string]string{built.LabelComponent: "history"}
+	exporter.Annotations = map[string]string{annotationCertificate: "007-exporter-tls"}
+	shard := &v1.InstrumentShard{ObjectMeta: named("trades"), Spec: v1.InstrumentShardSpec{Cluster: "007"}}
+	shard.Status.Bootstrapped, shard.Status.HoldsRecords = true, true
+	const old = "clusters:\n- {name: old, lake: /old, end: '12-1@2026-01-02T15:04:05Z'}\n"
+	values := &corev1.ConfigMap{ObjectMeta: named("x-view"), Data: map[string]string{keyClusters: old + "- {name: '007', shards: 007.shards.yaml}"}}
+	for _, o := range []client.Object{writer, exporter, shard, built.ShardMapObject("trading", "007", "map")} {
+		v.must(v.Create(t.Context(), o))
+	}
+	v.must(v.Update(t.Context(), values))
+	expect := func(listed int, warning string) {
+		t.Helper()
+		_, err := rosterReconciler(v.viewReconciler).Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKey{Namespace: "trading"}})
+		v.must(err)
+		v.must(v.turn())
+		files, path := v.secret("x-view-clusters").Data, filepath.Join(t.TempDir(), keyClusters)
+		v.must(os.WriteFile(path, files[keyClusters], 0o600))
+		list, err := clusters.Load(path)
+		v.must(err)
+		if len(list) != listed || len(files) != listed || list[0].End.GlobalSeq != 12 {
+			t.Errorf("%d files, and the list %v", len(files), list)
+		}
+		survey, err := v.surveyClusters(t.Context(), "trading")
+		v.must(err)
+		isFaulty := len(v.FaultyClusters()) > 0
+		if got := survey.before.Warning("007"); isFaulty != (warning != "") || !strings.Contains(got, warning) {
+			t.Errorf("%v: %s", v.FaultyClusters(), got)
+		}
+	}
+	expect(2, "")
+	values.Data[keyClusters] = old
+	v.must(v.Update(t.Context(), values))
+	v.must(v.Delete(t.Context(), writer))
+	v.must(v.Delete(t.Context(), exporter))
+	expect(2, "still read it, and has lost its writer or exchange, and has lost its exporter")
+	values.Data[keyForget] = "other,007"
+	v.must(v.Update(t.Context(), values))
+	expect(1, "")
+
+	values.Data[keyClusters] = old + "- {name: '007', shards: 007.shards.yaml}"
+	v.must(v.Update(t.Context(), values))
+	v.must(v.Delete(t.Context(), built.ShardMapObject("trading", "007", "")))
+	v.must(v.turn())
+	if list := string(v.secret("x-view-clusters").Data[keyClusters]); !strings.Contains(list, "007") {
+		t.Errorf("a cluster with records is left out because its shard map is gone: %s", list)
 	}
 }

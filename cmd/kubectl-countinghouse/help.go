@@ -7,7 +7,7 @@ var helpLayout = help.Layout{
 		{Title: "Start here", Names: []string{"status", "verify", "plan"}},
 		{Title: "Change shards", Names: []string{"move", "drain", "rebalance", "transfer-leader", "restart", "hibernate"}},
 		{Title: "Run a market on our exchange", Names: []string{"page", "account", "order", "halt", "settle", "close-outs", "bust"}},
-		{Title: "Repair", Names: []string{"report", "fence", "recover", "site", "revoke"}},
+		{Title: "Repair", Names: []string{"report", "fence", "recover", "site", "revoke", "forget"}},
 	},
 	Examples: map[string]string{
 		"status": "--namespace trading",

@@ -18,7 +18,7 @@ func TestStatusReportsAForeignShard(t *testing.T) {
 		{Shard: "futures", Cluster: "one", Healthy: true, History: theirs},
 		{Shard: "accounts", Cluster: "one", Healthy: true, History: ours, Instruments: []string{record.AccountStream}},
 		{Shard: "apart", Cluster: "two", Healthy: true, History: theirs},
-	}, nil, nil)
+	}, nil, nil, nil)
 	futures, _, _ := strings.Cut(out.String(), "accounts:")
 	if !strings.Contains(fmt.Sprint(err), "1 of 3") || !strings.Contains(futures, ours.ID()) || !strings.Contains(futures, theirs.ID()) {
 		t.Errorf("%v\n%s", err, &out)

@@ -51,7 +51,7 @@ func newRoot(connect func(*settings) (*session, error)) *cobra.Command {
 	clientcmd.BindOverrideFlags(&s.overrides, fs, clientcmd.RecommendedConfigOverrideFlags(""))
 	root.AddCommand(newStatus(s), newPlan(s), newTransfer(s), newVerify(s), newRecover(s), newRestart(s), newHibernate(s), newFence(s), newReport(s))
 	root.AddCommand(append(newDesk(s), newPage(s))...)
-	root.AddCommand(newMove(s), newDrain(s), newRebalance(s), newRevoke(s))
+	root.AddCommand(newMove(s), newDrain(s), newRebalance(s), newRevoke(s), newForget(s))
 	helpLayout.Apply(root)
 	return root
 }

@@ -37,7 +37,7 @@ func (s *session) probe(ctx context.Context, kind serverKind, pod *corev1.Pod) s
 		return r
 	}
 	port := int(ports[i].ContainerPort)
-	if _, err := s.get(ctx, pod.Name, port, "/readyz"); err != nil {
+	if _, err := s.get(ctx, pod.Name, port, kind.ready); err != nil {
 		r.Problem = err.Error()
 		return r
 	}

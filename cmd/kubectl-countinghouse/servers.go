@@ -21,15 +21,16 @@ type serverKind struct {
 	component string // label of its pod
 	container string
 	port      string // name of the port with its probes and metrics
+	ready     string // path of the probe
 	// state, if set, judges the metrics of a server that is ready.
 	state func(gauges map[string]float64) (role, problem string)
 }
 
 var serverKinds = []serverKind{
-	{resource.ComponentWriter, resource.ComponentWriter, "metrics", writerState},
-	{"history", "exporter", "metrics", exporterState},
-	{"history", "sql", "sql-metrics", nil},
-	{"feed", "feed", "metrics", feedState},
+	{resource.ComponentWriter, resource.ComponentWriter, "metrics", "/readyz", writerState},
+	{"history", "exporter", "metrics", "/readyz", exporterState},
+	{"history", "sql", "sql-metrics", "/readyz?service=clusters", nil},
+	{"feed", "feed", "metrics", "/readyz", feedState},
 }
 
 // The roles of a writer.

@@ -82,6 +82,16 @@ func TestStatusCoversTheServers(t *testing.T) {
 			w.answers(serverPod("f", "feed"), http.StatusOK, `countinghouse_feed_cluster_up{name="futures"} 1
 countinghouse_feed_cluster_up{name="spot"} 0`)
 		}},
+		{"sql h is not ready: queries fail", false, func(w *world) {
+			server := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+				if r.URL.Query().Get("service") == "clusters" {
+					http.Error(out, "queries fail", http.StatusServiceUnavailable)
+				}
+			}))
+			w.t.Cleanup(server.Close)
+			w.addrs["h"] = server.Listener.Addr().String()
+			w.create(serverPod("h", "history"))
+		}},
 		{"exporter h does not answer", false, func(w *world) { w.create(serverPod("h", "history")) }},
 		{"sql h does not run: CrashLoopBackOff error: sql h needs attention", false, func(w *world) {
 			pod := serverPod("h", "history")

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,14 +10,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	kube "sigs.k8s.io/controller-runtime/pkg/client"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
-	"github.com/countinghouse/countinghouse/controllers/decide"
-	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
@@ -35,7 +30,8 @@ func newStatus(s *settings) *cobra.Command {
 			"and why. Conditions come from the operator, all else from pods and members. Without a shard's name it also\n" +
 			"shows which exchange takes requests, how far the standby lags, and whether writers, exporters, SQL servers and feeds work.\n\n" +
 			"Exits with 1 if a shard is not available or degraded, a member that runs does not answer, or no operator works.\n" +
-			"It also does if the backup is stuck, or one node or zone holds a quorum although the cluster has more of them.\n" +
+			"It also does if the backup is stuck, or one node or zone holds a quorum although the cluster has more of them,\n" +
+			"or a cluster with records has lost its writer, its exporter or its place in a view.\n" +
 			"Without a shard's name, so does any of those servers that is missing or does not work, a standby too.",
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -68,29 +64,13 @@ func newStatus(s *settings) *cobra.Command {
 					return err
 				}
 			}
-			err = printReports(s.printer(cmd), sess.namespace, reports, exchanges, servers)
-			if len(args) == 0 {
-				err = errors.Join(err, sess.missingShards(cmd.Context(), found))
+			problems, err := sess.problems(cmd.Context(), found, len(args) > 0)
+			if err != nil {
+				return err
 			}
-			return err
+			return printReports(s.printer(cmd), sess.namespace, reports, exchanges, servers, problems)
 		},
 	}
-}
-
-// missingShards returns an error for each shard that was deleted with its records. It passes over shard maps that the user
-// may not read.
-func (s *session) missingShards(ctx context.Context, shards []v1.InstrumentShard) (err error) {
-	seen := make(map[string]bool)
-	for i := range shards {
-		name, published := resource.ShardMap(shards[i].Spec.Cluster), new(corev1.ConfigMap)
-		if !seen[name] && s.kube.Get(ctx, kube.ObjectKey{Namespace: s.namespace, Name: name}, published) == nil {
-			for _, missing := range decide.MissingShards(published, shards) {
-				err = errors.Join(err, errors.New(decide.MissingWarning(missing)))
-			}
-		}
-		seen[name] = true
-	}
-	return err
 }
 
 func first(args []string) string {
@@ -304,7 +284,7 @@ func noteForeign(reports []report) {
 	}
 }
 
-func printReports(p *output.Printer, namespace string, reports []report, exchanges []exchangeReport, servers []serverReport) error {
+func printReports(p *output.Printer, namespace string, reports []report, exchanges []exchangeReport, servers []serverReport, problems []string) error {
 	noteForeign(reports)
 	bad := 0
 	for i, r := range reports {
@@ -326,12 +306,16 @@ func printReports(p *output.Printer, namespace string, reports []report, exchang
 		p.Line("")
 		printServers(p, servers)
 	}
-	faults := serverFaults(exchanges, servers)
+	faults := append(serverFaults(exchanges, servers), problems...)
 	if bad > 0 {
 		faults = slices.Insert(faults, 0, fmt.Sprintf("%d of %d shards need attention", bad, len(reports)))
 	}
 	if p.Format == output.JSON {
-		if err := p.JSON(map[string]any{"namespace": namespace, "healthy": len(faults) == 0, "shards": reports, "exchanges": exchanges, "servers": servers}); err != nil {
+		all := map[string]any{"namespace": namespace, "healthy": len(faults) == 0, "shards": reports, "exchanges": exchanges, "servers": servers}
+		if len(problems) > 0 {
+			all["problems"] = problems
+		}
+		if err := p.JSON(all); err != nil {
 			return err
 		}
 	} else if len(reports) == 0 {

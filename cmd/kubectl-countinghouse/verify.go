@@ -84,7 +84,11 @@ func (s *session) verifyAll(ctx context.Context, p *output.Printer) error {
 		return program.Exit(program.ExitUsage, fmt.Errorf("no shards in namespace %s: give --namespace", s.namespace))
 	}
 	var reports []map[string]any
-	failed, code := s.missingShards(ctx, shards), program.ExitUnavailable
+	var failed error
+	for _, warning := range s.missingShards(ctx, shards) {
+		failed = errors.Join(failed, errors.New(warning))
+	}
+	code := program.ExitUnavailable
 	for i := range shards {
 		shard := &shards[i]
 		if p.Format == output.Human {

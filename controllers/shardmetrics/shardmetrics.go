@@ -17,6 +17,8 @@ var (
 	condition = prometheus.NewDesc("countinghouse_shard_condition",
 		"1 while the condition of the InstrumentShard is true, else 0. A shard with an outdated status has only the condition Outdated.",
 		[]string{"operator", "namespace", "countinghouse_io_cluster", "shard", "condition"}, nil)
+	leftBehind = prometheus.NewDesc("countinghouse_operator_cluster_left_behind", "1 for a cluster with records that has lost its writer, its exporter or its place in a view.",
+		[]string{"operator", "namespace", "countinghouse_io_cluster"}, nil)
 	working = prometheus.NewDesc("countinghouse_operator_working", "1 on the operator that holds the lease.", []string{"operator"}, nil)
 )
 
@@ -32,6 +34,8 @@ type Collector struct {
 	Works  <-chan struct{} // closed once this operator is elected; nil if it always is
 	// Operator is the lease, which tells the operators of several releases apart.
 	Operator string
+	// FaultyClusters, if set, is controllers.Reconciler.FaultyClusters.
+	FaultyClusters func() map[string][]string
 }
 
 // Describe implements prometheus.Collector.
@@ -40,6 +44,7 @@ func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- working
 	ch <- unreachable
 	ch <- sharesNode
+	ch <- leftBehind
 }
 
 // Collect implements prometheus.Collector.
@@ -60,6 +65,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	ch <- prometheus.MustNewConstMetric(working, prometheus.GaugeValue, 1, c.Operator)
 	c.collectExchanges(ctx, ch)
+	c.collectClusters(ch)
 	for i := range shards.Items {
 		s := &shards.Items[i]
 		report := func(kind string, is bool) {
@@ -77,6 +83,17 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		if c := meta.FindStatusCondition(s.Status.Conditions, v1.ConditionConcentrated); c != nil {
 			report("QuorumOnOneNode", c.Reason == v1.ReasonOneNode || c.Reason == v1.ReasonTooFewNodes)
 			report("QuorumInOneZone", c.Reason == v1.ReasonOneZone || c.Reason == v1.ReasonTooFewZones)
+		}
+	}
+}
+
+func (c *Collector) collectClusters(ch chan<- prometheus.Metric) {
+	if c.FaultyClusters == nil {
+		return
+	}
+	for namespace, names := range c.FaultyClusters() {
+		for _, name := range names {
+			ch <- gauge(leftBehind, true, c.Operator, namespace, name)
 		}
 	}
 }

@@ -269,7 +269,7 @@ var allowed = map[string][]string{
 
 	"api/v1":                   {},
 	"config/crd":               {},
-	"controllers":              {"controllers/internal/stranded", "controllers/internal/topology", "internal/shards/placement", "internal/calls/revocation", "controllers/internal/note", "internal/shards/move", "record", "internal/calls/connlimit", "storagenode/hosts", "api/v1", "controllers/certificates", "controllers/decide", "controllers/podstate", "controllers/reclaim", "controllers/resource", "controllers/retry", "identity", "storagenode/client", "storagenode/storagepb"},
+	"controllers":              {"controllers/internal/growth", "internal/shards/clusters", "internal/shards/roster", "controllers/internal/stranded", "controllers/internal/topology", "internal/shards/placement", "internal/calls/revocation", "controllers/internal/note", "internal/shards/move", "record", "internal/calls/connlimit", "storagenode/hosts", "api/v1", "controllers/certificates", "controllers/decide", "controllers/podstate", "controllers/reclaim", "controllers/resource", "controllers/retry", "identity", "storagenode/client", "storagenode/storagepb"},
 	"controllers/certificates": {"identity"},
 	"controllers/resource":     {"api/v1", "record"},
 	"controllers/decide":       {"internal/shards/move", "internal/shards/placement", "record", "api/v1", "controllers/podstate", "controllers/resource", "storagenode/client", "storagenode/storagepb"},
@@ -282,7 +282,9 @@ var allowed = map[string][]string{
 	"controllers/shardmap":     {"controllers/decide", "controllers/internal/note", "api/v1", "controllers/resource", "controllers/retry", "storagenode/client"},
 	"controllers/shardmetrics": {"api/v1", "controllers/resource"},
 
+	"controllers/internal/growth":   {"controllers/internal/note", "controllers/resource", "controllers/retry"},
 	"controllers/internal/note":     {},
+	"internal/shards/roster":        {"internal/shards/clusters"},
 	"controllers/internal/stranded": {"controllers/resource"},
 	"controllers/internal/topology": {"api/v1", "controllers/resource"},
 	"internal/cli/ownership":        {"api/v1", "controllers/retry"},
@@ -338,6 +340,8 @@ var allowed = map[string][]string{
 	"lake/internal/custody":   {"storagenode/client", "storagenode/storagepb"},
 	"lake/internal/venue":     {"lake/readback", "record", "storagenode/rpcerr", "identity", "internal/shards/clusters", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile"},
 	"lake/internal/secret":    {},
+	"lake/internal/selfcheck": {"lake/metrics", "lake/query"},
+	"lake/internal/space":     {"lake/metrics"},
 	"lake/internal/corrected": {"record"},
 	"lake/internal/oldlake":   {"lake/tables", "lake/warehouse"},
 	"lake/internal/derive":    {"lake/tables", "lake/warehouse", "record"},
@@ -359,7 +363,7 @@ var allowed = map[string][]string{
 	"lake/cmd/": {
 		"internal/shards/clusters",
 		"lake/internal/custody", "exchange/exchangepb", "lake/readback", "record", "identity", "internal/cli/output", "internal/cli/program", "internal/system/wallclock", "lake/export", "lake/flightserver", "lake/pgserver", "lake/pgserver/access", "lake/query", "lake/query/sqltext",
-		"lake/internal/backup", "lake/internal/venue", "lake/reach", "lake/restcatalog", "lake/restore/command", "lake/tables", "lake/trim", "lake/warehouse", "storagenode/client", "version",
+		"lake/internal/selfcheck", "lake/internal/space", "lake/internal/backup", "lake/internal/venue", "lake/reach", "lake/restcatalog", "lake/restore/command", "lake/tables", "lake/trim", "lake/warehouse", "storagenode/client", "version",
 	},
 
 	// Test tools. Only cmd/countinghouse imports them, for commands such as demo, torture and verify, and the lake's
@@ -385,7 +389,7 @@ var allowed = map[string][]string{
 	"cmd/operator":      {"internal/cli/ownership", "internal/cli/program", "api/v1", "config/crd", "controllers", "controllers/departure", "controllers/hold", "controllers/readers", "controllers/reclaim", "controllers/resource", "controllers/shardmap", "controllers/shardmetrics", "version"},
 	"cmd/countinghouse": {"internal/cli/help", "internal/recovery/lakehead", "internal/cli/bookmark", "internal/writer/importer", "internal/shards/clusters", "internal/cli/feedcmd", "internal/recovery/sites/host", "internal/testkit/twosites", "internal/recovery/history", "internal/system/atomicfile", "internal/calls/revocation", "internal/recovery/succession", "internal/writer/sidecar", "internal/writer/up", "internal/shards/placement", "internal/shards/move", "feedpb", "internal/calls/feed", "internal/cli/desk", "internal/shards/mapedit", "internal/calls/connlimit", "cmd/countinghouse/", "internal/cli/output", "internal/cli/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
 	"cmd/kubectl-countinghouse": {
-		"internal/cli/help", "internal/shards/placement", "internal/calls/revocation", "internal/cli/yamlfile", "internal/cli/desk", "internal/calls/connlimit", "internal/system/sleep", "record", "internal/cli/output", "internal/cli/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
+		"internal/shards/roster", "internal/cli/help", "internal/shards/placement", "internal/calls/revocation", "internal/cli/yamlfile", "internal/cli/desk", "internal/calls/connlimit", "internal/system/sleep", "record", "internal/cli/output", "internal/cli/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
 		"identity", "storagenode/client", "storagenode/storagepb", "version",
 	},
 	"cmd/countinghouse/instruments":   {"exchange/order", "exchange/venues", "internal/cli/output", "internal/cli/program"},

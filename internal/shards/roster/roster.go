@@ -1,0 +1,252 @@
+// Package roster is the operator's memory of the clusters in a namespace. A rollback or a reinstall takes an engine out of
+// the values, but not its records. The roster keeps such a cluster in the view, and says what it has lost, until a person
+// says to forget it.
+package roster
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+)
+
+// A roster is stored in this ConfigMap, under this key. No release owns it.
+const (
+	ConfigMap = "countinghouse-roster"
+	Key       = "roster.json"
+)
+
+// Roster has the clusters by name.
+type Roster map[string]Cluster
+
+// Cluster is what the roster remembers of one cluster.
+type Cluster struct {
+	HadRecords  bool `json:"hadRecords,omitempty"`
+	HadWriter   bool `json:"hadWriter,omitempty"`
+	HadExporter bool `json:"hadExporter,omitempty"`
+	// Entries has the cluster's last entry in each view.
+	Entries map[string]clusters.Cluster `json:"entries,omitempty"`
+	// Forgotten means that a person has accepted that no view reads the cluster.
+	Forgotten bool `json:"forgotten,omitempty"`
+	// Faults are what it lacked at the last update. Each continues a sentence that begins with the cluster.
+	Faults []string `json:"faults,omitempty"`
+}
+
+// Namespace is what exists now.
+type Namespace struct {
+	Clusters map[string]Parts
+	Views    map[string]View
+}
+
+// Parts is what exists of one cluster.
+type Parts struct {
+	HasShards    bool
+	IsFormed     bool // a shard can take records
+	HoldsRecords bool
+	IsRestored   bool // a shard gets the records of a lake
+	IsFromChart  bool // a release has made a shard
+	HasWriter    bool // or an exchange
+	HasExporter  bool
+}
+
+// View is what the values say about one view.
+type View struct {
+	Runs   bool
+	Listed []clusters.Cluster
+	Forget []string
+}
+
+func (v View) entry(name string) (clusters.Cluster, bool) {
+	i := slices.IndexFunc(v.Listed, func(e clusters.Cluster) bool { return e.Name == name })
+	if i < 0 || !v.Runs {
+		return clusters.Cluster{}, false
+	}
+	return v.Listed[i], true
+}
+
+func (n Namespace) lists(name string) bool {
+	for _, v := range n.Views {
+		if _, isListed := v.entry(name); isListed {
+			return true
+		}
+	}
+	return false
+}
+
+func (n Namespace) hasView() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(n.Views)), func(v View) bool { return v.Runs })
+}
+
+func (n Namespace) hasShards() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(n.Clusters)), func(p Parts) bool { return p.HasShards })
+}
+
+// Parse reads the text of String. An empty text is an empty roster.
+func Parse(text string) (Roster, error) {
+	r := Roster{}
+	if text == "" {
+		return r, nil
+	}
+	if err := json.Unmarshal([]byte(text), &r); err != nil {
+		return nil, fmt.Errorf("ConfigMap %s cannot be read: correct it, or delete it to forget all clusters that the values lack: %w", ConfigMap, err)
+	}
+	return r, nil
+}
+
+func (r Roster) String() string {
+	text, _ := json.MarshalIndent(r, "", "  ") // no field can fail
+	return string(text)
+}
+
+// Views returns the views that have listed a cluster.
+func (r Roster) Views() (names []string) {
+	for _, c := range r {
+		names = slices.AppendSeq(names, maps.Keys(c.Entries))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Faulty returns the names of the clusters that have faults.
+func (r Roster) Faulty() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(r)), func(name string) bool { return len(r[name].Faults) == 0 })
+}
+
+// Warning says what a faulty cluster lacks, and what to do.
+func (r Roster) Warning(name string) string {
+	return fmt.Sprintf("cluster %s %s: correct the values, or accept that with \"kubectl countinghouse forget %[1]s\"", name, strings.Join(r[name].Faults, ", and "))
+}
+
+// Forget accepts all that a cluster has lost. The next update remembers what it still has.
+func (r Roster) Forget(name string) {
+	r[name] = Cluster{HadRecords: r[name].HadRecords, Forgotten: true}
+}
+
+// Updated returns the roster with what exists now.
+func (r Roster) Updated(now Namespace) Roster {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(r)), maps.Keys(now.Clusters))
+	for _, v := range now.Views {
+		for _, e := range v.Listed {
+			names = append(names, e.Name)
+		}
+	}
+	next := Roster{}
+	for _, name := range names {
+		c := r[name].updated(name, now)
+		hasPast := c.HadWriter || c.HadExporter || c.Forgotten
+		mayLoseParts := hasPast && now.Clusters[name].HasShards
+		if mayLoseParts || len(c.Entries) > 0 {
+			next[name] = c
+		}
+	}
+	if !now.hasShards() && !now.hasView() {
+		return next // all is uninstalled, so no answer can lack records
+	}
+	for _, name := range names {
+		c := next[name]
+		c.Faults = slices.Concat(next.readerFaults(name, now), c.partFaults(name, now))
+		if len(c.Faults) > 0 {
+			next[name] = c
+		}
+	}
+	return next
+}
+
+func (c Cluster) updated(name string, now Namespace) Cluster {
+	parts, before := now.Clusters[name], c.Entries
+	c.Faults, c.Entries = nil, make(map[string]clusters.Cluster)
+	c.HadRecords = c.HadRecords || parts.HoldsRecords || parts.IsRestored
+	c.HadWriter = c.HadWriter || parts.HasWriter
+	c.HadExporter = c.HadExporter || parts.HasExporter
+	c.Forgotten = c.Forgotten && !parts.HasWriter && !now.lists(name)
+	maps.Copy(c.Entries, before)
+	for view, v := range now.Views {
+		last, wasListed := before[view]
+		entry, isListed := v.entry(name)
+		endsTooEarly := entry.HasEnded() && parts.HasWriter && parts.IsFormed
+		isRenamed := slices.ContainsFunc(v.Listed, func(e clusters.Cluster) bool { return e.Lake != "" && e.Lake == last.Lake })
+		switch {
+		case isListed && wasListed && endsTooEarly:
+		case isListed:
+			c.Entries[view] = entry
+		case slices.Contains(v.Forget, name):
+			delete(c.Entries, view)
+			c.HadWriter, c.HadExporter, c.Forgotten = parts.HasWriter, parts.HasExporter, true
+		case isRenamed && last.HasEnded(), !c.mayHaveRecords(last, parts):
+			delete(c.Entries, view)
+		}
+	}
+	return c
+}
+
+// mayHaveRecords counts every ended cluster, because the operator cannot read a lake.
+func (c Cluster) mayHaveRecords(entry clusters.Cluster, parts Parts) bool {
+	hasLakeLeft := c.HadRecords && entry.Lake != ""
+	return entry.HasEnded() || parts.IsFormed || hasLakeLeft
+}
+
+// List returns what a view's readers get: the clusters of its values, and then those that it keeps. The roster must be updated.
+func (r Roster) List(view string, now Namespace) (list []clusters.Cluster) {
+	for _, e := range now.Views[view].Listed {
+		list = append(list, r[e.Name].Entries[view])
+	}
+	for _, name := range slices.Sorted(maps.Keys(r)) {
+		entry, isRemembered := r[name].Entries[view]
+		// An entry that cannot be read would fail every query: a mistyped lake, or shards that were deleted.
+		isReadable := now.Clusters[name].IsFormed
+		if entry.HasEnded() {
+			isReadable = r[name].HadRecords
+		}
+		collides := slices.ContainsFunc(list, func(e clusters.Cluster) bool {
+			sharesLake := e.Lake != "" && e.Lake == entry.Lake
+			return e.Name == name || sharesLake
+		})
+		if isRemembered && isReadable && !collides && len(list) < clusters.Max {
+			list = append(list, entry)
+		}
+	}
+	return list
+}
+
+func (r Roster) readerFaults(name string, now Namespace) (faults []string) {
+	c, parts := r[name], now.Clusters[name]
+	for _, view := range slices.Sorted(maps.Keys(c.Entries)) {
+		v := now.Views[view]
+		entry, isListed := v.entry(name)
+		hasOtherReaders := parts.HasWriter || now.lists(name) // a writer serves its own feed
+		switch {
+		case isListed && entry.HasEnded() && parts.HasWriter:
+			faults = append(faults, "has a writer, although the values of "+view+" say that it has ended")
+		case isListed && !entry.HasEnded() && !parts.HasShards:
+			faults = append(faults, "has no shards that "+view+" could read")
+		case isListed, !v.Runs && hasOtherReaders:
+		case v.Runs && slices.Contains(r.List(view, now), c.Entries[view]):
+			faults = append(faults, "has left the values of "+view+", whose SQL and feed still read it")
+		default:
+			faults = append(faults, "is missing from the SQL and the feed of "+view)
+		}
+	}
+	// It may have left the values before there was a roster.
+	isLeftOver := parts.HoldsRecords && parts.IsFromChart && !parts.HasWriter
+	if isLeftOver && now.hasView() && len(c.Entries) == 0 && !c.Forgotten {
+		faults = append(faults, "has records that no view reads")
+	}
+	return faults
+}
+
+func (c Cluster) partFaults(name string, now Namespace) (faults []string) {
+	parts := now.Clusters[name]
+	if !parts.HoldsRecords {
+		return nil
+	}
+	if c.HadWriter && !parts.HasWriter && !now.lists(name) { // a listed engine is stopped on purpose
+		faults = append(faults, "has lost its writer or exchange")
+	}
+	if c.HadExporter && !parts.HasExporter {
+		faults = append(faults, "has lost its exporter")
+	}
+	return faults
+}

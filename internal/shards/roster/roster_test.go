@@ -1,0 +1,117 @@
+package roster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+)
+
+// namespace has the engine a, the cluster b with some parts, and the view v. The words say what exists, and how v lists b.
+func namespace(words string) Namespace {
+	has := func(word string) bool { return slices.Contains(strings.Fields(words), word) }
+	all := Parts{HasShards: true, IsFormed: true, HoldsRecords: true, IsFromChart: true, HasWriter: true, HasExporter: true}
+	b := Parts{
+		HasShards: has("unformed") || has("formed") || has("records"), IsFormed: has("formed") || has("records"), HoldsRecords: has("records"),
+		IsFromChart: !has("own"), HasWriter: has("writer"), HasExporter: has("exporter"),
+	}
+	v := View{Runs: true, Listed: []clusters.Cluster{{Name: "a", Shards: "a.yaml", Lake: "/a"}}}
+	for word, entry := range map[string]clusters.Cluster{
+		"live": {Name: "b", Shards: "b.yaml", Lake: "/b"}, "ended": {Name: "b", Lake: "/b"}, "renamed": {Name: "c", Lake: "/b"},
+	} {
+		if has(word) {
+			v.Listed = append(v.Listed, entry)
+		}
+	}
+	if has("view.forget") {
+		v.Forget = []string{"b"}
+	}
+	if has("noview") {
+		v = View{Forget: v.Forget}
+	}
+	if has("noshards") {
+		all = Parts{}
+	}
+	return Namespace{Clusters: map[string]Parts{"a": all, "b": b}, Views: map[string]View{"v": v}}
+}
+
+func TestAClusterStaysOrIsNamed(t *testing.T) {
+	const (
+		runs    = "live records writer exporter; "
+		kept    = "has left the values of v, whose SQL and feed still read it"
+		missing = "is missing from the SQL and the feed of v"
+		lost    = ", and has lost its writer or exchange, and has lost its exporter"
+	)
+	for _, c := range []struct{ what, steps, read, faults string }{
+		{"an engine runs", runs + runs, "a b", ""},
+		{"a rollback", runs + "records", "a b", kept + lost},
+		{"a rollback before the operator has seen a record", "live formed writer exporter; formed; records", "a b", kept + lost},
+		{"a reinstall", runs + "noview records writer; noview records; records", "a b", kept + lost},
+		{"it returns", runs + "records; " + runs, "a b", ""},
+		{"a rollback to no view", runs + "noview records", "", missing + lost},
+		{"a lone engine loses the view", runs + "noview records writer exporter", "", ""},
+		{"it never started", "live unformed writer exporter; unformed", "a", ""},
+		{"its shards were never made", "live writer exporter", "a b", "has no shards that v could read"},
+		{"its shards are deleted", runs + "records; nothing", "a", missing},
+		{"all is uninstalled", runs + "noview noshards", "", ""},
+		{"the values forget it", runs + "view.forget records writer exporter; view.forget records; records", "a", ""},
+		{"the last values forget it", runs + "noview view.forget records", "", ""},
+		{"the plugin forgets it", runs + "records; forget; records", "a", ""},
+		{"it is lost again", runs + "records; forget; " + runs + "records", "a b", kept + lost},
+		{"its writers are stopped", runs + "live records exporter", "a b", ""},
+		{"its backup is turned off", runs + "live records writer", "a b", "has lost its exporter"},
+		{"it ends", runs + "ended records exporter; ended", "a b(ended)", ""},
+		{"it ends too early", runs + "ended records writer exporter", "a b", "has a writer, although the values of v say that it has ended"},
+		{"an ended engine is dropped", runs + "ended; nothing", "a b(ended)", kept},
+		{"an unknown lake is dropped", "ended; nothing", "a", missing},
+		{"a lake is renamed", "ended; renamed", "a c(ended)", ""},
+		{"another entry takes its lake", runs + "renamed records writer exporter", "a c(ended)", missing},
+		{"it was dropped before there was a roster", "records", "a", "has records that no view reads"},
+		{"its shards and writer are the user's", "own records", "a", ""},
+	} {
+		r, now := Roster{}, Namespace{}
+		for step := range strings.SplitSeq(strings.TrimSuffix(c.steps, "; "), "; ") {
+			if step == "forget" {
+				r.Forget("b")
+				continue
+			}
+			stored, err := Parse(r.String())
+			if err != nil {
+				t.Fatal(err)
+			}
+			now = namespace(step)
+			r = stored.Updated(now)
+			if again := r.Updated(now); again.String() != r.String() {
+				t.Errorf("%s: a second update makes %s of %s", c.what, again, r)
+			}
+		}
+		var read []string
+		for _, entry := range r.List("v", now) {
+			if entry.HasEnded() {
+				entry.Name += "(ended)"
+			}
+			if now.Views["v"].Runs {
+				read = append(read, entry.Name)
+			}
+		}
+		got, faults := strings.Join(read, " "), strings.Join(r["b"].Faults, ", and ")
+		if got != c.read || faults != c.faults || slices.Contains(r.Faulty(), "a") {
+			t.Errorf("%s: the view reads %q, and the roster is %s", c.what, got, r)
+		}
+	}
+}
+
+func TestAFullViewKeepsNoMore(t *testing.T) {
+	r, now := Roster{}.Updated(namespace("live records")), namespace("records")
+	v := now.Views["v"]
+	for len(v.Listed) < clusters.Max {
+		v.Listed = append(v.Listed, clusters.Cluster{Name: fmt.Sprint("n", len(v.Listed)), Shards: "map"})
+	}
+	now.Views["v"] = v
+	r = r.Updated(now)
+	if n := len(r.List("v", now)); n != clusters.Max || !strings.Contains(r.Warning("b"), "is missing") {
+		t.Errorf("%d clusters, and %s", n, r.Warning("b"))
+	}
+}
