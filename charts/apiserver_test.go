@@ -113,6 +113,10 @@ func TestAPIServerKeepsEnginesApart(t *testing.T) {
 	apply("paper", "engine.name=spot", taken)
 	apply("paper", "engine.enabled=false,exchange.enabled=true,exchange.cluster=spot", taken)
 	apply("paper", "engine.cluster=paper", "")
+	if out := apply("spot", "engine.currency=EUR,engine.standby=true,engine.storage.size=9Gi", "", "--output=json"); !strings.Contains(out, "data-spot-writer-1=9Gi") {
+		t.Error("nobody asks the operator for a larger volume")
+	}
+	apply("spot", "engine.storage.className=other", "--cascade=orphan")
 
 	patch(`{"status": {"replicas": 2, "updatedReplicas": 2, "readyReplicas": 1}}`, "status")
 	apply("spot", "engine.currency=USD", "engine.currency")
@@ -129,34 +133,38 @@ func TestAPIServerKeepsEnginesApart(t *testing.T) {
 	apply("paper", "engine.name=spot", "", dry)
 }
 
-func TestAPIServerDropsNoCluster(t *testing.T) {
-	helm := liveHelm(t)
+func TestAPIServerChangesEngines(t *testing.T) {
+	helm, kube := liveHelm(t), kubernetes.NewForConfigOrDie(apiserver.Config(t))
 	const (
-		lone  = "engine.enabled=true,engine.cluster=lone"
-		bonds = `{"name": "bonds", "shards": [{"name": "a", "spec": {"instruments": ["__ACCOUNT__"]}}]}`
-		ended = `{"name": "bonds", "ended": true}`
+		lone     = "engine.enabled=true,engine.cluster=lone"
+		accounts = `"spec": {"instruments": ["__ACCOUNT__"]}}`
+		ended    = `{"name": "bonds", "ended": true}`
 	)
-	for _, step := range []struct{ values, engines, refusal string }{
-		{lone, "", ""},
-		{"engine.enabled=false", bonds, "cluster lone would vanish"},
-		{"engine.enabled=false", `{"name": "lone", "shards": []}`, "already runs the writer of cluster lone"},
-		{lone, bonds, ""},
-		{lone, "", "cluster bonds would vanish"},
-		{lone, `{"name": "notes", "shards": []}`, "cluster bonds would vanish"},
-		{lone, ended, "venue-bonds-writer writes to it"},
-		{lone, `{"name": "bonds", "shards": [], "enabled": false}`, ""},
-		{lone, ended, ""},
-		{lone + ",history.lake=s3://new", ended, "nothing would fill a new lake"},
-		{lone + ",view.forget={bonds}", "", ""},
-	} {
-		out, err := helm("upgrade", "--install", "venue", chart, "--create-namespace", "--output=json", "--set=operator.enabled=false,"+step.values, "--set-json=engines=["+step.engines+"]")
-		if (err != nil) != (step.refusal != "") || !strings.Contains(out, step.refusal) {
-			t.Fatalf("%+v: %s", step, out)
+	apply := func(values, engines, refusal string) string {
+		t.Helper()
+		out, err := helm("upgrade", "--install", "venue", chart, "--create-namespace", "--output=json", "--set=operator.enabled=false,"+values, "--set-json=engines=["+engines+"]")
+		if (err != nil) != (refusal != "") || !strings.Contains(out, refusal) {
+			t.Fatalf("%s with %s: want the refusal %q: %s", values, engines, refusal, out)
 		}
-		hasEnded := step.engines == ended && err == nil
-		if hasEnded && !strings.Contains(out, "--lake=/lake/clusters/bonds") {
-			t.Error("an ended engine has shards and no exporter")
-		}
+		return out
+	}
+	bonds := func(shards string) string { return `{"name": "bonds", "shards": [` + shards + `]}` }
+	apply(lone, bonds(`{"name": "a", `+accounts), "")
+	apply("engine.enabled=false", `{"name": "lone", "shards": []}`, "already runs the writer of cluster lone")
+
+	const status = "/apis/countinghouse.io/v1/namespaces/" + namespace + "/instrumentshards/bonds-a/status"
+	must(t, kube.RESTClient().Patch("application/merge-patch+json").AbsPath(status).Body([]byte(`{"status":{"instruments":["__ACCOUNT__"]}}`)).Do(t.Context()).Error())
+	apply(lone, bonds(`{"name": "b", `+accounts), "belongs to shard bonds-a, which cannot be renamed")
+	apply(lone, bonds(`{"name": "a", "spec": {}}, {"name": "b", `+accounts), "")
+
+	if !strings.Contains(apply(lone, ended, ""), "--lake=/lake/clusters/bonds") {
+		t.Error("an ended engine has shards and no exporter")
+	}
+	apply(lone+",view.forget={bonds}", "", "")
+	view, err := kube.CoreV1().ConfigMaps(namespace).Get(t.Context(), "venue-view", metav1.GetOptions{})
+	must(t, err)
+	if len(view.Data) != 1 || view.Data["forget"] != "bonds" {
+		t.Errorf("the operator reads %v", view.Data)
 	}
 }
 

@@ -1,6 +1,7 @@
 package charts
 
 import (
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -79,12 +80,13 @@ func TestEnginesSelectOnlyTheirOwnPods(t *testing.T) {
 func TestAnEngineInheritsSettingsButNoIdentity(t *testing.T) {
 	objects := render(t, withEngines)
 	for name, c := range map[string]struct{ has, lacks string }{
-		"StatefulSet x-spot-writer":     {"--engine=spot --partner --backlog-bytes=2GiB --exporter=x-spot-history-checkpoints spot-exchange-tls", "EUR --accept-loss"},
+		"StatefulSet x-spot-writer":     {"--engine=spot --partner --backlog-bytes=2GiB --default-currency=EUR --exporter=x-spot-history-checkpoints spot-exchange-tls", "--currency --accept-loss"},
 		"StatefulSet x-fx-swaps-writer": {"fx-swaps-shards storage-access", "--partner"},
 		"Deployment x-fx-swaps-history": {"--lake=/lake/clusters/fx-swaps --catalog-namespace=fx_swaps x-history-lake podAffinity", "countinghouse-sql"},
 		"Deployment x-sql":              {"x-view-exporter-tls x-history-lake podAffinity storage-access", "--password-file --shards"},
 		"Deployment x-feed":             {"x-view-reader-tls storage-access", "x-history-lake"},
 		"Service x-feed":                {"localhost", ""},
+		"Service x-spot-writer-1":       {"data-x-spot-writer-1=4Gi", ""},
 		"PodMonitor x-spot-writer":      {`"replacement":"spot"`, ""},
 		"PodMonitor x-spot-history":     {`"replacement":"spot"`, "sql-metrics"},
 		"PodMonitor x-feed":             {`"replacement":"x-view"`, ""},
@@ -150,9 +152,10 @@ func TestBadListsOfEnginesAreRefused(t *testing.T) {
 		"engines: [{name: a, shards: [], backlog: 1MiB}]":               "engines[0].backlog",
 		"engines: [{name: a, shards: [], storage: {sise: 1Gi}}]":        "sise",
 		"engines: [{name: a, shards: [{name: s, spec: {cluster: b}}]}]": "belongs to cluster b",
-		"engines: [{name: a, shards: []}, {name: a, shards: []}]":       "engines[1].name",
+		"engines: [{name: a, shards: []}, {name: a, shards: []}]":       "its own name",
 		"view: {clusters: [{name: a, ended: true}]}":                    "needs a lake",
 		a + "engine: {enabled: true, cluster: a}":                       "cluster a twice",
+		a + "engine: {currency: US Dollar}":                             "engine.currency",
 		a + "engine: null":                                              "--reset-then-reuse-values",
 		a + "history: {enabled: true}":                                  "history.enabled",
 		a + "view: {clusters: [{name: b, lake: /lake/clusters/a}]}":     "both have the lake",
@@ -160,5 +163,24 @@ func TestBadListsOfEnginesAreRefused(t *testing.T) {
 		if _, stderr, err := template(t, values); err == nil || !strings.Contains(stderr, want) {
 			t.Errorf("%s: %v: %s", values, err, stderr)
 		}
+	}
+}
+
+func TestHelmTestAsksEveryServer(t *testing.T) {
+	objects := render(t, strings.Replace(withEngines, "tests: {enabled: false}", "", 1))
+	var asked []string
+	for _, arg := range find[corev1.Pod](t, objects, "Pod", "x-test").Spec.Containers[0].Args {
+		address, err := url.Parse(arg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		name, _, _ := strings.Cut(address.Host, ".")
+		find[corev1.Service](t, objects, "Service", name)
+		if address.RawQuery == "service=clusters" {
+			asked = append(asked, name)
+		}
+	}
+	if got := strings.Join(asked, " "); got != "x-history-pods x-sql-pods x-feed-pods" {
+		t.Errorf("it asks %s for their clusters", got)
 	}
 }

@@ -97,25 +97,17 @@ func TestShardsAreInTheClusterOfTheirRelease(t *testing.T) {
 
 func TestBadValuesOfAnEngineAreRefused(t *testing.T) {
 	for value, want := range map[string]string{
-		`instruments: [ABC=0.01, XYZ=0.00]`: "engine.instruments[1]: XYZ=0.00: the tick",
-		`instruments: [A=0.0000000000001]`:  "the tick",
-		`instruments: [A=50000000000]`:      "the tick",
-		`instruments: [A=0.O1]`:             "write NAME=TICK",
-		`instruments: ["A=1,5"]`:            "write NAME=TICK",
-		`instruments: ['A"=1']`:             "stray",
-		`instruments: ["A=1:B:C:0"]`:        "the lot",
-		`instruments: [__A=1]`:              "reserved",
-		`instruments: ["A\u200b=1"]`:        "printable",
-		`instruments: [A=1, A=2]`:           "another tick",
-		`currency: US Dollar`:               "engine.currency",
-		`minorUnit: "0.05"`:                 "engine.minorUnit",
-		`backlog: 1MiB`:                     "engine.backlog",
+		`instruments: ['A"=1']`:              "stray",
+		`currency: US Dollar`:                "engine.currency",
+		`minorUnit: "0.05"`:                  "engine.minorUnit",
+		`backlog: 1MiB`:                      "engine.backlog",
+		`backlog: 1GiB, storage: {size: 1G}`: "fit into engine.storage.size",
 	} {
 		if _, stderr, err := template(t, "engine: {enabled: true, "+value+"}"); err == nil || !strings.Contains(stderr, want) {
 			t.Errorf("%s: %v: %s", value, err, stderr)
 		}
 	}
-	render(t, `engine: {enabled: true, standby: null, backlog: "36700160", minorUnit: "0.010", instruments:
+	render(t, `engine: {enabled: true, standby: null, backlog: "36700160", storage: {size: 35Mi}, minorUnit: "0.010", instruments:
   [A=1, A=1.0, "B=100,C=0.010000000000000000", '"D,""E=5"', EUR=X=0.000000000001, "ETH/BTC=0.1:ETH:BTC:0.001", "株=1::JPY"]}`)
 }
 

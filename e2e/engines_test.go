@@ -15,6 +15,7 @@ import (
 )
 
 // addEngine runs two engines in one release, and adds a third while they publish. All three use the same trade ids.
+// A rollback then drops the third, whose trades must stay in the view.
 func (s *suite) addEngine(t *testing.T) {
 	const view = "venue-view"
 	s.installEngines(t, "spot", "futures")
@@ -47,6 +48,15 @@ func (s *suite) addEngine(t *testing.T) {
 		durable[engine.Name], total = n, total+n
 		conditions = append(conditions, fmt.Sprintf("(cluster = '%s' and trade_id <= %d)", engine.Name, n))
 	}
+	s.helm(t, "test", "venue", "--namespace="+engineNamespace)
+	s.helm(t, "rollback", "venue", "1", "--namespace="+engineNamespace)
+	await(t, readyWait, "status names the dropped engine", func(context.Context) error {
+		out, err := s.plugin(t, "status", "options-trades", "--namespace="+engineNamespace)
+		if !strings.Contains(fmt.Sprint(out, err), "still read it") {
+			return fmt.Errorf("it says %s", out)
+		}
+		return nil
+	})
 	once := "(select 1 from trades where " + strings.Join(conditions, " or ") + " group by cluster, trade_id having count(*) = 1)"
 	if got := s.countAs(t, view, engineNamespace, sql, once); got != total {
 		t.Errorf("SQL has %d of the %d durable trades once", got, total)
@@ -58,6 +68,13 @@ func (s *suite) addEngine(t *testing.T) {
 		}
 	}
 	t.Logf("durable trades: %v", durable)
+	var files corev1.Secret // the pods may not have the newest list yet
+	if err := s.Get(t.Context(), client.ObjectKey{Namespace: engineNamespace, Name: view + "-clusters"}, &files); err != nil {
+		t.Fatal(err)
+	}
+	if list := string(files.Data["clusters.yaml"]); !strings.Contains(list, "name: options") {
+		t.Errorf("after the rollback the view has %s", list)
+	}
 	s.removeEngines(t, "venue")
 }
 

@@ -58,6 +58,19 @@ var examples = map[string]struct{ bad, good, says string }{
 		`countinghouse_feed_cluster_up{name="spot"} 1x500 _x220`,
 		`countinghouse_feed_cluster_up{name="ended"} 1x500 _x220; up{container="feed"} 1`, "runs for trading/a",
 	},
+	"CountinghouseQueriesFail": {`countinghouse_sql_failing{pod="q"} 1`, `countinghouse_sql_failing 0x716 1x4`, "server q cannot read"},
+	"CountinghouseQueriesUnserved": {
+		`up{container="sql"} 1x500 0x220`,
+		`countinghouse_sql_files_bytes{pod="old"} 1x500 _x220; countinghouse_sql_files_bytes{pod="new"} _x500 1x220`, "runs for trading/a",
+	},
+	"CountinghouseClusterLeftBehind": {`countinghouse_operator_cluster_left_behind 1`, `countinghouse_operator_cluster_left_behind _x716 1x4`, "Cluster a in trading"},
+	"CountinghouseDiskFillsUp": {
+		`countinghouse_raft_disk_free_bytes{pod="s1-0"} 9347483648-10000000x720`,
+		`countinghouse_raft_disk_free_bytes{pod="large"} 90000000000-10000000x720; countinghouse_raft_disk_free_bytes{pod="idle"} 200000000`, "s1-0 has 2GiB left",
+	},
+	"CountinghouseLakeFillsUp": {
+		`countinghouse_exporter_disk_free_bytes{pod="h"} 9347483648-10000000x720`, `countinghouse_exporter_disk_free_bytes 90000000000-10000000x720`, "h has 2GiB left",
+	},
 	// The good certificates last an hour, and are about to be renewed.
 	"CountinghouseCertificateExpires": {
 		`countinghouse_tls_certificate_expiry_timestamp_seconds{pod="x-0"} 86400; countinghouse_tls_certificate_lifetime_seconds{pod="x-0"} 2592000`,

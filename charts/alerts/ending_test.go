@@ -21,6 +21,7 @@ var processes = map[string]struct {
 		"RepeatedRepairs":     `countinghouse_replica_repairs_total` + rises,
 		"ScrubOverdue":        `countinghouse_replica_scrub_completed_timestamp_seconds -1e6`,
 		"CorruptReads":        `countinghouse_store_corrupt_reads_total` + rises,
+		"DiskFillsUp":         `countinghouse_raft_disk_free_bytes 900-100x2`,
 		"DiskFull":            `countinghouse_raft_disk_full 1`,
 		"MemberLags":          `countinghouse_raft_member_lag_entries 1e6`,
 		"SlowDisk":            `countinghouse_replica_slow_disk_writes_total` + rises,
@@ -59,12 +60,16 @@ var processes = map[string]struct {
 	"exporter": {writer + exporter, writer, "ExporterSilent", map[string]string{
 		"HistoryLags":   `countinghouse_exporter_stored_global_seq 6`,
 		"ExportsFail":   `countinghouse_exporter_failures_total` + rises,
+		"LakeFillsUp":   `countinghouse_exporter_disk_free_bytes 900-100x2`,
 		"LakeDamaged":   `countinghouse_exporter_damaged_files 1`,
 		"RecordsStay":   `countinghouse_exporter_last_trim_timestamp_seconds 1`,
 		"RecordMissing": `countinghouse_exporter_missing_seconds 900`,
 	}},
 	"feed": {writer + `countinghouse_feed_cluster_up{name="futures"} 1; `, writer, "FeedSilent", map[string]string{
 		"ClusterAbsent": `countinghouse_feed_cluster_up{name="spot"} 0`,
+	}},
+	"sql": {writer + `countinghouse_sql_files_bytes 1; `, writer, "QueriesUnserved", map[string]string{
+		"QueriesFail": `countinghouse_sql_failing 1`,
 	}},
 	"operator": {leader + operator, leader, "OperatorSilent", map[string]string{
 		"ShardUnavailable":    `countinghouse_shard_condition{operator="o",shard="s2",condition="Available"} 0`,
@@ -74,6 +79,7 @@ var processes = map[string]struct {
 		"QuorumInOneZone":     `countinghouse_shard_condition{condition="QuorumInOneZone"} 1`,
 		"ExchangesOnOneNode":  `countinghouse_operator_exchange_shares_node{exchange="x-0"} 1`,
 		"ExchangeUnreachable": `countinghouse_operator_exchange_unreachable 1`,
+		"ClusterLeftBehind":   `countinghouse_operator_cluster_left_behind 1`,
 		"OperatorFails":       `controller_runtime_reconcile_errors_total{controller="instrumentshard"}` + rises,
 	}},
 }

@@ -1,4 +1,4 @@
-# The storage for a matching engine of your own, small enough for one machine: one shard, a pair of writers, the lake and SQL.
+# The older form for a single engine; begin a new installation with values-engines.yaml. It has one shard, a pair of writers, the lake and SQL.
 # It needs a running operator; without one, add --set operator.enabled=true.
 operator:
   enabled: false

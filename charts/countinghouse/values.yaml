@@ -149,7 +149,7 @@ exchange:
   # Extra flags.
   extraArgs: []
   storage:
-    # Size of each outbox volume. It cannot be changed. The claims survive an uninstall.
+    # Size of each outbox volume. It can only grow. The claims survive an uninstall.
     size: 10Gi
     # The cluster's default when empty.
     className: ""
@@ -193,10 +193,9 @@ exchange:
   tolerations: []
   priorityClassName: ""
 
-# The writer for a matching engine of your own, in place of the exchange. The engine runs in another pod, and calls
-# <release>-writer with the certificate in engine.tls.secretName. values-engine.yaml is a whole release.
+# What the writers of all entries of engines have in common.
 engine:
-  # Run the writer.
+  # The older form for a single engine, as in values-engine.yaml: run <release>-writer, in place of the exchange.
   enabled: false
   # spec.cluster of the InstrumentShards; exchange.cluster when empty. Each engine of a namespace needs its own.
   cluster: ""
@@ -213,7 +212,7 @@ engine:
   # USD and "0.01" when empty.
   currency: ""
   minorUnit: ""
-  # Bound of the records that wait for storage; the volume must be somewhat larger.
+  # Bound of the records that wait for storage. It must fit into storage.size.
   backlog: 1GiB
   # As exchange.otherSite, with the address of the other site's writer.
   otherSite:
@@ -227,7 +226,7 @@ engine:
   # Extra flags of countinghouse sidecar.
   extraArgs: []
   storage:
-    # Size of each writer's volume. It cannot be changed. The claims survive an uninstall.
+    # Size of each writer's volume. It can only grow. The claims survive an uninstall.
     size: 4Gi
     # The cluster's default when empty.
     className: ""
@@ -265,7 +264,7 @@ engine:
   tolerations: []
   priorityClassName: ""
 
-# Several engines, each with its own cluster, writers, exporter and lake; values-engines.yaml is a whole release. They
+# Your own matching engines, each with its own cluster, writers, exporter and lake; values-engines.yaml is a whole release. They
 # need neither engine.enabled nor history.enabled. An entry has:
 #   name     of the engine and its cluster. It calls <release>-<name>-writer, with the secret <name>-exchange-tls.
 #   shards   as below. Their names get the prefix <name>-.
@@ -275,8 +274,8 @@ engine:
 #   sqlOnly  true leaves it out of the feed.
 #   history  its own enabled, lake, keepHot, interval, keepFiles, keepSnapshots, tls.secretName, extraArgs and resources.
 #            The rest comes from history below. The lake is clusters/<name> in history.lake, or on the volume.
-# It takes the other values of engine too, and inherits all but instruments, currency, minorUnit, otherSite, tls and
-# extraArgs.
+# It takes the other values of engine too, and inherits all but instruments, otherSite, tls and extraArgs. It inherits
+# currency and minorUnit only at its first start.
 engines: []
 
 # One SQL server and one feed for engines, view.clusters, and the cluster of exchange or engine. They run if one of the
@@ -292,7 +291,7 @@ view:
   #   exchange   for our exchange: host:port of each, separated by a comma. The feed asks it for trimmed terms
   #   tls        false if its shards have no TLS
   clusters: []
-  # Clusters that may leave the view. Otherwise an upgrade that drops one is refused.
+  # Clusters that may leave the view. Otherwise the operator keeps one that has records, and status names it.
   forget: []
   # Host names and IP addresses that the operator adds to the view's certificates, beside those of its Services.
   hostNames: []
@@ -355,7 +354,7 @@ gateway:
       loadBalancerSourceRanges: []
       appProtocol: ""
     storage:
-      # Size of each pod's volume for sessions. It cannot be changed. The claims survive an uninstall.
+      # Size of each pod's volume for sessions. It can only grow. The claims survive an uninstall.
       size: 2Gi
       # The cluster's default when empty.
       className: ""
@@ -520,6 +519,5 @@ history:
 shards: []
 
 tests:
-  # The pod that `helm test` runs: it reads the operator's metrics, and asks the
-  # exchange whether it is ready.
+  # The pod that `helm test` runs. It asks the operator, exchanges, writers, SQL servers and the feed.
   enabled: true

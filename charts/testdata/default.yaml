@@ -222,7 +222,7 @@ subjects:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: x-operator-leases
+  name: "x-operator-leases"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -249,7 +249,7 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: x-operator-leases
+  name: "x-operator-leases"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -266,7 +266,7 @@ subjects:
 apiVersion: v1
 kind: Service
 metadata:
-  name: x-operator-metrics
+  name: "x-operator-metrics"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -287,7 +287,7 @@ spec:
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: x-operator
+  name: "x-operator"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -315,7 +315,6 @@ spec:
     spec:
       serviceAccountName: "x-operator"
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 20
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -323,10 +322,21 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      terminationGracePeriodSeconds: 20
       containers:
         - name: operator
           image: countinghouse:0.1.0
           imagePullPolicy: IfNotPresent
+          resources:
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 50m
+              memory: 128Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           command: [/operator]
           args:
             - --image=countinghouse:0.1.0
@@ -353,16 +363,6 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: health}
             periodSeconds: 10
-          resources:
-            limits:
-              memory: 512Mi
-            requests:
-              cpu: 50m
-              memory: 128Mi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
       tolerations:
         - effect: NoExecute
           key: node.kubernetes.io/unreachable
@@ -580,13 +580,16 @@ spec:
     - name: probe
       image: countinghouse:0.1.0
       imagePullPolicy: IfNotPresent
-      command: [/countinghouse, probe, --timeout=2m]
-      args:
-        - http://x-operator-metrics.system.svc:8080/metrics
       resources:
-        requests: {cpu: 10m, memory: 32Mi}
-        limits: {memory: 64Mi}
+        limits:
+          memory: 64Mi
+        requests:
+          cpu: 10m
+          memory: 32Mi
       securityContext:
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true
         capabilities: {drop: [ALL]}
+      command: [/countinghouse, probe, --timeout=2m]
+      args:
+        - http://x-operator-metrics.system.svc:8080/metrics

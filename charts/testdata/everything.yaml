@@ -3,7 +3,7 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: x-operator
+  name: "x-operator"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -57,7 +57,7 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: x-exchange
+  name: "x-exchange"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -85,7 +85,7 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: x-exchange-unsafe-to-stop
+  name: "x-exchange-unsafe-to-stop"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -109,7 +109,7 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: x-gateway
+  name: "x-gateway"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -131,7 +131,7 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: x-operator
+  name: "x-operator"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -153,7 +153,7 @@ spec:
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: x-exchange
+  name: "x-exchange"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -168,7 +168,7 @@ metadata:
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: x-history
+  name: "x-history"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -199,7 +199,7 @@ metadata:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: x-exchange-instruments
+  name: "x-exchange-instruments"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -219,7 +219,7 @@ data:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: x-dashboard
+  name: "x-dashboard"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2138,7 +2138,7 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: x-operator-leases
+  name: "x-operator-leases"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2202,7 +2202,7 @@ subjects:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: x-operator-leases
+  name: "x-operator-leases"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2220,7 +2220,7 @@ subjects:
 apiVersion: v1
 kind: Service
 metadata:
-  name: x-exchange
+  name: "x-exchange"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2247,7 +2247,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: x-exchange-readers
+  name: "x-exchange-readers"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2273,7 +2273,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: x-exchange-0
+  name: "x-exchange-0"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2284,6 +2284,8 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
     team: records
     countinghouse.io/cluster: "demo"
+  annotations:
+    countinghouse.io/claim: data-x-exchange-0=10Gi
 spec:
   publishNotReadyAddresses: true
   selector:
@@ -2300,7 +2302,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: x-exchange-1
+  name: "x-exchange-1"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2311,6 +2313,8 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
     team: records
     countinghouse.io/cluster: "demo"
+  annotations:
+    countinghouse.io/claim: data-x-exchange-1=10Gi
 spec:
   publishNotReadyAddresses: true
   selector:
@@ -2326,7 +2330,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: x-exchange-pods
+  name: "x-exchange-pods"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2351,7 +2355,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: x-gateway
+  name: "x-gateway"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2378,7 +2382,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: x-gateway-fix-0
+  name: "x-gateway-fix-0"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2390,6 +2394,7 @@ metadata:
     team: records
   annotations:
     countinghouse.io/certificate: demo-trader-alice-tls
+    countinghouse.io/claim: fix-sessions-x-gateway-0=2Gi
 spec:
   type: LoadBalancer
   selector:
@@ -2405,7 +2410,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: x-gateway-fix-1
+  name: "x-gateway-fix-1"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2417,6 +2422,7 @@ metadata:
     team: records
   annotations:
     countinghouse.io/certificate: demo-trader-alice-tls
+    countinghouse.io/claim: fix-sessions-x-gateway-1=2Gi
 spec:
   type: LoadBalancer
   selector:
@@ -2431,7 +2437,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: x-history
+  name: "x-history"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2454,11 +2460,10 @@ spec:
     - {name: flight-sql, port: 5433, targetPort: flight-sql, protocol: TCP}
 ---
 # Source: countinghouse/templates/history.yaml
-# The exchanges ask it before a venue begins, and so before the SQL server is ready.
 apiVersion: v1
 kind: Service
 metadata:
-  name: x-history-checkpoints
+  name: "x-history-pods"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2468,6 +2473,31 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
     team: records
+spec:
+  clusterIP: None
+  selector:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: history
+    app.kubernetes.io/instance: "x"
+  ports:
+    - {name: metrics, port: 7201, targetPort: sql-metrics, protocol: TCP}
+---
+# Source: countinghouse/templates/history.yaml
+# The exchanges ask it before a venue begins, and so before the SQL server is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: "x-history-checkpoints"
+  namespace: "system"
+  labels:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: history
+    app.kubernetes.io/instance: "x"
+    helm.sh/chart: countinghouse-0.1.0
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/version: "0.1.0"
+    team: records
+    countinghouse.io/cluster: "demo"
   annotations:
     countinghouse.io/certificate: "demo-exporter-tls"
 spec:
@@ -2483,7 +2513,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: x-history-catalog
+  name: "x-history-catalog"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2505,7 +2535,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: x-operator-metrics
+  name: "x-operator-metrics"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2528,7 +2558,7 @@ spec:
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: x-history
+  name: "x-history"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2572,6 +2602,16 @@ spec:
         - name: exporter
           image: registry.example/countinghouse-lake:v1
           imagePullPolicy: IfNotPresent
+          resources:
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 200m
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           command: [/exporter]
           args:
             - --shards=/shards/shards.yaml
@@ -2607,6 +2647,15 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 5
+          volumeMounts:
+            - {name: shards, mountPath: /shards, readOnly: true}
+            - {name: tls, mountPath: /tls, readOnly: true}
+            - {name: authorities, mountPath: /etc/ssl/certs, readOnly: true}
+            - {name: exporter-tmp, mountPath: /tmp}
+            - {name: catalog, mountPath: /catalog, readOnly: true}
+        - name: sql
+          image: registry.example/countinghouse-lake:v1
+          imagePullPolicy: IfNotPresent
           resources:
             limits:
               memory: 2Gi
@@ -2617,15 +2666,6 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          volumeMounts:
-            - {name: shards, mountPath: /shards, readOnly: true}
-            - {name: tls, mountPath: /tls, readOnly: true}
-            - {name: authorities, mountPath: /etc/ssl/certs, readOnly: true}
-            - {name: exporter-tmp, mountPath: /tmp}
-            - {name: catalog, mountPath: /catalog, readOnly: true}
-        - name: sql
-          image: registry.example/countinghouse-lake:v1
-          imagePullPolicy: IfNotPresent
           command: [/countinghouse-sql]
           args:
             - --shards=/shards/shards.yaml
@@ -2666,16 +2706,6 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: sql-metrics}
             periodSeconds: 5
-          resources:
-            limits:
-              memory: 2Gi
-            requests:
-              cpu: 200m
-              memory: 512Mi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: shards, mountPath: /shards, readOnly: true}
             - {name: tls, mountPath: /tls, readOnly: true}
@@ -2719,7 +2749,7 @@ spec:
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: x-operator
+  name: "x-operator"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2749,7 +2779,6 @@ spec:
     spec:
       serviceAccountName: "x-operator"
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 20
       imagePullSecrets:
         - name: registry
       securityContext:
@@ -2759,10 +2788,24 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      priorityClassName: "system-cluster-critical"
+      nodeSelector:
+        disk: ssd
+      terminationGracePeriodSeconds: 20
       containers:
         - name: operator
           image: registry.example/countinghouse:v1
           imagePullPolicy: IfNotPresent
+          resources:
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 50m
+              memory: 128Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           command: [/operator]
           args:
             - --image=registry.example/countinghouse:v1
@@ -2791,19 +2834,6 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: health}
             periodSeconds: 10
-          resources:
-            limits:
-              memory: 512Mi
-            requests:
-              cpu: 50m
-              memory: 128Mi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-      priorityClassName: "system-cluster-critical"
-      nodeSelector:
-        disk: ssd
       tolerations:
         - effect: NoExecute
           key: node.kubernetes.io/unreachable
@@ -2820,7 +2850,7 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: x-exchange
+  name: "x-exchange"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -2852,7 +2882,6 @@ spec:
       serviceAccountName: "x-exchange"
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
       imagePullSecrets:
         - name: registry
       securityContext:
@@ -2862,12 +2891,23 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      terminationGracePeriodSeconds: 60
       # A sidecar stops after the exchange, which waits for its outbox to be delivered.
       initContainers:
         - name: subscriber
           restartPolicy: Always
           image: registry.example/countinghouse:v1
           imagePullPolicy: IfNotPresent
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 200m
+              memory: 128Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           command: [/countinghouse, subscriber]
           args:
             - --outbox=/data/outbox
@@ -2888,16 +2928,6 @@ spec:
             httpGet: {path: /healthz, port: sub-metrics}
             periodSeconds: 10
             failureThreshold: 6
-          resources:
-            limits:
-              memory: 1Gi
-            requests:
-              cpu: 200m
-              memory: 128Mi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: shards, mountPath: /shards, readOnly: true}
@@ -2906,6 +2936,16 @@ spec:
         - name: exchange
           image: registry.example/countinghouse:v1
           imagePullPolicy: IfNotPresent
+          resources:
+            limits:
+              memory: 4Gi
+            requests:
+              cpu: "1"
+              memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           command: [/exchange]
           args:
             - --shards=/shards/shards.yaml
@@ -2950,16 +2990,6 @@ spec:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 2
             failureThreshold: 2
-          resources:
-            limits:
-              memory: 4Gi
-            requests:
-              cpu: "1"
-              memory: 1Gi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: shards, mountPath: /shards, readOnly: true}
@@ -2994,8 +3024,7 @@ spec:
                   app.kubernetes.io/name: countinghouse
               topologyKey: topology.kubernetes.io/zone
             weight: 100
-  # What an outbox holds may be stored nowhere else yet: the claims stay when the chart is
-  # uninstalled.
+  # The claims may have what is stored nowhere else, and stay when the chart is uninstalled.
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -3014,7 +3043,7 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: x-gateway
+  name: "x-gateway"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -3028,6 +3057,7 @@ spec:
   replicas: 2
   serviceName: x-gateway
   podManagementPolicy: Parallel
+  # The claims may have what is stored nowhere else, and stay when the chart is uninstalled.
   volumeClaimTemplates:
     - metadata:
         name: fix-sessions
@@ -3056,7 +3086,6 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 35
       imagePullSecrets:
         - name: registry
       securityContext:
@@ -3066,10 +3095,21 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      terminationGracePeriodSeconds: 35
       containers:
         - name: gateway
           image: registry.example/countinghouse:v1
           imagePullPolicy: IfNotPresent
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 100m
+              memory: 128Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           command: [/gateway]
           args:
             - --exchange=x-exchange-0:7070,x-exchange-1:7070
@@ -3106,16 +3146,6 @@ spec:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 2
             failureThreshold: 2
-          resources:
-            limits:
-              memory: 1Gi
-            requests:
-              cpu: 100m
-              memory: 128Mi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: shards, mountPath: /shards, readOnly: true}
             - {name: tls, mountPath: /tls, readOnly: true}
@@ -3190,7 +3220,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: x-storage-nodes
+  name: "x-storage-nodes"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -3217,7 +3247,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: x-exchange
+  name: "x-exchange"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -3241,7 +3271,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: x-gateway
+  name: "x-gateway"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -3264,7 +3294,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: x-history
+  name: "x-history"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -3417,6 +3447,17 @@ spec:
           annotations:
             summary: Member {{ $labels.pod }} found corrupt data while serving a read.
             runbook: docs/repair/README.md#a-member-is-damaged
+        # A member refuses records below its reserve, by default 256 MiB.
+        - alert: CountinghouseDiskFillsUp
+          expr: >-
+            countinghouse_raft_disk_free_bytes
+            and predict_linear(countinghouse_raft_disk_free_bytes[1h], 4 * 3600) < 256 * 2^20
+            and deriv(countinghouse_raft_disk_free_bytes[1h]) < 0
+          for: 5m
+          labels: {severity: warning}
+          annotations:
+            summary: The disk of {{ $labels.pod }} has {{ $value | humanize1024 }}B left, and will be full within four hours.
+            runbook: docs/repair/README.md#a-members-disk-is-full
         - alert: CountinghouseDiskFull
           expr: countinghouse_raft_disk_full == 1
           for: 1m
@@ -3682,6 +3723,13 @@ spec:
           annotations:
             summary: The exporter {{ $labels.pod }} fails again and again.
             runbook: docs/repair/README.md#the-export-lags-or-fails
+        - alert: CountinghouseLakeFillsUp
+          expr: countinghouse_exporter_disk_free_bytes and predict_linear(countinghouse_exporter_disk_free_bytes[1h], 4 * 3600) <= 0
+          for: 5m
+          labels: {severity: warning}
+          annotations:
+            summary: The lake of {{ $labels.pod }} has {{ $value | humanize1024 }}B left, and its disk will be full within four hours.
+            runbook: docs/repair/README.md#the-export-lags-or-fails
         - alert: CountinghouseLakeDamaged
           expr: countinghouse_exporter_damaged_files > 0
           labels: {severity: critical}
@@ -3723,6 +3771,28 @@ spec:
           annotations:
             summary: No feed runs for {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }}.
             runbook: docs/repair/README.md#the-common-feed-lacks-a-cluster
+    - name: countinghouse-sql
+      rules:
+        - alert: CountinghouseQueriesFail
+          expr: countinghouse_sql_failing == 1
+          for: 2m
+          labels: {severity: critical}
+          annotations:
+            summary: The SQL server {{ $labels.pod }} cannot read a cluster or a lake.
+            runbook: docs/repair/README.md#sql-is-down-or-fails
+        - alert: CountinghouseQueriesUnserved
+          expr: >-
+            group by (cluster, namespace, countinghouse_io_cluster) (
+            last_over_time(countinghouse_sql_files_bytes[1d])
+            or up{container="sql"}
+            or (last_over_time(ALERTS{alertname="CountinghouseQueriesUnserved"}[1d])
+            and on (cluster, namespace) (countinghouse_writer_ready or countinghouse_exchange_started)))
+            unless on (cluster, namespace, countinghouse_io_cluster) (countinghouse_sql_files_bytes or up{container="sql"} == 1)
+          for: 5m
+          labels: {severity: critical}
+          annotations:
+            summary: No SQL server runs for {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }}.
+            runbook: docs/repair/README.md#sql-is-down-or-fails
     - name: countinghouse-certificates
       rules:
         # The operator and cert-manager renew a certificate when a third of its lifetime is left, which may be less than a week.
@@ -3761,8 +3831,15 @@ spec:
           annotations:
             summary: The operator cannot ask the exchange {{ $labels.exchange }} in {{ $labels.namespace }} whether it may stop, so drains and rollouts wait.
             runbook: docs/repair/README.md#a-drain-or-rollout-waits
+        - alert: CountinghouseClusterLeftBehind
+          expr: countinghouse_operator_cluster_left_behind == 1
+          for: 5m
+          labels: {severity: warning}
+          annotations:
+            summary: Cluster {{ $labels.countinghouse_io_cluster }} in {{ $labels.namespace }} has lost its writer, its exporter or its place in a view.
+            runbook: docs/repair/README.md#a-cluster-is-left-behind
         - alert: CountinghouseOperatorFails
-          expr: increase(controller_runtime_reconcile_errors_total{controller=~"instrumentshard|view"}[15m]) > 10
+          expr: increase(controller_runtime_reconcile_errors_total{controller=~"instrumentshard|view|roster"}[15m]) > 10
           labels: {severity: warning}
           annotations:
             summary: The operator can not bring shards or views to what their specs say.
@@ -3772,7 +3849,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: x-operator
+  name: "x-operator"
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
@@ -3827,14 +3904,18 @@ spec:
     - name: probe
       image: registry.example/countinghouse:v1
       imagePullPolicy: IfNotPresent
-      command: [/countinghouse, probe, --timeout=2m]
-      args:
-        - http://x-operator-metrics.system.svc:8080/metrics
-        - http://x-exchange.system.svc:7071/readyz
       resources:
-        requests: {cpu: 10m, memory: 32Mi}
-        limits: {memory: 64Mi}
+        limits:
+          memory: 64Mi
+        requests:
+          cpu: 10m
+          memory: 32Mi
       securityContext:
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true
         capabilities: {drop: [ALL]}
+      command: [/countinghouse, probe, --timeout=2m]
+      args:
+        - http://x-operator-metrics.system.svc:8080/metrics
+        - http://x-exchange.system.svc:7071/readyz
+        - http://x-history-pods.system.svc:7201/readyz?service=clusters

@@ -116,6 +116,17 @@ groups:
         annotations:
           summary: Member {{ $labels.pod }} found corrupt data while serving a read.
           runbook: docs/repair/README.md#a-member-is-damaged
+      # A member refuses records below its reserve, by default 256 MiB.
+      - alert: CountinghouseDiskFillsUp
+        expr: >-
+          countinghouse_raft_disk_free_bytes
+          and predict_linear(countinghouse_raft_disk_free_bytes[1h], 4 * 3600) < 256 * 2^20
+          and deriv(countinghouse_raft_disk_free_bytes[1h]) < 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.pod }} has {{ $value | humanize1024 }}B left, and will be full within four hours.
+          runbook: docs/repair/README.md#a-members-disk-is-full
       - alert: CountinghouseDiskFull
         expr: countinghouse_raft_disk_full == 1
         for: 1m
@@ -381,6 +392,13 @@ groups:
         annotations:
           summary: The exporter {{ $labels.pod }} fails again and again.
           runbook: docs/repair/README.md#the-export-lags-or-fails
+      - alert: CountinghouseLakeFillsUp
+        expr: countinghouse_exporter_disk_free_bytes and predict_linear(countinghouse_exporter_disk_free_bytes[1h], 4 * 3600) <= 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The lake of {{ $labels.pod }} has {{ $value | humanize1024 }}B left, and its disk will be full within four hours.
+          runbook: docs/repair/README.md#the-export-lags-or-fails
       - alert: CountinghouseLakeDamaged
         expr: countinghouse_exporter_damaged_files > 0
         labels: {severity: critical}
@@ -422,6 +440,28 @@ groups:
         annotations:
           summary: No feed runs for {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }}.
           runbook: docs/repair/README.md#the-common-feed-lacks-a-cluster
+  - name: countinghouse-sql
+    rules:
+      - alert: CountinghouseQueriesFail
+        expr: countinghouse_sql_failing == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The SQL server {{ $labels.pod }} cannot read a cluster or a lake.
+          runbook: docs/repair/README.md#sql-is-down-or-fails
+      - alert: CountinghouseQueriesUnserved
+        expr: >-
+          group by (cluster, namespace, countinghouse_io_cluster) (
+          last_over_time(countinghouse_sql_files_bytes[1d])
+          or up{container="sql"}
+          or (last_over_time(ALERTS{alertname="CountinghouseQueriesUnserved"}[1d])
+          and on (cluster, namespace) (countinghouse_writer_ready or countinghouse_exchange_started)))
+          unless on (cluster, namespace, countinghouse_io_cluster) (countinghouse_sql_files_bytes or up{container="sql"} == 1)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: No SQL server runs for {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }}.
+          runbook: docs/repair/README.md#sql-is-down-or-fails
   - name: countinghouse-certificates
     rules:
       # The operator and cert-manager renew a certificate when a third of its lifetime is left, which may be less than a week.
@@ -460,8 +500,15 @@ groups:
         annotations:
           summary: The operator cannot ask the exchange {{ $labels.exchange }} in {{ $labels.namespace }} whether it may stop, so drains and rollouts wait.
           runbook: docs/repair/README.md#a-drain-or-rollout-waits
+      - alert: CountinghouseClusterLeftBehind
+        expr: countinghouse_operator_cluster_left_behind == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Cluster {{ $labels.countinghouse_io_cluster }} in {{ $labels.namespace }} has lost its writer, its exporter or its place in a view.
+          runbook: docs/repair/README.md#a-cluster-is-left-behind
       - alert: CountinghouseOperatorFails
-        expr: increase(controller_runtime_reconcile_errors_total{controller=~"instrumentshard|view"}[15m]) > 10
+        expr: increase(controller_runtime_reconcile_errors_total{controller=~"instrumentshard|view|roster"}[15m]) > 10
         labels: {severity: warning}
         annotations:
           summary: The operator can not bring shards or views to what their specs say.

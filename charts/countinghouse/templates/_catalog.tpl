@@ -35,8 +35,7 @@
 {{/* The container that serves all lakes of the view as one catalog. Takes the view's context. */}}
 {{- define "countinghouse.commonCatalog" -}}
 - name: catalog
-  image: {{ include "countinghouse.historyImage" . }}
-  imagePullPolicy: {{ .Values.image.pullPolicy }}
+  {{- include "countinghouse.container" (list . .Values.history.image .Values.history.resources) | nindent 2 }}
   command: [/exporter, catalog]
   args:
     - --clusters=/view/clusters.yaml
@@ -55,14 +54,7 @@
   ports:
     - {name: catalog, containerPort: 8181, protocol: TCP}
     - {name: metrics, containerPort: 7200, protocol: TCP}
-  livenessProbe:
-    httpGet: {path: /healthz, port: metrics}
-    periodSeconds: 10
-    failureThreshold: 6
-  resources:
-    {{- toYaml .Values.history.resources | nindent 4 }}
-  securityContext:
-    {{- include "countinghouse.containerSecurity" . | nindent 4 }}
+  {{- include "countinghouse.liveness" "metrics" | nindent 2 }}
   volumeMounts:
     {{- include "countinghouse.historyMounts" . | trim | nindent 4 }}
     - {name: exporter-tmp, mountPath: /tmp}

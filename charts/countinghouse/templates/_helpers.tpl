@@ -56,41 +56,11 @@ the selector of a StatefulSet or Deployment. These know their pods by the owner,
 {{- regexReplaceAll "\ncountinghouse.io/subchart: .*" . "" }}
 {{- end }}
 
-{{/* Selector labels. Storage nodes admit pods that have the first two. */}}
-{{- define "countinghouse.operatorSelector" -}}
+{{/* Selector labels. Takes the context and the component. Storage nodes admit pods by the first two. */}}
+{{- define "countinghouse.selector" -}}
 app.kubernetes.io/name: countinghouse
-app.kubernetes.io/component: operator
-{{ include "countinghouse.instance" . }}
-{{- end }}
-
-{{- define "countinghouse.exchangeSelector" -}}
-app.kubernetes.io/name: countinghouse
-app.kubernetes.io/component: exchange
-{{ include "countinghouse.instance" . }}
-{{- end }}
-
-{{- define "countinghouse.writerSelector" -}}
-app.kubernetes.io/name: countinghouse
-app.kubernetes.io/component: writer
-{{ include "countinghouse.instance" . }}
-{{- end }}
-
-{{- define "countinghouse.historySelector" -}}
-app.kubernetes.io/name: countinghouse
-app.kubernetes.io/component: history
-{{ include "countinghouse.instance" . }}
-{{- end }}
-
-{{- define "countinghouse.gatewaySelector" -}}
-app.kubernetes.io/name: countinghouse
-app.kubernetes.io/component: gateway
-{{ include "countinghouse.instance" . }}
-{{- end }}
-
-{{- define "countinghouse.feedSelector" -}}
-app.kubernetes.io/name: countinghouse
-app.kubernetes.io/component: feed
-{{ include "countinghouse.instance" . }}
+app.kubernetes.io/component: {{ last . }}
+{{ include "countinghouse.instance" (first .) }}
 {{- end }}
 
 {{/* Labels of every object. */}}
@@ -104,31 +74,22 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 {{- end }}
 
 {{- define "countinghouse.operatorLabels" -}}
-{{ include "countinghouse.operatorSelector" . }}
+{{ include "countinghouse.selector" (list . "operator") }}
 {{ include "countinghouse.labels" . }}
 {{- end }}
 
-{{- define "countinghouse.exchangeLabels" -}}
-{{ include "countinghouse.exchangeSelector" . }}
-{{ include "countinghouse.labels" . }}
-{{- end }}
-
-{{- define "countinghouse.historyLabels" -}}
-{{ include "countinghouse.historySelector" . }}
-{{ include "countinghouse.labels" . }}
-{{- end }}
-
-{{- define "countinghouse.gatewayLabels" -}}
-{{ include "countinghouse.gatewaySelector" . }}
-{{ include "countinghouse.labels" . }}
+{{/* Takes the context, the component and the object's name. It ends with the labels, so more can follow. */}}
+{{- define "countinghouse.metadata" -}}
+metadata:
+  name: {{ last . | quote }}
+  namespace: {{ (first .).Release.Namespace | quote }}
+  labels:
+    {{- include "countinghouse.selector" (slice . 0 2) | nindent 4 }}
+    {{- include "countinghouse.labels" (first .) | nindent 4 }}
 {{- end }}
 
 {{- define "countinghouse.image" -}}
 {{- printf "%s:%s" .Values.image.repository (default .Chart.AppVersion .Values.image.tag) -}}
-{{- end }}
-
-{{- define "countinghouse.historyImage" -}}
-{{- printf "%s:%s" .Values.history.image.repository (default .Chart.AppVersion .Values.history.image.tag) -}}
 {{- end }}
 
 {{/* The address of each exchange, so that a gateway can show both. */}}
@@ -156,13 +117,6 @@ fsGroup: 65532
 fsGroupChangePolicy: OnRootMismatch
 seccompProfile: {type: RuntimeDefault}
 {{- end }}
-{{- end }}
-
-{{/* What the restricted Pod Security standard asks of a container. */}}
-{{- define "countinghouse.containerSecurity" -}}
-allowPrivilegeEscalation: false
-readOnlyRootFilesystem: true
-capabilities: {drop: [ALL]}
 {{- end }}
 
 {{/* Rules of the generated role: those of leases, which the operator needs in its own

@@ -3,13 +3,21 @@
   values    the component's values
   name      the StatefulSet's name
   cluster   spec.cluster of its shards
-  selector  the labels of its pods, as YAML
   protocol  appProtocol of its gRPC port
+  component exchange or writer
+  path      where its values are, for messages
+  remedy    what to do about a rival
+countinghouse.beginPair adds selector, the labels of its pods as YAML, and installed, its StatefulSet or an empty dict.
 */}}
 
-{{- define "countinghouse.pairLabels" -}}
-{{ .selector }}
-{{ include "countinghouse.labels" .root }}
+{{- define "countinghouse.beginPair" }}
+{{- include "countinghouse.findSets" .root }}
+{{- $_ := set . "installed" (dig .name dict .root.Release.countinghouseSets) }}
+{{- $_ = set . "selector" (include "countinghouse.selector" (list .root .component)) }}
+{{- $other := default dict .values.otherSite }}
+{{- if and (or $other.replica $other.secretName) (not $other.address) }}
+{{- fail (printf "%s.otherSite.address: is required: give the host:port of the other site's %s" .path .component) }}
+{{- end }}
 {{- end }}
 
 {{/* The address of each pod. */}}
@@ -24,12 +32,12 @@
 # replaces both pods sooner than name servers and clients forget their addresses.
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ $.name }}-{{ . }}
-  namespace: {{ $.root.Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.pairLabels" $ | nindent 4 }}
+{{ include "countinghouse.metadata" (list $.root $.component (print $.name "-" .)) }}
     countinghouse.io/cluster: {{ quote $.cluster }}
+  {{- if not $.values.storage.existingClaim }}
+  annotations:
+    countinghouse.io/claim: data-{{ $.name }}-{{ . }}={{ $.values.storage.size }}
+  {{- end }}
 spec:
   publishNotReadyAddresses: true
   selector:
@@ -42,11 +50,7 @@ spec:
 # Names for the pods.
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ .name }}-pods
-  namespace: {{ .root.Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.pairLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list .root .component (print .name "-pods")) }}
     countinghouse.io/cluster: {{ quote .cluster }}
 spec:
   clusterIP: None
@@ -65,10 +69,7 @@ lifecycle:
     sleep: {seconds: 5}
 {{ end -}}
 # Recovery may take long, and must not be interrupted.
-livenessProbe:
-  httpGet: {path: /healthz, port: metrics}
-  periodSeconds: 10
-  failureThreshold: 6
+{{- include "countinghouse.liveness" "metrics" | nindent 0 }}
 readinessProbe:
   httpGet: {path: /readyz, port: metrics}
   periodSeconds: 2
@@ -81,11 +82,7 @@ readinessProbe:
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata:
-  name: {{ .name }}
-  namespace: {{ .root.Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.pairLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list .root .component .name) }}
 spec:
   maxUnavailable: {{ .maxUnavailable }}
   # A dead pod must be evictable even while its partner is in the other budget.
@@ -100,11 +97,7 @@ spec:
 # annotation of the same name as the label says why.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata:
-  name: {{ .name }}-unsafe-to-stop
-  namespace: {{ .root.Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.pairLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list .root .component (print .name "-unsafe-to-stop")) }}
 spec:
   maxUnavailable: 0
   selector:

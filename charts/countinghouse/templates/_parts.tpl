@@ -17,18 +17,16 @@ one cluster, in a context with values of its own. That context also has .Part, w
 {{/* As forClusters, for the entries of engines only. */}}
 {{- define "countinghouse.forEngines" }}
 {{- $root := index . 0 }}
-{{- $paths := dict }}
 {{- range $i, $entry := $root.Values.engines }}
   {{- $path := printf "engines[%d]" $i }}
   {{- $name := printf "%s-%s" (include "countinghouse.fullname" $root) .name }}
-  {{- with get $paths .name }}
-    {{- fail (printf "%s.name: %s has it too: give each engine its own" $path .) }}
-  {{- end }}
-  {{- $_ := set $paths .name $path }}
   {{- include "countinghouse.checkEntry" (dict "root" $root "entry" . "path" $path "name" $name) }}
 
   {{- $engine := omit $root.Values.engine "instruments" "currency" "minorUnit" "otherSite" "extraArgs" | deepCopy }}
-  {{- $_ = set $engine "tls" dict }}
+  {{- $_ := set $engine "tls" dict }}
+  {{- /* An entry that has records keeps its own money, whatever engine says. */}}
+  {{- $_ = set $engine "defaultCurrency" $root.Values.engine.currency }}
+  {{- $_ = set $engine "defaultMinorUnit" $root.Values.engine.minorUnit }}
   {{- $engine = mergeOverwrite $engine (dict "enabled" true "cluster" .name) (deepCopy .) }}
 
   {{- $lake := printf "%s/clusters/%s" (default "/lake" $root.Values.history.lake | trimSuffix "/") .name }}
@@ -40,12 +38,7 @@ one cluster, in a context with values of its own. That context also has .Part, w
   {{- if .ended }}
     {{- $_ = set $engine "enabled" false }}
     {{- /* Helm cannot tell whether the lake is whole, so the exporter and its alerts stay for as long as the shards. */}}
-    {{- $hasShards := false }}
-    {{- if $root.Capabilities.APIVersions.Has "countinghouse.io/v1/InstrumentShard" }}
-      {{- range (lookup "countinghouse.io/v1" "InstrumentShard" $root.Release.Namespace "").items }}
-        {{- $hasShards = or $hasShards (eq .spec.cluster $entry.name) }}
-      {{- end }}
-    {{- end }}
+    {{- $hasShards := include "countinghouse.hasShards" (list $root .name) }}
     {{- $_ = set $history "enabled" (and $history.enabled $hasShards) }}
   {{- else }}
     {{- range .shards }}

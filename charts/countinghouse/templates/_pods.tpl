@@ -11,20 +11,75 @@ annotations:
 {{- end }}
 {{- end }}
 
-{{/* Labels of a StatefulSet's claim template. Takes the context, the StatefulSet's name, and its selector as YAML.
-Kubernetes refuses any change of the template, so an existing one keeps its labels. */}}
-{{- define "countinghouse.claimLabels" -}}
+{{/* A StatefulSet's claim templates. Takes the context, the component, the StatefulSet's name, the claims' name, and the
+values of storage. Kubernetes refuses any change of a template, so an existing one keeps its labels and its size. The
+operator grows the claims instead, by the annotation countinghouse.io/claim of each pod's Service. */}}
+{{- define "countinghouse.claimTemplates" -}}
 {{- $context := index . 0 }}
-{{- $labels := include "countinghouse.fixed" (index . 2) | fromYaml }}
-{{- $existing := dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" $context.Release.Namespace (index . 1)) }}
-{{- if $existing }}
-{{- $labels = (first $existing).metadata.labels }}
-{{- else if kindIs "map" $context.Values.claimLabels }}
-{{- $labels = merge $labels $context.Values.claimLabels }}
-{{- else }}
-{{- $labels = merge $labels (default dict $context.Values.commonLabels) }}
+{{- $storage := index . 4 }}
+{{- $size := $storage.size }}
+{{- $labels := include "countinghouse.selector" (slice . 0 2) | include "countinghouse.fixed" | fromYaml }}
+{{- $labels = merge $labels (ternary $context.Values.claimLabels (default dict $context.Values.commonLabels) (kindIs "map" $context.Values.claimLabels)) }}
+{{- include "countinghouse.findSets" $context }}
+{{- range dig (index . 2) "spec" "volumeClaimTemplates" list $context.Release.countinghouseSets }}
+  {{- $labels = .metadata.labels }}
+  {{- $size = .spec.resources.requests.storage }}
+  {{- if ne (get .spec "storageClassName") (default "" $storage.className) }}
+    {{- fail (printf "storage.className of StatefulSet %s cannot change: delete it with --cascade=orphan first. Claims that exist keep their class" (index $ 2)) }}
+  {{- end }}
+{{- end -}}
+# The claims may have what is stored nowhere else, and stay when the chart is uninstalled.
+volumeClaimTemplates:
+  - metadata:
+      name: {{ index . 3 }}
+      labels:
+        {{- toYaml $labels | nindent 8 }}
+    spec:
+      accessModes: [ReadWriteOnce]
+      {{- with $storage.className }}
+      storageClassName: {{ . | quote }}
+      {{- end }}
+      resources:
+        requests: {storage: {{ $size }}}
 {{- end }}
-{{- toYaml $labels }}
+
+{{/* What the specs of all pods have. Takes the context and the component's values. */}}
+{{- define "countinghouse.podSpec" -}}
+enableServiceLinks: false
+{{- with (first .).Values.imagePullSecrets }}
+imagePullSecrets:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+securityContext:
+  {{- include "countinghouse.podSecurity" (first .) | nindent 2 }}
+{{- with (last .).priorityClassName }}
+priorityClassName: {{ . | quote }}
+{{- end }}
+{{- with (last .).nodeSelector }}
+nodeSelector:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{/* What all containers have. Takes the context, the values of the image, and those of the resources. The security context
+is what the restricted Pod Security standard asks for. */}}
+{{- define "countinghouse.container" -}}
+image: {{ (index . 1).repository }}:{{ default (first .).Chart.AppVersion (index . 1).tag }}
+imagePullPolicy: {{ (first .).Values.image.pullPolicy }}
+resources:
+  {{- toYaml (index . 2) | nindent 2 }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* Takes the name of the port. */}}
+{{- define "countinghouse.liveness" -}}
+livenessProbe:
+  httpGet: {path: /healthz, port: {{ . }}}
+  periodSeconds: 10
+  failureThreshold: 6
 {{- end }}
 
 {{/* The fields that place a pod. Takes the component's values, and its selector as YAML. Unless the values place the pod by other

@@ -27,3 +27,18 @@ further host names, and the certificate's secret, which exchange and writer leav
 {{- end }}
 {{- toYaml $all }}
 {{- end }}
+
+{{/* The Service by which helm test reaches a server's probes, which an exposed Service must not have. Takes the context, the
+component, its name, and the port's name and number. */}}
+{{- define "countinghouse.probeService" }}
+---
+apiVersion: v1
+kind: Service
+{{ include "countinghouse.metadata" (list (index . 0) (index . 1) (print (index . 2) "-pods")) }}
+spec:
+  clusterIP: None
+  selector:
+    {{- include "countinghouse.selector" (slice . 0 2) | nindent 4 }}
+  ports:
+    - {name: metrics, port: {{ index . 4 }}, targetPort: {{ index . 3 }}, protocol: TCP}
+{{- end }}

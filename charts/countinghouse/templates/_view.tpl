@@ -72,7 +72,7 @@ clusters:
 {{- default (printf "%s-lake" (include "countinghouse.history" .)) .Values.history.storage.existingClaim }}
 {{- end }}
 
-{{/* The annotation of the view's Services that asks the operator for the clusters' files. */}}
+{{/* The annotation of the view's Services that tells the operator when the list changes. */}}
 {{- define "countinghouse.viewRequest" -}}
 {{- $live := list }}
 {{- range (include "countinghouse.clustersFile" . | fromYaml).clusters }}
@@ -84,7 +84,8 @@ countinghouse.io/clusters: {{ sortAlpha $live | join "," | quote }}
 {{- end }}
 
 {{- define "countinghouse.viewVolume" -}}
-# It names no cluster, so a new one restarts nothing. The pod waits for the operator to write the secret.
+# It names no cluster, so a new one restarts nothing. The pod waits for the operator to write the secret, whose
+# clusters.yaml wins because it comes last.
 - name: view
   projected:
     sources:
@@ -119,47 +120,7 @@ countinghouse.io/clusters: {{ sortAlpha $live | join "," | quote }}
 {{- end }}
 {{- $own := include "countinghouse.cluster" . }}
 {{- $isMeant := or .Values.exchange.enabled (include "countinghouse.hasWriter" .) .Values.shards (ne $own "countinghouse") }}
-{{- if and .Values.history.enabled (not $isMeant) (not (lookup "v1" "ConfigMap" .Release.Namespace (print $own "-shards"))) }}
+{{- if and .Values.history.enabled (not $isMeant) (not (include "countinghouse.hasShards" (list . $own))) }}
   {{- fail "history.enabled: it exports the cluster of exchange or engine, and this release has neither: turn it off. Entries of engines get their lakes and SQL without it" }}
-{{- end }}
-{{- end }}
-
-{{/* Fails if an upgrade would hide records that readers have seen, or that a writer still takes. */}}
-{{- define "countinghouse.checkNothingDropped" }}
-{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "countinghouse.view" .) }}
-{{- $before := dict }}
-{{- range (dig "data" "clusters.yaml" "" $installed | fromYaml).clusters }}
-  {{- $_ := set $before .name . }}
-{{- end }}
-{{- $writers := dict }}
-{{- if include "countinghouse.hasView" . }}
-  {{- $ownSets := list (include "countinghouse.writer" .) (include "countinghouse.exchange" .) }}
-  {{- range $set := (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
-    {{- with (include "countinghouse.publisher" $set | fromYaml).cluster }}
-      {{- $_ := set $writers . $set.metadata.name }}
-      {{- if and (not $installed) (has $set.metadata.name $ownSets) }}
-        {{- $_ = set $before . dict }}
-      {{- end }}
-    {{- end }}
-  {{- end }}
-{{- end }}
-{{- $now := dict }}
-{{- range (include "countinghouse.clustersFile" . | fromYaml).clusters }}
-  {{- $_ := set $now .name . }}
-  {{- if and (not .shards) (hasKey $writers .name) }}
-    {{- fail (printf "cluster %s has not ended: %s writes to it. Turn that off with enabled: false, and wait until the lake has all records" .name (get $writers .name)) }}
-  {{- end }}
-{{- end }}
-{{- range $name, $_ := $before }}
-  {{- if not (or (hasKey $now $name) (has $name (default list ($.Values.view).forget))) }}
-    {{- fail (printf "cluster %s would vanish from SQL and the feed. A cluster cannot be renamed. Keep its values, with ended: true if it has ended, or name it in view.forget" $name) }}
-  {{- end }}
-{{- end }}
-{{- range $i, $_ := .Values.engines }}
-  {{- $lake := dig .name "lake" "" $before }}
-  {{- $moves := and $lake (ne $lake (dig .name "lake" "" $now)) }}
-  {{- if and .ended $moves (not (.history).lake) }}
-    {{- fail (printf "engines[%d].history.lake: %s has ended, so nothing would fill a new lake: name %s, or a copy of it" $i .name $lake) }}
-  {{- end }}
 {{- end }}
 {{- end }}

@@ -6,9 +6,6 @@
 {{- $protocol := default (ternary "tls" "grpc" $x.tls.enabled) $x.service.appProtocol }}
 {{- $instruments := default (.Files.Get "files/instruments.yaml") $x.instruments }}
 {{- $other := default dict $x.otherSite }}
-{{- if and (or $other.replica $other.secretName) (not $other.address) }}
-{{- fail "exchange.otherSite.address: is required: give the host:port of the other site's exchanges" }}
-{{- end }}
 {{- if and $other.replica $x.init }}
 {{- fail "exchange.init: a replica begins no venue of its own: turn it off" }}
 {{- end }}
@@ -18,19 +15,16 @@
   "values" $x
   "name" $name
   "cluster" $x.cluster
-  "selector" (include "countinghouse.exchangeSelector" .)
+  "component" "exchange"
   "protocol" $protocol
   "maxUnavailable" (ternary 1 0 $x.standby)
   "remedy" "name its addresses in gateway.exchanges, or use another exchange.cluster"
 }}
+{{- include "countinghouse.beginPair" $pair }}
 {{- include "countinghouse.checkRivals" $pair }}
 apiVersion: v1
 kind: ServiceAccount
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "exchange" $name) }}
   {{- with $x.serviceAccount.annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
@@ -42,22 +36,14 @@ metadata:
 # The pods always mount it, so that no change of the contracts restarts them.
 apiVersion: v1
 kind: ConfigMap
-metadata:
-  name: {{ $name }}-instruments
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "exchange" (print $name "-instruments")) }}
 data:
   instruments.yaml: |
     {{- $instruments | nindent 4 }}
 ---
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "exchange" $name) }}
     countinghouse.io/cluster: {{ quote $x.cluster }}
   {{- with include "countinghouse.serviceAnnotations" (list $x.service.annotations $x.tls.hostNames "") | fromYaml }}
   annotations:
@@ -66,7 +52,7 @@ metadata:
 spec:
   {{- include "countinghouse.exposure" $x.service | nindent 2 }}
   selector:
-    {{- include "countinghouse.exchangeSelector" . | nindent 4 }}
+    {{- include "countinghouse.selector" (list . "exchange") | nindent 4 }}
   ports:
     - {name: grpc, port: {{ $x.service.port }}, targetPort: grpc, protocol: TCP, appProtocol: {{ quote $protocol }}}
     {{- if eq $x.service.type "ClusterIP" }}
@@ -77,15 +63,11 @@ spec:
 # long as another one stands by.
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ $name }}-readers
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "exchange" (print $name "-readers")) }}
     countinghouse.io/cluster: {{ quote $x.cluster }}
 spec:
   selector:
-    {{- include "countinghouse.exchangeSelector" . | nindent 4 }}
+    {{- include "countinghouse.selector" (list . "exchange") | nindent 4 }}
     countinghouse.io/reads: "true"
   ports:
     - {name: grpc, port: {{ $x.service.port }}, targetPort: readers, protocol: TCP, appProtocol: {{ quote $protocol }}}
@@ -95,40 +77,29 @@ spec:
 # somebody forces it, the outbox's lock and the streams' epochs allow only one writer.
 apiVersion: apps/v1
 kind: StatefulSet
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "exchange" $name) }}
 spec:
   replicas: {{ ternary 2 1 $x.standby }}
   serviceName: {{ $name }}-pods
   podManagementPolicy: Parallel
   selector:
     matchLabels:
-      {{- include "countinghouse.exchangeSelector" . | include "countinghouse.fixed" | nindent 6 }}
+      {{- include "countinghouse.selector" (list . "exchange") | include "countinghouse.fixed" | nindent 6 }}
   template:
     metadata:
-      {{- $own := print (include "countinghouse.exchangeSelector" .) "\ncountinghouse.io/storage-access: 'true'\ncountinghouse.io/reads: 'true'" }}
+      {{- $own := print (include "countinghouse.selector" (list . "exchange")) "\ncountinghouse.io/storage-access: 'true'\ncountinghouse.io/reads: 'true'" }}
       {{- include "countinghouse.podMetadata" (list . $x $own) | nindent 6 }}
     spec:
       serviceAccountName: {{ default $name $x.serviceAccountName | quote }}
       automountServiceAccountToken: false
-      enableServiceLinks: false
+      {{- include "countinghouse.podSpec" (list . $x) | nindent 6 }}
       terminationGracePeriodSeconds: {{ $x.terminationGracePeriodSeconds }}
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      securityContext:
-        {{- include "countinghouse.podSecurity" . | nindent 8 }}
       {{- if eq $subscriber "external" }}
       # A sidecar stops after the exchange, which waits for its outbox to be delivered.
       initContainers:
         - name: subscriber
           restartPolicy: Always
-          image: {{ include "countinghouse.image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "countinghouse.container" (list . .Values.image $x.subscriberResources) | nindent 10 }}
           command: [/countinghouse, subscriber]
           args:
             - --outbox=/data/outbox
@@ -145,14 +116,7 @@ spec:
             {{- include "countinghouse.goMemoryLimit" . | nindent 12 }}
           ports:
             - {name: sub-metrics, containerPort: 7072, protocol: TCP}
-          livenessProbe:
-            httpGet: {path: /healthz, port: sub-metrics}
-            periodSeconds: 10
-            failureThreshold: 6
-          resources:
-            {{- toYaml $x.subscriberResources | nindent 12 }}
-          securityContext:
-            {{- include "countinghouse.containerSecurity" . | nindent 12 }}
+          {{- include "countinghouse.liveness" "sub-metrics" | nindent 10 }}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: shards, mountPath: /shards, readOnly: true}
@@ -162,8 +126,7 @@ spec:
       {{- end }}
       containers:
         - name: exchange
-          image: {{ include "countinghouse.image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "countinghouse.container" (list . .Values.image $x.resources) | nindent 10 }}
           command: [/exchange]
           args:
             - --shards=/shards/shards.yaml
@@ -216,10 +179,6 @@ spec:
             - {name: metrics, containerPort: 7071, protocol: TCP}
             - {name: readers, containerPort: 7073, protocol: TCP}
           {{- include "countinghouse.pairProbes" $pair | nindent 10 }}
-          resources:
-            {{- toYaml $x.resources | nindent 12 }}
-          securityContext:
-            {{- include "countinghouse.containerSecurity" . | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: shards, mountPath: /shards, readOnly: true}
@@ -252,33 +211,13 @@ spec:
           secret:
             secretName: {{ default (printf "%s-exchange-tls" $x.cluster) $x.tls.secretName | quote }}
         {{- end }}
-      {{- with $x.priorityClassName }}
-      priorityClassName: {{ . | quote }}
-      {{- end }}
-      {{- with $x.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
       {{- include "countinghouse.apart" (list $x $pair.selector) | nindent 6 }}
       {{- with $x.tolerations }}
       tolerations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
   {{- if not $x.storage.existingClaim }}
-  # What an outbox holds may be stored nowhere else yet: the claims stay when the chart is
-  # uninstalled.
-  volumeClaimTemplates:
-    - metadata:
-        name: data
-        labels:
-          {{- include "countinghouse.claimLabels" (list . $name (include "countinghouse.exchangeSelector" .)) | nindent 10 }}
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with $x.storage.className }}
-        storageClassName: {{ . | quote }}
-        {{- end }}
-        resources:
-          requests: {storage: {{ $x.storage.size }}}
+  {{- include "countinghouse.claimTemplates" (list . "exchange" $name "data" $x.storage) | nindent 2 }}
   {{- end }}
 {{- include "countinghouse.pairBudgets" $pair }}
 {{- end }}

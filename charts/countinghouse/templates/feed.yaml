@@ -8,16 +8,11 @@
 {{- $tls := printf "%s-reader-tls" .Part.instance }}
 {{- /* Unlike a server's, a reader's certificate lacks the names that a port-forward needs. */}}
 {{- $hosts := concat (list "localhost" "127.0.0.1") (default list .Values.view.hostNames) | uniq }}
-{{- $selector := include "countinghouse.feedSelector" . }}
-{{- $labels := print $selector "\n" (include "countinghouse.labels" .) }}
+{{- $selector := include "countinghouse.selector" (list . "feed") }}
 ---
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- $labels | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "feed" $name) }}
   annotations:
     {{- include "countinghouse.serviceAnnotations" (list $f.service.annotations $hosts $tls) | nindent 4 }}
     {{- include "countinghouse.viewRequest" .Part.parent | nindent 4 }}
@@ -28,14 +23,11 @@ spec:
   ports:
     - {name: grpc, port: {{ $f.service.port }}, targetPort: grpc, protocol: TCP, appProtocol: {{ default "tls" $f.service.appProtocol | quote }}}
     - {name: https, port: {{ $f.service.httpPort }}, targetPort: https, protocol: TCP}
+{{- include "countinghouse.probeService" (list . "feed" $name "metrics" 7071) }}
 ---
 apiVersion: apps/v1
 kind: Deployment
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- $labels | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "feed" $name) }}
 spec:
   replicas: {{ $f.replicas }}
   selector:
@@ -49,17 +41,10 @@ spec:
       serviceAccountName: {{ quote . }}
       {{- end }}
       automountServiceAccountToken: false
-      enableServiceLinks: false
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      securityContext:
-        {{- include "countinghouse.podSecurity" . | nindent 8 }}
+      {{- include "countinghouse.podSpec" (list . $h) | nindent 6 }}
       containers:
         - name: feed
-          image: {{ include "countinghouse.image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "countinghouse.container" (list . .Values.image (default $h.resources $f.resources)) | nindent 10 }}
           command: [/countinghouse, feed]
           args:
             - --clusters=/view/clusters.yaml
@@ -84,17 +69,10 @@ spec:
           lifecycle:
             preStop:
               sleep: {seconds: 5}
-          livenessProbe:
-            httpGet: {path: /healthz, port: metrics}
-            periodSeconds: 10
-            failureThreshold: 6
+          {{- include "countinghouse.liveness" "metrics" | nindent 10 }}
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 5
-          resources:
-            {{- toYaml (default $h.resources $f.resources) | nindent 12 }}
-          securityContext:
-            {{- include "countinghouse.containerSecurity" . | nindent 12 }}
           volumeMounts:
             - {name: view, mountPath: /view, readOnly: true}
             - {name: tls, mountPath: /tls, readOnly: true}
@@ -102,24 +80,13 @@ spec:
         {{- include "countinghouse.viewVolume" . | nindent 8 }}
         - name: tls
           secret: {secretName: {{ $tls }}}
-      {{- with $h.priorityClassName }}
-      priorityClassName: {{ . | quote }}
-      {{- end }}
-      {{- with $h.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
       {{- include "countinghouse.apart" (list $h $selector) | nindent 6 }}
       tolerations:
         {{- include "countinghouse.leaveDeadNode" $h.tolerations | nindent 8 }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- $labels | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "feed" $name) }}
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow

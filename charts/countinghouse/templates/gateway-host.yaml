@@ -13,11 +13,7 @@
 apiVersion: v1
 kind: Secret
 type: kubernetes.io/tls
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.gatewayLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "gateway" $name) }}
   annotations:
     countinghouse.io/host-names: {{ quote $names }}
 data:

@@ -20,11 +20,7 @@
 {{- end }}
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.gatewayLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "gateway" $name) }}
   {{- with include "countinghouse.serviceAnnotations" (list $g.service.annotations list $tls) | fromYaml }}
   annotations:
     {{- toYaml . | nindent 4 }}
@@ -33,7 +29,7 @@ spec:
   {{- include "countinghouse.exposure" $g.service | nindent 2 }}
   sessionAffinity: {{ $g.service.sessionAffinity }}
   selector:
-    {{- include "countinghouse.gatewaySelector" . | nindent 4 }}
+    {{- include "countinghouse.selector" (list . "gateway") | nindent 4 }}
   ports:
     - {name: https, port: {{ $g.service.port }}, targetPort: https, protocol: TCP{{ include "countinghouse.appProtocol" $g.service.appProtocol }}}
 {{- if $g.fix.enabled }}
@@ -42,19 +38,14 @@ spec:
 # Only one pod knows a FIX session, so each pod has its own address.
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ $name }}-fix-{{ $i }}
-  namespace: {{ $.Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.gatewayLabels" $ | nindent 4 }}
-  {{- with include "countinghouse.serviceAnnotations" (list $g.fix.service.annotations list $tls) | fromYaml }}
+{{ include "countinghouse.metadata" (list $ "gateway" (print $name "-fix-" $i)) }}
   annotations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
+    {{- include "countinghouse.serviceAnnotations" (list $g.fix.service.annotations list $tls) | nindent 4 }}
+    countinghouse.io/claim: fix-sessions-{{ $name }}-{{ $i }}={{ $g.fix.storage.size }}
 spec:
   {{- include "countinghouse.exposure" $g.fix.service | nindent 2 }}
   selector:
-    {{- include "countinghouse.gatewaySelector" $ | include "countinghouse.fixed" | nindent 4 }}
+    {{- include "countinghouse.selector" (list $ "gateway") | include "countinghouse.fixed" | nindent 4 }}
     statefulset.kubernetes.io/pod-name: {{ $name }}-{{ $i }}
   ports:
     - {name: fix, port: {{ $g.fix.port }}, targetPort: fix, protocol: TCP{{ include "countinghouse.appProtocol" $g.fix.service.appProtocol }}}
@@ -63,53 +54,31 @@ spec:
 ---
 apiVersion: apps/v1
 kind: {{ if $g.fix.enabled }}StatefulSet{{ else }}Deployment{{ end }}
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.gatewayLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "gateway" $name) }}
 spec:
   replicas: {{ $g.replicas }}
   {{- if $g.fix.enabled }}
   serviceName: {{ $name }}
   podManagementPolicy: Parallel
-  volumeClaimTemplates:
-    - metadata:
-        name: fix-sessions
-        labels:
-          {{- include "countinghouse.claimLabels" (list . $name (include "countinghouse.gatewaySelector" .)) | nindent 10 }}
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with $g.fix.storage.className }}
-        storageClassName: {{ . | quote }}
-        {{- end }}
-        resources:
-          requests: {storage: {{ $g.fix.storage.size }}}
+  {{- include "countinghouse.claimTemplates" (list . "gateway" $name "fix-sessions" $g.fix.storage) | nindent 2 }}
   {{- end }}
   selector:
     matchLabels:
-      {{- include "countinghouse.gatewaySelector" . | include "countinghouse.fixed" | nindent 6 }}
+      {{- include "countinghouse.selector" (list . "gateway") | include "countinghouse.fixed" | nindent 6 }}
   template:
     metadata:
-      {{- $own := print (include "countinghouse.gatewaySelector" .) "\ncountinghouse.io/storage-access: 'true'" }}
+      {{- $own := print (include "countinghouse.selector" (list . "gateway")) "\ncountinghouse.io/storage-access: 'true'" }}
       {{- include "countinghouse.podMetadata" (list . $g $own) | nindent 6 }}
     spec:
       {{- with $g.serviceAccountName }}
       serviceAccountName: {{ quote . }}
       {{- end }}
       automountServiceAccountToken: false
-      enableServiceLinks: false
+      {{- include "countinghouse.podSpec" (list . $g) | nindent 6 }}
       terminationGracePeriodSeconds: {{ add $drain 30 }}
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      securityContext:
-        {{- include "countinghouse.podSecurity" . | nindent 8 }}
       containers:
         - name: gateway
-          image: {{ include "countinghouse.image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "countinghouse.container" (list . .Values.image $g.resources) | nindent 10 }}
           command: [/gateway]
           args:
             - --exchange={{ default (include "countinghouse.exchangeAddresses" .) $g.exchanges | join "," }}
@@ -151,18 +120,11 @@ spec:
           lifecycle:
             preStop:
               sleep: {seconds: {{ $drain }}}
-          livenessProbe:
-            httpGet: {path: /healthz, port: metrics}
-            periodSeconds: 10
-            failureThreshold: 6
+          {{- include "countinghouse.liveness" "metrics" | nindent 10 }}
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 2
             failureThreshold: 2
-          resources:
-            {{- toYaml $g.resources | nindent 12 }}
-          securityContext:
-            {{- include "countinghouse.containerSecurity" . | nindent 12 }}
           volumeMounts:
             - {name: shards, mountPath: /shards, readOnly: true}
             - {name: tls, mountPath: /tls, readOnly: true}
@@ -200,14 +162,7 @@ spec:
           secret:
             secretName: {{ . | quote }}
         {{- end }}
-      {{- with $g.priorityClassName }}
-      priorityClassName: {{ . | quote }}
-      {{- end }}
-      {{- with $g.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- include "countinghouse.apart" (list $g (include "countinghouse.gatewaySelector" .)) | nindent 6 }}
+      {{- include "countinghouse.apart" (list $g (include "countinghouse.selector" (list . "gateway"))) | nindent 6 }}
       {{- if not $g.fix.enabled }}
       tolerations:
         {{- include "countinghouse.leaveDeadNode" $g.tolerations | nindent 8 }}
@@ -219,15 +174,11 @@ spec:
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.gatewayLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "gateway" $name) }}
 spec:
   maxUnavailable: {{ ternary 1 0 (gt (int $g.replicas) 1) }}
   selector:
     matchLabels:
-      {{- include "countinghouse.gatewaySelector" . | nindent 6 }}
+      {{- include "countinghouse.selector" (list . "gateway") | nindent 6 }}
 {{- end }}
 {{- end }}

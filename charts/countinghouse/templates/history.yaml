@@ -13,7 +13,7 @@
 {{- if $isView }}
 {{- $onVolume = include "countinghouse.hasLakeVolume" $release }}
 {{- end }}
-{{- $own := print (include "countinghouse.historySelector" .) "\ncountinghouse.io/storage-access: 'true'" }}
+{{- $own := print (include "countinghouse.selector" (list . "history")) "\ncountinghouse.io/storage-access: 'true'" }}
 {{- $affinity := $h.affinity }}
 {{- if and $onVolume (include "countinghouse.hasView" $release) }}
 {{- $sharers := dict "countinghouse.io/lake" (include "countinghouse.fullname" $release) }}
@@ -30,11 +30,7 @@
 ---
 apiVersion: v1
 kind: ServiceAccount
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.historyLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "history" $name) }}
   {{- with $h.serviceAccount.annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
@@ -43,11 +39,7 @@ metadata:
 ---
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.historyLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "history" $name) }}
   {{- with include "countinghouse.serviceAnnotations" (list $h.sql.service.annotations $h.tls.hostNames $tls) | fromYaml }}
   annotations:
     {{- toYaml . | nindent 4 }}
@@ -58,29 +50,27 @@ metadata:
 spec:
   {{- include "countinghouse.exposure" $h.sql.service | nindent 2 }}
   selector:
-    {{- include "countinghouse.historySelector" . | nindent 4 }}
+    {{- include "countinghouse.selector" (list . "history") | nindent 4 }}
   ports:
     - {name: postgresql, port: {{ $h.sql.service.port }}, targetPort: postgresql, protocol: TCP{{ include "countinghouse.appProtocol" $h.sql.service.appProtocol }}}
     {{- if $h.sql.flight.enabled }}
     - {name: flight-sql, port: {{ $h.sql.flight.port }}, targetPort: flight-sql, protocol: TCP{{ include "countinghouse.appProtocol" $h.sql.service.appProtocol }}}
     {{- end }}
+{{- include "countinghouse.probeService" (list . "history" $name "sql-metrics" 7201) }}
 {{- end }}
 {{- if not $isView }}
 ---
 # The exchanges ask it before a venue begins, and so before the SQL server is ready.
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ $name }}-checkpoints
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.historyLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "history" (print $name "-checkpoints")) }}
+    countinghouse.io/cluster: {{ include "countinghouse.cluster" . | quote }}
   annotations:
     countinghouse.io/certificate: {{ quote $tls }}
 spec:
   publishNotReadyAddresses: true
   selector:
-    {{- include "countinghouse.historySelector" . | nindent 4 }}
+    {{- include "countinghouse.selector" (list . "history") | nindent 4 }}
   ports:
     - {name: checkpoints, port: 7300, targetPort: checkpoints, protocol: TCP}
 {{- end }}
@@ -88,14 +78,10 @@ spec:
 ---
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ $name }}-catalog
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.historyLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "history" (print $name "-catalog")) }}
 spec:
   selector:
-    {{- include "countinghouse.historySelector" . | nindent 4 }}
+    {{- include "countinghouse.selector" (list . "history") | nindent 4 }}
   ports:
     - {name: catalog, port: {{ $h.catalog.port }}, targetPort: catalog, protocol: TCP}
 {{- end }}
@@ -103,11 +89,7 @@ spec:
 # Exporter and SQL server share a pod, since most volumes can be mounted on one node only.
 apiVersion: apps/v1
 kind: Deployment
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.historyLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "history" $name) }}
 spec:
   replicas: 1
   {{- if not $onVolume }}
@@ -118,25 +100,18 @@ spec:
   {{- end }}
   selector:
     matchLabels:
-      {{- include "countinghouse.historySelector" . | include "countinghouse.fixed" | nindent 6 }}
+      {{- include "countinghouse.selector" (list . "history") | include "countinghouse.fixed" | nindent 6 }}
   template:
     metadata:
       {{- include "countinghouse.podMetadata" (list . $h $own) | nindent 6 }}
     spec:
       serviceAccountName: {{ default $name $h.serviceAccountName | quote }}
       automountServiceAccountToken: false
-      enableServiceLinks: false
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      securityContext:
-        {{- include "countinghouse.podSecurity" . | nindent 8 }}
+      {{- include "countinghouse.podSpec" (list . $h) | nindent 6 }}
       containers:
         {{- if not $isView }}
         - name: exporter
-          image: {{ include "countinghouse.historyImage" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "countinghouse.container" (list . .Values.history.image $h.resources) | nindent 10 }}
           command: [/exporter]
           args:
             - --shards=/shards/shards.yaml
@@ -180,17 +155,10 @@ spec:
             - {name: catalog, containerPort: 8181, protocol: TCP}
             {{- end }}
             - {name: checkpoints, containerPort: 7300, protocol: TCP}
-          livenessProbe:
-            httpGet: {path: /healthz, port: metrics}
-            periodSeconds: 10
-            failureThreshold: 6
+          {{- include "countinghouse.liveness" "metrics" | nindent 10 }}
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 5
-          resources:
-            {{- toYaml $h.resources | nindent 12 }}
-          securityContext:
-            {{- include "countinghouse.containerSecurity" . | nindent 12 }}
           volumeMounts:
             {{- include "countinghouse.historyMounts" . | trim | nindent 12 }}
             - {name: exporter-tmp, mountPath: /tmp}
@@ -205,8 +173,7 @@ spec:
         {{- end }}
         {{- if $h.sql.enabled }}
         - name: sql
-          image: {{ include "countinghouse.historyImage" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "countinghouse.container" (list . .Values.history.image $h.sql.resources) | nindent 10 }}
           command: [/countinghouse-sql]
           args:
             {{- if $isView }}
@@ -256,17 +223,10 @@ spec:
             httpGet: {path: /healthz, port: sql-metrics}
             periodSeconds: 2
             failureThreshold: 1800
-          livenessProbe:
-            httpGet: {path: /healthz, port: sql-metrics}
-            periodSeconds: 10
-            failureThreshold: 6
+          {{- include "countinghouse.liveness" "sql-metrics" | nindent 10 }}
           readinessProbe:
             httpGet: {path: /readyz, port: sql-metrics}
             periodSeconds: 5
-          resources:
-            {{- toYaml $h.sql.resources | nindent 12 }}
-          securityContext:
-            {{- include "countinghouse.containerSecurity" . | nindent 12 }}
           volumeMounts:
             {{- include "countinghouse.historyMounts" . | trim | nindent 12 }}
             - {name: tmp, mountPath: /tmp}
@@ -324,13 +284,6 @@ spec:
             secretName: {{ . | quote }}
         {{- end }}
         {{- end }}
-      {{- with $h.priorityClassName }}
-      priorityClassName: {{ . | quote }}
-      {{- end }}
-      {{- with $h.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
       {{- with $affinity }}
       affinity:
         {{- toYaml . | nindent 8 }}

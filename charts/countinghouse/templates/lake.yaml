@@ -3,11 +3,7 @@
 # The lake is kept when the chart is uninstalled: exporting everything again takes long.
 apiVersion: v1
 kind: PersistentVolumeClaim
-metadata:
-  name: {{ include "countinghouse.lakeClaim" . }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.historyLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "history" (include "countinghouse.lakeClaim" .)) }}
   annotations:
     helm.sh/resource-policy: keep
 spec:

@@ -2,18 +2,14 @@
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
-metadata:
-  name: {{ include "countinghouse.operator" . }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.operatorLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "operator" (include "countinghouse.operator" .)) }}
     {{- with .Values.metrics.serviceMonitor.labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
   selector:
     matchLabels:
-      {{- include "countinghouse.operatorSelector" . | nindent 6 }}
+      {{- include "countinghouse.selector" (list . "operator") | nindent 6 }}
   endpoints:
     # Keep the metrics' namespace label: it is the shard's namespace, not the operator's.
     - {port: metrics, path: /metrics, honorLabels: true, interval: {{ .Values.metrics.serviceMonitor.interval }}}
@@ -22,11 +18,7 @@ spec:
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
-metadata:
-  name: {{ include "countinghouse.fullname" . }}-storage-nodes
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.operatorLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "operator" (print (include "countinghouse.fullname" .) "-storage-nodes")) }}
     {{- with .Values.metrics.podMonitor.labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
@@ -59,11 +51,7 @@ spec:
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
-metadata:
-  name: {{ include "countinghouse.fullname" . | quote }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.operatorLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "operator" (include "countinghouse.fullname" .)) }}
     {{- with .Values.metrics.prometheusRule.labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
@@ -74,11 +62,7 @@ spec:
 ---
 apiVersion: v1
 kind: ConfigMap
-metadata:
-  name: {{ include "countinghouse.fullname" . }}-dashboard
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.operatorLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "operator" (print (include "countinghouse.fullname" .) "-dashboard")) }}
     {{- with .Values.metrics.dashboard.labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
@@ -102,18 +86,13 @@ data:
 {{- /* Takes the context, a component, and the names of its ports. It skips empty names. */}}
 {{- define "countinghouse.podMonitor" }}
 {{- $root := index . 0 }}
-{{- $selector := include (printf "countinghouse.%sSelector" (index . 1)) $root }}
+{{- $selector := include "countinghouse.selector" (slice . 0 2) }}
 {{- /* The alerts tell the clusters of one namespace apart by this label. */}}
 {{- $cluster := list (dict "action" "replace" "targetLabel" "countinghouse_io_cluster" "replacement" (include "countinghouse.cluster" $root)) | toJson }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
-metadata:
-  name: {{ include (print "countinghouse." (index . 1)) $root }}
-  namespace: {{ $root.Release.Namespace | quote }}
-  labels:
-    {{- $selector | nindent 4 }}
-    {{- include "countinghouse.labels" $root | nindent 4 }}
+{{ include "countinghouse.metadata" (list $root (index . 1) (include (print "countinghouse." (index . 1)) $root)) }}
     {{- with $root.Values.metrics.podMonitor.labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

@@ -2,11 +2,7 @@
 {{- if .Values.serviceAccount.create }}
 apiVersion: v1
 kind: ServiceAccount
-metadata:
-  name: {{ include "countinghouse.serviceAccount" . | quote }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.operatorLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "operator" (include "countinghouse.serviceAccount" .)) }}
   {{- with .Values.serviceAccount.annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
@@ -15,34 +11,23 @@ metadata:
 {{- end }}
 apiVersion: apps/v1
 kind: Deployment
-metadata:
-  name: {{ include "countinghouse.operator" . }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.operatorLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "operator" (include "countinghouse.operator" .)) }}
 spec:
   replicas: {{ .Values.operator.replicas }}
   selector:
     matchLabels:
-      {{- include "countinghouse.operatorSelector" . | include "countinghouse.fixed" | nindent 6 }}
+      {{- include "countinghouse.selector" (list . "operator") | include "countinghouse.fixed" | nindent 6 }}
   template:
     metadata:
       {{- $own := include "countinghouse.operatorLabels" . }}
       {{- include "countinghouse.podMetadata" (list . .Values.operator $own) | nindent 6 }}
     spec:
       serviceAccountName: {{ include "countinghouse.serviceAccount" . | quote }}
-      enableServiceLinks: false
+      {{- include "countinghouse.podSpec" (list . .Values.operator) | nindent 6 }}
       terminationGracePeriodSeconds: 20
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      securityContext:
-        {{- include "countinghouse.podSecurity" . | nindent 8 }}
       containers:
         - name: operator
-          image: {{ include "countinghouse.image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "countinghouse.container" (list . .Values.image .Values.operator.resources) | nindent 10 }}
           command: [/operator]
           args:
             - --image={{ default (include "countinghouse.image" .) .Values.operator.storageImage }}
@@ -73,17 +58,6 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: health}
             periodSeconds: 10
-          resources:
-            {{- toYaml .Values.operator.resources | nindent 12 }}
-          securityContext:
-            {{- include "countinghouse.containerSecurity" . | nindent 12 }}
-      {{- with .Values.operator.priorityClassName }}
-      priorityClassName: {{ . | quote }}
-      {{- end }}
-      {{- with .Values.operator.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
       {{- with .Values.operator.affinity }}
       affinity:
         {{- toYaml . | nindent 8 }}
@@ -98,33 +72,25 @@ spec:
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata:
-  name: {{ include "countinghouse.operator" . }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.operatorLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "operator" (include "countinghouse.operator" .)) }}
 spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      {{- include "countinghouse.operatorSelector" . | nindent 6 }}
+      {{- include "countinghouse.selector" (list . "operator") | nindent 6 }}
 {{- end }}
 {{- if .Values.metrics.service.enabled }}
 ---
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ include "countinghouse.operator" . }}-metrics
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.operatorLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "operator" (print (include "countinghouse.operator" .) "-metrics")) }}
   {{- with .Values.metrics.service.annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
   selector:
-    {{- include "countinghouse.operatorSelector" . | nindent 4 }}
+    {{- include "countinghouse.selector" (list . "operator") | nindent 4 }}
   ports:
     - {name: metrics, port: 8080, targetPort: metrics, protocol: TCP}
 {{- end }}
@@ -132,15 +98,11 @@ spec:
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
-metadata:
-  name: {{ include "countinghouse.operator" . }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.operatorLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "operator" (include "countinghouse.operator" .)) }}
 spec:
   podSelector:
     matchLabels:
-      {{- include "countinghouse.operatorSelector" . | nindent 6 }}
+      {{- include "countinghouse.selector" (list . "operator") | nindent 6 }}
   policyTypes: [Ingress, Egress]
   ingress:
     - ports:

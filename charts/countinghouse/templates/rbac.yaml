@@ -64,11 +64,7 @@ subjects:
 {{- end }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
-metadata:
-  name: {{ $name }}-leases
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.operatorLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "operator" (print $name "-leases")) }}
 rules:
   {{- include "countinghouse.rules" (dict "context" . "leases" true) | nindent 2 }}
   - apiGroups: ["", events.k8s.io]
@@ -77,11 +73,7 @@ rules:
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
-metadata:
-  name: {{ $name }}-leases
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "countinghouse.operatorLabels" . | nindent 4 }}
+{{ include "countinghouse.metadata" (list . "operator" (print $name "-leases")) }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-leases}
 subjects:
   - {kind: ServiceAccount, name: {{ $account | quote }}, namespace: {{ .Release.Namespace | quote }}}

@@ -4,16 +4,11 @@
 {{- $schema := dict }}
 {{- if .Values.shards }}
 {{- $schema = (first (.Files.Get "crds/instrumentshards.yaml" | fromYaml).spec.versions).schema.openAPIV3Schema.properties.spec }}
+{{- include "countinghouse.findShards" . }}
 {{- end }}
 {{- $names := list }}
 {{- range .Values.shards }}
 {{- $names = append $names (toString .name) }}
-{{- end }}
-{{- $live := dict }}
-{{- if and .Values.shards (.Capabilities.APIVersions.Has "countinghouse.io/v1/InstrumentShard") }}
-{{- range (lookup "countinghouse.io/v1" "InstrumentShard" .Release.Namespace "").items }}
-{{- $_ := set $live .metadata.name . }}
-{{- end }}
 {{- end }}
 {{- range $i, $_ := .Values.shards }}
 {{- $path := list ($.Part).path (printf "shards[%d]" $i) | compact | join "." }}
@@ -42,7 +37,7 @@ metadata:
 spec:
   {{- $spec := deepCopy .spec }}
   {{- /* What kubectl scale has set stays until the values change the number: scaling back would delete volumes. */}}
-  {{- $now := default dict (get $live (toString .name)) }}
+  {{- $now := default dict (get $.Release.countinghouseShards (toString .name)) }}
   {{- if eq (toString $spec.replicas) (dig "metadata" "annotations" "countinghouse.io/replicas-in-values" "" $now) }}
   {{- $_ := set $spec "replicas" $now.spec.replicas }}
   {{- end }}
@@ -53,6 +48,7 @@ spec:
   {{- if $.Part }}
   {{- include "countinghouse.fitShard" (dict "root" $ "path" $path "name" .name "spec" $spec) }}
   {{- end }}
+  {{- include "countinghouse.checkNotRenamed" (dict "root" $ "path" $path "name" .name "spec" $spec "names" $names) }}
   {{- with $.Values.imagePullSecrets }}
   {{- $_ := set $spec "imagePullSecrets" (concat (default list $spec.imagePullSecrets) . | uniq) }}
   {{- end }}

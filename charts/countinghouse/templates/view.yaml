@@ -1,6 +1,4 @@
-{{- include "countinghouse.checkNothingDropped" . }}
-{{- if include "countinghouse.hasView" . }}
-{{- include "countinghouse.checkView" . }}
+{{- if or (include "countinghouse.hasView" .) (.Values.view).forget }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -9,6 +7,12 @@ metadata:
   labels:
     {{- include "countinghouse.labels" . | nindent 4 }}
 data:
+  {{- with (.Values.view).forget }}
+  forget: {{ join "," . | quote }}
+  {{- end }}
+  {{- if include "countinghouse.hasView" . }}
+  {{- include "countinghouse.checkView" . }}
   clusters.yaml: |
     {{- include "countinghouse.clustersFile" . | nindent 4 }}
+  {{- end }}
 {{- end }}

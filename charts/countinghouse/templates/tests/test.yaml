@@ -1,5 +1,5 @@
-{{- $writers := include "countinghouse.forClusters" (list . "countinghouse.writerProbe") }}
-{{- if and .Values.tests.enabled (or .Values.exchange.enabled $writers (and .Values.operator.enabled .Values.metrics.service.enabled)) }}
+{{- $urls := include "countinghouse.testedURLs" . }}
+{{- if and .Values.tests.enabled $urls }}
 apiVersion: v1
 kind: Pod
 metadata:
@@ -19,38 +19,36 @@ metadata:
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
-  enableServiceLinks: false
-  {{- with .Values.imagePullSecrets }}
-  imagePullSecrets:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-  securityContext:
-    {{- include "countinghouse.podSecurity" . | nindent 4 }}
+  {{- include "countinghouse.podSpec" (list . dict) | nindent 2 }}
   containers:
     - name: probe
-      image: {{ include "countinghouse.image" . }}
-      imagePullPolicy: {{ .Values.image.pullPolicy }}
+      {{- $resources := dict "requests" (dict "cpu" "10m" "memory" "32Mi") "limits" (dict "memory" "64Mi") }}
+      {{- include "countinghouse.container" (list . .Values.image $resources) | nindent 6 }}
       command: [/countinghouse, probe, --timeout=2m]
       args:
-        {{- if and .Values.operator.enabled .Values.metrics.service.enabled }}
-        - http://{{ include "countinghouse.operator" . }}-metrics.{{ .Release.Namespace }}.svc:8080/metrics
-        {{- end }}
-        {{- if .Values.exchange.enabled }}
-        {{- /* An exposed Service has no port for metrics. */}}
-        - http://{{ include "countinghouse.exchange" . }}{{ if ne .Values.exchange.service.type "ClusterIP" }}-pods{{ end }}.{{ .Release.Namespace }}.svc:7071/readyz
-        {{- end }}
-        {{- with $writers }}
-        {{- trim . | nindent 8 }}
-        {{- end }}
-      resources:
-        requests: {cpu: 10m, memory: 32Mi}
-        limits: {memory: 64Mi}
-      securityContext:
-        {{- include "countinghouse.containerSecurity" . | nindent 8 }}
+        {{- trim $urls | nindent 8 }}
 {{- end }}
 
-{{- define "countinghouse.writerProbe" }}
+{{- define "countinghouse.testedURLs" }}
+{{- if and .Values.operator.enabled .Values.metrics.service.enabled }}
+- http://{{ include "countinghouse.operator" . }}-metrics.{{ .Release.Namespace }}.svc:8080/metrics
+{{- end }}
+{{- if .Values.exchange.enabled }}
+{{- /* An exposed Service has no port for metrics. */}}
+- http://{{ include "countinghouse.exchange" . }}{{ if ne .Values.exchange.service.type "ClusterIP" }}-pods{{ end }}.{{ .Release.Namespace }}.svc:7071/readyz
+{{- end }}
+{{- include "countinghouse.forClusters" (list . "countinghouse.partURLs") }}
+{{- include "countinghouse.forView" (list . "countinghouse.partURLs") }}
+{{- end }}
+
+{{- define "countinghouse.partURLs" }}
 {{- if include "countinghouse.hasWriter" . }}
 - http://{{ include "countinghouse.writer" . }}-pods.{{ .Release.Namespace }}.svc:7071/readyz
+{{- end }}
+{{- if and .Values.history.enabled .Values.history.sql.enabled }}
+- http://{{ include "countinghouse.history" . }}-pods.{{ .Release.Namespace }}.svc:7201/readyz?service=clusters
+{{- end }}
+{{- if and (.Part).isView .Values.view.feed.enabled }}
+- http://{{ include "countinghouse.feed" . }}-pods.{{ .Release.Namespace }}.svc:7071/readyz?service=clusters
 {{- end }}
 {{- end }}
