@@ -38,7 +38,7 @@ func ciSteps(shards int) []step {
 		{what: "a Kubernetes API server and etcd", needs: []string{"run", "./internal/testkit/apiserver/build"}},
 		{what: "Helm", needs: []string{"build", "-modfile=tools/helm/go.mod", "-o", "bin/helm", "helm.sh/helm/v3/cmd/helm"}},
 		{what: "race detector", flags: race, packages: everything, picks: test.racesInCI, env: lessGarbageCollection()},
-		{what: "API server, Helm", packages: everything, picks: func(t test) bool { return t.needsTool() && t.name != manyShards && t.name != upgrade }},
+		{what: "API server, Helm", packages: everything, picks: func(t test) bool { return t.needsTool() && t.name != manyShards && !t.buildsRelease() }},
 		{what: "Prometheus", dir: "charts/alerts", packages: everything},
 		{
 			what: fmt.Sprint(shards, " shards"), packages: []string{"./controllers"}, picks: named(manyShards),
@@ -59,7 +59,7 @@ func restSteps() []step {
 		{what: "race detector", dir: "lake", flags: race, packages: everything, picks: test.mayRace},
 		{what: "programs, S3 server, PostgreSQL, npm", dir: "lake", packages: everything, picks: test.needsTool},
 		{what: "benchmarks", dir: "bench", packages: everything},
-		{what: "earlier releases", packages: []string{"./internal/testkit/samples"}, picks: named(upgrade), alone: true},
+		{what: "earlier releases", packages: []string{"./internal/testkit/samples"}, picks: test.buildsRelease, alone: true},
 	}
 }
 
@@ -68,8 +68,10 @@ func allSteps(shards int) []step { return append(ciSteps(shards), restSteps()...
 
 func named(name string) func(test) bool { return func(t test) bool { return t.name == name } }
 
-// upgrade builds earlier releases from the git history.
-const upgrade = "TestUpgradeUnderLoad"
+// buildsRelease reports whether the test builds an earlier release from the git history.
+func (t test) buildsRelease() bool {
+	return t.name == "TestUpgradeUnderLoad" || t.name == "TestTextsArePackedOnceNoMemberOfV06IsLeft"
+}
 
 // underFire has elections in real time. Under the race detector and beside other tests, hardly one succeeds.
 const underFire = "TestClusterUnderFire"
@@ -81,7 +83,7 @@ const manyShards = "TestAPIServerManyShards"
 func (t test) needsTool() bool {
 	return t.pkg == "charts" || t.pkg == "lake/readers" || strings.HasPrefix(t.name, "TestAPIServer") || strings.HasSuffix(t.name, "Versitygw") ||
 		strings.HasSuffix(t.name, "AnswersAreThoseOfPostgreSQL") ||
-		t.name == upgrade || t.pkg == "lake/cmd/exporter" && (t.name == "TestDemo" || strings.HasPrefix(t.name, "TestUp") || t.name == "TestYear") ||
+		t.buildsRelease() || t.pkg == "lake/cmd/exporter" && (t.name == "TestDemo" || strings.HasPrefix(t.name, "TestUp") || t.name == "TestYear") ||
 		t.pkg == "internal/testkit/testrun" && strings.HasPrefix(t.name, "TestHard")
 }
 
