@@ -188,7 +188,7 @@ func (f *flags) manager(rc *rest.Config) (ctrl.Manager, error) {
 	if err := ownership.Setup(m); err != nil {
 		return nil, err
 	}
-	if err := metrics.Registry.Register(&shardmetrics.Collector{Shards: m.GetClient(), Works: m.Elected(), Operator: f.lease(), FaultyClusters: r.FaultyClusters}); err != nil {
+	if err := metrics.Registry.Register(&shardmetrics.Collector{Shards: m.GetClient(), Works: m.Elected(), Operator: f.lease(), Roster: r}); err != nil {
 		return nil, err
 	}
 	if err := m.AddHealthzCheck("alive", healthz.Ping); err != nil {

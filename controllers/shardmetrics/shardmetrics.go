@@ -34,8 +34,8 @@ type Collector struct {
 	Works  <-chan struct{} // closed once this operator is elected; nil if it always is
 	// Operator is the lease, which tells the operators of several releases apart.
 	Operator string
-	// FaultyClusters, if set, is controllers.Reconciler.FaultyClusters.
-	FaultyClusters func() map[string][]string
+	// Roster, if set, is the controllers.Reconciler.
+	Roster interface{ FaultyClusters() map[string][]string }
 }
 
 // Describe implements prometheus.Collector.
@@ -88,10 +88,10 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 }
 
 func (c *Collector) collectClusters(ch chan<- prometheus.Metric) {
-	if c.FaultyClusters == nil {
+	if c.Roster == nil {
 		return
 	}
-	for namespace, names := range c.FaultyClusters() {
+	for namespace, names := range c.Roster.FaultyClusters() {
 		for _, name := range names {
 			ch <- gauge(leftBehind, true, c.Operator, namespace, name)
 		}

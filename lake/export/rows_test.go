@@ -189,11 +189,11 @@ func (e *engine) publishEveryDetail() map[*tables.Table][]string {
 	return map[*tables.Table][]string{
 		tables.Trades: {
 			whole, "quantity=99999998999999999900000001 " + bareFees,
-			"quantity=7 maker_fee_asset=USD maker_fee_amount=-0.25 taker_fee_asset=USD taker_fee_amount=1",
+			"maker_fee_asset=USD maker_fee_amount=-0.25 taker_fee_asset=USD taker_fee_amount=1",
 		},
 		tables.Busts: {whole},
 		tables.OrderEvents: {
-			"base=B quote=Q Q quantity=0.0001 order_text=o client_order_text=mine account_text=ann data=d", "quantity=1 client_order_text=yours", amended, amended,
+			"base=B quote=Q Q quantity=0.0001 order_text=o client_order_text=mine account_text=ann data=d", "client_order_text=yours", amended, amended,
 		},
 		tables.AccountUpdates: {"account_text=ann data=u", "-"},
 		tables.AssetEntries:   {"-", "-", "-", "-", "account_text=ann reference_text=wire data=x", "account_text=bob reason=funding for_instrument=" + name},
@@ -244,14 +244,14 @@ func TestALateLotFinishesOnlyTheFilesThatLackIt(t *testing.T) {
 	for _, step := range []struct {
 		stated ch.Pair
 		want   string
-	}{{ch.Pair{Base: "B"}, "base=B quantity=7 "}, {ch.Pair{Lot: number("0.5")}, "base=B quantity=3.5 "}} {
+	}{{ch.Pair{Base: "B"}, "base=B "}, {ch.Pair{Lot: number("0.5")}, "base=B quantity=3.5 "}} {
 		step.stated.Instrument, step.stated.Tick = "LATE", number("5")
 		e.list(step.stated)
 		e.export()
 		e.expectUnfinished(1)
 		must(e.exporter().Once(t.Context()))
 		e.expectUnfinished(0)
-		e.expect("after the statement", map[*tables.Table][]string{tables.Trades: {"quantity=7 " + bareFees, step.want + bareFees, "quantity=7 " + bareFees}})
+		e.expect("after the statement", map[*tables.Table][]string{tables.Trades: {bareFees, step.want + bareFees, bareFees}})
 	}
 	if e.files(tables.Trades)[0].Path != unrelated {
 		t.Error("a file from before the first listing was rewritten")
@@ -273,7 +273,7 @@ func (e *engine) publishTexts(n int) (want []string) {
 	for range n {
 		trade := bareTrade("A", 0)
 		trade.IDText = fmt.Sprint("t", e.writer.Sequence(), ".", len(trades))
-		trades, want = append(trades, trade), append(want, "quantity=7 "+bareFees+" trade_text="+trade.IDText)
+		trades, want = append(trades, trade), append(want, bareFees+" trade_text="+trade.IDText)
 	}
 	e.publish(trades...)
 	return want
@@ -415,7 +415,7 @@ func TestAnAdoptedCopyHasNoLotThatWasStatedAfterItsEnd(t *testing.T) {
 	must(survey.Adopt(t.Context(), func(string) {}))
 	e.lake = openLake(t, copied)
 	must(0, New(Config{Lake: e.lake}).FinishRows(t.Context()))
-	e.expect("in the copy", map[*tables.Table][]string{tables.Trades: {"quantity=7 " + bareFees}})
+	e.expect("in the copy", map[*tables.Table][]string{tables.Trades: {bareFees}})
 }
 
 func TestTheStatusCountsUnfinishedRows(t *testing.T) {

@@ -109,6 +109,8 @@ func (c *cut) shownDerived(name string) string {
 		return withDecimals(name, c.facts.priceDecimals())
 	case needsLots && c.lots.err != nil:
 		return fmt.Sprintf("cast_to_type(error(%s), %s)", quote(unreadableLots(c.lots.err).Error()), name)
+	case name == "quantity": // a lot counts as 1 until it is stated, but the files store no guess
+		return fmt.Sprintf("coalesce(quantity, CAST(volume AS DECIMAL(%d, %d)))", digitsMax, tables.PriceDecimals)
 	}
 	return name
 }

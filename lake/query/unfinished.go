@@ -79,7 +79,7 @@ func (j *join) value(name string) string {
 		return "if(event = 'amend', coalesce(old_price_ticks, 0), NULL) * coalesce(list_min([u.unit FOR u IN units IF u.seq < e.seq]), first_tick)"
 	case "quantity":
 		j.lots = true
-		return "try(CAST(volume AS DECIMAL(26, 0)) * coalesce(lots.lot, 1))"
+		return "try(CAST(volume AS DECIMAL(26, 0)) * lots.lot)"
 	}
 	j.lots = true
 	return "lots." + name

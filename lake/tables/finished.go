@@ -138,10 +138,7 @@ type finishedTerms struct {
 }
 
 func (t *finishedTerms) finish(c *cursor) {
-	t.Base, t.Quote, t.Lot = c.lot.base, c.lot.quote, nil
-	if c.lot.size != zeroAmount {
-		t.Lot = c.keep(c.lot.size)
-	}
+	t.Base, t.Quote, t.Lot = c.lot.base, c.lot.quote, c.inAssets(1).Quantity
 	t.StatedGlobalSeq, t.FinishedThrough = int64(c.lot.at), c.through
 }
 

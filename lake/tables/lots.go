@@ -51,16 +51,12 @@ func (s *statement) values() int {
 	return int(flag(s.base != "") + flag(s.quote != "") + flag(s.size != zeroAmount))
 }
 
-// unstatedLot is 1. So quantities add up over instruments of which only some have a lot, as imported ones do.
-var unstatedLot = finalPrice(1, 0)
-
 // times returns the quantity of some lots. The writer's bounds keep it within 38 digits.
 func (s *statement) times(volume int64) (quantity [16]byte, known bool) {
-	size := cmp.Or(s.size, [16]byte(unstatedLot))
-	high, low := bits.Mul64(binary.BigEndian.Uint64(size[8:]), uint64(volume))
-	binary.BigEndian.PutUint64(quantity[:8], high+binary.BigEndian.Uint64(size[:8])*uint64(volume))
+	high, low := bits.Mul64(binary.BigEndian.Uint64(s.size[8:]), uint64(volume))
+	binary.BigEndian.PutUint64(quantity[:8], high+binary.BigEndian.Uint64(s.size[:8])*uint64(volume))
 	binary.BigEndian.PutUint64(quantity[8:], low)
-	return quantity, volume >= 0
+	return quantity, s.size != zeroAmount && volume >= 0
 }
 
 // Learn takes any record. The notes of the account stream must come in order.

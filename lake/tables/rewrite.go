@@ -245,7 +245,7 @@ func checkRows[R any, P row[R]](stored storedRows, derived []field, d *Details, 
 				if equalValues(hasFields[i], wantedFields[i]) {
 					continue
 				}
-				isEarlier := mayKnowLess && isUnstated(f.name, hasFields[i], reflect.ValueOf(&has).Elem())
+				isEarlier := mayKnowLess && (hasFields[i].IsZero() || f.name == "stated_global_seq")
 				if slices.Contains(ofLots, f.name) && (isEarlier || mayKnowMore) {
 					continue
 				}
@@ -254,18 +254,6 @@ func checkRows[R any, P row[R]](stored storedRows, derived []field, d *Details, 
 		}
 		return nil
 	})
-}
-
-// isUnstated reports whether a column of a row has the value that it gets before a statement.
-func isUnstated(column string, value, row reflect.Value) bool {
-	switch column {
-	case "stated_global_seq":
-		return true
-	case "quantity":
-		quantity, _ := new(statement).times(row.FieldByName("Volume").Int())
-		return value.Interface().(derivedAmount).bytes() == quantity
-	}
-	return value.IsZero()
 }
 
 func fieldsIn(row any, fields []field) []reflect.Value {
