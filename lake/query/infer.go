@@ -15,6 +15,7 @@ import (
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
+	"github.com/countinghouse/countinghouse/lake/internal/sqlshape"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
@@ -123,6 +124,7 @@ func (c *Conn) inferTypes(ctx context.Context, tokens []sqltext.Token, types []s
 	})
 	for again := err == nil; again; again = n.typeNonTexts(ctx) {
 		n.typeByPlaces(ctx)
+		c.typeCasts(ctx, tokens, types)
 	}
 	return slices.Sorted(maps.Keys(n.untyped())), err
 }
@@ -142,6 +144,28 @@ func (n *inference) typeLists(ctx context.Context) {
 	single.typesAt(ctx, places, found)
 	for _, at := range places {
 		n.types[parameterIndex(n.tokens[at], len(n.types))] = cmp.Or(found[at], "VARCHAR") + "[]"
+	}
+}
+
+// typeCasts fills in missing types by casts such as $1::INTEGER. No probe finds those of an argument that a macro drops.
+func (c *Conn) typeCasts(ctx context.Context, tokens []sqltext.Token, types []string) {
+	ends, inferred := sqlshape.Groups(tokens), make(map[string]string)
+	for at := 0; at+2 < len(tokens); at++ {
+		i, end := parameterIndex(tokens[at], len(types)), at+3
+		if i < 0 || types[i] != "" || !tokens[at+1].Is("::") {
+			continue
+		}
+		for end < len(tokens) && has(tokens[end:end+1], "(", "[", "with", "without", "time", "zone", "precision", "varying") {
+			end = max(end, ends[end]) + 1
+		}
+		cast := sqltext.Join(tokens[at+1 : end])
+		if _, asked := inferred[cast]; !asked {
+			_ = c.prepared(ctx, "SELECT $1"+cast, func(p bindings.PreparedStatement) (err error) { // the statement itself reports errors
+				inferred[cast], err = parameterType(p, 0)
+				return err
+			})
+		}
+		types[i] = inferred[cast]
 	}
 }
 
