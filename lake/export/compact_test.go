@@ -99,3 +99,13 @@ func TestSnapshotsStayAsLongAsAsked(t *testing.T) {
 		t.Errorf("%d snapshots are left: %v", snapshots(t, l, of), err)
 	}
 }
+
+func TestFilesOfRealTradesAreMergedInBoundedSteps(t *testing.T) {
+	const bytesPerTrade = 110
+	for rows, want := range map[int64]int{3000: compactionFiles, 30_000: 5, 60_000: 2, batchRecordsMax/4 - 100: 0} {
+		files := slices.Repeat([]warehouse.File{{Rows: rows, Bytes: rows * bytesPerTrade}}, compactionFiles)
+		if group, _ := pickMerge(files, 0); len(group) != want {
+			t.Errorf("%d files of %d rows are merged, want %d", len(group), rows, want)
+		}
+	}
+}

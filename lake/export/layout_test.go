@@ -118,7 +118,7 @@ func TestWhichFilesOfThePastAreMerged(t *testing.T) {
 		"busy days":                  {100, 1, thinRows, thinRows, 0},
 		"a busy venue's small table": {100, 1, batchRecordsMax, 1, 0},
 		"one loaded day":             {behindFiles - 1, 0, 1 << 16, 1 << 16, 0},
-		"one very large day":         {behindFiles, 0, 1 << 16, 1 << 16, compactionFiles},
+		"one very large day":         {behindFiles, 0, 1 << 16, 1 << 16, compactedBytesMax / (20 << 16)},
 		"a day of large files":       {behindFiles, 0, largeRows, largeRows, 0},
 	} {
 		var files []warehouse.File

@@ -32,3 +32,21 @@ func TestAGroupIsReadWithFewFilesOpen(t *testing.T) {
 		t.Errorf("read up to %d", read)
 	}
 }
+
+func TestFewerFilesAreOpenIfTheyAreLarge(t *testing.T) {
+	const rows, files = 100_000, 100
+	group := []file{{File: warehouse.File{First: 1, Last: rows * files, Rows: 10}}}
+	for i := range uint64(files) {
+		group = append(group, file{File: warehouse.File{First: i*rows + 1, Last: (i + 1) * rows, Rows: rows}})
+	}
+	opened := 0
+	for w := range windows(group, 0, rows*files) {
+		if len(w.files) > 10 {
+			t.Errorf("%d files are open after record %d", len(w.files), w.after)
+		}
+		opened += len(w.files) - 1
+	}
+	if opened != files {
+		t.Errorf("the large files were opened %d times", opened)
+	}
+}

@@ -7,17 +7,18 @@ import (
 	parquetzstd "github.com/parquet-go/parquet-go/compress/zstd"
 )
 
-// codec is the library's fastest zstd, but it also shortens bytes that repeat nothing. The digits of a UUID then take
-// 19 bytes instead of 36.
+// codec is the library's fastest zstd, with a window that is no larger than a page needs.
 type codec struct {
 	parquetzstd.Codec
+	// forTexts also shortens bytes that repeat nothing. The digits of a UUID then take 19 bytes instead of 36.
+	forTexts bool
 	encoders sync.Pool
 }
 
-var textCodec = new(codec)
+var plainCodec, textCodec = new(codec), &codec{forTexts: true}
 
 // windowBytes covers a page. Each encoder allocates it.
-const windowBytes = 1 << 19
+const windowBytes = 2 * pageBytes
 
 // Encode implements compress.Codec.
 func (c *codec) Encode(dst, src []byte) ([]byte, error) {
@@ -25,7 +26,7 @@ func (c *codec) Encode(dst, src []byte) ([]byte, error) {
 	if e == nil {
 		var err error
 		e, err = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(windowBytes),
-			zstd.WithZeroFrames(true), zstd.WithEncoderCRC(false), zstd.WithAllLitEntropyCompression(true))
+			zstd.WithZeroFrames(true), zstd.WithEncoderCRC(false), zstd.WithAllLitEntropyCompression(c.forTexts))
 		if err != nil {
 			return nil, err
 		}

@@ -28,6 +28,7 @@ import (
 )
 
 func main() {
+	boundGarbage()
 	os.Exit(program.Run(context.Background(), newCommand(), os.Args[1:], os.Stdout, os.Stderr))
 }
 
