@@ -42,7 +42,7 @@ func transactionOf(in *feedpb.Transaction, d *decimalReader) (Transaction, error
 		t.Events = d.events.Make(len(in.Events))
 	}
 	for i, e := range in.Events {
-		t.Events[i] = eventOf(e, d)
+		t.Events[i].read(e, d)
 	}
 	return t, d.err
 }
@@ -92,21 +92,25 @@ func (r *decimalReader) trade(in *feedpb.Event, b *feedpb.Trade) *Trade {
 		return nil
 	}
 	t := r.trades.New()
-	*t = Trade{
-		Instrument: in.Instrument, ID: b.TradeId, Price: r.price(b.Price), Volume: b.Volume, TakerSide: Side(b.TakerSide),
-		MakerOrderID: b.MakerOrderId, MakerAccount: b.MakerAccount, MakerOffset: Offset(b.MakerOffset),
-		TakerOrderID: b.TakerOrderId, TakerAccount: b.TakerAccount, TakerOffset: Offset(b.TakerOffset),
-		MakerFeeAsset: b.MakerFeeAsset, MakerOrderText: b.MakerOrderText, MakerAccountText: b.MakerAccountText, IDText: b.TradeText,
-		TakerFeeAsset: b.TakerFeeAsset, TakerOrderText: b.TakerOrderText, TakerAccountText: b.TakerAccountText, Data: string(in.Data),
-	}
+	t.Instrument, t.ID, t.IDText, t.Data = in.Instrument, b.TradeId, b.TradeText, string(in.Data)
+	t.Price, t.Volume, t.TakerSide = r.price(b.Price), b.Volume, Side(b.TakerSide)
+	t.MakerOrderID, t.MakerAccount, t.MakerOffset = b.MakerOrderId, b.MakerAccount, Offset(b.MakerOffset)
+	t.TakerOrderID, t.TakerAccount, t.TakerOffset = b.TakerOrderId, b.TakerAccount, Offset(b.TakerOffset)
+	t.MakerFeeAsset, t.MakerOrderText, t.MakerAccountText = b.MakerFeeAsset, b.MakerOrderText, b.MakerAccountText
+	t.TakerFeeAsset, t.TakerOrderText, t.TakerAccountText = b.TakerFeeAsset, b.TakerOrderText, b.TakerAccountText
 	t.MakerFee, t.WideMakerFee = r.wide(b.MakerFee)
 	t.TakerFee, t.WideTakerFee = r.wide(b.TakerFee)
 	return t
 }
 
-func eventOf(in *feedpb.Event, d *decimalReader) Event {
-	e := Event{Type: in.Type, GlobalSeq: in.GlobalSeq, Time: time.Unix(0, in.Time), Instrument: in.Instrument, Detail: in}
-	e.Trade, e.Bust = d.trade(in, in.GetTrade()), d.trade(in, in.GetBust())
+// read fills a zero event in place. Assigning a whole struct would cost a write barrier for each of its pointers.
+func (e *Event) read(in *feedpb.Event, d *decimalReader) {
+	e.Type, e.GlobalSeq, e.Time, e.Instrument, e.Detail = in.Type, in.GlobalSeq, time.Unix(0, in.Time), in.Instrument, in
+	e.Trade = d.trade(in, in.GetTrade())
+	if e.Trade != nil {
+		return
+	}
+	e.Bust = d.trade(in, in.GetBust())
 	e.Deposit, e.Withdrawal = d.transfer(in, in.GetDeposit()), (*Withdrawal)(d.transfer(in, in.GetWithdrawal()))
 	if b := in.GetOrder(); b != nil {
 		e.Order = &Order{
@@ -156,5 +160,4 @@ func eventOf(in *feedpb.Event, d *decimalReader) Event {
 	if in.GetTradingState().GetDelisted() {
 		e.Delisting = &Delisting{Instrument: in.Instrument}
 	}
-	return e
 }

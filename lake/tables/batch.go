@@ -17,7 +17,7 @@ type Batch struct {
 	Records        int
 	Day            int64 // day of the first record, counted from 1970, UTC
 	rows           map[*Table]map[record.Symbol]*run
-	recent         [len(byType)]recent // by record type
+	runs           map[record.Symbol]*runsByType // an index of rows
 	units          map[record.Symbol][]unit
 	details        *Details // nil unless Finish was called
 }
@@ -31,11 +31,8 @@ type unit struct {
 	scale         Scale
 }
 
-// recent is the run that got the last record of a type.
-type recent struct {
-	instrument record.Symbol
-	run        *run
-}
+// runsByType has one instrument's runs, by record type. So an event and its details need one lookup.
+type runsByType [len(byType)]*run
 
 const nanosPerDay = int64(24 * time.Hour)
 
@@ -61,7 +58,7 @@ func (b *Batch) Reset(after uint64) {
 			r.records = r.records[:0]
 		}
 	}
-	b.recent, b.units, b.details = [len(byType)]recent{}, nil, nil
+	b.runs, b.units, b.details = nil, nil, nil
 }
 
 // Add adds whole transactions. voids is the number of void records at the start; they go to the table Voids.
@@ -70,6 +67,7 @@ func (b *Batch) Add(records []*record.Record, voids int) {
 		b.Day = DayOf(records[0].Time)
 	}
 	end := 0 // of the last transaction with a PriceUnit
+	var runs *runsByType
 	for i, r := range records {
 		if i < voids {
 			void := b.run(Voids, r.Instrument)
@@ -82,11 +80,13 @@ func (b *Batch) Add(records []*record.Record, voids int) {
 			}
 			b.addUnit(r.PriceUnit(), records[end].GlobalSeq)
 		}
-		last := &b.recent[r.Type]
-		if last.run == nil || last.instrument != r.Instrument {
-			*last = recent{r.Instrument, b.run(Of(r.Type), r.Instrument)}
+		if runs == nil || r.Instrument != records[i-1].Instrument {
+			runs = b.runsOf(r.Instrument)
 		}
-		last.run.records = append(last.run.records, r)
+		if runs[r.Type] == nil {
+			runs[r.Type] = b.run(Of(r.Type), r.Instrument)
+		}
+		runs[r.Type].records = append(runs[r.Type].records, r)
 	}
 	b.Records += len(records)
 	b.Last = records[len(records)-1]
@@ -102,6 +102,18 @@ func (b *Batch) addUnit(u *record.PriceUnit, through uint64) {
 		units[n-1].through = min(units[n-1].through, u.GlobalSeq)
 	}
 	b.units[u.Instrument] = append(units, unit{u.GlobalSeq, through, scaleOfUnit(u)})
+}
+
+func (b *Batch) runsOf(instrument record.Symbol) *runsByType {
+	if b.runs == nil {
+		b.runs = make(map[record.Symbol]*runsByType)
+	}
+	runs := b.runs[instrument]
+	if runs == nil {
+		runs = new(runsByType)
+		b.runs[instrument] = runs
+	}
+	return runs
 }
 
 func (b *Batch) run(t *Table, instrument record.Symbol) *run {

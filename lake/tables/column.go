@@ -9,7 +9,6 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
-	"github.com/countinghouse/countinghouse/internal/calls/wire"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -20,8 +19,8 @@ type column struct {
 	store   store
 
 	pages  parquet.Pages
-	page   parquet.Page // nil before the first
-	values parquet.ValueReader
+	page   parquet.Page        // nil before the first
+	values parquet.ValueReader // nil if the store takes the page directly
 	// Invariant: page has the rows from begin up to end, and values yields those from next on.
 	begin, next, end int64
 }
@@ -49,136 +48,69 @@ func (c *column) seek(row int64) error {
 
 func (c *column) turnTo(page parquet.Page, begin int64) {
 	parquet.Release(c.page)
-	c.page, c.values = page, page.Values()
+	c.page, c.values = page, nil
+	if c.convert != nil || page.NumNulls() > 0 || !c.store.takes(page) {
+		c.values = page.Values()
+	}
 	c.begin, c.next, c.end = begin, begin, begin+page.NumRows()
 }
 
-// read stores the values from a row on. It leaves them in values, where only numbers stay valid.
+// read stores the values from a row on. It reads as many as fit into values, which is scratch space.
 func (c *column) read(row int64, values []parquet.Value) error {
 	for done := 0; done < len(values); {
-		n, err := c.readInPage(row+int64(done), values[done:])
+		n, err := c.readInPage(row+int64(done), done, values[done:])
 		if errors.Is(err, io.EOF) { // the column's end must not pass for the file's
 			err = fmt.Errorf("too few values: %w", record.ErrCorrupt)
 		}
 		if err != nil {
 			return fmt.Errorf("column %s: %w", c.name, err)
 		}
-		c.store(done, values[done:done+n])
 		done += n
 	}
 	return nil
 }
 
-// readInPage reads at least one value, and stops at the page's end.
-func (c *column) readInPage(row int64, values []parquet.Value) (int, error) {
+// readInPage stores at least one value, from the piece's row first on. It stops at the page's end.
+func (c *column) readInPage(row int64, first int, values []parquet.Value) (int, error) {
 	if err := c.seek(row); err != nil {
 		return 0, err
 	}
-	n, err := c.values.ReadValues(values[:min(int64(len(values)), c.end-row)])
+	values = values[:min(int64(len(values)), c.end-row)]
+	if c.values == nil {
+		c.next += int64(len(values))
+		return len(values), c.store.fromPage(first, c.page, int(row-c.begin), len(values))
+	}
+	n, err := c.values.ReadValues(values)
 	if n == 0 {
 		return 0, cmp.Or(err, io.ErrNoProgress)
 	}
 	c.next += int64(n)
-	if c.convert == nil {
-		return n, nil
+	if err := c.convertAll(values[:n]); err != nil {
+		return 0, err
 	}
-	for i, v := range values[:n] {
+	c.store.fromValues(first, values[:n])
+	return n, nil
+}
+
+func (c *column) convertAll(values []parquet.Value) (err error) {
+	if c.convert == nil {
+		return nil
+	}
+	for i, v := range values {
 		if v.IsNull() {
 			continue
 		}
 		if values[i], err = c.convert(v); err != nil {
-			return 0, err
+			return err
 		}
 	}
-	return n, nil
+	return nil
 }
 
 func (c *column) close() error {
 	parquet.Release(c.page)
 	c.page = nil
 	return c.pages.Close()
-}
-
-// store sets one field in a piece's rows from first on. A null gives the zero value. The rows share no memory with the values.
-type store func(first int, values []parquet.Value)
-
-func storeIn(rows reflect.Value, field reflect.StructField) (store, error) {
-	switch reflect.Zero(field.Type).Interface().(type) {
-	case int64: // most columns, so without a call for each value
-		fields := addresses[int64](rows, field)
-		return func(first int, values []parquet.Value) {
-			for i := range values {
-				*fields[first+i] = values[i].Int64()
-			}
-		}, nil
-	case int32:
-		return storeWith(rows, field, parquet.Value.Int32), nil
-	case bool:
-		return storeWith(rows, field, parquet.Value.Boolean), nil
-	case string:
-		return storeWith(rows, field, new(texts).of), nil
-	case []byte:
-		copies := &wire.Texts{Large: true}
-		return storeWith(rows, field, func(v parquet.Value) []byte { return copies.Bytes(v.ByteArray()) }), nil
-	case [16]byte:
-		return storeWith(rows, field, func(v parquet.Value) [16]byte { return priceOf(v) }), nil
-	case Price:
-		return storeWith(rows, field, priceOf), nil
-	case derivedAmount:
-		return storeWith(rows, field, func(v parquet.Value) derivedAmount { return new(priceOf(v))[:] }), nil
-	case *int64:
-		return storeWith(rows, field, func(v parquet.Value) *int64 { return new(v.Int64()) }), nil
-	case *int32:
-		return storeWith(rows, field, func(v parquet.Value) *int32 { return new(v.Int32()) }), nil
-	case *bool:
-		return storeWith(rows, field, func(v parquet.Value) *bool { return new(v.Boolean()) }), nil
-	case *Price:
-		return storeWith(rows, field, func(v parquet.Value) *Price { return new(priceOf(v)) }), nil
-	}
-	return nil, fmt.Errorf("a field of type %s cannot be read", field.Type)
-}
-
-func storeWith[T any](rows reflect.Value, field reflect.StructField, of func(parquet.Value) T) store {
-	fields := addresses[T](rows, field)
-	return func(first int, values []parquet.Value) {
-		var null T
-		for i := range values {
-			if values[i].IsNull() {
-				*fields[first+i] = null
-			} else {
-				*fields[first+i] = of(values[i])
-			}
-		}
-	}
-}
-
-// addresses returns the address of a field in each row.
-func addresses[T any](rows reflect.Value, field reflect.StructField) []*T {
-	fields := make([]*T, rows.Len())
-	for i := range fields {
-		fields[i] = rows.Index(i).FieldByIndex(field.Index).Addr().Interface().(*T)
-	}
-	return fields
-}
-
-func priceOf(v parquet.Value) (p Price) {
-	copy(p[:], v.ByteArray())
-	return p
-}
-
-// texts remembers a column's last distinct strings, the newest first. Most columns have only a few.
-type texts [8]string
-
-func (t *texts) of(v parquet.Value) string {
-	b := v.ByteArray()
-	for i := range t {
-		if t[i] == string(b) {
-			return t[i]
-		}
-	}
-	copy(t[1:], t[:])
-	t[0] = string(b)
-	return t[0]
 }
 
 // conversion returns what turns a file's values into those of a field, or nil if they need no change.

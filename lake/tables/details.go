@@ -131,8 +131,17 @@ func (c *cursor) moveTo(globalSeq int64) {
 		c.clientText = textIn(names[0])
 	}
 	c.ahead.names, c.ahead.packed, c.ahead.entries = names, from(c.ahead.packed, event), from(c.ahead.entries, event+1)
+	prefetchAhead(c.ahead.packed, 1)
+	prefetchAhead(c.ahead.entries, 2)
 	if err := c.said.Read(event, c.ahead.entries, from(names, event), c.ahead.packed); err != nil {
 		c.err = cmp.Or(c.err, err)
+	}
+}
+
+// prefetchAhead prefetches the details of a later event, if each event has so many in a list.
+func prefetchAhead(details []*record.Record, each int) {
+	for i := recordsAhead * each; i < min((recordsAhead+1)*each, len(details)); i++ {
+		prefetchRecord(details[i])
 	}
 }
 

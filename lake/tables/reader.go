@@ -95,7 +95,7 @@ func (r *reader[R]) next() ([]R, error) {
 		if err := r.columns[0].read(first, values); err != nil {
 			return nil, err
 		}
-		if r.wants != nil && !slices.ContainsFunc(values, func(v parquet.Value) bool { return r.wants(v.Uint64()) }) {
+		if r.wants != nil && !r.wantsAny(len(values)) {
 			continue
 		}
 		for _, c := range r.columns[1:] {
@@ -106,6 +106,12 @@ func (r *reader[R]) next() ([]R, error) {
 		return r.piece[:len(values)], nil
 	}
 	return nil, nil
+}
+
+// wantsAny judges the piece's first rows, once their first column is read.
+func (r *reader[R]) wantsAny(rows int) bool {
+	globalSeqs := r.columns[0].store.(integerStore).fields[:rows]
+	return slices.ContainsFunc(globalSeqs, func(n *int64) bool { return r.wants(uint64(*n)) })
 }
 
 // each yields the remaining rows, until yield returns false.

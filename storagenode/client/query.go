@@ -370,6 +370,10 @@ func (p *resume) check(rs []record.Record, dense bool) error {
 		}
 		return nil
 	}
+	seemsDense := rs[0].Seq >= next && rs[len(rs)-1].Seq-rs[0].Seq == uint64(len(rs)-1)
+	if seemsDense && record.CheckRun(rs, p.sym, rs[0].Seq) == nil { // it checks the instrument once
+		return nil
+	}
 	for i := range rs {
 		r := &rs[i]
 		if err := r.Check(); err != nil {

@@ -43,6 +43,12 @@ func (c Codec) Marshal(v any) (mem.BufferSlice, error) {
 		return marshalEntries(m), nil
 	case *storagepb.Records:
 		return marshalRecords(m), nil
+	case *storagepb.JournalFrames:
+		if m.State == nil {
+			return marshalFrames(m), nil
+		}
+	case *storagepb.Delivery:
+		return marshalPooled(m)
 	}
 	return c.CodecV2.Marshal(v)
 }
@@ -84,6 +90,10 @@ func (c Codec) Unmarshal(data mem.BufferSlice, v any) error {
 		return unmarshalEntries(data, m)
 	case *storagepb.Records:
 		return unmarshalRecords(data, m)
+	case *storagepb.JournalFrames:
+		return unmarshalFrames(data, m)
+	case *storagepb.Delivery:
+		return unmarshalPooled(data, m)
 	}
 	return c.CodecV2.Unmarshal(data, v)
 }

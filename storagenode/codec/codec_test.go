@@ -168,6 +168,28 @@ func TestRecordsAreReadFromPiecesOfAnySize(t *testing.T) {
 	}
 }
 
+func TestTheJournalsMessagesAreThoseOfProtobuf(t *testing.T) {
+	large := bytes.Repeat([]byte{9}, 100_000)
+	for i, sent := range []proto.Message{
+		&storagepb.JournalFrames{}, &storagepb.JournalFrames{Pages: large}, &storagepb.JournalFrames{State: &storagepb.JournalState{}},
+		&storagepb.JournalFrames{State: &storagepb.JournalState{End: 7}, Pages: []byte{1}},
+		&storagepb.Delivery{}, &storagepb.Delivery{Epoch: 3, Batches: [][]byte{large, {1}}, Through: 9},
+	} {
+		standard := sent.ProtoReflect().New().Interface()
+		own, err := New().Marshal(sent)
+		if err != nil || proto.Unmarshal(own.Materialize(), standard) != nil || !proto.Equal(standard, sent) {
+			t.Fatalf("message %d: protobuf reads something else than was sent: %v", i, err)
+		}
+		own.Free()
+		for _, size := range []int{1, 16384, 1 << 20} {
+			got := sent.ProtoReflect().New().Interface()
+			if err := New().Unmarshal(pieces(wire(t, sent), size), got); err != nil || !proto.Equal(got, sent) {
+				t.Fatalf("message %d in pieces of %d: %v", i, size, err)
+			}
+		}
+	}
+}
+
 func checkAligned(t *testing.T, b []byte) {
 	t.Helper()
 	if len(b) > 0 && uintptr(unsafe.Pointer(&b[0]))%alignment != 0 {
@@ -254,5 +276,6 @@ func FuzzUnmarshal(f *testing.F) {
 		compare(t, b, size, &storagepb.AppendEntriesRequest{}, &storagepb.AppendEntriesRequest{})
 		compare(t, b, size, &storagepb.AppendRequest{}, &storagepb.AppendRequest{})
 		compare(t, b, size, &storagepb.Records{}, &storagepb.Records{})
+		compare(t, b, size, &storagepb.JournalFrames{}, &storagepb.JournalFrames{})
 	})
 }

@@ -220,9 +220,8 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 
 func (c *converter) trade(instrument string, b *record.TradeExecuted, shown parts) *feedpb.Trade {
 	t := c.units.slabs.trades.New()
-	*t = feedpb.Trade{
-		TradeId: b.TradeID, TradeText: c.said(record.TopicTradeText), Price: c.price(b.Price), Volume: b.Volume, TakerSide: feedpb.Side(b.TakerSide), Currency: c.symbol(c.quote.Name),
-	}
+	t.TradeId, t.TradeText, t.Currency = b.TradeID, c.said(record.TopicTradeText), c.symbol(c.quote.Name)
+	t.Price, t.Volume, t.TakerSide = c.price(b.Price), b.Volume, feedpb.Side(b.TakerSide)
 	if c.units.foreign != nil {
 		t.Currency, t.Quantity = priceAsset(instrument, c.terms.Quote, t.Currency), c.quantity(b.Volume, c.terms.Lot)
 	} else if c.Paired() {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -179,6 +180,8 @@ func (w *Writer) storeEpoch() {
 func (w *Writer) post(link Frames, f *flight, frames *frame.Encoder, rs []record.Record) ([]record.Record, error) {
 	var batches [][]byte
 	before := frames.End
+	waiting := w.Outbox.Published() - before - uint64(len(rs))
+	rs = slices.Grow(rs, int(min(waiting, uint64((w.Window-f.frames)*frame.RecordsMax)))) // growing by frames would copy them again and again
 	for f.frames+len(batches) < w.Window {
 		next, err := w.Outbox.Read(before+uint64(len(rs)), frame.RecordsMax)
 		if len(next) == 0 && len(batches) > 0 {

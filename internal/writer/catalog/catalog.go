@@ -153,7 +153,7 @@ func Find(ctx context.Context, c *client.Client, instrument record.Symbol, globa
 // Start returns the seq of the account stream at which the last catalog begins that was complete at a position. It
 // returns 0 if the shards have none.
 func Start(ctx context.Context, c *client.Client, globalSeq uint64) (seq uint64, err error) {
-	err = each(ctx, c, client.ByID{Account: restatedKey}, func(r *record.Record) {
+	err = each(ctx, c, client.ByID{Account: restatedKey, AsOf: max(globalSeq, 1)}, func(r *record.Record) {
 		if r.GlobalSeq <= globalSeq {
 			seq = max(seq, RestatedFrom(r))
 		}

@@ -16,6 +16,7 @@ type Encoder struct {
 
 	numbers  map[record.Symbol]int // of each instrument's last run
 	runs     []run
+	recent   int // the run of the previous record
 	page     []record.Record
 	bytes    []byte
 	carriers []record.Record
@@ -95,11 +96,17 @@ func (e *Encoder) pack(rs []record.Record) error {
 
 // number writes which run r belongs to.
 func (e *Encoder) number(r *record.Record) error {
-	if n, known := e.numbers[r.Instrument]; known && e.runs[n].seq == r.Seq {
+	n, known := e.recent, e.recent < len(e.runs) && e.runs[e.recent].instrument == r.Instrument
+	if !known {
+		n, known = e.numbers[r.Instrument]
+	}
+	if known && e.runs[n].seq == r.Seq {
+		e.recent = n
 		e.runs[n].seq++
 		e.bytes = binary.AppendUvarint(e.bytes, uint64(n))
 		return nil
 	}
+	e.recent = len(e.runs)
 	name := bytes.TrimRight(r.Instrument[:], "\x00")
 	e.bytes = append(binary.AppendUvarint(e.bytes, uint64(len(e.runs))), byte(len(name)))
 	e.bytes = binary.AppendUvarint(append(e.bytes, name...), r.Seq)
