@@ -8,8 +8,13 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// feedRecords is how many records a Feed keeps besides the newest commit: 8 MiB.
-const feedRecords = 1 << 16
+const (
+	// feedRecords is how many records a Feed keeps besides the newest commit: 8 MiB.
+	feedRecords = 1 << 16
+	// neededRecords replaces it while a Sender has not read them. A Sender that has to read the journal gets slower, and
+	// under load stays behind.
+	neededRecords = 4 * feedRecords
+)
 
 // Feed tells the Senders how far the journal is durable. It keeps the newest records, so that only a Sender that has
 // fallen behind reads the journal. The zero value is ready, and safe for concurrent use.
@@ -58,10 +63,16 @@ func (f *Feed) reaches(shard string, position uint64) <-chan struct{} {
 }
 
 func (f *Feed) add(rs []record.Record) {
+	readByAll := f.older.slowest()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for f.records > feedRecords {
-		f.records -= len(f.commits[0])
+		oldest := f.commits[0]
+		isNeeded := oldest[len(oldest)-1].GlobalSeq > readByAll
+		if isNeeded && f.records <= neededRecords {
+			break
+		}
+		f.records -= len(oldest)
 		f.commits[0], f.commits = nil, f.commits[1:]
 	}
 	f.commits, f.records = append(f.commits, rs), f.records+len(rs)

@@ -3,6 +3,7 @@ package journal
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"sync"
 
@@ -93,10 +94,23 @@ func (o *older) move(shard string, position uint64) {
 	if len(o.blocks) == 0 {
 		return
 	}
-	for _, other := range o.positions {
-		position = min(position, other)
+	readByAll := o.slowestLocked()
+	o.blocks = slices.DeleteFunc(o.blocks, func(b *block) bool { return b.through <= readByAll })
+}
+
+// slowest returns the position up to which all Senders have read.
+func (o *older) slowest() uint64 {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.slowestLocked()
+}
+
+func (o *older) slowestLocked() uint64 {
+	slowest := uint64(math.MaxUint64)
+	for _, position := range o.positions {
+		slowest = min(slowest, position)
 	}
-	o.blocks = slices.DeleteFunc(o.blocks, func(b *block) bool { return b.through <= position })
+	return slowest
 }
 
 func (b *block) fetch(ctx context.Context, from Storage) error {
