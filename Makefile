@@ -5,8 +5,8 @@ GO        ?= go
 # The tags make net and os/user the same with and without cgo. Debug information would slow compiler and linker.
 ONE_BUILD := -trimpath -tags=netgo,osusergo -gcflags=all=-dwarf=false
 export GOFLAGS := $(ONE_BUILD) $(filter-out $(ONE_BUILD),$(shell $(GO) env GOFLAGS))
-# Building is faster if the Go tools collect their garbage less often.
-BUILD     := GOGC=400 $(GO) build
+# Building is faster if the Go tools collect their garbage less often. -v names each package that is compiled.
+BUILD     := GOGC=400 $(GO) build -v
 TOOL      := $(GO) tool -modfile=tools/generate/go.mod
 LINT      := $(GO) tool -modfile=tools/lint/go.mod golangci-lint
 # Go's cache has cgo's output with the path of the checkout that built it first, and the linter opens that path. This flag
@@ -21,6 +21,7 @@ HELM4     := $(BIN)/helm4
 FUZZTIME  ?= 10s
 SEEDS     ?= 1-10000
 DEMO_ARGS ?=
+UP_ARGS   ?= --dir data --instrument DEMO=0.01:SOL:USD:0.001
 PROGRAMS  := ./cmd/operator ./cmd/storagenode ./cmd/exchange ./cmd/gateway ./cmd/countinghouse
 IMAGE     ?= countinghouse:dev
 LAKE_IMAGE ?= countinghouse-lake:dev
@@ -38,13 +39,18 @@ STAMP      = -X github.com/countinghouse/countinghouse/version.Build=$(GIT_DESC)
 LDFLAGS    = -ldflags "-w $(STAMP)"
 
 .DEFAULT_GOAL := help
-.PHONY: help demo playground browser ccxt fix own-engine python trino test test-all test-ci test-rest test-hard kube check chart helm generate bench bench-quick build lake images lake-image release test-arm64 e2e e2e-long kind-up kind-down fuzz clean
+.PHONY: help up countinghouse demo playground browser ccxt fix own-engine python trino test test-all test-ci test-rest test-hard kube check chart helm generate bench bench-quick build lake images lake-image release test-arm64 e2e e2e-long kind-up kind-down fuzz clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-demo: ## trade on one machine while a storage leader, a shard and an exchange are killed and a bit is flipped, and prove that nothing durable was lost
+up: countinghouse lake ## build and start storage, feed and SQL for your own engine, until Ctrl-C (UP_ARGS: the flags of countinghouse up)
+	$(BIN)/countinghouse up $(UP_ARGS)
+
+countinghouse:
 	$(BUILD) $(LDFLAGS) -o $(BIN)/ ./cmd/countinghouse
+
+demo: countinghouse ## trade on one machine while a storage leader, a shard and an exchange are killed and a bit is flipped, and prove that nothing durable was lost
 	@$(BIN)/countinghouse demo $(DEMO_ARGS)
 
 playground: build ## an exchange with a market that moves, and a page to watch it, until Ctrl-C
@@ -140,8 +146,8 @@ generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC
 helm: ## Helm 3 and 4 in bin/, built from Go modules (minutes the first time)
 	@mkdir -p $(BIN)
 	@echo "building Helm: the first time this takes minutes, and names each package"
-	@$(BUILD) -v -modfile=tools/helm/go.mod -o $(HELM) helm.sh/helm/v3/cmd/helm
-	@$(BUILD) -v -modfile=tools/helm4/go.mod -o $(HELM4) helm.sh/helm/v4/cmd/helm
+	@$(BUILD) -modfile=tools/helm/go.mod -o $(HELM) helm.sh/helm/v3/cmd/helm
+	@$(BUILD) -modfile=tools/helm4/go.mod -o $(HELM4) helm.sh/helm/v4/cmd/helm
 
 chart: helm ## lint the Helm chart and render it with Helm 3 and 4, which must agree except for empty lines
 	@mkdir -p $(BIN)/chart
@@ -185,7 +191,7 @@ lake: ## exporter and countinghouse-sql, in bin/: history in columns, and SQL ov
 images: ## the container image IMAGE: static programs, from scratch
 	@mkdir -p $(BIN)/image
 	@echo "building the programs (minutes the first time); go names each package"
-	CGO_ENABLED=0 $(BUILD) -v -ldflags "-s -w $(STAMP)" -o $(BIN)/image/ $(PROGRAMS)
+	CGO_ENABLED=0 $(BUILD) -ldflags "-s -w $(STAMP)" -o $(BIN)/image/ $(PROGRAMS)
 	DOCKER_BUILDKIT=0 docker build --quiet --tag $(IMAGE) --file Dockerfile $(BIN)/image
 
 lake-image: ## the container image LAKE_IMAGE, of exporter and SQL server, from scratch (downloads DuckDB, 32 MB)

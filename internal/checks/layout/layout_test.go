@@ -28,7 +28,7 @@ var allowed = map[string][]string{
 	"internal/checks/layout":            {},
 	"internal/checks/compat":            {},
 	"internal/checks/docs":              {},
-	"internal/testkit/apiserver":        {"internal/testkit/apiserver/binaries"},
+	"internal/testkit/apiserver":        {"internal/testkit/apiserver/binaries", "internal/testkit/long"},
 	"internal/testkit/apiserver/":       {"internal/testkit/apiserver/binaries"},
 	"internal/calls/revocation":         {},
 	"internal/cli/shell":                {},
@@ -120,6 +120,7 @@ var allowed = map[string][]string{
 	"internal/testkit/testcluster":          {"lab/localcluster", "lab/netfault", "storagenode/node"},
 	"internal/shards/member":                {"storagenode", "storagenode/replica"},
 	"internal/testkit/sweep":                {},
+	"internal/testkit/long":                 {},
 
 	"exchange/internal/bust":          {"record", "exchange/order"},
 	"exchange/internal/bust/busttest": {"record", "exchange/internal/bust"},

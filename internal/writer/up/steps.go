@@ -56,9 +56,10 @@ func (s *firstSteps) offerSample(engine string, last uint64) {
 		return
 	}
 	const post = `-sS -H 'Content-Type: application/json' http://%s%s -d '{"engine": %q, %s}'`
-	const listing = `"listings": [{"instrument": "DEMO", "tick": "0.01"}]`
+	const listing = `"listings": [{"instrument": "DEMO", "tick": "0.01", "base": "SOL", "quote": "USD", "lot": "0.001"}]`
 	const trade = `"transactions": [{"sequence": 1, "events": [{"instrument": "DEMO", ` +
-		`"trade": {"tradeId": 1, "price": "100.25", "volume": 3, "takerSide": "SIDE_BUY"}}]}], "durable": true`
+		`"trade": {"tradeText": "7c9e6679-7425-40de-944b-e07fc1f90ae7", "price": "100.25", "volume": 1500, ` +
+		`"takerSide": "buy", "takerAccountText": "desk-1", "takerFee": "0.0015", "takerFeeAsset": "SOL"}}]}], "durable": true`
 	engine = cmp.Or(engine, "example")
 	s.Commands.Publish = fmt.Sprintf("curl "+post+" --next "+post, s.HTTP, sidecar.ListPath, engine, listing, s.HTTP, sidecar.PublishPath, engine, trade)
 }

@@ -12,13 +12,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 )
 
 // The README's commands lead to the trade that it shows. A second start goes on from the first, and offers no sample trade.
 func TestUp(t *testing.T) {
+	long.Needs(t, "all programs")
 	bin, dir := build(t), t.TempDir()
 	readme, err := os.ReadFile("../../../README.md")
+	check(t, err)
+	recipe, err := exec.CommandContext(t.Context(), "make", "-C", "../../..", "--dry-run", "up").Output()
 	check(t, err)
 	check(t, os.Symlink(bin, filepath.Join(dir, "bin")))
 	shell := func(line string) *exec.Cmd {
@@ -43,7 +47,7 @@ func TestUp(t *testing.T) {
 		return ""
 	}
 	for run := 1; run <= 2; run++ {
-		up, printed := start(regexp.MustCompile(`(?m)^bin/countinghouse up [^#\n]*`).FindString(string(readme)))
+		up, printed := start(regexp.MustCompile(`(?m)^bin/countinghouse up .*`).FindString(string(recipe)))
 		sample, follow := "", lineWith(printed, "curl ")
 		if run == 1 {
 			sample, follow = follow, lineWith(printed, "curl ")
