@@ -19,6 +19,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 const (
@@ -41,6 +43,7 @@ var helm = sync.OnceValues(func() (string, error) {
 // run runs helm and returns what it prints.
 func run(t *testing.T, args ...string) (stdout, stderr string, err error) {
 	t.Helper()
+	long.Needs(t, "Helm")
 	path, err := helm()
 	if err != nil {
 		t.Fatalf("go tool helm: %v", err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/sweep"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -182,6 +183,7 @@ func TestEveryRequestFails(t *testing.T) {
 
 // An export succeeds on versitygw, which checks signatures and conditions as S3 does.
 func TestExportToVersitygw(t *testing.T) {
+	long.Needs(t, "versitygw")
 	server := s3test.Versity(t)
 	if err := server.MakeBucket("lake"); err != nil {
 		t.Fatal(err)

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // generatedRows are some trades, with small prices and fine fees as a spot venue has them.
@@ -153,6 +155,7 @@ func TestAnAnswerDependsOnItsQuestionAlone(t *testing.T) {
 }
 
 func TestGeneratedAnswersAreThoseOfPostgreSQL(t *testing.T) {
+	long.Needs(t, "PostgreSQL")
 	_, address := serve(t, openEngine(t), Config{})
 	strict, err := pgconn.Connect(t.Context(), url(address)+"&dialect=postgresql")
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 )
 
@@ -91,6 +92,7 @@ func alike(a, b string) bool {
 // Each line of testdata/postgres.sql is a query, or the select list of one. After the line "-- fail", both refuse it. After
 // "-- differ", the answers differ: docs/reference/sql.md lists those forms. After "-- refused", only PostgreSQL answers.
 func TestAnswersAreThoseOfPostgreSQL(t *testing.T) {
+	long.Needs(t, "PostgreSQL")
 	_, address := serve(t, openEngine(t), Config{})
 	ours, err := pgconn.Connect(t.Context(), url(address)+"&dialect=postgresql")
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/restcatalog"
@@ -137,6 +138,7 @@ func read(t *testing.T, dir string, environment []string, args ...string) found 
 }
 
 func TestOthersReadTheTables(t *testing.T) {
+	long.Needs(t, "packages from npm")
 	dir := install(t)
 	records := laketest.Day(t, 1, 5000)
 	for i := range records { // over weeks, so that the tables have both partition specs

@@ -22,6 +22,7 @@ import (
 	"github.com/apache/iceberg-go/table/compaction"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -313,6 +314,7 @@ func TestClientCompactsAndExpires(t *testing.T) {
 
 // A client learns the bucket's endpoint from the catalog and can compact there.
 func TestClientCompactsOnVersitygw(t *testing.T) {
+	long.Needs(t, "versitygw")
 	server := s3test.Versity(t)
 	if err := server.MakeBucket("lake"); err != nil {
 		t.Fatal(err)

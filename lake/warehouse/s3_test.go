@@ -16,6 +16,7 @@ import (
 
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse/s3test"
@@ -38,7 +39,10 @@ func TestOneCommitterWins(t *testing.T) {
 	t.Run("memory", func(t *testing.T) { oneCommitterWins(t, bucket(t, s3test.Memory(t))) })
 }
 
-func TestOneCommitterWinsOnVersitygw(t *testing.T) { oneCommitterWins(t, bucket(t, s3test.Versity(t))) }
+func TestOneCommitterWinsOnVersitygw(t *testing.T) {
+	long.Needs(t, "versitygw")
+	oneCommitterWins(t, bucket(t, s3test.Versity(t)))
+}
 
 func oneCommitterWins(t *testing.T, at string) {
 	const rounds, committers = 10, 4

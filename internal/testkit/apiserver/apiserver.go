@@ -19,6 +19,7 @@ import (
 	logf "sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/countinghouse/countinghouse/internal/testkit/apiserver/binaries"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // assetsVariable names a directory with binaries to use instead of building them.
@@ -61,6 +62,7 @@ func Config(t *testing.T) *rest.Config {
 	if !strings.HasPrefix(t.Name(), "TestAPIServer") {
 		t.Fatal("begin the test's name with TestAPIServer, so that `make test` leaves it to `make test-all`")
 	}
+	long.Needs(t, "a Kubernetes API server")
 	shared.Lock()
 	defer shared.Unlock()
 	if shared.env == nil && shared.err == nil {

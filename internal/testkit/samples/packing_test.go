@@ -8,6 +8,7 @@ import (
 
 	"github.com/countinghouse/countinghouse"
 	stored "github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
@@ -23,6 +24,7 @@ func tradeWithTexts(n uint64) countinghouse.Trade {
 
 // A member of v0.6 would stop at packed texts.
 func TestTextsArePackedOnceNoMemberOfV06IsLeft(t *testing.T) {
+	long.Needs(t, "an earlier release")
 	if testing.Short() {
 		t.Skip("it builds an earlier release")
 	}

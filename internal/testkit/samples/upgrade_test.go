@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/audit"
@@ -26,6 +27,7 @@ import (
 // Two shards and a pair of exchanges of a release are upgraded one process at a time, while clients trade. First the
 // exchanges, and then the nodes, run today's build beside the release and roll back. No accepted order may be lost.
 func TestUpgradeUnderLoad(t *testing.T) {
+	long.Needs(t, "an earlier release")
 	if testing.Short() {
 		t.Skip("it builds earlier releases")
 	}

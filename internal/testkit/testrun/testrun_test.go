@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // writeModule makes a module below the test's directory and returns its path.
@@ -153,6 +154,7 @@ func TestARepeatTriesTheSameSample(t *testing.T) {
 
 // A flaky test is found, its failures are counted, and it is reported once.
 func TestHardFindsWhatFailsNowAndThen(t *testing.T) {
+	long.Needs(t, "a build with the race detector")
 	dir := writeModule(t, map[string]string{
 		"x_test.go": "package x\n\nimport (\n\t\"os\"\n\t\"testing\"\n)\n\n" +
 			"func TestFirst(t *testing.T) {\n\tif os.Mkdir(\"tried\", 0o755) == nil {\n\t\tt.Error(\"the first\")\n\t}\n}\n\nfunc TestGood(t *testing.T) {}\n",
@@ -195,6 +197,7 @@ func TestPackagesOfTheLakeAreRepeatedInItsModule(t *testing.T) {
 }
 
 func TestHardRunsTestsAsGoTestDoes(t *testing.T) {
+	long.Needs(t, "a build with the race detector")
 	t.Chdir(writeModule(t, map[string]string{
 		"norace/x.go":      "package x\n",
 		"norace/x_test.go": "//go:build !race\n\n" + header + "func TestA(t *testing.T) {}\n",

@@ -19,6 +19,7 @@ import (
 
 	"github.com/countinghouse/countinghouse"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -95,6 +96,7 @@ func TestAnExporterThatCannotStartShowsInTheStatus(t *testing.T) {
 }
 
 func TestUpKeepsItsBackupWhole(t *testing.T) {
+	long.Needs(t, "all programs")
 	program := filepath.Join(build(t), "countinghouse")
 	// trade starts up, waits for its backup, publishes one transaction, and stops at once.
 	trade := func(dir string, sequence int) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 )
@@ -41,6 +42,7 @@ var buildOnce = sync.OnceValues(func() (string, error) {
 // A demo's data is exported and queried with SQL, as in the README. Counts, fees and balances match an
 // exchange that starts on the same data.
 func TestDemo(t *testing.T) {
+	long.Needs(t, "all programs")
 	bin, dir := build(t), t.TempDir()
 	data, lake := filepath.Join(dir, "demo"), filepath.Join(dir, "lake")
 	run := func(into any, program string, args ...string) {

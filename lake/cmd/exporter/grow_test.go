@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/manual"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 )
@@ -111,6 +112,7 @@ func (m *terminal) trade(n int, durable bool) {
 
 // The page leads from an up that is killed to three members.
 func TestUpGrows(t *testing.T) {
+	long.Needs(t, "all programs")
 	const up = "countinghouse up --dir data --listen 127.0.0.1:7070 --http-listen 127.0.0.1:7071 --pg-listen 127.0.0.1:7072 --metrics-listen 127.0.0.1:7073"
 	const load, trades = "countinghouse import --dir data trades.csv", "/v1/feed?types=trade&untilNow=true&after="
 	m, retire := newTerminal(t), manual.Script(t, growPage, "Retire the directory")
