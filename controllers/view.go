@@ -150,7 +150,7 @@ func (p *pass) viewFiles(ctx context.Context) (map[string][]byte, error) {
 			all[entry.Name+"."+name] = content
 		}
 		// No writer can start without a shard map. Readers would fail on such a cluster, so they do not learn of it yet.
-		if entry.HasEnded() || files != nil || survey.roster[entry.Name].HadRecords {
+		if entry.HasEnded() || files != nil || survey.roster.IsMissed(entry.Name, survey.now) {
 			begun = append(begun, entry)
 		}
 	}

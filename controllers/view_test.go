@@ -128,6 +128,21 @@ func TestAViewSharesNoAuthorityWithACluster(t *testing.T) {
 	}
 }
 
+func TestAViewDoesNotHideAClusterThatLosesItsShards(t *testing.T) {
+	v := newViewRig(t)
+	shard := &v1.InstrumentShard{ObjectMeta: v.meta, Spec: v1.InstrumentShardSpec{Cluster: "futures"}}
+	shard.Status.Bootstrapped = true // and no record is seen yet
+	v.must(v.Create(t.Context(), shard))
+	v.must(v.Create(t.Context(), built.ShardMapObject("trading", "spot", "map")))
+	_, err := rosterReconciler(v.viewReconciler).Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKey{Namespace: "trading"}})
+	v.must(err)
+	v.must(v.Delete(t.Context(), shard))
+	v.must(v.turn())
+	if list := string(v.secret("x-view-clusters").Data[keyClusters]); !strings.Contains(list, "futures") {
+		t.Errorf("readers get %s", list)
+	}
+}
+
 func TestAViewKeepsAClusterThatLeavesItsValues(t *testing.T) {
 	v := newViewRig(t)
 	named := func(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: "trading", Name: name} }

@@ -27,6 +27,11 @@ type Cluster struct {
 	HadRecords  bool `json:"hadRecords,omitempty"`
 	HadWriter   bool `json:"hadWriter,omitempty"`
 	HadExporter bool `json:"hadExporter,omitempty"`
+	// HasBegun means that a shard was formed, or that a view has listed the cluster as ended. It may then have records that
+	// the operator has not seen.
+	HasBegun bool `json:"hasBegun,omitempty"`
+	// WasSeenNew means that the roster has seen it join a view, or wait for its first shard. Without that, it may have begun unseen.
+	WasSeenNew bool `json:"wasSeenNew,omitempty"`
 	// Entries has the cluster's last entry in each view.
 	Entries map[string]clusters.Cluster `json:"entries,omitempty"`
 	// Forgotten means that a person has accepted that no view reads the cluster.
@@ -122,7 +127,7 @@ func (r Roster) Warning(name string) string {
 
 // Forget accepts all that a cluster has lost. The next update remembers what it still has.
 func (r Roster) Forget(name string) {
-	r[name] = Cluster{HadRecords: r[name].HadRecords, Forgotten: true}
+	r[name] = Cluster{HadRecords: r[name].HadRecords, HasBegun: r[name].HasBegun, Forgotten: true}
 }
 
 // Updated returns the roster with what exists now.
@@ -133,9 +138,9 @@ func (r Roster) Updated(now Namespace) Roster {
 			names = append(names, e.Name)
 		}
 	}
-	next := Roster{}
+	next, knownViews := Roster{}, r.Views()
 	for _, name := range names {
-		c := r[name].updated(name, now)
+		c := r[name].updated(name, now, knownViews)
 		hasPast := c.HadWriter || c.HadExporter || c.Forgotten
 		mayLoseParts := hasPast && now.Clusters[name].HasShards
 		if mayLoseParts || len(c.Entries) > 0 {
@@ -155,10 +160,13 @@ func (r Roster) Updated(now Namespace) Roster {
 	return next
 }
 
-func (c Cluster) updated(name string, now Namespace) Cluster {
+func (c Cluster) updated(name string, now Namespace, knownViews []string) Cluster {
 	parts, before := now.Clusters[name], c.Entries
 	c.Faults, c.Entries = nil, make(map[string]clusters.Cluster)
 	c.HadRecords = c.HadRecords || parts.HoldsRecords || parts.IsRestored
+	c.HasBegun = c.HasBegun || c.HadRecords || parts.IsFormed
+	isForming := parts.HasShards && !parts.IsFormed
+	c.WasSeenNew = c.WasSeenNew || isForming
 	c.HadWriter = c.HadWriter || parts.HasWriter
 	c.HadExporter = c.HadExporter || parts.HasExporter
 	c.Forgotten = c.Forgotten && !parts.HasWriter && !now.lists(name)
@@ -171,21 +179,47 @@ func (c Cluster) updated(name string, now Namespace) Cluster {
 		switch {
 		case isListed && wasListed && endsTooEarly:
 		case isListed:
+			joins := !wasListed && slices.Contains(knownViews, view)
+			c.WasSeenNew = c.WasSeenNew || joins
+			c.HasBegun = c.HasBegun || entry.HasEnded()
 			c.Entries[view] = entry
 		case slices.Contains(v.Forget, name):
 			delete(c.Entries, view)
 			c.HadWriter, c.HadExporter, c.Forgotten = parts.HasWriter, parts.HasExporter, true
-		case isRenamed && last.HasEnded(), !c.mayHaveRecords(last, parts):
+		case isRenamed && last.HasEnded(), c.hasNeverBegun() && !last.HasEnded():
 			delete(c.Entries, view)
 		}
 	}
 	return c
 }
 
-// mayHaveRecords counts every ended cluster, because the operator cannot read a lake.
-func (c Cluster) mayHaveRecords(entry clusters.Cluster, parts Parts) bool {
-	hasLakeLeft := c.HadRecords && entry.Lake != ""
-	return entry.HasEnded() || parts.IsFormed || hasLakeLeft
+// hasNeverBegun is the only proof that a cluster has no records. Only the operator forms shards, and no writer starts before that.
+func (c Cluster) hasNeverBegun() bool { return c.WasSeenNew && !c.HasBegun }
+
+// IsMissed reports whether answers may lack records while a live cluster has no shard map.
+func (r Roster) IsMissed(name string, now Namespace) bool {
+	hasLostShards := r[name].HasBegun && !now.Clusters[name].IsFormed
+	return r[name].HadRecords || hasLostShards
+}
+
+// remains returns what a view can still read of a cluster that has left its values. A lake counts only if the cluster is
+// known to have had records: a mistyped one would fail every query.
+func (c Cluster) remains(view string, parts Parts) (entry clusters.Cluster, isReadable bool) {
+	entry, isRemembered := c.Entries[view]
+	switch {
+	case !isRemembered:
+		return entry, false
+	case entry.HasEnded():
+		return entry, c.HadRecords
+	case parts.IsFormed:
+		return entry, true
+	}
+	return lakeOf(entry), c.HadRecords && c.HadExporter && entry.Lake != ""
+}
+
+// lakeOf returns the entry of a live cluster as if it had ended.
+func lakeOf(live clusters.Cluster) clusters.Cluster {
+	return clusters.Cluster{Name: live.Name, Lake: live.Lake, Namespace: live.Namespace, SQLOnly: live.SQLOnly}
 }
 
 // List returns what a view's readers get: the clusters of its values, and then those that it keeps. The roster must be updated.
@@ -194,17 +228,12 @@ func (r Roster) List(view string, now Namespace) (list []clusters.Cluster) {
 		list = append(list, r[e.Name].Entries[view])
 	}
 	for _, name := range slices.Sorted(maps.Keys(r)) {
-		entry, isRemembered := r[name].Entries[view]
-		// An entry that cannot be read would fail every query: a mistyped lake, or shards that were deleted.
-		isReadable := now.Clusters[name].IsFormed
-		if entry.HasEnded() {
-			isReadable = r[name].HadRecords
-		}
+		entry, isReadable := r[name].remains(view, now.Clusters[name])
 		collides := slices.ContainsFunc(list, func(e clusters.Cluster) bool {
 			sharesLake := e.Lake != "" && e.Lake == entry.Lake
 			return e.Name == name || sharesLake
 		})
-		if isRemembered && isReadable && !collides && len(list) < clusters.Max {
+		if isReadable && !collides && len(list) < clusters.Max {
 			list = append(list, entry)
 		}
 	}
@@ -225,6 +254,8 @@ func (r Roster) readerFaults(name string, now Namespace) (faults []string) {
 		case isListed, !v.Runs && hasOtherReaders:
 		case v.Runs && slices.Contains(r.List(view, now), c.Entries[view]):
 			faults = append(faults, "has left the values of "+view+", whose SQL and feed still read it")
+		case v.Runs && slices.Contains(r.List(view, now), lakeOf(c.Entries[view])):
+			faults = append(faults, "has left the values of "+view+" and has lost its shards, so SQL has only its lake")
 		default:
 			faults = append(faults, "is missing from the SQL and the feed of "+view)
 		}

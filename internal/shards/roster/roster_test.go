@@ -20,6 +20,7 @@ func namespace(words string) Namespace {
 	v := View{Runs: true, Listed: []clusters.Cluster{{Name: "a", Shards: "a.yaml", Lake: "/a"}}}
 	for word, entry := range map[string]clusters.Cluster{
 		"live": {Name: "b", Shards: "b.yaml", Lake: "/b"}, "ended": {Name: "b", Lake: "/b"}, "renamed": {Name: "c", Lake: "/b"},
+		"lakeless": {Name: "b", Shards: "b.yaml"},
 	} {
 		if has(word) {
 			v.Listed = append(v.Listed, entry)
@@ -39,10 +40,11 @@ func namespace(words string) Namespace {
 
 func TestAClusterStaysOrIsNamed(t *testing.T) {
 	const (
-		runs    = "live records writer exporter; "
-		kept    = "has left the values of v, whose SQL and feed still read it"
-		missing = "is missing from the SQL and the feed of v"
-		lost    = ", and has lost its writer or exchange, and has lost its exporter"
+		runs     = "live records writer exporter; "
+		kept     = "has left the values of v, whose SQL and feed still read it"
+		missing  = "is missing from the SQL and the feed of v"
+		lakeOnly = "has left the values of v and has lost its shards, so SQL has only its lake"
+		lost     = ", and has lost its writer or exchange, and has lost its exporter"
 	)
 	for _, c := range []struct{ what, steps, read, faults string }{
 		{"an engine runs", runs + runs, "a b", ""},
@@ -54,7 +56,15 @@ func TestAClusterStaysOrIsNamed(t *testing.T) {
 		{"a lone engine loses the view", runs + "noview records writer exporter", "", ""},
 		{"it never started", "live unformed writer exporter; unformed", "a", ""},
 		{"its shards were never made", "live writer exporter", "a b", "has no shards that v could read"},
-		{"its shards are deleted", runs + "records; nothing", "a", missing},
+		{"it is undone before it has shards", "nothing; live writer exporter; nothing", "a", ""},
+		{"it is undone with its unformed shards", "live writer; live unformed writer; nothing", "a", ""},
+		{"its shards are deleted", runs + "records; nothing", "a b(ended)", lakeOnly},
+		{"its shards are deleted, and it is forgotten", runs + "nothing; forget; nothing", "a", ""},
+		{"its shards are deleted before the operator has seen a record", "nothing; live formed writer exporter; nothing", "a", missing},
+		{"its shards are made anew", "live formed writer exporter; live unformed writer exporter; unformed", "a", missing},
+		{"its shards were deleted before there was a roster", "live; nothing", "a", missing},
+		{"its shards are deleted, and it has no lake", "lakeless records writer; nothing", "a", missing},
+		{"an unknown lake is called live, and dropped", "nothing; ended; live; nothing", "a", missing},
 		{"all is uninstalled", runs + "noview noshards", "", ""},
 		{"the values forget it", runs + "view.forget records writer exporter; view.forget records; records", "a", ""},
 		{"the last values forget it", runs + "noview view.forget records", "", ""},
