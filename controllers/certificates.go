@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	"github.com/countinghouse/countinghouse/controllers/podstate"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/survey"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/revocation"
 )
@@ -505,12 +506,14 @@ func (r *Reconciler) dropCertificates(ctx context.Context, namespace string) err
 		return err
 	}
 	var views corev1.ServiceList
-	if err := r.Uncached.List(ctx, &views, client.InNamespace(namespace), client.HasLabels{labelView}); err != nil {
+	if err := r.Uncached.List(ctx, &views, client.InNamespace(namespace), client.HasLabels{survey.LabelView}); err != nil {
 		return err
 	}
 	for i := range secrets.Items {
 		s := &secrets.Items[i]
-		if slices.ContainsFunc(views.Items, func(view corev1.Service) bool { return view.Labels[labelView] == s.Labels[resource.LabelCluster] }) {
+		if slices.ContainsFunc(views.Items, func(view corev1.Service) bool {
+			return view.Labels[survey.LabelView] == s.Labels[resource.LabelCluster]
+		}) {
 			continue
 		}
 		if slices.ContainsFunc(shards.Items, func(shard v1.InstrumentShard) bool { return inManaged(&shard, s.Labels[resource.LabelCluster]) }) {

@@ -15,13 +15,12 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/survey"
 	"github.com/countinghouse/countinghouse/identity"
 )
 
 // Annotations of Services.
 const (
-	// annotationCertificate names the secret with the certificate that the Service's pods present.
-	annotationCertificate = "countinghouse.io/certificate"
 	// annotationHostNames lists further names and IP addresses for that certificate, separated by commas.
 	annotationHostNames = "countinghouse.io/host-names"
 )
@@ -60,7 +59,7 @@ func (p *pass) hostNames(ctx context.Context) (map[string][]string, error) {
 
 // certificateOf returns the name of the secret whose certificate answers for a release's Service, or "".
 func certificateOf(s client.Object) string {
-	if secret := s.GetAnnotations()[annotationCertificate]; secret != "" {
+	if secret := s.GetAnnotations()[survey.AnnotationCertificate]; secret != "" {
 		return secret
 	}
 	if !resource.Publishers().Matches(labels.Set(s.GetLabels())) {

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	built "github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/survey"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/revocation"
 )
@@ -34,7 +35,7 @@ func TestCertificatesFollowTheServices(t *testing.T) {
 	}
 	writer := create("spot-writer", "writer", "demo", nil)
 	create("paper-writer", "writer", "paper", nil)
-	create("spot-history", "history", "", map[string]string{annotationCertificate: "demo-exporter-tls"})
+	create("spot-history", "history", "", map[string]string{survey.AnnotationCertificate: "demo-exporter-tls"})
 	if woken := w.reconciler().certifiers(t.Context(), writer); len(woken) != 1 {
 		t.Errorf("a Service wakes %v", woken)
 	}

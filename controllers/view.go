@@ -24,6 +24,7 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/retry"
+	"github.com/countinghouse/countinghouse/controllers/survey"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 )
@@ -36,8 +37,6 @@ import (
 //     but it sees new keys in a secret. The secret also has the list of clusters as the roster completes it. The pods
 //     mount it over the chart's list.
 const (
-	// labelView is the view's name, on its Services and pods.
-	labelView = "countinghouse.io/view"
 	// annotationClusters on those Services lists the view's live clusters. No watch reports the ConfigMap, but one reports this.
 	annotationClusters = "countinghouse.io/clusters"
 
@@ -63,7 +62,7 @@ func (r *Reconciler) setupViews(m ctrl.Manager) error {
 }
 
 func viewOf(_ context.Context, service client.Object) []ctrl.Request {
-	name := service.GetLabels()[labelView]
+	name := service.GetLabels()[survey.LabelView]
 	if name == "" {
 		return nil
 	}
@@ -73,7 +72,7 @@ func viewOf(_ context.Context, service client.Object) []ctrl.Request {
 // viewsBeside returns the views in an object's namespace.
 func (r *Reconciler) viewsBeside(ctx context.Context, o client.Object) (out []ctrl.Request) {
 	var services corev1.ServiceList
-	if err := r.List(ctx, &services, client.InNamespace(o.GetNamespace()), client.HasLabels{labelView}); err != nil {
+	if err := r.List(ctx, &services, client.InNamespace(o.GetNamespace()), client.HasLabels{survey.LabelView}); err != nil {
 		return nil // they are reconciled within viewRecheck anyway
 	}
 	for i := range services.Items {
@@ -87,7 +86,7 @@ type viewReconciler struct{ *Reconciler }
 
 func (r viewReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	var services corev1.ServiceList
-	if err := r.List(ctx, &services, client.InNamespace(req.Namespace), client.MatchingLabels{labelView: req.Name}); err != nil {
+	if err := r.List(ctx, &services, client.InNamespace(req.Namespace), client.MatchingLabels{survey.LabelView: req.Name}); err != nil {
 		return ctrl.Result{}, err
 	}
 	services.Items = slices.DeleteFunc(services.Items, func(s corev1.Service) bool { return !metav1.HasAnnotation(s.ObjectMeta, annotationClusters) })
@@ -128,15 +127,15 @@ func (p *pass) keepView(ctx context.Context) error {
 
 // viewFiles returns the list of the view's clusters and their files, by name.
 func (p *pass) viewFiles(ctx context.Context) (map[string][]byte, error) {
-	survey, err := p.r.surveyClusters(ctx, p.shard.Namespace)
+	seen, err := survey.Take(ctx, p.r.Client, p.r.Uncached, p.shard.Namespace)
 	if err != nil {
 		return nil, err
 	}
-	if !survey.now.Views[p.shard.Name].Runs {
+	if !seen.Now.Views[p.shard.Name].Runs {
 		return nil, fmt.Errorf("ConfigMap %s is missing, or lists no cluster: apply the release again", p.shard.Name)
 	}
 	all := make(map[string][]byte)
-	list := survey.roster.List(p.shard.Name, survey.now)
+	list := seen.Roster.List(p.shard.Name, seen.Now)
 	var begun []clusters.Cluster
 	for _, entry := range list {
 		var files map[string][]byte
@@ -150,14 +149,14 @@ func (p *pass) viewFiles(ctx context.Context) (map[string][]byte, error) {
 			all[entry.Name+"."+name] = content
 		}
 		// No writer can start without a shard map. Readers would fail on such a cluster, so they do not learn of it yet.
-		if entry.HasEnded() || files != nil || survey.roster.IsMissed(entry.Name, survey.now) {
+		if entry.HasEnded() || files != nil || seen.Roster.IsMissed(entry.Name, seen.Now) {
 			begun = append(begun, entry)
 		}
 	}
 	if len(begun) > 0 { // readers refuse an empty list
 		list = begun
 	}
-	all[keyClusters], err = yaml.Marshal(clustersFile{list})
+	all[survey.KeyClusters], err = yaml.Marshal(survey.ClustersFile{Clusters: list})
 	return all, err
 }
 
@@ -225,7 +224,7 @@ func mapFile(m *corev1.ConfigMap) []byte {
 // touchView notes the secret's version on the view's pods. Their kubelets then refresh it at once, not after a minute or more.
 func (p *pass) touchView(ctx context.Context, version string) (failed error) {
 	var pods corev1.PodList
-	if err := p.r.Uncached.List(ctx, &pods, client.InNamespace(p.shard.Namespace), client.MatchingLabels{labelView: p.shard.Name}); err != nil {
+	if err := p.r.Uncached.List(ctx, &pods, client.InNamespace(p.shard.Namespace), client.MatchingLabels{survey.LabelView: p.shard.Name}); err != nil {
 		return err
 	}
 	for i := range pods.Items {

@@ -16,6 +16,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/survey"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/revocation"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
@@ -32,11 +33,11 @@ type viewRig struct {
 
 func newViewRig(t *testing.T) *viewRig {
 	v := &viewRig{t: t, clock: time.Now(), meta: metav1.ObjectMeta{
-		Namespace: "trading", Name: "x-feed", Labels: map[string]string{labelView: "x-view"},
-		Annotations: map[string]string{annotationClusters: "futures,spot", annotationCertificate: "x-view-reader-tls"},
+		Namespace: "trading", Name: "x-feed", Labels: map[string]string{survey.LabelView: "x-view"},
+		Annotations: map[string]string{annotationClusters: "futures,spot", survey.AnnotationCertificate: "x-view-reader-tls"},
 	}}
 	values := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "trading", Name: "x-view"}}
-	values.Data = map[string]string{keyClusters: "clusters: [{name: futures, shards: f}, {name: spot, shards: s}]"}
+	values.Data = map[string]string{survey.KeyClusters: "clusters: [{name: futures, shards: f}, {name: spot, shards: s}]"}
 	c := fake.NewClientBuilder().WithScheme(newScheme(t)).WithObjects(values, &corev1.Service{ObjectMeta: v.meta}, &corev1.Pod{ObjectMeta: v.meta}).Build()
 	v.Reconciler = &Reconciler{Client: c, Uncached: c, Now: func() time.Time { return v.clock }}
 	return v
@@ -78,7 +79,7 @@ func TestAViewGetsTheFilesOfItsClusters(t *testing.T) {
 		if len(got.Data) != step.files || pod.Annotations[built.AnnotationShardMap] != got.ResourceVersion {
 			t.Fatalf("with %s: %d files in version %s, and the pod has %v", step.cluster, len(got.Data), got.ResourceVersion, pod.Annotations)
 		}
-		if list := string(got.Data[keyClusters]); strings.Contains(list, "futures") != (step.cluster == "futures") {
+		if list := string(got.Data[survey.KeyClusters]); strings.Contains(list, "futures") != (step.cluster == "futures") {
 			t.Errorf("only a cluster that has begun may be listed, but with %s there are %s", step.cluster, list)
 		}
 	}
@@ -138,7 +139,7 @@ func TestAViewDoesNotHideAClusterThatLosesItsShards(t *testing.T) {
 	v.must(err)
 	v.must(v.Delete(t.Context(), shard))
 	v.must(v.turn())
-	if list := string(v.secret("x-view-clusters").Data[keyClusters]); !strings.Contains(list, "futures") {
+	if list := string(v.secret("x-view-clusters").Data[survey.KeyClusters]); !strings.Contains(list, "futures") {
 		t.Errorf("readers get %s", list)
 	}
 }
@@ -149,11 +150,11 @@ func TestAViewKeepsAClusterThatLeavesItsValues(t *testing.T) {
 	writer, exporter := &corev1.Service{ObjectMeta: named("x-007-writer")}, &corev1.Service{ObjectMeta: named("x-007-history-checkpoints")}
 	writer.Labels = map[string]string{built.LabelName: "countinghouse", built.LabelComponent: "writer", built.LabelCluster: "007"}
 	exporter.Labels = map[string]string{built.LabelComponent: "history"}
-	exporter.Annotations = map[string]string{annotationCertificate: "007-exporter-tls"}
+	exporter.Annotations = map[string]string{survey.AnnotationCertificate: "007-exporter-tls"}
 	shard := &v1.InstrumentShard{ObjectMeta: named("trades"), Spec: v1.InstrumentShardSpec{Cluster: "007"}}
 	shard.Status.Bootstrapped, shard.Status.HoldsRecords = true, true
 	const old = "clusters:\n- {name: old, lake: /old, end: '12-1@2026-01-02T15:04:05Z'}\n"
-	values := &corev1.ConfigMap{ObjectMeta: named("x-view"), Data: map[string]string{keyClusters: old + "- {name: '007', shards: 007.shards.yaml}"}}
+	values := &corev1.ConfigMap{ObjectMeta: named("x-view"), Data: map[string]string{survey.KeyClusters: old + "- {name: '007', shards: 007.shards.yaml}"}}
 	for _, o := range []client.Object{writer, exporter, shard, built.ShardMapObject("trading", "007", "map")} {
 		v.must(v.Create(t.Context(), o))
 	}
@@ -163,35 +164,35 @@ func TestAViewKeepsAClusterThatLeavesItsValues(t *testing.T) {
 		_, err := rosterReconciler(v.viewReconciler).Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKey{Namespace: "trading"}})
 		v.must(err)
 		v.must(v.turn())
-		files, path := v.secret("x-view-clusters").Data, filepath.Join(t.TempDir(), keyClusters)
-		v.must(os.WriteFile(path, files[keyClusters], 0o600))
+		files, path := v.secret("x-view-clusters").Data, filepath.Join(t.TempDir(), survey.KeyClusters)
+		v.must(os.WriteFile(path, files[survey.KeyClusters], 0o600))
 		list, err := clusters.Load(path)
 		v.must(err)
 		if len(list) != listed || len(files) != listed || list[0].End.GlobalSeq != 12 {
 			t.Errorf("%d files, and the list %v", len(files), list)
 		}
-		survey, err := v.surveyClusters(t.Context(), "trading")
+		seen, err := survey.Take(t.Context(), v.Client, v.Uncached, "trading")
 		v.must(err)
 		isFaulty := len(v.FaultyClusters()) > 0
-		if got := survey.before.Warning("007"); isFaulty != (warning != "") || !strings.Contains(got, warning) {
+		if got := seen.Before.Warning("007"); isFaulty != (warning != "") || !strings.Contains(got, warning) {
 			t.Errorf("%v: %s", v.FaultyClusters(), got)
 		}
 	}
 	expect(2, "")
-	values.Data[keyClusters] = old
+	values.Data[survey.KeyClusters] = old
 	v.must(v.Update(t.Context(), values))
 	v.must(v.Delete(t.Context(), writer))
 	v.must(v.Delete(t.Context(), exporter))
 	expect(2, "still read it, and has lost its writer or exchange, and has lost its exporter")
-	values.Data[keyForget] = "other,007"
+	values.Data[survey.KeyForget] = "other,007"
 	v.must(v.Update(t.Context(), values))
 	expect(1, "")
 
-	values.Data[keyClusters] = old + "- {name: '007', shards: 007.shards.yaml}"
+	values.Data[survey.KeyClusters] = old + "- {name: '007', shards: 007.shards.yaml}"
 	v.must(v.Update(t.Context(), values))
 	v.must(v.Delete(t.Context(), built.ShardMapObject("trading", "007", "")))
 	v.must(v.turn())
-	if list := string(v.secret("x-view-clusters").Data[keyClusters]); !strings.Contains(list, "007") {
+	if list := string(v.secret("x-view-clusters").Data[survey.KeyClusters]); !strings.Contains(list, "007") {
 		t.Errorf("a cluster with records is left out because its shard map is gone: %s", list)
 	}
 }

@@ -8,14 +8,11 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/util/retry"
-	kube "sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/countinghouse/countinghouse/controllers/survey"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/shards/roster"
 )
 
 func newForget(s *settings) *cobra.Command {
@@ -45,27 +42,15 @@ func newForget(s *settings) *cobra.Command {
 }
 
 func (s *session) forget(ctx context.Context, cluster string) error {
-	stored, r, err := s.roster(ctx)
+	seen, err := survey.Take(ctx, s.kube, s.kube, s.namespace)
 	if err != nil {
-		return err
+		return apiError(err)
 	}
-	faulty := r.Faulty()
+	faulty := seen.Roster.Faulty()
 	if !slices.Contains(faulty, cluster) {
 		return program.Exit(program.ExitUsage, fmt.Errorf("status does not name a cluster %q in namespace %s: take it out of the values first. It names %s",
 			cluster, s.namespace, cmp.Or(strings.Join(faulty, ", "), "none")))
 	}
-	r.Forget(cluster)
-	stored.Data[roster.Key] = r.String()
-	return apiError(s.kube.Update(ctx, stored))
-}
-
-// roster returns what the operator remembers of the namespace's clusters, which may be nothing.
-func (s *session) roster(ctx context.Context) (*corev1.ConfigMap, roster.Roster, error) {
-	stored := new(corev1.ConfigMap)
-	err := s.kube.Get(ctx, kube.ObjectKey{Namespace: s.namespace, Name: roster.ConfigMap}, stored)
-	if err != nil && !apierrors.IsNotFound(err) {
-		return nil, nil, apiError(err)
-	}
-	r, err := roster.Parse(stored.Data[roster.Key])
-	return stored, r, err
+	seen.Before.Forget(cluster) // only the operator stores entries, because it keeps them in the view
+	return apiError(seen.Store(ctx, s.kube, seen.Before))
 }

@@ -12,19 +12,19 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/survey"
 )
 
-// problems returns the faults that no shard and no pod shows. For one shard, those are only its cluster's.
+// problems returns the faults that no shard and no pod shows.
 // It passes over objects that the user may not read.
 func (s *session) problems(ctx context.Context, shards []v1.InstrumentShard, isOneShard bool) (all []string, err error) {
-	_, r, err := s.roster(ctx)
-	if err != nil && !apierrors.IsForbidden(err) {
-		return nil, err
+	only := ""
+	if isOneShard {
+		only = shards[0].Spec.Cluster
 	}
-	for _, cluster := range r.Faulty() {
-		if !isOneShard || shards[0].Spec.Cluster == cluster {
-			all = append(all, r.Warning(cluster))
-		}
+	all, err = s.clustersLeftBehind(ctx, only)
+	if err != nil && !apierrors.IsForbidden(err) {
+		return nil, apiError(err)
 	}
 	if isOneShard {
 		return all, nil
@@ -34,6 +34,22 @@ func (s *session) problems(ctx context.Context, shards []v1.InstrumentShard, isO
 		return nil, apiError(err)
 	}
 	return slices.Concat(all, small, s.missingShards(ctx, shards)), nil
+}
+
+// clustersLeftBehind names each cluster that has lost a part. If only names a cluster, it leaves out the others that have
+// shards: their own status names them.
+func (s *session) clustersLeftBehind(ctx context.Context, only string) (all []string, err error) {
+	seen, err := survey.Take(ctx, s.kube, s.kube, s.namespace)
+	if err != nil {
+		return nil, err
+	}
+	for _, cluster := range seen.Roster.Faulty() {
+		isAsked := only == "" || only == cluster
+		if isAsked || !seen.Now.Clusters[cluster].HasShards {
+			all = append(all, seen.Roster.Warning(cluster))
+		}
+	}
+	return all, nil
 }
 
 // missingShards names each shard that was deleted with its records.

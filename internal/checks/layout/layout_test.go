@@ -270,7 +270,7 @@ var allowed = map[string][]string{
 
 	"api/v1":                   {},
 	"config/crd":               {},
-	"controllers":              {"controllers/internal/growth", "internal/shards/clusters", "internal/shards/roster", "controllers/internal/stranded", "controllers/internal/topology", "internal/shards/placement", "internal/calls/revocation", "controllers/internal/note", "internal/shards/move", "record", "internal/calls/connlimit", "storagenode/hosts", "api/v1", "controllers/certificates", "controllers/decide", "controllers/podstate", "controllers/reclaim", "controllers/resource", "controllers/retry", "identity", "storagenode/client", "storagenode/storagepb"},
+	"controllers":              {"controllers/internal/growth", "internal/shards/clusters", "internal/shards/roster", "controllers/survey", "controllers/internal/stranded", "controllers/internal/topology", "internal/shards/placement", "internal/calls/revocation", "controllers/internal/note", "internal/shards/move", "record", "internal/calls/connlimit", "storagenode/hosts", "api/v1", "controllers/certificates", "controllers/decide", "controllers/podstate", "controllers/reclaim", "controllers/resource", "controllers/retry", "identity", "storagenode/client", "storagenode/storagepb"},
 	"controllers/certificates": {"identity"},
 	"controllers/resource":     {"api/v1", "record"},
 	"controllers/decide":       {"internal/shards/move", "internal/shards/placement", "record", "api/v1", "controllers/podstate", "controllers/resource", "storagenode/client", "storagenode/storagepb"},
@@ -286,6 +286,7 @@ var allowed = map[string][]string{
 	"controllers/internal/growth":   {"controllers/internal/note", "controllers/resource", "controllers/retry"},
 	"controllers/internal/note":     {},
 	"internal/shards/roster":        {"internal/shards/clusters"},
+	"controllers/survey":            {"api/v1", "controllers/resource", "identity", "internal/shards/clusters", "internal/shards/roster"},
 	"controllers/internal/stranded": {"controllers/resource"},
 	"controllers/internal/topology": {"api/v1", "controllers/resource"},
 	"internal/cli/ownership":        {"api/v1", "controllers/retry"},
@@ -390,7 +391,7 @@ var allowed = map[string][]string{
 	"cmd/operator":      {"internal/cli/ownership", "internal/cli/program", "api/v1", "config/crd", "controllers", "controllers/departure", "controllers/hold", "controllers/readers", "controllers/reclaim", "controllers/resource", "controllers/shardmap", "controllers/shardmetrics", "version"},
 	"cmd/countinghouse": {"internal/cli/help", "internal/recovery/lakehead", "internal/cli/bookmark", "internal/writer/importer", "internal/shards/clusters", "internal/cli/feedcmd", "internal/recovery/sites/host", "internal/testkit/twosites", "internal/recovery/history", "internal/system/atomicfile", "internal/calls/revocation", "internal/recovery/succession", "internal/writer/sidecar", "internal/writer/up", "internal/shards/placement", "internal/shards/move", "feedpb", "internal/calls/feed", "internal/cli/desk", "internal/shards/mapedit", "internal/calls/connlimit", "cmd/countinghouse/", "internal/cli/output", "internal/cli/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
 	"cmd/kubectl-countinghouse": {
-		"internal/shards/roster", "internal/cli/help", "internal/shards/placement", "internal/calls/revocation", "internal/cli/yamlfile", "internal/cli/desk", "internal/calls/connlimit", "internal/system/sleep", "record", "internal/cli/output", "internal/cli/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
+		"controllers/survey", "internal/cli/help", "internal/shards/placement", "internal/calls/revocation", "internal/cli/yamlfile", "internal/cli/desk", "internal/calls/connlimit", "internal/system/sleep", "record", "internal/cli/output", "internal/cli/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
 		"identity", "storagenode/client", "storagenode/storagepb", "version",
 	},
 	"cmd/countinghouse/instruments":   {"exchange/order", "exchange/venues", "internal/cli/output", "internal/cli/program"},
