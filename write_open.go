@@ -44,6 +44,7 @@ type WriterOptions struct {
 	SkipFaultyInstruments bool
 
 	// BacklogBytes bounds the files of records in Dir. Default 1 GiB, about 7.6 million records; at least 35 MiB.
+	// The writer uses at most 90 % of the size that the volume has at its start.
 	BacklogBytes int64
 	// JournalKeep is how long the journal keeps records that all shards have. Default 1 hour.
 	JournalKeep time.Duration

@@ -112,7 +112,9 @@ func TestAPIServerKeepsEnginesApart(t *testing.T) {
 	apply("paper", "", taken)
 	apply("paper", "engine.name=spot", taken)
 	apply("paper", "engine.enabled=false,exchange.enabled=true,exchange.cluster=spot", taken)
-	apply("paper", "engine.cluster=paper", "")
+	apply("paper", "engine.cluster=paper,engine.backlog=8GiB", "")
+	apply("paper", "engine.cluster=paper,engine.backlog=8GiB", "", dry)
+	apply("paper", "engine.cluster=paper,engine.backlog=9GiB", "fit into engine.storage.size")
 	if out := apply("spot", "engine.currency=EUR,engine.standby=true,engine.storage.size=9Gi", "", "--output=json"); !strings.Contains(out, "data-spot-writer-1=9Gi") {
 		t.Error("nobody asks the operator for a larger volume")
 	}

@@ -97,17 +97,16 @@ func TestShardsAreInTheClusterOfTheirRelease(t *testing.T) {
 
 func TestBadValuesOfAnEngineAreRefused(t *testing.T) {
 	for value, want := range map[string]string{
-		`instruments: ['A"=1']`:              "stray",
-		`currency: US Dollar`:                "engine.currency",
-		`minorUnit: "0.05"`:                  "engine.minorUnit",
-		`backlog: 1MiB`:                      "engine.backlog",
-		`backlog: 1GiB, storage: {size: 1G}`: "fit into engine.storage.size",
+		`instruments: ['A"=1']`: "stray",
+		`currency: US Dollar`:   "engine.currency",
+		`minorUnit: "0.05"`:     "engine.minorUnit",
+		`backlog: 1MiB`:         "engine.backlog",
 	} {
 		if _, stderr, err := template(t, "engine: {enabled: true, "+value+"}"); err == nil || !strings.Contains(stderr, want) {
 			t.Errorf("%s: %v: %s", value, err, stderr)
 		}
 	}
-	render(t, `engine: {enabled: true, standby: null, backlog: "36700160", storage: {size: 35Mi}, minorUnit: "0.010", instruments:
+	render(t, `engine: {enabled: true, standby: null, backlog: "36700160", storage: {size: 30Mi}, minorUnit: "0.010", instruments:
   [A=1, A=1.0, "B=100,C=0.010000000000000000", '"D,""E=5"', EUR=X=0.000000000001, "ETH/BTC=0.1:ETH:BTC:0.001", "株=1::JPY"]}`)
 }
 

@@ -212,7 +212,7 @@ engine:
   # USD and "0.01" when empty.
   currency: ""
   minorUnit: ""
-  # Bound of the records that wait for storage. It must fit into storage.size.
+  # Bound of the records that wait for storage. The writer takes at most 90 % of the volume that it starts with.
   backlog: 1GiB
   # As exchange.otherSite, with the address of the other site's writer.
   otherSite:

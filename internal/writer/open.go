@@ -199,7 +199,7 @@ func (o *Options) exchangeConfig(shards string) (exchange.Config, error) {
 	}
 	tls, err := o.certificates(m.Cluster, file.Log)
 	return exchange.Config{
-		Shards: m, OutboxDir: filepath.Join(o.Dir, engine.OutboxName), QuotaBytes: o.BacklogBytes, JournalKeep: o.JournalKeep, JournalBytes: o.JournalBytes,
+		Shards: m, OutboxDir: filepath.Join(o.Dir, engine.OutboxName), QuotaBytes: o.backlogBytes(file.Log), JournalKeep: o.JournalKeep, JournalBytes: o.JournalBytes,
 		Client: client.Options{TLS: tls, Dial: []grpc.DialOption{connlimit.Reserved()}}, Log: o.Log,
 		MayDisplace: func(uint64) bool { return o.Displace },
 		Follow: func(ctx context.Context, c *client.Client) {

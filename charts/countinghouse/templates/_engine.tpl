@@ -21,8 +21,9 @@ An installed writer keeps that choice when the other site comes or goes. */}}
 {{/* Fails on values with which a working writer would not start again. It checks its instruments itself, and skips a faulty one. */}}
 {{- define "countinghouse.checkEngine" -}}
 {{- $backlog := include "countinghouse.bytes" .values.backlog | float64 }}
-{{- $isInstalled := eq .values.backlog (dig "flags" "backlog-bytes" "" .installed) }}
-{{- $overflows := and (gt $backlog (include "countinghouse.bytes" .values.storage.size | float64)) (not $isInstalled) }}
+{{- /* The writer bounds its backlog by its volume. Only an upgrade that asks for more room in vain is refused. */}}
+{{- $before := dig "flags" "backlog-bytes" .values.backlog .installed | include "countinghouse.bytes" | float64 }}
+{{- $overflows := gt $backlog (include "countinghouse.bytes" .values.storage.size | maxf $before) }}
 {{- if or $overflows (lt $backlog (include "countinghouse.bytes" "35MiB" | float64)) }}
   {{- fail (printf "%s.backlog: %s must be at least 35MiB, and fit into %[1]s.storage.size, which is %[3]s" .path .values.backlog .values.storage.size) }}
 {{- end }}
