@@ -1,3 +1,4 @@
+{{- include "countinghouse.checkNothingDropped" . }}
 {{- if or (include "countinghouse.hasView" .) (.Values.view).forget }}
 apiVersion: v1
 kind: ConfigMap
