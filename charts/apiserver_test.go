@@ -87,6 +87,15 @@ func TestAPIServerRelease(t *testing.T) {
 			}
 		}
 	})
+	t.Run("the API server refuses names that Helm has misread", func(t *testing.T) {
+		const shards = `shards=[{"name": "misread", "spec": {"instruments": [1, null], "tls": {"mode": false}}}]`
+		out, err := helm("install", "misread", chart, "--set=operator.enabled=false", "--set-json", shards)
+		for _, field := range []string{"spec.instruments[0]", "spec.instruments[1]", "spec.tls.mode"} {
+			if err == nil || !strings.Contains(out, field+" in body must be of type string") {
+				t.Errorf("%s: %s", field, out)
+			}
+		}
+	})
 	t.Run("a rollout waits", func(t *testing.T) { rolloutWaits(t, kube) })
 }
 

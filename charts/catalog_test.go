@@ -41,10 +41,7 @@ func TestExporterSQLAndRestoreTakeTheSameCatalog(t *testing.T) {
 
 func TestCatalogSettingsMustFit(t *testing.T) {
 	for settings, want := range map[string]string{
-		`null`:                                "",
-		`{tokenSecretName: a}`:                "name the catalog",
-		`{url: "https://c", oauthScope: all}`: "need credentialSecretName",
-		`{url: "https://c", tokenSecretName: a, credentialSecretName: b}`:  "not both",
+		`null`: "",
 		`{url: "https://c"}, catalog: {enabled: true, tokenSecretName: a}`: "one catalog",
 	} {
 		_, stderr, err := template(t, "history: {enabled: true, externalCatalog: "+settings+"}")

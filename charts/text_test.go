@@ -5,18 +5,6 @@ import (
 	"testing"
 )
 
-func TestNamesThatHelmHasMisreadAreRefused(t *testing.T) {
-	for spec, says := range map[string]string{
-		"instruments: [A, 000001]":           "shards[0].spec.instruments[1]: Helm has read this as 1,",
-		"instruments: [NULL]":                "shards[0].spec.instruments[0]: Helm has read this as null,",
-		"instruments: [A], tls: {mode: Off}": "shards[0].spec.tls.mode: Helm has read this as false,",
-	} {
-		if _, stderr, err := template(t, "shards: [{name: a, spec: {"+spec+"}}]"); err == nil || !strings.Contains(stderr, says) {
-			t.Errorf("%s: %v: %s", spec, err, stderr)
-		}
-	}
-}
-
 func TestNamesInQuotesStayText(t *testing.T) {
 	text, stderr, err := template(t, `
 shards: [{name: "on", spec: {cluster: "007", instruments: ["007"]}}]

@@ -8,12 +8,6 @@
 {{- $c := default dict .Values.history.externalCatalog }}
 {{- if and $c.url .Values.history.catalog.enabled }}
 {{- fail (print (default "history" (.Part).path) ".catalog.enabled: a lake has one catalog: point your engines at history.externalCatalog.url") }}
-{{- else if and (include "countinghouse.catalogSecret" .) (not $c.url) }}
-{{- fail "history.externalCatalog.url: name the catalog that the secret is for" }}
-{{- else if and $c.tokenSecretName $c.credentialSecretName }}
-{{- fail "history.externalCatalog: set tokenSecretName or credentialSecretName, not both" }}
-{{- else if and (or $c.oauthURL $c.oauthScope) (not $c.credentialSecretName) }}
-{{- fail "history.externalCatalog: oauthURL and oauthScope need credentialSecretName" }}
 {{- end }}
 {{- with $c.url }}
 - {{ printf "--catalog-url=%s" . | quote }}

@@ -111,9 +111,6 @@ one cluster, in a context with values of its own. That context also has .Part, w
 shard's path, name and spec, which it changes. */}}
 {{- define "countinghouse.fitShard" }}
 {{- $cluster := include "countinghouse.cluster" .root }}
-{{- if gt (len .name) 40 }}
-  {{- fail (printf "%s.name: %s has more than 40 characters: choose a shorter name" .path .name) }}
-{{- end }}
 {{- if ne .spec.cluster $cluster }}
   {{- fail (printf "%s: shard %s belongs to cluster %s, not to %s: leave spec.cluster out, or choose another name" .path .name .spec.cluster $cluster) }}
 {{- end }}

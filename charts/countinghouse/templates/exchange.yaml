@@ -29,9 +29,6 @@ kind: ServiceAccount
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-{{- if ge (len $instruments) 1048576 }}
-{{- fail "exchange.instruments: a ConfigMap holds 1 MiB: state shared terms once, with families and contracts (docs/market/contracts.md)" }}
-{{- end }}
 ---
 # The pods always mount it, so that no change of the contracts restarts them.
 apiVersion: v1

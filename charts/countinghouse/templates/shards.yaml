@@ -1,9 +1,7 @@
 {{- include "countinghouse.forClusters" (list . "countinghouse.shardObjects") }}
 
 {{- define "countinghouse.shardObjects" }}
-{{- $schema := dict }}
 {{- if .Values.shards }}
-{{- $schema = (first (.Files.Get "crds/instrumentshards.yaml" | fromYaml).spec.versions).schema.openAPIV3Schema.properties.spec }}
 {{- include "countinghouse.findShards" . }}
 {{- end }}
 {{- $names := list }}
@@ -12,7 +10,6 @@
 {{- end }}
 {{- range $i, $_ := .Values.shards }}
 {{- $path := list ($.Part).path (printf "shards[%d]" $i) | compact | join "." }}
-{{- include "countinghouse.checkText" (dict "path" (print $path ".spec") "value" .spec "schema" $schema) }}
 {{- include "countinghouse.once" (list $ (print "the shard " .name) "give each shard its own name") }}
 ---
 apiVersion: countinghouse.io/v1
