@@ -87,6 +87,15 @@ func TestAPIServerRelease(t *testing.T) {
 			}
 		}
 	})
+	t.Run("the API server refuses names that Helm has misread", func(t *testing.T) {
+		const shards = `shards=[{"name": "misread", "spec": {"instruments": [1, null], "tls": {"mode": false}}}]`
+		out, err := helm("install", "misread", chart, "--set=operator.enabled=false", "--set-json", shards)
+		for _, field := range []string{"spec.instruments[0]", "spec.instruments[1]", "spec.tls.mode"} {
+			if err == nil || !strings.Contains(out, field+" in body must be of type string") {
+				t.Errorf("%s: %s", field, out)
+			}
+		}
+	})
 	t.Run("a rollout waits", func(t *testing.T) { rolloutWaits(t, kube) })
 }
 
@@ -112,7 +121,9 @@ func TestAPIServerKeepsEnginesApart(t *testing.T) {
 	apply("paper", "", taken)
 	apply("paper", "engine.name=spot", taken)
 	apply("paper", "engine.enabled=false,exchange.enabled=true,exchange.cluster=spot", taken)
-	apply("paper", "engine.cluster=paper", "")
+	apply("paper", "engine.cluster=paper,engine.backlog=8GiB", "")
+	apply("paper", "engine.cluster=paper,engine.backlog=8GiB", "", dry)
+	apply("paper", "engine.cluster=paper,engine.backlog=9GiB", "fit into engine.storage.size")
 	if out := apply("spot", "engine.currency=EUR,engine.standby=true,engine.storage.size=9Gi", "", "--output=json"); !strings.Contains(out, "data-spot-writer-1=9Gi") {
 		t.Error("nobody asks the operator for a larger volume")
 	}
@@ -160,6 +171,9 @@ func TestAPIServerChangesEngines(t *testing.T) {
 	if !strings.Contains(apply(lone, ended, ""), "--lake=/lake/clusters/bonds") {
 		t.Error("an ended engine has shards and no exporter")
 	}
+	_, err := kube.CoreV1().Secrets(namespace).Create(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "venue-view-clusters"}}, metav1.CreateOptions{}) // as v0.6 writes it
+	must(t, err)
+	apply(lone, "", "cluster bonds would vanish")
 	apply(lone+",view.forget={bonds}", "", "")
 	view, err := kube.CoreV1().ConfigMaps(namespace).Get(t.Context(), "venue-view", metav1.GetOptions{})
 	must(t, err)
