@@ -152,10 +152,10 @@ func (e Stager[D]) Trade(t *Trade[D], kind record.Type) {
 		e.requirePrice(Decimal(t.Price))
 	}
 	if t.hasDetails() {
-		e.stageDetails(t, kind)
+		e.stageDetails(t)
 		return
 	}
-	e.checkIDs(e.requiredTradeID(t.ID, kind), t.MakerOrderID|t.TakerOrderID|t.MakerAccount|t.TakerAccount)
+	e.checkIDs(e.requiredTradeID(t.ID), t.MakerOrderID|t.TakerOrderID|t.MakerAccount|t.TakerAccount)
 	b.TradeID, b.MakerOrderID, b.TakerOrderID, b.MakerAccount, b.TakerAccount = t.ID, t.MakerOrderID, t.TakerOrderID, t.MakerAccount, t.TakerAccount
 	makerFee, takerFee := Decimal(t.MakerFee), Decimal(t.TakerFee)
 	b.MakerFee, b.TakerFee = makerFee.Units, takerFee.Units
@@ -164,9 +164,9 @@ func (e Stager[D]) Trade(t *Trade[D], kind record.Type) {
 	}
 }
 
-// requiredTradeID returns what checkIDs gets for a trade's id. Only an imported trade may have none.
-func (e *Encoder) requiredTradeID(id uint64, kind record.Type) uint64 {
-	if e.imports && kind == record.TypeTradeExecuted {
+// requiredTradeID returns what checkIDs gets for a trade's id. Only imports may have none.
+func (e *Encoder) requiredTradeID(id uint64) uint64 {
+	if e.imports {
 		return max(id, 1)
 	}
 	return id

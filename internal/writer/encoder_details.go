@@ -160,12 +160,12 @@ func (t *Trade[D]) hasDetails() bool {
 }
 
 // stageDetails completes the trade that was staged last.
-func (e Stager[D]) stageDetails(t *Trade[D], kind record.Type) {
+func (e Stager[D]) stageDetails(t *Trade[D]) {
 	event := len(e.staged) - 1
 	b := e.slots[event].TradeExecuted()
 	b.TradeID, b.MakerOrderID, b.TakerOrderID = idOf(t.ID, t.IDText), idOf(t.MakerOrderID, t.MakerOrderText), idOf(t.TakerOrderID, t.TakerOrderText)
 	b.MakerAccount, b.TakerAccount = idOf(t.MakerAccount, t.MakerAccountText), idOf(t.TakerAccount, t.TakerAccountText)
-	e.checkIDs(e.requiredTradeID(b.TradeID, kind), b.MakerOrderID|b.TakerOrderID|b.MakerAccount|b.TakerAccount)
+	e.checkIDs(e.requiredTradeID(b.TradeID), b.MakerOrderID|b.TakerOrderID|b.MakerAccount|b.TakerAccount)
 	e.stageFee(event, record.AssetMakerFee, t.MakerFeeAsset, Decimal(t.MakerFee), t.WideMakerFee)
 	e.stageFee(event, record.AssetTakerFee, t.TakerFeeAsset, Decimal(t.TakerFee), t.WideTakerFee)
 	e.stageText(event, record.TopicTradeText, "IDText", t.IDText)

@@ -3,6 +3,8 @@ package query
 // A bust names its trade by an id, and another engine may reuse ids. The bust means the latest earlier trade with that
 // id, and rather one with the same price and volume. Later records cannot change that, so the engine finds each bust's
 // trade once, and standing_trades is a condition on global_seq.
+//
+// Imported trades may lack ids. So the bust of an import has no id, and its maker_order_id is the global_seq of its trade.
 
 import (
 	"cmp"
@@ -27,10 +29,18 @@ type undoings struct {
 	sorted  []undoing // by trade, then by bust
 }
 
-// undoes reports whether a bust up to a global sequence number undoes a trade.
-func (u *undoings) undoes(trade int64, through uint64) bool {
-	i, found := slices.BinarySearchFunc(u.sorted, trade, func(e undoing, trade int64) int { return cmp.Compare(e.trade, trade) })
-	return found && u.sorted[i].bust <= int64(through)
+// find returns the index of a trade's first undoing, or else of a later trade's. Rows mostly come in order, so it first tries
+// the previous row's index and the next. A million busts then cost a row no more than one does.
+func (u *undoings) find(trade int64, previous int) int {
+	for i := previous; i <= min(previous+1, len(u.sorted)); i++ {
+		isAfterEarlier := i == 0 || u.sorted[i-1].trade < trade
+		isBeforeLater := i == len(u.sorted) || trade <= u.sorted[i].trade
+		if isAfterEarlier && isBeforeLater {
+			return i
+		}
+	}
+	i, _ := slices.BinarySearchFunc(u.sorted, trade, func(e undoing, trade int64) int { return cmp.Compare(e.trade, trade) })
+	return i
 }
 
 // busted is what has been found of the busts of one history. Its cuts share it.
@@ -61,9 +71,11 @@ func (e *Engine) areStanding(arguments []Vector, rows int, out bindings.Vector) 
 	if err != nil {
 		return err
 	}
-	stands := Slice[bool](results, rows)
+	stands, i := Slice[bool](results, rows), 0
 	for row, trade := range Slice[int64](trades, rows) {
-		stands[row] = trades.Null(row) || !found.undoes(trade, r.cut.through)
+		i = found.find(trade, i)
+		isBusted := i < len(found.sorted) && found.sorted[i].trade == trade && found.sorted[i].bust <= int64(r.cut.through)
+		stands[row] = trades.Null(row) || !isBusted
 	}
 	return nil
 }
@@ -110,12 +122,17 @@ func (c *cut) findBusted(ctx context.Context, after uint64) (found []undoing, er
 	defer a.disconnect()
 	busts := fmt.Sprintf("(FROM (%s) WHERE global_seq > %d)", a.rows(tables.Busts, c.filesBetween(tables.Busts, after+1, c.complete)), after)
 	search := bustSearch{files: c.lake[tables.Trades], taken: firstFiles, open: make(map[int64]int64)}
-	err = a.eachRow("SELECT global_seq, trade_id FROM "+busts, func(v []Vector, row int) {
-		search.open[At[int64](&v[0], row)] = At[int64](&v[1], row)
+	err = a.eachRow("SELECT global_seq, trade_id, maker_order_id FROM "+busts, func(v []Vector, row int) {
+		bust, id := At[int64](&v[0], row), At[int64](&v[1], row)
+		if id == 0 {
+			found = append(found, undoing{trade: At[int64](&v[2], row), bust: bust})
+		} else {
+			search.open[bust] = id
+		}
 	})
 	for ; err == nil && len(search.open) > 0; search.taken *= filesGrowth {
 		query := fmt.Sprintf(`SELECT b.global_seq, max(t.global_seq), coalesce(max(t.global_seq) FILTER (t.price = b.price AND t.volume = b.volume), 0)
-			FROM (%s) t JOIN %s b ON t.instrument = b.instrument AND t.trade_id = b.trade_id AND t.global_seq < b.global_seq GROUP BY b.global_seq`,
+			FROM (%s) t JOIN %s b ON t.instrument = b.instrument AND t.trade_id = b.trade_id AND b.trade_id <> 0 AND t.global_seq < b.global_seq GROUP BY b.global_seq`,
 			a.rows(tables.Trades, search.needed()), busts)
 		err = a.eachRow(query, func(v []Vector, row int) {
 			bust, latest, same := At[int64](&v[0], row), At[int64](&v[1], row), At[int64](&v[2], row)

@@ -60,6 +60,7 @@ var allowed = map[string][]string{
 	"internal/system/atomicfile":        {},
 	"internal/cli/bookmark":             {"internal/system/atomicfile"},
 	"internal/cli/table":                {},
+	"internal/cli/table/parquetrows":    {},
 	"internal/cli/yamlfile":             {},
 	"internal/testkit/testrun":          {"internal/cli/output", "internal/cli/program"},
 	"record":                            {},
@@ -299,7 +300,7 @@ var allowed = map[string][]string{
 	"internal/writer/up":      {"exchange/outbox", "exchange/outbox/files", "exchange/statefile", "internal/calls/feed", "internal/cli/output", "internal/cli/program", "internal/recovery/lakehead", "internal/shards/clusters", "internal/system/atomicfile", "internal/system/ports", "internal/writer", "internal/writer/catalog", "internal/writer/engine", "internal/writer/sidecar", "sidecarpb", "storagenode/client"},
 	"internal/writer/sidecar": {"internal/calls/hangup", "storagenode/storagepb", "internal/shards/clusters", "internal/recovery/succession", "internal/recovery/succession/pairhost", "internal/writer", "internal/calls/wire", "internal/calls/wire/", "internal/writer/decimal", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", "record", "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
 
-	"internal/writer/tradefile": {"internal/cli/table", "internal/writer/decimal", "record"},
+	"internal/writer/tradefile": {"internal/cli/shell", "internal/cli/table", "internal/cli/table/parquetrows", "internal/writer/decimal", "record"},
 	"internal/writer/importer": {
 		"exchange/outbox", "exchange/outbox/files", "feedpb", "identity", "internal/calls/feed", "internal/calls/resend", "internal/cli/output", "internal/cli/program", "internal/cli/table",
 		"internal/calls/wire/sidecarwire", "internal/recovery/lakehead", "internal/shards/clusters", "internal/writer", "internal/writer/", "record", "sidecarpb",

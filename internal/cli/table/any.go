@@ -1,51 +1,123 @@
 package table
 
 import (
+	"bufio"
+	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/simplifiedchinese"
 )
 
-// Head is the beginning of a table whose columns the caller chooses.
+// ErrEmpty means that a file has neither rows nor a header.
+var ErrEmpty = errors.New("the file is empty")
+
+// Any describes a table whose columns the caller chooses after a look at its beginning.
+type Any struct {
+	Err      error                  // is wrapped by all errors
+	IsKnown  func(name string) bool // says which names a header is likely to have
+	IsVital  func(name string) bool // finds a field that each row of JSON has, and no envelope around rows
+	Encoding encoding.Encoding      // nil for UTF-8, UTF-16, or GBK with known names in the header
+}
+
+// Head is the beginning of such a table.
 type Head struct {
-	Names []string // nil if the file has no header
-	First []string // the first row; only without a header
+	Names  []string   // nil if the file has no header
+	Sample [][]string // the first rows, which may be short or bad; at least one if there is no header
+	Nests  bool       // a name like data.price is that of a nested field
 	// Spare is how many cells a row may have beyond the header's. The caller may set it.
 	Spare int
 
 	reader *Reader
 }
 
-// OpenAny reads the beginning of a table or of JSON Lines. isKnown says which names a header is likely to have. All errors
-// wrap fault.
-func OpenAny(r io.Reader, fault error, isKnown func(name string) bool) (*Head, error) {
-	lines, err := NewLines(r)
+// Open reads the beginning of a table or of JSON.
+func (a Any) Open(r io.Reader) (*Head, error) {
+	lines, err := a.linesOf(r)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", fault, err)
+		return nil, fmt.Errorf("%w: %w", a.Err, err)
 	}
-	f := Format{Err: fault, Clean: func(line string) string { return line }}
+	f := Format{Err: a.Err, Clean: func(line string) string { return line }}
 	head, err := f.readHead(lines, nil)
 	if err != nil {
 		return nil, err
 	}
-	if len(head) == 0 {
-		return nil, fmt.Errorf("%w: the file is empty", fault)
-	}
 	t := &Reader{format: f, feed: feed{ahead: head, lines: lines, clean: f.Clean}}
-	if isJSON(head) {
-		err = t.beginJSON()
-	} else {
-		err = t.beginAny(isKnown)
+	h := &Head{reader: t}
+	_, isDocument := lines.(*document)
+	switch {
+	case len(head) == 0:
+		err = ErrEmpty
+	case isDocument || isJSON(head):
+		h.Nests = true
+		h.Sample, err = t.beginJSON(a.IsVital)
+	default:
+		err = t.beginAny(a.IsKnown)
+		for _, l := range t.feed.ahead {
+			cells := l.cells(t.separator)
+			h.Sample = append(h.Sample, trimAll(cells[:filled(cells)]))
+		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", fault, err)
+		return nil, fmt.Errorf("%w: %w", a.Err, err)
 	}
-	h := &Head{Names: trimAll(t.header), reader: t}
-	if !t.Headed() {
-		h.First = trimAll(head[0].cells(t.separator)[:t.least])
-	}
+	h.Names = trimAll(t.header)
 	return h, nil
+}
+
+// OpenRows is Open for a table that is no text. next returns io.EOF after the last row. Rows count as lines.
+func (a Any) OpenRows(names []string, sample [][]string, next func() ([]string, error)) *Head {
+	t := &Reader{format: Format{Err: a.Err}, layout: layout{header: names, least: len(names), most: len(names)}, mark: '.'}
+	t.read = func() ([]string, error) {
+		t.feed.rowLine++
+		return next()
+	}
+	return &Head{Names: names, Sample: sample, Nests: true, reader: t}
+}
+
+func (a Any) linesOf(r io.Reader) (lineSource, error) {
+	plain, err := textOf(r)
+	if err != nil {
+		return nil, err
+	}
+	buffered := bufio.NewReader(plain)
+	begin, err := buffered.Peek(buffered.Size())
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	if a.Encoding == nil && a.isGBK(begin) {
+		a.Encoding = simplifiedchinese.GB18030
+	}
+	text := io.Reader(buffered)
+	if a.Encoding != nil {
+		text = a.Encoding.NewDecoder().Reader(text)
+	}
+	switch {
+	case documentBegin.Match(begin):
+		return newDocument(text), nil
+	case jsonBegin.Match(begin):
+		return linesUpTo(valueBytesMax, text), nil
+	}
+	return linesUpTo(lineBytesMax, text), nil
+}
+
+// isGBK looks for a known name that only this encoding gives. Any bytes could be GBK, so nothing less proves it.
+func (a Any) isGBK(begin []byte) bool {
+	for word := range bytes.FieldsFuncSeq(begin, func(r rune) bool { return strings.ContainsRune(",;\t \"\r\n", r) }) {
+		if utf8.Valid(word) || a.IsKnown(string(word)) {
+			continue
+		}
+		name, err := simplifiedchinese.GB18030.NewDecoder().Bytes(word)
+		if err == nil && a.IsKnown(string(name)) {
+			return true
+		}
+	}
+	return false
 }
 
 func trimAll(cells []string) (trimmed []string) {
@@ -101,3 +173,30 @@ func (h *Head) Select(columns []string, at []int) *Reader {
 
 // RepeatsHeader reports whether the row is the header again, as in files that were joined.
 func (t *Reader) RepeatsHeader() bool { return slices.Equal(t.row, t.header) }
+
+// Cell returns the row's cell of a number from 0, whether or not it is in a selected column.
+func (t *Reader) Cell(i int) string {
+	if i >= len(t.row) {
+		return ""
+	}
+	return strings.TrimSpace(t.row[i])
+}
+
+// rowError is a fault after which the next row can be read.
+type rowError struct{ error }
+
+func (e rowError) Unwrap() error { return e.error }
+
+// Forgive clears an error that concerns only the present row, and returns that row's text. Otherwise ok is false.
+func (t *Reader) Forgive() (text string, ok bool) {
+	_, isOfRow := errors.AsType[rowError](t.err)
+	mayHideRows := t.feed.rowLines > 1 // behind a stray quote
+	if !isOfRow || mayHideRows {
+		return "", false
+	}
+	t.err = nil
+	if t.feed.rowText == "" {
+		return strings.Join(t.row, ","), true
+	}
+	return t.feed.rowText, true
+}

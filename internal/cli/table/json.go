@@ -1,86 +1,243 @@
 package table
 
 import (
+	"bufio"
+	"bytes"
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
 // LineStart names the word with which a logger has begun a line of JSON. Usually that is a time.
 const LineStart = "line_start"
 
-// jsonBegin matches an object or an array of objects, perhaps after a logger's words.
-var jsonBegin = regexp.MustCompile(`^[^,;"]*\{\s*("[^"]+"\s*:|$)`)
+const (
+	// valueBytesMax bounds a line of JSON, an element of a file's array, or an object that spans lines.
+	valueBytesMax = 32 << 20
+	depthMax      = 32
+)
+
+var (
+	// jsonBegin matches an object or an array of objects, perhaps after a logger's words.
+	jsonBegin = regexp.MustCompile(`^[^,;"]*\{\s*("[^"]+"\s*:|$)`)
+	// documentBegin matches an array of rows, or an object that goes on in the next line.
+	documentBegin = regexp.MustCompile(`^\s*(\[\s*[\[{\]]|\{([^\r\n]*[\[,{])?[ \t]*[\r\n]\s*["\[]|\{[^\r\n]*\[[ \t]*[\r\n])`)
+)
 
 // isJSON also looks below the first line, so that a title gets an error that speaks of JSON.
 func isJSON(head []line) bool {
-	if jsonBegin.MatchString(head[0].text) {
+	if jsonBegin.MatchString(head[0].text) || isArray(head[0].text) {
 		return true
 	}
 	return len(head) > 1 && strings.HasPrefix(strings.TrimSpace(head[1].text), "{") && jsonBegin.MatchString(head[1].text)
 }
 
-// beginJSON makes a column of each field that the first lines have. A nested field is named like data.price.
-func (t *Reader) beginJSON() error {
-	fields := make(map[string]string)
-	for _, l := range t.feed.ahead {
-		if err := l.addFields(fields); err != nil {
-			return err
+func isArray(text string) bool {
+	return strings.HasPrefix(strings.TrimSpace(text), "[") && json.Valid([]byte(text))
+}
+
+// document gives the values of a JSON file as if each were a line. Of an array it gives the elements.
+type document struct {
+	rest    io.LimitedReader
+	decoder *json.Decoder
+	inArray bool
+	number  int
+	err     error
+}
+
+func newDocument(r io.Reader) *document {
+	d := &document{rest: io.LimitedReader{R: r}}
+	d.decoder = json.NewDecoder(&d.rest)
+	return d
+}
+
+func (d *document) Number() int { return d.number }
+
+func (d *document) Err() error {
+	switch {
+	case d.err == nil:
+		return nil
+	case d.rest.N == 0:
+		return fmt.Errorf("JSON value %d has over %d bytes: take its array out, as jq .data does", d.number+1, valueBytesMax)
+	case errors.Is(d.err, io.EOF) && !d.inArray:
+		return nil
+	}
+	return fmt.Errorf("the JSON is broken or cut off after its value %d: %s", d.number, d.err.Error()) // wrapped, io.EOF would pass for the end
+}
+
+func (d *document) Next() ([]byte, bool) {
+	d.rest.N = valueBytesMax
+	for d.err == nil && d.isAtBracket() {
+		_, d.err = d.decoder.Token()
+		if d.err == nil {
+			d.inArray = !d.inArray
 		}
 	}
-	t.header = slices.AppendSeq([]string{}, maps.Keys(fields))
-	slices.Sort(t.header)
-	t.least, t.most, t.mark = len(fields), len(fields), '.'
-	row := make([]string, len(fields))
-	t.read = func() ([]string, error) {
-		l, err := t.feed.next()
+	var value json.RawMessage
+	if d.err == nil {
+		d.err = d.decoder.Decode(&value)
+	}
+	if d.err != nil {
+		return nil, false
+	}
+	d.number++
+	return value, true
+}
+
+// isAtBracket reports whether an outermost array begins or ends next.
+func (d *document) isAtBracket() bool {
+	hasValue := d.decoder.More()
+	if d.inArray {
+		return !hasValue
+	}
+	ahead, _ := bufio.NewReader(d.decoder.Buffered()).Peek(64) // More has read up to the value
+	return bytes.HasPrefix(bytes.TrimSpace(ahead), []byte("["))
+}
+
+// fields is a row of JSON. A nested field is named like data.price, and an array's element by its number from 1.
+type fields map[string]string
+
+// jsonRows reads the rows in lines of JSON.
+type jsonRows struct {
+	feed    *feed
+	isVital func(name string) bool
+	header  []string
+	pending []fields // the rest of the present line
+}
+
+// beginJSON makes a column of each field that the first lines have, and returns their rows.
+func (t *Reader) beginJSON(isVital func(string) bool) (sample [][]string, err error) {
+	j, names := &jsonRows{feed: &t.feed, isVital: isVital}, make(fields)
+	var first []fields
+	for _, l := range t.feed.ahead {
+		rows, lineErr := j.rowsIn(l) // Next reports it again
+		first, err = append(first, rows[:min(len(rows), headLinesMax)]...), cmp.Or(err, lineErr)
+	}
+	for _, row := range first {
+		maps.Copy(names, row)
+	}
+	if len(names) == 0 {
+		return nil, cmp.Or(err, ErrEmpty)
+	}
+	j.header = slices.SortedFunc(maps.Keys(names), byName)
+	for _, row := range first {
+		sample = append(sample, j.cells(row))
+	}
+	t.header, t.least, t.most, t.mark, t.read = j.header, len(names), len(names), '.', j.next
+	return sample, nil
+}
+
+// byName puts the elements of an array first, in their order.
+func byName(a, b string) int {
+	rank := func(name string) int {
+		if allDigits(name) {
+			return len(name)
+		}
+		return lineBytesMax
+	}
+	return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a, b))
+}
+
+func (j *jsonRows) cells(row fields) []string {
+	cells := make([]string, len(j.header))
+	for i, name := range j.header {
+		cells[i] = row[name]
+	}
+	return cells
+}
+
+func (j *jsonRows) next() ([]string, error) {
+	j.feed.rowText = ""
+	for len(j.pending) == 0 {
+		l, err := j.feed.next()
 		if err != nil {
 			return nil, err
 		}
-		t.feed.rowLine = l.number
-		clear(fields)
-		if err := l.addFields(fields); err != nil {
+		j.feed.rowLine = l.number
+		j.pending, err = j.rowsIn(l)
+		if len(j.pending) <= 1 {
+			j.feed.rowText = l.text
+		}
+		if err != nil {
+			return nil, rowError{err}
+		}
+	}
+	row := j.cells(j.pending[0])
+	j.pending = j.pending[1:]
+	if filled(row) == 0 {
+		return nil, rowError{fmt.Errorf("line %d has none of the fields of the first lines", j.feed.rowLine)}
+	}
+	return row, nil
+}
+
+func (j *jsonRows) rowsIn(l line) ([]fields, error) {
+	outer, begin := make(fields), 0
+	if !isArray(l.text) {
+		begin = max(strings.IndexByte(l.text, '{'), 0)
+	}
+	if words := strings.Fields(l.text[:begin]); len(words) > 0 {
+		outer[LineStart] = words[0]
+	}
+	rows, err := j.expand(outer, "", []byte(strings.TrimSpace(l.text[begin:])), 0)
+	if err != nil {
+		return nil, fmt.Errorf("line %d is not one whole JSON object: %w", l.number, err)
+	}
+	return rows, nil
+}
+
+// listBegin matches an array of objects or of arrays.
+var listBegin = regexp.MustCompile(`^\[\s*[\[{]`)
+
+// expand adds a value's fields to a row. If the row then lacks the vital field, and has a list, it is only an envelope: each
+// element of the list gives a row, which has the envelope's fields too.
+func (j *jsonRows) expand(row fields, prefix string, value []byte, depth int) (rows []fields, err error) {
+	var lists []string
+	if err := row.add(prefix, value, &lists, depth); err != nil {
+		return nil, err
+	}
+	if len(lists) == 0 || slices.ContainsFunc(slices.Collect(maps.Keys(row)), j.isVital) {
+		return []fields{row}, nil
+	}
+	slices.SortFunc(lists, byName)
+	envelope := maps.Clone(row)
+	maps.DeleteFunc(envelope, func(name, _ string) bool { return slices.Contains(lists, name) })
+	for _, list := range lists {
+		var elements []json.RawMessage
+		if err := json.Unmarshal([]byte(row[list]), &elements); err != nil {
 			return nil, err
 		}
-		for i, name := range t.header {
-			row[i] = fields[name]
+		for _, element := range elements {
+			more, err := j.expand(maps.Clone(envelope), list+".", element, depth+1)
+			if err != nil {
+				return nil, err
+			}
+			rows = append(rows, more...)
 		}
-		if filled(row) == 0 {
-			return nil, fmt.Errorf("line %d has none of the fields of the first lines", l.number)
-		}
-		return row, nil
 	}
-	return nil
+	return rows, nil
 }
 
-func (l line) addFields(fields map[string]string) error {
-	if strings.HasPrefix(strings.TrimSpace(l.text), "[") {
-		return fmt.Errorf("line %d begins a JSON array: write one object on each line, as jq -c '.[]' does", l.number)
+// add keeps numbers as they are written. It collects the names of the fields that are lists.
+func (f fields) add(prefix string, container []byte, lists *[]string, depth int) error {
+	if depth > depthMax {
+		return fmt.Errorf("it is nested over %d deep", depthMax)
 	}
-	begin := max(strings.IndexByte(l.text, '{'), 0)
-	if words := strings.Fields(l.text[:begin]); len(words) > 0 {
-		fields[LineStart] = words[0]
-	}
-	if err := addObject(fields, "", []byte(l.text[begin:])); err != nil {
-		return fmt.Errorf("line %d is not one whole JSON object: %w", l.number, err)
-	}
-	return nil
-}
-
-// addObject keeps numbers as they are written.
-func addObject(fields map[string]string, prefix string, object []byte) error {
-	var values map[string]json.RawMessage
-	if err := json.Unmarshal(object, &values); err != nil {
+	values, err := membersOf(container)
+	if err != nil {
 		return err
 	}
 	for name, value := range values {
 		var text string
 		switch value[0] {
 		case '{':
-			if err := addObject(fields, prefix+name+".", value); err != nil {
+			if err := f.add(prefix+name+".", value, lists, depth+1); err != nil {
 				return err
 			}
 			continue
@@ -91,7 +248,24 @@ func addObject(fields map[string]string, prefix string, object []byte) error {
 		default:
 			text = string(value)
 		}
-		fields[prefix+name] = text
+		if value[0] == '[' && listBegin.Match(value) {
+			*lists = append(*lists, prefix+name)
+		}
+		f[prefix+name] = text
 	}
 	return nil
+}
+
+func membersOf(container []byte) (members map[string]json.RawMessage, err error) {
+	if !bytes.HasPrefix(container, []byte("[")) {
+		err = json.Unmarshal(container, &members)
+		return members, err
+	}
+	var elements []json.RawMessage
+	err = json.Unmarshal(container, &elements)
+	members = make(map[string]json.RawMessage, len(elements))
+	for i, element := range elements {
+		members[strconv.Itoa(i+1)] = element
+	}
+	return members, err
 }

@@ -17,20 +17,40 @@ const lineBytesMax = 64 << 10
 // Lines reads a file line by line: gzipped or plain, in UTF-8 or UTF-16, with the line ends of any system. It
 // skips blank lines.
 type Lines struct {
-	scanner *bufio.Scanner
-	line    int
+	scanner  *bufio.Scanner
+	line     int
+	bytesMax int
 }
 
 // NewLines reads the first bytes of r to detect gzip.
 func NewLines(r io.Reader) (*Lines, error) {
+	text, err := textOf(r)
+	if err != nil {
+		return nil, err
+	}
+	return linesUpTo(lineBytesMax, text), nil
+}
+
+func textOf(r io.Reader) (io.Reader, error) {
 	plain, err := inflate(r)
 	if err != nil {
 		return nil, err
 	}
-	l := &Lines{scanner: bufio.NewScanner(transform.NewReader(plain, unicode.BOMOverride(transform.Nop)))}
+	return transform.NewReader(plain, unicode.BOMOverride(transform.Nop)), nil
+}
+
+func linesUpTo(bytesMax int, text io.Reader) *Lines {
+	l := &Lines{scanner: bufio.NewScanner(text), bytesMax: bytesMax}
 	l.scanner.Split(cutLine)
-	l.scanner.Buffer(make([]byte, 4096), lineBytesMax)
-	return l, nil
+	l.scanner.Buffer(make([]byte, 4096), bytesMax)
+	return l
+}
+
+// lineSource is Lines, or a document.
+type lineSource interface {
+	Next() ([]byte, bool)
+	Number() int
+	Err() error
 }
 
 // cutLine is bufio.ScanLines, but a lone carriage return ends a line too.
@@ -90,7 +110,7 @@ func (l *Lines) Number() int { return l.line }
 // input.
 func (l *Lines) Err() error {
 	if err := l.scanner.Err(); errors.Is(err, bufio.ErrTooLong) {
-		return fmt.Errorf("line %d: longer than %d bytes: %w", l.line+1, lineBytesMax, err)
+		return fmt.Errorf("line %d: longer than %d bytes: %w", l.line+1, l.bytesMax, err)
 	} else if err != nil {
 		return fmt.Errorf("line %d: %w", l.line+1, err)
 	}

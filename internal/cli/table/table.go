@@ -82,7 +82,7 @@ func OpenLines(lines *Lines, first []byte, f Format) (*Reader, error) {
 	return t, nil
 }
 
-func (f Format) readHead(lines *Lines, first []byte) ([]line, error) {
+func (f Format) readHead(lines lineSource, first []byte) ([]line, error) {
 	var head []line
 	for text, ok := first, true; ok; text, ok = lines.Next() {
 		if len(text) > 0 {
@@ -108,7 +108,7 @@ func newCSV(r io.Reader, separator rune) *csv.Reader {
 // Next goes to the next row that is not blank. It returns false at the end, and after an error.
 func (t *Reader) Next() bool {
 	for t.err == nil {
-		t.feed.rowBytes = 0
+		t.feed.rowBytes, t.feed.rowLines = 0, 0
 		row, err := t.read()
 		var syntax *csv.ParseError
 		switch {
@@ -223,7 +223,7 @@ func (t *Reader) Word(column int, words ...string) int {
 // Fail records an error in a cell of the row, unless there is an error already.
 func (t *Reader) Fail(column int, format string, args ...any) {
 	if t.err == nil {
-		t.err = fmt.Errorf("line %d, column %s: %w: %w", t.Line(), t.name(column), t.format.Err, fmt.Errorf(format, args...))
+		t.err = fmt.Errorf("line %d, column %s: %w: %w", t.Line(), t.name(column), t.format.Err, rowError{fmt.Errorf(format, args...)})
 	}
 }
 
@@ -238,7 +238,7 @@ func (t *Reader) name(column int) string {
 // FailRow is Fail for the whole row.
 func (t *Reader) FailRow(format string, args ...any) {
 	if t.err == nil {
-		t.err = fmt.Errorf("line %d: %w: %w", t.Line(), t.format.Err, fmt.Errorf(format, args...))
+		t.err = fmt.Errorf("line %d: %w: %w", t.Line(), t.format.Err, rowError{fmt.Errorf(format, args...)})
 	}
 }
 
@@ -254,11 +254,13 @@ type line struct {
 // row begins and how long it is.
 type feed struct {
 	ahead    []line // taken from lines already
-	lines    *Lines
+	lines    lineSource
 	clean    func(string) string
 	rest     string
 	rowLine  int
 	rowBytes int
+	rowLines int
+	rowText  string // its last line, or "" if the row has no line of its own
 }
 
 func (f *feed) Read(p []byte) (int, error) {
@@ -273,6 +275,7 @@ func (f *feed) Read(p []byte) (int, error) {
 		if f.rowBytes += len(next.text); f.rowBytes > rowBytesMax {
 			return 0, fmt.Errorf("line %d: a quote is not closed within %d bytes", f.rowLine, rowBytesMax)
 		}
+		f.rowLines, f.rowText = f.rowLines+1, next.text
 		f.rest = strings.TrimRight(next.text, " ") + "\n"
 	}
 	n := copy(p, f.rest)

@@ -8,12 +8,16 @@ import (
 	"strconv"
 )
 
-// instantRowsMax is the most rows of one instrument with the same time, in the files and the store together.
+// instantRowsMax is the most rows of one instrument with the same time, in the files.
 const instantRowsMax = 1 << 18
 
 // instant is the rows of one instrument and one time. Only those can be the same trade.
 type instant struct {
+	market *market
+	time   int64
 	rows   []row
+	busts  []row // the stored trades that are taken back; they are not among the rows
+	shared int   // trades of the undone imports that stay
 	trades []row // each trade once, the stored ones first
 	stored int
 	shares []share
@@ -31,12 +35,14 @@ func (in *instant) added() []row { return in.trades[in.stored:] }
 // eachInstant yields the instants in order. An instant is valid during the call.
 func (j *job) eachInstant(ctx context.Context, yield func(*instant) error) error {
 	var in instant
+	var recent recent
+	ofFiles := 0
 	finish := func() error {
-		if err := cmp.Or(ctx.Err(), j.unite(&in)); err != nil {
+		if err := cmp.Or(ctx.Err(), j.resolve(&in, &recent)); err != nil {
 			return err
 		}
 		err := yield(&in)
-		in.rows = in.rows[:0]
+		in.rows, ofFiles = in.rows[:0], 0
 		return err
 	}
 	err := j.sorter.each(func(r row) error {
@@ -45,29 +51,55 @@ func (j *job) eachInstant(ctx context.Context, yield func(*instant) error) error
 				return err
 			}
 		}
-		if len(in.rows) == instantRowsMax {
-			return fmt.Errorf("%s: over %d rows have the time %s: use a column with finer times", j.placeOf(r), instantRowsMax, timeText(r.Time))
+		if r.series > inStore {
+			r.origin, ofFiles = j.series[r.series].originAt(r.Time), ofFiles+1
 		}
-		if r.series != inStore {
-			r.origin = j.series[r.series].originAt(r.Time)
+		if ofFiles > instantRowsMax {
+			return fmt.Errorf("%s: over %d rows have the time %s: use a column with finer times", j.placeOf(r), instantRowsMax, timeText(r.Time))
 		}
 		in.rows = append(in.rows, r)
 		return nil
 	})
-	if err != nil {
+	if err != nil || len(in.rows) == 0 {
 		return err
 	}
 	return finish()
 }
 
+// resolve completes an instant of which only the rows are set.
+func (j *job) resolve(in *instant, recent *recent) error {
+	*in = instant{market: j.markets[in.rows[0].market], time: in.rows[0].Time, rows: in.rows, busts: in.busts[:0], trades: in.trades[:0], shares: in.shares[:0]}
+	slices.SortFunc(in.rows, j.bySource)
+	in.dropBusted()
+	if err := j.takeBack(in); err != nil {
+		return err
+	}
+	if err := j.dropRepeats(in, recent); err != nil {
+		return err
+	}
+	return j.unite(in)
+}
+
+// dropBusted takes out the stored busts and their trades.
+func (in *instant) dropBusted() {
+	if in.rows[0].series != bustInStore {
+		return
+	}
+	isBusted := make(map[int64]bool)
+	for _, r := range in.rows {
+		if r.series == bustInStore {
+			isBusted[r.line] = true
+		}
+	}
+	in.rows = slices.DeleteFunc(in.rows, func(r row) bool { return r.series <= inStore && isBusted[r.line] })
+}
+
 // unite finds the trades among an instant's rows.
 func (j *job) unite(in *instant) error {
-	in.trades, in.shares, in.stored = in.trades[:0], in.shares[:0], 0
 	if len(in.rows) == 1 && in.rows[0].series != inStore { // the usual case needs no maps
 		in.trades, in.shares = append(in.trades, in.rows[0]), append(in.shares, share{series: in.rows[0].series, to: 1})
 		return nil
 	}
-	slices.SortFunc(in.rows, j.bySource)
 	for rest := in.rows; len(rest) > 0; {
 		n := 1
 		for n < len(rest) && rest[n].series == rest[0].series {
@@ -83,18 +115,10 @@ func (j *job) unite(in *instant) error {
 	return nil
 }
 
-// sortByID sorts the trades of an instant if all have numbers. These say more about the order than lines, which people sort.
-func sortByID(trades []row) {
-	if len(trades) < 2 || slices.ContainsFunc(trades, func(r row) bool { return numberOf(r.ID) == 0 }) {
-		return
-	}
-	slices.SortFunc(trades, func(a, b row) int { return cmp.Compare(numberOf(a.ID), numberOf(b.ID)) })
-}
-
 // bySource puts the store first, then earlier files. A file that has its newest trades first is read backwards.
 func (j *job) bySource(a, b row) int {
-	if a.series == inStore || b.series == inStore {
-		return cmp.Compare(a.series, b.series)
+	if a.series <= inStore || b.series <= inStore {
+		return cmp.Or(cmp.Compare(a.series, b.series), cmp.Compare(a.line, b.line))
 	}
 	x, y := j.series[a.series], j.series[b.series]
 	if x != y {
@@ -108,7 +132,7 @@ func (j *job) bySource(a, b row) int {
 
 // numberOf returns the number that an id spells, or 0. The id 007 is a text.
 func numberOf(id string) uint64 {
-	if id == "" || id[0] == '0' || len(id) > len("9223372036854775807") {
+	if id == "" || id[0] < '1' || id[0] > '9' || len(id) > len("9223372036854775807") {
 		return 0
 	}
 	n, err := strconv.ParseUint(id, 10, 63)

@@ -1,149 +1,123 @@
 // Package importer is the command "import". It sorts the trades of files together with the stored trades of their time,
 // checks them all, and then publishes those that the store lacks. So an interrupted import is just run again.
+//
+// job.load has the steps. An instant, which is all rows of one instrument and one time, is the unit of each comparison.
 package importer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/writer/tradefile"
-	"github.com/countinghouse/countinghouse/record"
 )
 
 const (
-	// marketsMax is the most instruments of one import.
+	// marketsMax is the most instruments in the files of one import.
 	marketsMax = 1 << 14
 	// progressRows is the number of rows between two looks at the context and the progress line.
 	progressRows = 1 << 14
 )
 
-// job is one import.
+// job is one run of the command.
 type job struct {
 	*flags
-	print   *output.Printer
-	sorter  sorter
-	files   []tradefile.Found
-	markets []*market
-	named   map[string]*market
-	series  []*series
-	twins   twins
-	seams   seams
+	print  *output.Printer
+	stdin  io.Reader
+	sorter sorter
 
-	first, last int64 // times of the stored trades that matter
-	rows, added int64 // of the files, and those that the store lacks
-}
+	// What the files have:
+	files       []*file
+	series      []*series
+	markets     []*market // then those that only the undone imports have
+	named       map[string]*market
+	namedByFile map[uint64][]*series // by claim.Opener
+	earlyTrades map[uint64]bool      // the repeatDigest of each series' first rows
+	rows        int64
+	bad         badRows
 
-// series is the trades of one instrument in one file.
-type series struct {
-	file     string
-	digest   uint64 // see origin.file
-	market   *market
-	opener   tradefile.Trade // the earliest
-	closer   tradefile.Trade // the latest
-	previous tradefile.Trade // the last row read
-	reusesID int             // a line that has the id of the row before, but another trade; or 0
-	trend    int             // steps forward in time, less those back
-	likeness
-	overlap
+	// What the store has:
+	ledger ledger
+	terms  map[string]terms
+	undone []*entry // the imports that this run takes back
+
+	// What check finds:
+	twins          twins
+	seams          seams
+	firstInstants  [][]row // their new trades, for the summary
+	added          int64
+	busted, shared int64 // trades of the undone imports that go, and that other imports keep
+	entries        []*entry
 }
 
 func newJob(f *flags, p *output.Printer) *job {
-	return &job{
-		flags: f, print: p, sorter: sorter{dir: f.dir, rowsMax: runRows},
-		named: make(map[string]*market), twins: make(twins), seams: seams{inDoubt: make(map[filePair]bool)}, first: math.MaxInt64,
+	j := &job{
+		flags: f, print: p, sorter: sorter{dir: f.dir, rowsMax: runRows}, bad: badRows{dir: f.dir},
+		named: make(map[string]*market), namedByFile: make(map[uint64][]*series), earlyTrades: make(map[uint64]bool), terms: make(map[string]terms),
+		twins: twins{ends: make(map[twinKey][]*end)}, seams: seams{inDoubt: make(map[filePair]bool)},
 	}
+	if f.skipsBadRows {
+		j.Skip = j.bad.add
+	}
+	return j
 }
 
-func (j *job) readFiles(ctx context.Context, paths []string) error {
-	for _, path := range paths {
-		if err := tradefile.Each(path, func(name string, from io.Reader) error { return j.readFile(ctx, name, from) }); err != nil {
-			return err
-		}
-	}
-	if j.rows == 0 {
-		return fmt.Errorf("%s: there are no trades below the header", paths[0])
-	}
-	for _, s := range j.series {
-		j.first, j.last = min(j.first, s.opener.Time-s.slack), max(j.last, s.closer.Time+s.slack)
-		j.twins.note(s.market.name, s.opener)
-		j.twins.note(s.market.name, s.closer)
-	}
-	return nil
-}
-
-func (j *job) readFile(ctx context.Context, name string, from io.Reader) error {
-	own := make(map[*market]int32)
-	var digest uint64
-	found, err := tradefile.Read(name, from, j.Options, func(instrument string, t tradefile.Trade, line int) error {
-		m, err := j.marketOf(instrument)
-		if err != nil {
-			return err
-		}
-		t.ID = strings.Clone(t.ID)
-		i, isKnown := own[m]
-		if !isKnown {
-			i = int32(len(j.series))
-			own[m], j.series = i, append(j.series, &series{file: name, market: m, opener: t, previous: t})
-		}
-		j.series[i].note(t, line)
-		digest += digestOf(t)
-		j.rows++
-		if j.rows%progressRows == 0 {
-			j.print.Progress("read %s rows, now in %s", output.Count(j.rows), output.Visible(name))
-		}
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		return j.sorter.add(row{Trade: t, market: m.index, series: i, line: int64(line)})
-	})
+// load compares the files with the store, and publishes what it lacks. The transactions continue after the sequence number
+// that was compared, so of two imports at once, one is refused.
+func (j *job) load(ctx context.Context, to *store) error {
+	before, err := j.lastSequence(ctx, to)
 	if err != nil {
 		return err
 	}
-	for _, i := range own {
-		j.series[i].digest = digest
-		j.twins.watch(j.series[i], found)
+	if err := j.readLedger(ctx, to, before); err != nil || j.lists {
+		return err
 	}
-	j.files = append(j.files, found)
-	j.showFile(found)
-	return nil
+	if err := j.chooseUndone(); err != nil {
+		return j.refusal(ctx, err)
+	}
+	j.plan()
+	if err := j.readTrades(ctx, to); err != nil {
+		return err
+	}
+	if err := j.check(ctx); err != nil {
+		return j.refusal(ctx, err)
+	}
+	now, err := j.lastSequence(ctx, to)
+	if err != nil {
+		return err
+	}
+	if now != before {
+		return errOvertaken
+	}
+	j.showSummary()
+	if err := j.listMarkets(ctx, to); err != nil {
+		return err
+	}
+	j.entries = j.newEntries()
+	if len(j.entries)+len(j.undone) == 0 {
+		return nil
+	}
+	return j.publish(ctx, to, before)
 }
 
-func (j *job) marketOf(name string) (*market, error) {
-	if m := j.named[name]; m != nil {
-		return m, nil
+// market adds the instrument if it is new.
+func (j *job) market(name string) *market {
+	m := j.named[name]
+	if m == nil {
+		m = &market{name: strings.Clone(name), index: int32(len(j.markets)), first: math.MaxInt64, from: math.MaxInt64}
+		j.named[m.name], j.markets = m, append(j.markets, m)
 	}
-	if err := record.CheckPublishedName(name); err != nil {
-		return nil, fmt.Errorf("instrument %w", err)
-	}
-	if len(j.markets) == marketsMax {
-		return nil, fmt.Errorf("an import takes at most %d instruments: import fewer files at once", marketsMax)
-	}
-	m := &market{name: strings.Clone(name), index: int32(len(j.markets)), first: math.MaxInt64}
-	j.named[m.name], j.markets = m, append(j.markets, m)
-	return m, nil
+	return m
 }
 
-func (s *series) note(t tradefile.Trade, line int) {
-	if t.ID != "" && t.ID == s.previous.ID && t != s.previous {
-		s.reusesID = line
-	}
-	if t.Time > s.previous.Time {
-		s.trend++
-	} else if t.Time < s.previous.Time {
-		s.trend--
-	}
-	if t.Time < s.opener.Time {
-		s.opener = t
-	}
-	if t.Time > s.closer.Time {
-		s.closer = t
-	}
-	s.previous = t
-	s.market.note(t)
+// marketsOfFiles leaves out those that only the undone imports have.
+func (j *job) marketsOfFiles() []*market {
+	return slices.DeleteFunc(slices.Clone(j.markets), func(m *market) bool { return m.rows == 0 })
 }
 
 // bare returns what every file states of a trade.
@@ -154,7 +128,7 @@ func bare(t tradefile.Trade) tradefile.Trade {
 
 // check chooses the terms, counts the new trades, and returns an error unless all of them can be stored.
 func (j *job) check(ctx context.Context) error {
-	for _, m := range j.markets {
+	for _, m := range j.marketsOfFiles() {
 		if err := m.chooseTerms(j.tick, j.lot); err != nil {
 			return err
 		}
@@ -169,33 +143,78 @@ func (j *job) check(ctx context.Context) error {
 	var checked int64
 	spans := newSpans(j.series)
 	err := j.eachInstant(ctx, func(in *instant) error {
-		spans.note(in)
-		for _, r := range in.added() {
-			if err := j.markets[r.market].count(r.Trade); err != nil {
-				return fmt.Errorf("%s: %w", j.placeOf(r), err)
-			}
-			j.added++
-		}
 		checked++
 		if checked%progressRows == 0 {
-			j.print.Progress("checked up to %s", timeText(in.rows[0].Time))
+			j.print.Progress("checked up to %s", timeText(in.time))
 		}
-		return nil
+		spans.note(in)
+		return j.count(in)
 	})
-	if err != nil {
-		return err
+	if err == nil && !j.merge {
+		err = j.checkZones()
 	}
 	for _, s := range j.series {
-		if err := j.checkOverlap(s); err != nil {
-			return err
+		err = cmp.Or(err, j.checkOverlap(s))
+	}
+	for _, m := range j.markets {
+		err = cmp.Or(err, j.checkOrder(&m.ids), m.checkBusts())
+	}
+	return cmp.Or(err, j.checkSeams())
+}
+
+func (j *job) count(in *instant) error {
+	in.market.ids.note(in)
+	for _, r := range in.trades {
+		j.twins.note(r)
+	}
+	for _, r := range in.busts {
+		in.market.bustedDigits = max(in.market.bustedDigits, wholeDigits(r.Price))
+	}
+	for _, r := range in.added() {
+		if err := in.market.count(r.Trade); err != nil {
+			return fmt.Errorf("%s: %w", j.placeOf(r), err)
 		}
 	}
-	return j.checkSeams()
+	if j.added < rowsShown && len(in.added()) > 0 {
+		j.firstInstants = append(j.firstInstants, slices.Clone(in.added()))
+	}
+	j.added += int64(len(in.added()))
+	j.busted += int64(len(in.busts))
+	j.shared += int64(in.shared)
+	return nil
+}
+
+// importsOf returns the imports that keep a stored trade.
+func (j *job) importsOf(r row) (imports []*entry) {
+	if r.series != inStore {
+		return nil
+	}
+	for _, o := range j.markets[r.market].ownersAmong(j.ledger.entries) {
+		if o.stands() && o.has(r) != no && !slices.Contains(j.undone, o.entry) {
+			imports = append(imports, o.entry)
+		}
+	}
+	return imports
 }
 
 func (j *job) placeOf(r row) string {
-	if r.series == inStore {
+	imports := j.importsOf(r)
+	switch {
+	case len(imports) > 0:
+		return fmt.Sprintf("import %d of %s", imports[0].number, imports[0].label())
+	case r.series == inStore:
 		return "the store"
+	case r.line == 0:
+		return j.series[r.series].file
 	}
 	return fmt.Sprintf("%s: line %d", j.series[r.series].file, r.line)
+}
+
+// undoAdvice returns a sentence on how to get rid of a stored trade, or "" for a file's.
+func (j *job) undoAdvice(r row, fault string) string {
+	imports := j.importsOf(r)
+	if len(imports) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("If that import %s, and all its %s rows are to go, give --undo %s. ", fault, output.Count(imports[0].Rows), numbersOf(imports))
 }

@@ -3,8 +3,10 @@ package importer
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"math/big"
 
+	"github.com/countinghouse/countinghouse/internal/cli/table"
 	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/internal/writer/tradefile"
 )
@@ -12,16 +14,25 @@ import (
 const (
 	// lotDecimals is how fine a lot is made, even for whole numbers. A lot never changes, and later files may be finer.
 	lotDecimals = 8
-	// spareDigits leaves room for later quantities that are larger.
+	// A volume has 18 digits. If a unit costs less than cheap, later quantities are likelier to be huge than tiny, and the lot
+	// leaves them spareDigits.
+	cheap       = 0.001
 	spareDigits = 4
 )
 
-// market is an instrument of the files.
+// market is an instrument of the files, or of an import that is taken back.
 type market struct {
 	name        string
 	index       int32
 	rows        int64
 	first, last int64 // times
+	low, high   pricePoint
+	ids         idTrend
+
+	from, to         int64   // the window: the times of the stored trades that matter
+	mayBeShifted     bool    // a file in it names no zone
+	leaving, staying []owner // the imports in it, if some are taken back
+	bustedDigits     int     // the most before the point of a price that is taken back
 
 	priceDecimals, quantityDecimals uint8
 	quantityDigits                  int // before the point
@@ -32,23 +43,61 @@ type market struct {
 
 	added     int64
 	addedLots big.Int
+	// addedValues sums price × lots, by the decimals of the price.
+	addedValues        [table.DecimalsMax + 1]big.Int
+	lots, units, value big.Int // scratch
 }
+
+// pricePoint is a price, with a float that mostly spares an exact comparison.
+type pricePoint struct {
+	exact decimal.Decimal
+	rough float64
+}
+
+func (p pricePoint) isBelow(other pricePoint) bool {
+	if p.rough != other.rough || p.exact == other.exact {
+		return p.rough < other.rough
+	}
+	return p.exact.Cmp(other.exact) < 0
+}
+
+func (m *market) cover(from, to int64) { m.from, m.to = min(m.from, from), max(m.to, to) }
 
 func (m *market) note(t tradefile.Trade) {
 	m.rows++
 	m.first, m.last = min(m.first, t.Time), max(m.last, t.Time)
 	m.priceDecimals, m.quantityDecimals = max(m.priceDecimals, t.Price.Scale), max(m.quantityDecimals, t.Quantity.Scale)
+	m.quantityDigits = max(m.quantityDigits, wholeDigits(t.Quantity))
+	price := pricePoint{t.Price, float64(t.Price.Units) / math.Pow10(int(t.Price.Scale))}
+	if m.rows == 1 || price.isBelow(m.low) {
+		m.low = price
+	}
+	if m.rows == 1 || m.high.isBelow(price) {
+		m.high = price
+	}
+}
+
+// wholeDigits returns the number of digits before the point.
+func wholeDigits(d decimal.Decimal) int {
 	digits := 0
-	for n := t.Quantity.Units; n > 0; n /= 10 {
+	for n := d.Units; n != 0; n /= 10 {
 		digits++
 	}
-	m.quantityDigits = max(m.quantityDigits, digits-int(t.Quantity.Scale))
+	return digits - int(d.Scale)
+}
+
+// usualLot is the lot of a new instrument.
+func (m *market) usualLot() decimal.Decimal {
+	room := decimal.DigitsMax - m.quantityDigits
+	if m.high.rough < cheap || room < lotDecimals {
+		room -= spareDigits
+	}
+	return decimal.Decimal{Units: 1, Scale: uint8(max(int(m.quantityDecimals), min(lotDecimals, room)))}
 }
 
 // chooseTerms takes the values of the flags, which may be zero.
 func (m *market) chooseTerms(tick, lot decimal.Decimal) error {
-	decimals := max(int(m.quantityDecimals), min(lotDecimals, decimal.DigitsMax-spareDigits-m.quantityDigits))
-	m.lot = cmp.Or(m.storedLot, lot, decimal.Decimal{Units: 1, Scale: uint8(decimals)})
+	m.lot = cmp.Or(m.storedLot, lot, m.usualLot())
 	if lot.Units != 0 && lot != m.lot {
 		return fmt.Errorf("--lot %s: %s is stored with the lot %s, which cannot change", lot, m.name, m.lot)
 	}
@@ -67,11 +116,24 @@ func (m *market) count(t tradefile.Trade) error {
 	}
 	lots, fits := steps(t.Quantity, m.lot)
 	if !fits {
-		return fmt.Errorf("the quantity %s is no multiple of the lot %s, or has over %d digits with its decimals. "+
-			"A stored lot cannot change: import this file as another --instrument, or all files into a new cluster with a --lot that fits", t.Quantity, m.lot, decimal.DigitsMax)
+		advice := "A stored lot cannot change: import this file as another --instrument, or into another cluster with --engine history-2"
+		if m.storedLot.Units == 0 {
+			advice = "Choose another --lot, or import the largest trades as another --instrument"
+		}
+		return fmt.Errorf("the quantity %s is no multiple of the lot %s, or has over %d digits with its decimals. %s", t.Quantity, m.lot, decimal.DigitsMax, advice)
 	}
 	m.added++
-	m.addedLots.Add(&m.addedLots, big.NewInt(lots))
+	m.addedLots.Add(&m.addedLots, m.lots.SetInt64(lots))
+	sum := &m.addedValues[t.Price.Scale]
+	sum.Add(sum, m.value.Mul(&m.lots, m.units.SetInt64(t.Price.Units)))
+	return nil
+}
+
+// checkBusts refuses a tick on which the prices that are taken back could not be written.
+func (m *market) checkBusts() error {
+	if m.bustedDigits+int(m.tick.Scale) > decimal.DigitsMax {
+		return fmt.Errorf("the old prices of %s are too large for the tick %s: first take them back with --undo alone", m.name, m.tick)
+	}
 	return nil
 }
 

@@ -36,8 +36,7 @@ func (j *job) addByID(in *instant, s *share, rows []row) error {
 		}
 		t := in.trades[i]
 		if !agree(r.Trade, t.Trade) {
-			return fmt.Errorf("%s: the id %s stands for another trade of the same time in %s: mend the file, or leave its ids out with --columns id=",
-				j.placeOf(r), r.ID, j.placeOf(t))
+			return j.errOtherTrade(r, t)
 		}
 		onlyIDTells := i >= s.from || s.has[i] || r.relationTo(t.origin) == touching
 		if reuse := j.series[r.series].reusesID; reuse > 0 && onlyIDTells && j.equalRows != equalAreSame {
@@ -49,6 +48,21 @@ func (j *job) addByID(in *instant, s *share, rows []row) error {
 		}
 	}
 	return nil
+}
+
+// errOtherTrade is for two rows with the same time and id that disagree.
+func (j *job) errOtherTrade(r, earlier row) error {
+	difference := fmt.Sprintf("the side %s here, and %s", r.Side, earlier.Side)
+	if r.Price != earlier.Price {
+		difference = fmt.Sprintf("the price %s here, and %s", r.Price, earlier.Price)
+	} else if r.Quantity != earlier.Quantity {
+		difference = fmt.Sprintf("the quantity %s here, and %s", r.Quantity, earlier.Quantity)
+	}
+	advice := "If the ids are not those of trades, give --columns id="
+	if r.series != earlier.series {
+		advice = j.undoAdvice(earlier, "was wrong") + "Only one of the two files can be right"
+	}
+	return fmt.Errorf("%s: the id %s has %s in %s. %s", j.placeOf(r), r.ID, difference, j.placeOf(earlier), advice)
 }
 
 // dropAlike takes back each added row for which there is an equal earlier trade. It pairs the surest first.

@@ -34,6 +34,11 @@ func digestOf(t tradefile.Trade) uint64 {
 	return h.Sum64()
 }
 
+func amountsDigest(t tradefile.Trade) uint64 {
+	t.Time = 0
+	return digestOf(t)
+}
+
 // originFormat is an origin as a trade's data.
 const originFormat = "import %016x %d"
 
@@ -59,13 +64,19 @@ func (s *series) originAt(time int64) origin {
 	return o
 }
 
-// dataOf returns the origin of a new trade if a later import may need it, or nil.
-func (s *series) dataOf(r row) []byte {
-	isMergedWithoutID := s.lacks != nil && r.ID == ""
-	if r.edges == 0 && !isMergedWithoutID {
+// storedOrigin returns the origin of a new trade if a later import may need it, or zero.
+func (s *series) storedOrigin(r row) origin {
+	if r.edges == 0 && s.lacks == nil {
+		return origin{}
+	}
+	return r.origin
+}
+
+func (o origin) data() []byte {
+	if o == (origin{}) {
 		return nil
 	}
-	return fmt.Appendf(nil, originFormat, r.file, r.edges)
+	return fmt.Appendf(nil, originFormat, o.file, o.edges)
 }
 
 // touches reports whether one of two series ends at the instant at which the other begins.

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -16,36 +17,60 @@ type overlap struct {
 
 // spans follows which series cover the present instant.
 type spans struct {
-	series []*series
-	open   map[int32][]int32 // by market
+	waiting []*series // by their first times
+	open    map[*market][]*series
 }
 
-func newSpans(all []*series) *spans { return &spans{all, make(map[int32][]int32)} }
+func newSpans(all []*series) *spans {
+	byFirst := func(a, b *series) int { return cmp.Compare(a.claim.First, b.claim.First) }
+	return &spans{slices.SortedFunc(slices.Values(all), byFirst), make(map[*market][]*series)}
+}
 
 func (p *spans) note(in *instant) {
-	now, market := in.rows[0].Time, in.rows[0].market
-	open := slices.DeleteFunc(p.open[market], func(i int32) bool { return p.series[i].closer.Time <= now })
-	for _, i := range open {
-		if s := p.series[i]; s.lacks == nil {
-			s.lacks = in.lackedBy(i)
+	for ; len(p.waiting) > 0 && p.waiting[0].claim.First <= in.time; p.waiting = p.waiting[1:] {
+		s := p.waiting[0]
+		p.open[s.market] = append(p.open[s.market], s)
+	}
+	open := slices.DeleteFunc(p.open[in.market], func(s *series) bool { return s.claim.Last < in.time })
+	p.open[in.market] = open
+	for _, s := range open {
+		s.compare(in)
+	}
+}
+
+// compare notes what the series has of an instant within its span.
+func (s *series) compare(in *instant) {
+	var own share
+	if i := slices.IndexFunc(in.shares, func(x share) bool { return x.series == s.index }); i >= 0 {
+		own = in.shares[i]
+	}
+	others := &s.claim.Others[s.claim.part(in.time)]
+	isInside := s.claim.First < in.time && in.time < s.claim.Last
+	for i, t := range in.trades {
+		switch {
+		case !own.includes(i):
+			*others |= lacksSome
+			if isInside && s.lacks == nil {
+				s.lacks = new(t)
+			}
+		case t.file != s.digest:
+			*others |= hasSome
 		}
 	}
-	for _, own := range in.shares {
-		s := p.series[own.series]
-		if s.opener.Time == now {
-			open = append(open, own.series)
-		}
-		if own.to == own.from {
-			continue
-		}
-		if s.adds == nil {
-			s.adds = new(in.trades[own.from])
-		}
-		if s.lacks == nil {
-			s.lacks = in.replacedBy(own)
-		}
+	if own.to > own.from && s.adds == nil {
+		s.adds = new(in.trades[own.from])
 	}
-	p.open[market] = open
+	if own.to > own.from && s.lacks == nil {
+		s.lacks = in.replacedBy(own)
+	}
+}
+
+// includes takes an index of instant.trades.
+func (s share) includes(trade int) bool {
+	if trade < s.from {
+		return s.has[trade]
+	}
+	return trade < s.to
 }
 
 // replacedBy returns an earlier trade that a series lacks although it adds one, or nil. A file that it only touches does not count.
@@ -54,21 +79,6 @@ func (in *instant) replacedBy(own share) *row {
 		if !has && !in.trades[i].touches(in.trades[own.from].origin) {
 			return new(in.trades[i])
 		}
-	}
-	return nil
-}
-
-// lackedBy returns a trade that a series does not have, or nil.
-func (in *instant) lackedBy(series int32) *row {
-	at := slices.IndexFunc(in.shares, func(s share) bool { return s.series == series })
-	if at < 0 {
-		return new(in.trades[0])
-	}
-	if i := slices.Index(in.shares[at].has, false); i >= 0 {
-		return new(in.trades[i])
-	}
-	if next := in.shares[at].to; next < len(in.trades) {
-		return new(in.trades[next])
 	}
 	return nil
 }
@@ -88,7 +98,7 @@ func (j *job) checkOverlap(s *series) error {
 	if j.merge {
 		return j.checkMerge(s)
 	}
-	if err := s.checkTwins(); err != nil {
+	if err := s.checkName(); err != nil {
 		return err
 	}
 	lacks := s.lacks
@@ -97,6 +107,6 @@ func (j *job) checkOverlap(s *series) error {
 	}
 	return fmt.Errorf("%s is new, but the file lacks a trade of %s within its time: %s at %s on %s, in %s. "+
 		"If these are the same trades with other times, amounts or ids, they would count twice; --columns id= compares them without ids. "+
-		"If they are of another market, give another --instrument. If they are further trades of this one, give --merge",
-		j.placeOf(*s.adds), s.market.name, lacks.Quantity, lacks.Price, timeText(lacks.Time), j.placeOf(*lacks))
+		"%sIf they are of another market, give another --instrument. If they are further trades of this one, give --merge",
+		j.placeOf(*s.adds), s.market.name, lacks.Quantity, lacks.Price, timeText(lacks.Time), j.placeOf(*lacks), j.undoAdvice(*lacks, "was wrong"))
 }

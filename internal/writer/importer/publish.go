@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -41,63 +42,48 @@ type store struct {
 	lakeEnd uint64
 }
 
-// load compares the files with the store, and publishes what it lacks. The transactions continue after the sequence number
-// that was compared, so of two imports at once, one is refused as soon as they differ.
-func (j *job) load(ctx context.Context, to *store) error {
-	wait := &pb.PublishRequest{Engine: j.engine, After: new(uint64(0)), Durable: true}
-	before, err := call(ctx, to.Publish, wait)
-	if err != nil {
-		return err
-	}
-	if err := j.readStore(ctx, to); err != nil {
-		return err
-	}
-	if err := j.check(ctx); err != nil {
-		return refusal(ctx, err)
-	}
-	now, err := call(ctx, to.Publish, wait)
-	if err != nil {
-		return err
-	}
-	if now.Sequence != before.Sequence {
-		return errOvertaken
-	}
-	j.showMarkets()
-	if err := j.list(ctx, to); err != nil || j.added == 0 {
-		return err
-	}
-	return j.publish(ctx, to, before.Sequence)
+// lastSequence waits until all that is published is durable.
+func (j *job) lastSequence(ctx context.Context, to *store) (uint64, error) {
+	state, err := call(ctx, to.Publish, &pb.PublishRequest{Engine: j.engine, After: new(uint64(0)), Durable: true})
+	return state.GetSequence(), err
 }
 
-func (j *job) list(ctx context.Context, to *store) error {
+func (j *job) listMarkets(ctx context.Context, to *store) error {
 	req := &pb.ListRequest{Engine: j.engine}
-	for _, m := range j.markets {
+	for _, m := range j.marketsOfFiles() {
 		req.Listings = append(req.Listings, &pb.Listing{Instrument: m.name, Tick: m.tick.String(), Lot: m.lot.String(), Base: j.base, Quote: j.quote})
+	}
+	if len(req.Listings) == 0 {
+		return nil
 	}
 	_, err := call(ctx, to.List, req)
 	return err
 }
 
-// slot is the memory of one transaction in a request.
-type slot struct {
-	transaction pb.Transaction
-	events      [1]*pb.Event
-	event       pb.Event
-	body        pb.Event_Trade
-	trade       pb.Trade
+// publish stores a run; see ledger.go.
+func (j *job) publish(ctx context.Context, to *store, after uint64) error {
+	p := &publisher{job: j, to: to, sequence: after, next: j.newRequest(), sent: j.newRequest()}
+	err := p.publishRun(ctx)
+	lastErr := p.sending.Wait()
+	err = cmp.Or(err, lastErr)
+	if status.Code(err) == codes.AlreadyExists {
+		return errOvertaken
+	}
+	if err != nil {
+		j.print.Note("A part may be stored. The same command does the rest.")
+	}
+	return err
 }
 
-func (s *slot) fill(sequence uint64, from *series, r row) *pb.Transaction {
-	m := from.market
-	lots, _ := steps(r.Quantity, m.lot) // check has seen that it fits
-	s.trade = pb.Trade{TradeId: numberOf(r.ID), Price: r.Price.String(), Volume: lots, TakerSide: pb.Side(r.Side)}
-	if s.trade.TradeId == 0 {
-		s.trade.TradeText = r.ID
-	}
-	s.body.Trade, s.events[0] = &s.trade, &s.event
-	s.event = pb.Event{Instrument: m.name, Body: &s.body, Data: from.dataOf(r)}
-	s.transaction = pb.Transaction{Sequence: sequence, Time: r.Time, Events: s.events[:]}
-	return &s.transaction
+// publisher fills one request while the store takes the other.
+type publisher struct {
+	*job
+	to         *store
+	sequence   uint64 // of the last transaction
+	next, sent *request
+	events     int // in next
+	sending    errgroup.Group
+	done       int64 // trades and busts
 }
 
 // request is a PublishRequest with the memory of its transactions.
@@ -106,49 +92,122 @@ type request struct {
 	slots []slot
 }
 
+// slot is the memory of one trade or bust.
+type slot struct {
+	transaction pb.Transaction
+	events      [1]*pb.Event
+	event       pb.Event
+	asTrade     pb.Event_Trade
+	asBust      pb.Event_Bust
+	trade       pb.Trade
+}
+
 func (j *job) newRequest() *request {
-	return &request{pb.PublishRequest{Engine: j.engine, Durable: true}, make([]slot, min(requestTrades, j.added))}
+	const notesAround = 2
+	transactions := j.added + j.busted + int64(len(j.entries)) + notesAround
+	return &request{pb.PublishRequest{Engine: j.engine, Durable: true}, make([]slot, min(requestTrades, transactions))}
 }
 
-// publish fills one request while the store takes the other.
-func (j *job) publish(ctx context.Context, to *store, after uint64) error {
-	next, sent := j.newRequest(), j.newRequest()
-	var sending errgroup.Group
-	var count int64
-	err := j.eachInstant(ctx, func(in *instant) error {
-		sortByID(in.added())
-		for _, r := range in.added() {
-			count++
-			next.Transactions = append(next.Transactions, next.slots[len(next.Transactions)].fill(after+uint64(count), j.series[r.series], r))
-			if len(next.Transactions) < len(next.slots) && count < j.added {
-				continue
-			}
-			if err := sending.Wait(); err != nil {
-				return err
-			}
-			next, sent = sent, next
-			next.Transactions = next.Transactions[:0]
-			through := count
-			sending.Go(func() error { return j.send(ctx, to, sent, through) })
+func (p *publisher) publishRun(ctx context.Context) error {
+	begins := &beginning{At: time.Now()}
+	for _, e := range p.undone {
+		begins.Undoes = append(begins.Undoes, e.number)
+	}
+	notes := []note{{Begins: begins}}
+	for _, e := range p.entries {
+		notes = append(notes, note{File: e})
+	}
+	for _, n := range notes {
+		if err := p.addNote(ctx, n); err != nil {
+			return err
 		}
-		return nil
-	})
-	lastErr := sending.Wait()
-	err = cmp.Or(err, lastErr)
-	if status.Code(err) == codes.AlreadyExists {
-		return errOvertaken
 	}
-	if err != nil {
-		j.print.Note("Some trades may be stored. The same command stores the rest.")
-	}
-	return err
-}
-
-func (j *job) send(ctx context.Context, to *store, req *request, through int64) error {
-	if _, err := call(ctx, to.Publish, &req.PublishRequest); err != nil {
+	if err := p.eachInstant(ctx, func(in *instant) error { return p.addInstant(ctx, in) }); err != nil {
 		return err
 	}
-	j.print.Progress("stored %s of %s trades", output.Count(through), output.Count(j.added))
+	if err := p.addNote(ctx, note{Ends: true}); err != nil {
+		return err
+	}
+	return p.flush(ctx)
+}
+
+// addNote dates a note back to the trades. With today's time it would hold up trimming, and mislead a consumer that begins at a time.
+func (p *publisher) addNote(ctx context.Context, n note) error {
+	n.Sequence = p.sequence + 1
+	events, err := n.events()
+	if err != nil {
+		return err
+	}
+	first, _ := slices.Concat(p.entries, p.undone)[0].span()
+	return p.add(ctx, &pb.Transaction{Time: first, Events: events})
+}
+
+func (p *publisher) addInstant(ctx context.Context, in *instant) error {
+	added := in.added()
+	p.putInOrder(added)
+	p.done += int64(len(added) + len(in.busts))
+	isStoredAs := func(stored, r row) bool {
+		return stored.Trade == r.Trade && stored.origin == p.series[r.series].storedOrigin(r)
+	}
+	if slices.EqualFunc(in.busts, added, isStoredAs) { // a corrected file changes few instants
+		return nil
+	}
+	for _, r := range in.busts {
+		s := p.slotFor(in.market, r)
+		s.trade.MakerOrderId, s.event.Body = uint64(r.line), &s.asBust // a bust without an id names its trade so
+		if err := p.add(ctx, &s.transaction); err != nil {
+			return err
+		}
+	}
+	for _, r := range added {
+		s := p.slotFor(in.market, r)
+		s.trade.TradeId, s.event.Body, s.event.Data = numberOf(r.ID), &s.asTrade, p.series[r.series].storedOrigin(r).data()
+		if s.trade.TradeId == 0 {
+			s.trade.TradeText = r.ID
+		}
+		if err := p.add(ctx, &s.transaction); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// slotFor fills the next slot with what a trade and its bust have in common.
+func (p *publisher) slotFor(m *market, r row) *slot {
+	s := &p.next.slots[len(p.next.Transactions)]
+	lots, _ := steps(r.Quantity, cmp.Or(m.storedLot, m.lot)) // check has seen that it fits
+	s.trade = pb.Trade{Price: r.Price.String(), Volume: lots, TakerSide: pb.Side(r.Side)}
+	s.asTrade.Trade, s.asBust.Bust, s.events[0] = &s.trade, &s.trade, &s.event
+	s.event = pb.Event{Instrument: m.name}
+	s.transaction = pb.Transaction{Time: r.Time, Events: s.events[:]}
+	return s
+}
+
+func (p *publisher) add(ctx context.Context, t *pb.Transaction) error {
+	p.sequence++
+	t.Sequence = p.sequence
+	p.next.Transactions, p.events = append(p.next.Transactions, t), p.events+len(t.Events)
+	if p.events < requestTrades {
+		return nil
+	}
+	return p.flush(ctx)
+}
+
+// flush waits for the request that was sent, and sends the next.
+func (p *publisher) flush(ctx context.Context) error {
+	if err := p.sending.Wait(); err != nil || p.events == 0 {
+		return err
+	}
+	p.next, p.sent, p.events = p.sent, p.next, 0
+	p.next.Transactions = p.next.Transactions[:0]
+	req, done := &p.sent.PublishRequest, p.done
+	p.sending.Go(func() error {
+		_, err := call(ctx, p.to.Publish, req)
+		if err == nil {
+			p.print.Progress("done with %s of %s trades", output.Count(done), output.Count(p.added+p.busted))
+		}
+		return err
+	})
 	return nil
 }
 

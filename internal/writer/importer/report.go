@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/internal/writer/tradefile"
 )
 
@@ -17,6 +18,12 @@ type result struct {
 	New         int64             `json:"new"`
 	Files       []tradefile.Found `json:"files"`
 	Instruments []summary         `json:"instruments"`
+	FirstRows   []shownRow        `json:"firstRows"`
+	Imports     []int             `json:"imports,omitempty"` // the numbers that the files have got
+	Undone      []int             `json:"undone,omitempty"`
+	TakenBack   int64             `json:"takenBack,omitempty"`
+	Bad         int64             `json:"bad,omitempty"`
+	BadRowsFile string            `json:"badRowsFile,omitempty"`
 }
 
 type summary struct {
@@ -28,17 +35,53 @@ type summary struct {
 	Rows        int64  `json:"rows"`
 	New         int64  `json:"new"`
 	NewQuantity string `json:"newQuantity"`
+	Low         string `json:"low"`
+	High        string `json:"high"`
+	NewValue    string `json:"newValue"` // the sum of price × quantity
+}
+
+// rowsShown is how many of the first new trades the summary has.
+const rowsShown = 5
+
+type shownRow struct {
+	Time       string `json:"time"`
+	Instrument string `json:"instrument"`
+	Price      string `json:"price"`
+	Quantity   string `json:"quantity"`
+	TakerSide  string `json:"takerSide"`
+	ID         string `json:"id"`
 }
 
 func timeText(at int64) string { return time.Unix(0, at).UTC().Format(time.RFC3339Nano) }
 
-func (j *job) summaries() (all []summary) {
-	for _, m := range j.markets {
-		quantity := new(big.Rat).SetInt(&m.addedLots)
-		quantity.Mul(quantity, m.lot.Rat())
-		all = append(all, summary{m.name, m.tick.String(), m.lot.String(), timeText(m.first), timeText(m.last), m.rows, m.added, quantity.FloatString(int(m.lot.Scale))})
+func (m *market) summary() summary {
+	quantity, value := new(big.Rat).SetInt(&m.addedLots), new(big.Rat)
+	for decimals := range m.addedValues {
+		unit := decimal.Decimal{Units: 1, Scale: uint8(decimals)}.Rat()
+		value.Add(value, unit.Mul(unit, new(big.Rat).SetInt(&m.addedValues[decimals])))
 	}
-	return all
+	quantity.Mul(quantity, m.lot.Rat())
+	value.Mul(value, m.lot.Rat())
+	valueDecimals, _ := value.FloatPrec() // it is exact
+	return summary{
+		Name: m.name, Tick: m.tick.String(), Lot: m.lot.String(), First: timeText(m.first), Last: timeText(m.last), Low: m.low.exact.String(), High: m.high.exact.String(),
+		Rows: m.rows, New: m.added, NewQuantity: quantity.FloatString(int(m.lot.Scale)), NewValue: value.FloatString(valueDecimals),
+	}
+}
+
+func (j *job) firstRows() []shownRow {
+	shown := []shownRow{}
+	for _, trades := range j.firstInstants {
+		j.putInOrder(trades)
+		for _, r := range trades[:min(len(trades), rowsShown-len(shown))] {
+			side := "none"
+			if r.Side != 0 {
+				side = r.Side.String()
+			}
+			shown = append(shown, shownRow{timeText(r.Time), j.markets[r.market].name, r.Price.String(), r.Quantity.String(), side, r.ID})
+		}
+	}
+	return shown
 }
 
 func (j *job) showFile(f tradefile.Found) {
@@ -62,28 +105,75 @@ func (j *job) showFile(f tradefile.Found) {
 	}
 }
 
-func (j *job) showMarkets() {
+// showSummary precedes the first write, so that a person can stop a long import that looks wrong.
+func (j *job) showSummary() {
 	if j.print.Format == output.JSON {
 		return
 	}
-	var rows [][]string
-	for _, s := range j.summaries() {
-		rows = append(rows, []string{s.Name, s.Tick, s.Lot, s.First, s.Last, output.Count(s.New), s.NewQuantity})
+	var first, markets [][]string
+	for _, r := range j.firstRows() {
+		first = append(first, []string{r.Time, r.Instrument, r.Price, r.Quantity, r.TakerSide, r.ID})
 	}
-	j.print.Table([]string{"INSTRUMENT", "TICK", "LOT", "FIRST", "LAST", "NEW", "NEW QUANTITY"}, rows)
+	if len(first) > 0 {
+		j.print.Line("")
+		j.print.Table([]string{"FIRST TRADES (UTC)", "INSTRUMENT", "PRICE", "QUANTITY", "TAKER", "ID"}, first)
+		j.print.Line("")
+	}
+	for _, m := range j.marketsOfFiles() {
+		s := m.summary()
+		markets = append(markets, []string{s.Name, s.Tick, s.Lot, s.First, s.Last, s.Low, s.High, output.Count(s.New), s.NewQuantity, s.NewValue})
+	}
+	if len(markets) > 0 {
+		j.print.Table([]string{"INSTRUMENT", "TICK", "LOT", "FIRST", "LAST", "LOW", "HIGH", "NEW", "NEW QUANTITY", "NEW VALUE"}, markets)
+	}
+	for _, e := range j.undone {
+		j.print.Line("Taking back import %d of %s.", e.number, e.label())
+	}
+}
+
+func (j *job) result() result {
+	r := result{Cluster: j.engine, DryRun: j.dryRun, Rows: j.rows, New: j.added, FirstRows: j.firstRows(), TakenBack: j.busted, Bad: j.bad.count, BadRowsFile: j.bad.path()}
+	for _, f := range j.files {
+		r.Files = append(r.Files, f.Found)
+	}
+	for _, m := range j.marketsOfFiles() {
+		r.Instruments = append(r.Instruments, m.summary())
+	}
+	for _, e := range j.entries {
+		r.Imports = append(r.Imports, e.number)
+	}
+	for _, e := range j.undone {
+		r.Undone = append(r.Undone, e.number)
+	}
+	return r
 }
 
 func (j *job) showResult() error {
+	if j.lists {
+		return j.showList()
+	}
 	if j.print.Format == output.JSON {
-		return j.print.JSON(result{j.engine, j.dryRun, j.rows, j.added, j.files, j.summaries()})
+		return j.print.JSON(j.result())
+	}
+	if len(j.undo)+len(j.undone) > 0 {
+		j.print.Line("Took back %s trades. Bars and standing_trades leave them out; the table trades keeps every trade that was ever stored.", output.Count(j.busted))
+	}
+	if j.shared > 0 {
+		j.print.Line("Kept %s trades that other imports have too.", output.Count(j.shared))
 	}
 	if j.dryRun {
 		j.print.Line("The files have %s trades. Nothing was stored.", output.Count(j.added))
-	} else {
+	} else if j.rows > 0 {
 		j.print.Line("Stored %s trades in the cluster %s.", output.Count(j.added), j.engine)
 	}
 	if j.added < j.rows {
 		j.print.Line("Skipped %s rows that repeat a stored trade or another row.", output.Count(j.rows-j.added))
+	}
+	if j.bad.count > 0 {
+		j.print.Line("Left out %s bad rows, which are in %s. The first: %s: %s", output.Count(j.bad.count), j.bad.path(), j.bad.first.File, j.bad.first.Cause)
+	}
+	if len(j.entries) > 0 {
+		j.print.Line("To take this import back, give --undo %s.", numbersOf(j.entries))
 	}
 	return nil
 }

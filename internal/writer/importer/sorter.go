@@ -26,13 +26,13 @@ const (
 type row struct {
 	tradefile.Trade
 	market int32 // index in job.markets
-	series int32 // index in job.series, or inStore
-	line   int64
+	series int32 // index in job.series, inStore or bustInStore
+	line   int64 // in the store: the global sequence number of the trade
 	origin
 }
 
-// inStore is the series of the trades that are stored already.
-const inStore = -1
+// The series of the trades that are stored already, and of their busts.
+const inStore, bustInStore = -1, -2
 
 // byInstant puts the rows of one instrument and one time together.
 func byInstant(a, b row) int {

@@ -1,117 +1,198 @@
 package importer
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/csv"
-	"errors"
+	"encoding/hex"
 	"fmt"
-	"io"
-	"os/exec"
+	"math"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/countinghouse/countinghouse/feedpb"
-	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
-	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/cli/table"
 	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/internal/writer/tradefile"
 	"github.com/countinghouse/countinghouse/record"
 )
 
-const sqlProgram = "countinghouse-sql"
+// terms are those of a stored instrument.
+type terms struct{ tick, lot decimal.Decimal }
 
-// stored gives a job the terms and the trades that a store has.
-type stored struct {
-	*job
-	from    *store
-	through uint64 // the last record that was read
-	trades  int64
-}
+const ledgerQuery = `SELECT global_seq, 'note' AS kind, hex(data) AS text, '' AS tick, '' AS lot FROM asset_entries WHERE %s AND event = 'balance' AND account_text = '%s'
+UNION ALL SELECT 0, 'terms', instrument, tick_size::VARCHAR, lot::VARCHAR FROM instruments`
 
-// readStore prefers the lake, where a query reads only the files' time. The feed has the rest.
-func (j *job) readStore(ctx context.Context, from *store) error {
-	s := &stored{job: j, from: from}
-	lake, end := from.lake, from.lakeEnd
-	for {
-		if end > s.through {
-			if err := s.readLake(ctx, lake, end); err != nil {
-				return fmt.Errorf("compare with the trades in the lake %s: %w", lake, err)
-			}
+// readLedger reads the list of imports and all terms. last is the store's sequence number.
+func (j *job) readLedger(ctx context.Context, from *store, last uint64) error {
+	s := &search{
+		through: math.MaxInt64, orderBy: " ORDER BY global_seq",
+		query:  func(within string) string { return fmt.Sprintf(ledgerQuery, within, noteAccount) },
+		filter: &feedpb.FollowRequest{Types: []string{"balance", "listing"}},
+	}
+	s.takeRow = func(cells []string) error {
+		if cells[1] == "terms" {
+			return j.takeTerms(cells[2], cells[3], cells[4])
 		}
-		err := s.readFeed(ctx)
-		var trimmed *feed.PositionError
-		if !errors.Is(err, feed.ErrTrimmed) || !errors.As(err, &trimmed) {
+		piece, err := hex.DecodeString(cells[2])
+		if err != nil {
 			return err
 		}
-		lake, end = trimmed.Lake, numberOf(trimmed.Resume)
-		if end <= s.through {
-			return err
+		return j.ledger.takePiece(numberOf(cells[0]), piece)
+	}
+	s.takeEvent = func(e *feedpb.Event) error {
+		if l := e.GetListing(); l != nil {
+			return j.takeTerms(e.Instrument, l.Tick, l.Lot)
 		}
-	}
-}
-
-func (s *stored) readFeed(ctx context.Context) error {
-	req := &feedpb.FollowRequest{After: strconv.FormatUint(s.through, 10), Types: []string{"trade", "listing"}, UntilNow: true}
-	return s.from.feed.Follow(ctx, req, func(t *feedpb.Transaction) error {
-		for _, e := range t.Events {
-			if err := s.takeEvent(e); err != nil {
-				return err
-			}
-			s.through = e.GlobalSeq
+		if e.GetBalance().GetAccountText() != noteAccount {
+			return nil
 		}
-		return nil
-	})
-}
-
-func (s *stored) takeEvent(e *feedpb.Event) error {
-	if l := e.GetListing(); l != nil {
-		return s.takeTerms(e.Instrument, l.Tick, l.Lot)
+		return j.ledger.takePiece(e.GlobalSeq, e.Data)
 	}
-	t := e.GetTrade()
-	id := t.GetTradeText()
-	if id == "" && t.GetTradeId() != 0 {
-		id = strconv.FormatUint(t.GetTradeId(), 10)
-	}
-	return s.takeTrade(e.Instrument, tradefile.Trade{Time: e.Time, ID: id, Side: record.Side(t.GetTakerSide())}, t.GetPrice(), t.GetQuantity(), string(e.Data))
-}
-
-func (s *stored) takeTerms(instrument, tick, lot string) (err error) {
-	m := s.named[instrument]
-	if m == nil {
-		return nil
-	}
-	if m.storedTick, err = parseExact(tick); err != nil || lot == "" {
+	if err := s.run(ctx, from); err != nil {
 		return err
 	}
-	m.storedLot, err = parseExact(lot)
+	j.ledger.noteUnlisted(last)
+	return nil
+}
+
+func (j *job) takeTerms(instrument, tick, lot string) (err error) {
+	t := j.terms[instrument]
+	t.tick, err = parseExact(tick)
+	if err == nil && lot != "" {
+		t.lot, err = parseExact(lot)
+	}
+	j.terms[strings.Clone(instrument)] = t
 	return err
 }
 
-func (s *stored) takeTrade(instrument string, t tradefile.Trade, price, quantity, data string) error {
-	s.trades++
-	if s.trades%progressRows == 0 {
-		s.print.Progress("read %s stored trades", output.Count(s.trades))
+// In tradesQuery, a bust has the global_seq of its trade.
+const tradesQuery = `SELECT global_seq, 'trade' AS kind, instrument, time_ns, price::VARCHAR AS price, quantity::VARCHAR AS quantity, taker_side,
+  coalesce(trade_text, nullif(trade_id, 0)::VARCHAR) AS id, data::VARCHAR AS data FROM trades WHERE %[1]s AND %[2]s
+UNION ALL SELECT maker_order_id, 'bust', instrument, time_ns, '', '', '', '', '' FROM busts WHERE %[1]s AND %[2]s AND trade_id = 0`
+
+// filterNamesMax is the most instruments that a search names. For more it reads all.
+const filterNamesMax = 500
+
+// readTrades adds the stored trades and busts of the markets' windows to the sorter.
+func (j *job) readTrades(ctx context.Context, from *store) error {
+	var names []string
+	first, last := int64(math.MaxInt64), int64(0)
+	for _, m := range j.markets {
+		first, last = min(first, m.from), max(last, m.to)
+		if m.storedTick.Units != 0 {
+			names = append(names, m.name)
+		}
 	}
-	if t.Time < s.first || t.Time > s.last {
+	r, runs := &tradeReader{job: j}, j.neededRuns()
+	if len(j.namedByFile) > 0 && len(names) < len(j.markets) { // the ledger does not know whether those have a renamed file
+		r.unlisted = those(j.ledger.entries, func(e *entry) bool { return e.run.isUnlisted && e.stands() && !slices.Contains(j.undone, e) })
+	}
+	if len(runs) == 0 || len(names)+len(r.unlisted) == 0 {
+		return nil
+	}
+	if len(names) > filterNamesMax || len(r.unlisted) > 0 {
+		names = nil
+	}
+	s := &search{
+		after: runs[0].after, through: runs[len(runs)-1].through, takeRow: r.takeRow, takeEvent: r.takeEvent,
+		query:  func(within string) string { return fmt.Sprintf(tradesQuery, within, condition(names, first, last)) },
+		filter: &feedpb.FollowRequest{Types: []string{"trade", "bust"}, Instruments: names},
+	}
+	return s.run(ctx, from)
+}
+
+// condition selects a span of time in SQL, and some instruments unless there are none.
+func condition(instruments []string, first, last int64) string {
+	const microsecond = 1000 // SQL's times are no finer
+	text := fmt.Sprintf("time BETWEEN '%s' AND '%s'", timeText(first-microsecond), timeText(last+microsecond))
+	if len(instruments) == 0 {
+		return text
+	}
+	var quoted []string
+	for _, name := range instruments {
+		quoted = append(quoted, "'"+strings.ReplaceAll(name, "'", "''")+"'")
+	}
+	return text + " AND instrument IN (" + strings.Join(quoted, ", ") + ")"
+}
+
+type tradeReader struct {
+	*job
+	unlisted []*entry // whose trades of other instruments matter
+	count    int64
+}
+
+// storedRow is a row whose instrument and amounts are still texts.
+type storedRow struct {
+	row
+	instrument, price, quantity, data string
+}
+
+var sides = map[string]record.Side{"buy": record.Buy, "sell": record.Sell}
+
+func (t *tradeReader) takeRow(cells []string) error {
+	r := storedRow{instrument: cells[2], price: cells[4], quantity: cells[5], data: cells[8]}
+	r.series, r.line, r.Time, r.Side, r.ID = inStore, int64(numberOf(cells[0])), int64(numberOf(cells[3])), sides[cells[6]], cells[7]
+	if cells[1] == "bust" {
+		r.series = bustInStore
+	}
+	return t.take(r)
+}
+
+func (t *tradeReader) takeEvent(e *feedpb.Event) error {
+	b := cmp.Or(e.GetTrade(), e.GetBust())
+	r := storedRow{instrument: e.Instrument, price: b.Price, quantity: b.Quantity, data: string(e.Data)}
+	r.series, r.line, r.Time, r.Side, r.ID = inStore, int64(e.GlobalSeq), e.Time, record.Side(b.TakerSide), b.TradeText
+	if r.ID == "" && b.TradeId != 0 {
+		r.ID = strconv.FormatUint(b.TradeId, 10)
+	}
+	if e.GetBust() == nil {
+		return t.take(r)
+	}
+	if b.TradeId != 0 { // somebody's own bust, which the same file must not bring back
+		return nil
+	}
+	r.series, r.line = bustInStore, int64(b.MakerOrderId)
+	return t.take(r)
+}
+
+func (t *tradeReader) take(r storedRow) error {
+	t.count++
+	if t.count%progressRows == 0 {
+		t.print.Progress("read %s stored trades", output.Count(t.count))
+	}
+	m := t.named[r.instrument]
+	isInWindow := m != nil && m.from <= r.Time && r.Time <= m.to
+	isUnlisted := slices.ContainsFunc(t.unlisted, func(e *entry) bool { return owner{entry: e}.has(r.row) == yes })
+	if !isInWindow && !isUnlisted {
+		return nil
+	}
+	if err := r.parse(); err != nil {
+		return fmt.Errorf("a stored trade of %s: %w", r.instrument, err)
+	}
+	if isUnlisted {
+		t.noteOtherName(r.instrument, digestOf(r.Trade))
+	}
+	if !isInWindow {
+		return nil
+	}
+	r.market = m.index
+	if r.edges != 0 {
+		t.twins.watch(r.row)
+	}
+	return t.sorter.add(r.row)
+}
+
+func (r *storedRow) parse() error {
+	if r.series == bustInStore {
 		return nil
 	}
 	var priceErr, quantityErr error
-	t.Price, priceErr = parseExact(price)
-	t.Quantity, quantityErr = parseExact(quantity)
-	if err := cmp.Or(priceErr, quantityErr); err != nil {
-		return fmt.Errorf("a stored trade of %s: %w", instrument, err)
-	}
-	s.twins.note(instrument, t)
-	m := s.named[instrument]
-	if m == nil {
-		return nil
-	}
-	t.ID = strings.Clone(t.ID)
-	return s.sorter.add(row{Trade: t, market: m.index, series: inStore, origin: parseOrigin(data)})
+	r.Price, priceErr = parseExact(r.price)
+	r.Quantity, quantityErr = parseExact(r.quantity)
+	r.ID, r.origin = strings.Clone(r.ID), parseOrigin(r.data)
+	return cmp.Or(priceErr, quantityErr)
 }
 
 func parseExact(text string) (decimal.Decimal, error) {
@@ -121,82 +202,4 @@ func parseExact(text string) (decimal.Decimal, error) {
 		return d, fmt.Errorf("%.40q is no number of up to %d digits and %d decimals", text, decimal.DigitsMax, table.DecimalsMax)
 	}
 	return d, nil
-}
-
-// lakeQuery gives rows of three kinds: the last sequence mark, which is never trimmed, the terms, and the trades.
-const lakeQuery = `SELECT 'end', '', coalesce(max(global_seq), 0), '', '', '', '', '' FROM cash_movements
-UNION ALL SELECT 'terms', instrument, 0, tick_size::VARCHAR, lot::VARCHAR, '', '', '' FROM instruments
-UNION ALL SELECT 'trade', instrument, time_ns, price::VARCHAR, quantity::VARCHAR, taker_side, coalesce(trade_text, nullif(trade_id, 0)::VARCHAR), data::VARCHAR
-FROM trades WHERE global_seq > %d AND global_seq <= %d AND time BETWEEN '%s' AND '%s'`
-
-var sides = map[string]record.Side{"buy": record.Buy, "sell": record.Sell}
-
-// readLake reads up to the record end.
-func (s *stored) readLake(ctx context.Context, lake string, end uint64) error {
-	const microsecond = 1000 // SQL's times are no finer
-	var reach int64
-	query := fmt.Sprintf(lakeQuery, s.through, end, timeText(s.first-microsecond), timeText(s.last+microsecond))
-	err := runQuery(ctx, lake, query, func(cells []string) error {
-		number, err := strconv.ParseInt(cells[2], 10, 64)
-		if err != nil {
-			return err
-		}
-		switch cells[0] {
-		case "end":
-			reach = number
-			return nil
-		case "terms":
-			return s.takeTerms(cells[1], cells[3], cells[4])
-		}
-		return s.takeTrade(cells[1], tradefile.Trade{Time: number, Side: sides[cells[5]], ID: cells[6]}, cells[3], cells[4], cells[7])
-	})
-	if err == nil && uint64(reach) < end && lake != s.from.lake {
-		return fmt.Errorf("it ends before record %d, so it is not the cluster's lake: import on a machine that can read that", end)
-	}
-	s.through = end
-	return err
-}
-
-func runQuery(ctx context.Context, lake, query string, yield func(cells []string) error) error {
-	path, err := program.Beside(sqlProgram)
-	if err != nil {
-		return err
-	}
-	var complaint bytes.Buffer
-	cmd := exec.CommandContext(ctx, path, "--lake", lake, "--output", "csv", "--raw", "--log-level", "error", "--command", query)
-	cmd.Stderr = &complaint
-	printed, err := cmd.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	if err := eachRow(printed, yield); err != nil {
-		_ = cmd.Process.Kill() // it may have ended
-		_ = cmd.Wait()         // err is the cause
-		return cmp.Or(ctx.Err(), err)
-	}
-	if err := cmd.Wait(); err != nil {
-		return cmp.Or(ctx.Err(), fmt.Errorf("%w: %s", err, bytes.TrimSpace(complaint.Bytes())))
-	}
-	return nil
-}
-
-// eachRow yields the rows below the header.
-func eachRow(from io.Reader, yield func([]string) error) error {
-	rows := csv.NewReader(from)
-	rows.ReuseRecord = true
-	for isHeader := true; ; isHeader = false {
-		cells, err := rows.Read()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err == nil && !isHeader {
-			err = yield(cells)
-		}
-		if err != nil {
-			return err
-		}
-	}
 }

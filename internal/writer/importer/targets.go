@@ -128,6 +128,11 @@ func (j *job) prepareDirectory() error {
 			return err
 		}
 	}
+	_, err := os.Stat(filepath.Join(j.dir, j.engine))
+	needsImports := j.lists || j.replace || len(j.undo) > 0
+	if needsImports && errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%w: %s has no imports in a cluster %s", program.ErrUsage, j.dir, j.engine)
+	}
 	return os.MkdirAll(j.dir, 0o750)
 }
 

@@ -2,34 +2,109 @@ package tradefile
 
 import (
 	"archive/zip"
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"regexp"
 	"slices"
+
+	"github.com/countinghouse/countinghouse/internal/cli/table"
+	"github.com/countinghouse/countinghouse/internal/cli/table/parquetrows"
 )
 
 // noTable matches the members of an archive that are folders, hidden, or documents.
 var noTable = regexp.MustCompile(`(?i)/$|(^|/)(\.|(readme|licen[cs]e|manifest)(\b|_))[^/]*$|\.(checksum|md|pdf)$`)
 
+// Stdin is the path of standard input.
+const Stdin = "-"
+
 // Each calls read for a file, or for each table in it if it is a zip archive. Errors begin with the name.
-func Each(path string, read func(name string, from io.Reader) error) error {
-	f, err := os.Open(path)
+func Each(path string, stdin io.Reader, read func(name string, from io.Reader) error) error {
+	from := stdin
+	if path != Stdin {
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		from = f
+	}
+	from, isArchive := beginsWith(from, "PK\x03\x04")
+	if !isArchive {
+		return named(path, read(path, from))
+	}
+	return withFile(from, func(f *os.File, size int64) error { return eachMember(path, f, size, read) })
+}
+
+// withTable calls use with the beginning of a file of text or of Parquet.
+func withTable(kind table.Any, from io.Reader, use func(*table.Head) error) error {
+	from, isParquet := beginsWith(from, "PAR1")
+	if !isParquet {
+		head, err := kind.Open(from)
+		if err != nil {
+			return err
+		}
+		return use(head)
+	}
+	return withFile(from, func(f *os.File, size int64) error {
+		rows, err := parquetrows.Open(f, size)
+		if err != nil {
+			return err
+		}
+		defer rows.Close()
+		return use(kind.OpenRows(rows.Names, rows.Sample(), rows.Next))
+	})
+}
+
+// beginsWith also returns what to read from instead. That is an *os.File only if it can be read at any place.
+func beginsWith(from io.Reader, magic string) (io.Reader, bool) {
+	begin := make([]byte, len(magic))
+	if f, isFile := from.(*os.File); isFile {
+		_, err := f.ReadAt(begin, 0)
+		if err == nil {
+			return f, string(begin) == magic
+		}
+	}
+	buffered := bufio.NewReader(from)
+	begin, err := buffered.Peek(len(magic))
+	if err != nil && !errors.Is(err, io.EOF) {
+		return failedReader{err}, false
+	}
+	return buffered, string(begin) == magic
+}
+
+type failedReader struct{ err error }
+
+func (r failedReader) Read([]byte) (int, error) { return 0, r.err }
+
+// withFile copies a pipe or an archive's member to a temporary file first.
+func withFile(from io.Reader, use func(f *os.File, size int64) error) error {
+	if f, isFile := from.(*os.File); isFile {
+		info, err := f.Stat()
+		if err != nil {
+			return err
+		}
+		return use(f, info.Size())
+	}
+	f, err := os.CreateTemp("", ".import-")
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	info, err := f.Stat()
+	if err := os.Remove(f.Name()); err != nil {
+		return err
+	}
+	size, err := io.Copy(f, from)
 	if err != nil {
 		return err
 	}
-	var magic [4]byte
-	_, _ = f.ReadAt(magic[:], 0) // a pipe or a short file is no archive
-	if string(magic[:]) != "PK\x03\x04" {
-		return named(path, read(path, f))
-	}
-	members, err := tablesIn(f, info.Size())
+	return use(f, size)
+}
+
+func eachMember(path string, f *os.File, size int64, read func(name string, from io.Reader) error) error {
+	members, err := tablesIn(f, size)
 	if err != nil {
 		return named(path, err)
 	}

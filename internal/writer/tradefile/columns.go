@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
+	"github.com/countinghouse/countinghouse/internal/cli/shell"
 	"github.com/countinghouse/countinghouse/internal/cli/table"
 )
 
@@ -24,14 +26,20 @@ const (
 	action
 )
 
+type role struct{ name, headings string }
+
+func (r role) has(key string) bool {
+	return key != "" && strings.Contains(" "+r.headings+" ", " "+key+" ")
+}
+
 // roles has the usual headings of each, as table.Key reduces them. The earliest that a file has counts, except for the
 // quantity: its names also stand for a trade's value, or the day's total.
-var roles = [...]struct{ name, headings string }{
+var roles = [...]role{
 	moment: {"time", "exchangetimestamp exchangetime timeexchange tsevent transacttime tradetime exectime executedat timens timeus timems " +
-		"timestampns timestampus timestampms microtimestamp timestamp unixtime unix datetime time timeutc ts createdtime createdat date dateutc linestart"},
-	price:        {"price", "price tradeprice execprice px"},
-	quantity:     {"quantity", "quantity qty size volume vol amount sz execqty shares"},
-	date:         {"date", "date"},
+		"timestampns timestampus timestampms microtimestamp timestamp unixtime unix datetime time timeutc ts createdtime createdat 成交时间 时间 date dateutc linestart"},
+	price:        {"price", "price tradeprice execprice px 成交价格 成交价 价格"},
+	quantity:     {"quantity", "quantity qty size volume vol amount sz execqty shares 成交数量 成交量 数量"},
+	date:         {"date", "date tradedate 日期 自然日"},
 	instrument:   {"instrument", "instrument symbol instrumentname pair currencypair ticker sym productid product instid contract market coin instrumentid"},
 	id:           {"id", "tradeid aggtradeid trdmatchid execid matchid tid txid id"},
 	side:         {"side", "takerside aggressorside aggressor side direction"},
@@ -48,97 +56,127 @@ func Roles() (names []string) {
 	return names
 }
 
-func (r *reader) isKnown(heading string) bool {
-	key := table.Key(heading)
-	for _, role := range roles {
-		if slices.Contains(strings.Fields(role.headings), key) {
-			return true
-		}
-		given := r.Columns[role.name]
-		if strings.Trim(given, "0123456789") != "" && table.Key(given) == key {
-			return true
-		}
-	}
-	return false
+// mayMean reports whether a heading is a role's by custom or by the options.
+func (o *Options) mayMean(r role, heading string) bool {
+	given := o.Columns[r.name]
+	isGivenByName := strings.Trim(given, "0123456789") != ""
+	isGiven := isGivenByName && table.Key(given) == table.Key(heading)
+	return isGiven || r.has(table.Key(heading))
 }
 
-// locate returns the cell of each role, or -1.
-func (r *reader) locate(head *table.Head) ([]int, error) {
-	names, given := head.Names, make(map[string]string)
-	if names == nil {
-		for i := range head.First {
-			names = append(names, strconv.Itoa(i+1))
+func (o *Options) isKnown(heading string) bool {
+	return slices.ContainsFunc(roles[:], func(r role) bool { return o.mayMean(r, heading) })
+}
+
+func (o *Options) isPrice(field string) bool {
+	if given := o.Columns[roles[price].name]; given != "" {
+		return table.Key(given) == table.Key(field)
+	}
+	_, name := splitField(field)
+	return roles[price].has(table.Key(name))
+}
+
+// splitField cuts a name like data.price after its last point.
+func splitField(field string) (parent, name string) {
+	i := strings.LastIndexByte(field, '.') + 1
+	return field[:i], field[i:]
+}
+
+// columns finds out what a file's columns mean.
+type columns struct {
+	names   []string
+	keys    []string // table.Key of each name, or of its last part if it is nested
+	parents []string // the other parts
+	sample  [][]string
+	given   map[string]string // by the options, or by a known layout
+	at      []int             // the cell of each role, or -1
+}
+
+func cellOf(row []string, cell int) string {
+	if cell < 0 || cell >= len(row) {
+		return ""
+	}
+	return row[cell]
+}
+
+func (r *reader) columnsOf(head *table.Head) *columns {
+	c := &columns{names: head.Names, sample: head.Sample, given: make(map[string]string), at: slices.Repeat([]int{-1}, len(roles))}
+	switch {
+	case c.names == nil:
+		for i := range head.Sample[0] {
+			c.names = append(c.names, strconv.Itoa(i+1))
 		}
-		known := dumpOf(r.found.Name, head.First)
+		known := dumpOf(r.found.Name, head.Sample[0])
 		r.found.Dump = known.name
-		maps.Copy(given, known.columns)
-	}
-	if slices.Equal(names, bybitSpot) {
+		maps.Copy(c.given, known.columns)
+	case slices.Equal(c.names, bybitSpot):
 		head.Spare = 1
+	case slices.Equal(c.names, krakenHeader):
+		c.names, head.Spare = krakenColumns, 1
+		r.found.Dump, c.given["side"] = "Kraken quarterly", "Type"
 	}
-	if slices.Equal(names, krakenHeader) {
-		names, head.Spare = krakenColumns, 1
-		r.found.Dump, given["side"] = "Kraken quarterly", "Type"
-	}
-	maps.Copy(given, r.Columns)
-	at, err := assign(names, given)
-	if err != nil {
-		return nil, err
-	}
-	if lacks := slices.Index(at[:quantity+1], -1); lacks >= 0 {
-		return nil, errLacks(head, roles[lacks].name)
-	}
-	r.found.Columns = make(map[string]string)
-	for cell, name := range names {
-		if role := slices.Index(at, cell); role >= 0 {
-			r.found.Columns[roles[role].name] = name
-		} else if name != "" {
-			r.found.Ignored = append(r.found.Ignored, name)
+	maps.Copy(c.given, r.Columns)
+	for _, name := range c.names {
+		parent := ""
+		if head.Nests {
+			parent, name = splitField(name)
 		}
+		c.keys, c.parents = append(c.keys, table.Key(name)), append(c.parents, parent)
 	}
-	return at, nil
-}
-
-func errLacks(head *table.Head, role string) error {
-	if head.Names == nil {
-		return fmt.Errorf("the file has no header, and begins with %.200q: say where the columns are, as in --columns time=1,price=2,quantity=3", strings.Join(head.First, ","))
-	}
-	return fmt.Errorf("no column is known as the %s among %.200q: name it with --columns %[1]s=HEADING", role, strings.Join(head.Names, ","))
+	return c
 }
 
 // assign places the given roles first, and looks for the others among the remaining columns.
-func assign(names []string, given map[string]string) (at []int, err error) {
-	at = slices.Repeat([]int{-1}, len(roles))
-	keys := make([]string, len(names))
-	for i, name := range names {
-		keys[i] = table.Key(name)
-	}
+func (c *columns) assign() (err error) {
 	for i, role := range roles {
-		heading := given[role.name]
+		heading := c.given[role.name]
 		if heading == "" {
 			continue
 		}
-		cell := cellNamed(names, heading)
-		if cell < 0 || slices.Contains(at, cell) {
-			return nil, fmt.Errorf("--columns %s=%s: name one of %.200q, and each only once", role.name, heading, strings.Join(names, ","))
+		cell := cellNamed(c.names, heading)
+		if cell < 0 || slices.Contains(c.at, cell) {
+			return c.explain(fmt.Errorf("--columns %s=%s: name one of %.200q, and each only once", role.name, heading, strings.Join(c.names, ",")))
 		}
-		at[i], keys[cell] = cell, ""
+		c.at[i] = cell
 	}
-	for i, role := range roles {
-		_, isGiven := given[role.name]
-		isSecondSide := i >= side && i <= buyerIsMaker && max(at[side], at[makerSide], at[buyerIsMaker]) >= 0
+	for _, i := range []int{price, moment, quantity, date, instrument, id, side, makerSide, buyerIsMaker, action} { // the price shows where a nested trade is
+		_, isGiven := c.given[roles[i].name]
+		isSecondSide := i >= side && i <= buyerIsMaker && max(c.at[side], c.at[makerSide], c.at[buyerIsMaker]) >= 0
 		if isGiven || isSecondSide {
 			continue
 		}
-		if at[i], err = usualCell(i, names, keys); err != nil {
-			return nil, err
-		}
-		if at[i] >= 0 {
-			keys[at[i]] = ""
+		c.at[i], err = c.usualCell(i)
+		if err != nil {
+			return err
 		}
 	}
-	return at, nil
+	return c.checkComplete()
 }
+
+func (c *columns) checkComplete() error {
+	lacks := slices.Index(c.at[:quantity+1], -1)
+	if lacks < 0 {
+		return nil
+	}
+	first := ""
+	if len(c.sample) > 0 {
+		first = strings.Join(c.sample[0], ",")
+	}
+	if len(c.names) > 0 && c.names[0] == "1" {
+		return fmt.Errorf("the file has no header, and begins with %.200q: count its columns from 1, and give --columns time=NUMBER,price=NUMBER,quantity=NUMBER", first)
+	}
+	return c.explain(fmt.Errorf("no column is known as the %s among %.200q, which begin with %.200q: name it with --columns %[1]s=HEADING", roles[lacks].name, strings.Join(c.names, ","), first))
+}
+
+// explain replaces an error about headings if those are illegible.
+func (c *columns) explain(err error) error {
+	if !utf8.ValidString(strings.Join(c.names, ",")) {
+		return fmt.Errorf("the header %s", needsEncoding)
+	}
+	return err
+}
+
+const needsEncoding = "is not in UTF-8: give --encoding NAME, such as gbk, shift_jis or windows-1252"
 
 func cellNamed(names []string, heading string) int {
 	if n, err := strconv.Atoi(heading); err == nil && n >= 1 && n <= len(names) {
@@ -150,21 +188,73 @@ func cellNamed(names []string, heading string) int {
 	return slices.IndexFunc(names, func(name string) bool { return table.Key(name) == table.Key(heading) })
 }
 
-func usualCell(role int, names, keys []string) (int, error) {
-	found := -1
+// usualCell looks first beside the price. An envelope may give the time or the instrument, but its id is no trade's.
+func (c *columns) usualCell(role int) (int, error) {
+	home := cellOf(c.parents, c.at[price])
+	cells := c.usualCells(role, func(parent string) bool { return parent == home })
+	mayBeElsewhere := role == price || role == moment || role == instrument
+	if len(cells) == 0 && mayBeElsewhere {
+		cells = c.usualCells(role, func(string) bool { return true })
+	}
+	if role == quantity && len(cells) > 1 {
+		cells = c.withoutValues(cells)
+	}
+	switch len(cells) {
+	case 0:
+		return -1, nil
+	case 1:
+		return cells[0], nil
+	}
+	return 0, fmt.Errorf("the %s may be in %.40q or in %.40q: give --columns %[1]s=%[4]d or %[1]s=%[5]d", roles[role].name, c.names[cells[0]], c.names[cells[1]], cells[0]+1, cells[1]+1)
+}
+
+func (c *columns) usualCells(role int, isWithin func(parent string) bool) (cells []int) {
 	for heading := range strings.FieldsSeq(roles[role].headings) {
-		for cell, key := range keys {
-			if key != heading {
-				continue
+		for cell, key := range c.keys {
+			if key == heading && isWithin(c.parents[cell]) && !slices.Contains(c.at, cell) {
+				cells = append(cells, cell)
 			}
-			if found >= 0 {
-				return 0, fmt.Errorf("the %s may be in %.40q or in %.40q: choose with --columns %[1]s=%[4]d or %[1]s=%[5]d", roles[role].name, names[found], names[cell], found+1, cell+1)
-			}
-			found = cell
 		}
-		if found >= 0 && role != quantity {
+		if len(cells) > 0 && role != quantity {
 			break
 		}
 	}
-	return found, nil
+	return cells
+}
+
+// withoutValues drops the candidates for the quantity that are the price times another. At a price of 1 it cannot tell.
+func (c *columns) withoutValues(cells []int) []int {
+	return slices.DeleteFunc(slices.Clone(cells), func(cell int) bool {
+		return slices.ContainsFunc(cells, func(other int) bool { return c.isValue(cell, other, 1) && !c.isValue(other, cell, 1) })
+	})
+}
+
+func (c *columns) isGuessed(role int) bool {
+	_, isGiven := c.given[roles[role].name]
+	return c.at[role] >= 0 && !isGiven
+}
+
+func (c *columns) hasAll(keys string) bool {
+	return !slices.ContainsFunc(strings.Fields(keys), func(key string) bool { return !slices.Contains(c.keys, key) })
+}
+
+// flag returns the flag that gives a role to a cell, or to none for -1.
+func (c *columns) flag(role, cell int) string {
+	name := cellOf(c.names, cell)
+	isUsable := name != "" && !strings.Contains(name, ",") && cellNamed(c.names, name) == cell
+	if cell >= 0 && !isUsable {
+		name = strconv.Itoa(cell + 1)
+	}
+	return "--columns " + shell.Quote(roles[role].name+"="+name)
+}
+
+func (c *columns) describe(f *Found) {
+	f.Columns = make(map[string]string)
+	for cell, name := range c.names {
+		if role := slices.Index(c.at, cell); role >= 0 {
+			f.Columns[roles[role].name] = name
+		} else if name != "" {
+			f.Ignored = append(f.Ignored, name)
+		}
+	}
 }

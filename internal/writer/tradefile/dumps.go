@@ -1,6 +1,7 @@
 package tradefile
 
 import (
+	"net/url"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -45,20 +46,51 @@ func dumpOf(path string, first []string) dump {
 	return dump{}
 }
 
-// fileNames begin with an instrument.
+const (
+	quoteAssets = `usd[tc]?|eur|gbp|jpy|chf|cad|aud|cny|krw|brl|btc|eth`
+	month       = `(19|20)\d\d-(0[1-9]|1[0-2])`
+	extension   = `\.(?i:csv|tsv|txt|log|dat|json|ndjson|parquet)`
+)
+
+// fileNames begin with an instrument. Digits belong to it unless they are a date, so that two futures stay apart.
 var fileNames = []*regexp.Regexp{
-	regexp.MustCompile(`^([A-Z0-9][A-Z0-9_-]+)-(trades|aggTrades)-\d{4}`),  // Binance
-	regexp.MustCompile(`^([A-Z0-9]*[A-Z])([-_]?\d{4}-\d\d|\.[a-zA-Z]{3})`), // Bybit and Kraken
-	regexp.MustCompile(`^([A-Z0-9]+USD1|ETH2\.SETH)[-_.]`),                 // their names with a digit at the end, or with a point
-	regexp.MustCompile(`(?i)^([a-z0-9]{2,5}[-_]?(usd[tc]?|eur|gbp|jpy|chf|cad|aud|cny|krw|brl|btc|eth))([. ]|[-_](trades|\d{4}\D))`),
+	regexp.MustCompile(`^([A-Z0-9\p{Han}][A-Z0-9\p{Han}_-]+)-(trades|aggTrades)-\d{4}`),         // Binance
+	regexp.MustCompile(`^([A-Z0-9]*[A-Z][A-Z0-9]*)([-_]` + month + `(\D|$)|` + extension + `)`), // Bybit's spot, and Kraken
+	regexp.MustCompile(`^([A-Z0-9]{2,}[A-Z])` + month + `(\D|$)`),                               // Bybit's derivatives
+	regexp.MustCompile(`^([A-Z0-9]+USD1|ETH2\.SETH)[-_.]`),                                      // their names with a digit at the end, or with a point
+	regexp.MustCompile(`(?i)^([a-z0-9]{2,5}[-_]?(` + quoteAssets + `))(` + extension + `| \(?\d{1,2}\b| (- )?copy|[-_ ](trades|20[0-3]\d\D))`),
 }
 
-// instrumentIn returns the instrument that a file's name states, or "".
+var (
+	// noInstrument matches names that people give to any file, and those with a date at their end.
+	noInstrument = regexp.MustCompile(`^(TRADES?|TICKS?|DATA|EXPORT|FILLS|HISTORY|PART|FILE|DAY|Q)\d*$|20\d{4}`)
+	// partition matches a directory as Spark and pandas name it.
+	partition = regexp.MustCompile(`(?i)(?:^|/)(?:symbol|instrument|pair|ticker)=([^/]+)/`)
+)
+
+// instrumentIn returns the instrument that a file's path states, or "".
 func instrumentIn(path string) string {
+	if parts := partition.FindStringSubmatch(path); parts != nil {
+		name, _ := url.PathUnescape(parts[1]) // empty after an error
+		return name
+	}
 	for _, form := range fileNames {
-		if parts := form.FindStringSubmatch(filepath.Base(path)); parts != nil {
+		parts := form.FindStringSubmatch(filepath.Base(path))
+		if parts != nil && !noInstrument.MatchString(parts[1]) {
 			return strings.ToUpper(parts[1])
 		}
 	}
 	return ""
+}
+
+var dateInName = regexp.MustCompile(`(?:^|\D)((?:19|20)\d\d)[-_.]?(0[1-9]|1[0-2])[-_.]?(0[1-9]|[12]\d|3[01])(?:\D|$)`)
+
+// dayIn returns the date in a file's name, like 2025-01-31, or "" unless it has exactly one.
+func dayIn(path string) string {
+	name := filepath.Base(path)
+	at := dateInName.FindStringSubmatchIndex(name)
+	if at == nil || dateInName.MatchString(name[at[len(at)-1]:]) {
+		return ""
+	}
+	return string(dateInName.ExpandString(nil, "$1-$2-$3", name, at))
 }

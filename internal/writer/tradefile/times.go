@@ -2,6 +2,7 @@ package tradefile
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"strings"
 	"time"
@@ -16,20 +17,43 @@ const (
 
 var units = [...]string{"Unix seconds", "Unix milliseconds", "Unix microseconds", "Unix nanoseconds"}
 
-func (r *reader) time() int64 {
-	read := r.unixTime
-	if strings.Contains(r.Text(moment), ":") {
-		read = r.writtenTime
+func (r *reader) time() (at int64) {
+	text := r.Text(moment)
+	switch {
+	case r.TimeFormat != nil:
+		at = r.patternTime(text)
+	case strings.Contains(text, ":"):
+		at = r.writtenTime(text)
+	case isCompact(text):
+		at = r.writtenTime(text[:8] + " " + text[8:10] + ":" + text[10:12] + ":" + text[12:14] + "." + text[14:] + "0")
+	default:
+		at = r.unixTime()
 	}
-	at := read()
 	if at > r.now {
-		r.Fail(moment, "%.40q is in the future", r.Text(moment))
+		r.Fail(moment, "%.40q is in the future", text)
 	}
 	return at
 }
 
+// isCompact finds times like 20250131093000, also with a fraction. As Unix times of any unit they would be centuries away.
+func isCompact(text string) bool {
+	hasLength := len(text) == 14 || len(text) == 17 || len(text) == 20
+	return hasLength && "19" <= text && text < "21" && strings.Trim(text, "0123456789") == ""
+}
+
+// numericClock matches times of day such as 93000120.
+var numericClock = regexp.MustCompile(`^(9|[01]\d|2[0-3])[0-5]\d[0-5]\d\d{3}$`)
+
 func (r *reader) failTime(text string) {
-	r.Fail(moment, "%.40q is neither a Unix time since 1990 nor a date with a time, like 2025-01-31 09:30:00.25", text)
+	const fault = "%.40q is neither a Unix time since 1990 nor a date with a time, like 2025-01-31 09:30:00.25"
+	switch {
+	case r.found.Rows > 0, !strings.ContainsAny(text, "0123456789"):
+		r.Fail(moment, fault, text)
+	case numericClock.MatchString(text):
+		r.ask(moment, fault+". If it is hours, minutes, seconds and milliseconds, give --time-format %%H%%M%%S%%3f", text)
+	default:
+		r.ask(moment, fault+": give --time-format PATTERN, written like '%%d.%%m.%%Y %%H:%%M:%%S.%%f'", text)
+	}
 }
 
 func (r *reader) unixTime() int64 {
@@ -54,7 +78,7 @@ func (r *reader) unixTime() int64 {
 
 var (
 	// The layouts of dates end with what precedes the time. Go takes a fraction after any seconds.
-	plainDates   = []string{"2006-1-2T", "2006-1-2 ", "2006-1-2D", "2006/1/2 ", "2006.1.2 ", "20060102-", "20060102 ", "2.1.2006 ", "2 Jan 2006 ", "2-Jan-2006 ", "Jan 2, 2006 "}
+	plainDates   = []string{"2006-1-2T", "2006-1-2 ", "2006-1-2D", "2006/1/2 ", "2006.1.2 ", "2006.1.2T", "2006.1.2D", "20060102T", "20060102-", "20060102 ", "2.1.2006 ", "2 Jan 2006 ", "2-Jan-2006 ", "Jan 2, 2006 "}
 	orderedDates = map[string][]string{"dmy": {"2/1/2006 ", "2-1-2006 ", "2/1/06 "}, "mdy": {"1/2/2006 ", "1-2-2006 ", "1/2/06 "}}
 	clocks       = []string{"15:04:05", "15:04", "3:04:05 PM", "3:04 PM"}
 	zones        = []string{"", "Z07:00", "Z0700", "Z07", " Z07:00", " Z0700"}
@@ -64,6 +88,9 @@ var (
 
 // layoutOf returns "" if no layout fits.
 func (r *reader) layoutOf(text string) string {
+	if _, err := time.Parse(time.RFC3339, text); err == nil { // Go reads this one quickly
+		return time.RFC3339
+	}
 	for _, day := range append(orderedDates[r.DateOrder], plainDates...) {
 		for _, clock := range clocks {
 			for _, zone := range zones {
@@ -76,24 +103,78 @@ func (r *reader) layoutOf(text string) string {
 	return ""
 }
 
-func (r *reader) writtenTime() int64 {
-	text := strings.Replace(r.Text(moment), " UTC", "Z", 1)
-	if r.Has(date) && strings.IndexByte(text, ':') <= len("15") {
-		text = r.Text(date) + " " + text
+func (r *reader) writtenTime(text string) int64 {
+	text = strings.Replace(text, " UTC", "Z", 1)
+	lacksDate := strings.IndexByte(text, ':') <= len("15")
+	if lacksDate {
+		text = r.day() + " " + text
 	}
+	at := r.parse(text)
+	return r.placed(at, strings.Contains(r.layout, "Z"), lacksDate)
+}
+
+// parse tries the layout of the previous row first.
+func (r *reader) parse(text string) time.Time {
 	at, err := time.Parse(r.layout, text)
 	if err != nil {
-		r.layout = r.layoutOf(text)
+		r.layout = cmp.Or(r.layoutOf(text), r.layout)
 		at, err = time.Parse(r.layout, text)
 	}
 	switch {
-	case err != nil && r.DateOrder == "" && unorderedDate.MatchString(text):
-		r.Fail(moment, "%.40q: say whether the day or the month is first, with --date-order dmy or mdy", text)
-	case err != nil:
+	case err == nil:
+	case r.DateOrder == "" && unorderedDate.MatchString(text):
+		r.ask(moment, "%.40q: if the day is first, give --date-order dmy. If the month is, give --date-order mdy", text)
+	default:
 		r.failTime(text)
-	case at.Year() < yearMin || at.Year() > 2200:
-		r.Fail(moment, "%.40q is not between %d and now", text, yearMin)
-	case strings.Contains(r.layout, "Z"):
+	}
+	return at
+}
+
+func (r *reader) patternTime(text string) int64 {
+	p, day := r.TimeFormat, ""
+	if !p.hasDate {
+		day = r.parse(r.day() + " 00:00").Format(time.DateOnly)
+	}
+	at, fits := p.parse(text, day)
+	if !fits && p.hasDate && r.Has(date) {
+		at, fits = p.parse(r.Text(date)+" "+text, "")
+	}
+	if !fits {
+		r.ask(moment, "%.40q does not fit the --time-format %s", text, p.text)
+	}
+	return r.placed(at, p.hasZone, !p.hasDate)
+}
+
+// day returns the date for a time of day.
+func (r *reader) day() string {
+	switch {
+	case r.Has(date):
+		return r.Text(date)
+	case r.Date == DateInName && r.namedDay != "":
+		return r.namedDay
+	case r.Date == "" && r.namedDay != "":
+		r.ask(moment, "%.40q has no date. To take %s from the file's name, give --date %s", r.Text(moment), r.namedDay, DateInName)
+	case r.Date == "" || r.Date == DateInName:
+		r.ask(moment, "%.40q has no date, nor has the file's name: give --date YYYY-MM-DD, or --columns date=HEADING", r.Text(moment))
+	case r.namedDay != "" && r.namedDay != r.Date:
+		r.ask(moment, "--date says %s, and the file's name %s: rename the file, or give --date %s", r.Date, r.namedDay, DateInName)
+	}
+	return r.Date
+}
+
+// placed checks a time that was parsed, and puts it into Options.Zone unless it has named its own.
+func (r *reader) placed(at time.Time, hasZone, lacksDate bool) int64 {
+	if r.Err() != nil {
+		return 0
+	}
+	if at.Year() < yearMin || at.Year() > 2200 {
+		r.Fail(moment, "%.40q is not between %d and now", r.Text(moment), yearMin)
+	}
+	r.hour = -1
+	if lacksDate && !r.Has(date) {
+		r.hour = at.Hour()
+	}
+	if hasZone {
 		r.found.Times = cmp.Or(r.found.Times, "dates with their zone")
 		return at.UnixNano()
 	}
@@ -103,13 +184,29 @@ func (r *reader) writtenTime() int64 {
 	r.found.LacksZone = true
 	at, isUnique := inZone(at, r.Zone)
 	if !isUnique {
-		r.Fail(moment, "%.40q is skipped or repeated when the clocks of %s change: write its offset, like +01:00", text, r.Zone)
+		r.Fail(moment, "%.40q is skipped or repeated when the clocks of %s change: write its offset, like +01:00", r.Text(moment), r.Zone)
 	}
 	return at.UnixNano()
 }
 
+// checkMidnight refuses one --date for a file that begins with the evening before, as those of futures do.
+func (r *reader) checkMidnight(instrument string) error {
+	const evening, morning = 20, 9
+	if r.hour < 0 {
+		return nil
+	}
+	if r.lastHours[instrument] >= evening && r.hour <= morning {
+		return fmt.Errorf("line %d: the times of day pass midnight, so no one --date fits: split the file before this line", r.Line())
+	}
+	r.lastHours[instrument] = r.hour
+	return nil
+}
+
 // inZone returns when a zone's clocks show what wall shows in UTC, and whether they do so exactly once.
 func inZone(wall time.Time, zone *time.Location) (time.Time, bool) {
+	if zone == time.UTC {
+		return wall, true
+	}
 	offsetAt := func(t time.Time) time.Duration {
 		_, seconds := t.In(zone).Zone()
 		return time.Duration(seconds) * time.Second

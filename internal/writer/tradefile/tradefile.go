@@ -6,11 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
 
 	"github.com/countinghouse/countinghouse/internal/cli/table"
 	"github.com/countinghouse/countinghouse/internal/writer/decimal"
@@ -26,7 +25,19 @@ type Options struct {
 	Zone       *time.Location // of times that name none; nil for UTC
 	DateOrder  string         // "dmy", "mdy" or ""
 	Floats     bool           // amounts are printed binary fractions
+
+	Encoding       encoding.Encoding // nil to detect it
+	TimeFormat     *Pattern          // nil for the usual forms
+	Date           string            // of times of day: like 2025-01-31, DateInName, or ""
+	Scale          map[string]int    // by role: the power of ten that one unit of its column is worth
+	SignedQuantity bool              // a quantity below 0 is a sale
+	ZeroPrices     bool
+	// Skip, if set, gets each bad row, and the others are read.
+	Skip func(BadRow) error
 }
+
+// DateInName is the Options.Date that takes each file's date from its name.
+const DateInName = "name"
 
 // Trade is a row. Its decimals have no trailing zeros, so == compares them.
 type Trade struct {
@@ -48,6 +59,8 @@ type Found struct {
 	Instrument string `json:"instrument,omitempty"`
 	// Voided counts the rows that the venue has marked as no trades. They are not among Rows.
 	Voided int64 `json:"voided,omitempty"`
+	// Bad counts the rows that Options.Skip has got.
+	Bad int64 `json:"bad,omitempty"`
 	// LacksZone says that a time was read in Options.Zone.
 	LacksZone bool `json:"-"`
 }
@@ -58,190 +71,114 @@ type Yield func(instrument string, t Trade, line int) error
 type reader struct {
 	Options
 	*table.Reader
-	found  Found
-	now    int64
-	layout string // of the last date
-	cutIDs int    // see countCutID
+	columns *columns
+	found   Found
+	now     int64
+	leftOut leftOut
+	cutIDs  int // see countCutID
+
+	rivals              []rival
+	notTrades, ownFills []telltale
+
+	layout    string         // of the last date
+	namedDay  string         // the date in the file's name, or ""
+	hour      int            // of the row if Options.Date has dated it, or else -1
+	lastHours map[string]int // by instrument
 }
 
-// Read yields the rows of a file, up to the first bad one.
+// Read yields the rows of a file, up to the first bad one that is not skipped. An empty file has none.
 func Read(name string, from io.Reader, o Options, yield Yield) (Found, error) {
-	r := &reader{Options: o, found: Found{Name: name}, now: time.Now().UnixNano()}
-	r.Zone = cmp.Or(o.Zone, time.UTC)
-	if err := r.open(from); err != nil {
-		return r.found, err
+	r := &reader{Options: o, found: Found{Name: name}, now: time.Now().UnixNano(), namedDay: dayIn(name), hour: -1, lastHours: make(map[string]int)}
+	r.Zone, r.Instrument = cmp.Or(o.Zone, time.UTC), plainName(o.Instrument)
+	kind := table.Any{Err: errInvalid, IsKnown: o.isKnown, IsVital: o.isPrice, Encoding: o.Encoding}
+	err := withTable(kind, from, func(head *table.Head) error {
+		if err := r.begin(head); err != nil {
+			return err
+		}
+		return r.readRows(yield)
+	})
+	if errors.Is(err, table.ErrEmpty) {
+		return r.found, nil
 	}
-	for r.Next() {
-		if r.RepeatsHeader() {
-			continue
-		}
-		if r.isVoided() {
-			r.found.Voided++
-			continue
-		}
-		r.checkAction()
-		t := Trade{Time: r.time(), Price: r.amount(price), Quantity: r.quantity(), ID: r.id(), Side: r.side()}
-		name := r.instrument()
-		if r.Err() != nil {
-			break
-		}
-		r.found.Rows++
-		if err := yield(name, t, r.Line()); err != nil {
-			return r.found, fmt.Errorf("line %d: %w", r.Line(), err)
-		}
-	}
-	if r.Err() == nil && r.cutIDs >= cutIDsMin {
-		return r.found, errors.New("all long ids have only zeros after 15 digits, as a spreadsheet leaves them: use the original file, or give --columns id=")
-	}
-	return r.found, r.Err()
+	return r.found, err
 }
 
-func (r *reader) open(from io.Reader) error {
-	head, err := table.OpenAny(from, errInvalid, r.isKnown)
-	if err != nil {
+func (r *reader) begin(head *table.Head) error {
+	c := r.columnsOf(head)
+	if err := c.assign(); err != nil {
 		return err
 	}
-	at, err := r.locate(head)
-	if err != nil {
+	c.describe(&r.found)
+	r.columns, r.Reader = c, head.Select(Roles(), c.at)
+	for _, cell := range c.findRivals() {
+		r.rivals = append(r.rivals, rival{cell, make(map[string]string)})
+	}
+	if _, isGiven := c.given[roles[action].name]; !isGiven {
+		r.notTrades = c.telltales(notTrades)
+	}
+	if c.isGuessed(side) && c.keys[c.at[side]] == "side" {
+		r.ownFills = c.telltales(ownFills)
+	}
+	err := cmp.Or(c.checkMarket(), r.findInstrument(), c.checkSide())
+	if err != nil || len(r.Scale) > 0 {
 		return err
 	}
-	r.Reader = head.Select(Roles(), at)
+	return c.checkScale()
+}
+
+func (r *reader) findInstrument() error {
 	if r.Instrument != "" || r.Has(instrument) {
 		return nil
 	}
 	r.found.Instrument = instrumentIn(r.found.Name)
-	if r.found.Instrument == "" {
-		return errors.New("neither a column nor the file's name says which instrument this is: give --instrument")
+	switch {
+	case r.found.Instrument != "":
+		return nil
+	case len(r.rivals) > 0:
+		cell := r.rivals[0].cell
+		return fmt.Errorf("no column is known as the instrument. If it is %.40q, give %s. Otherwise give --instrument NAME", r.columns.names[cell], r.columns.flag(instrument, cell))
+	case len(r.found.Ignored) > 0:
+		return fmt.Errorf("nothing says which instrument this is. If one of %.200q does, name it in --columns. If all rows are of one, give --instrument NAME", strings.Join(r.found.Ignored, ","))
+	}
+	return errors.New("neither a column nor the file's name says which instrument this is: give --instrument NAME")
+}
+
+func (r *reader) readRows(yield Yield) error {
+	for r.Next() || r.Err() != nil {
+		if err := r.readRow(yield); err != nil {
+			return err
+		}
+	}
+	if r.cutIDs >= cutIDsMin {
+		return errors.New("all long ids have only zeros after 15 digits, as a spreadsheet leaves them: use the original file, or give --columns id=")
+	}
+	return r.checkLeftOut()
+}
+
+func (r *reader) readRow(yield Yield) error {
+	switch {
+	case r.Err() != nil:
+		return r.leaveOut()
+	case r.RepeatsHeader():
+		return nil
+	case r.isVoided():
+		r.found.Voided++
+		return nil
+	}
+	t, name := r.trade(), r.instrument()
+	if r.Err() != nil {
+		return r.leaveOut()
+	}
+	if r.Instrument != "" && name != r.Instrument {
+		return fmt.Errorf("line %d: the file says %.40q, and --instrument %s. Leave that flag out to keep the file's names. "+
+			"If all rows are of one instrument, rename it with --columns instrument=", r.Line(), name, r.Instrument)
+	}
+	if err := cmp.Or(r.checkRivals(name), r.checkOwnFill(), r.checkMidnight(name)); err != nil {
+		return err
+	}
+	r.found.Rows++
+	if err := yield(name, t, r.Line()); err != nil {
+		return fmt.Errorf("line %d: %w", r.Line(), err)
 	}
 	return nil
-}
-
-func (r *reader) instrument() string {
-	own := r.Text(instrument)
-	if r.Has(instrument) && own == "" {
-		r.Fail(instrument, "the cell is empty")
-	}
-	if own != "" && r.Instrument != "" && own != r.Instrument {
-		r.Fail(instrument, "%.40q is not the --instrument: to store all rows as %s, add --columns instrument=", own, r.Instrument)
-	}
-	return cmp.Or(own, r.Instrument, r.found.Instrument)
-}
-
-// isVoided finds the rows that Binance has withdrawn. They stay in its files, with zeros.
-func (r *reader) isVoided() bool {
-	isZero := func(text string) bool { return strings.HasPrefix(text, "0") && strings.Trim(text, "0.,") == "" }
-	return r.Has(buyerIsMaker) && isZero(r.Text(price)) && isZero(r.Text(quantity))
-}
-
-// checkAction keeps out files of orders, which have times, prices and quantities too.
-func (r *reader) checkAction() {
-	switch strings.ToLower(r.Text(action)) {
-	case "", "t", "trade", "aggtrade", "match", "fill", "buy", "sell":
-	default:
-		r.Fail(action, "%.40q is no trade: take such rows out; if all rows are trades, give --columns action=", r.Text(action))
-	}
-}
-
-// Exact returns a number as a Trade has it, and whether it can be stored.
-func Exact(n table.Number) (decimal.Decimal, bool) {
-	units, fits := n.Units()
-	return decimal.Decimal{Units: units, Scale: uint8(n.Decimals())}, fits && n.Decimals() <= table.DecimalsMax
-}
-
-func (r *reader) amount(column int) decimal.Decimal {
-	read := r.Number
-	if r.Floats {
-		read = r.Amount
-	}
-	d, fits := Exact(read(column))
-	if !fits {
-		r.Fail(column, "%.40q has more than %d decimals or %d digits: if a program has printed floating-point numbers, give --floats",
-			r.Text(column), table.DecimalsMax, decimal.DigitsMax)
-	}
-	return d
-}
-
-func (r *reader) quantity() decimal.Decimal {
-	d := r.amount(quantity)
-	if d.Units <= 0 {
-		r.Fail(quantity, "%.40q is not above 0", r.Text(quantity))
-	}
-	return d
-}
-
-const (
-	idBytesMax = 100
-	// floatDigits is how many digits of a number survive a spreadsheet.
-	floatDigits = 15
-	// cutIDsMin is how many ids must look cut before chance is ruled out.
-	cutIDsMin = 4
-)
-
-// floatID matches what becomes of an id in a column of floating-point numbers.
-var floatID = regexp.MustCompile(`^\d+([.,]0+|([.,]\d+)?[eE]\+\d+)$|^\d{1,3}([, ]\d{3})+$`)
-
-// isNoID reports whether a text is what programs write for a missing id.
-func (r *reader) isNoID(text string) bool {
-	switch text {
-	case "", "-", "-1", `\N`, "null", "NULL", "None", "nan", "NaN", "NA", "N/A", "n/a", "#N/A":
-		return true
-	case "0", "0.0":
-		return !r.Has(buyerIsMaker) // Binance counts from 0
-	}
-	return false
-}
-
-func (r *reader) id() string {
-	text := r.Text(id)
-	if r.isNoID(text) {
-		return ""
-	}
-	if strings.ContainsAny(text, ".,+ ") && floatID.MatchString(text) {
-		n := r.Number(id)
-		if n.Magnitude() > floatDigits || strings.Contains(text, "+") {
-			r.Fail(id, "%.40q is a floating-point number, and may have lost digits: use the original file, or give --columns id=", text)
-		}
-		return n.String()
-	}
-	if len(text) > idBytesMax || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
-		r.Fail(id, "%.40q: an id has up to %d bytes of printable UTF-8", text, idBytesMax)
-	}
-	r.countCutID(text)
-	return text
-}
-
-// countCutID counts the long numbers that end in zeros. One that does not sets the count to -1 for good.
-func (r *reader) countCutID(text string) {
-	if r.cutIDs < 0 || len(text) <= floatDigits {
-		return
-	}
-	r.cutIDs++
-	if strings.Trim(text[floatDigits:], "0") != "" || strings.Trim(text, "0123456789") != "" {
-		r.cutIDs = -1
-	}
-}
-
-func (r *reader) side() record.Side {
-	switch {
-	case r.Has(side):
-		return r.sideIn(side, record.Buy, record.Sell)
-	case r.Has(makerSide):
-		return r.sideIn(makerSide, record.Sell, record.Buy)
-	case r.Text(buyerIsMaker) != "":
-		return [...]record.Side{record.Sell, record.Buy}[r.Word(buyerIsMaker, "true", "false", "1", "0")%2]
-	}
-	return 0
-}
-
-func (r *reader) sideIn(column int, ifBuy, ifSell record.Side) record.Side {
-	switch strings.ToLower(r.Text(column)) {
-	case "buy", "b":
-		return ifBuy
-	case "sell", "s", "a": // Databento has A for a sale
-		return ifSell
-	case "", "n", "none", "unknown":
-		return 0
-	}
-	r.Fail(column, "%.40q is neither buy nor sell: mend it, or give --columns %s=", r.Text(column), roles[column].name)
-	return 0
 }

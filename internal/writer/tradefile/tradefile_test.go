@@ -96,7 +96,11 @@ func TestWhatIsUnclearIsRefused(t *testing.T) {
 		{"time,price,qty,action\n1700000000,1,1,created", "is no trade"},
 		{"time,price,qty,side\n" + good, "neither buy nor sell"},
 		{"1700000000,1,1", "no header"},
-		{`[{"time": 1700000000}]`, "JSON array"},
+		{`[{"time": 1700000000, "price": 1, "qty": 1}`, "cut off"},
+		{`[{"time": 1700000000, "price": 1, "qty": 1},`, "cut off"},
+		{"PAR1 and no more", "is it complete"},
+		{"time,price,qty,side,liquidity\n1700000000,1,1,buy,M", "a maker's own"},
+		{"time,price,qty,symbol\n1700000000,1,1,A\xa0B", "--encoding"},
 		{`{"time": 1700000000, "price": 1, "qty": 1}` + "\n{\"time\"", "line 2 is not one whole JSON object"},
 	} {
 		if _, err := rowsOf("btc-eur.csv", strings.NewReader(c[0]), Options{Zone: berlin(t)}); err == nil || !strings.Contains(err.Error(), c[1]) {
@@ -119,7 +123,7 @@ func TestAnArchiveGivesAllItsTables(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "all.zip")
 	os.WriteFile(path, packed.Bytes(), 0o600)
 	got := ""
-	err := Each(path, func(name string, from io.Reader) error {
+	err := Each(path, nil, func(name string, from io.Reader) error {
 		rows, err := rowsOf(name, from, Options{})
 		got += rows + ";"
 		return err

@@ -1,0 +1,82 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// The order of an instant's trades decides a bar's open and close. Ids that count the trades say more about it than lines, which
+// people sort. But some venues' ids are hashes.
+
+// The values of --order.
+const byIDs, byLines = "ids", "lines"
+
+const (
+	// stepsForProof is how many steps in time prove that ids rise. One in as many may go back, as at a new day.
+	stepsForProof = 20
+	// Ids that are on average at most gapMax apart are no hashes.
+	gapMax = 1000
+)
+
+// idTrend follows whether an instrument's ids rise from instant to instant.
+type idTrend struct {
+	last         uint64 // the highest of the previous instant
+	steps, falls int
+	doubtful     *row // of an instant whose ids are far apart, and in another order than its lines
+}
+
+func byNumber(a, b row) int { return cmp.Compare(numberOf(a.ID), numberOf(b.ID)) }
+
+// idRange returns a low of 0 unless all trades have numbers.
+func idRange(trades []row) (low, high uint64) {
+	for i, r := range trades {
+		n := numberOf(r.ID)
+		if i == 0 || n < low {
+			low = n
+		}
+		high = max(high, n)
+	}
+	return low, high
+}
+
+func (t *idTrend) note(in *instant) {
+	low, high := idRange(in.trades)
+	if low == 0 {
+		return
+	}
+	if t.last != 0 {
+		t.steps++
+	}
+	if low < t.last {
+		t.falls++
+	}
+	t.last = high
+	areFarApart := high-low > gapMax*uint64(len(in.trades))
+	if t.doubtful == nil && areFarApart && !slices.IsSortedFunc(in.added(), byNumber) {
+		t.doubtful = new(in.added()[0])
+	}
+}
+
+func (t *idTrend) isDisproved() bool { return t.falls*stepsForProof > t.steps }
+
+func (j *job) checkOrder(t *idTrend) error {
+	if j.order != "" || t.doubtful == nil || t.isDisproved() || t.steps >= stepsForProof {
+		return nil
+	}
+	return fmt.Errorf("%s: the trades of this time are not in the order of their ids, and too few others show whether the ids rise. "+
+		"If they are hashes, give --order lines. If they count the trades, give --order ids", j.placeOf(*t.doubtful))
+}
+
+// putInOrder sorts the new trades of an instant, which come in the order of their lines.
+func (j *job) putInOrder(trades []row) {
+	if len(trades) < 2 || j.order == byLines {
+		return
+	}
+	low, high := idRange(trades)
+	areConsecutive := high-low < uint64(len(trades))
+	idsCount := j.order == byIDs || areConsecutive || !j.markets[trades[0].market].ids.isDisproved()
+	if low != 0 && idsCount {
+		slices.SortStableFunc(trades, byNumber)
+	}
+}
