@@ -186,7 +186,7 @@ build: ## the programs, in bin/
 
 lake: ## exporter and countinghouse-sql, in bin/: history in columns, and SQL over it (downloads DuckDB)
 	@mkdir -p $(BIN)
-	$(BUILD) -C lake $(LDFLAGS) -o ../$(BIN)/ ./cmd/...
+	cd lake && $(BUILD) $(LDFLAGS) -o ../$(BIN)/ ./cmd/...
 
 images: ## the container image IMAGE: static programs, from scratch
 	@mkdir -p $(BIN)/image
