@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -53,7 +54,7 @@ func write(t *testing.T, name, rows string) string {
 // prepare returns a job that has read files, which "|" separates. Its runs are short, so that it must merge them.
 func prepare(t *testing.T, server, instrument, files string) (*job, *store) {
 	f := &flags{server: server, engine: "history", namesEngine: true}
-	f.Instrument = instrument
+	f.Instrument, f.ZeroPrices = instrument, true
 	files, f.merge = strings.CutPrefix(files, "merge ")
 	for _, word := range []string{equalAreSame, equalAreDistinct} {
 		if rest, found := strings.CutPrefix(files, word); found {
@@ -64,28 +65,44 @@ func prepare(t *testing.T, server, instrument, files string) (*job, *store) {
 	j.sorter = sorter{dir: t.TempDir(), rowsMax: 2 + len(files)/100}
 	t.Cleanup(j.sorter.close)
 	var paths []string
-	for rows := range strings.SplitSeq(files, "|") {
+	for rows := range strings.FieldsFuncSeq(files, func(c rune) bool { return c == '|' }) {
 		paths = append(paths, write(t, "trades", rows))
 	}
 	must(0, j.readFiles(t.Context(), paths))
 	return j, must(j.connect(t.Context(), slog.Default()))
 }
 
-// tradesIn returns the stored trades in their order, as write takes them.
-func tradesIn(t *testing.T, s *store, instrument string) string {
-	var rows []string
-	req := &feedpb.FollowRequest{Instruments: []string{instrument}, Types: []string{"trade"}, UntilNow: true}
+// standing returns the trades after a position that are not busted.
+func standing(t *testing.T, s *store, after uint64, instruments ...string) (trades []*feedpb.Event) {
+	req := &feedpb.FollowRequest{After: fmt.Sprint(after), Instruments: instruments, Types: []string{"trade", "bust"}, UntilNow: true}
 	must(0, s.feed.Follow(t.Context(), req, func(x *feedpb.Transaction) error {
 		for _, e := range x.Events {
-			b := e.GetTrade()
-			id := b.TradeText
-			if id == "" && b.TradeId != 0 {
-				id = fmt.Sprint(b.TradeId)
+			if e.GetBust() == nil {
+				trades = append(trades, e)
+				continue
 			}
-			rows = append(rows, fmt.Sprintf("%g,%s,%s,%s", float64(e.Time%1e10)/1e9, must(parseExact(b.Price)), must(parseExact(b.Quantity)), id))
+			i := slices.IndexFunc(trades, func(trade *feedpb.Event) bool { return trade.GlobalSeq == e.GetBust().MakerOrderId })
+			if i < 0 || trades[i].GetTrade().Quantity != e.GetBust().Quantity {
+				t.Fatalf("%v repeats no standing trade", e)
+			}
+			trades = slices.Delete(trades, i, i+1)
 		}
 		return nil
 	}))
+	return trades
+}
+
+// tradesIn returns the standing trades in their order, as write takes them.
+func tradesIn(t *testing.T, s *store, instrument string) string {
+	var rows []string
+	for _, e := range standing(t, s, 0, instrument) {
+		b := e.GetTrade()
+		id := b.TradeText
+		if id == "" && b.TradeId != 0 {
+			id = fmt.Sprint(b.TradeId)
+		}
+		rows = append(rows, fmt.Sprintf("%g,%s,%s,%s", float64(e.Time%1e10)/1e9, must(parseExact(b.Price)), must(parseExact(b.Quantity)), id))
+	}
 	return strings.Join(rows, " ")
 }
 
@@ -122,7 +139,12 @@ func TestEachTradeIsStoredOnce(t *testing.T) {
 		{"unsorted", "2,7,1,10 1,5,1,8 3,8,1,11 2,6,1,9", "1,5,1,8 2,6,1,9 2,7,1,10 3,8,1,11", ""},
 		{"cut in an instant", "2,5,1,3 3,5,1,4 | 1,5,1,1 2,5,1,2", "1,5,1,1 2,5,1,2 2,5,1,3 3,5,1,4", ""},
 		{"ids dropped", "1,5,1,00 2,5,1,007 ; 1,5,1, 2,5,1, ; 1,5,1,00", "1,5,1,00 2,5,1,007", ""},
-		{"ids begin again", "1,5,1,1 1,5,1,1 ; 2,5,1,1", "1,5,1,1 2,5,1,1", ""},
+		{"ids begin again", "1,5,1,1 1,5,1,1 ; 2,6,1,1", "1,5,1,1 2,6,1,1", ""},
+		{"ids and amounts begin again", "1,5,1,1 ; distinct 2,5,1,1 ; 1,5,1,1 | 2,5,1,1", "1,5,1,1 2,5,1,1", ""},
+		{"sent again in the next file", "1,5,1,1 ; 2,5,1,1 3,6,1,2", "1,5,1,1", "--equal-rows same"},
+		{"hashes as ids", "1,9,1,500 2,8,1,7000 2,7,1,9000 2,6,1,20 3,5,1,4", "1,9,1,500 2,8,1,7000 2,7,1,9000 2,6,1,20 3,5,1,4", ""},
+		{"dust after a large trade", "1,0.1,5000000000.5, ; 2,0.1,0.00000004,", "1,0.1,5000000000.5, 2,0.1,0.00000004,", ""},
+		{"huge after a cheap coin's first trade", "1,0.00001,50000000, ; 2,0.00001,300000000000,", "1,0.00001,50000000, 2,0.00001,300000000000,", ""},
 		{"finer", "1,5,1, ; 2,-5.125,0.00001, ; 3,0,1,", "1,5,1, 2,-5.125,0.00001, 3,0,1,", ""},
 		{"huge", "1,0.00000001,900000000000.5,", "1,0.00000001,900000000000.5,", ""},
 		{"merged", "1,5,1, 3,5,1, ; merge 2,5,1, 4,5,1, ; 2,5,1, 4,5,1,", "1,5,1, 3,5,1, 2,5,1, 4,5,1,", ""},
@@ -170,12 +192,13 @@ func TestEachTradeIsStoredOnce(t *testing.T) {
 		t.Run("interrupted after each trade of "+c.name, func(t *testing.T) {
 			j, to := prepare(t, server, c.name, c.stored)
 			must(0, j.load(t.Context(), to))
-			want, added, errKilled := tradesIn(t, to, c.name), strings.Fields(c.added), errors.New("killed")
+			want, added := tradesIn(t, to, c.name), strings.Fields(c.added)
 			for i, next := range added {
 				j, to := prepare(t, server, c.name, c.files)
 				direct := to.sidecarCalls
 				to.sidecarCalls = intercepted{direct, func(req *pb.PublishRequest) error {
-					req.Transactions = req.Transactions[:1]
+					notes := slices.IndexFunc(req.Transactions, func(x *pb.Transaction) bool { return x.Events[0].GetTrade() != nil })
+					req.Transactions = req.Transactions[:notes+1]
 					must(direct.Publish(t.Context(), req))
 					return errKilled
 				}}

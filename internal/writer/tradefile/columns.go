@@ -188,10 +188,14 @@ func cellNamed(names []string, heading string) int {
 	return slices.IndexFunc(names, func(name string) bool { return table.Key(name) == table.Key(heading) })
 }
 
-// usualCell looks first beside the price. An envelope may give the time or the instrument, but its id is no trade's.
+// usualCell looks first beside the price, and then in the envelope, whose id and action are no trade's. Only price, time and
+// instrument may be anywhere else.
 func (c *columns) usualCell(role int) (int, error) {
 	home := cellOf(c.parents, c.at[price])
 	cells := c.usualCells(role, func(parent string) bool { return parent == home })
+	if len(cells) == 0 && role != id && role != action {
+		cells = c.usualCells(role, func(parent string) bool { return strings.HasPrefix(home, parent) })
+	}
 	mayBeElsewhere := role == price || role == moment || role == instrument
 	if len(cells) == 0 && mayBeElsewhere {
 		cells = c.usualCells(role, func(string) bool { return true })
@@ -245,7 +249,10 @@ func (c *columns) flag(role, cell int) string {
 	if cell >= 0 && !isUsable {
 		name = strconv.Itoa(cell + 1)
 	}
-	return "--columns " + shell.Quote(roles[role].name+"="+name)
+	if name != "" {
+		name = shell.Quote(name)
+	}
+	return "--columns " + roles[role].name + "=" + name
 }
 
 func (c *columns) describe(f *Found) {

@@ -89,6 +89,11 @@ func (r importRig) besideAnEngine() {
 	if _, got, _ := strings.Cut(string(out), "\n"); got != want {
 		r.Errorf("%v: %s", err, out)
 	}
+	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--undo", "2,3").Run())
+	r.load(4, 1, "--dir", dir)
+	if got := *sql.table("select sum(volume)::text from standing_trades where cluster = 'history'").Rows[0][0]; got != "135000001" {
+		r.Errorf("%s lots stand after two imports were taken back, and the first of them was repeated", got)
+	}
 	check(r.T, r.command("countinghouse", "forget", "--dir", dir, "history").Run())
 	expectSum("1.00")
 }
@@ -128,6 +133,8 @@ func (r importRig) afterTrimming() {
 	}
 	r.load(5, 2, "--server", sidecar.GRPC)
 	r.load(5, 0, "--server", sidecar.GRPC)
+	check(r.T, r.command("countinghouse", "import", "--server", sidecar.GRPC, "--undo", "1,2").Run())
+	r.load(5, 5, "--server", sidecar.GRPC)
 }
 
 func TestImportGoesOnFromWhatIsStored(t *testing.T) {
