@@ -77,6 +77,7 @@ func (j *job) load(ctx context.Context, to *store) error {
 	if err := j.readLedger(ctx, to, before); err != nil || j.lists {
 		return err
 	}
+	j.adoptStoredNames()
 	if err := j.chooseUndone(); err != nil {
 		return j.refusal(ctx, err)
 	}

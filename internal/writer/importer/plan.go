@@ -2,9 +2,27 @@ package importer
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
+
+	"github.com/countinghouse/countinghouse/internal/writer/tradefile"
 )
+
+// adoptStoredNames keeps a name with a no-break space, as v0.6 has stored it. Under the plain name its trades would count twice.
+func (j *job) adoptStoredNames() {
+	for _, stored := range slices.Sorted(maps.Keys(j.terms)) {
+		plain := tradefile.PlainName(stored)
+		_, isStoredPlain := j.terms[plain]
+		if m := j.named[plain]; m != nil && !isStoredPlain {
+			delete(j.named, plain)
+			m.name, j.named[stored] = stored, m
+		}
+	}
+	for _, s := range j.series {
+		s.claim.Instrument = s.market.name
+	}
+}
 
 // plan decides which stored trades matter: it sets each market's window and owners.
 func (j *job) plan() {

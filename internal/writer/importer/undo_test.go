@@ -156,6 +156,11 @@ func TestTradesWithoutNotesAreAnImportOfTheirOwn(t *testing.T) {
 			t.Errorf("without import %s: %q", c[0], got)
 		}
 	}
+	must(to.List(t.Context(), &pb.ListRequest{Engine: "history", Listings: []*pb.Listing{{Instrument: "C\u00a0D", Tick: "1", Lot: "1"}}}))
+	succeed(t, server, "--instrument", "C D", write(t, "x", "1,7,1,"))
+	if got := tradesIn(t, to, "C\u00a0D"); got != "1,7,1," {
+		t.Errorf("under the name with a no-break space: %q", got)
+	}
 	if out := succeed(t, server, "--list"); strings.Count(out, " undone ") != 3 {
 		t.Error(out)
 	}

@@ -33,8 +33,8 @@ func (r *reader) trade() Trade {
 	return t
 }
 
-// plainName gives names that look alike one spelling: any space is a plain one, and invisible characters go.
-func plainName(name string) string {
+// PlainName gives names that look alike one spelling: any space is a plain one, and invisible characters go.
+func PlainName(name string) string {
 	return strings.TrimSpace(strings.Map(func(c rune) rune {
 		switch {
 		case c < utf8.RuneSelf:
@@ -49,7 +49,7 @@ func plainName(name string) string {
 }
 
 func (r *reader) instrument() string {
-	own := plainName(r.Text(instrument))
+	own := PlainName(r.Text(instrument))
 	if strings.ContainsRune(own, utf8.RuneError) {
 		r.ask(instrument, "%.40q %s", r.Text(instrument), needsEncoding)
 	}

@@ -24,6 +24,7 @@ const (
 	makerSide
 	buyerIsMaker
 	action
+	suffix // of the instrument's name, such as its exchange
 )
 
 type role struct{ name, headings string }
@@ -46,6 +47,7 @@ var roles = [...]role{
 	makerSide:    {"maker-side", "makerside"},
 	buyerIsMaker: {"buyer-is-maker", "isbuyermaker buyerismaker buyermaker"},
 	action:       {"action", "action event eventtype"},
+	suffix:       {"suffix", ""},
 }
 
 // Roles returns the keys of Options.Columns.

@@ -87,8 +87,8 @@ var (
 	symbolLike = regexp.MustCompile(`(?i)[a-z0-9]{2,}[-/_]?(` + quoteAssets + `)(\b|_)|\b(krw|usdt)-[a-z]{2}|^[a-z]{1,3}[12]\d(0[1-9]|1[0-2])$|^\d{6}\.[a-z]{2,4}$|^s[hz]\.?\d{6}$`)
 	// venueLike matches what a column "market" has if it names no instrument.
 	venueLike = regexp.MustCompile(`(?i)^(.{1,2}|x[a-z]{3}|s[sz]s?e|nyse|nasdaq|amex|arca|cme|cffex|shfe|dce|czce|ine|hkex|[nblt]se|spot|futures?|swap|perp|stocks?|equity|crypto|binance|okx|bybit|kraken|coinbase)$`)
-	// codeHeading matches other headings of instruments than the usual ones, and the terms of a derivative.
-	codeHeading = regexp.MustCompile(`symbol|^(s|code|isin|ric|cusip|stock|underlying|expiry|expiration|strike)$|^(stock|sec|security|wind|ts|product|contract)(code|id|name)$|代码`)
+	// codeHeading matches other headings of instruments than the usual ones.
+	codeHeading = regexp.MustCompile(`symbol|^(s|code|isin|ric|cusip|stock|underlying)$|^(stock|sec|security|wind|ts|product|contract)(code|id|name)$|代码`)
 	// otherHeading matches columns that may look like symbols, and are none.
 	otherHeading = regexp.MustCompile(`fee|commission|order|account|user|buyer|seller|hash|id$|^i$`)
 )
@@ -143,10 +143,25 @@ func (c *columns) checkMarket() error {
 		first, c.names[cell], advice)
 }
 
-// rival is an unused column that may name the instrument.
+// qualifiers are the headings of columns that can make two instruments of one symbol.
+var qualifiers = strings.Fields("exchange exchangeid market venue 交易所 市场 expiry expiration strike")
+
+func (c *columns) findQualifiers() (cells []int) {
+	heading, isGiven := c.given[roles[suffix].name]
+	isWaived := isGiven && heading == ""
+	for cell, key := range c.keys {
+		if !isWaived && slices.Contains(qualifiers, key) && !slices.Contains(c.at, cell) {
+			cells = append(cells, cell)
+		}
+	}
+	return cells
+}
+
+// rival is an unused column that may name the instrument, or qualify it.
 type rival struct {
-	cell   int
-	values map[string]string // by the instrument that was read
+	cell      int
+	qualifies bool
+	values    map[string]string // by the instrument that was read
 }
 
 // checkRivals refuses to store rows as one instrument while another column tells them apart.
@@ -159,12 +174,17 @@ func (r *reader) checkRivals(name string) error {
 		if earlier == "" || value == "" || value == earlier {
 			continue
 		}
-		advice := r.columns.flag(instrument, rival.cell)
-		if r.Instrument != "" {
+		advice, ifOne := r.columns.flag(instrument, rival.cell), r.columns.flag(instrument, r.columns.at[instrument])
+		if rival.qualifies && r.Has(suffix) {
+			return fmt.Errorf("line %d: the column %.40q too divides the instrument %s: add a column with the whole name", r.Line(), r.columns.names[rival.cell], name)
+		}
+		if rival.qualifies {
+			advice, ifOne = r.columns.flag(suffix, rival.cell), r.columns.flag(suffix, -1)
+		} else if r.Instrument != "" {
 			advice += " in place of --instrument"
 		}
 		return fmt.Errorf("line %d: the column %.40q has both %.40q and %.40q, and all would become the instrument %s: give %s. If they are one instrument, give %s",
-			r.Line(), r.columns.names[rival.cell], earlier, value, shell.Quote(name), advice, r.columns.flag(instrument, r.columns.at[instrument]))
+			r.Line(), r.columns.names[rival.cell], earlier, value, shell.Quote(name), advice, ifOne)
 	}
 	return nil
 }

@@ -89,7 +89,7 @@ type reader struct {
 // Read yields the rows of a file, up to the first bad one that is not skipped. An empty file has none.
 func Read(name string, from io.Reader, o Options, yield Yield) (Found, error) {
 	r := &reader{Options: o, found: Found{Name: name}, now: time.Now().UnixNano(), namedDay: dayIn(name), hour: -1, lastHours: make(map[string]int)}
-	r.Zone, r.Instrument = cmp.Or(o.Zone, time.UTC), plainName(o.Instrument)
+	r.Zone, r.Instrument = cmp.Or(o.Zone, time.UTC), PlainName(o.Instrument)
 	kind := table.Any{Err: errInvalid, IsKnown: o.isKnown, IsVital: o.isPrice, Encoding: o.Encoding}
 	err := withTable(kind, from, func(head *table.Head) error {
 		if err := r.begin(head); err != nil {
@@ -111,7 +111,10 @@ func (r *reader) begin(head *table.Head) error {
 	c.describe(&r.found)
 	r.columns, r.Reader = c, head.Select(Roles(), c.at)
 	for _, cell := range c.findRivals() {
-		r.rivals = append(r.rivals, rival{cell, make(map[string]string)})
+		r.rivals = append(r.rivals, rival{cell: cell, values: make(map[string]string)})
+	}
+	for _, cell := range c.findQualifiers() {
+		r.rivals = append(r.rivals, rival{cell: cell, qualifies: true, values: make(map[string]string)})
 	}
 	if _, isGiven := c.given[roles[action].name]; !isGiven {
 		r.notTrades = c.telltales(notTrades)
@@ -134,7 +137,7 @@ func (r *reader) findInstrument() error {
 	switch {
 	case r.found.Instrument != "":
 		return nil
-	case len(r.rivals) > 0:
+	case len(r.rivals) > 0 && !r.rivals[0].qualifies:
 		cell := r.rivals[0].cell
 		return fmt.Errorf("no column is known as the instrument. If it is %.40q, give %s. Otherwise give --instrument NAME", r.columns.names[cell], r.columns.flag(instrument, cell))
 	case len(r.found.Ignored) > 0:
@@ -172,6 +175,9 @@ func (r *reader) readRow(yield Yield) error {
 	if r.Instrument != "" && name != r.Instrument {
 		return fmt.Errorf("line %d: the file says %.40q, and --instrument %s. Leave that flag out to keep the file's names. "+
 			"If all rows are of one instrument, rename it with --columns instrument=", r.Line(), name, r.Instrument)
+	}
+	if ending := r.Text(suffix); ending != "" {
+		name += "." + PlainName(ending)
 	}
 	if err := cmp.Or(r.checkRivals(name), r.checkOwnFill(), r.checkMidnight(name)); err != nil {
 		return err
