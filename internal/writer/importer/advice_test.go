@@ -45,6 +45,9 @@ func TestAdviceLeadsToTheTruth(t *testing.T) {
 			file:    `x.jsonl|{"data":{"s":"AAUSD","ts":` + at + `,"price":5,"qty":2}}|{"data":{"s":"BBUSD","ts":` + at + `,"price":6,"qty":2}}`,
 			choices: []int{0}, truth: "AAUSD 03-04 09:30:00 5 2, BBUSD 03-04 09:30:00 6 2",
 		},
+		"short names in an envelope": {
+			file: `A.jsonl|{"ts":1709544609,"data":[{"T":` + at + `,"S":"Buy","px":5,"sz":2}]}`, choices: []int{0, 0}, truth: one + " SIDE_BUY",
+		},
 		"pairs under a file's name":  {file: "A.csv|time,price,qty,code|" + at + ",5,2,X|" + at + ",6,2,Y", choices: []int{0}, truth: "X 03-04 09:30:00 5 2, Y 03-04 09:30:00 6 2"},
 		"a code that is no name":     {file: "A.csv|time,price,qty,code|" + at + ",5,2,X|1709544601,6,2,Y", choices: []int{1}, truth: two},
 		"an exchange as the market":  {file: "x.csv|time,price,qty,Market,SecurityID|" + at + ",5,2,SH,A", choices: []int{0}, truth: one},

@@ -105,7 +105,7 @@ func Read(name string, from io.Reader, o Options, yield Yield) (Found, error) {
 
 func (r *reader) begin(head *table.Head) error {
 	c := r.columnsOf(head)
-	if err := c.assign(); err != nil {
+	if err := cmp.Or(c.checkOneTradeEach(), c.assign()); err != nil {
 		return err
 	}
 	c.describe(&r.found)
@@ -122,7 +122,7 @@ func (r *reader) begin(head *table.Head) error {
 	if c.isGuessed(side) && c.keys[c.at[side]] == "side" {
 		r.ownFills = c.telltales(ownFills)
 	}
-	err := cmp.Or(c.checkMarket(), r.findInstrument(), c.checkSide())
+	err := cmp.Or(c.checkMarket(), r.findInstrument(), c.checkSide(), c.checkShortNames())
 	if err != nil || len(r.Scale) > 0 {
 		return err
 	}

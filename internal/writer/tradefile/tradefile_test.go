@@ -98,6 +98,8 @@ func TestWhatIsUnclearIsRefused(t *testing.T) {
 		{"1700000000,1,1", "no header"},
 		{`[{"time": 1700000000, "price": 1, "qty": 1}`, "cut off"},
 		{`[{"time": 1700000000, "price": 1, "qty": 1},`, "cut off"},
+		{`{"time":{"0":1700000000,"1":1700000001},"price":{"0":1,"1":2}}`, "columns, not rows"},
+		{`{"trades":{"T-A":{"price":1},"T-B":{"price":2}}}`, "jq -c '.trades[]'"},
 		{"PAR1 and no more", "is it complete"},
 		{"time,price,qty,side,liquidity\n1700000000,1,1,buy,M", "a maker's own"},
 		{"time,price,qty,symbol\n1700000000,1,1,A\xa0B", "--encoding"},
