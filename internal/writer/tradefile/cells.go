@@ -7,6 +7,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"golang.org/x/text/unicode/norm"
+
 	"github.com/countinghouse/countinghouse/internal/cli/table"
 	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/record"
@@ -33,7 +35,7 @@ func (r *reader) trade() Trade {
 	return t
 }
 
-// PlainName gives names that look alike one spelling: any space is a plain one, and invisible characters go.
+// PlainName gives names that look alike one spelling: accents are composed, any space is a plain one, and invisible characters go.
 func PlainName(name string) string {
 	return strings.TrimSpace(strings.Map(func(c rune) rune {
 		switch {
@@ -45,7 +47,7 @@ func PlainName(name string) string {
 			return -1
 		}
 		return c
-	}, name))
+	}, norm.NFC.String(name)))
 }
 
 func (r *reader) instrument() string {
