@@ -248,10 +248,16 @@ func (f fields) add(prefix string, container []byte, lists *[]string, depth int)
 		default:
 			text = string(value)
 		}
-		if value[0] == '[' && listBegin.Match(value) {
-			*lists = append(*lists, prefix+name)
-		}
 		f[prefix+name] = text
+		switch {
+		case value[0] != '[':
+		case listBegin.Match(value):
+			*lists = append(*lists, prefix+name)
+		case container[0] == '[': // an array within an array row
+			if err := f.add(prefix+name+".", value, lists, depth+1); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }

@@ -71,12 +71,13 @@ var notText = map[string]string{
 	"\xfd7zX":          "the file is compressed with xz: unpack it",
 	"BZh9":             "the file is compressed with bzip2: unpack it",
 	"PAR1":             "the file is in Parquet: save it as CSV",
+	"ARROW1":           "the file is in Feather: save it as Parquet or CSV",
 	"DBN":              "the file is in Databento's binary encoding: save it as CSV",
 }
 
 func inflate(r io.Reader) (io.Reader, error) {
 	b := bufio.NewReader(r)
-	magic, err := b.Peek(4)
+	magic, err := b.Peek(len("ARROW1"))
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}

@@ -194,8 +194,8 @@ func (t *Reader) Number(column int) Number {
 	return n
 }
 
-// withoutNoise returns the decimal that a printed binary fraction stands for.
-func (n Number) withoutNoise() Number {
+// WithoutNoise returns the decimal that a printed binary fraction stands for.
+func (n Number) WithoutNoise() Number {
 	if n.Decimals() > DecimalsMax && len(n.digits) > DecimalsMax {
 		// A float32 that was printed as a float64, such as 236.47000122070312.
 		if f, err := strconv.ParseFloat(n.digits+"e"+strconv.Itoa(n.exponent), 64); err == nil && float64(float32(f)) == f {
@@ -226,7 +226,7 @@ func (n Number) rounded(decimals int) Number {
 
 // Amount reads a price or a volume, without the noise of a printed binary fraction.
 func (t *Reader) Amount(column int) Number {
-	n := t.Number(column).withoutNoise()
+	n := t.Number(column).WithoutNoise()
 	if n.Decimals() > DecimalsMax {
 		t.Fail(column, "%.40q has more than %d decimals: round the column", t.Text(column), DecimalsMax)
 	}
