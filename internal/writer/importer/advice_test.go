@@ -37,6 +37,7 @@ func TestAdviceLeadsToTheTruth(t *testing.T) {
 		stored, file, flags string
 		choices             []int
 		fill                []string // what the person puts in for the words in capitals
+		also                string   // a file that the person then names too
 		truth               string
 	}{
 		"no header":     {file: "A.csv|2,5," + at, choices: []int{0}, fill: []string{"time=NUMBER,price=NUMBER,quantity=NUMBER", "time=3,price=2,quantity=1"}, truth: one},
@@ -57,14 +58,51 @@ func TestAdviceLeadsToTheTruth(t *testing.T) {
 		"the maker's side":           {file: "A.csv|time,trade_id,price,size,side|" + at + ",1,5,2,sell", choices: []int{0}, truth: one + " SIDE_BUY"},
 		"the taker's side":           {file: "A.csv|time,trade_id,price,size,side|" + at + ",1,5,2,sell", choices: []int{1}, truth: one + " SIDE_SELL"},
 		"own fills":                  {file: "A.csv|time,price,qty,side,role|" + at + ",5,2,sell,Maker", choices: []int{0}, truth: one},
-		"an unknown side":            {file: sided + at + ",5,2,,up", choices: []int{0}, truth: one},
-		"billionths":                 {file: "A.csv|ts_event,price,size|" + at + ",5000000000,2", choices: []int{0}, truth: one},
-		"ten-thousandths":            {file: "A.csv|time,price,qty,turnover|" + at + ",50000,2,10", choices: []int{0}, truth: one},
-		"a turnover in thousands":    {file: "A.csv|time,price,qty,turnover|" + at + ",5,2,0.01", choices: []int{1}, truth: one},
-		"a cancel without a price":   {file: head + at + ",0,9,|" + at + ",5,2,", choices: []int{0}, truth: one},
-		"a cancel with one":          {file: "A.csv|time,price,qty,ExecType|" + at + ",7,9,4|" + at + ",5,2,F", choices: []int{0}, truth: one},
-		"a sale below 0":             {file: head + at + ",5,-2,", choices: []int{0}, truth: one + " SIDE_SELL"},
-		"a bad row below 0":          {file: head + at + ",5,2,|" + at + ",5,-1,", choices: []int{1}, truth: one},
+		"an unknown side":            {file: sided + at + ",5,2,,up", choices: []int{1}, truth: one},
+		"numbers for sides":          {file: sided + at + ",5,2,,-1", choices: []int{0}, fill: []string{"BUY,SELL", "1,-1"}, truth: one + " SIDE_SELL"},
+		"calls and puts": {
+			file: "A.csv|time,strike,right,price,qty|" + at + ",9,C,5,2|" + at + ",8,P,6,2|" + at + ",9,P,7,2", choices: []int{0},
+			truth: "A.9.C 03-04 09:30:00 5 2, A.8.P 03-04 09:30:00 6 2, A.9.P 03-04 09:30:00 7 2",
+		},
+		"a share class on two exchanges": {
+			file: "A.csv|time,exchange,sym_suffix,price,qty|" + at + ",N,,5,2|" + at + ",Q,B,6,2", choices: []int{1, 0}, truth: one + ", A.B 03-04 09:30:00 6 2",
+		},
+		"words with prices of their own": {
+			file: "A.csv|time,book,price,qty|" + at + ",X,5,2|" + at + ",X,6,2|" + at + ",Y,50,2|" + at + ",Y,60,2", choices: []int{0},
+			truth: "A.X 03-04 09:30:00 5 2, A.X 03-04 09:30:00 6 2, A.Y 03-04 09:30:00 50 2, A.Y 03-04 09:30:00 60 2",
+		},
+		"a share among other codes": {
+			file: "x.csv|万得代码,交易所代码,委托代码,time,BS标志,price,qty|000001.SZ,000001,0," + at + ",B,50000,2", choices: []int{0, 0}, truth: "000001.SZ 03-04 09:30:00 5 2 SIDE_BUY",
+		},
+		"a turnover as the amount":    {file: "A.csv|time,price,executed,amount|" + at + ",5,2,10", choices: []int{0}, truth: one},
+		"orders among trades":         {file: "A.csv|time,type,price,qty|" + at + ",A,4,2|" + at + ",T,5,2|" + at + ",D,4,2", choices: []int{0}, truth: one},
+		"a corrected trade":           {file: "A.csv|time,correction,price,qty|" + at + ",0,5,2|" + at + ",8,4,2", choices: []int{0}, truth: one},
+		"a zone in the heading":       {file: "A.csv|Date(UTC+8),price,qty|2024-03-04 17:30:00,5,2", truth: one},
+		"a zone in a column":          {file: "A.csv|time,timezone,price,qty|2024-03-04 18:30:00,Asia/Tokyo,5,2", truth: one},
+		"a vague zone in the heading": {file: "A.csv|Time (ET),price,qty|2024-03-04 04:30:00,5,2", choices: []int{0}, fill: []string{"ZONE", "America/New_York"}, truth: one},
+		"an hour that comes twice": {
+			file: head + "2023-11-05 01:30:00 EDT,5,2,|2023-11-05 01:30:00 EST,6,2,", choices: []int{0}, fill: []string{"ZONE", "America/New_York"},
+			truth: "A 11-05 05:30:00 5 2, A 11-05 06:30:00 6 2",
+		},
+		"a night session": {
+			file: "A.csv|date,day,time,millisec,price,qty|20240304,20240301,21:00:00,500,5,2|20240304,20240304,09:00:00,0,6,2", choices: []int{0}, fill: []string{"HEADING", "day"},
+			truth: "A 03-01 21:00:00.5 5 2, A 03-04 09:00:00 6 2",
+		},
+		"newest first, with a date column": {file: "A.csv|date,time,price,qty|20240304,22:00,7,2|20240304,21:00,6,2|20240304,09:30,5,2", truth: one + ", A 03-04 21:00:00 6 2, A 03-04 22:00:00 7 2"},
+		"two languages":                    {file: "A.csv|created_time/成交时间,price/价格,size/数量|" + at + ",5,2", truth: one},
+		"an array in an array":             {file: `A.jsonl|[7,"te",[` + at + `,2,5]]`, flags: "--columns time=3.1,quantity=3.2,price=3.3", truth: one},
+		"a corrected scale":                {stored: head + at + ",500,2,", file: head + at + ",500,2,", flags: "--scale price=0.01", choices: []int{0}, truth: one},
+		"a corrected instrument":           {stored: head + at + ",5,2,", file: head + at + ",5,2,", flags: "--instrument B", choices: []int{0}, truth: "B" + one[1:]},
+		"one file for two instruments":     {stored: head + at + ",5,2,", file: head + at + ",5,2,", flags: "--instrument B", choices: []int{1}, truth: one + ", B" + one[1:]},
+		"the later piece first":            {stored: "A.txt" + head[5:] + at + ",6,2,2", file: head + at + ",5,2,1", choices: []int{0}, also: "A.txt", truth: one + ", A 03-04 09:30:00 6 2"},
+
+		"billionths":               {file: "A.csv|ts_event,price,size|" + at + ",5000000000,2", choices: []int{0}, truth: one},
+		"ten-thousandths":          {file: "A.csv|time,price,qty,turnover|" + at + ",50000,2,10", choices: []int{0}, truth: one},
+		"a turnover in thousands":  {file: "A.csv|time,price,qty,turnover|" + at + ",5,2,0.01", choices: []int{1}, truth: one},
+		"a cancel without a price": {file: head + at + ",0,9,|" + at + ",5,2,", choices: []int{0}, truth: one},
+		"a cancel with one":        {file: "A.csv|time,price,qty,ExecType|" + at + ",7,9,4|" + at + ",5,2,F", choices: []int{0}, truth: one},
+		"a sale below 0":           {file: head + at + ",5,-2,", choices: []int{0}, truth: one + " SIDE_SELL"},
+		"a bad row below 0":        {file: head + at + ",5,2,|" + at + ",5,-1,", choices: []int{1}, truth: one},
 		"sales are not skipped": {
 			file: head + at + ",5,2,|" + at + ",5,-2,|" + at + ",5,-2,", flags: "--skip-bad-rows", choices: []int{0},
 			truth: one + " SIDE_BUY, " + one + " SIDE_SELL, " + one + " SIDE_SELL",
@@ -111,7 +149,7 @@ func TestAdviceLeadsToTheTruth(t *testing.T) {
 				}
 				args = append(args, strings.Fields(named[choice][1]+" "+strings.NewReplacer(c.fill...).Replace(named[choice][2]))...)
 			}
-			succeed(t, server, args...)
+			succeed(t, server, append(args, strings.Fields(c.also)...)...)
 			var got []string
 			for _, e := range standing(t, to, before) {
 				b := e.GetTrade()
@@ -122,6 +160,26 @@ func TestAdviceLeadsToTheTruth(t *testing.T) {
 				t.Errorf("%q stores %q, not %q", args, got, c.truth)
 			}
 		})
+	}
+}
+
+func TestFilesOfTwoContractsDoNotShareAName(t *testing.T) {
+	for other, want := range map[string]int{"CME_ESM4_20240304": program.ExitUsage, "CME_ESH4_20240305_PART2": 0} {
+		if code, out := execute(t, "--dry-run", "--instrument", "ES", write(t, "CME_ESH4_20240304", "1,5,1,"), write(t, other, "2,6,1,")); code != want {
+			t.Errorf("%s: %d: %s", other, code, out)
+		}
+	}
+}
+
+func TestReplaceLeavesAnotherFileWithEqualAmounts(t *testing.T) {
+	server := startSidecar(t)
+	for i, row := range []string{"X,1700000000", "Y,1700000000", "X,1700086400"} {
+		path := save(t.TempDir() + "/trades.csv|symbol,time,price,qty|" + row + ",5,2")
+		if i == 0 {
+			succeed(t, server, path)
+		} else if _, out := execute(t, "--server", server, "--replace", path); !strings.Contains(out, "finds no earlier import") {
+			t.Errorf("%s: %s", row, out)
+		}
 	}
 }
 

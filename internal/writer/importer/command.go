@@ -79,9 +79,9 @@ func Command(format *output.Format) *cobra.Command {
 	fs.BoolVar(&f.lists, "list", false, "show the imports, with their numbers")
 	fs.StringSliceVar(&f.undo, "undo", nil, "`imports` to take back, by their numbers or files; any files that you name take their place")
 	fs.BoolVar(&f.replace, "replace", false, "let each file take the place of its earlier import")
-	fs.BoolVar(&f.skipsBadRows, "skip-bad-rows", false, "leave out the rows that are damaged or no trades, and save them to a file in --dir, or else here")
+	fs.BoolVar(&f.skipsBadRows, "skip-bad-rows", false, "leave out the rows that are damaged or no trades, and save them to a file in --dir; with --dry-run or --server, in the working directory")
 	fs.StringVar(&f.Instrument, "instrument", "", "`name` of the instrument (default: from a column, or the file's name)")
-	fs.Func("columns", "`ROLE=COLUMN,...` with a heading, a number from 1, or nothing for none; the roles are "+strings.Join(tradefile.Roles(), ", "), f.addColumns)
+	fs.Func("columns", "`ROLE=COLUMN,...` with a heading, a number from 1, or nothing for none; suffix and ignore take several, as in a+b; the roles are "+strings.Join(tradefile.Roles(), ", "), f.addColumns)
 	fs.Func("time-zone", "`zone` of the times that name none, such as Europe/London (default: UTC)", func(name string) (err error) {
 		f.Zone, err = time.LoadLocation(name)
 		return err
@@ -95,6 +95,7 @@ func Command(format *output.Format) *cobra.Command {
 	fs.Func("encoding", "`name` of the files' encoding, such as gbk or windows-1252 (default: UTF-8, UTF-16, or GBK with a known heading)", f.setEncoding)
 	fs.Func("scale", "`ROLE=UNIT,...` if price or quantity counts a power of ten, such as price=1e-9", f.addScales)
 	fs.BoolVar(&f.SignedQuantity, "signed-quantity", false, "read a quantity below 0 as a taker's sale, and the others as purchases")
+	fs.StringSliceVar(&f.Sides, "sides", nil, "`BUY,SELL`: the file's words for the two sides, such as 1,2")
 	fs.BoolVar(&f.ZeroPrices, "zero-prices", false, "take rows with the price 0 for trades")
 	fs.StringVar(&f.order, "order", "", "`ids or lines`: what orders the trades of one time (default: ids if they rise with the time)")
 	fs.BoolVar(&f.Floats, "floats", false, "take the noise off printed floating-point numbers: read 236.61000000000001 as 236.61")
@@ -102,7 +103,7 @@ func Command(format *output.Format) *cobra.Command {
 	fs.StringVar(&f.lotText, "lot", "", "`quantity` of a volume of 1, which never changes (default: 0.00000001 if that fits)")
 	fs.StringVar(&f.base, "base", "", "`asset` of the quantities (default: none is stated)")
 	fs.StringVar(&f.quote, "quote", "", "`asset` of the prices (default: none is stated)")
-	fs.BoolVar(&f.merge, "merge", false, "add a file's trades although the store or another file has other trades of that instrument in the same time")
+	fs.BoolVar(&f.merge, "merge", false, "add a file's trades although the store or another file has other trades of that instrument in the same time, or the same file was read in another way")
 	fs.StringVar(&f.equalRows, "equal-rows", "", "`same or distinct`: whether equal rows are one trade: without ids where two files meet, or with one id at two times (default: refuse them)")
 	program.Once(fs, "server", "instrument", "base", "quote")
 	return cmd
@@ -175,6 +176,10 @@ func (f *flags) checkTask(paths []string) error {
 	return nil
 }
 
+func areTwoWords(words []string) bool {
+	return len(words) == 2 && !strings.EqualFold(words[0], words[1])
+}
+
 func (f *flags) complete() (err error) {
 	if f.tick, err = parseStep("tick", f.tickText); err != nil {
 		return err
@@ -189,6 +194,8 @@ func (f *flags) complete() (err error) {
 		return fmt.Errorf("--date %s: write it like 2025-01-31", f.Date)
 	case !slices.Contains([]string{"", byIDs, byLines}, f.order):
 		return fmt.Errorf("--order %s: use ids or lines", f.order)
+	case f.Sides != nil && !areTwoWords(f.Sides):
+		return errors.New("--sides takes the word for buy and the word for sell, such as 1,2")
 	case !hasOneTarget && !f.dryRun:
 		return errors.New("give either --dir or --server")
 	case f.tlsDir != "" && f.server == "":

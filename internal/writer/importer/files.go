@@ -17,8 +17,8 @@ import (
 // file is a file that was read, or a member of an archive.
 type file struct {
 	tradefile.Found
-	series          []*series
-	digest, amounts uint64 // see entry
+	series []*series
+	digest uint64 // see entry
 }
 
 // series is the trades of one instrument in one file.
@@ -54,10 +54,31 @@ func (j *job) readFiles(ctx context.Context, paths []string) error {
 	if j.base != "" && len(j.markets) > 1 {
 		return fmt.Errorf("--base is for one instrument, and the files have %d", len(j.markets))
 	}
+	if err := j.checkFileNames(); err != nil {
+		return err
+	}
 	for _, s := range j.series {
 		j.noteOtherName(s.market.name, s.claim.Opener)
 	}
 	return j.bad.save()
+}
+
+// checkFileNames refuses one --instrument for files that are named after different ones.
+func (j *job) checkFileNames() error {
+	var first *file
+	for _, f := range j.files {
+		_, hasColumn := f.Columns["instrument"]
+		symbols := tradefile.SymbolsIn(f.Name)
+		switch {
+		case j.Instrument == "", hasColumn, symbols == "":
+		case first == nil:
+			first = f
+		case symbols != tradefile.SymbolsIn(first.Name):
+			return fmt.Errorf("by their names, %s and %s have different instruments, and both would become %s: import each in a command of its own, with its --instrument",
+				first.Name, f.Name, j.Instrument)
+		}
+	}
+	return nil
 }
 
 func (j *job) readFile(ctx context.Context, name string, from io.Reader) (err error) {
@@ -72,7 +93,7 @@ func (j *job) readFile(ctx context.Context, name string, from io.Reader) (err er
 			s = &series{file: name, index: int32(len(j.series)), market: j.market(instrument), opener: t, previous: t}
 			own[s.market.name], f.series, j.series = s, append(f.series, s), append(j.series, s)
 		}
-		f.digest, f.amounts = f.digest+digestOf(t), f.amounts+amountsDigest(t)
+		f.digest += digestOf(t)
 		return cmp.Or(ctx.Err(), j.addRow(s, t, line))
 	})
 	if err != nil {
@@ -139,7 +160,7 @@ func (j *job) endSeries(s *series, f *file) {
 
 // entry has complete claims only after job.check. They are sorted by instrument.
 func (f *file) entry() *entry {
-	e := &entry{Path: pathOf(f.Name), Digest: f.digest, Amounts: f.amounts, Rows: f.Rows, LacksZone: f.LacksZone}
+	e := &entry{Path: pathOf(f.Name), Digest: f.digest, Checksum: f.Checksum, Rows: f.Rows, LacksZone: f.LacksZone}
 	for _, s := range f.series {
 		e.Claims = append(e.Claims, s.claim)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"log/slog"
 	"os"
@@ -56,6 +57,9 @@ func prepare(t *testing.T, server, instrument, files string) (*job, *store) {
 	f := &flags{server: server, engine: "history", namesEngine: true}
 	f.Instrument, f.ZeroPrices = instrument, true
 	files, f.merge = strings.CutPrefix(files, "merge ")
+	if rest, found := strings.CutPrefix(files, "lines "); found {
+		files, f.order = rest, byLines
+	}
 	for _, word := range []string{equalAreSame, equalAreDistinct} {
 		if rest, found := strings.CutPrefix(files, word); found {
 			files, f.equalRows = rest, word
@@ -69,6 +73,9 @@ func prepare(t *testing.T, server, instrument, files string) (*job, *store) {
 		paths = append(paths, write(t, "trades", rows))
 	}
 	must(0, j.readFiles(t.Context(), paths))
+	for _, f := range j.files { // cases share a store and their rows, and stand for different files
+		f.Checksum += uint64(crc32.ChecksumIEEE([]byte(instrument)))
+	}
 	return j, must(j.connect(t.Context(), slog.Default()))
 }
 
@@ -145,6 +152,7 @@ func TestEachTradeIsStoredOnce(t *testing.T) {
 		{"hashes as ids", "1,9,1,500 2,8,1,7000 2,7,1,9000 2,6,1,20 3,5,1,4", "1,9,1,500 2,8,1,7000 2,7,1,9000 2,6,1,20 3,5,1,4", ""},
 		{"dust after a large trade", "1,0.1,5000000000.5, ; 2,0.1,0.00000004,", "1,0.1,5000000000.5, 2,0.1,0.00000004,", ""},
 		{"huge after a cheap coin's first trade", "1,0.00001,50000000, ; 2,0.00001,300000000000,", "1,0.00001,50000000, 2,0.00001,300000000000,", ""},
+		{"huge after a cheap coin's small trade", "1,0.00001,5000, ; 2,0.00001,150000000000,", "1,0.00001,5000, 2,0.00001,150000000000,", ""},
 		{"finer", "1,5,1, ; 2,-5.125,0.00001, ; 3,0,1,", "1,5,1, 2,-5.125,0.00001, 3,0,1,", ""},
 		{"huge", "1,0.00000001,900000000000.5,", "1,0.00000001,900000000000.5,", ""},
 		{"merged", "1,5,1, 3,5,1, ; merge 2,5,1, 4,5,1, ; 2,5,1, 4,5,1,", "1,5,1, 3,5,1, 2,5,1, 4,5,1,", ""},
@@ -185,7 +193,7 @@ func TestEachTradeIsStoredOnce(t *testing.T) {
 	}
 	for _, c := range []struct{ name, stored, files, added string }{
 		{"two files", "0,4,1,", "1,5,1, 1,5,1, 2,6,1, | 2,7,1, 3,8,1,", "1,5,1, 1,5,1, 2,6,1, 2,7,1, 3,8,1,"},
-		{"an earlier piece", "2,7,1,3 3,8,1,4", "1,5,1,1 2,6,1,2", "1,5,1,1 2,6,1,2"},
+		{"an earlier piece", "2,7,1,3 3,8,1,4", "lines 1,5,1,1 2,6,1,2", "1,5,1,1 2,6,1,2"},
 		{"equal rows at both ends", "0,4,1, 1,5,1, | 2,6,1, 3,7,1,", "distinct 1,5,1, 1,5,1, 2,6,1,", "1,5,1, 1,5,1, 2,6,1,"},
 		{"a merge", "0,4,1, 2,4,1,", "merge 1,5,1, 3,5,1, 4,5,1,", "1,5,1, 3,5,1, 4,5,1,"},
 	} {

@@ -158,9 +158,9 @@ func (j *job) check(ctx context.Context) error {
 		err = cmp.Or(err, j.checkOverlap(s))
 	}
 	for _, m := range j.markets {
-		err = cmp.Or(err, j.checkOrder(&m.ids), m.checkBusts())
+		err = cmp.Or(err, j.checkOrder(&m.ids), j.checkOvertaker(&m.ids), m.checkBusts())
 	}
-	return cmp.Or(err, j.checkSeams())
+	return cmp.Or(err, j.checkSeams(), j.checkRereading())
 }
 
 func (j *job) count(in *instant) error {

@@ -40,8 +40,8 @@ type beginning struct {
 type entry struct {
 	Continues int     `json:"continues,omitempty"` // the number of the interrupted entry whose place it takes
 	Path      string  `json:"path"`
-	Digest    uint64  `json:"digest,string"`  // see origin.file
-	Amounts   uint64  `json:"amounts,string"` // the same without times
+	Digest    uint64  `json:"digest,string"`   // see origin.file
+	Checksum  uint64  `json:"checksum,string"` // of its bytes
 	Rows      int64   `json:"rows"`
 	LacksZone bool    `json:"lacksZone,omitempty"`
 	Claims    []claim `json:"claims"`

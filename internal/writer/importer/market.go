@@ -15,9 +15,10 @@ const (
 	// lotDecimals is how fine a lot is made, even for whole numbers. A lot never changes, and later files may be finer.
 	lotDecimals = 8
 	// A volume has 18 digits. If a unit costs less than cheap, later quantities are likelier to be huge than tiny, and the lot
-	// leaves them spareDigits.
-	cheap       = 0.001
-	spareDigits = 4
+	// leaves them spareDigits. If it has traded only in whole units, the lot has at most cheapDecimals.
+	cheap         = 0.001
+	spareDigits   = 4
+	cheapDecimals = 5
 )
 
 // market is an instrument of the files, or of an import that is taken back.
@@ -89,8 +90,12 @@ func wholeDigits(d decimal.Decimal) int {
 // usualLot is the lot of a new instrument.
 func (m *market) usualLot() decimal.Decimal {
 	room := decimal.DigitsMax - m.quantityDigits
-	if m.high.rough < cheap || room < lotDecimals {
+	isCheap := max(m.high.rough, -m.low.rough) < cheap
+	if isCheap || room < lotDecimals {
 		room -= spareDigits
+	}
+	if isCheap && m.quantityDecimals == 0 {
+		room = min(room, cheapDecimals)
 	}
 	return decimal.Decimal{Units: 1, Scale: uint8(max(int(m.quantityDecimals), min(lotDecimals, room)))}
 }
@@ -116,7 +121,7 @@ func (m *market) count(t tradefile.Trade) error {
 	}
 	lots, fits := steps(t.Quantity, m.lot)
 	if !fits {
-		advice := "A stored lot cannot change: import this file as another --instrument, or into another cluster with --engine history-2"
+		advice := "A stored lot cannot change, not even with --undo: give --engine history-2 for a cluster with lots of its own"
 		if m.storedLot.Units == 0 {
 			advice = "Choose another --lot, or import the largest trades as another --instrument"
 		}

@@ -24,6 +24,7 @@ type idTrend struct {
 	last         uint64 // the highest of the previous instant
 	steps, falls int
 	doubtful     *row // of an instant whose ids are far apart, and in another order than its lines
+	overtaker    *row // a stored trade with a higher id than a new one of its instant
 }
 
 func byNumber(a, b row) int { return cmp.Compare(numberOf(a.ID), numberOf(b.ID)) }
@@ -52,6 +53,12 @@ func (t *idTrend) note(in *instant) {
 		t.falls++
 	}
 	t.last = high
+	if t.overtaker == nil && in.stored > 0 && len(in.added()) > 0 {
+		latest := slices.MaxFunc(in.trades[:in.stored], byNumber)
+		if byNumber(slices.MinFunc(in.added(), byNumber), latest) < 0 {
+			t.overtaker = &latest
+		}
+	}
 	areFarApart := high-low > gapMax*uint64(len(in.trades))
 	if t.doubtful == nil && areFarApart && !slices.IsSortedFunc(in.added(), byNumber) {
 		t.doubtful = new(in.added()[0])
@@ -59,6 +66,20 @@ func (t *idTrend) note(in *instant) {
 }
 
 func (t *idTrend) isDisproved() bool { return t.falls*stepsForProof > t.steps }
+
+// checkOvertaker refuses trades that belong before a stored one of their time. Records can only be appended.
+func (j *job) checkOvertaker(t *idTrend) error {
+	idsCount := j.order == byIDs || !t.isDisproved()
+	if t.overtaker == nil || j.order == byLines || !idsCount {
+		return nil
+	}
+	remedy := ""
+	if imports := j.importsOf(*t.overtaker); len(imports) > 0 {
+		remedy = fmt.Sprintf("To store all in order, give --undo %s and name the files of both. ", numbersOf(imports))
+	}
+	return fmt.Errorf("by their ids, new trades of %s come before one in %s, so a bar would open or close wrongly. %sTo store them after it, give --order lines",
+		timeText(t.overtaker.Time), j.placeOf(*t.overtaker), remedy)
+}
 
 func (j *job) checkOrder(t *idTrend) error {
 	if j.order != "" || t.doubtful == nil || t.isDisproved() || t.steps >= stepsForProof {

@@ -91,8 +91,8 @@ func (l *ledger) named(word string) (*entry, error) {
 func (l *ledger) replacedBy(file *entry) ([]*entry, error) {
 	isNamesake := func(e *entry) bool { return !e.isUndone() && stemOf(e.Path) == stemOf(file.Path) }
 	signs := []func(*entry) bool{
-		func(e *entry) bool { return e.Digest == file.Digest },
-		func(e *entry) bool { return e.Amounts == file.Amounts },
+		file.hasSameTrades,
+		func(e *entry) bool { return e.Checksum == file.Checksum },
 		func(e *entry) bool { return e.overlaps(file) },
 		func(e *entry) bool { return e.Path == file.Path && e.Rows == file.Rows && e.hasSpanOf(file) },
 	}

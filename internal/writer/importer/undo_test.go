@@ -73,7 +73,7 @@ func TestATradeStandsWhileAnyImportHasIt(t *testing.T) {
 		var to *store
 		err := errKilled
 		for limit := 1 + random.IntN(6); errors.Is(err, errKilled); limit += 1 + random.IntN(8) {
-			j, to = prepare(t, server, "A", "merge "+strings.Join(rows, " "))
+			j, to = prepare(t, server, "A", "merge lines "+strings.Join(rows, " "))
 			j.undo = undo
 			err = loadKilled(t, j, to, limit)
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 
@@ -29,6 +30,9 @@ func Each(path string, stdin io.Reader, read func(name string, from io.Reader) e
 			return err
 		}
 		defer f.Close()
+		if info, err := f.Stat(); err == nil && info.IsDir() {
+			return fmt.Errorf("%s is a directory: name the files in it, as with %s", path, filepath.Join(path, "*"))
+		}
 		from = f
 	}
 	from, isArchive := beginsWith(from, "PK\x03\x04")
@@ -38,17 +42,20 @@ func Each(path string, stdin io.Reader, read func(name string, from io.Reader) e
 	return withFile(from, func(f *os.File, size int64) error { return eachMember(path, f, size, read) })
 }
 
-// withTable calls use with the beginning of a file of text or of Parquet.
-func withTable(kind table.Any, from io.Reader, use func(*table.Head) error) error {
+// withTable calls use with the beginning of a file of text or of Parquet. All bytes that are read go to seen.
+func withTable(kind table.Any, from io.Reader, seen io.Writer, use func(*table.Head) error) error {
 	from, isParquet := beginsWith(from, "PAR1")
 	if !isParquet {
-		head, err := kind.Open(from)
+		head, err := kind.Open(io.TeeReader(from, seen))
 		if err != nil {
 			return err
 		}
 		return use(head)
 	}
 	return withFile(from, func(f *os.File, size int64) error {
+		if _, err := io.Copy(seen, io.NewSectionReader(f, 0, size)); err != nil {
+			return err
+		}
 		rows, err := parquetrows.Open(f, size)
 		if err != nil {
 			return err

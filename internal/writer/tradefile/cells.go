@@ -85,6 +85,11 @@ func Exact(n table.Number) (decimal.Decimal, bool) {
 	return decimal.Decimal{Units: units, Scale: uint8(n.Decimals())}, fits && n.Decimals() <= table.DecimalsMax
 }
 
+func fitsWithoutNoise(n table.Number) bool {
+	_, fits := Exact(n.WithoutNoise())
+	return fits
+}
+
 func (r *reader) amount(column int) decimal.Decimal {
 	read := r.Number
 	if r.Floats {
@@ -97,8 +102,8 @@ func (r *reader) amount(column int) decimal.Decimal {
 	d, fits := Exact(n)
 	switch {
 	case fits:
-	case r.Floats, n.Magnitude() > decimal.DigitsMax:
-		r.Fail(column, "%.40q has more than %d decimals or %d digits", r.Text(column), table.DecimalsMax, decimal.DigitsMax)
+	case r.Floats, !fitsWithoutNoise(n):
+		r.Fail(column, "%.40q has more than %d decimals or %d digits: round the column", r.Text(column), table.DecimalsMax, decimal.DigitsMax)
 	default:
 		r.ask(column, "%.40q has more than %d decimals or %d digits: if a program has printed floating-point numbers, give --floats",
 			r.Text(column), table.DecimalsMax, decimal.DigitsMax)
@@ -190,6 +195,12 @@ func (r *reader) side() record.Side {
 }
 
 func (r *reader) sideIn(column int, ifBuy, ifSell record.Side) record.Side {
+	if r.Sides != nil && strings.EqualFold(r.Text(column), r.Sides[0]) {
+		return ifBuy
+	}
+	if r.Sides != nil && strings.EqualFold(r.Text(column), r.Sides[1]) {
+		return ifSell
+	}
 	switch strings.ToLower(r.Text(column)) {
 	case "buy", "b", "买", "买入", "买盘":
 		return ifBuy
@@ -198,6 +209,6 @@ func (r *reader) sideIn(column int, ifBuy, ifSell record.Side) record.Side {
 	case "", "n", "none", "unknown", "中性盘":
 		return 0
 	}
-	r.ask(column, "%.40q is neither buy nor sell: mend it, or give --columns %s=", r.Text(column), roles[column].name)
+	r.ask(column, "%.40q is neither buy nor sell: give --sides BUY,SELL with the file's two words. To store no sides, give --columns %s=", r.Text(column), roles[column].name)
 	return 0
 }

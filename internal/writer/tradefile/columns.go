@@ -2,7 +2,9 @@ package tradefile
 
 import (
 	"fmt"
+	"iter"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,7 +26,11 @@ const (
 	makerSide
 	buyerIsMaker
 	action
+	zone
+	milliseconds // to add to the moment
+	// The last two take several columns, joined by "+".
 	suffix // of the instrument's name, such as its exchange
+	ignore // raises no doubt
 )
 
 type role struct{ name, headings string }
@@ -40,14 +46,17 @@ var roles = [...]role{
 		"timestampns timestampus timestampms microtimestamp timestamp unixtime unix datetime time timeutc ts createdtime createdat 成交时间 时间 date dateutc linestart"},
 	price:        {"price", "price tradeprice execprice px 成交价格 成交价 价格"},
 	quantity:     {"quantity", "quantity qty size volume vol amount sz execqty shares 成交数量 成交量 数量"},
-	date:         {"date", "date tradedate 日期 自然日"},
+	date:         {"date", "actionday date tradedate 日期 自然日"},
 	instrument:   {"instrument", "instrument symbol instrumentname pair currencypair ticker sym productid product instid contract market coin instrumentid"},
 	id:           {"id", "tradeid aggtradeid trdmatchid execid matchid tid txid id"},
-	side:         {"side", "takerside aggressorside aggressor side direction"},
+	side:         {"side", "takerside aggressorside aggressor side direction bs标志 bsflag tradebsflag tickbsflag"},
 	makerSide:    {"maker-side", "makerside"},
 	buyerIsMaker: {"buyer-is-maker", "isbuyermaker buyerismaker buyermaker"},
 	action:       {"action", "action event eventtype"},
+	zone:         {"zone", "timezone tz"},
+	milliseconds: {"milliseconds", "updatemillisec millisec"},
 	suffix:       {"suffix", ""},
+	ignore:       {"ignore", ""},
 }
 
 // Roles returns the keys of Options.Columns.
@@ -63,7 +72,18 @@ func (o *Options) mayMean(r role, heading string) bool {
 	given := o.Columns[r.name]
 	isGivenByName := strings.Trim(given, "0123456789") != ""
 	isGiven := isGivenByName && table.Key(given) == table.Key(heading)
-	return isGiven || r.has(table.Key(heading))
+	return isGiven || r.has(keyOf(heading))
+}
+
+// bilingual matches a heading like price/价格.
+var bilingual = regexp.MustCompile(`^([\w ]+)/[^\x00-\x7f]`)
+
+// keyOf is table.Key without a heading's translation or its zone.
+func keyOf(heading string) string {
+	if parts := bilingual.FindStringSubmatch(heading); parts != nil && utf8.ValidString(heading) {
+		heading = parts[1]
+	}
+	return table.Key(zoneInHeading.ReplaceAllString(heading, ""))
 }
 
 func (o *Options) isKnown(heading string) bool {
@@ -87,11 +107,39 @@ func splitField(field string) (parent, name string) {
 // columns finds out what a file's columns mean.
 type columns struct {
 	names   []string
-	keys    []string // table.Key of each name, or of its last part if it is nested
+	keys    []string // keyOf each name, or of its last part if it is nested
 	parents []string // the other parts
 	sample  [][]string
 	given   map[string]string // by the options, or by a known layout
 	at      []int             // the cell of each role, or -1
+
+	suffixes, ignored []int
+}
+
+func (c *columns) uses(cell int) bool {
+	return slices.Contains(c.at, cell) || slices.Contains(c.suffixes, cell) || slices.Contains(c.ignored, cell)
+}
+
+// unused yields the cells without a role, and their keys.
+func (c *columns) unused() iter.Seq2[int, string] {
+	return func(yield func(int, string) bool) {
+		for cell, key := range c.keys {
+			if !c.uses(cell) && !yield(cell, key) {
+				return
+			}
+		}
+	}
+}
+
+// listOf returns nil for a role that takes one column.
+func (c *columns) listOf(role int) *[]int {
+	switch role {
+	case suffix:
+		return &c.suffixes
+	case ignore:
+		return &c.ignored
+	}
+	return nil
 }
 
 func cellOf(row []string, cell int) string {
@@ -123,7 +171,7 @@ func (r *reader) columnsOf(head *table.Head) *columns {
 		if head.Nests {
 			parent, name = splitField(name)
 		}
-		c.keys, c.parents = append(c.keys, table.Key(name)), append(c.parents, parent)
+		c.keys, c.parents = append(c.keys, keyOf(name)), append(c.parents, parent)
 	}
 	return c
 }
@@ -135,13 +183,11 @@ func (c *columns) assign() (err error) {
 		if heading == "" {
 			continue
 		}
-		cell := cellNamed(c.names, heading)
-		if cell < 0 || slices.Contains(c.at, cell) {
-			return c.explain(fmt.Errorf("--columns %s=%s: name one of %.200q, and each only once", role.name, heading, strings.Join(c.names, ",")))
+		if err := c.place(i, heading); err != nil {
+			return err
 		}
-		c.at[i] = cell
 	}
-	for _, i := range []int{price, moment, quantity, date, instrument, id, side, makerSide, buyerIsMaker, action} { // the price shows where a nested trade is
+	for _, i := range []int{price, moment, quantity, date, instrument, id, side, makerSide, buyerIsMaker, action, zone, milliseconds} { // the price shows where a nested trade is
 		_, isGiven := c.given[roles[i].name]
 		isSecondSide := i >= side && i <= buyerIsMaker && max(c.at[side], c.at[makerSide], c.at[buyerIsMaker]) >= 0
 		if isGiven || isSecondSide {
@@ -152,7 +198,27 @@ func (c *columns) assign() (err error) {
 			return err
 		}
 	}
+	c.findActions()
 	return c.checkComplete()
+}
+
+func (c *columns) place(role int, given string) error {
+	list, headings := c.listOf(role), []string{given}
+	if list != nil && !slices.Contains(c.names, given) {
+		headings = strings.Split(given, "+")
+	}
+	for _, heading := range headings {
+		cell := cellNamed(c.names, heading)
+		switch {
+		case cell < 0, c.uses(cell):
+			return c.explain(fmt.Errorf("--columns %s=%s: name one of %.200q, and each only once", roles[role].name, given, strings.Join(c.names, ",")))
+		case list != nil:
+			*list = append(*list, cell)
+		default:
+			c.at[role] = cell
+		}
+	}
+	return nil
 }
 
 func (c *columns) checkComplete() error {
@@ -217,7 +283,7 @@ func (c *columns) usualCell(role int) (int, error) {
 func (c *columns) usualCells(role int, isWithin func(parent string) bool) (cells []int) {
 	for heading := range strings.FieldsSeq(roles[role].headings) {
 		for cell, key := range c.keys {
-			if key == heading && isWithin(c.parents[cell]) && !slices.Contains(c.at, cell) {
+			if key == heading && isWithin(c.parents[cell]) && !c.uses(cell) {
 				cells = append(cells, cell)
 			}
 		}
@@ -246,15 +312,29 @@ func (c *columns) hasAll(keys string) bool {
 
 // flag returns the flag that gives a role to a cell, or to none for -1.
 func (c *columns) flag(role, cell int) string {
-	name := cellOf(c.names, cell)
-	isUsable := name != "" && !strings.Contains(name, ",") && cellNamed(c.names, name) == cell
-	if cell >= 0 && !isUsable {
-		name = strconv.Itoa(cell + 1)
+	if cell < 0 {
+		return "--columns " + roles[role].name + "="
 	}
-	if name != "" {
-		name = shell.Quote(name)
+	return "--columns " + roles[role].name + "=" + shell.Quote(c.spell([]int{cell}))
+}
+
+// listFlag returns the flag that adds cells to those of a role.
+func (c *columns) listFlag(role int, cells ...int) string {
+	return "--columns " + roles[role].name + "=" + shell.Quote(c.spell(slices.Concat(*c.listOf(role), cells)))
+}
+
+// spell names cells as --columns takes them.
+func (c *columns) spell(cells []int) string {
+	var names []string
+	for _, cell := range cells {
+		name := c.names[cell]
+		isUsable := name != "" && !strings.ContainsAny(name, ",+") && cellNamed(c.names, name) == cell
+		if !isUsable {
+			name = strconv.Itoa(cell + 1)
+		}
+		names = append(names, name)
 	}
-	return "--columns " + roles[role].name + "=" + name
+	return strings.Join(names, "+")
 }
 
 func (c *columns) describe(f *Found) {
@@ -262,8 +342,11 @@ func (c *columns) describe(f *Found) {
 	for cell, name := range c.names {
 		if role := slices.Index(c.at, cell); role >= 0 {
 			f.Columns[roles[role].name] = name
-		} else if name != "" {
+		} else if name != "" && !slices.Contains(c.suffixes, cell) {
 			f.Ignored = append(f.Ignored, name)
 		}
+	}
+	if len(c.suffixes) > 0 {
+		f.Columns[roles[suffix].name] = c.spell(c.suffixes)
 	}
 }

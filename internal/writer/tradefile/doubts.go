@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/countinghouse/countinghouse/internal/cli/shell"
 )
 
 // coinbaseLayouts have the maker's side in the field side: the messages of matches, and the lists of trades.
@@ -41,8 +39,11 @@ func (c *columns) checkScale() error {
 	if c.hasAll("tsevent") && prices[i] >= 1e6 {
 		return fmt.Errorf("the price %.0f looks like Databento's, which count billionths: give --scale price=1e-9. %s", prices[i], otherwise)
 	}
+	if prices[i] >= 1e4 && slices.ContainsFunc(c.sample[i], chineseShare.MatchString) {
+		return fmt.Errorf("the price %.0f is too high for a Chinese share, and may count ten-thousandths: give --scale price=1e-4. %s", prices[i], otherwise)
+	}
 	for cell := range c.names {
-		for places := 3; places <= 18 && !slices.Contains(c.at, cell); places++ {
+		for places := 3; places <= 18 && !c.uses(cell); places++ {
 			if valueHeading.MatchString(c.keys[cell]) && c.isValue(cell, c.at[quantity], math.Pow10(-places)) {
 				return fmt.Errorf("price × quantity is 1e%d times the column %.40q, so one of them counts small units: give --scale price=1e-%[1]d, or the same for the quantity. %[3]s",
 					places, c.names[cell], otherwise)
@@ -50,6 +51,63 @@ func (c *columns) checkScale() error {
 		}
 	}
 	return nil
+}
+
+var chineseShare = regexp.MustCompile(`(?i)^\d{6}\.(sh|sz|bj)$`)
+
+// vagueQuantities are the headings that also stand for a trade's value, or for the day's total.
+var vagueQuantities = strings.Fields("amount volume vol 成交量")
+
+// checkQuantity compares such a column with the others, and with itself.
+func (c *columns) checkQuantity() error {
+	taken := c.at[quantity]
+	if !c.isGuessed(quantity) || !slices.Contains(vagueQuantities, c.keys[taken]) {
+		return nil
+	}
+	otherwise := "If it is each trade's quantity, give " + c.flag(quantity, taken)
+	for cell := range c.unused() {
+		switch {
+		case c.isValue(cell, taken, 1): // at a price of 1, each is the value of the other
+		case c.isValue(taken, cell, 1):
+			return fmt.Errorf("%.40q is the price × %.40q, so it is a turnover: give %s. %s", c.names[taken], c.names[cell], c.flag(quantity, cell), otherwise)
+		case c.isValue(taken, cell, 100):
+			return fmt.Errorf("%.40q is the price × %.40q × 100, so it is a turnover: give %s --scale quantity=100. %s", c.names[taken], c.names[cell], c.flag(quantity, cell), otherwise)
+		}
+	}
+	if c.isRunningTotal(taken) {
+		return fmt.Errorf("%.40q never falls, like the day's total in snapshots of a market: use a file of trades. %s", c.names[taken], otherwise)
+	}
+	return nil
+}
+
+// isRunningTotal needs less proof beside a last price, which snapshots have.
+func (c *columns) isRunningTotal(cell int) bool {
+	risesMin := 12
+	if strings.HasPrefix(c.keys[c.at[price]], "last") {
+		risesMin = 1
+	}
+	all := c.numbers(cell)
+	var own []float64
+	for _, i := range c.rowsOfFirstInstrument() {
+		own = append(own, all[i])
+	}
+	return slices.IsSorted(own) && len(slices.Compact(own)) > risesMin
+}
+
+// rowsOfFirstInstrument returns indexes of the sample.
+func (c *columns) rowsOfFirstInstrument() (rows []int) {
+	nameCells := append([]int{c.at[instrument]}, c.suffixes...)
+	for i, row := range c.sample {
+		differs := func(cell int) bool { return cellOf(row, cell) != cellOf(c.sample[0], cell) }
+		if !slices.ContainsFunc(nameCells, differs) {
+			rows = append(rows, i)
+		}
+	}
+	return rows
+}
+
+func (c *columns) hasAny(cell int, fits func(text string) bool) bool {
+	return slices.ContainsFunc(c.sample, func(row []string) bool { return fits(cellOf(row, cell)) })
 }
 
 var valueHeading = regexp.MustCompile(`amount|amt|value|turnover|money|notional|cost|total|quote|额`)
@@ -82,117 +140,29 @@ func (c *columns) numbers(cell int) []float64 {
 	return all
 }
 
-var (
-	// symbolLike matches a pair, also within a channel's name, a future, or a share with its exchange.
-	symbolLike = regexp.MustCompile(`(?i)[a-z0-9]{2,}[-/_]?(` + quoteAssets + `)(\b|_)|\b(krw|usdt)-[a-z]{2}|^[a-z]{1,3}[12]\d(0[1-9]|1[0-2])$|^\d{6}\.[a-z]{2,4}$|^s[hz]\.?\d{6}$`)
-	// venueLike matches what a column "market" has if it names no instrument.
-	venueLike = regexp.MustCompile(`(?i)^(.{1,2}|x[a-z]{3}|s[sz]s?e|nyse|nasdaq|amex|arca|cme|cffex|shfe|dce|czce|ine|hkex|[nblt]se|spot|futures?|swap|perp|stocks?|equity|crypto|binance|okx|bybit|kraken|coinbase)$`)
-	// codeHeading matches other headings of instruments than the usual ones.
-	codeHeading = regexp.MustCompile(`symbol|^(s|code|isin|ric|cusip|stock|underlying)$|^(stock|sec|security|wind|ts|product|contract)(code|id|name)$|代码`)
-	// otherHeading matches columns that may look like symbols, and are none.
-	otherHeading = regexp.MustCompile(`fee|commission|order|account|user|buyer|seller|hash|id$|^i$`)
-)
-
-// vagueHeadings may name an exchange or a family of instruments.
-var vagueHeadings = []string{"market", "product", "coin"}
-
-// findRivals returns the unused columns that may name the instrument, unless that is settled.
-func (c *columns) findRivals() (rivals []int) {
-	_, isGiven := c.given[roles[instrument].name]
-	hasClearColumn := c.at[instrument] >= 0 && !slices.Contains(vagueHeadings, c.keys[c.at[instrument]])
-	if isGiven || hasClearColumn {
-		return nil
+// findActions takes a column of types for the action if it has the letters of a feed of orders: A adds, D deletes, T trades.
+// Beside a B, an A is the ask.
+func (c *columns) findActions() {
+	_, isGiven := c.given[roles[action].name]
+	if isGiven || c.at[action] >= 0 {
+		return
 	}
-	for cell, key := range c.keys {
-		hasSymbols := slices.ContainsFunc(c.sample, func(row []string) bool { return symbolLike.MatchString(cellOf(row, cell)) })
-		isLikely := hasSymbols && !otherHeading.MatchString(key)
-		isNamedSo := roles[instrument].has(key) || codeHeading.MatchString(key)
-		if slices.Contains(c.at, cell) || c.hasSides(cell) {
-			continue
-		}
-		if isNamedSo {
-			rivals = slices.Insert(rivals, 0, cell)
-		} else if isLikely {
-			rivals = append(rivals, cell)
+	for cell, key := range c.unused() {
+		hasOrders := c.hasAny(cell, func(text string) bool { return text == "A" || text == "D" })
+		hasOthers := c.hasAny(cell, func(text string) bool { return len(text) != 1 || !strings.Contains("ACDMST", text) })
+		if slices.Contains([]string{"type", "ticktype", "msgtype"}, key) && hasOrders && !hasOthers {
+			c.at[action] = cell
+			return
 		}
 	}
-	return rivals
-}
-
-func (c *columns) hasSides(cell int) bool {
-	return slices.ContainsFunc(c.sample, func(row []string) bool {
-		return strings.EqualFold(cellOf(row, cell), "buy") || strings.EqualFold(cellOf(row, cell), "sell")
-	})
-}
-
-// checkMarket refuses to take an exchange for the instrument.
-func (c *columns) checkMarket() error {
-	cell := c.at[instrument]
-	if !c.isGuessed(instrument) || c.keys[cell] != "market" || len(c.sample) == 0 {
-		return nil
-	}
-	first := cellOf(c.sample[0], cell)
-	if !venueLike.MatchString(first) {
-		return nil
-	}
-	advice := fmt.Sprintf("--columns instrument=HEADING, with one of %.200q", strings.Join(c.names, ","))
-	if rivals := c.findRivals(); len(rivals) > 0 {
-		advice = c.flag(instrument, rivals[0])
-	}
-	return fmt.Errorf("%.40q in the column %.40q looks like an exchange, not an instrument: give %s. If no column names it, give --columns instrument= --instrument NAME",
-		first, c.names[cell], advice)
-}
-
-// qualifiers are the headings of columns that can make two instruments of one symbol.
-var qualifiers = strings.Fields("exchange exchangeid market venue 交易所 市场 expiry expiration strike")
-
-func (c *columns) findQualifiers() (cells []int) {
-	heading, isGiven := c.given[roles[suffix].name]
-	isWaived := isGiven && heading == ""
-	for cell, key := range c.keys {
-		if !isWaived && slices.Contains(qualifiers, key) && !slices.Contains(c.at, cell) {
-			cells = append(cells, cell)
-		}
-	}
-	return cells
-}
-
-// rival is an unused column that may name the instrument, or qualify it.
-type rival struct {
-	cell      int
-	qualifies bool
-	values    map[string]string // by the instrument that was read
-}
-
-// checkRivals refuses to store rows as one instrument while another column tells them apart.
-func (r *reader) checkRivals(name string) error {
-	for _, rival := range r.rivals {
-		value, earlier := r.Cell(rival.cell), rival.values[name]
-		if earlier == "" {
-			rival.values[strings.Clone(name)] = strings.Clone(value)
-		}
-		if earlier == "" || value == "" || value == earlier {
-			continue
-		}
-		advice, ifOne := r.columns.flag(instrument, rival.cell), r.columns.flag(instrument, r.columns.at[instrument])
-		if rival.qualifies && r.Has(suffix) {
-			return fmt.Errorf("line %d: the column %.40q too divides the instrument %s: add a column with the whole name", r.Line(), r.columns.names[rival.cell], name)
-		}
-		if rival.qualifies {
-			advice, ifOne = r.columns.flag(suffix, rival.cell), r.columns.flag(suffix, -1)
-		} else if r.Instrument != "" {
-			advice += " in place of --instrument"
-		}
-		return fmt.Errorf("line %d: the column %.40q has both %.40q and %.40q, and all would become the instrument %s: give %s. If they are one instrument, give %s",
-			r.Line(), r.columns.names[rival.cell], earlier, value, shell.Quote(name), advice, ifOne)
-	}
-	return nil
 }
 
 // notTrades has, by the heading of an unused column, the values of rows that are no trades.
 var notTrades = func() map[string][]string {
 	words := strings.Fields("cancel canceled cancelled bust busted received open done change quote 撤单")
+	corrections := strings.Fields("7 07 8 08 10 11 12") // of the US tapes: errors, cancels, and the records that report them
 	return map[string][]string{
+		"correction": corrections, "trcorr": corrections, "tradecorrectionindicator": corrections, "canceled": {"true", "1"}, "cancelled": {"true", "1"},
 		"type": words, "tradetype": slices.Concat(words, []string{"c"}), "status": words[:5], "成交类别": slices.Concat(words, []string{"4"}),
 		"exectype": slices.Concat(words, []string{"4", "52", "h", "new", "funding"}), "functioncode": {"c"}, "成交代码": {"c"},
 	}
@@ -211,7 +181,7 @@ type telltale struct {
 
 func (c *columns) telltales(byHeading map[string][]string) (all []telltale) {
 	for cell, key := range c.keys {
-		if byHeading[key] != nil && !slices.Contains(c.at, cell) {
+		if byHeading[key] != nil && !c.uses(cell) {
 			all = append(all, telltale{cell, byHeading[key]})
 		}
 	}

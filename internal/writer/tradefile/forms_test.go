@@ -112,3 +112,14 @@ func TestParquetGivesTheTradesOfTheSameCSV(t *testing.T) {
 		t.Errorf("a damaged page: %v", err)
 	}
 }
+
+func TestParquetThatEndsInAShortAmountIsWhole(t *testing.T) {
+	type row struct{ Time, Price, Size int64 }
+	var file bytes.Buffer
+	if err := parquet.Write(&file, []row{{17e8, 1, 1250}, {17e8, 1, 12}}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := rowsOf("A.parquet", &file, Options{}); err != nil {
+		t.Error(err)
+	}
+}

@@ -39,7 +39,7 @@ func (c *columns) checkShortNames() error {
 	hasEnvelopesTime := c.isGuessed(moment) && c.parents[c.at[moment]] != home
 	for cell, parent := range slices.Backward(c.parents) { // Binance's T is the trade's time, and E the message's
 		switch {
-		case home == "", parent != home, slices.Contains(c.at, cell):
+		case home == "", parent != home, c.uses(cell):
 		case hasEnvelopesTime && c.hasTimesLike(cell, c.at[moment]):
 			return fmt.Errorf("%.40q is the time of the message, and %.40q may be that of the trade: give %s, or else give %s",
 				c.names[c.at[moment]], c.names[cell], c.flag(moment, cell), c.flag(moment, c.at[moment]))

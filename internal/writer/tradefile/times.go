@@ -2,8 +2,8 @@ package tradefile
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 	_ "time/tzdata" // machines and images may have no time zones
@@ -29,10 +29,21 @@ func (r *reader) time() (at int64) {
 	default:
 		at = r.unixTime()
 	}
+	if r.Has(milliseconds) {
+		at += r.milliseconds(at)
+	}
 	if at > r.now {
 		r.Fail(moment, "%.40q is in the future", text)
 	}
 	return at
+}
+
+func (r *reader) milliseconds(at int64) int64 {
+	n, err := strconv.ParseUint(r.Text(milliseconds), 10, 16)
+	if err != nil || n > 999 || at%int64(time.Second) != 0 {
+		r.ask(milliseconds, "%.40q is no number of milliseconds to add to a whole second: give --columns milliseconds=", r.Text(milliseconds))
+	}
+	return int64(n) * int64(time.Millisecond)
 }
 
 // isCompact finds times like 20250131093000, also with a fraction. As Unix times of any unit they would be centuries away.
@@ -104,13 +115,13 @@ func (r *reader) layoutOf(text string) string {
 }
 
 func (r *reader) writtenTime(text string) int64 {
-	text = strings.Replace(text, " UTC", "Z", 1)
+	text, abbreviation := cutAbbreviation(strings.Replace(text, " UTC", "Z", 1))
 	lacksDate := strings.IndexByte(text, ':') <= len("15")
 	if lacksDate {
 		text = r.day() + " " + text
 	}
 	at := r.parse(text)
-	return r.placed(at, strings.Contains(r.layout, "Z"), lacksDate)
+	return r.placed(at, strings.Contains(r.layout, "Z"), lacksDate, abbreviation)
 }
 
 // parse tries the layout of the previous row first.
@@ -142,7 +153,7 @@ func (r *reader) patternTime(text string) int64 {
 	if !fits {
 		r.ask(moment, "%.40q does not fit the --time-format %s", text, p.text)
 	}
-	return r.placed(at, p.hasZone, !p.hasDate)
+	return r.placed(at, p.hasZone, !p.hasDate, "")
 }
 
 // day returns the date for a time of day.
@@ -162,59 +173,20 @@ func (r *reader) day() string {
 	return r.Date
 }
 
-// placed checks a time that was parsed, and puts it into Options.Zone unless it has named its own.
-func (r *reader) placed(at time.Time, hasZone, lacksDate bool) int64 {
+// placed checks a time that was parsed, and puts it into the row's zone unless it has named its own.
+func (r *reader) placed(at time.Time, hasZone, lacksDate bool, abbreviation string) int64 {
 	if r.Err() != nil {
 		return 0
 	}
 	if at.Year() < yearMin || at.Year() > 2200 {
 		r.Fail(moment, "%.40q is not between %d and now", r.Text(moment), yearMin)
 	}
-	r.hour = -1
-	if lacksDate && !r.Has(date) {
-		r.hour = at.Hour()
+	if lacksDate {
+		r.nights.wall = at
 	}
 	if hasZone {
 		r.found.Times = cmp.Or(r.found.Times, "dates with their zone")
 		return at.UnixNano()
 	}
-	if r.found.Times == "" {
-		r.found.Times = "dates in " + r.Zone.String()
-	}
-	r.found.LacksZone = true
-	at, isUnique := inZone(at, r.Zone)
-	if !isUnique {
-		r.Fail(moment, "%.40q is skipped or repeated when the clocks of %s change: write its offset, like +01:00", r.Text(moment), r.Zone)
-	}
-	return at.UnixNano()
-}
-
-// checkMidnight refuses one --date for a file that begins with the evening before, as those of futures do.
-func (r *reader) checkMidnight(instrument string) error {
-	const evening, morning = 20, 9
-	if r.hour < 0 {
-		return nil
-	}
-	if r.lastHours[instrument] >= evening && r.hour <= morning {
-		return fmt.Errorf("line %d: the times of day pass midnight, so no one --date fits: split the file before this line", r.Line())
-	}
-	r.lastHours[instrument] = r.hour
-	return nil
-}
-
-// inZone returns when a zone's clocks show what wall shows in UTC, and whether they do so exactly once.
-func inZone(wall time.Time, zone *time.Location) (time.Time, bool) {
-	if zone == time.UTC {
-		return wall, true
-	}
-	offsetAt := func(t time.Time) time.Duration {
-		_, seconds := t.In(zone).Zone()
-		return time.Duration(seconds) * time.Second
-	}
-	before, after := offsetAt(wall.Add(-24*time.Hour)), offsetAt(wall.Add(24*time.Hour))
-	fitsAfter := before != after && offsetAt(wall.Add(-after)) == after
-	if offsetAt(wall.Add(-before)) == before {
-		return wall.Add(-before), !fitsAfter
-	}
-	return wall.Add(-after), fitsAfter
+	return r.inRowsZone(at, abbreviation).UnixNano()
 }

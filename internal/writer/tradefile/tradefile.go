@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"golang.org/x/text/encoding"
@@ -32,6 +31,7 @@ type Options struct {
 	Scale          map[string]int    // by role: the power of ten that one unit of its column is worth
 	SignedQuantity bool              // a quantity below 0 is a sale
 	ZeroPrices     bool
+	Sides          []string // the words for buy and for sell, or nil
 	// Skip, if set, gets each bad row, and the others are read.
 	Skip func(BadRow) error
 }
@@ -63,6 +63,8 @@ type Found struct {
 	Bad int64 `json:"bad,omitempty"`
 	// LacksZone says that a time was read in Options.Zone.
 	LacksZone bool `json:"-"`
+	// Checksum is that of the file's bytes, with their number.
+	Checksum uint64 `json:"-"`
 }
 
 // Yield takes a row. Its texts share the memory of the whole line.
@@ -80,23 +82,25 @@ type reader struct {
 	rivals              []rival
 	notTrades, ownFills []telltale
 
-	layout    string         // of the last date
-	namedDay  string         // the date in the file's name, or ""
-	hour      int            // of the row if Options.Date has dated it, or else -1
-	lastHours map[string]int // by instrument
+	layout   string // of the last date
+	namedDay string // the date in the file's name, or ""
+	nights   nights
+	zones    map[string]*time.Location // by the texts of the zone column
+	ending   ending
 }
 
 // Read yields the rows of a file, up to the first bad one that is not skipped. An empty file has none.
 func Read(name string, from io.Reader, o Options, yield Yield) (Found, error) {
-	r := &reader{Options: o, found: Found{Name: name}, now: time.Now().UnixNano(), namedDay: dayIn(name), hour: -1, lastHours: make(map[string]int)}
-	r.Zone, r.Instrument = cmp.Or(o.Zone, time.UTC), PlainName(o.Instrument)
+	r := &reader{Options: o, found: Found{Name: name}, now: time.Now().UnixNano(), namedDay: dayIn(name), zones: make(map[string]*time.Location)}
+	r.Instrument, r.nights.last = PlainName(o.Instrument), make(map[string]*time.Time)
 	kind := table.Any{Err: errInvalid, IsKnown: o.isKnown, IsVital: o.isPrice, Encoding: o.Encoding}
-	err := withTable(kind, from, func(head *table.Head) error {
+	err := withTable(kind, from, &r.ending, func(head *table.Head) error {
 		if err := r.begin(head); err != nil {
 			return err
 		}
 		return r.readRows(yield)
 	})
+	r.found.Checksum = r.ending.checksum()
 	if errors.Is(err, table.ErrEmpty) {
 		return r.found, nil
 	}
@@ -110,40 +114,18 @@ func (r *reader) begin(head *table.Head) error {
 	}
 	c.describe(&r.found)
 	r.columns, r.Reader = c, head.Select(Roles(), c.at)
-	for _, cell := range c.findRivals() {
-		r.rivals = append(r.rivals, rival{cell: cell, values: make(map[string]string)})
-	}
-	for _, cell := range c.findQualifiers() {
-		r.rivals = append(r.rivals, rival{cell: cell, qualifies: true, values: make(map[string]string)})
-	}
-	if _, isGiven := c.given[roles[action].name]; !isGiven {
+	r.watchRivals()
+	if heading, isGiven := c.given[roles[action].name]; !isGiven || heading != "" {
 		r.notTrades = c.telltales(notTrades)
 	}
 	if c.isGuessed(side) && c.keys[c.at[side]] == "side" {
 		r.ownFills = c.telltales(ownFills)
 	}
-	err := cmp.Or(c.checkMarket(), r.findInstrument(), c.checkSide(), c.checkShortNames())
+	err := cmp.Or(c.checkMarket(), r.findInstrument(), c.checkSide(), c.checkShortNames(), c.checkQuantity(), r.findZone())
 	if err != nil || len(r.Scale) > 0 {
 		return err
 	}
 	return c.checkScale()
-}
-
-func (r *reader) findInstrument() error {
-	if r.Instrument != "" || r.Has(instrument) {
-		return nil
-	}
-	r.found.Instrument = instrumentIn(r.found.Name)
-	switch {
-	case r.found.Instrument != "":
-		return nil
-	case len(r.rivals) > 0 && !r.rivals[0].qualifies:
-		cell := r.rivals[0].cell
-		return fmt.Errorf("no column is known as the instrument. If it is %.40q, give %s. Otherwise give --instrument NAME", r.columns.names[cell], r.columns.flag(instrument, cell))
-	case len(r.found.Ignored) > 0:
-		return fmt.Errorf("nothing says which instrument this is. If one of %.200q does, name it in --columns. If all rows are of one, give --instrument NAME", strings.Join(r.found.Ignored, ","))
-	}
-	return errors.New("neither a column nor the file's name says which instrument this is: give --instrument NAME")
 }
 
 func (r *reader) readRows(yield Yield) error {
@@ -155,7 +137,7 @@ func (r *reader) readRows(yield Yield) error {
 	if r.cutIDs >= cutIDsMin {
 		return errors.New("all long ids have only zeros after 15 digits, as a spreadsheet leaves them: use the original file, or give --columns id=")
 	}
-	return r.checkLeftOut()
+	return cmp.Or(r.checkLeftOut(), r.checkNights(), r.checkEnding())
 }
 
 func (r *reader) readRow(yield Yield) error {
@@ -176,10 +158,10 @@ func (r *reader) readRow(yield Yield) error {
 		return fmt.Errorf("line %d: the file says %.40q, and --instrument %s. Leave that flag out to keep the file's names. "+
 			"If all rows are of one instrument, rename it with --columns instrument=", r.Line(), name, r.Instrument)
 	}
-	if ending := r.Text(suffix); ending != "" {
-		name += "." + PlainName(ending)
-	}
-	if err := cmp.Or(r.checkRivals(name), r.checkOwnFill(), r.checkMidnight(name)); err != nil {
+	name = r.withSuffixes(name)
+	r.nights.note(name, r.Line())
+	r.ending.noteCell(r.Cell(len(r.columns.names)-1), r.Line())
+	if err := cmp.Or(r.checkRivals(name), r.checkOwnFill()); err != nil {
 		return err
 	}
 	r.found.Rows++

@@ -75,10 +75,20 @@ func TestOneTradeInManyForms(t *testing.T) {
 
 func TestWhatIsUnclearIsRefused(t *testing.T) {
 	const header, good = "time,price,qty,id\n", "1700000000,1,1,1\n"
+	rising := ""
+	for i := range 20 {
+		rising += fmt.Sprintf("1700000000,5,%d\n", 100+7*i)
+	}
 	for _, c := range [][2]string{
 		{header + good + "\n1700000000,n/a,1,2", "line 4, column price"},
 		{header + "1700000000,1,0,1", "not above 0"},
-		{header + "1700000000,1,0.1234567890123,1", "--floats"},
+		{header + "1700000000,1,0.30000000000000004,1", "--floats"},
+		{header + "1700000000,1,0.123456789012345678,1", "round the column"},
+		{"time,price,qty\n1700000000,1,1250\n1700000001,1,12", "seems cut off"},
+		{"time,price,volume\n" + rising, "never falls"},
+		{"date,time,price,qty\n20240305,23:59,1,1\n20240305,00:01,1,1", "trading day"},
+		{header + "2024-03-04 10:00 EST,1,1,1", "has no time named"},
+		{"ARROW1\x00\x00", "Feather"},
 		{header + "1700000000,1,5,1,1", "5 columns"},
 		{header + "1700000000.1234567891,1,1,1", "finer than a nanosecond"},
 		{header + "45323,1,1,1", "neither a Unix time"},
