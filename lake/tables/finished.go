@@ -102,7 +102,7 @@ func (u *finishedAccountUpdate) finish(c *cursor) {
 type finishedAssetEntry struct {
 	assetEntry
 	AccountText     string `parquet:"account_text,dict,optional"`
-	ReferenceText   string `parquet:"reference_text,optional"`
+	ReferenceText   string `parquet:"reference_text,dict,optional"` // with a dictionary, the nulls of fees take no room in the Bloom filter
 	Data            []byte `parquet:"data,optional"`
 	Reason          string `parquet:"reason,dict,optional"`
 	ForInstrument   string `parquet:"for_instrument,dict,optional"`

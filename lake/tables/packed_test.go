@@ -7,6 +7,8 @@ import (
 	"io"
 	"testing"
 
+	"github.com/parquet-go/parquet-go"
+
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -60,5 +62,22 @@ func TestPackedTextsComeBackUnlessTheyAreDamaged(t *testing.T) {
 	records[7].Body[10] ^= 1
 	if err := writeFinished(io.Discard, Trades, records); !errors.Is(err, record.ErrCorrupt) {
 		t.Errorf("a trade with damaged texts is finished: %v", err)
+	}
+}
+
+func TestFeesTakeNoRoomInTheBloomFilterOfReferences(t *testing.T) {
+	const trades = 1000
+	var content bytes.Buffer
+	if err := writeFinished(&content, AssetEntries, realTrades(trades)); err != nil {
+		t.Fatal(err)
+	}
+	file, err := parquet.OpenFile(bytes.NewReader(content.Bytes()), int64(content.Len()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	column, _ := file.Schema().Lookup("reference_text")
+	filter := file.RowGroups()[0].ColumnChunks()[column.ColumnIndex].BloomFilter()
+	if filter != nil && filter.Size() > trades/10 {
+		t.Errorf("the filter has %d bytes, for no text", filter.Size())
 	}
 }
