@@ -24,7 +24,7 @@ type idTrend struct {
 	last         uint64 // the highest of the previous instant
 	steps, falls int
 	doubtful     *row // of an instant whose ids are far apart, and in another order than its lines
-	overtaker    *row // a stored trade with a higher id than a new one of its instant
+	overtaker    *row // a stored trade that new ones of its instant should precede, at another price
 }
 
 func byNumber(a, b row) int { return cmp.Compare(numberOf(a.ID), numberOf(b.ID)) }
@@ -53,16 +53,24 @@ func (t *idTrend) note(in *instant) {
 		t.falls++
 	}
 	t.last = high
-	if t.overtaker == nil && in.stored > 0 && len(in.added()) > 0 {
-		latest := slices.MaxFunc(in.trades[:in.stored], byNumber)
-		if byNumber(slices.MinFunc(in.added(), byNumber), latest) < 0 {
-			t.overtaker = &latest
-		}
+	if t.overtaker == nil && in.wouldMisstateBar() {
+		t.overtaker = new(slices.MaxFunc(in.trades[:in.stored], byNumber))
 	}
 	areFarApart := high-low > gapMax*uint64(len(in.trades))
 	if t.doubtful == nil && areFarApart && !slices.IsSortedFunc(in.added(), byNumber) {
 		t.doubtful = new(in.added()[0])
 	}
+}
+
+// wouldMisstateBar reports whether the instant gets another first or last price than its ids give it, if the new trades follow the stored ones.
+func (in *instant) wouldMisstateBar() bool {
+	stored, added := in.trades[:in.stored], in.added()
+	if len(stored) == 0 || len(added) == 0 {
+		return false
+	}
+	opensWrongly := slices.MinFunc(in.trades, byNumber).Price != slices.MinFunc(stored, byNumber).Price
+	closesWrongly := slices.MaxFunc(in.trades, byNumber).Price != slices.MaxFunc(added, byNumber).Price
+	return opensWrongly || closesWrongly
 }
 
 func (t *idTrend) isDisproved() bool { return t.falls*stepsForProof > t.steps }
