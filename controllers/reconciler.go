@@ -392,13 +392,8 @@ var numbers = regexp.MustCompile(`(^| )[0-9]+\b`)
 
 // observe lists pods and claims, and asks the shard's leader for its members.
 func (p *pass) observe(ctx context.Context) error {
-	var pods corev1.PodList
-	if err := p.r.List(ctx, &pods, p.ownCached()...); err != nil {
+	if err := p.observePods(ctx); err != nil {
 		return err
-	}
-	p.pods = make(map[string]*corev1.Pod)
-	for i := range pods.Items {
-		p.pods[pods.Items[i].Name] = &pods.Items[i]
 	}
 	if err := p.observeClaims(ctx, p.r, p.ownCached()...); err != nil {
 		return err
@@ -410,6 +405,18 @@ func (p *pass) observe(ctx context.Context) error {
 		return err
 	}
 	return p.noteHealing(ctx)
+}
+
+func (p *pass) observePods(ctx context.Context) error {
+	var pods corev1.PodList
+	if err := p.r.List(ctx, &pods, p.ownCached()...); err != nil {
+		return err
+	}
+	p.pods = make(map[string]*corev1.Pod)
+	for i := range pods.Items {
+		p.pods[pods.Items[i].Name] = &pods.Items[i]
+	}
+	return nil
 }
 
 func (p *pass) observeClaims(ctx context.Context, from client.Reader, own ...client.ListOption) error {

@@ -62,6 +62,9 @@ func (r rosterReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl
 			return ctrl.Result{RequeueAfter: requeueLater}, err
 		}
 	}
+	if err := r.surveyBackups(ctx, s); err != nil {
+		return ctrl.Result{}, err
+	}
 	if faulty := s.Roster.Faulty(); len(faulty) > 0 {
 		r.faulty.Store(req.Namespace, faulty)
 	} else {
@@ -77,6 +80,9 @@ func (r rosterReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl
 		return ctrl.Result{}, nil
 	}
 	r.warnOfNewFaults(s)
+	if slices.ContainsFunc(s.Roster.Stopped(s.Now), func(name string) bool { return s.Roster[name].LacksProof() }) {
+		return ctrl.Result{RequeueAfter: requeueSoon}, nil // somebody may be waiting to end it
+	}
 	return ctrl.Result{RequeueAfter: viewRecheck}, nil // no watch reports a ConfigMap
 }
 

@@ -269,7 +269,8 @@ engine:
 #   name     of the engine and its cluster. It calls <release>-<name>-writer, with the secret <name>-exchange-tls.
 #   shards   as below. Their names get the prefix <name>-.
 #   enabled  false stops its writers. Shards and exporter go on.
-#   ended    true makes readers use only its lake. Its exporter stays until an upgrade finds no shards.
+#   ended    true makes readers use only its lake. Stop it first, and wait until status shows a complete backup:
+#            Argo CD prunes its shards and exporter at once. Only helm upgrade keeps the exporter while it finds shards.
 #   end      with ended: the end that "countinghouse lake verify" prints. Without it, the feed reports the cluster as absent.
 #   sqlOnly  true leaves it out of the feed.
 #   history  its own enabled, lake, keepHot, interval, keepFiles, keepSnapshots, tls.secretName, extraArgs and resources.

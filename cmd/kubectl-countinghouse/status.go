@@ -51,6 +51,9 @@ func newStatus(s *settings) *cobra.Command {
 				}
 				reports = append(reports, sess.report(v))
 			}
+			if err := sess.markUnconfirmed(cmd.Context(), reports); err != nil {
+				return err
+			}
 			var exchanges []exchangeReport
 			if len(args) == 0 && len(found) > 0 {
 				if exchanges, err = sess.exchanges(cmd.Context(), found); err != nil {
@@ -100,6 +103,8 @@ type report struct {
 	Move        *v1.MoveStatus          `json:"move,omitempty"`
 	Backup      *storagepb.Backup       `json:"backup,omitempty"` // at the journal's shard
 	Next        string                  `json:"next"`
+	// BackupUnconfirmed means that the backup lacks nothing, but the operator has no proof yet that the cluster may end.
+	BackupUnconfirmed bool `json:"backup_unconfirmed,omitempty"`
 	// OperatorSilent is when the operator stopped working, if it has. The conditions date from then.
 	OperatorSilent *metav1.Time       `json:"operator_silent_since,omitempty"`
 	Healthy        bool               `json:"healthy"`
@@ -350,7 +355,7 @@ func printReport(p *output.Printer, r *report) {
 		printWrapped(p, "history", cmp.Or(r.Foreign, r.History.ID()))
 	}
 	if r.Backup != nil {
-		printWrapped(p, "backup", r.Backup.Summary())
+		printWrapped(p, "backup", r.backupSummary())
 	}
 	if len(r.Patterns) > 0 {
 		printWrapped(p, "patterns", strings.Join(r.Patterns, " "))

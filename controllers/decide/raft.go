@@ -22,6 +22,8 @@ type View struct {
 	Applied     uint64   // index of the last applied entry
 	MovesIndex  uint64   // changes with each step of a move of streams
 	Moving      bool     // the shard is the source or the target of such a move
+
+	Backup *storagepb.Backup // nil unless the shard has the journal
 }
 
 // ViewOf returns the view of a leader.
@@ -29,7 +31,7 @@ func ViewOf(st *storagepb.StatusResponse) *View {
 	v := &View{
 		Leader: st.Id, Index: st.MembershipIndex, Pending: st.MembershipPending, Members: make(map[string]*storagepb.Member),
 		Instruments: st.Instruments, Refuses: st.RefusesAppends, Recovery: st.Recovery.GetToken(),
-		Applied: st.AppliedIndex, MovesIndex: st.MovesIndex, Moving: st.Moving,
+		Applied: st.AppliedIndex, MovesIndex: st.MovesIndex, Moving: st.Moving, Backup: st.Backup,
 	}
 	for _, m := range st.Members {
 		v.Members[m.Id] = m

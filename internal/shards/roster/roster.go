@@ -32,6 +32,10 @@ type Cluster struct {
 	HasBegun bool `json:"hasBegun,omitempty"`
 	// WasSeenNew means that the roster has seen it join a view, or wait for its first shard. Without that, it may have begun unseen.
 	WasSeenNew bool `json:"wasSeenNew,omitempty"`
+	// WasLive means that its formed shards had a writer, or that a view read them. Its lake then needs proof to stand for it.
+	WasLive bool `json:"wasLive,omitempty"`
+	// IsExported is that proof: its backup was complete after its last writer had gone.
+	IsExported bool `json:"isExported,omitempty"`
 	// Entries has the cluster's last entry in each view.
 	Entries map[string]clusters.Cluster `json:"entries,omitempty"`
 	// Forgotten means that a person has accepted that no view reads the cluster.
@@ -55,6 +59,7 @@ type Parts struct {
 	IsFromChart  bool // a release has made a shard
 	HasWriter    bool // or an exchange
 	HasExporter  bool
+	Backup       Backup
 }
 
 // View is what the values say about one view.
@@ -122,7 +127,11 @@ func (r Roster) Faulty() []string {
 
 // Warning says what a faulty cluster lacks, and what to do.
 func (r Roster) Warning(name string) string {
-	return fmt.Sprintf("cluster %s %s: correct the values, or accept that with \"kubectl countinghouse forget %[1]s\"", name, strings.Join(r[name].Faults, ", and "))
+	remedy := "correct the values"
+	if slices.Contains(r[name].Faults, faultUnexported) {
+		remedy = remedyUnexported
+	}
+	return fmt.Sprintf("cluster %s %s: %s, or accept that with \"kubectl countinghouse forget %[1]s\"", name, strings.Join(r[name].Faults, ", and "), remedy)
 }
 
 // Forget accepts all that a cluster has lost. The next update remembers what it still has.
@@ -140,7 +149,7 @@ func (r Roster) Updated(now Namespace) Roster {
 	}
 	next, knownViews := Roster{}, r.Views()
 	for _, name := range names {
-		c := r[name].updated(name, now, knownViews)
+		c := r[name].withProof(name, now).updated(name, now, knownViews)
 		hasPast := c.HadWriter || c.HadExporter || c.Forgotten
 		mayLoseParts := hasPast && now.Clusters[name].HasShards
 		if mayLoseParts || len(c.Entries) > 0 {
@@ -152,7 +161,7 @@ func (r Roster) Updated(now Namespace) Roster {
 	}
 	for _, name := range names {
 		c := next[name]
-		c.Faults = slices.Concat(next.readerFaults(name, now), c.partFaults(name, now))
+		c.Faults = slices.Concat(next.readerFaults(name, now), c.partFaults(name, now), c.lakeFaults(name, now))
 		if len(c.Faults) > 0 {
 			next[name] = c
 		}
@@ -186,7 +195,7 @@ func (c Cluster) updated(name string, now Namespace, knownViews []string) Cluste
 		case slices.Contains(v.Forget, name):
 			delete(c.Entries, view)
 			c.HadWriter, c.HadExporter, c.Forgotten = parts.HasWriter, parts.HasExporter, true
-		case isRenamed && last.HasEnded(), c.hasNeverBegun() && !last.HasEnded():
+		case isRenamed && last.HasEnded() && !c.LacksProof(), c.hasNeverBegun() && !last.HasEnded():
 			delete(c.Entries, view)
 		}
 	}

@@ -17,6 +17,12 @@ func namespace(words string) Namespace {
 		HasShards: has("unformed") || has("formed") || has("records"), IsFormed: has("formed") || has("records"), HoldsRecords: has("records"),
 		IsFromChart: !has("own"), HasWriter: has("writer"), HasExporter: has("exporter"),
 	}
+	if has("exported") {
+		b.Backup = BackupComplete
+	}
+	if has("behind") {
+		b.Backup = BackupIncomplete
+	}
 	v := View{Runs: true, Listed: []clusters.Cluster{{Name: "a", Shards: "a.yaml", Lake: "/a"}}}
 	for word, entry := range map[string]clusters.Cluster{
 		"live": {Name: "b", Shards: "b.yaml", Lake: "/b"}, "ended": {Name: "b", Lake: "/b"}, "renamed": {Name: "c", Lake: "/b"},
@@ -41,6 +47,8 @@ func namespace(words string) Namespace {
 func TestAClusterStaysOrIsNamed(t *testing.T) {
 	const (
 		runs     = "live records writer exporter; "
+		stops    = runs + "live records exporter exported; "
+		unproven = faultUnexported
 		kept     = "has left the values of v, whose SQL and feed still read it"
 		missing  = "is missing from the SQL and the feed of v"
 		lakeOnly = "has left the values of v and has lost its shards, so SQL has only its lake"
@@ -58,12 +66,13 @@ func TestAClusterStaysOrIsNamed(t *testing.T) {
 		{"its shards were never made", "live writer exporter", "a b", "has no shards that v could read"},
 		{"it is undone before it has shards", "nothing; live writer exporter; nothing", "a", ""},
 		{"it is undone with its unformed shards", "live writer; live unformed writer; nothing", "a", ""},
-		{"its shards are deleted", runs + "records; nothing", "a b(ended)", lakeOnly},
+		{"its shards are deleted", runs + "records; nothing", "a b(ended)", lakeOnly + ", and " + unproven},
+		{"its shards are deleted after the export", stops + "nothing", "a b(ended)", lakeOnly},
 		{"its shards are deleted, and it is forgotten", runs + "nothing; forget; nothing", "a", ""},
 		{"its shards are deleted before the operator has seen a record", "nothing; live formed writer exporter; nothing", "a", missing},
 		{"its shards are made anew", "live formed writer exporter; live unformed writer exporter; unformed", "a", missing},
 		{"its shards were deleted before there was a roster", "live; nothing", "a", missing},
-		{"its shards are deleted, and it has no lake", "lakeless records writer; nothing", "a", missing},
+		{"its shards are deleted, and it has no lake", "lakeless records writer; nothing", "a", missing + ", and " + unproven},
 		{"an unknown lake is called live, and dropped", "nothing; ended; live; nothing", "a", missing},
 		{"all is uninstalled", runs + "noview noshards", "", ""},
 		{"the values forget it", runs + "view.forget records writer exporter; view.forget records; records", "a", ""},
@@ -72,9 +81,21 @@ func TestAClusterStaysOrIsNamed(t *testing.T) {
 		{"it is lost again", runs + "records; forget; " + runs + "records", "a b", kept + lost},
 		{"its writers are stopped", runs + "live records exporter", "a b", ""},
 		{"its backup is turned off", runs + "live records writer", "a b", "has lost its exporter"},
-		{"it ends", runs + "ended records exporter; ended", "a b(ended)", ""},
+		{"it ends", runs + "ended records exporter exported; ended", "a b(ended)", ""},
+		{"it is stopped, and ends", stops + "live records exporter; ended", "a b(ended)", ""},
+		{"it ends at once", runs + "ended", "a b(ended)", unproven},
+		{"it ends while its exporter is behind", runs + "ended records exporter behind; ended", "a b(ended)", unproven},
+		{"it ends with a backup from its writer's time", "live records writer exporter exported; ended", "a b(ended)", unproven},
+		{"it runs again after the export, and ends", stops + runs + "ended", "a b(ended)", unproven},
+		{"it gets records after the export, and ends", stops + "live records exporter behind; ended", "a b(ended)", unproven},
+		{"another's cluster ends at once", "own live records; ended", "a b(ended)", unproven},
+		{"it ends at once, and gets empty shards", runs + "ended; ended formed", "a b(ended)", unproven},
+		{"it ends at once, and is renamed", runs + "ended; renamed", "a c(ended)", missing + ", and " + unproven},
+		{"it ends at once, and is forgotten", runs + "ended; forget; ended; ended", "a b(ended)", ""},
+		{"it ends at once, and is exported later", runs + "ended; live records exporter exported; ended", "a b(ended)", ""},
+		{"it ended before there was a roster", "ended records exporter; ended", "a b(ended)", ""},
 		{"it ends too early", runs + "ended records writer exporter", "a b", "has a writer, although the values of v say that it has ended"},
-		{"an ended engine is dropped", runs + "ended; nothing", "a b(ended)", kept},
+		{"an ended engine is dropped", stops + "ended; nothing", "a b(ended)", kept},
 		{"an unknown lake is dropped", "ended; nothing", "a", missing},
 		{"a lake is renamed", "ended; renamed", "a c(ended)", ""},
 		{"another entry takes its lake", runs + "renamed records writer exporter", "a c(ended)", missing},
