@@ -31,7 +31,10 @@ func (r Roster) Stopped(now Namespace) []string {
 // LacksProof reports whether a view's cluster may have records that its lake has not.
 func (c Cluster) LacksProof() bool { return c.needsProof() && !c.IsExported }
 
-func (c Cluster) needsProof() bool { return c.WasLive && c.HadRecords && len(c.Entries) > 0 }
+func (c Cluster) needsProof() bool {
+	mayHaveRecords := c.HadRecords || c.HadWriter // the operator sees the first ones only after some seconds
+	return c.WasLive && mayHaveRecords && len(c.Entries) > 0
+}
 
 func (c Cluster) withProof(name string, now Namespace) Cluster {
 	parts := now.Clusters[name]
@@ -50,7 +53,9 @@ func (c Cluster) withProof(name string, now Namespace) Cluster {
 
 func (c Cluster) lakeFaults(name string, now Namespace) []string {
 	readsShards := now.listsAsLive(name) // its queries fail without them
-	if !c.LacksProof() || now.Clusters[name].HoldsRecords || readsShards {
+	parts := now.Clusters[name]
+	isStillEmpty := parts.HasShards && !c.HadRecords
+	if !c.LacksProof() || parts.HoldsRecords || isStillEmpty || readsShards {
 		return nil
 	}
 	return []string{faultUnexported}
