@@ -64,21 +64,26 @@ func (j *job) intoDirectory(ctx context.Context, stderr io.Writer, log *slog.Log
 	return nil
 }
 
-// isListedIn fails if the cluster's name stands for another lake.
+// isListedIn reports whether an entry of any name has the import's lake. It fails if none has, and the name is taken.
 func (j *job) isListedIn(view string) (bool, error) {
 	all, err := clusters.Load(view)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	i := slices.IndexFunc(all, func(c clusters.Cluster) bool { return c.Name == j.engine })
-	if i < 0 {
+	if err != nil {
 		return false, err
 	}
 	lake, err := filepath.Abs(engine.LakeIn(filepath.Join(j.dir, j.engine)))
-	if err == nil && all[i].Lake != lake {
-		err = fmt.Errorf("%w: %s has another cluster named %s: give --engine %[3]s-2", program.ErrUsage, view, j.engine)
+	if err != nil {
+		return false, err
 	}
-	return true, err
+	if slices.ContainsFunc(all, func(c clusters.Cluster) bool { return c.LakeDir() == lake }) {
+		return true, nil
+	}
+	if slices.ContainsFunc(all, func(c clusters.Cluster) bool { return c.Name == j.engine }) {
+		return false, fmt.Errorf("%w: %s has another cluster named %s: give --engine %[3]s-2", program.ErrUsage, view, j.engine)
+	}
+	return false, nil
 }
 
 func (j *job) loadLocal(ctx context.Context, calls pb.SidecarServer, shards, lake string, log *slog.Logger) error {
