@@ -68,7 +68,7 @@ func (c *Common) clusterOf(ctx context.Context, text string) (*cluster, error) {
 	case !p.isNumber() && endedAt(all, p) != nil:
 		return endedAt(all, p), nil
 	}
-	return nil, status.Errorf(codes.FailedPrecondition, "none of the clusters %s is known to have given the position %s: list its cluster again, "+
+	return nil, status.Errorf(codes.FailedPrecondition, "none of the clusters %s is known to have given the position %s: list its cluster again, without sqlOnly, "+
 		"or name it, as in NAME:POSITION, and select it with clusters", namesIn(all), p)
 }
 
@@ -107,7 +107,7 @@ func (c *Common) successorOf(ctx context.Context, old *cluster, after string) (*
 		}
 	}
 	if p, err := parsePosition(after); err != nil || p.isNumber() {
-		return nil, status.Errorf(codes.FailedPrecondition, "cluster %s has left the list", old.Name)
+		return nil, status.Errorf(codes.FailedPrecondition, "cluster %s has left the feed: %s", old.Name, c.wayBack(old.Name))
 	}
 	return c.clusterOf(ctx, after)
 }

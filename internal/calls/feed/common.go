@@ -71,6 +71,16 @@ func (c *Common) all() (all []*cluster) {
 	return all
 }
 
+// wayBack says how a cluster that has left the feed comes back.
+func (c *Common) wayBack(name string) string {
+	for _, l := range c.list.Last() {
+		if l.SQLOnly && l.Name == name {
+			return "remove sqlOnly from the entry " + name
+		}
+	}
+	return "list it again, without sqlOnly"
+}
+
 // named returns nil for a name that no cluster has.
 func named(all []*cluster, name string) *cluster {
 	for _, cl := range all {

@@ -145,5 +145,6 @@ func (e endedCluster) errLeftOut() error {
 
 func (e endedCluster) errRest(which, resume string) error {
 	return &PositionError{Resume: resume, Lake: e.Lake, reason: ErrTrimmed, message: fmt.Sprintf(
-		"it has ended: read its records %s by SQL from the lake %s, and then follow after %q", which, e.Lake, resume)}
+		"it has ended: if its shards still exist, list them in its entry again, and the feed delivers the rest. "+
+			"Otherwise read its records %s by SQL from the lake %s, and then follow after %q", which, e.Lake, resume)}
 }

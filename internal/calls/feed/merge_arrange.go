@@ -209,8 +209,8 @@ func (m *merge) errGone(name string, all []*cluster) error {
 	if p, _ := parsePosition(m.at.of[name]); p.history == "" {
 		doubt = " If it was renamed, change only the name in that part, or you get its transactions twice."
 	}
-	return status.Errorf(codes.FailedPrecondition, "the position has the cluster %s, and none of the listed ones, %s, is known to have its history.%s "+
-		"List it again. If it is gone for good, follow after %q", name, namesIn(all), doubt, rest)
+	return status.Errorf(codes.FailedPrecondition, "the position has the cluster %s, and none of the feed's, %s, is known to have its history.%s "+
+		"To go on, %s. If it is gone for good, follow after %q", name, namesIn(all), doubt, m.common.wayBack(name), rest)
 }
 
 // checkNoOtherPart fails if a lane reads from the beginning of a history for which the consumer has another part.
