@@ -12,6 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/writer/up"
 )
 
 // bindClusters adds --clusters to a command that has a target.
@@ -55,12 +56,17 @@ func (r *clusterResult) fail(err error) {
 type examiner func(*target) (clusterReport, error)
 
 // examineClusters examines the clusters of a file at once, so that an absent one delays no other, and prints their reports.
-// Its error names each cluster that is not well.
+// Its error names each cluster that is not well, also one that has records in a directory of up and no entry.
 func examineClusters(ctx context.Context, p *output.Printer, file string, timeout durationFlag, examine examiner) error {
 	all, err := clusters.Load(file)
 	if err != nil {
 		return program.Exit(program.ExitUsage, err)
 	}
+	implied, unserved, err := up.Unlisted(file)
+	if err != nil {
+		return program.Exit(program.ExitUsage, err)
+	}
+	all = append(all, implied...)
 	ctx, disconnect := context.WithCancel(ctx)
 	defer disconnect()
 	results := make([]clusterResult, len(all))
@@ -71,6 +77,11 @@ func examineClusters(ctx context.Context, p *output.Printer, file string, timeou
 	examining.Wait()
 	if err := ctx.Err(); err != nil {
 		return err
+	}
+	for _, c := range unserved {
+		r := clusterResult{Cluster: c.Name}
+		r.fail(c.Err)
+		results = append(results, r)
 	}
 	var failed error
 	seen := clusters.Histories{}

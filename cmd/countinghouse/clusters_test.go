@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,6 +13,42 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 )
+
+func TestStatusAndVerifyNameUnlistedRecordsUntilTheyAreForgotten(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "clusters.yaml")
+	write := func(path, text string) {
+		path = filepath.Join(dir, path)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const head, records = "lake/exchange/terms/metadata/v1.metadata.json", `{"properties": {"countinghouse.through": "9"}}`
+	write("clusters.yaml", "clusters: [{name: renamed, lake: spot/lake}]")
+	for _, name := range []string{"spot", "fut", "history"} {
+		write(filepath.Join(name, head), records)
+	}
+	expect := func(code int, want string) {
+		t.Helper()
+		for _, command := range []string{"status", "verify"} {
+			_, _, err := execute(t, command, "--clusters", file)
+			if program.ExitCode(err) != code || !strings.Contains(fmt.Sprint(err), want) {
+				t.Fatalf("%s: got %v, want %s", command, err, want)
+			}
+		}
+	}
+	expect(program.ExitOK, "") // up has never run there
+	write("up.lock", "")
+	for _, c := range [][2]string{{"fut", "--engine fut;"}, {"history", "--engine history --list;"}} {
+		expect(1, c[1])
+		if _, _, err := execute(t, "forget", "--dir", dir, c[0]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect(program.ExitOK, "")
+	write(head, records)
+	expect(program.ExitUnavailable, "cluster main")
+}
 
 func TestStatusAndVerifyNameEachAbsentCluster(t *testing.T) {
 	dir := t.TempDir()

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/countinghouse/countinghouse/exchange/statefile"
-	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/shell"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
@@ -114,13 +113,6 @@ func (u *up) unlistedEngines(listed []clusters.Cluster) (names []string) {
 		}
 	}
 	return names
-}
-
-// noteUnlisted names the records that no reader sees. They may be a copy, or an engine that was taken off the list.
-func (u *up) noteUnlisted(p *output.Printer, listed []clusters.Cluster) {
-	for _, name := range u.unlistedEngines(listed) {
-		p.Note("%s has records that are not served. If they are an engine's, add it with: %s", filepath.Join(u.Dir, name), u.commandFor(name))
-	}
 }
 
 func (u *up) commandFor(engine string) string {

@@ -111,7 +111,9 @@ func (v *venue) start(ctx context.Context, steps *firstSteps) (home *writer.Writ
 	for _, l := range all {
 		entries = append(entries, l.Cluster)
 	}
-	v.up.noteUnlisted(v.printer, entries)
+	for _, c := range v.up.unserved(entries) {
+		v.printer.Note("%v", c.Err)
+	}
 	for _, l := range engines(all) {
 		start := engineStart{Cluster: l.Name, Shards: l.Shards, Lake: l.Lake}
 		switch err := l.Member.await(ctx); {
