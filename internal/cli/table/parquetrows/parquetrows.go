@@ -29,8 +29,10 @@ type Reader struct {
 }
 
 type column struct {
-	write  writer
-	pages  parquet.Pages
+	write writer
+	// The library's reader of a whole column would keep each chunk's dictionary and last page.
+	chunks []parquet.ColumnChunk // those not opened yet
+	pages  parquet.Pages         // of one chunk; nil between two
 	page   parquet.Page
 	values parquet.ValueReader // of page; nil at its end
 }
@@ -43,7 +45,7 @@ func Open(from io.ReaderAt, size int64) (_ *Reader, err error) {
 		return nil, err
 	}
 	r := &Reader{rowsLeft: f.NumRows(), values: make([]parquet.Value, batchRows)}
-	r.addColumns(f.Root())
+	r.addColumns(f.Root(), f.RowGroups())
 	if len(r.columns) == 0 {
 		return nil, errors.New("it has only lists")
 	}
@@ -51,17 +53,25 @@ func Open(from io.ReaderAt, size int64) (_ *Reader, err error) {
 	return r, r.decode()
 }
 
-func (r *Reader) addColumns(group *parquet.Column) {
+func (r *Reader) addColumns(group *parquet.Column, rowGroups []parquet.RowGroup) {
 	for _, c := range group.Columns() {
 		switch {
 		case c.Repeated():
 		case c.Leaf():
 			r.Names = append(r.Names, strings.Join(c.Path(), "."))
-			r.columns = append(r.columns, &column{write: writerOf(c.Type()), pages: c.Pages()})
+			r.columns = append(r.columns, newColumn(c, rowGroups))
 		default:
-			r.addColumns(c)
+			r.addColumns(c, rowGroups)
 		}
 	}
+}
+
+func newColumn(leaf *parquet.Column, rowGroups []parquet.RowGroup) *column {
+	c := &column{write: writerOf(leaf.Type())}
+	for _, g := range rowGroups {
+		c.chunks = append(c.chunks, g.ColumnChunks()[leaf.Index()])
+	}
+	return c
 }
 
 // explain also catches a panic, with which the library may answer a damaged page. The result wraps no io.EOF.
@@ -124,7 +134,7 @@ func (r *Reader) decode() error {
 func (c *column) read(room []parquet.Value) (_ []parquet.Value, err error) {
 	if c.values == nil {
 		parquet.Release(c.page)
-		c.page, err = c.pages.ReadPage()
+		c.page, err = c.nextPage()
 		if err != nil {
 			return nil, err
 		}
@@ -140,9 +150,30 @@ func (c *column) read(room []parquet.Value) (_ []parquet.Value, err error) {
 	return room[:n], err
 }
 
+func (c *column) nextPage() (parquet.Page, error) {
+	for c.pages != nil || len(c.chunks) > 0 {
+		if c.pages == nil {
+			c.pages, c.chunks = c.chunks[0].Pages(), c.chunks[1:]
+		}
+		page, err := c.pages.ReadPage()
+		if !errors.Is(err, io.EOF) {
+			return page, err
+		}
+		c.closeChunk()
+	}
+	return nil, io.EOF
+}
+
+func (c *column) closeChunk() {
+	if c.pages != nil {
+		_ = c.pages.Close() // it only frees buffers
+		c.pages = nil
+	}
+}
+
 // Close frees the pages.
 func (r *Reader) Close() {
 	for _, c := range r.columns {
-		c.pages.Close()
+		c.closeChunk()
 	}
 }
