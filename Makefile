@@ -184,7 +184,7 @@ build: ## the programs, in bin/
 	@mkdir -p $(BIN)
 	$(BUILD) $(LDFLAGS) -o $(BIN)/ ./cmd/...
 
-lake: ## exporter and countinghouse-sql, in bin/: history in columns, and SQL over it (downloads DuckDB)
+lake: ## exporter and countinghouse-sql, in bin/: records in columns, and SQL over them (downloads DuckDB)
 	@mkdir -p $(BIN)
 	cd lake && $(BUILD) $(LDFLAGS) -o ../$(BIN)/ ./cmd/...
 

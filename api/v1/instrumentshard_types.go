@@ -86,8 +86,8 @@ type InstrumentShardSpec struct {
 	// +kubebuilder:validation:Minimum=1024
 	MoveBytesPerSecond int64 `json:"moveBytesPerSecond,omitempty"`
 
-	// Replicas is the number of members: 1, 3, 5 or 7. It is raised and lowered by one
-	// member at a time.
+	// Replicas is the number of members: 1, 3, 5 or 7. New members get their votes in
+	// pairs, once both have caught up.
 	//
 	// +kubebuilder:default=3
 	// +kubebuilder:validation:Enum=1;3;5;7

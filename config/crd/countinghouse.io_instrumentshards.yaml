@@ -689,8 +689,8 @@ spec:
               replicas:
                 default: 3
                 description: |-
-                  Replicas is the number of members: 1, 3, 5 or 7. It is raised and lowered by one
-                  member at a time.
+                  Replicas is the number of members: 1, 3, 5 or 7. New members get their votes in
+                  pairs, once both have caught up.
                 enum:
                 - 1
                 - 3

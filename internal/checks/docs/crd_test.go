@@ -17,7 +17,7 @@ const crdHead = "# InstrumentShard\n\n" +
 	"[the definition](../../config/crd/countinghouse.io_instrumentshards.yaml) by `make generate`.\n"
 
 // kubernetesOwn are fields whose parts Kubernetes documents.
-var kubernetesOwn = []string{"affinity", "conditions", "imagePullSecrets", "resources", "securityContext", "tolerations", "topologySpreadConstraints"}
+var kubernetesOwn = []string{"affinity", "conditions", "env", "imagePullSecrets", "resources", "securityContext", "tolerations", "topologySpreadConstraints"}
 
 func TestInstrumentShardPage(t *testing.T) {
 	var crd extensionsv1.CustomResourceDefinition
