@@ -77,7 +77,10 @@ var notText = map[string]string{
 
 func inflate(r io.Reader) (io.Reader, error) {
 	b := bufio.NewReader(r)
-	magic, err := b.Peek(len("ARROW1"))
+	magic, err := b.Peek(4)
+	if string(magic) == "ARRO" { // only Feather's mark is longer
+		magic, err = b.Peek(len("ARROW1"))
+	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
