@@ -92,6 +92,8 @@ type Reconciler struct {
 	inventories sync.Map
 	// faulty holds the result of FaultyClusters.
 	faulty sync.Map
+	// watched holds when the last turn of each namespace's roster began, if it has succeeded.
+	watched sync.Map
 	// dialShards, if set, stands in for the function of that name.
 	dialShards func(*storage.Map, *identity.Source, hosts.LookupFunc) (*storage.Client, error)
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -21,6 +22,9 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/survey"
 	"github.com/countinghouse/countinghouse/internal/shards/roster"
 )
+
+// watchGapMax is the longest time between two turns of an operator that has not been frozen.
+const watchGapMax = 2 * viewRecheck
 
 func (r *Reconciler) setupRosters(m ctrl.Manager) error {
 	ofNamespace := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, o client.Object) []ctrl.Request {
@@ -51,6 +55,8 @@ func (r *Reconciler) FaultyClusters() map[string][]string {
 }
 
 func (r rosterReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	began := r.now()
+	watchedAt, wasWatched := r.watched.LoadAndDelete(req.Namespace) // a turn that fails may miss a writer
 	s, err := survey.Take(ctx, r.Client, r.Uncached, req.Namespace)
 	if err != nil {
 		return ctrl.Result{}, err
@@ -62,9 +68,8 @@ func (r rosterReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl
 			return ctrl.Result{RequeueAfter: requeueLater}, err
 		}
 	}
-	if err := r.surveyBackups(ctx, s); err != nil {
-		return ctrl.Result{}, err
-	}
+	s.Now.IsWatched = wasWatched && began.Sub(watchedAt.(time.Time)) < watchGapMax
+	r.surveyBackups(ctx, s)
 	if faulty := s.Roster.Faulty(); len(faulty) > 0 {
 		r.faulty.Store(req.Namespace, faulty)
 	} else {
@@ -73,12 +78,16 @@ func (r rosterReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl
 	err = s.Store(ctx, r.Client, s.Roster)
 	switch {
 	case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err):
+		if wasWatched {
+			r.watched.Store(req.Namespace, watchedAt)
+		}
 		return ctrl.Result{RequeueAfter: requeueAtOnce}, nil
 	case err != nil:
 		return ctrl.Result{}, fmt.Errorf("ConfigMap %s: %w", req.NamespacedName, err)
 	case len(s.Roster) == 0:
 		return ctrl.Result{}, nil
 	}
+	r.watched.Store(req.Namespace, began)
 	r.warnOfNewFaults(s)
 	if slices.ContainsFunc(s.Roster.Stopped(s.Now), func(name string) bool { return s.Roster[name].LacksProof() }) {
 		return ctrl.Result{RequeueAfter: requeueSoon}, nil // somebody may be waiting to end it

@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/resource"
@@ -15,42 +16,42 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// surveyBackups updates a survey with the backups of its stopped clusters.
-func (r rosterReconciler) surveyBackups(ctx context.Context, s *survey.Survey) error {
+// surveyBackups updates a survey with the backups of its stopped clusters. After an error, that backup stays unknown.
+func (r rosterReconciler) surveyBackups(ctx context.Context, s *survey.Survey) {
 	for _, name := range s.Roster.Stopped(s.Now) {
 		backup, err := r.backupOf(ctx, s, name)
 		if err != nil {
-			return err
+			log.FromContext(ctx).Error(err, "The backup of a stopped cluster is unknown", "cluster", name)
+		}
+		if backup == nil {
+			continue
 		}
 		parts := s.Now.Clusters[name]
-		parts.Backup = backup
+		parts.Backup, parts.End = roster.BackupIncomplete, backup.GetExported()+backup.GetLagRecords()
+		if backup.GetExported() > 0 && backup.GetLagRecords() == 0 && backup.GetProblem() == "" {
+			parts.Backup = roster.BackupComplete
+		}
 		s.Now.Clusters[name] = parts
 	}
 	s.Roster = s.Before.Updated(s.Now)
-	return nil
 }
 
 // backupOf looks for writers before it asks the shards. Their pods outlast their Service, and may still add records.
-func (r rosterReconciler) backupOf(ctx context.Context, s *survey.Survey, cluster string) (roster.Backup, error) {
+func (r rosterReconciler) backupOf(ctx context.Context, s *survey.Survey, cluster string) (*storagepb.Backup, error) {
 	lingers, err := r.writerLingers(ctx, s.Stored.Namespace)
 	if err != nil || lingers {
-		return roster.BackupUnknown, err
+		return nil, err
 	}
 	for i := range s.Shards {
 		if s.Shards[i].Spec.Cluster != cluster {
 			continue
 		}
 		backup, err := r.askBackup(ctx, &s.Shards[i])
-		switch {
-		case err != nil:
-			return roster.BackupUnknown, err
-		case backup.GetExported() > 0 && backup.GetLagRecords() == 0 && backup.GetProblem() == "":
-			return roster.BackupComplete, nil
-		case backup != nil:
-			return roster.BackupIncomplete, nil
+		if err != nil || backup != nil {
+			return backup, err
 		}
 	}
-	return roster.BackupUnknown, nil
+	return nil, nil
 }
 
 // writerLingers reports whether a writer or exchange still runs without a Service. Only that would name its cluster.

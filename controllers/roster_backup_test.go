@@ -34,13 +34,16 @@ func TestOnlyABackupAfterTheLastWriterEndsAnEngine(t *testing.T) {
 	for _, c := range []struct {
 		what, writerOf string
 		backup         *storagepb.Backup
+		meanwhile      func(*viewRig)
 		isFaulty       bool
 	}{
-		{"complete", "futures", &storagepb.Backup{Exported: 7}, false},
-		{"the writer's pod still runs", "spot", &storagepb.Backup{Exported: 7}, true},
-		{"behind", "futures", &storagepb.Backup{Exported: 7, LagRecords: 1}, true},
-		{"not whole", "futures", &storagepb.Backup{Exported: 7, Problem: "a gap"}, true},
-		{"unknown", "futures", nil, true},
+		{"complete", "futures", &storagepb.Backup{Exported: 7}, nil, false},
+		{"the writer's pod still runs", "spot", &storagepb.Backup{Exported: 7}, nil, true},
+		{"behind", "futures", &storagepb.Backup{Exported: 7, LagRecords: 1}, nil, true},
+		{"not whole", "futures", &storagepb.Backup{Exported: 7, Problem: "a gap"}, nil, true},
+		{"unknown", "futures", nil, nil, true},
+		{"the operator restarts", "futures", &storagepb.Backup{Exported: 7}, func(v *viewRig) { v.watched.Clear() }, true},
+		{"the operator is frozen", "futures", &storagepb.Backup{Exported: 7}, func(v *viewRig) { v.clock = v.clock.Add(watchGapMax) }, true},
 	} {
 		v := newViewRig(t)
 		v.Dial = func(*storage.Map, *identity.Source, hosts.LookupFunc) (Admin, error) {
@@ -55,7 +58,8 @@ func TestOnlyABackupAfterTheLastWriterEndsAnEngine(t *testing.T) {
 		member := &corev1.Pod{ObjectMeta: named("trades-0", built.ShardLabels("trades")), Status: corev1.PodStatus{Phase: corev1.PodRunning}}
 		writer := &corev1.Pod{ObjectMeta: named("writer", map[string]string{built.LabelName: "countinghouse", built.LabelComponent: "writer", "instance": c.writerOf})}
 		other := &corev1.Service{ObjectMeta: named("futures-writer", writer.Labels), Spec: corev1.ServiceSpec{Selector: map[string]string{"instance": "futures"}}}
-		for _, o := range []client.Object{shard, member, writer, other} {
+		own := &corev1.Service{ObjectMeta: named("spot-writer", map[string]string{built.LabelName: "countinghouse", built.LabelComponent: "writer", built.LabelCluster: "spot"})}
+		for _, o := range []client.Object{shard, member, writer, other, own} {
 			v.must(v.Create(t.Context(), o))
 		}
 		v.must(v.Update(t.Context(), &corev1.ConfigMap{ObjectMeta: named("x-view", nil), Data: map[string]string{survey.KeyClusters: "clusters: [{name: spot, shards: s, lake: /s}]"}}))
@@ -64,6 +68,11 @@ func TestOnlyABackupAfterTheLastWriterEndsAnEngine(t *testing.T) {
 			v.must(err)
 		}
 		turn()
+		v.must(v.Delete(t.Context(), own))
+		turn()
+		if c.meanwhile != nil {
+			c.meanwhile(v)
+		}
 		v.must(v.Update(t.Context(), &corev1.ConfigMap{ObjectMeta: named("x-view", nil), Data: map[string]string{survey.KeyClusters: "clusters: [{name: spot, lake: /s}]"}}))
 		v.must(v.Delete(t.Context(), shard))
 		turn()

@@ -35,7 +35,7 @@ func TestAStoppedClustersBackupIsCompleteOnceTheOperatorKnows(t *testing.T) {
 		view := metav1.ObjectMeta{Namespace: "trading", Name: "view", Labels: map[string]string{"countinghouse.io/view": "view"}}
 		w.create(&corev1.Service{ObjectMeta: view})
 		w.create(&corev1.ConfigMap{ObjectMeta: view, Data: map[string]string{"clusters.yaml": "clusters: [{name: cffex, shards: s}]"}})
-		r := roster.Roster{"cffex": {WasLive: true, HadRecords: true, IsExported: isExported, Entries: map[string]clusters.Cluster{"view": {}}}}
+		r := roster.Roster{"cffex": {WasLive: true, HadRecords: true, HadWriter: true, IsExported: isExported, Entries: map[string]clusters.Cluster{"view": {}}}}
 		w.create(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "trading", Name: roster.ConfigMap}, Data: map[string]string{roster.Key: r.String()}})
 		w.expectSteps([]commandStep{{"status futures", says, 0}})
 	}

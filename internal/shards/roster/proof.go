@@ -18,23 +18,26 @@ const (
 const (
 	faultUnexported  = "has lost its shards before its lake was seen complete, so SQL may lack records"
 	remedyUnexported = "put its former values back, so that its retained volumes are exported"
+
+	faultUnseenWriter  = "has lost its shards, and the operator could not see when its writer stopped, so SQL may lack records"
+	remedyUnseenWriter = "look for its last trade in SQL, and put its former values back if that is missing"
 )
 
-// Stopped returns the names of the clusters whose backup can prove their lake complete now.
+// Stopped returns the names of the clusters whose backup can prove their lake complete now. A writer without a Service
+// may go on at any moment, so its cluster never gets a proof.
 func (r Roster) Stopped(now Namespace) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(r)), func(name string) bool {
 		parts := now.Clusters[name]
-		return !r[name].needsProof() || parts.HasWriter || !parts.HoldsRecords
+		hasWriterGone := r[name].HadWriter && !parts.HasWriter
+		return !r[name].needsProof() || !hasWriterGone || !parts.HoldsRecords
 	})
 }
 
 // LacksProof reports whether a view's cluster may have records that its lake has not.
 func (c Cluster) LacksProof() bool { return c.needsProof() && !c.IsExported }
 
-func (c Cluster) needsProof() bool {
-	mayHaveRecords := c.HadRecords || c.HadWriter // the operator sees the first ones only after some seconds
-	return c.WasLive && mayHaveRecords && len(c.Entries) > 0
-}
+// needsProof does not ask for HadRecords, because the first records may come unseen.
+func (c Cluster) needsProof() bool { return c.WasLive && len(c.Entries) > 0 }
 
 func (c Cluster) withProof(name string, now Namespace) Cluster {
 	parts := now.Clusters[name]
@@ -42,11 +45,18 @@ func (c Cluster) withProof(name string, now Namespace) Cluster {
 	if isLive && parts.IsFormed {
 		c.WasLive = true
 	}
-	switch {
-	case parts.HasWriter, parts.Backup == BackupIncomplete:
-		c.IsExported = false
-	case parts.Backup == BackupComplete:
-		c.IsExported = true
+	mayHaveMissedWriter := c.HasShards && !now.IsWatched
+	if parts.HasWriter || mayHaveMissedWriter {
+		c.IsExported, c.StoppedAt = false, 0
+	}
+	c.HasShards = parts.HasShards
+	hasGrownUnseen := c.StoppedAt > 0 && parts.End > c.StoppedAt
+	if hasGrownUnseen {
+		c.HadWriter, c.IsExported, c.StoppedAt = false, false, 0
+	}
+	hasWriterGone := c.HadWriter && !parts.HasWriter
+	if hasWriterGone && parts.Backup != BackupUnknown {
+		c.IsExported, c.StoppedAt = parts.Backup == BackupComplete, parts.End
 	}
 	return c
 }
@@ -57,6 +67,9 @@ func (c Cluster) lakeFaults(name string, now Namespace) []string {
 	isStillEmpty := parts.HasShards && !c.HadRecords
 	if !c.LacksProof() || parts.HoldsRecords || isStillEmpty || readsShards {
 		return nil
+	}
+	if !c.HadWriter {
+		return []string{faultUnseenWriter}
 	}
 	return []string{faultUnexported}
 }

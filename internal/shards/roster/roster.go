@@ -36,6 +36,11 @@ type Cluster struct {
 	WasLive bool `json:"wasLive,omitempty"`
 	// IsExported is that proof: its backup was complete after its last writer had gone.
 	IsExported bool `json:"isExported,omitempty"`
+	// HasShards means that it had shards at the last update. They take records while no operator runs, so the proof then holds
+	// only as long as one operator watches.
+	HasShards bool `json:"hasShards,omitempty"`
+	// StoppedAt is its last record after its writer had gone. A later one shows a writer that has no Service.
+	StoppedAt uint64 `json:"stoppedAt,omitempty"`
 	// Entries has the cluster's last entry in each view.
 	Entries map[string]clusters.Cluster `json:"entries,omitempty"`
 	// Forgotten means that a person has accepted that no view reads the cluster.
@@ -48,6 +53,8 @@ type Cluster struct {
 type Namespace struct {
 	Clusters map[string]Parts
 	Views    map[string]View
+	// IsWatched means that the caller has seen every change since the last update. Only the operator can say so.
+	IsWatched bool
 }
 
 // Parts is what exists of one cluster.
@@ -60,6 +67,7 @@ type Parts struct {
 	HasWriter    bool // or an exchange
 	HasExporter  bool
 	Backup       Backup
+	End          uint64 // its last record, if Backup is known
 }
 
 // View is what the values say about one view.
@@ -128,8 +136,11 @@ func (r Roster) Faulty() []string {
 // Warning says what a faulty cluster lacks, and what to do.
 func (r Roster) Warning(name string) string {
 	remedy := "correct the values"
-	if slices.Contains(r[name].Faults, faultUnexported) {
+	switch {
+	case slices.Contains(r[name].Faults, faultUnexported):
 		remedy = remedyUnexported
+	case slices.Contains(r[name].Faults, faultUnseenWriter):
+		remedy = remedyUnseenWriter
 	}
 	return fmt.Sprintf("cluster %s %s: %s, or accept that with \"kubectl countinghouse forget %[1]s\"", name, strings.Join(r[name].Faults, ", and "), remedy)
 }

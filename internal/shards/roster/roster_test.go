@@ -23,6 +23,12 @@ func namespace(words string) Namespace {
 	if has("behind") {
 		b.Backup = BackupIncomplete
 	}
+	if b.Backup != BackupUnknown {
+		b.End = 7
+	}
+	if has("grown") {
+		b.End++
+	}
 	v := View{Runs: true, Listed: []clusters.Cluster{{Name: "a", Shards: "a.yaml", Lake: "/a"}}}
 	for word, entry := range map[string]clusters.Cluster{
 		"live": {Name: "b", Shards: "b.yaml", Lake: "/b"}, "ended": {Name: "b", Lake: "/b"}, "renamed": {Name: "c", Lake: "/b"},
@@ -41,7 +47,7 @@ func namespace(words string) Namespace {
 	if has("noshards") {
 		all = Parts{}
 	}
-	return Namespace{Clusters: map[string]Parts{"a": all, "b": b}, Views: map[string]View{"v": v}}
+	return Namespace{Clusters: map[string]Parts{"a": all, "b": b}, Views: map[string]View{"v": v}, IsWatched: !has("unwatched")}
 }
 
 func TestAClusterStaysOrIsNamed(t *testing.T) {
@@ -89,7 +95,15 @@ func TestAClusterStaysOrIsNamed(t *testing.T) {
 		{"it ends with a backup from its writer's time", "live records writer exporter exported; ended", "a b(ended)", unproven},
 		{"it runs again after the export, and ends", stops + runs + "ended", "a b(ended)", unproven},
 		{"it gets records after the export, and ends", stops + "live records exporter behind; ended", "a b(ended)", unproven},
-		{"another's cluster ends at once", "own live records; ended", "a b(ended)", unproven},
+		{"another's cluster ends at once", "own live records; ended", "a b(ended)", faultUnseenWriter},
+		{"a writer without a Service pauses", "own live records; own live records exported; ended", "a b(ended)", faultUnseenWriter},
+		{"such a writer follows the chart's", stops + "live records exporter exported grown; live records exporter exported grown; ended", "a b(ended)", faultUnseenWriter},
+		{"the chart's follows such a writer", stops + "live records exporter exported grown; " + stops + "ended", "a b(ended)", ""},
+		{"it ends while no operator runs", stops + "ended unwatched", "a b(ended)", unproven},
+		{"it may have begun while no operator ran", "live formed exporter; ended unwatched", "a b(ended)", faultUnseenWriter},
+		{"a new operator gets no answer", stops + "live records exporter unwatched; ended", "a b(ended)", unproven},
+		{"a new operator finds more, all exported", stops + "live records exporter exported grown unwatched; ended", "a b(ended)", ""},
+		{"the operator restarts after the end", stops + "ended; ended unwatched", "a b(ended)", ""},
 		{"it ends at once, and gets empty shards", runs + "ended; ended formed", "a b(ended)", unproven},
 		{"it ends at once, and is renamed", runs + "ended; renamed", "a c(ended)", missing + ", and " + unproven},
 		{"it ends at once, and is forgotten", runs + "ended; forget; ended; ended", "a b(ended)", ""},
