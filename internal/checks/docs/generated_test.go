@@ -78,10 +78,14 @@ func TestMetricsPage(t *testing.T) {
 		if s.text != "" {
 			page.WriteString(s.text + "\n\n")
 		}
-		page.WriteString("| Metric | Type | Labels | Shows |\n|---|---|---|---|\n")
+		page.WriteString("| Metric and labels | Type | Shows |\n|---|---|---|\n")
 		for _, name := range inOrder {
 			if m := all[name]; slices.ContainsFunc(s.prefixes, func(p string) bool { return strings.HasPrefix(name, p) }) {
-				fmt.Fprintf(&page, "| `%s` | %s | %s | %s |\n", name, m.kind, m.labels, cell(m.help))
+				labels := ""
+				if m.labels != "" {
+					labels = "{" + m.labels + "}"
+				}
+				fmt.Fprintf(&page, "| `%s%s` | %s | %s |\n", name, labels, m.kind, cell(m.help))
 				delete(all, name)
 			}
 		}
@@ -115,8 +119,27 @@ var programs = []struct {
 }
 
 func TestFlagsPage(t *testing.T) {
-	c, page := theCode(t), strings.Builder{}
-	page.WriteString(flagsHead)
+	owners, own, shared := flagOwners(t), map[string]string{}, ""
+	for _, row := range sortedKeys(owners) {
+		switch names := owners[row]; len(names) {
+		case 1:
+			own[names[0]] += row + "\n"
+		case len(programs):
+			shared += row + " all |\n"
+		default:
+			shared += row + " " + strings.ReplaceAll(strings.Join(names, ", "), "countinghouse ", "") + " |\n"
+		}
+	}
+	page := flagsHead + "\n## Shared flags\n\nThe sections below leave these out.\n\n| Flag | Default | What it sets | Programs |\n|---|---|---|---|\n" + shared
+	for _, p := range programs {
+		page += fmt.Sprintf("\n## %s\n\n| Flag | Default | What it sets |\n|---|---|---|\n%s", p.name, own[p.name])
+	}
+	checkPage(t, "docs/reference/flags.md", page)
+}
+
+// flagOwners returns the programs that have each row of the page.
+func flagOwners(t *testing.T) map[string][]string {
+	c, owners := theCode(t), map[string][]string{}
 	for _, p := range programs {
 		all := map[string]boundFlag{}
 		for _, path := range p.packages {
@@ -127,12 +150,12 @@ func TestFlagsPage(t *testing.T) {
 		if len(all) < 5 {
 			t.Errorf("%s has only %d flags", p.name, len(all))
 		}
-		fmt.Fprintf(&page, "\n## %s\n\n| Flag | Default | What it sets |\n|---|---|---|\n", p.name)
-		for _, name := range sortedKeys(all) {
-			fmt.Fprintf(&page, "| `--%s` | %s | %s |\n", name, all[name].byDefault(), cell(all[name].usage))
+		for name, f := range all {
+			row := fmt.Sprintf("| `--%s` | %s | %s |", name, f.byDefault(), cell(f.usage))
+			owners[row] = append(owners[row], p.name)
 		}
 	}
-	checkPage(t, "docs/reference/flags.md", page.String())
+	return owners
 }
 
 // boundFlag is a flag as a call such as fs.IntVar(&x, "name", 1, "usage") or fs.String("name", "", "usage") binds it.
