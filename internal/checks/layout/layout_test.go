@@ -62,7 +62,7 @@ var allowed = map[string][]string{
 	"internal/cli/table":                {},
 	"internal/cli/table/parquetrows":    {},
 	"internal/cli/yamlfile":             {},
-	"internal/testkit/testrun":          {"internal/cli/output", "internal/cli/program"},
+	"internal/testkit/testrun":          {"internal/cli/program", "internal/testkit/long"},
 	"record":                            {},
 	"identity":                          {"internal/calls/revocation", "internal/system/atomicfile"},
 	"identity/identitytest":             {"identity", "controllers/certificates"},

@@ -34,16 +34,16 @@ func wakeLessOften() {
 // filesInMemory returns an environment in which temporary files cost no disk writes. The quick tests lose nothing by that: they
 // kill processes, and simulate power failures themselves. The other targets use the real disk.
 func filesInMemory() []string {
-	if os.Getenv("TMPDIR") != "" || !hasRoomForPrograms(memoryDir) {
+	if os.Getenv("TMPDIR") != "" || !hasRoomForPrograms(memoryDir, memoryBytesMin) {
 		return nil
 	}
 	return []string{"TMPDIR=" + memoryDir}
 }
 
-func hasRoomForPrograms(dir string) bool {
+func hasRoomForPrograms(dir string, freeBytesMin uint64) bool {
 	var fs unix.Statfs_t
 	if unix.Access(dir, unix.W_OK) != nil || unix.Statfs(dir, &fs) != nil {
 		return false
 	}
-	return fs.Flags&unix.ST_NOEXEC == 0 && fs.Bavail*uint64(fs.Bsize) >= memoryBytesMin
+	return fs.Flags&unix.ST_NOEXEC == 0 && fs.Bavail*uint64(fs.Bsize) >= freeBytesMin
 }

@@ -20,6 +20,7 @@ type test struct {
 	pkg    string // as a path in the repository
 	name   string
 	sweeps bool // it does less under -short
+	isLong bool // it is a long scenario
 }
 
 // suite is the tests of one package, as a step divides them.
@@ -36,10 +37,9 @@ type job struct {
 	picked   map[string]bool // for the name of each test in the packages: whether it runs
 }
 
-// jobs returns as few jobs as can run the step. Their slowest packages come first.
+// jobs returns as few jobs as can run the step.
 func (s *step) jobs(ctx context.Context) ([]job, error) {
 	suites, err := s.suites(ctx)
-	slices.SortStableFunc(suites, func(a, b suite) int { return cmp.Compare(rank(a.pkg), rank(b.pkg)) })
 	var jobs []job
 	for _, su := range suites {
 		i := slices.IndexFunc(jobs, func(j job) bool { return j.fits(su) })
@@ -49,14 +49,6 @@ func (s *step) jobs(ctx context.Context) ([]job, error) {
 		jobs[i].add(su)
 	}
 	return jobs, err
-}
-
-// rank returns a package's place among the slowest.
-func rank(pkg string) int {
-	if i := slices.Index(slowest, short(pkg)); i >= 0 {
-		return i
-	}
-	return len(slowest)
 }
 
 // fits reports whether the job agrees with the suite about every name. A go command selects tests by name alone.
@@ -85,7 +77,7 @@ func (s *step) suites(ctx context.Context) ([]suite, error) {
 	const format = "{{.ImportPath}}\t{{.Dir}}{{range .TestGoFiles}}\t{{.}}{{end}}{{range .XTestGoFiles}}\t{{.}}{{end}}"
 	listed, err := goCommand(ctx, slices.Concat(s.list(), []string{"-find", "-f", format}, s.packages)...).Output()
 	if err != nil {
-		return nil, commandError("list packages", err)
+		return nil, fmt.Errorf("list the packages of %s: %w", s, err)
 	}
 	var suites []suite
 	for line := range strings.Lines(string(listed)) {
@@ -115,6 +107,7 @@ func (s *step) list() []string {
 var (
 	testName = regexp.MustCompile(`^(Test|Fuzz|Example)`)
 	shortens = regexp.MustCompile(`\b(sweep\.OneIn|testing\.Short)\(`)
+	saysLong = regexp.MustCompile(`\blong\.Scenario\(`)
 )
 
 // add adds the tests in a file. If picks is nil, it picks all.
@@ -123,7 +116,8 @@ func (su *suite) add(path string, picks func(test) bool) error {
 		if !isTest(name) {
 			return
 		}
-		if t := (test{pkg: short(su.pkg), name: name, sweeps: shortens.Match(text)}); picks == nil || picks(t) {
+		t := test{pkg: short(su.pkg), name: name, sweeps: shortens.Match(text), isLong: saysLong.Match(text)}
+		if picks == nil || picks(t) {
 			su.picked = append(su.picked, t)
 		} else {
 			su.others = append(su.others, t)
@@ -157,7 +151,7 @@ func (j *job) goArgs() []string {
 	if !j.step.cached {
 		args = append(args, "-count=1")
 	}
-	return slices.Concat(args, j.selection(), j.step.flags, j.packages, j.step.args)
+	return slices.Concat(args, j.selection(), j.step.savings, j.step.flags, j.packages, j.step.args)
 }
 
 // selection returns the flag that leaves out the tests which are not picked. It names the fewer of the two kinds, because

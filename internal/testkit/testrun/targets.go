@@ -6,45 +6,46 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 var everything = []string{"./..."}
 
-// quickSteps is `make test`: every package of the product, with sweeps as samples.
+// withLong is the environment in which long scenarios run under -short.
+var withLong = []string{long.Variable + "=1"}
+
+// quickSteps is `make test`: go test -short ./... in both modules of the product.
 func quickSteps(cached bool) []step {
-	short, picks := []string{"-short"}, func(t test) bool { return !t.needsTool() }
-	node, _ := filepath.Abs("bin/tests/storagenode") // without a working directory, the build says so
-	env := append(slices.Concat(lessGarbageCollection(), filesInMemory()), "TEST_STORAGENODE="+node)
-	return []step{
-		{what: "a storage node", needs: []string{"build", "-ldflags=-s", "-o", node, "./cmd/storagenode"}, started: node},
-		{what: "quick", flags: short, packages: everything, picks: picks, env: env, cached: cached},
-		{what: "quick", dir: "lake", flags: short, packages: everything, picks: picks, env: env, cached: cached},
-	}
+	return shortSteps(step{what: "quick tests", cached: cached})
 }
 
-// slowest are the packages that take longest, in that order. They start first, so that no long one is left at the end.
-// Each run prints the packages' times.
-var slowest = []string{
-	"lake/query", "lake/pgserver", "lake/export", "lake/restore", "lake/cmd/exporter", "lake/trim", "lake/internal/backup", "lake/cmd/countinghouse-sql",
-	"exchange", "controllers", "cmd/exchange", "storagenode", "gateways/fix", "exchange/pair", "cmd/countinghouse", "storagenode/replica",
-	"exchange/rebuild", "exchange/outbox", "lab/torture", "internal/testkit/sim", "gateways/web", "exchange/server", "gateways/fapi", "lab/trial",
+// shortSteps returns s for each module of the product, with sweeps as samples, after the program that many tests start.
+func shortSteps(s step) []step {
+	node, _ := filepath.Abs("bin/tests/storagenode") // without a working directory, the build says so
+	s.flags, s.savings, s.packages = []string{"-short"}, keepLinks(filepath.Join(filepath.Dir(node), "linked")), everything
+	s.env = slices.Concat(s.env, lessGarbageCollection(), filesInMemory(), []string{"TEST_STORAGENODE=" + node})
+	lake := s
+	lake.dir = "lake"
+	return []step{{what: "a storage node", needs: []string{"build", "-v", "-ldflags=-s", "-o", node, "./cmd/storagenode"}, started: node}, s, lake}
 }
 
 var race = []string{"-race", "-short"}
 
 // ciSteps is `make test-ci`: the part of `make test-all` that every change must pass.
 func ciSteps(shards int) []step {
-	return []step{
+	scenarios := step{what: "long scenarios", picks: func(t test) bool { return t.isLong }, env: withLong}
+	return append(shortSteps(scenarios), []step{
 		{what: "a Kubernetes API server and etcd", needs: []string{"run", "./internal/testkit/apiserver/build"}},
-		{what: "Helm", needs: []string{"build", "-modfile=tools/helm/go.mod", "-o", "bin/helm", "helm.sh/helm/v3/cmd/helm"}},
-		{what: "race detector", flags: race, packages: everything, picks: test.racesInCI, env: lessGarbageCollection()},
+		{what: "Helm", needs: []string{"build", "-v", "-modfile=tools/helm/go.mod", "-o", "bin/helm", "helm.sh/helm/v3/cmd/helm"}},
+		{what: "race detector", flags: race, packages: everything, picks: test.racesInCI, env: append(lessGarbageCollection(), withLong...)},
 		{what: "API server, Helm", packages: everything, picks: func(t test) bool { return t.needsTool() && t.name != manyShards && !t.buildsRelease() }},
 		{what: "Prometheus", dir: "charts/alerts", packages: everything},
 		{
 			what: fmt.Sprint(shards, " shards"), packages: []string{"./controllers"}, picks: named(manyShards),
 			args: []string{fmt.Sprint("-shards=", shards)}, alone: true,
 		},
-	}
+	}...)
 }
 
 // restSteps is `make test-rest`: the other part of `make test-all`.
@@ -54,9 +55,9 @@ func restSteps() []step {
 		{what: "versitygw, an S3 server", needs: []string{"tool", "-modfile=tools/versitygw/go.mod", "-n", "versitygw"}},
 		{what: "full sweeps", packages: everything, picks: sweeps},
 		{what: "full sweeps", dir: "lake", packages: everything, picks: sweeps},
-		{what: "race detector", flags: race, packages: everything, picks: func(t test) bool { return t.mayRace() && !t.racesInCI() && t.name != underFire }},
-		{what: "race detector, alone", flags: race, packages: []string{"./lab/fire"}, picks: named(underFire), alone: true},
-		{what: "race detector", dir: "lake", flags: race, packages: everything, picks: test.mayRace},
+		{what: "race detector", flags: race, packages: everything, picks: func(t test) bool { return t.mayRace() && !t.racesInCI() && t.name != underFire }, env: withLong},
+		{what: "race detector, alone", flags: race, packages: []string{"./lab/fire"}, picks: named(underFire), env: withLong, alone: true},
+		{what: "race detector", dir: "lake", flags: race, packages: everything, picks: test.mayRace, env: withLong},
 		{what: "programs, S3 server, PostgreSQL, npm", dir: "lake", packages: everything, picks: test.needsTool},
 		{what: "benchmarks", dir: "bench", packages: everything},
 		{what: "earlier releases", packages: []string{"./internal/testkit/samples"}, picks: test.buildsRelease, alone: true},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"go/build"
 	"io/fs"
@@ -45,7 +46,7 @@ func picked(t *testing.T, steps []step, listed map[string][]suite) map[[2]string
 func TestEachTestBelongsToATarget(t *testing.T) {
 	t.Chdir("../../..")
 	listed := map[string][]suite{}
-	quick, rest, tests := picked(t, quickSteps(false), listed), picked(t, allSteps(1), listed), 0
+	quick, ci, rest, tests := picked(t, quickSteps(false), listed), picked(t, ciSteps(1), listed), picked(t, allSteps(1), listed), 0
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -60,10 +61,15 @@ func TestEachTestBelongsToATarget(t *testing.T) {
 		return eachFunction(path, func(name string, text []byte) {
 			key := [2]string{filepath.Dir(path), name}
 			_, inQuick := quick[key]
+			_, inCI := ci[key]
+			skipsItself := bytes.Contains(text, []byte("long."+"Needs(")) || test{pkg: key[0], name: name}.needsTool()
+			inQuick = inQuick && !skipsItself
 			whole, inRest := rest[key]
 			switch {
 			case shortens.Match(text) && !whole:
 				t.Errorf("%s: %s does less under -short, and no target runs it in full: decide that in the test function itself", path, name)
+			case saysLong.Match(text) && !inCI:
+				t.Errorf("%s: %s is long, and CI does not run it: say that in the test function itself", path, name)
 			case isTest(name) && !inQuick && !inRest:
 				t.Errorf("%s: no target runs %s", path, name)
 			case isTest(name):
@@ -76,9 +82,9 @@ func TestEachTestBelongsToATarget(t *testing.T) {
 	}
 }
 
-// A package that moves must not drop out of the race run, or lose its early start, unnoticed.
+// A package that moves must not drop out of the race run unnoticed.
 func TestListedPackagesHaveTests(t *testing.T) {
-	for _, pkg := range slices.Concat(concurrent, slowest) {
+	for _, pkg := range concurrent {
 		if files, err := filepath.Glob(filepath.Join("../../..", pkg, "*_test.go")); len(files) == 0 {
 			t.Errorf("%s has no tests (%v): correct the list in targets.go", pkg, err)
 		}

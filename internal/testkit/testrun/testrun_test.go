@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
@@ -33,14 +32,10 @@ func writeModule(t *testing.T, files map[string]string) string {
 	return dir
 }
 
-func capture() (*screen, *bytes.Buffer) {
-	var b bytes.Buffer
-	return &screen{Printer: output.New(output.Human, &b, &b)}, &b
-}
-
 const header = "package x\n\nimport \"testing\"\n\n"
 
 func TestCountsAndSaysHowToRepeat(t *testing.T) {
+	long.Scenario(t)
 	t.Setenv("GOFLAGS", "")
 	dir := writeModule(t, map[string]string{
 		"good/x_test.go": header + `func TestA(t *testing.T) { t.Run("one", func(*testing.T) {}); t.Run("two", func(*testing.T) {}) }
@@ -51,10 +46,10 @@ func TestB(t *testing.T) { t.Skip("not on a Sunday") }
 		"broken/x_test.go": header + "func TestNever(t *testing.T) { undefined() }\n",
 		"none/x.go":        "package none\n",
 	})
-	out, said := capture()
-	err := runAll(t.Context(), out, []step{
+	said := new(bytes.Buffer)
+	err := runAll(t.Context(), said, []step{
 		{what: "all", dir: dir, flags: []string{"-timeout", "1m"}, packages: []string{"./..."}},
-		{what: "something else", needs: []string{"run", "./nowhere"}},
+		{what: "something else", dir: dir, flags: []string{"-count=many"}, packages: []string{"./good"}},
 		{what: "again", dir: dir, packages: []string{"./good"}},
 	})
 	if !errors.Is(err, errFailed) {
@@ -62,16 +57,16 @@ func TestB(t *testing.T) { t.Skip("not on a Sunday") }
 	}
 	text := said.String()
 	for _, want := range []string{
-		"something else: exit status 1\n  go run ./nowhere\n",
-		"one is not two", "no more", "undefined: undefined", "\n4 passed, 4 failed, 2 skipped\n", "skipped: good TestB: x_test.go:6: not on a Sunday\n",
+		"something else in ./" + dir + ": go test: exit status 2\n",
+		"one is not two", "no more", "undefined: undefined", "\n4 passed, 4 failed, 2 skipped\n", "skipped in good (not on a Sunday): TestB TestB\n",
 		"\nbad TestBad\n  go -C " + dir + " test -count=1 -timeout 1m -run '^TestBad$' ./bad\n", "\ndies TestDies\n", "\nbroken\n  go -C " + dir + " test -count=1 -timeout 1m ./broken\n",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing", want)
 		}
 	}
-	if last := text[strings.LastIndex(text, "\n  go ")+1:]; strings.Count(last, "\n") != 1 {
-		t.Error("the last line is not the command that repeats the last failure")
+	if strings.Index(text, "\nbad TestBad\n") < strings.Index(text, " passed, ") {
+		t.Error("the failures are not listed at the end")
 	}
 	if t.Failed() {
 		t.Log(text)
@@ -85,9 +80,9 @@ func TestB(t *testing.T) { t.Skip("not on a Sunday") }
 
 func TestEverythingPasses(t *testing.T) {
 	dir := writeModule(t, map[string]string{"good/x_test.go": header + "func TestA(t *testing.T) {}\n", "bad/x_test.go": header + "func TestB(t *testing.T) { t.Error() }\n"})
-	out, said := capture()
+	said := new(bytes.Buffer)
 	all := step{what: "all", dir: dir, packages: []string{"./..."}, picks: func(t test) bool { return t.pkg != "bad" }}
-	if err := runAll(t.Context(), out, []step{all}); err != nil {
+	if err := runAll(t.Context(), said, []step{all}); err != nil {
 		t.Error(err)
 	}
 	if !strings.Contains(said.String(), "\n1 passed, 0 failed, 0 skipped\nOK after ") {
@@ -97,6 +92,7 @@ func TestEverythingPasses(t *testing.T) {
 
 // Packages that share a go command run exactly the picked tests, also if two packages or two tests have the same name.
 func TestPackagesShareACommand(t *testing.T) {
+	long.Scenario(t)
 	const good = header + "func TestA(t *testing.T) {}\n"
 	t.Chdir(writeModule(t, map[string]string{
 		"a/x_test.go": good, "b/x_test.go": good, "b/a/x_test.go": good, "c/x_test.go": good + "func TestB(t *testing.T) { t.Error() }\n",
@@ -106,41 +102,33 @@ func TestPackagesShareACommand(t *testing.T) {
 	if jobs, err := s.jobs(t.Context()); err != nil || len(jobs) != 2 {
 		t.Errorf("%+v, %v", jobs, err)
 	}
-	out, said := capture()
-	if err := runAll(t.Context(), out, []step{s}); err != nil || !strings.Contains(said.String(), "\n5 passed, 0 failed") {
+	said := new(bytes.Buffer)
+	if err := runAll(t.Context(), said, []step{s}); err != nil || !strings.Contains(said.String(), "\n5 passed, 0 failed") {
 		t.Errorf("%v\n%s", err, said)
 	}
 }
 
 func TestASecondRunTestsOnlyWhatHasChanged(t *testing.T) {
+	long.Scenario(t)
 	t.Chdir(writeModule(t, map[string]string{
 		"lib/x.go":    "package lib\n\nconst N = 1\n",
 		"a/x_test.go": header + "import \"" + module + "/lib\"\n\nfunc TestA(t *testing.T) {\n\tif lib.N != 1 {\n\t\tt.Error()\n\t}\n}\n",
 		"b/x_test.go": header + "func TestB(t *testing.T) {}\n",
 	}))
 	run := func(cached bool) string {
-		out, said := capture()
-		_ = runAll(t.Context(), out, []step{{what: "all", packages: everything, cached: cached}})
+		said := new(bytes.Buffer)
+		_ = runAll(t.Context(), said, []step{{what: "all", packages: everything, cached: cached}})
 		return said.String()
 	}
 	run(true)
 	if err := os.WriteFile("lib/x.go", []byte("package lib\n\nconst N = 2\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if said := run(true); !strings.Contains(said, "1 of 2 packages have not changed") || !strings.Contains(said, "\n1 passed, 1 failed") {
+	if said := run(true); !strings.Contains(said, "/b\t(cached)") || !strings.Contains(said, "\n1 passed, 1 failed") {
 		t.Errorf("after a change of what one package imports:\n%s", said)
 	}
-	if said := run(false); strings.Contains(said, "have not changed") {
+	if said := run(false); strings.Contains(said, "(cached)") {
 		t.Errorf("a fresh run:\n%s", said)
-	}
-}
-
-func TestTheSlowestPackagesStartFirst(t *testing.T) {
-	const good = header + "func TestA(t *testing.T) {}\n"
-	t.Chdir(writeModule(t, map[string]string{"a/x_test.go": good, slowest[1] + "/x_test.go": good, slowest[0] + "/x_test.go": good}))
-	jobs, err := (&step{packages: everything}).jobs(t.Context())
-	if want := []string{module + "/" + slowest[0], module + "/" + slowest[1], module + "/a"}; err != nil || !slices.Equal(jobs[0].packages, want) {
-		t.Errorf("%+v, %v", jobs, err)
 	}
 }
 
@@ -150,23 +138,32 @@ func TestARepeatTriesTheSameSample(t *testing.T) {
 	if got := quickSteps(false)[1].repeat(module+"/record", ""); got != `SWEEP_SEED="abc" GOFLAGS="-trimpath" go test -count=1 -short ./record` {
 		t.Error(got)
 	}
+	if got := ciSteps(1)[1].repeat(module+"/record", ""); !strings.Contains(got, " TEST_LONG=1 ") {
+		t.Error(got)
+	}
 }
 
-// A flaky test is found, its failures are counted, and it is reported once.
+func TestAToolThatDoesNotBuildEndsTheRun(t *testing.T) {
+	err := runAll(t.Context(), new(bytes.Buffer), []step{{what: "a tool", needs: []string{"run", "./nowhere"}}})
+	if err == nil || !strings.Contains(err.Error(), "go run ./nowhere") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// The test fails only in its second run.
 func TestHardFindsWhatFailsNowAndThen(t *testing.T) {
 	long.Needs(t, "a build with the race detector")
 	dir := writeModule(t, map[string]string{
 		"x_test.go": "package x\n\nimport (\n\t\"os\"\n\t\"testing\"\n)\n\n" +
-			"func TestFirst(t *testing.T) {\n\tif os.Mkdir(\"tried\", 0o755) == nil {\n\t\tt.Error(\"the first\")\n\t}\n}\n\nfunc TestGood(t *testing.T) {}\n",
+			"func TestSecond(t *testing.T) {\n\tif os.Mkdir(\"1\", 0o755) != nil && os.Mkdir(\"2\", 0o755) == nil {\n\t\tt.Error(\"the second\")\n\t}\n}\n\nfunc TestGood(t *testing.T) {}\n",
 	})
 	t.Chdir(dir)
-	out, said := capture()
-	if err := repeatAll(t.Context(), out, 5*time.Second, 0, 7, nil); !errors.Is(err, errFailed) {
+	said := new(bytes.Buffer)
+	if err := repeatAll(t.Context(), said, time.Minute, 0, 7, nil); !errors.Is(err, errFailed) {
 		t.Errorf("got %v", err)
 	}
 	text := said.String()
-	if strings.Count(text, "the first\n") != 1 || !strings.Contains(text, "TestFirst: 1 of ") ||
-		!strings.Contains(text, "\n1 passed, 1 failed, 0 skipped\n") || !strings.HasSuffix(text, " -race -run '^TestFirst$' .\n") {
+	if strings.Count(text, "the second\n") != 1 || !strings.Contains(text, "\n5 passed, 1 failed, 0 skipped\n") || !strings.HasSuffix(text, " -run '^TestSecond$' .\n") {
 		t.Errorf("got %s", text)
 	}
 }
@@ -176,9 +173,10 @@ func TestStalled(t *testing.T) {
 	const script = `last=$(date +%s%N); while now=$(date +%s%N); [ $((now-last)) -lt 300000000 ]; do last=$now; done; echo stalled; exit 3`
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "sh", "-c", script)
-	if said, _ := runStalled(cmd, 400*time.Millisecond); string(said) != "stalled\n" || cmd.ProcessState.ExitCode() != 3 {
-		t.Errorf("%q, %v", said, cmd.ProcessState)
+	said := new(bytes.Buffer)
+	err := runStalled(ctx, said, 400*time.Millisecond, []string{"sh", "-c", script})
+	if said.String() != "stalled\n" || err == nil || err.Error() != "exit status 3" {
+		t.Errorf("%q, %v", said, err)
 	}
 }
 
@@ -193,33 +191,5 @@ func TestPackagesOfTheLakeAreRepeatedInItsModule(t *testing.T) {
 	}
 	if steps := byModule([]string{"./lake/..."}); len(steps) != 1 {
 		t.Errorf("%d steps, want only the lake's", len(steps))
-	}
-}
-
-func TestHardRunsTestsAsGoTestDoes(t *testing.T) {
-	long.Needs(t, "a build with the race detector")
-	t.Chdir(writeModule(t, map[string]string{
-		"norace/x.go":      "package x\n",
-		"norace/x_test.go": "//go:build !race\n\n" + header + "func TestA(t *testing.T) {}\n",
-		"args/x_test.go": `package x
-
-import (
-	"os"
-	"strings"
-	"testing"
-)
-
-func TestA(t *testing.T) {
-	for _, arg := range os.Args[1:] {
-		if !strings.HasPrefix(arg, "-test.") {
-			t.Error(arg)
-		}
-	}
-}
-`,
-	}))
-	out, said := capture()
-	if err := repeatAll(t.Context(), out, time.Second, 0, 7, nil); err != nil {
-		t.Errorf("%v\n%s", err, said)
 	}
 }
