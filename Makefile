@@ -56,13 +56,13 @@ demo: countinghouse ## trade on one machine while a storage leader, a shard and 
 playground: build ## an exchange with a market that moves, and a page to watch it, until Ctrl-C
 	@$(BIN)/countinghouse playground
 
-test: ## test the packages that have changed since they passed, with fault sweeps as samples (TEST_ARGS=-fresh: all; SWEEP_SEED=TEXT: other samples)
+test: ## the quick tests of the packages that have changed since they passed, with fault sweeps as samples (TEST_ARGS=-fresh: all; SWEEP_SEED=TEXT: other samples)
 	@$(GO) run ./internal/testkit/testrun $(TEST_ARGS)
 
 test-all: ## what test leaves out: test-ci and test-rest
 	@$(GO) run ./internal/testkit/testrun -all -shards $(SHARDS) $(TEST_ARGS)
 
-test-ci: ## the race detector on the concurrent packages, a real API server with SHARDS shards, chart and alerts
+test-ci: ## the long scenarios, the race detector on the concurrent packages, a real API server with SHARDS shards, chart and alerts
 	@$(GO) run ./internal/testkit/testrun -ci -shards $(SHARDS) $(TEST_ARGS)
 
 test-rest: ## what CI leaves out: full sweeps, the rest of the race run, upgrades of running releases, S3 server, benchmarks' tests

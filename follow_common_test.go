@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 )
@@ -73,6 +74,7 @@ func expectTrades(t *testing.T, o following, after string, want ...string) (posi
 }
 
 func TestTheCommonFeed(t *testing.T) {
+	long.Scenario(t)
 	a, b := venueOf(t, gatewaytest.Start(t, 1)), venueOf(t, gatewaytest.StartWith(t, "BTCUSD"))
 	a.trade("IF2501", 1, 2, "3900")
 	b.trade("IF2501", 1, 2, "3901")

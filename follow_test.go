@@ -24,6 +24,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -135,6 +136,7 @@ func TestFollowHasTheEventsOfATradingDay(t *testing.T) {
 }
 
 func TestFollowOutlivesItsGatewayAndShards(t *testing.T) {
+	long.Scenario(t)
 	v := venueOf(t, gatewaytest.StartApart(t))
 	first, stopFirst := v.gateway(nil)
 	second, _ := v.gateway(nil)
@@ -160,6 +162,7 @@ func TestFollowOutlivesItsGatewayAndShards(t *testing.T) {
 }
 
 func TestFollowAfterATrim(t *testing.T) {
+	long.Scenario(t)
 	v := venueOf(t, gatewaytest.StartWith(t, "BTCUSD"))
 	set, err := order.ParseSet([]byte(`{currency: CNY, minor_unit: "0.01", assets: {BTC: "0.0001"}, instruments: [{name: BTCUSD, tick: "10", multiplier: "0.001",
  base: BTC, quote: USD, fees: {per: turnover, maker: "0.001", taker: "0.001"}, reference_price: "40000", price_limit: "0.5", max_order_volume: 1000}]}`))
@@ -202,6 +205,7 @@ func TestFollowAfterATrim(t *testing.T) {
 }
 
 func TestFollowLeavesOutVoidRecords(t *testing.T) {
+	long.Scenario(t)
 	v := venueOf(t, gatewaytest.StartSplit(t))
 	before := v.position()
 	var void []uint64
@@ -225,6 +229,7 @@ func TestFollowLeavesOutVoidRecords(t *testing.T) {
 }
 
 func TestTradersFollowOnlyTheirOwnAccounts(t *testing.T) {
+	long.Scenario(t)
 	v := venueOf(t, gatewaytest.Start(t, 1))
 	ca := identitytest.Authority(t, "test")
 	reader := identity.Identity{Cluster: "test", Role: identity.Reader}
@@ -289,6 +294,7 @@ func TestFollowShowsReduceOnlyAndCountdowns(t *testing.T) {
 }
 
 func TestAPositionBelongsToItsHistory(t *testing.T) {
+	long.Scenario(t)
 	v := venueOf(t, gatewaytest.Start(t, 1))
 	v.trade("IF2501", 1, 2, "3900")
 	kept, abandoned := v.position(), ""
@@ -324,6 +330,7 @@ func TestAReadOfTheJournalEndsAtAnotherName(t *testing.T) {
 }
 
 func TestAFirstPositionNamesItsHistory(t *testing.T) {
+	long.Scenario(t)
 	v, other := venueOf(t, gatewaytest.Start(t, 1)), venueOf(t, gatewaytest.Start(t, 1))
 	gateway, _ := v.gateway(nil)
 	other.trade("IF2501", 1, 2, "3921.4")

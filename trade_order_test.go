@@ -21,6 +21,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/internal/calls/batch"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // shaky is a model of a pair that rejects orders for a moment, loses answers, and loses its last orders in a takeover.
@@ -127,6 +128,7 @@ func (x *shaky) dial(t *testing.T, hasBatches bool) *countinghouse.Trader {
 }
 
 func TestSubmitAllKeepsItsOrderThroughRetries(t *testing.T) {
+	long.Scenario(t)
 	var seeds sync.WaitGroup
 	defer seeds.Wait()
 	for seed := range uint64(40) {

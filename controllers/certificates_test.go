@@ -26,6 +26,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -258,6 +259,7 @@ func (w *world) expectCertificates() {
 
 // The authority can be replaced twice without a rejected connection or a restarted pod.
 func TestAuthorityIsReplacedWithoutRestarts(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t)
 	w.createShard(3)
 	w.spec(func(s *v1.InstrumentShardSpec) { s.TLS.Participants = []string{"acme"} })
@@ -301,6 +303,7 @@ func (w *world) podUIDs() map[string]types.UID {
 
 // Ageing certificates and authorities are replaced without a rejected connection.
 func TestCertificatesGrowOld(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t)
 	w.createShard(1)
 	w.spec(func(s *v1.InstrumentShardSpec) {
@@ -344,6 +347,7 @@ func TestAnExpiredAuthorityIsReplaced(t *testing.T) {
 
 // The cluster may be switched off in any step of a rotation, for longer than an authority lives.
 func TestARotationOutlivesItsAuthority(t *testing.T) {
+	long.Scenario(t)
 	for steps := range 4 {
 		w := newWorld(t)
 		w.runs(1)
@@ -360,6 +364,7 @@ func TestARotationOutlivesItsAuthority(t *testing.T) {
 
 // An authority that was made while the operator's clock was ahead never issues a certificate.
 func TestAnAuthorityFromTheFutureIsReplaced(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t)
 	w.runs(1)
 	w.admin = checkedAdmin{w}
@@ -593,6 +598,7 @@ func (s *stale) Get(ctx context.Context, key client.ObjectKey, o client.Object, 
 
 // A reconciliation that reads outdated secrets reverts no changes.
 func TestOldReadsChangeNothingBack(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t)
 	empty := w.stale()
 	w.createShard(3)

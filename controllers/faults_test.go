@@ -17,6 +17,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func (w *world) claimOf(id string) *corev1.PersistentVolumeClaim {
@@ -71,6 +72,7 @@ func TestPolicyOfAPausedShard(t *testing.T) {
 
 // A shard that refuses to form over the volumes of abandoned members does not own them.
 func TestVolumesOfAbandonedMembersOutlastALaterShard(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t)
 	w.loseThreeOfFive()
 	w.recoverFrom("futures-3")
@@ -165,6 +167,7 @@ func TestARefusedVolumeStopsNoPods(t *testing.T) {
 
 // While a shard waits for a person to act, its status does not change, however much time passes.
 func TestAStalledShardCausesNoWrites(t *testing.T) {
+	long.Scenario(t)
 	for name, stall := range map[string]func(*world){
 		"quorum": func(w *world) {
 			w.lose("futures-0")
@@ -198,6 +201,7 @@ func TestAStalledShardCausesNoWrites(t *testing.T) {
 // With two operators, as from two releases of the chart, only one manages a shard, even if neither can read the other's lease.
 // The second takes over when the first is gone.
 func TestOneOperatorForAShard(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t)
 	w.lease = "first/operator"
 	w.runs(3)
@@ -257,6 +261,7 @@ func TestAConfigMapOfSomebodyElse(t *testing.T) {
 
 // Lowering replicas again removes new members that could not start.
 func TestAnAdditionIsTakenBack(t *testing.T) {
+	long.Scenario(t)
 	for name, stuck := range map[string]func(*world){
 		"no pod starts":       func(w *world) { w.cluster = func() { w.dead["futures-3"] = true } },
 		"it never catches up": func(w *world) { w.cluster = func() { w.patient["futures-3"] = 1000 } },

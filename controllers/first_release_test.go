@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // asFirstRelease changes the shard to what the operator of release 715613b stored.
@@ -49,6 +50,7 @@ func TestShardOfTheFirstReleaseCanBeDeleted(t *testing.T) {
 }
 
 func TestRecoveryOfTheFirstReleaseGoesOn(t *testing.T) {
+	long.Scenario(t)
 	recovered := func(afterDecision func(*world)) string {
 		w := newWorld(t)
 		w.loseThreeOfFive()

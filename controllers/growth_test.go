@@ -9,10 +9,12 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // The second new member is held up, and then the first one loses its disk.
 func TestGrowthDoesNotRestAtAnEvenNumberOfVoters(t *testing.T) {
+	long.Scenario(t)
 	for name, hinder := range map[string]func(w *world, id string){
 		"does not start":  func(w *world, id string) { w.dead[id] = true },
 		"is not ready":    func(w *world, id string) { w.ill = func(pod *corev1.Pod) bool { return pod.Name == id } },

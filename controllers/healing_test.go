@@ -14,6 +14,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/podstate"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -59,6 +60,7 @@ func (a *ailing) expectTrue(kind, text string) {
 }
 
 func TestAnUnsoundMemberIsShownAndCountsAsMissing(t *testing.T) {
+	long.Scenario(t)
 	for kind, st := range map[string]*storagepb.StatusResponse{
 		v1.ConditionDamaged: {Damage: "a file"}, v1.ConditionInDoubt: {Doubt: "a file"}, v1.ConditionRepairing: {Repair: "a file"},
 	} {
@@ -131,6 +133,7 @@ func TestScalingInWaitsForASoundQuorum(t *testing.T) {
 }
 
 func TestADeadMemberAndOneInDoubtCanBeRecovered(t *testing.T) {
+	long.Scenario(t)
 	for name, st := range map[string]*storagepb.StatusResponse{"doubt": {Doubt: "its log was cut"}, "stopped": {State: "stopped", Damage: "the log"}} {
 		t.Run(name, func(t *testing.T) {
 			a := newAiling(t)

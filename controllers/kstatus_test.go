@@ -11,6 +11,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // kstatus returns what tools that wait for objects, such as Flux and Helm, think of the
@@ -30,6 +31,7 @@ func (w *world) kstatus() status.Status {
 }
 
 func TestToolsThatWaitForShards(t *testing.T) {
+	long.Scenario(t)
 	// pulls sets the state of pods with badImage, as the kubelet does.
 	pulls := func(w *world) {
 		w.pullsNothingBad()

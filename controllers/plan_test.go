@@ -11,6 +11,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // situation returns the world's state as the input of a plan.
@@ -106,6 +107,7 @@ func split(steps []string) (restarts, others []string) {
 // The operator takes exactly the steps of the plan. Pods are replaced in the planned
 // order, and so is all the rest.
 func TestAPlanIsWhatIsDone(t *testing.T) {
+	long.Scenario(t)
 	for name, c := range changes {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -18,6 +18,7 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -187,7 +188,10 @@ func (w *world) expect() {
 	}
 }
 
-func TestShardsConverge(t *testing.T) { shardsConverge(t, newWorld) }
+func TestShardsConverge(t *testing.T) {
+	long.Scenario(t)
+	shardsConverge(t, newWorld)
+}
 
 func shardsConverge(t *testing.T, newWorld func(*testing.T) *world) {
 	for name, run := range scenarios {
@@ -294,6 +298,7 @@ func (w *world) loseThreeOfFive() {
 // A recovery leaves its record, no annotation, and the volumes of abandoned members.
 // These volumes are never used for members again.
 func TestRecoveryKeepsVolumesOfAbandonedMembers(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t)
 	w.loseThreeOfFive()
 	w.recoverFrom("futures-3")
@@ -325,6 +330,7 @@ func TestRecoveryKeepsVolumesOfAbandonedMembers(t *testing.T) {
 }
 
 func TestRecoveriesThatAreRefused(t *testing.T) {
+	long.Scenario(t)
 	for name, c := range map[string]struct {
 		lose []string
 		from string
@@ -428,6 +434,7 @@ func lostStatus(t *testing.T, newWorld func(*testing.T) *world) {
 // The retention policy decides whether the volumes of former members stay. New members
 // get new numbers and new volumes.
 func TestNumbersAndVolumesOfMembersThatLeft(t *testing.T) {
+	long.Scenario(t)
 	for policy, want := range map[v1.RetentionPolicy]string{
 		v1.RetentionDelete: "[futures-0 futures-3 futures-4]",
 		v1.RetentionRetain: "[futures-0 futures-1 futures-2 futures-3 futures-4]",

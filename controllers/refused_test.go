@@ -19,6 +19,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // refusalText stands for the message of a webhook, a policy or a missing permission.
@@ -71,6 +72,7 @@ func (w *world) fail(verb, kind string, on *bool, with error) (times *int) {
 // Whichever write the API server rejects, the shard keeps its members and its status names the rejection. Once the write is
 // allowed again, the shard recovers by itself.
 func TestEveryRefusedWrite(t *testing.T) {
+	long.Scenario(t)
 	around := []client.Object{&corev1.Service{}, &policyv1.PodDisruptionBudget{}, &networkingv1.NetworkPolicy{}}
 	writes := map[string][]string{
 		"*v1.Pod": {"create", "patch", "delete"}, "*v1.PersistentVolumeClaim": {"create", "patch", "delete"}, "*v1.PersistentVolume": {"patch"},
@@ -157,6 +159,7 @@ func (w *world) disturb(verb string, around []client.Object) {
 
 // Whatever error a write fails with, every member still gets a pod with the new spec.
 func TestAFailedWriteHoldsUpNothingElse(t *testing.T) {
+	long.Scenario(t)
 	denied := apierrors.NewBadRequest(refusalText)                   // by a webhook that names no code
 	unanswered := apierrors.NewInternalError(errors.New("no reply")) // the webhook is down
 	for name, c := range map[string]struct {

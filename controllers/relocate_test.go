@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -20,6 +21,7 @@ import (
 const crawl = 1024
 
 func TestMovesFollowTheSpecs(t *testing.T) {
+	long.Scenario(t)
 	v := newVenue(t, 1)
 	v.give("b", "IC2501")
 	v.until("the second claim is refused", func() bool { return len(v.shard("b").Status.RefusedInstruments) == 1 })
@@ -68,6 +70,7 @@ func TestMovesFollowTheSpecs(t *testing.T) {
 
 // Helm leaves shard b as it is when it rolls back to a revision without it.
 func TestARollbackMovesAnInstrumentBack(t *testing.T) {
+	long.Scenario(t)
 	v := newVenue(t, 1)
 	apply := func(name, with string, instruments ...string) {
 		s := v.shard(name)
@@ -117,6 +120,7 @@ func TestExpiredContractIsReleasedAndDrained(t *testing.T) {
 }
 
 func TestMoveIsCalledOff(t *testing.T) {
+	long.Scenario(t)
 	v := newVenue(t, 1)
 	for _, meanwhile := range []struct {
 		what   string
@@ -185,6 +189,7 @@ func (v *venue) killLeader(shard string) {
 }
 
 func TestMoveSurvivesAKillAtEachStep(t *testing.T) {
+	long.Scenario(t)
 	v := newVenue(t, 3)
 	moveTo := func(from string, inA, inB []string) {
 		v.throttle(crawl)

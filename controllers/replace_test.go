@@ -19,6 +19,7 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/podstate"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 const fixedImage = "countinghouse:fixed"
@@ -42,6 +43,7 @@ func (w *world) expectSpec() {
 // A change of the certificate authority takes minutes, or longer while a member is down.
 // A change of the spec does not wait for it.
 func TestPodsAreReplacedWhileTheAuthorityChanges(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t)
 	w.runs(3)
 	w.annotate(built.AnnotationRotate, "now")
@@ -81,6 +83,7 @@ func TestAMemberThatCanNotGetReadyIsReplacedFirst(t *testing.T) {
 
 // While one of five members is down for good, the others follow a change of the spec.
 func TestFourOfFiveAreReplaced(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t)
 	w.runs(5)
 	w.cluster = func() {
@@ -108,6 +111,7 @@ func TestFourOfFiveAreReplaced(t *testing.T) {
 // A member may run but be broken for months, for example because of its disk. Once the new spec works on another member, the
 // rollout does not wait for the broken one.
 func TestARolloutPassesABrokenMember(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t)
 	w.runs(5)
 	w.ill = func(pod *corev1.Pod) bool { return pod.Name == "futures-3" }
@@ -130,6 +134,7 @@ func TestARolloutPassesABrokenMember(t *testing.T) {
 // If the first pod with a new spec does not get ready, the others keep the old one, even
 // if the quorum would allow to replace another. Only one more is tried, much later.
 func TestABadSpecStops(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t)
 	w.runs(5)
 	w.ill = func(pod *corev1.Pod) bool { return pod.Spec.Containers[0].Image == badImage }
@@ -158,6 +163,7 @@ func TestABadSpecStops(t *testing.T) {
 // The API server refuses the first pod with a new spec, which a dry run did not show. No other pod is deleted, although the
 // quorum would allow it.
 func TestARefusedSpecStops(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t)
 	w.runs(5)
 	w.operator = interceptor.NewClient(w.operator, interceptor.Funcs{
@@ -200,6 +206,7 @@ func (a neverCatchesUp) TransferLeadership(ctx context.Context, id string) error
 
 // A learner may lag because its build is too old, so a rollout must not wait for it.
 func TestALaggingLearnerStopsNoRollout(t *testing.T) {
+	long.Scenario(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.runs(3)
@@ -218,6 +225,7 @@ func TestALaggingLearnerStopsNoRollout(t *testing.T) {
 // No member gets ready, because of the spec. There is no leader to ask, and the corrected
 // spec is applied anyway.
 func TestASpecWithWhichNoneGetsReadyIsCorrected(t *testing.T) {
+	long.Scenario(t)
 	for name, begin := range map[string]func(*world){
 		"from the beginning": func(w *world) { w.createShard(3) },
 		"after a failure": func(w *world) {
@@ -255,6 +263,7 @@ func TestASpecWithWhichNoneGetsReadyIsCorrected(t *testing.T) {
 
 // A pod can also be broken by something outside the shard's spec.
 func TestAMistakeOutsideTheSpecIsCorrected(t *testing.T) {
+	long.Scenario(t)
 	for name, c := range map[string]struct {
 		wrong   func(*world)
 		correct func(*world)

@@ -8,9 +8,11 @@ import (
 	built "github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/revocation"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func TestARevokedCertificateIsReplacedAndListedUntilItExpires(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t)
 	w.createShard(3)
 	w.converge()

@@ -13,6 +13,7 @@ import (
 	built "github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/survey"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -31,6 +32,7 @@ func (b backedUp) Leader(context.Context) (*storagepb.StatusResponse, error) {
 func (backedUp) Close() error { return nil }
 
 func TestOnlyABackupAfterTheLastWriterEndsAnEngine(t *testing.T) {
+	long.Scenario(t)
 	for _, c := range []struct {
 		what, writerOf string
 		backup         *storagepb.Backup

@@ -14,6 +14,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // scheduler places the members of a world. A pod goes to the first node that it prefers and that is not full, or else
@@ -84,6 +85,7 @@ func (w *world) expectPlaced(nodes string, restarts int, reason, text string) {
 }
 
 func TestMembersSpreadAgain(t *testing.T) {
+	long.Scenario(t)
 	for _, c := range []struct {
 		on, cluster, want string
 		restarts          int
@@ -108,6 +110,7 @@ func TestMembersSpreadAgain(t *testing.T) {
 }
 
 func TestNoMemberRestartsForANodeThatItCannotUse(t *testing.T) {
+	long.Scenario(t)
 	for what, change := range map[string]func(*corev1.Node){
 		"cordoned":  func(n *corev1.Node) { n.Spec.Unschedulable = true },
 		"not ready": func(n *corev1.Node) { n.Status.Conditions = nil },
@@ -162,6 +165,7 @@ func TestSpreadingWaitsForAllMembers(t *testing.T) {
 }
 
 func TestSpreadingSurvivesAStopAfterEachWrite(t *testing.T) {
+	long.Scenario(t)
 	for at, stopped := 1, true; stopped; at++ {
 		w, _ := placedWorld(t, "a", "a", "b")
 		w.addNodes(nil, "a", "b", "c")

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/sweep"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -18,6 +19,7 @@ import (
 // The result is the same if the operator is stopped after any of the first writes of a
 // recovery that abandons a member with a volume.
 func TestOperatorStoppedWhileItIsolates(t *testing.T) {
+	long.Scenario(t)
 	want := ""
 	for at := range 13 {
 		w := newWorld(t)
@@ -39,6 +41,7 @@ func TestOperatorStoppedWhileItIsolates(t *testing.T) {
 // If the operator is stopped after any single write and started again, the shard ends in
 // the same state, and nothing forbidden happens on the way.
 func TestOperatorStoppedAfterEveryWrite(t *testing.T) {
+	long.Scenario(t)
 	sample := sweep.OneIn(t, 16)
 	for name, run := range scenarios {
 		t.Run(name, func(t *testing.T) {
@@ -83,6 +86,7 @@ func stopAfterWrite(t *testing.T, w *world, run func(*world), at int, want strin
 // If a shard is deleted at any point while it forms, either all of its volume claims remain or none. A new shard of the same name
 // could not form on only some of them.
 func TestDeletedAfterEveryWrite(t *testing.T) {
+	long.Scenario(t)
 	for _, retention := range []v1.RetentionPolicy{v1.RetentionRetain, v1.RetentionDelete} {
 		t.Run(string(retention), func(t *testing.T) {
 			t.Parallel()

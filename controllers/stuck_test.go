@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/decide"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/retry"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -55,6 +56,7 @@ func (w *world) pullsNothingBad() {
 // An image that does not exist blocks any change. Correcting the image is enough to
 // continue.
 func TestImageIsCorrected(t *testing.T) {
+	long.Scenario(t)
 	for name, begin := range map[string]func(*world){
 		"from the beginning": func(w *world) { w.createShard(3) },
 		"in a rollout":       func(w *world) { w.runs(3) },
@@ -154,6 +156,7 @@ func TestShardIsCreatedOnceMore(t *testing.T) {
 // If only volumes of abandoned members are left, the operator forms no new shard, adopts
 // no volume, and does not write again and again.
 func TestOnlyAbandonedVolumesAreLeft(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t)
 	w.loseThreeOfFive()
 	w.recoverFrom("futures-3")

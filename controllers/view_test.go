@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/revocation"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -92,6 +93,7 @@ func TestAViewGetsTheFilesOfItsClusters(t *testing.T) {
 }
 
 func TestAViewHasItsOwnAuthorityWhileItExists(t *testing.T) {
+	long.Scenario(t)
 	v := newViewRig(t)
 	v.must(v.turn())
 	first := v.secret("x-view-reader-tls").Data[identity.TrustFile]

@@ -17,6 +17,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -300,6 +301,7 @@ func TestScalingInKeepsAHealthyMember(t *testing.T) {
 
 // A member that has not joined yet cannot help to elect a leader.
 func TestQuorumIsLostWhileAMemberJoins(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t)
 	w.runs(1)
 	w.dead["futures-2"] = true

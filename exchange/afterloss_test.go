@@ -9,6 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -42,6 +43,7 @@ func TestIDsOfLostOrdersStayUnused(t *testing.T) {
 
 // An exchange that takes itself for superseded gives up its outbox, which may hold the only copy of records.
 func TestNobodyHasTakenOver(t *testing.T) {
+	long.Scenario(t)
 	notSucceeded := func(t *testing.T, config Config) {
 		t.Helper()
 		if yes, err := Succeeded(t.Context(), config); yes || err != nil {
@@ -80,6 +82,7 @@ func TestNobodyHasTakenOver(t *testing.T) {
 // Shards that are restored to an earlier state need no history cut. What the exchange remembers of later states must go
 // all the same, or its next ordinary start would find records missing.
 func TestAnAcceptedLossIsForgotten(t *testing.T) {
+	long.Scenario(t)
 	config := testConfig(t, startStorage(t, 1).Map())
 	traded(t, config, 1)
 	traded(t, config, 2)
@@ -99,6 +102,7 @@ func TestAnAcceptedLossIsForgotten(t *testing.T) {
 // A standby has applied records that are then lost. The next exchange gives their numbers to others, and the standby must
 // not go on from its own as if nothing had happened.
 func TestAStandbySplicesNoHistories(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	active, passive := testConfig(t, storage.Map()), testConfig(t, storage.Map())
 	passive.CheckpointEvery = time.Millisecond

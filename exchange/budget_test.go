@@ -6,9 +6,12 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"testing"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func TestAStandbyKeepsItsAllocationBudget(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	x := open(t, testConfig(t, storage.Map()))
 	fund(t, x)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // checkpointWait limits the wait for a periodic checkpoint or state file. After a slow write, the exchange pauses
@@ -52,6 +53,7 @@ func copyOf(t *testing.T, c Config) Config {
 // A start replays only the records after the newest checkpoint. If that is damaged it uses the previous one, and
 // without any it replays everything.
 func TestStartAfterACheckpoint(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	config.CheckpointEvery = 5 * time.Millisecond
@@ -115,6 +117,7 @@ func flip(t *testing.T, path string) {
 // With a checkpoint an exchange starts without its storage, although the outbox holds the
 // last records only.
 func TestStartWithoutStorageAfterACheckpoint(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	config.SegmentRecords, config.QuotaBytes = 1024, 8*(1024*136+4096)
@@ -163,6 +166,7 @@ func TestStartWithoutStorageAfterACheckpoint(t *testing.T) {
 
 // An exchange does not start if a shard has lost records that the checkpoint includes.
 func TestShardBehindTheCheckpoint(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	traded(t, config, 1)

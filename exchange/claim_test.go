@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/countinghouse/countinghouse/internal/shards/move"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -33,6 +34,7 @@ func mustHold(t *testing.T, c *client.Client, shard, want string) {
 }
 
 func TestANewContractIsOneEdit(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	storage := startPatterns(t)
 	config, c := testConfig(t, storage.Map()), connectTo(t, storage.Map())
@@ -58,6 +60,7 @@ func TestANewContractIsOneEdit(t *testing.T) {
 
 // The new shard's sender meets the stream's first record in the journal, and must not begin the stream again.
 func TestANewPatternTakesAStreamOnlyByAMove(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	config := testConfig(t, startPatterns(t).Map())
 	x := open(t, config)
@@ -77,6 +80,7 @@ func TestANewPatternTakesAStreamOnlyByAMove(t *testing.T) {
 }
 
 func TestAWipedShardGetsWhatItsPatternsMatch(t *testing.T) {
+	long.Scenario(t)
 	for _, shard := range []string{"s1", "s2"} {
 		for _, restarts := range []bool{false, true} {
 			t.Run(fmt.Sprint(shard, ", restart ", restarts), func(t *testing.T) {

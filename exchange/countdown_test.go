@@ -6,11 +6,13 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // Countdowns and reduce-only orders wait for the journal. Then they outlive a takeover, and a start without storage.
 func TestCountdownsAndReducersOutliveTheirExchange(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	active, passive := directConfig(t, storage.Map()), directConfig(t, storage.Map())
 	x, in := open(t, active), &active.Instruments.Instruments[0]

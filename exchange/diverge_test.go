@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -59,6 +60,7 @@ func traded(t *testing.T, config Config, seed uint64) Closed {
 }
 
 func TestLostOutbox(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	last := traded(t, config, 1)
@@ -81,6 +83,7 @@ func TestLostOutbox(t *testing.T) {
 // To a start that has only the shards, a shard that the map lacks looks like lost records. Giving them up would void
 // nearly all history, so the error names the map first.
 func TestAShardMapThatLacksAShard(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	last := traded(t, config, 1)
@@ -98,6 +101,7 @@ func TestAShardMapThatLacksAShard(t *testing.T) {
 
 // If the state file survives, a start notices that records were lost with the outbox.
 func TestLostOutboxWithUndeliveredRecords(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	traded(t, config, 1)
@@ -120,6 +124,7 @@ func TestLostOutboxWithUndeliveredRecords(t *testing.T) {
 
 // An exchange whose outbox diverges from the shards does not start. If the shards come up later, it stops then.
 func TestOutboxOfAnotherHistory(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	first := testConfig(t, storage.Map())
 	last := traded(t, first, 1)
@@ -162,6 +167,7 @@ func TestOutboxOfAnotherHistory(t *testing.T) {
 }
 
 func TestOutboxBehindTheStores(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	traded(t, config, 1)
@@ -176,6 +182,7 @@ func TestOutboxBehindTheStores(t *testing.T) {
 
 // An outbox that lost its tail in a machine crash continues after the shards' records, with or without a backlog.
 func TestOutboxThatLostItsEnd(t *testing.T) {
+	long.Scenario(t)
 	for _, waiting := range []bool{false, true} {
 		t.Run(fmt.Sprintf("waiting %t", waiting), func(t *testing.T) {
 			storage := startStorage(t, 1)
@@ -214,6 +221,7 @@ func TestOutboxThatLostItsEnd(t *testing.T) {
 // A shard that has lost its data gets it again from the outbox. If the outbox no longer has all of it, the exchange
 // notices, and does not deliver the later part alone.
 func TestStoreThatLostItsData(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := directConfig(t, storage.Map())
 	last := traded(t, config, 1)

@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/gateway"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func TestNothingIsDurableAfterADrop(t *testing.T) {
+	long.Scenario(t)
 	config := external(testConfig(t, startStorage(t, 1).Map()))
 	config.Policy, config.SegmentRecords, config.QuotaBytes = gateway.Drop, 256, 8*40<<10
 	x := open(t, config)

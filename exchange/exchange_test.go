@@ -17,12 +17,14 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // A restarted exchange has the state it stopped with, and so has an independent replay of each replica.
 func TestRestartRecoversTheState(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 3)
 	config := testConfig(t, storage.Map())
 	seed := rand.Uint64()
@@ -75,6 +77,7 @@ func settle(t *testing.T, x *Exchange, day uint32) {
 
 // Trading continues across restarts while every storage node is down. When the nodes come up, they get all records.
 func TestOrdersFlowWithoutStorage(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	storage.Kill()
 	config := testConfig(t, storage.Map())
@@ -112,6 +115,7 @@ func TestOrdersFlowWithoutStorage(t *testing.T) {
 
 // A start with a full outbox needs no shards: the records after the checkpoint stay, although they were delivered.
 func TestRestartWithAFullOutboxAndAShardDown(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	config.SegmentRecords, config.HeadroomRecords, config.CheckpointEvery = 1024, 64, time.Hour
@@ -152,6 +156,7 @@ func TestRestartWithAFullOutboxAndAShardDown(t *testing.T) {
 // When the quota is used up, orders are refused before matching and leave no trace. Cancels still get
 // through, and accepted orders are kept.
 func TestQuotaReached(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	storage.Kill()
 	config := testConfig(t, storage.Map())
@@ -278,6 +283,7 @@ func lowest(x *Exchange, sym record.Symbol) int64 {
 
 // Records that are not delivered within OfflineAfter are replayed from the outbox, the rest from the shards.
 func TestStartBeforeEverythingIsDelivered(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	config.SegmentRecords = 1024

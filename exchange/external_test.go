@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -53,6 +54,7 @@ func external(c Config) Config {
 
 // An exchange restarts repeatedly while its records are being delivered, and recovers its state each time.
 func TestExternalSubscriberThroughRestarts(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 1))
@@ -95,6 +97,7 @@ func abandon(t *testing.T, x *Exchange) {
 
 // Durable orders wait for the external subscriber.
 func TestExternalDurability(t *testing.T) {
+	long.Scenario(t)
 	config := external(testConfig(t, startStorage(t, 1).Map()))
 	x := open(t, config)
 	fund(t, x)
@@ -121,6 +124,7 @@ func TestExternalDurability(t *testing.T) {
 // An exchange that started without the shards fences the others once the shards are up. Nothing is delivered before
 // that.
 func TestExternalStartWithoutStores(t *testing.T) {
+	long.Scenario(t)
 	cluster := startStorage(t, 1)
 	for _, m := range cluster.Members() {
 		if err := cluster.KillNode(m.ID); err != nil {
@@ -149,6 +153,7 @@ func TestExternalStartWithoutStores(t *testing.T) {
 
 // An exchange that started without the shards stops when they come up with a different history, and delivers nothing.
 func TestExternalStartWithoutStoresThatDiverge(t *testing.T) {
+	long.Scenario(t)
 	cluster := startStorage(t, 1)
 	first := open(t, testConfig(t, cluster.Map()))
 	fund(t, first)
@@ -210,6 +215,7 @@ func TestExternalQuota(t *testing.T) {
 
 // Of two exchanges with separate outboxes, the later fences the earlier, which learns of it from its subscriber.
 func TestExternalIsTakenOver(t *testing.T) {
+	long.Scenario(t)
 	cluster := startStorage(t, 1)
 	config := external(testConfig(t, cluster.Map()))
 	x := open(t, config)

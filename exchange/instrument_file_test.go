@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -25,6 +26,7 @@ func faultyFile(s Stats) bool { return s.FaultyFile }
 
 // Whatever is wrong with the file, a restart reports it, and goes on with the recorded terms and the trading hours.
 func TestAFaultyFileStopsNoRestart(t *testing.T) {
+	long.Scenario(t)
 	config, file := testConfig(t, startStorage(t, 1).Map()), contractFile{t, filepath.Join(t.TempDir(), "instruments.yaml")}
 	x, at := inAuction(t, &config, file)
 	closeDrained(t, x)
@@ -64,6 +66,7 @@ func TestAFaultyFileStopsNoRestart(t *testing.T) {
 }
 
 func TestBothExchangesReportAFaultyFile(t *testing.T) {
+	long.Scenario(t)
 	m, file := startStorage(t, 1).Map(), contractFile{t, filepath.Join(t.TempDir(), "instruments.yaml")}
 	active, passive := testConfig(t, m), testConfig(t, m)
 	active.InstrumentFile, passive.InstrumentFile = file.path, file.path

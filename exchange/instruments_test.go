@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -86,6 +87,7 @@ func awaitListed(t *testing.T, x *Exchange, want ...string) {
 // A contract is listed, changed, expires and is delisted, and its successor is listed, all during trading and without a
 // restart. A rebuild from the shards gives the same state.
 func TestInstrumentsFollowTheirFile(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	shards := make(chan *client.Map, 1)
 	config := testConfig(t, storage.Map())

@@ -8,6 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -43,6 +44,7 @@ func fullJournal(t *testing.T) (x *Exchange, placed uint64, up func()) {
 }
 
 func TestAFullJournalRefusesOrdersButNotCancels(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	x, placed, up := fullJournal(t)
 	res := x.Router().Cancel(&core.CancelOrder{Instrument: symbols[0], Account: 1, OrderID: placed})
@@ -56,6 +58,7 @@ func TestAFullJournalRefusesOrdersButNotCancels(t *testing.T) {
 }
 
 func TestAFullJournalDropsWhatTheLakeHas(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	x, _, up := fullJournal(t)
 	exported := x.Durable() / 3

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -51,6 +52,7 @@ func startRecoverable(t *testing.T) *localcluster.Cluster {
 
 // The lost records were all of the journal's own shard, so they leave no gap. Another shard's position reveals them.
 func TestALostEndOfTheJournalIsNoticed(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	x := open(t, testConfig(t, storage.Map()))
 	fund(t, x)
@@ -72,6 +74,7 @@ func TestALostEndOfTheJournalIsNoticed(t *testing.T) {
 
 // Whichever way the journal loses its end, with another shard ahead of it, the outbox repairs it.
 func TestTheOutboxRepairsTheJournal(t *testing.T) {
+	long.Scenario(t)
 	for _, how := range []string{"wiped", "old copy", "lost quorum"} {
 		for _, restarts := range []bool{false, true} {
 			t.Run(fmt.Sprint(how, ", restart ", restarts), func(t *testing.T) {
@@ -116,6 +119,7 @@ func TestTheOutboxRepairsTheJournal(t *testing.T) {
 
 // Journal and outbox have both lost records that a shard has. Only a person can give those up.
 func TestOnlyAPersonVoidsFinalRecords(t *testing.T) {
+	long.Scenario(t)
 	storage := startRecoverable(t)
 	x := open(t, testConfig(t, storage.Map()))
 	fund(t, x)
@@ -149,6 +153,7 @@ func TestOnlyAPersonVoidsFinalRecords(t *testing.T) {
 
 // A sealed journal still has what an absent shard lacks.
 func TestASealedJournalIsSalvaged(t *testing.T) {
+	long.Scenario(t)
 	storage := startRecoverable(t)
 	x := open(t, testConfig(t, storage.Map()))
 	fund(t, x)
@@ -165,6 +170,7 @@ func TestASealedJournalIsSalvaged(t *testing.T) {
 
 // A takeover opens only the journal. If that is forgotten, the accounts' stream still names the exchange before.
 func TestASealedJournalRenewsNoLease(t *testing.T) {
+	long.Scenario(t)
 	storage := startRecoverable(t)
 	x := open(t, external(testConfig(t, storage.Map()))) // no subscriber repairs the journal
 	defer closeAtOnce(x)

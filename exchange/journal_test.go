@@ -15,6 +15,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
@@ -61,6 +62,7 @@ func wipe(t *testing.T, storage *localcluster.Cluster, shard string) {
 }
 
 func TestAnAbsentShardStopsNobody(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	active, passive := testConfig(t, storage.Map()), testConfig(t, storage.Map())
 	active.SegmentRecords, active.QuotaBytes = 256, 8*40<<10
@@ -100,6 +102,7 @@ func TestAnAbsentShardStopsNobody(t *testing.T) {
 
 // While the journal's shard is down, no other shard gets a record. So a takeover voids none.
 func TestShardsGetOnlyFinalRecords(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	active, passive := testConfig(t, storage.Map()), testConfig(t, storage.Map())
 	x := open(t, active)
@@ -179,6 +182,7 @@ func TestAReadFindsWhatOnlyTheJournalHas(t *testing.T) {
 }
 
 func TestTheJournalOutlivesSnapshotsAndRestarts(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	x := open(t, testConfig(t, storage.Map()))
 	fund(t, x)
@@ -198,6 +202,7 @@ func TestTheJournalOutlivesSnapshotsAndRestarts(t *testing.T) {
 
 // The journal is opened on the condition that it is as it was compared.
 func TestAStaleStartFencesNoJournalWriter(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	traded(t, config, 1)
@@ -214,6 +219,7 @@ func TestAStaleStartFencesNoJournalWriter(t *testing.T) {
 }
 
 func TestTheJournalBeginsUnderLoad(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := directConfig(t, storage.Map())
 	partner := errors.New("the partner is old")
@@ -279,6 +285,7 @@ func TestAStaleOutboxDoesNotContinueAnEmptyJournal(t *testing.T) {
 }
 
 func TestAStandbyBehindTheJournalNeedsNoShard(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	storage := startStorage(t, 1)
 	active, passive := testConfig(t, storage.Map()), testConfig(t, storage.Map())

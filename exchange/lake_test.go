@@ -5,9 +5,11 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func TestALakeThatIsAheadStopsAStartUntilTheLossIsAccepted(t *testing.T) {
+	long.Scenario(t)
 	config := testConfig(t, startStorage(t, 1).Map())
 	x := open(t, config)
 	fund(t, x)

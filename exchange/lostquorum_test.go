@@ -10,6 +10,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
@@ -63,6 +64,7 @@ func enlist(t *testing.T, c *localcluster.Cluster, x *Exchange, id string) {
 // Two of a shard's three members are lost while the exchange trades. The survivor has every acknowledged record. It is recovered,
 // two new members join, and the exchange delivers its backlog without a restart. No record is lost or duplicated.
 func TestALostQuorumIsRecoveredUnderAnExchange(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 3)
 	x := open(t, testConfig(t, storage.Map()))
 	fund(t, x)
@@ -88,6 +90,7 @@ func TestALostQuorumIsRecoveredUnderAnExchange(t *testing.T) {
 // The survivor lacks records that the other two had acknowledged, and the outbox no longer has all of them. The exchange notices,
 // with or without a restart, and delivers nothing after the gap.
 func TestASurvivorThatLacksRecordsIsNoticed(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 3)
 	config := testConfig(t, storage.Map())
 	config.SegmentRecords, config.QuotaBytes = 256, 8*40<<10

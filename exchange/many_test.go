@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -18,6 +19,7 @@ import (
 // Expired contracts keep their streams. Following and taking over must not cost a call, or an entry in each answer, for
 // every one of them.
 func TestIdleStreamsCostAStandbyLittle(t *testing.T) {
+	long.Scenario(t)
 	const idle = 1500
 	shards := testShards(1)
 	for i := range idle {

@@ -11,6 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/shards/move"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -52,6 +53,7 @@ func allIn(m *client.Map, shards ...string) *client.Map {
 
 // Everything moves to a shard that no running program's map has. The others are deleted.
 func TestShardsAreDrainedUnderDurableOrders(t *testing.T) {
+	long.Scenario(t)
 	storage := startShards(t, append(testShards(1), localcluster.Shard{Name: "s3", Replicas: 1}))
 	admin, old, last := connectTo(t, storage.Map()), storage.Map(), allIn(storage.Map(), "s3")
 	old.Shards = old.Shards[:2]
@@ -132,6 +134,7 @@ func mustCount(t *testing.T, c *client.Client, want uint64) {
 
 // The fence of a takeover in the middle of a move goes along with the journal.
 func TestRestartAndTakeoverDuringAMove(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	admin, active, passive := connectTo(t, storage.Map()), testConfig(t, storage.Map()), testConfig(t, allIn(storage.Map(), "s2", "s1"))
 	x := open(t, active)
@@ -167,6 +170,7 @@ func TestRestartAndTakeoverDuringAMove(t *testing.T) {
 
 // The source has another timeline than the target. No exchange runs meanwhile, and the next one has a separate subscriber.
 func TestAMovedJournalStaysOpenAndIsRepaired(t *testing.T) {
+	long.Scenario(t)
 	storage := startRecoverable(t)
 	admin, config := connectTo(t, storage.Map()), testConfig(t, storage.Map())
 	loseQuorum(t, storage, storage.Of("s1")[0].ID)
@@ -196,6 +200,7 @@ func TestAMovedJournalStaysOpenAndIsRepaired(t *testing.T) {
 
 // A start with an older map learns of a move's target while it runs.
 func TestWithAJournalAShardMayAppearDuringAStart(t *testing.T) {
+	long.Scenario(t)
 	whole := startStorage(t, 1).Map()
 	traded(t, testConfig(t, whole), 1)
 	config := testConfig(t, &client.Map{Cluster: whole.Cluster, Shards: whole.Shards[:1:1]})
@@ -214,6 +219,7 @@ func TestWithAJournalAShardMayAppearDuringAStart(t *testing.T) {
 
 // The new shard must not wait for the next regular checkpoint and trim, or what moves there could not be read.
 func TestAShardThatJoinsAYoungJournalBecomesComplete(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	config := directConfig(t, startStorage(t, 1).Map())
 	config.CheckpointEvery = time.Hour

@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/shards/placement"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // A long name waits for the feature level, and for ever if a pattern misleads. A standby learns the name from the records.
 func TestLongNamesFollowTheirFile(t *testing.T) {
+	long.Scenario(t)
 	const option, misled = "BTC-27DEC24-100000-C", "ETH-27DEC24-4000-C"
 	storage := startShards(t, []localcluster.Shard{
 		{Name: "s1", Instruments: []string{record.AccountStream}, Patterns: []string{"*"}, Replicas: 1},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -63,6 +64,7 @@ func (x heldUp) hasNewMargin() bool {
 
 // A successor makes such changes when it takes over, so an exchange that puts them off would differ from its standby.
 func TestPostponedChangesFollowTheLastDayOrder(t *testing.T) {
+	long.Scenario(t)
 	x := holdUp(t)
 	for _, c := range x.dayOrders {
 		if res := x.Router().Cancel(&c); res.Reason != risk.OK {

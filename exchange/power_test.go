@@ -11,6 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -51,6 +52,7 @@ func losePages(t *testing.T, rng *rand.Rand, dir, earlier string) {
 
 // The shards have every record, so the exchange must start without help, whatever its outbox has lost.
 func TestMachineCrashesInARow(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -148,6 +150,7 @@ func TestDeliveredRecordsThatNeverReachedTheDisk(t *testing.T) {
 
 // One shard is down when the power fails. The other's cursor has passed records that are now lost.
 func TestMachineCrashesWithABacklog(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -207,6 +210,7 @@ func TestWithoutAStateFileTheShardsAreNeeded(t *testing.T) {
 // The start itself sees the machine crash, so the shards may be ahead even without a state file. The same holds in a
 // takeover, which never has one.
 func TestShardsAheadAfterAMachineCrashWithoutAStateFile(t *testing.T) {
+	long.Scenario(t)
 	config := testConfig(t, startStorage(t, 1).Map())
 	traded(t, config, 1)
 	behind := copyOf(t, config)

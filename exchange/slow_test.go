@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -103,6 +104,7 @@ func (r slowReader) Read(p []byte) (int, error) {
 
 // A checkpoint may take longer than StorageWait to arrive, but its source may not be silent for that long.
 func TestSlowCheckpointSource(t *testing.T) {
+	long.Scenario(t)
 	config := testConfig(t, startStorage(t, 1).Map())
 	traded(t, config, 1)
 	f, err := CheckpointDir(config).Open(0)
@@ -151,6 +153,7 @@ func TestSlowCheckpointSource(t *testing.T) {
 
 // Fencing many streams may outlast StorageWait, which limits each call.
 func TestSlowFence(t *testing.T) {
+	long.Scenario(t)
 	shards := testShards(1)
 	for i := range 2 * 1024 { // three calls
 		shards[1].Instruments = append(shards[1].Instruments, fmt.Sprintf("X%d", i))
@@ -163,6 +166,7 @@ func TestSlowFence(t *testing.T) {
 
 // The search for the records that overlap a backlog may outlast StorageWait, too.
 func TestSlowComparison(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	x := open(t, config)

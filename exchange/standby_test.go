@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -48,6 +49,7 @@ func caughtUp(t *testing.T, s *Standby, globalSeq uint64) core.State {
 // A standby has the active exchange's state, and accepts no requests. When it takes over, no durable record is lost,
 // and the old exchange stops.
 func TestStandbyTakesOver(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	active, passive := testConfig(t, storage.Map()), testConfig(t, storage.Map())
 	passive.CheckpointEvery = 10 * time.Millisecond
@@ -155,6 +157,7 @@ func TestStandbyFetchesACheckpoint(t *testing.T) {
 
 // The exchange that takes over voids stored records that follow a gap, and they are reported as lost.
 func TestWhatIsGivenUpIsCountedAsLost(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	active, passive := directConfig(t, storage.Map()), directConfig(t, storage.Map())
 	x := open(t, active)
@@ -207,6 +210,7 @@ func TestAStandbyThatCouldNotTakeOver(t *testing.T) {
 // A shard has lost records that the standby has applied. Only the active exchange's outbox has them, so the standby treats the
 // shards as unreachable and does not take over.
 func TestAStandbyWaitsForRecordsThatAShardHasLost(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	x := open(t, directConfig(t, storage.Map()))
 	fund(t, x)
@@ -272,6 +276,7 @@ func TestAnIdleStandbyAsksRarely(t *testing.T) {
 
 // A large checkpoint is written in the background, and a takeover waits for it.
 func TestStandbyWritesALargeCheckpoint(t *testing.T) {
+	long.Scenario(t)
 	const accounts = 1 << 14
 	storage := startStorage(t, 1)
 	active, passive := testConfig(t, storage.Map()), testConfig(t, storage.Map())

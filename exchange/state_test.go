@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/statefile"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func notedState(t *testing.T, config Config) *statefile.State {
@@ -22,6 +23,7 @@ func notedState(t *testing.T, config Config) *statefile.State {
 
 // Storage loses power first. The state file of the later trades reaches the disk, and their records do not.
 func TestAStateFileAheadOfItsRecords(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	want := traded(t, config, 1).State
@@ -53,6 +55,7 @@ func TestAStateFileAheadOfItsRecords(t *testing.T) {
 }
 
 func TestDamagedDerivedFilesStopNoStart(t *testing.T) {
+	long.Scenario(t)
 	config := testConfig(t, startStorage(t, 1).Map())
 	want := traded(t, config, 1).State
 	for _, content := range [][]byte{nil, make([]byte, 200), []byte(`{"format":1,"cluster":"test"}`)} {
@@ -76,6 +79,7 @@ func TestDamagedDerivedFilesStopNoStart(t *testing.T) {
 }
 
 func TestAFenceAfterTheStartOutlivesTheGrant(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	traded(t, config, 1)

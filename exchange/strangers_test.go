@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 )
 
@@ -72,6 +73,7 @@ func checksums(t *testing.T, dir string) map[string]uint32 {
 }
 
 func TestAForeignShardCostsWhatADeadOneCosts(t *testing.T) {
+	long.Scenario(t)
 	for name, requests := range map[string]int{"shorter": 20, "longer": 1000} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -105,6 +107,7 @@ func TestAForeignShardCostsWhatADeadOneCosts(t *testing.T) {
 }
 
 func TestAForeignOutboxIsNeverChanged(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	other, own := install(t, 300), install(t, 100)
 	config := other.config
@@ -129,6 +132,7 @@ func TestAForeignOutboxIsNeverChanged(t *testing.T) {
 }
 
 func TestAForeignCheckpointIsSetAside(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	other, own := install(t, 50), install(t, 100)
 	foreign, _, err := CheckpointDir(other.config).Newest()
@@ -159,6 +163,7 @@ func TestAForeignCheckpointIsSetAside(t *testing.T) {
 
 // The other shard shows that it is the journal's volume that is wrong, so no exchange gives up its files.
 func TestAForeignJournalDisplacesNothing(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	other, own := install(t, 300), install(t, 100)
 	other.storage.Kill()
@@ -179,6 +184,7 @@ func TestAForeignJournalDisplacesNothing(t *testing.T) {
 }
 
 func TestTwoShardsOutvoteAForeignJournal(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	other, own := install(t, 50), install(t, 50, localcluster.Shard{Name: "s3", Instruments: []string{"X"}, Replicas: 1})
 	other.storage.Kill()
@@ -199,6 +205,7 @@ func TestAnAcknowledgedOutboxStaysUnlessStorageHasIt(t *testing.T) {
 }
 
 func TestAnAcceptedLossBranchesAndARepairDoesNot(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	own := install(t, 100)
 	putBack := copyShard(t, own.storage, "s1")
@@ -220,6 +227,7 @@ func TestAnAcceptedLossBranchesAndARepairDoesNot(t *testing.T) {
 }
 
 func TestAnUpgradedHistoryIsNamedOnceAllCanFollow(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	config := directConfig(t, startStorage(t, 1).Map())
 	traded(t, config, 1)

@@ -23,6 +23,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -51,6 +52,7 @@ func bounded(t *testing.T) context.Context {
 
 // A second exchange with its own outbox takes over every stream before its first order, including the idle streams.
 func TestLaterExchangeFencesTheEarlier(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	first := open(t, testConfig(t, storage.Map()))
 	fund(t, first)
@@ -88,6 +90,7 @@ func TestLaterExchangeFencesTheEarlier(t *testing.T) {
 
 // However exchanges start, only one writes at a time, and durable records survive.
 func TestExchangesThatStartAtOnce(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	x := open(t, testConfig(t, storage.Map()))
 	fund(t, x)
@@ -176,6 +179,7 @@ func rebuildFails(t *testing.T, m *client.Map) {
 // An outbox is lost when one shard has its records and the other does not. Durable records are kept, the rest are
 // voided with AcceptLoss, and trading continues, even if it happens again.
 func TestLostOutboxInFrontOfUnevenShards(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := directConfig(t, storage.Map())
 	config.CheckpointEvery = -1
@@ -222,6 +226,7 @@ func TestLostOutboxInFrontOfUnevenShards(t *testing.T) {
 // After a machine crash the outbox has lost its tail. One shard has records from that tail. The other lacks records that the
 // outbox still holds, and gets them first.
 func TestOutboxBehindOneShardAndAheadOfTheOther(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := directConfig(t, storage.Map())
 	config.QuotaBytes = 6 << 20 // few enough files that no more are being made while they are copied
@@ -285,6 +290,7 @@ func mustHearRefusal(t *testing.T, config Config, words ...string) {
 // Shards that serve reads but accept no writes, as with full disks, do not keep an exchange with a complete outbox from starting.
 // An exchange without one must wait for them.
 func TestStartInFrontOfFullDisks(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1, "--disk-reserve-bytes", "1000000000000000")
 	config := testConfig(t, storage.Map())
 	config.Init, config.OfflineAfter, config.CloseWait = true, 300*time.Millisecond, time.Millisecond
@@ -375,6 +381,7 @@ func TestFollowGivesTheMembers(t *testing.T) {
 // Two exchanges start without the shards. When the shards come up, one delivers, and the other stops without writing
 // anything.
 func TestTwoStartsWithoutStorage(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	ups := []func(){down(t, storage, "s1"), down(t, storage, "s2")}
 	var rivals [2]*Exchange
@@ -415,6 +422,7 @@ func TestTwoStartsWithoutStorage(t *testing.T) {
 // An exchange that started without the shards, from a foreign outbox, stops when they come up. It does not fence the
 // rightful exchange.
 func TestStaleExchangeDoesNotFence(t *testing.T) {
+	long.Scenario(t)
 	for _, longer := range []bool{false, true} {
 		t.Run(fmt.Sprintf("longer %t", longer), func(t *testing.T) {
 			storage := startStorage(t, 1)
@@ -473,6 +481,7 @@ func resting(ctx context.Context, x *Exchange, sym record.Symbol) error {
 // Its records must not be stored beside those that reused their numbers, in any stream. The stored records stay, and
 // their writer continues.
 func TestMachineThatComesBackLate(t *testing.T) {
+	long.Scenario(t)
 	for _, c := range []struct {
 		name     string
 		running  bool // the other exchange still runs when the first comes back
@@ -535,6 +544,7 @@ func TestMachineThatComesBackLate(t *testing.T) {
 
 // Another exchange writes between a start's reads of the stream ends. The start notices, and accepts nothing.
 func TestAnotherWritesWhileAStartFences(t *testing.T) {
+	long.Scenario(t)
 	for _, method := range []string{storagepb.Query_Instruments_FullMethodName, storagepb.Ingest_OpenStream_FullMethodName} {
 		for calls := 1; calls <= 6; calls++ {
 			t.Run(fmt.Sprintf("%s %d", filepath.Base(method), calls), func(t *testing.T) {
@@ -583,6 +593,7 @@ func TestAnotherWritesWhileAStartFences(t *testing.T) {
 // Another exchange writes while a late start fences it, to a shard for which the late start has no records. Nothing is
 // delivered.
 func TestAnotherWritesWhileALateStartFences(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := directConfig(t, storage.Map())
 	config.CheckpointEvery = -1
@@ -670,6 +681,7 @@ func TestRetireFollowsTheShardMap(t *testing.T) {
 
 // An exchange that fences only after its start must wait for the other one's lease, like any other.
 func TestALateFenceYields(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	traded(t, config, 1)

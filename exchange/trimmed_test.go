@@ -13,6 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -46,6 +47,7 @@ func trim(t *testing.T, m *client.Map, last map[record.Symbol]uint64) {
 // After old records were trimmed, an exchange and a standby start from a checkpoint: their own, or one from an archive.
 // Without any, they do not start.
 func TestStartAfterRecordsHaveLeft(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	config.CheckpointEvery = -1
@@ -115,6 +117,7 @@ func TestStartAfterRecordsHaveLeft(t *testing.T) {
 // A killed exchange does not know that some records in its outbox are stored. It can still restart after they were
 // trimmed.
 func TestComesBackAfterItsLastRecordsHaveLeft(t *testing.T) {
+	long.Scenario(t)
 	storage := startStorage(t, 1)
 	config := directConfig(t, storage.Map())
 	config.CheckpointEvery = -1

@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // rotation is a client and a server that are connected under an authority that is being replaced.
@@ -113,6 +114,7 @@ func TestCallsOutlastTheEndOfARotationAndStreamsEndSoonAfter(t *testing.T) {
 
 // The answers' headers take several frames and several writes, between which no other frame may come.
 func TestNoCallFailsAtTheEndOfARotationUnderLoad(t *testing.T) {
+	long.Scenario(t)
 	for side := range sides {
 		t.Run(side, func(t *testing.T) {
 			large := metadata.Pairs("large", strings.Repeat("~", 100_000))

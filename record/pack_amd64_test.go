@@ -9,6 +9,8 @@ import (
 
 	"golang.org/x/sys/cpu"
 	"golang.org/x/sys/unix"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // guarded returns a copy of b that ends where readable memory ends.
@@ -69,6 +71,7 @@ func agree(t *testing.T, pack, unpack func(*history, []Record, []byte) (int, int
 
 // Members with different processors must agree on every byte, and on what they refuse.
 func TestAssemblyAgreesWithGo(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))

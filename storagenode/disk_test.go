@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
@@ -47,6 +48,7 @@ func (c *cluster) notEnded() {
 // A member whose disk is completely full does not end and does not disturb the others,
 // whether it leads or follows. It catches up by itself once there is room.
 func TestAMemberWithoutAByteLeft(t *testing.T) {
+	long.Scenario(t)
 	for _, role := range []string{"leader", "follower"} {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()
@@ -84,6 +86,7 @@ func TestAMemberWithoutAByteLeft(t *testing.T) {
 
 // A leader with room must not use up the disk reserves of a quorum.
 func TestAQuorumWithoutRoomRefusesAppends(t *testing.T) {
+	long.Scenario(t)
 	const reserve = 8 << 20
 	c, disks := boundedCluster(t, 256<<20, func(cfg *replica.Config) {
 		patient(cfg)
@@ -125,6 +128,7 @@ func TestAQuorumWithoutRoomRefusesAppends(t *testing.T) {
 // If a leader's disk hangs during any write, the leader ends and another member takes
 // over and accepts writes.
 func TestALeaderWithAHungDiskIsReplaced(t *testing.T) {
+	long.Scenario(t)
 	for _, file := range []string{"/wal/", ".sst.tmp", "META"} {
 		t.Run(file, func(t *testing.T) {
 			t.Parallel()

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -118,6 +119,7 @@ func flipInLastEntry(b []byte) { b[len(b)-60] ^= 1 }
 func eraseTheEnd(b []byte)     { clear(b[len(b)-500:]) }
 
 func TestADamagedLastWriteLosesNothing(t *testing.T) {
+	long.Scenario(t)
 	for name, spoil := range map[string]func([]byte){"bit": flipInLastEntry, "block": eraseTheEnd} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -178,6 +180,7 @@ func TestTheBestLogWinsWhenAllAreInDoubt(t *testing.T) {
 }
 
 func TestLogsThatAreAllDamagedRepairEachOther(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	c, leader, _, _ := selfHealing(t)
 	c.same("A", write(t, leader, "A", 2, 1, 1))
@@ -220,6 +223,7 @@ func TestAMemberKeepsDamagedFilesUntilTheOthersHaveALeader(t *testing.T) {
 }
 
 func TestMissingFilesComeBack(t *testing.T) {
+	long.Scenario(t)
 	for _, patterns := range [][]string{{"IDENTITY"}, {"store-*/instruments/*A*/*.sst", "store-*/instruments/*B*/*.sst"}} {
 		t.Run(filepath.Base(patterns[0]), func(t *testing.T) {
 			t.Parallel()
@@ -263,6 +267,7 @@ func TestAnOldCopyOfADirectoryElectsNobody(t *testing.T) {
 }
 
 func TestEntriesThatAnOldDiskForgotAreSetAside(t *testing.T) {
+	long.Scenario(t)
 	for _, killed := range []bool{false, true} {
 		t.Run(fmt.Sprint("killed=", killed), func(t *testing.T) {
 			t.Parallel()
@@ -329,6 +334,7 @@ func TestASnapshotThatLacksRecordsDoesNotDeleteThem(t *testing.T) {
 
 // The logs agree, so only the chains show the difference.
 func TestAMemberWithOtherRecordsIsReseeded(t *testing.T) {
+	long.Scenario(t)
 	for _, leads := range []bool{false, true} {
 		t.Run(fmt.Sprint("leads=", leads), func(t *testing.T) {
 			t.Parallel()

@@ -5,11 +5,14 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // The leader and one follower have acknowledged records that the third member lacks. The follower loses its directory
 // while the leader is down. Its vote would elect the third member, which would erase those records.
 func TestAnEmptiedMemberElectsNobodyUntilItHasCaughtUp(t *testing.T) {
+	long.Scenario(t)
 	for _, join := range []bool{false, true} {
 		t.Run(fmt.Sprintf("join=%t", join), func(t *testing.T) {
 			t.Parallel()

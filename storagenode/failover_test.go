@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -146,6 +147,7 @@ func startWriter(c *cluster, name string) (*writer, chan struct{}, *sync.WaitGro
 }
 
 func TestLeaderIsLostWithBatchesInFlight(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -163,6 +165,7 @@ func TestLeaderIsLostWithBatchesInFlight(t *testing.T) {
 }
 
 func TestLeadershipIsHandedOverUnderLoad(t *testing.T) {
+	long.Scenario(t)
 	c := newCluster(t, 3, patient)
 	c.leader()
 	w, stop, done := startWriter(c, "A")
@@ -247,6 +250,7 @@ func TestFailoverWhileNamesCanNotBeLookedUp(t *testing.T) {
 // After restarts, a member's name can resolve to an address that now belongs to another member. That
 // member's answers must not count twice.
 func TestAMemberDoesNotAnswerForAnother(t *testing.T) {
+	long.Scenario(t)
 	var moved sync.Map // maps the dialled address to the one really reached
 	c := newCluster(t, 5, func(cfg *replica.Config) {
 		cfg.Transport.Dial = func(ctx context.Context, address string) (net.Conn, error) {

@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
@@ -208,6 +209,7 @@ func TestTheIdentitySurvivesSnapshotsAndARecovery(t *testing.T) {
 
 // The stranger has the longer log, so Raft alone would elect it.
 func TestAForeignMemberCountsAsADeadOne(t *testing.T) {
+	long.Scenario(t)
 	for what, name := range map[string]lineage.Name{"another history": theirs, "before a restore": ours, "no name": ""} {
 		t.Run(what, func(t *testing.T) {
 			c, ctx := newCluster(t, 3, func(cfg *replica.Config) { cfg.DiskCheckInterval = 50 * time.Millisecond }), t.Context()

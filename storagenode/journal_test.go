@@ -10,6 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/journaltest"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
@@ -68,6 +69,7 @@ func transaction(name string, first uint64, n int) []record.Record {
 }
 
 func TestTheJournalShowsWholeTransactions(t *testing.T) {
+	long.Scenario(t)
 	c, cl, s := journalCluster(t)
 	read := func(after uint64) (got []record.Record) {
 		if _, err := cl.ReadJournal(t.Context(), client.JournalRange{After: after}, func(rs []record.Record) error { got = append(got, rs...); return nil }); err != nil {

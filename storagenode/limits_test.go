@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/peer"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -122,6 +123,7 @@ func readSlowly(t *testing.T, m *member, bytes int) (longest time.Duration, err 
 // A writer that does not read its answers loses its stream. Everything that it sent is
 // stored once.
 func TestAWriterThatTakesNoAnswersLosesItsStream(t *testing.T) {
+	long.Scenario(t)
 	m := limited(t, storagenode.Options{ReaderTimeout: 200 * time.Millisecond})
 	epoch := open(t, m, "A", 1).Epoch
 	stream, err := storagepb.NewIngestClient(narrow(t, m)).Append(testContext(t))

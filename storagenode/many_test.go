@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/stablestore"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -18,6 +19,7 @@ import (
 // A shard can have ten thousand instruments: all are written to, a snapshot lists them,
 // and a learner receives them. The race detector would make this five times slower.
 func TestTenThousandInstrumentsReachALearner(t *testing.T) {
+	long.Scenario(t)
 	const n = 10_000
 	names := make([]string, n)
 	for i := range names {

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/grpc"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -69,6 +70,7 @@ func TestSnapshotShortensTheLogAndSurvivesRestart(t *testing.T) {
 }
 
 func TestLearnerGetsASnapshotAndIsPromoted(t *testing.T) {
+	long.Scenario(t)
 	c := newCluster(t, 3, patient)
 	leader := c.leader()
 	write(t, leader, "A", 1, 20000, 500)
@@ -168,6 +170,7 @@ func (s *pausingStream) SendMsg(m any) error {
 // Appends are acknowledged during a slow snapshot transfer. Sender and receiver both show
 // its progress. A restarted receiver need not receive again what it holds.
 func TestAppendsGoOnWhileASnapshotIsSent(t *testing.T) {
+	long.Scenario(t)
 	const pace = 1 << 20
 	resume := make(chan struct{})
 	c := newCluster(t, 3, func(cfg *replica.Config) {
@@ -217,6 +220,7 @@ func TestAppendsGoOnWhileASnapshotIsSent(t *testing.T) {
 // A learner catches up even if the log is truncated while it receives a snapshot. Of the
 // next snapshot, it receives only the difference.
 func TestALearnerCatchesUpWithAShardThatIsWrittenTo(t *testing.T) {
+	long.Scenario(t)
 	c := newCluster(t, 1, func(cfg *replica.Config) {
 		patient(cfg)
 		cfg.SnapshotEntries, cfg.SnapshotInterval, cfg.TrailingEntries, cfg.CaughtUpEntries = 64, 20*time.Millisecond, 8, 64
@@ -277,6 +281,7 @@ func TestPromotionWaitsUntilCaughtUp(t *testing.T) {
 }
 
 func TestRemovalKeepsTheQuorum(t *testing.T) {
+	long.Scenario(t)
 	c := newCluster(t, 3, patient)
 	leader, followers := c.leader(), c.followers()
 	ctx := testContext(t)
@@ -359,6 +364,7 @@ func problem(t *testing.T, leader *member, id string) string {
 }
 
 func TestALeaderWithAFullDiskHandsOver(t *testing.T) {
+	long.Scenario(t)
 	disks := map[string]*fullFS{}
 	c := newCluster(t, 3, func(cfg *replica.Config) {
 		patient(cfg)

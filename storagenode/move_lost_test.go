@@ -12,6 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/shards/move"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -45,6 +46,7 @@ func (w *twoShards) awaitProblem(text string) {
 
 // The target goes back to a time when it had a part of the stream, or none, and the source has dropped its own copy.
 func TestALostTakeoverEndsOnlyWithTheSourcesChain(t *testing.T) {
+	long.Scenario(t)
 	for name, c := range map[string]struct {
 		copied             int
 		calledOff, differs bool
@@ -94,6 +96,7 @@ func TestALostTakeoverEndsOnlyWithTheSourcesChain(t *testing.T) {
 
 // The source is still frozen, but lacks the frames that the target took after its first takeover.
 func TestAJournalThatIsTakenOverTwiceIsSealed(t *testing.T) {
+	long.Scenario(t)
 	w := newTwoShards(t, 1)
 	putBack := w.copyVolume(w.s2.members[0])
 	eventually(t, "the move begins", func() bool { return w.step(moveJournal).Phase == move.Copying })

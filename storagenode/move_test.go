@@ -23,6 +23,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/journaltest"
 	"github.com/countinghouse/countinghouse/internal/shards/move"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testlog"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode"
@@ -156,6 +157,7 @@ func (w *twoShards) mustHaveJournal(shard string, want *journal.State) {
 }
 
 func TestAMoveOutlivesBothLeadersAtEachStep(t *testing.T) {
+	long.Scenario(t)
 	w := newTwoShards(t, 3)
 	kill := func() {
 		for _, c := range []*cluster{w.s1, w.s2} {
@@ -179,6 +181,7 @@ func TestAMoveOutlivesBothLeadersAtEachStep(t *testing.T) {
 }
 
 func TestAFrozenJournalIsCalledBack(t *testing.T) {
+	long.Scenario(t)
 	w := newTwoShards(t, 1)
 	for _, targetIsLost := range []bool{false, true} {
 		eventually(t, "the move begins", func() bool { return w.step(moveJournal).Phase == move.Copying })
@@ -242,6 +245,7 @@ func TestWhoMayTakePartInAMove(t *testing.T) {
 }
 
 func TestQuietStreamsMoveTogether(t *testing.T) {
+	long.Scenario(t)
 	names := make([]string, storagepb.MoveStreamsMax+100)
 	for i := range names {
 		names[i] = fmt.Sprint("IO", i)
@@ -297,6 +301,7 @@ func TestEditsThatWouldLoseAStreamAreRefusedOrReported(t *testing.T) {
 
 // A shard forgets the end of a move, as after a lost quorum. The other one knows better.
 func TestAForgottenHandoverIsRepeated(t *testing.T) {
+	long.Scenario(t)
 	w := newTwoShards(t, 1, "B")
 	w.deliver("s1", 5, "A", "B")
 	for name, m := range map[string]*member{"A": w.s1.members[0], "B": w.s2.members[0]} {

@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -28,6 +29,7 @@ import (
 // The leader's sync does not return until the test ends. A batch leaves Raft's main loop running; a change of the
 // membership blocks it.
 func TestLeadershipLeavesADiskThatHangs(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	for name, blocked := range map[string]bool{"raft runs": false, "raft is blocked": true} {
 		t.Run(name, func(t *testing.T) {
@@ -116,6 +118,7 @@ func withAccounts(cfg *replica.Config) {
 }
 
 func TestAClientReachesASilentLeaderThroughAFollower(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	c, ca := newClusterTLS(t, 3, withAccounts)
 	for _, link := range []*silence{{answers: false}, {answers: true}} {

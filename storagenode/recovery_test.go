@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
@@ -47,6 +48,7 @@ func (c *cluster) enlist(id string) *member {
 }
 
 func TestRecoveryFromALostQuorum(t *testing.T) {
+	long.Scenario(t)
 	for _, snapshot := range []bool{false, true} {
 		t.Run(fmt.Sprintf("snapshot=%t", snapshot), func(t *testing.T) {
 			c := newCluster(t, 3, nil)

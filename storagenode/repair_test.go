@@ -13,6 +13,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/sweep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
@@ -104,6 +105,7 @@ func (m *member) stopAndVerify() {
 }
 
 func TestDamageOfEveryFileHeals(t *testing.T) {
+	long.Scenario(t)
 	files := []string{
 		tableOfA, "store-*/instruments/A/MANIFEST", "store-*/SHARD", "store-*/QUIET",
 		"snapshots/*/META", "snapshots/*/data/SNAPSHOT", "snapshots/*/data/SHARD", "snapshots/*/data/QUIET",
@@ -163,6 +165,7 @@ func damageAt(f *os.File, place string, used, somewhere int64) error {
 
 // After the restart no entry is applied, so Raft takes no snapshot, and the members must write their own again.
 func TestMembersThatAreAllDamagedRepairEachOther(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	c, last := withFiles(t, -1, false)
 	for i, m := range c.members {
@@ -199,6 +202,7 @@ func TestDamageInASnapshotThatIsSentIsRepaired(t *testing.T) {
 }
 
 func TestDamageThatNoCopyMendsEndsInAReseed(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	c, _, victim, _ := selfHealing(t)
 	view, err := victim.running.Load().replica.Read(t.Context(), true)

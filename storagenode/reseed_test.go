@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/countinghouse/countinghouse/internal/shards/move"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
@@ -144,6 +145,7 @@ func TestAReseedWithoutRoomDeletesNothingUnproven(t *testing.T) {
 
 // A disk that fails from some change on leaves what a killed process would.
 func TestAReseedGoesOnAfterACrashAtEachStep(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	c, _, victim, _ := selfHealing(t)
 	victim.stop()
@@ -186,6 +188,7 @@ func TestAReseedGoesOnAfterACrashAtEachStep(t *testing.T) {
 }
 
 func TestAMoveOutlivesDamageAtBothEnds(t *testing.T) {
+	long.Scenario(t)
 	w := newTwoShards(t, 3)
 	w.s1.heals, w.s2.heals = true, true
 	w.deliver("s1", 50, "A")

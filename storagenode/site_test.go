@@ -13,6 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -97,6 +98,7 @@ func emptiedShard(t *testing.T) (c *cluster, cl *client.Client, before *journal.
 }
 
 func TestTheFilesOfAnEmptiedShardGoOnlyWhenItHasTheirRecords(t *testing.T) {
+	long.Scenario(t)
 	for fork, want := range map[uint64][]string{1: {"aside-differs-1"}, 2: nil} {
 		t.Run(fmt.Sprint("promoted at ", fork), func(t *testing.T) {
 			t.Parallel()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -75,6 +76,7 @@ func (c *cluster) trimmed(name string, seq, last uint64) {
 
 // A trim reaches all members, including one that was down and one that joins later.
 func TestRecordsLeaveAllMembers(t *testing.T) {
+	long.Scenario(t)
 	c := newCluster(t, 3, patient)
 	leader := c.leader()
 	write(t, leader, "B", 1, 100, 10)

@@ -23,6 +23,8 @@ import (
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"sigs.k8s.io/yaml"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 const crdFile = "../../config/crd/countinghouse.io_instrumentshards.yaml"
@@ -305,6 +307,7 @@ func ruleCases() []ruleCase {
 }
 
 func TestRules(t *testing.T) {
+	long.Scenario(t)
 	s := newServer(t)
 	for _, c := range ruleCases() {
 		t.Run(c.name, func(t *testing.T) {

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // A shard takes new names and gives up empty ones, even while it must keep one that holds records.
 func TestAssign(t *testing.T) {
+	long.Scenario(t)
 	cluster, shards := startCluster(t)
 	c, err := client.New(cluster.Map(), client.Options{})
 	if err != nil {

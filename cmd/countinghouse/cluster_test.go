@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 )
 
@@ -61,6 +62,7 @@ func nodeProcess(t *testing.T, dataDir string) int {
 }
 
 func TestClusterUp(t *testing.T) {
+	long.Scenario(t)
 	dir := t.TempDir()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

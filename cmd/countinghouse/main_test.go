@@ -10,6 +10,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // execute runs the command line in this process and returns what it printed.
@@ -56,6 +57,7 @@ func TestBadWordsAreUsageErrors(t *testing.T) {
 }
 
 func TestAnInterruptHasItsOwnExitCode(t *testing.T) {
+	long.Scenario(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	time.AfterFunc(1500*time.Millisecond, cancel)
 	_, _, err := executeIn(ctx, "demo", "--seconds", "30", "--accounts", "20", "--rate", "500")
@@ -66,6 +68,7 @@ func TestAnInterruptHasItsOwnExitCode(t *testing.T) {
 
 // The command times a restart after a kill, and reports whether the exchange recovered its state.
 func TestRestartCheck(t *testing.T) {
+	long.Scenario(t)
 	out, _, err := execute(t, "restart-check", "--records", "20000", "-o", "json")
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/internal/shards/mapedit"
 	"github.com/countinghouse/countinghouse/internal/shards/placement"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
@@ -24,6 +25,7 @@ import (
 
 // An exchange trades long names, restarts from a checkpoint, and no command ever shows a symbol.
 func TestLongNames(t *testing.T) {
+	long.Scenario(t)
 	const option, twin, unlisted = "BTC-27DEC24-372943-C", "BTC-27DEC24-3564137-C", "BTC-27DEC24-100000-P" // the first two have one symbol
 	longest := "SOL_USDC-27DEC24-2d5-" + strings.Repeat("C", 43)
 	must := func(err error) {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 )
 
@@ -127,6 +128,7 @@ func (c *commandLine) end(where opened) {
 }
 
 func TestPlayground(t *testing.T) {
+	long.Scenario(t)
 	c := startLine(t, "playground", "-o", "json", "--replicas", "1", "--rate", "200", "--listen", "127.0.0.1:0")
 	where := c.opened("IC2501", "IF2501", "IH2501")
 	before := volumeAt(t, where)
@@ -137,6 +139,7 @@ func TestPlayground(t *testing.T) {
 
 // A venue's built-in instruments can be traded at once. That includes shares and coins, which an account must hold to sell.
 func TestPlaygroundOfAVenue(t *testing.T) {
+	long.Scenario(t)
 	for venue, names := range map[string][]string{"szse": {"000001", "000002"}, "bybit-spot": {"BTCUSDT", "BTCUSDC", "ETHBTC"}} {
 		t.Run(venue, func(t *testing.T) {
 			text, _, err := execute(t, "instruments", venue)
@@ -177,6 +180,7 @@ func recordingOf(t *testing.T) (file string, lots int64) {
 
 // Playback of a recording survives a kill of the exchange, and starts over when it reaches the end.
 func TestPlaygroundOfARecording(t *testing.T) {
+	long.Scenario(t)
 	file, lots := recordingOf(t)
 	c := startLine(t, "playground", "-o", "json", "--replicas", "1", "--format", "l3", file, "--names", "BTCUSD", "--speed", "4")
 	where := c.opened("BTCUSD")
@@ -197,6 +201,7 @@ func TestPlaygroundOfARecording(t *testing.T) {
 
 // The demo's exchange can be resumed with its books and accounts.
 func TestADemoCanBeWatched(t *testing.T) {
+	long.Scenario(t)
 	c := startLine(t, "demo", "-o", "json", "--replicas", "1", "--no-kill", "--seconds", "1", "--rate", "1000", "--watch")
 	var report struct {
 		OK     bool

@@ -15,6 +15,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/audit"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
@@ -99,6 +100,7 @@ func fill(t *testing.T, m *client.Map) {
 }
 
 func TestReadingAndVerifying(t *testing.T) {
+	long.Scenario(t)
 	c, shards := startCluster(t)
 	t.Run("scan", func(t *testing.T) { checkScan(t, shards) })
 	t.Run("get", func(t *testing.T) { checkGet(t, shards) })

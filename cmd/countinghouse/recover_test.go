@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
@@ -49,6 +50,7 @@ func answering(t *testing.T, answer string, args ...string) (string, error) {
 }
 
 func TestRecoverAStoppedMember(t *testing.T) {
+	long.Scenario(t)
 	dir := lonelyMember(t)
 	for what, c := range map[string]struct {
 		answer string

@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 func TestReplaceMember(t *testing.T) {
+	long.Scenario(t)
 	cluster, shards := startCluster(t)
 	// hasVoters checks the map and the shard, and returns the leader.
 	hasVoters := func(want []string) string {

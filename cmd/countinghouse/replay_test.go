@@ -3,10 +3,13 @@ package main
 import (
 	"encoding/json"
 	"testing"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // The book in line 8 of mbp.csv is wrong on purpose.
 func TestReplayComparesDatabentosBooks(t *testing.T) {
+	long.Scenario(t)
 	const dir = "../../lab/orderflow/recorded/testdata/"
 	out, progress, err := execute(t, "replay", dir+"mbo.csv", "--book", dir+"mbp.csv", "--no-kill", "-o", "json")
 	var r replayReport

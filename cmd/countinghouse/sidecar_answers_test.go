@@ -9,11 +9,13 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/sidecarpb"
 )
 
 func TestASidecarThatIsCutOffHandsOverWithoutLoss(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	s := newSidecars(t)
 	direct := s.MapPath
@@ -45,6 +47,7 @@ func TestASidecarThatIsCutOffHandsOverWithoutLoss(t *testing.T) {
 }
 
 func TestASidecarsStandbyWaitsForNoUnansweredTransaction(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	s := newSidecars(t)
 	s.start(0)

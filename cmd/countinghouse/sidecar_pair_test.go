@@ -23,6 +23,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
@@ -191,6 +192,7 @@ func (s *sidecars) expectEachTradeOnce() {
 }
 
 func TestASidecarsStandbyTakesOver(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	s := newSidecars(t)
 	s.startAlone(0, "--engine", "spot")
@@ -248,6 +250,7 @@ func TestASidecarsStandbyTakesOver(t *testing.T) {
 }
 
 func TestASidecarsBacklogHoldsUpATakeover(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	s := newSidecars(t)
 	s.start(0)
@@ -287,6 +290,7 @@ func TestASidecarsBacklogHoldsUpATakeover(t *testing.T) {
 }
 
 func TestPairsOfSidecarsSwitchSites(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	here, there := newSidecars(t), newSidecars(t)
 	for i := range 2 {

@@ -20,6 +20,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/testkit/twosites"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
@@ -29,6 +30,7 @@ import (
 )
 
 func TestDemoOfASecondSite(t *testing.T) {
+	long.Scenario(t)
 	out, progress, err := execute(t, "demo", "--second-site", "--seconds", "1", "--replicas", "1", "-o", "json")
 	var got struct {
 		OK   bool
@@ -57,6 +59,7 @@ func siteOptions(t *testing.T) localcluster.Options {
 }
 
 func TestAnOperatorSwitchesPromotesAndReadsWhatWasLost(t *testing.T) {
+	long.Scenario(t)
 	ctx := t.Context()
 	r := given(twosites.Start(ctx, twosites.Options{Options: siteOptions(t), Exchange: append(given(ownCommand("exchange")), "--quota=64MiB"), Alone: true}))
 	defer r.Close()
@@ -119,6 +122,7 @@ func TestAnOperatorSwitchesPromotesAndReadsWhatWasLost(t *testing.T) {
 var eventually = wait.Limit(2 * time.Minute).NoError
 
 func TestAnotherEnginesRecordsSwitchSites(t *testing.T) {
+	long.Scenario(t)
 	ctx := t.Context()
 	var free ports.Set
 	defer free.Release()

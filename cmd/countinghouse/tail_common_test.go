@@ -10,9 +10,11 @@ import (
 
 	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func TestTailBeginsWithTheLastEventsOfEachCluster(t *testing.T) {
+	long.Scenario(t)
 	file, one := filepath.Join(t.TempDir(), "clusters.yaml"), countinghouse.MustDecimal("1")
 	for _, name := range []string{"spot", "futures"} {
 		w, err := countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Instruments: []countinghouse.Listing{{Instrument: "ABC", Tick: one}}})

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // Scripts rely on these fields.
@@ -34,6 +35,7 @@ func checkReport(t *testing.T, out string, fields ...string) map[string]any {
 }
 
 func TestDemo(t *testing.T) {
+	long.Scenario(t)
 	dir := filepath.Join(t.TempDir(), "kept")
 	out, progress, err := execute(t, "demo", "--seconds", "4", "--rate", "2500", "--accounts", "50", "--seed", "42", "-o", "json", "--data-dir", dir)
 	if err != nil {
@@ -59,6 +61,7 @@ func TestDemo(t *testing.T) {
 }
 
 func TestReplayOfSmallFiles(t *testing.T) {
+	long.Scenario(t)
 	l3, lobster := "../../lab/orderflow/l3/testdata/", "../../lab/orderflow/lobster/testdata/"
 	out, progress, err := execute(t, "replay", "--format", "l3", l3+"small.csv", "--trades", l3+"small.trades", "-o", "json")
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/samples"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
@@ -18,6 +19,7 @@ import (
 )
 
 func TestUnknownVersionIsNoDamage(t *testing.T) {
+	long.Scenario(t)
 	// All binary formats have their version at offset 8, and their checksum last.
 	summed := func(b []byte) []byte {
 		b[8] = 9

@@ -15,6 +15,7 @@ import (
 
 	ch "github.com/countinghouse/countinghouse"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
@@ -102,6 +103,7 @@ func (p *tradingPair) loseActive() {
 }
 
 func TestATakeoverTakesBackNoAnswerUnnoticed(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	p := newTradingPair(t, false)
 	kept, err := p.trader.Submit(p.ctx, bid(false))
@@ -138,6 +140,7 @@ func TestATakeoverTakesBackNoAnswerUnnoticed(t *testing.T) {
 }
 
 func TestAnExchangeThatIsCutOffHandsOverWithoutLoss(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	for _, external := range []bool{false, true} {
 		t.Run(fmt.Sprintf("external subscriber %t", external), func(t *testing.T) {
@@ -157,6 +160,7 @@ func TestAnExchangeThatIsCutOffHandsOverWithoutLoss(t *testing.T) {
 }
 
 func TestAStandbyWaitsForNoUnansweredOrder(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	p := newTradingPair(t, false)
 	p.cluster.KillShard("s1")
@@ -176,6 +180,7 @@ func TestAStandbyWaitsForNoUnansweredOrder(t *testing.T) {
 
 // Each request is a race between the frozen standby's handler and its reading of the cancellation, so there are many.
 func TestARequestThatTimedOutDoesNotRunLater(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	p := newTradingPair(t, false)
 	var controls []pb.ControlClient

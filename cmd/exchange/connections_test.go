@@ -9,9 +9,11 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func TestThePartnerConnectsWhileClientsAreRefused(t *testing.T) {
+	long.Scenario(t)
 	_, shards := storage(t)
 	var both [2]*member
 	for i := range both {

@@ -15,6 +15,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -74,6 +75,7 @@ func (p *process) mustRun(t *testing.T) {
 // The exchange, the subscriber or both are killed at random instants while orders flow. Every answered order is stored once, and
 // an order reported as durable was already stored at that time.
 func TestEitherProcessIsKilled(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 1))
@@ -130,6 +132,7 @@ func TestEitherProcessIsKilled(t *testing.T) {
 // The exchange trades while no subscriber runs and all storage is stopped. Its records are delivered later,
 // in whichever order the processes come back.
 func TestTradesWithoutSubscriberAndStorage(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	w := newTwoProcesses(t, "--init")
 	p := mustStart(t, w.exchange...)
@@ -181,6 +184,7 @@ func tradeFor(t *testing.T, p *process, d time.Duration) []ack {
 
 // Published records are delivered while the exchange is down.
 func TestCarriesWithoutTheExchange(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	w := newTwoProcesses(t)
 	p := mustStart(t, w.exchange...)
@@ -210,6 +214,7 @@ func TestCarriesWithoutTheExchange(t *testing.T) {
 // A paused subscriber locks a second one out, which takes over once the first is dead. No external
 // subscriber delivers while the exchange does so itself.
 func TestOneSubscriberAtATime(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	w := newTwoProcesses(t)
 	p := mustStart(t, w.exchange...)
@@ -247,6 +252,7 @@ func TestOneSubscriberAtATime(t *testing.T) {
 
 // With --displace, an exchange on another outbox fences the old one. The old subscriber stops writing and tells its exchange, which stops too.
 func TestAnotherExchangeTakesOver(t *testing.T) {
+	long.Scenario(t)
 	w := newTwoProcesses(t)
 	old := mustStart(t, w.exchange...)
 	s := w.carry(t)
@@ -291,6 +297,7 @@ func newArgs(args []string, more ...string) []string {
 
 // The readiness check says whether the subscriber is delivering, or what it is waiting for.
 func TestSubscriberTellsWhatItWaitsFor(t *testing.T) {
+	long.Scenario(t)
 	address := ports.For(t)
 	w := newTwoProcesses(t)
 	s := w.carry(t, "--metrics-listen", address)

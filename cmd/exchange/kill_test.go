@@ -12,6 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -121,6 +122,7 @@ func (tr *trader) request(id uint64) *pb.SessionRequest {
 // The exchange is killed twenty times while orders flow. After each restart its state equals an independent replay of the shards,
 // and every answered order is stored. Orders reported as durable are stored even before the restart.
 func TestKilledTwentyTimes(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 1))

@@ -22,6 +22,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -114,6 +115,7 @@ func spawnLines(t *testing.T, s *said, args ...string) *process {
 // One exchange of a pair takes orders. If it is killed or paused, the other takes over and no durable record is lost. With an
 // external subscriber, a kill of the exchange loses nothing at all.
 func TestPair(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	for _, external := range []bool{false, true} {
 		t.Run(fmt.Sprintf("external subscriber %t", external), func(t *testing.T) { testPair(t, external) })
@@ -237,6 +239,7 @@ func tradeAgainst(t *testing.T, p *process, rng *rand.Rand) (tr *trader, end fun
 
 // Any number of followers can track the pair. They start from one of its checkpoints, and answer queries.
 func TestFollowersAnswerQueries(t *testing.T) {
+	long.Scenario(t)
 	cluster, shards := storage(t)
 	c, err := client.New(cluster.Map(), client.Options{})
 	if err != nil {
@@ -281,6 +284,7 @@ func TestFollowersAnswerQueries(t *testing.T) {
 
 // A second exchange joins one that is trading alone. It does not take over until the first has been restarted as part of a pair.
 func TestSecondExchangeComesLater(t *testing.T) {
+	long.Scenario(t)
 	_, shards := storage(t)
 	both := [2]*member{}
 	addresses := [2]string{ports.For(t), ports.For(t)}

@@ -7,6 +7,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 const occupied = "another exchange or engine is writing"
@@ -23,6 +24,7 @@ func mustTakeDurableOrder(t *testing.T, p *process) {
 
 // Neither a lone exchange nor a pair displaces an idle exchange. Once that is dead, an empty outbox is enough to start.
 func TestStrangersLeaveALiveExchangeAlone(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	_, shards := storage(t)
 	lone := func(more ...string) []string {
@@ -50,6 +52,7 @@ func TestStrangersLeaveALiveExchangeAlone(t *testing.T) {
 
 // A displaced pair notices that without an order, and does not take its place back.
 func TestADisplacedPairGivesWay(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	_, shards := storage(t)
 	pair := twoMembers(t, shards, false)

@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
@@ -35,6 +36,7 @@ func connect(t *testing.T, address string, c credentials.TransportCredentials) *
 
 // With certificates on the exchange and its storage, orders become durable, and each role may make its own calls.
 func TestTradingWithCertificates(t *testing.T) {
+	long.Scenario(t)
 	ca := identitytest.Authority(t, "test")
 	dirOf := func(id identity.Identity) string {
 		d := identitytest.NewDir(t)

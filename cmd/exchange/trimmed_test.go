@@ -12,6 +12,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -30,6 +31,7 @@ func (a *archive) Checkpoint(_ *pb.CheckpointRequest, to grpc.ServerStreamingSer
 // After all records were trimmed from the shards, and the exchange's machine is gone, another one goes on
 // with a checkpoint from an exporter.
 func TestStartsFromAnArchive(t *testing.T) {
+	long.Scenario(t)
 	storage, shards := storage(t)
 	outbox := filepath.Join(t.TempDir(), "outbox")
 	p := mustStart(t, "--shards", shards, "--outbox", outbox, "--init")

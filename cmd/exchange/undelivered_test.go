@@ -6,10 +6,12 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // Its standby does not give the records up, not even after a restart. They are delivered when the exchange is back.
 func TestActiveExchangeThatStopsWithUndeliveredRecordsFails(t *testing.T) {
+	long.Scenario(t)
 	cluster, shards := storage(t)
 	both := twoMembers(t, shards, false)
 	active, standby := both[0], both[1]

@@ -9,10 +9,12 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/shards/roster"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 func TestAStuckBackupNeedsAttention(t *testing.T) {
+	long.Scenario(t)
 	for _, problem := range []string{"", "the bucket is full"} {
 		w := newWorld(t)
 		for _, node := range w.nodes {

@@ -17,6 +17,7 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // screens lists the commands and shard states whose output is checked.
@@ -143,6 +144,7 @@ func (w *world) operate(refuses string) {
 }
 
 func TestScreens(t *testing.T) {
+	long.Scenario(t)
 	for name, c := range screens {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func TestTheCommandsOfATradingDay(t *testing.T) {
+	long.Scenario(t)
 	const ok, failed, usage = program.ExitOK, program.ExitFailed, program.ExitUsage
 	w := newVenue(t)
 	var first uint64 // id of the first order and of the first trade; #3 stands for the third

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	built "github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // serverPod returns a running pod with all servers of a component.
@@ -50,6 +51,7 @@ func writers(replicas int32, metrics ...string) func(*world) {
 }
 
 func TestStatusCoversTheServers(t *testing.T) {
+	long.Scenario(t)
 	const (
 		alone   = "countinghouse_pair_active 1\n"
 		active  = alone + "countinghouse_pair_standby_ready 1\n"

@@ -24,6 +24,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/testkit/apiserver"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 )
 
@@ -76,6 +77,7 @@ func newVenue(t *testing.T) *world {
 }
 
 func TestTheGuidesFirstTrade(t *testing.T) {
+	long.Scenario(t)
 	w := newVenue(t)
 	run := func(line string, code int, want string) string {
 		t.Helper()

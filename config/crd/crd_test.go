@@ -10,10 +10,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/yaml"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // The operator updates the CRD, whoever installed it, but leaves a newer one alone.
 func TestDefinitionIsBroughtUpToDate(t *testing.T) {
+	long.Scenario(t)
 	status := func(d *extensionsv1.CustomResourceDefinition) map[string]extensionsv1.JSONSchemaProps {
 		return d.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["status"].Properties
 	}

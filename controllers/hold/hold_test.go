@@ -15,9 +15,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
-func TestAPodIsMarkedWhileItsExchangeSaysSo(t *testing.T) { testMarks(t, component) }
+func TestAPodIsMarkedWhileItsExchangeSaysSo(t *testing.T) {
+	long.Scenario(t)
+	testMarks(t, component)
+}
 
 func TestAPodIsMarkedWhileItsWriterSaysSo(t *testing.T) { testMarks(t, resource.ComponentWriter) }
 

@@ -15,9 +15,11 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func TestCollector(t *testing.T) {
+	long.Scenario(t)
 	scheme := runtime.NewScheme()
 	if err := errors.Join(v1.AddToScheme(scheme), corev1.AddToScheme(scheme)); err != nil {
 		t.Fatal(err)

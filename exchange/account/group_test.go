@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -140,6 +141,7 @@ func (f *groupFlow) quiet(n int, groups []record.Symbol) string {
 
 // The incrementally updated margins equal those recomputed from all positions and orders.
 func TestLargerSideIsTheSlowReckoning(t *testing.T) {
+	long.Scenario(t)
 	groups := []record.Symbol{{}, record.MustSymbol("index"), record.MustSymbol("bonds")}
 	for seed := range uint64(20) {
 		rng := rand.New(rand.NewPCG(seed, 1))

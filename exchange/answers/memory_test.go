@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -35,6 +36,7 @@ func restored(t *testing.T, recent [][]Answer, older Older) *Memory {
 // Every accepted id is either found or known to be too old, the last Kept answers of quiet participants are found, and
 // an id that never came may run. A memory that was restored on the way ends the same.
 func TestNoAcceptedIDIsTakenForNew(t *testing.T) {
+	long.Scenario(t)
 	type sent struct {
 		account uint32
 		id      uint64

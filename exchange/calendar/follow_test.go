@@ -5,11 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // Phases follow each other without a gap, also where a day has no midnight because the clocks change then.
 func TestPhasesFollowEachOther(t *testing.T) {
+	long.Scenario(t)
 	for _, zone := range []string{"Asia/Shanghai", "Africa/Cairo", "America/Santiago", "America/New_York", "Asia/Beirut", "America/Havana"} {
 		file := File{TimeZone: zone, Sessions: []Session{{Continuous: "21:00-02:30", Night: true}, {Auction: "08:55-08:59", Match: "09:00"}, {Continuous: "09:00-15:00"}}}
 		c, err := file.Calendar()

@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -88,6 +89,7 @@ func TestALaterVersionIsRefused(t *testing.T) {
 
 // Whatever Write accepts can be read: with FIFO costing, one position has thousands of lots.
 func TestLargeContentIsReadBackOrRefused(t *testing.T) {
+	long.Scenario(t)
 	_, s, err := Read(bytes.NewReader(small(t)))
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/market"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -63,6 +64,7 @@ func randomCommand(s *script, rng *rand.Rand) string {
 
 // No fill of a reduce-only order enlarges or reverses a position. The positions come from the trades alone.
 func TestReduceOnlyFillsOnlyReduce(t *testing.T) {
+	long.Scenario(t)
 	seen := map[string]int{}
 	for seed := range *reduceSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

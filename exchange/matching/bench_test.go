@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -191,6 +192,7 @@ func BenchmarkSweep(b *testing.B) {
 }
 
 func TestManyOrdersAtAnyPrice(t *testing.T) {
+	long.Scenario(t)
 	book := New()
 	r := rand.New(rand.NewPCG(3, 3))
 	orders := make([]*order.Order, 300_000)

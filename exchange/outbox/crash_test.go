@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -150,6 +151,7 @@ func (c *txChecker) follow(r *Reader) error {
 // A writer is killed repeatedly at random instants while a reader in another process follows it. The reader sees only whole
 // transactions, with no gap and no duplicate.
 func TestKilledWriterLeavesWholeTransactions(t *testing.T) {
+	long.Scenario(t)
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))

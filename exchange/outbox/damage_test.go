@@ -12,6 +12,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/internal/system/kernel"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -125,6 +126,7 @@ func meaning(file string, page []byte, o *original) string {
 // Every byte of the control page, of a cursor and of the segment headers is flipped. Each flip is either never read, or
 // fails the start with the file's name, or leaves everything served as before.
 func TestEveryFlippedByteOfAPage(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -181,6 +183,7 @@ func (o *original) start(t *testing.T, file string) string {
 // Bytes of records and check words are flipped. No reader gets a damaged record: PeekWhole stops before it and reports its
 // position, and Inspect finds it. After a machine crash, recovery stops before its transaction.
 func TestFlippedRecords(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))

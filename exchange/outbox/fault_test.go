@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/sweep"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -71,6 +72,7 @@ func faults(try func(f *fault)) (n int) {
 // Each file system call of a start fails in turn. The start reports the error or does without the call, and the next
 // start finds everything intact.
 func TestStartWithAnErrorAtEveryCall(t *testing.T) {
+	long.Scenario(t)
 	sample := sweep.OneIn(t, 4)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -237,6 +239,7 @@ func (d *desk) drain(f *fault, history []record.Record) []record.Record {
 // Each of the preallocator's calls fails in turn, once or permanently, while orders arrive. Orders are refused when the outbox is full,
 // and none is lost or duplicated. When the error goes away, orders are accepted again.
 func TestOrdersWithAnErrorAtEveryCallOfThePreallocator(t *testing.T) {
+	long.Scenario(t)
 	base := memoryDir(t)
 	steps, refused := map[files.Step]bool{}, 0
 	n := 0

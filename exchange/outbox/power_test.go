@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/sweep"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -216,6 +217,7 @@ func (m *moment) mustSayWhatIsLost(t *testing.T, dir string, err error) {
 // The power fails at every step. Recovery keeps a prefix of whole transactions and reports the machine crash. The power then
 // fails again on the recovered outbox, and still nothing torn is served.
 func TestPowerFailureAtEveryStep(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -243,6 +245,7 @@ func TestPowerFailureAtEveryStep(t *testing.T) {
 // A cursor is on the disk before the segments that it has passed are gone. Otherwise recovery would find a gap in front
 // of it, and cut all later records.
 func TestNoCursorFallsBehindTheSegments(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -325,6 +328,7 @@ func (m *moment) mustRecoverPrefix(t *testing.T, dir, boot string) string {
 
 // Two failures in a row: the second one while the first is being recovered from.
 func TestPowerFailureDuringRecovery(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -169,6 +170,7 @@ func TestUnpublishedSlotsAreCleared(t *testing.T) {
 
 // A random subset of pages is lost. Recovery always keeps a prefix of the published transactions.
 func TestRandomPageLoss(t *testing.T) {
+	long.Scenario(t)
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 5))
 		dir := filepath.Join(t.TempDir(), "outbox")

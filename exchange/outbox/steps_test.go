@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/sweep"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -397,6 +398,7 @@ func (m *moment) mustServe(t *testing.T, dir string, published uint64) {
 // The writer is stopped before every step, and between steps with only some of the stores done. Recovery
 // succeeds from all these states.
 func TestWriterStoppedAtEveryStep(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -419,6 +421,7 @@ func TestWriterStoppedAtEveryStep(t *testing.T) {
 
 // If a recovery is stopped at any step, the next one still succeeds.
 func TestRecoveryStoppedAtEveryStep(t *testing.T) {
+	long.Scenario(t)
 	sample := sweep.OneIn(t, 8)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -478,6 +481,7 @@ func (*failing) Fatalf(f string, a ...any) { childFail(fmt.Errorf(f, a...)) }
 // The simulated states in the tests above equal, byte for byte, what a killed process really leaves. This
 // checks a sample of steps.
 func TestKilledProcessLeavesTheSameFiles(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))

@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -54,6 +55,7 @@ func (w *world) awaitHold(standby int, conn *grpc.ClientConn) {
 
 // A subscriber outlives its exchange. The standby waits for it.
 func TestABacklogIsDeliveredBeforeTheTakeover(t *testing.T) {
+	long.Scenario(t)
 	w, x := withBacklog(t)
 	active, _, other := w.connect(x)
 	w.end[active]()
@@ -68,6 +70,7 @@ func TestABacklogIsDeliveredBeforeTheTakeover(t *testing.T) {
 }
 
 func TestOnlyAPersonGivesUpABacklog(t *testing.T) {
+	long.Scenario(t)
 	w, x := withBacklog(t)
 	active, conn, other := w.connect(x)
 	if _, err := pb.NewTakeoverClient(conn).AcceptLoss(t.Context(), &pb.AcceptLossRequest{}); status.Code(err) != codes.FailedPrecondition {
@@ -92,6 +95,7 @@ func TestOnlyAPersonGivesUpABacklog(t *testing.T) {
 
 // The exchange has ended, but the standby waits for its records. If it stood by too, nobody would deliver them.
 func TestAChangeOfRolesThatLeavesABacklogIsUndone(t *testing.T) {
+	long.Scenario(t)
 	w, x := withBacklog(t)
 	active, _, _ := w.connect(x)
 	resumes := func() {

@@ -13,10 +13,12 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // Busts, previews and adjustments work at either exchange, and a successor carries out none of them again.
 func TestCorrectionsAcrossAHandover(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t, 1)
 	w.closeWait, w.takeoverAfter = 30*time.Second, 3*time.Second
 	w.run()

@@ -21,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/record"
@@ -30,6 +31,7 @@ import (
 // Each exchange has its own copy of the shard map. A standby whose copy lacks a shard could not deliver there. Without a
 // journal, that shard's records even look lost, and a takeover would void everything after the first of them.
 func TestNoTakeoverWithAnIncompleteShardMap(t *testing.T) {
+	long.Scenario(t)
 	t.Run("journal", func(t *testing.T) { incompleteShardMap(t, false) })
 	t.Run("no journal", func(t *testing.T) { incompleteShardMap(t, true) })
 }
@@ -109,6 +111,7 @@ func (p opening) Heartbeat(context.Context, *pb.HeartbeatRequest) (*pb.Heartbeat
 
 // The partner's start may fail because a restored shard lacks records that only this exchange's outbox has.
 func TestTheOutboxStaysUntilThePartnerTrades(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t, 1)
 	config := exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}
 	x, err := exchange.Open(t.Context(), config)
@@ -210,6 +213,7 @@ func TestAnExchangeWithoutAnOutboxGivesWay(t *testing.T) {
 
 // A standby would void the records after the gap, though the partner's outbox may still fill it.
 func TestAFirstStartThatFindsAGapDoesNotStandBy(t *testing.T) {
+	long.Scenario(t)
 	w := newWorldOf(t, 1, localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501"}, Replicas: 1},
 		localcluster.Shard{Name: "s2", Instruments: []string{record.AccountStream}, Replicas: 1})
 	config := exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}

@@ -8,10 +8,12 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // One exchange has the files of an earlier installation, which outrank its partner's empty disk, and note a backlog.
 func TestAnExchangeWithForeignFilesStandsBy(t *testing.T) {
+	long.Scenario(t)
 	earlier, dir := newWorld(t, 1), filepath.Join(t.TempDir(), "outbox")
 	n := newNode(t, "127.0.0.1:1")
 	n.base.Store(&exchange.Config{Shards: earlier.direct, Instruments: earlier.set, OutboxDir: dir, SegmentRecords: 4096, QuotaBytes: 64 << 20})

@@ -17,10 +17,12 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/pairrules"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // Fewer heartbeats are sent only while they would have no news, and the shards still renew the lease in time.
 func TestAnIdlePair(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t, 1)
 	w.takeoverAfter = 6 * time.Second // the lease survives a stall of a quarter of this
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -7,11 +7,13 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 )
 
 // While the standby is away, as after a handover, storage renews the lease, and a short stall lets it expire.
 func TestARequestThatOutlastsTheLeaseIsUncertainOnlyAfterATakeover(t *testing.T) {
+	long.Scenario(t)
 	for name, want := range map[string]risk.Reason{"the standby is away": risk.OK, "the standby takes over": risk.Uncertain} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 1)

@@ -10,12 +10,14 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // The shard map names only a member that has been replaced since. The exchanges keep what they have learned from the
 // shard when they change roles.
 func TestHandoversAfterAllMembersWereReplaced(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t, 1)
 	w.takeoverAfter, w.membersEvery = 3*time.Second, 20*time.Millisecond
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

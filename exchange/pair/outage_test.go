@@ -21,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
@@ -50,6 +51,7 @@ func (w *world) connect(x *exchange.Exchange) (member int, to, other *grpc.Clien
 // While the shards accept no records, there is no handover. The standby could not start, and would later void records
 // that only the active exchange has.
 func TestNoHandoverWithoutStorage(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t, 1)
 	w.takeoverAfter = 3 * time.Second // so that a busy machine neither lets the lease expire nor makes the standby answer too late
 	ctx, cancel := context.WithCancel(t.Context())
@@ -105,6 +107,7 @@ func awaitStandby(t *testing.T, conn *grpc.ClientConn) {
 // An exchange that is told to stop while the shards accept no records keeps trading, because the standby could not.
 // When the shards are back, the standby takes over without loss.
 func TestAnExchangeEndsOnceTheOtherCanTakeOver(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t, 1)
 	w.closeWait = time.Minute
 	ctx, cancel := context.WithCancel(t.Context())
@@ -144,6 +147,7 @@ func TestAnExchangeEndsOnceTheOtherCanTakeOver(t *testing.T) {
 // A standby that reaches no shard cannot take over. So it answers the active exchange's heartbeats when they resume,
 // and trading continues although the shards are still down.
 func TestNoTakeoverWithoutStorage(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t, 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
@@ -217,6 +221,7 @@ func TestLongRequestsAreNoSilence(t *testing.T) {
 
 // Without a journal, a takeover needs every shard, also one that has all its records and gets no new ones.
 func TestNoHandoverWithoutAnIdleShard(t *testing.T) {
+	long.Scenario(t)
 	w := newWorldOf(t, 1,
 		localcluster.Shard{Name: "s1", Instruments: []string{"IH2501"}, Replicas: 1},
 		localcluster.Shard{Name: "s2", Instruments: []string{"IF2501", "IC2501", record.AccountStream}, Replicas: 1})
@@ -245,6 +250,7 @@ func TestNoHandoverWithoutAnIdleShard(t *testing.T) {
 // A shard with full disks answers reads. A standby that fenced its journal would stop the active exchange, and could
 // not start.
 func TestNoChangeOfRolesWhileAShardIsFull(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t, 1)
 	w.takeoverAfter = 3 * time.Second // as in TestNoHandoverWithoutStorage
 	var full atomic.Bool
@@ -288,6 +294,7 @@ func TestNoChangeOfRolesWhileAShardIsFull(t *testing.T) {
 
 // A takeover that stops halfway has fenced the other exchange for nothing. So a stop lets it finish.
 func TestAStopLetsATakeoverFinish(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t, 1)
 	w.takeoverAfter = time.Second
 	var stop atomic.Pointer[func()]
@@ -323,6 +330,7 @@ func TestAStopLetsATakeoverFinish(t *testing.T) {
 
 // The shard gets its records when it is back, from whichever exchange is active then.
 func TestRolesChangeWhileAnInstrumentShardIsDown(t *testing.T) {
+	long.Scenario(t)
 	w := newWorldOf(t, 1,
 		localcluster.Shard{Name: "s1", Instruments: []string{record.AccountStream}, Replicas: 1},
 		localcluster.Shard{Name: "s2", Instruments: []string{"IF2501", "IC2501", "IH2501"}, Replicas: 1})

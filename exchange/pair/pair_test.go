@@ -26,6 +26,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/server"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/testkit/testlog"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
@@ -220,6 +221,7 @@ func (w *world) trade(ctx context.Context, i int, seed uint64) (all []acks) {
 // Under any network partition, two exchanges never acknowledge orders at the same time. After it heals, one of them
 // trades, and its state matches its stored records.
 func TestPartitions(t *testing.T) {
+	long.Scenario(t)
 	seed := *seedFlag
 	if seed == 0 {
 		seed = rand.Uint64()
@@ -268,6 +270,7 @@ func (w *world) fund() *exchange.Exchange {
 
 // Clients send orders to both exchanges during handovers. No order is refused or lost, however long a handover takes.
 func TestHandover(t *testing.T) {
+	long.Scenario(t)
 	for _, delay := range []time.Duration{0, 25 * time.Millisecond} {
 		t.Run(fmt.Sprintf("storage %v away", delay), func(t *testing.T) { handOver(t, delay) })
 	}

@@ -18,6 +18,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -106,6 +107,7 @@ func (s *sender) insist(order *pb.SubmitRequest) *pb.OrderResponse {
 // Under any network partition, an order that is resent until it is acknowledged as durable exists once, and has one
 // answer.
 func TestSentAgain(t *testing.T) {
+	long.Scenario(t)
 	seed := *seedFlag
 	if seed == 0 {
 		seed = rand.Uint64()

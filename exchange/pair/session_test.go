@@ -8,11 +8,13 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // A session keeps orders in flight until a handover ends it: first at the standby, which takes over, and then at the
 // same exchange, which hands back. The sequence numbers show that exactly the answered orders were executed, in order.
 func TestASessionKeepsItsOrderThroughHandovers(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t, 1)
 	w.takeoverAfter, w.closeWait = 2*time.Second, time.Minute
 	w.run()

@@ -5,9 +5,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func TestAStopIsUnsafeWithoutStorageOrStandby(t *testing.T) {
+	long.Scenario(t)
 	w := newWorld(t, 1)
 	w.takeoverAfter = 3 * time.Second // so that a stall of the machine does not change the roles
 	w.run()

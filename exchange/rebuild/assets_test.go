@@ -8,6 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -150,6 +151,7 @@ func (w *wallets) judge(f *flow, n *core.NewOrder, why risk.Reason) error {
 // Asset balances equal a plain sum over the records, and nobody sells or spends more than it has. An exchange rebuilt
 // from all records, or from a checkpoint and the rest, has the same balances.
 func TestBalancesOfAssets(t *testing.T) {
+	long.Scenario(t)
 	lacked, traded := make(map[risk.Reason]int), make(map[record.Symbol]int)
 	for _, seed := range seeds() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

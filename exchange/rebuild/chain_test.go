@@ -7,12 +7,14 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // Triggered orders, the cancels after a participant is stopped, and the end of an auction each take several transactions. If the
 // exchange dies between two of them, its successor produces the same remaining records.
 func TestChainsGoOn(t *testing.T) {
+	long.Scenario(t)
 	chains, stops, auctions, f := 0, 0, 0, newFlow(t, 11)
 	for i := range 6000 {
 		if i%1500 == 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // encoded returns the file of a checkpoint, without its time.
@@ -40,6 +41,7 @@ func after(t *testing.T, file []byte) *Rebuilder {
 
 // An exchange restored from a checkpoint taken at any point equals a full replay, and then behaves like the original.
 func TestCheckpoints(t *testing.T) {
+	long.Scenario(t)
 	for _, seed := range seeds() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			f := newFlow(t, seed)

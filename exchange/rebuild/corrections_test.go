@@ -12,6 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/internal/bust/busttest"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -140,6 +141,7 @@ func (w *wallets) correct(r record.Record) {
 // Money, assets and lots add up after every command of a flow with busts, adjustments and forced orders. Replays and
 // checkpoints arrive at the same state.
 func TestCorrectionsConserveMoney(t *testing.T) {
+	long.Scenario(t)
 	busts, refused := 0, map[risk.Reason]int{}
 	for _, seed := range seeds() {
 		for _, f := range []*flow{newFlow(t, seed), newFlowOf(t, seed, assetTerms(t), btc, eth, usdc)} {
@@ -208,6 +210,7 @@ func (f *flow) standing() map[string]string {
 
 // Busting the trades of the last order, newest first, restores every figure to the minor unit.
 func TestBustsRestoreAccountsExactly(t *testing.T) {
+	long.Scenario(t)
 	for _, seed := range seeds() {
 		f := newFlow(t, seed)
 		for i := range *stepsFlag / 6 {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/gateway"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -65,6 +66,7 @@ func prefix(records []record.Record) []record.Record {
 // equals the one rebuilt from the records. After a cut, its state follows from the
 // records before the first missing number.
 func TestCutHistory(t *testing.T) {
+	long.Scenario(t)
 	cuts := 0
 	for _, seed := range seeds() {
 		rng := rand.New(rand.NewPCG(seed, 99))

@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -71,6 +72,7 @@ func TestFirstReleaseReplaysToItsOwnHashes(t *testing.T) {
 }
 
 func TestCheckpointsWithinTheFirstRelease(t *testing.T) {
+	long.Scenario(t)
 	firstReleaseFlows(t, func(t *testing.T, records []record.Record, hashes map[uint64]string) {
 		b := New()
 		for i := range records {
@@ -95,6 +97,7 @@ func TestCheckpointsWithinTheFirstRelease(t *testing.T) {
 
 // Wherever the first release stopped, today's exchange records the upgrade once, and its own listings keep their meaning.
 func TestUpgradeFromTheFirstRelease(t *testing.T) {
+	long.Scenario(t)
 	firstReleaseFlows(t, func(t *testing.T, records []record.Record, hashes map[uint64]string) {
 		for end := range hashes {
 			b, err := Run(t.Context(), &Slice{Records: records[:end]})

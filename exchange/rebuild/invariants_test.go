@@ -9,6 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/account"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -24,6 +25,7 @@ func cloneRand(t *testing.T, f *flow) *rand.Rand {
 // Money, lots and frozen amounts add up after every command. Refused commands leave no
 // trace. Fills of opening orders do not reduce available funds.
 func TestInvariants(t *testing.T) {
+	long.Scenario(t)
 	for _, seed := range seeds() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			f := newFlow(t, seed+100)

@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -76,6 +77,7 @@ func mustEqual(t *testing.T, what string, a, b *core.Exchange) {
 
 // The exchange rebuilt from its records always equals the live one.
 func TestRebuiltEqualsLive(t *testing.T) {
+	long.Scenario(t)
 	all := coverage{refused: make(map[risk.Reason]int), done: make(map[core.Status]int), instead: make(map[record.CancelReason]int)}
 	for _, seed := range seeds() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -8,12 +8,14 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // After a participant's flood, another's retries get their first answers. Its own old ones are refused, and those that
 // never arrived run. That holds in the exchange, and in a successor that starts from a checkpoint.
 func TestRetriesAfterAFlood(t *testing.T) {
+	long.Scenario(t)
 	const quiet, busy, floodFrom = 1, 2, 1000
 	e, terms := core.New(gateway.New(newSink(0), gateway.Options{})), flowTerms(t)[0]
 	_, err := e.ListInstrument(1, terms)

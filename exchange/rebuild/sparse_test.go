@@ -11,6 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -30,6 +31,7 @@ func sparseFlow(t *testing.T, seed uint64) *flow {
 // A snapshot that is taken in steps shows the moment of its beginning, whatever is traded meanwhile. It also equals a
 // replay from the checkpoint before it.
 func TestACopyInStepsShowsOneMoment(t *testing.T) {
+	long.Scenario(t)
 	for seed := range uint64(3) {
 		f := sparseFlow(t, seed)
 		file, at := encoded(t, f.ex.Snapshot()), len(f.sink.Records())
@@ -96,6 +98,7 @@ func (f *flow) copyWhileTrading() *core.Snapshot {
 // Listing, trading, refusals, a settlement, a checkpoint, its restore and a hash together allocate by the positions
 // held. A single slot for each account and instrument would take 768 MB, and one for each margin group 64 MB.
 func TestMemoryFollowsPositions(t *testing.T) {
+	long.Scenario(t)
 	const accounts, instruments, bytesMax = 8000, 500, 60 << 20
 	rng, e := rand.New(rand.NewPCG(1, 2)), core.New(gateway.New(newSink(0), gateway.Options{}))
 	var before, end runtime.MemStats

@@ -6,10 +6,12 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // Once its markets are fixed, a copy is safe from every kind of request, and on a standby from every kind of record.
 func TestAnyRequestMayRunBesideACopyOfLargeMarkets(t *testing.T) {
+	long.Scenario(t)
 	for seed := range uint64(4) {
 		f := newFlow(t, seed)
 		f.ex.SetLiveOrdersMax(1000)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -52,6 +53,7 @@ func TestInstrumentsAreSelected(t *testing.T) {
 
 // A client with default limits lists, halts and settles more instruments than one answer or an order's message holds.
 func TestALongListOfInstruments(t *testing.T) {
+	long.Scenario(t)
 	const count = pageMax + 1
 	f := startWith(t, Options{}, func(c *exchange.Config) {
 		terms := c.Instruments.Instruments[0]

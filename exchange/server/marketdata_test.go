@@ -17,6 +17,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -109,6 +110,7 @@ func TestBookUpdatesAfterARelisting(t *testing.T) {
 // While the outbox is full and records are dropped, the book keeps changing, and its
 // subscribers keep receiving updates.
 func TestBookUpdatesWhileRecordsAreDropped(t *testing.T) {
+	long.Scenario(t)
 	f := startWith(t, Options{}, func(c *exchange.Config) {
 		c.Policy, c.SegmentRecords, c.QuotaBytes = gateway.Drop, 1024, 4*(1024*136+4096)
 	})

@@ -21,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // cable is a connection to the partner. It holds each relayed request until the test delivers it.
@@ -214,6 +215,7 @@ func TestForwardingResumesInOrderWhenThePartnerRegainsItsLease(t *testing.T) {
 }
 
 func TestRequestsThatThePartnerMayHaveExecutedAreNotRepeated(t *testing.T) {
+	long.Scenario(t)
 	for name, fail := range map[string]func(*relayed){
 		"the connection breaks": func(p *relayed) { (*p.cut.Load())() },
 		"the partner hangs":     func(p *relayed) { grant(&p.nearLease); p.near.server.Start(p.near.x) },

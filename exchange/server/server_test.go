@@ -15,6 +15,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func TestOneOrderPerCall(t *testing.T) {
@@ -295,6 +296,7 @@ func TestSession(t *testing.T) {
 }
 
 func TestSessionBounds(t *testing.T) {
+	long.Scenario(t)
 	f := start(t, Options{SessionDurableWaitsMax: 2, SessionAnswersMax: 4})
 	// Each answer has its own deadline, because the time for all of them depends on the machine.
 	const silenceMax = 20 * time.Second

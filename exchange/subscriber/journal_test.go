@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
@@ -174,6 +175,7 @@ func isForeign(s Stats) bool {
 }
 
 func TestAForeignShardCostsWhatADeadOneCosts(t *testing.T) {
+	long.Scenario(t)
 	for name, c := range map[string]struct {
 		own, other   lineage.Name
 		shard        int
@@ -213,6 +215,7 @@ func TestAForeignShardCostsWhatADeadOneCosts(t *testing.T) {
 
 // The stranger's stream is as long as this venue's, but ends after the journal.
 func TestEqualSeqsDoNotVouchForALaterRecord(t *testing.T) {
+	long.Scenario(t)
 	nodes := startNodes(t)
 	volume, _ := leftover(t, nodes, "", "s2", 3)
 	v := newVenue(t, nodes, ownName).deliver()
@@ -225,6 +228,7 @@ func TestEqualSeqsDoNotVouchForALaterRecord(t *testing.T) {
 }
 
 func TestARepairWaitsForAForeignShard(t *testing.T) {
+	long.Scenario(t)
 	nodes := startNodes(t)
 	volume, before := leftover(t, nodes, "", "s2", 50)
 	v := newVenue(t, nodes, ownName).deliver()
@@ -243,6 +247,7 @@ func TestARepairWaitsForAForeignShard(t *testing.T) {
 }
 
 func TestARepairShowsAForeignJournal(t *testing.T) {
+	long.Scenario(t)
 	nodes := startNodes(t)
 	volume, _ := leftover(t, nodes, otherName, "s1", 5)
 	v := newVenue(t, nodes, ownName).deliver()
@@ -262,6 +267,7 @@ func TestARepairShowsAForeignJournal(t *testing.T) {
 
 // The first volume has seen more writers than the one that a repair has filled.
 func TestAJournalMayReturnAfterARepair(t *testing.T) {
+	long.Scenario(t)
 	v := newVenue(t, startNodes(t), ownName).deliver()
 	v.trade(5)
 	must(t, v.stop())
@@ -313,6 +319,7 @@ func TestSendersNameTheirShards(t *testing.T) {
 
 // A restore can bring the records only if the retries do not fence it.
 func TestARepairWaitsForMissingRecords(t *testing.T) {
+	long.Scenario(t)
 	v := newVenue(t, startNodes(t), ownName).deliver()
 	for range 8 { // files of the outbox
 		v.trade(128)
@@ -358,6 +365,7 @@ func (h homemade) Append(ctx context.Context, shard string) (Stream, error) {
 }
 
 func TestAnyStorageWorksWithAJournal(t *testing.T) {
+	long.Scenario(t)
 	for name, wraps := range map[string]bool{"a wrapper of FromClient": true, "a Storage of its own": false} {
 		t.Run(name, func(t *testing.T) {
 			v := newVenue(t, startNodes(t), ownName)
@@ -400,6 +408,7 @@ func TestANewStreamAheadOfTheOutboxIsDiverged(t *testing.T) {
 }
 
 func TestARestartDuringARepairSupersedesNobody(t *testing.T) {
+	long.Scenario(t)
 	v := newVenue(t, startNodes(t), ownName)
 	for range 3 { // each has a higher epoch
 		v.deliver().trade(2)

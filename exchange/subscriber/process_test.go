@@ -24,6 +24,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/wakeup"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -386,6 +387,7 @@ func TestAnotherMapOrClusterEndsTheProcess(t *testing.T) {
 
 // A sender that runs out of session numbers takes the next tenure. The process keeps running.
 func TestTheNextTerm(t *testing.T) {
+	long.Scenario(t)
 	r := newRig(t)
 	for sym := range r.fake.held {
 		r.fake.held[sym].epoch = Epoch(1, lastSession(4))

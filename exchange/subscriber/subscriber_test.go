@@ -18,6 +18,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -159,6 +160,7 @@ func (r *rig) compare() {
 }
 
 func TestEverythingArrivesOnceInOrderUnderMischief(t *testing.T) {
+	long.Scenario(t)
 	names := []string{"A", "B", "C", "D", record.AccountStream}
 	for seed := range uint64(8) {
 		r := newRig(t)

@@ -16,6 +16,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/span"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -71,6 +72,7 @@ func olderTrades(s *Server, r *request) (any, error) {
 
 // Account 1 trades 40 times, sends 4,000 orders that do not trade, and trades 40 times more. Its third trade is busted last.
 func TestAQueryCostsWhatItReturns(t *testing.T) {
+	long.Scenario(t)
 	w := gatewaytest.Start(t, 1)
 	f := fixtureOf(t, w)
 	send := func(r *pb.SubmitRequest) uint64 {

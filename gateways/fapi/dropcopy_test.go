@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // subscribed is an exchange that counts its execution streams.
@@ -30,6 +31,7 @@ func (x *subscribed) Executions(ctx context.Context, r *pb.ExecutionsRequest, o 
 
 // There are more accounts than an exchange has streams.
 func TestAllAccountsShareOneStream(t *testing.T) {
+	long.Scenario(t)
 	f := start(t)
 	s := f.server()
 	x := &subscribed{MarketDataClient: s.market}

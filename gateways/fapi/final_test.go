@@ -13,6 +13,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 )
 
@@ -140,6 +141,7 @@ func TestAnEventWithoutItsRecordIsNotTold(t *testing.T) {
 }
 
 func TestABotSeesNothingThatARestoreHasAbandoned(t *testing.T) {
+	long.Scenario(t)
 	w := gatewaytest.Start(t, 1)
 	f := fixtureOf(t, w)
 	s := f.server()

@@ -9,10 +9,12 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi/span"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // Orders and trades that a takeover has voided stay in the shard. No answer counts them.
 func TestVoidRecordsDoNotCount(t *testing.T) {
+	long.Scenario(t)
 	w := gatewaytest.StartSplit(t)
 	f := fixtureOf(t, w)
 	rests := f.submit(1, pb.Side_SIDE_BUY, "3921.4", 5, "rests")

@@ -7,9 +7,11 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func TestABustIsATradeCancel(t *testing.T) {
+	long.Scenario(t)
 	for _, c := range []string{"at once", "by the next gateway", "in a replay"} {
 		t.Run(c, func(t *testing.T) {
 			w := gatewaytest.Start(t, 1)

@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // Every rejected cancel or replace reports the order's status and names the field at fault.
@@ -81,6 +82,7 @@ func TestUnknownOrdersHoldNothingUp(t *testing.T) {
 
 // A client that has just connected may ask for all its orders at once.
 func TestManyQuestionsAtOnce(t *testing.T) {
+	long.Scenario(t)
 	f := start(t)
 	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())

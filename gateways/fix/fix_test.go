@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // limit is a limit order to buy.
@@ -261,6 +262,7 @@ func field(message, tag string) string {
 
 // An auction, or a large order, makes more trades at once than one message takes.
 func TestABurstOfTradesIsSentWhole(t *testing.T) {
+	long.Scenario(t)
 	const trades = 700
 	f := start(t)
 	accounts := pb.NewAccountsClient(f.options.Exchange)

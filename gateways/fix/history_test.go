@@ -9,6 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/session"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // list sends a mass status request until it is not put off, and returns the first answer.
@@ -25,6 +26,7 @@ func (b *bot) list() (m string) {
 
 // The gateway first loads the account while the exchange has an order and a cancel that no shard will ever get.
 func TestOrdersLostInATakeoverAreNotListed(t *testing.T) {
+	long.Scenario(t)
 	w := gatewaytest.Start(t, 1)
 	f := fixtureOf(t, w)
 	f.rest(1, "kept")
@@ -54,6 +56,7 @@ func TestOrdersLostInATakeoverAreNotListed(t *testing.T) {
 }
 
 func TestALostOrderIsNotCalledFilledOrCancelled(t *testing.T) {
+	long.Scenario(t)
 	w := gatewaytest.Start(t, 1)
 	f := fixtureOf(t, w)
 	f.outage = true
@@ -72,6 +75,7 @@ func TestALostOrderIsNotCalledFilledOrCancelled(t *testing.T) {
 }
 
 func TestASessionEndsWithItsHistory(t *testing.T) {
+	long.Scenario(t)
 	for _, c := range []string{"at once", "in the next gateway"} {
 		t.Run(c, func(t *testing.T) {
 			w := gatewaytest.Start(t, 1)
@@ -111,6 +115,7 @@ func TestASessionEndsWithItsHistory(t *testing.T) {
 }
 
 func TestAStoredSessionDoesNotResumeInAnotherVenue(t *testing.T) {
+	long.Scenario(t)
 	f, b, address := interrupted(t, "one")
 	other := start(t)
 	other.options.Sessions = f.options.Sessions

@@ -8,10 +8,12 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	streams "github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // Each report comes once and has the long name: live, after a restart of the gateway, and after the delisting.
 func TestLongNames(t *testing.T) {
+	long.Scenario(t)
 	const name, twin = "BTC-27DEC24-372943-C", "BTC-27DEC24-3564137-C" // they have one symbol
 	const named = "55=" + name + "|"
 	set, err := order.DefaultSet()

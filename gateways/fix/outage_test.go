@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -163,6 +164,7 @@ func TestReportsGoOnWithoutTheInstrumentsShard(t *testing.T) {
 }
 
 func TestAGatewayStartsWithoutTheInstrumentsShard(t *testing.T) {
+	long.Scenario(t)
 	w := gatewaytest.StartApart(t)
 	f := fixtureOf(t, w)
 	f.rest(1, "before")
@@ -179,6 +181,7 @@ func TestAGatewayStartsWithoutTheInstrumentsShard(t *testing.T) {
 
 // A running gateway changes from the shards to the journal, and neither drops nor repeats a report.
 func TestReportsGoOnWhenTheJournalBegins(t *testing.T) {
+	long.Scenario(t)
 	w := gatewaytest.StartSplit(t)
 	f := fixtureOf(t, w)
 	g, _ := f.serve(ports.For(t))
@@ -192,6 +195,7 @@ func TestReportsGoOnWhenTheJournalBegins(t *testing.T) {
 
 // The exchange lists an order and cancels it, but the journal has neither.
 func TestNoStatusAheadOfTheJournal(t *testing.T) {
+	long.Scenario(t)
 	w := gatewaytest.StartApart(t)
 	f := fixtureOf(t, w)
 	g, _ := f.serve(ports.For(t))
@@ -220,6 +224,7 @@ func TestAReplayTellsOfTrimmedRecordsOnce(t *testing.T) {
 }
 
 func TestASessionResumesWithoutTheInstrumentsShard(t *testing.T) {
+	long.Scenario(t)
 	w := gatewaytest.StartApart(t)
 	f := fixtureOf(t, w)
 	f.options.Sessions = t.TempDir()

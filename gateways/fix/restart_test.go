@@ -18,6 +18,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -84,6 +85,7 @@ func TestAStopDuringTheReplayKeepsTheSession(t *testing.T) {
 
 // A client that reconciles its orders by a status must have the reports that led to it.
 func TestAStatusComesAfterTheReplay(t *testing.T) {
+	long.Scenario(t)
 	for request, answer := range map[string]string{"35=AF|584=all|585=7|": "584=all|", "35=H|55=IF2501|54=1|11=first|790=one|": "790=one|"} {
 		t.Run(answer, func(t *testing.T) {
 			f, b, address := interrupted(t, "one")
@@ -132,6 +134,7 @@ func TestTheReplayDoesNotWaitForOtherShards(t *testing.T) {
 
 // The replay waits for an exchange that does not list its instruments for a while.
 func TestTheReplayWaitsForAnExchange(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel() // it waits for the cached list to expire
 	f, b, address := interrupted(t, "one")
 	if _, err := f.entry.CancelAll(t.Context(), &pb.CancelAllRequest{Account: 1}); err != nil { // so that only the replay needs the list
@@ -252,6 +255,7 @@ func TestRawDataOutlivesTheGateway(t *testing.T) {
 
 // A report that is too old to be resent does not come a second time after a restart.
 func TestEvictedReportsAreNotReplayed(t *testing.T) {
+	long.Scenario(t)
 	f := start(t)
 	f.options.Sessions = t.TempDir()
 	g, stop := f.serve(ports.For(t))

@@ -10,6 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -25,6 +26,7 @@ func (f *fixture) sell(volume int64) {
 // A client that was told of orders, trades and cancels is told when they are voided, whether it is there at the time or not.
 // What it hears from then on agrees with the exchange.
 func TestVoidReportsAreRetracted(t *testing.T) {
+	long.Scenario(t)
 	for _, c := range []string{"at once", "by the next gateway"} {
 		t.Run(c, func(t *testing.T) {
 			w := gatewaytest.StartSplit(t)
@@ -95,6 +97,7 @@ func TestVoidReportsAreRetracted(t *testing.T) {
 
 // An order that is older than the shard's records gets its valid terms back too, and void fills do not add to its size.
 func TestVoidReportsOfATrimmedOrder(t *testing.T) {
+	long.Scenario(t)
 	for name, want := range map[string][]string{
 		"followed":  {"2 of 5 at 3921.4", "2 of 9 at 3900.0", "2 of 5 at 3921.4", "0 of 5 at 3921.4", "5 of 5 at 3921.4"},
 		"forgotten": {"2 of 5 at 0.0", "0 of 5 at 0.0", "5 of 5 at 0.0"},
@@ -135,6 +138,7 @@ func TestVoidReportsOfATrimmedOrder(t *testing.T) {
 
 // The cut comes after a final settlement that it voids, and the contract has expired again before the gateway looks.
 func TestAVoidExpiryHidesNoReports(t *testing.T) {
+	long.Scenario(t)
 	w := gatewaytest.StartSplit(t)
 	f := fixtureOf(t, w)
 	if err := f.list(record.MustSymbol("IF2501"), 20250102); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/unread"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -264,6 +265,7 @@ func TestOldOrdersThatAreDoneAreReported(t *testing.T) {
 
 // Reports are the same wherever the gateway starts reading. So a client can state exactly which ones it has.
 func TestOldReportsAreTheSameFromAnywhere(t *testing.T) {
+	long.Scenario(t)
 	f := start(t)
 	g, stop := f.serve(ports.For(t))
 	b, address := f.connect("one", g.Addr().String()), g.Addr().String()

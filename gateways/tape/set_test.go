@@ -12,6 +12,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/gateways/tape"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -47,6 +48,7 @@ func TestATapeDoesNotWaitForLostRecords(t *testing.T) {
 // Void trades leave the tape and its bars, whether it sees the cut happen or reads it later. The second cut is in the bar
 // of the first, unless the test happens to cross into the next.
 func TestVoidTradesLeaveTheTape(t *testing.T) {
+	long.Scenario(t)
 	w := gatewaytest.StartSplit(t)
 	trade := func(price string, volume int64) (seq uint64) {
 		for account, side := range []pb.Side{pb.Side_SIDE_BUY, pb.Side_SIDE_SELL} {
@@ -122,6 +124,7 @@ func TestATapeGoesOnWithoutItsShard(t *testing.T) {
 }
 
 func TestATapeThatBeganWithoutItsShardIsCompleted(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	w := gatewaytest.StartApart(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

@@ -16,6 +16,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 var (
@@ -48,6 +49,7 @@ func (s *secured) gateway(source *identity.Source) *gateway {
 
 // A gateway gives a client no extra rights, whatever the gateway's own role.
 func TestAGatewayGivesNoRights(t *testing.T) {
+	long.Scenario(t)
 	s := secure(t)
 	allowed := func(caller, server identity.Identity, address, method string) bool {
 		conn := dial(t, address, identitytest.Source(t, s.ca, caller).Client(server))

@@ -11,10 +11,12 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi/listenkey"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // Streams of market data come without a key, so the bots of a classroom are one client.
 func TestManySocketsFromOneAddress(t *testing.T) {
+	long.Scenario(t)
 	b, _ := startFutures(t)
 	for range 300 {
 		b.listen("/ws/if2501@bookTicker")

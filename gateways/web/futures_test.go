@@ -21,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // futuresBot is a client that signs its requests.
@@ -157,6 +158,7 @@ func TestFuturesOrders(t *testing.T) {
 
 // A bot's rate limit is per key. Neither other clients at its address nor its own streams use it up.
 func TestABotIsCountedByItsKey(t *testing.T) {
+	long.Scenario(t)
 	b, _ := startFutures(t)
 	for range b.options.Limits.ClientCallsMax {
 		_, leave := b.events("/v1/executions")

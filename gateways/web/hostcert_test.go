@@ -11,11 +11,13 @@ import (
 
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // Browsers that ask for a host name get a certificate that they trust, and a replaced one without a restart. Others get
 // the gateway's own.
 func TestBrowsersSeeTheCertificateForTheirHostName(t *testing.T) {
+	long.Scenario(t)
 	const name = "exchange.example"
 	s, public, next := secure(t), identitytest.Authority(t, "public"), identitytest.Authority(t, "public")
 	dir := identitytest.NewDir(t)

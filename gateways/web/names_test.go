@@ -13,6 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/gateways/internal/final"
 	"github.com/countinghouse/countinghouse/gateways/web/watch"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // Bots, the page and the drop copy take and show a long name, never the symbol that its records have.
@@ -89,6 +90,7 @@ func TestLongNames(t *testing.T) {
 
 // A name reaches its own instrument on each route, or is refused.
 func TestOddNamesReachNoOtherInstrument(t *testing.T) {
+	long.Scenario(t)
 	names := []string{"ETH/USD", "USD", "ag2712", "AG2712", "a//b", "x/", "a.b-c_d", "book", "A/halt", "/ES", "ES"}
 	for rng := rand.New(rand.NewPCG(1, 2)); len(names) < 18; {
 		name := "n"

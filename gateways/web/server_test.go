@@ -25,6 +25,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // One port takes orders in all protocols.
@@ -320,6 +321,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 
 // A client that does not read is disconnected, and does not slow others.
 func TestSlowReadersAreLetGo(t *testing.T) {
+	long.Scenario(t)
 	g := start(t, Limits{ReadMax: 100 * time.Millisecond})
 	c, err := net.Dial("tcp", g.address)
 	if err != nil {

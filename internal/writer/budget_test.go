@@ -8,10 +8,13 @@ import (
 	"testing"
 
 	. "github.com/countinghouse/countinghouse"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // The counts include the embedded node, which runs in this process.
 func TestARealTradeKeepsItsAllocationBudgets(t *testing.T) {
+	long.Scenario(t)
 	const trades, publishBudget, followBudget = 20_000, 0.9, 1.0
 	w := openWriter(t, writerOptions(t, ""))
 	allocationsOf := func(work func()) float64 {

@@ -9,11 +9,13 @@ import (
 	"testing"
 
 	. "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 func TestRealNamesAndAmountsComeBack(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	o := writerOptions(t, "")
 	w := openWriter(t, o)

@@ -14,6 +14,7 @@ import (
 
 	. "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
@@ -21,6 +22,7 @@ import (
 )
 
 func TestAClusterKeepsItsEngine(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	o := writerOptions(t, startNode(t, t.TempDir()).MapPath)
 	refuses := func(dir, name, former, stored string) {
@@ -51,6 +53,7 @@ func TestAClusterKeepsItsEngine(t *testing.T) {
 
 // Each start has a new directory, like a standby that takes over.
 func TestWhoSetsTheTick(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	shards := startNode(t, t.TempDir()).MapPath
 	w, want := openWriter(t, writerOptions(t, shards)), []string{"0.05"}

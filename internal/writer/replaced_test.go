@@ -16,6 +16,7 @@ import (
 	. "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 )
@@ -35,6 +36,7 @@ func publishedIn(t *testing.T, outboxDir string) uint64 {
 }
 
 func TestTwoWritersTakeTurns(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	shards := startNode(t, t.TempDir()).MapPath
 	copies := []WriterOptions{writerOptions(t, shards), writerOptions(t, shards)}
@@ -57,6 +59,7 @@ func TestTwoWritersTakeTurns(t *testing.T) {
 
 // A frozen writer wakes after the takeover, and so does a displaced one.
 func TestAFencedWriterWaitsForItsNextTurn(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	o := writerOptions(t, startNode(t, t.TempDir()).MapPath)
 	first, other := openWriter(t, o), writerOptions(t, o.Shards)
@@ -112,6 +115,7 @@ func succeed(t *testing.T, shards string, numbers ...uint64) {
 }
 
 func TestAReplacedWriterKeepsWhatStorageLacks(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		isAcknowledged bool
@@ -148,6 +152,7 @@ func TestAReplacedWriterKeepsWhatStorageLacks(t *testing.T) {
 }
 
 func TestAReplacedWritersOutboxStaysWithoutProof(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	o, nodeDir := killWithBacklog(t, false)
 	node := startNode(t, nodeDir)

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	. "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -88,6 +89,7 @@ func everyField(instrument string, price Decimal) []Entry {
 
 // A consumer gets the same events wherever it begins, even inside a transaction.
 func TestEntriesComeBackAsTheyWentIn(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	w := openWriter(t, writerOptions(t, ""))
 	var want []Entry
@@ -182,6 +184,7 @@ func TestTextsStandInForNumbers(t *testing.T) {
 }
 
 func TestOrdersOutliveTheirTick(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	o := writerOptions(t, startNode(t, t.TempDir()).MapPath)
 	w := openWriter(t, o)

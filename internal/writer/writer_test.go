@@ -26,6 +26,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
@@ -102,6 +103,7 @@ func wantTrades(t *testing.T, w *Writer, want ...uint64) {
 
 // A copy of the directory, taken while storage is down, is what a killed process leaves.
 func TestWriterRecoversItsBacklogAndItsSequence(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	nodeDir, nodeCopy := t.TempDir(), t.TempDir()
 	node := startNode(t, nodeDir)
@@ -208,6 +210,7 @@ func TestWriterRefusesWhatCannotBeExported(t *testing.T) {
 
 // A refused transaction is staged where the next one goes. The largest one does not fit into one of the outbox's files.
 func TestWriterLeavesNoTraceOfARefusal(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	dir := t.TempDir()
 	node := startNode(t, dir)
@@ -250,6 +253,7 @@ func TestTheJournalTakesNoUsedSeq(t *testing.T) {
 }
 
 func TestWriterRestartsWithoutAnInstrumentsShard(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	v := testcluster.StartWith(t, localcluster.Options{
 		Args:   []string{"--heartbeat-timeout=100ms"},
@@ -277,6 +281,7 @@ func TestWriterRestartsWithoutAnInstrumentsShard(t *testing.T) {
 }
 
 func TestOneWriterAtATime(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	shards := startNode(t, t.TempDir()).MapPath
 	first, o := openWriter(t, writerOptions(t, shards)), writerOptions(t, shards)
@@ -300,6 +305,7 @@ func TestOneWriterAtATime(t *testing.T) {
 }
 
 func TestWriterAndExchangeLeaveEachOtherAlone(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	set, err := order.DefaultSet()
 	noError(t, err)
@@ -345,6 +351,7 @@ func TestEmbeddedNodeMovesIfItsPortIsTaken(t *testing.T) {
 }
 
 func TestWriterTrimsTheJournal(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	o := writerOptions(t, "")
 	o.JournalKeep = time.Millisecond
@@ -384,6 +391,7 @@ func TestAPriceOfZeroMustBeMeant(t *testing.T) {
 }
 
 func TestAnAccountKeepsItsOwner(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	o := writerOptions(t, startNode(t, t.TempDir()).MapPath)
 	w := openWriter(t, o)
@@ -439,6 +447,7 @@ func TestAnOwnerDoesNotDependOnWhereTheFeedResumes(t *testing.T) {
 }
 
 func TestARecentResendNeedsNoStorage(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	dir := t.TempDir()
 	node := startNode(t, dir)
@@ -457,6 +466,7 @@ func TestARecentResendNeedsNoStorage(t *testing.T) {
 }
 
 func TestWriterTakesNoStateOfAnotherHistory(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	o := writerOptions(t, "")
 	w, other := openWriter(t, o), openWriter(t, writerOptions(t, ""))

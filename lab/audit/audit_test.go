@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -118,6 +119,7 @@ func TestTrimmedRecords(t *testing.T) {
 const far = windowRecords + 700
 
 func TestEveryKindOfDamageIsFound(t *testing.T) {
+	long.Scenario(t)
 	cases := map[string]struct {
 		damage                   func(replicas)
 		published                uint64

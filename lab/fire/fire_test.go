@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 var (
@@ -34,6 +36,7 @@ const (
 // It does not determine the timing of goroutines. So it may take several runs of a seed
 // to see a finding again.
 func TestClusterUnderFire(t *testing.T) {
+	long.Scenario(t)
 	if *flagSeed == 0 && *flagSeconds == 0 {
 		occurred := map[string]int{}
 		lacking := func() bool { return !t.Failed() && slices.Contains(slices.Collect(maps.Values(occurred)), 0) }

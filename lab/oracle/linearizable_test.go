@@ -8,6 +8,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -185,6 +186,7 @@ func (s *simulation) answer(c *call) {
 
 // The ledger needs no search and little memory, but its verdict is that of a general checker of linearizability.
 func TestLedgerAgreesWithPorcupine(t *testing.T) {
+	long.Scenario(t)
 	const seeds = 5000
 	illegal := 0
 	for seed := range uint64(seeds) {

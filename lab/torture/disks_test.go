@@ -9,10 +9,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 )
 
 func TestBadMembersHeal(t *testing.T) {
+	long.Scenario(t)
 	c := config(t, 6)
 	stop := make(chan struct{})
 	c.Duration, c.Stop = time.Hour, stop

@@ -12,6 +12,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/command"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // The test binary also serves as a storage node and as an exchange.
@@ -48,6 +49,7 @@ func showEvents(t *testing.T, dir string) {
 }
 
 func TestShortTorture(t *testing.T) {
+	long.Scenario(t)
 	for _, seed := range []uint64{1, 2} {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		c := config(t, seed)
@@ -68,6 +70,7 @@ func TestShortTorture(t *testing.T) {
 
 // Two exchanges and their clients go through the same faults.
 func TestTortureWithExchanges(t *testing.T) {
+	long.Scenario(t)
 	c := config(t, uint64(time.Now().UnixNano()))
 	t.Logf("seed %d", c.Seed)
 	c.Exchange = []string{c.NodeCommand[0], "exchange"}
@@ -86,6 +89,7 @@ func TestTortureWithExchanges(t *testing.T) {
 
 // A run that is stopped early still checks everything that was written.
 func TestStopEndsTheFaults(t *testing.T) {
+	long.Scenario(t)
 	c := config(t, 3)
 	stop := make(chan struct{})
 	c.Duration, c.Stop = time.Hour, stop

@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/node"
@@ -121,6 +122,7 @@ func testConfig(t *testing.T, seed uint64) Config {
 }
 
 func TestTrialWithKills(t *testing.T) {
+	long.Scenario(t)
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
@@ -145,6 +147,7 @@ func TestTrialWithKills(t *testing.T) {
 
 // If the storage rejects everything, the trial ends with the reason.
 func TestStorageThatTakesNothingEndsTheTrial(t *testing.T) {
+	long.Scenario(t)
 	c := testConfig(t, 1)
 	// Avoid losing a leader, even on a busy machine, because that would be another
 	// reason.

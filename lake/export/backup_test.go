@@ -4,12 +4,14 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 )
 
 // The journal keeps the records after JournalState.Exported, and when it is tight drops those before, even if a shard
 // lacks them.
 func TestAScratchExportNeitherHoldsNorReleasesTheJournal(t *testing.T) {
+	long.Scenario(t)
 	s, ctx := laketest.StartShards(t, 1), t.Context()
 	x := s.StartExchange(t)
 	exported := func(by *Exporter) uint64 {

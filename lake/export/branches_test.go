@@ -10,6 +10,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -62,6 +63,7 @@ func clusterOf(t *testing.T, name lineage.Name, records []record.Record) cluster
 }
 
 func TestTwoBranchesContinueOneLake(t *testing.T) {
+	long.Scenario(t)
 	shared, resume, stop := beforeFork(t)
 	root, fork := lineage.New(1, 0), len(shared)
 	stop.GlobalSeq = resume.GlobalSeq
@@ -157,6 +159,7 @@ func TestTwoBranchesContinueOneLake(t *testing.T) {
 }
 
 func TestCopiesWithoutAnAccountContinueOneLake(t *testing.T) {
+	long.Scenario(t)
 	day := laketest.Day(t, 1, 20)
 	find := func(kind record.Type, globalSeq uint64) record.Record {
 		r := day[slices.IndexFunc(day, func(r record.Record) bool { return r.Type == kind })]

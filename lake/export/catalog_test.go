@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/internal/catalogtest"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -16,6 +17,7 @@ func serveCatalog(t testing.TB, l *warehouse.Lake, token string) (url string) {
 }
 
 func TestAReaderOpensACatalogBeforeTheExporter(t *testing.T) {
+	long.Scenario(t)
 	location := t.TempDir()
 	url := serveCatalog(t, openLake(t, location), "writer")
 	open := func(token string) *warehouse.Lake {
@@ -37,6 +39,7 @@ func TestAReaderOpensACatalogBeforeTheExporter(t *testing.T) {
 // A lake whose tables an Iceberg REST catalog manages gets each record once, from two
 // exporters at once, and is compacted like any other.
 func TestAnotherCatalogManagesTheTables(t *testing.T) {
+	long.Scenario(t)
 	const token = "sesame"
 	s, location := laketest.StartShards(t, 1), t.TempDir()
 	options := warehouse.Options{CatalogURL: serveCatalog(t, openLake(t, location), token), Token: token}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -16,6 +17,7 @@ import (
 
 // An exporter notices data files that somebody has removed or shortened.
 func TestDamagedFilesAreFound(t *testing.T) {
+	long.Scenario(t)
 	server := s3test.Memory(t)
 	if err := server.MakeBucket("damaged"); err != nil {
 		t.Fatal(err)
@@ -68,6 +70,7 @@ func TestDamagedFilesAreFound(t *testing.T) {
 
 // A compaction would give damaged content a new, valid checksum. It takes the other files.
 func TestADamagedFileIsNotCompacted(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t, t.TempDir())
 	x := newExporter(s, l)
 	for _, part := range laketest.Parts(laketest.Day(t, 5, 1000), 3) {

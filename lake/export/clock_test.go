@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -76,6 +77,7 @@ func snapshots(t *testing.T, l *warehouse.Lake, of *tables.Table) int {
 
 // Exports and compactions go on after a clock that was ahead has been corrected.
 func TestTheClockWasAhead(t *testing.T) {
+	long.Scenario(t)
 	s, dir := laketest.StartShards(t, 1), t.TempDir()
 	l, records := openLake(t, dir), laketest.Day(t, 1, 1000)
 	parts := laketest.Parts(records, 4)
@@ -100,6 +102,7 @@ func TestTheClockWasAhead(t *testing.T) {
 
 // When the clock jumps ahead, all snapshots and files look old. They stay nevertheless.
 func TestTheClockJumpsAhead(t *testing.T) {
+	long.Scenario(t)
 	s, dir := laketest.StartShards(t, 1), t.TempDir()
 	l, of := openLake(t, dir), tables.OrderEvents
 	x := newExporter(s, l)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -55,6 +56,7 @@ func TestAMergeHurriesWhenMoreFilesPileUpThanFitIntoOne(t *testing.T) {
 }
 
 func TestATablesCompactionEndsWhenItsTimeIsUp(t *testing.T) {
+	long.Scenario(t)
 	s := laketest.StartShards(t, 1)
 	x := New(Config{Client: s.Client, Lake: openLake(t, t.TempDir())})
 	parts := laketest.Parts(laketest.Day(t, 1, 4000), 4)
@@ -82,6 +84,7 @@ func TestFilesThatASweepMayTakeAreNotCommitted(t *testing.T) {
 }
 
 func TestSnapshotsStayAsLongAsAsked(t *testing.T) {
+	long.Scenario(t)
 	s, dir := laketest.StartShards(t, 1), t.TempDir()
 	l, of := openLake(t, dir), tables.OrderEvents
 	x := New(Config{Client: s.Client, Lake: l, KeepSnapshots: 24 * time.Hour})

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/sweep"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -68,6 +69,7 @@ func filesInOrder(t *testing.T, lake string, work func()) (created, removed []st
 // An exporter that is killed before or after any file that it creates, or while it writes
 // one, leaves a lake that the next exporter completes without duplicates.
 func TestKilledAtEveryFile(t *testing.T) {
+	long.Scenario(t)
 	shards, records := laketest.StartShards(t, 1), twoDays(t)
 	shards.Store(t, records)
 	lake := filepath.Join(t.TempDir(), "lake")
@@ -113,6 +115,7 @@ func TestKilledAtEveryFile(t *testing.T) {
 // A lake keeps its rows when the exporter is killed at any file that it creates or removes
 // while it compacts a table, expires snapshots and sweeps. The next one finishes the work.
 func TestKilledWhileItCompacts(t *testing.T) {
+	long.Scenario(t)
 	sample := sweep.OneIn(t, 4)
 	shards, records := laketest.StartShards(t, 1), twoDays(t)
 	lake := filepath.Join(t.TempDir(), "lake")

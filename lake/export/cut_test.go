@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -33,6 +34,7 @@ func lakeOf(t *testing.T, c cluster) (open func() *warehouse.Lake) {
 
 // A start stores its cut before it names the branch. In between, the branch has the name of its parent.
 func TestACutWithoutANameIsABranch(t *testing.T) {
+	long.Scenario(t)
 	shared, lost, void := beforeFork(t)
 	cut := record.Record{Header: void.Header}
 	cut.Type, cut.Seq, cut.GlobalSeq = record.TypeHistoryCut, void.Seq+1, void.GlobalSeq+1
@@ -81,6 +83,7 @@ func TestACutWithoutANameIsABranch(t *testing.T) {
 
 // A writer that cannot ask the exporter may go on from old copies of all volumes, under the same name.
 func TestOldVolumesOvertakeAnIdleExporter(t *testing.T) {
+	long.Scenario(t)
 	shared, first, second := beforeFork(t)
 	root := lineage.New(1, 0)
 	original := clusterOf(t, root, append(shared, first))

@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -86,6 +87,7 @@ func checkContent(t testing.TB, l *warehouse.Lake, want []record.Record) {
 }
 
 func TestExportBringsEveryRecordOnce(t *testing.T) {
+	long.Scenario(t)
 	s := laketest.StartShards(t, 1)
 	l := openLake(t, t.TempDir())
 	records := laketest.Day(t, 1, 20_000)
@@ -111,6 +113,7 @@ func TestExportBringsEveryRecordOnce(t *testing.T) {
 
 // An exporter that commits continuously does not starve compactions.
 func TestCompactionDuringAnExport(t *testing.T) {
+	long.Scenario(t)
 	s := laketest.StartShards(t, 1)
 	l := openLake(t, t.TempDir())
 	records := laketest.Day(t, 4, 8000)
@@ -152,6 +155,7 @@ func TestCompactionDuringAnExport(t *testing.T) {
 
 // Compaction of many small files leaves few files, and the same rows.
 func TestCompactionKeepsTheRows(t *testing.T) {
+	long.Scenario(t)
 	s := laketest.StartShards(t, 1)
 	l := openLake(t, t.TempDir())
 	records := laketest.Day(t, 2, 20_000)
@@ -210,6 +214,7 @@ func TestCompactionKeepsTheRows(t *testing.T) {
 // An exporter refuses a lake of another exchange, a copied lake, and a lake that has lost
 // a table.
 func TestALakeThatIsNotTheSameIsRefused(t *testing.T) {
+	long.Scenario(t)
 	s, other := laketest.StartShards(t, 1), laketest.StartShards(t, 1)
 	s.Store(t, laketest.Day(t, 1, 500))
 	other.Store(t, laketest.Day(t, 2, 2000))
@@ -242,6 +247,7 @@ func TestALakeThatIsNotTheSameIsRefused(t *testing.T) {
 
 // The export is complete although the leaders of both shards are killed during it.
 func TestLeadersDieWhileItExports(t *testing.T) {
+	long.Scenario(t)
 	s := laketest.StartShards(t, 3)
 	l := openLake(t, t.TempDir())
 	x := newExporter(s, l)
@@ -301,6 +307,7 @@ func await(t testing.TB, l *warehouse.Lake, records []record.Record) {
 
 // An exporter goes on after another engine has compacted a table.
 func TestExportAfterAForeignCompaction(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t, t.TempDir())
 	records, x := laketest.Day(t, 5, 1000), newExporter(s, l)
 	parts := laketest.Parts(records, 3)
@@ -419,6 +426,7 @@ func TestTwoExportersAtOnce(t *testing.T) {
 // An exporter stands by as soon as another one has exported records. That holds even if it never exported any itself, or if both
 // have read the same records.
 func TestTheSlowerExporterStandsBy(t *testing.T) {
+	long.Scenario(t)
 	s, location := laketest.StartShards(t, 1), t.TempDir()
 	parts := laketest.Parts(laketest.Day(t, 3, 400), 4)
 	turn := func(x *Exporter, want bool) {
@@ -449,6 +457,7 @@ func TestTheSlowerExporterStandsBy(t *testing.T) {
 // Two exporters whose exports overlap never find the lake changed between two of their own. The one that is overtaken during
 // an export stands by, although it has read more.
 func TestAnOvertakenExporterStandsBy(t *testing.T) {
+	long.Scenario(t)
 	s, location := laketest.StartShards(t, 1), t.TempDir()
 	records := laketest.Day(t, 3, 400)
 	parts := laketest.Parts(records, 3)
@@ -491,6 +500,7 @@ func TestAnOvertakenExporterStandsBy(t *testing.T) {
 // While records keep coming, each export covers all that were stored before it began. One starts every
 // Interval, so the lake is never far behind.
 func TestTheLakeIsFresh(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t, t.TempDir())
 	parts := laketest.Parts(laketest.Day(t, 9, 2000), 25)
 	x := newExporter(s, l)
@@ -534,6 +544,7 @@ func TestTheLakeIsFresh(t *testing.T) {
 // An exporter that finds the lake emptied, or replaced by an old copy, exports again what
 // is missing.
 func TestTheLakeIsSetBack(t *testing.T) {
+	long.Scenario(t)
 	s, dir, old := laketest.StartShards(t, 1), filepath.Join(t.TempDir(), "lake"), filepath.Join(t.TempDir(), "old")
 	l := openLake(t, dir)
 	x := newExporter(s, l)
@@ -564,6 +575,7 @@ func TestTheLakeIsSetBack(t *testing.T) {
 
 // A lake that is rolled back during an export also gets all its missing records again.
 func TestTheLakeIsSetBackDuringAnExport(t *testing.T) {
+	long.Scenario(t)
 	for name, emptied := range map[string]bool{"emptied": true, "replaced by an old copy": false} {
 		t.Run(name, func(t *testing.T) {
 			s, dir, old := laketest.StartShards(t, 1), filepath.Join(t.TempDir(), "lake"), filepath.Join(t.TempDir(), "old")
@@ -609,6 +621,7 @@ func TestTheLakeIsSetBackDuringAnExport(t *testing.T) {
 // An exporter that stops within a batch leaves some tables ahead of the lake's end. After a restore from that lake, the
 // exchange gives those numbers to other records.
 func TestRowsOfAnAbandonedHistoryAreNoticed(t *testing.T) {
+	long.Scenario(t)
 	lost, restored, dir := laketest.StartShards(t, 1), laketest.StartShards(t, 1), t.TempDir()
 	l, parts := openLake(t, dir), laketest.Parts(laketest.Day(t, 1, 2000), 2)
 	terms, aside := filepath.Join(dir, warehouse.Namespace, tables.TermsTable.Name), t.TempDir()
@@ -635,6 +648,7 @@ func TestRowsOfAnAbandonedHistoryAreNoticed(t *testing.T) {
 
 // A loss may be accepted days after it happened. The cut and the records that it voids are then of different days.
 func TestAHistoryCutOnALaterDay(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t, t.TempDir())
 	records := laketest.Day(t, 1, 300)
 	for records[len(records)-1].Flags&record.FlagLast != 0 { // tear a transaction

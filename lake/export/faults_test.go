@@ -139,6 +139,7 @@ func twoDays(t testing.TB) []record.Record {
 
 // The lake gets each record once, whichever storage request fails, and however.
 func TestEveryRequestFails(t *testing.T) {
+	long.Scenario(t)
 	sample := sweep.OneIn(t, 32)
 	server := s3test.Memory(t)
 	r := &trial{shards: laketest.StartShards(t, 1), server: server, proxy: s3test.NewProxy(t, server), records: twoDays(t)}

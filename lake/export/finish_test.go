@@ -6,10 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 )
 
 func TestAStopExportsTheRestOrNamesIt(t *testing.T) {
+	long.Scenario(t)
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	s, l := laketest.StartShards(t, 1), openLake(t, t.TempDir())

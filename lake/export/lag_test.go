@@ -8,11 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 )
 
 func TestTheLagIsNotNegativeDuringALongExport(t *testing.T) {
+	long.Scenario(t)
 	s := laketest.StartShards(t, 1)
 	s.Store(t, laketest.Day(t, 1, 100))
 	x, lowest := newExporter(s, openLake(t, t.TempDir())), 0.0
@@ -23,6 +25,7 @@ func TestTheLagIsNotNegativeDuringALongExport(t *testing.T) {
 }
 
 func TestAStuckExporterShowsItsLagAndItsReason(t *testing.T) {
+	long.Scenario(t)
 	s := laketest.StartShards(t, 1)
 	exchange := s.StartExchange(t)
 	laketest.Trade(t, exchange, 1)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -31,6 +32,7 @@ func checkAnchorAndSpan(t *testing.T, l *warehouse.Lake) {
 }
 
 func TestYearsOfHistoryTakeOneCommit(t *testing.T) {
+	long.Scenario(t)
 	random := rand.New(rand.NewPCG(1, 1))
 	for name, dayOf := range map[string]func(int) int{
 		"rising":   func(i int) int { return i },
@@ -67,6 +69,7 @@ func TestYearsOfHistoryTakeOneCommit(t *testing.T) {
 }
 
 func TestAFileForEachThinDayIsMergedIntoASpan(t *testing.T) {
+	long.Scenario(t)
 	s, l, records := laketest.StartShards(t, 1), openLake(t, t.TempDir()), laketest.Day(t, 1, 500)
 	parts := laketest.Parts(records, 3)
 	for n, part := range parts {

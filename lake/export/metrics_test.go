@@ -11,11 +11,13 @@ import (
 	"github.com/apache/iceberg-go/table"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
 func TestFailingLastsAsLongAsItsCause(t *testing.T) {
+	long.Scenario(t)
 	x := newExporter(unnamedCluster(t, 1).Shards, openLake(t, t.TempDir()))
 	catalog := &absent{Catalog: x.Lake.Catalog}
 	x.Lake.Catalog = catalog

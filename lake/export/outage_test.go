@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 )
 
@@ -27,6 +28,7 @@ func lag(t *testing.T, x *Exporter) float64 {
 }
 
 func TestTheLagIsNotNegativeWhileShardsDoNotAnswer(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t, t.TempDir())
 	s.Store(t, laketest.Day(t, 1, 100))
 	running := newExporter(s, l)

@@ -12,6 +12,7 @@ import (
 	"github.com/apache/iceberg-go/catalog"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -102,6 +103,7 @@ func checkWinner(t *testing.T, l *warehouse.Lake, winner, loser cluster) {
 
 // The cluster whose exporter creates the first table gets the lake, and the other one writes nothing.
 func TestTwoClustersBeginOneLake(t *testing.T) {
+	long.Scenario(t)
 	const all = 100
 	named := [2]cluster{namedCluster(t, 2), namedCluster(t, 1)}
 	for kind, clusters := range map[string][2]cluster{

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -42,6 +43,7 @@ func faultyLake(t *testing.T, dir string, fault *atomic.Pointer[commitFault]) *w
 
 // A catalog that keeps rejecting commits does not make the lake grow.
 func TestRejectedCommitsLeaveNoFiles(t *testing.T) {
+	long.Scenario(t)
 	for _, status := range []int{http.StatusForbidden, http.StatusBadRequest} {
 		t.Run(http.StatusText(status), func(t *testing.T) {
 			t.Parallel()
@@ -73,6 +75,7 @@ func TestRejectedCommitsLeaveNoFiles(t *testing.T) {
 
 // A commit keeps its files if it was made in spite of an error, or may still be made.
 func TestDoubtfulCommitsKeepTheirFiles(t *testing.T) {
+	long.Scenario(t)
 	var fault atomic.Pointer[commitFault]
 	s, dir, records := laketest.StartShards(t, 1), t.TempDir(), laketest.Day(t, 1, 1000)
 	l, parts := faultyLake(t, dir, &fault), laketest.Parts(records, 3)
@@ -105,6 +108,7 @@ func TestDoubtfulCommitsKeepTheirFiles(t *testing.T) {
 
 // A proxy repeats a commit. The repetition gets a conflict while the original is still on its way.
 func TestAConflictWithoutARivalKeepsTheFiles(t *testing.T) {
+	long.Scenario(t)
 	var fault atomic.Pointer[commitFault]
 	s, dir := laketest.StartShards(t, 1), t.TempDir()
 	x := newExporter(s, faultyLake(t, dir, &fault))

@@ -20,6 +20,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	ch "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/internal/derive"
 	"github.com/countinghouse/countinghouse/lake/internal/oldlake"
 	"github.com/countinghouse/countinghouse/lake/laketest"
@@ -202,6 +203,7 @@ func (e *engine) publishEveryDetail() map[*tables.Table][]string {
 }
 
 func TestEveryEventIsOneRow(t *testing.T) {
+	long.Scenario(t)
 	e := newEngine(t)
 	want := e.publishEveryDetail()
 	e.expect("as exported", want)
@@ -233,6 +235,7 @@ func TestTheLakeOfTheExchangeGetsNoDerivedColumns(t *testing.T) {
 }
 
 func TestALateLotFinishesOnlyTheFilesThatLackIt(t *testing.T) {
+	long.Scenario(t)
 	e := newEngine(t)
 	e.list(ch.Pair{Instrument: "NEVER", Tick: number("5")})
 	e.publish(bareTrade("NEVER", 1))
@@ -281,6 +284,7 @@ func (e *engine) publishTexts(n int) (want []string) {
 
 // The backup goes on without the lots, and no row is finished with less than its details.
 func TestADamagedFileHoldsUpOnlyTheRowsThatNeedIt(t *testing.T) {
+	long.Scenario(t)
 	e := newEngine(t)
 	e.list(ch.Pair{Instrument: "A", Tick: number("5")})
 	var want []string
@@ -317,6 +321,7 @@ func TestADamagedFileHoldsUpOnlyTheRowsThatNeedIt(t *testing.T) {
 }
 
 func TestALargeFileIsFinishedInSeveralCommits(t *testing.T) {
+	long.Scenario(t)
 	e := newEngine(t)
 	e.list(ch.Pair{Instrument: "A", Tick: number("5")})
 	want := e.publishTexts(100)
@@ -335,6 +340,7 @@ func TestALargeFileIsFinishedInSeveralCommits(t *testing.T) {
 }
 
 func TestACompactionKeepsFinishedFilesApart(t *testing.T) {
+	long.Scenario(t)
 	e := newEngine(t)
 	e.list(ch.Pair{Instrument: "A", Tick: number("5")})
 	x := e.exporter()
@@ -351,6 +357,7 @@ func TestACompactionKeepsFinishedFilesApart(t *testing.T) {
 }
 
 func TestAWrongDerivedColumnIsFoundAndMended(t *testing.T) {
+	long.Scenario(t)
 	e := newEngine(t)
 	want := e.publishEveryDetail()
 	for _, of := range []*tables.Table{tables.Trades, tables.OrderEvents, tables.Settlements, tables.TermsTable} {
@@ -366,6 +373,7 @@ func TestAWrongDerivedColumnIsFoundAndMended(t *testing.T) {
 }
 
 func TestFinishingMayBeKilledAfterAnyWrite(t *testing.T) {
+	long.Scenario(t)
 	server := s3test.Memory(t)
 	proxy := s3test.NewProxy(t, server)
 	must(0, server.MakeBucket("lake"))
@@ -396,6 +404,7 @@ func TestFinishingMayBeKilledAfterAnyWrite(t *testing.T) {
 
 // The copy's trades are newer than its terms. The engine may state another lot after the adoption.
 func TestAnAdoptedCopyHasNoLotThatWasStatedAfterItsEnd(t *testing.T) {
+	long.Scenario(t)
 	e := newEngine(t)
 	e.list(ch.Pair{Instrument: "A", Tick: number("5")})
 	e.publish(bareTrade("A", 1))

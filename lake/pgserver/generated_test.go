@@ -134,6 +134,7 @@ func expectValues(t *testing.T, change, text string, got, want []string, asNumbe
 }
 
 func TestAnAnswerDependsOnItsQuestionAlone(t *testing.T) {
+	long.Scenario(t)
 	_, address := serve(t, openEngine(t), Config{})
 	conn := connect(t, address).PgConn()
 	g := generator{rand.New(rand.NewPCG(92, 1))}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/query"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -17,6 +18,7 @@ import (
 // The server stays within its memory limit for rows of any length, even with several clients reading. A result that does not fit
 // ends with an error, and the connection stays usable.
 func TestMemoryIsBounded(t *testing.T) {
+	long.Scenario(t)
 	const memory = 256 << 20
 	lake, err := warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{})
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/pgserver/access"
@@ -119,6 +120,7 @@ func psql(t testing.TB, ctx context.Context, url string, commands ...string) *ex
 
 // TestServer runs all tests that can share one engine, because they only read.
 func TestServer(t *testing.T) {
+	long.Scenario(t)
 	e := openEngine(t)
 	for name, test := range map[string]func(*testing.T, *query.Engine){
 		"sessions": testSessions, "activity": testActivity, "recordings": testRecordings, "psql": testPsql, "types": testTypes, "parameters": testParameters, "errors": testErrors,

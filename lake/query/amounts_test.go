@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	ch "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -19,6 +20,7 @@ import (
 )
 
 func TestWideAmountsAreExactInSQLAndInTheLake(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), Instruments: []ch.Listing{{Instrument: "A", Tick: ch.MustDecimal("1")}}}))
 	defer w.Close()
@@ -65,6 +67,7 @@ func TestWideAmountsAreExactInSQLAndInTheLake(t *testing.T) {
 }
 
 func TestAStatementCountsFeesBelowTheMinorUnit(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), Instruments: []ch.Listing{{Instrument: "A", Tick: ch.MustDecimal("1")}}}))
 	defer w.Close()

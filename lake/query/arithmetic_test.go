@@ -6,10 +6,13 @@ import (
 	"database/sql"
 	"strings"
 	"testing"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // The costs in arithmetic.go rest on DuckDB's. With others, a division would be ambiguous, inexact, or of another type.
 func TestDivisionsKeepTheirTypesAndAreExact(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	ours, plain := connect(t).engine.db, must(sql.Open("duckdb", ""))
 	defer plain.Close()
@@ -40,6 +43,7 @@ func TestDivisionsKeepTheirTypesAndAreExact(t *testing.T) {
 }
 
 func TestAValueDoesNotDependOnItsNeighbours(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	c := connect(t)
 	const row = " from (select 1.15::decimal(38, 2) price, 0.004::decimal(38, 18) fee, 7::bigint lots, 'a' as name)"

@@ -3,6 +3,7 @@ package query
 import (
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/internal/corrected"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/warehouse/s3test"
@@ -10,6 +11,7 @@ import (
 )
 
 func TestCorrectionsAndTheirAuthorsInSQL(t *testing.T) {
+	long.Scenario(t)
 	server := s3test.Memory(t)
 	if err := server.MakeBucket("lake"); err != nil {
 		t.Fatal(err)
@@ -56,6 +58,7 @@ func TestCorrectionsAndTheirAuthorsInSQL(t *testing.T) {
 }
 
 func TestAStatementAfterAMistypedDay(t *testing.T) {
+	long.Scenario(t)
 	records, shards := laketest.Nights(t, 3, 2), laketest.StartShards(t, 1)
 	for i := range records {
 		if r := &records[i]; r.Type == record.TypeSettlement && r.Settlement().Day == 20261202 {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/clientid"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -74,6 +75,7 @@ func checkAnswers(t *testing.T, records []record.Record, answers map[string]stri
 }
 
 func TestIDsAndTradingDays(t *testing.T) {
+	long.Scenario(t)
 	const seller = math.MaxUint64 - 1
 	records := laketest.Nights(t, 2, seller)
 	for i := range records {
@@ -107,6 +109,7 @@ func TestIDsAndTradingDays(t *testing.T) {
 }
 
 func TestTinyPricesAndReducingOrders(t *testing.T) {
+	long.Scenario(t)
 	records := laketest.Nights(t, 1, 2)
 	for i := range records {
 		switch r := &records[i]; r.Type {
@@ -134,6 +137,7 @@ func TestTinyPricesAndReducingOrders(t *testing.T) {
 
 // A countdown stores only the symbol of its instrument. The restarted exporter has not seen the listing.
 func TestLongNamesOfOurExchange(t *testing.T) {
+	long.Scenario(t)
 	const name = "IF-2025-01-A-LONG-NAME"
 	symbol, _ := record.InstrumentSymbol(name)
 	var records []record.Record

@@ -15,6 +15,7 @@ import (
 
 	ch "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/lake/export"
@@ -114,6 +115,7 @@ func TestAClusterCountsAsEmptyOnlyIfItsShardsSaySo(t *testing.T) {
 }
 
 func TestTheCommonView(t *testing.T) {
+	long.Scenario(t)
 	ctx := t.Context()
 	spotWriter, trade, spot := tradingCluster(t, "spot", "USD", "0.01", 7)
 	coinWriter, _, coin := tradingCluster(t, "coin-m", "BTC", "0.00000001", 8)
@@ -294,6 +296,7 @@ func TestTheCommonView(t *testing.T) {
 }
 
 func TestAConnectionDefinesOnlyWhatItLacks(t *testing.T) {
+	long.Scenario(t)
 	first := connect(t)
 	answer(t, first, "from orders limit 1")
 	orders := first.defined["orders"]

@@ -10,6 +10,7 @@ import (
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
@@ -52,6 +53,7 @@ func run(t testing.TB, ctx context.Context, c *Conn, text string, args ...string
 // Results are streamed: the first rows arrive although the whole result would fit into no
 // memory.
 func TestResultsAreStreamed(t *testing.T) {
+	long.Scenario(t)
 	c := connect(t)
 	for range 3 { // on the same connection: Close ends the statement
 		r := run(t, t.Context(), c, "SELECT range, $1 || range FROM range(1000000000000)", "a name that is longer than twelve bytes")

@@ -5,12 +5,14 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 )
 
 // Queries stay within their memory limit for strings and lists of any length, even when they run concurrently. A query that needs
 // too much fails. The others succeed, at the latest once that query has freed its memory.
 func TestMemoryIsBounded(t *testing.T) {
+	long.Scenario(t)
 	const memory = 256 << 20
 	e := connect(t).engine
 	run := func(text string) error {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -14,6 +15,7 @@ import (
 
 // The foreign lake is as long as the one that the engine has checked.
 func TestSQLDoesNotJoinTwoHistories(t *testing.T) {
+	long.Scenario(t)
 	dir, ctx := t.TempDir(), t.Context()
 	l, err := warehouse.Open(ctx, dir, warehouse.Options{})
 	if err != nil {

@@ -5,12 +5,14 @@ import (
 	"time"
 
 	ch "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 func TestAnotherEnginesDaysAndStatements(t *testing.T) {
+	long.Scenario(t)
 	d := ch.MustDecimal
 	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Pairs: []ch.Pair{
 		{Instrument: "PERP", Tick: d("1")}, {Instrument: changing, Tick: d("1")}, {Instrument: "ETH/USD", Tick: d("1"), Base: "ETH", Quote: "USD", Lot: d("0.1")},

@@ -18,6 +18,7 @@ import (
 
 	ch "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/exchange/clientid"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/internal/oldlake"
 	"github.com/countinghouse/countinghouse/lake/readback"
@@ -43,6 +44,7 @@ func must[T any](v T, err error) T {
 
 // Every table, view and function agrees with a plain model of what another engine has published.
 func TestAnotherEnginesDataComesBack(t *testing.T) {
+	long.Scenario(t)
 	for seed, c := range []struct {
 		name, minor    string
 		large, details bool
@@ -62,6 +64,7 @@ func TestAnotherEnginesDataComesBack(t *testing.T) {
 }
 
 func TestAnAccountWithOnlyTradesHasAStatement(t *testing.T) {
+	long.Scenario(t)
 	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Currency: currency, MinorUnit: ch.MustDecimal("0.01")}))
 	defer w.Close()
 	trade := ch.Trade{Instrument: "A", ID: 1, Price: ch.MustDecimal("5"), Volume: 1, TakerSide: ch.Buy, MakerAccount: 1, TakerAccount: 2, TakerFee: ch.MustDecimal("0.25")}

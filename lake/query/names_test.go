@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
@@ -17,6 +18,7 @@ var lastName = regexp.MustCompile(`\w+( AS \()?$`)
 
 // A statement may give its tables and columns the names that a view uses, and pass them to that view.
 func TestViewsMeetNoNameOfAStatement(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	_, _, entry := tradingCluster(t, "spot", "USD", "0.01", 7)
 	entry.Shards = ""

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/internal/custody"
@@ -54,6 +55,7 @@ func takeTogether(e *cluster, contexts ...context.Context) []error {
 
 // A shard that is down costs each attempt a long timeout. Statements that wait together must not make one attempt each.
 func TestWaitingStatementsShareAFailure(t *testing.T) {
+	long.Scenario(t)
 	s, ctx := laketest.StartShards(t, 1), t.Context()
 	s.Store(t, laketest.Day(t, 1, 100))
 	e := openEngine(t, Config{Client: s.Client}).engine.listed[0]
@@ -87,6 +89,7 @@ func TestWaitingStatementsShareAFailure(t *testing.T) {
 
 // The listing and the lake's last record belong to the absent shard. Every exporter and engine here is a new one.
 func TestExportAndSQLGoOnWithoutAnInstrumentsShard(t *testing.T) {
+	long.Scenario(t)
 	s, ctx := laketest.StartShards(t, 1), t.Context()
 	l, err := warehouse.Open(ctx, t.TempDir(), warehouse.Options{})
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	ch "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -38,6 +39,7 @@ func buys(account uint64, name string) ch.Trade {
 }
 
 func TestALaterDayChangesNoStatement(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	d := ch.MustDecimal
 	pair := func(name string) ch.Pair {
@@ -85,6 +87,7 @@ func TestALaterDayChangesNoStatement(t *testing.T) {
 }
 
 func TestDaysGoByTheCalendarWhileNoSettlementIsDue(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	one := ch.MustDecimal("1")
 	m := openMarch(t, ch.Pair{Instrument: "PERP", Tick: one}, ch.Pair{Instrument: "A", Tick: one}, ch.Pair{Instrument: "B", Tick: one}, ch.Pair{Instrument: "C", Tick: one})

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -69,6 +70,7 @@ func TestASessionCallsTheViewsForConstants(t *testing.T) {
 }
 
 func TestRowsAreCountedOnceWhileTheyMove(t *testing.T) {
+	long.Scenario(t)
 	s := laketest.StartShards(t, 1)
 	l, err := warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{})
 	if err != nil {
@@ -103,6 +105,7 @@ func TestRowsAreCountedOnceWhileTheyMove(t *testing.T) {
 
 // If the lake is rolled back to an older copy or removed, its missing records are read from the shards again.
 func TestALakeThatIsSetBack(t *testing.T) {
+	long.Scenario(t)
 	s, dir := laketest.StartShards(t, 1), t.TempDir()
 	lake, earlier := filepath.Join(dir, "lake"), filepath.Join(dir, "earlier")
 	l, err := warehouse.Open(t.Context(), lake, warehouse.Options{})
@@ -155,6 +158,7 @@ func TestALakeThatIsSetBack(t *testing.T) {
 // Each query sees a prefix of the records, without duplicates, that includes all stored before it began. Meanwhile records are
 // being stored, exported and compacted.
 func TestQueriesWhileRowsMove(t *testing.T) {
+	long.Scenario(t)
 	s := laketest.StartShards(t, 1)
 	l, err := warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{})
 	if err != nil {
@@ -219,6 +223,7 @@ func TestQueriesWhileRowsMove(t *testing.T) {
 // Many queries while records arrive leave few files with rows from the shards. A session
 // keeps the files that it has begun to read.
 func TestLiveFilesAreCompacted(t *testing.T) {
+	long.Scenario(t)
 	s := laketest.StartShards(t, 1)
 	q := openEngine(t, Config{Client: s.Client})
 	records := laketest.Day(t, 4, 4000)
@@ -258,6 +263,7 @@ func TestLiveFilesAreCompacted(t *testing.T) {
 // A damaged file fails only the queries that read its table, with an error that names the
 // table.
 func TestADamagedTableIsNamed(t *testing.T) {
+	long.Scenario(t)
 	s := laketest.StartShards(t, 1)
 	s.Store(t, laketest.Day(t, 1, 500))
 	l, err := warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{})
@@ -300,6 +306,7 @@ func TestADamagedTableIsNamed(t *testing.T) {
 
 // Not every statement checks the bucket, because the shards also have the records that are new there.
 func TestStatementsSpareABucket(t *testing.T) {
+	long.Scenario(t)
 	server := s3test.Memory(t)
 	if err := server.MakeBucket("lake"); err != nil {
 		t.Fatal(err)
@@ -332,6 +339,7 @@ func TestStatementsSpareABucket(t *testing.T) {
 
 // The engine keeps copies of exactly the current files of a lake in a bucket.
 func TestCopiesOfABucket(t *testing.T) {
+	long.Scenario(t)
 	server := s3test.Memory(t)
 	if err := server.MakeBucket("lake"); err != nil {
 		t.Fatal(err)
@@ -393,6 +401,7 @@ func TestCopiesOfABucket(t *testing.T) {
 
 // A query that is cancelled while the shards are read leaves what was read before for the next.
 func TestACancelledQueryKeepsWhatWasRead(t *testing.T) {
+	long.Scenario(t)
 	s := laketest.StartShards(t, 1)
 	q := openEngine(t, Config{Client: s.Client})
 	parts := laketest.Parts(laketest.Day(t, 4, 1000), 2)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/query/internal/exact"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
@@ -73,6 +74,7 @@ var unroundedAnswers = map[string]string{
 }
 
 func TestMoneyIsNotRoundedUnasked(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	ctx := t.Context()
 	_, _, entry := tradingCluster(t, "spot", "USD", "0.01", 7)
@@ -102,6 +104,7 @@ var lambdaParameter = regexp.MustCompile(`lambda (\w+):`)
 
 // The names include those that the macros of earlier releases gave to their own values.
 func TestAnAnswerDoesNotDependOnAnAlias(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	c := connect(t)
 	const rows = " from (values (1, 1.13), (2, 1.15), (2, 1.18)) t(lots, price) group by NAME order by 1"

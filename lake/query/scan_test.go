@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/warehouse/s3test"
 )
@@ -34,6 +35,7 @@ func copiedDays(t *testing.T, e *Engine) string {
 
 // A query fetches only the files that it needs from a bucket, and answers as the shards do, however small the cache.
 func TestALakeLargerThanTheCache(t *testing.T) {
+	long.Scenario(t)
 	server := s3test.Memory(t)
 	if err := server.MakeBucket("lake"); err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	ch "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/internal/oldlake"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -18,6 +19,7 @@ import (
 
 // The first twelve days of March 2020 have a file each, and the others share one. A trade's id is its hour in that month, plus 1.
 func TestAQueryOpensOnlyItsFilesOfADirectory(t *testing.T) {
+	long.Scenario(t)
 	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Currency: currency, MinorUnit: ch.MustDecimal("0.01")}))
 	defer w.Close()
 	must(0, w.ListPairs(t.Context(), ch.Pair{Instrument: "A", Tick: ch.MustDecimal("5")}))
@@ -70,6 +72,7 @@ func TestAQueryOpensOnlyItsFilesOfADirectory(t *testing.T) {
 
 // The bounds of every file include all ids, so only their filters tell them apart.
 func TestAnOrdersFillsNeedOnlyTheirFiles(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	m := openMarket(t)
 	for day := range 14 {

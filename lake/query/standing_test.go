@@ -9,6 +9,7 @@ import (
 	"time"
 
 	ch "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/internal/oldlake"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -63,6 +64,7 @@ func (m *market) spoilTrades(from, to int64) {
 
 // The engine uses the id 1 on each of 14 days, with the day's number as the volume.
 func TestABustsTradeIsFoundOnce(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	m := openMarket(t)
 	for day := range 14 {
@@ -118,6 +120,7 @@ func TestBustsNeedOnlyTheFilesBeforeThem(t *testing.T) {
 
 // Each of 14 days has two trades. A last one is reported late, for the third day.
 func TestTheFirstRowsOfAnOrderNeedOnlyTheirFiles(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	m := openMarket(t)
 	for day := range 14 {
@@ -150,6 +153,7 @@ func TestTheFirstRowsOfAnOrderNeedOnlyTheirFiles(t *testing.T) {
 }
 
 func TestALotThatIsStatedLateCountsForAllTrades(t *testing.T) {
+	long.Scenario(t)
 	t.Parallel()
 	m := openMarket(t)
 	c := connectTo(t, Config{Lake: m.lake, Client: m.shards})

@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/matching"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 	"github.com/countinghouse/countinghouse/record"
@@ -69,6 +70,7 @@ func momentOf(r *record.Record) string {
 // The views of accounts and positions at a past time match the state that the records up
 // to then lead to.
 func TestViewsOfThePast(t *testing.T) {
+	long.Scenario(t)
 	records := laketest.Day(t, 5, 10_000)
 	shards := laketest.StartShards(t, 1)
 	shards.Store(t, records)
@@ -116,6 +118,7 @@ func checkAccounts(t *testing.T, s *Session, exchange interface {
 
 // A view accepts a column as its argument, even if the view has a column of the same name.
 func TestViewsOfEachRow(t *testing.T) {
+	long.Scenario(t)
 	shards := laketest.StartShards(t, 1)
 	shards.Store(t, laketest.Day(t, 5, 5_000))
 	s := openEngine(t, Config{Client: shards.Client})
@@ -146,6 +149,7 @@ func TestViewsOfEachRow(t *testing.T) {
 
 // A view reads the exchange's tables, even if the query defines tables with the same names.
 func TestViewsKeepTheirTables(t *testing.T) {
+	long.Scenario(t)
 	shards := laketest.StartShards(t, 1)
 	shards.Store(t, laketest.Day(t, 5, 3_000))
 	s := openEngine(t, Config{Client: shards.Client})
@@ -180,6 +184,7 @@ func TestChooseViews(t *testing.T) {
 
 // The views of accounts and positions match the exchange's own state.
 func TestViewsAreTheExchangesOwnState(t *testing.T) {
+	long.Scenario(t)
 	records, exchange := laketest.Exchange(t, 5, 30_000)
 	shards := laketest.StartShards(t, 1)
 	shards.Store(t, records)
@@ -224,6 +229,7 @@ func money(minor int64) string {
 
 // Asset balances match the exchange's, and their instruments have no positions.
 func TestAssetsAreTheExchangesOwn(t *testing.T) {
+	long.Scenario(t)
 	set, err := order.DefaultSet()
 	if err != nil {
 		t.Fatal(err)
@@ -300,6 +306,7 @@ func TestAssetsAreTheExchangesOwn(t *testing.T) {
 }
 
 func TestBookAndOrders(t *testing.T) {
+	long.Scenario(t)
 	records, _ := laketest.Exchange(t, 6, 20_000)
 	// Before the first settlement orders rest in the books.
 	var before []record.Record
@@ -408,6 +415,7 @@ func checkBars(t *testing.T, s *Session, listed *core.Exchange, records []record
 
 // Stop orders are not in the book until they are triggered. Orders that outlive a settlement are back in the book after it.
 func TestWaitingOrders(t *testing.T) {
+	long.Scenario(t)
 	shards := laketest.StartShards(t, 1)
 	shards.Store(t, laketest.Waiting(t))
 	s := openEngine(t, Config{Client: shards.Client})
@@ -427,6 +435,7 @@ func TestWaitingOrders(t *testing.T) {
 
 // Wrong arguments of a view give an error that says what is valid.
 func TestWrongArgumentsOfViews(t *testing.T) {
+	long.Scenario(t)
 	shards := laketest.StartShards(t, 1)
 	shards.Store(t, laketest.Day(t, 1, 500))
 	s := openEngine(t, Config{Client: shards.Client})

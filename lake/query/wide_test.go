@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -13,6 +14,7 @@ import (
 
 // The exchange allows 2^60 minor units.
 func TestAnAmountOfNineteenDigitsFitsItsColumn(t *testing.T) {
+	long.Scenario(t)
 	shards, records := laketest.StartShards(t, 1), laketest.Day(t, 1, 300)
 	lake := must(warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{}))
 	var updates []*record.AccountUpdate

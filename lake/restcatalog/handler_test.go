@@ -141,6 +141,7 @@ func (s *site) ask(t *testing.T, method, path, body string, header ...string) (i
 }
 
 func TestClientReads(t *testing.T) {
+	long.Scenario(t)
 	s := newSite(t, Options{})
 	var names []string
 	for id, err := range s.client.ListTables(t.Context(), table.Identifier{warehouse.Namespace}) {
@@ -170,6 +171,7 @@ func TestClientReads(t *testing.T) {
 }
 
 func TestLoadTable(t *testing.T) {
+	long.Scenario(t)
 	s := newSite(t, Options{})
 	const path = "/v1/namespaces/exchange/tables/trades"
 	var all, refs struct {
@@ -203,6 +205,7 @@ func TestLoadTable(t *testing.T) {
 
 // Every rejected request gets a status and an error in the protocol's form.
 func TestRefusals(t *testing.T) {
+	long.Scenario(t)
 	s := newSite(t, Options{})
 	const trades = "/v1/namespaces/exchange/tables/trades"
 	for _, c := range []struct {
@@ -272,6 +275,7 @@ func rewrite(t *testing.T, from *table.Table) (*table.Table, error) {
 }
 
 func TestClientCompactsAndExpires(t *testing.T) {
+	long.Scenario(t)
 	s := newSite(t, Options{})
 	old := s.load(t, "trades")
 	files, err := s.lake.Files(t.Context(), tables.Trades)
@@ -333,6 +337,7 @@ func TestClientCompactsOnVersitygw(t *testing.T) {
 
 // A client can not change the exchange's history.
 func TestClientChangesNoRows(t *testing.T) {
+	long.Scenario(t)
 	s := newSite(t, Options{})
 	trades := s.load(t, "trades")
 	attempts := map[string]func(tx *table.Transaction) error{
@@ -371,6 +376,7 @@ func again(t *testing.T, from *table.Table, tx *table.Transaction) error {
 }
 
 func TestClientAppendsIfAllowed(t *testing.T) {
+	long.Scenario(t)
 	s := newSite(t, Options{AllowAppends: true})
 	trades := s.load(t, "trades")
 	tx := trades.NewTransaction()
@@ -387,6 +393,7 @@ func TestClientAppendsIfAllowed(t *testing.T) {
 
 // Clients choose the ids, times and parents of their snapshots.
 func TestForgedSnapshots(t *testing.T) {
+	long.Scenario(t)
 	s := newSite(t, Options{})
 	now := s.load(t, "trades").CurrentSnapshot()
 	add := func(id, parent int64, at time.Time) string {

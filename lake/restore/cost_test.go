@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -22,6 +23,7 @@ import (
 
 // A restore opens the streams of a shard in one call. It goes on if another run has opened one of them meanwhile.
 func TestStreamsAreOpenedTogether(t *testing.T) {
+	long.Scenario(t)
 	records := laketest.Day(t, 1, 200)
 	l := lakeOf(t, t.TempDir(), records, 1)
 	for _, rival := range []bool{false, true} {
@@ -53,6 +55,7 @@ func TestStreamsAreOpenedTogether(t *testing.T) {
 
 // A restore that finds records in the shards compares the first record of each stream. One pass over the terms is enough.
 func TestAResumedRestoreReadsTheTermsOnceMore(t *testing.T) {
+	long.Scenario(t)
 	s3 := s3test.Memory(t)
 	to, err := url.Parse(s3.URL)
 	if err != nil {

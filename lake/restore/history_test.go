@@ -8,6 +8,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/readback"
@@ -49,6 +50,7 @@ func restoreAt(t *testing.T, l *warehouse.Lake, to *laketest.Shards, shard strin
 }
 
 func TestARestoreNamesItsShards(t *testing.T) {
+	long.Scenario(t)
 	ours, theirs := lineage.New(0xa, 0), lineage.New(0xb, 0)
 	lakeOf := func(name lineage.Name, shift int64) *warehouse.Lake {
 		s, records := laketest.StartShards(t, 1), laketest.Day(t, 1, 200)
@@ -91,6 +93,7 @@ func TestARestoreNamesItsShards(t *testing.T) {
 
 // Only the lake has the older records, and only the outbox the newer ones. Nobody prepares the shard.
 func TestTheJournalsShardIsRestoredAlone(t *testing.T) {
+	long.Scenario(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	s := laketest.StartShards(t, 1)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/readback"
@@ -18,10 +19,14 @@ import (
 // A shard is lost with all its data while the exchange runs. A new shard of the same name is restored from the lake, and the
 // exchange does not write to it meanwhile. Then the exchange delivers the later records from the journal. Trading never stops,
 // and orders stay durable.
-func TestOneShardWhileTheExchangeRuns(t *testing.T) { restoreLive(t, "s2", "IC2501", "IH2501") }
+func TestOneShardWhileTheExchangeRuns(t *testing.T) {
+	long.Scenario(t)
+	restoreLive(t, "s2", "IC2501", "IH2501")
+}
 
 // The journal is lost with its shard. The later records come from the outbox, and the journal begins again.
 func TestTheJournalsShardWhileTheExchangeRuns(t *testing.T) {
+	long.Scenario(t)
 	restoreLive(t, "s1", "IF2501", record.AccountStream)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/readback"
@@ -168,6 +169,7 @@ func checkStart(t *testing.T, shards *client.Map, before, all []record.Record) {
 
 // Another engine may compact the lake, and sort the rows as it likes.
 func TestFilesThatAreNotSorted(t *testing.T) {
+	long.Scenario(t)
 	records := laketest.Day(t, 6, 3000)
 	l := lakeOf(t, t.TempDir(), records, 3)
 	for _, table := range []*tables.Table{tables.OrderEvents, tables.CashMovements} {
@@ -206,6 +208,7 @@ func TestFilesThatAreNotSorted(t *testing.T) {
 
 // An exporter may compact the lake meanwhile, and remove the files that it has replaced.
 func TestFilesThatAreReplacedMeanwhile(t *testing.T) {
+	long.Scenario(t)
 	records := laketest.Day(t, 7, 3000)
 	l := lakeOf(t, t.TempDir(), records, 20)
 	contents, err := readback.Load(t.Context(), l)
@@ -248,6 +251,7 @@ func TestFilesThatAreReplacedMeanwhile(t *testing.T) {
 
 // Shards that hold different records are left unchanged.
 func TestOtherRecordsStay(t *testing.T) {
+	long.Scenario(t)
 	records, others := laketest.Day(t, 1, 500), laketest.Day(t, 2, 2000)
 	l := lakeOf(t, t.TempDir(), records, 1)
 	for i := range others {
@@ -266,6 +270,7 @@ func TestOtherRecordsStay(t *testing.T) {
 // The error names a lake file that is missing, truncated or changed. No wrong record is stored, and the
 // history before that file can be restored.
 func TestDamagedLake(t *testing.T) {
+	long.Scenario(t)
 	records := laketest.Day(t, 3, 2000)
 	l := lakeOf(t, t.TempDir(), records, 5)
 	files, err := l.Files(t.Context(), tables.OrderEvents)

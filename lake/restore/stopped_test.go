@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/exchange"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/restore"
@@ -71,6 +72,7 @@ func (s *poweredStream) RecvMsg(m any) error {
 // A restore that is interrupted at any message resumes when it is called again. Until it completes, no
 // exchange can be rebuilt from the shards.
 func TestStoppedAtAnyMessage(t *testing.T) {
+	long.Scenario(t)
 	records := laketest.Day(t, 4, 4000)
 	l := lakeOf(t, t.TempDir(), records, 12)
 	contents, err := readback.Load(t.Context(), l)

@@ -8,11 +8,13 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // Long names sort in another order than their symbols, and a file of several pages is searched by name.
 func TestLongNamesAreStoredAndFound(t *testing.T) {
+	long.Scenario(t)
 	var names record.Names
 	var records []*record.Record
 	all := []string{"BTC-27DEC24", "BTC-27DE", "BTC-27DF", "BTC 27", "BTC:27", "币安", "M&M", "!"}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/internal/corrected"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/record"
@@ -71,6 +72,7 @@ func read(t testing.TB, table *Table, file []byte) (all []record.Record) {
 
 // A row keeps every byte: reading it back gives the same 128 bytes.
 func TestEveryRecordComesBack(t *testing.T) {
+	long.Scenario(t)
 	records := corrected.Append(laketest.Day(t, 1, 30_000))
 	byTable := groups(records)
 	for _, table := range All {
@@ -206,6 +208,7 @@ func TestUnusualRecords(t *testing.T) {
 }
 
 func TestMergeSorts(t *testing.T) {
+	long.Scenario(t)
 	records := laketest.Day(t, 3, 20_000)
 	random := rand.New(rand.NewPCG(3, 3))
 	var files []*parquet.File

@@ -13,6 +13,7 @@ import (
 	ch "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -37,6 +38,7 @@ func feedOf(t *testing.T, c *client.Client, v feed.Viewer) string {
 }
 
 func TestTermsAndOwnersOutliveTheirRecords(t *testing.T) {
+	long.Scenario(t)
 	s, l, dec := laketest.StartShards(t, 1), openLake(t), ch.MustDecimal
 	x, later := trimmer(t, s, l), time.Now().Add(48*time.Hour)
 	named := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), Shards: must(s.WriteMap()), BacklogBytes: 35 << 20, Engine: "spot"}))
@@ -80,6 +82,7 @@ func TestTermsAndOwnersOutliveTheirRecords(t *testing.T) {
 
 // Only a mark tells the engine's number, so a fresh transaction keeps the old ones since the last mark in the shards.
 func TestTheOldestTransactionHasItsNumber(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	x, w := trimmer(t, s, l), openEngine(t, s, 0)
 	now := time.Now().Add(time.Second) // after the listing, whose clock is coarse

@@ -14,6 +14,7 @@ import (
 
 	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/lake/laketest"
@@ -26,6 +27,7 @@ import (
 )
 
 func TestAnEnginesDelistedInstrumentLeavesAndReturns(t *testing.T) {
+	long.Scenario(t)
 	const name = "BTC-27DEC24-100000-C"
 	ctx, price, symbol := t.Context(), countinghouse.MustDecimal("1.5"), must(record.PublishedSymbol(name)).String()
 	listing, other := countinghouse.Listing{Instrument: name, Tick: price}, countinghouse.Listing{Instrument: "B", Tick: price}

@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/readback"
@@ -137,6 +138,7 @@ func (v *venue) restore(c *client.Client, shard string) {
 }
 
 func TestDelistedStreamsLeave(t *testing.T) {
+	long.Scenario(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	v := &venue{t, ctx, laketest.StartShards(t, 1), openLake(t)}

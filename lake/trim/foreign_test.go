@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/restore"
@@ -51,6 +52,7 @@ func foreignTrade(n uint64) countinghouse.Trade {
 }
 
 func TestAForeignEngineIsTrimmedAndRestored(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	x, later := trimmer(t, s, l), time.Now().Add(48*time.Hour)
 	w := openEngine(t, s, 0)

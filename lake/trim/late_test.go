@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/readback"
@@ -16,6 +17,7 @@ import (
 )
 
 func TestALateTradeTrimsNoFreshOne(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	w, x, now := openEngine(t, s, 0), trimmer(t, s, l), time.Now()
 	var old uint64
@@ -36,6 +38,7 @@ func TestALateTradeTrimsNoFreshOne(t *testing.T) {
 }
 
 func TestAClockThatWasYearsAheadStopsNoTrim(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	records := laketest.Day(t, 1, 200)
 	records[len(records)/2].Time += int64(10 * 365 * 24 * time.Hour)
@@ -47,6 +50,7 @@ func TestAClockThatWasYearsAheadStopsNoTrim(t *testing.T) {
 
 // An engine publishes a history with its old times, some of them out of order.
 func TestACutAtAnyTimeHasNoLaterTrade(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	w, rng := openEngine(t, s, 0), rand.New(rand.NewPCG(1, 2))
 	began := time.Now().AddDate(0, 0, -30)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/readback"
@@ -16,6 +17,7 @@ import (
 
 // Each trim waits for Grace once, so their number must not grow with the records as the steps do.
 func TestOneGraceCoversManySteps(t *testing.T) {
+	long.Scenario(t)
 	const steps = 20
 	for name, write := range map[string]func(*testing.T, *laketest.Shards) []record.Record{
 		"the exchange": func(t *testing.T, _ *laketest.Shards) []record.Record { return laketest.Day(t, 1, 3000) },
@@ -53,6 +55,7 @@ func TestOneGraceCoversManySteps(t *testing.T) {
 }
 
 func TestALargeFileIsReadBackOnceAllOfItIsOld(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	records := make([]record.Record, 70_000)
 	for i := range records {

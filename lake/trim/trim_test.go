@@ -19,6 +19,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/laketest"
@@ -75,6 +76,7 @@ func parts(records []record.Record) (first, second []record.Record) {
 
 // Old records are trimmed from the shards round by round. The lake's checkpoint holds the state after them.
 func TestOldRecordsLeave(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	records := laketest.Day(t, 1, 5000)
 	first, second := parts(records)
@@ -158,6 +160,7 @@ func served(t *testing.T, l *warehouse.Lake, after uint64) (content []byte) {
 
 // Nothing is trimmed while the lake lacks a file, has a damaged one, or holds the records of another exchange.
 func TestNothingLeavesWithoutAWholeLake(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	records := laketest.Day(t, 2, 2000)
 	bring(t, s, l, records)
@@ -202,6 +205,7 @@ func TestNothingLeavesWithoutAWholeLake(t *testing.T) {
 
 // A trimmer reads each manifest once, but a restore needs the file.
 func TestNothingLeavesOnceAKnownManifestIsLost(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	records := laketest.Day(t, 2, 200)
 	bring(t, s, l, records)
@@ -222,6 +226,7 @@ func TestNothingLeavesOnceAKnownManifestIsLost(t *testing.T) {
 
 // A round is repeated if it was interrupted between the checkpoint and the last shard, or if its checkpoints are lost.
 func TestRoundsAreRepeated(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	records := laketest.Day(t, 4, 3000)
 	bring(t, s, l, records)
@@ -296,6 +301,7 @@ func TestRoundsAreRepeated(t *testing.T) {
 
 // The trimmer decodes a checkpoint only if the file is not the one that it has written.
 func TestTheStateIsKeptWhileItsFileIsIntact(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	records := laketest.Day(t, 4, 1000)
 	bring(t, s, l, records)
@@ -320,6 +326,7 @@ func TestTheStateIsKeptWhileItsFileIsIntact(t *testing.T) {
 // A restored shard has all its records again, and trimming starts over for it. The newest checkpoint must stay: the other shards
 // are trimmed, so no exchange can start without it.
 func TestCheckpointStaysWhenAShardIsRestored(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	records := laketest.Day(t, 6, 3000)
 	bring(t, s, l, records)
@@ -345,6 +352,7 @@ func TestCheckpointStaysWhenAShardIsRestored(t *testing.T) {
 
 // The lake gets its records from the journal, so it can have some that a shard still lacks.
 func TestTrimmingStopsAtAShardThatIsBehindTheLake(t *testing.T) {
+	long.Scenario(t)
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	venue := s.StartExchange(t)
 	laketest.Trade(t, venue, 10)

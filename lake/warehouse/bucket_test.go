@@ -15,6 +15,7 @@ import (
 
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse/s3test"
 )
@@ -58,6 +59,7 @@ func withVersions(t *testing.T, l *Lake, versions ...int) (*ownCatalog, *table.T
 }
 
 func TestDoubtDeletesNoVersion(t *testing.T) {
+	long.Scenario(t)
 	const reset = 0
 	for _, status := range []int{reset, 301, 403, 404, 503} {
 		l := intercepted(t, func(w http.ResponseWriter, r *http.Request) bool {

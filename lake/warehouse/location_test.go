@@ -18,6 +18,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 	"github.com/google/uuid"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse/s3test"
 )
@@ -170,6 +171,7 @@ func inBothStores(t *testing.T, names []string, test func(t *testing.T, parent, 
 }
 
 func TestALakeStaysUnderItsName(t *testing.T) {
+	long.Scenario(t)
 	inBothStores(t, append([]string{"100%", "a%41", "a?b=c&d", "a+b;'c'[*]"}, escapable...), func(t *testing.T, parent, name string) {
 		l := open(t, parent+"/"+name)
 		tx := appendTrade(t, l, 1).NewTransaction()
@@ -235,6 +237,7 @@ func mend(ctx context.Context, l *Lake) (bool, error) {
 }
 
 func TestAnEscapedLakeIsMended(t *testing.T) {
+	long.Scenario(t)
 	inBothStores(t, append([]string{"a?b"}, escapable...), func(t *testing.T, parent, name string) {
 		l := escapedLake(t, parent+"/"+name)
 		s, err := l.Survey(t.Context())
@@ -276,6 +279,7 @@ func TestAnAdoptionMendsALiveLake(t *testing.T) {
 }
 
 func TestMendingCanStopAtAnyRequest(t *testing.T) {
+	long.Scenario(t)
 	var left atomic.Int64 // requests until the storage is gone
 	root := intercepted(t, func(w http.ResponseWriter, _ *http.Request) bool {
 		gone := left.Add(-1) < 0

@@ -35,6 +35,7 @@ func open(t testing.TB, location string) *Lake {
 // If several writers commit to the same version of a table, exactly one wins, on every
 // kind of storage.
 func TestOneCommitterWins(t *testing.T) {
+	long.Scenario(t)
 	t.Run("directory", func(t *testing.T) { oneCommitterWins(t, t.TempDir()) })
 	t.Run("memory", func(t *testing.T) { oneCommitterWins(t, bucket(t, s3test.Memory(t))) })
 }

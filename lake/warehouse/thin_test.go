@@ -7,10 +7,12 @@ import (
 
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/tables"
 )
 
 func TestThinnedSnapshotsAreFoundByTime(t *testing.T) {
+	long.Scenario(t)
 	l := open(t, t.TempDir())
 	synctest.Test(t, func(t *testing.T) {
 		const commits, limit, recent = 40, 10, 5

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -234,6 +235,7 @@ func TestKillTheLeader(t *testing.T) {
 // A shard replaces a dead leader long before the heartbeat timeout, which is longer than
 // this test.
 func TestADeadLeaderIsNotWaitedFor(t *testing.T) {
+	long.Scenario(t)
 	nodes := startProcesses(t, "--heartbeat-timeout", (10 * killTimeout).String())
 	ctx := transport.WithIdentity(t.Context(), "test", "s1")
 	for _, n := range nodes {
@@ -307,6 +309,7 @@ func readAll(ctx context.Context, n *process) []byte {
 
 // After SIGTERM, a leader hands leadership over before its process ends.
 func TestTermHandsLeadershipOver(t *testing.T) {
+	long.Scenario(t)
 	nodes := startProcesses(t, "--heartbeat-timeout", "1500ms") // so that the leader still leads when it gets the signal
 	ctx := transport.WithIdentity(t.Context(), "test", "s1")
 	var leader *process

@@ -19,6 +19,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -131,6 +132,7 @@ type writerFunc func([]byte) (int, error)
 func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 
 func TestForeignDataAndPortsAreRefused(t *testing.T) {
+	long.Scenario(t)
 	c := config(t)
 	line, stop := start(t, c)
 	address := regexp.MustCompile(`127\.0\.0\.1:\d+`).FindString(line)
@@ -197,6 +199,7 @@ func TestForeignDataAndPortsAreRefused(t *testing.T) {
 }
 
 func TestMetricsAreServed(t *testing.T) {
+	long.Scenario(t)
 	c := config(t)
 	c.MetricsListen = ports.For(t)
 	start(t, c)

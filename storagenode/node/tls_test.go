@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testlog"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -146,6 +147,7 @@ func follow(t *testing.T, d *identitytest.Dir, id identity.Identity) *identity.S
 // The authority is replaced twice while a writer appends. No record is lost or
 // duplicated, every error is temporary, and no process restarts.
 func TestRotationUnderLoad(t *testing.T) {
+	long.Scenario(t)
 	ca := identitytest.Authority(t, "test")
 	s := startSecured(t, ca)
 	ctx, cancel := context.WithTimeout(t.Context(), tlsTimeout)

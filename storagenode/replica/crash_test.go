@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
@@ -185,6 +186,7 @@ func (m *machine) configure(c *Config, fs vfs.FS) {
 // A shard of one member appends, flushes, takes snapshots, truncates the log, and trims records. At whatever instant the power
 // fails, the next start finds an intact directory with every acknowledged record that was not trimmed, and the member continues.
 func TestPowerFailureAtEveryOperation(t *testing.T) {
+	long.Scenario(t)
 	p := newPowerFailures(1)
 	r, cfg, _ := single(t, func(c *Config) { p.m.configure(c, diskfault.Wrap(p.m, diskfault.Failing(p.before))) })
 	awaitOwner(t, r)
@@ -226,6 +228,7 @@ func TestPowerFailureAtEveryOperation(t *testing.T) {
 // them, and later entries. At whatever instant the power fails, it has what it
 // acknowledged, or the snapshot that replaced it.
 func TestPowerFailureWhileASnapshotIsInstalled(t *testing.T) {
+	long.Scenario(t)
 	donor, _, _ := single(t, nil)
 	awaitOwner(t, donor)
 	fill(t, donor, 1, 10)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
@@ -234,6 +235,7 @@ func (c *counts) add(what string) {
 // After the first failed sync of any file or directory, the node ends and names the file.
 // Everything that was acknowledged is on the disk.
 func TestTheFirstFailedSyncEndsTheNode(t *testing.T) {
+	long.Scenario(t)
 	var kinds counts
 	syncs := func(op diskfault.Op) bool { return op.Kind == diskfault.Sync || op.Kind == diskfault.SyncDir }
 	fail := func(t *testing.T, n int, picks func(diskfault.Op) bool) {
@@ -325,6 +327,7 @@ func TestAHangOfAnyFileEndsTheNode(t *testing.T) {
 // Any operation that changes the disk may fail in any way. The node then continues, or it
 // ends and names the file. The next start finds everything that was acknowledged.
 func TestFaultAtEveryOperation(t *testing.T) {
+	long.Scenario(t)
 	changes := func(op diskfault.Op) bool { return op.Kind.Changes() }
 	for name, fault := range map[string]diskfault.Fault{
 		"EIO":                          {Err: unix.EIO},

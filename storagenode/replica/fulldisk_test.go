@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
@@ -80,6 +81,7 @@ func neverFatal(t *testing.T, fatal <-chan error) {
 // continues by itself once there is room. It loses nothing acknowledged, with or without
 // a reserve or a ballast.
 func TestADiskWithoutAByteLeft(t *testing.T) {
+	long.Scenario(t)
 	for name, change := range map[string]func(*Config){
 		"plain":               func(*Config) {},
 		"reserve":             func(c *Config) { c.DiskReserveBytes = 128 << 10 },
@@ -132,6 +134,7 @@ func TestADiskWithoutAByteLeft(t *testing.T) {
 
 // A running node notices that its full disk has room again. It needs no restart.
 func TestAFullDiskThatGetsRoomNeedsNoRestart(t *testing.T) {
+	long.Scenario(t)
 	cfg, disk, fatal := onBoundedDisk(1 << 20)
 	r := reopen(t, cfg)
 	awaitOwner(t, r)

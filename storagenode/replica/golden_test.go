@@ -17,6 +17,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/store"
@@ -148,6 +149,7 @@ func (o *outcome) count(n *int) {
 // or an error. The only exception is the last write of the log: damage there looks like a
 // torn write.
 func TestEveryFlipIsNamedOrHarmless(t *testing.T) {
+	long.Scenario(t)
 	const seed, flips = 20250102, 160
 	want := wantGolden(t)
 	var o outcome

@@ -8,6 +8,7 @@ import (
 
 	gometrics "github.com/hashicorp/go-metrics/compat"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
@@ -66,6 +67,7 @@ func promoteQuickLearner(t *testing.T, promote func(*Replica) error) (learner *y
 // The library sends a promotion before it counts the learner's acknowledgements. If it misses this one, it learns how
 // far the learner is only from the next entry.
 func TestPlainLeaderMissesTheAcknowledgementOfAPromotion(t *testing.T) {
+	long.Scenario(t)
 	learner, done := promoteQuickLearner(t, func(r *Replica) error {
 		s, _ := find(r.raft().GetConfiguration().Configuration().Servers, "learner")
 		return r.current.Load().await(r.raft().AddVoter(s.ID, s.Address, 0, 0))

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
@@ -67,6 +68,7 @@ func donorOf100(t *testing.T) *Replica {
 // start with the same token makes it lead alone. A start without a token does so only if
 // the decision was written down.
 func TestPowerFailureWhileRecovering(t *testing.T) {
+	long.Scenario(t)
 	p := newPowerFailures(3)
 	cfg := survivor(t, p.m, donorOf100(t))
 	r, err := Open(recovering(cfg, p.m, diskfault.Wrap(p.m, diskfault.Failing(p.before)), "t1"))

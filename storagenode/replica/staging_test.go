@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
@@ -210,6 +211,7 @@ func tablesOf(s *fakeSource) map[string]snapshots.File {
 // After a restart, staged files may be damaged, or older than their list says. The member
 // notices and receives them again.
 func TestDamageOfWhatIsStagedIsNoticed(t *testing.T) {
+	long.Scenario(t)
 	const seed = 11
 	rng := rand.New(rand.NewPCG(seed, seed))
 	_, donor, _ := tabled(t)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/raftlogger"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -451,6 +452,7 @@ func TestAReadAfterAWaitNeedsAQuorum(t *testing.T) {
 // The library's VerifyLeader counts a learner's answer like a voter's. A leader that reaches only a learner may have been
 // replaced, and must not serve a linearizable read.
 func TestALearnerConfirmsNoRead(t *testing.T) {
+	long.Scenario(t)
 	voter, learner := new(yesMan), new(yesMan)
 	r := leaderOf(t, nil, voter)
 	tr, _ := servePeer(t, transport.Options{})

@@ -18,6 +18,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/disk"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
@@ -241,6 +242,7 @@ func TestALaterSnapshotBringsItsOwnManifests(t *testing.T) {
 // If a transfer ends while Raft adopts its snapshot, for example because the leader was
 // killed, then the snapshot exists completely or not at all.
 func TestAdoptionIsWholeWhenTheTransferEnds(t *testing.T) {
+	long.Scenario(t)
 	fs, target := vfs.NewMem(), vfs.NewMem()
 	from, to := openTest(t, fs, time.Now), openTest(t, target, time.Now)
 	id := take(t, from, tabled(t, fs), 99)
@@ -287,6 +289,7 @@ func TestAdoptionIsWholeWhenTheTransferEnds(t *testing.T) {
 // A snapshot can list ten thousand instruments with fifteen tables each. The sender
 // refuses more files than a receiver accepts.
 func TestSnapshotOfManyFiles(t *testing.T) {
+	long.Scenario(t)
 	h := &Header{Version: streamVersion, Cluster: "test", Shard: "s1", ID: "9-123456789-1790000000000"}
 	for i := range 10_000 {
 		for k := range 15 {
@@ -329,6 +332,7 @@ func TestClaimsOfAReceiverAreChecked(t *testing.T) {
 // A received table is synced while it grows. One sync of a large table would look like a
 // hung disk.
 func TestReceivedFilesAreSyncedAsTheyGrow(t *testing.T) {
+	long.Scenario(t)
 	var written, worst int64
 	fs := &countingFS{FS: vfs.NewMem(), wrote: func(n int64) {
 		written += n

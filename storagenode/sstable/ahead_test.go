@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -36,6 +37,7 @@ func TestAheadLeavesNoBlockOut(t *testing.T) {
 // Whatever from and to are, Read returns the records that were written, up to to or the
 // end of the block.
 func TestReadIsWhatWasWritten(t *testing.T) {
+	long.Scenario(t)
 	rs := flow(1, 200*BlockRecords+5)
 	last := uint64(len(rs))
 	eachFS(t, func(t *testing.T, fs vfs.FS, dir string) {

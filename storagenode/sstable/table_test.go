@@ -15,6 +15,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -176,6 +177,7 @@ func lookup(table *Table, id record.ID) (seqs []uint64, st LookupStats, err erro
 }
 
 func TestLookupFindsWhatAScanFinds(t *testing.T) {
+	long.Scenario(t)
 	eachFS(t, func(t *testing.T, fs vfs.FS, dir string) {
 		for _, n := range []int{1, 40, groupRecords, 3*groupRecords + 5000} {
 			rs := flow(1, n)

@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/sweep"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -39,6 +40,7 @@ func written(t *testing.T) (path string) {
 // If any byte is flipped, the file is reported as corrupt or the state is read
 // correctly.
 func TestEveryFlippedByte(t *testing.T) {
+	long.Scenario(t)
 	path := written(t)
 	good, err := os.ReadFile(path)
 	if err != nil {

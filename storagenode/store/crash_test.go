@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/errors/oserror"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
@@ -171,6 +172,7 @@ func crashPoints(t *testing.T, rng *rand.Rand, crashed func(op string, fs *vfs.M
 // Whenever the power fails, the directory opens, and replaying the log from
 // DurableIndex restores everything. A snapshot directory with a listing is complete.
 func TestCrashAtEveryOperation(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	defer func() {
 		if t.Failed() {
@@ -264,6 +266,7 @@ func TestDurableIndexIsNotAheadOfTheDisk(t *testing.T) {
 // If any single file operation fails, with an I/O error or a full disk, the error says
 // what failed. A restart from the disk and the log restores everything.
 func TestErrorAtEveryOperation(t *testing.T) {
+	long.Scenario(t)
 	for name, fault := range map[string]diskfault.Fault{
 		"EIO":                          {Err: syscall.EIO},
 		"ENOSPC":                       {Err: syscall.ENOSPC},

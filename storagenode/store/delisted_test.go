@@ -6,12 +6,14 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
 
 func TestADelistedInstrumentStaysBesideAFullList(t *testing.T) {
+	long.Scenario(t)
 	fs, gone := vfs.NewMem(), record.MustSymbol("GONE")
 	s := mustOpen(t, fs, "shard", smallOptions(t))
 	full := make([]record.Symbol, sharddir.InstrumentsMax)

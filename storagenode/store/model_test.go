@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -341,6 +342,7 @@ func nextEntry(rng *rand.Rand, m model, index uint64) entry {
 // The shard behaves like the model under random entries, with flushes, snapshots,
 // compactions and restarts in between, on both kinds of file system.
 func TestModel(t *testing.T) {
+	long.Scenario(t)
 	seed := rand.Uint64()
 	for name, fs := range map[string]vfs.FS{"mapped": vfs.Default, "read": vfs.NewMem()} {
 		t.Run(name, func(t *testing.T) {

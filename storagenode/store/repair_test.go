@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	released "github.com/countinghouse/countinghouse/internal/testkit/samples"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
@@ -289,6 +290,7 @@ func TestAScrubContinuesAtItsCursor(t *testing.T) {
 
 // The first release's tables have another version, so their rebuilt files have other checksums.
 func TestStoresOfEarlierReleasesAreScrubbedAndRepaired(t *testing.T) {
+	long.Scenario(t)
 	for _, release := range []string{"715613b", "f7594b1", "155ac92", "c0d6e99", "88718c8", "cf6c0aeb"} {
 		dirs, _ := filepath.Glob(filepath.Join(released.Unpack(t, release), "s1-0", "store-*"))
 		s := mustOpen(t, vfs.Default, dirs[0], Options{Peers: func() []Peer { return nil }})

@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
@@ -546,6 +547,7 @@ func TestBackPressure(t *testing.T) {
 // Ten thousand instruments need little memory each, and no more open tables than the
 // limit.
 func TestTenThousandInstruments(t *testing.T) {
+	long.Scenario(t)
 	const n = 10_000
 	fs, dir := vfs.FS(vfs.NewMem()), "shard"
 	syms := make([]record.Symbol, n)

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 )
 
@@ -140,6 +141,7 @@ func crashWorkload(t *testing.T, c *crashRecorder, opts Options) {
 }
 
 func TestCrashAtEveryOperation(t *testing.T) {
+	long.Scenario(t)
 	const seeds = 2
 	points, torn := 0, 0
 	for seed := range uint64(seeds) {

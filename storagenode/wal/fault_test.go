@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 )
 
@@ -78,6 +79,7 @@ func faultWorkload(t *testing.T, fs vfs.FS, cause error, fatal chan error) []*ra
 // It loses no acknowledged entry, and no refused entry reappears in place of a later
 // one.
 func TestFaultAtEveryOperation(t *testing.T) {
+	long.Scenario(t)
 	for _, kind := range []struct {
 		name  string
 		fault diskfault.Fault

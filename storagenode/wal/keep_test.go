@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/sweep"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -94,6 +95,7 @@ func piecesImage(t *testing.T) (image, Options, []*raft.Log) {
 // A flipped bit gives the same error, for the right frame, in whatever piece it is.
 // Open then fails.
 func TestDamageInWhatIsReadAhead(t *testing.T) {
+	long.Scenario(t)
 	im, opts, want := piecesImage(t)
 	checkContents(t, mustOpen(t, im.put(t), opts), want)
 	name := segmentName(1)
@@ -207,6 +209,7 @@ func (u unreadableFile) ReadAt(b []byte, at int64) (int, error) {
 // A read error in the middle of a segment is reported neither as the end of the log nor
 // as damage.
 func TestAReadErrorIsNotDamage(t *testing.T) {
+	long.Scenario(t)
 	im, opts, _ := piecesImage(t)
 	for _, id := range []uint64{1, 2} {
 		for n := 1; n <= 5; n++ { // the header, and four pieces

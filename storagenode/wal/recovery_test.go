@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -302,6 +303,7 @@ func TestVerifyFindsEveryDamage(t *testing.T) {
 // If any byte of a log is changed, Open reports damage, finds the whole log, or cuts
 // off the last group as a torn write.
 func TestEveryFlippedByte(t *testing.T) {
+	long.Scenario(t)
 	im, want := smallImage(t)
 	counts := map[string]int{}
 	for name, b := range im {

@@ -11,6 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func TestStoreAndReadBack(t *testing.T) {
@@ -213,6 +215,7 @@ func TestOtherSegmentSize(t *testing.T) {
 }
 
 func TestMatchesInmemStore(t *testing.T) {
+	long.Scenario(t)
 	for seed := range uint64(30) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { matchInmemStore(t, seed) })
 	}

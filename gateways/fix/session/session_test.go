@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/journal"
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // application answers each message with a report that repeats its Text.
@@ -699,6 +700,7 @@ func TestTheNumberOfAStoredReportIsNotReused(t *testing.T) {
 
 // A file holds more reports than a connection can queue. A client that asks for all of them is told what to do, as before the restart.
 func TestAResumedSessionKeepsItsBound(t *testing.T) {
+	long.Scenario(t)
 	kept, _ := keep(t, "")
 	was := &journal.State{In: 2, Out: 1000}
 	for n := range int64(90) {

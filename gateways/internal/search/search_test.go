@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -111,6 +112,7 @@ func TestSearchesFindWhatAScanFinds(t *testing.T) {
 }
 
 func TestASearchCostsWhatItFinds(t *testing.T) {
+	long.Scenario(t)
 	s, gaps := new(shard), new(Gaps)
 	s.add(1, record.TypeTradeExecuted, 1)
 	s.add(100_000, record.TypeOrderInsert, 1)

@@ -13,6 +13,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -106,6 +107,7 @@ func (r *reader) sees(kind, text string) {
 }
 
 func TestAPageSeesWhatHappens(t *testing.T) {
+	long.Scenario(t)
 	f := start(t)
 	maker := f.submit(1, pb.Side_SIDE_BUY, "3921.4", 3)
 	page := f.read("IF2501")
@@ -150,6 +152,7 @@ func TestAPageSeesTheBackup(t *testing.T) {
 }
 
 func TestALifeShowsWhatIsVoid(t *testing.T) {
+	long.Scenario(t)
 	w := gatewaytest.StartSplit(t)
 	f := fixtureOf(t, w)
 	f.read("IF2501").sees("instruments", "IF2501")
@@ -177,6 +180,7 @@ func (f *fixture) checkLives(maker, taker *pb.OrderResponse) {
 
 // Every page gets each trade once, whenever it connects, even if the shard's leader dies meanwhile.
 func TestTradesComeOnceAndBarsAddUp(t *testing.T) {
+	long.Scenario(t)
 	const trades = 30
 	f := start(t)
 	early := f.read("IF2501")
@@ -233,6 +237,7 @@ func TestTradesComeOnceAndBarsAddUp(t *testing.T) {
 
 // When the first records of an instrument were trimmed, a page begins behind them.
 func TestAPageBeginsBehindWhatHasLeft(t *testing.T) {
+	long.Scenario(t)
 	f := start(t)
 	early := f.submit(1, pb.Side_SIDE_BUY, "3921.4", 1)
 	late := f.submit(2, pb.Side_SIDE_SELL, "3921.4", 2) // one lot rests
@@ -262,6 +267,7 @@ func TestAPageBeginsBehindWhatHasLeft(t *testing.T) {
 }
 
 func TestAPageDropsTradesThatARestoreHasAbandoned(t *testing.T) {
+	long.Scenario(t)
 	w := gatewaytest.Start(t, 1)
 	f := fixtureOf(t, w)
 	r := f.read("IF2501")

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // stalled is an exchange that takes all calls, and answers none.
@@ -49,6 +50,7 @@ func (s stalledStream) RecvMsg(any) error {
 
 // Single calls cost more, so falling back on them would prolong a stall.
 func TestCallsThatPileUpStayInBatches(t *testing.T) {
+	long.Scenario(t)
 	synctest.Test(t, func(t *testing.T) {
 		exchange := new(stalled)
 		entry := pb.NewOrderEntryClient(Over(exchange))

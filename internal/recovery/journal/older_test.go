@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -49,6 +50,7 @@ func (j *longJournal) Read(_ context.Context, r client.JournalRange, yield clien
 }
 
 func TestShardsThatLagShareTheirReads(t *testing.T) {
+	long.Scenario(t)
 	for name, c := range map[string]struct {
 		slow     []string
 		breaks   int64

@@ -10,6 +10,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
 	"github.com/countinghouse/countinghouse/internal/recovery/task"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -97,6 +98,7 @@ func (o *loneOutbox) Read(after uint64, _ int) (rs []record.Record, err error) {
 }
 
 func TestCommitsAreSpacedOnlyUnderLoad(t *testing.T) {
+	long.Scenario(t)
 	synctest.Test(t, func(t *testing.T) {
 		period := func(outbox Outbox, steady *steadyOutbox) time.Duration {
 			link := &distantJournal{outbox: steady, first: time.Millisecond, takes: time.Millisecond}

@@ -13,6 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/verify"
@@ -20,6 +21,7 @@ import (
 
 // Today's programs find in each sample what its release found, and trade on.
 func TestSamples(t *testing.T) {
+	long.Scenario(t)
 	if *recordAs != "" {
 		recordSample(t)
 		return
@@ -66,6 +68,7 @@ func TestSamples(t *testing.T) {
 
 // The first start on the first release's records fixes their currency. Other instruments must not get that far.
 func TestUpgradeWithOtherInstrumentsIsRefused(t *testing.T) {
+	long.Scenario(t)
 	v := newVenue(t, Unpack(t, "715613b"), "")
 	v.startNode()
 	for want, change := range map[error]func(*order.Instrument){

@@ -8,6 +8,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // Each script is a rare meeting of faults that seeds have found. Unlike a seed, it outlives changes to the code.
@@ -109,6 +110,7 @@ func (w *world) aim(x *exchange, shard int, lasts time.Duration) target {
 }
 
 func TestScriptsNeedNoPerson(t *testing.T) {
+	long.Scenario(t)
 	for _, script := range scripts {
 		t.Run(script.name, func(t *testing.T) {
 			for seed := range uint64(8) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/sweep"
 )
 
@@ -17,6 +18,7 @@ var (
 )
 
 func TestInvariantsHold(t *testing.T) {
+	long.Scenario(t)
 	sample, counts := sweep.OneIn(t, 4), map[string]int{}
 	for i := range sample.Below(*lastSeed + 1 - *firstSeed) {
 		r := Run(uint64(*firstSeed+i), nil)
@@ -62,6 +64,7 @@ func TestSeedReproducesRun(t *testing.T) {
 }
 
 func TestTwoSitesSwitchAndAreLost(t *testing.T) {
+	long.Scenario(t)
 	counts := map[string]int{}
 	for seed := range uint64(*siteSeeds) {
 		w := newWorld(seed, nil)
@@ -81,6 +84,7 @@ func TestTwoSitesSwitchAndAreLost(t *testing.T) {
 }
 
 func TestDisastersKeepWhatBothSitesHad(t *testing.T) {
+	long.Scenario(t)
 	for i, event := range []string{"loses a site", "loses a site while the other copies", "declares that a site counts", "doubts a slow link", "doubts a site that refuses"} {
 		count := 0
 		for seed := range uint64(*siteSeeds / 4) {
@@ -133,6 +137,7 @@ func TestAReplicaCopiesAHistoryCut(t *testing.T) {
 var blackoutSeeds = flag.Int("blackout-seeds", 24, "runs in which all machines lose power")
 
 func TestStaggeredPowerCutsNeedNoPerson(t *testing.T) {
+	long.Scenario(t)
 	ahead := 0
 	for seed := range uint64(*blackoutSeeds) {
 		w := newWorld(seed, nil)

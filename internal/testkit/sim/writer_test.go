@@ -5,9 +5,12 @@ import (
 	"flag"
 	"testing"
 	"time"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func TestAnEnginePublishesThroughTheLossOfItsWriter(t *testing.T) {
+	long.Scenario(t)
 	const away = 3 * time.Second
 	resent := 0
 	for name, fault := range map[string]func(target){

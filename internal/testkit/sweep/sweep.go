@@ -1,5 +1,5 @@
 // Package sweep lets a test that repeats a scenario for many cases, such as every fault point, try a seeded sample of
-// them under -short. `make test` runs the sample, and `make test-all` every case.
+// them under -short. `make test` and `make test-ci` run the sample, and `make test-all` every case.
 package sweep
 
 import (

@@ -13,6 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/writer/tradefile"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
@@ -28,6 +29,7 @@ func save(file string) string {
 
 // A person adds the flags that the refusals name. Of a refusal's several, they take the one that fits the file.
 func TestAdviceLeadsToTheTruth(t *testing.T) {
+	long.Scenario(t)
 	server := startSidecar(t)
 	_, to := prepare(t, server, "", "")
 	t.Chdir(t.TempDir())

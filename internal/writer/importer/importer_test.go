@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
@@ -135,6 +136,7 @@ func execute(t *testing.T, args ...string) (int, string) {
 }
 
 func TestEachTradeIsStoredOnce(t *testing.T) {
+	long.Scenario(t)
 	server := startSidecar(t)
 	for _, c := range []struct{ name, imports, want, refusal string }{ // ";" separates imports
 		{"equal rows", "1,5,1, 1,5,1, | 1,5,1, 1,5,1, ; 1,5.0,1, 1,5,1.0,", "1,5,1, 1,5,1,", ""},

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
@@ -51,6 +52,7 @@ func loadKilled(t *testing.T, j *job, to *store, transactions int) error {
 
 // Files are any parts of one day. Each step imports one, takes some back, or does both, and is first killed at a random place.
 func TestATradeStandsWhileAnyImportHasIt(t *testing.T) {
+	long.Scenario(t)
 	server, random := startSidecar(t), rand.New(rand.NewPCG(1, 2))
 	var day []string
 	for i := range 18 {
@@ -102,6 +104,7 @@ func TestATradeStandsWhileAnyImportHasIt(t *testing.T) {
 }
 
 func TestReplaceFindsTheEarlierImportOfItsFile(t *testing.T) {
+	long.Scenario(t)
 	server := startSidecar(t)
 	load := func(instrument, rows string, replace bool, transactions int) (*store, error) {
 		j, to := prepare(t, server, instrument, rows) // all files have the same name

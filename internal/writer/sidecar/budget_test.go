@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
@@ -66,6 +67,7 @@ func requestOf(f format, event string, after uint64, n int) []byte {
 // The count covers the way from a request's bytes to the outbox. Storage runs in this process and can only add to it, so
 // the best try counts.
 func TestPublishingKeepsItsAllocationBudget(t *testing.T) {
+	long.Scenario(t)
 	const budget, events, triesMax = 0.3, 100, 50
 	p := &publisher{writer: newRig(t).writer}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))

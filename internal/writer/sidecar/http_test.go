@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func TestPublishingAsJSON(t *testing.T) {
@@ -66,6 +67,7 @@ func TestPublishingAsJSON(t *testing.T) {
 
 // Python's urllib sends all of a request before it reads the answer.
 func TestATooLargeBodyIsAnswered(t *testing.T) {
+	long.Scenario(t)
 	r := newRig(t)
 	conn := must(tls.Dial("tcp", r.httpOn.Addr().String(), r.certificate(engine).ClientConfig(engine)))
 	defer conn.Close()

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/writer"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
@@ -106,6 +107,7 @@ func TestADurableAnswerNamesNoLaterTransaction(t *testing.T) {
 }
 
 func TestAMistypedFlagStopsOnlyANewCluster(t *testing.T) {
+	long.Scenario(t)
 	mistyped := []string{"ABC=1", "XYZ=o.1", "ZERO=0.00"}
 	const unreadable = "--instrument XYZ=o.1: give the name and the tick"
 	if _, err := publisherWith(t, "", mistyped...); !strings.Contains(fmt.Sprint(err), unreadable) {

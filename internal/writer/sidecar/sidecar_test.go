@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
@@ -96,6 +97,7 @@ func numbered(sequence int) string {
 }
 
 func TestADisplacedSidecarAnswersAborted(t *testing.T) {
+	long.Scenario(t)
 	r := newRig(t)
 	r.ends = writer.ErrFenced
 	defer must(writer.Open(t.Context(), writer.Options{Dir: t.TempDir(), Shards: r.writer.Shards(), BacklogBytes: 35 << 20, Displace: true})).Close()
@@ -221,6 +223,7 @@ func TestPlaintextStaysOnLoopback(t *testing.T) {
 }
 
 func TestATooLargeRequestIsNotToBeSentAgain(t *testing.T) {
+	long.Scenario(t)
 	r := newRig(t)
 	c := pb.NewSidecarClient(r.dial(engine))
 	large := &pb.PublishRequest{Transactions: []*pb.Transaction{{Sequence: 1, Events: []*pb.Event{{Data: make([]byte, requestBytesMax)}}}}}

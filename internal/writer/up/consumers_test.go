@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 )
@@ -120,6 +121,7 @@ func TestConsumersOfBothFormsGoOnWhileTheListChanges(t *testing.T) {
 }
 
 func TestAnEventSourceStopsAtAnErrorThatLasts(t *testing.T) {
+	long.Scenario(t)
 	for _, flags := range []string{"", "--engine spot"} {
 		u := startUp(t, t.TempDir(), "--instrument A=1 "+flags)
 		u.trade("spot", 1, "A", stored)
@@ -140,6 +142,7 @@ func TestAnEventSourceStopsAtAnErrorThatLasts(t *testing.T) {
 }
 
 func TestTheEngineOfAPlainDirectoryCanBeRenamedBesideAnImport(t *testing.T) {
+	long.Scenario(t)
 	dir := t.TempDir()
 	u := startUp(t, dir, "--instrument A=1")
 	u.trade("spot", 1, "A", stored)

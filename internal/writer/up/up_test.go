@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 )
@@ -93,6 +94,7 @@ func (u *upRun) trade(engine string, sequence int, instrument, want string) {
 const stored, noError = "200 OK", "<nil>"
 
 func TestEnginesComeAndGoBesideEachOther(t *testing.T) {
+	long.Scenario(t)
 	dir := t.TempDir()
 	u := startUp(t, dir, "--engine spot,currency=USDT,instrument=S=1 --engine futures --instrument A=1")
 	u.trade("spot", 1, "S", stored)
@@ -137,6 +139,7 @@ func TestEnginesComeAndGoBesideEachOther(t *testing.T) {
 }
 
 func TestAPlainDirectoryGainsClusters(t *testing.T) {
+	long.Scenario(t)
 	dir := t.TempDir()
 	u := startUp(t, dir, "--instrument A=1")
 	u.trade("", 1, "A", stored)
@@ -155,6 +158,7 @@ func TestAPlainDirectoryGainsClusters(t *testing.T) {
 }
 
 func TestAPlainDirectoryKeepsItsEngine(t *testing.T) {
+	long.Scenario(t)
 	dir := t.TempDir()
 	u := startUp(t, dir, "--instrument A=1")
 	u.trade("spot", 1, "A", stored)

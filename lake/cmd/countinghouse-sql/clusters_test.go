@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/flightserver"
 	"github.com/countinghouse/countinghouse/lake/internal/selfcheck"
@@ -38,6 +39,7 @@ func must[T any](v T, err error) T {
 }
 
 func TestClustersAtThePromptAndInBothServers(t *testing.T) {
+	long.Scenario(t)
 	ctx, dir, quiet := t.Context(), t.TempDir(), slog.New(slog.DiscardHandler)
 	shards := laketest.StartShards(t, 1)
 	shards.Store(t, laketest.Day(t, 1, 100))

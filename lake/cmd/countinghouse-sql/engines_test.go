@@ -26,6 +26,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
@@ -192,6 +193,7 @@ func (v *venueRig) expectEachTradeOnce() {
 }
 
 func TestSeveralEnginesHaveOneView(t *testing.T) {
+	long.Scenario(t)
 	install(t)
 	v := &venueRig{T: t, ledger: filepath.Join(t.TempDir(), "ledger"), dir: t.TempDir(), made: map[string]int{}}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)

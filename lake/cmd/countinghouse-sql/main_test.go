@@ -16,6 +16,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -65,6 +66,7 @@ func TestTextThatLooksLikeANumber(t *testing.T) {
 }
 
 func TestFormats(t *testing.T) {
+	long.Scenario(t)
 	shards := laketest.StartShards(t, 1)
 	records := laketest.Day(t, 1, 3000)
 	shards.Store(t, records)

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -114,6 +115,7 @@ func (c *conversation) end() {
 // On a terminal the program prompts for queries. It completes names, shows how long a query runs, survives
 // Ctrl-C, and keeps its history between runs.
 func TestPrompt(t *testing.T) {
+	long.Scenario(t)
 	shards, dir := laketest.StartShards(t, 1), t.TempDir()
 	shards.Store(t, laketest.Day(t, 1, 100))
 	lake := filepath.Join(dir, "lake")

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/internal/catalogtest"
 	"github.com/countinghouse/countinghouse/lake/laketest"
@@ -16,6 +17,7 @@ import (
 )
 
 func TestClustersShareABucketAndACatalog(t *testing.T) {
+	long.Scenario(t)
 	ctx, dir, bucket := t.Context(), t.TempDir(), s3test.Memory(t)
 	s3test.Use(t, bucket.URL)
 	list, token := filepath.Join(dir, "clusters.yaml"), filepath.Join(dir, "token")

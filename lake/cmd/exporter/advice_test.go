@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/readback"
 )
 
@@ -27,6 +28,7 @@ func advised(t *testing.T, message any, command string) []string {
 }
 
 func TestTheAdviceAboutALakeWorksAsPrinted(t *testing.T) {
+	long.Scenario(t)
 	root := filepath.Join(t.TempDir(), "Jo's $data")
 	in := func(name string) string { return filepath.Join(root, name) }
 	write := func(name string, n int) error {

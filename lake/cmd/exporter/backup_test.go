@@ -48,6 +48,7 @@ func mustSay(t *testing.T, want string, args ...string) {
 }
 
 func TestNoWriterStartsBesideALakeThatHoldsMore(t *testing.T) {
+	long.Scenario(t)
 	dir, old, fresh, empty, lake := t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()
 	write := func(dir, exporter string, n int) error {
 		return writeTrades(t.Context(), countinghouse.WriterOptions{Dir: dir, Exporter: exporter}, n)

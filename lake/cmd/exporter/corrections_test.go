@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/internal/corrected"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -14,6 +15,7 @@ import (
 )
 
 func TestNoReleaseReadsALakeWithoutItsCorrections(t *testing.T) {
+	long.Scenario(t)
 	run := func(args ...string) {
 		t.Helper()
 		_, err := execute(t, args...)

@@ -12,10 +12,12 @@ import (
 
 	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 )
 
 func TestAnEmbeddedNodeIsExportedAndRestored(t *testing.T) {
+	long.Scenario(t)
 	dir, lake, restored := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "new")
 	publish := func(dir, instrument string, sequence uint64) {
 		t.Helper()
@@ -56,6 +58,7 @@ func TestKeepHotNeedsCheckpointsForAnExchange(t *testing.T) {
 }
 
 func TestARestoreSaysWhereALaterRecordHasStoppedIt(t *testing.T) {
+	long.Scenario(t)
 	dir, lake, one := t.TempDir(), t.TempDir(), countinghouse.MustDecimal("1")
 	w, err := countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{Dir: dir, BacklogBytes: 35 << 20, Instruments: []countinghouse.Listing{{Instrument: "A", Tick: one}}})
 	check(t, err)

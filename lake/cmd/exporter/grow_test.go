@@ -163,6 +163,7 @@ func TestUpGrows(t *testing.T) {
 
 // A restore may be a drill, so only retire ends a directory.
 func TestOnlyRetireEndsADirectory(t *testing.T) {
+	long.Scenario(t)
 	const sidecar = "countinghouse sidecar --dir data --instrument BTC/USDT=1 --listen 127.0.0.1:7070 --http-listen 127.0.0.1:7071"
 	const restore = "countinghouse restore --from data/lake --shards new.yaml"
 	m := newTerminal(t)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -138,6 +139,7 @@ func (r importRig) afterTrimming() {
 }
 
 func TestImportGoesOnFromWhatIsStored(t *testing.T) {
+	long.Scenario(t)
 	bin := build(t)
 	t.Run("beside an engine", func(t *testing.T) {
 		t.Parallel()

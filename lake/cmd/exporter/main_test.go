@@ -11,6 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/command"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 )
 
@@ -37,6 +38,7 @@ func execute(t *testing.T, args ...string) (string, error) {
 }
 
 func TestOnce(t *testing.T) {
+	long.Scenario(t)
 	shards := laketest.StartShards(t, 1)
 	records := laketest.Day(t, 1, 2000)
 	shards.Store(t, records)

@@ -14,6 +14,7 @@ import (
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -46,6 +47,7 @@ func (c escaping) CreateTable(ctx context.Context, id table.Identifier, schema *
 }
 
 func TestAnExportMendsASplitLake(t *testing.T) {
+	long.Scenario(t)
 	const prefix, location = "trade 历史/", "s3://sample/trade 历史"
 	bucket, records := sampleBucket(t), laketest.Day(t, 1, 100)
 	shards, file := shardsWith(t, records)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/warehouse/s3test"
 )
@@ -34,6 +35,7 @@ func fill(t *testing.T, lake string, requests int) (records int) {
 
 // A restore from a bucket is killed at a random instant, together with all storage nodes. It completes when it is started again.
 func TestRestoreIsKilled(t *testing.T) {
+	long.Scenario(t)
 	server, lake := s3test.Memory(t), "s3://lake/history"
 	if err := server.MakeBucket("lake"); err != nil {
 		t.Fatal(err)
@@ -102,6 +104,7 @@ func jsonOf(t *testing.T, v any) string {
 }
 
 func TestErrorsOfARestore(t *testing.T) {
+	long.Scenario(t)
 	dir := t.TempDir()
 	lake := filepath.Join(dir, "lake")
 	fill(t, lake, 300)

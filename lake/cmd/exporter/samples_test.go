@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/samples"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -94,6 +95,7 @@ func exportToBucket(t *testing.T, source ...string) fs.FS {
 
 // The lake of each release is restored to the state of its records, and takes further trades. So do its copies.
 func TestSamples(t *testing.T) {
+	long.Scenario(t)
 	if *recordAs != "" {
 		recordLake(t)
 		return
@@ -138,6 +140,7 @@ func TestSamples(t *testing.T) {
 
 // The first release had no lake. Its records go into one, and come back.
 func TestLakeOfTheFirstReleasesRecords(t *testing.T) {
+	long.Scenario(t)
 	sampleBucket(t)
 	dir := samples.Unpack(t, "715613b")
 	shards, file := shardsWith(t, sampleRecords(t, dir))

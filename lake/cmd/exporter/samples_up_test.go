@@ -21,12 +21,14 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/samples"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 )
 
 // Today's up shows in each directory what its release showed. Engines and consumers go on where they were.
 func TestSamplesOfUp(t *testing.T) {
+	long.Scenario(t)
 	if *recordAs != "" {
 		recordUp(t)
 		return
@@ -82,6 +84,7 @@ func continueDirectory(t *testing.T, bin, dir string, shown samples.Shown) {
 
 // A lake of real trades that has stayed in its place gives the release's answers, before and after today's exporter has run.
 func TestLakesOfRealTrades(t *testing.T) {
+	long.Scenario(t)
 	bin := build(t)
 	for _, release := range samples.UpReleases(t) {
 		t.Run(release, func(t *testing.T) {

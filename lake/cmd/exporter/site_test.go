@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
@@ -28,6 +29,7 @@ import (
 )
 
 func TestTheLakeSeedsAReplicaAndKeepsANewVenueOut(t *testing.T) {
+	long.Scenario(t)
 	ctx := t.Context()
 	self, err := os.Executable()
 	check(t, err)

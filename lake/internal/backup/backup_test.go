@@ -24,6 +24,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/restcatalog"
@@ -187,6 +188,7 @@ func (s *site) goesOn(t *testing.T, dir string, n int) {
 }
 
 func TestCopies(t *testing.T) {
+	long.Scenario(t)
 	s := newSite(t)
 	t.Run("beside the original", s.besideTheOriginal)
 	must(t, os.RemoveAll(s.dir))

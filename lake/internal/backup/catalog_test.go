@@ -7,11 +7,13 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/restcatalog"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
 func TestALakeBehindACatalogIsVerifiedAndStaysThere(t *testing.T) {
+	long.Scenario(t)
 	s, token := newSite(t), filepath.Join(t.TempDir(), "token")
 	h, err := restcatalog.New(open(t, s.dir), restcatalog.Options{Token: "sesame"})
 	must(t, err, os.WriteFile(token, []byte("sesame"), 0o600))

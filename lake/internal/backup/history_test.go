@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/internal/custody"
 	"github.com/countinghouse/countinghouse/lake/laketest"
@@ -35,6 +36,7 @@ func head(t *testing.T, dir string) warehouse.State {
 
 // Both sites have the same records, so only the names tell them apart.
 func TestALakeOfAnotherHistoryIsRefused(t *testing.T) {
+	long.Scenario(t)
 	s, other := newSite(t), newSite(t)
 	name(t, s.shards, "", ours)
 	name(t, other.shards, "", theirs)
@@ -68,6 +70,7 @@ func TestALakeOfAnotherHistoryIsRefused(t *testing.T) {
 }
 
 func TestAnExporterKeepsItsHistoryWhileTheShardsAreForeign(t *testing.T) {
+	long.Scenario(t)
 	s := newSite(t)
 	name(t, s.shards, "", ours)
 	running := export.New(export.Config{Client: s.shards.Client, Lake: open(t, s.dir)})
@@ -83,6 +86,7 @@ func TestAnExporterKeepsItsHistoryWhileTheShardsAreForeign(t *testing.T) {
 }
 
 func TestOneLakeCopiedOverAnotherIsFound(t *testing.T) {
+	long.Scenario(t)
 	s, short := newSite(t), t.TempDir()
 	must(t, s.export(t, short))
 	adopted := s.late.write(t)
@@ -102,6 +106,7 @@ func TestOneLakeCopiedOverAnotherIsFound(t *testing.T) {
 }
 
 func TestAnAdoptionTransfersTheRightToTrim(t *testing.T) {
+	long.Scenario(t)
 	s := newSite(t)
 	name(t, s.shards, "", ours)
 	must(t, s.trim(t, s.dir), s.export(t, s.dir))

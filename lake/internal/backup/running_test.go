@@ -4,10 +4,13 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 // On Kubernetes, a new lake is adopted in the exporter's own container, so the survey may fall into an export.
 func TestALakeIsAdoptedWhileItsExporterRuns(t *testing.T) {
+	long.Scenario(t)
 	s := newSite(t)
 	must(t, os.RemoveAll(s.dir))
 	s.late.with("/terms/", s.early).writeTo(t, s.dir)
@@ -20,6 +23,7 @@ func TestALakeIsAdoptedWhileItsExporterRuns(t *testing.T) {
 }
 
 func TestAnUnreadableHeadDropsNoRows(t *testing.T) {
+	long.Scenario(t)
 	s := newSite(t)
 	must(t, os.RemoveAll(s.dir))
 	s.late.with("/terms/", s.early).writeTo(t, s.dir)

@@ -8,6 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -73,6 +74,7 @@ func storedBytes(b testing.TB, rs []record.Record, waiting int) float64 {
 }
 
 func TestEngineRecordsStaySmall(t *testing.T) {
+	long.Scenario(t)
 	for _, instruments := range []int{1, 3, 1000} {
 		rs := traded(t, instruments)
 		quiet, busy := storedBytes(t, rs, 1), storedBytes(t, rs, 32)

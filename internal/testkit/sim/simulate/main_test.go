@@ -6,6 +6,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
 func TestBugsCanBePlanted(t *testing.T) {
@@ -22,6 +24,7 @@ func TestBugsCanBePlanted(t *testing.T) {
 }
 
 func TestOnlyOneSeedIsTraced(t *testing.T) {
+	long.Scenario(t)
 	for seeds, traced := range map[string]bool{"2": true, "1-2": false} {
 		var out strings.Builder
 		err := simulate(&out, seeds, 1)
