@@ -4,7 +4,7 @@ package stablestore
 
 // These tests do not run with the race detector. It checks the pointers that bbolt
 // takes from a damaged page, and ends the process in a way that can not be recovered
-// from. "make test" runs them without it.
+// from. "make test" and "make test-ci" run them without it.
 
 import (
 	"bytes"
