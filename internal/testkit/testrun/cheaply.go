@@ -17,7 +17,7 @@ const (
 	timerSlack = 500 * time.Microsecond
 )
 
-// lessGarbageCollection returns an environment in which tests spend memory to save processor time.
+// lessGarbageCollection returns an environment in which compiler and tests spend memory to save processor time.
 func lessGarbageCollection() []string {
 	if os.Getenv("GOGC") != "" {
 		return nil

@@ -60,7 +60,9 @@ func buildAll(ctx context.Context, steps []step) (all []job, err error) {
 				args = slices.Concat(args, j.packages)
 			}
 		}
-		if err := goCommand(ctx, args...).Run(); err != nil {
+		build := goCommand(ctx, args...)
+		build.Env = append(build.Env, lessGarbageCollection()...)
+		if err := build.Run(); err != nil {
 			return nil, fmt.Errorf("go %s: %w", strings.Join(args, " "), err)
 		}
 		undate(s.started)
