@@ -293,6 +293,7 @@ view:
   #   tls        false if its shards have no TLS
   clusters: []
   # Clusters that may leave the view. Otherwise the operator keeps one that has records, and status names it.
+  # This works once for each cluster, so that a rollback cannot repeat it. After that, use kubectl countinghouse forget.
   forget: []
   # Host names and IP addresses that the operator adds to the view's certificates, beside those of its Services.
   hostNames: []

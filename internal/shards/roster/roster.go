@@ -45,6 +45,9 @@ type Cluster struct {
 	Entries map[string]clusters.Cluster `json:"entries,omitempty"`
 	// Forgotten means that a person has accepted that no view reads the cluster.
 	Forgotten bool `json:"forgotten,omitempty"`
+	// ForgottenBy are the views whose values have forgotten it. They can do so only once, because a rollback would repeat
+	// their word for records that came after it.
+	ForgottenBy []string `json:"forgottenBy,omitempty"`
 	// Faults are what it lacked at the last update. Each continues a sentence that begins with the cluster.
 	Faults []string `json:"faults,omitempty"`
 }
@@ -147,7 +150,7 @@ func (r Roster) Warning(name string) string {
 
 // Forget accepts all that a cluster has lost. The next update remembers what it still has.
 func (r Roster) Forget(name string) {
-	r[name] = Cluster{HadRecords: r[name].HadRecords, HasBegun: r[name].HasBegun, Forgotten: true}
+	r[name] = Cluster{HadRecords: r[name].HadRecords, HasBegun: r[name].HasBegun, Forgotten: true, ForgottenBy: r[name].ForgottenBy}
 }
 
 // Updated returns the roster with what exists now.
@@ -163,7 +166,7 @@ func (r Roster) Updated(now Namespace) Roster {
 		c := r[name].withProof(name, now).updated(name, now, knownViews)
 		hasPast := c.HadWriter || c.HadExporter || c.Forgotten
 		mayLoseParts := hasPast && now.Clusters[name].HasShards
-		if mayLoseParts || len(c.Entries) > 0 {
+		if mayLoseParts || len(c.Entries) > 0 || len(c.ForgottenBy) > 0 {
 			next[name] = c
 		}
 	}
@@ -196,6 +199,8 @@ func (c Cluster) updated(name string, now Namespace, knownViews []string) Cluste
 		entry, isListed := v.entry(name)
 		endsTooEarly := entry.HasEnded() && parts.HasWriter && parts.IsFormed
 		isRenamed := slices.ContainsFunc(v.Listed, func(e clusters.Cluster) bool { return e.Lake != "" && e.Lake == last.Lake })
+		hasForgotten := slices.Contains(c.ForgottenBy, view)
+		isBack := hasForgotten && wasListed
 		switch {
 		case isListed && wasListed && endsTooEarly:
 		case isListed:
@@ -203,8 +208,11 @@ func (c Cluster) updated(name string, now Namespace, knownViews []string) Cluste
 			c.WasSeenNew = c.WasSeenNew || joins
 			c.HasBegun = c.HasBegun || entry.HasEnded()
 			c.Entries[view] = entry
-		case slices.Contains(v.Forget, name):
+		case slices.Contains(v.Forget, name) && !isBack:
 			delete(c.Entries, view)
+			if !hasForgotten {
+				c.ForgottenBy = slices.Sorted(slices.Values(append([]string{view}, c.ForgottenBy...)))
+			}
 			c.HadWriter, c.HadExporter, c.Forgotten = parts.HasWriter, parts.HasExporter, true
 		case isRenamed && last.HasEnded() && !c.LacksProof(), c.hasNeverBegun() && !last.HasEnded():
 			delete(c.Entries, view)
@@ -266,13 +274,19 @@ func (r Roster) readerFaults(name string, now Namespace) (faults []string) {
 		v := now.Views[view]
 		entry, isListed := v.entry(name)
 		hasOtherReaders := parts.HasWriter || now.lists(name) // a writer serves its own feed
+		isKept := v.Runs && slices.Contains(r.List(view, now), c.Entries[view])
+		hasLaterRecords := entry.End.GlobalSeq > 0 && entry.End.GlobalSeq < c.StoppedAt
 		switch {
 		case isListed && entry.HasEnded() && parts.HasWriter:
 			faults = append(faults, "has a writer, although the values of "+view+" say that it has ended")
 		case isListed && !entry.HasEnded() && !parts.HasShards:
 			faults = append(faults, "has no shards that "+view+" could read")
+		case hasLaterRecords:
+			faults = append(faults, fmt.Sprintf("has records up to %d, but the values of %s give %d as its end, so the feed may skip the rest", c.StoppedAt, view, entry.End.GlobalSeq))
 		case isListed, !v.Runs && hasOtherReaders:
-		case v.Runs && slices.Contains(r.List(view, now), c.Entries[view]):
+		case isKept && c.Entries[view].HasEnded():
+			faults = append(faults, "has left the values of "+view+", whose SQL still reads its lake")
+		case isKept:
 			faults = append(faults, "has left the values of "+view+", whose SQL and feed still read it")
 		case v.Runs && slices.Contains(r.List(view, now), lakeOf(c.Entries[view])):
 			faults = append(faults, "has left the values of "+view+" and has lost its shards, so SQL has only its lake")

@@ -32,7 +32,7 @@ func namespace(words string) Namespace {
 	v := View{Runs: true, Listed: []clusters.Cluster{{Name: "a", Shards: "a.yaml", Lake: "/a"}}}
 	for word, entry := range map[string]clusters.Cluster{
 		"live": {Name: "b", Shards: "b.yaml", Lake: "/b"}, "ended": {Name: "b", Lake: "/b"}, "renamed": {Name: "c", Lake: "/b"},
-		"lakeless": {Name: "b", Shards: "b.yaml"},
+		"lakeless": {Name: "b", Shards: "b.yaml"}, "ended@7": {Name: "b", Lake: "/b", End: clusters.End{GlobalSeq: 7}},
 	} {
 		if has(word) {
 			v.Listed = append(v.Listed, entry)
@@ -83,6 +83,11 @@ func TestAClusterStaysOrIsNamed(t *testing.T) {
 		{"an unknown lake is called live, and dropped", "nothing; ended; live; nothing", "a", missing},
 		{"all is uninstalled", runs + "noview noshards", "", ""},
 		{"the values forget it", runs + "view.forget records writer exporter; view.forget records; records", "a", ""},
+		{"the values forget it, and stay so", runs + "view.forget records; view.forget records; view.forget", "a", ""},
+		{"a rollback to values that forgot it", runs + "view.forget records; " + runs + "view.forget records", "a b", kept + lost},
+		{"such a rollback after it had no shards", runs + "view.forget; nothing; " + runs + "view.forget records", "a b", kept + lost},
+		{"the plugin confirms such a rollback", runs + "view.forget records; " + runs + "view.forget records; forget; view.forget records", "a", ""},
+		{"such a rollback after the plugin", runs + "view.forget records; forget; " + runs + "view.forget records", "a b", kept + lost},
 		{"the last values forget it", runs + "noview view.forget records", "", ""},
 		{"the plugin forgets it", runs + "records; forget; records", "a", ""},
 		{"it is lost again", runs + "records; forget; " + runs + "records", "a b", kept + lost},
@@ -110,7 +115,10 @@ func TestAClusterStaysOrIsNamed(t *testing.T) {
 		{"it ends at once, and is exported later", runs + "ended; live records exporter exported; ended", "a b(ended)", ""},
 		{"it ended before there was a roster", "ended records exporter; ended", "a b(ended)", ""},
 		{"it ends too early", runs + "ended records writer exporter", "a b", "has a writer, although the values of v say that it has ended"},
-		{"an ended engine is dropped", stops + "ended; nothing", "a b(ended)", kept},
+		{"an ended engine is dropped", stops + "ended; nothing", "a b(ended)", "has left the values of v, whose SQL still reads its lake"},
+		{"it ends at its last record", stops + "ended@7", "a b(ended)", ""},
+		{"a rollback to an earlier end", stops + "ended@7; " + runs + "ended@7 records exporter exported grown; ended@7", "a b(ended)",
+			"has records up to 8, but the values of v give 7 as its end, so the feed may skip the rest"},
 		{"an unknown lake is dropped", "ended; nothing", "a", missing},
 		{"a lake is renamed", "ended; renamed", "a c(ended)", ""},
 		{"another entry takes its lake", runs + "renamed records writer exporter", "a c(ended)", missing},
