@@ -46,6 +46,14 @@ type engineStart struct {
 
 func (e engineStart) runs() bool { return e.Error == "" }
 
+// title has the name that requests must give, which a renamed cluster no longer shares.
+func (e engineStart) title() string {
+	if e.Engine == "" {
+		return "The unnamed engine of the cluster " + e.Cluster
+	}
+	return "Engine " + e.Engine
+}
+
 func (s *firstSteps) lacks(what string, why error) {
 	s.Missing = append(s.Missing, fmt.Sprintf("There is no %s: %v", what, why))
 }
@@ -96,7 +104,7 @@ func (s *firstSteps) print(p *output.Printer) error {
 	}
 	for _, e := range s.Engines {
 		if e.runs() && s.Clusters != "" {
-			p.Line("Engine %s continues after sequence %d.", e.Cluster, *e.Sequence)
+			p.Line("%s continues after sequence %d.", e.title(), *e.Sequence)
 		}
 	}
 	if s.Metrics != "" {
