@@ -122,7 +122,7 @@ func (j *job) checkOwner(state *pb.Status, place string, mayClaim bool) error {
 }
 
 func errOtherOwner(place, why string) error {
-	return fmt.Errorf("%w: %s is not for this import: %s. History needs a cluster of its own, so that it spends no engine's numbers: "+
+	return fmt.Errorf("%w: %s is not for this import: %s. An import needs a cluster of its own, so that it spends no engine's numbers: "+
 		"give the --dir of up, or start another sidecar with --engine history", program.ErrUsage, place, why)
 }
 

@@ -89,7 +89,7 @@ func newCommand() *cobra.Command {
 			contents,
 		Example: "  countinghouse-sql --lake /data/lake -c \"from bars('1m') where instrument = 'IF2501'\"\n" +
 			"  countinghouse-sql --lake /data/lake -c \"from bars('1m')\" -o svg --out bars.svg\n" +
-			"  countinghouse-sql --lake s3://history/exchange --shards shards.yaml --pg-listen 127.0.0.1:5432",
+			"  countinghouse-sql --lake s3://lakes/exchange --shards shards.yaml --pg-listen 127.0.0.1:5432",
 		Version: version.String(), Args: program.FlagsOnly,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
 	}

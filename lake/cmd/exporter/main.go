@@ -68,7 +68,7 @@ func newCommand() *cobra.Command {
 			"The lake is a directory or s3://BUCKET/PREFIX. For S3 it reads the usual variables: AWS_ACCESS_KEY_ID,\n" +
 			"AWS_SECRET_ACCESS_KEY, AWS_REGION, and AWS_ENDPOINT_URL for storage that is not Amazon's.",
 		Example: "  exporter --shards shards.yaml --lake /data/lake --once\n" +
-			"  exporter --shards shards.yaml --lake s3://history/exchange",
+			"  exporter --shards shards.yaml --lake s3://lakes/exchange",
 		Version: version.String(), Args: program.FlagsOnly,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
 	}

@@ -47,7 +47,7 @@ func New() *cobra.Command {
 			"It can be interrupted at any time. The next run resumes it. Until it has succeeded, no\n" +
 			"exchange starts on the shards. It does not touch shards that hold anything else.",
 		Example: "  countinghouse restore --from /data/lake --data-dir /data/restored\n" +
-			"  countinghouse restore --from s3://history/exchange --shards shards.yaml --at 2026-12-14T10:30:00Z",
+			"  countinghouse restore --from s3://lakes/exchange --shards shards.yaml --at 2026-12-14T10:30:00Z",
 		Args: program.FlagsOnly,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
 	}
