@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/lake/internal/custody"
 	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -60,8 +62,12 @@ func (x *Exporter) problem() string {
 	if missing, since := x.follower.Missing(); missing > 0 && time.Since(since) > time.Minute {
 		return fmt.Sprintf("no shard has record %d, and the export cannot continue without it", missing)
 	}
-	if x.unfinishable.Load() {
-		return "the lake has all records, but some rows cannot be finished: read the exporter's log"
+	if problem := x.obstacles.problem(); problem != "" {
+		return problem
+	}
+	if cause := x.unfinishable.Load(); cause != nil {
+		first, _, _ := strings.Cut(strings.ToValidUTF8((*cause).Error(), "?"), "\n")
+		return "some of the lake's rows cannot be finished: " + first
 	}
 	return ""
 }
@@ -78,7 +84,7 @@ func (x *Exporter) label(ctx context.Context) error {
 
 // terms is the lake's history.Terms.
 func (x *Exporter) terms(ctx context.Context, yield func(*record.Record) error) error {
-	files, err := x.Lake.Files(ctx, tables.TermsTable)
+	files, err := x.filesOf(ctx, tables.TermsTable, nil)
 	if err != nil {
 		return err
 	}
@@ -97,4 +103,13 @@ func (x *Exporter) terms(ctx context.Context, yield func(*record.Record) error) 
 		})
 	}
 	return reading.Wait()
+}
+
+// filesOf returns some files of a table, which are few.
+func (x *Exporter) filesOf(ctx context.Context, t *tables.Table, wanted warehouse.Wanted) ([]warehouse.File, error) {
+	index, err := x.Lake.Index(ctx, t, x.listers[t])
+	if err != nil {
+		return nil, err
+	}
+	return index.Collect(ctx, wanted)
 }

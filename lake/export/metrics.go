@@ -11,7 +11,7 @@ type meters struct {
 	*metrics.Set
 	lagGauges
 	stuck, lastTime, damaged, failing     prometheus.Gauge
-	unfinished                            prometheus.Gauge
+	unfinished, waitsForRoom              prometheus.Gauge
 	records, bytes                        prometheus.Counter
 	commits, retries, failures, compacted prometheus.Counter
 	upkeepFailures                        prometheus.Counter
@@ -24,9 +24,10 @@ func newMeters() *meters {
 	m.stored = s.Gauge("stored_global_seq", "Highest global sequence number in the shards.")
 	m.stuck = s.Gauge("missing_seconds", "How long the export has waited for a missing record while later ones are stored; 0 if none is missing.")
 	m.lastTime = s.Gauge("last_commit_timestamp_seconds", "Unix time of the last commit that advanced the lake.")
-	m.damaged = s.Gauge("damaged_files", "Data files of the lake that are missing or have the wrong size, checked every ten minutes.")
+	m.damaged = s.Gauge("damaged_files", "Files of the lake that are missing or have the wrong size, checked every ten minutes, or in which upkeep has found other bytes.")
 	m.failing = s.Gauge("failing", "1 while the last export has failed.")
 	m.unfinished = s.Gauge("unfinished_rows", "Rows of a user's engine that still lack their texts, fees or quantity in the lake's files.")
+	m.waitsForRoom = s.Gauge("upkeep_waits_for_room", "1 while the lake's disk has too little room to merge files or finish rows.")
 	m.records = s.Counter("records_total", "Records exported to the lake.")
 	m.bytes = s.Counter("written_bytes_total", "Bytes of data files written, compactions included.")
 	m.commits = s.Counter("commits_total", "Commits to tables.")

@@ -3,7 +3,6 @@ package export
 // An exporter of v0.4 stores an instrument's symbol if the name has characters that it does not know. This file rewrites such rows.
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -103,16 +102,20 @@ func (x *Exporter) mendNamesOf(ctx context.Context, t *tables.Table, complete ui
 
 // nameFiles mends the files that have rows in a range. A damaged one does not hold up the others.
 func (x *Exporter) nameFiles(ctx context.Context, t *tables.Table, after, through uint64, names map[string]string) error {
-	files, err := x.Lake.Files(ctx, t)
+	_, index, err := x.list(ctx, t)
 	if err != nil {
 		return err
 	}
-	files = slices.DeleteFunc(files, func(f warehouse.File) bool { return f.Last <= after || f.First > through })
 	var damage error
-	for i, f := range files {
-		if i%100 == 0 {
-			x.Log.Info("checking the instruments' names in the rows of an earlier release", "table", t.Name, "files", i, "of", len(files))
+	checked := 0
+	for f, err := range index.Each(ctx, func(f *warehouse.File) bool { return f.Overlaps(after+1, through) }) {
+		if err != nil {
+			return err
 		}
+		if checked%100 == 0 {
+			x.Log.Info("checking the instruments' names in the rows of an earlier release", "table", t.Name, "files", checked)
+		}
+		checked++
 		err := x.nameFile(ctx, t, f, names)
 		if _, damaged := errors.AsType[warehouse.Damage](err); damaged {
 			damage = err
@@ -124,12 +127,13 @@ func (x *Exporter) nameFiles(ctx context.Context, t *tables.Table, after, throug
 }
 
 func (x *Exporter) nameFile(ctx context.Context, t *tables.Table, f warehouse.File, names map[string]string) error {
-	content, err := x.Lake.ReadFile(ctx, f)
+	in, err := x.Lake.OpenFile(ctx, f)
 	if err != nil {
 		return err
 	}
-	lacks, err := tables.LacksNames(bytes.NewReader(content), int64(len(content)), names)
-	if err != nil || !lacks {
+	defer in.Close()
+	lacks, err := tables.LacksNames(in, in.Bytes, names)
+	if err != nil || !lacks || f.IsNewer() {
 		return err
 	}
 	return x.compactGroup(ctx, t, []warehouse.File{f}, names, x.continuous)

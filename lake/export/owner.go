@@ -127,10 +127,10 @@ func (x *Exporter) loadLast(ctx context.Context) (*table.Table, error) {
 func (x *Exporter) load(ctx context.Context, t *tables.Table) (*table.Table, error) {
 	if t == tables.TermsTable {
 		last, err := x.loadLast(ctx)
-		if err != nil || !x.foreign || warehouse.HasDerived(last) {
+		if err != nil || !lacksColumns(t, last, x.foreign) {
 			return last, err
 		}
-		if _, err := x.withDerived(ctx, t, last); err != nil {
+		if _, err := x.withColumns(ctx, t, last); err != nil {
 			return nil, err
 		}
 		return x.loadLast(ctx)

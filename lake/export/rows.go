@@ -7,15 +7,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
+	"github.com/parquet-go/parquet-go"
 
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lake/internal/derive"
+	"github.com/countinghouse/countinghouse/lake/internal/space"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
@@ -24,8 +24,10 @@ const (
 	// A commit replaces at most finishedFilesMax files, and takes no further one after commitEvery.
 	finishedFilesMax = 64
 	commitEvery      = 10 * time.Second
-	// finishedWithin is the time after which the rest of a file is left for the next commit. See commitWithin.
-	finishedWithin = time.Minute
+	// A file of aloneBytes or more gets a commit of its own, because the others must be committed soon. See commitWithin.
+	aloneBytes = 2 * compactedBytesMax
+	// derivedRowBytes is about what finishing adds to a row.
+	derivedRowBytes = 128
 	// finishingUrgency gives the work about half a processor, because queries are slow until it ends.
 	finishingUrgency = 2.0 / 3
 	// lotsRetry is the pause after the lake's lots could not be read.
@@ -65,50 +67,70 @@ func (x *Exporter) readLots(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	terms, err := warehouse.FilesOf(ctx, last)
+	terms, err := x.listers[tables.TermsTable].Index(ctx, last)
 	if err != nil {
 		return err
 	}
-	names, err := x.Lake.Files(ctx, tables.OrderNames)
+	names, err := x.Lake.Index(ctx, tables.OrderNames, x.listers[tables.OrderNames])
 	if err != nil {
 		return err
 	}
 	var r warehouse.LotsReader
-	if err := r.Read(ctx, complete, terms, names, x.Lake.ReadFile); err != nil {
+	if err := r.Update(ctx, complete, terms.Manifests, names.Manifests, x.Lake.OpenFile); err != nil {
 		return err
 	}
 	x.lots = &r.Lots
 	return nil
 }
 
-// withDerived adds the derived columns to a table of a user's engine. If the catalog refuses, the export goes on without
-// them, and finishRows reports the cause.
-func (x *Exporter) withDerived(ctx context.Context, t *tables.Table, loaded *table.Table) (*table.Table, error) {
-	if !x.foreign {
-		return loaded, nil
-	}
-	changed, err := x.Lake.AddDerived(ctx, t, loaded)
-	switch {
-	case err == nil:
-		return changed, nil
-	case errors.Is(err, table.ErrCommitFailed):
-		return nil, err
-	}
-	x.Log.Debug("the table has not got its derived columns", "table", t.Name, "error", err)
-	return loaded, nil
-}
-
 // FinishRows finishes all rows that the lake of a user's engine has. It needs no shards. A file that cannot be finished
 // does not hold up the others, and the error names it. It must not be called concurrently with Run or Once.
 func (x *Exporter) FinishRows(ctx context.Context) error {
 	x.mendNames(ctx)
-	return x.finishRows(ctx, &x.view, math.MaxInt64)
+	return x.finishRows(ctx, &x.view, forever)
 }
 
 // RepairRows is FinishRows. It also computes the derived columns of finished rows again, and rewrites the files in which one differs.
 func (x *Exporter) RepairRows(ctx context.Context) error {
 	x.mendNames(ctx)
-	return x.finishRows(ctx, &derive.View{Lake: x.Lake, FromNotes: true}, math.MaxInt64)
+	view := &derive.View{Lake: x.Lake, Listers: x.listers, FromNotes: true}
+	defer view.Close()
+	failed := x.markWrong(ctx, view)
+	for _, t := range tables.All { // no exporter runs beside such a lake
+		failed = errors.Join(failed, x.splitManifests(ctx, t))
+	}
+	if failed != nil {
+		return failed
+	}
+	return x.finishRows(ctx, view, forever)
+}
+
+// markWrong makes the files with a wrong derived column due.
+func (x *Exporter) markWrong(ctx context.Context, view *derive.View) error {
+	foreign, err := x.refresh(ctx, view)
+	if err != nil || !foreign {
+		return err
+	}
+	logged := time.Now()
+	for _, t := range tables.All {
+		checked := 0
+		for f, err := range view.Files(ctx, t) {
+			if err == nil && view.IsFinished(&f) {
+				err = view.Check(ctx, t, f)
+			}
+			if errors.Is(err, tables.ErrDerived) {
+				view.MarkWrong(f)
+			} else if err != nil {
+				return err
+			}
+			checked++
+			if time.Since(logged) >= commitEvery {
+				logged = time.Now()
+				x.Log.Info("checking finished rows", "table", t.Name, "files", checked, "of", view.Count(t))
+			}
+		}
+	}
+	return nil
 }
 
 // keepFinished finishes rows for some time. It logs errors: the records are whole in any case, and the next call goes on.
@@ -120,11 +142,16 @@ func (x *Exporter) keepFinished(ctx context.Context, limit time.Duration) {
 	if ctx.Err() != nil {
 		return
 	}
-	x.unfinishable.Store(err != nil && x.unfinished.Load() > 0)
-	if err != nil {
-		x.metrics.upkeepFailures.Inc()
-		x.Log.Warn("some rows were not finished: queries are slower, and other engines see nulls in them", "error", err)
+	x.unfinishable.Store(nil)
+	if err == nil {
+		return
 	}
+	_, isDamage := errors.AsType[warehouse.Damage](err)
+	if isDamage || x.unfinished.Load() > 0 {
+		x.unfinishable.Store(&err)
+	}
+	x.metrics.upkeepFailures.Inc()
+	x.Log.Warn("some rows were not finished: queries are slower, and other engines see nulls in them", "error", err)
 }
 
 // finishRows begins no commit's work after limit.
@@ -133,19 +160,28 @@ func (x *Exporter) finishRows(ctx context.Context, view *derive.View, limit time
 	began := time.Now()
 	var failed error
 	skipped := make(map[string]bool) // the files that have failed
-	for isFirst := true; ; isFirst = false {
-		due, err := x.dueFiles(ctx, view, isFirst && view.FromNotes)
-		if err != nil {
+	for {
+		foreign, err := x.refresh(ctx, view)
+		if err != nil || !foreign {
 			return errors.Join(failed, err)
 		}
 		tried := false
 		for _, t := range slices.Backward(tables.All) { // terms first: the lots are read from there
-			files := slices.DeleteFunc(due[t], func(f warehouse.File) bool { return skipped[f.Path] })
+			files, err := view.Due(ctx, t, skipped, plannedFilesMax)
+			if err == nil && len(files) == 0 {
+				err = x.noteLotsChecked(ctx, view, t)
+			}
+			if err != nil {
+				return errors.Join(failed, err)
+			}
 			for len(files) > 0 {
 				if time.Since(began) >= limit || ctx.Err() != nil {
 					return errors.Join(failed, ctx.Err())
 				}
 				taken, err := x.finishSome(ctx, view, t, files)
+				if errors.Is(err, space.ErrNoRoom) {
+					return errors.Join(err, failed)
+				}
 				if err != nil && x.stillHas(ctx, t, files[:taken]) {
 					failed = addFailure(failed, len(skipped), fmt.Errorf("table %s: %w", t.Name, err))
 					for _, f := range files[:taken] {
@@ -169,67 +205,37 @@ func addFailure(failed error, before int, err error) error {
 	return errors.Join(failed, err)
 }
 
-// stillHas is false if another writer is known to have replaced one of some files.
-func (x *Exporter) stillHas(ctx context.Context, t *tables.Table, group []warehouse.File) bool {
-	var files []warehouse.File
-	err := x.bounded(ctx, func(ctx context.Context) (err error) {
-		files, err = x.Lake.Files(ctx, t)
-		return err
-	})
-	return err != nil || hasAll(files, group)
-}
-
-// dueFiles refreshes the view, gives all tables their derived columns, and returns the unfinished files. With checks, it
-// also returns those with a wrong derived column.
-func (x *Exporter) dueFiles(ctx context.Context, view *derive.View, checks bool) (map[*tables.Table][]warehouse.File, error) {
-	foreign := false
-	err := x.bounded(ctx, func(ctx context.Context) (err error) {
+// refresh refreshes the view, gives all tables their columns, and counts the unfinished rows. It reports whether a user's
+// engine has written the records.
+func (x *Exporter) refresh(ctx context.Context, view *derive.View) (foreign bool, err error) {
+	viewErr := x.bounded(ctx, func(ctx context.Context) (err error) {
 		foreign, err = view.Refresh(ctx)
 		return err
 	})
-	if err != nil || !foreign {
-		return nil, err
+	if foreign { // also without the lots
+		rows, err := view.Unfinished(ctx)
+		if err != nil {
+			return false, errors.Join(viewErr, err)
+		}
+		x.setUnfinished(rows)
 	}
-	due, rows := make(map[*tables.Table][]warehouse.File), int64(0)
-	logged := time.Now()
+	if viewErr != nil {
+		return false, viewErr
+	}
 	for _, t := range tables.All {
-		files := view.Files(t)
-		for i, f := range files {
-			isDue := !view.IsFinished(f)
-			if checks && !isDue {
-				if time.Since(logged) >= commitEvery {
-					logged = time.Now()
-					x.Log.Info("checking finished rows", "table", t.Name, "files", i, "of", len(files))
-				}
-				err := view.Check(ctx, t, f)
-				isDue = errors.Is(err, tables.ErrDerived)
-				if err != nil && !isDue {
-					return nil, err
-				}
-			}
-			if isDue {
-				due[t], rows = append(due[t], f), rows+f.Rows
-			}
+		if err := x.addColumns(ctx, t, foreign); err != nil {
+			return false, err
 		}
 	}
-	x.setUnfinished(rows)
-	return due, x.addDerived(ctx, view)
+	return foreign, nil
 }
 
-func (x *Exporter) addDerived(ctx context.Context, view *derive.View) error {
-	for _, t := range tables.All {
-		if t.Derived() == nil || view.Table(t) == nil || warehouse.HasDerived(view.Table(t)) {
-			continue
-		}
-		err := x.retried(ctx, t, func(ctx context.Context, loaded *table.Table) error {
-			_, err := x.Lake.AddDerived(ctx, t, loaded)
-			return err
-		})
-		if err != nil {
-			return fmt.Errorf("add the derived columns to table %s: %w", t.Name, err)
-		}
+// noteLotsChecked tells all readers that the files which the view has examined need no late lot.
+func (x *Exporter) noteLotsChecked(ctx context.Context, view *derive.View, t *tables.Table) error {
+	if !view.HasExamined(t) {
+		return nil
 	}
-	return nil
+	return x.retried(ctx, t, func(ctx context.Context, loaded *table.Table) error { return view.NoteExamined(ctx, t, loaded) })
 }
 
 func (x *Exporter) setUnfinished(rows int64) {
@@ -252,18 +258,15 @@ func (x *Exporter) finishSome(ctx context.Context, view *derive.View, t *tables.
 		pacer.Urgency = func() float64 { return finishingUrgency }
 		pause = pacer.Pause
 	}
-	isTimeUp := func() bool { return time.Since(began) >= x.finishedWithin }
+	var old []warehouse.File
 	var made written
 	defer x.discard(ctx, &made)
 	for _, f := range files[:min(len(files), finishedFilesMax)] {
+		if len(old) > 0 && f.Bytes >= aloneBytes {
+			break
+		}
 		var own written
-		err := view.Finish(ctx, t, f, pause, isTimeUp, func(content []byte) error {
-			part, err := x.writeFinished(ctx, t, loaded, daysOf(f), content)
-			if err == nil {
-				own.add(part)
-			}
-			return err
-		})
+		err := x.finishFile(ctx, view, &assembly{x: x, t: t, loaded: loaded, pause: pause}, f, &own)
 		if err != nil {
 			x.discard(ctx, &own)
 			if taken == 0 {
@@ -271,25 +274,44 @@ func (x *Exporter) finishSome(ctx context.Context, view *derive.View, t *tables.
 			}
 			break // the next call begins with this file
 		}
-		made.join(own)
+		if len(own.files) > 0 {
+			old = append(old, f)
+			made.join(own)
+		}
 		taken++
-		if time.Since(began) >= commitEvery || isTimeUp() {
+		if time.Since(began) >= commitEvery {
 			break
 		}
 	}
-	return taken, x.commitFinished(ctx, view, t, files[:taken], &made)
+	if len(old) == 0 {
+		return taken, nil
+	}
+	return taken, x.commitFinished(ctx, view, t, old, &made)
+}
+
+var errNewer = errors.New("it has a column that this release does not know, which a rewrite would drop: upgrade the exporter")
+
+// finishFile writes a file's rows again, finished. It writes nothing if the file turns out to have no row that lacks a lot.
+func (x *Exporter) finishFile(ctx context.Context, view *derive.View, out *assembly, f warehouse.File, made *written) error {
+	defer out.close()
+	needed, err := view.Examine(ctx, f)
+	out.pause()
+	if err != nil || !needed {
+		return err
+	}
+	if f.IsNewer() {
+		return fmt.Errorf("%s: %w", f.Path, errNewer)
+	}
+	if err := x.askRoom(f.Bytes + f.Rows*derivedRowBytes); err != nil {
+		return err
+	}
+	if err := view.Finish(ctx, out.t, f, out.pause, func(part *parquet.File) error { return out.add(ctx, part) }); err != nil {
+		return err
+	}
+	return out.store(ctx, daysOf(f), "finished-", made)
 }
 
 func isSameTable(a, b *table.Table) bool { return a.Metadata().TableUUID() == b.Metadata().TableUUID() }
-
-func (x *Exporter) writeFinished(ctx context.Context, t *tables.Table, loaded *table.Table, covered days, content []byte) (f warehouse.File, err error) {
-	err = x.bounded(ctx, func(ctx context.Context) (err error) {
-		f, err = x.Lake.WriteRows(ctx, t, loaded, covered.path(loaded, "finished-"+uuid.NewString()), content)
-		return err
-	})
-	x.metrics.bytes.Add(float64(len(content)))
-	return f, err
-}
 
 // join adds the files of a later write.
 func (w *written) join(later written) {
@@ -304,8 +326,11 @@ func (x *Exporter) commitFinished(ctx context.Context, view *derive.View, t *tab
 		if !isSameTable(loaded, view.Table(t)) {
 			return errReplaced
 		}
+		if view.IsBehindLots(loaded) {
+			return errors.New("another exporter knows later lots: the rows are finished again")
+		}
 		return made.offer(ctx, func(ctx context.Context) error {
-			_, err := warehouse.Replace(ctx, loaded, old, made.files)
+			_, err := warehouse.Overwrite(ctx, loaded, old, made.files)
 			return err
 		})
 	})
@@ -314,23 +339,23 @@ func (x *Exporter) commitFinished(ctx context.Context, view *derive.View, t *tab
 	}
 	rows := int64(0)
 	for _, f := range made.files {
-		if view.IsFinished(f) {
+		x.cursors.rewind(f)
+		if view.IsFinished(&f) {
 			rows += f.Rows
 		}
 	}
 	if rows == 0 { // another round would do the same
 		return errors.New("the manifests do not show which files are finished: remove the table's properties write.metadata.metrics.*")
 	}
-	x.setUnfinished(x.unfinished.Load() - rows)
+	x.setUnfinished(max(x.unfinished.Load()-rows, 0))
 	x.Log.Info("finished rows", "table", t.Name, "rows", rows, "left", x.unfinished.Load())
 	return nil
 }
 
 // byFinish splits files into those with the derived columns, and the others. A merge of both kinds would drop the columns.
 func byFinish(files []warehouse.File) (finished, others []warehouse.File) {
-	var noLots tables.Lots
 	for _, f := range files {
-		if f.IsFinished(&noLots) {
+		if f.HasDerived() {
 			finished = append(finished, f)
 		} else {
 			others = append(others, f)

@@ -134,8 +134,9 @@ func (e *engine) check() (unfinished int, err error) {
 		e.Fatal("the lake is not that of a user's engine")
 	}
 	for _, t := range tables.All {
-		for _, f := range view.Files(t) {
-			if !view.IsFinished(f) {
+		for f, listErr := range view.Files(e.Context(), t) {
+			must(0, listErr)
+			if !view.IsFinished(&f) {
 				unfinished++
 			}
 			err = cmp.Or(err, view.Check(e.Context(), t, f))
@@ -320,7 +321,7 @@ func TestADamagedFileHoldsUpOnlyTheRowsThatNeedIt(t *testing.T) {
 	e.expect("once the file is back", map[*tables.Table][]string{tables.Trades: want})
 }
 
-func TestALargeFileIsFinishedInSeveralCommits(t *testing.T) {
+func TestALargeFileIsFinishedInPartsAndStaysOne(t *testing.T) {
 	long.Scenario(t)
 	e := newEngine(t)
 	e.list(ch.Pair{Instrument: "A", Tick: number("5")})
@@ -329,11 +330,15 @@ func TestALargeFileIsFinishedInSeveralCommits(t *testing.T) {
 	records := slices.Collect(maps.Values(content(t, e.lake)))
 	oldlake.Unfinish(t, e.lake, nil, tables.Trades)
 	x := e.exporter()
-	x.finishedWithin, x.view.PartRecords = 0, 80
-	before := len(must(e.lake.Table(t.Context(), tables.Trades)).Metadata().Snapshots())
+	x.view.PartRecords = 80
 	must(0, x.FinishRows(t.Context()))
-	if commits := len(must(e.lake.Table(t.Context(), tables.Trades)).Metadata().Snapshots()) - before; commits != 3 {
-		t.Errorf("%d commits, want 3", commits)
+	files := e.files(tables.Trades)
+	finished := must(e.lake.ReadFile(t.Context(), files[0]))
+	if runs := must(tables.Runs(bytes.NewReader(finished), files[0].Bytes)); len(files) != 1 || len(runs) != 3 {
+		t.Errorf("%d files, the first with %d parts", len(files), len(runs))
+	}
+	if s := must(e.lake.Table(t.Context(), tables.Trades)).CurrentSnapshot().Summary; s.Operation != "overwrite" || s.Properties["total-records"] != "100" {
+		t.Errorf("the commit is %v", s)
 	}
 	e.expect("in parts", map[*tables.Table][]string{tables.Trades: want})
 	checkContent(t, e.lake, records)

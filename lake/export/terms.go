@@ -1,11 +1,12 @@
 package export
 
 import (
-	"bytes"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -32,20 +33,18 @@ func (x *Exporter) namedTerms(ctx context.Context, yield func(*record.Record) er
 
 // readNotes yields the records of the files that have the notes of some listings.
 func (x *Exporter) readNotes(ctx context.Context, listings []record.Header, yield func(*record.Record) error) error {
-	files, err := x.Lake.Files(ctx, tables.OrderNames)
+	files, err := x.filesOf(ctx, tables.OrderNames, func(f *warehouse.File) bool {
+		return slices.ContainsFunc(listings, func(listing record.Header) bool { return f.Overlaps(listing.GlobalSeq+1, listing.GlobalSeq+1) })
+	})
 	if err != nil {
 		return err
 	}
 	for _, f := range files {
-		hasNotes := func(listing record.Header) bool { return f.First <= listing.GlobalSeq+1 && listing.GlobalSeq < f.Last }
-		if !slices.ContainsFunc(listings, hasNotes) {
-			continue
-		}
-		content, err := x.Lake.ReadFile(ctx, f)
+		in, err := x.Lake.OpenFile(ctx, f)
 		if err != nil {
 			return err
 		}
-		if err := tables.OrderNames.Read(bytes.NewReader(content), int64(len(content)), yield); err != nil {
+		if err := errors.Join(tables.OrderNames.Read(in, in.Bytes, yield), in.Close()); err != nil {
 			return err
 		}
 	}

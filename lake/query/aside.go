@@ -3,6 +3,7 @@ package query
 import (
 	"context"
 
+	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
@@ -25,9 +26,9 @@ func (c *cut) openAside(ctx context.Context) (*aside, error) {
 	return a, nil
 }
 
-// rows returns the query for a table's rows in some files of the lake, and from the shards. It replaces the table's last such query.
-func (a *aside) rows(t *tables.Table, files []warehouse.File) string {
-	a.reading.needed[t] = a.reading.place(selection{scanned: files})
+// rows returns the query for a table's rows in the wanted files of the lake, and from the shards. It replaces the table's last such query.
+func (a *aside) rows(t *tables.Table, wanted warehouse.Wanted) string {
+	a.reading.needed[t] = a.reading.choose(t, byBounds(wanted), prune.Top{})
 	return a.reading.source(t).query(a.keyOf(a.reading.cut))
 }
 
@@ -48,12 +49,7 @@ func (a *aside) eachRow(query string, yield func(columns []Vector, row int)) err
 	}
 }
 
-// filesBetween returns the lake's files that may have a table's rows with a global_seq from first to last.
-func (c *cut) filesBetween(t *tables.Table, first, last uint64) (files []warehouse.File) {
-	for _, f := range c.lake[t] {
-		if f.Last >= first && f.First <= last {
-			files = append(files, f)
-		}
-	}
-	return files
+// between wants the files that may have rows with a global_seq from first to last.
+func between(first, last uint64) warehouse.Wanted {
+	return func(f *warehouse.File) bool { return f.Overlaps(first, last) }
 }

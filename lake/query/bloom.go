@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/parquet-go/parquet-go"
-
-	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
 // filteredSuffixes end the names of the columns that may have Bloom filters.
@@ -17,8 +15,7 @@ var filteredSuffixes = []string{"order_id", "trade_id", "order_text", "trade_tex
 
 // probedFile is a file of a lake in a directory. It is opened when its filters are first asked.
 type probedFile struct {
-	*warehouse.File
-	cut      *cut
+	shownBounds
 	isOpened bool
 	file     *os.File
 	content  *parquet.File // nil if the file cannot be read, which the query will report
@@ -28,7 +25,7 @@ type probedFile struct {
 func (p *probedFile) Lacks(column string, value any) bool {
 	isFiltered := slices.ContainsFunc(filteredSuffixes, func(suffix string) bool { return strings.HasSuffix(column, suffix) })
 	_, isText := value.(string)
-	mayBeIncomplete := isText && p.cut.lots.unfinished[p.Path]
+	mayBeIncomplete := isText && p.cut.isUnfinished(p.File)
 	if !isFiltered || mayBeIncomplete || p.cut.of.remote {
 		return false
 	}

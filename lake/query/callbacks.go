@@ -142,7 +142,7 @@ func countinghouse_scan_bind(p unsafe.Pointer) {
 	for _, c := range s.columns {
 		withType(c.Type, func(l bindings.LogicalType) { bindings.BindAddResultColumn(info, c.Name, l) })
 	}
-	bindings.BindSetCardinality(info, bindings.IdxT(rowsIn(s.scanned)), false)
+	bindings.BindSetCardinality(info, bindings.IdxT(s.rows()), false)
 	bindings.BindSetBindData(info, lend(s), C.countinghouse_forget)
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lake/internal/venue"
+	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -37,6 +38,7 @@ type cluster struct {
 	absent     atomic.Bool           // the last call of reach has failed
 	live       live
 	lake       lakeState
+	listers    []warehouse.Lister // in the order of tables.All
 	lots       *lotsState
 	unlisted   bool
 
@@ -48,6 +50,7 @@ type cluster struct {
 func (e *Engine) newCluster(location string) *cluster {
 	e.made++
 	cl := &cluster{engine: e, stem: filepath.Join(e.dir, fmt.Sprint(e.made, "-")), refreshing: make(chan struct{}, 1), lots: new(lotsState)}
+	cl.listers = make([]warehouse.Lister, len(tables.All))
 	dir := directoryOf(location)
 	isAllowed := slices.ContainsFunc(e.lakeDirs, func(allowed string) bool { return strings.HasPrefix(dir+"/", allowed+"/") })
 	cl.remote = location != "" && !isAllowed
@@ -96,7 +99,7 @@ func (cl *cluster) unlist() {
 	defer func() { <-cl.refreshing }()
 	cl.unlisted = true
 	cl.retire(func(*ownFile) bool { return true })
-	cl.engine.copies.KeepOnly(cl.stem, nil)
+	cl.engine.copies.DropAll(cl.stem)
 	if now := cl.newest(); now != nil {
 		now.release()
 	}

@@ -1,7 +1,6 @@
 package query
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -16,8 +15,6 @@ import (
 )
 
 const (
-	// fetchBytesMax bounds the memory of the files that are being fetched. A larger file is fetched alone.
-	fetchBytesMax = 128 << 20
 	// roomWait is how long a query waits while the files that are being read fill the cache.
 	roomWait = 20 * time.Second
 )
@@ -40,16 +37,11 @@ func (cl *cluster) use(ctx context.Context, f *warehouse.File) (done func(), err
 		return func() {}, nil
 	}
 	done, err = cl.engine.copies.Use(ctx, cl.pathOf(f), f.Bytes, func() error {
-		memory := min(f.Bytes, fetchBytesMax)
-		if err := cl.engine.fetching.Acquire(ctx, memory); err != nil {
-			return err
-		}
-		defer cl.engine.fetching.Release(memory)
-		content, err := cl.Lake.ReadFile(ctx, *f)
+		to, err := os.OpenFile(cl.pathOf(f), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 		if err != nil {
 			return err
 		}
-		return os.WriteFile(cl.pathOf(f), content, 0o600)
+		return errors.Join(cl.Lake.CopyFile(ctx, to, *f), to.Close())
 	})
 	if errors.Is(err, filecache.ErrFull) {
 		err = fmt.Errorf("%w: %s: %w", ErrTooLarge, f.Path, err)
@@ -57,37 +49,62 @@ func (cl *cluster) use(ctx context.Context, f *warehouse.File) (done func(), err
 	return done, err
 }
 
-// dropCopies removes the copies of files that have left the lake.
-func (cl *cluster) dropCopies() {
-	current := make(map[string]bool)
-	for _, files := range cl.lake.files {
-		for i := range files {
-			current[cl.pathOf(&files[i])] = true
+// dropCopies removes the copies of the files that the lake's next state lacks. The cache drops those that this misses
+// when it needs their room.
+func (cl *cluster) dropCopies(ctx context.Context, next *lakeState) {
+	if !cl.remote {
+		return
+	}
+	for t, index := range cl.lake.files {
+		gone := make(map[string]bool)
+		for f, err := range index.Without(next.files[t].Manifests).Each(ctx, nil) {
+			if err != nil || len(gone) == chosenFilesMax {
+				break
+			}
+			if path := cl.pathOf(&f); cl.engine.copies.Has(path) {
+				gone[path] = true
+			}
+		}
+		for f, err := range next.files[t].Without(index.Manifests).Each(ctx, func(*warehouse.File) bool { return len(gone) > 0 }) {
+			if err == nil {
+				delete(gone, cl.pathOf(&f))
+			}
+		}
+		for path := range gone {
+			cl.engine.copies.Drop(path)
 		}
 	}
-	cl.engine.copies.KeepOnly(cl.stem, current)
 }
 
 // decoder yields the records of a file, as tables.Table.Read does.
 type decoder func(r io.ReaderAt, size int64, yield func(*record.Record) error) error
 
-// readFile returns the content of one of the lake's files.
-func (cl *cluster) readFile(ctx context.Context, f warehouse.File) ([]byte, error) {
+// openFile opens one of the lake's files, or its copy.
+func (cl *cluster) openFile(ctx context.Context, f warehouse.File) (*warehouse.Opened, error) {
 	done, err := cl.use(ctx, &f)
 	if err != nil {
 		return nil, err
 	}
-	defer done()
-	return os.ReadFile(cl.pathOf(&f))
+	defer done() // an open file outlives its name
+	in, err := os.Open(cl.pathOf(&f))
+	if err != nil {
+		return nil, err
+	}
+	info, err := in.Stat()
+	if err != nil {
+		return nil, errors.Join(err, in.Close())
+	}
+	return &warehouse.Opened{ReaderAt: in, Closer: in, Bytes: info.Size()}, nil
 }
 
 // readRecords yields the records of one of the lake's files.
 func (cl *cluster) readRecords(ctx context.Context, read decoder, f *warehouse.File, yield func(*record.Record) error) error {
-	content, err := cl.readFile(ctx, *f)
+	in, err := cl.openFile(ctx, *f)
 	if err != nil {
 		return err
 	}
-	if err := read(bytes.NewReader(content), int64(len(content)), yield); err != nil {
+	defer in.Close()
+	if err := read(in, in.Bytes, yield); err != nil {
 		return fmt.Errorf("%s: %w", f.Path, err)
 	}
 	return nil

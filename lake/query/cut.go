@@ -2,7 +2,6 @@ package query
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/apache/iceberg-go/table"
 	"github.com/parquet-go/parquet-go"
 	"golang.org/x/sync/errgroup"
 
@@ -43,8 +43,10 @@ type cut struct {
 	lakeID   string
 	complete uint64 // rows up to this number come from the lake, later ones from the shards
 	through  uint64
-	loaded   time.Time // when the list of the lake's files was loaded
-	lake     map[*tables.Table][]warehouse.File
+	loaded   time.Time                          // when the list of the lake's files was loaded
+	lake     map[*tables.Table]warehouse.Index  // of the tables that have files
+	isLarge  bool                               // some table has more than fewFiles or fewRows
+	few      map[*tables.Table][]warehouse.File // all files of the others
 	live     []*ownFile
 	money    map[*tables.Table]int // decimals of the stored sums of money
 	wide     map[*tables.Table]bool
@@ -66,12 +68,13 @@ type lakeState struct {
 	last     string // identifies the last record up to which the lake is complete
 	id       string
 	history  lineage.Name
-	files    map[*tables.Table][]warehouse.File // oldest first
+	files    map[*tables.Table]warehouse.Index  // of the tables that have any
+	isLarge  bool                               // see cut
+	few      map[*tables.Table][]warehouse.File // oldest first
 	money    map[*tables.Table]int              // of the tables that have files
 	wide     map[*tables.Table]bool             // see warehouse.IsWide
 	facts    *facts
-	read     map[string]*facts  // of the files that learn had to read, by URL
-	listers  []warehouse.Lister // in the order of tables.All
+	read     map[string]*facts // of the files that learn had to read, by URL
 }
 
 // live holds what was read from the shards.
@@ -121,7 +124,7 @@ func (cl *cluster) take(ctx context.Context) (*cut, error) {
 	}
 	next := &cut{of: cl, history: cl.history(), lakeID: cl.lake.id,
 		complete: cl.lake.complete, through: cl.lake.complete, loaded: cl.lake.loaded, lake: cl.lake.files, wide: cl.lake.wide,
-		live: slices.Clone(cl.live.files)}
+		isLarge: cl.lake.isLarge, few: cl.lake.few, live: slices.Clone(cl.live.files)}
 	if cl.live.follower != nil {
 		next.through = cl.live.follower.Through()
 	}
@@ -254,43 +257,51 @@ func (cl *cluster) refreshLake(ctx context.Context) error {
 		return nil
 	}
 	state := lakeState{metadata: t.MetadataLocation(), loaded: time.Now(), checked: began}
-	state.files, state.money = make(map[*tables.Table][]warehouse.File), make(map[*tables.Table]int)
-	state.wide = make(map[*tables.Table]bool)
 	now, loaded, err := cl.Lake.Contents(ctx, t)
 	if err != nil {
 		return err
 	}
 	state.complete, state.last, state.id, state.history = now.Through, now.Last, now.ID, now.History
-	files := make([][]warehouse.File, len(loaded))
-	state.listers = make([]warehouse.Lister, len(loaded))
-	copy(state.listers, cl.lake.listers)
-	var listing errgroup.Group
-	for i, table := range loaded {
-		if table != nil {
-			listing.Go(func() (err error) {
-				files[i], err = state.listers[i].Files(ctx, table)
-				return err
-			})
-		}
-	}
-	if err := listing.Wait(); err != nil {
+	if err := cl.list(ctx, &state, loaded); err != nil {
 		return err
-	}
-	for i, table := range tables.All {
-		if len(files[i]) == 0 {
-			continue
-		}
-		slices.SortStableFunc(files[i], func(a, b warehouse.File) int { return cmp.Compare(a.First, b.First) })
-		state.files[table], state.wide[table] = files[i], warehouse.IsWide(loaded[i])
-		if state.money[table], err = warehouse.Money(loaded[i]); err != nil {
-			return err
-		}
 	}
 	if err := cl.learn(ctx, &state); err != nil {
 		return err
 	}
+	cl.dropCopies(ctx, &state)
 	cl.lake = state
-	cl.dropCopies()
+	return nil
+}
+
+// list sets what a state knows of the files of some tables, which are in the order of tables.All.
+func (cl *cluster) list(ctx context.Context, state *lakeState, loaded []*table.Table) (err error) {
+	indexes := make([]warehouse.Index, len(loaded))
+	var listing errgroup.Group
+	for i := range loaded {
+		listing.Go(func() (err error) {
+			indexes[i], err = cl.listers[i].Index(ctx, loaded[i])
+			return err
+		})
+	}
+	if err := listing.Wait(); err != nil {
+		return err
+	}
+	state.files, state.few = make(map[*tables.Table]warehouse.Index), make(map[*tables.Table][]warehouse.File)
+	state.money, state.wide = make(map[*tables.Table]int), make(map[*tables.Table]bool)
+	for i, t := range tables.All {
+		if len(indexes[i].Manifests) == 0 {
+			continue
+		}
+		state.files[t], state.wide[t] = indexes[i], warehouse.IsWide(loaded[i])
+		if state.money[t], err = warehouse.Money(loaded[i]); err != nil {
+			return err
+		}
+		if isLarge(indexes[i]) {
+			state.isLarge = true
+		} else if state.few[t], err = indexes[i].Collect(ctx, nil); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -302,8 +313,11 @@ func localPath(location string) (string, bool) {
 
 // terms is the lake's history.Terms.
 func (cl *cluster) terms(ctx context.Context, yield func(*record.Record) error) error {
-	for _, f := range cl.lake.files[tables.TermsTable] {
-		if err := cl.readRecords(ctx, tables.ReadTerms, &f, yield); err != nil {
+	for f, err := range cl.lake.files[tables.TermsTable].Ascending(ctx, nil) {
+		if err == nil {
+			err = cl.readRecords(ctx, tables.ReadTerms, &f, yield)
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -26,7 +26,6 @@ import (
 	bindings "github.com/duckdb/duckdb-go-bindings"
 	"github.com/duckdb/duckdb-go/v2"
 	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/countinghouse/countinghouse/lake/internal/venue"
 	"github.com/countinghouse/countinghouse/lake/metrics"
@@ -83,9 +82,10 @@ type Engine struct {
 	// lakeDirs are the lakes that DuckDB may read. It takes no more once it runs, so it gets copies of later ones.
 	lakeDirs []string
 	copies   *filecache.Cache
-	fetching *semaphore.Weighted // of fetchBytesMax
-	metrics  *metrics.Set
-	files    prometheus.Gauge
+	// chosenFilesMax is the constant, except in tests.
+	chosenFilesMax int
+	metrics        *metrics.Set
+	files          prometheus.Gauge
 
 	mu        sync.Mutex
 	listed    []*cluster             // without Config.Clusters it has one, and never changes
@@ -116,7 +116,7 @@ func Open(c Config) (*Engine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("temporary files: %w: set TMPDIR to a directory where this user may create files", err)
 	}
-	e := &Engine{Config: c, dir: dir, lock: lock, described: make(map[[2]string][]Column), fetching: semaphore.NewWeighted(fetchBytesMax)}
+	e := &Engine{Config: c, dir: dir, lock: lock, described: make(map[[2]string][]Column), chosenFilesMax: chosenFilesMax}
 	e.zoneNames = sync.OnceValue(e.listZones)
 	e.findLakes()
 	e.metrics = metrics.New("sql")

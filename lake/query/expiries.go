@@ -93,8 +93,10 @@ func (cl *cluster) learnExpiries(ctx context.Context, s *lakeState) error {
 	}
 	days := s.facts.settledThrough(math.MaxInt64)
 	for _, t := range []*tables.Table{tables.Settlements, tables.TradingStates} {
-		for i := range s.files[t] {
-			f := &s.files[t][i]
+		for f, err := range s.files[t].Each(ctx, nil) {
+			if err != nil {
+				return err
+			}
 			first, last, _ := f.Range("time")
 			matters := false
 			for day := days.lastBegun(first); day <= days.lastBegun(last); day++ {
@@ -103,7 +105,7 @@ func (cl *cluster) learnExpiries(ctx context.Context, s *lakeState) error {
 			if !matters || s.read[f.Path] != nil {
 				continue
 			}
-			err := cl.learnFile(ctx, s, t, f)
+			err := cl.learnFile(ctx, s, t, &f)
 			if err != nil {
 				return err
 			}

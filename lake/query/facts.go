@@ -197,6 +197,14 @@ func (k *facts) addBounds(t *tables.Table, f *warehouse.File) bool {
 	return true
 }
 
+// addSummary is addBounds for all files of a manifest. It returns false if they may say more than their summary.
+func (k *facts) addSummary(t *tables.Table, m *warehouse.Manifest) bool {
+	if t == tables.CashMovements || t == tables.Settlements {
+		return false
+	}
+	return k.addBounds(t, &m.File)
+}
+
 func magnitude(n int64) uint64 { return uint64(max(n, -n)) }
 
 // magnitudeMax bounds the values of a column, without their signs.
@@ -211,13 +219,13 @@ func magnitudeMax(f *warehouse.File, column string) uint64 {
 // learn sets the facts of a lake. It reads few files, and each only once.
 func (cl *cluster) learn(ctx context.Context, s *lakeState) error {
 	s.facts, s.read = newFacts(), make(map[string]*facts)
-	for t, files := range s.files {
-		for i := range files {
-			f := &files[i]
-			if s.facts.addBounds(t, f) {
-				continue
+	for t, index := range s.files {
+		untold := slices.DeleteFunc(slices.Clone(index.Manifests), func(m *warehouse.Manifest) bool { return s.facts.addSummary(t, m) })
+		for f, err := range untold.Each(ctx, nil) {
+			if err == nil && !s.facts.addBounds(t, &f) {
+				err = cl.learnFile(ctx, s, t, &f)
 			}
-			if err := cl.learnFile(ctx, s, t, f); err != nil {
+			if err != nil {
 				return err
 			}
 		}

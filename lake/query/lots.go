@@ -19,10 +19,11 @@ import (
 
 // lots is what had been stated when a cut was taken. It does not change.
 type lots struct {
-	byInstrument map[string]tables.Lot
-	unfinished   map[string]bool // by URL, the lake's files whose derived columns must not be used
-	anyLate      bool            // some were stated after their instrument's first listing
-	err          error           // a damaged file has left byInstrument incomplete
+	byInstrument  map[string]tables.Lot
+	stated        *tables.Lots // may learn more, which makes only more files unfinished; nil for the lake of our exchange
+	anyUnfinished bool         // see cut.isUnfinished
+	anyLate       bool         // some were stated after their instrument's first listing
+	err           error        // a damaged file has left byInstrument incomplete
 }
 
 // lotsState is what a cluster has learnt of the lots of one history.
@@ -55,7 +56,7 @@ func (cl *cluster) refreshLots(ctx context.Context) error {
 	if !isForeign || s.loaded.Equal(cl.lake.loaded) {
 		return nil
 	}
-	err := s.reader.Read(ctx, cl.lake.complete, cl.lake.files[tables.TermsTable], cl.lake.files[tables.OrderNames], cl.readFile)
+	err := s.reader.Update(ctx, cl.lake.complete, cl.lake.files[tables.TermsTable].Manifests, cl.lake.files[tables.OrderNames].Manifests, cl.openFile)
 	mayPass := ctx.Err() != nil || cl.remote && !errors.As(err, new(warehouse.Damage))
 	if err != nil && mayPass {
 		return err
@@ -105,21 +106,26 @@ func (cl *cluster) currentLots() *lots {
 	if s.now != nil {
 		return s.now
 	}
-	s.now = &lots{byInstrument: make(map[string]tables.Lot), unfinished: make(map[string]bool), anyLate: s.reader.Lots.Late() > 0, err: s.err}
+	s.now = &lots{byInstrument: make(map[string]tables.Lot), anyLate: s.reader.Lots.Late() > 0, err: s.err}
 	for _, lot := range s.reader.Lots.All() {
 		s.now.byInstrument[lot.Instrument] = lot
 	}
 	if cl.lake.facts == nil || !cl.lake.facts.foreign {
 		return s.now
 	}
+	s.now.stated = &s.reader.Lots
 	for t := range derivedColumns {
-		for _, f := range cl.lake.files[t] {
-			if !f.IsFinished(&s.reader.Lots) {
-				s.now.unfinished[f.Path] = true
-			}
-		}
+		index := cl.lake.files[t]
+		isUnfinished := func(m *warehouse.Manifest) bool { return !index.IsFinished(&m.File, s.now.stated) }
+		s.now.anyUnfinished = s.now.anyUnfinished || slices.ContainsFunc(index.Manifests, isUnfinished)
 	}
 	return s.now
+}
+
+// isUnfinished reports whether the derived columns of a file, or of some file of a manifest, must not be used.
+func (c *cut) isUnfinished(f *warehouse.File) bool {
+	t := f.Table()
+	return c.lots.anyUnfinished && derivedColumns[t] != nil && !c.lake[t].IsFinished(f, c.lots.stated)
 }
 
 // statedTerms is the SQL function (instrument, 'base' or 'quote' or 'lot', key of a window). It is null for a term

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
 	"github.com/countinghouse/countinghouse/lake/tables"
 )
 
@@ -37,12 +38,11 @@ func (r *reading) selected(t *tables.Table) selection {
 	if s, ok := r.needed[t]; ok {
 		return s
 	}
-	whole := selection{scanned: r.cut.lake[t]}
 	if r.needsAll {
-		whole = r.place(whole)
-		r.needed[t] = whole
+		r.needed[t] = r.choose(t, nil, prune.Top{})
+		return r.needed[t]
 	}
-	return whole
+	return selection{rest: r.cut.lake[t].Manifests}
 }
 
 func (e *Engine) readingOf(key string) (*reading, error) {

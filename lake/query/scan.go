@@ -3,9 +3,10 @@ package query
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
 
 	"github.com/apache/iceberg-go"
 	bindings "github.com/duckdb/duckdb-go-bindings"
@@ -74,13 +75,24 @@ func storedType(t iceberg.Type) *Type {
 	return &Type{ID: storedTypes[t.Type()]}
 }
 
+// rows returns at most how many rows a scan of the selection reads.
+func (s *selection) rows() int64 {
+	_, rows, _ := s.rest.Totals()
+	for i := range s.scanned {
+		rows += s.scanned[i].Rows
+	}
+	return rows
+}
+
 // scan is one pass over the scanned files of a source. Several threads share it.
 type scan struct {
 	*source
 	selectList string
 	derived    []string // the derived columns that it needs
-	parts      []part
-	taken      atomic.Int64 // number of parts that threads have begun
+
+	mu       sync.Mutex
+	parts    []part              // that no thread has begun
+	unopened warehouse.Manifests // of rest
 }
 
 // part is the rows of a file with a global_seq from first to last.
@@ -100,28 +112,58 @@ func (s *source) scan(columns []uint64) *scan {
 	}
 	sc := &scan{source: s, selectList: strings.Join(each, ", ")}
 	sc.derived = derivedIn(s.table, sc.selectList+s.where)
-	for i := range s.scanned {
-		f := &s.scanned[i]
-		whole := part{file: f, first: f.First, last: min(f.Last, s.reading.cut.complete), rows: f.Rows}
-		if sc.joins(whole) {
-			sc.parts = append(sc.parts, whole.split()...)
-		} else {
-			sc.parts = append(sc.parts, whole)
-		}
-	}
-	s.reading.rows.Add(rowsIn(s.scanned))
+	sc.addParts(s.scanned)
+	s.reading.rows.Add(s.rows())
+	sc.unopened = s.rest
 	return sc
+}
+
+// addParts adds the parts of some files, and returns their rows.
+func (s *scan) addParts(files []warehouse.File) (rows int64) {
+	for i := range files {
+		f := &files[i]
+		whole := part{file: f, first: f.First, last: min(f.Last, s.reading.cut.complete), rows: f.Rows}
+		if s.joins(whole) {
+			s.parts = append(s.parts, whole.split()...)
+		} else {
+			s.parts = append(s.parts, whole)
+		}
+		rows += f.Rows
+	}
+	return rows
+}
+
+// take returns the next part. It has no file at the end of the scan, and after an error.
+func (s *scan) take() (part, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for len(s.parts) == 0 {
+		if len(s.unopened) == 0 {
+			return part{}, nil
+		}
+		m := s.unopened[0]
+		files, _, err := s.needed.appendNeeded(s.reading.ctx, nil, m, math.MaxInt)
+		if err != nil {
+			return part{}, unreadable(s.table, err)
+		}
+		s.unopened = s.unopened[1:]
+		s.reading.rowsDone.Add(m.Rows - s.addParts(files))
+	}
+	p := s.parts[0]
+	s.parts = s.parts[1:]
+	return p, nil
 }
 
 // joins reports whether a part lacks columns that the scan needs.
 func (s *scan) joins(p part) bool {
-	return len(s.derived) > 0 && s.reading.cut.lots.unfinished[p.file.Path]
+	return len(s.derived) > 0 && s.reading.cut.isUnfinished(p.file)
 }
 
 // storedRows returns the query for some columns of the rows in a part that meet a condition.
 func (s *scan) storedRows(p part, columns []string, where string) string {
-	return fmt.Sprintf("SELECT %s FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq BETWEEN %d AND %d AND (%s) AND %s",
-		nameList(columns), quote(s.reading.cut.of.pathOf(p.file)), p.first, p.last, where, cmp.Or(s.times, "true"))
+	read := slices.DeleteFunc(slices.Clone(s.columns), func(c Column) bool { return !slices.Contains(columns, c.Name) })
+	return fmt.Sprintf("SELECT %s FROM %s WHERE global_seq BETWEEN %d AND %d AND (%s) AND %s",
+		nameList(columns), s.reading.cut.readParquet(s.table, read, []warehouse.File{*p.file}), p.first, p.last, where, cmp.Or(s.times, "true"))
 }
 
 // scansAtOnce is how many scans should find room in the cache together.
@@ -133,8 +175,12 @@ func (s *scan) threads() int64 {
 	for i := range s.scanned {
 		largest = max(largest, s.scanned[i].Bytes)
 	}
-	threads := min(int64(len(s.parts)), s.engine.CopyBytes/largest/scansAtOnce)
-	if slices.ContainsFunc(s.parts, s.joins) {
+	parts, joins := len(s.parts), slices.ContainsFunc(s.parts, s.joins)
+	for _, m := range s.rest {
+		parts, joins, largest = parts+m.Count, joins || s.joins(part{file: &m.File}), max(largest, m.Bytes/int64(m.Count))
+	}
+	threads := min(int64(parts), s.engine.CopyBytes/largest/scansAtOnce)
+	if joins {
 		threads = min(threads, joinsAtOnce)
 	}
 	return max(1, threads)
@@ -152,11 +198,11 @@ type fileReader struct {
 func (r *fileReader) next(s *scan, out bindings.DataChunk) error {
 	for {
 		if r.result == nil {
-			i := s.taken.Add(1) - 1
-			if i >= int64(len(s.parts)) {
-				return nil
+			p, err := s.take()
+			if p.file == nil {
+				return err
 			}
-			if err := r.open(s, s.parts[i]); err != nil {
+			if err := r.open(s, p); err != nil {
 				return err
 			}
 		}

@@ -29,7 +29,7 @@ func copiedDays(t *testing.T, e *Engine) string {
 		}
 	}
 	slices.Sort(days)
-	e.copies.KeepOnly("", nil)
+	e.copies.DropAll("")
 	return strings.Join(slices.Compact(days), " ")
 }
 
@@ -95,10 +95,9 @@ func TestALakeLargerThanTheCache(t *testing.T) {
 	}
 
 	total := int64(0)
-	for _, files := range roomy.seen[0].lake {
-		for _, f := range files {
-			total += f.Bytes
-		}
+	for _, index := range roomy.seen[0].lake {
+		_, _, bytes := index.Totals()
+		total += bytes
 	}
 	tight := connectTo(t, Config{Lake: lake, Client: shards.Client, TimeZone: zone, CopyBytes: total / 10})
 	for _, query := range []string{"from orders where" + third + " order by all", "select count(*) from (from order_events limit 1)", "from order_life('ORD-4')"} {
@@ -107,7 +106,7 @@ func TestALakeLargerThanTheCache(t *testing.T) {
 		}
 	}
 	run(t, t.Context(), tight, "select unnest(list_resize([trade_id], 100000)) from trades").Close()
-	tight.engine.copies.KeepOnly("", nil)
+	tight.engine.copies.DropAll("")
 	if days := copiedDays(t, tight.engine); days != "" {
 		t.Errorf("a result that was closed early keeps copies of the days %s", days)
 	}

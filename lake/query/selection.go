@@ -27,7 +27,7 @@ const (
 
 // selects reports whether the connection's statements select their files.
 func (w *window) selects() bool {
-	return w.seesRemote() || slices.ContainsFunc(w.seen, func(c *cut) bool { return c.isLarge() || len(c.lots.unfinished) > 0 })
+	return w.seesRemote() || slices.ContainsFunc(w.seen, func(c *cut) bool { return c.isLarge || c.lots.anyUnfinished })
 }
 
 // mayReadRows reports whether a query names a table, a view or a function over them. Others are not worth a plan.
@@ -54,20 +54,9 @@ func readsAllRows(query string) bool {
 	return !slices.ContainsFunc(words, func(word string) bool { return slices.Contains(narrowingWords, word) })
 }
 
-func (c *cut) isLarge() bool {
-	for _, files := range c.lake {
-		if len(files) > fewFiles || rowsIn(files) > fewRows {
-			return true
-		}
-	}
-	return false
-}
-
-func rowsIn(files []warehouse.File) (n int64) {
-	for i := range files {
-		n += files[i].Rows
-	}
-	return n
+func isLarge(index warehouse.Index) bool {
+	files, rows, _ := index.Totals()
+	return files > fewFiles || rows > fewRows
 }
 
 // selection is the part of a table that a statement needs.
@@ -75,47 +64,50 @@ type selection struct {
 	// DuckDB's own reader gets the finished files of a directory, because it can also skip rows for joins and limits.
 	// scanFunction serves the others: it opens no file until rows are wanted.
 	inPlace, scanned []warehouse.File
+	// The scan also reads the files of rest that are needed.
+	rest   warehouse.Manifests
+	needed *filter
 	// Two conditions that each needed row meets. They are empty for all rows.
 	where, times string
 }
 
-// selectionOf returns the files that a condition leaves, as scanned ones.
-func (r *reading) selectionOf(files []warehouse.File, c prune.Condition) selection {
-	s := selection{where: c.SQL}
-	first, last, timed := timesIn(files)
+// selectionOf returns the part of a table that a condition leaves.
+func (r *reading) selectionOf(t *tables.Table, c prune.Condition) selection {
+	times := ""
+	first, last, timed := timesIn(r.cut.lake[t].Manifests)
 	if timed {
 		low, high := c.Times(first, last)
 		if low > first || high < last {
-			s.times = fmt.Sprintf(`"time" BETWEEN make_timestamptz(%d::BIGINT) AND make_timestamptz(%d::BIGINT)`, low, high)
+			times = fmt.Sprintf(`"time" BETWEEN make_timestamptz(%d::BIGINT) AND make_timestamptz(%d::BIGINT)`, low, high)
 		}
 		first, last = low, high
 	}
-	for i := range files {
-		low, high, _ := files[i].Range("time")
-		isOutside := high < first || low > last
-		if timed && isOutside { // quicker than Excludes
-			continue
-		}
-		probed := &probedFile{File: &files[i], cut: r.cut}
-		if !c.Excludes(probed) {
-			s.scanned = append(s.scanned, files[i])
-		}
-		probed.close()
+	needed := byBounds(func(f *warehouse.File) bool {
+		low, high, _ := f.Range("time")
+		isOutside := timed && (high < first || low > last) // quicker than Excludes
+		return !isOutside && !c.Excludes(shownBounds{f, r.cut})
+	})
+	needed.byContent = func(f *warehouse.File) bool {
+		probed := &probedFile{shownBounds: shownBounds{f, r.cut}}
+		defer probed.close()
+		return !c.Excludes(probed)
 	}
+	s := r.choose(t, needed, c.Top)
+	s.where, s.times = c.SQL, times
 	return s
 }
 
-// timesIn bounds the column time of some files.
-func timesIn(files []warehouse.File) (first, last int64, known bool) {
+// timesIn bounds the column time of a table.
+func timesIn(manifests warehouse.Manifests) (first, last int64, known bool) {
 	first, last = math.MaxInt64, math.MinInt64
-	for i := range files {
-		low, high, timed := files[i].Range("time")
+	for _, m := range manifests {
+		low, high, timed := m.Range("time")
 		if !timed {
 			return 0, 0, false
 		}
 		first, last = min(first, low), max(last, high)
 	}
-	return first, last, len(files) > 0
+	return first, last, len(manifests) > 0
 }
 
 // selectFiles plans a query, and tells the connection's readings what it needs.
@@ -131,32 +123,14 @@ func (w *window) selectFiles(ctx context.Context, query string) error {
 	conditions := prune.Read([]byte(plan), standIn, prune.Context{Zone: w.zone, Rising: w.engine.rising})
 	for _, r := range readings {
 		r.needed, r.planning = make(map[*tables.Table]selection), false
-		for t, files := range r.cut.lake {
+		for t := range r.cut.lake {
 			c, isRead := conditions[r.cut.of.prefix+t.Name]
 			if isRead || conditions == nil {
-				s := r.selectionOf(files, c)
-				s.scanned = r.cut.leading(s.scanned, c.Top)
-				r.needed[t] = r.place(s)
+				r.needed[t] = r.selectionOf(t, c)
 			}
 		}
 	}
 	return nil
-}
-
-// sortKeys are the columns by which a query's order selects files. All tables have them, and without nulls.
-var sortKeys = []string{"time", "time_ns", "global_seq"}
-
-// leading returns the files that may have the first rows of an order, in that order.
-func (c *cut) leading(files []warehouse.File, top prune.Top) []warehouse.File {
-	if !slices.Contains(sortKeys, top.Column) {
-		return files
-	}
-	return prune.Leading(top, files, func(f *warehouse.File) int64 {
-		if f.Last > c.complete { // the cut lacks some of its rows
-			return 0
-		}
-		return f.Rows
-	})
 }
 
 // place gives DuckDB's own reader the files of a selection that it can read. A missing file is left to scanFunction,
@@ -165,7 +139,7 @@ func (r *reading) place(s selection) selection {
 	files := s.scanned
 	s.scanned = nil
 	for _, f := range files {
-		needsJoin := !r.underived && r.cut.lots.unfinished[f.Path]
+		needsJoin := !r.underived && r.cut.isUnfinished(&f)
 		if needsJoin || !r.cut.of.isInPlace(&f) {
 			s.scanned = append(s.scanned, f)
 		} else {
@@ -213,7 +187,7 @@ func (s *source) query(key string) string {
 	if len(s.inPlace) > 0 {
 		parts = append(parts, c.rowsInPlace(t, s.columns, s.inPlace)+" AND "+cmp.Or(s.times, "true"))
 	}
-	if len(s.scanned) > 0 || len(s.inPlace) == 0 {
+	if len(s.scanned) > 0 || len(s.rest) > 0 || len(s.inPlace) == 0 {
 		parts = append(parts, fmt.Sprintf("FROM %s(%s, %s)", scanFunction, quote(t.Name), quote(key)))
 	} else if c.wide[t] { // the selected files may all have the narrow type
 		parts = append(parts, noRows(s.columns))

@@ -106,11 +106,12 @@ func (c *cut) undoings(ctx context.Context) (*undoings, error) {
 	return all, nil
 }
 
-// A bust mostly follows its trade soon. So the search begins with firstFiles files before each bust. It takes filesGrowth
-// times as many for the busts that have no trade with their price and volume there.
+// A bust mostly follows its trade soon. So the search begins with about firstFiles files before each bust, and at most
+// firstReachMax records. It reaches reachGrowth times as far for the busts that have no trade with their price and volume there.
 const (
-	firstFiles  = 2
-	filesGrowth = 4
+	firstFiles    = 2
+	firstReachMax = 1 << 20
+	reachGrowth   = 4
 )
 
 // findBusted returns the trades of the busts after a global sequence number.
@@ -120,8 +121,9 @@ func (c *cut) findBusted(ctx context.Context, after uint64) (found []undoing, er
 		return nil, err
 	}
 	defer a.disconnect()
-	busts := fmt.Sprintf("(FROM (%s) WHERE global_seq > %d)", a.rows(tables.Busts, c.filesBetween(tables.Busts, after+1, c.complete)), after)
-	search := bustSearch{files: c.lake[tables.Trades], taken: firstFiles, open: make(map[int64]int64)}
+	busts := fmt.Sprintf("(FROM (%s) WHERE global_seq > %d)", a.rows(tables.Busts, between(after+1, c.complete)), after)
+	files, _, _ := c.lake[tables.Trades].Totals()
+	search := bustSearch{reach: min(firstFiles*c.complete/uint64(max(files, 1))+1, firstReachMax), open: make(map[int64]int64)}
 	err = a.eachRow("SELECT global_seq, trade_id, maker_order_id FROM "+busts, func(v []Vector, row int) {
 		bust, id := At[int64](&v[0], row), At[int64](&v[1], row)
 		if id == 0 {
@@ -130,67 +132,47 @@ func (c *cut) findBusted(ctx context.Context, after uint64) (found []undoing, er
 			search.open[bust] = id
 		}
 	})
-	for ; err == nil && len(search.open) > 0; search.taken *= filesGrowth {
+	for ; err == nil && len(search.open) > 0; search.reach *= reachGrowth {
 		query := fmt.Sprintf(`SELECT b.global_seq, max(t.global_seq), coalesce(max(t.global_seq) FILTER (t.price = b.price AND t.volume = b.volume), 0)
 			FROM (%s) t JOIN %s b ON t.instrument = b.instrument AND t.trade_id = b.trade_id AND b.trade_id <> 0 AND t.global_seq < b.global_seq GROUP BY b.global_seq`,
 			a.rows(tables.Trades, search.needed()), busts)
 		err = a.eachRow(query, func(v []Vector, row int) {
 			bust, latest, same := At[int64](&v[0], row), At[int64](&v[1], row), At[int64](&v[2], row)
 			_, isOpen := search.open[bust]
-			if isOpen && uint64(same) >= search.from(search.before(bust)) {
+			if isOpen && uint64(same) >= search.from(bust) {
 				found = append(found, undoing{trade: cmp.Or(same, latest), bust: bust})
 				delete(search.open, bust)
 			}
 		})
-		maps.DeleteFunc(search.open, func(bust, _ int64) bool { return search.from(search.before(bust)) == 0 }) // these have no trade
+		maps.DeleteFunc(search.open, func(bust, _ int64) bool { return search.from(bust) == 0 }) // these have no trade
 	}
 	return found, err
 }
 
 // bustSearch chooses the files in which the trades of some busts are sought.
 type bustSearch struct {
-	files []warehouse.File // of trades, sorted by First
-	taken int              // how many files before each bust are read
-	open  map[int64]int64  // by global_seq, the trade ids of the busts whose trades are not known yet
+	reach uint64          // how many records before each bust are read
+	open  map[int64]int64 // by global_seq, the trade ids of the busts whose trades are not known yet
 }
 
-// before returns the number of files that begin before a bust.
-func (s *bustSearch) before(bust int64) int {
-	n, _ := slices.BinarySearchFunc(s.files, uint64(bust), func(f warehouse.File, seq uint64) int { return cmp.Compare(f.First, seq) })
-	return n
-}
+// from returns the global_seq from which on all trades are read for a bust.
+func (s *bustSearch) from(bust int64) uint64 { return uint64(bust) - min(uint64(bust), s.reach) }
 
-// from returns the global_seq from which on all trades are read, for a bust with so many files before it.
-func (s *bustSearch) from(before int) uint64 {
-	if before <= s.taken {
-		return 0
-	}
-	return s.files[before-s.taken].First
-}
-
-// needed returns the files that may have the trade of an open bust.
-func (s *bustSearch) needed() (files []warehouse.File) {
-	ids := make(map[int][]int64) // by the number of files before the bust
-	for bust, id := range s.open {
-		before := s.before(bust)
-		ids[before] = append(ids[before], id)
-	}
-	isNeeded := make([]bool, len(s.files))
-	for before, some := range ids {
-		lowest, highest := slices.Min(some), slices.Max(some)
-		for i := range s.files[:before] {
-			if s.files[i].Last < s.from(before) {
-				continue
+// needed wants the files that may have the trade of an open bust.
+func (s *bustSearch) needed() warehouse.Wanted {
+	now := bustSearch{reach: s.reach, open: maps.Clone(s.open)} // the scan may ask while answers come in
+	busts := slices.Sorted(maps.Keys(now.open))
+	return func(f *warehouse.File) bool {
+		low, high, known := f.Range("trade_id")
+		later, _ := slices.BinarySearch(busts, int64(f.First))
+		for _, bust := range busts[later:] {
+			if now.from(bust) > f.Last {
+				break
 			}
-			low, high, known := s.files[i].Range("trade_id")
-			lacksIDs := known && (high < lowest || low > highest)
-			isNeeded[i] = isNeeded[i] || !lacksIDs
+			if id := now.open[bust]; !known || low <= id && id <= high {
+				return true
+			}
 		}
+		return false
 	}
-	for i, f := range s.files {
-		if isNeeded[i] {
-			files = append(files, f)
-		}
-	}
-	return files
 }

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"encoding/hex"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -94,7 +95,7 @@ func assembled(pieces string) string {
 // details returns the rows of a table that lie beside the events.
 func (j *join) details(t *tables.Table) string {
 	first, last := max(j.part.first, 1)-1, j.part.last+detailDistanceMax
-	return fmt.Sprintf("(FROM (%s) WHERE global_seq BETWEEN %d AND %d)", j.rows(t, j.reading.cut.filesBetween(t, first, last)), first, last)
+	return fmt.Sprintf("(FROM (%s) WHERE global_seq BETWEEN %d AND %d)", j.rows(t, between(first, last)), first, last)
 }
 
 func (j *join) textsJoin() string {
@@ -181,18 +182,17 @@ func (j *join) unitsJoin() string {
 	if !j.units {
 		return ""
 	}
-	lake := j.reading.cut.lake
 	first, last, timed := j.part.file.Range("time")
-	units := slices.DeleteFunc(slices.Clone(lake[tables.PriceUnits]), func(f warehouse.File) bool {
+	units := func(f *warehouse.File) bool {
 		low, high, known := f.Range("time")
 		isOutside := high < first || low > last
-		return timed && known && isOutside
-	})
+		return !timed || !known || !isOutside
+	}
 	return fmt.Sprintf(` LEFT JOIN (SELECT instrument, any_value(tick_size) AS first_tick FROM (%s) WHERE seq = 1 GROUP BY instrument) ticks ON ticks.instrument = e.instrument
 		LEFT JOIN (SELECT time, instrument, list({'seq': seq, 'unit': unit}) AS units FROM (
 			SELECT time, instrument, unit, min(seq) AS seq FROM (%s) WHERE time IN (SELECT time FROM e WHERE event = 'amend') GROUP BY ALL
 		) GROUP BY time, instrument) stated ON stated.time = e.time AND stated.instrument = e.instrument`,
-		j.rows(tables.TermsTable, lake[tables.TermsTable]), j.rows(tables.PriceUnits, units))
+		j.rows(tables.TermsTable, between(0, math.MaxUint64)), j.rows(tables.PriceUnits, units))
 }
 
 // derivedIn returns the derived columns of a table that a text may name. It must put all names in double quotes.

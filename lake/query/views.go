@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -69,7 +70,7 @@ func (w *window) table(t *tables.Table, c *cut) *definition {
 		return &definition{text: as(none)}
 	}
 	failing := func(err error) string {
-		message := quote(unreadable(t, reason(c.of.paths(c.lake[t]), err)).Error())
+		message := quote(unreadable(t, reason(c.of.paths(c.few[t]), err)).Error())
 		return as(fmt.Sprintf("SELECT e.* FROM (SELECT 1) LEFT JOIN (%s) e ON false WHERE error(%s) IS NULL", none, message))
 	}
 	return &definition{text: as(selectFrom + rows), form: c.form, failing: failing}
@@ -105,9 +106,9 @@ func reason(files []string, err error) error {
 // rowsOf returns the stored rows of a table, for FROM: from the lake's files up to
 // c.complete, from the shards after it. It returns "" if there is no file.
 func (w *window) rowsOf(t *tables.Table, c *cut) string {
-	lake := c.lake[t]
+	lake := c.few[t]
 	switch {
-	case len(lake) == 0 && len(c.livePaths(t)) == 0:
+	case len(c.lake[t].Manifests) == 0 && len(c.livePaths(t)) == 0:
 		return ""
 	case w.selects():
 		return fmt.Sprintf("query(%s(%s, %s))", rowsFunction, quote(t.Name), quote(w.keyOf(c)))
@@ -121,8 +122,22 @@ func (w *window) rowsOf(t *tables.Table, c *cut) string {
 
 // rowsInPlace returns the query for some files of a lake in a directory. It ends with a condition.
 func (c *cut) rowsInPlace(t *tables.Table, columns []Column, files []warehouse.File) string {
-	return fmt.Sprintf("SELECT %s FROM read_parquet(%s, hive_partitioning = false, union_by_name = %t) WHERE global_seq <= %d",
-		nameList(namesOf(columns)), list(c.of.paths(files)), c.wide[t], c.complete)
+	return fmt.Sprintf("SELECT %s FROM %s WHERE global_seq <= %d", nameList(namesOf(columns)), c.readParquet(t, columns, files), c.complete)
+}
+
+// readParquet returns the call that reads some columns of a table's files. DuckDB takes the first file's columns for all,
+// unless it is told others. It must be told if the table is wide, or has got a column after a file was written.
+func (c *cut) readParquet(t *tables.Table, columns []Column, files []warehouse.File) string {
+	newest := slices.MaxFunc(columns, func(a, b Column) int { return cmp.Compare(t.FieldID(a.Name), t.FieldID(b.Name)) })
+	call := "read_parquet(" + list(c.of.paths(files)) + ", hive_partitioning = false"
+	if !c.wide[t] && !slices.ContainsFunc(files, func(f warehouse.File) bool { return !f.Stores(newest.Name) }) {
+		return call + ")"
+	}
+	described := make([]string, len(columns))
+	for i, column := range columns {
+		described[i] = fmt.Sprintf("%s: {name: %[1]s, type: %s, default_value: NULL}", quote(column.Name), quote(column.Type.String()))
+	}
+	return call + ", schema = MAP {" + strings.Join(described, ", ") + "})"
 }
 
 // withLiveRows unites queries with the one for a table's rows from the shards.

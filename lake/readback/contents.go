@@ -1,13 +1,14 @@
 package readback
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/apache/iceberg-go/table"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -24,12 +25,6 @@ var (
 	ErrMissingRecords = errors.New("the lake lacks records")
 )
 
-// file is a data file and the table that it belongs to.
-type file struct {
-	warehouse.File
-	table *tables.Table
-}
-
 // Contents are the files that a lake had at one moment. Its methods are not goroutine-safe.
 type Contents struct {
 	// Through is the global sequence number up to which the lake is complete.
@@ -41,11 +36,11 @@ type Contents struct {
 	ID      string
 	foreign *bool // once known
 	lake    *warehouse.Lake
-	groups  [][]file // see the package documentation
-	tables  []warehouse.Listing
+	tables  []*table.Table      // in the order of tables.All; nil if one does not exist
+	all     warehouse.Manifests // of all tables
 }
 
-// Load lists the files of a lake.
+// Load reads the manifests of a lake.
 func Load(ctx context.Context, l *warehouse.Lake) (*Contents, error) {
 	return new(Loader).Load(ctx, l)
 }
@@ -66,64 +61,75 @@ func (o *Loader) Load(ctx context.Context, l *warehouse.Lake) (*Contents, error)
 		return nil, fmt.Errorf("%w: %s", ErrEmpty, l.Root())
 	}
 	c := &Contents{Through: state.Through, Last: state.Last, History: state.History, ID: state.ID, lake: l}
-	var all []file
 	for i, t := range tables.All {
-		listing, err := l.List(ctx, t, &o.listers[i])
+		var index warehouse.Index
+		loaded, err := l.Table(ctx, t)
+		if err == nil {
+			index, err = o.listers[i].Index(ctx, loaded)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("list the files of table %s: %w", t.Name, err)
 		}
-		c.tables = append(c.tables, listing)
-		for _, f := range listing.Files {
-			if f.Rows > 0 && f.First <= c.Through {
-				all = append(all, file{f, t})
-			}
-		}
-	}
-	slices.SortFunc(all, func(a, b file) int { return cmp.Compare(a.First, b.First) })
-	last := uint64(0)
-	for _, f := range all {
-		if len(c.groups) == 0 || f.First > last {
-			c.groups = append(c.groups, nil)
-		}
-		g := &c.groups[len(c.groups)-1]
-		*g, last = append(*g, f), max(last, f.Last)
+		c.tables, c.all = append(c.tables, loaded), append(c.all, index.Manifests...)
 	}
 	return c, nil
 }
 
-// Has reports whether a file belongs to the lake.
+// having narrows what is wanted to the files that have records up to a global sequence number.
+func (c *Contents) having(through uint64, wanted warehouse.Wanted) warehouse.Wanted {
+	return func(f *warehouse.File) bool { return f.Rows > 0 && f.First <= min(through, c.Through) && wanted(f) }
+}
+
+func anyFile(*warehouse.File) bool { return true }
+
+func of(some ...*tables.Table) warehouse.Wanted {
+	return func(f *warehouse.File) bool { return slices.Contains(some, f.Table()) }
+}
+
+// openEach calls do with each wanted file that has records up to a global sequence number, the oldest first.
+func (c *Contents) openEach(ctx context.Context, through uint64, wanted warehouse.Wanted, do func(*tables.Table, *warehouse.Opened) error) error {
+	for f, err := range c.all.Ascending(ctx, c.having(through, wanted)) {
+		if err == nil {
+			err = c.open(ctx, f, func(in *warehouse.Opened) error { return do(f.Table(), in) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Files returns the number of the lake's files.
+func (c *Contents) Files() int {
+	files, _, _ := c.all.Totals()
+	return files
+}
+
+// Has reports whether a file belongs to the lake. It is also true if a manifest cannot be read.
 func (c *Contents) Has(path string) bool {
-	return slices.ContainsFunc(c.groups, func(group []file) bool {
-		return slices.ContainsFunc(group, func(f file) bool { return f.Path == path })
-	})
+	for f, err := range c.all.Each(context.Background(), c.having(c.Through, anyFile)) {
+		if err != nil || f.Path == path {
+			return true
+		}
+	}
+	return false
 }
 
 // HasRows reports whether a table has any rows.
 func (c *Contents) HasRows(t *tables.Table) bool {
-	return slices.ContainsFunc(c.groups, func(group []file) bool {
-		return slices.ContainsFunc(group, func(f file) bool { return f.table == t })
-	})
+	wanted := c.having(c.Through, of(t))
+	return slices.ContainsFunc(c.all, func(m *warehouse.Manifest) bool { return wanted(&m.File) })
 }
 
 // Check returns a DamagedError if a file that has records up to a global sequence number is
 // missing or has another size. It reads no file.
 func (c *Contents) Check(ctx context.Context, through uint64) error {
-	byPath := make(map[string]file)
-	for _, group := range c.groups {
-		for _, f := range group {
-			byPath[f.Path] = f
-		}
-	}
 	var first *DamagedError
-	for _, listing := range c.tables {
-		damaged, err := c.lake.DamagedIn(ctx, listing)
-		if err != nil {
-			return err
-		}
-		for _, d := range damaged {
-			f, ok := byPath[d.Path]
-			if !ok || f.First > through {
-				continue
+	isNeeded := c.having(through, anyFile)
+	for _, t := range c.tables {
+		err := c.lake.EachDamaged(ctx, t, func() {}, func(f warehouse.File, d warehouse.Damage) {
+			if !isNeeded(&f) {
+				return
 			}
 			e := &DamagedError{Damage: d, Before: max(f.First, 1) - 1}
 			if first == nil || e.Before < first.Before {
@@ -132,6 +138,9 @@ func (c *Contents) Check(ctx context.Context, through uint64) error {
 			if e != nil {
 				first.More += e.More + 1
 			}
+		})
+		if err != nil {
+			return err
 		}
 	}
 	if first == nil {
@@ -192,31 +201,16 @@ func (c *Contents) cutBefore(ctx context.Context, by int64, q query) (Cut, error
 
 // lastCut returns the last transaction that ends at or before through and, if by is not 0, at or before that time.
 func (c *Contents) lastCut(ctx context.Context, through uint64, by int64) (Cut, error) {
-	cut, records, found := Cut{}, uint64(0), 0
-	for i := len(c.groups) - 1; i >= 0; i-- {
-		if cut.GlobalSeq == 0 {
-			if c.groups[i][0].First > through {
-				continue
-			}
-			var err error
-			if cut, err = c.cutIn(ctx, c.groups[i], through, by); err != nil {
-				return Cut{}, err
-			}
-			found = i
-		} else {
-			for _, f := range c.groups[i] {
-				records += uint64(f.Rows)
-			}
-		}
+	cut, err := c.closestCut(ctx, through, by)
+	if err != nil {
+		return Cut{}, err
 	}
 	if cut.GlobalSeq == 0 {
 		return Cut{}, fmt.Errorf("%w: its first transaction ends later", ErrOutside)
 	}
-	n, err := c.count(ctx, c.groups[found], cut.GlobalSeq)
-	if err != nil {
+	if cut.Records, err = c.count(ctx, cut.GlobalSeq); err != nil {
 		return Cut{}, err
 	}
-	cut.Records = records + n
 	lost, err := c.lost(ctx, cut.GlobalSeq)
 	if err == nil && cut.Records+lost != cut.GlobalSeq {
 		err = fmt.Errorf("%w: it should have %d up to record %d, and has %d; somebody has changed its tables: go back to an earlier snapshot of them, or use a copy",
@@ -225,9 +219,8 @@ func (c *Contents) lastCut(ctx context.Context, through uint64, by int64) (Cut, 
 	return cut, err
 }
 
-// cutIn returns the last transaction in a group that ends at or before through and, if by is not 0, at or before that
-// time. Cut.GlobalSeq is 0 if there is none.
-func (c *Contents) cutIn(ctx context.Context, group []file, through uint64, by int64) (cut Cut, err error) {
+// closestCut is lastCut without the number of records. Cut.GlobalSeq is 0 if there is none.
+func (c *Contents) closestCut(ctx context.Context, through uint64, by int64) (cut Cut, err error) {
 	stream := ""
 	isCloser := func(globalSeq uint64) bool { return globalSeq > cut.GlobalSeq && globalSeq <= through }
 	take := func(globalSeq uint64, instrument string, time int64) {
@@ -236,13 +229,18 @@ func (c *Contents) cutIn(ctx context.Context, group []file, through uint64, by i
 			cut.GlobalSeq, cut.Time, stream = globalSeq, time, instrument
 		}
 	}
-	for _, f := range slices.Backward(group) {
-		if low, _, known := f.Range("time_ns"); min(f.Last, through) <= cut.GlobalSeq || f.First > through || known && by != 0 && low > by {
-			continue
+	mayBeCloser := func(f *warehouse.File) bool {
+		low, _, known := f.Range("time_ns")
+		isTooLate := known && by != 0 && low > by
+		return min(f.Last, through) > cut.GlobalSeq && !isTooLate
+	}
+	for f, err := range c.all.NewestFirst(ctx, c.having(through, mayBeCloser)) {
+		if err != nil {
+			return Cut{}, err
 		}
 		err := c.open(ctx, f, func(in *warehouse.Opened) error {
-			if f.table == tables.Voids { // in this table, only history cuts end a transaction
-				return f.table.Read(in, in.Bytes, func(r *record.Record) error {
+			if f.Table() == tables.Voids { // in this table, only history cuts end a transaction
+				return tables.Voids.Read(in, in.Bytes, func(r *record.Record) error {
 					if r.Type == record.TypeHistoryCut && r.Flags&record.FlagLast != 0 {
 						take(r.GlobalSeq, r.Instrument.String(), r.Time)
 					}
@@ -265,14 +263,22 @@ func (c *Contents) cutIn(ctx context.Context, group []file, through uint64, by i
 	return cut, err
 }
 
-// count returns the number of a group's records up to a global sequence number.
-func (c *Contents) count(ctx context.Context, group []file, through uint64) (n uint64, err error) {
-	for _, f := range group {
+// count returns the number of records up to a global sequence number.
+func (c *Contents) count(ctx context.Context, through uint64) (n uint64, err error) {
+	var straddling warehouse.Manifests
+	for _, m := range c.all {
+		if m.Last <= through {
+			n += uint64(m.Rows)
+		} else {
+			straddling = append(straddling, m)
+		}
+	}
+	for f, err := range straddling.Each(ctx, c.having(through, anyFile)) {
+		if err != nil {
+			return 0, err
+		}
 		if f.Last <= through {
 			n += uint64(f.Rows)
-			continue
-		}
-		if f.First > through {
 			continue
 		}
 		if err := c.open(ctx, f, func(in *warehouse.Opened) error {
@@ -291,50 +297,35 @@ func (c *Contents) count(ctx context.Context, group []file, through uint64) (n u
 func (c *Contents) lost(ctx context.Context, through uint64) (n uint64, err error) {
 	type span struct{ from, to uint64 }
 	seen := make(map[span]bool)
-	for _, group := range c.groups {
-		for _, f := range group {
-			if f.table != tables.Voids || f.First > through {
-				continue
+	err = c.openEach(ctx, through, of(tables.Voids), func(t *tables.Table, in *warehouse.Opened) error {
+		return t.Read(in, in.Bytes, func(r *record.Record) error {
+			if r.Type != record.TypeHistoryCut || r.GlobalSeq > through {
+				return nil
 			}
-			if err := c.open(ctx, f, func(in *warehouse.Opened) error {
-				return f.table.Read(in, in.Bytes, func(r *record.Record) error {
-					if r.Type != record.TypeHistoryCut || r.GlobalSeq > through {
-						return nil
-					}
-					b := r.HistoryCut()
-					if s := (span{b.From, b.To}); !seen[s] {
-						seen[s] = true
-						n += b.To - b.From
-					}
-					n -= b.Records
-					return nil
-				})
-			}); err != nil {
-				return 0, err
+			b := r.HistoryCut()
+			if s := (span{b.From, b.To}); !seen[s] {
+				seen[s] = true
+				n += b.To - b.From
 			}
-		}
-	}
-	return n, nil
+			n -= b.Records
+			return nil
+		})
+	})
+	return n, err
 }
 
 // Streams returns the streams that have records up to a global sequence number, by name.
 func (c *Contents) Streams(ctx context.Context, through uint64) ([]record.Symbol, error) {
 	seen := make(map[string]bool)
-	for _, group := range c.groups {
-		for _, f := range group {
-			if !begins(f.table) || f.First > through {
-				continue
+	err := c.openEach(ctx, through, beginning, func(_ *tables.Table, in *warehouse.Opened) error {
+		return tables.ReadPlaces(in, in.Bytes, func(p *tables.Place) {
+			if uint64(p.GlobalSeq) <= through && !seen[p.Instrument] {
+				seen[strings.Clone(p.Instrument)] = true
 			}
-			if err := c.open(ctx, f, func(in *warehouse.Opened) error {
-				return tables.ReadPlaces(in, in.Bytes, func(p *tables.Place) {
-					if uint64(p.GlobalSeq) <= through && !seen[p.Instrument] {
-						seen[strings.Clone(p.Instrument)] = true
-					}
-				})
-			}); err != nil {
-				return nil, err
-			}
-		}
+		})
+	})
+	if err != nil {
+		return nil, err
 	}
 	streams := make([]record.Symbol, 0, len(seen))
 	for name := range seen {
@@ -348,19 +339,24 @@ func (c *Contents) Streams(ctx context.Context, through uint64) ([]record.Symbol
 	return streams, nil
 }
 
-// begins reports whether a table can hold the first record of a stream. That record is an instrument's terms, an
+// beginning wants the tables that can hold the first record of a stream. That record is an instrument's terms, an
 // account's opening, or a void record.
-func begins(t *tables.Table) bool {
-	return t == tables.TermsTable || t == tables.CashMovements || t == tables.Voids
-}
+var beginning = of(tables.TermsTable, tables.CashMovements, tables.Voids)
 
-// LastOrderID returns the highest order id in the whole lake, including records after any cut.
+// LastOrderID returns the highest order id in the whole lake, including records after any cut. It goes by the summary
+// of a manifest that cannot be read.
 func (c *Contents) LastOrderID() (id uint64) {
-	for _, group := range c.groups {
-		for _, f := range group {
-			if f.table == tables.OrderEvents {
-				id = max(id, f.Highest("order_id"))
+	wanted := c.having(c.Through, of(tables.OrderEvents))
+	for _, m := range c.all {
+		if _, _, known := m.Range("order_id"); known && m.Last <= c.Through && wanted(&m.File) {
+			id = max(id, m.Highest("order_id"))
+			continue
+		}
+		for f, err := range (warehouse.Manifests{m}).Each(context.Background(), wanted) {
+			if err != nil {
+				f = m.File
 			}
+			id = max(id, f.Highest("order_id"))
 		}
 	}
 	return id
@@ -370,30 +366,28 @@ func (c *Contents) LastOrderID() (id uint64) {
 // most once.
 func (c *Contents) Firsts(ctx context.Context, through uint64) (map[record.Symbol]record.Record, error) {
 	firsts, accounts := make(map[record.Symbol]record.Record), record.MustSymbol(record.AccountStream)
-	for _, group := range c.groups {
-		for _, f := range group {
-			// Cash movements are many, and only the accounts' stream begins with one.
-			if _, found := firsts[accounts]; !begins(f.table) || f.First > through || found && f.table == tables.CashMovements {
-				continue
+	wanted := func(f *warehouse.File) bool {
+		_, found := firsts[accounts]
+		isSpent := found && f.Table() == tables.CashMovements // they are many, and only the accounts' stream begins with one
+		return beginning(f) && !isSpent
+	}
+	err := c.openEach(ctx, through, wanted, func(t *tables.Table, in *warehouse.Opened) error {
+		return t.Read(in, in.Bytes, func(r *record.Record) error {
+			if r.Seq == 1 && r.GlobalSeq <= through {
+				firsts[r.Instrument] = *r
 			}
-			if err := c.open(ctx, f, func(in *warehouse.Opened) error {
-				return f.table.Read(in, in.Bytes, func(r *record.Record) error {
-					if r.Seq == 1 && r.GlobalSeq <= through {
-						firsts[r.Instrument] = *r
-					}
-					return nil
-				})
-			}); err != nil {
-				return nil, err
-			}
-		}
+			return nil
+		})
+	})
+	if err != nil {
+		return nil, err
 	}
 	return firsts, nil
 }
 
 // open calls do with an open file. Errors name the file and, if it is damaged, how far the history is intact.
-func (c *Contents) open(ctx context.Context, f file, do func(*warehouse.Opened) error) error {
-	in, err := c.lake.OpenFile(ctx, f.File)
+func (c *Contents) open(ctx context.Context, f warehouse.File, do func(*warehouse.Opened) error) error {
+	in, err := c.lake.OpenFile(ctx, f)
 	if err != nil {
 		return c.damaged(f, err)
 	}
@@ -404,7 +398,7 @@ func (c *Contents) open(ctx context.Context, f file, do func(*warehouse.Opened) 
 	return nil
 }
 
-func (c *Contents) damaged(f file, err error) error {
+func (c *Contents) damaged(f warehouse.File, err error) error {
 	var d warehouse.Damage
 	if !errors.As(err, &d) {
 		return fmt.Errorf("%s: %w", f.Path, err)

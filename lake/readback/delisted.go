@@ -18,16 +18,11 @@ func (c *Contents) Delisted(ctx context.Context, through uint64) (map[record.Sym
 		}
 		return nil
 	}
-	for _, group := range c.groups {
-		for _, f := range group {
-			lists := f.table == tables.TermsTable || f.table == tables.TradingStates
-			if !lists || f.First > through {
-				continue
-			}
-			if err := c.open(ctx, f, func(in *warehouse.Opened) error { return f.table.Read(in, in.Bytes, note) }); err != nil {
-				return nil, err
-			}
-		}
+	err := c.openEach(ctx, through, of(tables.TermsTable, tables.TradingStates), func(t *tables.Table, in *warehouse.Opened) error {
+		return t.Read(in, in.Bytes, note)
+	})
+	if err != nil {
+		return nil, err
 	}
 	maps.DeleteFunc(last, func(_ record.Symbol, h record.Header) bool { return h.Type != record.TypeDelisting })
 	return last, nil

@@ -25,7 +25,7 @@ func (c *Contents) Ordered(ctx context.Context, after, through uint64, check fun
 	records := make([]record.Record, 0, min(through-after, sortRecords+runRecordsMax))
 	flush := func() error {
 		sortByGlobalSeq(records)
-		h, err := spill(file{}, records)
+		h, err := spill("", records)
 		if err == nil {
 			o.runs = append(o.runs, h)
 		}

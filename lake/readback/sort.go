@@ -7,7 +7,6 @@ import (
 	"os"
 	"slices"
 
-	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -15,7 +14,7 @@ import (
 const sortRecords = 1 << 20
 
 // sortFile splits an unsorted file into sorted runs, stored in temporary files of 128 bytes per record.
-func sortFile(ctx context.Context, f file, in *warehouse.Opened, only record.Symbol) (runs []*cursor, err error) {
+func sortFile(ctx context.Context, f *openFile, only record.Symbol) (runs []*cursor, err error) {
 	defer func() {
 		if err != nil {
 			for _, h := range runs {
@@ -32,14 +31,14 @@ func sortFile(ctx context.Context, f file, in *warehouse.Opened, only record.Sym
 			}
 			return -1
 		})
-		h, err := spill(f, records)
+		h, err := spill(f.Path, records)
 		if err == nil {
 			runs = append(runs, h)
 		}
 		records = records[:0]
 		return errors.Join(err, ctx.Err())
 	}
-	err = f.table.Read(in, in.Bytes, func(r *record.Record) error {
+	err = f.Table().Read(f.in, f.Bytes, func(r *record.Record) error {
 		if only != (record.Symbol{}) && r.Instrument != only {
 			return nil
 		}
@@ -55,7 +54,7 @@ func sortFile(ctx context.Context, f file, in *warehouse.Opened, only record.Sym
 }
 
 // spill writes records to a temporary file, which disappears when the cursor is closed.
-func spill(f file, records []record.Record) (*cursor, error) {
+func spill(path string, records []record.Record) (*cursor, error) {
 	to, err := os.CreateTemp("", "countinghouse-*.sorted")
 	if err != nil {
 		return nil, err
@@ -65,7 +64,7 @@ func spill(f file, records []record.Record) (*cursor, error) {
 		return nil, errors.Join(err, to.Close())
 	}
 	left, at := len(records), int64(0)
-	return newCursor(f, to, func(yield func([]record.Record, error) bool) {
+	return newCursor(path, to, func(yield func([]record.Record, error) bool) {
 		for chunk := make([]record.Record, chunkRecords); left > 0; left -= len(chunk) {
 			chunk = chunk[:min(len(chunk), left)]
 			n, err := to.ReadAt(record.SliceBytes(chunk), at)

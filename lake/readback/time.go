@@ -31,12 +31,13 @@ func (c *Contents) StopAt(ctx context.Context, by int64) (s Stop, err error) {
 		return s, err
 	}
 	q.after, q.afterTime, q.untilTime = s.GlobalSeq, math.MinInt64, by
-	for _, group := range c.groups {
-		for _, f := range group {
-			err := c.search(ctx, f, q, func(globalSeq uint64, _ int64) { s.Late, s.LastLate = s.Late+1, max(s.LastLate, globalSeq) })
-			if err != nil && !errors.Is(err, warehouse.ErrDamaged) {
-				return Stop{}, err
-			}
+	for f, err := range c.all.Each(ctx, c.having(c.Through, q.wants)) {
+		if err != nil {
+			return Stop{}, err
+		}
+		err := c.search(ctx, f, q, func(globalSeq uint64, _ int64) { s.Late, s.LastLate = s.Late+1, max(s.LastLate, globalSeq) })
+		if err != nil && !errors.Is(err, warehouse.ErrDamaged) {
+			return Stop{}, err
 		}
 	}
 	return s, nil
@@ -48,19 +49,29 @@ func (c *Contents) CutOld(ctx context.Context, after uint64, at Point, wrongAfte
 	return c.cutBefore(ctx, at.Time, query{after: after, through: min(at.GlobalSeq, c.Through), afterTime: at.Time, untilTime: wrongAfter})
 }
 
-// largeFileRows is the size from which a trim waits for a file's last record rather than read the file twice.
-const largeFileRows = 1 << 16
+const (
+	// largeFileRows is the size from which a trim waits for a file's last record rather than read the file twice.
+	largeFileRows = 1 << 16
+	// Only a closed day has files of joinedBytes or more.
+	joinedBytes = 32 << 20
+)
 
-// Ageing finds the first large file that has records on both sides of a time, all within span of each other. It returns the
-// global sequence number of the file's first record and the time of its latest, or zeros. It reads no file.
+// Ageing finds the first large file that has records on both sides of a time. They must lie within span of each other,
+// or within a day if the file is a closed day's. It returns the global sequence number of the file's first record and
+// the time of its latest, or zeros, also if a manifest cannot be read. It reads no data file.
 func (c *Contents) Ageing(at int64, span time.Duration) (first uint64, latest int64) {
-	for _, group := range c.groups {
-		for _, f := range group {
-			low, high, known := f.Range("time_ns")
-			straddles := known && low <= at && at < high
-			if straddles && f.Rows >= largeFileRows && high <= low+int64(span) {
-				return f.First, high
-			}
+	straddles := func(f *warehouse.File) bool {
+		low, high, known := f.Range("time_ns")
+		return f.Rows >= largeFileRows && (!known || low <= at && at < high)
+	}
+	for f, err := range c.all.Ascending(context.Background(), c.having(c.Through, straddles)) {
+		if err != nil {
+			break
+		}
+		low, high, known := f.Range("time_ns")
+		isJoined := f.Bytes >= joinedBytes && tables.DayOf(low) == tables.DayOf(high)
+		if known && (high <= low+int64(span) || isJoined) {
+			return f.First, high
 		}
 	}
 	return 0, 0
@@ -101,39 +112,41 @@ func (c *Contents) Foreign(ctx context.Context) (foreign bool, err error) {
 
 // first returns the first record of a query; 0 if there is none.
 func (c *Contents) first(ctx context.Context, q query) (found uint64, at int64, err error) {
-	for _, group := range c.groups {
-		for _, f := range group {
-			if err := c.search(ctx, f, q, func(globalSeq uint64, time int64) {
+	for f, err := range c.all.Ascending(ctx, c.having(c.Through, q.wants)) {
+		if err == nil {
+			err = c.search(ctx, f, q, func(globalSeq uint64, time int64) {
 				if globalSeq <= q.through {
 					found, at, q.through = globalSeq, time, globalSeq-1
 				}
-			}); err != nil {
-				return 0, 0, err
-			}
+			})
+		}
+		if err != nil {
+			return 0, 0, err
 		}
 	}
 	return found, at, nil
 }
 
-// search yields a file's records of a query, in any order. It reads the file only if its manifest allows for any.
-func (c *Contents) search(ctx context.Context, f file, q query, yield func(globalSeq uint64, time int64)) error {
+// wants reports whether the bounds of a file allow for records of the query.
+func (q *query) wants(f *warehouse.File) bool {
 	low, high, known := f.Range("time_ns")
-	if f.First > q.through || f.Last <= q.after || known && (high <= q.afterTime || low > q.untilTime) {
-		return nil
-	}
-	if q.events && slices.Contains(eventless, f.table) {
-		return nil
-	}
+	isOutside := known && (high <= q.afterTime || low > q.untilTime)
+	lacksEvents := q.events && slices.Contains(eventless, f.Table())
+	return f.Overlaps(q.after+1, q.through) && !isOutside && !lacksEvents
+}
+
+// search yields a file's records of a query, in any order.
+func (c *Contents) search(ctx context.Context, f warehouse.File, q query, yield func(globalSeq uint64, time int64)) error {
 	take := func(globalSeq uint64, time int64) {
 		if globalSeq > q.after && globalSeq <= q.through && time > q.afterTime && time <= q.untilTime {
 			yield(globalSeq, time)
 		}
 	}
 	return c.open(ctx, f, func(in *warehouse.Opened) error {
-		if !q.events || f.table != tables.CashMovements {
+		if !q.events || f.Table() != tables.CashMovements {
 			return tables.ReadPlaces(in, in.Bytes, func(p *tables.Place) { take(uint64(p.GlobalSeq), p.TimeNS) })
 		}
-		return f.table.Read(in, in.Bytes, func(r *record.Record) error {
+		return f.Table().Read(in, in.Bytes, func(r *record.Record) error {
 			if !r.IsSequenceMark() {
 				take(r.GlobalSeq, r.Time)
 			}

@@ -12,7 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// FinishedColumn is the last derived column. It is null in a row that is not finished. Otherwise the row has all that
+// FinishedColumn is a derived column. It is null in a row that is not finished. Otherwise the row has all that
 // was stated up to this global sequence number.
 const FinishedColumn = "finished_through"
 
@@ -161,6 +161,20 @@ func (t *Table) Derived() (names []string) {
 	return names
 }
 
+// Refilled returns the derived columns without which a file is not finished. Other columns that a file lacks are null
+// for its records.
+func (t *Table) Refilled() (names []string) {
+	if t.finished == nil {
+		return nil
+	}
+	for _, f := range t.finished.fields {
+		if f.refill || f.name == FinishedColumn {
+			names = append(names, f.name)
+		}
+	}
+	return names
+}
+
 // FinishedSchema is Schema with the derived columns.
 func (t *Table) FinishedSchema(money int) *iceberg.Schema {
 	if t.finished == nil {
@@ -172,8 +186,10 @@ func (t *Table) FinishedSchema(money int) *iceberg.Schema {
 // formOf returns the table with the derived columns if all files have them, and otherwise t.
 func (t *Table) formOf(files ...*parquet.File) *Table {
 	lacksThem := func(f *parquet.File) bool {
-		_, has := f.Schema().Lookup(FinishedColumn)
-		return !has
+		return slices.ContainsFunc(t.Refilled(), func(name string) bool {
+			_, has := f.Schema().Lookup(name)
+			return !has
+		})
 	}
 	if t.finished == nil || len(files) == 0 || slices.ContainsFunc(files, lacksThem) {
 		return t

@@ -10,9 +10,13 @@ import (
 // instrumentColumn is the position of the column instrument.
 const instrumentColumn = 1
 
-// rowBefore uses the page index of a sorted file to return a row at or before an instrument's first row.
-func rowBefore(f *parquet.File, instrument string) (row int64, err error) {
+// rowBefore uses the page index to return a row at or before an instrument's first row in the sorted run that begins at from.
+func rowBefore(f *parquet.File, from int64, instrument string) (row int64, err error) {
 	for _, g := range f.RowGroups() {
+		if row < from {
+			row += g.NumRows()
+			continue
+		}
 		chunk := g.ColumnChunks()[instrumentColumn]
 		index, err := chunk.ColumnIndex()
 		if errors.Is(err, parquet.ErrMissingColumnIndex) {

@@ -188,17 +188,44 @@ func (l *Lots) Late() uint64 {
 
 // Outdates reports whether a statement after finishedThrough may be about rows up to the global sequence number last.
 func (l *Lots) Outdates(finishedThrough, last uint64) bool {
+	return l.OutdatesSome(finishedThrough, last, func(string) bool { return true })
+}
+
+// OutdatesSome is Outdates for the instruments that mayHave accepts. It is asked about the name and about the symbol,
+// which v0.4 may have stored in the name's place.
+func (l *Lots) OutdatesSome(finishedThrough, last uint64, mayHave func(instrument string) bool) bool {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if l.newest <= finishedThrough {
 		return false
 	}
-	for _, e := range l.late {
-		if e.at > finishedThrough && e.first < last {
+	for sym, e := range l.late {
+		isNewer := e.at > finishedThrough && e.first < last
+		if !isNewer {
+			continue
+		}
+		lacksName := sym.Derived() && e.name == sym.String()
+		if lacksName || mayHave(e.name) || mayHave(sym.String()) {
 			return true
 		}
 	}
 	return false
+}
+
+// Instruments returns the texts in the column instrument of a file of any table.
+func Instruments(r io.ReaderAt, size int64) (map[string]bool, error) {
+	type named struct {
+		Instrument string `parquet:"instrument"`
+	}
+	all, before := make(map[string]bool), ""
+	err := readColumns(r, size, func(row *named) bool {
+		if row.Instrument != before {
+			before = strings.Clone(row.Instrument)
+			all[before] = true
+		}
+		return true
+	})
+	return all, err
 }
 
 // All returns the instruments of which something was stated, sorted by name.

@@ -6,22 +6,29 @@ import (
 	"github.com/parquet-go/parquet-go"
 )
 
-// mergeFiles merges sorted files.
+// mergeFiles merges the sorted runs of files.
 func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet.File, names map[string]string, pause func()) (int, error) {
 	var heads sources[R, P]
 	for _, f := range files {
-		in, err := newReader[R](f)
+		runs, err := runsToMerge(f)
 		if err != nil {
 			return 0, err
 		}
-		defer in.Close()
-		s := &source[R]{in: in}
-		more, err := s.next()
-		if err != nil {
-			return 0, err
-		}
-		if more {
-			heads = append(heads, s)
+		for _, run := range runs {
+			in, err := newReader[R](f)
+			if err != nil {
+				return 0, err
+			}
+			defer in.Close()
+			in.keepTo(run)
+			s := &source[R]{in: in}
+			more, err := s.next()
+			if err != nil {
+				return 0, err
+			}
+			if more {
+				heads = append(heads, s)
+			}
 		}
 	}
 	heap.Init(&heads)
@@ -56,7 +63,18 @@ func mergeFiles[R any, P row[R]](out *parquet.GenericWriter[R], files []*parquet
 	return total, out.Close()
 }
 
-// source is one input file of a merge.
+// runsToMerge returns at least one run. The rows of an unsorted file keep their order.
+func runsToMerge(f *parquet.File) (runs []Run, err error) {
+	if len(f.RowGroups()) > 1 {
+		runs, err = runsOf(f)
+	}
+	if runs == nil {
+		runs = []Run{{}}
+	}
+	return runs, err
+}
+
+// source is one input of a merge.
 type source[R any] struct {
 	in   *reader[R]
 	rows []R

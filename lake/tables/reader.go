@@ -131,8 +131,9 @@ func (r *reader[R]) each(yield func(*R) bool) error {
 
 // Selection says which records of a file are read.
 type Selection struct {
-	// Instrument, unless it is empty, is their name or symbol. The file must then be sorted; see Sorted.
+	// Instrument, unless it is empty, is their name or symbol. The file or the run must then be sorted; see Runs.
 	Instrument string
+	Run        Run
 	// Their global sequence numbers are above After, and up to Through. A Through of 0 selects all numbers.
 	After, Through uint64
 }
@@ -151,11 +152,12 @@ func readRecords[R any, P row[R]](r io.ReaderAt, size int64, s Selection, yield 
 		return err
 	}
 	defer in.Close()
+	in.keepTo(s.Run)
 	in.wants = s.has
 	var names symbols
 	only := names.of(s.Instrument)
 	if only != "" {
-		if in.row, err = rowBefore(f, lowestName(only)); err != nil {
+		if in.row, err = rowBefore(f, in.row, lowestName(only)); err != nil {
 			return err
 		}
 	}

@@ -26,7 +26,18 @@ const (
 
 // GlobalSeqs returns the global sequence numbers in a file of any table, in ascending order.
 func GlobalSeqs(r io.ReaderAt, size int64) (all []uint64, err error) {
-	err = readColumns(r, size, func(row *number) bool {
+	return Run{}.GlobalSeqs(r, size)
+}
+
+// GlobalSeqs is the function of that name for one run of a file.
+func (run Run) GlobalSeqs(r io.ReaderAt, size int64) (all []uint64, err error) {
+	in, _, err := openReader[number](r, size)
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	in.keepTo(run)
+	err = in.each(func(row *number) bool {
 		all = append(all, uint64(row.GlobalSeq))
 		return true
 	})
@@ -152,6 +163,7 @@ func eachPiece[R any, P row[R]](stored storedRows, yield func([]R) error) error 
 		return err
 	}
 	defer in.Close()
+	in.keepTo(stored.selection.Run)
 	in.wants = stored.selection.has
 	var selected []R
 	for {
@@ -229,10 +241,10 @@ func checkRows[R any, P row[R]](stored storedRows, derived []field, d *Details, 
 	c := storedCursor{cursor: d.cursor(money)}
 	var has, wanted R
 	hasFields, wantedFields := fieldsIn(&has, derived), fieldsIn(&wanted, derived)
-	last := len(derived) - 1
+	mark := slices.IndexFunc(derived, func(f field) bool { return f.name == FinishedColumn })
 	return eachPiece[R, P](stored, func(rows []R) error {
 		for _, has = range rows {
-			finishedThrough, h := uint64(hasFields[last].Int()), P(&has).head()
+			finishedThrough, h := uint64(hasFields[mark].Int()), P(&has).head()
 			if finishedThrough == 0 {
 				continue
 			}
@@ -241,8 +253,8 @@ func checkRows[R any, P row[R]](stored storedRows, derived []field, d *Details, 
 				return err
 			}
 			mayKnowLess, mayKnowMore := finishedThrough < c.lot.at, finishedThrough > d.through
-			for i, f := range derived[:last] {
-				if equalValues(hasFields[i], wantedFields[i]) {
+			for i, f := range derived {
+				if i == mark || equalValues(hasFields[i], wantedFields[i]) {
 					continue
 				}
 				isEarlier := mayKnowLess && (hasFields[i].IsZero() || f.name == "stated_global_seq")

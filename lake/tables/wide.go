@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/apache/iceberg-go"
@@ -55,6 +56,14 @@ func (t *Table) NeedsWide(content []byte) (bool, error) {
 	return false, nil
 }
 
+// IsWide reports whether a file's money columns have WideDigits.
+func (t *Table) IsWide(f *parquet.File) bool {
+	return slices.ContainsFunc(t.fields, func(column field) bool {
+		stored, has := f.Schema().Lookup(column.name)
+		return column.money && has && stored.Node.Type().Length() == wideBytes
+	})
+}
+
 // Widened returns a file from Write or Merge with money columns of WideDigits.
 func (t *Table) Widened(content []byte, money int) ([]byte, error) {
 	in, err := parquet.OpenFile(bytes.NewReader(content), int64(len(content)))
@@ -87,10 +96,10 @@ func (t *Table) wideSchema(money int) *parquet.Schema {
 	fields := make([]reflect.StructField, len(t.fields))
 	for i, f := range t.fields {
 		declared, _ := t.row.FieldByName(f.goName)
-		kind, tag := declared.Type, f.tag(i+1, money)
+		kind, tag := declared.Type, f.tag(money)
 		if f.money {
 			name, _, _ := strings.Cut(tag, ",")
-			kind, tag = reflect.TypeFor[[wideBytes]byte](), fmt.Sprintf("%s,id(%d),decimal(%d:%d)", name, i+1, money, WideDigits)
+			kind, tag = reflect.TypeFor[[wideBytes]byte](), fmt.Sprintf("%s,id(%d),decimal(%d:%d)", name, f.id, money, WideDigits)
 		}
 		fields[i] = reflect.StructField{Name: f.goName, Type: kind, Tag: reflect.StructTag(`parquet:"` + tag + `"`)}
 	}

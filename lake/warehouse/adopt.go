@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"github.com/apache/iceberg-go"
@@ -143,40 +144,63 @@ func (s *Survey) adoptTable(ctx context.Context, t *tables.Table, adoption strin
 	if err != nil {
 		return err
 	}
-	l := s.Lake()
-	files, err := l.Files(ctx, t)
+	next, err := beginSnapshot(ctx, empty, metadataDir(empty.Location()))
 	if err != nil {
 		return err
 	}
-	for i, f := range files {
-		spec := empty.Metadata().PartitionSpecByID(int(f.data.SpecID()))
-		if spec == nil {
-			return fmt.Errorf("%s: the table lacks its partition spec %d", f.Path, f.data.SpecID())
+	metadata, err := s.adoptFiles(ctx, t, next)
+	if err != nil {
+		next.discard()
+		return err
+	}
+	return s.publish(ctx, t, metadata)
+}
+
+// adoptFiles adds the surveyed files of a table to its first snapshot, and returns the metadata with that snapshot.
+func (s *Survey) adoptFiles(ctx context.Context, t *tables.Table, next *nextSnapshot) (table.Metadata, error) {
+	l, empty := s.Lake(), next.of
+	surveyed, err := l.Table(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	var manifests []iceberg.ManifestFile
+	from := copyFS{from: l.open(ctx), root: l.root, table: t.Name, original: s.chosen[t.Name].Location()}
+	if current := surveyed.CurrentSnapshot(); current != nil {
+		if manifests, err = current.Manifests(from); err != nil {
+			return nil, err
 		}
-		if f.Last > s.Through || f.Highest(tables.FinishedColumn) > s.Through {
-			files[i], err = l.shorten(ctx, t, empty, f, s.Through)
-		} else {
-			files[i].data, err = renamed(*spec, f.data, f.Path)
-		}
+	}
+	for _, m := range slices.DeleteFunc(manifests, func(m iceberg.ManifestFile) bool { return !hasData(m) }) {
+		err := eachEntry(ctx, from, m, func(e iceberg.ManifestEntry) (err error) {
+			f := fileOf(surveyed, e.DataFile())
+			if f.First > s.Through {
+				return nil
+			}
+			if f.Path, err = from.rebase(f.Path); err != nil {
+				return err
+			}
+			if f.Last > s.Through || f.Highest(tables.FinishedColumn) > s.Through {
+				f, err = l.shorten(ctx, t, empty, f, s.Through)
+			} else {
+				f.data, err = renamed(empty, f.data, f.Path)
+			}
+			if err != nil {
+				return err
+			}
+			return next.add(f.data)
+		})
 		if err != nil {
-			return err
+			return nil, err
 		}
 	}
-	tx, err := begin(ctx, empty)
+	if next.added.files == 0 {
+		return empty.Metadata(), nil
+	}
+	updates, err := next.finish(table.OpAppend, iceberg.Properties{throughProperty: empty.Properties()[throughProperty]}, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if len(files) > 0 {
-		note := iceberg.Properties{throughProperty: empty.Properties()[throughProperty]}
-		if err := tx.AddDataFiles(ctx, dataOf(files), note, table.WithoutDuplicateCheck()); err != nil {
-			return err
-		}
-	}
-	staged, err := end(ctx, tx, empty)
-	if err != nil {
-		return err
-	}
-	return s.publish(ctx, t, staged.Metadata())
+	return table.UpdateTableMetadata(empty.Metadata(), updates, "")
 }
 
 // emptied returns a table in the lake's present place, without anything that names a file. Its new UUID fails every commit that
@@ -203,23 +227,16 @@ func (s *Survey) emptied(t *tables.Table, adoption string) (*table.Table, error)
 	if err != nil {
 		return nil, err
 	}
-	return newTable(ID(t), metadata, "", s.catalog.fsOf, draft{s.catalog, metadata}), nil
+	return table.New(ID(t), metadata, "", s.catalog.fsOf, nil), nil
 }
 
-// draft is a catalog that applies a commit to a version which is not stored, and stores nothing.
-type draft struct {
-	table.CatalogIO
-	base table.Metadata
-}
-
-func (d draft) CommitTable(_ context.Context, _ table.Identifier, _ []table.Requirement, updates []table.Update) (table.Metadata, string, error) {
-	next, err := table.UpdateTableMetadata(d.base, updates, "")
-	return next, "", err
-}
-
-// renamed returns the entry of a data file with another path.
-func renamed(spec iceberg.PartitionSpec, d iceberg.DataFile, path string) (iceberg.DataFile, error) {
-	b, err := iceberg.NewDataFileBuilder(spec, d.ContentType(), path, d.FileFormat(), d.Partition(), nil, nil, d.Count(), d.FileSizeBytes())
+// renamed returns the entry of a table's data file with another path.
+func renamed(t *table.Table, d iceberg.DataFile, path string) (iceberg.DataFile, error) {
+	spec := t.Metadata().PartitionSpecByID(int(d.SpecID()))
+	if spec == nil {
+		return nil, fmt.Errorf("%s: the table lacks its partition spec %d", path, d.SpecID())
+	}
+	b, err := iceberg.NewDataFileBuilder(*spec, d.ContentType(), path, d.FileFormat(), d.Partition(), nil, nil, d.Count(), d.FileSizeBytes())
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"os"
 	"path"
 	"strings"
 	"time"
@@ -141,15 +142,39 @@ func (b bucketFS) Create(name string) (iceio.FileWriter, error) {
 	return &upload{to: b, name: name}, nil
 }
 
-func (b bucketFS) WriteFile(name string, content []byte) error { return b.put(name, content, nil) }
+func (b bucketFS) WriteFile(name string, content []byte) error {
+	return b.put(name, bytes.NewReader(content), int64(len(content)), nil)
+}
 
-func (b bucketFS) put(name string, content []byte, ifNoneMatch *string) error {
+func (bucketFS) temporary(string) (*os.File, error) { return unnamedTemp() }
+
+// unnamedTemp returns a file that disappears when it is closed.
+func unnamedTemp() (*os.File, error) {
+	f, err := os.CreateTemp("", "countinghouse-*.parquet")
+	if err != nil {
+		return nil, err
+	}
+	if err := os.Remove(f.Name()); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+func (b bucketFS) createFrom(name string, content *os.File) error {
+	info, err := content.Stat()
+	if err != nil {
+		return err
+	}
+	return b.put(name, content, info.Size(), nil)
+}
+
+func (b bucketFS) put(name string, content io.ReaderAt, size int64, ifNoneMatch *string) error {
 	key, err := b.key(name)
 	if err != nil {
 		return err
 	}
 	_, err = with(b.ctx, b.keys, name, func(o ...s3Option) (*s3.PutObjectOutput, error) {
-		return b.client.PutObject(b.ctx, &s3.PutObjectInput{Bucket: &b.name, Key: &key, Body: bytes.NewReader(content), IfNoneMatch: ifNoneMatch}, o...)
+		return b.client.PutObject(b.ctx, &s3.PutObjectInput{Bucket: &b.name, Key: &key, Body: io.NewSectionReader(content, 0, size), IfNoneMatch: ifNoneMatch}, o...)
 	})
 	if err != nil {
 		return &fs.PathError{Op: "write", Path: name, Err: err}
@@ -167,7 +192,7 @@ func (b bucketFS) createNew(name string, content []byte) error {
 
 // tryCreate makes one conditional write. collided says that another write of the name is still under way.
 func (b bucketFS) tryCreate(name string, content []byte) (collided bool, err error) {
-	refusal := b.put(name, content, new("*"))
+	refusal := b.put(name, bytes.NewReader(content), int64(len(content)), new("*"))
 	if status := statusOf(refusal); status != http.StatusPreconditionFailed {
 		return status == http.StatusConflict, refusal
 	}

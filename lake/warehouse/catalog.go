@@ -238,7 +238,7 @@ func notAfter(metadata []byte, now time.Time) []byte {
 }
 
 func (c *ownCatalog) made(id table.Identifier, metadata table.Metadata, location string) *table.Table {
-	return newTable(id, metadata, location, c.fsOf, c)
+	return table.New(id, metadata, location, c.fsOf, c)
 }
 
 // CreateTable creates a table. If it exists, the error wraps

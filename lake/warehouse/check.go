@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io/fs"
 	"strings"
 
-	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/apache/iceberg-go/table"
 
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -35,52 +36,39 @@ func (d Damage) Error() string {
 	return fmt.Sprintf("%s has %d bytes instead of %d", d.Path, d.Found, d.Bytes)
 }
 
-// Damaged returns the data files of a table that are missing or have the wrong size. It reads no file. In a bucket it
-// lists the table's files, which takes one request per thousand.
-func (l *Lake) Damaged(ctx context.Context, t *tables.Table) ([]Damage, error) {
-	listing, err := l.List(ctx, t, new(Lister))
+// EachDamaged yields the data files of a table that are missing or have the wrong size. It reads all manifests, and no
+// data file. In a bucket it lists the table's files, which takes one request per thousand. It calls pause for each file.
+// t may be nil. It should be recent: files that a compaction has replaced stay for a while.
+func (l *Lake) EachDamaged(ctx context.Context, t *table.Table, pause func(), yield func(File, Damage)) error {
+	if t == nil || t.CurrentSnapshot() == nil {
+		return nil
+	}
+	present, err := takeInventory(l.open(ctx), t.Location())
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return l.DamagedIn(ctx, listing)
-}
-
-// DamagedIn is Damaged for a recent listing: files that a compaction replaces stay long enough for this check. A manifest
-// that the listing has not read again must still exist.
-func (l *Lake) DamagedIn(ctx context.Context, listing Listing) ([]Damage, error) {
-	if len(listing.Files) == 0 {
-		return nil, nil
-	}
-	present, err := takeInventory(l.open(ctx), listing.location)
-	if err != nil {
-		return nil, err
-	}
-	for _, manifest := range listing.unread {
-		_, there, err := present.size(manifest)
-		if err != nil {
-			return nil, err
+	for f, err := range stream(ctx, t) {
+		if isTear(err) {
+			return fmt.Errorf("%w: %w", err, ErrDamaged)
 		}
-		if !there {
-			return nil, fmt.Errorf("the manifest %s is missing: %w", manifest, ErrDamaged)
+		if err == nil {
+			err = present.check(f.Path, f.Bytes)
 		}
-	}
-	var damaged []Damage
-	for _, f := range listing.Files {
-		err := present.check(f.Path, f.Bytes)
 		if d, is := errors.AsType[Damage](err); is {
-			damaged = append(damaged, d)
+			yield(f, d)
 		} else if err != nil {
-			return damaged, err
+			return err
 		}
+		pause()
 	}
-	return damaged, nil
+	return nil
 }
 
 // inventory knows the sizes of a table's files.
 type inventory struct {
 	from  fullIO
 	dir   string
-	sizes map[string]int64 // of all objects under dir; nil for a local directory
+	sizes map[uint64]int64 // of all objects under dir, by the hashes of their URLs; nil for a local directory
 }
 
 func takeInventory(from fullIO, location string) (inventory, error) {
@@ -89,16 +77,16 @@ func takeInventory(from fullIO, location string) (inventory, error) {
 	if !ok {
 		return v, nil
 	}
-	v.sizes = make(map[string]int64)
+	v.sizes = make(map[uint64]int64)
 	return v, remote.each(v.dir, nil, func(o objectInfo) error {
-		v.sizes[o.url] = o.bytes
+		v.sizes[maphash.String(nameSeed, o.url)] = o.bytes
 		return nil
 	})
 }
 
 func (v inventory) size(path string) (bytes int64, there bool, err error) {
 	if v.sizes != nil && strings.HasPrefix(path, v.dir) {
-		bytes, there = v.sizes[path]
+		bytes, there = v.sizes[maphash.String(nameSeed, path)]
 		return bytes, there, nil
 	}
 	info, err := v.from.Stat(path)

@@ -80,20 +80,6 @@ func (c copyFS) Open(original string) (iceio.File, error) {
 
 func (copyFS) Remove(string) error { return ErrMoved }
 
-// locate rebases data files, and leaves out those that begin after the copy's end.
-func (c copyFS) locate(files []File) (located []File, err error) {
-	for _, f := range files {
-		if f.First > c.through {
-			continue
-		}
-		if f.Path, err = c.rebase(f.Path); err != nil {
-			return nil, err
-		}
-		located = append(located, f)
-	}
-	return located, nil
-}
-
 // surveyed returns a recent survey, through which a copy is read.
 func (c *ownCatalog) surveyed(ctx context.Context) (*Survey, error) {
 	if s := c.recent.Load(); s != nil && time.Since(s.made) < surveyFor {

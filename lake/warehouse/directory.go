@@ -64,25 +64,48 @@ func makeDir(dir string) error {
 }
 
 // createNew gives a file its name only when all of its content is on disk.
-func (syncedFS) createNew(name string, content []byte) error {
+func (s syncedFS) createNew(name string, content []byte) error {
+	path, err := pathOf(name)
+	if err != nil {
+		return err
+	}
+	tmp, err := createTemp(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.Remove(tmp.Name()) }()
+	defer tmp.Close() // createFrom syncs it
+	if _, err := tmp.Write(content); err != nil {
+		return err
+	}
+	return s.createFrom(name, tmp)
+}
+
+func (syncedFS) temporary(dir string) (*os.File, error) {
+	path, err := pathOf(dir)
+	if err != nil {
+		return nil, err
+	}
+	return createTemp(path)
+}
+
+func createTemp(dir string) (*os.File, error) {
+	if err := makeDir(dir); err != nil {
+		return nil, err
+	}
+	return os.CreateTemp(dir, ".new-*")
+}
+
+func (syncedFS) createFrom(name string, content *os.File) error {
 	path, err := pathOf(name)
 	if err != nil {
 		return err
 	}
 	dir := filepath.Dir(path)
-	if err := makeDir(dir); err != nil {
+	if err := errors.Join(content.Chmod(0o644), content.Sync(), makeDir(dir)); err != nil {
 		return err
 	}
-	tmp, err := os.CreateTemp(dir, ".new-*")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(tmp.Name()) }()
-	_, err = tmp.Write(content)
-	if err = errors.Join(err, tmp.Chmod(0o644), tmp.Sync(), tmp.Close()); err != nil {
-		return err
-	}
-	if err := os.Link(tmp.Name(), path); err != nil {
+	if err := os.Link(content.Name(), path); err != nil {
 		return err // wraps fs.ErrExist
 	}
 	return atomicfile.SyncDir(dir)

@@ -81,6 +81,10 @@ type fullIO interface {
 	// createNew writes a file only if none of that name exists. Otherwise the error wraps
 	// fs.ErrExist. After any other error the file may exist, or may still appear.
 	createNew(name string, content []byte) error
+	// temporary creates a file on this machine, for createFrom in or below a directory.
+	temporary(dir string) (*os.File, error)
+	// createFrom stores such a file under a name that is unique.
+	createFrom(name string, content *os.File) error
 	// stream opens a file to be read once.
 	stream(name string) (io.ReadCloser, error)
 }

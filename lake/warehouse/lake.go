@@ -265,11 +265,14 @@ func (l *Lake) make(ctx context.Context, t *tables.Table, money int, more iceber
 	if !l.own {
 		options = append(options, catalog.WithLocation(l.root+"/"+Namespace+"/"+t.Name))
 	}
-	made, err := l.CreateTable(ctx, ID(t), t.Schema(money), options...)
+	made, err := l.CreateTable(ctx, ID(t), firstColumns(t.Schema(money)), options...)
 	if errors.Is(err, catalog.ErrTableAlreadyExists) {
 		return l.LoadTable(ctx, ID(t))
 	}
-	return made, err
+	if err != nil {
+		return nil, err
+	}
+	return l.AddColumns(ctx, t, made, t.Schema(money))
 }
 
 // Through returns the global sequence number up to which a table is complete; 0 for nil.

@@ -107,7 +107,7 @@ func expectLiteral(t *testing.T, l *Lake, want int) {
 	text, err := l.Get(t.Context(), trades.MetadataLocation())
 	must(t, err)
 	s := trades.CurrentSnapshot()
-	if strings.Contains(string(text), standIn) || s.Summary.Properties["total-records"] != fmt.Sprint(want) {
+	if s.Summary.Properties["total-records"] != fmt.Sprint(want) {
 		t.Errorf("the metadata is %s", text)
 	}
 	manifests, err := s.Manifests(l.open(t.Context()))
@@ -216,9 +216,11 @@ func escapedLake(t *testing.T, location string) *Lake {
 	for through := range uint64(2) {
 		f, err := l.Write(t.Context(), trades, trades.Location()+"/data/"+uuid.NewString(), tradeFile(t))
 		must(t, err)
-		f.data, err = renamed(trades.Spec(), f.data, trades.Location()+"/data/"+path.Base(f.Path))
+		f.data, err = renamed(trades, f.data, trades.Location()+"/data/"+path.Base(f.Path))
 		must(t, err)
-		trades, err = Append(t.Context(), trades, State{Through: through + 1}, f)
+		tx, properties := trades.NewTransaction(), appending(trades, through+1, State{}.names(), nil).properties
+		must(t, tx.AddDataFiles(t.Context(), []iceberg.DataFile{f.data}, properties, table.WithoutDuplicateCheck()), tx.SetProperties(properties))
+		trades, err = tx.Commit(t.Context())
 		must(t, err)
 	}
 	tag := table.NewSetSnapshotRefUpdate("audit", *trades.CurrentSnapshot().ParentSnapshotID, table.TagRef, 0, 0, 0)

@@ -6,9 +6,7 @@ package warehouse
 import (
 	"context"
 	"fmt"
-	"io"
 	"io/fs"
-	"math/rand/v2"
 	"net/url"
 	"slices"
 	"strings"
@@ -16,7 +14,6 @@ import (
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
 )
 
 // MayNeedMending reports whether earlier releases have escaped the lake's location; see Mend.
@@ -44,97 +41,64 @@ func (l *Lake) Mend(ctx context.Context, t *table.Table) (mended bool, err error
 	if location != t.Location() {
 		updates = append(updates, table.NewSetLocationUpdate(location))
 	}
-	var current *int64
-	if s := t.CurrentSnapshot(); s != nil {
-		next, err := mendedSnapshot(ctx, t, metadataDir(location))
+	if t.CurrentSnapshot() != nil {
+		snapshot, err := mendedSnapshot(ctx, t, metadataDir(location))
 		if err != nil {
 			return false, err
 		}
-		if current = &s.SnapshotID; next != nil {
-			updates = append(updates, table.NewAddSnapshotUpdate(next), table.NewSetSnapshotRefUpdate(table.MainBranch, next.SnapshotID, table.BranchRef, 0, 0, 0))
-		}
+		updates = append(updates, snapshot...)
 	}
 	if len(updates) == 0 {
 		return false, nil
 	}
-	unchanged := []table.Requirement{table.AssertTableUUID(t.Metadata().TableUUID()), table.AssertRefSnapshotID(table.MainBranch, current)}
-	_, _, err = l.CommitTable(ctx, t.Identifier(), unchanged, updates)
+	_, _, err = l.CommitTable(ctx, t.Identifier(), unchanged(t), updates)
 	return err == nil, err
 }
 
-// mendedSnapshot writes the current snapshot's manifests to dir, and returns a snapshot of them. It returns nil if they are there.
-func mendedSnapshot(ctx context.Context, t *table.Table, dir string) (*table.Snapshot, error) {
-	to, err := openTableIO(ctx, t.FS)
+// mendedSnapshot writes the current snapshot's manifests to dir, with their paths respelled, and returns the updates for
+// a snapshot of them. It returns nil if they are there.
+func mendedSnapshot(ctx context.Context, t *table.Table, dir string) ([]table.Update, error) {
+	s, err := beginSnapshot(ctx, t, dir)
 	if err != nil {
 		return nil, err
 	}
 	was := t.CurrentSnapshot()
-	old, err := was.Manifests(to)
+	old, err := was.Manifests(s.to)
 	if err != nil {
 		return nil, err
 	}
 	if strings.HasPrefix(was.ManifestList, dir) && !slices.ContainsFunc(old, func(m iceberg.ManifestFile) bool { return !strings.HasPrefix(m.FilePath(), dir) }) {
 		return nil, nil
 	}
-	s := &table.Snapshot{
-		SnapshotID: 1 + rand.Int64N(1<<62), ParentSnapshotID: &was.SnapshotID, SequenceNumber: t.Metadata().LastSequenceNumber() + 1,
-		TimestampMs: time.Now().UnixMilli(), SchemaID: was.SchemaID,
-		Summary: &table.Summary{Operation: table.OpReplace, Properties: iceberg.Properties{throughProperty: t.Properties()[throughProperty]}},
-	}
-	if was.Summary != nil {
-		for key, value := range was.Summary.Properties {
-			if strings.HasPrefix(key, "total-") {
-				s.Summary.Properties[key] = value
-			}
+	for _, m := range old {
+		if err := s.keepRespelled(ctx, m); err != nil {
+			s.discard()
+			return nil, err
 		}
 	}
-	commit := uuid.NewString()
-	s.ManifestList = fmt.Sprintf("%ssnap-%d-0-%s.avro", dir, s.SnapshotID, commit)
-	var manifests []iceberg.ManifestFile
-	for i, m := range old {
-		if m.ManifestContent() != iceberg.ManifestContentData {
-			return nil, fmt.Errorf("table %s has delete files: somebody has changed its rows", t.Location())
-		}
-		entries, err := mendedEntries(to, t, m)
+	return s.finish(table.OpReplace, iceberg.Properties{throughProperty: t.Properties()[throughProperty]}, nil)
+}
+
+func (s *nextSnapshot) keepRespelled(ctx context.Context, m iceberg.ManifestFile) error {
+	if m.ManifestContent() != iceberg.ManifestContentData {
+		return fmt.Errorf("table %s has delete files: somebody has changed its rows", s.of.Location())
+	}
+	return eachEntry(ctx, s.to, m, func(e iceberg.ManifestEntry) error {
+		data, err := renamed(s.of, e.DataFile(), respelled(e.DataFile().FilePath()))
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", m.FilePath(), err)
-		}
-		if len(entries) == 0 {
-			continue
-		}
-		name := fmt.Sprintf("%s%s-m%d.avro", dir, commit, i)
-		if err := writeFile(to, name, func(w io.Writer) (err error) {
-			m, err = iceberg.WriteManifest(name, w, t.Metadata().Version(), *specOf(t, m), t.Schema(), s.SnapshotID, entries)
 			return err
-		}); err != nil {
-			return nil, err
 		}
-		manifests = append(manifests, m)
-	}
-	return s, writeList(to, t.Metadata().Version(), s, manifests)
+		return s.keep(m.PartitionSpecID(), iceberg.NewManifestEntry(iceberg.EntryStatusEXISTING, new(e.SnapshotID()), new(e.SequenceNum()), e.FileSequenceNum(), data))
+	})
 }
 
-func specOf(t *table.Table, m iceberg.ManifestFile) *iceberg.PartitionSpec {
-	return t.Metadata().PartitionSpecByID(int(m.PartitionSpecID()))
-}
-
-// mendedEntries returns the live entries of a manifest, with their paths respelled.
-func mendedEntries(from tableIO, t *table.Table, m iceberg.ManifestFile) (entries []iceberg.ManifestEntry, err error) {
-	spec := specOf(t, m)
-	if spec == nil {
-		return nil, fmt.Errorf("the table lacks its partition spec %d", m.PartitionSpecID())
+// libraryName returns the name that iceberg-go gives to a manifest of the table at a location; "" if it fails.
+func libraryName(location, base string) string {
+	u, err := url.Parse(location)
+	if err != nil {
+		return ""
 	}
-	for e, err := range m.Entries(from, true) {
-		if err != nil {
-			return nil, err
-		}
-		data, err := renamed(*spec, e.DataFile(), respelled(e.DataFile().FilePath()))
-		if err != nil {
-			return nil, err
-		}
-		entries = append(entries, iceberg.NewManifestEntry(iceberg.EntryStatusEXISTING, new(e.SnapshotID()), new(e.SequenceNum()), e.FileSequenceNum(), data))
-	}
-	return entries, nil
+	return u.JoinPath("metadata", base).String()
 }
 
 // strayPlace returns what earlier releases put before and after the name of a manifest of the table at a location. ok is false

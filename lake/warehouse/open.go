@@ -43,25 +43,42 @@ func (l *Lake) OpenFile(ctx context.Context, f File) (*Opened, error) {
 	to := io.Discard
 	if !isLocal {
 		defer in.Close()
-		temporary, err := os.CreateTemp("", "countinghouse-*.parquet")
+		temporary, err := unnamedTemp()
 		if err != nil {
 			return nil, err
 		}
 		out.ReaderAt, out.Closer, to = temporary, temporary, temporary
-		if err := os.Remove(temporary.Name()); err != nil {
-			return nil, errors.Join(err, temporary.Close())
-		}
 	}
-	sum := crc32.New(record.Castagnoli)
-	n, err := io.Copy(io.MultiWriter(sum, to), in)
-	if err == nil {
-		err = f.check(n, sum.Sum32())
-	}
-	if err != nil {
+	if err := f.copy(to, in); err != nil {
 		return nil, errors.Join(err, out.Close())
 	}
 	return out, nil
 }
+
+// CopyFile writes the content of a data file. If the file is missing or damaged, the error is a Damage.
+func (l *Lake) CopyFile(ctx context.Context, to io.Writer, f File) error {
+	in, err := l.open(ctx).stream(f.Path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return errors.Join(Damage{Path: f.Path, Bytes: f.Bytes, Missing: true}, err)
+	}
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	return f.copy(to, in)
+}
+
+func (f *File) copy(to io.Writer, in io.Reader) error {
+	sum := crc32.New(record.Castagnoli)
+	n, err := io.Copy(io.MultiWriter(sum, to), in)
+	if err != nil {
+		return err
+	}
+	return f.check(n, sum.Sum32())
+}
+
+// HasSum reports whether an exporter has written a file, and not another engine.
+func (f *File) HasSum() bool { return sumOf.MatchString(f.Path) }
 
 // ReadFile returns the content of a data file. If its size or checksum is wrong, the error is a Damage.
 func (l *Lake) ReadFile(ctx context.Context, f File) ([]byte, error) {

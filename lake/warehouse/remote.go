@@ -61,7 +61,7 @@ func (c remoteCatalog) own(t *table.Table, err error) (*table.Table, error) {
 		return nil, err
 	}
 	id := table.Identifier{Namespace, catalog.TableNameFromIdent(t.Identifier())}
-	return newTable(id, t.Metadata(), t.MetadataLocation(), c.fs, c), nil
+	return table.New(id, t.Metadata(), t.MetadataLocation(), c.fs, c), nil
 }
 
 func (c remoteCatalog) LoadTable(ctx context.Context, id table.Identifier) (t *table.Table, err error) {

@@ -15,10 +15,8 @@ import (
 
 // Days returns the first and the last UTC day of a file's rows, counted from 1970.
 func (f *File) Days() (first, last int64) {
-	if f.data != nil {
-		if low, high, known := f.Range("time_ns"); known {
-			return tables.DayOf(low), tables.DayOf(high)
-		}
+	if low, high, known := f.Range("time_ns"); known {
+		return tables.DayOf(low), tables.DayOf(high)
 	}
 	return int64(f.Day), int64(f.Day)
 }
@@ -52,7 +50,7 @@ func entryOf(t *table.Table, args table.DataFileArgs) (iceberg.DataFile, error) 
 	if err != nil || !AllowsSpans(t) {
 		return data, err
 	}
-	f := fileOf(t.Schema(), data)
+	f := fileOf(t, data)
 	low, high, known := f.Range("time_ns")
 	isOneDay := known && tables.DayOf(low) == tables.DayOf(high)
 	byDay := t.Metadata().PartitionSpecByID(iceberg.InitialPartitionSpecID)

@@ -162,5 +162,5 @@ func Complete(ctx context.Context, t *table.Table, s State, others map[*tables.T
 		notes[lifecycleProperty] = "1"
 	}
 	addUpgradeNotice(notes, t.Properties())
-	return commitFiles(ctx, t, func(tx *table.Transaction) error { return appendNoting(ctx, tx, t, s.Through, notes, files) })
+	return commit(ctx, t, appending(t, s.Through, notes, files))
 }

@@ -132,22 +132,15 @@ func (v *tableVersions) checkSnapshot(s *table.Snapshot) error {
 }
 
 func (v *tableVersions) checkManifest(m iceberg.ManifestFile) error {
-	name, content, err := v.fetch(m.FilePath())
+	_, content, err := v.fetch(m.FilePath())
 	if err != nil {
 		return err
 	}
-	entries, err := iceberg.ReadManifest(m, content, true)
-	if err != nil {
-		return unreadable(name, err)
-	}
-	for _, e := range entries {
-		path, err := v.rebase(e.DataFile().FilePath())
-		if err == nil {
-			err = v.present.check(path, e.DataFile().FileSizeBytes())
-		}
+	return decodeManifest(content, m, nameColumns, func(f File) error {
+		path, err := v.rebase(f.Path)
 		if err != nil {
 			return err
 		}
-	}
-	return nil
+		return v.present.check(path, f.Bytes)
+	})
 }

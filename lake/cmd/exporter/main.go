@@ -246,14 +246,12 @@ func (f *flags) finishEnded(ctx context.Context, cmd *cobra.Command, lake *wareh
 func (f *flags) report(ctx context.Context, cmd *cobra.Command, x *export.Exporter, through uint64, began time.Time) error {
 	r := result{Lake: x.Lake.Root(), Through: through, Seconds: time.Since(began).Seconds()}
 	for _, t := range tables.All {
-		files, err := x.Lake.Files(ctx, t)
+		index, err := x.Lake.Index(ctx, t, new(warehouse.Lister))
 		if err != nil {
 			return err
 		}
-		state := tableState{Name: t.Name, Files: len(files)}
-		for _, file := range files {
-			state.Rows, state.Bytes = state.Rows+file.Rows, state.Bytes+file.Bytes
-		}
+		state := tableState{Name: t.Name}
+		state.Files, state.Rows, state.Bytes = index.Totals()
 		r.Tables = append(r.Tables, state)
 	}
 	return errors.Join(f.print(cmd, &r), x.Check(ctx))

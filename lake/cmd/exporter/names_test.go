@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,7 +13,6 @@ import (
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog"
-	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
@@ -20,12 +21,15 @@ import (
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
-// escaping leaves the names of manifests to the library, as releases up to 155ac92 did.
+// escaping has manifests written under the escaped location, as releases up to 155ac92 did.
 type escaping struct{ warehouse.Catalog }
 
-type plainFiles interface {
-	iceio.WriteFileIO
-	iceio.ListableIO
+type escapedMetadata struct{ table.Metadata }
+
+func (m escapedMetadata) Properties() iceberg.Properties {
+	properties := maps.Clone(m.Metadata.Properties())
+	properties[table.WriteMetadataPathKey], _ = url.JoinPath(m.Location(), "metadata")
+	return properties
 }
 
 func (c escaping) LoadTable(ctx context.Context, id table.Identifier) (*table.Table, error) {
@@ -33,10 +37,12 @@ func (c escaping) LoadTable(ctx context.Context, id table.Identifier) (*table.Ta
 	if err != nil {
 		return nil, err
 	}
-	return table.New(id, t.Metadata(), t.MetadataLocation(), func(ctx context.Context) (iceio.IO, error) {
-		files, err := t.FS(ctx)
-		return struct{ plainFiles }{files.(plainFiles)}, err
-	}, c), nil
+	return table.New(id, escapedMetadata{t.Metadata()}, t.MetadataLocation(), t.FS, c), nil
+}
+
+func (c escaping) CommitTable(ctx context.Context, id table.Identifier, requirements []table.Requirement, updates []table.Update) (table.Metadata, string, error) {
+	metadata, location, err := c.Catalog.CommitTable(ctx, id, requirements, updates)
+	return escapedMetadata{metadata}, location, err
 }
 
 func (c escaping) CreateTable(ctx context.Context, id table.Identifier, schema *iceberg.Schema, options ...catalog.CreateTableOpt) (*table.Table, error) {

@@ -21,10 +21,14 @@ func (r *report) checkDerived(ctx context.Context, l *warehouse.Lake, p *output.
 		return err
 	}
 	for _, t := range tables.All {
-		files := view.Files(t)
-		for i, f := range files {
-			p.Progress("checking the derived columns of table %s: %d of %d files", t.Name, i, len(files))
-			if !view.IsFinished(f) {
+		checked := 0
+		for f, err := range view.Files(ctx, t) {
+			if err != nil {
+				return err
+			}
+			p.Progress("checking the derived columns of table %s: %d of %d files", t.Name, checked, view.Count(t))
+			checked++
+			if !view.IsFinished(&f) {
 				r.Unfinished += f.Rows
 			}
 			err := view.Check(ctx, t, f)

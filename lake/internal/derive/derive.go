@@ -3,11 +3,10 @@
 package derive
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
+	"iter"
 
 	"github.com/apache/iceberg-go/table"
 
@@ -19,6 +18,8 @@ import (
 // View is a lake as of its last Refresh. It is not goroutine-safe. The caller must close it.
 type View struct {
 	Lake *warehouse.Lake
+	// Listers may be shared with others; see NewListers. By default the view has its own.
+	Listers map[*tables.Table]*warehouse.Lister
 	// FromNotes makes the view rely on no derived column, at the price of reading more files.
 	FromNotes bool
 	// PartRecords bounds the events and details that are in memory at once; by default, partRecords.
@@ -38,13 +39,25 @@ type identity struct{ id, adoption string }
 // stored is one table of a view.
 type stored struct {
 	loaded *table.Table // nil if it does not exist
-	lister warehouse.Lister
-	files  []warehouse.File
+	index  warehouse.Index
+	due
+}
+
+// NewListers returns a lister for each table.
+func NewListers() map[*tables.Table]*warehouse.Lister {
+	listers := make(map[*tables.Table]*warehouse.Lister)
+	for _, t := range tables.All {
+		listers[t] = new(warehouse.Lister)
+	}
+	return listers
 }
 
 // Refresh loads the lake's present state. It reports whether the lake has records of a user's engine. No other method
-// but Close may be called unless it has.
+// but Close may be called unless it has. If it has, but its lots cannot be read, only Unfinished may be called too.
 func (v *View) Refresh(ctx context.Context) (foreign bool, err error) {
+	if v.Listers == nil {
+		v.Listers = NewListers()
+	}
 	last, err := v.Lake.Table(ctx, tables.TermsTable)
 	if last == nil || err != nil {
 		return false, err
@@ -68,7 +81,7 @@ func (v *View) Refresh(ctx context.Context) (foreign bool, err error) {
 	if err := v.list(ctx, last); err != nil {
 		return false, err
 	}
-	return true, v.lots.Read(ctx, complete, v.tables[tables.TermsTable].files, v.tables[tables.OrderNames].files, v.Lake.ReadFile)
+	return true, v.lots.Update(ctx, complete, v.tables[tables.TermsTable].index.Manifests, v.tables[tables.OrderNames].index.Manifests, v.Lake.OpenFile)
 }
 
 // list lists the files of all tables. It fails if a table has lost rows, whose absence would be stored as nulls.
@@ -79,35 +92,35 @@ func (v *View) list(ctx context.Context, last *table.Table) error {
 	}
 	for i, t := range tables.All {
 		s := cmp.Or(v.tables[t], new(stored))
-		v.tables[t], s.loaded, s.files = s, all[i], nil
-		if s.loaded == nil {
-			continue
-		}
-		if s.files, err = s.lister.Files(ctx, s.loaded); err != nil {
+		v.tables[t], s.loaded = s, all[i]
+		if s.index, err = v.Listers[t].Index(ctx, s.loaded); err != nil {
 			return fmt.Errorf("list the files of table %s: %w", t.Name, err)
 		}
-		slices.SortFunc(s.files, byFirst)
 	}
 	return nil
 }
-
-func byFirst(a, b warehouse.File) int { return cmp.Compare(a.First, b.First) }
 
 func (v *View) findOpening(ctx context.Context) error {
 	if v.opening != nil {
 		return nil
 	}
-	files, err := v.Lake.Files(ctx, tables.CashMovements)
-	if len(files) == 0 || err != nil {
+	index, err := v.Lake.Index(ctx, tables.CashMovements, v.Listers[tables.CashMovements])
+	if len(index.Manifests) == 0 || err != nil {
 		return err
 	}
-	oldest := slices.MinFunc(files, byFirst)
-	content, err := v.Lake.ReadFile(ctx, oldest)
+	begins := index.Manifests[0].First
+	files, err := index.Collect(ctx, func(f *warehouse.File) bool { return f.First == begins })
 	if err != nil {
 		return err
 	}
+	oldest := files[0]
+	in, err := v.Lake.OpenFile(ctx, oldest)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
 	first := tables.Selection{Through: oldest.First}
-	return tables.CashMovements.ReadSelected(bytes.NewReader(content), int64(len(content)), first, func(r *record.Record) error {
+	return tables.CashMovements.ReadSelected(in, in.Bytes, first, func(r *record.Record) error {
 		if v.opening == nil || r.GlobalSeq < v.opening.GlobalSeq {
 			v.opening = new(*r)
 		}
@@ -118,19 +131,32 @@ func (v *View) findOpening(ctx context.Context) error {
 // Table returns a table, or nil if it does not exist.
 func (v *View) Table(t *tables.Table) *table.Table { return v.tables[t].loaded }
 
-// Files returns the files of a table with derived columns, the newest first. It leaves out those with rows of an export
-// that is under way, whose details the lake may lack.
-func (v *View) Files(t *tables.Table) (files []warehouse.File) {
-	if t.Derived() == nil {
-		return nil
-	}
-	for _, f := range slices.Backward(v.tables[t].files) {
-		if f.Last <= v.complete {
-			files = append(files, f)
-		}
-	}
+// Count returns the number of a table's files.
+func (v *View) Count(t *tables.Table) int {
+	files, _, _ := v.tables[t].index.Totals()
 	return files
 }
 
-// IsFinished is warehouse.File.IsFinished with the lake's lots.
-func (v *View) IsFinished(f warehouse.File) bool { return f.IsFinished(&v.lots.Lots) }
+// Files yields the files of a table with derived columns, about the newest first. It leaves out those with rows of an
+// export that is under way, whose details the lake may lack.
+func (v *View) Files(ctx context.Context, t *tables.Table) iter.Seq2[warehouse.File, error] {
+	return v.filesIn(ctx, t, v.tables[t].index.Manifests, nil)
+}
+
+func (v *View) filesIn(ctx context.Context, t *tables.Table, some warehouse.Manifests, wanted warehouse.Wanted) iter.Seq2[warehouse.File, error] {
+	return func(yield func(warehouse.File, error) bool) {
+		if t.Derived() == nil {
+			return
+		}
+		for f, err := range some.NewestFirst(ctx, wanted) {
+			if f.Last <= v.complete && !yield(f, err) {
+				return
+			}
+		}
+	}
+}
+
+// IsFinished is warehouse.Index.IsFinished with the lake's lots.
+func (v *View) IsFinished(f *warehouse.File) bool {
+	return v.tables[f.Table()].index.IsFinished(f, &v.lots.Lots)
+}

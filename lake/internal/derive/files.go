@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/parquet-go/parquet-go"
+
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
@@ -20,79 +22,94 @@ const (
 	openedMax = 4
 )
 
-// Finish writes a file's rows to new, finished files, each with a range of global sequence numbers. Once isTimeUp
-// reports true, it writes the remaining rows to one unfinished file. It calls pause often.
-func (v *View) Finish(ctx context.Context, t *tables.Table, f warehouse.File, pause func(), isTimeUp func() bool, write func(content []byte) error) error {
-	in, events, money, err := v.openEvents(ctx, t, f)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	for isFirst := true; len(events) > 0; isFirst = false {
-		part := events
-		var details *tables.Details
-		if isFirst || !isTimeUp() {
-			part = v.firstPart(events)
-			if details, err = v.details(ctx, t, part, pause); err != nil {
-				return err
-			}
-		}
-		var b bytes.Buffer
-		rows, err := t.Rewrite(&b, in, in.Bytes, selectionOf(part), details, money, pause)
+// Finish yields a file's rows as finished files in memory, each with some of them. It calls pause often.
+func (v *View) Finish(ctx context.Context, t *tables.Table, f warehouse.File, pause func(), yield func(*parquet.File) error) error {
+	var b bytes.Buffer
+	return v.eachPart(ctx, t, f, pause, func(p part) error {
+		b.Reset()
+		rows, err := t.Rewrite(&b, p.in, p.in.Bytes, p.selection, p.details, p.money, pause)
 		if err != nil {
-			return fmt.Errorf("%s: %w", f.Path, err)
-		}
-		if rows != len(part) {
-			return fmt.Errorf("%s has a record twice: run \"countinghouse lake verify\"", f.Path)
-		}
-		if err := write(b.Bytes()); err != nil {
 			return err
 		}
-		events = events[len(part):]
-	}
-	return nil
+		if rows != p.rows {
+			return errors.New(`it has a record twice: run "countinghouse lake verify"`)
+		}
+		content := b.Bytes()
+		needsWide, err := t.NeedsWide(content)
+		if needsWide {
+			content, err = t.Widened(content, p.money)
+		}
+		if err != nil {
+			return err
+		}
+		finished, err := parquet.OpenFile(bytes.NewReader(content), int64(len(content)), parquet.SkipBloomFilters(true))
+		if err != nil {
+			return err
+		}
+		return yield(finished)
+	})
 }
 
 // Check computes the derived columns of a file's finished rows again. If one differs, the error wraps tables.ErrDerived.
 func (v *View) Check(ctx context.Context, t *tables.Table, f warehouse.File) error {
-	if _, _, hasFinishedRows := f.Range(tables.FinishedColumn); !hasFinishedRows {
+	if !f.HasFinishedRows() {
 		return nil
 	}
-	in, events, money, err := v.openEvents(ctx, t, f)
+	return v.eachPart(ctx, t, f, func() {}, func(p part) error {
+		return t.CheckDerived(p.in, p.in.Bytes, p.selection, p.details, p.money)
+	})
+}
+
+// part is some rows of an open file, with their details.
+type part struct {
+	in        *warehouse.Opened
+	selection tables.Selection
+	rows      int
+	details   *tables.Details
+	money     int // the decimals
+}
+
+// eachPart divides a file into parts that fit into memory. Each lies within one sorted run, if the file has any.
+func (v *View) eachPart(ctx context.Context, t *tables.Table, f warehouse.File, pause func(), do func(part) error) error {
+	money, err := warehouse.Money(v.Table(t))
+	if err != nil {
+		return err
+	}
+	in, err := v.Lake.OpenFile(ctx, f)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	for len(events) > 0 {
-		part := v.firstPart(events)
-		details, err := v.details(ctx, t, part, func() {})
+	runs, err := tables.Runs(in, in.Bytes)
+	if err != nil {
+		return fmt.Errorf("%s: %w", f.Path, err)
+	}
+	if runs == nil {
+		runs = []tables.Run{{}}
+	}
+	rows := 0
+	for _, run := range runs {
+		events, err := run.GlobalSeqs(in, in.Bytes)
 		if err != nil {
-			return err
-		}
-		if err := t.CheckDerived(in, in.Bytes, selectionOf(part), details, money); err != nil {
 			return fmt.Errorf("%s: %w", f.Path, err)
 		}
-		events = events[len(part):]
+		rows += len(events)
+		for len(events) > 0 {
+			some := v.firstPart(events)
+			p := part{in: in, selection: tables.Selection{Run: run, After: some[0] - 1, Through: some[len(some)-1]}, rows: len(some), money: money}
+			if p.details, err = v.details(ctx, t, some, pause); err != nil {
+				return err
+			}
+			if err := do(p); err != nil {
+				return fmt.Errorf("%s: %w", f.Path, err)
+			}
+			events = events[len(some):]
+		}
+	}
+	if int64(rows) != f.Rows {
+		return fmt.Errorf("%s: it has %d rows, and its manifest says %d", f.Path, rows, f.Rows)
 	}
 	return nil
-}
-
-// openEvents returns an open file, its global sequence numbers in ascending order, and the decimals of its money.
-func (v *View) openEvents(ctx context.Context, t *tables.Table, f warehouse.File) (in *warehouse.Opened, events []uint64, money int, err error) {
-	if money, err = warehouse.Money(v.Table(t)); err != nil {
-		return nil, nil, 0, err
-	}
-	if in, err = v.Lake.OpenFile(ctx, f); err != nil {
-		return nil, nil, 0, err
-	}
-	events, err = tables.GlobalSeqs(in, in.Bytes)
-	if err == nil && int64(len(events)) != f.Rows {
-		err = fmt.Errorf("it has %d rows, and its manifest says %d", len(events), f.Rows)
-	}
-	if err != nil {
-		return nil, nil, 0, errors.Join(fmt.Errorf("%s: %w", f.Path, err), in.Close())
-	}
-	return in, events, money, nil
 }
 
 // firstPart returns the first events, as many as fit into memory with the details that may follow them.
@@ -107,16 +124,13 @@ func (v *View) firstPart(events []uint64) []uint64 {
 	return events
 }
 
-func selectionOf(events []uint64) tables.Selection {
-	return tables.Selection{After: events[0] - 1, Through: events[len(events)-1]}
-}
-
 func (v *View) details(ctx context.Context, t *tables.Table, events []uint64, pause func()) (*tables.Details, error) {
 	d := tables.NewDetails(tables.CurrencyOf(v.opening), &v.lots.Lots, v.complete)
 	for _, source := range t.DetailTables() {
-		for _, f := range v.tables[source].files {
-			if !source.MayHaveDetails(f.First, f.Last, events) {
-				continue
+		mayHave := func(f *warehouse.File) bool { return source.MayHaveDetails(f.First, f.Last, events) }
+		for f, err := range v.tables[source].index.Ascending(ctx, mayHave) {
+			if err != nil {
+				return nil, err
 			}
 			in, err := v.open(ctx, f)
 			if err != nil {

@@ -2,10 +2,7 @@
 package space
 
 import (
-	"strings"
-
 	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/lake/metrics"
 )
@@ -23,11 +20,10 @@ func Collector(root string) prometheus.Collector {
 }
 
 func (c collector) Collect(ch chan<- prometheus.Metric) {
-	dir := strings.TrimPrefix(c.root, "file://")
-	var disk unix.Statfs_t
-	if strings.Contains(dir, "://") || unix.Statfs(dir, &disk) != nil {
+	disk, isLocal := DiskOf(c.root)
+	if !isLocal {
 		return
 	}
-	c.free.Set(float64(disk.Bavail) * float64(disk.Bsize))
+	c.free.Set(float64(disk.Free))
 	c.Set.Collect(ch)
 }

@@ -142,13 +142,31 @@ func (c *Cache) grow(bytes int64) {
 	c.config.Grown(float64(bytes))
 }
 
-// KeepOnly removes the unused copies at all other paths that have a prefix.
-func (c *Cache) KeepOnly(prefix string, paths map[string]bool) {
+// Has reports whether there is a copy at a path.
+func (c *Cache) Has(path string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.copies[path] != nil
+}
+
+// Drop removes a copy, unless it is in use.
+func (c *Cache) Drop(path string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e := c.copies[path]; e != nil && e.isUnused() {
+		c.remove(e)
+	}
+}
+
+// DropAll removes the unused copies whose paths have a prefix.
+func (c *Cache) DropAll(prefix string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for path, e := range c.copies {
-		if e.complete && e.users == 0 && strings.HasPrefix(path, prefix) && !paths[path] {
+		if e.isUnused() && strings.HasPrefix(path, prefix) {
 			c.remove(e)
 		}
 	}
 }
+
+func (e *entry) isUnused() bool { return e.complete && e.users == 0 }

@@ -52,41 +52,84 @@ func (o *operator) keepsRows() bool {
 	return o.Type == "LOGICAL_PROJECTION" || o.Type == "LOGICAL_UNION" && o.KeepsAll
 }
 
+// rank returns the best and the worst value that a file may have. Lower ones come first.
+func (t Top) rank(f File) (best, worst int64, known bool) {
+	low, high, known := f.Range(t.Column)
+	if t.Descending {
+		return ^high, ^low, known
+	}
+	return low, high, known
+}
+
+// Sort puts the most promising files first. It does nothing, and reports false, if one has no bounds.
+func Sort[F File](t Top, files []F) bool {
+	type ranked struct {
+		file F
+		best int64
+	}
+	all := make([]ranked, len(files))
+	for i, f := range files {
+		best, _, known := t.rank(f)
+		if !known {
+			return false
+		}
+		all[i] = ranked{f, best}
+	}
+	slices.SortStableFunc(all, func(a, b ranked) int { return cmp.Compare(a.best, b.best) })
+	for i, r := range all {
+		files[i] = r.file
+	}
+	return true
+}
+
+// Cutoff says that enough rows are at least as good as some value. The zero value says nothing.
+type Cutoff struct {
+	worst int64
+	known bool
+}
+
+// Excludes reports whether all rows of a file are worse.
+func (c Cutoff) Excludes(t Top, f File) bool {
+	if !c.known {
+		return false
+	}
+	best, _, known := t.rank(f)
+	return known && best > c.worst
+}
+
 // Leading returns the files that may have the first rows, beginning with the most promising. A reader can then skip most
 // rows of the others. rows says how many rows a file certainly yields. The column must have no nulls.
 func Leading[F any, P interface {
 	*F
 	File
-}](t Top, files []F, rows func(P) int64) []F {
+}](t Top, files []F, rows func(P) int64) (leading []F, cutoff Cutoff) {
 	type ranked struct {
 		file        P
-		best, worst int64 // lower values come first
+		best, worst int64
 	}
 	all := make([]ranked, len(files))
 	for i := range files {
 		f := P(&files[i])
-		low, high, known := f.Range(t.Column)
+		best, worst, known := t.rank(f)
 		if !known {
-			return files
+			return files, Cutoff{}
 		}
-		all[i] = ranked{f, low, high}
-		if t.Descending {
-			all[i] = ranked{f, ^high, ^low}
-		}
+		all[i] = ranked{f, best, worst}
 	}
 	slices.SortStableFunc(all, func(a, b ranked) int { return cmp.Compare(a.worst, b.worst) })
 	counted := int64(0)
 	for _, r := range all {
 		counted += rows(r.file)
-		if t.Rows > 0 && counted >= t.Rows { // so many rows are at least as good as r.worst
+		if t.Rows > 0 && counted >= t.Rows {
+			cutoff = Cutoff{r.worst, true}
 			all = slices.DeleteFunc(all, func(other ranked) bool { return other.best > r.worst })
 			break
 		}
 	}
 	slices.SortStableFunc(all, func(a, b ranked) int { return cmp.Compare(a.best, b.best) })
-	leading := make([]F, len(all))
+	leading = make([]F, len(all))
 	for i, r := range all {
 		leading[i] = *r.file
 	}
-	return leading
+	return leading, cutoff
 }
