@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
@@ -50,25 +51,22 @@ func askName(ctx context.Context, dir string) (string, error) {
 	return terms.Engine, nil
 }
 
-// rootEngineName returns the root engine's name. If it has none, it takes that of the only --engine, as a sidecar does.
-func (u *up) rootEngineName(ctx context.Context, p *output.Printer) (string, error) {
-	name, err := u.storedName(ctx, p, u.Dir)
-	if err != nil || name != "" || len(u.given) == 0 {
-		return name, err
-	}
-	name = u.given[0].name
+// nameRootEngine gives a root engine without a name that of the only --engine, as a sidecar does.
+func (u *up) nameRootEngine(ctx context.Context, p *output.Printer) error {
+	name := u.given[0].name
 	if len(u.given) > 1 || mayHaveRecords(filepath.Join(u.Dir, name)) {
-		return "", u.errNameless()
+		return u.errNameless()
 	}
-	err = u.prepareEngine(ctx, p, u.Dir, name)
+	err := u.prepareEngine(ctx, p, u.Dir, name)
 	if errors.Is(err, outbox.ErrLocked) {
-		return "", fmt.Errorf("%w (%w)", u.errNameless(), err)
+		return fmt.Errorf("%w (%w)", u.errNameless(), err)
 	}
 	if err != nil {
-		return "", err
+		return err
 	}
 	p.Note("The records in %s are now those of engine %s.", u.Dir, name)
-	return name, nil
+	u.rootEngine = name
+	return nil
 }
 
 func (u *up) errNameless() error {
@@ -160,24 +158,72 @@ func (u *up) loadFile() ([]clusters.Cluster, error) {
 	return clusters.Load(u.list())
 }
 
-// findRootEngine sets rootEngine, at least if --engine may mean it.
+// findRootEngine sets rootEngine, at least if --engine may mean it. The list has only the name of that engine's cluster.
 func (u *up) findRootEngine(ctx context.Context, p *output.Printer, listed []clusters.Cluster) (err error) {
 	i := slices.IndexFunc(listed, func(c clusters.Cluster) bool { return u.dirOf(c) == u.Dir })
 	if i >= 0 && listed[i].Name != clusters.Main {
 		u.rootEngine = listed[i].Name
 	}
 	hasRecords := isUnlisted(u.Dir, listed) || i >= 0 && mayHaveRecords(u.Dir)
+	candidates := u.givenWithoutSubdirectory(listed)
 	switch {
 	case u.FormerEngine != "":
 		return u.renameRootEngine(listed, hasRecords)
-	case !hasRecords, len(u.given) == 0, indexOfEngine(u.given, u.rootEngine) >= 0:
+	case len(candidates) == 0, slices.Contains(candidates, u.rootEngine):
 		return nil
-	case u.rootEngine == "":
-		u.rootEngine, err = u.rootEngineName(ctx, p)
+	case i < 0 && !hasRecords:
+		return u.checkRootHasNotEnded(ctx, p, listed, candidates)
+	case u.rootEngine == "" && !hasRecords:
+		return u.guessRootEngine(p, candidates, errors.New("its files are gone"))
+	case !hasRecords:
+		return nil
+	}
+	stored, err := u.storedName(ctx, p, u.Dir)
+	switch {
+	case stored != "", u.rootEngine != "": // if it cannot start, the others can
+		u.rootEngine = cmp.Or(stored, u.rootEngine)
+		return nil
+	case err == nil:
+		return u.nameRootEngine(ctx, p)
+	case i >= 0:
+		return u.guessRootEngine(p, candidates, err)
+	}
+	return err
+}
+
+// givenWithoutSubdirectory returns the names of --engine that are new, or the root engine's.
+func (u *up) givenWithoutSubdirectory(listed []clusters.Cluster) (names []string) {
+	for _, t := range u.given {
+		runsThere := func(c clusters.Cluster) bool { return u.dirOf(c) == filepath.Join(u.Dir, t.name) }
+		if !slices.ContainsFunc(listed, runsThere) {
+			names = append(names, t.name)
+		}
+	}
+	return names
+}
+
+// guessRootEngine is for a root engine that is down. A name that may be its own must not get a new, empty cluster.
+func (u *up) guessRootEngine(p *output.Printer, candidates []string, why error) error {
+	err := fmt.Errorf("--engine %s may mean the engine in %s, which cannot tell its name: %w. No engine is added until that is mended",
+		strings.Join(candidates, " or "), u.Dir, why)
+	if len(candidates) > 1 {
 		return err
 	}
-	stored, _ := u.storedName(ctx, p, u.Dir) // if it cannot start, the others can
-	u.rootEngine = cmp.Or(stored, u.rootEngine)
+	p.Note("%v.", err)
+	u.rootEngine = candidates[0]
+	return nil
+}
+
+// checkRootHasNotEnded keeps an ended root engine from beginning again in a subdirectory, as long as it has its store.
+func (u *up) checkRootHasNotEnded(ctx context.Context, p *output.Printer, listed []clusters.Cluster, candidates []string) error {
+	i := slices.IndexFunc(listed, func(c clusters.Cluster) bool { return u.homeOf(c) == u.Dir })
+	if i < 0 || foreign.LacksStore(u.Dir) {
+		return nil
+	}
+	stored, _ := u.storedName(ctx, p, u.Dir) // completeEnded reports the error
+	if slices.Contains(candidates, stored) {
+		return usage(fmt.Errorf("--engine %s: its cluster %s has ended: choose another name, or put \"shards\" back into its entry in %s", stored, listed[i].Name, u.list()))
+	}
 	return nil
 }
 
@@ -197,12 +243,13 @@ func (u *up) renameRootEngine(listed []clusters.Cluster, hasRecords bool) error 
 	return nil
 }
 
-// listRoot gives the root engine an entry, and returns the new list.
+// listRoot gives the root engine an entry, under the name that readers have seen without one. It returns the new list.
 func (u *up) listRoot(ctx context.Context, p *output.Printer, listed []clusters.Cluster, fresh []string, isRunning bool) (_ []clusters.Cluster, err error) {
-	if len(u.given) == 0 {
-		if u.rootEngine, err = u.rootEngineName(ctx, p); err != nil {
-			return nil, err
-		}
+	if err := u.checkMainIsFree(listed); err != nil {
+		return nil, err
+	}
+	if slices.Contains(fresh, clusters.Main) {
+		return nil, usage(fmt.Errorf("--engine %s: readers know the records in %s by that name: choose another", clusters.Main, u.Dir))
 	}
 	if !isRunning {
 		err = u.prepareEngine(ctx, p, u.Dir, u.rootEngine)
@@ -213,27 +260,19 @@ func (u *up) listRoot(ctx context.Context, p *output.Printer, listed []clusters.
 	if err != nil {
 		return nil, err
 	}
-	name, err := u.rootClusterName(u.rootEngine, listed)
-	if err != nil {
-		return nil, err
-	}
-	if slices.Contains(fresh, name) {
-		return nil, usage(fmt.Errorf("--engine %s: readers know the records in %s by that name: choose another", name, u.Dir))
-	}
-	if err := clusters.Put(u.list(), entryIn("", name)); err != nil {
+	if err := clusters.Put(u.list(), entryIn("", clusters.Main)); err != nil {
 		return nil, err
 	}
 	return clusters.Load(u.list())
 }
 
-// rootClusterName returns the name under which the root engine joins the list.
-func (u *up) rootClusterName(engine string, listed []clusters.Cluster) (string, error) {
-	for _, name := range []string{engine, clusters.Main} {
-		if clusters.CheckName(name) == nil && indexOfCluster(listed, name) < 0 {
-			return name, nil
-		}
+// checkMainIsFree fails if an unlisted root engine cannot get its entry.
+func (u *up) checkMainIsFree(listed []clusters.Cluster) error {
+	if indexOfCluster(listed, clusters.Main) < 0 {
+		return nil
 	}
-	return "", usage(fmt.Errorf("%s: the records in %s need the name %s: rename the cluster that has it", u.list(), u.Dir, clusters.Main))
+	return usage(fmt.Errorf("%s: the records in %s need the name %s: rename the cluster that has it, "+
+		"or list them yourself as {name: NAME, shards: shards.yaml, lake: lake}", u.list(), u.Dir, clusters.Main))
 }
 
 // recoverList returns entries for the engines of a directory without a list, such as a copy of only their lakes.
@@ -261,21 +300,19 @@ func (u *up) recoverList(ctx context.Context, p *output.Printer) (found []cluste
 
 // newEngines returns the names of --engine that have no cluster.
 func (u *up) newEngines(listed, added []clusters.Cluster) (names []string, err error) {
-	for _, t := range u.given {
-		dir := filepath.Join(u.Dir, t.name)
-		runsThere := func(c clusters.Cluster) bool { return u.dirOf(c) == dir }
+	for _, name := range u.givenWithoutSubdirectory(listed) {
 		switch {
-		case t.name == u.rootEngine, slices.ContainsFunc(listed, runsThere):
+		case name == u.rootEngine:
 			continue
-		case indexOfCluster(listed, t.name) >= 0, indexOfCluster(added, t.name) >= 0, !isUnclaimed(dir, listed):
-			return nil, fmt.Errorf("--engine %s: in %s that is a cluster which has ended, or has another writer: choose another name", t.name, u.list())
-		case writer.IsForImports(t.name):
-			return nil, fmt.Errorf("--engine %s: that name is for imported trades: choose another", t.name)
+		case indexOfCluster(listed, name) >= 0, indexOfCluster(added, name) >= 0, !isUnclaimed(filepath.Join(u.Dir, name), listed):
+			return nil, fmt.Errorf("--engine %s: in %s that is a cluster which has ended, or has another writer: choose another name", name, u.list())
+		case writer.IsForImports(name):
+			return nil, fmt.Errorf("--engine %s: that name is for imported trades: choose another", name)
 		}
-		if err := checkEngineDir(t.name); err != nil {
+		if err := checkEngineDir(name); err != nil {
 			return nil, fmt.Errorf("--engine %w", err)
 		}
-		names = append(names, t.name)
+		names = append(names, name)
 	}
 	if total := len(listed) + len(added) + len(names); total > clusters.Max {
 		return nil, fmt.Errorf("--engine: that makes %d clusters: use at most %d", total, clusters.Max)

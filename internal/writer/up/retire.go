@@ -73,7 +73,7 @@ func (r *retirement) retireAll(ctx context.Context) error {
 		return fmt.Errorf("%s: %w", r.Dir, err)
 	}
 	defer lock.Close()
-	own, others, err := r.survey(ctx)
+	own, others, err := r.survey()
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (r *retirement) retireAll(ctx context.Context) error {
 		}
 		lakes, entries = append(lakes, lake), append(entries, successorOf(c))
 	}
-	if err := r.close(ctx, len(own)); err != nil {
+	if err := r.close(len(own)); err != nil {
 		return err
 	}
 	if err := r.listSuccessors(slices.Concat(entries, others)); err != nil {
@@ -141,8 +141,8 @@ func (r *retirement) targetOf(c clusters.Cluster) string {
 }
 
 // survey returns the clusters that up and import have made, and those that up only reads.
-func (r *retirement) survey(ctx context.Context) (own, others []clusters.Cluster, err error) {
-	listed, err := r.allClusters(ctx)
+func (r *retirement) survey() (own, others []clusters.Cluster, err error) {
+	listed, err := r.allClusters()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -167,7 +167,7 @@ func (r *retirement) survey(ctx context.Context) (own, others []clusters.Cluster
 }
 
 // allClusters returns the listed clusters, and that of an unlisted root engine.
-func (r *retirement) allClusters(ctx context.Context) (listed []clusters.Cluster, err error) {
+func (r *retirement) allClusters() (listed []clusters.Cluster, err error) {
 	if mayExist(r.list()) {
 		if listed, err = clusters.Load(r.list()); err != nil {
 			return nil, usage(err)
@@ -183,12 +183,7 @@ func (r *retirement) allClusters(ctx context.Context) (listed []clusters.Cluster
 	if successor != "" {
 		return append(listed, entryIn(r.Dir, filepath.Base(successor))), nil
 	}
-	name, err := r.engineIn(r.Dir, "").prepare(ctx, r.printer)
-	if err != nil {
-		return nil, err
-	}
-	name, err = r.rootClusterName(name, listed)
-	return append(listed, entryIn(r.Dir, name)), err
+	return append(listed, entryIn(r.Dir, clusters.Main)), r.checkMainIsFree(listed)
 }
 
 // checkTarget refuses a second successor, and a place that this command has not filled. Either lake could lack records.
@@ -262,7 +257,7 @@ func (r *retirement) drain(ctx context.Context, e *localEngine, target string) (
 }
 
 // close keeps new engines and imports out of the old directory. It fails if one has added a cluster since the survey.
-func (r *retirement) close(ctx context.Context, retired int) error {
+func (r *retirement) close(retired int) error {
 	successor, err := foreign.Successor(r.Dir)
 	if err == nil && successor == "" {
 		err = foreign.Retire(r.Dir, r.to)
@@ -270,7 +265,7 @@ func (r *retirement) close(ctx context.Context, retired int) error {
 	if err != nil {
 		return err
 	}
-	own, _, err := r.survey(ctx)
+	own, _, err := r.survey()
 	if err == nil && len(own) != retired {
 		return fmt.Errorf("the clusters in %s have changed meanwhile: run this command again", r.Dir)
 	}

@@ -61,7 +61,7 @@ func (v *venue) find(all []listed, engine string) listed {
 func (v *venue) errNoEngine(engine string) error {
 	var names []string
 	for _, l := range engines(v.list.Last()) {
-		names = append(names, cmp.Or(l.Member.name, l.Name))
+		names = append(names, cmp.Or(l.Member.engineName(), l.Name))
 	}
 	known := strings.Join(names, ", ")
 	switch {

@@ -112,15 +112,17 @@ func (r *engineRun) hasFailed() bool {
 	return !errors.Is(r.err, context.Canceled) && !errors.Is(r.err, writer.ErrFenced)
 }
 
-// isFor reports whether a request with this name is known to be for no other engine. The first request may name the root engine.
+// isFor reports whether a request with this name is known to be for no other engine.
 func (r *engineRun) isFor(engine string) bool {
-	if engine == "" || engine == r.name {
-		return true
-	}
+	return engine == "" || engine == r.name || engine == r.engineName()
+}
+
+// engineName returns the name that requests must give, or "" if that is not known. The first request may name the root engine.
+func (r *engineRun) engineName() string {
 	select {
 	case <-r.opened:
-		return engine == r.writer.Engine()
+		return r.writer.Engine()
 	default:
-		return false
+		return r.name
 	}
 }

@@ -197,3 +197,66 @@ func TestWrongEnginesAreRefused(t *testing.T) {
 		startUp(t, t.TempDir(), flags).endsWith(want)
 	}
 }
+
+func (u *upRun) runs(want string) {
+	u.t.Helper()
+	var names []string
+	for _, e := range u.Engines {
+		names = append(names, e.Cluster)
+	}
+	if got := strings.Join(names, " "); got != want {
+		u.t.Fatalf("it runs the clusters %q, not %q: %v", got, want, u.stop())
+	}
+}
+
+func TestTheFirstClusterKeepsItsName(t *testing.T) {
+	long.Scenario(t)
+	history := clusters.Cluster{Name: "history", Lake: "history/lake", SQLOnly: true}
+	for _, c := range []struct {
+		listed      []clusters.Cluster
+		flags, want string
+	}{
+		{[]clusters.Cluster{history}, "", "main"},
+		{[]clusters.Cluster{history}, "--engine spot", "main"},
+		{nil, "--engine spot --engine futures", "main futures"},
+		{[]clusters.Cluster{history, {Name: "spot", Shards: "shards.yaml", Lake: "lake"}}, "--engine spot", "spot"}, // as v0.7 has renamed it
+	} {
+		dir := t.TempDir()
+		u := startUp(t, dir, "--instrument A=1")
+		u.trade("spot", 1, "A", stored)
+		u.endsWith(noError)
+		for _, entry := range c.listed {
+			must(0, clusters.Put(filepath.Join(dir, "clusters.yaml"), entry))
+		}
+		u = startUp(t, dir, c.flags)
+		u.runs(c.want)
+		u.trade("spot", 2, "A", stored)
+		u.endsWith(noError)
+	}
+}
+
+// The list does not say that main is spot's cluster.
+func TestTheFirstEngineGetsNoSecondCluster(t *testing.T) {
+	long.Scenario(t)
+	const both = "--engine spot --engine futures"
+	dir, away := t.TempDir(), t.TempDir()
+	u := startUp(t, dir, "--instrument A=1")
+	u.trade("spot", 1, "A", stored)
+	startUp(t, dir, "--engine futures,instrument=A=1").endsWith(noError)
+	u.trade("", 1, "A", "one of spot, futures")
+	u.endsWith(noError)
+
+	must(0, moveRootEngine(dir, away))
+	startUp(t, dir, both+" --engine options").endsWith("cannot tell its name")
+	u = startUp(t, dir, both)
+	u.runs("main futures")
+	u.trade("futures", 1, "A", stored)
+	u.trade("spot", 1, "A", "neither its store nor its lake")
+	must(0, moveRootEngine(away, dir))
+	startUp(t, dir, "--engine spot").endsWith(noError)
+	u.trade("spot", 2, "A", stored)
+	u.endsWith(noError)
+
+	must(0, clusters.Put(u.Clusters, clusters.Cluster{Name: clusters.Main, Lake: "lake"}))
+	startUp(t, dir, both).endsWith("has ended")
+}

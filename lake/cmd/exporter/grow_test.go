@@ -181,6 +181,7 @@ func TestOnlyRetireEndsADirectory(t *testing.T) {
 	m.says(`rm -r data/other; mkdir used; echo 'clusters: [{name: spot, lake: a}, {name: main, lake: b}]' >used/clusters.yaml`, "")
 	m.refuses("countinghouse retire --dir data --to used", "lists another cluster")
 	m.says("countinghouse retire --dir data --to venue", "up to transaction 2")
+	m.says("ls venue/clusters", "main") // readers have seen that name, whatever the engine's
 	m.refuses(sidecar, "is retired")
 	m.says("rm data/retired.txt", "")
 	m.refuses("countinghouse retire --dir data --to venue", "exists")
