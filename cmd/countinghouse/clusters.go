@@ -12,7 +12,8 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
-	"github.com/countinghouse/countinghouse/internal/writer/up"
+	"github.com/countinghouse/countinghouse/internal/writer/importer"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 )
 
 // bindClusters adds --clusters to a command that has a target.
@@ -35,6 +36,7 @@ type clusterResult struct {
 	Cluster   string        `json:"cluster"`
 	OK        bool          `json:"ok"`
 	Ended     bool          `json:"ended,omitempty"`
+	Importing bool          `json:"importing,omitempty"`
 	Error     string        `json:"error,omitempty"`
 	Unchecked string        `json:"unchecked,omitempty"` // what this program cannot tell
 	Report    clusterReport `json:"report,omitempty"`
@@ -43,11 +45,14 @@ type clusterResult struct {
 	err     error
 }
 
-// fail notes an error, unless it is nil. A comparison that needs the lake's program is no fault of the cluster.
+// fail notes an error, unless it is nil. A running import is no fault of the cluster, nor is a comparison that needs the lake's program.
 func (r *clusterResult) fail(err error) {
-	if errors.Is(err, clusters.ErrUnknown) {
+	switch {
+	case errors.Is(err, updir.ErrImporting):
+		r.Importing, r.Unchecked = true, err.Error()
+	case errors.Is(err, clusters.ErrUnknown):
 		r.Unchecked = err.Error()
-	} else if err != nil {
+	case err != nil:
 		r.OK, r.Error, r.err = false, err.Error(), fmt.Errorf("cluster %s: %w", r.Cluster, err)
 	}
 }
@@ -58,28 +63,23 @@ type examiner func(*target) (clusterReport, error)
 // examineClusters examines the clusters of a file at once, so that an absent one delays no other, and prints their reports.
 // Its error names each cluster that is not well, also one that has records in a directory of up and no entry.
 func examineClusters(ctx context.Context, p *output.Printer, file string, timeout durationFlag, examine examiner) error {
-	all, err := clusters.Load(file)
+	survey, err := updir.Load(file)
 	if err != nil {
 		return program.Exit(program.ExitUsage, err)
 	}
-	implied, unserved, err := up.Unlisted(file)
-	if err != nil {
-		return program.Exit(program.ExitUsage, err)
-	}
-	all = append(all, implied...)
 	ctx, disconnect := context.WithCancel(ctx)
 	defer disconnect()
-	results := make([]clusterResult, len(all))
+	results := make([]clusterResult, len(survey.Clusters))
 	var examining sync.WaitGroup
-	for i, c := range all {
-		examining.Go(func() { results[i] = examineCluster(ctx, c, timeout, examine) })
+	for i, c := range survey.Clusters {
+		examining.Go(func() { results[i] = examineCluster(ctx, survey, c, timeout, examine) })
 	}
 	examining.Wait()
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	for _, c := range unserved {
-		r := clusterResult{Cluster: c.Name}
+	for _, c := range survey.Unserved {
+		r := clusterResult{Cluster: c.Name, OK: true}
 		r.fail(c.Err)
 		results = append(results, r)
 	}
@@ -99,8 +99,13 @@ func examineClusters(ctx context.Context, p *output.Printer, file string, timeou
 	return failed
 }
 
-func examineCluster(ctx context.Context, c clusters.Cluster, timeout durationFlag, examine examiner) clusterResult {
+func examineCluster(ctx context.Context, survey updir.Survey, c clusters.Cluster, timeout durationFlag, examine examiner) clusterResult {
 	r := clusterResult{Cluster: c.Name, OK: true, Ended: c.HasEnded()}
+	unfinished := survey.CheckEnded(c, func(dir string) error { return importer.CheckLedger(ctx, dir) })
+	r.fail(unfinished)
+	if !r.OK || r.Importing {
+		return r
+	}
 	var err error
 	if !c.HasEnded() {
 		r.Report, err = examine(&target{shards: c.Shards, tlsDir: c.TLSDir, timeout: timeout})
@@ -178,6 +183,8 @@ func printClusters(p *output.Printer, results []clusterResult) {
 			state = p.Bad("unavailable")
 		case !r.OK:
 			state = p.Bad("needs attention")
+		case r.Importing:
+			state = r.Unchecked
 		case r.Ended:
 			state = `ended: "lake verify" checks its lake`
 		case r.Unchecked != "":

@@ -10,8 +10,11 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 )
 
 func TestStatusAndVerifyNameUnlistedRecordsUntilTheyAreForgotten(t *testing.T) {
@@ -48,6 +51,51 @@ func TestStatusAndVerifyNameUnlistedRecordsUntilTheyAreForgotten(t *testing.T) {
 	expect(program.ExitOK, "")
 	write(head, records)
 	expect(program.ExitUnavailable, "cluster main")
+}
+
+func TestStatusFailsWhileALakeLacksWhatIsStored(t *testing.T) {
+	t.Setenv("PATH", "")
+	dir := t.TempDir()
+	file, history := filepath.Join(dir, "clusters.yaml"), filepath.Join(dir, "history")
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := func(code int, want string) {
+		t.Helper()
+		out, _, err := execute(t, "status", "--clusters", file)
+		if program.ExitCode(err) != code || !strings.Contains(fmt.Sprint(out, err), want) {
+			t.Fatalf("got %s%v, want %s", out, err, want)
+		}
+	}
+	w, err := countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{Dir: history, Engine: "history", BacklogBytes: 35 << 20})
+	check(err)
+	check(w.Close())
+	importing, err := files.LockSigned(updir.ImportLock(history), nil)
+	check(err)
+	expect(program.ExitOK, "an import is running")
+	check(importing.Close())
+	expect(1, "--engine history --list")
+
+	published, _ := outbox.End(filepath.Join(history, "engine-outbox"))
+	exportUpTo := func(end uint64) {
+		metadata := filepath.Join(history, "lake/exchange/terms/metadata")
+		check(os.MkdirAll(metadata, 0o700))
+		check(os.WriteFile(filepath.Join(metadata, "v1.metadata.json"), fmt.Appendf(nil, `{"properties": {"countinghouse.through": "%d"}}`, end), 0o600))
+	}
+	check(clusters.Put(file, clusters.Cluster{Name: "past", Lake: "history/lake"}))
+	exportUpTo(published - 1)
+	expect(1, "--engine history --list")
+	exportUpTo(published)
+	expect(program.ExitOK, "ended")
+
+	exportUpTo(published - 1)
+	check(os.Rename(history, filepath.Join(dir, "spot")))
+	check(os.WriteFile(filepath.Join(dir, "up.lock"), nil, 0o600))
+	check(clusters.Put(file, clusters.Cluster{Name: "past", Lake: "spot/lake"}))
+	expect(1, "countinghouse up --dir")
 }
 
 func TestStatusAndVerifyNameEachAbsentCluster(t *testing.T) {

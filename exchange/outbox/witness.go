@@ -128,6 +128,17 @@ func (c *control) reachesWitness() fact.Truth {
 	return fact.Of(c.published.Load() >= published)
 }
 
+// End returns the number of the last published record, with or without a writer. After a machine has failed under a writer,
+// and if the outbox cannot be read, that number is not exact.
+func End(dir string) (published uint64, isExact bool) {
+	c, err := openControl(dir, unix.PROT_READ)
+	if err != nil {
+		return 0, false
+	}
+	isExact = c.hasStopped() || c.reachesWitness() == fact.Yes
+	return c.published.Load(), isExact
+}
+
 // noteWitness names the witness of an Open. The caller syncs.
 func (c *control) noteWitness(id, openCount uint64) error {
 	b := binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, id), openCount)

@@ -41,6 +41,9 @@ func TestAnOutboxIsWholeOnlyOnEvidence(t *testing.T) {
 			if c.tears != 0 {
 				tear(t, dir, c.tears, 0, 64)
 			}
+			if end, isExact := End(dir); isExact && end != 50 || c.isWhole && !isExact {
+				t.Errorf("it ends at %d; exactly: %t", end, isExact)
+			}
 			told := false
 			o.BootChanged = func() error { told = true; return nil }
 			if w := open(t, dir, o); w.Published() != c.published || told == c.isWhole || w.Recovery().BootChanged != told {

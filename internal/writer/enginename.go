@@ -22,14 +22,6 @@ type engineName struct{ Name, Former string }
 
 var engineNameForm = regexp.MustCompile(`^[A-Za-z0-9._/-]{0,128}$`)
 
-// ImportEngine is the usual name of a cluster of imported trades.
-const ImportEngine = "history"
-
-// IsForImports reports whether an engine's name is one of those that are reserved for imported trades.
-func IsForImports(name string) bool {
-	return name == ImportEngine || strings.HasPrefix(name, ImportEngine+"-")
-}
-
 func checkEngineName(field, name string) error {
 	if !engineNameForm.MatchString(name) {
 		return fmt.Errorf("%w: %s %.140q: use up to 128 letters, digits and the signs . _ - /", ErrInvalid, field, name)
@@ -133,7 +125,7 @@ func (w *Writer) Engine() string {
 func (w *Writer) Claim(name string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if name == "" && IsForImports(w.engineName.Name) {
+	if name == "" && engine.IsForImports(w.engineName.Name) {
 		return fmt.Errorf("%w: %q is for imported trades: give your engine a cluster of its own", ErrOtherEngine, w.engineName.Name)
 	}
 	if name == "" {

@@ -76,6 +76,12 @@ func (p Pair) trimmed() Pair {
 	return p
 }
 
+// CheckPair returns an error if no cluster would take a listing.
+func CheckPair(p Pair) error {
+	_, err := p.check()
+	return err
+}
+
 func (p Pair) check() (record.Symbol, error) {
 	p = p.trimmed()
 	symbol, _ := record.PublishedSymbol(p.Instrument) // it takes every name that passes the check

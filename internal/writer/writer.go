@@ -149,7 +149,7 @@ func (w *Writer) prepare(sequence uint64, at int64, entries Entries, asked bool)
 		err = fmt.Errorf("its time is %v ahead of this machine's clock", time.Duration(at-now).Round(time.Second))
 	default:
 		w.begin(w.outbox.Upcoming(), entries.Len)
-		w.repeats, w.imports = sequence <= w.sequence, IsForImports(w.engineName.Name)
+		w.repeats, w.imports = sequence <= w.sequence, engine.IsForImports(w.engineName.Name)
 		err = entries.Stage(&w.Encoder)
 		if err == nil && !w.repeats && !w.isBasic() {
 			err = w.checkLevel(asked)

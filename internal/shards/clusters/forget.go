@@ -28,7 +28,7 @@ func (l List) WayOut(c Cluster) string {
 	dir, _ := filepath.Abs(filepath.Dir(l.Path)) // Load has done the same
 	isOfUp := filepath.Base(l.Path) == "clusters.yaml" && filepath.Dir(filepath.Dir(c.Lake)) == dir
 	if isOfUp {
-		return ". To give its records up for good, run: " + ForgetCommand(dir, c.Name)
+		return ". If its store is still there, up makes the lake from that. To give its records up for good, run: " + ForgetCommand(dir, c.Name)
 	}
 	return ". To give its records up for good, take it out of " + l.Path
 }

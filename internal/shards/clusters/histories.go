@@ -132,7 +132,10 @@ func (c Cluster) CheckLake(ctx context.Context, ofLake, ofShards History) error 
 
 // CheckEmptyLake fails unless the cluster's lake may still wait for its first export. exported comes from AskShards.
 func (c Cluster) CheckEmptyLake(exported uint64) error {
-	if !c.HasEnded() && exported == 0 {
+	switch {
+	case c.HasEnded():
+		return fmt.Errorf("the lake %s holds no records, and %s has no shards: correct its entry, or bring back the volume or bucket", c.Lake, c.Name)
+	case exported == 0:
 		return nil
 	}
 	return fmt.Errorf("the lake %s holds no records, although %s has exported some: correct its entry, or bring back the volume or bucket", c.Lake, c.Name)

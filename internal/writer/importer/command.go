@@ -18,8 +18,8 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/cli/table"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
-	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/decimal"
+	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/internal/writer/tradefile"
 )
 
@@ -74,7 +74,7 @@ func Command(format *output.Format) *cobra.Command {
 	fs.StringVar(&f.dir, "dir", "", "`directory` of up, which may be running; it is created if it is missing")
 	fs.StringVar(&f.server, "server", "", "`host:port` of a sidecar for imports, instead of --dir")
 	fs.StringVar(&f.tlsDir, "tls-dir", "", "`directory` with tls.crt, tls.key and ca.crt of the role exchange, for --server")
-	fs.StringVar(&f.engine, "engine", writer.ImportEngine, "`name` of the cluster: history, or one that begins with history-")
+	fs.StringVar(&f.engine, "engine", engine.ImportEngine, "`name` of the cluster: history, or one that begins with history-")
 	fs.BoolVar(&f.dryRun, "dry-run", false, "only check the files and show what was found; no store is read")
 	fs.BoolVar(&f.lists, "list", false, "show the imports, with their numbers")
 	fs.StringSliceVar(&f.undo, "undo", nil, "`imports` to take back, by their numbers or files; any files that you name take their place")
@@ -200,7 +200,7 @@ func (f *flags) complete() (err error) {
 		return errors.New("give either --dir or --server")
 	case f.tlsDir != "" && f.server == "":
 		return errors.New("--tls-dir needs --server")
-	case !writer.IsForImports(f.engine) || clusters.CheckName(f.engine) != nil:
+	case !engine.IsForImports(f.engine) || clusters.CheckName(f.engine) != nil:
 		return fmt.Errorf("--engine %s: use history, or a name like history-binance; other names are those of live engines", f.engine)
 	case !slices.Contains([]string{"", "dmy", "mdy"}, f.DateOrder):
 		return fmt.Errorf("--date-order %s: use dmy or mdy", f.DateOrder)
@@ -223,6 +223,7 @@ func (j *job) run(ctx context.Context, paths []string, stderr io.Writer) (err er
 	case j.server != "":
 		server, err = j.connect(ctx, log)
 	default:
+		defer j.removeUnusedDirs()
 		err = j.prepareDirectory()
 	}
 	if err != nil {

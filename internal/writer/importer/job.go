@@ -1,7 +1,7 @@
 // Package importer is the command "import". It sorts the trades of files together with the stored trades of their time,
 // checks them all, and then publishes those that the store lacks. So an interrupted import is just run again.
 //
-// job.load has the steps. An instant, which is all rows of one instrument and one time, is the unit of each comparison.
+// job.load and job.compare have the steps. An instant, which is all rows of one instrument and one time, is the unit of each comparison.
 package importer
 
 import (
@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/tradefile"
 )
 
@@ -31,6 +32,8 @@ type job struct {
 	stdin  io.Reader
 	sorter sorter
 
+	madeDirs []string // --dir and its parents, if they were missing
+
 	// What the files have:
 	files       []*file
 	series      []*series
@@ -42,9 +45,11 @@ type job struct {
 	bad         badRows
 
 	// What the store has:
-	ledger ledger
-	terms  map[string]terms
-	undone []*entry // the imports that this run takes back
+	isCompared bool
+	comparedAt uint64 // its sequence number then
+	ledger     ledger
+	terms      map[string]terms
+	undone     []*entry // the imports that this run takes back
 
 	// What check finds:
 	twins          twins
@@ -74,25 +79,16 @@ func (j *job) load(ctx context.Context, to *store) error {
 	if err != nil {
 		return err
 	}
-	if err := j.readLedger(ctx, to, before); err != nil || j.lists {
-		return err
-	}
-	j.adoptStoredNames()
-	if err := j.chooseUndone(); err != nil {
-		return j.refusal(ctx, err)
-	}
-	j.plan()
-	if err := j.readTrades(ctx, to); err != nil {
-		return err
-	}
-	if err := j.check(ctx); err != nil {
-		return j.refusal(ctx, err)
+	if !j.isCompared {
+		if err := j.compare(ctx, to, before); err != nil || j.lists {
+			return err
+		}
 	}
 	now, err := j.lastSequence(ctx, to)
 	if err != nil {
 		return err
 	}
-	if now != before {
+	if now != j.comparedAt {
 		return errOvertaken
 	}
 	j.showSummary()
@@ -104,6 +100,26 @@ func (j *job) load(ctx context.Context, to *store) error {
 		return nil
 	}
 	return j.publish(ctx, to, before)
+}
+
+// compare finds what a store with this sequence number lacks, or refuses the files. It stores nothing.
+func (j *job) compare(ctx context.Context, with *store, sequence uint64) error {
+	j.isCompared, j.comparedAt = true, sequence
+	if err := j.readLedger(ctx, with, sequence); err != nil || j.lists {
+		return err
+	}
+	j.adoptStoredNames()
+	if err := j.chooseUndone(); err != nil {
+		return j.refusal(ctx, err)
+	}
+	j.plan()
+	if err := j.readTrades(ctx, with); err != nil {
+		return err
+	}
+	if err := j.check(ctx); err != nil {
+		return j.refusal(ctx, err)
+	}
+	return nil
 }
 
 // market adds the instrument if it is new.
@@ -160,7 +176,15 @@ func (j *job) check(ctx context.Context) error {
 	for _, m := range j.markets {
 		err = cmp.Or(err, j.checkOrder(&m.ids), j.checkOvertaker(&m.ids), m.checkBusts())
 	}
-	return cmp.Or(err, j.checkSeams(), j.checkRereading())
+	return cmp.Or(err, j.checkSeams(), j.checkRereading(), j.checkListings())
+}
+
+// checkListings refuses what any store would refuse in listMarkets.
+func (j *job) checkListings() (err error) {
+	for _, m := range j.marketsOfFiles() {
+		err = cmp.Or(err, writer.CheckPair(writer.Pair{Instrument: m.name, Tick: m.tick, Lot: m.lot, Base: j.base, Quote: j.quote}))
+	}
+	return err
 }
 
 func (j *job) count(in *instant) error {

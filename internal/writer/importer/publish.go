@@ -37,8 +37,8 @@ type sidecarCalls interface {
 // store is a cluster for imports.
 type store struct {
 	sidecarCalls
-	feed    *feed.Client
-	lake    string // known to have the records up to lakeEnd
+	feed    *feed.Client // nil if the lake has all
+	lake    string       // known to have the records up to lakeEnd
 	lakeEnd uint64
 }
 
@@ -57,6 +57,9 @@ func (j *job) listMarkets(ctx context.Context, to *store) error {
 		return nil
 	}
 	_, err := call(ctx, to.List, req)
+	if code := status.Code(err); code == codes.InvalidArgument || code == codes.AlreadyExists { // it takes all listings or none
+		return j.refusal(ctx, errors.New(status.Convert(err).Message()))
+	}
 	return err
 }
 

@@ -55,7 +55,7 @@ func (s *search) run(ctx context.Context, from *store) error {
 }
 
 func (s *search) readFeed(ctx context.Context, from *store) error {
-	if s.after >= s.through {
+	if s.after >= s.through || from.feed == nil {
 		return nil
 	}
 	s.filter.After, s.filter.UntilNow = strconv.FormatUint(s.after, 10), true

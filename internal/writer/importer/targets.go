@@ -9,7 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
+	"syscall"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -18,72 +18,32 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/calls/resend"
 	"github.com/countinghouse/countinghouse/internal/calls/wire/sidecarwire"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/cli/shell"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
-	"github.com/countinghouse/countinghouse/internal/shards/clusters"
-	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/internal/writer/up"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
-// noCurrency is ISO 4217's code for none. It keeps readers from taking imported prices for dollars.
-const noCurrency = "XXX"
-
-// intoDirectory loads a cluster below --dir, and adds its lake to the clusters that "up" serves there.
+// intoDirectory loads a cluster below --dir. A first import is checked before that cluster is made.
 func (j *job) intoDirectory(ctx context.Context, stderr io.Writer, log *slog.Logger) error {
-	lock, err := files.LockSigned(up.ImportLock(filepath.Join(j.dir, j.engine)), errors.New("another import is running"))
-	if err != nil {
-		return fmt.Errorf("%s: %w", j.dir, err)
+	local := up.Local{Dir: filepath.Join(j.dir, j.engine), Log: log, Stderr: stderr}
+	if !updir.MayHaveRecords(local.Dir) {
+		if err := j.compare(ctx, new(store), 0); err != nil || j.lists {
+			return err
+		}
 	}
-	defer lock.Close()
-	view := filepath.Join(j.dir, "clusters.yaml")
-	isListed, err := j.isListedIn(view)
-	if err != nil {
-		return err
-	}
-	local := up.Local{Dir: filepath.Join(j.dir, j.engine), Currency: noCurrency, Log: log, Stderr: stderr}
-	err = local.Run(ctx, j.print, func(calls pb.SidecarServer, shards, lake string) error {
+	err := local.Run(ctx, j.print, func(calls pb.SidecarServer, shards, lake string) error {
 		return j.loadLocal(ctx, calls, shards, lake, log)
 	})
 	if errors.Is(err, outbox.ErrLocked) {
 		return fmt.Errorf("%w: stop it, or import through it with --server", err)
 	}
-	if err != nil || isListed {
-		return err
-	}
-	if err := clusters.Put(view, clusters.Cluster{Name: j.engine, Lake: engine.LakeIn(j.engine), SQLOnly: true}); err != nil {
-		return err
-	}
-	j.print.Note("A running up shows the trades now. Otherwise start it: countinghouse up --dir %s", shell.Quote(j.dir))
-	return nil
-}
-
-// isListedIn reports whether an entry of any name has the import's lake. It fails if none has, and the name is taken.
-func (j *job) isListedIn(view string) (bool, error) {
-	all, err := clusters.Load(view)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	lake, err := filepath.Abs(engine.LakeIn(filepath.Join(j.dir, j.engine)))
-	if err != nil {
-		return false, err
-	}
-	if slices.ContainsFunc(all, func(c clusters.Cluster) bool { return c.LakeDir() == lake }) {
-		return true, nil
-	}
-	if slices.ContainsFunc(all, func(c clusters.Cluster) bool { return c.Name == j.engine }) {
-		return false, fmt.Errorf("%w: %s has another cluster named %s: give --engine %[3]s-2", program.ErrUsage, view, j.engine)
-	}
-	return false, nil
+	return err
 }
 
 func (j *job) loadLocal(ctx context.Context, calls pb.SidecarServer, shards, lake string, log *slog.Logger) error {
@@ -95,7 +55,7 @@ func (j *job) loadLocal(ctx context.Context, calls pb.SidecarServer, shards, lak
 		return err
 	}
 	head, err := lakehead.Read(lake)
-	if err != nil {
+	if err != nil && !errors.Is(err, lakehead.ErrUnfinished) { // the first export was interrupted, and the feed has all
 		return err
 	}
 	events, err := feed.OfShards(shards, nil, log)
@@ -138,7 +98,17 @@ func (j *job) prepareDirectory() error {
 	if needsImports && errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w: %s has no imports in a cluster %s", program.ErrUsage, j.dir, j.engine)
 	}
+	for dir := filepath.Clean(j.dir); !updir.MayExist(dir); dir = filepath.Dir(dir) {
+		j.madeDirs = append(j.madeDirs, dir)
+	}
 	return os.MkdirAll(j.dir, 0o750)
+}
+
+// removeUnusedDirs takes prepareDirectory back, as far as the directories are still empty.
+func (j *job) removeUnusedDirs() {
+	for _, dir := range j.madeDirs {
+		_ = syscall.Rmdir(dir) // it fails if anything was stored
+	}
 }
 
 // remote is a sidecar.

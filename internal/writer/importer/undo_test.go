@@ -66,18 +66,26 @@ func TestATradeStandsWhileAnyImportHasIt(t *testing.T) {
 			rows = slices.Clone(day[first:min(first+2+random.IntN(8), len(day))])
 			rows = append(rows[:1], slices.DeleteFunc(rows[1:], func(string) bool { return hasHoles && random.IntN(2) == 0 })...)
 		}
-		for _, e := range those(ledgerOf(t, server).entries, (*entry).stands) {
+		before := ledgerOf(t, server)
+		if err := before.checkFinished(""); err != nil {
+			t.Fatalf("step %d: %v", step, err)
+		}
+		for _, e := range those(before.entries, (*entry).stands) {
 			if random.IntN(4) == 0 {
 				undo = append(undo, fmt.Sprint(e.number))
 			}
 		}
 		var j *job
 		var to *store
-		err := errKilled
+		err, isPartial := errKilled, false
 		for limit := 1 + random.IntN(6); errors.Is(err, errKilled); limit += 1 + random.IntN(8) {
 			j, to = prepare(t, server, "A", "merge lines "+strings.Join(rows, " "))
 			j.undo = undo
 			err = loadKilled(t, j, to, limit)
+			if isPartial && j.ledger.checkFinished("") == nil {
+				t.Fatalf("step %d: status would not see that it was killed", step)
+			}
+			isPartial = limit > 1 // the first note names no file
 		}
 		if err != nil && !strings.Contains(err.Error(), "not known which") {
 			t.Fatalf("step %d: %v", step, err)

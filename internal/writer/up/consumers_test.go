@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 )
 
 var tradeID, eventID = regexp.MustCompile(`"tradeId":"(\d+)"`), regexp.MustCompile(`(?m)^id: (.*)$`)
@@ -65,13 +66,13 @@ func runForget(t *testing.T, dir, name, want string) {
 
 func TestConsumersOfBothFormsGoOnWhileTheListChanges(t *testing.T) {
 	dir := t.TempDir()
-	list := filepath.Join(dir, listName)
+	list := filepath.Join(dir, updir.ListName)
 	relist := func(entries string) { must(0, os.WriteFile(list, []byte("clusters: ["+entries+"]"), 0o600)) }
 	u := startUp(t, dir, "--instrument A=1")
 	u.trade("spot", 1, "A", stored)
 	plain := u.takes("", "1")
 	number, _, _ := strings.Cut(plain, "-")
-	if strings.Contains(plain, ":") || mayExist(list) {
+	if strings.Contains(plain, ":") || updir.MayExist(list) {
 		t.Fatalf("a lone engine has a list, or the position %s", plain)
 	}
 	running := bufio.NewScanner(u.open("after="+plain, "").Body) //nolint:bodyclose // open does that
@@ -147,7 +148,7 @@ func TestTheEngineOfAPlainDirectoryCanBeRenamedBesideAnImport(t *testing.T) {
 	u := startUp(t, dir, "--instrument A=1")
 	u.trade("spot", 1, "A", stored)
 	u.endsWith(noError)
-	must(0, clusters.Put(filepath.Join(dir, listName), clusters.Cluster{Name: "history", Lake: "history/lake", SQLOnly: true}))
+	must(0, clusters.Put(filepath.Join(dir, updir.ListName), clusters.Cluster{Name: "history", Lake: "history/lake", SQLOnly: true}))
 	startUp(t, dir, "").endsWith(noError)
 	startUp(t, dir, "--engine cash --former-engine spot").endsWith(noError)
 	u = startUp(t, dir, "--engine cash")

@@ -13,9 +13,9 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
-	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -33,7 +33,7 @@ func (u *up) storedName(ctx context.Context, p *output.Printer, dir string) (str
 
 // askName waits until the node in dir runs, and asks for its engine's name.
 func askName(ctx context.Context, dir string) (string, error) {
-	m, err := client.LoadMap(entryIn(dir, "").Shards)
+	m, err := client.LoadMap(updir.EntryIn(dir, "").Shards)
 	if err != nil {
 		return "", err
 	}
@@ -54,7 +54,7 @@ func askName(ctx context.Context, dir string) (string, error) {
 // nameRootEngine gives a root engine without a name that of the only --engine, as a sidecar does.
 func (u *up) nameRootEngine(ctx context.Context, p *output.Printer) error {
 	name := u.given[0].name
-	if len(u.given) > 1 || mayHaveRecords(filepath.Join(u.Dir, name)) {
+	if len(u.given) > 1 || updir.MayHaveRecords(filepath.Join(u.Dir, name)) {
 		return u.errNameless()
 	}
 	err := u.prepareEngine(ctx, p, u.Dir, name)
@@ -102,7 +102,7 @@ func (u *up) enrol(ctx context.Context, p *output.Printer, isRunning bool) (name
 	if err := u.findRootEngine(ctx, p, listed); err != nil {
 		return nil, err
 	}
-	lacksRoot := isUnlisted(u.Dir, listed)
+	lacksRoot := updir.IsUnlisted(u.Dir, listed)
 	var added []clusters.Cluster
 	if len(listed) == 0 && !lacksRoot {
 		if added, err = u.recoverList(ctx, p); err != nil {
@@ -126,13 +126,13 @@ func (u *up) enrol(ctx context.Context, p *output.Printer, isRunning bool) (name
 		if err := u.prepareEngine(ctx, p, filepath.Join(u.Dir, name), name); err != nil {
 			return nil, err
 		}
-		added = append(added, entryIn(name, name))
+		added = append(added, updir.EntryIn(name, name))
 	}
 	if u.needsRootEngine(listed, added) {
 		if err := u.prepareEngine(ctx, p, u.Dir, ""); err != nil {
 			return nil, err
 		}
-		added = append(added, entryIn("", clusters.Main))
+		added = append(added, updir.EntryIn("", clusters.Main))
 	}
 	for _, c := range added {
 		if err := clusters.Put(u.list(), c); err != nil {
@@ -147,12 +147,12 @@ func (u *up) enrol(ctx context.Context, p *output.Printer, isRunning bool) (name
 func (u *up) needsRootEngine(listed, added []clusters.Cluster) bool {
 	hasEngine := slices.ContainsFunc(listed, func(c clusters.Cluster) bool { return u.dirOf(c) != "" })
 	gainsEngine := slices.ContainsFunc(added, func(c clusters.Cluster) bool { return !c.HasEnded() })
-	return !hasEngine && !gainsEngine && isUnclaimed(u.Dir, listed) && indexOfCluster(listed, clusters.Main) < 0
+	return !hasEngine && !gainsEngine && updir.IsUnclaimed(u.Dir, listed) && indexOfCluster(listed, clusters.Main) < 0
 }
 
 // loadFile returns nothing if there is no file.
 func (u *up) loadFile() ([]clusters.Cluster, error) {
-	if !mayExist(u.list()) {
+	if !updir.MayExist(u.list()) {
 		return nil, nil
 	}
 	return clusters.Load(u.list())
@@ -164,7 +164,7 @@ func (u *up) findRootEngine(ctx context.Context, p *output.Printer, listed []clu
 	if i >= 0 && listed[i].Name != clusters.Main {
 		u.rootEngine = listed[i].Name
 	}
-	hasRecords := isUnlisted(u.Dir, listed) || i >= 0 && mayHaveRecords(u.Dir)
+	hasRecords := updir.IsUnlisted(u.Dir, listed) || i >= 0 && updir.MayHaveRecords(u.Dir)
 	candidates := u.givenWithoutSubdirectory(listed)
 	switch {
 	case u.FormerEngine != "":
@@ -233,11 +233,11 @@ func (u *up) renameRootEngine(listed []clusters.Cluster, hasRecords bool) error 
 		return usage(errors.New("--former-engine needs --engine, and only one"))
 	}
 	hasSubdirectory := func(c clusters.Cluster) bool {
-		return c.Lake == entryIn(filepath.Join(u.Dir, u.FormerEngine), "").Lake || c.Lake == entryIn(filepath.Join(u.Dir, u.given[0].name), "").Lake
+		return c.Lake == updir.EntryIn(filepath.Join(u.Dir, u.FormerEngine), "").Lake || c.Lake == updir.EntryIn(filepath.Join(u.Dir, u.given[0].name), "").Lake
 	}
 	if !hasRecords || slices.ContainsFunc(listed, hasSubdirectory) {
 		return usage(fmt.Errorf("--former-engine: only the engine in %s itself can be renamed, and not to the name of a subdirectory. "+
-			"To change what readers call a cluster, change its name in %s", u.Dir, listName))
+			"To change what readers call a cluster, change its name in %s", u.Dir, updir.ListName))
 	}
 	u.rootEngine = u.given[0].name
 	return nil
@@ -260,7 +260,7 @@ func (u *up) listRoot(ctx context.Context, p *output.Printer, listed []clusters.
 	if err != nil {
 		return nil, err
 	}
-	if err := clusters.Put(u.list(), entryIn("", clusters.Main)); err != nil {
+	if err := clusters.Put(u.list(), updir.EntryIn("", clusters.Main)); err != nil {
 		return nil, err
 	}
 	return clusters.Load(u.list())
@@ -277,15 +277,17 @@ func (u *up) checkMainIsFree(listed []clusters.Cluster) error {
 
 // recoverList returns entries for the engines of a directory without a list, such as a copy of only their lakes.
 func (u *up) recoverList(ctx context.Context, p *output.Printer) (found []clusters.Cluster, err error) {
-	for _, name := range u.unlistedEngines(nil) {
+	for _, name := range updir.UnlistedEngines(u.Dir, nil) {
 		if indexOfEngine(u.given, name) >= 0 {
 			continue
 		}
-		if writer.IsForImports(name) {
-			found = append(found, clusters.Cluster{Name: name, Lake: foreign.LakeIn(name), SQLOnly: true})
+		dir := filepath.Join(u.Dir, name)
+		if foreign.IsForImports(name) {
+			if updir.HasWholeLake(dir) { // otherwise its import lists it, or keepImports
+				found = append(found, importsEntry(name))
+			}
 			continue
 		}
-		dir := filepath.Join(u.Dir, name)
 		stored, err := u.storedName(ctx, p, dir)
 		if err != nil {
 			return nil, ofEngine(name, err)
@@ -293,7 +295,7 @@ func (u *up) recoverList(ctx context.Context, p *output.Printer) (found []cluste
 		if stored != name {
 			return nil, usage(fmt.Errorf("%s has records, whose engine's name is %q: move it out of %s, or give it as --dir", dir, stored, u.Dir))
 		}
-		found = append(found, entryIn(name, name))
+		found = append(found, updir.EntryIn(name, name))
 	}
 	return found, nil
 }
@@ -304,12 +306,12 @@ func (u *up) newEngines(listed, added []clusters.Cluster) (names []string, err e
 		switch {
 		case name == u.rootEngine:
 			continue
-		case indexOfCluster(listed, name) >= 0, indexOfCluster(added, name) >= 0, !isUnclaimed(filepath.Join(u.Dir, name), listed):
+		case indexOfCluster(listed, name) >= 0, indexOfCluster(added, name) >= 0, !updir.IsUnclaimed(filepath.Join(u.Dir, name), listed):
 			return nil, fmt.Errorf("--engine %s: in %s that is a cluster which has ended, or has another writer: choose another name", name, u.list())
-		case writer.IsForImports(name):
+		case foreign.IsForImports(name):
 			return nil, fmt.Errorf("--engine %s: that name is for imported trades: choose another", name)
 		}
-		if err := checkEngineDir(name); err != nil {
+		if err := updir.CheckEngineDir(name); err != nil {
 			return nil, fmt.Errorf("--engine %w", err)
 		}
 		names = append(names, name)
@@ -324,7 +326,7 @@ func (u *up) newEngines(listed, added []clusters.Cluster) (names []string, err e
 func (u *up) listedEngine(c clusters.Cluster) (*localEngine, error) {
 	dir := filepath.Dir(c.Shards)
 	mayBeNew := c == u.clusterList().Implied
-	if !mayBeNew && !mayHaveRecords(dir) {
+	if !mayBeNew && !updir.MayHaveRecords(dir) {
 		return nil, fmt.Errorf("%s has neither its store nor its lake: put a copy of the lake at %s, or give its records up with: %s", dir, c.Lake, u.forgetCommand(c.Name))
 	}
 	return u.configuredEngine(dir, u.engineNameOf(c))

@@ -1,6 +1,7 @@
 package up
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 )
 
 // forgotten is the result of forget.
@@ -42,7 +44,7 @@ func Forget(format *output.Format) *cobra.Command {
 				return usage(errors.New("--dir: name the directory of up"))
 			}
 			u.Dir = realPath(u.Dir)
-			result, err := u.forget(names[0])
+			result, err := u.forget(cmd.Context(), names[0])
 			if err != nil {
 				return err
 			}
@@ -54,7 +56,7 @@ func Forget(format *output.Format) *cobra.Command {
 }
 
 // forget removes the entry before it moves the files, so that no reader looks for them. After an interruption it finds them unlisted.
-func (u *up) forget(name string) (result forgotten, err error) {
+func (u *up) forget(ctx context.Context, name string) (result forgotten, err error) {
 	if err := foreign.CheckNotRetired(u.Dir); err != nil {
 		return result, err
 	}
@@ -66,13 +68,13 @@ func (u *up) forget(name string) (result forgotten, err error) {
 	switch {
 	case i >= 0:
 		dir = u.homeOf(all[i])
-	case !slices.Contains(u.unlistedEngines(all), name):
+	case !slices.Contains(updir.UnlistedEngines(u.Dir, all), name):
 		return result, usage(fmt.Errorf("%s lists no cluster %.70q", u.list(), name))
 	}
 	result = forgotten{Cluster: name, wasInFeed: i >= 0 && !all[i].SQLOnly}
-	hasFiles := dir != "" && mayExist(dir)
+	hasFiles := dir != "" && updir.MayExist(dir)
 	if hasFiles {
-		unlock, err := u.lockCluster(dir)
+		unlock, err := u.lockCluster(ctx, dir)
 		if err != nil {
 			return result, err
 		}
@@ -88,18 +90,14 @@ func (u *up) forget(name string) (result forgotten, err error) {
 	return result, err
 }
 
-// ImportLock returns the file that an import locks while it fills the cluster in a subdirectory of up.
-func ImportLock(dir string) string {
-	return filepath.Join(filepath.Dir(dir), "."+filepath.Base(dir)+".lock")
-}
-
 // lockCluster keeps writers, exporters and imports out of a cluster's directory.
-func (u *up) lockCluster(dir string) (unlock func(), err error) {
-	path, advice := ImportLock(dir), "wait until its import is over"
+func (u *up) lockCluster(ctx context.Context, dir string) (unlock func(), err error) {
+	var outer *os.File
 	if dir == u.Dir { // a running up may take the root engine's files for an implied cluster
-		path, advice = filepath.Join(dir, "up.lock"), "stop up first"
+		outer, err = files.LockSigned(filepath.Join(dir, "up.lock"), fmt.Errorf("%s is in use: stop up first", dir))
+	} else {
+		outer, err = lockImports(ctx, dir, fmt.Errorf("%s is in use: wait until its import is over", dir))
 	}
-	outer, err := files.LockSigned(path, fmt.Errorf("%s is in use: %s", dir, advice))
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +127,7 @@ func (u *up) setAside(dir, name string) (string, error) {
 
 // moveRootEngine moves the lake last. So after an interruption up finds a whole engine, or one that it can restore or refuses.
 func moveRootEngine(from, to string) error {
-	for _, name := range slices.Backward(slices.Concat(rootEngineDirs, rootEngineFiles)) {
+	for _, name := range slices.Backward(slices.Concat(updir.RootEngineDirs, rootEngineFiles)) {
 		err := os.Rename(filepath.Join(from, name), filepath.Join(to, name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

@@ -9,6 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 )
 
 // join has the up that runs in the directory start the engines of --engine: the new ones, and those that are down. inUse is
@@ -29,7 +30,7 @@ func (u *up) join(ctx context.Context, p *output.Printer, inUse error) error {
 		}
 		switch err := u.revive(ctx, p, c); {
 		case errors.Is(err, outbox.ErrLocked):
-			p.Note("Engine %s runs already, and keeps its terms.", c.Name)
+			p.Note("Engine %s runs already, and keeps its terms.", u.engineNameOf(c))
 		case err != nil:
 			return ofEngine(c.Name, err)
 		default:
@@ -69,7 +70,7 @@ func (u *up) revive(ctx context.Context, p *output.Printer, c clusters.Cluster) 
 	if err != nil {
 		return err
 	}
-	relative := entryIn(dir, c.Name)
+	relative := updir.EntryIn(dir, c.Name)
 	c.Shards, c.Lake = relative.Shards, relative.Lake
 	return clusters.Put(u.list(), c)
 }

@@ -6,42 +6,54 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/cli/shell"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
-// Local is an engine's directory, as "up" lays it out, for a command that publishes from this process.
+// Local is a cluster of imported trades in a subdirectory of up, for a command that publishes from this process.
 type Local struct {
-	Dir      string
-	Currency string // if the cluster is new
-	Log      *slog.Logger
-	Stderr   io.Writer
+	Dir    string
+	Log    *slog.Logger
+	Stderr io.Writer
 }
 
-// localBacklogBytes is enough for a caller that waits for each request to be durable.
-const localBacklogBytes = 35 << 20
+const (
+	// localBacklogBytes is enough for a caller that waits for each request to be durable.
+	localBacklogBytes = 35 << 20
+	// noCurrency is ISO 4217's code for none. It keeps readers from taking imported prices for dollars.
+	noCurrency = "XXX"
+)
 
-// Run restores the store if only its lake is left, calls work with the open writer, and then completes the lake.
+// Run restores the store if only its lake is left, and calls work with the open writer. Then it completes the lake, and lists it.
 func (l Local) Run(ctx context.Context, p *output.Printer, work func(calls pb.SidecarServer, shards, lake string) error) error {
-	if err := foreign.CheckNotRetired(filepath.Dir(l.Dir)); err != nil {
+	root := filepath.Dir(l.Dir)
+	if err := foreign.CheckNotRetired(root); err != nil {
 		return err
 	}
-	e := &localEngine{stderr: l.Stderr}
-	e.Dir, e.Log, e.BacklogBytes = l.Dir, l.Log, localBacklogBytes
-	e.log = program.Log{Level: "warn", Format: "text"}
-	if err := e.restore(ctx, p); err != nil {
+	if _, err := isLakeListed(l.Dir); err != nil {
 		return err
 	}
-	if foreign.LacksStore(l.Dir) {
-		e.Currency = l.Currency
+	lock, err := lockImports(ctx, l.Dir, fmt.Errorf("%s: another import is running", root))
+	if err != nil {
+		return err
 	}
-	w, err := e.OpenWriter(ctx)
+	defer lock.Close()
+	e := &localEngine{stderr: l.Stderr, log: program.Log{Level: "warn", Format: "text"}}
+	e.Dir, e.Log = l.Dir, l.Log
+	e.setImportTerms()
+	w, err := e.open(ctx, p)
 	if err != nil {
 		return err
 	}
@@ -54,5 +66,58 @@ func (l Local) Run(ctx context.Context, p *output.Printer, work func(calls pb.Si
 	if err := e.runExporter(ctx, new(struct{}), "--once", "--data-dir", l.Dir, "--lake", e.lake()); err != nil {
 		return fmt.Errorf("all is stored, but the lake is not complete: run the same command again: %w", err)
 	}
-	return nil
+	isNew, err := listLake(l.Dir)
+	if isNew {
+		p.Note("A running up shows the trades now. Otherwise start it: countinghouse up --dir %s", shell.Quote(root))
+	}
+	return err
+}
+
+func (e *localEngine) setImportTerms() {
+	e.DefaultCurrency, e.BacklogBytes = noCurrency, localBacklogBytes
+}
+
+// lockImports keeps other imports out of a cluster's directory, and waits while up completes its lake.
+func lockImports(ctx context.Context, dir string, taken error) (*os.File, error) {
+	lock, err := files.LockSigned(updir.ImportLock(dir), taken)
+	if err != nil {
+		return nil, err
+	}
+	if err := awaitCompletion(ctx, dir); err != nil {
+		return nil, errors.Join(err, lock.Close())
+	}
+	return lock, nil
+}
+
+// listLake gives the lake in a subdirectory an entry, unless it has one.
+func listLake(dir string) (isNew bool, err error) {
+	isListed, err := isLakeListed(dir)
+	if isListed || err != nil {
+		return false, err
+	}
+	err = clusters.Put(filepath.Join(filepath.Dir(dir), updir.ListName), importsEntry(filepath.Base(dir)))
+	return err == nil, err
+}
+
+func importsEntry(name string) clusters.Cluster {
+	return clusters.Cluster{Name: name, Lake: foreign.LakeIn(name), SQLOnly: true}
+}
+
+// isLakeListed reports whether an entry of any name has the lake in a subdirectory. It fails if none has, and the name is taken.
+func isLakeListed(dir string) (bool, error) {
+	var u up
+	u.Dir = realPath(filepath.Dir(dir))
+	all, err := u.loadFile()
+	if err != nil {
+		return false, err
+	}
+	name := filepath.Base(dir)
+	lake := foreign.LakeIn(filepath.Join(u.Dir, name))
+	if slices.ContainsFunc(all, func(c clusters.Cluster) bool { return c.LakeDir() != "" && realPath(c.LakeDir()) == realPath(lake) }) {
+		return true, nil
+	}
+	if indexOfCluster(all, name) >= 0 {
+		return false, usage(fmt.Errorf("%s has another cluster named %s: give --engine %[2]s-2", u.list(), name))
+	}
+	return false, nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 )
 
 // retirement ends a directory of up. For each cluster it locks writers out, then completes the lake, and only then copies it.
@@ -146,9 +147,9 @@ func (r *retirement) survey() (own, others []clusters.Cluster, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if left := r.unlistedEngines(listed); len(left) > 0 {
+	if left := updir.UnlistedEngines(r.Dir, listed); len(left) > 0 {
 		return nil, nil, usage(fmt.Errorf("%s has records that are not listed, and would be left behind: move it out of %s, or add it with: %s",
-			filepath.Join(r.Dir, left[0]), r.Dir, r.commandFor(left[0])))
+			filepath.Join(r.Dir, left[0]), r.Dir, updir.ServeCommand(r.Dir, left[0])))
 	}
 	for _, c := range listed {
 		if r.homeOf(c) == "" {
@@ -168,12 +169,12 @@ func (r *retirement) survey() (own, others []clusters.Cluster, err error) {
 
 // allClusters returns the listed clusters, and that of an unlisted root engine.
 func (r *retirement) allClusters() (listed []clusters.Cluster, err error) {
-	if mayExist(r.list()) {
+	if updir.MayExist(r.list()) {
 		if listed, err = clusters.Load(r.list()); err != nil {
 			return nil, usage(err)
 		}
 	}
-	if !isUnlisted(r.Dir, listed) {
+	if !updir.IsUnlisted(r.Dir, listed) {
 		return listed, nil
 	}
 	successor, err := foreign.Successor(r.Dir)
@@ -181,9 +182,9 @@ func (r *retirement) allClusters() (listed []clusters.Cluster, err error) {
 		return nil, err
 	}
 	if successor != "" {
-		return append(listed, entryIn(r.Dir, filepath.Base(successor))), nil
+		return append(listed, updir.EntryIn(r.Dir, filepath.Base(successor))), nil
 	}
-	return append(listed, entryIn(r.Dir, clusters.Main)), r.checkMainIsFree(listed)
+	return append(listed, updir.EntryIn(r.Dir, clusters.Main)), r.checkMainIsFree(listed)
 }
 
 // checkTarget refuses a second successor, and a place that this command has not filled. Either lake could lack records.
@@ -194,11 +195,11 @@ func (r *retirement) checkTarget(c clusters.Cluster) error {
 		return err
 	case successor != "":
 		return foreign.CheckNotRetired(dir)
-	case mayExist(target):
+	case updir.MayExist(target):
 		return fmt.Errorf("--to: %s exists: choose a new directory", target)
 	case r.isInNewList(c):
 		return fmt.Errorf("--to: %s lists another cluster %s, so readers would not find these records: choose a new directory", r.newList(), c.Name)
-	case !mayHaveRecords(dir):
+	case !updir.MayHaveRecords(dir):
 		return fmt.Errorf("%s has neither its store nor its lake: put a copy of the lake at %s, or remove it from %s", dir, c.Lake, r.list())
 	}
 	return nil
@@ -206,7 +207,7 @@ func (r *retirement) checkTarget(c clusters.Cluster) error {
 
 func (r *retirement) retire(ctx context.Context, c clusters.Cluster) (retiredLake, error) {
 	e, target := r.engineIn(filepath.Dir(c.Lake), ""), r.targetOf(c)
-	if !mayExist(target) {
+	if !updir.MayExist(target) {
 		r.printer.Note("%s: completing the lake.", c.Name)
 		if err := r.seal(ctx, e, target); err != nil {
 			return retiredLake{}, err
@@ -224,7 +225,7 @@ func (r *retirement) retire(ctx context.Context, c clusters.Cluster) (retiredLak
 
 // seal retires an engine's directory, and proves that its lake has all records.
 func (r *retirement) seal(ctx context.Context, e *localEngine, target string) error {
-	hasOnlyLake := foreign.LacksStore(e.Dir) && !mayExist(filepath.Join(e.Dir, foreign.OutboxName))
+	hasOnlyLake := foreign.LacksStore(e.Dir) && !updir.MayExist(filepath.Join(e.Dir, foreign.OutboxName))
 	if hasOnlyLake {
 		return foreign.Retire(e.Dir, target)
 	}
@@ -272,7 +273,7 @@ func (r *retirement) close(retired int) error {
 	return err
 }
 
-func (r *retirement) newList() string { return filepath.Join(r.to, listName) }
+func (r *retirement) newList() string { return filepath.Join(r.to, updir.ListName) }
 
 func (r *retirement) isInNewList(c clusters.Cluster) bool {
 	listed, _ := clusters.Load(r.newList()) // it may be missing, and Put reports other errors

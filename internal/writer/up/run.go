@@ -10,6 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
@@ -43,7 +44,7 @@ func (v *venue) launch(c clusters.Cluster) *engineRun {
 		if !r.hasFailed() {
 			return
 		}
-		if mayExist(v.up.list()) { // otherwise up ends with this error
+		if updir.MayExist(v.up.list()) { // otherwise up ends with this error
 			v.up.Log.Error("an engine is down", "engine", c.Name, "error", r.err)
 		}
 		select {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 )
 
 // engineTerms is one --engine of up.
@@ -88,7 +89,7 @@ func (u *up) configuredEngine(dir, name string) (*localEngine, error) {
 	if dir == u.Dir && u.isRootImplied {
 		e.label = ""
 	}
-	if err := e.ParseTerms(!mayHaveRecords(dir)); err != nil {
+	if err := e.ParseTerms(!updir.MayHaveRecords(dir)); err != nil {
 		return nil, usage(err)
 	}
 	return e, nil

@@ -21,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 )
 
 func must[T any](v T, err error) T {
@@ -145,7 +146,7 @@ func TestAPlainDirectoryGainsClusters(t *testing.T) {
 	u.trade("", 1, "A", stored)
 	u.endsWith(noError)
 	startUp(t, dir, "--engine spot --engine futures").endsWith("has no name")
-	must(0, clusters.Put(filepath.Join(dir, listName), clusters.Cluster{Name: "old", Lake: "old/lake"}))
+	must(0, clusters.Put(filepath.Join(dir, updir.ListName), clusters.Cluster{Name: "old", Lake: "old/lake"}))
 	u = startUp(t, dir, "")
 	u.trade("", 2, "A", stored)
 	u.trade("spot", 3, "A", stored)
@@ -178,7 +179,7 @@ func TestAPlainDirectoryKeepsItsEngine(t *testing.T) {
 
 func TestADirectoryWithOnlyALakeEntryTakesAnEngine(t *testing.T) {
 	dir := t.TempDir()
-	must(0, clusters.Put(filepath.Join(dir, listName), clusters.Cluster{Name: "old", Lake: "old/lake"}))
+	must(0, clusters.Put(filepath.Join(dir, updir.ListName), clusters.Cluster{Name: "old", Lake: "old/lake"}))
 	u := startUp(t, dir, "--instrument A=1")
 	u.trade("old", 1, "A", "403")
 	u.trade("", 1, "A", stored)

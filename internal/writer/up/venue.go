@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/writer"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
@@ -97,7 +98,16 @@ func (v *venue) serve(ctx context.Context, grpcOn, httpOn net.Listener) error {
 	u.monitor.watch(func() []part { return []part{feedPart(common)} })
 	return server.Serve(ctx, grpcOn, httpOn, func(ctx context.Context) error {
 		g, ctx := errgroup.WithContext(ctx)
-		g.Go(func() error { return u.serveSQL(ctx, v.printer, steps) })
+		starting, startSQL := context.WithTimeout(ctx, importsWait)
+		defer startSQL()
+		g.Go(func() error {
+			u.keepImports(ctx, v.printer, startSQL)
+			return nil
+		})
+		g.Go(func() error {
+			<-starting.Done()
+			return u.serveSQL(ctx, v.printer, steps)
+		})
 		g.Go(func() error { return v.awaitAllDown(ctx) })
 		return g.Wait()
 	})
@@ -111,8 +121,11 @@ func (v *venue) start(ctx context.Context, steps *firstSteps) (home *writer.Writ
 	for _, l := range all {
 		entries = append(entries, l.Cluster)
 	}
-	for _, c := range v.up.unserved(entries) {
-		v.printer.Note("%v", c.Err)
+	for _, c := range updir.Unserved(v.up.Dir, entries) {
+		isOnItsWay := errors.Is(c.Err, updir.ErrImporting) || errors.Is(c.Err, updir.ErrIncomplete)
+		if !isOnItsWay {
+			v.printer.Note("%v", c.Err)
+		}
 	}
 	for _, l := range engines(all) {
 		start := engineStart{Cluster: l.Name, Shards: l.Shards, Lake: l.Lake}
@@ -154,11 +167,11 @@ func (v *venue) start(ctx context.Context, steps *firstSteps) (home *writer.Writ
 // what is wrong with the lake, or "".
 func (v *venue) completeEnded(ctx context.Context, c clusters.Cluster) string {
 	dir := v.up.homeOf(c)
-	isOfImports := dir != v.up.Dir && writer.IsForImports(filepath.Base(dir))
+	isOfImports := dir != v.up.Dir && foreign.IsForImports(filepath.Base(dir))
 	switch {
 	case !c.HasEnded(), dir == "":
 		return ""
-	case !mayHaveRecords(dir) && !lakehead.HasOtherCatalog(c.Lake):
+	case !updir.MayHaveRecords(dir) && !lakehead.HasOtherCatalog(c.Lake):
 		return fmt.Sprintf("SQL lacks the cluster %s, whose lake is gone: put a copy at %s, or give its records up with: %s", c.Name, c.Lake, v.up.forgetCommand(c.Name))
 	case isOfImports, foreign.LacksStore(dir):
 		return ""

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -43,9 +44,8 @@ func (r importRig) serve(args ...string) (ready struct{ GRPC, HTTP, Shards, SQL 
 	return ready
 }
 
-// load imports the first rows of a file that grows.
-func (r importRig) load(rows, wantNew int, args ...string) {
-	r.Helper()
+// trades returns the first rows of a file that grows.
+func (r importRig) trades(rows int) string {
 	lines := []string{
 		"time,price,amount,side,id",
 		"2016-05-25 12:00:00.000000001,320.5,0.1,,",
@@ -56,8 +56,13 @@ func (r importRig) load(rows, wantNew int, args ...string) {
 	}
 	file := filepath.Join(r.TempDir(), "btc-gbp.csv")
 	check(r.T, os.WriteFile(file, []byte(strings.Join(lines[:rows+1], "\n")), 0o600))
+	return file
+}
+
+func (r importRig) load(rows, wantNew int, args ...string) {
+	r.Helper()
 	var result struct{ New int }
-	out, err := r.command("countinghouse", append([]string{"import", file, "-o", "json"}, args...)...).Output()
+	out, err := r.command("countinghouse", append([]string{"import", r.trades(rows), "-o", "json"}, args...)...).Output()
 	check(r.T, err, json.Unmarshal(out, &result))
 	if result.New != wantNew {
 		r.Fatalf("want %d new trades: %s", wantNew, out)
@@ -138,12 +143,76 @@ func (r importRig) afterTrimming() {
 	r.load(5, 5, "--server", sidecar.GRPC)
 }
 
+// killing returns a rig whose exporter kills the import that has started it.
+func (r importRig) killing() importRig {
+	bin := r.TempDir()
+	program, err := os.ReadFile(filepath.Join(r.bin, "countinghouse"))
+	check(r.T, err, os.Symlink(filepath.Join(r.bin, "countinghouse-sql"), filepath.Join(bin, "countinghouse-sql")))
+	syscall.ForkLock.RLock() // a child that inherits an open file would keep it from being run
+	defer syscall.ForkLock.RUnlock()
+	check(r.T, os.WriteFile(filepath.Join(bin, "countinghouse"), program, 0o700), os.WriteFile(filepath.Join(bin, "exporter"), []byte("#!/bin/sh\nkill -9 $PPID"), 0o700))
+	return importRig{r.T, bin}
+}
+
+func (r importRig) fails(want string, args ...string) {
+	r.Helper()
+	cmd := r.command("countinghouse", args...)
+	cmd.Stderr = nil
+	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
+		r.Fatalf("%s: %v: got %s, want %s", args, err, out, want)
+	}
+}
+
+func (r importRig) afterKills() {
+	dir, killing := r.TempDir(), r.killing()
+	status := []string{"status", "--clusters", filepath.Join(dir, "clusters.yaml")}
+	killing.fails("Completing the lake", "import", "--dir", dir, r.trades(2))
+	r.fails("--engine history --list", status...)
+	r.fails("--engine history --list", append([]string{"lake", "verify"}, status[1:]...)...)
+
+	sql := connectSQL(r.T, r.serve("up", "--dir", dir, "--pg-listen", anyPort).SQL)
+	standing := func() string { return *sql.table("select count(*)::text from standing_trades").Rows[0][0] }
+	if got := standing(); got != "2" {
+		r.Fatalf("after its start, up shows %s trades of the first import", got)
+	}
+	killing.fails("Completing the lake", "import", "--dir", dir, "--undo", "1", r.trades(3))
+	wait.Limit(time.Minute).NoError(r.T, "the status is good", func() error { return r.command("countinghouse", status...).Run() })
+	if got := standing(); got != "3" {
+		r.Fatalf("the status is good, and SQL has %s trades", got)
+	}
+}
+
+// halfUndone makes what an undo leaves if it is killed after its first note, and what a first export leaves after its first file.
+func (r importRig) halfUndone() {
+	dir := r.TempDir()
+	history, status := filepath.Join(dir, "history"), []string{"status", "--clusters", filepath.Join(dir, "clusters.yaml")}
+	rows := filepath.Join(history, "lake/exchange/trades/data/day")
+	r.killing().fails("Completing the lake", "import", "--dir", dir, r.trades(2))
+	check(r.T, os.MkdirAll(rows, 0o700), os.WriteFile(filepath.Join(rows, "a.parquet"), nil, 0o600))
+	w, err := countinghouse.OpenWriter(r.Context(), countinghouse.WriterOptions{Dir: history, Engine: "history", BacklogBytes: 35 << 20})
+	check(r.T, err)
+	note := fmt.Sprintf(`{"version": 1, "sequence": %d, "begins": {"undoes": [1]}}`+"\n", w.Sequence()+1)
+	check(r.T, w.Publish(w.Sequence()+1, &countinghouse.Balance{AccountText: "import", Asset: "import", Data: note}), w.Close())
+	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--list").Run())
+	r.fails("--engine history --undo 1", status...)
+	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--undo", "1").Run())
+	check(r.T, r.command("countinghouse", status...).Run())
+}
+
 func TestImportGoesOnFromWhatIsStored(t *testing.T) {
 	long.Scenario(t)
 	bin := build(t)
 	t.Run("beside an engine", func(t *testing.T) {
 		t.Parallel()
 		importRig{t, bin}.besideAnEngine()
+	})
+	t.Run("after kills", func(t *testing.T) {
+		t.Parallel()
+		importRig{t, bin}.afterKills()
+	})
+	t.Run("half undone", func(t *testing.T) {
+		t.Parallel()
+		importRig{t, bin}.halfUndone()
 	})
 	t.Run("after trimming", func(t *testing.T) {
 		t.Parallel()

@@ -9,28 +9,47 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 	"github.com/countinghouse/countinghouse/lake/reach"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // clusterResult is a cluster's part of the output in JSON.
 type clusterResult struct {
-	Cluster string  `json:"cluster"`
-	OK      bool    `json:"ok"`
-	Ended   bool    `json:"ended,omitempty"`
-	Error   string  `json:"error,omitempty"`
-	Report  *report `json:"report,omitempty"`
+	Cluster   string  `json:"cluster"`
+	OK        bool    `json:"ok"`
+	Ended     bool    `json:"ended,omitempty"`
+	Importing bool    `json:"importing,omitempty"`
+	Error     string  `json:"error,omitempty"`
+	Report    *report `json:"report,omitempty"`
 }
 
-// verifyClusters verifies one lake after the other. Its error names each cluster that has failed.
+// verifyClusters verifies one lake after the other. Its error names each cluster that has failed, also one that has records
+// in a directory of up and no entry.
 func (f *flags) verifyClusters(ctx context.Context, p *output.Printer, log *slog.Logger) (failed error) {
-	all, err := clusters.Load(f.clusters)
+	survey, err := updir.Load(f.clusters)
 	if err != nil {
 		return program.Exit(program.ExitUsage, err)
 	}
 	var results []clusterResult
 	seen := clusters.Histories{}
-	for _, c := range all {
+	add := func(result clusterResult, err error) {
+		result.Importing = errors.Is(err, updir.ErrImporting)
+		result.OK = err == nil || result.Importing
+		if result.Importing {
+			p.Note("cluster %s is not verified: %v", result.Cluster, err)
+		} else if err != nil {
+			result.Error = err.Error()
+			failed = errors.Join(failed, fmt.Errorf("cluster %s: %w", result.Cluster, err))
+		}
+		results = append(results, result)
+	}
+	for _, c := range survey.Clusters {
+		incomplete := survey.CheckEnded(c, nil)
+		if errors.Is(incomplete, updir.ErrImporting) {
+			add(clusterResult{Cluster: c.Name, Ended: true}, incomplete)
+			continue
+		}
 		p.Note("verifying cluster %s", c.Name)
 		r, err := f.verifyCluster(ctx, p, log, c)
 		if ctx.Err() != nil {
@@ -39,17 +58,15 @@ func (f *flags) verifyClusters(ctx context.Context, p *output.Printer, log *slog
 		if r != nil {
 			err = errors.Join(err, seen.Add(ctx, c.Name, r.history()), r.checkEnd(c.End))
 		}
-		result := clusterResult{Cluster: c.Name, OK: err == nil, Ended: c.HasEnded(), Report: r}
-		if err != nil {
-			result.Error = err.Error()
-			failed = errors.Join(failed, fmt.Errorf("cluster %s: %w", c.Name, err))
-		}
-		results = append(results, result)
+		add(clusterResult{Cluster: c.Name, Ended: c.HasEnded(), Report: r}, errors.Join(incomplete, err))
 		if r != nil && p.Format == output.Human {
 			p.Line("cluster %s\n", c.Name)
 			failed = errors.Join(failed, f.print(p, r))
 			p.Line("")
 		}
+	}
+	for _, c := range survey.Unserved {
+		add(clusterResult{Cluster: c.Name}, c.Err)
 	}
 	if p.Format == output.JSON {
 		return errors.Join(failed, p.JSON(map[string]any{"ok": failed == nil, "clusters": results}))

@@ -1,0 +1,11 @@
+package engine
+
+import "strings"
+
+// ImportEngine is the usual name of a cluster of imported trades.
+const ImportEngine = "history"
+
+// IsForImports reports whether an engine's name is one of those that are reserved for imported trades.
+func IsForImports(name string) bool {
+	return name == ImportEngine || strings.HasPrefix(name, ImportEngine+"-")
+}
