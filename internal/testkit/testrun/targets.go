@@ -79,7 +79,7 @@ const underFire = "TestClusterUnderFire"
 
 const manyShards = "TestAPIServerManyShards"
 
-// needsTool reports whether the test needs a program that is slow to build, or comes from npm. Four tests of the exporter
+// needsTool reports whether the test needs a program that is slow to build, or comes from npm. Five tests of the exporter
 // build all of our own, and those of test-hard build with the race detector.
 func (t test) needsTool() bool {
 	return t.pkg == "charts" || t.pkg == "lake/readers" || strings.HasPrefix(t.name, "TestAPIServer") || strings.HasSuffix(t.name, "Versitygw") ||

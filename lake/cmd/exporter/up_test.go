@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/internal/testkit/manual"
+	"github.com/countinghouse/countinghouse/internal/testkit/samples"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 )
 
@@ -97,5 +99,24 @@ func TestUp(t *testing.T) {
 	}))
 	if used > 64<<20 {
 		t.Errorf("two trades take %d MiB", used>>20)
+	}
+}
+
+// The upgrade guide leads from a release's directory to the daily bar of a new trade.
+func TestUpIsUpgraded(t *testing.T) {
+	long.Needs(t, "all programs")
+	for _, release := range samples.UpReleases(t) {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			m, dir := newTerminal(t), samples.UnpackUp(t, release, samples.Alone)
+			up := startUp(t, m.bin, dir)
+			spot := newSampleEngine("spot", 5)
+			spot.sequence, spot.now = up.sequence("spot"), time.Date(2026, 6, 1, 9, 0, 0, 0, time.UTC)
+			spot.add(object{"instrument": "BTC/USDT", "trade": spot.spotTrade()})
+			spot.publish(up)
+			const page, sql = "../../../docs/operating/upgrade.md", "postgresql://reader@127.0.0.1:7072/countinghouse"
+			m.says(manual.Script(t, page, "The directory of `up`", "data/", dir+"/", sql, up.SQL), "2026-06-01")
+			up.stop()
+		})
 	}
 }
