@@ -95,8 +95,27 @@ func listLake(dir string) (isNew bool, err error) {
 	if isListed || err != nil {
 		return false, err
 	}
-	err = clusters.Put(filepath.Join(filepath.Dir(dir), updir.ListName), importsEntry(filepath.Base(dir)))
+	var u up
+	u.Dir = realPath(filepath.Dir(dir))
+	if err := u.listImpliedRoot(); err != nil {
+		return false, err
+	}
+	err = clusters.Put(u.list(), importsEntry(filepath.Base(dir)))
 	return err == nil, err
+}
+
+// listImpliedRoot gives a lone engine its entry before the file gets another. Otherwise a reader of the file would miss that
+// engine, and v0.7 would rename its cluster.
+func (u *up) listImpliedRoot() error {
+	listed, err := u.loadFile()
+	if err != nil {
+		return err
+	}
+	isImplied := !foreign.LacksStore(u.Dir) && updir.IsUnclaimed(u.Dir, listed)
+	if !isImplied || indexOfCluster(listed, clusters.Main) >= 0 {
+		return nil
+	}
+	return clusters.Put(u.list(), updir.EntryIn("", clusters.Main))
 }
 
 func importsEntry(name string) clusters.Cluster {

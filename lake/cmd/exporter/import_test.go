@@ -91,7 +91,7 @@ func (r importRig) besideAnEngine() {
 	expectSum("3.35")
 	const query = "select cluster, trading_day, open::decimal(9, 3), close::decimal(9, 3), volume from daily_bars('UTC') order by 2"
 	const want = "history,2016-05-25,319.125,318.000,35000001\nhistory,2021-05-25,27000.000,27001.000,200000000\nmain,2025-01-02,1.000,1.000,1\n"
-	out, err := r.command("countinghouse-sql", "--clusters", filepath.Join(dir, "clusters.yaml"), "--shards", up.Shards, "-o", "csv", "-c", query).Output()
+	out, err := r.command("countinghouse-sql", "--clusters", filepath.Join(dir, "clusters.yaml"), "-o", "csv", "-c", query).Output()
 	if _, got, _ := strings.Cut(string(out), "\n"); got != want {
 		r.Errorf("%v: %s", err, out)
 	}
