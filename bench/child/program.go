@@ -20,9 +20,10 @@ var (
 		built, err = os.MkdirTemp("", "bench-program-")
 		return err
 	})
-	build         = sync.OnceValues(func() (string, error) { return buildProgram("BENCH_PROGRAM", ".", "countinghouse") })
-	buildExporter = sync.OnceValues(func() (string, error) { return buildProgram("BENCH_EXPORTER", "lake", "exporter") })
-	buildSQL      = sync.OnceValues(func() (string, error) { return buildProgram("BENCH_SQL", "lake", "countinghouse-sql") })
+	build         = sync.OnceValues(func() (string, error) { return buildProgram("BENCH_PROGRAM", ".", "cmd/countinghouse") })
+	buildExporter = sync.OnceValues(func() (string, error) { return buildProgram("BENCH_EXPORTER", "lake", "cmd/exporter") })
+	buildSQL      = sync.OnceValues(func() (string, error) { return buildProgram("BENCH_SQL", "lake", "cmd/countinghouse-sql") })
+	buildAge      = sync.OnceValues(func() (string, error) { return buildProgram("BENCH_AGE", "lake", "internal/oldlake/age") })
 )
 
 // buildProgram builds a program of the module in a folder of the repository, unless the variable names one.
@@ -37,8 +38,8 @@ func buildProgram(variable, folder, name string) (program string, err error) {
 	if err := buildDir(); err != nil {
 		return "", err
 	}
-	program = filepath.Join(built, name)
-	if out, err := exec.Command("go", "-C", filepath.Join(strings.TrimSpace(string(root)), folder), "build", "-o", program, "./cmd/"+name).CombinedOutput(); err != nil {
+	program = filepath.Join(built, filepath.Base(name))
+	if out, err := exec.Command("go", "-C", filepath.Join(strings.TrimSpace(string(root)), folder), "build", "-o", program, "./"+name).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("building %s: %w: %s", name, err, out)
 	}
 	return program, nil
@@ -62,6 +63,12 @@ func Exporter(args ...string) ([]string, error) {
 // SQL is Command for the SQL server, which BENCH_SQL may name.
 func SQL(args ...string) ([]string, error) {
 	program, err := buildSQL()
+	return append([]string{program}, args...), err
+}
+
+// Age is Command for the program that gives a lake many files, which BENCH_AGE may name.
+func Age(args ...string) ([]string, error) {
+	program, err := buildAge()
 	return append([]string{program}, args...), err
 }
 

@@ -2,6 +2,7 @@ package queries
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -16,6 +17,8 @@ import (
 
 const (
 	instruments = 100
+	// flyingMax bounds the trades that are not durable, so that they fit into the outbox.
+	flyingMax = 50_000
 )
 
 var firstDay = time.Date(2020, 9, 14, 0, 0, 0, 0, time.UTC)
@@ -35,13 +38,12 @@ func (v *venue) shortLake() string { return filepath.Join(v.dir, "short") }
 // oneFile has the rows of the whole lake. It lies in the lake's directory, because the server reads no other.
 func (v *venue) oneFile() string { return filepath.Join(v.lake(), "one.parquet") }
 
-// fill writes both lakes and the file.
-func (v *venue) fill(ctx context.Context) error {
+// open returns the venue's writer, with all instruments listed. The caller closes it.
+func (v *venue) open(ctx context.Context) (*countinghouse.Writer, error) {
 	w, err := countinghouse.OpenWriter(ctx, countinghouse.WriterOptions{Dir: filepath.Join(v.dir, "writer"), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer w.Close()
 	pairs := make([]countinghouse.Pair, instruments)
 	for i := range pairs {
 		pairs[i] = countinghouse.Pair{
@@ -49,9 +51,21 @@ func (v *venue) fill(ctx context.Context) error {
 		}
 	}
 	if err := w.ListPairs(ctx, pairs...); err != nil {
+		return nil, errors.Join(err, w.Close())
+	}
+	return w, nil
+}
+
+func newRandom() *rand.Rand { return rand.New(rand.NewPCG(1, 1)) }
+
+// fill writes both lakes and the file.
+func (v *venue) fill(ctx context.Context) error {
+	w, err := v.open(ctx)
+	if err != nil {
 		return err
 	}
-	random, day := rand.New(rand.NewPCG(1, 1)), 0
+	defer w.Close()
+	random, day := newRandom(), 0
 	for _, stage := range []struct {
 		days int
 		lake string
@@ -78,6 +92,12 @@ func (v *venue) publishDay(ctx context.Context, w *countinghouse.Writer, random 
 		}
 		at := firstDay.AddDate(0, 0, day).Add(24 * time.Hour / time.Duration(v.perDay) * time.Duration(i))
 		if err := w.PublishAt(sequence, at, trade); err != nil {
+			return err
+		}
+		if sequence%flyingMax != 0 {
+			continue
+		}
+		if err := w.WaitDurable(ctx); err != nil {
 			return err
 		}
 	}

@@ -19,6 +19,7 @@ var writers = map[string]func(*strings.Builder, *measure.Report){
 	AloneSuite:    writeAlone,
 	ClustersSuite: writeClusters,
 	QueriesSuite:  writeQueries,
+	AgeSuite:      writeAge,
 	PeerSuite:     writePeer,
 	PathSuite:     writePath,
 	SitesSuite:    writeSites,
