@@ -31,8 +31,8 @@ TEST_ARGS ?=
 TIME      ?= 10m
 PKG       ?= ./...
 E2E_KILLS ?= 4
-RELEASE_COMMIT := cf6c0aeb
-E2E_RELEASES := E2E_OLDER_RELEASE=f7594b1,155ac92,c0d6e99,88718c8 E2E_RELEASE=$(RELEASE_COMMIT)
+RELEASE_COMMIT := 00eedfed
+E2E_RELEASES := E2E_OLDER_RELEASE=f7594b1,155ac92,c0d6e99,88718c8,cf6c0aeb E2E_RELEASE=$(RELEASE_COMMIT)
 # Only targets that need it ask git. That touches .git, and so would repeat the tests that read the whole tree.
 GIT_DESC   = $(shell git describe --always --dirty 2>/dev/null || echo unknown)
 STAMP      = -X github.com/countinghouse/countinghouse/version.Build=$(GIT_DESC)

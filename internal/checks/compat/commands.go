@@ -147,7 +147,7 @@ func subcommands(usage string) (names []string) {
 var (
 	flagLine = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[\w-]+)( \S+)?.*?(?:\(default "?([^\s"]+)"?\))?$`)
 	// samples are tried in this order, so that a flag is recorded with a value that a narrower type would refuse.
-	samples = []string{"x", "1MiB", "1s", "0.5", "-1", "1", "2025-01-02T03:04:05Z", "x=x", "time=x", "UTC"}
+	samples = []string{"x", "1MiB", "1s", "0.5", "-1", "1", "2025-01-02T03:04:05Z", "x=x", "time=x", "UTC", "gbk", "price=1e-9", "%d.%m.%Y"}
 )
 
 // flags returns each flag of a usage text, in its long and short form, with a value that the command accepts.

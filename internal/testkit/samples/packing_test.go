@@ -13,12 +13,64 @@ import (
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 func tradeWithTexts(n uint64) countinghouse.Trade {
 	return countinghouse.Trade{
 		Instrument: "ABC", Price: countinghouse.MustDecimal("7"), Volume: 1, TakerSide: countinghouse.Buy,
 		IDText: fmt.Sprintf("3F2B8C1E-9A47-4D6B-B1C5-%012X", n), MakerAccountText: fmt.Sprint("user-", n),
+	}
+}
+
+// startForEngine starts one shard of a release, and returns the options of its writer.
+func startForEngine(t *testing.T, release string) (*rollout, countinghouse.WriterOptions) {
+	r := &rollout{t: t, ctx: t.Context(), links: t.TempDir()}
+	r.Venue = testcluster.StartWith(t, localcluster.Options{
+		Cluster: "packing", Dir: t.TempDir(), Command: []string{r.link("storagenode", release)},
+		Shards: []localcluster.Shard{{Name: "s1", Replicas: 3, Instruments: []string{record.AccountStream, "ABC"}}},
+	})
+	r.shards = must(client.New(r.Map(), client.Options{}))(t)
+	t.Cleanup(func() { _ = r.shards.Close() })
+	return r, countinghouse.WriterOptions{
+		Dir: t.TempDir(), Shards: r.MapPath, Instruments: []countinghouse.Listing{{Instrument: "ABC", Tick: countinghouse.MustDecimal("1")}},
+	}
+}
+
+// publishNext publishes a trade with texts, and reports whether the shard has packed texts.
+func (r *rollout) publishNext(ctx context.Context, w *countinghouse.Writer) (isPacked bool) {
+	next := w.Sequence() + 1
+	check(r.t, errors.Join(w.Publish(next, tradeWithTexts(next)), w.WaitDurable(ctx)))
+	must(stored.Follow(r.shards, 0).Read(ctx, func(got stored.Transactions) error {
+		for _, one := range got.Records {
+			isPacked = isPacked || one.Type == record.TypePackedTexts
+		}
+		return nil
+	}))(r.t)
+	return isPacked
+}
+
+func (r *rollout) awaitPacking(w *countinghouse.Writer) {
+	r.await("the running writer packs", func(ctx context.Context) error {
+		if !r.publishNext(ctx, w) {
+			return errors.New("it writes notes")
+		}
+		return nil
+	})
+}
+
+// expectTrades checks that the feed has all trades of publishNext, with their texts.
+func (r *rollout) expectTrades(count uint64) {
+	n := uint64(0)
+	for tx, err := range countinghouse.Follow(r.ctx, countinghouse.FollowOptions{Shards: r.MapPath, Types: []string{"trade"}, UntilNow: true}) {
+		check(r.t, err)
+		n++
+		if got, want := tx.Events[0].Trade, tradeWithTexts(n); got.IDText != want.IDText || got.MakerAccountText != want.MakerAccountText {
+			r.t.Fatalf("trade %d is %+v", n, got)
+		}
+	}
+	if n != count {
+		r.t.Errorf("%d trades of %d", n, count)
 	}
 }
 
@@ -29,29 +81,8 @@ func TestTextsArePackedOnceNoMemberOfV06IsLeft(t *testing.T) {
 		t.Skip("it builds an earlier release")
 	}
 	ctx := t.Context()
-	r := &rollout{t: t, ctx: ctx, links: t.TempDir()}
-	r.Venue = testcluster.StartWith(t, localcluster.Options{
-		Cluster: "packing", Dir: t.TempDir(), Command: []string{r.link("storagenode", buildRelease(t, "cf6c0aeb"))},
-		Shards: []localcluster.Shard{{Name: "s1", Replicas: 3, Instruments: []string{record.AccountStream, "ABC"}}},
-	})
-	r.shards = must(client.New(r.Map(), client.Options{}))(t)
-	t.Cleanup(func() { _ = r.shards.Close() })
-	options := countinghouse.WriterOptions{
-		Dir: t.TempDir(), Shards: r.MapPath, Instruments: []countinghouse.Listing{{Instrument: "ABC", Tick: countinghouse.MustDecimal("1")}},
-	}
+	r, options := startForEngine(t, buildRelease(t, "cf6c0aeb"))
 	var w *countinghouse.Writer
-	isNextPacked := func(ctx context.Context) (isPacked bool) {
-		next := w.Sequence() + 1
-		check(t, errors.Join(w.Publish(next, tradeWithTexts(next)), w.WaitDurable(ctx)))
-		must(stored.Follow(r.shards, 0).Read(ctx, func(got stored.Transactions) error {
-			for _, one := range got.Records {
-				isPacked = isPacked || one.Type == record.TypePackedTexts
-			}
-			return nil
-		}))(t)
-		return isPacked
-	}
-
 	r.link("storagenode", today)
 	for i, m := range r.Members() {
 		check(t, r.StopNode(m.ID))
@@ -59,29 +90,42 @@ func TestTextsArePackedOnceNoMemberOfV06IsLeft(t *testing.T) {
 			check(t, w.Close())
 		}
 		w = must(countinghouse.OpenWriter(ctx, options))(t) // it asks the members at once
-		if isNextPacked(ctx) {
+		if r.publishNext(ctx, w) {
 			t.Fatalf("texts are packed while member %d is down, and was of v0.6", i)
 		}
 		check(t, r.StartNode(ctx, m.ID))
 	}
 	t.Cleanup(func() { _ = w.Close() })
-	r.await("the running writer packs", func(ctx context.Context) error {
-		if !isNextPacked(ctx) {
-			return errors.New("it writes notes")
-		}
-		return nil
-	})
-
+	r.awaitPacking(w)
 	check(t, w.Publish(1, tradeWithTexts(1))) // it is stored in notes
-	n := uint64(0)
-	for tx, err := range countinghouse.Follow(ctx, countinghouse.FollowOptions{Shards: r.MapPath, Types: []string{"trade"}, UntilNow: true}) {
-		check(t, err)
-		n++
-		if got, want := tx.Events[0].Trade, tradeWithTexts(n); got.IDText != want.IDText || got.MakerAccountText != want.MakerAccountText {
-			t.Fatalf("trade %d is %+v", n, got)
+	r.expectTrades(w.Sequence())
+}
+
+func TestMembersWithPackedTextsGoBackToV07(t *testing.T) {
+	long.Needs(t, "an earlier release")
+	if testing.Short() {
+		t.Skip("it builds an earlier release")
+	}
+	ctx, v07 := t.Context(), buildRelease(t, "00eedfed")
+	r, options := startForEngine(t, v07)
+	w := must(countinghouse.OpenWriter(ctx, options))(t)
+	t.Cleanup(func() { _ = w.Close() })
+	r.awaitPacking(w)
+	for _, build := range []string{today, v07} {
+		r.link("storagenode", build)
+		for _, m := range r.Members() {
+			check(t, r.StopNode(m.ID))
+			r.publishNext(ctx, w)
+			check(t, r.StartNode(ctx, m.ID))
+			var st *storagepb.StatusResponse
+			r.await(m.ID+" answers", func(ctx context.Context) (err error) {
+				st, err = r.shards.Status(ctx, m.Shard, m.ID)
+				return err
+			})
+			if st.Damage+st.Doubt+st.Repair+st.Repaired != "" {
+				t.Fatalf("member %s has not opened its files: %v", m.ID, st)
+			}
 		}
 	}
-	if n != w.Sequence() {
-		t.Errorf("%d trades of %d", n, w.Sequence())
-	}
+	r.expectTrades(w.Sequence())
 }

@@ -41,6 +41,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 		{"c0d6e99", feature.Named, feature.Named},
 		{"88718c8", feature.Named, feature.Wide},
 		{"cf6c0aeb", feature.Named, feature.Lifecycle},
+		{"00eedfed", feature.Named, feature.Packed},
 	} {
 		t.Run(release.commit, func(t *testing.T) {
 			old := buildRelease(t, release.commit)

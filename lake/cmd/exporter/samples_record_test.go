@@ -149,7 +149,30 @@ func recordVenue(t *testing.T, dir string) samples.Shown {
 	futures.add(object{"instrument": "IF2603", "delisting": object{}})
 	futures.publish(up)
 	up.stop()
+
+	for _, file := range sampleImports {
+		importSample(t, *programs, dir, file)
+	}
+	check(t, importRig{t, *programs}.command("countinghouse", "import", "--dir", dir, "--undo", "1").Run())
 	return showAll(t, dir, "spot", "futures")
+}
+
+// sampleImports are the files that were imported into the venue. They have the trade 3 in common.
+var sampleImports = []string{
+	"time,price,amount,side,id\n" +
+		"2016-05-25 12:00:00,320.5,0.1,buy,1\n2016-05-25 13:00:00,318,0.25,sell,2\n2016-05-26 09:00:00,319.25,2,buy,3\n",
+	"time,price,amount,side,id\n" +
+		"2016-05-26 09:00:00,319.25,2,buy,3\n2016-05-27 10:00:00,321,0.5,sell,4\n",
+}
+
+// importSample imports a file with these contents, and returns how many of its trades were new.
+func importSample(t *testing.T, bin, dir, contents string) int {
+	file := filepath.Join(t.TempDir(), "btc-gbp.csv")
+	check(t, os.WriteFile(file, []byte(contents), 0o600))
+	var result struct{ New int }
+	out, err := importRig{t, bin}.command("countinghouse", "import", "--dir", dir, "-o", "json", file).Output()
+	check(t, err, json.Unmarshal(out, &result))
+	return result.New
 }
 
 func recordAlone(t *testing.T, dir string) samples.Shown {

@@ -26,6 +26,9 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 )
 
+// v06 is the only release whose sample of up has neither finished rows, nor packed texts, nor imports.
+const v06 = "cf6c0aeb"
+
 // Today's up shows in each directory what its release showed. Engines and consumers go on where they were.
 func TestSamplesOfUp(t *testing.T) {
 	long.Scenario(t)
@@ -38,7 +41,14 @@ func TestSamplesOfUp(t *testing.T) {
 		for _, name := range []string{samples.Venue, samples.Alone} {
 			t.Run(release+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				continueDirectory(t, bin, samples.UnpackUp(t, release, name), samples.ReadShown(t, release, name))
+				dir, shown := samples.UnpackUp(t, release, name), samples.ReadShown(t, release, name)
+				if release != v06 && len(shown.Tables["packed_texts"].Rows) == 0 {
+					t.Error("the sample has no packed texts")
+				}
+				continueDirectory(t, bin, dir, shown)
+				if release != v06 && name == samples.Venue {
+					continueImports(t, bin, dir, shown)
+				}
 			})
 		}
 	}
@@ -82,6 +92,35 @@ func continueDirectory(t *testing.T, bin, dir string, shown samples.Shown) {
 	}
 }
 
+// continueImports expects that the first of sampleImports was taken back, except for the trade that the second has too.
+// continueDirectory has compared today's SQL with shown.
+func continueImports(t *testing.T, bin, dir string, shown samples.Shown) {
+	for name, want := range map[string][]string{"trades": {"1", "2", "3", "4"}, "standing_trades": {"3", "4"}} {
+		imported := ofCluster(shown.Tables[name], "history")
+		var ids []string
+		for _, row := range imported.Rows {
+			ids = append(ids, *row[slices.Index(imported.Columns, "trade_id")])
+		}
+		slices.Sort(ids)
+		if !slices.Equal(ids, want) {
+			t.Errorf("%s has the imported trades %v, not %v", name, ids, want)
+		}
+	}
+
+	var list struct{ Imports []struct{ State string } }
+	out, err := importRig{t, bin}.command("countinghouse", "import", "--dir", dir, "--list", "-o", "json").Output()
+	check(t, err, json.Unmarshal(out, &list))
+	if len(list.Imports) != 2 || list.Imports[0].State != "undone" || list.Imports[1].State != "stored" {
+		t.Errorf("the list of imports is %s", out)
+	}
+	if added := importSample(t, bin, dir, sampleImports[0]); added != 2 {
+		t.Errorf("the file that was taken back adds %d trades, not 2", added)
+	}
+	history := filepath.Join(dir, "history")
+	_, err = execute(t, "lake", "verify", "--lake", filepath.Join(history, "lake"), "--data-dir", history)
+	check(t, err)
+}
+
 // A lake of real trades that has stayed in its place gives the release's answers, before and after today's exporter has run.
 func TestLakesOfRealTrades(t *testing.T) {
 	long.Scenario(t)
@@ -110,12 +149,18 @@ func TestLakesOfRealTrades(t *testing.T) {
 			}
 			t.Run("as stored", compare)
 			store := samples.UnpackUp(t, release, samples.Venue+"/spot")
-			_, exportErr := execute(t, "--once", "--lake", sampleLake, "--data-dir", store)
-			verified, err := execute(t, "lake", "verify", "--lake", sampleLake, "--data-dir", store, "-o", "json")
-			check(t, exportErr, err)
-			if strings.Contains(verified, "unfinished_rows") {
-				t.Errorf("the export has left rows unfinished: %s", verified)
+			expectFinished := func(want bool) {
+				t.Helper()
+				verified, err := execute(t, "lake", "verify", "--lake", sampleLake, "--data-dir", store, "-o", "json")
+				check(t, err)
+				if isFinished := !strings.Contains(verified, "unfinished_rows"); isFinished != want {
+					t.Errorf("all rows are finished: %t, want %t: %s", isFinished, want, verified)
+				}
 			}
+			expectFinished(release != v06)
+			_, err := execute(t, "--once", "--lake", sampleLake, "--data-dir", store)
+			check(t, err)
+			expectFinished(true)
 			t.Run("after an export", compare)
 		})
 	}
