@@ -50,7 +50,7 @@ func (d *Details) Text(topic Topic) []byte {
 }
 
 // Read replaces the details with those of the event with a global sequence number. It reads each list up to the first record that is
-// none of them. An error wraps ErrCorrupt.
+// none of them. An error wraps ErrCorrupt or ErrVersion.
 func (d *Details) Read(event uint64, lists ...[]*Record) error {
 	if len(d.text) > 0 {
 		d.text, d.spans = d.text[:0], [len(d.spans)]span{}
@@ -68,8 +68,8 @@ func (d *Details) Read(event uint64, lists ...[]*Record) error {
 				break
 			}
 			hasDataNotes = hasDataNotes || r.IsNote() && r.Note().Topic == TopicData
-			if !d.add(r) {
-				return errDetails(event, "its packed texts are malformed")
+			if err := d.add(r); err != nil {
+				return fmt.Errorf("record %d: %w", event, err)
 			}
 		}
 	}
@@ -86,7 +86,7 @@ func errDetails(event uint64, fault string) error {
 	return fmt.Errorf("record %d: %w: %s", event, ErrCorrupt, fault)
 }
 
-func (d *Details) add(r *Record) (ok bool) {
+func (d *Details) add(r *Record) error {
 	switch {
 	case r.Type == TypePackedTexts:
 		return d.addPiece(r.PackedTexts())
@@ -97,14 +97,14 @@ func (d *Details) add(r *Record) (ok bool) {
 	default:
 		d.TakerFee = r.AssetEntry()
 	}
-	return true
+	return nil
 }
 
-func (d *Details) addPiece(b *PackedTexts) (ok bool) {
+func (d *Details) addPiece(b *PackedTexts) error {
 	isFirst, isLast := b.place&firstPiece != 0, b.place&lastPiece != 0
 	switch {
 	case isFirst != (d.awaits == 0), !isFirst && b.GlobalSeq != d.awaits:
-		return false
+		return errMalformedTexts
 	case isFirst && isLast:
 		return d.unpack(b.piece[:])
 	case isFirst:
@@ -112,7 +112,7 @@ func (d *Details) addPiece(b *PackedTexts) (ok bool) {
 	}
 	d.packed, d.awaits = append(d.packed, b.piece[:]...), b.GlobalSeq+1
 	if !isLast {
-		return true
+		return nil
 	}
 	d.awaits = 0
 	return d.unpack(d.packed)

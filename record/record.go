@@ -140,9 +140,9 @@ type Record struct {
 // Decoding errors, shared by this package and all packages above it. They are wrapped with the
 // name of the object that was read.
 var (
-	// ErrVersion means that the version is unknown to this build; a newer build may know
-	// it.
-	ErrVersion = errors.New("unknown version")
+	// ErrVersion means that the bytes are intact, but have a version, type or flag that this build does not know. They must not
+	// be repaired, skipped or deleted, so an error that wraps ErrVersion should not wrap ErrCorrupt too.
+	ErrVersion = errors.New("written by a later release (upgrade the program that reads it): unknown version")
 	// ErrCorrupt means that the bytes are not what was written.
 	ErrCorrupt = errors.New("corrupt")
 )

@@ -66,7 +66,7 @@ func (b *PackedTexts) fields() []Field {
 	var texts []string
 	var d Details
 	isWhole := b.place&firstPiece != 0 && b.place&lastPiece != 0
-	if isWhole && b.Verify() == nil && d.unpack(b.piece[:]) {
+	if isWhole && b.Verify() == nil && d.unpack(b.piece[:]) == nil {
 		for _, topic := range packedTopics {
 			if text := d.Text(topic); len(text) > 0 {
 				texts = append(texts, fmt.Sprintf("%c:%q", topic, text))
@@ -135,14 +135,22 @@ func (p *Packer) Take(b *PackedTexts, distance int) {
 	binary.LittleEndian.PutUint16(b.check[:], b.checksum())
 }
 
-// unpack reads the joined pieces of an event. It reports whether they are well formed.
-func (d *Details) unpack(packed []byte) bool {
+var (
+	errMalformedTexts = fmt.Errorf("%w: its packed texts are malformed", ErrCorrupt)
+	errLaterTexts     = fmt.Errorf("%w: a tag or topic in its packed texts", ErrVersion)
+)
+
+// unpack reads the joined pieces of an event, whose checksums are right.
+func (d *Details) unpack(packed []byte) error {
 	for next := 0; len(packed) > 0 && packed[0] != 0; next++ {
 		if jump := int(packed[0]) - tagTopic; 0 <= jump && jump < len(packedTopics) {
 			next, packed = jump, packed[1:]
 		}
-		if next == len(packedTopics) || len(packed) < 2 {
-			return false
+		if next == len(packedTopics) {
+			return errLaterTexts
+		}
+		if len(packed) < 2 {
+			return errMalformedTexts
 		}
 		tag, length, from := packed[0], int(packed[0]), len(d.text)
 		isUUID := tag >= tagUUID && uuidForm(tag-tagUUID) < uuidForms
@@ -152,11 +160,13 @@ func (d *Details) unpack(packed []byte) bool {
 			length = uuidSize
 		case tag == tagLong:
 			length, packed = int(packed[0])+1, packed[1:]
-		case tag == 0 || tag > shortTextMax:
-			return false
+		case tag == 0:
+			return errMalformedTexts
+		case tag > shortTextMax:
+			return errLaterTexts
 		}
 		if length > len(packed) {
-			return false
+			return errMalformedTexts
 		}
 		if isUUID {
 			d.text = appendUUID(d.text, (*[uuidSize]byte)(packed), uuidForm(tag-tagUUID))
@@ -164,9 +174,9 @@ func (d *Details) unpack(packed []byte) bool {
 			d.text = append(d.text, packed[:length]...)
 		}
 		if !d.keep(packedTopics[next], from, isUUID) {
-			return false
+			return errMalformedTexts
 		}
 		packed = packed[length:]
 	}
-	return true
+	return nil
 }

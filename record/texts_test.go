@@ -150,6 +150,21 @@ func TestAMissingOrRepeatedPieceIsAnError(t *testing.T) {
 	}
 }
 
+func TestALaterTagIsNoDamage(t *testing.T) {
+	for name, packed := range map[string][]byte{
+		"length":         {shortTextMax + 1, 'a'},
+		"topic":          {tagTopic + byte(len(packedTopics)), 1, 'a'},
+		"topic in order": {tagTopic + byte(len(packedTopics)) - 1, 1, 'a', 1, 'b'},
+		"form of a UUID": {tagUUID + byte(uuidForms), 1},
+	} {
+		r := &Record{Header: Header{Type: TypePackedTexts, GlobalSeq: packedEvent + 1}}
+		(&Packer{packed: packed}).Take(r.PackedTexts(), 1)
+		if err := new(Details).Read(packedEvent, []*Record{r}); !errors.Is(err, ErrVersion) || errors.Is(err, ErrCorrupt) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 // FuzzPackedTexts takes the input as a text, and as packed bytes with right checksums.
 func FuzzPackedTexts(f *testing.F) {
 	rng := rand.New(rand.NewPCG(3, 4))
@@ -173,7 +188,7 @@ func FuzzPackedTexts(f *testing.F) {
 			p.Take(r.PackedTexts(), len(pieces))
 		}
 		err := d.Read(packedEvent, pieces)
-		if err != nil && !errors.Is(err, ErrCorrupt) {
+		if err != nil && errors.Is(err, ErrCorrupt) == errors.Is(err, ErrVersion) {
 			t.Fatal(err)
 		}
 		for topic, text := range textsOf(&d) {
