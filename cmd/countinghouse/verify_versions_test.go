@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"os"
 	"path/filepath"
@@ -32,11 +33,15 @@ func TestUnknownVersionIsNoDamage(t *testing.T) {
 		text, _, _ := bytes.Cut(b, []byte("\ncrc32c "))
 		return durable.Seal(regexp.MustCompile(`"(format|version)": 1`).ReplaceAll(text, []byte(`"$1": 9`)))
 	}
+	listed := func(b []byte) []byte {
+		b = bytes.Replace(b[:bytes.LastIndex(b, []byte("crc "))], []byte("snapshot 1"), []byte("snapshot 9"), 1)
+		return fmt.Appendf(b, "crc %08x\n", crc32.Checksum(b, record.Castagnoli))
+	}
 	for pattern, raise := range map[string]func([]byte) []byte{
 		"s1-0/IDENTITY":                       sealed,
 		"s1-0/RECOVERY":                       sealed,
 		"s1-0/snapshots/*/META":               sealed,
-		"s1-0/snapshots/*/data/SNAPSHOT":      func(b []byte) []byte { return bytes.Replace(b, []byte("snapshot 1"), []byte("snapshot 9"), 1) },
+		"s1-0/snapshots/*/data/SNAPSHOT":      listed,
 		"s1-0/store-*/SHARD":                  summed,
 		"s1-0/store-*/instruments/*/MANIFEST": summed,
 		"s1-0/store-*/instruments/*/*.sst":    func(b []byte) []byte { summed(b[len(b)-sstable.FooterSize:]); return b },

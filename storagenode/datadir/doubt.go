@@ -41,11 +41,12 @@ func ReadDoubt(fs vfs.FS, dir string) (d Doubt, err error) {
 	if err != nil {
 		return d, err
 	}
-	if err := json.Unmarshal(b, &d); err != nil {
+	err = json.Unmarshal(b, &d)
+	if err != nil && d.Format <= doubtVersion { // a later version's fields need not fit
 		return d, fmt.Errorf("%s: %w: %w", name, record.ErrCorrupt, err)
 	}
 	if d.Format > doubtVersion {
-		return d, fmt.Errorf("%s: %w: %d, this build knows %d: use the newer build", name, record.ErrVersion, d.Format, doubtVersion)
+		return d, fmt.Errorf("%s: %w: %d, this build knows %d", name, record.ErrVersion, d.Format, doubtVersion)
 	}
 	return d, nil
 }

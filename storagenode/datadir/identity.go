@@ -98,11 +98,12 @@ func ReadIdentity(fs vfs.FS, dir string) (Identity, error) {
 	if err != nil {
 		return id, err
 	}
-	if err := json.Unmarshal(b, &id); err != nil {
+	err = json.Unmarshal(b, &id)
+	if err != nil && id.Format <= FormatVersion { // a later version's fields need not fit
 		return id, fmt.Errorf("%s: not readable: %w: restore the file from another copy of the directory", name, err)
 	}
 	if id.Format > FormatVersion {
-		return id, fmt.Errorf("%s: %w: %d, this build knows %d: use the newer build", name, record.ErrVersion, id.Format, FormatVersion)
+		return id, fmt.Errorf("%s: %w: %d, this build knows %d", name, record.ErrVersion, id.Format, FormatVersion)
 	}
 	return id, nil
 }

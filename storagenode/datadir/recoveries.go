@@ -84,11 +84,12 @@ func ReadRecoveries(fs vfs.FS, dir string) ([]Recovery, error) {
 		return nil, err
 	}
 	var c recoveries
-	if err := json.Unmarshal(b, &c); err != nil {
+	err = json.Unmarshal(b, &c)
+	if err != nil && c.Format <= RecoveryVersion { // a later version's fields need not fit
 		return nil, fmt.Errorf("%s: %w: %w: replace the member", name, record.ErrCorrupt, err)
 	}
 	if c.Format > RecoveryVersion {
-		return nil, fmt.Errorf("%s: %w: %d, this build knows %d: use the newer build", name, record.ErrVersion, c.Format, RecoveryVersion)
+		return nil, fmt.Errorf("%s: %w: %d, this build knows %d", name, record.ErrVersion, c.Format, RecoveryVersion)
 	}
 	return c.Recoveries, nil
 }

@@ -188,7 +188,7 @@ func TestForeignDataAndPortsAreRefused(t *testing.T) {
 	if err := os.WriteFile(newer, later, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := Run(t.Context(), c); err == nil || !strings.Contains(err.Error(), "newer") {
+	if err := Run(t.Context(), c); err == nil || !strings.Contains(err.Error(), "upgrade") {
 		t.Errorf("a newer format: %v", err)
 	}
 	none := config(t)

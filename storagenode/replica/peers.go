@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -9,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -68,9 +70,13 @@ func (p peers) YieldsTo(ctx context.Context, leader raft.ServerID, term uint64, 
 	return failover(p).yieldsTo(ctx, leader, term, c)
 }
 
-// ReceiveSnapshot implements Handler.
+// ReceiveSnapshot implements Handler. A later release's snapshot stops the member, which could never catch up.
 func (p peers) ReceiveSnapshot(data io.Reader, size int64, want func([]snapshots.Held, int64) error) ([]byte, func(), error) {
-	return p.r.snapshots.Receive(data, size, want)
+	head, release, err := p.r.snapshots.Receive(data, size, want)
+	if errors.Is(err, record.ErrVersion) {
+		p.r.fatal(fmt.Errorf("the leader's snapshot: %w", err))
+	}
+	return head, release, err
 }
 
 // Timeline returns how often the shard was recovered from a lost quorum, as far as this

@@ -9,9 +9,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/fact"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/snapshots"
+	"github.com/countinghouse/countinghouse/storagenode/statemachine"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
@@ -28,6 +30,15 @@ type remains struct {
 	last         *raft.Log       // that entry, if the log has it
 	logEndIsRead fact.Truth
 	storeFitsLog fact.Truth
+
+	newer error // about the first file or entry of a later release, if the damage hides one
+}
+
+// noteNewer keeps the first error that is about a later release's data.
+func (m *remains) noteNewer(err error) {
+	if m.newer == nil && errors.Is(err, record.ErrVersion) {
+		m.newer = err
+	}
 }
 
 // survey reads the member's files.
@@ -37,7 +48,9 @@ func (s *standIn) survey(cfg *Config) {
 	}
 	o := snapshots.Options{FS: s.fs, Dir: s.fs.PathJoin(s.dir, datadir.SnapshotsDir), Cluster: cfg.Cluster, Shard: cfg.Shard, Logger: cfg.Logger}
 	if all, err := snapshots.Open(o); err == nil {
-		if newest, _ := all.Newest(); newest != nil {
+		newest, err := all.Newest()
+		s.noteNewer(err)
+		if newest != nil {
 			s.members, s.end = newest.Raft.Configuration.Servers, raftlog.EntryID{Index: newest.Raft.Index, Term: newest.Raft.Term}
 		}
 		all.Close()
@@ -48,6 +61,9 @@ func (s *standIn) survey(cfg *Config) {
 		if l.Type == raft.LogConfiguration && l.Index > since {
 			s.members = raft.DecodeConfiguration(l.Data).Servers
 		}
+		if l.Type == raft.LogCommand {
+			s.noteNewer(statemachine.CheckCommand(l))
+		}
 		if l.Index >= since {
 			s.end, s.last = raftlog.EntryID{Index: l.Index, Term: l.Term}, new(*l)
 			s.last.Data, s.last.Extensions = slices.Clone(l.Data), nil
@@ -56,7 +72,14 @@ func (s *standIn) survey(cfg *Config) {
 	if err == nil {
 		s.logEndIsRead = fact.Yes
 	}
-	s.storeFitsLog, s.group = s.readStore(), s.readGroup()
+	s.noteNewer(err)
+	stores, _ := datadir.Stores(s.fs, s.dir) // a reseed cannot move files that it cannot list
+	for _, name := range stores {
+		s.noteNewer(sharddir.CheckVersions(s.fs, s.fs.PathJoin(s.dir, name)))
+	}
+	if s.newer == nil {
+		s.storeFitsLog, s.group = s.readStore(), s.readGroup()
+	}
 }
 
 // readStore says whether the store has nothing after s.end.

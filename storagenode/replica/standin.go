@@ -38,7 +38,7 @@ type standIn struct {
 
 // OpenOrRepair is Open for a node that heals itself. If the files are too damaged to open, it returns a replica that
 // serves nothing. That replica repairs the log from the other members, or decides to reseed the member, and then passes
-// ErrReopen to OnFatal. A shard's only member fails as in Open.
+// ErrReopen to OnFatal. A shard's only member fails as in Open, and so does one that has data of a later release.
 func OpenOrRepair(cfg Config) (*Replica, error) {
 	r, cause := Open(cfg)
 	unreadable := durable.IsUnreadable(cause) && !errors.Is(cause, wal.ErrPoisoned) && !errors.Is(cause, durable.ErrSyncFailed)
@@ -51,7 +51,11 @@ func OpenOrRepair(cfg Config) (*Replica, error) {
 		return nil, errors.Join(cause, err)
 	}
 	s := &standIn{fs: cfg.FS, dir: cfg.DataDir, reserveBytes: cfg.DiskReserveBytes, cause: errors.New(withoutAdvice(cause))}
-	if s.survey(&cfg); len(s.members) == 1 && string(s.members[0].ID) == cfg.ID {
+	s.survey(&cfg)
+	if s.newer != nil {
+		return nil, errors.Join(s.newer, lock.Close())
+	}
+	if len(s.members) == 1 && string(s.members[0].ID) == cfg.ID {
 		return nil, errors.Join(fmt.Errorf("%w; no other member has a copy: keep the directory, and restore the shard from the lake", cause), lock.Close())
 	}
 	cfg.Logger.Error("the member's files cannot be opened: it waits to repair them from the other members", "error", s.cause)

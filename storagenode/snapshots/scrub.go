@@ -85,13 +85,8 @@ func (s *Store) scrubFiles(id string, pace func(bytes int) error, wanted func(id
 	return nil
 }
 
-// readListing takes an unknown version for damage, because META has a known one.
 func (s *Store) readListing(id string) (sharddir.Listing, error) {
-	listing, err := sharddir.ReadListing(s.o.FS, s.path(id, dataDir))
-	if errors.Is(err, record.ErrVersion) {
-		err = fmt.Errorf("%w: %w", record.ErrCorrupt, err)
-	}
-	return listing, err
+	return sharddir.ReadListing(s.o.FS, s.path(id, dataDir))
 }
 
 func (s *Store) sameFile(a, b string) bool {

@@ -244,7 +244,8 @@ func readMeta(fs vfs.FS, dir, id string) (Meta, error) {
 	if err != nil {
 		return m, fmt.Errorf("snapshot %s: %w", id, err)
 	}
-	if err := json.Unmarshal(b, &m); err != nil {
+	err = json.Unmarshal(b, &m)
+	if err != nil && m.Version <= metaVersion { // a later version's fields need not fit
 		return m, fmt.Errorf("snapshot %s: %w: %w", name, record.ErrCorrupt, err)
 	}
 	if m.Version != metaVersion {

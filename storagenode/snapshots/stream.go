@@ -93,7 +93,10 @@ func ReadHeader(r io.Reader) (*Header, int64, error) {
 }
 
 func (h *Header) check() error {
-	if h.Version != streamVersion {
+	if h.Version < streamVersion {
+		return fmt.Errorf("snapshot stream: %w: version %d", record.ErrCorrupt, h.Version)
+	}
+	if h.Version > streamVersion {
 		return fmt.Errorf("snapshot stream: %w %d (this build reads version %d)", record.ErrVersion, h.Version, streamVersion)
 	}
 	if len(h.Files) > streamFilesMax {

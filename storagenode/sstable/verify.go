@@ -2,6 +2,7 @@ package sstable
 
 import (
 	"errors"
+	"fmt"
 	"hash/crc32"
 
 	"github.com/countinghouse/countinghouse/record"
@@ -10,7 +11,7 @@ import (
 // Verify reads the whole table, which must have just been opened: every block, record
 // and page of ids, and the checksums in the footer. It calls report for each damage and
 // continues. After each block it calls progress with the number of records. An error
-// from progress, or an I/O error, ends the check.
+// from progress, an I/O error, or a record of a later release ends the check.
 func (t *Table) Verify(report func(*CorruptError), progress func(records int) error) error {
 	whole := true
 	damage := func(err error) error {
@@ -60,6 +61,8 @@ func (t *Table) verifyBlock(i int, rs []record.Record, sum *footer) error {
 		r, seq := &rs[j], t.BlockFirstSeq(i)+uint64(j)
 		var what string
 		switch err := r.Check(); {
+		case errors.Is(err, record.ErrVersion):
+			return fmt.Errorf("table %s: %w", t.path, err)
 		case err != nil:
 			what = err.Error()
 		case r.Seq != seq || r.Instrument != t.foot.Instrument:

@@ -300,7 +300,7 @@ func decodeState(b []byte) (st state, rest []byte, err error) {
 		return st, b, fmt.Errorf("%w: the checksum does not match", record.ErrCorrupt)
 	}
 	if v := le.Uint16(b[8:]); v != stateVersion {
-		return st, b, fmt.Errorf("%w: version %d; this build reads version %d: use the newer build", record.ErrVersion, v, stateVersion)
+		return st, b, fmt.Errorf("%w: version %d; this build reads version %d", record.ErrVersion, v, stateVersion)
 	}
 	st = state{serial: le.Uint64(b[12:]), term: le.Uint64(b[20:]), voteTerm: le.Uint64(b[28:]), candidate: b[stateHead:end]}
 	return st, b[end+stateTail:], nil

@@ -32,7 +32,8 @@ import (
 //	others       see journal.go, move.go and identity.go
 //
 // A member stops at an unknown kind or version, or at a damaged payload, because skipping the entry would make it
-// diverge. The numbers must never be reused.
+// diverge. The log has checked the entry's bytes, so a known kind with another length or mark is of a later release too. The numbers
+// must never be reused.
 type commandKind uint8
 
 const (
@@ -128,18 +129,18 @@ func GuardsJournal(entry *raft.Log) bool {
 // skipped an entry that other members apply, the replicas would differ.
 func kindOf(l *raft.Log) (commandKind, error) {
 	if len(l.Extensions) != extensionBytes {
-		return 0, fmt.Errorf("log entry %d: %w: %d bytes of extensions, not %d", l.Index, record.ErrCorrupt, len(l.Extensions), extensionBytes)
+		return 0, fmt.Errorf("log entry %d: %w: %d bytes of extensions, not %d", l.Index, record.ErrVersion, len(l.Extensions), extensionBytes)
 	}
 	kind, version := commandKind(l.Extensions[0]), l.Extensions[1]
 	if kind < commandBatch || kind > lastCommand || version != commandVersion {
-		return 0, fmt.Errorf("log entry %d: %w: command kind %d version %d: upgrade this node", l.Index, record.ErrVersion, kind, version)
+		return 0, fmt.Errorf("log entry %d: %w: command kind %d version %d", l.Index, record.ErrVersion, kind, version)
 	}
 	return kind, nil
 }
 
 func parseOpen(l *raft.Log) (sym record.Symbol, epoch uint64, err error) {
 	if len(l.Data) != openBytes {
-		return sym, 0, fmt.Errorf("log entry %d: %w: open stream of %d bytes, not %d", l.Index, record.ErrCorrupt, len(l.Data), openBytes)
+		return sym, 0, fmt.Errorf("log entry %d: %w: open stream of %d bytes, not %d", l.Index, record.ErrVersion, len(l.Data), openBytes)
 	}
 	copy(sym[:], l.Data)
 	return sym, binary.LittleEndian.Uint64(l.Data[record.SymbolSize:]), sym.Check()

@@ -52,3 +52,24 @@ func sameData(t *testing.T, data []byte, again raft.Log) {
 		t.Fatalf("%x reads back as %x", data, again.Data)
 	}
 }
+
+// A member that finds an entry corrupt, which the others have applied, sets its files aside.
+func TestALaterCommandIsNoDamage(t *testing.T) {
+	sym := record.MustSymbol("IF2501")
+	longer := func(l raft.Log) raft.Log {
+		l.Data = append(l.Data, 1)
+		return l
+	}
+	for name, l := range map[string]raft.Log{
+		"kind":             entryOf(lastCommand+1, nil),
+		"extension":        {Extensions: []byte{byte(commandReserve), commandVersion, 1}},
+		"field of an open": longer(OpenStreamEntry(sym, 7)),
+		"field of a fence": longer(OpenJournalEntry(7)),
+		"mark":             MarkEntry(store.Mark(sym), 1, 1),
+		"kind of a lake":   OfLake("lake", entryOf(lastCommand+1, nil)),
+	} {
+		if err := CheckCommand(&l); !errors.Is(err, record.ErrVersion) || errors.Is(err, record.ErrCorrupt) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

@@ -58,8 +58,11 @@ func (m *Machine) beforeEmpty(entry raftlog.EntryID, c *storagepb.IdentityChange
 }
 
 func parseOfLake(l *raft.Log) (apply func(*Machine) error, err error) {
-	if len(l.Data) < 2 || int(l.Data[1]) > len(l.Data)-2 || commandKind(l.Data[0]) != commandTrim && commandKind(l.Data[0]) != commandMark {
-		return nil, fmt.Errorf("log entry %d: %w: it is neither a trim nor a mark of a lake", l.Index, record.ErrCorrupt)
+	if len(l.Data) < 2 || int(l.Data[1]) > len(l.Data)-2 {
+		return nil, fmt.Errorf("log entry %d: %w: it ends within the id of a lake", l.Index, record.ErrCorrupt)
+	}
+	if kind := commandKind(l.Data[0]); kind != commandTrim && kind != commandMark {
+		return nil, fmt.Errorf("log entry %d: %w: command kind %d of a lake", l.Index, record.ErrVersion, kind)
 	}
 	end := 2 + int(l.Data[1])
 	lake, inner := string(l.Data[2:end]), entryOf(commandKind(l.Data[0]), l.Data[end:])

@@ -122,7 +122,7 @@ func parseJournal(kind commandKind, l *raft.Log) (apply func(*Machine) error, er
 		}
 		return func(m *Machine) error { return m.deliver(arrival, l.Index, word(0), word(8), batches) }, nil
 	}
-	return nil, fmt.Errorf("log entry %d: %w: command kind %d of %d bytes", l.Index, record.ErrCorrupt, kind, len(l.Data))
+	return nil, fmt.Errorf("log entry %d: %w: command kind %d of %d bytes", l.Index, record.ErrVersion, kind, len(l.Data))
 }
 
 func (m *Machine) deliver(arrival, index, epoch, before uint64, batches []record.Batch) error {

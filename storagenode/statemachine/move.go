@@ -56,7 +56,7 @@ func parseMoveStep(l *raft.Log) (apply func(*Machine) error, err error) {
 		return nil, fmt.Errorf("log entry %d: %w: %w", l.Index, record.ErrCorrupt, err)
 	}
 	if _, known := storagepb.MoveAction_name[int32(step.Action)]; !known {
-		return nil, fmt.Errorf("log entry %d: %w: action %d of a move: upgrade this node", l.Index, record.ErrVersion, step.Action)
+		return nil, fmt.Errorf("log entry %d: %w: action %d of a move", l.Index, record.ErrVersion, step.Action)
 	}
 	for _, name := range step.Move.GetStreams() {
 		if _, err := record.MakeSymbol(name); err != nil {

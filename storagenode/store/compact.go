@@ -154,6 +154,9 @@ func (s *Shard) compactPart(in *instrument, t *table, w **sstable.Writer, first,
 		if err != nil {
 			return err
 		}
+		if err := record.CheckRun(rs, in.sym, next); err != nil { // the new table's index would lack a later release's ids
+			return fmt.Errorf("table %s: %w", t.path, err)
+		}
 		next += uint64(len(rs))
 		if err := (*w).Append(rs); err != nil {
 			return err

@@ -208,6 +208,7 @@ func (s *Shard) writeRebuilt(in *instrument, t *table, o sstable.WriterOptions, 
 		return sharddir.Table{}, err
 	}
 	chain := o.ChainBefore
+	var unknown error // of the first record that this build does not know
 	for next := o.FirstSeq; next <= t.meta.Last && err == nil; {
 		rs := own.Page(next)
 		if s.work.isInterrupted() || in.movedTo.Load() != nil {
@@ -215,11 +216,17 @@ func (s *Shard) writeRebuilt(in *instrument, t *table, o sstable.WriterOptions, 
 		} else if rs == nil {
 			rs, err = borrow(peers, in.sym, next, t.meta.Last)
 		}
+		if unknown == nil {
+			unknown = record.CheckRun(rs, in.sym, next)
+		}
 		chain, next = crc32.Update(chain, record.Castagnoli, record.SliceBytes(rs)), next+uint64(len(rs))
 		err = cmp.Or(err, w.Append(rs))
 	}
 	if err == nil && chain != t.meta.Chain || errors.Is(err, record.ErrCorrupt) {
 		err = ErrBeyondRepair
+	}
+	if err == nil { // the chain is right, so a later release wrote that record, and the index would lack its ids
+		err = unknown
 	}
 	if err != nil {
 		w.Abort()

@@ -129,6 +129,11 @@ func mayBeHeader(b []byte) bool {
 	return kind == frameEntry || kind == frameLogStart
 }
 
+// isLaterFrame reports whether b starts with an intact header of a kind that only a later release knows.
+func isLaterFrame(b []byte, salt uint64) bool {
+	return frameKind(b[44]) > frameLogStart && binary.LittleEndian.Uint32(b) == headCRC(b, salt)
+}
+
 // bodyOK reports whether the body after the header h, at the start of b, matches its
 // checksum.
 func bodyOK(b []byte, h *frameHeader, salt uint64) bool {

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -277,6 +278,33 @@ func TestLaterFormatVersionIsRefused(t *testing.T) {
 	}
 	if _, err := Verify(im.put(t), testDir, func(Finding) {}); !errors.Is(err, record.ErrVersion) {
 		t.Fatalf("verify: %v", err)
+	}
+}
+
+func TestALaterFrameIsNeitherTornNorDamaged(t *testing.T) {
+	for name, c := range map[string]struct {
+		frame    int
+		isSealed bool
+	}{"in the last write": {11, false}, "in an earlier write": {4, false}, "in an earlier segment": {4, true}} {
+		im := groupsOfThree(t, c.isSealed)
+		segment := im[segmentName(1)]
+		h, err := parseSegmentHeader("", 1, segment)
+		if err != nil {
+			t.Fatal(err)
+		}
+		frame := segment[im.frames(t, 1)[c.frame]:]
+		frame[44] = byte(frameLogStart + 1)
+		binary.LittleEndian.PutUint32(frame, headCRC(frame, h.salt))
+		fs := im.put(t)
+		if _, err := Open(fs, testDir, smallOptions); !errors.Is(err, record.ErrVersion) || errors.Is(err, record.ErrCorrupt) {
+			t.Errorf("%s: open: %v", name, err)
+		}
+		if _, err := Verify(fs, testDir, func(f Finding) { t.Errorf("%s: %+v", name, f) }); !errors.Is(err, record.ErrVersion) {
+			t.Errorf("%s: verify: %v", name, err)
+		}
+		if !slices.Equal(takeImage(t, fs, testDir)[segmentName(1)], segment) {
+			t.Errorf("%s: the segment has changed", name)
+		}
 	}
 }
 

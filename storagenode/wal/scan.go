@@ -11,6 +11,8 @@ type scan struct {
 	group      uint32 // of the last good frame; 0 for none
 	groupStart int64  // where that group starts
 	complete   bool   // the last good frame ends its group
+
+	laterKind frameKind // of the frame at end, if a later release wrote it; otherwise 0
 }
 
 // scanFrames reads the frames of l, which holds a segment from its first byte to the
@@ -34,6 +36,10 @@ func (s *scan) step(l *load, salt uint64, k *cacheLoader) bool {
 		return false
 	}
 	b := l.buf[s.end:]
+	if isLaterFrame(b, salt) {
+		s.laterKind = frameKind(b[44])
+		return false
+	}
 	f, ok := parseHeader(b, salt)
 	if !ok || f.group != s.wantGroup() || !l.upTo(s.end+f.size()) || !bodyOK(b, &f, salt) {
 		return false

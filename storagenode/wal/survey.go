@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // survey reads a directory and finds out which segments form the log, where it starts,
@@ -36,6 +38,14 @@ type surveyed struct {
 	path   string
 	header segmentHeader
 	scan
+}
+
+// checkKinds returns an error if the scan has stopped at a later release's frame, which is neither torn nor damaged.
+func (s *surveyed) checkKinds() error {
+	if s.laterKind == 0 {
+		return nil
+	}
+	return fmt.Errorf("wal: %s at offset %d: %w: frame kind %d", s.path, s.end, record.ErrVersion, s.laterKind)
 }
 
 // surveyDir surveys dir. The result has no chain if the log was never written to. It
@@ -174,7 +184,7 @@ func (v *survey) readNewest(s *surveyed) error {
 			damage = &CorruptError{File: s.path, Offset: s.end, Reason: damage.Error()}
 		}
 	})
-	if err := cmp.Or(err, damage); err != nil {
+	if err := cmp.Or(err, s.checkKinds(), damage); err != nil {
 		return err
 	}
 	v.tail.ended = v.tail.ended || s.header.firstIndex == 0
@@ -212,7 +222,8 @@ func (v *survey) readSealed(next *surveyed) (*surveyed, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := v.load(s.path, end, func(l *load) { v.scan(l, s) }); err != nil {
+	err = v.load(s.path, end, func(l *load) { v.scan(l, s) })
+	if err := cmp.Or(err, s.checkKinds()); err != nil {
 		return nil, err
 	}
 	switch {

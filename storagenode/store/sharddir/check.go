@@ -38,6 +38,16 @@ func Verify(fs vfs.FS, dir string, report func(Finding)) (Summary, error) {
 	return c.Summary, err
 }
 
+// CheckVersions returns an error that wraps record.ErrVersion if SHARD, QUIET, a manifest or a table's footer in dir is of a later
+// release. It looks past damage, unless that is in SHARD, and changes nothing.
+func CheckVersions(fs vfs.FS, dir string) error {
+	c := &Checker{FS: fs, Report: func(Finding) {}, shallow: true}
+	if err := c.dir(dir); errors.Is(err, record.ErrVersion) {
+		return err
+	}
+	return nil
+}
+
 // Checker checks single files. Its methods report damage as findings, and return errors
 // only if they could not complete the check.
 type Checker struct {

@@ -94,13 +94,13 @@ func TestEveryFlippedByteOfAListingIsNoticed(t *testing.T) {
 		for bit := range 8 {
 			bad := slices.Clone(good)
 			bad[i] ^= 1 << bit
-			if _, err := parseListing(bad); !errors.Is(err, record.ErrCorrupt) && !errors.Is(err, record.ErrVersion) {
+			if _, err := parseListing(bad); !errors.Is(err, record.ErrCorrupt) {
 				t.Fatalf("byte %d: %v", i, err)
 			}
 		}
 	}
 	for n := range good {
-		if _, err := parseListing(good[:n]); !errors.Is(err, record.ErrCorrupt) && !errors.Is(err, record.ErrVersion) {
+		if _, err := parseListing(good[:n]); !errors.Is(err, record.ErrCorrupt) {
 			t.Fatalf("the first %d bytes: %v", n, err)
 		}
 	}

@@ -76,8 +76,16 @@ func (l *Listing) encode() []byte {
 	for _, f := range l.Files {
 		fmt.Fprintf(&b, "%08x %d %s\n", f.CRC, f.Size, f.Path)
 	}
-	fmt.Fprintf(&b, "crc %08x\n", crc32.Checksum(b.Bytes(), record.Castagnoli))
-	return b.Bytes()
+	return append(b.Bytes(), crcLine(b.Bytes())...)
+}
+
+func crcLine(before []byte) []byte {
+	return fmt.Appendf(nil, "crc %08x\n", crc32.Checksum(before, record.Castagnoli))
+}
+
+func endsWithItsCRC(b []byte) bool {
+	at := bytes.LastIndex(b, []byte("\ncrc ")) + 1
+	return bytes.Equal(b[at:], crcLine(b[:at]))
 }
 
 // parseListing is the inverse of encode. It accepts only what encode would write.
@@ -87,7 +95,7 @@ func parseListing(b []byte) (Listing, error) {
 	for n := 0; lines.Scan(); n++ {
 		line := lines.Text()
 		switch {
-		case n == 0 && strings.HasPrefix(line, listingHead[:len(listingHead)-1]) && line != listingHead:
+		case n == 0 && line != listingHead && endsWithItsCRC(b):
 			return Listing{}, fmt.Errorf("snapshot %w: %q", record.ErrVersion, line)
 		case n == 0:
 		case n == 1:
@@ -132,7 +140,7 @@ func ReadListing(fs vfs.FS, dir string) (Listing, error) {
 // VerifyDir checks a transferred snapshot directory before it is adopted. Every listed
 // file must exist with its size and CRC, there must be no other file, and the manifests
 // must match the tables. Errors of the file system are returned as they are. All others
-// wrap record.ErrCorrupt and name the file.
+// wrap record.ErrCorrupt or record.ErrVersion, and name the file.
 func VerifyDir(fs vfs.FS, dir string) (Listing, error) { return VerifyRest(fs, dir, nil) }
 
 // VerifyRest is VerifyDir for a caller that already knows some files to be intact. For

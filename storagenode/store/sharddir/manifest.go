@@ -3,6 +3,7 @@ package sharddir
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 
@@ -196,8 +197,21 @@ func (m *Manifest) check() error {
 	if t := m.Trim; t != nil && (t.Seq > last || t.Seq == last && t.Chain != chain) {
 		return fmt.Errorf("%w: trimmed up to seq %d, chain %08x, of a stream that ends with %d, %08x", record.ErrCorrupt, t.Seq, t.Chain, last, chain)
 	}
-	if r := m.LastRecord; r != nil && (r.Check() != nil || r.Seq != last || r.Instrument != m.Instrument || r.GlobalSeq != m.LastGlobalSeq || r.Time != m.LastTime) {
-		return fmt.Errorf("%w: the copy of the last record is not the one at seq %d", record.ErrCorrupt, last)
+	return m.checkLastRecord()
+}
+
+func (m *Manifest) checkLastRecord() error {
+	r := m.LastRecord
+	if r == nil {
+		return nil
+	}
+	err := r.Check()
+	if errors.Is(err, record.ErrVersion) {
+		return err
+	}
+	isLast := r.Seq == m.LastSeq && r.Instrument == m.Instrument && r.GlobalSeq == m.LastGlobalSeq && r.Time == m.LastTime
+	if err != nil || !isLast {
+		return fmt.Errorf("%w: the copy of the last record is not the one at seq %d", record.ErrCorrupt, m.LastSeq)
 	}
 	return nil
 }

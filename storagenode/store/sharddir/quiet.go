@@ -80,7 +80,7 @@ func writeEntries(w *flate.Writer, n int, at func(int) Quiet) {
 	}
 }
 
-// parseList is the inverse of appendList, for at most limit streams. Errors wrap record.ErrCorrupt.
+// parseList is the inverse of appendList, for at most limit streams. Errors wrap record.ErrCorrupt or record.ErrVersion.
 func parseList(b []byte, limit int) (list []Quiet, err error) {
 	r := bufio.NewReader(flate.NewReader(bytes.NewReader(b)))
 	for scratch := make([]byte, entryBytesMax); ; {
@@ -90,6 +90,9 @@ func parseList(b []byte, limit int) (list []Quiet, err error) {
 		q, err := readEntry(r, scratch)
 		if n := len(list); err == nil && (n == limit || n > 0 && list[n-1].Instrument.Compare(q.Instrument) >= 0) {
 			err = errors.New("it is out of order, or one too many")
+		}
+		if errors.Is(err, record.ErrVersion) {
+			return nil, fmt.Errorf("stream %d of a list: %w", len(list)+1, err)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%w: stream %d of a list: %w", record.ErrCorrupt, len(list)+1, err)
@@ -121,7 +124,7 @@ func readEntry(r io.Reader, scratch []byte) (q Quiet, err error) {
 	if !q.Intact() {
 		return q, fmt.Errorf("the records of %s do not match its manifest", q.Instrument)
 	}
-	return q, nil
+	return q, record.CheckRun(q.Records, q.Instrument, trimmed+1)
 }
 
 // QuietFile is the content of a file QUIET.

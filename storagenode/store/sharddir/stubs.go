@@ -18,7 +18,7 @@ const StubsMax = 1 << 18
 // slice nor a stub is ever changed.
 type Stubs []*Manifest
 
-// NewStub returns the stub of a stream that t trims up to its last record. Errors wrap record.ErrCorrupt.
+// NewStub returns the stub of a stream that t trims up to its last record. Errors wrap record.ErrCorrupt or record.ErrVersion.
 func NewStub(t Trim, last record.Record) (*Manifest, error) {
 	m := &Manifest{
 		Instrument: last.Instrument, LastSeq: last.Seq, LastGlobalSeq: last.GlobalSeq, FirstTime: t.First.Time, LastTime: last.Time,
@@ -111,7 +111,7 @@ func (s Stubs) firstPiece() Stubs {
 	return s
 }
 
-// ParseStubs is the inverse of Append. Errors wrap record.ErrCorrupt.
+// ParseStubs is the inverse of Append. Errors wrap record.ErrCorrupt or record.ErrVersion.
 func ParseStubs(b []byte) (stubs Stubs, err error) {
 	list, err := parseList(b, StubsMax)
 	for _, q := range list {
