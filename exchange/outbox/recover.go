@@ -257,20 +257,29 @@ func (r *recovered) trust() error {
 	if len(r.segments) > 0 {
 		from = max(from, r.control.header.first(r.segments[0].number)-1)
 	}
-	if whole, _ := r.walk(from); whole > from {
-		return r.control.publish(whole)
+	whole, _, err := r.walk(from)
+	if err != nil || whole == from {
+		return err
 	}
-	return nil
+	return r.control.publish(whole)
 }
 
 // walk follows the intact records after g. It returns the end of the last complete transaction, and the last record.
-func (r *recovered) walk(g uint64) (whole, last uint64) {
+// It fails at a later release's record, which must not be cut off like a torn one.
+func (r *recovered) walk(g uint64) (whole, last uint64, err error) {
 	h := &r.control.header
 	whole = g
 	for {
 		s := r.segment(h.number(g + 1))
-		if s == nil || s.checkSlot(h.slot(g+1), g+1) != nil {
-			return whole, g
+		if s == nil {
+			return whole, g, nil
+		}
+		fault := s.checkSlot(h.slot(g+1), g+1)
+		if errors.Is(fault, ErrVersion) {
+			return 0, 0, fmt.Errorf("outbox: %s: %w", segmentPath(r.dir, s.number), fault)
+		}
+		if fault != nil {
+			return whole, g, nil //nolint:nilerr // the intact records end here
 		}
 		g++
 		if s.slots[h.slot(g)].Flags&record.FlagLast != 0 {
@@ -317,10 +326,13 @@ func (r *recovered) revalidate() error {
 	if g < h.base {
 		return fmt.Errorf("outbox: %s: %w: a cursor at %d is below the base %d", r.control.path, ErrDamaged, g, h.base)
 	}
+	whole, last, err := r.walk(g)
+	if err != nil {
+		return err
+	}
 	if err := r.voidLost(g); err != nil {
 		return err
 	}
-	whole, last := r.walk(g)
 	// A cursor also passes records that are not for its reader, so it does not prove that they are stored anywhere.
 	for i, c := range r.cursors {
 		if c.GlobalSeq > whole {

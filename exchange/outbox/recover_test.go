@@ -406,6 +406,40 @@ func TestDamageIsNamed(t *testing.T) {
 	}
 }
 
+func TestALaterRecordIsNotCutOff(t *testing.T) {
+	for name, c := range map[string]struct {
+		boot      string
+		published uint64
+	}{"after a crash of the machine": {"+", 15}, "after a kill before the counter was stored": {"", 5}} {
+		t.Run(name, func(t *testing.T) {
+			dir, o := filepath.Join(t.TempDir(), "outbox"), wide()
+			w := open(t, dir, o)
+			publish(t, w, 5)
+			waitReserve(t, w, 10)
+			for range 10 {
+				r := w.Next()
+				fill(r)
+				if r.GlobalSeq == 8 {
+					r.Type = 99
+				}
+			}
+			w.Commit()
+			w.Close()
+			setPublished(t, dir, c.published)
+			before, err := os.ReadFile(segmentPath(dir, 0))
+			must(t, err)
+
+			o.BootID += c.boot
+			if _, err := Open(dir, o); !errors.Is(err, ErrVersion) || errors.Is(err, ErrDamaged) {
+				t.Errorf("got %v", err)
+			}
+			if after, err := os.ReadFile(segmentPath(dir, 0)); string(after) != string(before) {
+				t.Errorf("the segment has changed: %v", err)
+			}
+		})
+	}
+}
+
 func TestOptionsAreChecked(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "outbox")
 	w := open(t, dir, small())
