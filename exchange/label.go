@@ -39,14 +39,16 @@ func (f *files) Label() (succession.Label, error) {
 	if !outbox.Is(f.config.OutboxDir) {
 		return l.Label, nil
 	}
-	switch b, err := os.ReadFile(path); {
+	b, err := os.ReadFile(path)
+	isMalformed := json.Unmarshal(b, &l) != nil && l.Format <= labelFormat // a later version's fields need not fit
+	switch {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		return l.Label, err
-	case json.Unmarshal(b, &l) != nil || l.Format == labelFormat && l.CRC32C != l.checksum():
+	case isMalformed, l.Format == labelFormat && l.CRC32C != l.checksum():
 		return l.Label, fmt.Errorf("%s: %w: remove it, and the next start proves the outbox by its records (on Kubernetes, see \"Files in a pod\" in docs/repair/README.md)", path, record.ErrCorrupt)
 	case l.Format != labelFormat || l.Level > feature.Newest:
-		return l.Label, fmt.Errorf("%s: %w: format %d, feature level %d: a later release has written here", path, record.ErrVersion, l.Format, l.Level)
+		return l.Label, fmt.Errorf("%s: %w: format %d, feature level %d", path, record.ErrVersion, l.Format, l.Level)
 	}
 	if l.Level < feature.Journal { // an earlier release notes the journal only in its grant
 		if g, err := subscriber.ReadGrant(f.config.OutboxDir); err == nil && g.RequiresJournal() {

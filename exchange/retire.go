@@ -114,6 +114,9 @@ func bytesOfLost(dir string) (bytes int64) {
 func judge(ctx context.Context, c *succession.Config, disk *files, lost *loss.Loss) (v succession.Verdict, err error) {
 	disk.options.SegmentRecords = 0 // the outbox is only read, and the setting may have changed
 	known, err := statefile.Load(c.OutboxDir, c.Map.Cluster)
+	if errors.Is(err, record.ErrVersion) {
+		return v, err
+	}
 	if err != nil { // a standby needs none
 		known = statefile.New(c.OutboxDir, c.Map.Cluster)
 	}

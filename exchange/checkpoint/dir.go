@@ -13,6 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // kept is how many checkpoints a directory holds. If the newest is damaged, the previous one is used.
@@ -85,7 +86,7 @@ func (d Dir) list() ([]uint64, error) {
 }
 
 // Newest returns the newest intact checkpoint, or nil. damaged holds the errors of newer ones.
-// A checkpoint of another cluster is an error.
+// A checkpoint of another cluster or of a later release is an error.
 func (d Dir) Newest() (s *core.Snapshot, damaged []error, err error) {
 	globalSeqs, err := d.list()
 	if err != nil {
@@ -94,6 +95,8 @@ func (d Dir) Newest() (s *core.Snapshot, damaged []error, err error) {
 	for _, globalSeq := range globalSeqs {
 		cluster, s, err := d.load(globalSeq, nil)
 		switch {
+		case errors.Is(err, record.ErrVersion):
+			return nil, damaged, fmt.Errorf("checkpoint %s: %w", d.file(globalSeq), err)
 		case err != nil:
 			damaged = append(damaged, fmt.Errorf("checkpoint %s: %w", d.file(globalSeq), err))
 		case cluster != d.Cluster:

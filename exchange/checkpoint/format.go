@@ -42,6 +42,7 @@ const (
 	version      = 1
 	versionLong  = 2       // the delisted instruments follow the head
 	versionNames = 3       // an instrument has a long name
+	versionMax   = 0xff    // of any release; no checksum covers the version, so a higher one is damage
 	partItems    = 1 << 12 // accounts, positions, lots or orders after which a part ends
 	partBytes    = 1 << 22 // maximum; a full part has less than 1 MB
 )
@@ -352,11 +353,11 @@ func (r *reader) begin() error {
 	if err := r.full(head); err != nil {
 		return err
 	}
-	switch {
-	case string(head[:8]) != magic:
-		return fmt.Errorf("%w: it begins with %q", record.ErrCorrupt, head[:8])
-	case le.Uint32(head[8:]) < version || le.Uint32(head[8:]) > versionNames:
-		return fmt.Errorf("%w %d (this build reads %d to %d)", record.ErrVersion, le.Uint32(head[8:]), version, versionNames)
+	switch stated := le.Uint32(head[8:]); {
+	case string(head[:8]) != magic, stated < version, stated > versionMax:
+		return fmt.Errorf("%w: it begins with %q", record.ErrCorrupt, head[:12])
+	case stated > versionNames:
+		return fmt.Errorf("%w %d (this build reads %d to %d)", record.ErrVersion, stated, version, versionNames)
 	}
 	return nil
 }
@@ -571,7 +572,10 @@ func (r *reader) market(m *pb.Market) error {
 		return fmt.Errorf("%w: market %d is not listed", record.ErrCorrupt, len(r.s.Markets))
 	}
 	terms := order.FromListed(listed[0].InstrumentListed())
-	if m.LimitRounding > uint32(record.RoundNearest) || m.Floating > uint32(record.FloatingNone) || m.LastDayLimit > math.MaxUint16 || len(m.MarginGroup) > record.SymbolSize {
+	if m.LimitRounding > uint32(record.RoundNearest) || m.Floating > uint32(record.FloatingNone) {
+		return fmt.Errorf("%w: %s has the rounding %d and the floating rule %d", record.ErrVersion, terms.Symbol, m.LimitRounding, m.Floating)
+	}
+	if m.LastDayLimit > math.MaxUint16 || len(m.MarginGroup) > record.SymbolSize {
 		return fmt.Errorf("%w: terms of %s", record.ErrCorrupt, terms.Symbol)
 	}
 	terms.LastDay, terms.LastLimit, terms.Rounding, terms.CostByLot, terms.Floating = m.LastDay, uint16(m.LastDayLimit), record.Rounding(m.LimitRounding), m.CostByLot, record.Floating(m.Floating)
@@ -581,7 +585,7 @@ func (r *reader) market(m *pb.Market) error {
 		return fmt.Errorf("%w: assets of %s: %w", record.ErrCorrupt, terms.Symbol, err)
 	}
 	if m.Phase > uint32(record.Closed) || m.NextPhase > uint32(record.Closed) {
-		return fmt.Errorf("%w: %s is in phase %d, before %d", record.ErrCorrupt, terms.Symbol, m.Phase, m.NextPhase)
+		return fmt.Errorf("%w: %s is in phase %d, before %d", record.ErrVersion, terms.Symbol, m.Phase, m.NextPhase)
 	}
 	r.s.Markets = append(r.s.Markets, core.Market{
 		Phase: calendar.Phase{Now: record.Phase(m.Phase), Next: record.Phase(m.NextPhase), Ends: m.PhaseEnds},

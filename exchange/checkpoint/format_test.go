@@ -87,6 +87,50 @@ func TestALaterVersionIsRefused(t *testing.T) {
 	}
 }
 
+// A start skips a damaged checkpoint, and later deletes it. So does the lake's trimmer.
+func TestALaterCheckpointIsNotSkipped(t *testing.T) {
+	withMarket := func(change func(*pb.Market)) []byte {
+		whole, part := small(t), new(pb.Part)
+		if err := proto.Unmarshal(whole[24:], part); err != nil {
+			t.Fatal(err)
+		}
+		change(part.Markets[0])
+		text, err := proto.Marshal(part)
+		if err != nil {
+			t.Fatal(err)
+		}
+		head := le.AppendUint32(le.AppendUint32(whole[:16], uint32(len(text))), crc32.Checksum(text, record.Castagnoli))
+		return append(head, text...)
+	}
+	withVersion := func(v uint32) []byte {
+		whole := small(t)
+		le.PutUint32(whole[8:], v)
+		return whole
+	}
+	for name, c := range map[string]struct {
+		content []byte
+		isLater bool
+	}{
+		"version":            {withVersion(versionNames + 1), true},
+		"phase":              {withMarket(func(m *pb.Market) { m.Phase = 99 }), true},
+		"rounding":           {withMarket(func(m *pb.Market) { m.LimitRounding = 99 }), true},
+		"floating rule":      {withMarket(func(m *pb.Market) { m.Floating = 99 }), true},
+		"a lost version":     {withVersion(0), false},
+		"a bit far too high": {withVersion(1<<20 | version), false},
+	} {
+		d := Dir{Path: t.TempDir(), Cluster: "test"}
+		if err := errors.Join(os.WriteFile(d.file(1), small(t), 0o600), os.WriteFile(d.file(2), c.content, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		s, damaged, err := d.Newest()
+		isRefused := errors.Is(err, record.ErrVersion) && !errors.Is(err, record.ErrCorrupt) && len(damaged) == 0
+		isSkipped := s != nil && len(damaged) == 1
+		if isRefused != c.isLater || isSkipped == c.isLater {
+			t.Errorf("%s: skipped %v, failed with %v", name, damaged, err)
+		}
+	}
+}
+
 // Whatever Write accepts can be read: with FIFO costing, one position has thousands of lots.
 func TestLargeContentIsReadBackOrRefused(t *testing.T) {
 	long.Scenario(t)

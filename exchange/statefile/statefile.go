@@ -84,7 +84,8 @@ func Load(outboxDir, cluster string) (*State, error) {
 		return nil, fmt.Errorf("state file: %w", err)
 	}
 	read := State{path: s.path}
-	if err := json.Unmarshal(b, &read); err != nil {
+	err = json.Unmarshal(b, &read)
+	if err != nil && read.Format <= stateFormat { // a later version's fields need not fit
 		return nil, fmt.Errorf("state file %s: %w: %w", s.path, record.ErrCorrupt, err)
 	}
 	switch {

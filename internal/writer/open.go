@@ -269,8 +269,8 @@ func (w *Writer) readState(ctx context.Context, o *Options) (*engine.State, erro
 	loading, cancel := context.WithTimeout(ctx, storageWait)
 	defer cancel()
 	state, unusable := w.cache.Load(loading, w.recorder.Client())
-	if unusable == nil {
-		return state, nil
+	if unusable == nil || errors.Is(unusable, record.ErrVersion) {
+		return state, unusable
 	}
 	ends, err := w.recorder.Drain(ctx)
 	if err != nil {

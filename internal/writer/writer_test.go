@@ -4,7 +4,9 @@ package writer_test
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"io"
 	"math"
 	"net"
@@ -278,6 +280,28 @@ func TestWriterRestartsWithoutAnInstrumentsShard(t *testing.T) {
 	w = openWriter(t, o)
 	publishTrades(t, w, w.Sequence()+1)
 	wantTrades(t, w, 5, 6, 7, 8)
+}
+
+func TestWriterKeepsALaterReleasesCache(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	o := writerOptions(t, startNode(t, t.TempDir()).MapPath)
+	w := openWriter(t, o)
+	noError(t, w.Close())
+	path := writer.Inside(w).Cache().Path
+	cache, err := os.ReadFile(path)
+	noError(t, err)
+	later := record.Record{Header: record.Header{Version: record.Version, Type: 99}}
+	trailer := len(cache) - 12
+	cache = slices.Concat(cache[:trailer], later.Bytes(), cache[trailer:trailer+8])
+	cache = binary.LittleEndian.AppendUint32(cache, crc32.Checksum(cache, record.Castagnoli))
+	noError(t, os.WriteFile(path, cache, 0o600))
+
+	_, err = OpenWriter(t.Context(), o)
+	wantError(t, err, record.ErrVersion, "upgrade")
+	if kept, err := os.ReadFile(path); !slices.Equal(kept, cache) {
+		t.Errorf("the cache was written again: %v", err)
+	}
 }
 
 func TestOneWriterAtATime(t *testing.T) {

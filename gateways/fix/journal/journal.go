@@ -187,13 +187,17 @@ func checkVersion(first []byte) error {
 	if err := json.Unmarshal(first, &l); err != nil {
 		return err
 	}
-	if l.Version != version {
+	if l.Version > version {
 		return fmt.Errorf("%w: version %d; this build reads version %d", record.ErrVersion, l.Version, version)
+	}
+	if l.Version != version {
+		return fmt.Errorf("%w: version %d", record.ErrCorrupt, l.Version)
 	}
 	return nil
 }
 
-// adopt takes over the files of other boots if the directory was closed, and removes them otherwise.
+// adopt takes over the files of other boots if the directory was closed, and removes them otherwise. It fails at a later
+// release's file.
 func (d *Dir) adopt() error {
 	closed := filepath.Join(d.path, closedName)
 	_, notClosed := os.Stat(closed)
@@ -213,10 +217,14 @@ func (d *Dir) adopt() error {
 		if bytes.Equal(first, own) {
 			return nil
 		}
-		if err = cmp.Or(checkVersion(first), notClosed); err == nil {
+		err = cmp.Or(checkVersion(first), notClosed)
+		if errors.Is(err, record.ErrVersion) {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		if err == nil {
 			return rewrite(name, slices.Concat(own, content[len(first):])) // after a failure, the next start tries again
 		}
-		d.log.Warn("a FIX session from another boot, machine or version is reset", "file", name, "error", err)
+		d.log.Warn("a FIX session that is damaged, or from another boot or machine, is reset", "file", name, "error", err)
 		return os.Remove(name)
 	})
 	if err != nil {

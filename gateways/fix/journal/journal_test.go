@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/countinghouse/countinghouse/record"
 )
 
 var quiet = slog.New(slog.DiscardHandler)
@@ -164,7 +166,7 @@ func TestAnotherMachine(t *testing.T) {
 	}
 }
 
-func TestAnotherVersionIsNotRead(t *testing.T) {
+func TestALaterVersionIsRefusedAndKept(t *testing.T) {
 	path := t.TempDir()
 	d := open(t, path)
 	f := d.File("one")
@@ -177,8 +179,11 @@ func TestAnotherVersionIsNotRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s := open(t, path).File("one").Load(); s != nil {
-		t.Errorf("version 2 is read as %+v", s)
+	if _, err := Open(path, time.Hour, 3, quiet); !errors.Is(err, record.ErrVersion) {
+		t.Errorf("open: %v", err)
+	}
+	if _, err := os.Stat(f.path); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/durable"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/sstable"
 	"github.com/countinghouse/countinghouse/storagenode/stablestore"
@@ -31,7 +32,7 @@ import (
 )
 
 // refused checks that err says what docs/reference/formats.md says of a later version: it
-// names the version and, for a file, the file.
+// names the version, the remedy and, for a file, the file.
 func refused(t *testing.T, err, want error, names ...string) {
 	t.Helper()
 	if err == nil {
@@ -40,7 +41,10 @@ func refused(t *testing.T, err, want error, names ...string) {
 	if want != nil && !errors.Is(err, want) {
 		t.Errorf("got %v, not %v", err, want)
 	}
-	for _, name := range names {
+	if errors.Is(err, record.ErrCorrupt) {
+		t.Errorf("a later version is called corrupt: %v", err)
+	}
+	for _, name := range append(names, "upgrade") {
 		if !strings.Contains(err.Error(), name) {
 			t.Errorf("%q is not in: %v", name, err)
 		}
@@ -119,9 +123,29 @@ func TestLaterOutbox(t *testing.T) {
 
 func TestLaterStateFile(t *testing.T) {
 	box := filepath.Join(t.TempDir(), "outbox")
-	write(t, box+".state", []byte(`{"format":2,"cluster":"demo"}`))
+	write(t, box+".state", []byte(`{"format":2,"cluster":{"name":"demo"}}`))
 	_, err := exchange.Open(t.Context(), exchangeConfig(t, box))
 	refused(t, err, nil, box+".state", "format 2", "reads 1")
+}
+
+func TestLaterLabel(t *testing.T) {
+	box := filepath.Join(t.TempDir(), "outbox")
+	writeOutbox(t, box)
+	label := filepath.Join(box, "history")
+	write(t, label, []byte(`{"format":2,"crc32c":7}`))
+	_, err := exchange.Open(t.Context(), exchangeConfig(t, box))
+	refused(t, err, record.ErrVersion, label, "format 2")
+}
+
+func TestRetireKeepsALaterStateFile(t *testing.T) {
+	box := filepath.Join(t.TempDir(), "outbox")
+	writeOutbox(t, box)
+	write(t, box+".state", []byte(`{"format":2,"cluster":"demo"}`))
+	_, err := exchange.Retire(t.Context(), exchangeConfig(t, box))
+	refused(t, err, record.ErrVersion, box+".state", "format 2")
+	if !outbox.Is(box) || len(file(t, box+".state")) == 0 {
+		t.Error("the outbox or its state file is gone")
+	}
 }
 
 func TestLaterLog(t *testing.T) {
@@ -192,7 +216,7 @@ func TestLaterListing(t *testing.T) {
 	dir := t.TempDir()
 	body := []byte("countinghouse snapshot 2\nindex 4\n")
 	path := filepath.Join(dir, sharddir.ListingName)
-	write(t, path, body)
+	write(t, path, fmt.Appendf(body, "crc %08x\n", crc32.Checksum(body, record.Castagnoli)))
 	_, err := sharddir.ReadListing(vfs.Default, dir)
 	refused(t, err, record.ErrVersion, path, "snapshot 2")
 }
@@ -226,12 +250,21 @@ func TestLaterIdentityAndMeta(t *testing.T) {
 		write(t, path, bad)
 		return func() { write(t, path, good) }
 	}
-	restore := later(metas[0], `"version": 1`, `"version": 2`)
+	restore := later(metas[0], `"version": 1`, `"version": 2, "covers": []`)
 	_, err = oneNode(t, dir)
 	refused(t, err, record.ErrVersion, metas[0], "version 2", "version 1")
 	restore()
+	for _, name := range []string{"RECOVERY", "ABSTAIN"} {
+		path := filepath.Join(dir, name)
+		write(t, path, durable.Seal([]byte(`{"format": 2, "recoveries": 1, "reason": 1}`)))
+		_, err = oneNode(t, dir)
+		refused(t, err, record.ErrVersion, path, "2", "this build knows 1")
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+	}
 	identity := filepath.Join(dir, "IDENTITY")
-	later(identity, `"format": 1`, `"format": 2`)
+	later(identity, `"format": 1`, `"format": 2, "peers": 1`)
 	_, err = oneNode(t, dir)
 	refused(t, err, record.ErrVersion, identity, "2", "this build knows 1")
 }

@@ -148,6 +148,11 @@ func (f *Cache) read() (*State, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, r := range records {
+		if r.Type != 0 && !r.Type.Known() { // the mark is zero before the first transaction
+			return nil, fmt.Errorf("%s: %w: record type %d", f.Path, record.ErrVersion, uint8(r.Type))
+		}
+	}
 	s := newState(&records[0])
 	s.History = lineage.Name(name)
 	for _, r := range records[1:] {

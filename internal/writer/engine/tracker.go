@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
@@ -59,8 +60,12 @@ func (t *Tracker) Add(r *record.Record) error {
 // LoadTracker returns a tracker at some final position. It needs only the journal's shard if the cache is of use, or the
 // cluster is young. It calls progress for each answer.
 func LoadTracker(ctx context.Context, c *client.Client, cache *Cache, progress func()) (*Tracker, error) {
-	if s, err := cache.Load(ctx, c); err == nil {
+	s, err := cache.Load(ctx, c)
+	if err == nil {
 		return track(s), nil
+	}
+	if errors.Is(err, record.ErrVersion) {
+		return nil, err
 	}
 	journal, err := c.Journal(ctx)
 	if err != nil {
