@@ -67,7 +67,7 @@ func (n names) number(s string) (uint8, error) {
 	}
 	v, err := strconv.ParseUint(s, 10, 8)
 	if err != nil {
-		return 0, fmt.Errorf("tables: %q is none of %v: %w", s, []string(n), record.ErrCorrupt)
+		return 0, fmt.Errorf("tables: %q is none of %v: %w", s, []string(n), record.ErrVersion)
 	}
 	return uint8(v), nil
 }

@@ -139,6 +139,9 @@ func (r *report) readCheckpoints(ctx context.Context, l *warehouse.Lake) error {
 		if r.Cluster = cluster; err == nil {
 			err = r.History.Check("it", lineage.Name(s.History), s.GlobalSeq)
 		}
+		if errors.Is(err, record.ErrVersion) {
+			return fmt.Errorf("%s: %w", l.CheckpointPath(globalSeq), err)
+		}
 		if err != nil {
 			return fmt.Errorf("%s: %w: copy it again, or remove it, and the next trimming writes a new one (on Kubernetes, see \"Files in a pod\" in docs/repair/README.md)", l.CheckpointPath(globalSeq), err)
 		}
