@@ -386,7 +386,7 @@ func (r Rules) Closing() Closing { return Closing(r & 3) }
 func (r Rules) Options() Options { return Options(r >> 2) }
 
 // InstrumentListed states an instrument's terms. Every instrument's stream begins with
-// one. A later one changes the terms.
+// one. A later one changes the terms. A foreign engine's has the TickSize 0 until it states a tick, and TaggedTexts then follow it.
 type InstrumentListed struct {
 	Header
 	TickValue      int64  // 48: minor units that one lot gains when the price rises one tick

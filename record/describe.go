@@ -155,6 +155,14 @@ func (r *Record) Fields() []Field {
 		return r.CashAdjusted().fields()
 	case TypePackedTexts:
 		return r.PackedTexts().fields()
+	case TypeTaggedTexts:
+		return r.TaggedTexts().fields()
+	case TypeDecimalTrade, TypeDecimalBust:
+		return r.DecimalTrade().fields()
+	case TypeDecimalOrder, TypeDecimalTrigger, TypeDecimalAmend, TypeDecimalCancel, TypeRejection:
+		return r.DecimalOrder().fields()
+	case TypeOtherEvent:
+		return []Field{{"order_id", r.OtherEvent().OrderID}, {"account", r.OtherEvent().Account}}
 	case TypePriceUnit:
 		return []Field{{"size", uint64(r.PriceUnit().Size)}, {"decimals", uint64(r.PriceUnit().Decimals)}}
 	case TypeAssetEntry, TypeWideAssetEntry, TypeAssetAdjusted:

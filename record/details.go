@@ -13,6 +13,8 @@ func (r *Record) Back() uint32 {
 	switch {
 	case r.Type == TypePackedTexts:
 		return uint32(r.PackedTexts().place & distanceMax)
+	case r.Type == TypeTaggedTexts:
+		return uint32(r.TaggedTexts().place >> taggedFlagBits)
 	case r.Type.IsAssetEntry():
 		return r.AssetEntry().Back
 	case r.IsNote() && r.Note().Topic.OfEvent():
@@ -39,7 +41,7 @@ type Details struct {
 
 type span struct{ from, to uint32 }
 
-// Text returns the event's text of a topic, which is valid UTF-8, or its data for TopicData. It is empty if the event has none.
+// Text returns the event's text of a topic, which is valid UTF-8, or the bytes of TopicData or TopicFields. It is empty if the event has none.
 // The next Read overwrites it.
 func (d *Details) Text(topic Topic) []byte {
 	if !topic.OfEvent() {
@@ -59,10 +61,8 @@ func (d *Details) Read(event uint64, lists ...[]*Record) error {
 	hasDataNotes := false
 	for _, list := range lists {
 		for _, r := range list {
-			if r.Type == TypePackedTexts { // if it is damaged, it may seem to be of another event
-				if err := r.PackedTexts().Verify(); err != nil {
-					return err
-				}
+			if err := r.verifyTexts(); err != nil { // if it is damaged, it may seem to be of another event
+				return err
 			}
 			if !r.IsDetailOf(event) {
 				break
@@ -82,6 +82,16 @@ func (d *Details) Read(event uint64, lists ...[]*Record) error {
 	return nil
 }
 
+func (r *Record) verifyTexts() error {
+	switch r.Type {
+	case TypePackedTexts:
+		return r.PackedTexts().Verify()
+	case TypeTaggedTexts:
+		return r.TaggedTexts().Verify()
+	}
+	return nil
+}
+
 func errDetails(event uint64, fault string) error {
 	return fmt.Errorf("record %d: %w: %s", event, ErrCorrupt, fault)
 }
@@ -89,7 +99,11 @@ func errDetails(event uint64, fault string) error {
 func (d *Details) add(r *Record) error {
 	switch {
 	case r.Type == TypePackedTexts:
-		return d.addPiece(r.PackedTexts())
+		b := r.PackedTexts()
+		return d.addPiece(b.GlobalSeq, b.piece[:], b.place&firstPiece != 0, b.place&lastPiece != 0)
+	case r.Type == TypeTaggedTexts:
+		b := r.TaggedTexts()
+		return d.addPiece(b.GlobalSeq, b.piece[:], b.place&firstTagged != 0, b.place&lastTagged != 0)
 	case r.IsNote():
 		d.addNote(r.Note())
 	case r.AssetEntry().Kind == AssetMakerFee:
@@ -100,17 +114,16 @@ func (d *Details) add(r *Record) error {
 	return nil
 }
 
-func (d *Details) addPiece(b *PackedTexts) error {
-	isFirst, isLast := b.place&firstPiece != 0, b.place&lastPiece != 0
+func (d *Details) addPiece(globalSeq uint64, piece []byte, isFirst, isLast bool) error {
 	switch {
-	case isFirst != (d.awaits == 0), !isFirst && b.GlobalSeq != d.awaits:
+	case isFirst != (d.awaits == 0), !isFirst && globalSeq != d.awaits:
 		return errMalformedTexts
 	case isFirst && isLast:
-		return d.unpack(b.piece[:])
+		return d.unpack(piece)
 	case isFirst:
 		d.packed = d.packed[:0]
 	}
-	d.packed, d.awaits = append(d.packed, b.piece[:]...), b.GlobalSeq+1
+	d.packed, d.awaits = append(d.packed, piece...), globalSeq+1
 	if !isLast {
 		return nil
 	}
@@ -119,11 +132,11 @@ func (d *Details) addPiece(b *PackedTexts) error {
 }
 
 // keep makes the end of text, from an offset on, the text of a topic. It reports whether that is the topic's first, and valid.
-func (d *Details) keep(topic Topic, from int, isASCII bool) bool {
+func (d *Details) keep(topic Topic, from int, isChecked bool) bool {
 	s := &d.spans[topic-'a']
 	isFirst := s.from == s.to
 	*s = span{uint32(from), uint32(len(d.text))}
-	return isFirst && (isASCII || topic == TopicData || utf8.Valid(d.text[from:]))
+	return isFirst && (isChecked || topic == TopicData || utf8.Valid(d.text[from:]))
 }
 
 func (d *Details) addNote(n *Note) {

@@ -54,11 +54,12 @@ func (r *Record) IDs(dst *[MaxIDs]ID) int {
 		}
 	}
 	switch r.Type {
-	case TypeOrderInsert, TypeOrderCancel, TypeOrderAmend, TypeOrderTriggered, TypeOrderNamed:
+	case TypeOrderInsert, TypeOrderCancel, TypeOrderAmend, TypeOrderTriggered, TypeOrderNamed,
+		TypeDecimalOrder, TypeDecimalTrigger, TypeDecimalAmend, TypeDecimalCancel, TypeRejection, TypeOtherEvent:
 		b := r.OrderInsert() // all of them have their ids at the same offsets
 		add(OrderID, b.OrderID)
 		add(AccountID, b.Account)
-	case TypeTradeExecuted, TypeTradeBusted:
+	case TypeTradeExecuted, TypeTradeBusted, TypeDecimalTrade, TypeDecimalBust:
 		b := r.TradeExecuted()
 		add(OrderID, b.MakerOrderID)
 		add(OrderID, b.TakerOrderID)
@@ -83,7 +84,7 @@ func (r *Record) HasID(id ID) bool {
 	case OrderID:
 		return r.hasOrder(id.Value)
 	case TradeID:
-		return (r.Type == TypeTradeExecuted || r.Type == TypeTradeBusted) && r.TradeExecuted().TradeID == id.Value
+		return r.Type.IsTradeOrBust() && r.TradeExecuted().TradeID == id.Value
 	case AccountID:
 		return r.hasAccount(id.Value)
 	}
@@ -92,9 +93,10 @@ func (r *Record) HasID(id ID) bool {
 
 func (r *Record) hasOrder(id uint64) bool {
 	switch r.Type {
-	case TypeOrderInsert, TypeOrderCancel, TypeOrderAmend, TypeOrderTriggered, TypeOrderNamed:
+	case TypeOrderInsert, TypeOrderCancel, TypeOrderAmend, TypeOrderTriggered, TypeOrderNamed,
+		TypeDecimalOrder, TypeDecimalTrigger, TypeDecimalAmend, TypeDecimalCancel, TypeRejection, TypeOtherEvent:
 		return r.OrderInsert().OrderID == id
-	case TypeTradeExecuted, TypeTradeBusted:
+	case TypeTradeExecuted, TypeTradeBusted, TypeDecimalTrade, TypeDecimalBust:
 		b := r.TradeExecuted()
 		return b.MakerOrderID == id || b.TakerOrderID == id
 	}
@@ -103,9 +105,10 @@ func (r *Record) hasOrder(id uint64) bool {
 
 func (r *Record) hasAccount(id uint64) bool {
 	switch r.Type {
-	case TypeOrderInsert, TypeOrderCancel, TypeOrderAmend, TypeOrderTriggered, TypeOrderNamed:
+	case TypeOrderInsert, TypeOrderCancel, TypeOrderAmend, TypeOrderTriggered, TypeOrderNamed,
+		TypeDecimalOrder, TypeDecimalTrigger, TypeDecimalAmend, TypeDecimalCancel, TypeRejection, TypeOtherEvent:
 		return r.OrderInsert().Account == id
-	case TypeTradeExecuted, TypeTradeBusted:
+	case TypeTradeExecuted, TypeTradeBusted, TypeDecimalTrade, TypeDecimalBust:
 		b := r.TradeExecuted()
 		return b.MakerAccount == id || b.TakerAccount == id
 	case TypeAccountUpdate, TypeAccountOpened, TypeDeposit, TypeWithdraw, TypeParticipantState, TypeCashAdjusted, TypeAssetEntry, TypeWideAssetEntry, TypeAssetAdjusted:
@@ -147,7 +150,7 @@ func indexOrder(rs []Record, id uint64) int {
 
 func indexTrade(rs []Record, id uint64) int {
 	for i := range rs {
-		if rs[i].TradeExecuted().TradeID == id && (rs[i].Type == TypeTradeExecuted || rs[i].Type == TypeTradeBusted) {
+		if rs[i].TradeExecuted().TradeID == id && rs[i].Type.IsTradeOrBust() {
 			return i
 		}
 	}

@@ -56,8 +56,17 @@ const (
 	TypeEngineSettlement Type = 23
 	TypeDelisting        Type = 24
 	TypePackedTexts      Type = 25
+	TypeDecimalTrade     Type = 26
+	TypeDecimalBust      Type = 27
+	TypeDecimalOrder     Type = 28
+	TypeDecimalTrigger   Type = 29
+	TypeDecimalAmend     Type = 30
+	TypeDecimalCancel    Type = 31
+	TypeRejection        Type = 32
+	TypeOtherEvent       Type = 33
+	TypeTaggedTexts      Type = 34
 
-	typeLimit = 26
+	typeLimit = 35
 )
 
 var typeNames = [typeLimit]string{
@@ -86,6 +95,15 @@ var typeNames = [typeLimit]string{
 	TypeEngineSettlement: "EngineSettlement",
 	TypeDelisting:        "Delisting",
 	TypePackedTexts:      "PackedTexts",
+	TypeDecimalTrade:     "DecimalTrade",
+	TypeDecimalBust:      "DecimalBust",
+	TypeDecimalOrder:     "DecimalOrder",
+	TypeDecimalTrigger:   "DecimalTrigger",
+	TypeDecimalAmend:     "DecimalAmend",
+	TypeDecimalCancel:    "DecimalCancel",
+	TypeRejection:        "Rejection",
+	TypeOtherEvent:       "OtherEvent",
+	TypeTaggedTexts:      "TaggedTexts",
 }
 
 // Known reports whether t is a type of this version.

@@ -81,10 +81,12 @@ type Packer struct {
 	packed []byte
 	taken  int // bytes of packed that are in pieces
 	next   int // the index of the topic that needs no tag
+
+	isTagged bool // see AddTagged
 }
 
 // Reset drops the texts that were added and not taken.
-func (p *Packer) Reset() { p.packed, p.taken, p.next = p.packed[:0], 0, 0 }
+func (p *Packer) Reset() { *p = Packer{packed: p.packed[:0]} }
 
 // Add adds a text of 1 to PackedTextMax bytes. It must be valid UTF-8, except for TopicData. The topic must be of an event, and
 // neither TopicAsset nor TopicTakerAsset. Add panics for another length or topic.
@@ -118,8 +120,8 @@ func (p *Packer) turnTo(topic Topic) {
 	panic("record: texts of this topic cannot be packed") //nolint:forbidigo // the caller's constant is wrong
 }
 
-// HasPiece reports whether Take must be called.
-func (p *Packer) HasPiece() bool { return len(p.packed) > 0 }
+// HasPiece reports whether Take or TakeTagged must be called.
+func (p *Packer) HasPiece() bool { return len(p.packed) > 0 || p.isTagged }
 
 // Take fills the body of the next piece, which lies 1 to 63 records after its event. After the last piece the Packer is empty.
 func (p *Packer) Take(b *PackedTexts, distance int) {
@@ -141,8 +143,14 @@ var (
 )
 
 // unpack reads the joined pieces of an event, whose checksums are right.
-func (d *Details) unpack(packed []byte) error {
-	for next := 0; len(packed) > 0 && packed[0] != 0; next++ {
+func (d *Details) unpack(packed []byte) (err error) {
+	for next := 0; len(packed) > 0 && packed[0] != 0; {
+		if packed[0] == tagAnyTopic {
+			if packed, err = d.unpackTagged(packed[1:]); err != nil {
+				return err
+			}
+			continue
+		}
 		if jump := int(packed[0]) - tagTopic; 0 <= jump && jump < len(packedTopics) {
 			next, packed = jump, packed[1:]
 		}
@@ -176,7 +184,7 @@ func (d *Details) unpack(packed []byte) error {
 		if !d.keep(packedTopics[next], from, isUUID) {
 			return errMalformedTexts
 		}
-		packed = packed[length:]
+		packed, next = packed[length:], next+1
 	}
 	return nil
 }

@@ -21,9 +21,12 @@ const (
 	Lifecycle Level = 5
 	// Packed adds a foreign engine's packed texts. No cluster stores it either. The writer uses notes until all programs follow.
 	Packed Level = 6
+	// AsSent adds a foreign engine's events with quantities, its rejections and other events, and tagged texts. As for Wide, the
+	// writer asks the members.
+	AsSent Level = 7
 
 	// Newest is the highest level that a cluster stores, and the level of a cluster that this build begins.
 	Newest = Named
 	// Known is the highest level that this build can follow.
-	Known = Packed
+	Known = AsSent
 )

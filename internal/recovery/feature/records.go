@@ -30,6 +30,15 @@ var typeLevels = [256]Level{
 	record.TypeEngineSettlement: Lifecycle,
 	record.TypeDelisting:        Lifecycle,
 	record.TypePackedTexts:      Packed,
+	record.TypeDecimalTrade:     AsSent,
+	record.TypeDecimalBust:      AsSent,
+	record.TypeDecimalOrder:     AsSent,
+	record.TypeDecimalTrigger:   AsSent,
+	record.TypeDecimalAmend:     AsSent,
+	record.TypeDecimalCancel:    AsSent,
+	record.TypeRejection:        AsSent,
+	record.TypeOtherEvent:       AsSent,
+	record.TypeTaggedTexts:      AsSent,
 }
 
 // Of returns the level that a record needs, or 0 for an unknown type. Readers skip topics that they do not know, so all notes need
