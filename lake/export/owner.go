@@ -14,6 +14,7 @@ import (
 
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -57,11 +58,13 @@ func (x *Exporter) gates(ctx context.Context) (_ []*tables.Table, err error) {
 	return []*tables.Table{tables.TradingStates}, nil
 }
 
-// commitOrder returns the gates, the other tables with rows in the batch, and the last table.
+// commitOrder returns the gates, the other tables with rows in the batch, and the last table. The first batch of
+// feature.AsSent goes to all tables, so that v0.7 compacts none of them.
 func (x *Exporter) commitOrder(ctx context.Context) ([]*tables.Table, error) {
 	order, err := x.gates(ctx)
+	raisesLevel := x.level >= feature.AsSent && !x.isAsSent
 	for _, t := range tables.All {
-		isDue := x.batch.Has(t) || t == tables.TermsTable
+		isDue := x.batch.Has(t) || t == tables.TermsTable || raisesLevel
 		if isDue && !slices.Contains(order, t) {
 			order = append(order, t)
 		}

@@ -18,11 +18,33 @@ var columnsOf = func() map[*tables.Table][]string {
 	names := make(map[*tables.Table][]string)
 	for _, t := range tables.All {
 		for _, f := range t.Schema(0).Fields() {
-			names[t] = append(names[t], f.Name)
+			if !slices.Contains(asSentColumns[t], f.Name) {
+				names[t] = append(names[t], f.Name)
+			}
 		}
 	}
 	return names
 }()
+
+// asSentColumns holds the columns that are null without records of feature.AsSent, apart from the derived fields. SQL reads
+// them only in a history that has such records.
+var asSentColumns = map[*tables.Table][]string{
+	tables.Trades:        {"stated_quantity", "stated_lot"},
+	tables.Busts:         {"stated_quantity", "stated_lot"},
+	tables.OrderEvents:   {"stated_in", "lacks_price", "stated_quantity", "stated_display", "stated_old_price", "stated_old_quantity", "stated_lot"},
+	tables.PackedTexts:   {"tagged"},
+	tables.TermsTable:    {"fields"},
+	tables.TradingStates: {"data", "fields"},
+	tables.CashMovements: {"data", "fields"},
+}
+
+// underived returns the columns that are read of a table's files, whether or not they are finished.
+func (c *cut) underived(t *tables.Table) []string {
+	if !c.facts.asSent {
+		return columnsOf[t]
+	}
+	return slices.Concat(columnsOf[t], asSentColumns[t])
+}
 
 // derivedColumns holds the names of the further columns that SQL shows of another engine's finished files.
 var derivedColumns = func() map[*tables.Table][]string {
@@ -35,11 +57,15 @@ var derivedColumns = func() map[*tables.Table][]string {
 	return names
 }()
 
+// derived returns the derived columns that are read of a table's files.
 func (c *cut) derived(t *tables.Table) []string {
-	if !c.facts.foreign {
+	switch {
+	case !c.facts.foreign:
 		return nil
+	case c.facts.asSent:
+		return derivedColumns[t]
 	}
-	return derivedColumns[t]
+	return slices.DeleteFunc(slices.Clone(derivedColumns[t]), func(name string) bool { return name == "fields" })
 }
 
 // idColumns are shown as unsigned only if some id needs it, because DuckDB cannot skip rows by a converted column.
@@ -70,6 +96,9 @@ var isForced = fmt.Sprintf("coalesce(display = %d AND volume < display, false)",
 
 // shownColumns returns the select list of a table. key is that of the window.
 func (c *cut) shownColumns(t *tables.Table, key string) string {
+	if t == tables.OtherEvents || t == tables.RejectedRequests {
+		return c.shownAccountEvents(t, key)
+	}
 	var stored []string
 	prices := t.Prices()
 	for _, name := range columnsOf[t] {
@@ -86,11 +115,8 @@ func (c *cut) shownColumns(t *tables.Table, key string) string {
 	if t == tables.OrderEvents {
 		columns += ", " + isForced + " AS forced"
 	}
-	for _, name := range c.derived(t) {
-		columns += ", " + withName(c.shownDerived(name), name)
-	}
-	if t == tables.CashMovements && c.facts.foreign { // as in the other tables of events, although no writer fills them
-		columns += ", NULL::VARCHAR AS account_text, NULL::BLOB AS data"
+	if c.facts.foreign {
+		columns = strings.Join(append([]string{columns}, c.foreignColumns(t, key)...), ", ")
 	}
 	return columns
 }
@@ -102,21 +128,11 @@ func withName(expression, name string) string {
 	return expression + ` AS "` + name + `"`
 }
 
-func (c *cut) shownDerived(name string) string {
-	needsLots := name == "base" || name == "quote" || name == "quantity"
-	switch {
-	case name == "old_price":
-		return withDecimals(name, c.facts.priceDecimals())
-	case needsLots && c.lots.err != nil:
-		return fmt.Sprintf("cast_to_type(error(%s), %s)", quote(unreadableLots(c.lots.err).Error()), name)
-	case name == "quantity": // a lot counts as 1 until it is stated, but the files store no guess
-		return fmt.Sprintf("coalesce(quantity, CAST(volume AS DECIMAL(%d, %d)))", digitsMax, tables.PriceDecimals)
-	}
-	return name
-}
-
 func (c *cut) shownAs(t *tables.Table, name string, price bool) string {
-	if rows, optional := present[name]; optional {
+	words := laterWords[name]
+	if stated := c.ifStated(t, name); stated != "" {
+		name = stated
+	} else if rows, optional := present[name]; optional {
 		name = fmt.Sprintf("coalesce(%s, if(%s, cast_to_type(0, %[1]s), NULL))", name, rows)
 	}
 	switch kind, id := idColumns[name]; {
@@ -134,9 +150,9 @@ func (c *cut) shownAs(t *tables.Table, name string, price bool) string {
 		return c.inQuote(name, c.money[t])
 	case name == "display":
 		return "if(" + isForced + ", NULL, display)"
-	case c.facts.numbered && laterWords[name] != nil:
+	case c.facts.numbered && words != nil:
 		var cases strings.Builder
-		for _, word := range laterWords[name] {
+		for _, word := range words {
 			fmt.Fprintf(&cases, " WHEN '%d' THEN '%[1]s'", word)
 		}
 		return fmt.Sprintf("CASE %s%s ELSE %[1]s END", name, &cases)

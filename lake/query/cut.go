@@ -265,7 +265,7 @@ func (cl *cluster) refreshLake(ctx context.Context) error {
 	if err := cl.list(ctx, &state, loaded); err != nil {
 		return err
 	}
-	if err := cl.learn(ctx, &state); err != nil {
+	if err := cl.learn(ctx, &state, now); err != nil {
 		return err
 	}
 	cl.dropCopies(ctx, &state)

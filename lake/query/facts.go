@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/lake/query/internal/clock"
 	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -29,10 +30,12 @@ type facts struct {
 	lotsMax  uint64                 // bounds the volume of every order and trade
 	ticksMax uint64                 // bounds the price of every trade, without its sign
 
-	foreign       bool   // another engine than our exchange has written the records
-	currency      string // of the accounts
-	assets, units bool   // the tables asset_entries and price_units have rows
-	lastBust      uint64 // no bust has a higher global sequence number; 0 without busts
+	foreign       bool            // another engine than our exchange has written the records
+	currency      string          // of the accounts
+	assets, units bool            // the tables asset_entries and price_units have rows
+	asSent        bool            // some records are of feature.AsSent
+	stated        tables.Decimals // of their numbers
+	lastBust      uint64          // no bust has a higher global sequence number; 0 without busts
 
 	milestones []milestone // at least those that matter; see learnExpiries
 
@@ -66,7 +69,8 @@ func (k *facts) add(other *facts) {
 	k.lotsMax, k.ticksMax = max(k.lotsMax, other.lotsMax), max(k.ticksMax, other.ticksMax)
 	k.foreign, k.currency = k.foreign || other.foreign, cmp.Or(k.currency, other.currency)
 	k.assets, k.units = k.assets || other.assets, k.units || other.units
-	k.lastBust = max(k.lastBust, other.lastBust)
+	k.lastBust, k.asSent = max(k.lastBust, other.lastBust), k.asSent || other.asSent
+	k.stated.Add(other.stated)
 	k.quotesErr, k.daysErr = cmp.Or(k.quotesErr, other.quotesErr), cmp.Or(k.daysErr, other.daysErr)
 	k.milestones = append(k.milestones, other.milestones...)
 	maps.Copy(k.quotes, other.quotes)
@@ -104,6 +108,9 @@ func (k *facts) addRecord(r *record.Record) {
 			k.large[id.Kind] = true
 		}
 	}
+	if feature.Of(r) >= feature.AsSent {
+		k.addAsSent(r)
+	}
 	switch r.Type {
 	case record.TypeCashAdjusted:
 		if int64(r.CashAdjusted().TradeID) < 0 {
@@ -121,7 +128,7 @@ func (k *facts) addRecord(r *record.Record) {
 		if k.currency == "" {
 			k.currency = strings.TrimRight(string(r.AccountOpened().Currency[:]), "\x00")
 		}
-	case record.TypeTradeBusted:
+	case record.TypeTradeBusted, record.TypeDecimalBust:
 		k.lastBust = max(k.lastBust, r.GlobalSeq)
 	case record.TypeAssetEntry, record.TypeWideAssetEntry, record.TypeAssetAdjusted:
 		k.assets = true
@@ -147,10 +154,25 @@ func (k *facts) addRecord(r *record.Record) {
 	}
 }
 
+func (k *facts) addAsSent(r *record.Record) {
+	k.asSent = true
+	k.stated.Learn(r)
+	lots := int64(0)
+	switch {
+	case r.Type.IsDecimalTrade():
+		b := r.DecimalTrade()
+		lots, _ = b.Quantity().Lots(b.Lot())
+	case r.Type.IsDecimalOrder():
+		b := r.DecimalOrder()
+		lots, _ = b.Volume(b.Numbers().Quantity)
+	}
+	k.lotsMax = max(k.lotsMax, magnitude(lots))
+}
+
 // addBounds learns from what the manifest says of a file. It returns false if the file must be read too.
 func (k *facts) addBounds(t *tables.Table, f *warehouse.File) bool {
 	for _, c := range columnsOf[t] {
-		if kind, ok := idColumns[c]; ok {
+		if kind, ok := idColumns[c]; ok && !hasOptionalIDs(t) {
 			if low, _, known := f.Range(c); low < 0 || !known {
 				k.large[kind] = true
 			}
@@ -197,6 +219,11 @@ func (k *facts) addBounds(t *tables.Table, f *warehouse.File) bool {
 	return true
 }
 
+// hasOptionalIDs reports whether a table's ids may be null. Only another engine writes those tables, and its ids are below 2^63.
+func hasOptionalIDs(t *tables.Table) bool {
+	return t == tables.OtherEvents || t == tables.RejectedRequests
+}
+
 // addSummary is addBounds for all files of a manifest. It returns false if they may say more than their summary.
 func (k *facts) addSummary(t *tables.Table, m *warehouse.Manifest) bool {
 	if t == tables.CashMovements || t == tables.Settlements {
@@ -217,8 +244,9 @@ func magnitudeMax(f *warehouse.File, column string) uint64 {
 }
 
 // learn sets the facts of a lake. It reads few files, and each only once.
-func (cl *cluster) learn(ctx context.Context, s *lakeState) error {
+func (cl *cluster) learn(ctx context.Context, s *lakeState, head warehouse.State) error {
 	s.facts, s.read = newFacts(), make(map[string]*facts)
+	s.facts.asSent, s.facts.stated = head.Level >= feature.AsSent, head.Decimals
 	for t, index := range s.files {
 		untold := slices.DeleteFunc(slices.Clone(index.Manifests), func(m *warehouse.Manifest) bool { return s.facts.addSummary(t, m) })
 		for f, err := range untold.Each(ctx, nil) {
@@ -268,7 +296,7 @@ func (k *facts) priceDecimals() int {
 	if k.decimals < 0 {
 		return tables.PriceDecimals
 	}
-	return k.decimals
+	return max(k.decimals, int(k.stated.Price))
 }
 
 // settledDays is sorted by date. Invariant: ends never falls.

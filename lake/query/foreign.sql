@@ -7,11 +7,18 @@ SELECT instrument, internal_stated(instrument, 'base', internal_key()) AS base, 
        internal_lot(instrument) AS lot FROM temp.main.terms GROUP BY instrument;
 -- A lot that is not stated is 1. Only a sum of lots can exceed the 26 digits before the point, and is then null.
 CREATE OR REPLACE TEMP MACRO internal_quantity(lots, lot) AS try(CAST(lots AS DECIMAL(26, 0)) * coalesce(lot, 1));
+-- A sum of stated quantities and a sum of lots together. Either may be null.
+CREATE OR REPLACE TEMP MACRO internal_total(stated, lots, instrument) AS try(coalesce(stated, 0) + internal_quantity(coalesce(lots, 0), internal_lot(instrument)));
+-- Whether an event cancels all that is left of its order.
+CREATE OR REPLACE TEMP MACRO internal_ends_order(event, quantity) AS event = 'cancel' AND coalesce(quantity, 0) = 0;
+-- A quantity with the decimals that the tables show.
+CREATE OR REPLACE TEMP MACRO internal_shown_quantity(quantity) AS CAST(quantity AS DECIMAL(38, {{if .AsSent}}{{.QuantityDecimals}}{{else}}12{{end}}));
 
--- Each instrument, with its latest tick.
+-- Each instrument, with its latest tick and fields.
 CREATE OR REPLACE TEMP VIEW instruments AS
-SELECT instrument, tick_size, base, quote, lot, if(ended > listed, ended_at, NULL) AS delisted_at
-FROM (SELECT instrument, arg_max(tick_size, seq) AS tick_size, max(seq) AS listed FROM temp.main.terms GROUP BY instrument) LEFT JOIN internal_lots() USING (instrument)
+SELECT instrument, tick_size, base, quote, lot, if(ended > listed, ended_at, NULL) AS delisted_at, fields
+FROM (SELECT instrument, arg_max(tick_size, seq) AS tick_size, arg_max(fields, seq) AS fields, max(seq) AS listed FROM temp.main.terms GROUP BY instrument)
+LEFT JOIN internal_lots() USING (instrument)
 LEFT JOIN (SELECT instrument, max(seq) AS ended, arg_max(time, seq) AS ended_at FROM temp.main.trading_states WHERE delisted GROUP BY instrument) USING (instrument);
 
 -- Each transaction of the engine, with its own number. One without a sequence mark has the next number. A mark that
@@ -29,6 +36,7 @@ SELECT sequence, time, first_global_seq, global_seq AS last_global_seq FROM (
       UNION ALL SELECT time, global_seq, NULL FROM temp.main.account_updates WHERE transaction_end
       UNION ALL SELECT time, global_seq, NULL FROM temp.main.asset_entries WHERE transaction_end
       UNION ALL SELECT time, global_seq, NULL FROM temp.main.settlements WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.trading_states WHERE transaction_end
     ) WINDOW w AS (ORDER BY global_seq)
   )
 ) QUALIFY sequence > lag(sequence, 1, 0) OVER (ORDER BY global_seq);

@@ -1,13 +1,13 @@
 -- The trading day of a time, in a form that can be compared: the day that is not settled yet is the last.
 CREATE OR REPLACE TEMP MACRO internal_day_rank(moment) AS CASE WHEN moment IS NOT NULL THEN coalesce(internal_trading_day(moment), DATE 'infinity') END;
 
--- The listings that made a pair with a lot of an instrument that was listed before. catalog.Terms has the fields of a note.
-CREATE OR REPLACE TEMP MACRO internal_late_pairs() AS TABLE
+-- The listings that made a pair, perhaps with a lot, of an instrument that was listed before. catalog.Terms has the fields of a note.
+CREATE OR REPLACE TEMP MACRO internal_late_pairs(needs_lot) AS TABLE
 SELECT instrument, min(global_seq) AS paired_seq, internal_day_rank(min(time)) AS paired_on FROM temp.main.terms SEMI JOIN (
   SELECT replace(fields[1], chr(31), ' ') AS instrument, arg_min(time, first_global_seq) AS time FROM (
     SELECT time, first_global_seq, string_split(string_agg(piece, '' ORDER BY global_seq), ' ') AS fields
     FROM internal_notes() WHERE instrument = '__ACCOUNT__' AND topic = 'L' GROUP BY time, first_global_seq
-  ) WHERE NOT list_contains(fields[4:6], '') GROUP BY fields[1]
+  ) WHERE NOT list_contains(fields[4:if(needs_lot, 6, 5)], '') GROUP BY fields[1]
 ) USING (instrument, time) WHERE seq > 1 GROUP BY instrument;
 
 -- statement() for another engine, which states balances and their causes apart. All causes up to a time give a reckoned balance.
@@ -28,10 +28,14 @@ WITH delistings AS ( -- profits and fees of an instrument count from its last de
   SELECT time, global_seq, event, asset, amount FROM temp.main.asset_entries
   WHERE account = CAST(id AS UBIGINT) AND event IN ('deposit', 'withdraw', 'adjustment', 'balance')
 {{- end}}
-), pairs AS ( -- of the currency with another asset
-  SELECT instrument, base = {{.Currency}} AS is_base, CASE {{.Currency}} WHEN base THEN quote WHEN quote THEN base END AS other_asset,
-{{- if .LateLots}} paired_seq, paired_on FROM internal_lots() LEFT JOIN internal_late_pairs() USING (instrument)
-{{- else}} 0 AS paired_seq, NULL::DATE AS paired_on FROM internal_lots(){{end}} WHERE lot IS NOT NULL AND other_asset IS NOT NULL
+), pairs AS ( -- of the currency with another asset; a trade with a stated quantity needs no lot
+  SELECT instrument, is_stated, base = {{.Currency}} AS is_base, CASE {{.Currency}} WHEN base THEN quote WHEN quote THEN base END AS other_asset,
+         {{if .LateLots}}paired_seq, paired_on{{else}}0 AS paired_seq, NULL::DATE AS paired_on{{end}}
+  FROM internal_lots() CROSS JOIN (VALUES (false){{if .AsSent}}, (true){{end}}) forms(is_stated)
+{{- if .LateLots}}
+  LEFT JOIN (SELECT *, false AS is_stated FROM internal_late_pairs(true){{if .AsSent}} UNION ALL SELECT *, true FROM internal_late_pairs(false){{end}}) USING (instrument, is_stated)
+{{- end}}
+  WHERE (is_stated OR lot IS NOT NULL) AND other_asset IS NOT NULL
 ), held AS (
   {{if .Assets}}SELECT asset AS other_asset, internal_day_rank(min(time)) AS held_on FROM entries GROUP BY asset{{else}}SELECT '' AS other_asset, NULL::DATE AS held_on{{end}}
 ), sides AS (
@@ -44,7 +48,7 @@ WITH delistings AS ( -- profits and fees of an instrument count from its last de
   SELECT *, CASE WHEN is_base IS NULL THEN NULL WHEN global_seq < paired_seq THEN greatest(traded_on, paired_on) ELSE traded_on END AS doubted_on,
          coalesce(updated_on <= greatest(traded_on, held_on), false) AS is_position,
          doubted_on = traded_on AND held_on IS NOT NULL AND NOT is_position AS is_exchange
-  FROM sides LEFT JOIN updated USING (instrument) LEFT JOIN charged USING (instrument, since) LEFT JOIN pairs USING (instrument) LEFT JOIN held USING (other_asset)
+  FROM sides LEFT JOIN updated USING (instrument) LEFT JOIN charged USING (instrument, since) LEFT JOIN pairs USING (instrument, is_stated) LEFT JOIN held USING (other_asset)
 ), fills AS (
   SELECT time, global_seq, sign, fees_stated_at, traded_on, doubted_on,
 {{- if .Assets}} fee_asset, fee_amount,

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
@@ -21,6 +22,7 @@ import (
 type lots struct {
 	byInstrument  map[string]tables.Lot
 	stated        *tables.Lots // may learn more, which makes only more files unfinished; nil for the lake of our exchange
+	decimals      int          // the most of any lot
 	anyUnfinished bool         // see cut.isUnfinished
 	anyLate       bool         // some were stated after their instrument's first listing
 	err           error        // a damaged file has left byInstrument incomplete
@@ -109,6 +111,8 @@ func (cl *cluster) currentLots() *lots {
 	s.now = &lots{byInstrument: make(map[string]tables.Lot), anyLate: s.reader.Lots.Late() > 0, err: s.err}
 	for _, lot := range s.reader.Lots.All() {
 		s.now.byInstrument[lot.Instrument] = lot
+		_, fraction, _ := strings.Cut(lot.Size, ".")
+		s.now.decimals = max(s.now.decimals, len(fraction))
 	}
 	if cl.lake.facts == nil || !cl.lake.facts.foreign {
 		return s.now

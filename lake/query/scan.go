@@ -44,7 +44,7 @@ func (e *Engine) source(table, key string) (*source, error) {
 func (r *reading) source(t *tables.Table) *source {
 	columns := r.cut.storedColumns(t)
 	if r.underived {
-		columns = columns[:len(columnsOf[t])]
+		columns = columns[:len(r.cut.underived(t))]
 	}
 	return &source{selection: r.selected(t), engine: r.cut.of.engine, reading: r, table: t, columns: columns}
 }
@@ -55,8 +55,9 @@ func (c *cut) storedColumns(t *tables.Table) (columns []Column) {
 	if c.wide[t] {
 		schema = tables.MoneyAs(tables.WideDigits, schema)
 	}
+	read := slices.Concat(c.underived(t), c.derived(t))
 	for _, f := range schema.Fields() {
-		if slices.Contains(columnsOf[t], f.Name) || slices.Contains(c.derived(t), f.Name) {
+		if slices.Contains(read, f.Name) {
 			columns = append(columns, Column{f.Name, storedType(f.Type)})
 		}
 	}
@@ -124,7 +125,7 @@ func (s *scan) addParts(files []warehouse.File) (rows int64) {
 		f := &files[i]
 		whole := part{file: f, first: f.First, last: min(f.Last, s.reading.cut.complete), rows: f.Rows}
 		if s.joins(whole) {
-			s.parts = append(s.parts, whole.split()...)
+			s.parts = append(s.parts, whole.split(s.reading.cut.joinRows(whole))...)
 		} else {
 			s.parts = append(s.parts, whole)
 		}
@@ -229,7 +230,7 @@ func (r *fileReader) open(s *scan, p part) (err error) {
 	if r.conn, err = c.openAside(ctx); err != nil {
 		return err
 	}
-	rows := s.storedRows(p, slices.Concat(columnsOf[s.table], s.derived), cmp.Or(s.where, "true"))
+	rows := s.storedRows(p, slices.Concat(c.underived(s.table), s.derived), cmp.Or(s.where, "true"))
 	if s.joins(p) {
 		rows = s.unfinishedRows(r.conn, p)
 	}

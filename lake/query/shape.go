@@ -23,6 +23,8 @@ var (
 	viewsSQL string
 	//go:embed audit.sql
 	auditSQL string
+	//go:embed foreign_book.sql
+	foreignBookSQL string
 	//go:embed foreign_statement.sql
 	foreignStatementSQL string
 )
@@ -30,7 +32,7 @@ var (
 // The scripts are templates of a shape. Each statement ends with a semicolon at the end of a line.
 var (
 	notesScript = template.Must(template.New("notes").Parse(notesSQL + "{{if .Foreign}}" + foreignSQL + "{{end}}"))
-	viewScript  = template.Must(template.New("views").Parse(viewsSQL + auditSQL + "{{if .Foreign}}" + foreignStatementSQL + "{{end}}"))
+	viewScript  = template.Must(template.New("views").Parse(viewsSQL + auditSQL + "{{if .Foreign}}" + foreignBookSQL + foreignStatementSQL + "{{end}}"))
 )
 
 // viewMacros has the parameters of the views, which are the same for every shape.
@@ -50,15 +52,23 @@ type shape struct {
 	Units        bool   // ticks of one instrument may count different units
 	WideLots     bool   // a sum of lots may exceed BIGINT
 	WideTurnover bool   // ticks times lots may exceed BIGINT
+
+	AsSent bool // events may have a quantity instead of a volume, and may lack what the engine has not stated
+	// With AsSent, the most decimals of those events' prices, and the decimals with which quantities are shown.
+	StatedDecimals, QuantityDecimals int
 }
 
 func (c *cut) shape() shape {
 	k := c.facts
-	return shape{
+	s := shape{
 		Common: c.of.prefix != "", Foreign: k.foreign, Currency: quote(k.currency), Assets: k.foreign && k.assets, Units: k.units,
 		Busts: k.lastBust > 0, LateLots: c.lots.anyLate,
 		WideLots: overflows(k.lotsMax, c.through), WideTurnover: overflows(k.lotsMax, k.ticksMax),
 	}
+	if k.foreign && k.asSent {
+		s.AsSent, s.StatedDecimals, s.QuantityDecimals = true, int(k.stated.Price), c.quantityDecimals()
+	}
+	return s
 }
 
 // overflows reports whether a product exceeds BIGINT.

@@ -1,7 +1,7 @@
 package query
 
 // A bust names its trade by an id, and another engine may reuse ids. The bust means the latest earlier trade with that
-// id, and rather one with the same price and volume. Later records cannot change that, so the engine finds each bust's
+// id, and rather one with the same price and quantity. Later records cannot change that, so the engine finds each bust's
 // trade once, and standing_trades is a condition on global_seq.
 //
 // Imported trades may lack ids. So the bust of an import has no id, and its maker_order_id is the global_seq of its trade.
@@ -133,9 +133,9 @@ func (c *cut) findBusted(ctx context.Context, after uint64) (found []undoing, er
 		}
 	})
 	for ; err == nil && len(search.open) > 0; search.reach *= reachGrowth {
-		query := fmt.Sprintf(`SELECT b.global_seq, max(t.global_seq), coalesce(max(t.global_seq) FILTER (t.price = b.price AND t.volume = b.volume), 0)
+		query := fmt.Sprintf(`SELECT b.global_seq, max(t.global_seq), coalesce(max(t.global_seq) FILTER (t.price = b.price AND %s), 0)
 			FROM (%s) t JOIN %s b ON t.instrument = b.instrument AND t.trade_id = b.trade_id AND b.trade_id <> 0 AND t.global_seq < b.global_seq GROUP BY b.global_seq`,
-			a.rows(tables.Trades, search.needed()), busts)
+			a.isSameSize(), a.rows(tables.Trades, search.needed()), busts)
 		err = a.eachRow(query, func(v []Vector, row int) {
 			bust, latest, same := At[int64](&v[0], row), At[int64](&v[1], row), At[int64](&v[2], row)
 			_, isOpen := search.open[bust]
@@ -147,6 +147,18 @@ func (c *cut) findBusted(ctx context.Context, after uint64) (found []undoing, er
 		maps.DeleteFunc(search.open, func(bust, _ int64) bool { return search.from(bust) == 0 }) // these have no trade
 	}
 	return found, err
+}
+
+// isSameSize returns the condition that the trade t and the bust b have the same quantity. Either may have given a volume.
+func (a *aside) isSameSize() string {
+	c := a.reading.cut
+	if !c.facts.asSent {
+		return "t.volume = b.volume"
+	}
+	quantity := func(row string) string {
+		return fmt.Sprintf("coalesce(%s.stated_quantity, try(CAST(%[1]s.volume AS DECIMAL(26, 0)) * coalesce(%s, 1)))", row, statedLot(row+".instrument", a.keyOf(c)))
+	}
+	return quantity("t") + " = " + quantity("b")
 }
 
 // bustSearch chooses the files in which the trades of some busts are sought.

@@ -24,8 +24,8 @@ const (
 	joinRows = 1 << 16
 	// joinsAtOnce bounds the joins of one scan.
 	joinsAtOnce = 2
-	// detailDistanceMax bounds how many records lie between an event and its details. The writer adds at most 20.
-	detailDistanceMax = 128
+	// usualDetails is how many records after each event joinRows allows for.
+	usualDetails = 8
 )
 
 // topicClientText stands for the text of a client order id, which is no note, and comes just before its event.
@@ -36,6 +36,7 @@ var topicsOfColumns = map[string]record.Topic{
 	"maker_order_text": record.TopicMakerOrderText, "taker_order_text": record.TopicTakerOrderText,
 	"account_text": record.TopicAccountText, "maker_account_text": record.TopicMakerAccountText, "taker_account_text": record.TopicTakerAccountText,
 	"reference_text": record.TopicReferenceText, "reason": record.TopicCause, "for_instrument": record.TopicInstrument, "data": record.TopicData,
+	"fields": record.TopicFields,
 }
 
 // join is the query for the events of one part of an unfinished file.
@@ -62,8 +63,11 @@ func (j *join) value(name string) string {
 		j.topics = append(j.topics, string(rune(topic)))
 		j.texts = append(j.texts, fmt.Sprintf(`string_agg(place || piece, chr(0)) FILTER (topic = '%c') AS "%s"`, topic, name))
 		noted, packed := assembled(`texts."`+name+`"`), fmt.Sprintf("internal_unpacked(packed.pieces, '%c')", topic)
-		if topic == record.TopicData {
+		switch topic {
+		case record.TopicData:
 			return fmt.Sprintf("coalesce(from_base64(%s), %s)", noted, packed)
+		case topicClientText:
+			packed = fmt.Sprintf("internal_unpacked(packed.pieces, '%c')", record.TopicClientOrderText)
 		}
 		return fmt.Sprintf("coalesce(%s, decode(%s))", noted, packed)
 	}
@@ -77,13 +81,23 @@ func (j *join) value(name string) string {
 	switch name {
 	case "old_price":
 		j.units = true
-		return "if(event = 'amend', coalesce(old_price_ticks, 0), NULL) * coalesce(list_min([u.unit FOR u IN units IF u.seq < e.seq]), first_tick)"
+		const ofTicks = "if(event = 'amend', coalesce(old_price_ticks, 0), NULL) * coalesce(list_min([u.unit FOR u IN units IF u.seq < e.seq]), first_tick)"
+		return j.reading.cut.byForm(tables.OrderEvents, ofTicks, "stated_old_price")
 	case "quantity":
 		j.lots = true
-		return "try(CAST(volume AS DECIMAL(26, 0)) * lots.lot)"
+		return j.quantity()
 	}
 	j.lots = true
 	return "lots." + name
+}
+
+func (j *join) quantity() string {
+	const ofLots = "try(CAST(volume AS DECIMAL(26, 0)) * lots.lot)"
+	t, stated := j.part.file.Table(), "stated_quantity"
+	if t == tables.OrderEvents {
+		stated = "if(stated_in = 'lots' AND stated_quantity IS NOT NULL, " + ofLots + ", stated_quantity)"
+	}
+	return j.reading.cut.byForm(t, ofLots, stated)
 }
 
 // assembled returns the text of some pieces. They come in any order, with zeros between them, and each begins with a
@@ -94,7 +108,7 @@ func assembled(pieces string) string {
 
 // details returns the rows of a table that lie beside the events.
 func (j *join) details(t *tables.Table) string {
-	first, last := max(j.part.first, 1)-1, j.part.last+detailDistanceMax
+	first, last := max(j.part.first, 1)-1, j.part.last+tables.DetailsWithin
 	return fmt.Sprintf("(FROM (%s) WHERE global_seq BETWEEN %d AND %d)", j.rows(t, between(first, last)), first, last)
 }
 
@@ -106,7 +120,7 @@ func (j *join) textsJoin() string {
 		SELECT if(order_id = 0, client_order_id >> 32, -1) AS distance, global_seq - distance AS noted, chr(CAST(least(distance, %d) + 2 AS INTEGER)) AS place,
 		       if(order_id = 0, left(client_order_text, 1), '%c') AS topic, if(order_id = 0, substr(client_order_text, 2), client_order_text) AS piece FROM %s
 		) WHERE topic IN %s AND noted IN (SELECT global_seq FROM e) GROUP BY noted) texts ON noted = e.global_seq`,
-		strings.Join(j.texts, ", "), detailDistanceMax, topicClientText, j.details(tables.OrderNames), list(j.topics))
+		strings.Join(j.texts, ", "), tables.DetailsWithin, topicClientText, j.details(tables.OrderNames), list(j.topics))
 }
 
 // packedJoin serves a file that has become unfinished by a late lot, or by a merge with an unfinished one.
@@ -114,11 +128,18 @@ func (j *join) packedJoin() string {
 	if len(j.texts) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(` LEFT JOIN (SELECT event_global_seq AS packed_for, string_agg(hex(packed), ',') AS pieces FROM %s
-		WHERE event_global_seq IN (SELECT global_seq FROM e) GROUP BY event_global_seq) packed ON packed_for = e.global_seq`, j.details(tables.PackedTexts))
+	piece := "hex(packed)"
+	if j.reading.cut.facts.asSent {
+		piece = fmt.Sprintf("if(tagged, '%s', '') || %s", taggedMark, piece)
+	}
+	return fmt.Sprintf(` LEFT JOIN (SELECT event_global_seq AS packed_for, string_agg(%s, ',') AS pieces FROM %s
+		WHERE event_global_seq IN (SELECT global_seq FROM e) GROUP BY event_global_seq) packed ON packed_for = e.global_seq`, piece, j.details(tables.PackedTexts))
 }
 
-// unpacked returns the texts of one topic. Its first argument has the pieces of an event, in hexadecimal and in any order.
+// taggedMark precedes a piece that is a record.TaggedTexts.
+const taggedMark = "t"
+
+// unpacked returns the texts of one topic, and fields as JSON. Its first argument has the pieces of an event, in hexadecimal and in any order.
 func unpacked(arguments []Vector, rows int, out bindings.Vector) error {
 	pieces, topics, texts := &arguments[0], &arguments[1], writable(out)
 	var details record.Details
@@ -134,7 +155,12 @@ func unpacked(arguments []Vector, rows int, out bindings.Vector) error {
 		if err := details.Read(0, records); err != nil {
 			return err
 		}
-		if text := details.Text(record.Topic(topics.Bytes(row)[0])); len(text) > 0 {
+		topic := record.Topic(topics.Bytes(row)[0])
+		text := details.Text(topic)
+		if topic == record.TopicFields && len(text) > 0 {
+			text = details.Fields().AppendJSON(nil)
+		}
+		if len(text) > 0 {
 			bindings.VectorAssignStringElementLen(out, bindings.IdxT(row), text)
 		} else {
 			texts.setNull(row)
@@ -147,6 +173,10 @@ func unpacked(arguments []Vector, rows int, out bindings.Vector) error {
 func packedRecords(pieces []byte) (records []*record.Record, err error) {
 	for digits := range bytes.SplitSeq(pieces, []byte(",")) {
 		r := &record.Record{Header: record.Header{Type: record.TypePackedTexts}}
+		digits, isTagged := bytes.CutPrefix(digits, []byte(taggedMark))
+		if isTagged {
+			r.Type = record.TypeTaggedTexts
+		}
 		if len(digits) > hex.EncodedLen(len(r.Body)) {
 			return nil, fmt.Errorf("%w: a piece of packed texts is too long", record.ErrCorrupt)
 		}
@@ -200,9 +230,18 @@ func derivedIn(t *tables.Table, text string) []string {
 	return slices.DeleteFunc(slices.Clone(derivedColumns[t]), func(name string) bool { return !strings.Contains(text, `"`+name+`"`) })
 }
 
-// split divides a part into some of about joinRows rows.
-func (p part) split() (parts []part) {
-	count := uint64(p.file.Rows/joinRows + 1)
+// joinRows returns the constant of that name, or less if the events of a part may have many fields.
+func (c *cut) joinRows(p part) int64 {
+	if !c.facts.asSent {
+		return joinRows
+	}
+	recordsEach := (p.last - min(p.first, p.last)) / uint64(max(p.rows, 1))
+	return joinRows * usualDetails / int64(min(max(recordsEach, usualDetails), tables.DetailsWithin))
+}
+
+// split divides a part into some with about so many rows.
+func (p part) split(rows int64) (parts []part) {
+	count := uint64(p.file.Rows/rows + 1)
 	step := (p.last-min(p.first, p.last))/count + 1
 	for first := p.first; first <= p.last; first += step {
 		parts = append(parts, part{file: p.file, first: first, last: min(first+step-1, p.last), rows: p.rows / int64(count)})
@@ -212,7 +251,7 @@ func (p part) split() (parts []part) {
 
 // unfinishedRows returns the query for a part's rows that meet the scan's conditions, with the derived columns that it needs.
 func (s *scan) unfinishedRows(a *aside, p part) string {
-	where, released := cmp.Or(s.where, "true"), columnsOf[s.table]
+	where, released := cmp.Or(s.where, "true"), s.reading.cut.underived(s.table)
 	events := s.storedRows(p, released, where)
 	if compared := derivedIn(s.table, where); len(compared) > 0 { // only the rows that pass get the other columns
 		events = fmt.Sprintf("SELECT %s FROM (%s) WHERE %s", nameList(released), a.joined(p, s.storedRows(p, released, "true"), compared), where)

@@ -12,7 +12,7 @@ func TestThePartsOfAFileHaveEachOfItsRowsOnce(t *testing.T) {
 		for _, span := range []uint64{uint64(rows), uint64(rows) + 1, 8 * uint64(rows), 1 << 40} {
 			whole := part{file: &warehouse.File{Rows: rows}, first: 5, last: 4 + span, rows: rows}
 			next := whole.first
-			for _, p := range whole.split() {
+			for _, p := range whole.split(joinRows) {
 				if p.first != next || p.last < p.first || p.rows > joinRows {
 					t.Errorf("%d rows in %d records: %+v comes after %d", rows, span, p, next-1)
 				}

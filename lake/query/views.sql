@@ -29,9 +29,9 @@ CREATE OR REPLACE TEMP MACRO in_asset(amount, decimals) AS CAST(if(decimals IS N
 -- transaction. Joining on the time too lets a condition on the time skip files of order_names.
 CREATE OR REPLACE TEMP VIEW orders AS
 SELECT time, instrument, order_id, account, client_order_id, coalesce(client_order_text, internal_client_text(client_order_id)) AS client_order_text,
-       side, position_effect, position_effect IN ('reduce', 'close-position') AS reduce_only, kind, time_in_force, price, volume,
+       side, position_effect, {{if .AsSent}}coalesce(position_effect, ''){{else}}position_effect{{end}} IN ('reduce', 'close-position') AS reduce_only, kind, time_in_force, price, volume,
        trigger, trigger_price, valid_until, display, trading_day, global_seq, forced
-{{- if .Foreign}}, base, quote, quantity, order_text, account_text, data
+{{- if .Foreign}}, base, quote, quantity, order_text, account_text, data, fields, display_quantity
 FROM temp.main.order_events
 {{- else}}
 FROM temp.main.order_events LEFT JOIN (
@@ -86,21 +86,42 @@ CREATE OR REPLACE TEMP MACRO internal_volume(lots) AS CAST(lots AS {{if .WideLot
 -- once a tick has changed. place orders the trades, because another engine may report one late.
 CREATE OR REPLACE TEMP MACRO internal_levels() AS TABLE
 SELECT instrument, time, trading_day, volume, {{if .Units}}price{{else}}price_ticks{{end}} AS level,
-       {{if .Foreign}}internal_time_and_seq(time, seq){{else}}seq{{end}} AS place FROM temp.main.standing_trades;
+       {{if .Foreign}}internal_time_and_seq(time, seq){{else}}seq{{end}} AS place
+       {{- if .AsSent}}, price, price_ticks IS NULL AS is_stated, if(price_ticks IS NULL, quantity, NULL) AS stated{{end}} FROM temp.main.standing_trades;
 CREATE OR REPLACE TEMP MACRO internal_steps() AS TABLE
 SELECT instrument, {{if .Units}}1{{else}}arg_min(tick_size, seq){{end}} AS tick, max(decimals) AS decimals FROM temp.main.terms GROUP BY instrument;
 CREATE OR REPLACE TEMP MACRO internal_turnover(level, lots) AS {{if or .Units .WideTurnover}}fsum(CAST(level AS DOUBLE) * lots){{else}}sum(level * lots){{end}};
+
+-- A bar of trades in ticks and lots is computed in those. With a stated quantity, it has a volume only if all its trades do.
+{{- define "sums of a bar"}}
+{{- if .AsSent -}}
+         arg_min(price, place) AS open, max(price) AS high, min(price) AS low, arg_max(price, place) AS close, count(*) AS trades,
+         if(count(volume) = count(*), internal_volume(sum(volume)), NULL) AS bar_volume, internal_turnover(if(is_stated, NULL, level), volume) AS turnover,
+         sum(volume) FILTER (NOT is_stated) AS lots, sum(stated) AS stated_quantity, fsum(CAST(price AS DOUBLE) * CAST(stated AS DOUBLE)) AS stated_turnover
+{{- else -}}
+         arg_min(level, place) AS open, max(level) AS high, min(level) AS low, arg_max(level, place) AS close,
+         internal_volume(sum(volume)) AS volume, internal_turnover(level, volume) AS turnover, count(*) AS trades
+{{- end}}{{end}}
+{{- define "columns of a bar"}}
+{{- if .AsSent -}}
+       open, high, low, close, bar_volume AS volume,
+       CASE WHEN stated_quantity IS NULL THEN vwap_of(turnover, bar_volume, tick, decimals)
+            ELSE vwap_of(stated_turnover + coalesce(turnover::DOUBLE * tick::DOUBLE * coalesce(internal_lot(instrument), 1)::DOUBLE, 0),
+                         internal_total(stated_quantity, lots, instrument)::DOUBLE, 1, greatest(decimals, {{.StatedDecimals}})) END AS vwap,
+       trades, internal_shown_quantity(internal_total(stated_quantity, lots, instrument)) AS quantity
+{{- else -}}
+       shown(open * tick) AS open, shown(high * tick) AS high, shown(low * tick) AS low, shown(close * tick) AS close,
+       volume, vwap_of(turnover, volume, tick, decimals) AS vwap, trades{{if .Foreign}}, internal_quantity(volume, internal_lot(instrument)) AS quantity{{end}}
+{{- end}}{{end}}
 
 -- Prices of trades in steps of time, such as bars('1m') or bars('1 day', 'Asia/Shanghai').
 CREATE OR REPLACE TEMP MACRO bars(period, time_zone := NULL) AS TABLE
 WITH b AS (
   SELECT instrument, internal_bar_start(time, internal_period(as_period(period)) || ' ' || as_zone(time_zone)) AS step,
-         arg_min(level, place) AS open, max(level) AS high, min(level) AS low, arg_max(level, place) AS close,
-         internal_volume(sum(volume)) AS volume, internal_turnover(level, volume) AS turnover, count(*) AS trades
+         {{template "sums of a bar" .}}
   FROM internal_levels() GROUP BY ALL
 )
-SELECT instrument, step AS time, shown(open * tick) AS open, shown(high * tick) AS high, shown(low * tick) AS low, shown(close * tick) AS close,
-       volume, vwap_of(turnover, volume, tick, decimals) AS vwap, trades{{if .Foreign}}, internal_quantity(volume, internal_lot(instrument)) AS quantity{{end}}
+SELECT instrument, step AS time, {{template "columns of a bar" .}}
 FROM b JOIN internal_steps() USING (instrument) ORDER BY instrument, time;
 
 -- The same for each trading day: by the settlements, or with arguments by the clock.
@@ -108,25 +129,25 @@ CREATE OR REPLACE TEMP MACRO daily_bars(time_zone := NULL, day_starts := NULL, w
 WITH b AS (
   SELECT instrument,
          CASE WHEN time_zone IS NULL AND day_starts IS NULL THEN trading_day ELSE trading_day_of(time, time_zone, coalesce(day_starts, '00:00'), weekends) END AS step,
-         arg_min(level, place) AS open, max(level) AS high, min(level) AS low, arg_max(level, place) AS close,
-         internal_volume(sum(volume)) AS volume, internal_turnover(level, volume) AS turnover, count(*) AS trades
+         {{template "sums of a bar" .}}
   FROM internal_levels() GROUP BY ALL
 )
-SELECT instrument, step AS trading_day, shown(open * tick) AS open, shown(high * tick) AS high, shown(low * tick) AS low, shown(close * tick) AS close,
-       volume, vwap_of(turnover, volume, tick, decimals) AS vwap, trades{{if .Foreign}}, internal_quantity(volume, internal_lot(instrument)) AS quantity{{end}}
+SELECT instrument, step AS trading_day, {{template "columns of a bar" .}}
 FROM b JOIN internal_steps() USING (instrument) ORDER BY instrument, trading_day;
 
 -- The orders that rested in an instrument's book at a time, by price, with the lots that icebergs hid. Unlike began,
 -- last_settled is known before the query runs, and so skips the files of earlier days. The common view has instrumentCheck.
+-- foreign_book.sql has that of another engine.
+{{- if not .Foreign}}
 CREATE OR REPLACE TEMP MACRO book_at(symbol, moment) AS TABLE
 WITH day AS (
   SELECT {{if .Common}}coalesce(max(global_seq), 0){{else}}CASE WHEN (SELECT count(*) FROM terms WHERE instrument = symbol) = 0 THEN error('there is no instrument "' || symbol || '": the table terms has all')
          ELSE coalesce(max(global_seq), 0) END{{end}} AS began
-  FROM {{if .Foreign}}trading_states WHERE delisted AND{{else}}settlements WHERE{{end}} instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment))
+  FROM settlements WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment))
 ), events AS (
   SELECT instrument, order_id, event, side, price, volume, global_seq,
          CASE event WHEN 'trigger' THEN true WHEN 'insert' THEN trigger IS NULL AND kind <> 'market' AND time_in_force NOT IN ('IOC', 'FOK')
-                    {{if .Foreign}}ELSE true {{end}}END AS rests -- an amend of our exchange may be of an order that waits for a price
+                    END AS rests -- an amend may be of an order that waits for a price
   FROM temp.main.order_events, day
   WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment)) AND global_seq > began
 ), orders AS (
@@ -145,9 +166,9 @@ WITH day AS (
 ), resting AS (
   SELECT instrument, side, price, orders.volume - coalesce(gone.volume, 0) AS volume FROM orders LEFT JOIN gone USING (order_id)
 )
-SELECT side, price, internal_volume(lots) AS volume, orders{{if .Foreign}}, internal_quantity(lots, internal_lot(instrument)) AS quantity{{end}}
+SELECT side, price, internal_volume(lots) AS volume, orders
 FROM (SELECT instrument, side, price, sum(volume) AS lots, count(*) AS orders FROM resting WHERE volume > 0 GROUP BY ALL) ORDER BY price DESC, side DESC;
-
+{{end}}
 -- What every account held at a time. Instruments that exchange assets have no positions: see assets_at.
 CREATE OR REPLACE TEMP MACRO positions_at(moment) AS TABLE
 WITH last AS (
@@ -215,13 +236,14 @@ CREATE OR REPLACE TEMP MACRO internal_sides(source) AS TABLE
 SELECT time, global_seq, instrument, trade_id, price, volume, fee_asset AS asset, maker_account AS account, maker_order_id AS order_id,
        if(taker_side = 'buy', 'sell', 'buy') AS side, maker_fee AS fee, internal_role(taker_side, 'maker') || maker_position_effect AS detail
 {{- if .Foreign}},
-       quantity, trade_text, maker_order_text AS order_text, maker_account_text AS account_text, maker_fee_asset AS fee_asset, maker_fee_amount AS fee_amount
+       quantity, trade_text, maker_order_text AS order_text, maker_account_text AS account_text, maker_fee_asset AS fee_asset, maker_fee_amount AS fee_amount,
+       fields, price_ticks IS NULL AS is_stated
 {{- end}} FROM query_table(source)
 UNION ALL
 SELECT time, global_seq, instrument, trade_id, price, volume, fee_asset, taker_account, taker_order_id,
        if(taker_side = 'buy', 'buy', 'sell'), taker_fee, internal_role(taker_side, 'taker') || taker_position_effect
 {{- if .Foreign}},
-       quantity, trade_text, taker_order_text, taker_account_text, taker_fee_asset, taker_fee_amount
+       quantity, trade_text, taker_order_text, taker_account_text, taker_fee_asset, taker_fee_amount, fields, price_ticks IS NULL
 {{- end}} FROM query_table(source);
 
 -- All that happened to an order. remaining is what was left of its volume afterwards, fee
@@ -231,7 +253,7 @@ SELECT time, global_seq, instrument, trade_id, price, volume, fee_asset, taker_a
 CREATE OR REPLACE TEMP MACRO order_life(id) AS TABLE
 WITH events AS NOT MATERIALIZED (
   SELECT order_id, global_seq, time, instrument, event, account, side, price, volume, fee_asset AS asset,
-         coalesce(reason, if(forced, 'forced', NULL), trigger || ' to ' || shown(trigger_price)) AS reason{{if .Foreign}}, quantity, order_text{{end}},
+         coalesce(reason, if(forced, 'forced', NULL), trigger || ' to ' || shown(trigger_price), trigger) AS reason{{if .Foreign}}, quantity, order_text, fields{{end}},
          id_is_text(id) AND (is_client_id(client_order_id, id){{if .Foreign}} OR order_text = CAST(id AS VARCHAR) OR client_order_text = CAST(id AS VARCHAR){{end}}) AS named FROM order_events
 ), fills AS NOT MATERIALIZED (
   SELECT *, 'trade' AS event FROM internal_sides('temp.main.trades')
@@ -242,14 +264,22 @@ WITH events AS NOT MATERIALIZED (
 ), meant AS (
   SELECT id_number(id) AS order_id UNION SELECT order_id FROM {{if .Foreign}}steps{{else}}events{{end}} WHERE named
 ), since AS (
-  SELECT *, count(*) FILTER (event = 'insert') OVER o AS life, count(*) FILTER (event IN ('insert', 'amend', 'trigger')) OVER o AS version
+  SELECT *, count(*) FILTER (event = 'insert') OVER o AS life,
+         count(*) FILTER (event = 'insert' OR event IN ('amend', 'trigger'){{if .AsSent}} AND quantity IS NOT NULL{{end}}) OVER o AS version
   FROM steps {{if .Foreign}}WHERE list_contains((SELECT list(order_id) FROM meant), order_id) AND{{else}}SEMI JOIN meant USING (order_id) WHERE{{end}} order_id <> 0 AND (id_is_text(id) OR order_id = id_number(id)) -- which skips files
   WINDOW o AS (PARTITION BY instrument, order_id ORDER BY global_seq)
 )
 SELECT time, instrument, event, account, side, price, volume,
-       if(version = 0, NULL, greatest(0, first_value(volume) OVER w - coalesce(sum(volume) FILTER (event IN ('trade', 'cancel')) OVER w, 0)))::BIGINT AS remaining,
+       CASE {{if .AsSent}}WHEN bool_or(internal_ends_order(event, quantity)) OVER w THEN 0
+            WHEN first_value(volume) OVER w IS NULL OR bool_or(volume IS NULL AND event IN ('trade', 'cancel')) OVER w THEN NULL
+            {{end}}WHEN version > 0 THEN greatest(0, first_value(volume) OVER w - coalesce(sum(volume) FILTER (event IN ('trade', 'cancel')) OVER w, 0)) END::BIGINT AS remaining,
        if(asset IS NULL, fee, NULL) AS fee, reason, global_seq, CAST(if(asset IS NULL, NULL, fee) AS DECIMAL(32, 12)) AS quote_fee, order_id
-{{- if .Foreign}}, order_text, quantity, fee_asset, fee_amount{{end}}
+{{- if .Foreign}}, order_text, quantity, fee_asset, fee_amount, fields,
+{{- if .AsSent}}
+       internal_shown_quantity(CASE WHEN bool_or(internal_ends_order(event, quantity)) OVER w THEN 0 WHEN version > 0 AND first_value(quantity) OVER w IS NOT NULL
+         THEN greatest(0, first_value(quantity) OVER w - coalesce(sum(quantity) FILTER (event IN ('trade', 'cancel')) OVER w, 0)) END)
+{{- else}} internal_quantity(remaining, internal_lot(instrument)){{end}} AS remaining_quantity
+{{- end}}
 FROM since WINDOW w AS (PARTITION BY instrument, order_id, version ORDER BY global_seq)
 QUALIFY order_id = id_number(id) OR bool_or(named) OVER (PARTITION BY instrument, order_id, life) ORDER BY order_id, instrument, global_seq;
 

@@ -147,6 +147,10 @@ func (b *Batch) Has(t *Table) bool {
 // and seq. scale returns how an instrument's ticks become prices, and its long name.
 func (b *Batch) Groups(t *Table, after uint64, scale func(record.Symbol) (Scale, error)) ([]Group, error) {
 	var out []Group
+	var texts *Details
+	if t.isDescribed {
+		texts = b.texts()
+	}
 	for sym, r := range b.rows[t] {
 		first, _ := slices.BinarySearchFunc(r.records, after+1, func(r *record.Record, globalSeq uint64) int { return cmp.Compare(r.GlobalSeq, globalSeq) })
 		if first == len(r.records) {
@@ -156,7 +160,7 @@ func (b *Batch) Groups(t *Table, after uint64, scale func(record.Symbol) (Scale,
 		if err != nil {
 			return nil, err
 		}
-		out = appendGroups(out, Group{Instrument: cmp.Or(s.name, sym.String()), Scale: s, Records: r.records[first:], Details: b.details}, b.units[sym])
+		out = appendGroups(out, Group{Instrument: cmp.Or(s.name, sym.String()), Scale: s, Records: r.records[first:], Details: b.details, texts: texts}, b.units[sym])
 	}
 	slices.SortStableFunc(out, func(a, b Group) int { return a.Records[0].Instrument.Compare(b.Records[0].Instrument) })
 	return out, nil
@@ -177,7 +181,7 @@ func appendGroups(out []Group, g Group, units []unit) []Group {
 			scale = units[0].scale.WithAssets(g.Scale.assets)
 		}
 		if i == 0 || scale != out[len(out)-1].Scale {
-			out, begin = append(out, Group{Instrument: g.Instrument, Scale: scale, Details: g.Details}), i
+			out, begin = append(out, Group{Instrument: g.Instrument, Scale: scale, Details: g.Details, texts: g.texts}), i
 		}
 		out[len(out)-1].Records = g.Records[begin : i+1]
 	}

@@ -95,7 +95,7 @@ func (h *Head) header(t record.Type, sym record.Symbol) record.Header {
 	return out
 }
 
-// words parses enumerations and keeps the first error.
+// words parses enumerations and numbers, and keeps the first error.
 type words struct{ err error }
 
 func (w *words) read(n names, s string) uint8 {
@@ -128,10 +128,12 @@ func (t *Trade) restore(r *record.Record) error {
 	return w.err
 }
 
-func (t *Trade) recordType() (record.Type, error) { return record.TypeTradeExecuted, nil }
-
 func (e *orderEvent) set(r *record.Record, s Scale) {
-	e.Event = orderType.of(uint8(r.Type))
+	if r.Type.IsDecimalOrder() {
+		e.setDecimal(r.DecimalOrder())
+		return
+	}
+	e.Event, e.statedOrder = orderType.of(uint8(r.Type)), statedOrder{}
 	e.Kind, e.TimeInForce, e.Reason, e.OldPriceTicks, e.OldVolume, e.KeptPriority = "", "", "", nil, nil, nil
 	e.Trigger, e.TriggerPrice, e.TriggerTicks, e.CancelOwn, e.ValidUntil, e.Display = "", nil, nil, nil, 0, 0
 	switch r.Type {
@@ -182,11 +184,18 @@ func (n *OrderName) restore(r *record.Record) error {
 }
 
 func (e *orderEvent) recordType() (record.Type, error) {
-	t, err := orderType.number(e.Event)
+	types := orderType
+	if e.StatedIn != "" {
+		types = decimalOrderType
+	}
+	t, err := types.number(e.Event)
 	return record.Type(t), err
 }
 
 func (e *orderEvent) restore(r *record.Record) error {
+	if r.Type.IsDecimalOrder() {
+		return e.restoreDecimal(r.DecimalOrder())
+	}
 	var w words
 	side, effect := record.Side(w.read(sides, e.Side)), record.Offset(w.read(effects, e.PositionEffect))
 	switch r.Type {

@@ -3,9 +3,9 @@ package tables
 import "github.com/countinghouse/countinghouse/record"
 
 // bust is a row of the table busts. It repeats the trade that it undoes, so its fees are refunds.
-type bust struct{ Trade }
+type bust struct{ trade }
 
-func (b *bust) recordType() (record.Type, error) { return record.TypeTradeBusted, nil }
+func (b *bust) recordType() (record.Type, error) { return b.bustType() }
 
 // bustBasis is a row of the table bust_bases: the lots that the next record, a bust, gives back, and their cost.
 type bustBasis struct {

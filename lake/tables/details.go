@@ -26,6 +26,8 @@ func NewDetails(currency string, lots *Lots, through uint64) *Details {
 	return &Details{currency: currency, lots: lots, through: through, streams: make(map[record.Symbol]*streamDetails)}
 }
 
+var noDetails = NewDetails("", new(Lots), 0)
+
 // CurrencyOf returns the currency that the opening of an account or a sequence mark states.
 func CurrencyOf(opening *record.Record) string {
 	return string(bytes.TrimRight(opening.AccountOpened().Currency[:], "\x00"))
@@ -59,6 +61,15 @@ func (b *Batch) Finish(currency string, lots *Lots) {
 	lots.learnAll(b.details.of(record.MustSymbol(record.AccountStream)).names)
 }
 
+// texts returns the details that a describer needs.
+func (b *Batch) texts() *Details {
+	d := NewDetails("", noDetails.lots, 0)
+	for sym, packed := range b.rows[PackedTexts] {
+		d.of(sym).packed = packed.records
+	}
+	return d
+}
+
 // eventOf returns the global sequence number of the event that a record is about. ok is false if it is no detail.
 func eventOf(r *record.Record) (event uint64, ok bool) {
 	if isClientText(r) {
@@ -86,7 +97,8 @@ type cursor struct {
 	clientText string
 	feeAsset   string // the last that an entry has named
 	texts      wire.Texts
-	err        error // the first damaged detail
+	json       []byte // scratch space
+	err        error  // the first damaged detail
 }
 
 func (d *Details) cursor(money int) *cursor {
@@ -94,11 +106,19 @@ func (d *Details) cursor(money int) *cursor {
 }
 
 // cursor returns a cursor for the group's records.
-func (g *Group) cursor(money int) *cursor {
-	c := g.Details.cursor(money)
+func (g *Group) cursor(d *Details, money int) *cursor {
+	c := d.cursor(money)
 	c.enter(g.Records[0].Instrument)
 	c.scale = g.Scale
 	return c
+}
+
+// failure returns the error of the first damaged detail. c may be nil.
+func (c *cursor) failure() error {
+	if c == nil {
+		return nil
+	}
+	return c.err
 }
 
 // enter moves to the start of a stream.
@@ -138,6 +158,14 @@ func (c *cursor) moveTo(globalSeq int64) {
 	}
 }
 
+// moveToInAccounts is moveTo for an event whose details are in the account stream.
+func (c *cursor) moveToInAccounts(globalSeq int64) {
+	own, accounts := c.all, orZero(c.details.streams[record.MustSymbol(record.AccountStream)])
+	c.all, c.ahead = accounts, accounts
+	c.moveTo(globalSeq)
+	c.all, c.ahead = own, own
+}
+
 // prefetchAhead prefetches the details of a later event, if each event has so many in a list.
 func prefetchAhead(details []*record.Record, each int) {
 	for i := recordsAhead * each; i < min((recordsAhead+1)*each, len(details)); i++ {
@@ -159,6 +187,16 @@ func (c *cursor) data() []byte {
 		return c.texts.Bytes(data)
 	}
 	return nil
+}
+
+// fields returns the engine's own fields as JSON, or "".
+func (c *cursor) fields() string {
+	fields := c.said.Fields()
+	if fields == "" {
+		return ""
+	}
+	c.json = fields.AppendJSON(c.json[:0])
+	return c.texts.String(c.json)
 }
 
 // fee returns the asset and the amount of one side's fee. Unless an entry names its asset, it is minorUnits of the currency.

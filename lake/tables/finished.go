@@ -36,7 +36,7 @@ type inAssets struct {
 }
 
 type finishedTrade struct {
-	Trade
+	trade
 	inAssets
 	MakerFeeAsset    string        `parquet:"maker_fee_asset,dict,optional"`
 	MakerFeeAmount   derivedAmount `parquet:"maker_fee_amount,decimal(18:38),optional"`
@@ -49,22 +49,26 @@ type finishedTrade struct {
 	TakerAccountText string        `parquet:"taker_account_text,dict,optional"`
 	Data             []byte        `parquet:"data,optional"`
 	FinishedThrough  int64         `parquet:"finished_through,delta,optional"`
+	Fields           string        `parquet:"fields,dict,optional"`
 }
 
 func (t *finishedTrade) finish(c *cursor) {
 	c.moveTo(t.GlobalSeq)
 	t.inAssets = c.inAssets(t.Volume)
+	if t.StatedQuantity != nil {
+		t.Quantity = t.StatedQuantity
+	}
 	t.MakerFeeAsset, t.MakerFeeAmount = c.fee(c.said.MakerFee, record.TopicAsset, t.MakerFee)
 	t.TakerFeeAsset, t.TakerFeeAmount = c.fee(c.said.TakerFee, record.TopicTakerAsset, t.TakerFee)
 	t.TradeText = c.text(record.TopicTradeText)
 	t.MakerOrderText, t.TakerOrderText = c.text(record.TopicMakerOrderText), c.text(record.TopicTakerOrderText)
 	t.MakerAccountText, t.TakerAccountText = c.text(record.TopicMakerAccountText), c.text(record.TopicTakerAccountText)
-	t.Data, t.FinishedThrough = c.data(), c.through
+	t.Data, t.Fields, t.FinishedThrough = c.data(), c.fields(), c.through
 }
 
 type finishedBust struct{ finishedTrade }
 
-func (b *finishedBust) recordType() (record.Type, error) { return record.TypeTradeBusted, nil }
+func (b *finishedBust) recordType() (record.Type, error) { return b.bustType() }
 
 type finishedOrderEvent struct {
 	orderEvent
@@ -75,6 +79,7 @@ type finishedOrderEvent struct {
 	AccountText     string        `parquet:"account_text,dict,optional"`
 	Data            []byte        `parquet:"data,optional"`
 	FinishedThrough int64         `parquet:"finished_through,delta,optional"`
+	Fields          string        `parquet:"fields,dict,optional"`
 }
 
 func (e *finishedOrderEvent) finish(c *cursor) {
@@ -84,7 +89,14 @@ func (e *finishedOrderEvent) finish(c *cursor) {
 		e.OldPrice = c.price(orZero(e.OldPriceTicks)) // earlier releases store 0 as null
 	}
 	e.OrderText, e.ClientOrderText, e.AccountText = c.text(record.TopicOrderText), c.clientText, c.text(record.TopicAccountText)
-	e.Data, e.FinishedThrough = c.data(), c.through
+	e.Data, e.Fields, e.FinishedThrough = c.data(), c.fields(), c.through
+	if e.StatedIn == "" {
+		return
+	}
+	e.OldPrice, e.ClientOrderText = e.StatedOldPrice, c.text(record.TopicClientOrderText)
+	if e.StatedIn == inQuantity || e.StatedQuantity == nil {
+		e.Quantity = e.StatedQuantity
+	}
 }
 
 type finishedAccountUpdate struct {
@@ -92,11 +104,12 @@ type finishedAccountUpdate struct {
 	AccountText     string `parquet:"account_text,dict,optional"`
 	Data            []byte `parquet:"data,optional"`
 	FinishedThrough int64  `parquet:"finished_through,delta,optional"`
+	Fields          string `parquet:"fields,dict,optional"`
 }
 
 func (u *finishedAccountUpdate) finish(c *cursor) {
 	c.moveTo(u.GlobalSeq)
-	u.AccountText, u.Data, u.FinishedThrough = c.text(record.TopicAccountText), c.data(), c.through
+	u.AccountText, u.Data, u.Fields, u.FinishedThrough = c.text(record.TopicAccountText), c.data(), c.fields(), c.through
 }
 
 type finishedAssetEntry struct {
@@ -107,24 +120,26 @@ type finishedAssetEntry struct {
 	Reason          string `parquet:"reason,dict,optional"`
 	ForInstrument   string `parquet:"for_instrument,dict,optional"`
 	FinishedThrough int64  `parquet:"finished_through,delta,optional"`
+	Fields          string `parquet:"fields,dict,optional"`
 }
 
 func (a *finishedAssetEntry) finish(c *cursor) {
 	c.moveTo(a.GlobalSeq)
 	a.AccountText, a.ReferenceText = c.text(record.TopicAccountText), c.text(record.TopicReferenceText)
 	a.Reason, a.ForInstrument = c.text(record.TopicCause), c.text(record.TopicInstrument)
-	a.Data, a.FinishedThrough = c.data(), c.through
+	a.Data, a.Fields, a.FinishedThrough = c.data(), c.fields(), c.through
 }
 
 type finishedSettlement struct {
 	Settlement
 	Data            []byte `parquet:"data,optional"`
 	FinishedThrough int64  `parquet:"finished_through,delta,optional"`
+	Fields          string `parquet:"fields,dict,optional"`
 }
 
 func (s *finishedSettlement) finish(c *cursor) {
 	c.moveTo(s.GlobalSeq)
-	s.Data, s.FinishedThrough = c.data(), c.through
+	s.Data, s.Fields, s.FinishedThrough = c.data(), c.fields(), c.through
 }
 
 // finishedTerms lets Lots be loaded without the large table order_names.

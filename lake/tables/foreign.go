@@ -41,20 +41,30 @@ func (u *priceUnit) restore(r *record.Record) error {
 type packedTexts struct {
 	Head
 	EventGlobalSeq int64  `parquet:"event_global_seq,delta"`
-	Packed         []byte `parquet:"packed"` // the body of a record.PackedTexts, without zeros at its end
+	Packed         []byte `parquet:"packed"`          // the body of a record.PackedTexts, without zeros at its end
+	Tagged         bool   `parquet:"tagged,optional"` // it is a record.TaggedTexts instead
 }
 
 func (p *packedTexts) set(r *record.Record, _ Scale) {
 	p.EventGlobalSeq, p.Packed = p.GlobalSeq-int64(r.Back()), bytes.TrimRight(r.Body[:], "\x00")
+	p.Tagged = r.Type == record.TypeTaggedTexts
 }
 
-func (p *packedTexts) recordType() (record.Type, error) { return record.TypePackedTexts, nil }
+func (p *packedTexts) recordType() (record.Type, error) {
+	if p.Tagged {
+		return record.TypeTaggedTexts, nil
+	}
+	return record.TypePackedTexts, nil
+}
 
 func (p *packedTexts) restore(r *record.Record) error {
 	if len(p.Packed) > len(r.Body) {
 		return fmt.Errorf("%w: packed texts of %d bytes", record.ErrCorrupt, len(p.Packed))
 	}
 	copy(r.Body[:], p.Packed)
+	if p.Tagged {
+		return r.TaggedTexts().Verify()
+	}
 	return r.PackedTexts().Verify()
 }
 

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// detailsWithin bounds how many records lie between an event and its details. A writer adds at most 24.
-	detailsWithin = 128
+	// DetailsWithin bounds how many records lie between an event and its details. A writer adds up to about 80.
+	DetailsWithin = 128
 	// TransactionRecordsMax bounds a transaction of a user's engine.
 	TransactionRecordsMax = 1 << 17
 )
@@ -63,7 +63,7 @@ func (t *Table) reach() (before, after uint64) {
 	if t == PriceUnits {
 		return TransactionRecordsMax, 0
 	}
-	return 1, detailsWithin
+	return 1, DetailsWithin
 }
 
 // MayHaveDetails reports whether a file with the global sequence numbers from first to last may have details of some

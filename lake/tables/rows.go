@@ -26,7 +26,7 @@ type Head struct {
 	TransactionEnd bool   `parquet:"transaction_end"`
 }
 
-// Trade is a row of the table trades.
+// Trade has the columns with which a row of the table trades begins.
 type Trade struct {
 	Head
 	TradeID             int64  `parquet:"trade_id,delta"`
@@ -72,6 +72,7 @@ type orderEvent struct {
 	CancelOwn    *bool  `parquet:"cancel_own,optional"`
 	ValidUntil   int32  `parquet:"valid_until,date,optional"` // 0 for none
 	Display      int64  `parquet:"display,dict,optional"`     // the visible lots of an iceberg, 0 for other orders
+	statedOrder
 }
 
 // OrderName is a row of the table order_names: the text that a client_order_id stands for. With the order 0, it is a
@@ -115,6 +116,7 @@ type cashMovement struct {
 	Currency     string `parquet:"currency,dict,optional"`
 	Decimals     *int32 `parquet:"currency_decimals,dict,optional"`
 	Participant  string `parquet:"participant,dict,optional"` // the owner of a newly opened account
+	ownValues
 }
 
 // terms is a row of the table terms: an instrument is listed, or its terms change.
@@ -149,6 +151,8 @@ type terms struct {
 	LowerTicks     int64 `parquet:"lower_limit_ticks"`
 	MaxOrderVolume int64 `parquet:"max_order_volume"`
 	PositionLimit  int64 `parquet:"position_limit"`
+
+	Fields string `parquet:"fields,optional"`
 }
 
 // Settlement is a row of the table settlements: an instrument's trading day ends.
@@ -191,6 +195,7 @@ type tradingState struct {
 	PhaseEnds int64  `parquet:"phase_ends"`             // Unix nanoseconds
 	CostByLot *bool  `parquet:"cost_by_lot,optional"`   // closed lots cost what they were opened at, not the average
 	Floating  string `parquet:"floating,dict,optional"` // which unrealised P&L counts; empty for losses only
+	ownValues
 }
 
 // ParticipantState is a row of the table participant_states: the restrictions of a participant or an account change.

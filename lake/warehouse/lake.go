@@ -302,7 +302,7 @@ func (l *Lake) Complete(ctx context.Context) (uint64, error) {
 
 // Money returns the number of decimals of a table's sums of money.
 func Money(t *table.Table) (int, error) {
-	n, err := strconv.Atoi(t.Properties()[moneyProperty])
+	n, err := strconv.Atoi(strings.TrimSuffix(t.Properties()[moneyProperty], asSentNotice))
 	if err != nil {
 		return 0, fmt.Errorf("table %s: property %s: %w", t.Location(), moneyProperty, err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -26,6 +27,20 @@ var laterTables = []*tables.Table{tables.Busts, tables.Adjustments, tables.Asset
 // lifecycleProperty is set once the lake has a record of feature.Lifecycle. Such rows lie in tables that v0.5 knows, but would
 // misread. It takes the property for that of an unknown table, and its refusal quotes the name.
 const lifecycleProperty = eachProperty + "rows of feature level 5"
+
+// asSentProperty is lifecycleProperty for feature.AsSent and v0.7.
+const asSentProperty = eachProperty + "rows of feature level 7"
+
+// asSentNotice follows the number in the moneyProperty of all tables, from the first export of feature.AsSent on. An exporter of
+// v0.7 goes on compacting a lake that it refuses, and would drop the columns that restore those records. It fails at this number.
+const asSentNotice = "; the lake has events with quantities or fields, which this release cannot read: upgrade it"
+
+// addAsSentNotice adds asSentNotice to a change of a table's properties, if the records of the commit call for it.
+func addAsSentNotice(change iceberg.Properties, t *table.Table, s State) {
+	if s.Level >= feature.AsSent {
+		change[moneyProperty] = strings.TrimSuffix(t.Properties()[moneyProperty], asSentNotice) + asSentNotice
+	}
+}
 
 // parseMark reads the value of an eachProperty.
 func parseMark(text string) (uint64, error) {
@@ -51,7 +66,7 @@ func addUpgradeNotice(change, before iceberg.Properties) {
 // checkTablesKnown fails if a later release has exported rows to a table that this one does not know.
 func checkTablesKnown(last *table.Table) error {
 	for key, mark := range last.Properties() {
-		if key == lifecycleProperty {
+		if key == lifecycleProperty || key == asSentProperty {
 			continue
 		}
 		name, is := strings.CutPrefix(key, eachProperty)

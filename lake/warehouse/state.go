@@ -34,8 +34,10 @@ type State struct {
 	ID string
 	// Marks is how many of the last records are known to be sequence marks. Only Complete uses it.
 	Marks uint64
-	// Level is the highest feature level among the records of a commit. Only Complete uses it.
+	// Level is the highest feature level among the records of a commit. Contents and State set it only to feature.AsSent, if the lake has such records.
 	Level feature.Level
+	// Decimals holds for the records of a commit. As Contents and State set it, it holds for all records.
+	Decimals tables.Decimals
 }
 
 // names returns the properties that say whose records a table has.
@@ -52,6 +54,8 @@ const (
 	// marksProperty is "MARKS THROUGH", for package lakehead. It is void unless THROUGH is the lake's end, because
 	// earlier releases append without it.
 	marksProperty = "countinghouse.marks"
+	// decimalsProperty is "PRICE QUANTITY HAS_QUANTITIES", the lake's tables.Decimals. It comes with asSentProperty.
+	decimalsProperty = "countinghouse.decimals"
 	// eachProperty, followed by a table's name, is the global sequence number up to which
 	// that table is complete.
 	eachProperty = "countinghouse.through."
@@ -107,6 +111,9 @@ func (l *Lake) Contents(ctx context.Context, last *table.Table) (s State, all []
 	if err := checkTablesKnown(last); err != nil {
 		return State{}, nil, err
 	}
+	if s.Level, s.Decimals, err = asSent(last); err != nil {
+		return State{}, nil, err
+	}
 	if all, err = l.otherTables(ctx); err != nil {
 		return State{}, nil, err
 	}
@@ -132,6 +139,17 @@ func (l *Lake) Contents(ctx context.Context, last *table.Table) (s State, all []
 		}
 	}
 	return s, all, nil
+}
+
+// asSent returns State.Level and State.Decimals of the lake whose last table this is.
+func asSent(last *table.Table) (level feature.Level, d tables.Decimals, err error) {
+	if last.Properties()[asSentProperty] == "" {
+		return 0, d, nil
+	}
+	if _, err := fmt.Sscan(last.Properties()[decimalsProperty], &d.Price, &d.Quantity, &d.HasQuantities); err != nil {
+		return 0, d, fmt.Errorf("table %s: property %s: %w", last.Location(), decimalsProperty, err)
+	}
+	return feature.AsSent, d, nil
 }
 
 // marksAtEnd adds the marks with which the lake has ended so far, if only marks have followed.
@@ -161,6 +179,15 @@ func Complete(ctx context.Context, t *table.Table, s State, others map[*tables.T
 	if s.Level >= feature.Lifecycle {
 		notes[lifecycleProperty] = "1"
 	}
+	if s.Level >= feature.AsSent {
+		_, d, err := asSent(t)
+		if err != nil {
+			return nil, err
+		}
+		d.Add(s.Decimals)
+		notes[asSentProperty], notes[decimalsProperty] = "1", fmt.Sprint(d.Price, d.Quantity, d.HasQuantities)
+	}
+	addAsSentNotice(notes, t, s)
 	addUpgradeNotice(notes, t.Properties())
 	return commit(ctx, t, appending(t, s.Through, notes, files))
 }

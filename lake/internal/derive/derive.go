@@ -10,6 +10,7 @@ import (
 
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
@@ -29,6 +30,7 @@ type View struct {
 	opening  *record.Record // the lake's first cash movement; nil while unknown
 	lots     *warehouse.LotsReader
 	complete uint64
+	level    feature.Level // see warehouse.State
 	tables   map[*tables.Table]*stored
 	opened   []openedFile // the most recently used is last
 }
@@ -86,10 +88,11 @@ func (v *View) Refresh(ctx context.Context) (foreign bool, err error) {
 
 // list lists the files of all tables. It fails if a table has lost rows, whose absence would be stored as nulls.
 func (v *View) list(ctx context.Context, last *table.Table) error {
-	_, all, err := v.Lake.Contents(ctx, last)
+	state, all, err := v.Lake.Contents(ctx, last)
 	if err != nil {
 		return err
 	}
+	v.level = state.Level
 	for i, t := range tables.All {
 		s := cmp.Or(v.tables[t], new(stored))
 		v.tables[t], s.loaded = s, all[i]

@@ -10,13 +10,14 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
 const (
 	partRecords = 1 << 19
-	// usualDetailsMax is the most details that an event counts for. The records after it may also be other events.
+	// usualDetailsMax is the most details that an event counts for, in a lake without fields. The records after it may also be other events.
 	usualDetailsMax = 8
 	// openedMax is how many files of details stay open. One of them often serves several parts.
 	openedMax = 4
@@ -114,9 +115,12 @@ func (v *View) eachPart(ctx context.Context, t *tables.Table, f warehouse.File, 
 
 // firstPart returns the first events, as many as fit into memory with the details that may follow them.
 func (v *View) firstPart(events []uint64) []uint64 {
-	records := uint64(0)
+	records, detailsMax := uint64(0), uint64(usualDetailsMax)
+	if v.level >= feature.AsSent {
+		detailsMax = tables.DetailsWithin
+	}
 	for i := 1; i < len(events); i++ {
-		records += min(events[i]-events[i-1], 1+usualDetailsMax)
+		records += min(events[i]-events[i-1], 1+detailsMax)
 		if records >= cmp.Or(v.PartRecords, partRecords) {
 			return events[:i]
 		}

@@ -1,0 +1,160 @@
+package query
+
+// This file has the columns that only another engine's tables show, and turns what that engine has not stated into null.
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/lake/tables"
+)
+
+// foreignColumns returns the expressions with which a table of another engine ends. key is that of the window.
+func (c *cut) foreignColumns(t *tables.Table, key string) (columns []string) {
+	for _, name := range derivedColumns[t] {
+		columns = append(columns, withName(c.shownDerived(t, name), name))
+	}
+	switch t {
+	case tables.OrderEvents:
+		columns = append(columns,
+			c.quantityBeside("old_volume", "stated_old_quantity", key)+" AS old_quantity",
+			c.quantityBeside("display", "stated_display", key)+" AS display_quantity")
+	case tables.CashMovements: // no writer gives an opening a text
+		columns = append(columns, "NULL::VARCHAR AS account_text")
+	}
+	for _, name := range asSentColumns[t] {
+		if ownTypes[name] != "" {
+			columns = append(columns, withName(c.shownOwn(name), name))
+		}
+	}
+	return columns
+}
+
+var ownTypes = map[string]string{"data": "BLOB", "fields": "VARCHAR"}
+
+// shownOwn returns data or fields, where only records of feature.AsSent have them.
+func (c *cut) shownOwn(name string) string {
+	if c.facts.asSent {
+		return name
+	}
+	return "NULL::" + ownTypes[name]
+}
+
+func (c *cut) shownDerived(t *tables.Table, name string) string {
+	needsLots := name == "base" || name == "quote" || name == "quantity"
+	switch {
+	case name == "fields":
+		return c.shownOwn(name)
+	case name == "old_price":
+		return withDecimals(c.byForm(t, "nullif(old_price, 0)", name), c.facts.priceDecimals())
+	case needsLots && c.lots.err != nil:
+		return fmt.Sprintf("cast_to_type(error(%s), %s)", quote(unreadableLots(c.lots.err).Error()), name)
+	case name == "quantity": // a lot counts as 1 until it is stated, but the files store no guess
+		volume := "volume"
+		if t == tables.OrderEvents {
+			volume = c.byForm(t, volume, "if(stated_quantity IS NULL, NULL, volume)")
+		}
+		return withDecimals(fmt.Sprintf("coalesce(quantity, CAST(%s AS %s))", volume, priceType(tables.PriceDecimals)), c.quantityDecimals())
+	}
+	return name
+}
+
+// quantityBeside returns the quantity for a column of lots in order_events, or what the engine has stated in its place.
+func (c *cut) quantityBeside(lots, stated, key string) string {
+	ofLots := func(lots string) string {
+		return fmt.Sprintf("try(CAST(%s AS DECIMAL(26, 0)) * coalesce(%s, 1))", lots, statedLot("instrument", key))
+	}
+	quantity := ofLots("nullif(" + lots + ", 0)")
+	quantity = c.byForm(tables.OrderEvents, quantity, fmt.Sprintf("if(stated_in = 'lots', %s, %s)", ofLots(stated), stated))
+	return withDecimals(quantity, c.quantityDecimals())
+}
+
+// statedLot returns an instrument's lot, which is null while none is stated.
+func statedLot(instrument, key string) string {
+	return fmt.Sprintf("CAST(internal_stated(%s, 'lot', %s) AS DECIMAL(20, 12))", instrument, quote(key))
+}
+
+// quantityDecimals returns the decimals with which quantities are shown. A product with a price has those of both, and only
+// 38 digits. A history without a stated quantity shows them all, as earlier releases do.
+func (c *cut) quantityDecimals() int {
+	if !c.facts.stated.HasQuantities || c.lots.err != nil {
+		return tables.PriceDecimals
+	}
+	return max(int(c.facts.stated.Quantity), c.lots.decimals)
+}
+
+// byForm returns an expression that is inTicks for an event in ticks and lots, and inDecimals for one with stated numbers.
+// The table must be of trades, busts or order events.
+func (c *cut) byForm(t *tables.Table, inTicks, inDecimals string) string {
+	if !c.facts.asSent {
+		return inTicks
+	}
+	mark := "stated_quantity"
+	if t == tables.OrderEvents {
+		mark = "stated_in"
+	}
+	return fmt.Sprintf("if(%s IS NULL, %s, %s)", mark, inTicks, inDecimals)
+}
+
+// ifStated returns the expression for a stored column that another engine may have left out, or else "".
+func (c *cut) ifStated(t *tables.Table, name string) string {
+	switch {
+	case !c.facts.foreign:
+	case t == tables.OrderEvents:
+		return c.ifStatedOfOrder(name)
+	case t == tables.TradingStates && name == "next_phase":
+		return "if(delisted, next_phase, NULL)"
+	case !c.facts.asSent:
+	case t == tables.TermsTable && name == "tick_size":
+		return "nullif(tick_size, 0)"
+	case t != tables.Trades && t != tables.Busts:
+	case name == "price_ticks":
+		return c.byForm(t, name, "NULL")
+	case name == "volume": // every trade has some quantity
+		return "nullif(volume, 0)"
+	}
+	return ""
+}
+
+// A record in ticks has 0 for a price that was left out. Only these events may do so.
+const mayLackPrice = "event = 'cancel' OR kind = 'market'"
+
+func (c *cut) ifStatedOfOrder(name string) string {
+	t := tables.OrderEvents
+	switch name {
+	case "price":
+		return c.byForm(t, "if(price_ticks = 0 AND ("+mayLackPrice+"), NULL, price)", "if(lacks_price, NULL, price)")
+	case "price_ticks":
+		return c.byForm(t, "if(price_ticks = 0 AND ("+mayLackPrice+"), NULL, price_ticks)", "NULL")
+	case "old_price_ticks", "old_volume":
+		return c.byForm(t, "nullif("+name+", 0)", name)
+	}
+	if !c.facts.asSent {
+		return ""
+	}
+	switch name {
+	case "volume":
+		const isWholeZero = "stated_quantity = 0 AND (stated_lot IS NOT NULL OR stated_in = 'lots')"
+		return "if(volume <> 0 OR " + isWholeZero + ", volume, NULL)"
+	case "side", "position_effect":
+		return "nullif(" + name + ", 'none')"
+	case "trigger_price", "trigger_price_ticks", "cancel_own": // no release has stored another engine's zeros there as null
+		return `"` + name + `"`
+	}
+	return ""
+}
+
+// shownAccountEvents returns the select list of a table whose records lie in the account stream, and may name an instrument.
+func (c *cut) shownAccountEvents(t *tables.Table, key string) string {
+	var columns []string
+	for _, name := range columnsOf[t] {
+		switch {
+		case name == "instrument":
+			columns = append(columns, "for_instrument AS instrument")
+		case !slices.Contains([]string{"for_instrument", "stated_in", "stated_lot"}, name):
+			columns = append(columns, withName(c.shownAs(t, name, false), name))
+		}
+	}
+	return strings.Join(columns, ", ") + ", internal_settled_day(time, " + quote(key) + ") AS trading_day"
+}
