@@ -11,14 +11,14 @@ import (
 
 // Event is one result of a request.
 type Event struct {
-	// Type is "trade", "bust", "order", "amend", "cancel", "account_update", "deposit", "withdrawal", "balance",
-	// "adjustment", "settlement", or another type of feed.proto.
+	// Type is "trade", "bust", "order", "trigger", "amend", "cancel", "rejection", "account_update", "deposit", "withdrawal", "balance",
+	// "adjustment", "trading_state", "settlement", "other", or another type of feed.proto.
 	Type       string
 	GlobalSeq  uint64
 	Time       time.Time
 	Instrument string // empty if the event concerns none
 
-	// For the eleven types above, the field of that name is set.
+	// For the types above, the field of that name is set.
 	Trade         *Trade         `json:",omitempty"`
 	Bust          *Trade         `json:",omitempty"` // the trade that is undone
 	Order         *Order         `json:",omitempty"`
@@ -31,8 +31,12 @@ type Event struct {
 	Adjustment    *Adjustment    `json:",omitempty"`
 	Settlement    *Settlement    `json:",omitempty"`
 	Delisting     *Delisting     `json:",omitempty"` // for a "trading_state" that delists
+	Trigger       *Order         `json:",omitempty"`
+	Rejection     *Rejection     `json:",omitempty"`
+	TradingState  *TradingState  `json:",omitempty"` // unless it delists
+	Other         *Other         `json:",omitempty"`
 
-	// Detail is always set. It also has the rarer fields and types, such as trigger prices and listings.
+	// Detail is always set. It also has the rarer fields and types, such as margins and listings.
 	Detail *feedpb.Event
 }
 
@@ -78,11 +82,58 @@ func (r *decimalReader) price(text string) Decimal {
 	return d
 }
 
+// stated reads a number that may have been left out.
+func (r *decimalReader) stated(text string) Decimal {
+	if text == "" {
+		return Decimal{}
+	}
+	return r.price(text)
+}
+
+// optionalPrice reads a price that an event with a volume states as 0 if it has none.
+func (r *decimalReader) optionalPrice(in *feedpb.Event, text string) Decimal {
+	if in.AsSent {
+		return r.stated(text)
+	}
+	return r.read(text)
+}
+
+func (r *decimalReader) order(in *feedpb.Event, b *feedpb.Order) *Order {
+	if b == nil {
+		return nil
+	}
+	o := &Order{
+		Instrument: in.Instrument, ID: b.OrderId, ClientOrderID: b.ClientOrderId, Account: b.Account, Price: r.optionalPrice(in, b.Price), Volume: b.Volume,
+		Side: Side(b.Side), Offset: Offset(b.Offset), Kind: Kind(b.Kind), TimeInForce: TimeInForce(b.TimeInForce),
+		IDText: b.OrderText, ClientOrderText: b.ClientOrderText, AccountText: b.AccountText, Data: string(in.Data), Fields: FieldsOf(in.Fields),
+		Quantity: r.stated(b.Quantity), Trigger: Trigger(b.Trigger), TriggerPrice: r.stated(b.TriggerPrice), ValidUntil: b.ValidUntil,
+		Display: b.Display, DisplayQuantity: r.stated(b.DisplayQuantity),
+	}
+	if o.Kind.Priced() {
+		o.Price = r.stated(b.Price)
+	}
+	return o
+}
+
+func (r *decimalReader) rejection(in *feedpb.Event, b *feedpb.Rejection) *Rejection {
+	if b == nil {
+		return nil
+	}
+	j := &Rejection{
+		Instrument: in.Instrument, Request: b.Request, Cause: b.Cause, OrderID: b.OrderId, ClientOrderID: b.ClientOrderId, Account: b.Account,
+		Quantity: r.stated(b.Quantity), Volume: b.Volume, Side: Side(b.Side), Offset: Offset(b.Offset), Kind: Kind(b.Kind), TimeInForce: TimeInForce(b.TimeInForce),
+		OrderText: b.OrderText, ClientOrderText: b.ClientOrderText, AccountText: b.AccountText, Data: string(in.Data), Fields: FieldsOf(in.Fields),
+	}
+	j.Price, _ = ParseDecimal(b.Price) // a trader may have sent the exchange no number; Detail has the text
+	j.TriggerPrice, _ = ParseDecimal(b.TriggerPrice)
+	return j
+}
+
 func (r *decimalReader) transfer(in *feedpb.Event, b *feedpb.Transfer) *Deposit {
 	if b == nil {
 		return nil
 	}
-	t := &Deposit{Account: b.Account, Asset: b.Asset, Reference: b.Reference, AccountText: b.AccountText, ReferenceText: b.ReferenceText, Data: string(in.Data)}
+	t := &Deposit{Account: b.Account, Asset: b.Asset, Reference: b.Reference, AccountText: b.AccountText, ReferenceText: b.ReferenceText, Data: string(in.Data), Fields: FieldsOf(in.Fields)}
 	t.Amount, t.WideAmount = r.wide(b.Amount)
 	return t
 }
@@ -98,6 +149,10 @@ func (r *decimalReader) trade(in *feedpb.Event, b *feedpb.Trade) *Trade {
 	t.TakerOrderID, t.TakerAccount, t.TakerOffset = b.TakerOrderId, b.TakerAccount, Offset(b.TakerOffset)
 	t.MakerFeeAsset, t.MakerOrderText, t.MakerAccountText = b.MakerFeeAsset, b.MakerOrderText, b.MakerAccountText
 	t.TakerFeeAsset, t.TakerOrderText, t.TakerAccountText = b.TakerFeeAsset, b.TakerOrderText, b.TakerAccountText
+	t.Fields = FieldsOf(in.Fields)
+	if in.AsSent {
+		t.Quantity = r.stated(b.Quantity)
+	}
 	t.MakerFee, t.WideMakerFee = r.wide(b.MakerFee)
 	t.TakerFee, t.WideTakerFee = r.wide(b.TakerFee)
 	return t
@@ -112,52 +167,56 @@ func (e *Event) read(in *feedpb.Event, d *decimalReader) {
 	}
 	e.Bust = d.trade(in, in.GetBust())
 	e.Deposit, e.Withdrawal = d.transfer(in, in.GetDeposit()), (*Withdrawal)(d.transfer(in, in.GetWithdrawal()))
-	if b := in.GetOrder(); b != nil {
-		e.Order = &Order{
-			Instrument: in.Instrument, ID: b.OrderId, ClientOrderID: b.ClientOrderId, Account: b.Account, Price: d.read(b.Price), Volume: b.Volume,
-			Side: Side(b.Side), Offset: Offset(b.Offset), Kind: Kind(b.Kind), TimeInForce: TimeInForce(b.TimeInForce),
-			IDText: b.OrderText, ClientOrderText: b.ClientOrderText, AccountText: b.AccountText, Data: string(in.Data),
-		}
-		if e.Order.Kind.Priced() {
-			e.Order.Price = d.price(b.Price)
-		}
-	}
+	e.Order, e.Trigger, e.Rejection = d.order(in, in.GetOrder()), d.order(in, in.GetTrigger()), d.rejection(in, in.GetRejection())
 	if b := in.GetAmend(); b != nil {
 		e.Amend = &Amend{
-			Instrument: in.Instrument, OrderID: b.OrderId, ClientOrderID: b.ClientOrderId, Account: b.Account, Price: d.price(b.Price), Volume: b.Volume,
-			OldPrice: d.read(b.OldPrice), OldVolume: b.OldVolume, Side: Side(b.Side), Offset: Offset(b.Offset), KeptPriority: b.KeptPriority,
-			OrderText: b.OrderText, ClientOrderText: b.ClientOrderText, AccountText: b.AccountText, Data: string(in.Data),
+			Instrument: in.Instrument, OrderID: b.OrderId, ClientOrderID: b.ClientOrderId, Account: b.Account, Price: d.stated(b.Price), Volume: b.Volume,
+			Quantity: d.stated(b.Quantity), OldQuantity: d.stated(b.OldQuantity),
+			OldPrice: d.optionalPrice(in, b.OldPrice), OldVolume: b.OldVolume, Side: Side(b.Side), Offset: Offset(b.Offset), KeptPriority: b.KeptPriority,
+			OrderText: b.OrderText, ClientOrderText: b.ClientOrderText, AccountText: b.AccountText, Data: string(in.Data), Fields: FieldsOf(in.Fields),
 		}
 	}
 	if b := in.GetCancel(); b != nil {
 		e.Cancel = &Cancel{
-			Instrument: in.Instrument, OrderID: b.OrderId, ClientOrderID: b.ClientOrderId, Account: b.Account, Price: d.read(b.Price), Volume: b.Volume,
-			Side: Side(b.Side), Offset: Offset(b.Offset), Reason: CancelReason(b.Reason),
-			OrderText: b.OrderText, ClientOrderText: b.ClientOrderText, AccountText: b.AccountText, Data: string(in.Data),
+			Instrument: in.Instrument, OrderID: b.OrderId, ClientOrderID: b.ClientOrderId, Account: b.Account, Price: d.optionalPrice(in, b.Price), Volume: b.Volume,
+			Quantity: d.stated(b.Quantity), Side: Side(b.Side), Offset: Offset(b.Offset), Reason: CancelReason(b.Reason),
+			OrderText: b.OrderText, ClientOrderText: b.ClientOrderText, AccountText: b.AccountText, Data: string(in.Data), Fields: FieldsOf(in.Fields),
 		}
 	}
 	if b := in.GetAccountUpdate(); b != nil {
 		e.AccountUpdate = &AccountUpdate{
 			Instrument: in.Instrument, Account: b.Account, Balance: d.read(b.Balance), Frozen: d.read(b.Frozen), Margin: d.read(b.Margin),
-			Long: b.Long, Short: b.Short, Realised: d.read(b.Realised), Fees: d.read(b.Fees), AccountText: b.AccountText, Data: string(in.Data),
+			Long: b.Long, Short: b.Short, Realised: d.read(b.Realised), Fees: d.read(b.Fees), AccountText: b.AccountText, Data: string(in.Data), Fields: FieldsOf(in.Fields),
 		}
 	}
 	if b := in.GetBalance(); b != nil {
-		e.Balance = &Balance{Account: b.Account, Asset: b.Asset, AccountText: b.AccountText, Data: string(in.Data)}
+		e.Balance = &Balance{Account: b.Account, Asset: b.Asset, AccountText: b.AccountText, Data: string(in.Data), Fields: FieldsOf(in.Fields)}
 		e.Balance.Total, e.Balance.WideTotal = d.wide(b.Total)
 		e.Balance.Locked, e.Balance.WideLocked = d.wide(b.Locked)
 	}
 	if b := in.GetAdjustment(); b != nil {
 		e.Adjustment = &Adjustment{
 			Account: b.Account, Asset: b.Asset, Reason: b.Reason, Instrument: in.Instrument, Reference: b.Reference,
-			AccountText: b.AccountText, ReferenceText: b.ReferenceText, Data: string(in.Data),
+			AccountText: b.AccountText, ReferenceText: b.ReferenceText, Data: string(in.Data), Fields: FieldsOf(in.Fields),
 		}
 		e.Adjustment.Amount, e.Adjustment.WideAmount = d.wide(b.Amount)
 	}
 	if b := in.GetSettlement(); b != nil {
-		e.Settlement = &Settlement{Instrument: in.Instrument, Day: b.Day, Price: d.price(b.Price), Final: b.Final, Data: string(in.Data)}
+		e.Settlement = &Settlement{Instrument: in.Instrument, Day: b.Day, Price: d.price(b.Price), Final: b.Final, Data: string(in.Data), Fields: FieldsOf(in.Fields)}
 	}
-	if in.GetTradingState().GetDelisted() {
-		e.Delisting = &Delisting{Instrument: in.Instrument}
+	switch b := in.GetTradingState(); {
+	case b.GetDelisted():
+		e.Delisting = &Delisting{Instrument: in.Instrument, Fields: FieldsOf(in.Fields)}
+	case b != nil:
+		e.TradingState = &TradingState{
+			Instrument: in.Instrument, Halted: b.Halted, Phase: Phase(b.Phase - 1), PhaseEnds: b.PhaseEnds, LastTradingDay: b.LastTradingDay,
+			Data: string(in.Data), Fields: FieldsOf(in.Fields),
+		}
+	}
+	if b := in.GetOther(); b != nil {
+		e.Other = &Other{
+			Kind: b.Kind, Instrument: in.Instrument, Account: b.Account, OrderID: b.OrderId, AccountText: b.AccountText, OrderText: b.OrderText,
+			Data: string(in.Data), Fields: FieldsOf(in.Fields),
+		}
 	}
 }

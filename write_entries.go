@@ -11,14 +11,14 @@ import (
 const EntriesMax = 1 << 16
 
 const (
-	// TextBytesMax is the maximum length of a textual id. A client's order id has at most record.OrderNameMax bytes.
+	// TextBytesMax is the maximum length of a textual id. With a Volume, a client's order id has at most record.OrderNameMax bytes.
 	TextBytesMax = 100
 	// DataBytesMax is the maximum length of an entry's Data.
 	DataBytesMax = 256
 )
 
-// Entry is a part of a transaction: a [Trade], [Bust], [Order], [Cancel], [Amend], [AccountUpdate], [Deposit],
-// [Withdrawal], [Balance], [Adjustment], [Settlement], [Delisting] or [Account], or a pointer to one.
+// Entry is a part of a transaction: a [Trade], [Bust], [Order], [Triggered], [Cancel], [Amend], [Rejection], [AccountUpdate], [Deposit],
+// [Withdrawal], [Balance], [Adjustment], [TradingState], [Settlement], [Delisting], [Account] or [Other], or a pointer to one.
 // Ids go up to 2^63-1, and 0 means none.
 type Entry interface{ entry() }
 
@@ -35,12 +35,17 @@ func (Balance) entry()       {}
 func (Adjustment) entry()    {}
 func (Settlement) entry()    {}
 func (Delisting) entry()     {}
+func (Triggered) entry()     {}
+func (Rejection) entry()     {}
+func (TradingState) entry()  {}
+func (Other) entry()         {}
 
 // Account gives a new account to a participant, whose followers see its events from this transaction on. The owner
 // never changes: another one is refused with ErrConflict. Other accounts need no entry.
 type Account struct {
 	ID          uint64 // TextID gives that of a textual account
 	Participant string
+	Fields      Fields `json:",omitempty"` // as in Trade
 }
 
 type entryList []Entry
@@ -55,9 +60,25 @@ func (list entryList) stage(encoder *writer.Encoder) error {
 		case *Trade:
 			e.Trade((*writer.Trade[Decimal])(v), record.TypeTradeExecuted)
 		case Order:
-			e.Order((*writer.Order[Decimal])(&v))
+			e.Order((*writer.Order[Decimal])(&v), record.TypeOrderInsert)
 		case *Order:
-			e.Order((*writer.Order[Decimal])(v))
+			e.Order((*writer.Order[Decimal])(v), record.TypeOrderInsert)
+		case Triggered:
+			e.Order((*writer.Order[Decimal])(&v), record.TypeOrderTriggered)
+		case *Triggered:
+			e.Order((*writer.Order[Decimal])(v), record.TypeOrderTriggered)
+		case Rejection:
+			e.Rejection((*writer.Rejection[Decimal])(&v))
+		case *Rejection:
+			e.Rejection((*writer.Rejection[Decimal])(v))
+		case TradingState:
+			e.TradingState((*writer.TradingState)(&v))
+		case *TradingState:
+			e.TradingState((*writer.TradingState)(v))
+		case Other:
+			e.Other((*writer.Other)(&v))
+		case *Other:
+			e.Other((*writer.Other)(v))
 		case Cancel:
 			e.Cancel((*writer.Cancel[Decimal])(&v))
 		case *Cancel:

@@ -11,7 +11,7 @@ import (
 // Listing describes an instrument.
 type Listing struct {
 	Instrument string  // 1 to 64 bytes of printable UTF-8
-	Tick       Decimal // the prices of new orders are multiples of it
+	Tick       Decimal // the prices of new orders with a Volume are multiples of it; only WriterOptions require it
 }
 
 // Pair is a Listing that also says what is traded. Base, Quote and Lot are optional. Once stated they never change, and
@@ -22,6 +22,7 @@ type Pair struct {
 	Base       string  // the asset that is bought and sold, named like an instrument
 	Quote      string  // the asset of prices
 	Lot        Decimal // how much of Base a volume of 1 is, such as 0.00000001
+	Fields     Fields  // such as a strike; they replace all earlier ones
 }
 
 // List adds instruments or changes their ticks, and waits until that is durable. The shard map must give each to a shard,
@@ -34,7 +35,7 @@ func (w *Writer) List(ctx context.Context, listings ...Listing) error {
 	return w.ListPairs(ctx, pairsOf(listings)...)
 }
 
-// ListPairs is List with assets and lots. What a Pair leaves out stays as it is. Another base, quote or lot than the
+// ListPairs is List with assets, lots and fields. What a Pair leaves out stays as it is. Another base, quote or lot than the
 // stored one is refused with ErrConflict.
 func (w *Writer) ListPairs(ctx context.Context, pairs ...Pair) error {
 	return w.inner.ListPairs(ctx, innerPairs(pairs)...)
@@ -54,7 +55,7 @@ func pairsOf(listings []Listing) []Pair {
 func innerPairs(pairs []Pair) []writer.Pair {
 	inner := make([]writer.Pair, len(pairs))
 	for i, p := range pairs {
-		inner[i] = writer.Pair{Instrument: p.Instrument, Tick: writer.Decimal(p.Tick), Base: p.Base, Quote: p.Quote, Lot: writer.Decimal(p.Lot)}
+		inner[i] = writer.Pair{Instrument: p.Instrument, Tick: writer.Decimal(p.Tick), Base: p.Base, Quote: p.Quote, Lot: writer.Decimal(p.Lot), Fields: p.Fields}
 	}
 	return inner
 }

@@ -1069,9 +1069,15 @@ type Event struct {
 	//	*Event_Rejection
 	//	*Event_Act
 	//	*Event_Balance
+	//	*Event_Other
 	Body isEvent_Body `protobuf_oneof:"body"`
 	// Bytes that your own engine has added. Traders do not get them.
-	Data          []byte `protobuf:"bytes,25,opt,name=data,proto3" json:"data,omitempty"`
+	Data []byte `protobuf:"bytes,25,opt,name=data,proto3" json:"data,omitempty"`
+	// The fields that your own engine has added. Traders do not get them.
+	Fields map[string]string `protobuf:"bytes,27,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Your own engine has given no volume. A price or a quantity is then empty unless it was stated, and has no trailing zeros. A
+	// volume is 0 unless the quantity is a whole number of the instrument's lots.
+	AsSent        bool `protobuf:"varint,28,opt,name=as_sent,json=asSent,proto3" json:"as_sent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1319,11 +1325,34 @@ func (x *Event) GetBalance() *Balance {
 	return nil
 }
 
+func (x *Event) GetOther() *Other {
+	if x != nil {
+		if x, ok := x.Body.(*Event_Other); ok {
+			return x.Other
+		}
+	}
+	return nil
+}
+
 func (x *Event) GetData() []byte {
 	if x != nil {
 		return x.Data
 	}
 	return nil
+}
+
+func (x *Event) GetFields() map[string]string {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
+}
+
+func (x *Event) GetAsSent() bool {
+	if x != nil {
+		return x.AsSent
+	}
+	return false
 }
 
 type isEvent_Body interface {
@@ -1409,6 +1438,10 @@ type Event_Balance struct {
 	Balance *Balance `protobuf:"bytes,24,opt,name=balance,proto3,oneof"`
 }
 
+type Event_Other struct {
+	Other *Other `protobuf:"bytes,26,opt,name=other,proto3,oneof"`
+}
+
 func (*Event_Trade) isEvent_Body() {}
 
 func (*Event_Order) isEvent_Body() {}
@@ -1447,6 +1480,8 @@ func (*Event_Act) isEvent_Body() {}
 
 func (*Event_Balance) isEvent_Body() {}
 
+func (*Event_Other) isEvent_Body() {}
+
 // For a trader, the order id, account, fee and offset of another participant's side are unset.
 // A trade without a taker has no taker_side. Its maker fields are the buyer's, and its taker fields the seller's.
 // Here and below, a field that ends in _text has the textual id that your own engine gave, if it gave one.
@@ -1466,7 +1501,7 @@ type Trade struct {
 	TakerOffset  Offset                 `protobuf:"varint,12,opt,name=taker_offset,json=takerOffset,proto3,enum=countinghouse.feed.v1.Offset" json:"taker_offset,omitempty"`
 	// Of the price, and of fees that name no asset. Empty for a name such as ETH/BTC that was listed without a quote.
 	Currency string `protobuf:"bytes,13,opt,name=currency,proto3" json:"currency,omitempty"`
-	// The amount of the base asset, if the instrument has a lot size.
+	// The amount of the base asset, if the event is as_sent or the instrument has a lot size.
 	Quantity         string `protobuf:"bytes,14,opt,name=quantity,proto3" json:"quantity,omitempty"`
 	MakerFeeAsset    string `protobuf:"bytes,15,opt,name=maker_fee_asset,json=makerFeeAsset,proto3" json:"maker_fee_asset,omitempty"`
 	TakerFeeAsset    string `protobuf:"bytes,16,opt,name=taker_fee_asset,json=takerFeeAsset,proto3" json:"taker_fee_asset,omitempty"`
@@ -1679,11 +1714,14 @@ type Order struct {
 	FrozenMargin string `protobuf:"bytes,15,opt,name=frozen_margin,json=frozenMargin,proto3" json:"frozen_margin,omitempty"`
 	FrozenFee    string `protobuf:"bytes,16,opt,name=frozen_fee,json=frozenFee,proto3" json:"frozen_fee,omitempty"`
 	// An operator has placed it to close the account's position.
-	Forced        bool   `protobuf:"varint,17,opt,name=forced,proto3" json:"forced,omitempty"`
-	OrderText     string `protobuf:"bytes,18,opt,name=order_text,json=orderText,proto3" json:"order_text,omitempty"`
-	AccountText   string `protobuf:"bytes,19,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Forced      bool   `protobuf:"varint,17,opt,name=forced,proto3" json:"forced,omitempty"`
+	OrderText   string `protobuf:"bytes,18,opt,name=order_text,json=orderText,proto3" json:"order_text,omitempty"`
+	AccountText string `protobuf:"bytes,19,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
+	// Here and in amends, cancels and rejections, only an event that is as_sent has quantities.
+	Quantity        string `protobuf:"bytes,20,opt,name=quantity,proto3" json:"quantity,omitempty"`
+	DisplayQuantity string `protobuf:"bytes,21,opt,name=display_quantity,json=displayQuantity,proto3" json:"display_quantity,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Order) Reset() {
@@ -1849,6 +1887,20 @@ func (x *Order) GetAccountText() string {
 	return ""
 }
 
+func (x *Order) GetQuantity() string {
+	if x != nil {
+		return x.Quantity
+	}
+	return ""
+}
+
+func (x *Order) GetDisplayQuantity() string {
+	if x != nil {
+		return x.DisplayQuantity
+	}
+	return ""
+}
+
 type Amend struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	OrderId         uint64                 `protobuf:"varint,1,opt,name=order_id,json=orderId,proto3" json:"order_id,omitempty"`
@@ -1867,6 +1919,8 @@ type Amend struct {
 	FrozenFee     string `protobuf:"bytes,13,opt,name=frozen_fee,json=frozenFee,proto3" json:"frozen_fee,omitempty"`
 	OrderText     string `protobuf:"bytes,14,opt,name=order_text,json=orderText,proto3" json:"order_text,omitempty"`
 	AccountText   string `protobuf:"bytes,15,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
+	Quantity      string `protobuf:"bytes,16,opt,name=quantity,proto3" json:"quantity,omitempty"`
+	OldQuantity   string `protobuf:"bytes,17,opt,name=old_quantity,json=oldQuantity,proto3" json:"old_quantity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2006,6 +2060,20 @@ func (x *Amend) GetAccountText() string {
 	return ""
 }
 
+func (x *Amend) GetQuantity() string {
+	if x != nil {
+		return x.Quantity
+	}
+	return ""
+}
+
+func (x *Amend) GetOldQuantity() string {
+	if x != nil {
+		return x.OldQuantity
+	}
+	return ""
+}
+
 type Cancel struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	OrderId         uint64                 `protobuf:"varint,1,opt,name=order_id,json=orderId,proto3" json:"order_id,omitempty"`
@@ -2022,8 +2090,10 @@ type Cancel struct {
 	ReleasedFee    string       `protobuf:"bytes,11,opt,name=released_fee,json=releasedFee,proto3" json:"released_fee,omitempty"`
 	OrderText      string       `protobuf:"bytes,12,opt,name=order_text,json=orderText,proto3" json:"order_text,omitempty"`
 	AccountText    string       `protobuf:"bytes,13,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// If the event is as_sent and this is empty or 0, the cancel ends all that is left.
+	Quantity      string `protobuf:"bytes,14,opt,name=quantity,proto3" json:"quantity,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Cancel) Reset() {
@@ -2143,6 +2213,13 @@ func (x *Cancel) GetOrderText() string {
 func (x *Cancel) GetAccountText() string {
 	if x != nil {
 		return x.AccountText
+	}
+	return ""
+}
+
+func (x *Cancel) GetQuantity() string {
+	if x != nil {
+		return x.Quantity
 	}
 	return ""
 }
@@ -2727,6 +2804,9 @@ type Rejection struct {
 	Kind            Kind        `protobuf:"varint,12,opt,name=kind,proto3,enum=countinghouse.feed.v1.Kind" json:"kind,omitempty"`
 	TimeInForce     TimeInForce `protobuf:"varint,13,opt,name=time_in_force,json=timeInForce,proto3,enum=countinghouse.feed.v1.TimeInForce" json:"time_in_force,omitempty"`
 	TriggerPrice    string      `protobuf:"bytes,14,opt,name=trigger_price,json=triggerPrice,proto3" json:"trigger_price,omitempty"`
+	Quantity        string      `protobuf:"bytes,15,opt,name=quantity,proto3" json:"quantity,omitempty"`
+	OrderText       string      `protobuf:"bytes,16,opt,name=order_text,json=orderText,proto3" json:"order_text,omitempty"`
+	AccountText     string      `protobuf:"bytes,17,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2859,6 +2939,105 @@ func (x *Rejection) GetTriggerPrice() string {
 	return ""
 }
 
+func (x *Rejection) GetQuantity() string {
+	if x != nil {
+		return x.Quantity
+	}
+	return ""
+}
+
+func (x *Rejection) GetOrderText() string {
+	if x != nil {
+		return x.OrderText
+	}
+	return ""
+}
+
+func (x *Rejection) GetAccountText() string {
+	if x != nil {
+		return x.AccountText
+	}
+	return ""
+}
+
+// Other is an event of your own engine that has no type here. Its content is in the event's fields. A trader gets it if it has
+// one of its accounts, or neither an account nor an order.
+type Other struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Account       uint64                 `protobuf:"varint,2,opt,name=account,proto3" json:"account,omitempty"`
+	OrderId       uint64                 `protobuf:"varint,3,opt,name=order_id,json=orderId,proto3" json:"order_id,omitempty"`
+	AccountText   string                 `protobuf:"bytes,4,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
+	OrderText     string                 `protobuf:"bytes,5,opt,name=order_text,json=orderText,proto3" json:"order_text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Other) Reset() {
+	*x = Other{}
+	mi := &file_feedpb_feed_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Other) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Other) ProtoMessage() {}
+
+func (x *Other) ProtoReflect() protoreflect.Message {
+	mi := &file_feedpb_feed_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Other.ProtoReflect.Descriptor instead.
+func (*Other) Descriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *Other) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Other) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *Other) GetOrderId() uint64 {
+	if x != nil {
+		return x.OrderId
+	}
+	return 0
+}
+
+func (x *Other) GetAccountText() string {
+	if x != nil {
+		return x.AccountText
+	}
+	return ""
+}
+
+func (x *Other) GetOrderText() string {
+	if x != nil {
+		return x.OrderText
+	}
+	return ""
+}
+
 // Restriction replaces the restrictions of a participant or of an account. A limit of zero is none.
 type Restriction struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2876,7 +3055,7 @@ type Restriction struct {
 
 func (x *Restriction) Reset() {
 	*x = Restriction{}
-	mi := &file_feedpb_feed_proto_msgTypes[19]
+	mi := &file_feedpb_feed_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2888,7 +3067,7 @@ func (x *Restriction) String() string {
 func (*Restriction) ProtoMessage() {}
 
 func (x *Restriction) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[19]
+	mi := &file_feedpb_feed_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2901,7 +3080,7 @@ func (x *Restriction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restriction.ProtoReflect.Descriptor instead.
 func (*Restriction) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{19}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Restriction) GetParticipant() string {
@@ -2976,7 +3155,7 @@ type Countdown struct {
 
 func (x *Countdown) Reset() {
 	*x = Countdown{}
-	mi := &file_feedpb_feed_proto_msgTypes[20]
+	mi := &file_feedpb_feed_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2988,7 +3167,7 @@ func (x *Countdown) String() string {
 func (*Countdown) ProtoMessage() {}
 
 func (x *Countdown) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[20]
+	mi := &file_feedpb_feed_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3001,7 +3180,7 @@ func (x *Countdown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Countdown.ProtoReflect.Descriptor instead.
 func (*Countdown) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{20}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Countdown) GetAccount() uint64 {
@@ -3035,7 +3214,8 @@ func (x *Countdown) GetTimeoutMillis() uint32 {
 // Listing means that an instrument was listed, or that its terms have changed. Only your own engine can change a tick.
 type Listing struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Tick  string                 `protobuf:"bytes,1,opt,name=tick,proto3" json:"tick,omitempty"`
+	// Empty if your own engine has stated none.
+	Tick string `protobuf:"bytes,1,opt,name=tick,proto3" json:"tick,omitempty"`
 	// What a lot gains when the price rises by a tick. It is no decimal, because no record may have named the currency yet.
 	TickValueMinorUnits int64 `protobuf:"varint,2,opt,name=tick_value_minor_units,json=tickValueMinorUnits,proto3" json:"tick_value_minor_units,omitempty"`
 	// As your own engine has stated them. A lot is an amount of base.
@@ -3048,7 +3228,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_feedpb_feed_proto_msgTypes[21]
+	mi := &file_feedpb_feed_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3060,7 +3240,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[21]
+	mi := &file_feedpb_feed_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3073,7 +3253,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{21}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Listing) GetTick() string {
@@ -3126,7 +3306,7 @@ type TradingState struct {
 
 func (x *TradingState) Reset() {
 	*x = TradingState{}
-	mi := &file_feedpb_feed_proto_msgTypes[22]
+	mi := &file_feedpb_feed_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3138,7 +3318,7 @@ func (x *TradingState) String() string {
 func (*TradingState) ProtoMessage() {}
 
 func (x *TradingState) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[22]
+	mi := &file_feedpb_feed_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3151,7 +3331,7 @@ func (x *TradingState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TradingState.ProtoReflect.Descriptor instead.
 func (*TradingState) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{22}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TradingState) GetHalted() bool {
@@ -3205,7 +3385,7 @@ type Settlement struct {
 
 func (x *Settlement) Reset() {
 	*x = Settlement{}
-	mi := &file_feedpb_feed_proto_msgTypes[23]
+	mi := &file_feedpb_feed_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3217,7 +3397,7 @@ func (x *Settlement) String() string {
 func (*Settlement) ProtoMessage() {}
 
 func (x *Settlement) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[23]
+	mi := &file_feedpb_feed_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3230,7 +3410,7 @@ func (x *Settlement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settlement.ProtoReflect.Descriptor instead.
 func (*Settlement) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{23}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Settlement) GetDay() uint32 {
@@ -3316,8 +3496,7 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x16\n" +
 	"\x06resume\x18\x02 \x01(\tR\x06resume\x12\x12\n" +
 	"\x04lake\x18\x03 \x01(\tR\x04lake\x12\x18\n" +
-	"\acluster\x18\x04 \x01(\tR\acluster\"\xcd\n" +
-	"\n" +
+	"\acluster\x18\x04 \x01(\tR\acluster\"\x99\f\n" +
 	"\x05Event\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x1d\n" +
 	"\n" +
@@ -3352,8 +3531,14 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"adjustment\x12@\n" +
 	"\trejection\x18\x16 \x01(\v2 .countinghouse.feed.v1.RejectionH\x00R\trejection\x12.\n" +
 	"\x03act\x18\x17 \x01(\v2\x1a.countinghouse.feed.v1.ActH\x00R\x03act\x12:\n" +
-	"\abalance\x18\x18 \x01(\v2\x1e.countinghouse.feed.v1.BalanceH\x00R\abalance\x12\x12\n" +
-	"\x04data\x18\x19 \x01(\fR\x04dataB\x06\n" +
+	"\abalance\x18\x18 \x01(\v2\x1e.countinghouse.feed.v1.BalanceH\x00R\abalance\x124\n" +
+	"\x05other\x18\x1a \x01(\v2\x1c.countinghouse.feed.v1.OtherH\x00R\x05other\x12\x12\n" +
+	"\x04data\x18\x19 \x01(\fR\x04data\x12@\n" +
+	"\x06fields\x18\x1b \x03(\v2(.countinghouse.feed.v1.Event.FieldsEntryR\x06fields\x12\x17\n" +
+	"\aas_sent\x18\x1c \x01(\bR\x06asSent\x1a9\n" +
+	"\vFieldsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x06\n" +
 	"\x04body\"\xb7\x06\n" +
 	"\x05Trade\x12\x19\n" +
 	"\btrade_id\x18\x01 \x01(\x04R\atradeId\x12\x14\n" +
@@ -3379,7 +3564,7 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\x10maker_order_text\x18\x12 \x01(\tR\x0emakerOrderText\x12(\n" +
 	"\x10taker_order_text\x18\x13 \x01(\tR\x0etakerOrderText\x12,\n" +
 	"\x12maker_account_text\x18\x14 \x01(\tR\x10makerAccountText\x12,\n" +
-	"\x12taker_account_text\x18\x15 \x01(\tR\x10takerAccountText\"\xd7\x05\n" +
+	"\x12taker_account_text\x18\x15 \x01(\tR\x10takerAccountText\"\x9e\x06\n" +
 	"\x05Order\x12\x19\n" +
 	"\border_id\x18\x01 \x01(\x04R\aorderId\x12&\n" +
 	"\x0fclient_order_id\x18\x02 \x01(\x04R\rclientOrderId\x12*\n" +
@@ -3403,7 +3588,9 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\x06forced\x18\x11 \x01(\bR\x06forced\x12\x1d\n" +
 	"\n" +
 	"order_text\x18\x12 \x01(\tR\torderText\x12!\n" +
-	"\faccount_text\x18\x13 \x01(\tR\vaccountText\"\x8d\x04\n" +
+	"\faccount_text\x18\x13 \x01(\tR\vaccountText\x12\x1a\n" +
+	"\bquantity\x18\x14 \x01(\tR\bquantity\x12)\n" +
+	"\x10display_quantity\x18\x15 \x01(\tR\x0fdisplayQuantity\"\xcc\x04\n" +
 	"\x05Amend\x12\x19\n" +
 	"\border_id\x18\x01 \x01(\x04R\aorderId\x12&\n" +
 	"\x0fclient_order_id\x18\x02 \x01(\x04R\rclientOrderId\x12*\n" +
@@ -3423,7 +3610,9 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"frozen_fee\x18\r \x01(\tR\tfrozenFee\x12\x1d\n" +
 	"\n" +
 	"order_text\x18\x0e \x01(\tR\torderText\x12!\n" +
-	"\faccount_text\x18\x0f \x01(\tR\vaccountText\"\xf2\x03\n" +
+	"\faccount_text\x18\x0f \x01(\tR\vaccountText\x12\x1a\n" +
+	"\bquantity\x18\x10 \x01(\tR\bquantity\x12!\n" +
+	"\fold_quantity\x18\x11 \x01(\tR\voldQuantity\"\x8e\x04\n" +
 	"\x06Cancel\x12\x19\n" +
 	"\border_id\x18\x01 \x01(\x04R\aorderId\x12&\n" +
 	"\x0fclient_order_id\x18\x02 \x01(\x04R\rclientOrderId\x12*\n" +
@@ -3439,7 +3628,8 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\freleased_fee\x18\v \x01(\tR\vreleasedFee\x12\x1d\n" +
 	"\n" +
 	"order_text\x18\f \x01(\tR\torderText\x12!\n" +
-	"\faccount_text\x18\r \x01(\tR\vaccountText\"\xed\x02\n" +
+	"\faccount_text\x18\r \x01(\tR\vaccountText\x12\x1a\n" +
+	"\bquantity\x18\x0e \x01(\tR\bquantity\"\xed\x02\n" +
 	"\rAccountUpdate\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x18\n" +
 	"\abalance\x18\x02 \x01(\tR\abalance\x12\x16\n" +
@@ -3491,7 +3681,7 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\x06reason\x18\b \x01(\tR\x06reason\x12!\n" +
 	"\faccount_text\x18\t \x01(\tR\vaccountText\x12%\n" +
 	"\x0ereference_text\x18\n" +
-	" \x01(\tR\rreferenceText\"\x8e\x04\n" +
+	" \x01(\tR\rreferenceText\"\xec\x04\n" +
 	"\tRejection\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\tR\arequest\x12\x14\n" +
 	"\x05cause\x18\x02 \x01(\tR\x05cause\x12\x14\n" +
@@ -3507,7 +3697,18 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\x06volume\x18\v \x01(\x03R\x06volume\x12/\n" +
 	"\x04kind\x18\f \x01(\x0e2\x1b.countinghouse.feed.v1.KindR\x04kind\x12F\n" +
 	"\rtime_in_force\x18\r \x01(\x0e2\".countinghouse.feed.v1.TimeInForceR\vtimeInForce\x12#\n" +
-	"\rtrigger_price\x18\x0e \x01(\tR\ftriggerPrice\"\xab\x02\n" +
+	"\rtrigger_price\x18\x0e \x01(\tR\ftriggerPrice\x12\x1a\n" +
+	"\bquantity\x18\x0f \x01(\tR\bquantity\x12\x1d\n" +
+	"\n" +
+	"order_text\x18\x10 \x01(\tR\torderText\x12!\n" +
+	"\faccount_text\x18\x11 \x01(\tR\vaccountText\"\x92\x01\n" +
+	"\x05Other\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
+	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x19\n" +
+	"\border_id\x18\x03 \x01(\x04R\aorderId\x12!\n" +
+	"\faccount_text\x18\x04 \x01(\tR\vaccountText\x12\x1d\n" +
+	"\n" +
+	"order_text\x18\x05 \x01(\tR\torderText\"\xab\x02\n" +
 	"\vRestriction\x12 \n" +
 	"\vparticipant\x18\x01 \x01(\tR\vparticipant\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x120\n" +
@@ -3626,7 +3827,7 @@ func file_feedpb_feed_proto_rawDescGZIP() []byte {
 }
 
 var file_feedpb_feed_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_feedpb_feed_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_feedpb_feed_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_feedpb_feed_proto_goTypes = []any{
 	(Side)(0),             // 0: countinghouse.feed.v1.Side
 	(Offset)(0),           // 1: countinghouse.feed.v1.Offset
@@ -3655,11 +3856,13 @@ var file_feedpb_feed_proto_goTypes = []any{
 	(*Transfer)(nil),      // 24: countinghouse.feed.v1.Transfer
 	(*Adjustment)(nil),    // 25: countinghouse.feed.v1.Adjustment
 	(*Rejection)(nil),     // 26: countinghouse.feed.v1.Rejection
-	(*Restriction)(nil),   // 27: countinghouse.feed.v1.Restriction
-	(*Countdown)(nil),     // 28: countinghouse.feed.v1.Countdown
-	(*Listing)(nil),       // 29: countinghouse.feed.v1.Listing
-	(*TradingState)(nil),  // 30: countinghouse.feed.v1.TradingState
-	(*Settlement)(nil),    // 31: countinghouse.feed.v1.Settlement
+	(*Other)(nil),         // 27: countinghouse.feed.v1.Other
+	(*Restriction)(nil),   // 28: countinghouse.feed.v1.Restriction
+	(*Countdown)(nil),     // 29: countinghouse.feed.v1.Countdown
+	(*Listing)(nil),       // 30: countinghouse.feed.v1.Listing
+	(*TradingState)(nil),  // 31: countinghouse.feed.v1.TradingState
+	(*Settlement)(nil),    // 32: countinghouse.feed.v1.Settlement
+	nil,                   // 33: countinghouse.feed.v1.Event.FieldsEntry
 }
 var file_feedpb_feed_proto_depIdxs = []int32{
 	15, // 0: countinghouse.feed.v1.Transaction.events:type_name -> countinghouse.feed.v1.Event
@@ -3677,44 +3880,46 @@ var file_feedpb_feed_proto_depIdxs = []int32{
 	23, // 12: countinghouse.feed.v1.Event.account_opened:type_name -> countinghouse.feed.v1.AccountOpened
 	24, // 13: countinghouse.feed.v1.Event.deposit:type_name -> countinghouse.feed.v1.Transfer
 	24, // 14: countinghouse.feed.v1.Event.withdrawal:type_name -> countinghouse.feed.v1.Transfer
-	27, // 15: countinghouse.feed.v1.Event.restriction:type_name -> countinghouse.feed.v1.Restriction
-	29, // 16: countinghouse.feed.v1.Event.listing:type_name -> countinghouse.feed.v1.Listing
-	30, // 17: countinghouse.feed.v1.Event.trading_state:type_name -> countinghouse.feed.v1.TradingState
-	31, // 18: countinghouse.feed.v1.Event.settlement:type_name -> countinghouse.feed.v1.Settlement
-	28, // 19: countinghouse.feed.v1.Event.countdown:type_name -> countinghouse.feed.v1.Countdown
+	28, // 15: countinghouse.feed.v1.Event.restriction:type_name -> countinghouse.feed.v1.Restriction
+	30, // 16: countinghouse.feed.v1.Event.listing:type_name -> countinghouse.feed.v1.Listing
+	31, // 17: countinghouse.feed.v1.Event.trading_state:type_name -> countinghouse.feed.v1.TradingState
+	32, // 18: countinghouse.feed.v1.Event.settlement:type_name -> countinghouse.feed.v1.Settlement
+	29, // 19: countinghouse.feed.v1.Event.countdown:type_name -> countinghouse.feed.v1.Countdown
 	16, // 20: countinghouse.feed.v1.Event.bust:type_name -> countinghouse.feed.v1.Trade
 	25, // 21: countinghouse.feed.v1.Event.adjustment:type_name -> countinghouse.feed.v1.Adjustment
 	26, // 22: countinghouse.feed.v1.Event.rejection:type_name -> countinghouse.feed.v1.Rejection
 	13, // 23: countinghouse.feed.v1.Event.act:type_name -> countinghouse.feed.v1.Act
 	22, // 24: countinghouse.feed.v1.Event.balance:type_name -> countinghouse.feed.v1.Balance
-	0,  // 25: countinghouse.feed.v1.Trade.taker_side:type_name -> countinghouse.feed.v1.Side
-	1,  // 26: countinghouse.feed.v1.Trade.maker_offset:type_name -> countinghouse.feed.v1.Offset
-	1,  // 27: countinghouse.feed.v1.Trade.taker_offset:type_name -> countinghouse.feed.v1.Offset
-	0,  // 28: countinghouse.feed.v1.Order.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 29: countinghouse.feed.v1.Order.offset:type_name -> countinghouse.feed.v1.Offset
-	2,  // 30: countinghouse.feed.v1.Order.kind:type_name -> countinghouse.feed.v1.Kind
-	3,  // 31: countinghouse.feed.v1.Order.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
-	4,  // 32: countinghouse.feed.v1.Order.trigger:type_name -> countinghouse.feed.v1.Trigger
-	0,  // 33: countinghouse.feed.v1.Amend.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 34: countinghouse.feed.v1.Amend.offset:type_name -> countinghouse.feed.v1.Offset
-	0,  // 35: countinghouse.feed.v1.Cancel.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 36: countinghouse.feed.v1.Cancel.offset:type_name -> countinghouse.feed.v1.Offset
-	5,  // 37: countinghouse.feed.v1.Cancel.reason:type_name -> countinghouse.feed.v1.CancelReason
-	21, // 38: countinghouse.feed.v1.AccountUpdate.assets:type_name -> countinghouse.feed.v1.AssetBalance
-	0,  // 39: countinghouse.feed.v1.Rejection.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 40: countinghouse.feed.v1.Rejection.offset:type_name -> countinghouse.feed.v1.Offset
-	2,  // 41: countinghouse.feed.v1.Rejection.kind:type_name -> countinghouse.feed.v1.Kind
-	3,  // 42: countinghouse.feed.v1.Rejection.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
-	7,  // 43: countinghouse.feed.v1.Restriction.own:type_name -> countinghouse.feed.v1.Trading
-	7,  // 44: countinghouse.feed.v1.Restriction.operator:type_name -> countinghouse.feed.v1.Trading
-	6,  // 45: countinghouse.feed.v1.TradingState.phase:type_name -> countinghouse.feed.v1.Phase
-	8,  // 46: countinghouse.feed.v1.Feed.Follow:input_type -> countinghouse.feed.v1.FollowRequest
-	9,  // 47: countinghouse.feed.v1.Feed.Follow:output_type -> countinghouse.feed.v1.Transaction
-	47, // [47:48] is the sub-list for method output_type
-	46, // [46:47] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	27, // 25: countinghouse.feed.v1.Event.other:type_name -> countinghouse.feed.v1.Other
+	33, // 26: countinghouse.feed.v1.Event.fields:type_name -> countinghouse.feed.v1.Event.FieldsEntry
+	0,  // 27: countinghouse.feed.v1.Trade.taker_side:type_name -> countinghouse.feed.v1.Side
+	1,  // 28: countinghouse.feed.v1.Trade.maker_offset:type_name -> countinghouse.feed.v1.Offset
+	1,  // 29: countinghouse.feed.v1.Trade.taker_offset:type_name -> countinghouse.feed.v1.Offset
+	0,  // 30: countinghouse.feed.v1.Order.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 31: countinghouse.feed.v1.Order.offset:type_name -> countinghouse.feed.v1.Offset
+	2,  // 32: countinghouse.feed.v1.Order.kind:type_name -> countinghouse.feed.v1.Kind
+	3,  // 33: countinghouse.feed.v1.Order.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
+	4,  // 34: countinghouse.feed.v1.Order.trigger:type_name -> countinghouse.feed.v1.Trigger
+	0,  // 35: countinghouse.feed.v1.Amend.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 36: countinghouse.feed.v1.Amend.offset:type_name -> countinghouse.feed.v1.Offset
+	0,  // 37: countinghouse.feed.v1.Cancel.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 38: countinghouse.feed.v1.Cancel.offset:type_name -> countinghouse.feed.v1.Offset
+	5,  // 39: countinghouse.feed.v1.Cancel.reason:type_name -> countinghouse.feed.v1.CancelReason
+	21, // 40: countinghouse.feed.v1.AccountUpdate.assets:type_name -> countinghouse.feed.v1.AssetBalance
+	0,  // 41: countinghouse.feed.v1.Rejection.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 42: countinghouse.feed.v1.Rejection.offset:type_name -> countinghouse.feed.v1.Offset
+	2,  // 43: countinghouse.feed.v1.Rejection.kind:type_name -> countinghouse.feed.v1.Kind
+	3,  // 44: countinghouse.feed.v1.Rejection.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
+	7,  // 45: countinghouse.feed.v1.Restriction.own:type_name -> countinghouse.feed.v1.Trading
+	7,  // 46: countinghouse.feed.v1.Restriction.operator:type_name -> countinghouse.feed.v1.Trading
+	6,  // 47: countinghouse.feed.v1.TradingState.phase:type_name -> countinghouse.feed.v1.Phase
+	8,  // 48: countinghouse.feed.v1.Feed.Follow:input_type -> countinghouse.feed.v1.FollowRequest
+	9,  // 49: countinghouse.feed.v1.Feed.Follow:output_type -> countinghouse.feed.v1.Transaction
+	49, // [49:50] is the sub-list for method output_type
+	48, // [48:49] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_feedpb_feed_proto_init() }
@@ -3743,6 +3948,7 @@ func file_feedpb_feed_proto_init() {
 		(*Event_Rejection)(nil),
 		(*Event_Act)(nil),
 		(*Event_Balance)(nil),
+		(*Event_Other)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -3750,7 +3956,7 @@ func file_feedpb_feed_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_feedpb_feed_proto_rawDesc), len(file_feedpb_feed_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   24,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -2,6 +2,7 @@ package record
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -24,6 +25,9 @@ type OwnFields string
 
 // MakeOwnFields packs a map. The result may be beyond the bounds; see Check.
 func MakeOwnFields(fields map[string]string) OwnFields {
+	if len(fields) == 0 {
+		return ""
+	}
 	var packed []byte
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
 		packed = AppendOwnField(packed, key, fields[key])
@@ -142,6 +146,17 @@ func (f OwnFields) AppendJSON(to []byte) []byte {
 
 // String returns the text of AppendJSON.
 func (f OwnFields) String() string { return string(f.AppendJSON(nil)) }
+
+// MarshalJSON returns the text of AppendJSON.
+func (f OwnFields) MarshalJSON() ([]byte, error) { return f.AppendJSON(nil), nil }
+
+// UnmarshalJSON reads an object of strings.
+func (f *OwnFields) UnmarshalJSON(text []byte) error {
+	var fields map[string]string
+	err := json.Unmarshal(text, &fields)
+	*f = MakeOwnFields(fields)
+	return err
+}
 
 // appendQuoted escapes only what JSON demands.
 func appendQuoted(to []byte, text string) []byte {

@@ -63,13 +63,16 @@ func (b *TaggedTexts) fields() []Field {
 	return []Field{{"back", uint64(b.place >> taggedFlagBits)}, {"packed", fmt.Sprintf("%x", b.piece)}}
 }
 
-// AddTagged adds a text of any topic and length. The event then needs TaggedTexts, also if the text is empty and adds nothing.
+// AddTagged adds a text of any topic and length. An empty one adds nothing, but is like Tag.
 func (p *Packer) AddTagged(topic Topic, text string) {
 	p.isTagged = true
 	if text != "" {
 		p.packed = append(binary.AppendUvarint(append(p.packed, tagAnyTopic, byte(topic)), uint64(len(text))), text...)
 	}
 }
+
+// Tag makes the event's texts TaggedTexts, of which there is then at least one piece.
+func (p *Packer) Tag() { p.isTagged = true }
 
 // IsTagged reports whether the next piece must be taken with TakeTagged.
 func (p *Packer) IsTagged() bool { return p.isTagged }

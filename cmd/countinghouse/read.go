@@ -124,10 +124,14 @@ func (f *typesFlag) set() (map[record.Type]bool, error) {
 			return nil, program.Exit(program.ExitUsage, err)
 		}
 		only[t] = true
+		only[record.TypeRejection] = only[record.TypeRejection] || name == "rejection"
 	}
 	for general, foreign := range map[record.Type]record.Type{
 		record.TypeAssetEntry: record.TypeWideAssetEntry, record.TypeCashAdjusted: record.TypeAssetAdjusted,
 		record.TypeSettlement: record.TypeEngineSettlement, record.TypeTradingState: record.TypeDelisting,
+		record.TypeTradeExecuted: record.TypeDecimalTrade, record.TypeTradeBusted: record.TypeDecimalBust,
+		record.TypeOrderInsert: record.TypeDecimalOrder, record.TypeOrderTriggered: record.TypeDecimalTrigger,
+		record.TypeOrderAmend: record.TypeDecimalAmend, record.TypeOrderCancel: record.TypeDecimalCancel,
 	} {
 		if only[general] {
 			only[foreign] = true

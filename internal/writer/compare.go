@@ -44,7 +44,7 @@ func (t repeated) difference(stored []record.Record, at int64) string {
 			return fmt.Sprintf("entry %d has other texts, data or assets of fees", i)
 		}
 		for j, old := range have[i].records {
-			if unit, finer := now[old.Instrument]; finer && t.first[old.Instrument].Units != 0 {
+			if unit, finer := now[old.Instrument]; finer {
 				countIn(&old, cmp.Or(then[old.Instrument], t.first[old.Instrument]), unit)
 			}
 			r, again := old, &want[i].records[j]
@@ -75,6 +75,8 @@ func (e *entry) differenceOfTexts(again *entry) string {
 	for topic := record.Topic('a'); topic.OfEvent(); topic++ {
 		switch stored, sent := old.Text(topic), now.Text(topic); {
 		case bytes.Equal(stored, sent):
+		case topic == record.TopicFields:
+			return fmt.Sprintf("the fields %.200s, not %.200s", old.Fields(), now.Fields())
 		case len(stored) == 0, len(sent) == 0:
 			return "other texts, data or assets of fees"
 		default:
@@ -100,6 +102,13 @@ func entriesIn(transaction []record.Record) (entries []entry, units map[record.S
 		case record.TypePriceUnit:
 			units[r.Instrument] = Decimal{Units: int64(r.PriceUnit().Size), Scale: r.PriceUnit().Decimals}
 			continue
+		case record.TypeDecimalTrade, record.TypeDecimalBust: // the lot may have been stated since
+			trade := r.DecimalTrade()
+			trade.SetNumbers(trade.Price(), trade.Quantity(), record.Number{})
+		case record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel, record.TypeRejection:
+			numbers := r.DecimalOrder().Numbers()
+			numbers.Lot = record.Number{}
+			r.DecimalOrder().SetNumbers(numbers)
 		case record.TypeDelisting: // its body is not the engine's
 			clear(r.Body[:])
 		case record.TypeAssetEntry, record.TypeWideAssetEntry, record.TypeAssetAdjusted:
@@ -129,12 +138,16 @@ func shortest(units int64, decimals uint8) (int64, uint8) {
 
 // countIn converts a record's prices to a unit that divides the one that they have.
 func countIn(r *record.Record, from, to Decimal) {
+	if from.Units == 0 { // the stored transaction has no price in ticks
+		return
+	}
 	factor := new(big.Rat).Quo(from.Rat(), to.Rat()).Num().Int64()
 	switch r.Type {
 	case record.TypeTradeExecuted, record.TypeTradeBusted:
 		r.TradeExecuted().Price *= factor
-	case record.TypeOrderInsert:
+	case record.TypeOrderInsert, record.TypeOrderTriggered:
 		r.OrderInsert().Price *= factor
+		r.OrderInsert().TriggerPrice *= factor
 	case record.TypeOrderCancel:
 		r.OrderCancel().Price *= factor
 	case record.TypeOrderAmend:

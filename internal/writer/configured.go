@@ -31,7 +31,7 @@ func (e InstrumentError) Unwrap() error { return e.cause }
 // checkPairs returns the first fault that shows without storage.
 func (o *Options) checkPairs() error {
 	for _, p := range o.Pairs {
-		if _, err := p.check(); err != nil {
+		if _, err := p.check(byOptions); err != nil {
 			return InstrumentError{[]Pair{p}, err}
 		}
 	}

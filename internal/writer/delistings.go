@@ -92,6 +92,9 @@ func (w *Writer) checkReturn(c *change) error {
 	if !is {
 		return nil
 	}
+	if former.UnitSize != 0 && !isStated(c.given) {
+		return fmt.Errorf("%w: instrument %s is delisted, and had a tick: give one", ErrInvalid, c.name)
+	}
 	for _, base := range []string{c.to.base, ""} {
 		for _, quote := range []string{c.to.quote, ""} {
 			for _, lot := range []Decimal{c.to.lot, {}} {

@@ -46,7 +46,8 @@ type Encoder struct {
 	money      money
 	streams    map[string]*stream
 	formers    engine.Formers
-	recalled   map[string]*stream // see recall
+	recalled   map[string]*stream // see recall and findOrList
+	unlisted   []Pair             // the instruments that the transaction must list first
 	lastFormer string             // the name that isDelisted has found last
 	accounts   *stream
 	current    *stream // of the last entry with an instrument
@@ -62,7 +63,7 @@ type Encoder struct {
 	repeats    bool // the transaction is stored already
 	imports    bool // it is imported, so its trades may lack an id
 	inAccounts bool // it has a record in the account stream
-	hasAssets  bool // some transaction had an AssetEntry there
+	hasAssets  bool // some transaction had an AssetEntry, a rejection or an other event there
 
 	packs         bool // texts go into packer, and not into notes; see packing.go
 	packer        record.Packer
@@ -78,7 +79,7 @@ func (e *Encoder) begin(upcoming []record.Record, n int) {
 	e.slots, e.staged, e.planned, e.turn, e.fault = upcoming, e.staged[:0], n, e.turn+1, nil
 	e.ended, e.types, e.inAccounts = 0, 0, false
 	if e.recalled != nil {
-		e.recalled, e.current = nil, nil
+		e.recalled, e.unlisted, e.current = nil, nil, nil
 	}
 }
 
@@ -119,6 +120,9 @@ func (e *Encoder) isCurrent(instrument string) bool {
 // find makes an instrument the current one.
 func (e *Encoder) find(instrument string) bool {
 	e.current = e.streams[instrument]
+	if e.current == nil {
+		e.current = e.recalled[instrument]
+	}
 	if e.current == nil && e.repeats {
 		e.current = e.recall(instrument)
 	}
@@ -129,28 +133,47 @@ func (e *Encoder) find(instrument string) bool {
 	return e.current != nil
 }
 
-// stateUnit precedes each record with a price.
-func (e *Encoder) stateUnit() {
+// findWithTick is find for an event with a volume.
+func (e *Encoder) findWithTick(instrument string) bool {
+	if !e.isCurrent(instrument) && !e.find(instrument) {
+		return false
+	}
+	if e.current.unit.Units == 0 {
+		e.refuse("instrument %q has no tick, which a volume needs: give a quantity instead, or list it with a tick", e.current.name)
+		return false
+	}
+	return true
+}
+
+// beginInTicks precedes each record whose prices count ticks. It finds the instrument, and states their unit.
+func (e *Encoder) beginInTicks(instrument string) bool {
+	if !e.findWithTick(instrument) {
+		return false
+	}
 	if e.current.finer {
 		e.stageUnit(e.current, e.current.unit)
 	}
+	return true
 }
 
 // Trade stages a trade or a bust.
 func (e Stager[D]) Trade(t *Trade[D], kind record.Type) {
-	if t == nil || !e.isCurrent(t.Instrument) && !e.find(t.Instrument) {
+	var b *record.TradeExecuted
+	switch {
+	case t == nil:
+	case isStated(t.Quantity):
+		b = e.stageTradeAsSent(t, kind)
+	case t.Volume == 0:
+		e.refuse("Volume 0: use 1 or more lots, or give a quantity")
+	case e.beginInTicks(t.Instrument):
+		b = e.stage(e.current, kind).TradeExecuted()
+		b.Price, b.Volume = e.ticks("Price", Decimal(t.Price)), e.lots("Volume", t.Volume, 1)
+	}
+	if b == nil {
 		return
 	}
-	e.stateUnit()
-	b := e.stage(e.current, kind).TradeExecuted()
-	if t.TakerSide > record.Sell {
-		e.refuse("its side is neither buy nor sell")
-	}
-	b.TakerSide, b.MakerOffset, b.TakerOffset = t.TakerSide, e.offset(t.MakerOffset), e.offset(t.TakerOffset)
-	b.Price, b.Volume = e.ticks("Price", Decimal(t.Price)), e.lots("Volume", t.Volume, 1)
-	if b.Price == 0 {
-		e.requirePrice(Decimal(t.Price))
-	}
+	e.requirePrice(Decimal(t.Price))
+	b.TakerSide, b.MakerOffset, b.TakerOffset = e.optionalSide(t.TakerSide), e.offset(t.MakerOffset), e.offset(t.TakerOffset)
 	if t.hasDetails() {
 		e.stageDetails(t)
 		return
@@ -172,19 +195,27 @@ func (e *Encoder) requiredTradeID(id uint64) uint64 {
 	return id
 }
 
-// Order stages an accepted order.
-func (e Stager[D]) Order(o *Order[D]) {
-	if o == nil || !e.isCurrent(o.Instrument) && !e.find(o.Instrument) {
-		return
+// Order stages an accepted order, or its trigger.
+func (e Stager[D]) Order(o *Order[D], kind record.Type) {
+	switch {
+	case o == nil:
+	case o.Volume == 0:
+		e.stageOrderAsSent(o, kind)
+	case isStated(o.Quantity), isStated(o.DisplayQuantity):
+		e.refuseMixed()
+	case e.beginInTicks(o.Instrument):
+		e.stageOrderInLots(o, kind)
 	}
-	e.stateUnit()
-	ids, hasTexts := orderIDs{o.ID, o.ClientOrderID, o.Account}, len(o.IDText)|len(o.ClientOrderText)|len(o.AccountText)|len(o.Data) != 0
+}
+
+func (e Stager[D]) stageOrderInLots(o *Order[D], kind record.Type) {
+	ids, hasTexts := orderIDs{o.ID, o.ClientOrderID, o.Account}, len(o.IDText)|len(o.ClientOrderText)|len(o.AccountText)|len(o.Data)|len(o.Fields) != 0
 	if hasTexts {
 		ids = e.stageOrderName(ids, o.IDText, o.ClientOrderText, o.AccountText)
 	} else {
 		e.checkIDs(o.ID, o.ClientOrderID|o.Account)
 	}
-	b := e.stage(e.current, record.TypeOrderInsert).OrderInsert()
+	b := e.stage(e.current, kind).OrderInsert()
 	b.OrderID, b.ClientOrderID, b.Account = ids.order, ids.client, ids.account
 	b.Side, b.Offset, b.Kind, b.TimeInForce = e.side(o.Side), e.offset(o.Offset), cmp.Or(o.Kind, record.Limit), cmp.Or(o.TimeInForce, record.GTC)
 	b.Price, b.Volume = e.ticks("Price", Decimal(o.Price)), e.lots("Volume", o.Volume, 1)
@@ -194,21 +225,38 @@ func (e Stager[D]) Order(o *Order[D]) {
 	if e.current.perTick > 1 {
 		e.requireTick(Decimal(o.Price), b.Price)
 	}
-	if !b.Kind.Known() || b.TimeInForce > record.GTD {
-		e.refuse("its kind %s or its time in force %s is unknown", b.Kind, b.TimeInForce)
+	e.checkKind(b.Kind, b.TimeInForce)
+	b.Trigger, b.ValidUntil = e.trigger(o.Trigger, isStated(o.TriggerPrice)), e.optionalDate("ValidUntil", o.ValidUntil)
+	if b.Trigger != 0 {
+		b.TriggerPrice = e.ticks("TriggerPrice", Decimal(o.TriggerPrice))
 	}
+	if b.Trigger != 0 && !isStated(o.TriggerPrice) {
+		e.refuse("TriggerPrice is missing: a stop order with a volume needs it")
+	}
+	if o.Display < 0 || o.Display >= record.DisplayMax {
+		e.refuse("Display %d: use 0 to %d lots", o.Display, int64(record.DisplayMax-1))
+	}
+	b.SetDisplay(o.Display)
 	if hasTexts {
-		e.stageTexts("IDText", o.IDText, o.AccountText, o.Data)
+		e.stageTexts("IDText", o.IDText, o.AccountText, o.Data, o.Fields)
 	}
 }
 
-// Cancel stages the removal of lots.
+// Cancel stages the removal of an order, or of a part.
 func (e Stager[D]) Cancel(c *Cancel[D]) {
-	if c == nil || !e.isCurrent(c.Instrument) && !e.find(c.Instrument) {
-		return
+	switch {
+	case c == nil:
+	case c.Volume == 0, c.Side == 0:
+		e.stageCancelAsSent(c)
+	case isStated(c.Quantity):
+		e.refuseMixed()
+	case e.beginInTicks(c.Instrument):
+		e.stageCancelInLots(c)
 	}
-	e.stateUnit()
-	ids, hasTexts := orderIDs{c.OrderID, c.ClientOrderID, c.Account}, len(c.OrderText)|len(c.ClientOrderText)|len(c.AccountText)|len(c.Data) != 0
+}
+
+func (e Stager[D]) stageCancelInLots(c *Cancel[D]) {
+	ids, hasTexts := orderIDs{c.OrderID, c.ClientOrderID, c.Account}, len(c.OrderText)|len(c.ClientOrderText)|len(c.AccountText)|len(c.Data)|len(c.Fields) != 0
 	if hasTexts {
 		ids = e.stageOrderName(ids, c.OrderText, c.ClientOrderText, c.AccountText)
 	} else {
@@ -216,23 +264,28 @@ func (e Stager[D]) Cancel(c *Cancel[D]) {
 	}
 	b := e.stage(e.current, record.TypeOrderCancel).OrderCancel()
 	b.OrderID, b.ClientOrderID, b.Account = ids.order, ids.client, ids.account
-	b.Side, b.Offset, b.Reason = e.side(c.Side), e.offset(c.Offset), cmp.Or(c.Reason, record.CancelByUser)
+	b.Side, b.Offset, b.Reason = e.side(c.Side), e.offset(c.Offset), e.reason(c.Reason)
 	b.Price, b.Volume = e.ticks("Price", Decimal(c.Price)), e.lots("Volume", c.Volume, 1)
-	if !b.Reason.Known() {
-		e.refuse("Reason %s is unknown", b.Reason)
-	}
 	if hasTexts {
-		e.stageTexts("OrderText", c.OrderText, c.AccountText, c.Data)
+		e.stageTexts("OrderText", c.OrderText, c.AccountText, c.Data, c.Fields)
 	}
 }
 
 // Amend stages the change of an order.
 func (e Stager[D]) Amend(a *Amend[D]) {
-	if a == nil || !e.isCurrent(a.Instrument) && !e.find(a.Instrument) {
-		return
+	switch {
+	case a == nil:
+	case a.Volume == 0:
+		e.stageAmendAsSent(a)
+	case isStated(a.Quantity), isStated(a.OldQuantity):
+		e.refuseMixed()
+	case e.beginInTicks(a.Instrument):
+		e.stageAmendInLots(a)
 	}
-	e.stateUnit()
-	ids, hasTexts := orderIDs{a.OrderID, a.ClientOrderID, a.Account}, len(a.OrderText)|len(a.ClientOrderText)|len(a.AccountText)|len(a.Data) != 0
+}
+
+func (e Stager[D]) stageAmendInLots(a *Amend[D]) {
+	ids, hasTexts := orderIDs{a.OrderID, a.ClientOrderID, a.Account}, len(a.OrderText)|len(a.ClientOrderText)|len(a.AccountText)|len(a.Data)|len(a.Fields) != 0
 	if hasTexts {
 		ids = e.stageOrderName(ids, a.OrderText, a.ClientOrderText, a.AccountText)
 	} else {
@@ -250,7 +303,7 @@ func (e Stager[D]) Amend(a *Amend[D]) {
 		e.requireTick(Decimal(a.Price), b.Price)
 	}
 	if hasTexts {
-		e.stageTexts("OrderText", a.OrderText, a.AccountText, a.Data)
+		e.stageTexts("OrderText", a.OrderText, a.AccountText, a.Data, a.Fields)
 	}
 }
 
@@ -268,13 +321,13 @@ func (e Stager[D]) AccountUpdate(u *AccountUpdate[D]) {
 		b.Balance, b.Frozen, b.Margin = e.amount("Balance", balance), e.amount("Frozen", frozen), e.amount("Margin", margin)
 		b.Realised, b.Fees = e.amount("Realised", realised), e.amount("Fees", fees)
 	}
-	if len(u.AccountText)|len(u.Data) == 0 {
+	if len(u.AccountText)|len(u.Data)|len(u.Fields) == 0 {
 		e.checkIDs(u.Account, 0)
 		return
 	}
 	b.Account = idOf(u.Account, u.AccountText)
 	e.checkIDs(b.Account, 0)
-	e.stageTexts("", "", u.AccountText, u.Data)
+	e.stageTexts("", "", u.AccountText, u.Data, u.Fields)
 }
 
 // Account stages the opening of an account.
@@ -291,6 +344,7 @@ func (e Stager[D]) Account(a *Account) {
 	e.checkIDs(a.ID, 0)
 	b.Account, b.Participant, b.Currency, b.Decimals = a.ID, owner, e.money.currency, e.money.decimals
 	e.inAccounts = true
+	e.stageTexts("", "", "", "", a.Fields)
 }
 
 func (e *Encoder) stageMark(sequence uint64) {
@@ -324,6 +378,35 @@ func (e *Encoder) side(s record.Side) record.Side {
 		e.refuse("its side is neither buy nor sell")
 	}
 	return s
+}
+
+func (e *Encoder) optionalSide(s record.Side) record.Side {
+	if s == 0 {
+		return 0
+	}
+	return e.side(s)
+}
+
+// checkKind takes zero for each.
+func (e *Encoder) checkKind(kind record.Kind, validity record.TimeInForce) {
+	if !cmp.Or(kind, record.Limit).Known() || validity > record.GTD {
+		e.refuse("its kind %s or its time in force %s is unknown", kind, validity)
+	}
+}
+
+func (e *Encoder) trigger(t record.Trigger, hasPrice bool) record.Trigger {
+	isKnown := t == record.Rise || t == record.Fall
+	if isNeeded := t != 0 || hasPrice; isNeeded && !isKnown {
+		e.refuse("Trigger is missing or unknown: say whether the price must rise or fall to the trigger price")
+	}
+	return t
+}
+
+func (e *Encoder) reason(r record.CancelReason) record.CancelReason {
+	if r != 0 && !r.Known() {
+		e.refuse("Reason %s is unknown", r)
+	}
+	return cmp.Or(r, record.CancelByUser)
 }
 
 func (e *Encoder) offset(o record.Offset) record.Offset {

@@ -18,7 +18,7 @@ import (
 // This file stages what does not fit into an event's own record: texts, data and amounts of assets.
 
 const (
-	// TextBytesMax is the maximum length of a textual id. A client's order id has at most record.OrderNameMax bytes.
+	// TextBytesMax is the maximum length of a textual id. With a volume, a client's order id has at most record.OrderNameMax bytes.
 	TextBytesMax = 100
 	// DataBytesMax is the maximum length of an entry's Data.
 	DataBytesMax = record.PackedTextMax
@@ -34,7 +34,7 @@ func (e *Encoder) more(s *stream, t record.Type) *record.Record {
 		e.slots = slots
 	}
 	if e.planned > recordsMax {
-		e.refuse("with its texts, data and fees the transaction has over %d records: split it", recordsMax)
+		e.refuse("with its texts, data, fields and fees the transaction has over %d records: split it", recordsMax)
 	}
 	return e.stage(s, t)
 }
@@ -75,12 +75,38 @@ func (e *Encoder) stageText(event int, topic record.Topic, field, text string) {
 	}
 }
 
-// stagePacked must follow the last stageText and stageData of an event.
-func (e *Encoder) stagePacked(event int) {
+// stageTagged is stageText for a topic that only tagged texts have.
+func (e *Encoder) stageTagged(topic record.Topic, field, text string) {
+	if text != "" && e.checkText(field, text, TextBytesMax) {
+		e.packer.AddTagged(topic, text)
+	}
+}
+
+// stagePacked adds an event's fields. It must follow the event's last stageText, stageTagged and stageData.
+func (e *Encoder) stagePacked(event int, fields record.OwnFields) {
+	e.stagePackedIn(e.staged[event], event, fields)
+}
+
+func (e *Encoder) stagePackedIn(s *stream, event int, fields record.OwnFields) {
+	if fields != "" {
+		e.stageFields(fields)
+	}
+	for e.packer.IsTagged() {
+		piece := e.more(s, record.TypeTaggedTexts).TaggedTexts()
+		e.packer.TakeTagged(piece, len(e.staged)-1-event)
+	}
 	for e.packer.HasPiece() {
-		piece := e.more(e.staged[event], record.TypePackedTexts).PackedTexts()
+		piece := e.more(s, record.TypePackedTexts).PackedTexts()
 		e.packer.Take(piece, len(e.staged)-1-event)
 	}
+}
+
+func (e *Encoder) stageFields(fields record.OwnFields) {
+	if err := fields.Check(); err != nil {
+		e.refuse("Fields: %w", err)
+		return
+	}
+	e.packer.AddTagged(record.TopicFields, string(fields))
 }
 
 func (e *Encoder) checkText(field, text string, bytesMax int) bool {
@@ -104,7 +130,7 @@ func (e *Encoder) stageData(event int, data string) {
 	case data == "":
 	case len(data) > DataBytesMax:
 		e.refuse("Data has %d bytes: use at most %d", len(data), DataBytesMax)
-	case e.packs:
+	case e.packs, e.packer.IsTagged():
 		e.packer.Add(record.TopicData, data)
 	default:
 		var plain [DataBytesMax]byte
@@ -145,18 +171,18 @@ func (e *Encoder) stageOrderName(ids orderIDs, orderText, clientText, accountTex
 	return ids
 }
 
-// stageTexts follows an order, an amend, a cancel or an account update.
-func (e *Encoder) stageTexts(field, orderText, accountText, data string) {
+// stageTexts directly follows the record of an event that has no more details than these.
+func (e *Encoder) stageTexts(field, orderText, accountText, data string, fields record.OwnFields) {
 	event := len(e.staged) - 1
 	e.stageText(event, record.TopicOrderText, field, orderText)
 	e.stageText(event, record.TopicAccountText, "AccountText", accountText)
 	e.stageData(event, data)
-	e.stagePacked(event)
+	e.stagePacked(event, fields)
 }
 
 func (t *Trade[D]) hasDetails() bool {
 	return len(t.IDText)|len(t.MakerOrderText)|len(t.TakerOrderText)|len(t.MakerAccountText)|len(t.TakerAccountText)|
-		len(t.MakerFeeAsset)|len(t.TakerFeeAsset)|len(t.WideMakerFee)|len(t.WideTakerFee)|len(t.Data) != 0
+		len(t.MakerFeeAsset)|len(t.TakerFeeAsset)|len(t.WideMakerFee)|len(t.WideTakerFee)|len(t.Data)|len(t.Fields) != 0
 }
 
 // stageDetails completes the trade that was staged last.
@@ -174,7 +200,7 @@ func (e Stager[D]) stageDetails(t *Trade[D]) {
 	e.stageText(event, record.TopicMakerAccountText, "MakerAccountText", t.MakerAccountText)
 	e.stageText(event, record.TopicTakerAccountText, "TakerAccountText", t.TakerAccountText)
 	e.stageData(event, t.Data)
-	e.stagePacked(event)
+	e.stagePacked(event, t.Fields)
 }
 
 // stageFee puts a fee into its trade if it is in minor units of the currency. If it names its asset, it gets a record too.
@@ -220,7 +246,7 @@ func (e Stager[D]) Transfer(t *Transfer[D], kind record.AssetKind) {
 	}
 	e.finishAssetEntry(event, t.Asset, t.AccountText, t.Data)
 	e.stageText(event, record.TopicReferenceText, "ReferenceText", t.ReferenceText)
-	e.stagePacked(event)
+	e.stagePacked(event, t.Fields)
 }
 
 // Balance stages what an account has of an asset.
@@ -235,7 +261,7 @@ func (e Stager[D]) Balance(u *Balance[D]) {
 	b.Amount, b.AmountHigh, b.Decimals = total.low, total.high, total.decimals
 	b.Locked, b.LockedHigh, b.LockedDecimals = locked.low, locked.high, locked.decimals
 	e.finishAssetEntry(event, u.Asset, u.AccountText, u.Data)
-	e.stagePacked(event)
+	e.stagePacked(event, u.Fields)
 }
 
 func (e *Encoder) stageAssetEntry(kind record.AssetKind, account uint64) *record.AssetEntry {

@@ -3,6 +3,7 @@
 package writer
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -17,7 +18,7 @@ func (e Stager[D]) Adjustment(a *Adjustment[D]) {
 	if a.Reason == "" {
 		e.refuse(`Reason is missing: give one such as "funding", "rebate" or "liquidation"`)
 	}
-	if a.Instrument != "" && e.streams[a.Instrument] == nil && !e.isDelisted(a.Instrument) {
+	if a.Instrument != "" && cmp.Or(e.streams[a.Instrument], e.recalled[a.Instrument]) == nil && !e.isDelisted(a.Instrument) {
 		e.refuseUnlisted(a.Instrument)
 	}
 	event := len(e.staged)
@@ -30,7 +31,7 @@ func (e Stager[D]) Adjustment(a *Adjustment[D]) {
 	e.stageText(event, record.TopicReferenceText, "ReferenceText", a.ReferenceText)
 	e.stageText(event, record.TopicCause, "Reason", a.Reason)
 	e.stageText(event, record.TopicInstrument, "Instrument", a.Instrument)
-	e.stagePacked(event)
+	e.stagePacked(event, a.Fields)
 }
 
 // Settlement stages a daily or a final settlement.
@@ -43,13 +44,44 @@ func (e Stager[D]) Settlement(s *Settlement[D]) {
 	if s.Final {
 		b.Final = 1
 	}
-	if !isDate(s.Day) {
-		e.refuse("Day %d: use a date from 1971 to 2199 as yyyymmdd, such as 20261218", s.Day)
-	}
+	e.checkDate("Day", s.Day)
 	b.FinalPrice, b.FinalDecimals = e.settlementPrice(Decimal(s.Price))
-	event := len(e.staged) - 1
-	e.stageData(event, s.Data)
-	e.stagePacked(event)
+	e.stageTexts("", "", "", s.Data, s.Fields)
+}
+
+// TradingState stages a halt, or a change of the phase.
+func (e Stager[D]) TradingState(s *TradingState) {
+	if s == nil || !e.findOrList(s.Instrument) {
+		return
+	}
+	b := e.stage(e.current, record.TypeTradingState).TradingState()
+	b.Phase, b.PhaseEnds, b.LastDay = s.Phase, s.PhaseEnds, e.optionalDate("LastTradingDay", s.LastTradingDay)
+	if s.Halted {
+		b.Halted = 1
+	}
+	if s.Phase > record.Closed {
+		e.refuse("Phase %s is unknown", s.Phase)
+	}
+	if s.PhaseEnds < 0 {
+		e.refuse("PhaseEnds %d: use Unix nanoseconds, or 0 for no end", s.PhaseEnds)
+	}
+	if s.Data != "" {
+		e.packer.Tag() // an exporter of v0.7 would leave the data out of the event's row
+	}
+	e.stageTexts("", "", "", s.Data, s.Fields)
+}
+
+func (e *Encoder) optionalDate(field string, day uint32) uint32 {
+	if day != 0 {
+		e.checkDate(field, day)
+	}
+	return day
+}
+
+func (e *Encoder) checkDate(field string, day uint32) {
+	if !isDate(day) {
+		e.refuse("%s %d: use a date from 1971 to 2199 as yyyymmdd, such as 20261218", field, day)
+	}
 }
 
 func isDate(yyyymmdd uint32) bool {
@@ -82,12 +114,13 @@ func (e Stager[D]) Delisting(d *Delisting) {
 	b.TickSize, b.TickDecimals = uint32(s.first.Units), s.first.Scale
 	s.delistedIn, e.current = e.turn, nil
 	e.inAccounts = true // with a mark, the stream is never needed to count the engine's numbers
+	e.stagePackedIn(e.accounts, len(e.staged)-1, d.Fields)
 }
 
 func (e *Encoder) refuseUnlisted(instrument string) {
-	if e.streams[instrument] != nil || e.isDelisted(instrument) {
+	if cmp.Or(e.streams[instrument], e.recalled[instrument]) != nil || e.isDelisted(instrument) {
 		e.refuse("instrument %q is delisted: list it again first", strings.Clone(instrument))
 	} else {
-		e.refuse("instrument %.80q is not listed: list it first", strings.Clone(instrument))
+		e.refuse("instrument %.80q is not listed: list it first, or begin with an event that has a quantity", strings.Clone(instrument))
 	}
 }

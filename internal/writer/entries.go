@@ -13,7 +13,7 @@ type Decimal = decimal.Decimal
 // Entries are those of one transaction.
 type Entries struct {
 	Len int
-	// Stage passes each entry to a Stager, and calls EndEntry after it. It may be called twice.
+	// Stage passes each entry to a Stager, and calls EndEntry after it. It may be called several times.
 	Stage func(*Encoder) error
 }
 
@@ -57,9 +57,11 @@ type Trade[D Number] struct {
 	MakerAccountText string
 	TakerAccountText string
 	Data             string
+	Fields           record.OwnFields
+	Quantity         D
 }
 
-// Order is a countinghouse.Order.
+// Order is a countinghouse.Order or Triggered.
 type Order[D Number] struct {
 	Instrument    string
 	ID            uint64
@@ -76,6 +78,14 @@ type Order[D Number] struct {
 	ClientOrderText string
 	AccountText     string
 	Data            string
+	Fields          record.OwnFields
+
+	Quantity        D
+	Trigger         record.Trigger
+	TriggerPrice    D
+	ValidUntil      uint32
+	Display         int64
+	DisplayQuantity D
 }
 
 // Cancel is a countinghouse.Cancel.
@@ -94,6 +104,8 @@ type Cancel[D Number] struct {
 	ClientOrderText string
 	AccountText     string
 	Data            string
+	Fields          record.OwnFields
+	Quantity        D
 }
 
 // Amend is a countinghouse.Amend.
@@ -114,6 +126,58 @@ type Amend[D Number] struct {
 	ClientOrderText string
 	AccountText     string
 	Data            string
+	Fields          record.OwnFields
+	Quantity        D
+	OldQuantity     D
+}
+
+// Rejection is a countinghouse.Rejection.
+type Rejection[D Number] struct {
+	Instrument    string
+	Request       string
+	Cause         string
+	OrderID       uint64
+	ClientOrderID uint64
+	Account       uint64
+	Price         D
+	TriggerPrice  D
+	Quantity      D
+	Volume        int64
+	Side          record.Side
+	Offset        record.Offset
+	Kind          record.Kind
+	TimeInForce   record.TimeInForce
+
+	OrderText       string
+	ClientOrderText string
+	AccountText     string
+	Data            string
+	Fields          record.OwnFields
+}
+
+// TradingState is a countinghouse.TradingState.
+type TradingState struct {
+	Instrument     string
+	Halted         bool
+	Phase          record.Phase
+	PhaseEnds      int64
+	LastTradingDay uint32
+
+	Data   string
+	Fields record.OwnFields
+}
+
+// Other is a countinghouse.Other.
+type Other struct {
+	Kind       string
+	Instrument string
+	Account    uint64
+	OrderID    uint64
+
+	AccountText string
+	OrderText   string
+	Data        string
+	Fields      record.OwnFields
 }
 
 // AccountUpdate is a countinghouse.AccountUpdate.
@@ -130,6 +194,7 @@ type AccountUpdate[D Number] struct {
 
 	AccountText string
 	Data        string
+	Fields      record.OwnFields
 }
 
 // Transfer is a countinghouse.Deposit or Withdrawal.
@@ -143,6 +208,7 @@ type Transfer[D Number] struct {
 	AccountText   string
 	ReferenceText string
 	Data          string
+	Fields        record.OwnFields
 }
 
 // Balance is a countinghouse.Balance.
@@ -156,12 +222,14 @@ type Balance[D Number] struct {
 	WideLocked  string
 	AccountText string
 	Data        string
+	Fields      record.OwnFields
 }
 
 // Account is a countinghouse.Account.
 type Account struct {
 	ID          uint64
 	Participant string
+	Fields      record.OwnFields
 }
 
 // Adjustment is a countinghouse.Adjustment.
@@ -177,6 +245,7 @@ type Adjustment[D Number] struct {
 	AccountText   string
 	ReferenceText string
 	Data          string
+	Fields        record.OwnFields
 }
 
 // Settlement is a countinghouse.Settlement.
@@ -186,10 +255,12 @@ type Settlement[D Number] struct {
 	Price      D
 	Final      bool
 
-	Data string
+	Data   string
+	Fields record.OwnFields
 }
 
 // Delisting is a countinghouse.Delisting.
 type Delisting struct {
 	Instrument string
+	Fields     record.OwnFields
 }

@@ -5,6 +5,8 @@ package writer
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"math"
@@ -13,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
@@ -30,6 +33,7 @@ type Pair struct {
 	Base       string
 	Quote      string
 	Lot        Decimal
+	Fields     record.OwnFields
 }
 
 const (
@@ -37,6 +41,10 @@ const (
 	lotUnitsMax = 99_999_999
 	// listingsMax is the most listings of one transaction. Each takes up to 12 records.
 	listingsMax = EntriesMax / 8
+	// listingsWithFieldsMax is the same for listings with fields, which take up to 58 records more.
+	listingsWithFieldsMax = EntriesMax / 64
+	// fieldsDigestBytes is how much of a hash tells a repeated listing's fields from new ones.
+	fieldsDigestBytes = 12
 	// paddedScaleMax is the most decimals with which a tick keeps its trailing zeros. They make prices look as the
 	// engine writes them, but take some of their digits.
 	paddedScaleMax = 4
@@ -47,12 +55,13 @@ const (
 // terms are what the listings of an instrument have stated.
 type terms struct {
 	name        string
-	first, tick Decimal // the first tick, and the present one
+	first, tick Decimal // the first listing's tick, and the present one; zero for none
 	unit        Decimal // of stored prices; see record.PriceUnit
 	perTick     int64   // units in a tick
 	finer       bool    // unit is not the first tick
 	base, quote string
 	lot         Decimal
+	fields      string        // a digest of the last ones
 	stated      catalog.Terms // zero while the first listing says all
 }
 
@@ -78,20 +87,32 @@ func (p Pair) trimmed() Pair {
 
 // CheckPair returns an error if no cluster would take a listing.
 func CheckPair(p Pair) error {
-	_, err := p.check()
+	_, err := p.check(byOptions)
 	return err
 }
 
-func (p Pair) check() (record.Symbol, error) {
+// symbolOf returns the symbol of an instrument, or why no instrument may have the name.
+func symbolOf(name string) (symbol record.Symbol, err error) {
+	if err := record.CheckPublishedName(name); err != nil {
+		return symbol, fmt.Errorf("instrument %w", err)
+	}
+	if strings.HasPrefix(name, "__") {
+		return symbol, fmt.Errorf("instrument %s: names that begin with __ are reserved", name)
+	}
+	return record.PublishedSymbol(name)
+}
+
+func (p Pair) check(by lister) (record.Symbol, error) {
 	p = p.trimmed()
-	symbol, _ := record.PublishedSymbol(p.Instrument) // it takes every name that passes the check
-	err := record.CheckPublishedName(p.Instrument)
+	symbol, err := symbolOf(p.Instrument)
+	needsTick := isStated(p.Tick) || by == byOptions
+	hasTick := p.Tick.Units >= 1 && p.Tick.Units <= math.MaxUint32 && p.Tick.Scale <= decimalsMax
 	switch {
 	case err != nil:
-		return symbol, fmt.Errorf("%w: instrument %w", ErrInvalid, err)
-	case strings.HasPrefix(p.Instrument, "__"):
-		err = errors.New("names that begin with __ are reserved")
-	case p.Tick.Units < 1 || p.Tick.Units > math.MaxUint32 || p.Tick.Scale > decimalsMax:
+		return symbol, fmt.Errorf("%w: %w", ErrInvalid, err)
+	case p.Fields.Check() != nil:
+		err = fmt.Errorf("Fields: %w", p.Fields.Check())
+	case needsTick && !hasTick:
 		err = fmt.Errorf("Tick %s: use a positive number of at most 9 digits and %d decimals", p.Tick, decimalsMax)
 	case p.Lot != (Decimal{}) && (p.Lot.Units < 1 || p.Lot.Units > lotUnitsMax || p.Lot.Scale > decimalsMax):
 		err = fmt.Errorf("Lot %s: use a positive number of at most 8 digits and %d decimals", p.Lot, decimalsMax)
@@ -117,6 +138,13 @@ func (t terms) with(p Pair, by lister) (terms, error) {
 	if t.base != cmp.Or(p.Base, t.base) || t.quote != cmp.Or(p.Quote, t.quote) || t.lot.Cmp(cmp.Or(p.Lot, t.lot)) != 0 {
 		return t, fmt.Errorf("instrument %s %w: its base %q, quote %q and lot %s cannot change: list it under another name", t.name, ErrConflict, t.base, t.quote, t.lot)
 	}
+	if p.Fields != "" {
+		sum := sha256.Sum256([]byte(p.Fields))
+		t.fields = hex.EncodeToString(sum[:fieldsDigestBytes])
+	}
+	if isFirstTick := t.tick.Units == 0 && p.Tick.Units != 0; isFirstTick {
+		t.tick, t.unit, t.finer = p.Tick, p.Tick, true
+	}
 	if t.tick != p.Tick && t.tick.Cmp(p.Tick) != 0 {
 		scale := max(t.unit.Scale, p.Tick.Scale)
 		unit, unitFits := rescale(t.unit, scale)
@@ -129,8 +157,8 @@ func (t terms) with(p Pair, by lister) (terms, error) {
 			t.unit, t.finer = Decimal{Units: common, Scale: scale}, true
 		}
 	}
-	if t.stated.Name != "" || t.tick != t.first || t.base+t.quote != "" || t.lot.Units != 0 || !record.IsSymbol(t.name) {
-		t.stated = catalog.Terms{Name: t.name, Tick: t.tick.String(), Unit: t.unit.String(), Base: t.base, Quote: t.quote, Origin: origin}
+	if t.stated.Name != "" || t.tick != t.first || t.base+t.quote+t.fields != "" || t.lot.Units != 0 || !record.IsSymbol(t.name) {
+		t.stated = catalog.Terms{Name: t.name, Tick: t.tick.String(), Unit: t.unit.String(), Base: t.base, Quote: t.quote, Origin: origin, Fields: t.fields}
 		if t.lot.Units != 0 {
 			t.stated.Lot = t.lot.String()
 		}
@@ -152,7 +180,10 @@ func storedStream(symbol record.Symbol, stored engine.Stream, stated catalog.Ter
 	unit, unitErr := decimal.Parse(stated.Unit)
 	lot, lotErr := decimal.Parse(cmp.Or(stated.Lot, "0"))
 	s.name, s.base, s.quote, s.stated = stated.Name, stated.Base, stated.Quote, stated
-	s.tick, s.unit, s.lot = tick, unit, lot.Plain()
+	s.tick, s.unit, s.lot, s.fields = tick.Plain(), unit.Plain(), lot.Plain(), stated.Fields
+	if hasNoTick := stated.Tick == "0" && stated.Unit == "0"; hasNoTick && lotErr == nil {
+		return s, nil
+	}
 	if cmp.Or(tickErr, unitErr, lotErr) != nil || s.tick.Units < 1 || s.unit.Units < 1 {
 		return nil, fmt.Errorf("the terms %v: %w", stated, record.ErrCorrupt)
 	}
@@ -173,6 +204,13 @@ func (w *Writer) ListAt(ctx context.Context, at engine.Place, pairs []Pair) erro
 	return w.WaitDurable(ctx)
 }
 
+// listForEvents lists the instruments that a transaction is the first to name.
+func (w *Writer) listForEvents(pairs []Pair) error {
+	ctx, cancel := context.WithTimeout(context.Background(), storageWait)
+	defer cancel()
+	return w.listAll(ctx, pairs, byEvent)
+}
+
 // listAll publishes listings. If one has a fault, it publishes none.
 func (w *Writer) listAll(ctx context.Context, pairs []Pair, by lister) error {
 	return w.listAllAt(ctx, engine.Place{}, pairs, by)
@@ -191,7 +229,11 @@ func (w *Writer) listAllAt(ctx context.Context, at engine.Place, pairs []Pair, b
 	if err := w.admit(ctx, changes); err != nil {
 		return err
 	}
-	for part := range slices.Chunk(changes, listingsMax) {
+	atOnce := listingsMax
+	if slices.ContainsFunc(changes, (*change).isTagged) {
+		atOnce = listingsWithFieldsMax
+	}
+	for part := range slices.Chunk(changes, atOnce) {
 		if by == byEngine && ctx.Err() != nil { // the engine may have sent later listings since
 			return ctx.Err()
 		}
@@ -218,9 +260,13 @@ func checkPlace(at engine.Place, last uint64, changes []*change) error {
 type change struct {
 	*stream
 	to    terms
-	fresh bool    // it is not listed now
-	given Decimal // the listing's tick
+	fresh bool             // it is not listed now
+	given Decimal          // the listing's tick
+	own   record.OwnFields // and its fields
 }
+
+// isTagged reports whether tagged texts follow the listing. Without a tick they do even if they are empty, so that v0.7 stops there.
+func (c *change) isTagged() bool { return c.own != "" || c.to.tick.Units == 0 }
 
 // isOnlyOrigin reports whether the instrument stays as readers know it.
 func (c *change) isOnlyOrigin() bool {
@@ -235,20 +281,22 @@ func (w *Writer) changesBy(pairs []Pair, by lister) (changes []*change, err erro
 	defer w.mu.Unlock()
 	named := make(map[string]*change)
 	for _, p := range pairs {
-		symbol, err := p.check()
+		symbol, err := p.check(by)
 		if err != nil {
 			return nil, err
 		}
 		p = p.trimmed()
-		if by == byOptions && w.isDelisted(p.Instrument) {
+		if by != byEngine && w.isDelisted(p.Instrument) {
 			continue
 		}
 		c := named[p.Instrument]
 		if c == nil {
 			s := cmp.Or(w.streams[p.Instrument], w.formerStream(p.Instrument), &stream{symbol: symbol, terms: firstTerms(p.Instrument, p.Tick)})
-			c = &change{stream: s, to: s.terms, fresh: w.streams[p.Instrument] == nil, given: p.Tick}
+			c = &change{stream: s, to: s.terms, fresh: w.streams[p.Instrument] == nil}
 			named[p.Instrument], changes = c, append(changes, c)
-		} else if c.given.Cmp(p.Tick) != 0 {
+		}
+		c.given, c.own = cmp.Or(c.given, p.Tick), cmp.Or(p.Fields, c.own)
+		if isStated(p.Tick) && c.given.Cmp(p.Tick) != 0 {
 			return nil, fmt.Errorf("instrument %s %w: it is listed with the ticks %s and %s at once", p.Instrument, ErrConflict, c.given, p.Tick)
 		}
 		if c.to, err = c.to.with(p, by); err != nil {
@@ -286,6 +334,11 @@ func (w *Writer) admit(ctx context.Context, changes []*change) error {
 			if !sleep.For(waiting, levelPoll) {
 				return w.errTermsTooNew(changes[i].name)
 			}
+		}
+	}
+	if slices.ContainsFunc(changes, (*change).isTagged) {
+		if err := w.confirm(ctx, feature.AsSent); err != nil {
+			return fmt.Errorf("%w: %w", ErrInvalid, err)
 		}
 	}
 	var symbols []record.Symbol
@@ -389,14 +442,18 @@ func (w *Writer) adopt(s *stream, t terms) {
 // isPlain reports whether the catalog lacks the stream, which may be nil.
 func (s *stream) isPlain() bool { return s == nil || s.stated.Name == "" }
 
-// stageListing stages a listing with only a tick. Margins, fees and limits are the engine's own business.
+// stageListing stages a listing with only a tick and fields. Margins, fees and limits are the engine's own business.
 func (e *Encoder) stageListing(c *change) {
 	// The unit stops the readers that would take a new tick for it. After a delisting, it saves them a question to the shard.
-	returns := c.fresh && c.seq > 0
+	returns := c.fresh && c.seq > 0 && c.to.unit.Units != 0
 	if c.to.tick != c.tick || returns {
 		e.stageUnit(c.stream, c.to.unit)
 	}
 	b := e.stage(c.stream, record.TypeInstrumentListed).InstrumentListed()
 	b.TickSize, b.Decimals = uint32(c.to.tick.Units), c.to.tick.Scale
+	if c.isTagged() {
+		e.packer.Tag()
+		e.stagePacked(len(e.staged)-1, c.own)
+	}
 	e.stageNotes(c.stream, record.NameNotes(c.name)...)
 }

@@ -19,6 +19,7 @@ type lister int
 const (
 	byEngine lister = iota
 	byOptions
+	byEvent // one that needs no listing
 )
 
 // optionTicksMax is how many of the options' ticks an instrument remembers, beside its first tick.
@@ -27,6 +28,9 @@ const optionTicksMax = 4
 // tickAfter returns the tick that is in force after a listing, and where it comes from.
 func (t terms) tickAfter(given Decimal, by lister) (Decimal, catalog.Origin) {
 	origin := t.stated.Origin
+	if !isStated(given) {
+		return t.tick, origin
+	}
 	differs := given.Cmp(t.tick) != 0
 	if by == byEngine {
 		origin.ByOptions = origin.ByOptions && !differs

@@ -71,6 +71,7 @@ type Writer struct {
 	answered atomic.Uint64 // see NoteAnswer; written with mu held
 
 	confirmed feature.Level // by the members; see checkLevel
+	partner   feature.Level // of the other writer of a pair, when it was last asked; 0 for no answer
 	longNames map[record.Symbol]string
 	restatement
 
@@ -113,9 +114,18 @@ func (w *Writer) publish(sequence uint64, at int64, entries Entries) error {
 	stamp, err := w.prepare(sequence, at, entries, false)
 	if err != nil && errors.Is(err, errAskMembers) {
 		w.mu.Unlock()
-		w.levels.Ask(context.Background())
+		w.askLevels(context.Background())
 		w.mu.Lock()
 		stamp, err = w.prepare(sequence, at, entries, true)
+	}
+	if err == nil && len(w.unlisted) > 0 && !w.repeats {
+		unlisted := w.unlisted
+		w.discard()
+		w.mu.Unlock()
+		if err := w.listForEvents(unlisted); err != nil {
+			return fmt.Errorf("countinghouse: sequence %d: %w", sequence, err)
+		}
+		return w.publish(sequence, at, entries) // now each is listed or delisted
 	}
 	if err == nil && sequence <= w.sequence {
 		again := w.takeRepeated()
@@ -152,7 +162,7 @@ func (w *Writer) prepare(sequence uint64, at int64, entries Entries, asked bool)
 		w.repeats, w.imports = sequence <= w.sequence, engine.IsForImports(w.engineName.Name)
 		err = entries.Stage(&w.Encoder)
 		if err == nil && !w.repeats && !w.isBasic() {
-			err = w.checkLevel(asked)
+			err = w.checkLevel(w.stagedLevel(), asked)
 		}
 		if err != nil {
 			w.discard()

@@ -129,6 +129,10 @@ func (c *converter) findUnits(ctx context.Context, r *record.Record) (err error)
 	switch r.Type {
 	case record.TypeInstrumentListed, record.TypeTradingState, record.TypeAssetEntry, record.TypeWideAssetEntry:
 	case record.TypeAssetAdjusted, record.TypeEngineSettlement, record.TypeDelisting:
+	case record.TypeOtherEvent, record.TypeRejection:
+	case record.TypeDecimalTrade, record.TypeDecimalBust, record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel:
+		c.money, err = c.units.money(ctx)
+		c.quote = c.money
 	case record.TypeSettlement:
 		c.scale, err = c.units.scale(ctx, r.Instrument)
 	case record.TypeAccountOpened, record.TypeParticipantState:
@@ -170,10 +174,14 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 		}
 	}
 	switch r.Type {
-	case record.TypeTradeExecuted:
-		e.Body = c.units.slabs.tradeBodies.Put(feedpb.Event_Trade{Trade: c.trade(e.Instrument, r.TradeExecuted(), shown)})
-	case record.TypeTradeBusted:
-		e.Body = &feedpb.Event_Bust{Bust: c.trade(e.Instrument, r.TradeExecuted(), shown)}
+	case record.TypeTradeExecuted, record.TypeDecimalTrade:
+		e.Body = c.units.slabs.tradeBodies.Put(feedpb.Event_Trade{Trade: c.trade(e, r, shown)})
+	case record.TypeTradeBusted, record.TypeDecimalBust:
+		e.Body = &feedpb.Event_Bust{Bust: c.trade(e, r, shown)}
+	case record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel, record.TypeRejection:
+		c.decimalOrder(e, r.DecimalOrder())
+	case record.TypeOtherEvent:
+		c.other(e, r.OtherEvent())
 	case record.TypeCashAdjusted:
 		e.Body = &feedpb.Event_Adjustment{Adjustment: c.adjustment(r, shown)}
 	case record.TypeOrderInsert:
@@ -205,9 +213,11 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 		}
 	case record.TypeInstrumentListed:
 		b := r.InstrumentListed()
-		e.Body = &feedpb.Event_Listing{Listing: &feedpb.Listing{
-			Tick: decimal(int64(b.TickSize), b.Decimals), TickValueMinorUnits: b.TickValue, Base: c.terms.Base, Quote: c.terms.Quote, Lot: c.terms.Lot,
-		}}
+		listing := &feedpb.Listing{TickValueMinorUnits: b.TickValue, Base: c.terms.Base, Quote: c.terms.Quote, Lot: c.terms.Lot}
+		if b.TickSize != 0 {
+			listing.Tick = decimal(int64(b.TickSize), b.Decimals)
+		}
+		e.Body = &feedpb.Event_Listing{Listing: listing}
 	case record.TypeTradingState:
 		e.Body = &feedpb.Event_TradingState{TradingState: tradingState(r.TradingState())}
 	case record.TypeDelisting:
@@ -218,14 +228,23 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 	return e, err
 }
 
-func (c *converter) trade(instrument string, b *record.TradeExecuted, shown parts) *feedpb.Trade {
-	t := c.units.slabs.trades.New()
+func (c *converter) trade(e *feedpb.Event, r *record.Record, shown parts) *feedpb.Trade {
+	t, b := c.units.slabs.trades.New(), r.TradeExecuted()
 	t.TradeId, t.TradeText, t.Currency = b.TradeID, c.said(record.TopicTradeText), c.symbol(c.quote.Name)
-	t.Price, t.Volume, t.TakerSide = c.price(b.Price), b.Volume, feedpb.Side(b.TakerSide)
+	t.TakerSide, e.AsSent = feedpb.Side(b.TakerSide), r.Type.IsDecimalTrade()
 	if c.units.foreign != nil {
-		t.Currency, t.Quantity = priceAsset(instrument, c.terms.Quote, t.Currency), c.quantity(b.Volume, c.terms.Lot)
-	} else if c.Paired() {
-		t.Quantity = c.Base.Format(b.Volume * c.BaseLot)
+		t.Currency = priceAsset(e.Instrument, c.terms.Quote, t.Currency)
+	}
+	switch sent := r.DecimalTrade(); {
+	case e.AsSent:
+		t.Price, t.Quantity = c.number(sent.Price()), c.number(sent.Quantity())
+		t.Volume, _ = sent.Quantity().Lots(sent.Lot())
+	case c.units.foreign != nil:
+		t.Price, t.Volume, t.Quantity = c.price(b.Price), b.Volume, c.quantity(b.Volume, c.terms.Lot)
+	case c.Paired():
+		t.Price, t.Volume, t.Quantity = c.price(b.Price), b.Volume, c.Base.Format(b.Volume*c.BaseLot)
+	default:
+		t.Price, t.Volume = c.price(b.Price), b.Volume
 	}
 	if shown.maker {
 		t.MakerOrderId, t.MakerAccount, t.MakerOffset = b.MakerOrderID, b.MakerAccount, feedpb.Offset(b.MakerOffset)

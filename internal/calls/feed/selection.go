@@ -24,7 +24,7 @@ var typeNames = [math.MaxUint8 + 1]string{
 	record.TypeAccountOpened: "account_opened", record.TypeDeposit: "deposit", record.TypeWithdraw: "withdrawal",
 	record.TypeParticipantState: "restriction", record.TypeInstrumentListed: "listing",
 	record.TypeTradingState: "trading_state", record.TypeSettlement: "settlement",
-	record.TypeTradeBusted: "bust", record.TypeCashAdjusted: "adjustment",
+	record.TypeTradeBusted: "bust", record.TypeCashAdjusted: "adjustment", record.TypeOtherEvent: "other",
 }
 
 // corrected has, for each type of correction, the types whose consumers would go wrong without it.
@@ -45,6 +45,9 @@ func typeOf(r *record.Record) string {
 	if r.IsCountdown() {
 		return countdownName
 	}
+	if r.Type == record.TypeRejection {
+		return rejectionName
+	}
 	if r.Type.IsAssetEntry() {
 		return assetNames[r.AssetEntry().Kind]
 	}
@@ -58,6 +61,18 @@ func likeExchange(t record.Type) record.Type {
 		return record.TypeSettlement
 	case record.TypeDelisting:
 		return record.TypeTradingState
+	case record.TypeDecimalTrade:
+		return record.TypeTradeExecuted
+	case record.TypeDecimalBust:
+		return record.TypeTradeBusted
+	case record.TypeDecimalOrder:
+		return record.TypeOrderInsert
+	case record.TypeDecimalTrigger:
+		return record.TypeOrderTriggered
+	case record.TypeDecimalAmend:
+		return record.TypeOrderAmend
+	case record.TypeDecimalCancel:
+		return record.TypeOrderCancel
 	}
 	return t
 }
@@ -198,7 +213,7 @@ func (s *selection) transaction(ctx context.Context, rs []*record.Record) (*feed
 		}
 		e, err := c.event(ctx, rs[i:], shown)
 		if err == nil && s.sight.All {
-			e.Data = c.data()
+			e.Data, e.Fields = c.data(), c.fields()
 		}
 		if err != nil {
 			return nil, err
@@ -225,7 +240,7 @@ func (s *selection) wants(rs []*record.Record) bool {
 	if name := typeOf(r); name == "" || statesCurrency || !s.types.passes(name) {
 		return false
 	}
-	if r.Type == record.TypeTradeExecuted || r.Type == record.TypeTradeBusted {
+	if r.Type.IsTradeOrBust() {
 		return s.accounts.passes(r.TradeExecuted().MakerAccount) || s.accounts.passes(r.TradeExecuted().TakerAccount)
 	}
 	return s.accounts.passes(accountOf(r))

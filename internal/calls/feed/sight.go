@@ -94,6 +94,8 @@ func (s *sight) show(ctx context.Context, r *record.Record) (p parts, err error)
 	switch t := likeExchange(r.Type); {
 	case s.All, t == record.TypeInstrumentListed, t == record.TypeTradingState, t == record.TypeSettlement:
 		return everything, nil
+	case t == record.TypeOtherEvent && r.OtherEvent().Account|r.OtherEvent().OrderID == 0:
+		return everything, nil
 	case t == record.TypeTradeExecuted, t == record.TypeTradeBusted:
 		if p.maker, err = s.account(ctx, r.TradeExecuted().MakerAccount); err == nil {
 			p.taker, err = s.account(ctx, r.TradeExecuted().TakerAccount)

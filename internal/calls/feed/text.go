@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protojson"
@@ -33,10 +35,22 @@ func Fields(e *feedpb.Event) string {
 	if body := m.WhichOneof(m.Descriptor().Oneofs().ByName("body")); body != nil {
 		writeFields(&b, m.Get(body).Message())
 	}
+	if len(e.Fields) > 0 {
+		fmt.Fprintf(&b, " fields=%s", quotedFields(e.Fields))
+	}
 	if len(e.Data) > 0 {
 		fmt.Fprintf(&b, " data=%q", e.Data)
 	}
 	return b.String()
+}
+
+// quotedFields escapes all that a terminal might obey, which JSON does not.
+func quotedFields(fields map[string]string) string {
+	var pairs []string
+	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		pairs = append(pairs, fmt.Sprintf("%q:%q", key, fields[key]))
+	}
+	return "{" + strings.Join(pairs, ",") + "}"
 }
 
 // ActFields is Fields for an act. It quotes the texts, which callers choose.

@@ -93,7 +93,7 @@ type timeSearch struct {
 // isStatement reports whether a record may be a writer's own. It has the time of the writer's clock even among
 // transactions that an engine dates back, so it does not show where a time begins.
 func isStatement(r *record.Record) bool {
-	return r.IsSequenceMark() || r.IsNote() || r.Type == record.TypeInstrumentListed || r.Type == record.TypePriceUnit
+	return r.IsSequenceMark() || r.IsNote() || r.Type == record.TypeTaggedTexts || r.Type == record.TypeInstrumentListed || r.Type == record.TypePriceUnit
 }
 
 func (s *timeSearch) run(ctx context.Context) error {

@@ -5,5 +5,6 @@
 // encoder mends it where the library fails. A decoded message shares no memory with its input. It stays valid until a call of
 // its decoder's Reuse, which only the sidecar's has. Texts are never reused.
 //
-// In JSON they also take decimals without quotes, short names of enumerations, and RFC 3339 times.
+// In JSON they also take decimals without quotes, short names of enumerations, RFC 3339 times, and numbers, booleans and null in a
+// map of texts. They refuse base64 whose last letter has bits that no byte takes.
 package wire

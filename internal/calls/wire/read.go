@@ -94,9 +94,16 @@ func (r *Reader) Inner() Reader {
 	return Reader{message: r.Body(), depth: r.depth + 1}
 }
 
+// Unknown is a field that its message does not have, or not with that type. The zero value is none.
+type Unknown struct {
+	Message string
+	Number  uint64
+}
+
 // KeepUnknown adds the field to those that a message does not know.
-func (r *Reader) KeepUnknown(m proto.Message) {
+func (r *Reader) KeepUnknown(m proto.Message) Unknown {
 	_, tagBytes := protowire.ConsumeVarint(r.message[r.start:])
 	unknown := protowire.AppendVarint(m.ProtoReflect().GetUnknown(), r.Tag)
 	m.ProtoReflect().SetUnknown(append(unknown, r.message[r.start+tagBytes:r.end]...))
+	return Unknown{string(m.ProtoReflect().Descriptor().Name()), r.Tag >> 3}
 }

@@ -18,12 +18,18 @@ func (r *JSONReader) Text(texts *Texts) string {
 	return texts.String(text)
 }
 
-// Bytes reads base64 in either alphabet, with or without padding.
+var (
+	strictStd, strictRawStd = base64.StdEncoding.Strict(), base64.RawStdEncoding.Strict()
+	strictURL, strictRawURL = base64.URLEncoding.Strict(), base64.RawURLEncoding.Strict()
+)
+
+// Bytes reads base64 in either alphabet, with or without padding. It refuses a text that would come back with another last letter,
+// because that is a plain word.
 func (r *JSONReader) Bytes(texts *Texts) []byte {
 	text, ok := r.quoted()
-	encoding, unpadded := base64.StdEncoding, base64.RawStdEncoding
+	encoding, unpadded := strictStd, strictRawStd
 	if bytes.ContainsAny(text, "-_") {
-		encoding, unpadded = base64.URLEncoding, base64.RawURLEncoding
+		encoding, unpadded = strictURL, strictRawURL
 	}
 	if len(text)%4 != 0 {
 		encoding = unpadded
@@ -33,7 +39,7 @@ func (r *JSONReader) Bytes(texts *Texts) []byte {
 	}
 	n, err := encoding.Decode(r.data, text)
 	if !ok || err != nil {
-		r.invalid("bytes")
+		r.fail("invalid value for bytes field %s: %s: use base64, or put a text into the event's fields", r.field, r.shown())
 	}
 	return texts.Bytes(r.data[:n])
 }

@@ -26,7 +26,7 @@ const restatedKey = math.MaxInt64
 
 func termsKey(instrument record.Symbol) uint64 { return instrument.Hash()>>2 | 1<<62 }
 
-// Terms describe an instrument. Tick, Unit and Lot are decimals. Base, Quote and Lot may be empty.
+// Terms describe an instrument. Tick, Unit and Lot are decimals, and the first two are 0 without a tick. Base, Quote and Lot may be empty.
 //
 // The terms of the account stream have only Name and Engine. In this form, the trimmers of v0.4 and v0.5 keep the engine's
 // name too. Those releases ignore the fields after Lot.
@@ -37,6 +37,7 @@ type Terms struct {
 	Lot         string
 	Origin      Origin
 	Engine      string
+	Fields      string // a digest of the last listing's own fields, or empty
 }
 
 // Origin says where an instrument's tick comes from.
@@ -55,8 +56,11 @@ func (t *Terms) Notes(instrument record.Symbol) []record.Note {
 	if t.Origin.ByOptions {
 		changer = byOptions
 	}
-	if t.Origin != (Origin{}) || t.Engine != "" {
+	if t.Origin != (Origin{}) || t.Engine != "" || t.Fields != "" {
 		fields = append(fields, t.Origin.OptionTicks, changer, t.Engine)
+	}
+	if t.Fields != "" {
+		fields = append(fields, t.Fields)
 	}
 	for i, field := range fields {
 		fields[i] = strings.ReplaceAll(field, " ", spaceInName)
@@ -129,13 +133,13 @@ func (p *Reader) Terms(r *record.Record) (instrument record.Symbol, t Terms, com
 	if p.text, p.pieces = p.text+n.Piece(), p.pieces+1; n.After > 0 || p.pieces != n.Before+1 {
 		return instrument, t, false
 	}
-	var f [9]string
+	var f [10]string
 	copy(f[:], strings.Split(p.text, " "))
 	for i, field := range f {
 		f[i] = strings.ReplaceAll(field, spaceInName, " ")
 	}
 	instrument, err := record.PublishedSymbol(f[0])
-	return instrument, Terms{f[0], f[1], f[2], f[3], f[4], f[5], Origin{f[6], f[7] == byOptions}, f[8]}, err == nil
+	return instrument, Terms{f[0], f[1], f[2], f[3], f[4], f[5], Origin{f[6], f[7] == byOptions}, f[8], f[9]}, err == nil
 }
 
 // Find returns an instrument's newest terms. They are zero if its first listing says all.

@@ -44,21 +44,27 @@ func (d *decoder) release() {
 
 // read decodes a request of the service Sidecar.
 func (d *decoder) read(f format, body []byte, request any) error {
+	d.Unknown = wire.Unknown{}
 	switch m := request.(type) {
 	case *pb.PublishRequest:
-		return decodeWith(f, body, m, d.PublishRequest, d.PublishRequestJSON)
+		return decodeWith(f, body, m, &d.Unknown, d.PublishRequest, d.PublishRequestJSON)
 	case *pb.ListRequest:
 		var own sidecarwire.Decoder // the writer keeps the names, which must not hold large blocks
-		return decodeWith(f, body, m, own.ListRequest, own.ListRequestJSON)
+		return decodeWith(f, body, m, &own.Unknown, own.ListRequest, own.ListRequestJSON)
 	case *pb.StatusRequest:
-		return decodeWith(f, body, m, d.StatusRequest, d.StatusRequestJSON)
+		return decodeWith(f, body, m, &d.Unknown, d.StatusRequest, d.StatusRequestJSON)
 	}
 	return fmt.Errorf("%T has no decoder", request)
 }
 
-func decodeWith[M any](f format, body []byte, m *M, protobuf func(wire.Reader, *M) error, json func(*wire.JSONReader, *M)) error {
+// decodeWith refuses a field that the sidecar does not know. The decoder of protobuf notes one in unknown.
+func decodeWith[M any](f format, body []byte, m *M, unknown *wire.Unknown, protobuf func(wire.Reader, *M) error, json func(*wire.JSONReader, *M)) error {
 	if f == inJSON {
 		return wire.ReadJSON(body, m, json)
 	}
-	return protobuf(wire.Read(body), m)
+	err := protobuf(wire.Read(body), m)
+	if err == nil && unknown.Number != 0 {
+		return fmt.Errorf("unknown field %d in %s, which would be lost: upgrade the sidecar, or use the sidecar.proto of its release", unknown.Number, unknown.Message)
+	}
+	return err
 }

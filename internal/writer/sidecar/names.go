@@ -12,7 +12,7 @@ var (
 	wordStart  = regexp.MustCompile(`([a-z])([A-Z])`)
 	otherNames = strings.NewReplacer(
 		"countinghouse: sequence", "sequence", " entries, not ", " events, not ", ": Tick ", ": tick ",
-		": Lot ", ": lot ", `: Base "`, `: base "`, `: Quote "`, `: quote "`, `: IDText "`, `: its own text id "`,
+		": Lot ", ": lot ", ": Fields: ", ": fields: ", `: Base "`, `: base "`, `: Quote "`, `: quote "`, `: IDText "`, `: its own text id "`,
 		"invalid: BacklogBytes ", "--backlog-bytes ", "invalid: TLSDir needs Shards", "--tls-dir needs --shards", "invalid: TLSDir: ", "--tls-dir: ",
 		"invalid: Currency ", "--currency ", "invalid: MinorUnit ", "--minor-unit ",
 		"invalid: FormerEngine needs Engine", "--former-engine needs --engine", "invalid: FormerEngine ", "--former-engine ", "invalid: Engine ", "--engine ",

@@ -14,6 +14,8 @@ const pooledEntriesMax = 1 << 13
 type room struct {
 	entries []entry // of all transactions, in order; they point into the slabs
 	data    wire.Texts
+	keys    []string // of one event's fields
+	packed  []byte
 
 	trades    wire.Slab[tradeEntry]
 	orders    wire.Slab[orderEntry]
@@ -27,6 +29,9 @@ type room struct {
 	adjustments wire.Slab[adjustmentEntry]
 	settlements wire.Slab[settlementEntry]
 	delistings  wire.Slab[writer.Delisting]
+	rejections  wire.Slab[rejectionEntry]
+	states      wire.Slab[writer.TradingState]
+	others      wire.Slab[writer.Other]
 }
 
 var rooms = sync.Pool{New: func() any { return &room{data: wire.Texts{Large: true}} }}
@@ -35,7 +40,10 @@ func (r *room) release() {
 	if len(r.entries) > pooledEntriesMax {
 		return
 	}
-	for _, s := range []interface{ Reuse() }{&r.trades, &r.orders, &r.amends, &r.cancels, &r.updates, &r.accounts, &r.transfers, &r.balances, &r.adjustments, &r.settlements, &r.delistings} {
+	for _, s := range []interface{ Reuse() }{
+		&r.trades, &r.orders, &r.amends, &r.cancels, &r.updates, &r.accounts, &r.transfers, &r.balances, &r.adjustments, &r.settlements, &r.delistings,
+		&r.rejections, &r.states, &r.others,
+	} {
 		s.Reuse()
 	}
 	clear(r.entries)

@@ -5,7 +5,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// entry is a pointer to a writer.Account or Delisting, or to one of the types below.
+// entry is a pointer to a writer.Account, TradingState, Delisting or Other, or to one of the types below.
 type entry any
 
 type (
@@ -18,7 +18,9 @@ type (
 	balanceEntry       = writer.Balance[writer.Decimal]
 	adjustmentEntry    = writer.Adjustment[writer.Decimal]
 	settlementEntry    = writer.Settlement[writer.Decimal]
+	rejectionEntry     = writer.Rejection[writer.Decimal]
 
+	triggerEntry    orderEntry
 	bustEntry       tradeEntry
 	withdrawalEntry depositEntry
 )
@@ -35,7 +37,15 @@ func (list entryList) stage(encoder *writer.Encoder) error {
 		case *bustEntry:
 			e.Trade((*tradeEntry)(v), record.TypeTradeBusted)
 		case *orderEntry:
-			e.Order(v)
+			e.Order(v, record.TypeOrderInsert)
+		case *triggerEntry:
+			e.Order((*orderEntry)(v), record.TypeOrderTriggered)
+		case *rejectionEntry:
+			e.Rejection(v)
+		case *writer.TradingState:
+			e.TradingState(v)
+		case *writer.Other:
+			e.Other(v)
 		case *amendEntry:
 			e.Amend(v)
 		case *cancelEntry:

@@ -76,10 +76,11 @@ func (f *WriterFlags) parseInstruments(isNewStore bool) error {
 		var parts [4]string
 		copy(parts[:], strings.SplitN(text, ":", len(parts)))
 		pair, err := pairOf(&pb.Listing{Instrument: name, Tick: parts[0], Base: parts[1], Quote: parts[2], Lot: parts[3]})
-		if err != nil && isNewStore {
+		isReadable := err == nil && parts[0] != ""
+		if !isReadable && isNewStore {
 			return errUnreadable(given)
 		}
-		if err != nil {
+		if !isReadable {
 			pair = writer.Pair{Instrument: given}
 		}
 		f.Pairs = append(f.Pairs, pair)

@@ -12,6 +12,7 @@ import (
 // Decoder holds the blocks from which messages are allocated. The zero value is ready.
 type Decoder struct {
 	Texts                        wire.Texts
+	Unknown                      wire.Unknown // the last such field
 	ofTransactionEventsHolders   wire.Slab[*feedpb.Event]
 	ofTransactionEvents          wire.Slab[feedpb.Event]
 	ofTransactionAct             wire.Slab[feedpb.Act]
@@ -55,6 +56,8 @@ type Decoder struct {
 	ofEventAct                   wire.Slab[feedpb.Act]
 	ofEventBalanceHolders        wire.Slab[feedpb.Event_Balance]
 	ofEventBalance               wire.Slab[feedpb.Balance]
+	ofEventOtherHolders          wire.Slab[feedpb.Event_Other]
+	ofEventOther                 wire.Slab[feedpb.Other]
 	ofAccountUpdateAssetsHolders wire.Slab[*feedpb.AssetBalance]
 	ofAccountUpdateAssets        wire.Slab[feedpb.AssetBalance]
 	ofBatchTransactionsHolders   wire.Slab[*feedpb.Transaction]
@@ -95,7 +98,7 @@ func (d *Decoder) Transaction(r wire.Reader, m *feedpb.Transaction) error {
 			}
 			r.Err = d.Absent(r.Inner(), m.Absent)
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -267,10 +270,22 @@ func (d *Decoder) Event(r wire.Reader, m *feedpb.Event) error {
 				m.Body = holder
 			}
 			r.Err = d.Balance(r.Inner(), holder.Balance)
+		case 26<<3 | wire.Delimited:
+			holder, isSet := m.Body.(*feedpb.Event_Other)
+			if !isSet {
+				holder = d.ofEventOtherHolders.New()
+				holder.Other = d.ofEventOther.New()
+				m.Body = holder
+			}
+			r.Err = d.Other(r.Inner(), holder.Other)
 		case 25<<3 | wire.Delimited:
 			m.Data = d.Texts.Bytes(r.Body())
+		case 27<<3 | wire.Delimited:
+			m.Fields = r.Entry(&d.Texts, m.Fields, "fields")
+		case 28<<3 | wire.Varint:
+			m.AsSent = r.Value != 0
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -323,7 +338,7 @@ func (d *Decoder) Trade(r wire.Reader, m *feedpb.Trade) error {
 		case 21<<3 | wire.Delimited:
 			m.TakerAccountText = r.Text(&d.Texts, "taker_account_text")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -371,8 +386,12 @@ func (d *Decoder) Order(r wire.Reader, m *feedpb.Order) error {
 			m.OrderText = r.Text(&d.Texts, "order_text")
 		case 19<<3 | wire.Delimited:
 			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 20<<3 | wire.Delimited:
+			m.Quantity = r.Text(&d.Texts, "quantity")
+		case 21<<3 | wire.Delimited:
+			m.DisplayQuantity = r.Text(&d.Texts, "display_quantity")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -412,8 +431,12 @@ func (d *Decoder) Amend(r wire.Reader, m *feedpb.Amend) error {
 			m.OrderText = r.Text(&d.Texts, "order_text")
 		case 15<<3 | wire.Delimited:
 			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 16<<3 | wire.Delimited:
+			m.Quantity = r.Text(&d.Texts, "quantity")
+		case 17<<3 | wire.Delimited:
+			m.OldQuantity = r.Text(&d.Texts, "old_quantity")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -449,8 +472,10 @@ func (d *Decoder) Cancel(r wire.Reader, m *feedpb.Cancel) error {
 			m.OrderText = r.Text(&d.Texts, "order_text")
 		case 13<<3 | wire.Delimited:
 			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 14<<3 | wire.Delimited:
+			m.Quantity = r.Text(&d.Texts, "quantity")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -487,7 +512,7 @@ func (d *Decoder) AccountUpdate(r wire.Reader, m *feedpb.AccountUpdate) error {
 		case 12<<3 | wire.Delimited:
 			m.AccountText = r.Text(&d.Texts, "account_text")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -504,7 +529,7 @@ func (d *Decoder) AssetBalance(r wire.Reader, m *feedpb.AssetBalance) error {
 		case 3<<3 | wire.Delimited:
 			m.Locked = r.Text(&d.Texts, "locked")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -521,7 +546,7 @@ func (d *Decoder) AccountOpened(r wire.Reader, m *feedpb.AccountOpened) error {
 		case 3<<3 | wire.Delimited:
 			m.Currency = r.Text(&d.Texts, "currency")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -548,7 +573,7 @@ func (d *Decoder) Transfer(r wire.Reader, m *feedpb.Transfer) error {
 		case 8<<3 | wire.Delimited:
 			m.ReferenceText = r.Text(&d.Texts, "reference_text")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -575,7 +600,7 @@ func (d *Decoder) Restriction(r wire.Reader, m *feedpb.Restriction) error {
 		case 8<<3 | wire.Delimited:
 			m.Margin = r.Text(&d.Texts, "margin")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -596,7 +621,7 @@ func (d *Decoder) Listing(r wire.Reader, m *feedpb.Listing) error {
 		case 5<<3 | wire.Delimited:
 			m.Lot = r.Text(&d.Texts, "lot")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -617,7 +642,7 @@ func (d *Decoder) TradingState(r wire.Reader, m *feedpb.TradingState) error {
 		case 5<<3 | wire.Varint:
 			m.LastTradingDay = uint32(r.Value)
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -638,7 +663,7 @@ func (d *Decoder) Settlement(r wire.Reader, m *feedpb.Settlement) error {
 		case 5<<3 | wire.Delimited:
 			m.LowerLimit = r.Text(&d.Texts, "lower_limit")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -657,7 +682,7 @@ func (d *Decoder) Countdown(r wire.Reader, m *feedpb.Countdown) error {
 		case 4<<3 | wire.Varint:
 			m.TimeoutMillis = uint32(r.Value)
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -688,7 +713,7 @@ func (d *Decoder) Adjustment(r wire.Reader, m *feedpb.Adjustment) error {
 		case 10<<3 | wire.Delimited:
 			m.ReferenceText = r.Text(&d.Texts, "reference_text")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -726,8 +751,14 @@ func (d *Decoder) Rejection(r wire.Reader, m *feedpb.Rejection) error {
 			m.TimeInForce = feedpb.TimeInForce(r.Value)
 		case 14<<3 | wire.Delimited:
 			m.TriggerPrice = r.Text(&d.Texts, "trigger_price")
+		case 15<<3 | wire.Delimited:
+			m.Quantity = r.Text(&d.Texts, "quantity")
+		case 16<<3 | wire.Delimited:
+			m.OrderText = r.Text(&d.Texts, "order_text")
+		case 17<<3 | wire.Delimited:
+			m.AccountText = r.Text(&d.Texts, "account_text")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -748,7 +779,7 @@ func (d *Decoder) Act(r wire.Reader, m *feedpb.Act) error {
 		case 5<<3 | wire.Varint:
 			m.GlobalSeq = uint64(r.Value)
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -769,7 +800,28 @@ func (d *Decoder) Balance(r wire.Reader, m *feedpb.Balance) error {
 		case 5<<3 | wire.Delimited:
 			m.AccountText = r.Text(&d.Texts, "account_text")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// Other merges an encoded message into m.
+func (d *Decoder) Other(r wire.Reader, m *feedpb.Other) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Delimited:
+			m.Kind = r.Text(&d.Texts, "kind")
+		case 2<<3 | wire.Varint:
+			m.Account = uint64(r.Value)
+		case 3<<3 | wire.Varint:
+			m.OrderId = uint64(r.Value)
+		case 4<<3 | wire.Delimited:
+			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 5<<3 | wire.Delimited:
+			m.OrderText = r.Text(&d.Texts, "order_text")
+		default:
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -784,7 +836,7 @@ func (d *Decoder) Batch(r wire.Reader, m *feedpb.Batch) error {
 			m.Transactions = d.ofBatchTransactionsHolders.Append(m.Transactions, next)
 			r.Err = d.Transaction(r.Inner(), next)
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -799,7 +851,7 @@ func (d *Decoder) Absent(r wire.Reader, m *feedpb.Absent) error {
 			m.Clusters = d.ofAbsentClustersHolders.Append(m.Clusters, next)
 			r.Err = d.Absence(r.Inner(), next)
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -814,7 +866,7 @@ func (d *Decoder) Absence(r wire.Reader, m *feedpb.Absence) error {
 		case 2<<3 | wire.Delimited:
 			m.Reason = r.Text(&d.Texts, "reason")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -946,8 +998,18 @@ func AppendEvent(b []byte, m *feedpb.Event) []byte {
 		head, body := wire.Begin(b, 24)
 		b = wire.End(AppendBalance(head, v), body)
 	}
+	if v := m.GetOther(); v != nil {
+		head, body := wire.Begin(b, 26)
+		b = wire.End(AppendOther(head, v), body)
+	}
 	if len(m.Data) > 0 {
 		b = wire.AppendBytes(b, 25, m.Data)
+	}
+	if len(m.Fields) > 0 {
+		b = wire.AppendMap(b, 27, m.Fields)
+	}
+	if m.AsSent {
+		b = wire.AppendVarint(b, 28, 1)
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
@@ -1079,6 +1141,12 @@ func AppendOrder(b []byte, m *feedpb.Order) []byte {
 	if len(m.AccountText) > 0 {
 		b = wire.AppendText(b, 19, m.AccountText)
 	}
+	if len(m.Quantity) > 0 {
+		b = wire.AppendText(b, 20, m.Quantity)
+	}
+	if len(m.DisplayQuantity) > 0 {
+		b = wire.AppendText(b, 21, m.DisplayQuantity)
+	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
@@ -1129,6 +1197,12 @@ func AppendAmend(b []byte, m *feedpb.Amend) []byte {
 	if len(m.AccountText) > 0 {
 		b = wire.AppendText(b, 15, m.AccountText)
 	}
+	if len(m.Quantity) > 0 {
+		b = wire.AppendText(b, 16, m.Quantity)
+	}
+	if len(m.OldQuantity) > 0 {
+		b = wire.AppendText(b, 17, m.OldQuantity)
+	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
@@ -1172,6 +1246,9 @@ func AppendCancel(b []byte, m *feedpb.Cancel) []byte {
 	}
 	if len(m.AccountText) > 0 {
 		b = wire.AppendText(b, 13, m.AccountText)
+	}
+	if len(m.Quantity) > 0 {
+		b = wire.AppendText(b, 14, m.Quantity)
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
@@ -1460,6 +1537,15 @@ func AppendRejection(b []byte, m *feedpb.Rejection) []byte {
 	if len(m.TriggerPrice) > 0 {
 		b = wire.AppendText(b, 14, m.TriggerPrice)
 	}
+	if len(m.Quantity) > 0 {
+		b = wire.AppendText(b, 15, m.Quantity)
+	}
+	if len(m.OrderText) > 0 {
+		b = wire.AppendText(b, 16, m.OrderText)
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 17, m.AccountText)
+	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
@@ -1499,6 +1585,26 @@ func AppendBalance(b []byte, m *feedpb.Balance) []byte {
 	}
 	if len(m.AccountText) > 0 {
 		b = wire.AppendText(b, 5, m.AccountText)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendOther adds the encoding of m.
+func AppendOther(b []byte, m *feedpb.Other) []byte {
+	if len(m.Kind) > 0 {
+		b = wire.AppendText(b, 1, m.Kind)
+	}
+	if m.Account != 0 {
+		b = wire.AppendVarint(b, 2, uint64(m.Account))
+	}
+	if m.OrderId != 0 {
+		b = wire.AppendVarint(b, 3, uint64(m.OrderId))
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 4, m.AccountText)
+	}
+	if len(m.OrderText) > 0 {
+		b = wire.AppendText(b, 5, m.OrderText)
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
@@ -1654,8 +1760,16 @@ func AppendEventJSON(b []byte, m *feedpb.Event) []byte {
 		b = append(b, `"balance":`...)
 		b = append(AppendBalanceJSON(b, v), ',')
 	}
+	if v := m.GetOther(); v != nil {
+		b = append(b, `"other":`...)
+		b = append(AppendOtherJSON(b, v), ',')
+	}
 	b = append(b, `"data":`...)
 	b = append(wire.JSONBytes(b, m.Data), ',')
+	b = append(b, `"fields":`...)
+	b = append(wire.JSONMap(b, m.Fields), ',')
+	b = append(b, `"asSent":`...)
+	b = append(strconv.AppendBool(b, m.AsSent), ',')
 	return wire.JSONClose(b, '}')
 }
 
@@ -1748,6 +1862,10 @@ func AppendOrderJSON(b []byte, m *feedpb.Order) []byte {
 	b = append(wire.JSONText(b, m.OrderText), ',')
 	b = append(b, `"accountText":`...)
 	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"quantity":`...)
+	b = append(wire.JSONText(b, m.Quantity), ',')
+	b = append(b, `"displayQuantity":`...)
+	b = append(wire.JSONText(b, m.DisplayQuantity), ',')
 	return wire.JSONClose(b, '}')
 }
 
@@ -1784,6 +1902,10 @@ func AppendAmendJSON(b []byte, m *feedpb.Amend) []byte {
 	b = append(wire.JSONText(b, m.OrderText), ',')
 	b = append(b, `"accountText":`...)
 	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"quantity":`...)
+	b = append(wire.JSONText(b, m.Quantity), ',')
+	b = append(b, `"oldQuantity":`...)
+	b = append(wire.JSONText(b, m.OldQuantity), ',')
 	return wire.JSONClose(b, '}')
 }
 
@@ -1816,6 +1938,8 @@ func AppendCancelJSON(b []byte, m *feedpb.Cancel) []byte {
 	b = append(wire.JSONText(b, m.OrderText), ',')
 	b = append(b, `"accountText":`...)
 	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"quantity":`...)
+	b = append(wire.JSONText(b, m.Quantity), ',')
 	return wire.JSONClose(b, '}')
 }
 
@@ -2039,6 +2163,12 @@ func AppendRejectionJSON(b []byte, m *feedpb.Rejection) []byte {
 	b = append(wire.JSONEnum(b, int32(m.TimeInForce), feedpb.TimeInForce_name), ',')
 	b = append(b, `"triggerPrice":`...)
 	b = append(wire.JSONText(b, m.TriggerPrice), ',')
+	b = append(b, `"quantity":`...)
+	b = append(wire.JSONText(b, m.Quantity), ',')
+	b = append(b, `"orderText":`...)
+	b = append(wire.JSONText(b, m.OrderText), ',')
+	b = append(b, `"accountText":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
 	return wire.JSONClose(b, '}')
 }
 
@@ -2071,6 +2201,22 @@ func AppendBalanceJSON(b []byte, m *feedpb.Balance) []byte {
 	b = append(wire.JSONText(b, m.Locked), ',')
 	b = append(b, `"accountText":`...)
 	b = append(wire.JSONText(b, m.AccountText), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendOtherJSON adds m as JSON, with its default values.
+func AppendOtherJSON(b []byte, m *feedpb.Other) []byte {
+	b = append(b, '{')
+	b = append(b, `"kind":`...)
+	b = append(wire.JSONText(b, m.Kind), ',')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONUint(b, m.Account), ',')
+	b = append(b, `"orderId":`...)
+	b = append(wire.JSONUint(b, m.OrderId), ',')
+	b = append(b, `"accountText":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"orderText":`...)
+	b = append(wire.JSONText(b, m.OrderText), ',')
 	return wire.JSONClose(b, '}')
 }
 

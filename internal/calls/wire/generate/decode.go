@@ -8,7 +8,7 @@ import (
 // decoders writes the type Decoder, with a method for each message.
 func decoders(o out, messages []*protogen.Message) {
 	o.line("// Decoder holds the blocks from which messages are allocated. The zero value is ready.")
-	o.line("type Decoder struct {\nTexts wire.Texts")
+	o.line("type Decoder struct {\nTexts wire.Texts\nUnknown wire.Unknown // the last such field")
 	for _, m := range messages {
 		for _, f := range m.Fields {
 			declareSlabs(o, f)
@@ -21,7 +21,7 @@ func decoders(o out, messages []*protogen.Message) {
 		for _, f := range m.Fields {
 			decodeField(o, f)
 		}
-		o.line("default:\nr.KeepUnknown(m)\n}\n}\nreturn r.Err\n}")
+		o.line("default:\nd.Unknown = r.KeepUnknown(m)\n}\n}\nreturn r.Err\n}")
 	}
 }
 
@@ -46,7 +46,7 @@ func slabOf(f *protogen.Field) string { return "of" + f.Parent.GoIdent.GoName + 
 
 func declareSlabs(o out, f *protogen.Field) {
 	switch shapeOf(f) {
-	case scalar, optional:
+	case scalar, optional, texts:
 		return
 	case list:
 		o.line("%sHolders wire.Slab[*%s]", slabOf(f), f.Message.GoIdent)
@@ -64,6 +64,10 @@ func decodeField(o out, f *protogen.Field) {
 		return
 	}
 	o.line("case %d<<3 | wire.Delimited:", f.Desc.Number())
+	if shapeOf(f) == texts {
+		o.line("m.%s = r.Entry(&d.Texts, m.%[1]s, %q)", f.GoName, f.Desc.TextName())
+		return
+	}
 	target := makeInner(o, f)
 	o.line("r.Err = d.%s(r.Inner(), %s)", f.Message.GoIdent.GoName, target)
 }

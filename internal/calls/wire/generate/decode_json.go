@@ -13,7 +13,10 @@ import (
 const jsonFieldsMax = 64
 
 // decimalFields are the strings that may come as numbers. An id may not: a program that held it as a number may have rounded it.
-var decimalFields = []string{"price", "old_price", "maker_fee", "taker_fee", "balance", "frozen", "margin", "realised", "fees", "amount", "total", "locked", "tick", "lot"}
+var decimalFields = []string{
+	"price", "old_price", "trigger_price", "quantity", "old_quantity", "display_quantity",
+	"maker_fee", "taker_fee", "balance", "frozen", "margin", "realised", "fees", "amount", "total", "locked", "tick", "lot",
+}
 
 // jsonDecoders gives Decoder a method for each message that reads it as protojson does.
 func jsonDecoders(o out, messages []*protogen.Message) {
@@ -46,6 +49,8 @@ func decodeMember(o out, f *protogen.Field) {
 	switch shapeOf(f) {
 	case scalar, optional:
 		setScalar(o, f, decodeJSONScalar(o, f))
+	case texts:
+		o.line("m.%s = r.Map(&d.Texts)", f.GoName)
 	case list:
 		o.line("array := r.Array()\nfor array.Next() {")
 		decodeJSONInner(o, f)
@@ -74,7 +79,7 @@ func decodeJSONScalar(o out, f *protogen.Field) string {
 	case protoreflect.BoolKind:
 		return "r.Bool()"
 	case protoreflect.Int64Kind:
-		if f.Desc.Name() == "time" {
+		if f.Desc.Name() == "time" || f.Desc.Name() == "phase_ends" {
 			return "r.Time()"
 		}
 		return "r.Int64()"

@@ -15,6 +15,10 @@ func encoders(o out, messages []*protogen.Message) {
 				encodeScalar(o, f)
 				continue
 			}
+			if shapeOf(f) == texts {
+				o.line("if len(m.%s) > 0 {\nb = wire.AppendMap(b, %d, m.%[1]s)\n}", f.GoName, f.Desc.Number())
+				continue
+			}
 			if isOptionalText(f) {
 				o.line("if m.%s != nil {\nb = wire.AppendText(b, %d, *m.%[1]s)\n}", f.GoName, f.Desc.Number())
 				continue

@@ -29,6 +29,9 @@ func encodeMember(o out, f *protogen.Field) {
 	case scalar:
 		o.line("b = append(b, `%q:`...)", name)
 		o.line("b = append(%s, ',')", jsonScalar(o, f))
+	case texts:
+		o.line("b = append(b, `%q:`...)", name)
+		o.line("b = append(wire.JSONMap(b, m.%s), ',')", f.GoName)
 	case list:
 		o.line("b = append(b, `%q:[`...)", name)
 		eachInner(o, f)

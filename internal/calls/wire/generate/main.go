@@ -88,7 +88,7 @@ func withImports(f protoreflect.FileDescriptor) (files []*descriptorpb.FileDescr
 
 // withInner adds a message and those within it to a list, each once.
 func withInner(list []*protogen.Message, m *protogen.Message) []*protogen.Message {
-	if m == nil || slices.Contains(list, m) {
+	if m == nil || m.Desc.IsMapEntry() || slices.Contains(list, m) {
 		return list
 	}
 	list = append(list, m)
@@ -121,11 +121,15 @@ const (
 	inner          // a message
 	list           // of messages
 	choice         // a message in a oneof
+	texts          // a map of strings to strings
 )
 
 func shapeOf(f *protogen.Field) shape {
 	switch isMessage := f.Message != nil; {
 	case f.Desc.IsMap():
+		if f.Desc.MapKey().Kind() == protoreflect.StringKind && f.Desc.MapValue().Kind() == protoreflect.StringKind {
+			return texts
+		}
 	case isMessage && f.Desc.IsList():
 		return list
 	case isMessage && f.Oneof != nil:

@@ -10,7 +10,8 @@ import (
 
 // Decoder holds the blocks from which messages are allocated. The zero value is ready.
 type Decoder struct {
-	Texts wire.Texts
+	Texts   wire.Texts
+	Unknown wire.Unknown // the last such field
 }
 
 // SubmitRequest merges an encoded message into m.
@@ -62,7 +63,7 @@ func (d *Decoder) SubmitRequest(r wire.Reader, m *exchangepb.SubmitRequest) erro
 		case 21<<3 | wire.Delimited:
 			m.Reason = r.Text(&d.Texts, "reason")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -89,7 +90,7 @@ func (d *Decoder) CancelRequest(r wire.Reader, m *exchangepb.CancelRequest) erro
 		case 7<<3 | wire.Delimited:
 			m.Reason = r.Text(&d.Texts, "reason")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -122,7 +123,7 @@ func (d *Decoder) AmendRequest(r wire.Reader, m *exchangepb.AmendRequest) error 
 		case 11<<3 | wire.Varint:
 			m.SentAfterGlobalSeq = uint64(r.Value)
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -161,7 +162,7 @@ func (d *Decoder) OrderResponse(r wire.Reader, m *exchangepb.OrderResponse) erro
 		case 14<<3 | wire.Varint:
 			m.Epoch = uint32(r.Value)
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err

@@ -11,6 +11,7 @@ import (
 // Decoder holds the blocks from which messages are allocated. The zero value is ready.
 type Decoder struct {
 	Texts                               wire.Texts
+	Unknown                             wire.Unknown // the last such field
 	ofPublishRequestTransactionsHolders wire.Slab[*sidecarpb.Transaction]
 	ofPublishRequestTransactions        wire.Slab[sidecarpb.Transaction]
 	ofTransactionEventsHolders          wire.Slab[*sidecarpb.Event]
@@ -41,6 +42,14 @@ type Decoder struct {
 	ofEventSettlement                   wire.Slab[sidecarpb.Settlement]
 	ofEventDelistingHolders             wire.Slab[sidecarpb.Event_Delisting]
 	ofEventDelisting                    wire.Slab[sidecarpb.Delisting]
+	ofEventTriggerHolders               wire.Slab[sidecarpb.Event_Trigger]
+	ofEventTrigger                      wire.Slab[sidecarpb.Order]
+	ofEventRejectionHolders             wire.Slab[sidecarpb.Event_Rejection]
+	ofEventRejection                    wire.Slab[sidecarpb.Rejection]
+	ofEventTradingStateHolders          wire.Slab[sidecarpb.Event_TradingState]
+	ofEventTradingState                 wire.Slab[sidecarpb.TradingState]
+	ofEventOtherHolders                 wire.Slab[sidecarpb.Event_Other]
+	ofEventOther                        wire.Slab[sidecarpb.Other]
 	ofListRequestListingsHolders        wire.Slab[*sidecarpb.Listing]
 	ofListRequestListings               wire.Slab[sidecarpb.Listing]
 }
@@ -60,7 +69,7 @@ func (d *Decoder) PublishRequest(r wire.Reader, m *sidecarpb.PublishRequest) err
 		case 4<<3 | wire.Delimited:
 			m.Engine = r.Text(&d.Texts, "engine")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -79,7 +88,7 @@ func (d *Decoder) Transaction(r wire.Reader, m *sidecarpb.Transaction) error {
 		case 3<<3 | wire.Varint:
 			m.Time = int64(r.Value)
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -195,10 +204,44 @@ func (d *Decoder) Event(r wire.Reader, m *sidecarpb.Event) error {
 				m.Body = holder
 			}
 			r.Err = d.Delisting(r.Inner(), holder.Delisting)
+		case 16<<3 | wire.Delimited:
+			holder, isSet := m.Body.(*sidecarpb.Event_Trigger)
+			if !isSet {
+				holder = d.ofEventTriggerHolders.New()
+				holder.Trigger = d.ofEventTrigger.New()
+				m.Body = holder
+			}
+			r.Err = d.Order(r.Inner(), holder.Trigger)
+		case 17<<3 | wire.Delimited:
+			holder, isSet := m.Body.(*sidecarpb.Event_Rejection)
+			if !isSet {
+				holder = d.ofEventRejectionHolders.New()
+				holder.Rejection = d.ofEventRejection.New()
+				m.Body = holder
+			}
+			r.Err = d.Rejection(r.Inner(), holder.Rejection)
+		case 18<<3 | wire.Delimited:
+			holder, isSet := m.Body.(*sidecarpb.Event_TradingState)
+			if !isSet {
+				holder = d.ofEventTradingStateHolders.New()
+				holder.TradingState = d.ofEventTradingState.New()
+				m.Body = holder
+			}
+			r.Err = d.TradingState(r.Inner(), holder.TradingState)
+		case 19<<3 | wire.Delimited:
+			holder, isSet := m.Body.(*sidecarpb.Event_Other)
+			if !isSet {
+				holder = d.ofEventOtherHolders.New()
+				holder.Other = d.ofEventOther.New()
+				m.Body = holder
+			}
+			r.Err = d.Other(r.Inner(), holder.Other)
 		case 12<<3 | wire.Delimited:
 			m.Data = d.Texts.Bytes(r.Body())
+		case 20<<3 | wire.Delimited:
+			m.Fields = r.Entry(&d.Texts, m.Fields, "fields")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -246,8 +289,10 @@ func (d *Decoder) Trade(r wire.Reader, m *sidecarpb.Trade) error {
 			m.MakerAccountText = r.Text(&d.Texts, "maker_account_text")
 		case 19<<3 | wire.Delimited:
 			m.TakerAccountText = r.Text(&d.Texts, "taker_account_text")
+		case 20<<3 | wire.Delimited:
+			m.Quantity = r.Text(&d.Texts, "quantity")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -281,8 +326,20 @@ func (d *Decoder) Order(r wire.Reader, m *sidecarpb.Order) error {
 			m.ClientOrderText = r.Text(&d.Texts, "client_order_text")
 		case 12<<3 | wire.Delimited:
 			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 13<<3 | wire.Delimited:
+			m.Quantity = r.Text(&d.Texts, "quantity")
+		case 14<<3 | wire.Varint:
+			m.Trigger = sidecarpb.Trigger(r.Value)
+		case 15<<3 | wire.Delimited:
+			m.TriggerPrice = r.Text(&d.Texts, "trigger_price")
+		case 16<<3 | wire.Varint:
+			m.ValidUntil = uint64(r.Value)
+		case 17<<3 | wire.Varint:
+			m.Display = int64(r.Value)
+		case 18<<3 | wire.Delimited:
+			m.DisplayQuantity = r.Text(&d.Texts, "display_quantity")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -318,8 +375,12 @@ func (d *Decoder) Amend(r wire.Reader, m *sidecarpb.Amend) error {
 			m.ClientOrderText = r.Text(&d.Texts, "client_order_text")
 		case 13<<3 | wire.Delimited:
 			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 14<<3 | wire.Delimited:
+			m.Quantity = r.Text(&d.Texts, "quantity")
+		case 15<<3 | wire.Delimited:
+			m.OldQuantity = r.Text(&d.Texts, "old_quantity")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -351,8 +412,10 @@ func (d *Decoder) Cancel(r wire.Reader, m *sidecarpb.Cancel) error {
 			m.ClientOrderText = r.Text(&d.Texts, "client_order_text")
 		case 11<<3 | wire.Delimited:
 			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 12<<3 | wire.Delimited:
+			m.Quantity = r.Text(&d.Texts, "quantity")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -381,7 +444,7 @@ func (d *Decoder) AccountUpdate(r wire.Reader, m *sidecarpb.AccountUpdate) error
 		case 9<<3 | wire.Delimited:
 			m.AccountText = r.Text(&d.Texts, "account_text")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -398,7 +461,7 @@ func (d *Decoder) AccountOpened(r wire.Reader, m *sidecarpb.AccountOpened) error
 		case 3<<3 | wire.Delimited:
 			m.AccountText = r.Text(&d.Texts, "account_text")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -421,7 +484,7 @@ func (d *Decoder) Transfer(r wire.Reader, m *sidecarpb.Transfer) error {
 		case 6<<3 | wire.Delimited:
 			m.ReferenceText = r.Text(&d.Texts, "reference_text")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -442,7 +505,7 @@ func (d *Decoder) Balance(r wire.Reader, m *sidecarpb.Balance) error {
 		case 5<<3 | wire.Delimited:
 			m.AccountText = r.Text(&d.Texts, "account_text")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -467,7 +530,7 @@ func (d *Decoder) Adjustment(r wire.Reader, m *sidecarpb.Adjustment) error {
 		case 7<<3 | wire.Delimited:
 			m.ReferenceText = r.Text(&d.Texts, "reference_text")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -484,7 +547,7 @@ func (d *Decoder) Settlement(r wire.Reader, m *sidecarpb.Settlement) error {
 		case 3<<3 | wire.Varint:
 			m.Final = r.Value != 0
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -495,7 +558,90 @@ func (d *Decoder) Delisting(r wire.Reader, m *sidecarpb.Delisting) error {
 	for r.Next() {
 		switch r.Tag {
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// Rejection merges an encoded message into m.
+func (d *Decoder) Rejection(r wire.Reader, m *sidecarpb.Rejection) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Delimited:
+			m.Request = r.Text(&d.Texts, "request")
+		case 2<<3 | wire.Delimited:
+			m.Cause = r.Text(&d.Texts, "cause")
+		case 3<<3 | wire.Varint:
+			m.OrderId = uint64(r.Value)
+		case 4<<3 | wire.Delimited:
+			m.Price = r.Text(&d.Texts, "price")
+		case 5<<3 | wire.Delimited:
+			m.Quantity = r.Text(&d.Texts, "quantity")
+		case 6<<3 | wire.Varint:
+			m.Volume = int64(r.Value)
+		case 7<<3 | wire.Varint:
+			m.Side = sidecarpb.Side(r.Value)
+		case 8<<3 | wire.Varint:
+			m.Account = uint64(r.Value)
+		case 9<<3 | wire.Varint:
+			m.ClientOrderId = uint64(r.Value)
+		case 10<<3 | wire.Varint:
+			m.Offset = sidecarpb.Offset(r.Value)
+		case 11<<3 | wire.Varint:
+			m.Kind = sidecarpb.Kind(r.Value)
+		case 12<<3 | wire.Varint:
+			m.TimeInForce = sidecarpb.TimeInForce(r.Value)
+		case 13<<3 | wire.Delimited:
+			m.TriggerPrice = r.Text(&d.Texts, "trigger_price")
+		case 14<<3 | wire.Delimited:
+			m.OrderText = r.Text(&d.Texts, "order_text")
+		case 15<<3 | wire.Delimited:
+			m.ClientOrderText = r.Text(&d.Texts, "client_order_text")
+		case 16<<3 | wire.Delimited:
+			m.AccountText = r.Text(&d.Texts, "account_text")
+		default:
+			d.Unknown = r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// TradingState merges an encoded message into m.
+func (d *Decoder) TradingState(r wire.Reader, m *sidecarpb.TradingState) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Varint:
+			m.Halted = r.Value != 0
+		case 2<<3 | wire.Varint:
+			m.Phase = sidecarpb.Phase(r.Value)
+		case 3<<3 | wire.Varint:
+			m.PhaseEnds = int64(r.Value)
+		case 4<<3 | wire.Varint:
+			m.LastTradingDay = uint64(r.Value)
+		default:
+			d.Unknown = r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// Other merges an encoded message into m.
+func (d *Decoder) Other(r wire.Reader, m *sidecarpb.Other) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Delimited:
+			m.Kind = r.Text(&d.Texts, "kind")
+		case 2<<3 | wire.Varint:
+			m.Account = uint64(r.Value)
+		case 3<<3 | wire.Varint:
+			m.OrderId = uint64(r.Value)
+		case 4<<3 | wire.Delimited:
+			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 5<<3 | wire.Delimited:
+			m.OrderText = r.Text(&d.Texts, "order_text")
+		default:
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -514,7 +660,7 @@ func (d *Decoder) ListRequest(r wire.Reader, m *sidecarpb.ListRequest) error {
 		case 3<<3 | wire.Varint:
 			m.After = new(uint64(r.Value))
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -534,8 +680,10 @@ func (d *Decoder) Listing(r wire.Reader, m *sidecarpb.Listing) error {
 			m.Quote = r.Text(&d.Texts, "quote")
 		case 5<<3 | wire.Delimited:
 			m.Lot = r.Text(&d.Texts, "lot")
+		case 6<<3 | wire.Delimited:
+			m.Fields = r.Entry(&d.Texts, m.Fields, "fields")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -548,7 +696,7 @@ func (d *Decoder) StatusRequest(r wire.Reader, m *sidecarpb.StatusRequest) error
 		case 1<<3 | wire.Delimited:
 			m.Engine = r.Text(&d.Texts, "engine")
 		default:
-			r.KeepUnknown(m)
+			d.Unknown = r.KeepUnknown(m)
 		}
 	}
 	return r.Err
@@ -644,8 +792,27 @@ func AppendEvent(b []byte, m *sidecarpb.Event) []byte {
 		head, body := wire.Begin(b, 15)
 		b = wire.End(AppendDelisting(head, v), body)
 	}
+	if v := m.GetTrigger(); v != nil {
+		head, body := wire.Begin(b, 16)
+		b = wire.End(AppendOrder(head, v), body)
+	}
+	if v := m.GetRejection(); v != nil {
+		head, body := wire.Begin(b, 17)
+		b = wire.End(AppendRejection(head, v), body)
+	}
+	if v := m.GetTradingState(); v != nil {
+		head, body := wire.Begin(b, 18)
+		b = wire.End(AppendTradingState(head, v), body)
+	}
+	if v := m.GetOther(); v != nil {
+		head, body := wire.Begin(b, 19)
+		b = wire.End(AppendOther(head, v), body)
+	}
 	if len(m.Data) > 0 {
 		b = wire.AppendBytes(b, 12, m.Data)
+	}
+	if len(m.Fields) > 0 {
+		b = wire.AppendMap(b, 20, m.Fields)
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
@@ -709,6 +876,9 @@ func AppendTrade(b []byte, m *sidecarpb.Trade) []byte {
 	if len(m.TakerAccountText) > 0 {
 		b = wire.AppendText(b, 19, m.TakerAccountText)
 	}
+	if len(m.Quantity) > 0 {
+		b = wire.AppendText(b, 20, m.Quantity)
+	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
@@ -749,6 +919,24 @@ func AppendOrder(b []byte, m *sidecarpb.Order) []byte {
 	}
 	if len(m.AccountText) > 0 {
 		b = wire.AppendText(b, 12, m.AccountText)
+	}
+	if len(m.Quantity) > 0 {
+		b = wire.AppendText(b, 13, m.Quantity)
+	}
+	if m.Trigger != 0 {
+		b = wire.AppendVarint(b, 14, uint64(m.Trigger))
+	}
+	if len(m.TriggerPrice) > 0 {
+		b = wire.AppendText(b, 15, m.TriggerPrice)
+	}
+	if m.ValidUntil != 0 {
+		b = wire.AppendVarint(b, 16, uint64(m.ValidUntil))
+	}
+	if m.Display != 0 {
+		b = wire.AppendVarint(b, 17, uint64(m.Display))
+	}
+	if len(m.DisplayQuantity) > 0 {
+		b = wire.AppendText(b, 18, m.DisplayQuantity)
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
@@ -794,6 +982,12 @@ func AppendAmend(b []byte, m *sidecarpb.Amend) []byte {
 	if len(m.AccountText) > 0 {
 		b = wire.AppendText(b, 13, m.AccountText)
 	}
+	if len(m.Quantity) > 0 {
+		b = wire.AppendText(b, 14, m.Quantity)
+	}
+	if len(m.OldQuantity) > 0 {
+		b = wire.AppendText(b, 15, m.OldQuantity)
+	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
@@ -831,6 +1025,9 @@ func AppendCancel(b []byte, m *sidecarpb.Cancel) []byte {
 	}
 	if len(m.AccountText) > 0 {
 		b = wire.AppendText(b, 11, m.AccountText)
+	}
+	if len(m.Quantity) > 0 {
+		b = wire.AppendText(b, 12, m.Quantity)
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
@@ -969,6 +1166,96 @@ func AppendDelisting(b []byte, m *sidecarpb.Delisting) []byte {
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
+// AppendRejection adds the encoding of m.
+func AppendRejection(b []byte, m *sidecarpb.Rejection) []byte {
+	if len(m.Request) > 0 {
+		b = wire.AppendText(b, 1, m.Request)
+	}
+	if len(m.Cause) > 0 {
+		b = wire.AppendText(b, 2, m.Cause)
+	}
+	if m.OrderId != 0 {
+		b = wire.AppendVarint(b, 3, uint64(m.OrderId))
+	}
+	if len(m.Price) > 0 {
+		b = wire.AppendText(b, 4, m.Price)
+	}
+	if len(m.Quantity) > 0 {
+		b = wire.AppendText(b, 5, m.Quantity)
+	}
+	if m.Volume != 0 {
+		b = wire.AppendVarint(b, 6, uint64(m.Volume))
+	}
+	if m.Side != 0 {
+		b = wire.AppendVarint(b, 7, uint64(m.Side))
+	}
+	if m.Account != 0 {
+		b = wire.AppendVarint(b, 8, uint64(m.Account))
+	}
+	if m.ClientOrderId != 0 {
+		b = wire.AppendVarint(b, 9, uint64(m.ClientOrderId))
+	}
+	if m.Offset != 0 {
+		b = wire.AppendVarint(b, 10, uint64(m.Offset))
+	}
+	if m.Kind != 0 {
+		b = wire.AppendVarint(b, 11, uint64(m.Kind))
+	}
+	if m.TimeInForce != 0 {
+		b = wire.AppendVarint(b, 12, uint64(m.TimeInForce))
+	}
+	if len(m.TriggerPrice) > 0 {
+		b = wire.AppendText(b, 13, m.TriggerPrice)
+	}
+	if len(m.OrderText) > 0 {
+		b = wire.AppendText(b, 14, m.OrderText)
+	}
+	if len(m.ClientOrderText) > 0 {
+		b = wire.AppendText(b, 15, m.ClientOrderText)
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 16, m.AccountText)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendTradingState adds the encoding of m.
+func AppendTradingState(b []byte, m *sidecarpb.TradingState) []byte {
+	if m.Halted {
+		b = wire.AppendVarint(b, 1, 1)
+	}
+	if m.Phase != 0 {
+		b = wire.AppendVarint(b, 2, uint64(m.Phase))
+	}
+	if m.PhaseEnds != 0 {
+		b = wire.AppendVarint(b, 3, uint64(m.PhaseEnds))
+	}
+	if m.LastTradingDay != 0 {
+		b = wire.AppendVarint(b, 4, uint64(m.LastTradingDay))
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendOther adds the encoding of m.
+func AppendOther(b []byte, m *sidecarpb.Other) []byte {
+	if len(m.Kind) > 0 {
+		b = wire.AppendText(b, 1, m.Kind)
+	}
+	if m.Account != 0 {
+		b = wire.AppendVarint(b, 2, uint64(m.Account))
+	}
+	if m.OrderId != 0 {
+		b = wire.AppendVarint(b, 3, uint64(m.OrderId))
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 4, m.AccountText)
+	}
+	if len(m.OrderText) > 0 {
+		b = wire.AppendText(b, 5, m.OrderText)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
 // AppendListRequest adds the encoding of m.
 func AppendListRequest(b []byte, m *sidecarpb.ListRequest) []byte {
 	for _, v := range m.Listings {
@@ -1000,6 +1287,9 @@ func AppendListing(b []byte, m *sidecarpb.Listing) []byte {
 	}
 	if len(m.Lot) > 0 {
 		b = wire.AppendText(b, 5, m.Lot)
+	}
+	if len(m.Fields) > 0 {
+		b = wire.AppendMap(b, 6, m.Fields)
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
@@ -1211,9 +1501,53 @@ func (d *Decoder) EventJSON(r *wire.JSONReader, m *sidecarpb.Event) {
 				}
 				d.DelistingJSON(r, holder.Delisting)
 			}
+		case "trigger":
+			if object.TakeChoice(14, 0, "body") {
+				holder, isSet := m.Body.(*sidecarpb.Event_Trigger)
+				if !isSet {
+					holder = d.ofEventTriggerHolders.New()
+					holder.Trigger = d.ofEventTrigger.New()
+					m.Body = holder
+				}
+				d.OrderJSON(r, holder.Trigger)
+			}
+		case "rejection":
+			if object.TakeChoice(15, 0, "body") {
+				holder, isSet := m.Body.(*sidecarpb.Event_Rejection)
+				if !isSet {
+					holder = d.ofEventRejectionHolders.New()
+					holder.Rejection = d.ofEventRejection.New()
+					m.Body = holder
+				}
+				d.RejectionJSON(r, holder.Rejection)
+			}
+		case "tradingState", "trading_state":
+			if object.TakeChoice(16, 0, "body") {
+				holder, isSet := m.Body.(*sidecarpb.Event_TradingState)
+				if !isSet {
+					holder = d.ofEventTradingStateHolders.New()
+					holder.TradingState = d.ofEventTradingState.New()
+					m.Body = holder
+				}
+				d.TradingStateJSON(r, holder.TradingState)
+			}
+		case "other":
+			if object.TakeChoice(17, 0, "body") {
+				holder, isSet := m.Body.(*sidecarpb.Event_Other)
+				if !isSet {
+					holder = d.ofEventOtherHolders.New()
+					holder.Other = d.ofEventOther.New()
+					m.Body = holder
+				}
+				d.OtherJSON(r, holder.Other)
+			}
 		case "data":
-			if object.Take(14) {
+			if object.Take(18) {
 				m.Data = r.Bytes(&d.Texts)
+			}
+		case "fields":
+			if object.Take(19) {
+				m.Fields = r.Map(&d.Texts)
 			}
 		default:
 			object.Unknown()
@@ -1302,6 +1636,10 @@ func (d *Decoder) TradeJSON(r *wire.JSONReader, m *sidecarpb.Trade) {
 			if object.Take(18) {
 				m.TakerAccountText = r.Text(&d.Texts)
 			}
+		case "quantity":
+			if object.Take(19) {
+				m.Quantity = r.Decimal(&d.Texts)
+			}
 		default:
 			object.Unknown()
 		}
@@ -1360,6 +1698,30 @@ func (d *Decoder) OrderJSON(r *wire.JSONReader, m *sidecarpb.Order) {
 		case "accountText", "account_text":
 			if object.Take(11) {
 				m.AccountText = r.Text(&d.Texts)
+			}
+		case "quantity":
+			if object.Take(12) {
+				m.Quantity = r.Decimal(&d.Texts)
+			}
+		case "trigger":
+			if object.Take(13) {
+				m.Trigger = sidecarpb.Trigger(r.Enum(sidecarpb.Trigger_value, "TRIGGER_"))
+			}
+		case "triggerPrice", "trigger_price":
+			if object.Take(14) {
+				m.TriggerPrice = r.Decimal(&d.Texts)
+			}
+		case "validUntil", "valid_until":
+			if object.Take(15) {
+				m.ValidUntil = r.Uint64()
+			}
+		case "display":
+			if object.Take(16) {
+				m.Display = r.Int64()
+			}
+		case "displayQuantity", "display_quantity":
+			if object.Take(17) {
+				m.DisplayQuantity = r.Decimal(&d.Texts)
 			}
 		default:
 			object.Unknown()
@@ -1424,6 +1786,14 @@ func (d *Decoder) AmendJSON(r *wire.JSONReader, m *sidecarpb.Amend) {
 			if object.Take(12) {
 				m.AccountText = r.Text(&d.Texts)
 			}
+		case "quantity":
+			if object.Take(13) {
+				m.Quantity = r.Decimal(&d.Texts)
+			}
+		case "oldQuantity", "old_quantity":
+			if object.Take(14) {
+				m.OldQuantity = r.Decimal(&d.Texts)
+			}
 		default:
 			object.Unknown()
 		}
@@ -1478,6 +1848,10 @@ func (d *Decoder) CancelJSON(r *wire.JSONReader, m *sidecarpb.Cancel) {
 		case "accountText", "account_text":
 			if object.Take(10) {
 				m.AccountText = r.Text(&d.Texts)
+			}
+		case "quantity":
+			if object.Take(11) {
+				m.Quantity = r.Decimal(&d.Texts)
 			}
 		default:
 			object.Unknown()
@@ -1694,6 +2068,139 @@ func (d *Decoder) DelistingJSON(r *wire.JSONReader, m *sidecarpb.Delisting) {
 	}
 }
 
+// RejectionJSON reads an object into m, which is empty; see wire.ReadJSON.
+func (d *Decoder) RejectionJSON(r *wire.JSONReader, m *sidecarpb.Rejection) {
+	object := r.Object()
+	for object.Next() {
+		switch string(object.Name) {
+		case "request":
+			if object.Take(0) {
+				m.Request = r.Text(&d.Texts)
+			}
+		case "cause":
+			if object.Take(1) {
+				m.Cause = r.Text(&d.Texts)
+			}
+		case "orderId", "order_id":
+			if object.Take(2) {
+				m.OrderId = r.Uint64()
+			}
+		case "price":
+			if object.Take(3) {
+				m.Price = r.Decimal(&d.Texts)
+			}
+		case "quantity":
+			if object.Take(4) {
+				m.Quantity = r.Decimal(&d.Texts)
+			}
+		case "volume":
+			if object.Take(5) {
+				m.Volume = r.Int64()
+			}
+		case "side":
+			if object.Take(6) {
+				m.Side = sidecarpb.Side(r.Enum(sidecarpb.Side_value, "SIDE_"))
+			}
+		case "account":
+			if object.Take(7) {
+				m.Account = r.Uint64()
+			}
+		case "clientOrderId", "client_order_id":
+			if object.Take(8) {
+				m.ClientOrderId = r.Uint64()
+			}
+		case "offset":
+			if object.Take(9) {
+				m.Offset = sidecarpb.Offset(r.Enum(sidecarpb.Offset_value, "OFFSET_"))
+			}
+		case "kind":
+			if object.Take(10) {
+				m.Kind = sidecarpb.Kind(r.Enum(sidecarpb.Kind_value, "KIND_"))
+			}
+		case "timeInForce", "time_in_force":
+			if object.Take(11) {
+				m.TimeInForce = sidecarpb.TimeInForce(r.Enum(sidecarpb.TimeInForce_value, "TIME_IN_FORCE_"))
+			}
+		case "triggerPrice", "trigger_price":
+			if object.Take(12) {
+				m.TriggerPrice = r.Decimal(&d.Texts)
+			}
+		case "orderText", "order_text":
+			if object.Take(13) {
+				m.OrderText = r.Text(&d.Texts)
+			}
+		case "clientOrderText", "client_order_text":
+			if object.Take(14) {
+				m.ClientOrderText = r.Text(&d.Texts)
+			}
+		case "accountText", "account_text":
+			if object.Take(15) {
+				m.AccountText = r.Text(&d.Texts)
+			}
+		default:
+			object.Unknown()
+		}
+	}
+}
+
+// TradingStateJSON reads an object into m, which is empty; see wire.ReadJSON.
+func (d *Decoder) TradingStateJSON(r *wire.JSONReader, m *sidecarpb.TradingState) {
+	object := r.Object()
+	for object.Next() {
+		switch string(object.Name) {
+		case "halted":
+			if object.Take(0) {
+				m.Halted = r.Bool()
+			}
+		case "phase":
+			if object.Take(1) {
+				m.Phase = sidecarpb.Phase(r.Enum(sidecarpb.Phase_value, "PHASE_"))
+			}
+		case "phaseEnds", "phase_ends":
+			if object.Take(2) {
+				m.PhaseEnds = r.Time()
+			}
+		case "lastTradingDay", "last_trading_day":
+			if object.Take(3) {
+				m.LastTradingDay = r.Uint64()
+			}
+		default:
+			object.Unknown()
+		}
+	}
+}
+
+// OtherJSON reads an object into m, which is empty; see wire.ReadJSON.
+func (d *Decoder) OtherJSON(r *wire.JSONReader, m *sidecarpb.Other) {
+	object := r.Object()
+	for object.Next() {
+		switch string(object.Name) {
+		case "kind":
+			if object.Take(0) {
+				m.Kind = r.Text(&d.Texts)
+			}
+		case "account":
+			if object.Take(1) {
+				m.Account = r.Uint64()
+			}
+		case "orderId", "order_id":
+			if object.Take(2) {
+				m.OrderId = r.Uint64()
+			}
+		case "accountText", "account_text":
+			if object.Take(3) {
+				m.AccountText = r.Text(&d.Texts)
+			}
+		case "orderText", "order_text":
+			if object.Take(4) {
+				m.OrderText = r.Text(&d.Texts)
+			}
+		default:
+			object.Unknown()
+		}
+	}
+}
+
 // ListRequestJSON reads an object into m, which is empty; see wire.ReadJSON.
 func (d *Decoder) ListRequestJSON(r *wire.JSONReader, m *sidecarpb.ListRequest) {
 	object := r.Object()
@@ -1746,6 +2253,10 @@ func (d *Decoder) ListingJSON(r *wire.JSONReader, m *sidecarpb.Listing) {
 		case "lot":
 			if object.Take(4) {
 				m.Lot = r.Decimal(&d.Texts)
+			}
+		case "fields":
+			if object.Take(5) {
+				m.Fields = r.Map(&d.Texts)
 			}
 		default:
 			object.Unknown()
@@ -1800,6 +2311,14 @@ func (d *Decoder) Reuse() {
 	d.ofEventSettlementHolders.Reuse()
 	d.ofEventDelisting.Reuse()
 	d.ofEventDelistingHolders.Reuse()
+	d.ofEventTrigger.Reuse()
+	d.ofEventTriggerHolders.Reuse()
+	d.ofEventRejection.Reuse()
+	d.ofEventRejectionHolders.Reuse()
+	d.ofEventTradingState.Reuse()
+	d.ofEventTradingStateHolders.Reuse()
+	d.ofEventOther.Reuse()
+	d.ofEventOtherHolders.Reuse()
 	d.ofListRequestListings.Reuse()
 	d.ofListRequestListingsHolders.Reuse()
 }

@@ -62,11 +62,11 @@ func (k keeping) copyRecords(ctx context.Context, a *storagepb.Abandonment, to i
 			return err
 		}
 		switch r.Type {
-		case record.TypeOrderInsert:
+		case record.TypeOrderInsert, record.TypeDecimalOrder:
 			a.Orders++
-		case record.TypeTradeExecuted:
+		case record.TypeTradeExecuted, record.TypeDecimalTrade:
 			a.Trades++
-		case record.TypeDeposit, record.TypeWithdraw, record.TypeCashAdjusted, record.TypeTradeBusted:
+		case record.TypeDeposit, record.TypeWithdraw, record.TypeCashAdjusted, record.TypeTradeBusted, record.TypeDecimalBust:
 			a.Transfers++
 		}
 		if _, err := to.Write(r.Bytes()); err != nil {
