@@ -50,7 +50,7 @@ func (e *Engine) defineFunctions() error {
 			return err
 		}
 	}
-	return errors.Join(e.registerScan(c.conn), e.defineEveryday(c.conn))
+	return errors.Join(e.registerScan(c.conn), e.defineEveryday(c.conn), e.defineJSON(c.conn))
 }
 
 func clientIDs(arguments []Vector, rows int, out bindings.Vector) error {

@@ -28,6 +28,7 @@ func (e *Engine) WriteParquet(ctx context.Context, query, path string) (rows int
 		return 0, err
 	}
 	chooseViews(tokens)
+	castDataAsJSON(tokens)
 	query = sqltext.Join(tokens)
 	if err := s.check(ctx, query); err != nil {
 		return 0, err

@@ -40,6 +40,7 @@ func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Ro
 	}
 	tokens := sqltext.Tokens(query)
 	chooseViews(tokens)
+	castDataAsJSON(tokens)
 	query, err := s.unrounded(ctx, sqltext.Join(tokens), nil)
 	if err != nil {
 		return nil, err

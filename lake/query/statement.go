@@ -107,6 +107,7 @@ func (c *Conn) prepare(ctx context.Context, text string, types []string) (*State
 	}
 	announced := typeArguments(tokens, types)
 	chooseViews(tokens)
+	castDataAsJSON(tokens)
 	d, err := c.describer(ctx, sqltext.Join(tokens))
 	if err != nil {
 		return nil, err

@@ -278,7 +278,7 @@ SELECT time, instrument, event, account, side, price, volume,
 {{- if .AsSent}}
        internal_shown_quantity(CASE WHEN bool_or(internal_ends_order(event, quantity)) OVER w THEN 0 WHEN version > 0 AND first_value(quantity) OVER w IS NOT NULL
          THEN greatest(0, first_value(quantity) OVER w - coalesce(sum(quantity) FILTER (event IN ('trade', 'cancel')) OVER w, 0)) END)
-{{- else}} internal_quantity(remaining, internal_lot(instrument)){{end}} AS remaining_quantity
+{{- else}} CAST(remaining AS DECIMAL(26, 0)) * coalesce(internal_lot(instrument), 1){{end}} AS remaining_quantity
 {{- end}}
 FROM since WINDOW w AS (PARTITION BY instrument, order_id, version ORDER BY global_seq)
 QUALIFY order_id = id_number(id) OR bool_or(named) OVER (PARTITION BY instrument, order_id, life) ORDER BY order_id, instrument, global_seq;
