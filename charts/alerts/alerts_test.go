@@ -68,6 +68,7 @@ var examples = map[string]struct{ bad, good, says string }{
 		`countinghouse_raft_disk_free_bytes{pod="s1-0"} 9347483648-10000000x720`,
 		`countinghouse_raft_disk_free_bytes{pod="large"} 90000000000-10000000x720; countinghouse_raft_disk_free_bytes{pod="idle"} 200000000`, "s1-0 has 2GiB left",
 	},
+	"CountinghouseLakeLacksRoom": {`countinghouse_exporter_upkeep_waits_for_room{pod="h"} 1`, `countinghouse_exporter_upkeep_waits_for_room 0x700 1x20`, "h has too little room"},
 	"CountinghouseLakeFillsUp": {
 		`countinghouse_exporter_disk_free_bytes{pod="h"} 9347483648-10000000x720`, `countinghouse_exporter_disk_free_bytes 90000000000-10000000x720`, "h has 2GiB left",
 	},

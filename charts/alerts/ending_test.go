@@ -61,6 +61,7 @@ var processes = map[string]struct {
 		"HistoryLags":   `countinghouse_exporter_stored_global_seq 6`,
 		"ExportsFail":   `countinghouse_exporter_failures_total` + rises,
 		"LakeFillsUp":   `countinghouse_exporter_disk_free_bytes 900-100x2`,
+		"LakeLacksRoom": `countinghouse_exporter_upkeep_waits_for_room 1`,
 		"LakeDamaged":   `countinghouse_exporter_damaged_files 1`,
 		"RecordsStay":   `countinghouse_exporter_last_trim_timestamp_seconds 1`,
 		"RecordMissing": `countinghouse_exporter_missing_seconds 900`,

@@ -210,7 +210,7 @@ var errUnlike = errors.New("the files' columns have different types")
 
 // joinGroup replaces files by fewer. Small ones are merged row by row, because small row groups slow queries down.
 func (x *Exporter) joinGroup(ctx context.Context, t *tables.Table, loaded *table.Table, group []warehouse.File) error {
-	if bytesOf(group) <= compactedBytesMax {
+	if bytesOf(group) <= x.mergedBytesMax {
 		group, _ = nextMerge(group, group)
 		return x.counted(group, x.compactGroup(ctx, t, group, nil, x.continuous))
 	}
