@@ -3730,11 +3730,18 @@ spec:
           annotations:
             summary: The lake of {{ $labels.pod }} has {{ $value | humanize1024 }}B left, and its disk will be full within four hours.
             runbook: docs/repair/README.md#the-export-lags-or-fails
+        - alert: CountinghouseLakeLacksRoom
+          expr: countinghouse_exporter_upkeep_waits_for_room == 1
+          for: 30m
+          labels: {severity: warning}
+          annotations:
+            summary: The lake of {{ $labels.pod }} has too little room to merge files or finish rows.
+            runbook: docs/repair/README.md#the-export-lags-or-fails
         - alert: CountinghouseLakeDamaged
           expr: countinghouse_exporter_damaged_files > 0
           labels: {severity: critical}
           annotations:
-            summary: The lake in {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }} has {{ $value }} files that are missing or cut off.
+            summary: The lake in {{ $labels.namespace }}/{{ $labels.countinghouse_io_cluster }} has {{ $value }} files that are missing or damaged.
             runbook: docs/repair/README.md#the-lake-is-damaged
         - alert: CountinghouseRecordsStay
           expr: time() - max by (cluster, namespace, countinghouse_io_cluster) (countinghouse_exporter_last_trim_timestamp_seconds) > 7200

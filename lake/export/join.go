@@ -75,7 +75,7 @@ var errTimeUp = errors.New("the time is up")
 func (j *dayJoiner) fromCursor(ctx context.Context) (damage error) {
 	at := j.x.cursors.get(j.t)
 	defer func() { j.x.cursors.set(j.t, at) }()
-	today, from := tables.DayOf(time.Now().UnixNano()), at.joined
+	today, from := j.x.today(), at.joined
 	done := make(map[days]bool)
 	for f, err := range j.index.Ascending(ctx, func(f *warehouse.File) bool { return f.Last >= from && !done[daysOf(*f)] }) {
 		if err != nil {

@@ -75,7 +75,7 @@ func TestAJoinedDayIsReadBackInOrder(t *testing.T) {
 	}
 }
 
-var yesterday = time.Now().UTC().Truncate(24 * time.Hour).Add(-12 * time.Hour)
+var closedDay = time.Date(2020, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // exportTrades exports a trade of each instrument, with a text. It returns their derived columns.
 func (e *engine) exportTrades(at time.Time, instruments ...string) (want []string) {
@@ -103,8 +103,9 @@ func TestOnlyClosedDaysAreJoinedAndALateLotStillReachesThem(t *testing.T) {
 	e.listBare("A", "B")
 	var want []string
 	x := e.exporter()
-	open := time.Now().Add(time.Hour) // its day does not end during the test
-	for _, times := range [][]time.Time{{yesterday, yesterday, yesterday}, {yesterday, open, open}} {
+	open := closedDay.AddDate(0, 0, 1)
+	x.today = func() int64 { return tables.DayOf(open.UnixNano()) }
+	for _, times := range [][]time.Time{{closedDay, closedDay, closedDay}, {closedDay, open, open}} {
 		for _, at := range times {
 			want = append(want, e.exportTrades(at, "B", "A")...)
 		}

@@ -46,7 +46,7 @@ func TestUpkeepWaitsForRoomWhileTheBackupGoesOn(t *testing.T) {
 	long.Scenario(t)
 	e := newEngine(t)
 	e.listBare("A")
-	want := slices.Concat(e.exportTrades(yesterday, "A"), e.exportTrades(yesterday, "A"))
+	want := slices.Concat(e.exportTrades(closedDay, "A"), e.exportTrades(closedDay, "A"))
 	oldlake.Unfinish(t, e.lake, nil, tables.Trades)
 	before := slices.Concat(e.paths(tables.Trades), e.paths(tables.PackedTexts))
 	x, disk := e.exporter(), space.Disk{Size: 1 << 30, Free: 200 << 20}
@@ -82,8 +82,8 @@ func TestTheStatusNamesADamagedFileThatHoldsUpkeepUp(t *testing.T) {
 		t.Run(of.Name, func(t *testing.T) {
 			e := newEngine(t)
 			e.list(ch.Pair{Instrument: "A", Tick: number("5"), Base: "B"})
-			e.exportTrades(yesterday, "A")
-			e.exportTrades(yesterday, "A")
+			e.exportTrades(closedDay, "A")
+			e.exportTrades(closedDay, "A")
 			if of != tables.PackedTexts { // which holds up only the join of its day
 				oldlake.Unfinish(t, e.lake, nil, tables.All...)
 			}
@@ -106,7 +106,7 @@ func TestALateLotRewritesOnlyTheFilesWithItsInstrument(t *testing.T) {
 	long.Scenario(t)
 	e := newEngine(t)
 	e.listBare("A", "M", "Z")
-	want := slices.Concat(e.exportTrades(yesterday, "A", "Z"), e.exportTrades(yesterday, "A", "M"), e.exportTrades(yesterday, "A"))
+	want := slices.Concat(e.exportTrades(closedDay, "A", "Z"), e.exportTrades(closedDay, "A", "M"), e.exportTrades(closedDay, "A"))
 	before := e.paths(tables.Trades)
 	e.list(ch.Pair{Instrument: "M", Tick: number("5"), Lot: number("2")})
 	e.export()
@@ -132,7 +132,7 @@ func TestUpkeepLeavesTheFilesOfALaterReleaseAlone(t *testing.T) {
 	e := newEngine(t)
 	e.listBare("A")
 	for range 3 {
-		e.exportTrades(yesterday, "A")
+		e.exportTrades(closedDay, "A")
 	}
 	loaded := must(e.lake.Table(t.Context(), tables.PackedTexts))
 	schema := iceberg.NewSchema(0, append(loaded.Schema().Fields(), iceberg.NestedField{ID: 500, Name: "later", Type: iceberg.PrimitiveTypes.String})...)

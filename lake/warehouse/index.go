@@ -6,10 +6,12 @@ package warehouse
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"iter"
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
@@ -182,6 +184,7 @@ type Lister struct {
 	origin *origin
 	list   string // the manifest list of last
 	last   Manifests
+	spare  Manifests // that a listing has read before it failed; the next one goes on from there
 }
 
 // Index returns the index of a table's current snapshot. t may be nil.
@@ -219,26 +222,29 @@ func (l *Lister) Index(ctx context.Context, t *table.Table) (Index, error) {
 
 func (l *Lister) summarizeNew(ctx context.Context, entries []iceberg.ManifestFile) (Manifests, error) {
 	known := make(map[string]*Manifest, len(l.last))
-	for _, m := range l.last {
+	for _, m := range slices.Concat(l.last, l.spare) {
 		known[m.Path] = m
 	}
 	manifests := make(Manifests, len(entries))
-	reading, ctx := errgroup.WithContext(ctx)
+	var reading errgroup.Group
+	var hasFailed atomic.Bool
 	reading.SetLimit(manifestsAtOnce)
 	for i, entry := range entries {
 		manifests[i] = known[entry.FilePath()]
-		if manifests[i] == nil && hasData(entry) && ctx.Err() == nil {
+		if manifests[i] == nil && hasData(entry) && ctx.Err() == nil && !hasFailed.Load() {
 			reading.Go(func() (err error) {
 				manifests[i], err = summarize(ctx, l.origin, entry)
+				hasFailed.CompareAndSwap(false, err != nil)
 				return err
 			})
 		}
 	}
-	stopped := context.Cause(ctx)
-	if err := cmp.Or(reading.Wait(), stopped); err != nil {
+	err := cmp.Or(reading.Wait(), context.Cause(ctx))
+	manifests = slices.DeleteFunc(manifests, func(m *Manifest) bool { return m == nil || m.Count == 0 })
+	if err != nil {
+		l.spare = manifests
 		return nil, err
 	}
-	manifests = slices.DeleteFunc(manifests, func(m *Manifest) bool { return m == nil || m.Count == 0 })
 	slices.SortStableFunc(manifests, func(a, b *Manifest) int { return cmp.Compare(a.First, b.First) })
 	return manifests, nil
 }
@@ -248,7 +254,7 @@ func (l *Lister) replace(list string, manifests Manifests) {
 	for _, m := range l.last.Without(manifests) {
 		opened.drop(m)
 	}
-	l.list, l.last = list, manifests
+	l.list, l.last, l.spare = list, manifests, nil
 }
 
 // Without returns the manifests that another index of the same Lister lacks.
@@ -272,6 +278,20 @@ func (l *Lake) Index(ctx context.Context, t *tables.Table, with *Lister) (Index,
 		return Index{}, err
 	}
 	return with.Index(ctx, loaded)
+}
+
+// Size returns the number of a table's files, and their rows and bytes. It reads the manifests only if the snapshot does not say.
+func Size(ctx context.Context, t *table.Table) (files int, rows, bytes int64, err error) {
+	if t == nil || t.CurrentSnapshot() == nil {
+		return 0, 0, 0, nil
+	}
+	said := orZero(t.CurrentSnapshot().Summary).Properties
+	if _, err := fmt.Sscan(said["total-data-files"]+" "+said["total-records"]+" "+said["total-files-size"], &files, &rows, &bytes); err == nil {
+		return files, rows, bytes, nil
+	}
+	index, err := new(Lister).Index(ctx, t)
+	files, rows, bytes = index.Totals()
+	return files, rows, bytes, err
 }
 
 // stream yields the files of a table's current snapshot. It keeps nothing, and reads every manifest from the storage.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"testing"
 
@@ -138,6 +139,23 @@ func TestCommitsAndReadersLeaveOtherManifestsAlone(t *testing.T) {
 	}
 	if _, err := l.lake.Damaged(t.Context(), tables.Trades); !errors.Is(err, ErrDamaged) {
 		t.Errorf("the check says %v", err)
+	}
+}
+
+// A client with a short timeout would otherwise never get an answer from a large lake.
+func TestAListingThatFailsIsNotBegunAnew(t *testing.T) {
+	l, lister := newLedger(t), new(Lister)
+	l.append(l.file(1, 10, "A"))
+	l.append(l.file(11, 20, "A"))
+	all := l.index(new(Lister)).Manifests
+	first, _ := LocalPath(all[0].Path)
+	must(t, os.Rename(first, first+".away"))
+	if _, err := lister.Index(t.Context(), l.trades); err == nil {
+		t.Fatal("a manifest is not missed")
+	}
+	must(t, os.Rename(first+".away", first), l.lake.Remove(t.Context(), all[1].Path))
+	if files, _, _ := l.index(lister).Totals(); files != 2 {
+		t.Errorf("%d files", files)
 	}
 }
 

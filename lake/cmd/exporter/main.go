@@ -36,6 +36,9 @@ func main() {
 // lake.
 const trimGrace = 5 * time.Minute
 
+// quickCheckFilesMax is how many files can be checked while "up" stops. A running exporter checks any number.
+const quickCheckFilesMax = 50_000
+
 // keepSnapshotsMax is a century.
 const keepSnapshotsMax = 100 * 365 * 24 * time.Hour
 
@@ -245,14 +248,21 @@ func (f *flags) finishEnded(ctx context.Context, cmd *cobra.Command, lake *wareh
 
 func (f *flags) report(ctx context.Context, cmd *cobra.Command, x *export.Exporter, through uint64, began time.Time) error {
 	r := result{Lake: x.Lake.Root(), Through: through, Seconds: time.Since(began).Seconds()}
+	files := 0
 	for _, t := range tables.All {
-		index, err := x.Lake.Index(ctx, t, new(warehouse.Lister))
+		loaded, err := x.Lake.Table(ctx, t)
 		if err != nil {
 			return err
 		}
 		state := tableState{Name: t.Name}
-		state.Files, state.Rows, state.Bytes = index.Totals()
-		r.Tables = append(r.Tables, state)
+		if state.Files, state.Rows, state.Bytes, err = warehouse.Size(ctx, loaded); err != nil {
+			return err
+		}
+		r.Tables, files = append(r.Tables, state), files+state.Files
 	}
-	return errors.Join(f.print(cmd, &r), x.Check(ctx))
+	err := f.print(cmd, &r)
+	if f.onlyRecords && files > quickCheckFilesMax {
+		return err
+	}
+	return errors.Join(err, x.Check(ctx))
 }
