@@ -15,8 +15,8 @@ import (
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
-// pathFunctions take JSON and a path. The operator -> calls json_extract.
-var pathFunctions = []string{"->>", "json_extract", "json_extract_string", "json_extract_path", "json_extract_path_text", "json_value", "json_exists"}
+// pathFunctions take JSON and a path. json_extract cannot be a macro, because the operator -> calls it.
+var pathFunctions = []string{"->>", "json_extract_string", "json_extract_path", "json_extract_path_text", "json_value", "json_exists"}
 
 func (e *Engine) defineJSON(conn bindings.Connection) error {
 	if err := (scalar{"internal_json_in", []*Type{{ID: bindings.TypeBlob}}, textType, jsonIn}).register(conn); err != nil {
@@ -45,23 +45,27 @@ func jsonIn(arguments []Vector, rows int, out bindings.Vector) error {
 	})
 }
 
-// castDataAsJSON mends data::json and CAST(data AS json).
+// castDataAsJSON mends the other forms, for the column data: the casts, the operator -> and json_extract.
 func castDataAsJSON(tokens []sqltext.Token) {
 	for i := 0; i+2 < len(tokens); i++ {
-		if tokens[i].Name() != "data" || !tokens[i+2].Is("json") {
+		if tokens[i].Name() != "data" {
 			continue
 		}
-		if tokens[i+1].Is("::") || tokens[i+1].Is("as") && isInCast(tokens[:i]) {
+		next, isJSON := tokens[i+1], tokens[i+2].Is("json")
+		isCast := isJSON && next.Is("::")
+		isInCast := isJSON && next.Is("as") && opensCall(tokens[:i], "cast", "try_cast")
+		isArgument := next.Is(",") && opensCall(tokens[:i], "json_extract")
+		if isCast || isInCast || isArgument || next.Is("->") {
 			tokens[i].Text += ".internal_json()"
 		}
 	}
 }
 
-// isInCast reports whether some tokens end with the start of a cast, and perhaps with the name of a table after it.
-func isInCast(before []sqltext.Token) bool {
+// opensCall reports whether some tokens end with the start of a call, and perhaps with the name of a table after it.
+func opensCall(before []sqltext.Token, functions ...string) bool {
 	for len(before) > 2 && before[len(before)-1].Is(".") {
 		before = before[:len(before)-2]
 	}
 	n := len(before)
-	return n >= 2 && before[n-1].Is("(") && has(before[n-2:n-1], "cast", "try_cast")
+	return n >= 2 && before[n-1].Is("(") && has(before[n-2:n-1], functions...)
 }
