@@ -46,12 +46,15 @@ func must[T any](v T, err error) T {
 func TestAnotherEnginesDataComesBack(t *testing.T) {
 	long.Scenario(t)
 	for seed, c := range []struct {
-		name, minor    string
-		large, details bool
-	}{{"plain", "1", false, false}, {"largest", "0.000000000001", true, false}, {"details", "0.00000001", true, true}} {
+		name, minor            string
+		large, details, stated bool
+	}{
+		{"plain", "1", false, false, false}, {"largest", "0.000000000001", true, false, false}, {"details", "0.00000001", true, true, false},
+		{"stated", "0.01", false, true, true},
+	} {
 		t.Run(c.name, func(t *testing.T) {
 			e := &engine{
-				Rand: rand.New(rand.NewPCG(uint64(seed), 60)), t: t, minor: ch.MustDecimal(c.minor), large: c.large, details: c.details,
+				Rand: rand.New(rand.NewPCG(uint64(seed), 60)), t: t, minor: ch.MustDecimal(c.minor), large: c.large, details: c.details, stated: c.stated,
 				pairs: make(map[string]ch.Pair), clock: time.Date(2025, 3, 5, 12, 0, 0, 0, time.UTC),
 			}
 			e.w = must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Currency: currency, MinorUnit: e.minor}))
@@ -91,6 +94,9 @@ func checkEngine(t *testing.T, e *engine, shards *client.Client) {
 		e.list(ch.Pair{Instrument: "M&M's  币安人生币安人生", Tick: ch.MustDecimal("0.01"), Base: "AAPL  C", Quote: chinese})
 		e.list(ch.Pair{Instrument: "BTC-27DEC24-" + strings.Repeat("9", 52), Tick: ch.MustDecimal("0.25"), Base: "BTC", Quote: "ETH", Lot: ch.MustDecimal("0.00000001")})
 	}
+	if e.stated {
+		e.list(ch.Pair{Instrument: "HALVES", Tick: ch.MustDecimal("5"), Lot: ch.MustDecimal("0.5")})
+	}
 	lake := must(warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{}))
 	exporter := func() *export.Exporter { return export.New(export.Config{Client: shards, Lake: lake}) } // each is a restart
 	live := openEngine(t, Config{Client: shards})
@@ -123,7 +129,7 @@ func checkEngine(t *testing.T, e *engine, shards *client.Client) {
 		oldlake.Unfinish(t, lake, nil, tables.All...)
 		m.check(t, "lake of an earlier release", openEngine(t, Config{Lake: lake}), ofSource+`|find_order\('007`) // which selects files
 	}
-	if e.details { // a query skips the files of a bucket by its conditions
+	if e.details && !e.stated { // a query skips the files of a bucket by its conditions
 		server := s3test.Memory(t)
 		must(0, server.MakeBucket("lake"))
 		t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
@@ -169,8 +175,9 @@ func checkReadBack(t *testing.T, lake *warehouse.Lake, shards *client.Client, th
 // model holds the rows of the tables, in the order in which they were published.
 type model struct {
 	*engine
-	rows     []row            // "table" names the table
-	expected map[string][]row // the result of answers, once it is needed
+	rows     []row              // "table" names the table
+	then     map[string]ch.Pair // as they were listed when the last of rows was published
+	expected map[string][]row   // the result of answers, once it is needed
 }
 
 func orNull[T comparable](v T) any {
@@ -199,19 +206,40 @@ func effect(o ch.Offset) string { return cmp.Or(o, record.Net).String() }
 
 func (m *model) quantity(instrument any, lots *big.Rat) any {
 	lot := cmp.Or(m.pairs[instrument.(string)].Lot, ch.Decimal{Units: 1})
-	q := new(big.Rat).Mul(lots, lot.Rat())
+	return within26Digits(new(big.Rat).Mul(lots, lot.Rat()))
+}
+
+func within26Digits(q *big.Rat) any {
 	if digits := len(new(big.Int).Quo(q.Num(), q.Denom()).String()); digits > 26 {
 		return nil
 	}
 	return q
 }
 
-func (m *model) priced(instrument string, price ch.Decimal, volume int64, data string) row {
+func (m *model) priced(instrument string, price ch.Decimal, volume int64, quantity ch.Decimal, data string, fields ch.Fields) row {
 	p := m.pairs[instrument]
-	return row{
-		"instrument": instrument, "price": price, "volume": volume, "data": orNull(data),
-		"base": orNull(p.Base), "quote": orNull(p.Quote), "quantity": m.quantity(instrument, big.NewRat(volume, 1)),
+	r := row{"instrument": instrument, "price": orNull(price), "data": orNull(data), "base": orNull(p.Base), "quote": orNull(p.Quote)}
+	if fields != "" {
+		r["fields"] = fields.String()
 	}
+	if volume != 0 {
+		return r.with(row{"volume": volume, "quantity": m.quantity(instrument, big.NewRat(volume, 1))})
+	}
+	r["quantity"] = orNull(quantity)
+	if lot := m.then[instrument].Lot; lot.Units != 0 && r["quantity"] != nil {
+		if lots := new(big.Rat).Quo(quantity.Rat(), lot.Rat()); lots.IsInt() {
+			r["volume"] = lots
+		}
+	}
+	return r
+}
+
+// unlessZero is for the prices that a record in ticks has as 0 if they were left out.
+func unlessZero(price ch.Decimal) ch.Decimal {
+	if price.Units == 0 {
+		return ch.Decimal{}
+	}
+	return price
 }
 
 func (m *model) orderRow(event string, o ch.Order) row {
@@ -219,15 +247,22 @@ func (m *model) orderRow(event string, o ch.Order) row {
 	if client == 0 && o.ClientOrderText != "" {
 		client, _ = clientid.Of(o.ClientOrderText)
 	}
-	return m.priced(o.Instrument, o.Price, o.Volume, o.Data).with(row{
+	isInTicks, side := o.Volume != 0 && o.Side != 0, any(nil)
+	if isInTicks && (event == "cancel" || o.Kind == ch.Market) {
+		o.Price = unlessZero(o.Price)
+	}
+	if o.Side != 0 {
+		side = o.Side.String()
+	}
+	return m.priced(o.Instrument, o.Price, o.Volume, o.Quantity, o.Data, o.Fields).with(row{
 		"table": "order_events", "event": event, "order_id": numberOf(o.ID, o.IDText), "client_order_id": client, "account": numberOf(o.Account, o.AccountText),
-		"side": o.Side.String(), "position_effect": effect(o.Offset), "frozen_margin": 0, "frozen_fee": 0, "forced": false,
+		"side": side, "position_effect": effect(o.Offset), "frozen_margin": 0, "frozen_fee": 0, "forced": false,
 		"order_text": orNull(o.IDText), "client_order_text": orNull(o.ClientOrderText), "account_text": orNull(o.AccountText),
 	})
 }
 
 func (m *model) tradeRow(table string, t ch.Trade) row {
-	r := m.priced(t.Instrument, t.Price, t.Volume, t.Data).with(row{"table": table, "trade_id": numberOf(t.ID, t.IDText), "trade_text": orNull(t.IDText), "taker_side": "none"})
+	r := m.priced(t.Instrument, t.Price, t.Volume, t.Quantity, t.Data, t.Fields).with(row{"table": table, "trade_id": numberOf(t.ID, t.IDText), "trade_text": orNull(t.IDText), "taker_side": "none"})
 	if t.TakerSide != 0 {
 		r["taker_side"] = t.TakerSide.String()
 	}
@@ -260,17 +295,30 @@ func assetRow(event string, d ch.Deposit) row {
 func (m *model) rowOf(entry ch.Entry) row {
 	switch v := entry.(type) {
 	case ch.Order:
-		return m.orderRow("insert", v).with(row{"kind": cmp.Or(v.Kind, ch.Limit).String(), "time_in_force": cmp.Or(v.TimeInForce, ch.GTC).String()})
+		r := m.orderRow("insert", v).with(row{"kind": cmp.Or(v.Kind, ch.Limit).String(), "time_in_force": cmp.Or(v.TimeInForce, ch.GTC).String()})
+		if v.Trigger != 0 {
+			r["trigger"] = v.Trigger.String()
+		}
+		return r
+	case ch.Triggered:
+		r := m.rowOf(ch.Order(v)).with(row{"event": "trigger"})
+		if v.Volume == 0 && v.Kind == 0 {
+			r["kind"] = nil
+		}
+		if v.Volume == 0 && v.TimeInForce == 0 {
+			r["time_in_force"] = nil
+		}
+		return r
 	case ch.Cancel:
 		return m.orderRow("cancel", ch.Order{
 			Instrument: v.Instrument, ID: v.OrderID, ClientOrderID: v.ClientOrderID, Account: v.Account, Price: v.Price, Volume: v.Volume, Side: v.Side,
-			Offset: v.Offset, IDText: v.OrderText, ClientOrderText: v.ClientOrderText, AccountText: v.AccountText, Data: v.Data,
+			Offset: v.Offset, IDText: v.OrderText, ClientOrderText: v.ClientOrderText, AccountText: v.AccountText, Data: v.Data, Quantity: v.Quantity,
 		}).with(row{"reason": cmp.Or(v.Reason, record.CancelByUser).String()})
 	case ch.Amend:
 		return m.orderRow("amend", ch.Order{
 			Instrument: v.Instrument, ID: v.OrderID, ClientOrderID: v.ClientOrderID, Account: v.Account, Price: v.Price, Volume: v.Volume, Side: v.Side,
-			Offset: v.Offset, IDText: v.OrderText, ClientOrderText: v.ClientOrderText, AccountText: v.AccountText, Data: v.Data,
-		}).with(row{"old_price": v.OldPrice, "old_volume": v.OldVolume, "kept_priority": v.KeptPriority})
+			Offset: v.Offset, IDText: v.OrderText, ClientOrderText: v.ClientOrderText, AccountText: v.AccountText, Data: v.Data, Quantity: v.Quantity,
+		}).with(row{"old_price": orNull(unlessZero(v.OldPrice)), "kept_priority": v.KeptPriority}).with(m.priced(v.Instrument, v.Price, v.OldVolume, ch.Decimal{}, "", "").only("old_volume=volume old_quantity=quantity"))
 	case ch.Trade:
 		return m.tradeRow("trades", v)
 	case ch.Bust:
@@ -298,6 +346,7 @@ func (m *model) rowOf(entry ch.Entry) row {
 func newModel(e *engine) *model {
 	m := &model{engine: e}
 	for _, p := range e.events {
+		m.then = p.pairs
 		r := m.rowOf(p.entry)
 		inCurrency := p.pairs[show(r["instrument"])].Quote == currency
 		m.rows = append(m.rows, r.with(row{"time": p.at, "time_ns": p.at.UnixNano(), "trading_day": p.at.Truncate(24 * time.Hour), "in_currency": inCurrency}))
@@ -320,7 +369,7 @@ func (m *model) orderSteps(moment time.Time) (steps []row) {
 			continue
 		}
 		for _, role := range []string{"maker", "taker"} {
-			s := r.only("time trading_day instrument price volume quantity trade_id trade_text in_currency")
+			s := r.only("time trading_day instrument price volume quantity trade_id trade_text in_currency fields")
 			for _, column := range []string{"order_id", "order_text", "account", "account_text", "fee", "fee_asset", "fee_amount"} {
 				s[column] = r[role+"_"+column]
 			}
@@ -344,27 +393,68 @@ func key(r row, columns string) (k string) {
 	return k
 }
 
+// added returns the volume and the quantity of a and sign times b. A sum with a null is null.
+func added(a, b row, sign int64) row {
+	sum := make(row)
+	for _, column := range []string{"volume", "quantity"} {
+		if a[column] != nil && b[column] != nil {
+			sum[column] = new(big.Rat).Add(a.number(column), new(big.Rat).Mul(b.number(column), big.NewRat(sign, 1)))
+		}
+	}
+	return sum
+}
+
+// leftAfter returns the volume and the quantity that an order has left after a step. Either is null while it is unknown.
+func leftAfter(left, step row) row {
+	switch step["event"] {
+	case "insert":
+		return step.only("volume quantity")
+	case "amend", "trigger":
+		if step["quantity"] != nil {
+			return step.only("volume quantity")
+		}
+	case "cancel", "trade":
+		if step["quantity"] == nil || left["has_ended"] != nil {
+			return row{"volume": 0, "quantity": 0, "has_ended": true}
+		}
+		left = added(left, step, -1)
+		for column := range left {
+			if left.number(column).Sign() < 0 {
+				left[column] = 0
+			}
+		}
+	}
+	return left
+}
+
 func (m *model) book(instrument string, moment time.Time) []row {
-	resting := make(map[string]row)
-	for _, s := range m.orderSteps(moment) {
-		switch id := show(s["order_id"]); {
-		case !s.is("instrument", instrument) || s.is("event", "bust"):
-		case s.is("kind", "market") || s.is("time_in_force", "IOC") || s.is("time_in_force", "FOK"):
-			delete(resting, id)
-		case s.is("event", "insert") || s.is("event", "amend"):
-			resting[id] = s.only("side price volume")
-		case resting[id] != nil:
-			resting[id]["volume"] = new(big.Rat).Sub(resting[id].number("volume"), s.number("volume"))
+	orders, left := make(map[string]row), make(map[string]row)
+	for _, s := range where(m.orderSteps(moment), func(s row) bool { return s.is("instrument", instrument) }) {
+		id := show(s["order_id"])
+		left[id] = leftAfter(left[id], s)
+		stated := s.only("event side price kind time_in_force trigger")
+		maps.DeleteFunc(stated, func(_ string, value any) bool { return value == nil })
+		switch s["event"] {
+		case "insert":
+			orders[id] = stated
+		case "amend":
+			orders[id] = orders[id].with(stated)
+		case "trigger":
+			orders[id] = orders[id].with(stated).with(row{"trigger": nil})
 		}
 	}
 	levels := make(map[string]row)
-	for _, o := range resting {
-		if k := key(o, "side price"); o.number("volume").Sign() > 0 {
-			lots := new(big.Rat).Add(levels[k].number("volume"), o.number("volume"))
-			levels[k] = o.with(row{"volume": lots, "quantity": m.quantity(instrument, lots), "orders": levels[k].number("orders").Num().Int64() + 1})
+	for id, o := range orders {
+		isImmediate := o.is("kind", "market") || o.is("time_in_force", "IOC") || o.is("time_in_force", "FOK")
+		rests := o["trigger"] == nil && (o.is("event", "amend") || !isImmediate)
+		if !rests || o["side"] == nil || o["price"] == nil || left[id].number("quantity").Sign() == 0 {
+			continue
 		}
+		k := key(o, "side price")
+		before := row{"volume": 0, "quantity": 0}.with(levels[k])
+		levels[k] = o.only("side price volume").with(added(before, left[id], 1)).with(row{"orders": before.number("orders").Num().Int64() + 1})
 	}
-	return slices.Collect(maps.Values(levels))
+	return each(slices.Collect(maps.Values(levels)), func(r row) row { return r.with(row{"quantity": within26Digits(r.number("quantity"))}) })
 }
 
 func isClient(r row, id string) bool {
@@ -376,7 +466,7 @@ func isClient(r row, id string) bool {
 func (m *model) life(id string, isText bool) (rows []row) {
 	type life struct {
 		rows  []row
-		left  *big.Rat
+		left  row // its volume and quantity
 		meant bool
 	}
 	var all []*life
@@ -389,21 +479,13 @@ func (m *model) life(id string, isText bool) (rows []row) {
 			all = append(all, current[k])
 		}
 		l := current[k]
-		switch {
-		case s.is("event", "insert") || s.is("event", "amend"):
-			l.left = s.number("volume")
-		case l.left != nil && !s.is("event", "bust"):
-			if l.left = new(big.Rat).Sub(l.left, s.number("volume")); l.left.Sign() < 0 {
-				l.left = new(big.Rat)
-			}
+		l.left = leftAfter(l.left, s)
+		r := s.only("time instrument event account side price volume fee reason order_id order_text quantity fee_asset fee_amount fields")
+		remaining := l.left.only("remaining=volume remaining_quantity=quantity")
+		if s["trade_id"] != nil && len(l.rows) > 0 && steps[i-1]["trade_id"] != nil && key(steps[i-1], "instrument order_id") == k && isTakers(steps, i) {
+			maps.Copy(l.rows[len(l.rows)-1], remaining) // the order has traded with itself
 		}
-		r := s.only("time instrument event account side price volume fee reason order_id order_text quantity fee_asset fee_amount")
-		if l.rows = append(l.rows, r); l.left != nil {
-			r["remaining"] = l.left
-			if s["trade_id"] != nil && len(l.rows) > 1 && steps[i-1]["trade_id"] != nil && key(steps[i-1], "instrument order_id") == k && isTakers(steps, i) {
-				l.rows[len(l.rows)-2]["remaining"] = l.left // the order has traded with itself
-			}
-		}
+		l.rows = append(l.rows, r.with(remaining))
 		l.meant = l.meant || !s.is("order_id", 0) && (s.is("order_id", id) || isText && (s.is("order_text", id) || isClient(s, id)))
 	}
 	for _, l := range all {
@@ -476,18 +558,18 @@ func (m *model) bars(column string, period time.Duration) (bars []row) {
 	for _, trades := range byBar {
 		slices.SortStableFunc(trades, func(a, b row) int { return cmp.Compare(a.at().UnixMicro(), b.at().UnixMicro()) })
 		byPrice := func(a, b row) int { return a.number("price").Cmp(b.number("price")) }
-		lots, turnover := new(big.Rat), new(big.Rat)
+		sum, turnover := row{"volume": 0, "quantity": 0}, new(big.Rat)
 		for _, t := range trades {
-			lots.Add(lots, t.number("volume"))
-			turnover.Add(turnover, new(big.Rat).Mul(t.number("volume"), t.number("price")))
+			sum = added(sum, t, 1)
+			turnover.Add(turnover, new(big.Rat).Mul(t.number("quantity"), t.number("price")))
 		}
 		first, high, low := trades[0], slices.MaxFunc(trades, byPrice), slices.MinFunc(trades, byPrice)
-		vwap, _ := turnover.Quo(turnover, lots).Float64()
+		vwap, _ := turnover.Quo(turnover, sum.number("quantity")).Float64()
 		spread, _ := new(big.Rat).Sub(high.number("price"), low.number("price")).Float64()
 		tick, _ := m.pairs[first["instrument"].(string)].Tick.Rat().Float64()
 		bars = append(bars, row{
 			"instrument": first["instrument"], column: first.at().Truncate(period), "open": first["price"], "close": trades[len(trades)-1]["price"],
-			"high": high["price"], "low": low["price"], "volume": lots, "quantity": m.quantity(first["instrument"], lots), "trades": len(trades),
+			"high": high["price"], "low": low["price"], "volume": sum["volume"], "quantity": within26Digits(sum.number("quantity")), "trades": len(trades),
 			"vwap": about{vwap, tick/1e4 + (spread+math.Abs(vwap))/1e14},
 		})
 	}
@@ -687,7 +769,10 @@ func (m *model) end() time.Time { return m.clock.Add(time.Hour) }
 // answers returns queries and their rows, in any order. The columns of positions and ticks are left to checkReadBack.
 func (m *model) answers() map[string][]row {
 	const stored = "select * exclude (global_seq, seq, transaction_end"
-	const life = "select * exclude (global_seq) from order_life"
+	life := "select * exclude (global_seq) from order_life"
+	if m.stated { // a stop's reason has its price as a text
+		life = "select * exclude (global_seq) replace (if(event = 'insert', NULL, reason) as reason) from order_life"
+	}
 	end, middle := m.end(), m.events[len(m.events)*2/3].at.Truncate(time.Microsecond)
 	events := m.of(end, "order_events")
 	answers := map[string][]row{
@@ -747,8 +832,13 @@ func (m *model) answers() map[string][]row {
 			answers[life+"("+quote(text)+")"], answers["from find_order("+quote(text)+")"] = m.life(text, true), m.found(text)
 		}
 	}
+	if m.stated { // TestAnyEventComesBack compares the rows of single events
+		maps.DeleteFunc(answers, func(query string, _ []row) bool { return ofSingleOrders.MatchString(query) })
+	}
 	return answers
 }
+
+var ofSingleOrders = regexp.MustCompile(`from (order_events|orders|audit_trail)`)
 
 // check compares every column of the queries that match a pattern.
 func (m *model) check(t *testing.T, source string, s *Session, only string) {

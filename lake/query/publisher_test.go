@@ -35,6 +35,7 @@ type engine struct {
 	minor   ch.Decimal
 	large   bool // it uses the largest values
 	details bool // it uses long names, assets, texts, busts and changes of a tick
+	stated  bool // it also states quantities, leaves values out, and has stops and fields
 
 	names        []string
 	pairs        map[string]ch.Pair
@@ -69,6 +70,9 @@ func (e *engine) publish(n int) {
 		entries := make([]ch.Entry, 1+e.IntN(4))
 		for i := range entries {
 			entries[i] = e.entry()
+			if e.stated {
+				entries[i] = e.asSent(entries[i])
+			}
 			e.events = append(e.events, published{at, entries[i], maps.Clone(e.pairs)})
 		}
 		e.sequence += pick[uint64](e, 1, 1, 1, 5)
@@ -221,8 +225,54 @@ func (e *engine) trade(name string) ch.Trade {
 	t.TakerOrderID, t.TakerOrderText = e.withText(e.optionalID())
 	t.MakerAccount, t.MakerAccountText = e.withText(e.optionalID())
 	t.TakerAccount, t.TakerAccountText = e.withText(e.optionalID())
+	if e.stated && e.IntN(2) == 0 {
+		t.Volume, t.Quantity, t.Price, t.Fields = 0, e.anyQuantity(), e.anyPrice(), e.fields()
+	}
 	e.trades = append(e.trades, t)
 	return t
+}
+
+func (e *engine) anyQuantity() ch.Decimal {
+	return ch.MustDecimal(pick(e, "1", "2", "9", "0.3", "0.7", "2.50"))
+}
+func (e *engine) anyPrice() ch.Decimal { return ch.MustDecimal(pick(e, "0", "5", "5", "-0.125")) }
+
+func (e *engine) fields() ch.Fields {
+	return pick(e, "", ch.FieldsOf(map[string]string{"tier": "vip", "é": `"`}))
+}
+
+// asSent turns some events of orders into stops and triggers, and some into those with quantities.
+func (e *engine) asSent(entry ch.Entry) ch.Entry {
+	var none ch.Decimal
+	isStated := e.IntN(3) > 0
+	switch v := entry.(type) {
+	case ch.Order:
+		isTrigger := e.IntN(3) == 0
+		v.Fields = e.fields()
+		if !isTrigger && e.IntN(3) == 0 {
+			v.Trigger, v.TriggerPrice = record.Rise, e.price(v.Instrument)
+		}
+		if isStated {
+			v.Volume, v.Quantity, v.Price = 0, pick(e, none, e.anyQuantity(), e.anyQuantity()), pick(e, none, e.anyPrice(), e.anyPrice())
+		}
+		if isTrigger {
+			return ch.Triggered(v)
+		}
+		return v
+	case ch.Amend:
+		if isStated {
+			v.Volume, v.OldVolume, v.Side = 0, 0, pick(e, 0, v.Side)
+			v.Quantity, v.Price = pick(e, none, e.anyQuantity()), pick(e, none, e.anyPrice())
+		}
+		return v
+	case ch.Cancel:
+		v.Side = pick(e, 0, v.Side)
+		if isStated {
+			v.Volume, v.Quantity = 0, pick(e, none, e.anyQuantity(), ch.MustDecimal("0.1"))
+		}
+		return v
+	}
+	return entry
 }
 
 // row is a row of a result. A column that it lacks is null.

@@ -32,13 +32,26 @@ func FuzzReaderAgreesWithTheLibrary(f *testing.F) {
 	})
 }
 
+// fill gives all columns of a row random values.
+func fill(row reflect.Value, random *rand.Rand) {
+	for _, f := range reflect.VisibleFields(row.Type()) {
+		switch {
+		case f.Anonymous:
+		case f.Type == reflect.TypeFor[derivedAmount]():
+			row.FieldByIndex(f.Index).SetBytes(derivedAmount(nil).stating(record.Number{Units: random.Int63(), IsStated: true}))
+		default:
+			v, _ := quick.Value(f.Type, random)
+			row.FieldByIndex(f.Index).Set(v)
+		}
+	}
+}
+
 func agreesWithLibrary[Written, R any, W row[Written], P row[R]](t *testing.T, random *rand.Rand, n int, options []parquet.WriterOption) {
 	t.Helper()
 	rows := make([]Written, n)
 	for i := range rows {
 		if random.Intn(4) > 0 {
-			v, _ := quick.Value(reflect.TypeFor[Written](), random)
-			rows[i] = v.Interface().(Written)
+			fill(reflect.ValueOf(&rows[i]).Elem(), random)
 		}
 		W(&rows[i]).head().GlobalSeq = int64(i)
 	}

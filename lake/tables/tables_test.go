@@ -76,7 +76,8 @@ func TestEveryRecordComesBack(t *testing.T) {
 	records := corrected.Append(laketest.Day(t, 1, 30_000))
 	byTable := groups(records)
 	for _, table := range All {
-		if table != Voids && table != AssetEntries && table != PriceUnits && table != PackedTexts && byTable[table] == nil {
+		isOfExchange := !slices.Contains([]*Table{Voids, AssetEntries, PriceUnits, PackedTexts, OtherEvents, RejectedRequests}, table)
+		if isOfExchange && byTable[table] == nil {
 			t.Errorf("the day has no rows for %s", table.Name)
 		}
 	}

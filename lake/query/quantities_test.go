@@ -1,0 +1,128 @@
+//go:build linux
+
+package query
+
+import (
+	"strings"
+	"testing"
+
+	ch "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lake/export"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+)
+
+// ownEngine is a writer with a lake.
+type ownEngine struct {
+	*ch.Writer
+	t *testing.T
+	Config
+}
+
+func newOwnEngine(t *testing.T) *ownEngine {
+	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20}))
+	shards := must(client.New(must(client.LoadMap(w.Shards())), client.Options{}))
+	t.Cleanup(func() {
+		shards.Close()
+		w.Close()
+	})
+	return &ownEngine{w, t, Config{Client: shards, Lake: must(warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{}))}}
+}
+
+func (e *ownEngine) publish(entries ...ch.Entry) {
+	must(0, e.Publish(e.Sequence()+1, entries...))
+	must(0, e.WaitDurable(e.t.Context()))
+}
+
+func (e *ownEngine) exporter() *export.Exporter {
+	return export.New(export.Config{Client: e.Client, Lake: e.Lake})
+}
+
+func expect(t *testing.T, c *Conn, answers map[string]string) {
+	t.Helper()
+	for query, want := range answers {
+		if got := answer(t, c, query); got != want {
+			t.Errorf("%s:\n got %s\nwant %s", query, got, want)
+		}
+	}
+}
+
+func tradeOf(instrument string, id uint64, price, quantity string) ch.Trade {
+	return ch.Trade{Instrument: instrument, ID: id, Price: ch.MustDecimal(price), Quantity: ch.MustDecimal(quantity), TakerSide: ch.Buy}
+}
+
+func TestALateLotChangesNoStatedQuantity(t *testing.T) {
+	long.Scenario(t)
+	e, one := newOwnEngine(t), ch.MustDecimal("1")
+	must(0, e.ListPairs(t.Context(), ch.Pair{Instrument: "A", Tick: one}))
+	e.publish(ch.Trade{Instrument: "A", ID: 1, Price: one, Volume: 4}, tradeOf("A", 2, "1", "4"))
+	must(e.exporter().Export(t.Context()))
+	must(0, e.ListPairs(t.Context(), ch.Pair{Instrument: "A", Tick: one, Base: "A", Quote: "USD", Lot: ch.MustDecimal("0.25")}))
+	e.publish(tradeOf("A", 3, "1", "4"))
+	answers := map[string]string{
+		"select trade_id, quantity, volume, base from trades order by 1": "1 1.00 4 A; 2 4.00 A; 3 4.00 16 A",
+		"select quantity, volume is null from bars('1000 years')":        "9.00 true",
+	}
+	expect(t, connectTo(t, e.Config), answers)
+	must(e.exporter().Once(t.Context()))
+	expect(t, connectTo(t, Config{Lake: e.Lake}), answers)
+}
+
+// Prices and quantities have as many decimals as some value needs, so that their products fit into 38 digits.
+func TestDecimalsGrowWithTheValues(t *testing.T) {
+	long.Scenario(t)
+	e := newOwnEngine(t)
+	must(0, e.ListPairs(t.Context(), ch.Pair{Instrument: "A", Tick: ch.MustDecimal("0.5")}))
+	e.publish(ch.Trade{Instrument: "A", ID: 1, Price: ch.MustDecimal("1.5"), Volume: 2, Fields: ch.FieldsOf(map[string]string{"tier": "vip"})})
+	c := connectTo(t, e.Config)
+	const first = "select price, quantity, fields->>'tier' from trades where trade_id = 1"
+	expect(t, c, map[string]string{first: "1.5 2.000000000000 vip"})
+	large := strings.Repeat("9", 18)
+	e.publish(tradeOf("A", 2, large, "1000000"))
+	must(e.exporter().Once(t.Context()))
+	e.publish(tradeOf("B", 3, "0.000000000003", "0.5"), tradeOf("B", 4, "0.000000000006", "1"))
+	answers := map[string]string{
+		first: "1.500000000000 2.0 vip",
+		"select price * quantity from trades where trade_id = 2":              large + "000000.0000000000000",
+		"select low, vwap, quantity from daily_bars() where instrument = 'B'": "0.000000000003 5e-12 1.5",
+	}
+	expect(t, c, answers)
+	must(e.exporter().Once(t.Context()))
+	expect(t, connectTo(t, Config{Lake: e.Lake}), answers)
+}
+
+func TestAStatementNeedsNoLotForAQuantity(t *testing.T) {
+	long.Scenario(t)
+	e := newOwnEngine(t)
+	buy := func(instrument string, id uint64, quantity string) ch.Trade {
+		trade := tradeOf(instrument, id, "2000.125", quantity)
+		trade.TakerAccount = 7
+		return trade
+	}
+	must(0, e.ListPairs(t.Context(), ch.Pair{Instrument: "ETH-USD", Base: "ETH", Quote: "USD"}))
+	e.publish(ch.Deposit{Account: 7, Amount: ch.MustDecimal("1000")}, ch.Balance{Account: 7, Asset: "ETH"})
+	e.publish(buy("ETH-USD", 1, "0.2"), buy("ETH-USD", 1, "0.1"), ch.Bust(buy("ETH-USD", 1, "0.2")))
+	c := connectTo(t, e.Config)
+	const sums = "select sum(exchanged)::float8, arg_max(closing, day)::float8, sum(busted_trades) from statement(7)"
+	expect(t, c, map[string]string{sums: "-200.0125 799.9875 1", "select quantity from standing_trades": "0.1"})
+
+	e.publish(tradeOf("LATE", 2, "1", "1"))
+	must(0, e.ListPairs(t.Context(), ch.Pair{Instrument: "LATE", Base: "ETH", Quote: "USD"}))
+	e.publish(buy("LATE", 3, "0.1"))
+	expect(t, c, map[string]string{sums: "-400.025 599.975 1"})
+}
+
+func TestJSONInDataIsFound(t *testing.T) {
+	t.Parallel()
+	const rows = ` from (values (1, '{"a": true}'::blob), (2, '{"a": false}'::blob), (3, '\xFF'::blob), (4, null)) t(n, data)`
+	answers := map[string]string{
+		`select '{"a": [7]}'->>'$.a[0]', '[7]'::json->>0, {'a': 7}->>'a'`:     "7 7 7",
+		"select d->>'a' from (select max(data) filter (n = 1) d" + rows + ")": "true",
+		"select json from (select data as json" + rows + " where n = 1)":      `{\x22a\x22: true}`,
+	}
+	for _, value := range []string{"data->>'a'", "(t.data->'a')", "data::json->>'a'", "cast(t.data as json)->>'a'", "json_extract(data, 'a')", "json_extract_string(data, '$.a')"} {
+		answers["select n"+rows+" where n > 0 and "+value+" = 'true'"] = "1"
+	}
+	expect(t, connect(t), answers)
+}
