@@ -21,6 +21,7 @@ const (
 	controlName     = "control"
 	controlMagic    = "CHOUTBX1"
 	formatVersion   = 1
+	asSentVersion   = 2 // of the control file; see Writer.AnnounceAsSent
 	headerBytes     = 256
 	headerCopyB     = 512
 	publishedOffset = 1024
@@ -36,12 +37,16 @@ type header struct {
 	base           uint64
 	bootID         string
 	cluster        string
+	hasAsSent      bool
 }
 
 func (h *header) encode() []byte {
 	b := make([]byte, headerBytes)
 	copy(b, controlMagic)
 	binary.LittleEndian.PutUint32(b[8:], formatVersion)
+	if h.hasAsSent {
+		binary.LittleEndian.PutUint32(b[8:], asSentVersion)
+	}
 	binary.LittleEndian.PutUint32(b[12:], uint32(h.segmentRecords))
 	binary.LittleEndian.PutUint64(b[16:], h.generation)
 	binary.LittleEndian.PutUint64(b[24:], h.openCount)
@@ -59,8 +64,8 @@ func decodeHeader(b []byte) (header, error) {
 	if binary.LittleEndian.Uint32(b[252:]) != crc32.Checksum(b[:252], record.Castagnoli) {
 		return header{}, errors.New("checksum differs")
 	}
-	if v := binary.LittleEndian.Uint32(b[8:]); v > formatVersion {
-		return header{}, fmt.Errorf("%w %d (this build reads version %d)", ErrVersion, v, formatVersion)
+	if v := binary.LittleEndian.Uint32(b[8:]); v > asSentVersion {
+		return header{}, fmt.Errorf("%w %d (this build reads version %d)", ErrVersion, v, asSentVersion)
 	}
 	h := header{
 		segmentRecords: uint64(binary.LittleEndian.Uint32(b[12:])),
@@ -69,6 +74,7 @@ func decodeHeader(b []byte) (header, error) {
 		base:           binary.LittleEndian.Uint64(b[32:]),
 		bootID:         unpad(b[40 : 40+bootIDBytes]),
 		cluster:        unpad(b[80 : 80+clusterBytes]),
+		hasAsSent:      binary.LittleEndian.Uint32(b[8:]) >= asSentVersion,
 	}
 	return h, checkSegmentRecords(h.segmentRecords)
 }
@@ -150,12 +156,17 @@ func (c *control) writeHeader(h header) error {
 
 func (c *control) storeHeader(h header) error {
 	h.generation = c.header.generation + 1
+	c.header = h
+	return c.putHeader(&h)
+}
+
+// putHeader writes the copy of h's generation.
+func (c *control) putHeader(h *header) error {
 	off := 0
 	if h.generation%2 == 0 {
 		off = headerCopyB
 	}
 	files.Storing(files.StepHeader)
-	c.header = h
 	return files.Put(c.path, c.data, off, h.encode())
 }
 

@@ -21,6 +21,8 @@ const basicTypes = 1<<record.TypeTradeExecuted | 1<<record.TypeOrderInsert | 1<<
 
 func (e *Encoder) isBasic() bool { return e.types&^basicTypes == 0 }
 
+func (e *Encoder) hasStagedAsSent() bool { return e.types>>record.TypeDecimalTrade != 0 }
+
 // stagedLevel returns the feature level that the staged records need. Packed texts count as the notes that they replace,
 // because the encoder makes them only if it may.
 func (e *Encoder) stagedLevel() (level feature.Level) {

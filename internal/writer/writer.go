@@ -189,6 +189,12 @@ func (w *Writer) commit(sequence uint64, at int64, marked bool) error {
 		w.discard()
 		return ErrFull
 	}
+	if w.hasStagedAsSent() {
+		if err := w.outbox.AnnounceAsSent(); err != nil {
+			w.discard()
+			return fmt.Errorf("countinghouse: %w", err)
+		}
+	}
 	var r *record.Record
 	for i, s := range w.staged {
 		r = w.outbox.Next()

@@ -18,7 +18,10 @@ import (
 )
 
 // beyondTheLibrary matches its refusals of the kinds of values in TestValuesAsProgramsWriteThem.
-var beyondTheLibrary = regexp.MustCompile(`invalid value for (string field \w+: -?\d|enum field \w+: "[A-Za-z_\\]|int64 field time: ")`)
+var beyondTheLibrary = regexp.MustCompile(`invalid value for (string field \w+: -?\d|string field value: [tfn]|enum field \w+: "[A-Za-z_\\]|int64 field (time|phaseEnds|phase_ends): ")`)
+
+// plainWord matches the decoder's refusal of base64, of which the library may drop some bits. TestAPlainWordIsNoData has the details.
+var plainWord = regexp.MustCompile(`bytes field data: "[^"]*[^AQgw=]=*": use base64`)
 
 // agreeOnJSON compares a decoder with the library.
 func agreeOnJSON[M any, P interface {
@@ -30,6 +33,7 @@ func agreeOnJSON[M any, P interface {
 	clear(input)
 	switch {
 	case err == nil && beyondTheLibrary.MatchString(fmt.Sprint(refusal)):
+	case refusal == nil && plainWord.MatchString(fmt.Sprint(err)):
 	case (refusal == nil) != (err == nil):
 		t.Fatalf("%q as %T: the library says %v, and the decoder %v", b, want, refusal, err)
 	case err != nil && !utf8.ValidString(err.Error()):
@@ -80,11 +84,32 @@ func FuzzJSONValues(f *testing.F) {
 				agreeOnJSON(t, fmt.Appendf(nil, form, field, value), d.AmendJSON)
 			}
 			agreeOnJSON(t, fmt.Appendf(nil, form, "data", value), d.EventJSON)
+			agreeOnJSON(t, fmt.Appendf(nil, form, "fields", value), d.EventJSON)
+			agreeOnJSON(t, fmt.Appendf(nil, `{"fields":`+form+`}`, "key", value), d.EventJSON)
 			agreeOnJSON(t, fmt.Appendf(nil, form, "trade", value), d.EventJSON)
 			agreeOnJSON(t, fmt.Appendf(nil, form, "after", value), d.PublishRequestJSON)
 			agreeOnJSON(t, fmt.Appendf(nil, form, "transactions", value), d.PublishRequestJSON)
 		}
 	})
+}
+
+func TestAPlainWordIsNoData(t *testing.T) {
+	for text, want := range map[string]string{"d2Vi": "web", "d2U=": "we", "d2U": "we", "web": "", "web=": "", "mobile-app": "", "two words": ""} {
+		var e sidecarpb.Event
+		err := wire.ReadJSON(fmt.Appendf(nil, `{"data":%q}`, text), &e, new(sidecarwire.Decoder).EventJSON)
+		isRefused := strings.Contains(fmt.Sprint(err), "use base64")
+		if isRefused != (want == "") || !isRefused && string(e.Data) != want {
+			t.Errorf("%s: %q, %v", text, e.Data, err)
+		}
+	}
+}
+
+func TestNumbersAndBooleansInFieldsKeepTheirText(t *testing.T) {
+	var e sidecarpb.Event
+	err := wire.ReadJSON([]byte(`{"fields":{"a":12345678901234567890.10,"b":-1E3,"c":false,"d":null,"e":"null"}}`), &e, new(sidecarwire.Decoder).EventJSON)
+	if got := fmt.Sprint(e.Fields); err != nil || got != "map[a:12345678901234567890.10 b:-1E3 c:false e:null]" {
+		t.Errorf("%s, %v", got, err)
+	}
 }
 
 func TestErrorsNameTheField(t *testing.T) {
@@ -96,6 +121,8 @@ func TestErrorsNameTheField(t *testing.T) {
 		`{"order":{"side":"bid"}}`:       `enum field side: "bid": use one of buy, sell`,
 		`{"order":{"prize":"1"}}`:        `unknown field "prize"`,
 		`{"data":"","data":""}`:          `duplicate field "data"`,
+		`{"fields":{"a":[1]}}`:           `key "a" of field fields: [: use a string`,
+		`{"fields":{"a":1,"a":2}}`:       `duplicate key "a"`,
 		`{"data":"?"}`:                   `bytes field data: "?"`,
 		`{"order":{},"trade":{}}`:        `field trade: oneof body is already set`,
 		`{"data":""},7`:                  `message field events: 7`,

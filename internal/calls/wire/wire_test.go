@@ -29,6 +29,10 @@ func fill(rng *rand.Rand, m protoreflect.Message) {
 		switch {
 		case rng.IntN(4) == 0:
 		case f.Name() == "batch" && rng.IntN(8) > 0: // it holds messages of its own kind
+		case f.IsMap():
+			for i := range rng.IntN(4) {
+				m.Mutable(f).Map().Set(protoreflect.ValueOf(strings.Repeat(text, i)).MapKey(), protoreflect.ValueOf(text))
+			}
 		case f.IsList():
 			for range rng.IntN(7) {
 				fill(rng, m.Mutable(f).List().AppendMutable().Message())

@@ -38,6 +38,7 @@ var allowed = map[string][]string{
 	"internal/recovery/task":            {},
 	"internal/calls/patience":           {},
 	"internal/recovery/fact":            {},
+	"internal/testkit/anyevent":         {"exchange/clientid", "feedpb", "internal/writer/decimal", "record", "sidecarpb"},
 	"internal/testkit/combinations":     {},
 	"internal/recovery/feature":         {"record"},
 	"internal/recovery/history/lineage": {},

@@ -47,6 +47,10 @@ type market struct {
 	// addedValues sums price × lots, by the decimals of the price.
 	addedValues        [table.DecimalsMax + 1]big.Int
 	lots, units, value big.Int // scratch
+
+	// The sums of the new trades that do not fit the lot, and the most decimals of their quantities.
+	oddQuantity, oddValue big.Rat
+	oddDecimals           uint8
 }
 
 // pricePoint is a price, with a float that mostly spares an exact comparison.
@@ -111,8 +115,8 @@ func (m *market) chooseTerms(tick, lot decimal.Decimal) error {
 	return nil
 }
 
-// count adds a new trade, if it fits the terms.
-func (m *market) count(t tradefile.Trade) error {
+// count adds a new trade, if it fits the terms. With needsLots, those include the lot.
+func (m *market) count(t tradefile.Trade, needsLots bool) error {
 	if _, fits := steps(t.Price, m.tick); !fits {
 		m.tick = m.finestTick
 	}
@@ -120,14 +124,17 @@ func (m *market) count(t tradefile.Trade) error {
 		return fmt.Errorf("the price %s is no multiple of the tick %s, or has over %d digits with its decimals: give another --tick", t.Price, m.finestTick, decimal.DigitsMax)
 	}
 	lots, fits := steps(t.Quantity, m.lot)
-	if !fits {
-		advice := "A stored lot cannot change, not even with --undo: give --engine history-2 for a cluster with lots of its own"
-		if m.storedLot.Units == 0 {
-			advice = "Choose another --lot, or import the largest trades as another --instrument"
-		}
-		return fmt.Errorf("the quantity %s is no multiple of the lot %s, or has over %d digits with its decimals. %s", t.Quantity, m.lot, decimal.DigitsMax, advice)
+	if !fits && needsLots {
+		return fmt.Errorf("the quantity %s does not fit the lot %s, and the sidecar takes only lots: upgrade it", t.Quantity, m.lot)
 	}
 	m.added++
+	if !fits {
+		quantity := t.Quantity.Rat()
+		m.oddQuantity.Add(&m.oddQuantity, quantity)
+		m.oddValue.Add(&m.oddValue, quantity.Mul(quantity, t.Price.Rat()))
+		m.oddDecimals = max(m.oddDecimals, t.Quantity.Scale)
+		return nil
+	}
 	m.addedLots.Add(&m.addedLots, m.lots.SetInt64(lots))
 	sum := &m.addedValues[t.Price.Scale]
 	sum.Add(sum, m.value.Mul(&m.lots, m.units.SetInt64(t.Price.Units)))

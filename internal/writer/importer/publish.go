@@ -178,8 +178,12 @@ func (p *publisher) addInstant(ctx context.Context, in *instant) error {
 // slotFor fills the next slot with what a trade and its bust have in common.
 func (p *publisher) slotFor(m *market, r row) *slot {
 	s := &p.next.slots[len(p.next.Transactions)]
-	lots, _ := steps(r.Quantity, cmp.Or(m.storedLot, m.lot)) // check has seen that it fits
-	s.trade = pb.Trade{Price: r.Price.String(), Volume: lots, TakerSide: pb.Side(r.Side)}
+	s.trade = pb.Trade{Price: r.Price.String(), TakerSide: pb.Side(r.Side)}
+	if lots, fits := steps(r.Quantity, cmp.Or(m.storedLot, m.lot)); fits {
+		s.trade.Volume = lots
+	} else {
+		s.trade.Quantity = r.Quantity.String()
+	}
 	s.asTrade.Trade, s.asBust.Bust, s.events[0] = &s.trade, &s.trade, &s.event
 	s.event = pb.Event{Instrument: m.name}
 	s.transaction = pb.Transaction{Time: r.Time, Events: s.events[:]}

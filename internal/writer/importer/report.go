@@ -60,12 +60,12 @@ func (m *market) summary() summary {
 		unit := decimal.Decimal{Units: 1, Scale: uint8(decimals)}.Rat()
 		value.Add(value, unit.Mul(unit, new(big.Rat).SetInt(&m.addedValues[decimals])))
 	}
-	quantity.Mul(quantity, m.lot.Rat())
-	value.Mul(value, m.lot.Rat())
+	quantity.Add(quantity.Mul(quantity, m.lot.Rat()), &m.oddQuantity)
+	value.Add(value.Mul(value, m.lot.Rat()), &m.oddValue)
 	valueDecimals, _ := value.FloatPrec() // it is exact
 	return summary{
 		Name: m.name, Tick: m.tick.String(), Lot: m.lot.String(), First: timeText(m.first), Last: timeText(m.last), Low: m.low.exact.String(), High: m.high.exact.String(),
-		Rows: m.rows, New: m.added, NewQuantity: quantity.FloatString(int(m.lot.Scale)), NewValue: value.FloatString(valueDecimals),
+		Rows: m.rows, New: m.added, NewQuantity: quantity.FloatString(int(max(m.lot.Scale, m.oddDecimals))), NewValue: value.FloatString(valueDecimals),
 	}
 }
 

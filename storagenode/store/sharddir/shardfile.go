@@ -17,6 +17,7 @@ const (
 	stubsVersion    = 2
 	movesVersion    = 3
 	namedVersion    = 4
+	asSentVersion   = 5
 	shardHeaderSize = 32
 	shardEntrySize  = 32
 	// InstrumentsMax is the maximum number of instruments of a shard. Their list is no longer than the largest batch, so
@@ -39,14 +40,14 @@ const (
 //
 //	offset size  field
 //	     0    8  magic "CHSHARD1"
-//	     8    2  version: 1, 2 if there are stubs, 3 after a move, 4 once the shard is named
+//	     8    2  version: 1, 2 if there are stubs, 3 after a move, 4 once the shard is named, 5 with HasAsSent
 //	    10    2  zero
 //	    12    4  instruments n, at most StreamsMax + ReservedStreams
 //	    16    8  Raft index of the last change of the list
 //	    24    8  covered: every entry up to this Raft index is in manifests and tables
 //	    32  32n  instruments by name, see below
 //	32+32n       from version 3 on, the length of Moves in 4 bytes, and Moves
-//	             in version 4, the length of Identity in 4 bytes, and Identity
+//	             from version 4 on, the length of Identity in 4 bytes, and Identity
 //	             from version 2 on, the list of stubs; see Quiet
 //	          4  CRC32C of all bytes before
 //
@@ -63,6 +64,8 @@ type State struct {
 	Stubs       Stubs        // of all instruments that were ever released
 	Moves       []byte       // a storagepb.MoveState; empty before the first move
 	Identity    []byte       // a storagepb.Identity; empty until the shard is named
+	// HasAsSent says that the shard has stored a record of a type after 25. v0.7 would take that for damage, so it must stop at this file.
+	HasAsSent bool
 	// Quiet has the state of the instruments without a directory. Only Open sets it, and it is not part of this file.
 	Quiet map[record.Symbol]Quiet
 	// Earlier may be shared by the states of one shard and its snapshots.
@@ -98,6 +101,9 @@ func (s *State) encode() []byte {
 		b = le.AppendUint64(b, e.DurableSeq)
 	}
 	switch {
+	case s.HasAsSent:
+		le.PutUint16(b[8:], asSentVersion)
+		b = s.Earlier.append(appendSection(appendSection(b, s.Moves), s.Identity), s.Stubs)
 	case len(s.Identity) > 0:
 		le.PutUint16(b[8:], namedVersion)
 		b = s.Earlier.append(appendSection(appendSection(b, s.Moves), s.Identity), s.Stubs)
@@ -115,11 +121,12 @@ func appendSection(b, section []byte) []byte {
 	return append(binary.LittleEndian.AppendUint32(b, uint32(len(section))), section...)
 }
 
-// cutSections reads Moves and Identity, as far as the version has them. The version's last section is never empty.
+// cutSections reads Moves and Identity, as far as the version has them. Up to version 4, the last section is never empty.
 func (s *State) cutSections(b []byte, version int) (rest []byte, err error) {
-	le, sections := binary.LittleEndian, []*[]byte{&s.Moves, &s.Identity}[:max(version-stubsVersion, 0)]
+	le, sections := binary.LittleEndian, []*[]byte{&s.Moves, &s.Identity}[:max(min(version, namedVersion)-stubsVersion, 0)]
 	for i, section := range sections {
-		if len(b) < 4 || le.Uint32(b) == 0 && i == len(sections)-1 || int(le.Uint32(b)) > len(b)-4 {
+		mayBeEmpty := i < len(sections)-1 || version > namedVersion
+		if len(b) < 4 || le.Uint32(b) == 0 && !mayBeEmpty || int(le.Uint32(b)) > len(b)-4 {
 			return nil, fmt.Errorf("%w: it ends within the moves or the identity", record.ErrCorrupt)
 		}
 		*section, b = append([]byte(nil), b[4:][:le.Uint32(b)]...), b[4+le.Uint32(b):]
@@ -128,7 +135,7 @@ func (s *State) cutSections(b []byte, version int) (rest []byte, err error) {
 }
 
 func parseShard(b []byte) (*State, error) {
-	b, err := cutCRC(b, shardHeaderSize, shardMagic, namedVersion)
+	b, err := cutCRC(b, shardHeaderSize, shardMagic, asSentVersion)
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +144,7 @@ func parseShard(b []byte) (*State, error) {
 	if n*shardEntrySize > have || stubs != (n*shardEntrySize < have) || n > StreamsMax+ReservedStreams {
 		return nil, fmt.Errorf("%w: %d instruments in %d bytes", record.ErrCorrupt, n, have)
 	}
-	s := &State{OwnedIndex: le.Uint64(b[16:]), Covered: le.Uint64(b[24:])}
+	s := &State{OwnedIndex: le.Uint64(b[16:]), Covered: le.Uint64(b[24:]), HasAsSent: le.Uint16(b[8:]) >= asSentVersion}
 	end := shardHeaderSize + n*shardEntrySize
 	rest, err := s.cutSections(b[end:], int(le.Uint16(b[8:])))
 	if err != nil {

@@ -1,0 +1,150 @@
+//go:build linux
+
+package writer_test
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"testing"
+
+	. "github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/shards/census"
+	"github.com/countinghouse/countinghouse/internal/writer"
+	"github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+var tier = FieldsOf(map[string]string{"tier": "vip", "liquidation": "false"})
+
+// asSent has an entry of each kind that v0.7 lacks, as a follower gets it.
+func asSent(name string) []Entry {
+	return []Entry{
+		Trade{Instrument: name, ID: 1, Price: dec("64000.125"), Quantity: dec("0.00000017"), MakerOffset: record.Net, TakerOffset: record.Net, Fields: tier},
+		Order{
+			Instrument: name, ID: 2, Side: Sell, Offset: record.Net, Kind: Limit, TimeInForce: GTD, ValidUntil: 20301231, Price: dec("0"), Quantity: dec("1.5"),
+			Trigger: Fall, TriggerPrice: dec("-3"), DisplayQuantity: dec("0.5"),
+		},
+		Triggered{Instrument: name, ID: 2, Offset: record.Net},
+		Amend{Instrument: name, OrderID: 2, Offset: record.Net, Quantity: dec("1"), OldQuantity: dec("1.5")},
+		Cancel{Instrument: name, OrderID: 2, Offset: record.Net, Reason: record.CancelByUser},
+		Rejection{Instrument: "no such thing", Request: "submit", Cause: "unknown-instrument", Quantity: dec("-1"), Account: 7},
+		TradingState{Instrument: name, Halted: true, Phase: record.Auction, Fields: tier},
+		Other{Kind: "recall-request", Instrument: name, Fields: tier},
+	}
+}
+
+func sentEntryOf(e *Event) Entry {
+	if e.Trigger != nil {
+		return Triggered(*e.Trigger)
+	}
+	for _, body := range []Entry{e.Trade, e.Order, e.Amend, e.Cancel, e.Rejection, e.TradingState, e.Other} {
+		if pointer := reflect.ValueOf(body); !pointer.IsNil() {
+			return pointer.Elem().Interface().(Entry)
+		}
+	}
+	return nil
+}
+
+func allEvents(t *testing.T, w *Writer) (events []Event) {
+	t.Helper()
+	noError(t, w.WaitDurable(t.Context()))
+	for transaction, err := range Follow(t.Context(), FollowOptions{Shards: w.Shards(), UntilNow: true}) {
+		noError(t, err)
+		events = append(events, transaction.Events...)
+	}
+	return events
+}
+
+func TestEntriesAsSentComeBackEqual(t *testing.T) {
+	t.Parallel()
+	w, want := openWriter(t, writerOptions(t, "")), asSent("BTC-USD")
+	noError(t, w.Publish(1, want...))
+	var got []Entry
+	for _, e := range allEvents(t, w) {
+		if e.Type != "listing" {
+			got = append(got, sentEntryOf(&e))
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got  %+v\nwant %+v", got, want)
+	}
+}
+
+func TestAnInstrumentGetsItsTickLotAndFieldsLater(t *testing.T) {
+	t.Parallel()
+	o := writerOptions(t, startNode(t, t.TempDir()).MapPath)
+	w := openWriter(t, o)
+	restart := func() {
+		noError(t, w.Close())
+		noError(t, os.Remove(filepath.Join(o.Dir, engine.CacheName)))
+		w = openWriter(t, o)
+	}
+	first, inLots := Trade{Instrument: "X", ID: 1, Price: dec("1.23"), Quantity: dec("4"), Fields: tier}, Trade{Instrument: "X", ID: 2, Price: dec("1.5"), Volume: 3}
+	noError(t, w.Publish(1, first))
+	noError(t, w.ListPairs(t.Context(), Pair{Instrument: "X", Fields: tier}))
+	restart()
+	wantError(t, w.Publish(2, inLots), ErrInvalid, "has no tick")
+	noError(t, w.ListPairs(t.Context(), Pair{Instrument: "X", Fields: tier})) // it changes nothing
+	noError(t, w.ListPairs(t.Context(), Pair{Instrument: "X", Tick: dec("0.5"), Lot: dec("2")}))
+	noError(t, w.Publish(2, inLots, first))
+	restart()
+	noError(t, w.ListPairs(t.Context(), Pair{Instrument: "X", Tick: dec("0.1"), Fields: FieldsOf(map[string]string{"tier": "none"})}))
+
+	padded := first
+	padded.Price, padded.Quantity = dec("1.2300"), dec("4.0")
+	noError(t, w.Publish(1, padded))
+	noError(t, w.Publish(2, inLots, padded))
+	padded.Fields = FieldsOf(map[string]string{"tier": "vip"})
+	wantError(t, w.Publish(1, padded), ErrConflict, "the fields")
+	padded.Quantity = dec("4.1")
+	wantError(t, w.Publish(1, padded), ErrConflict, "quantity 4 not 4.1")
+
+	var got []string
+	for _, e := range allEvents(t, w) {
+		switch {
+		case e.Trade != nil:
+			got = append(got, e.Trade.Price.String(), Decimal{Units: e.Trade.Volume}.String(), e.Detail.GetTrade().Quantity)
+		case e.Instrument == "X":
+			got = append(got, "tick "+e.Detail.GetListing().Tick+" "+e.Detail.Fields["tier"])
+		}
+	}
+	want := []string{"tick  ", "1.23", "0", "4", "tick  vip", "tick 0.5 ", "1.5", "3", "6", "1.23", "2", "4", "tick 0.1 none"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got  %q\nwant %q", got, want)
+	}
+}
+
+func TestADelistedInstrumentIsNotListedByAnEvent(t *testing.T) {
+	t.Parallel()
+	w, trade := openWriter(t, writerOptions(t, "")), asSent("X")[0]
+	noError(t, w.Publish(1, trade, Delisting{Instrument: "X", Fields: tier}))
+	noError(t, w.Publish(1, trade, Delisting{Instrument: "X", Fields: tier}))
+	wantError(t, w.Publish(2, trade), ErrInvalid, "is delisted")
+	noError(t, w.List(t.Context(), Listing{Instrument: "X"}))
+	noError(t, w.Publish(2, trade, Delisting{Instrument: "ABC"}))
+	wantError(t, w.List(t.Context(), Listing{Instrument: "ABC"}), ErrInvalid, "had a tick")
+}
+
+func TestEntriesAsSentWaitForEveryMember(t *testing.T) {
+	t.Parallel()
+	w := openWriter(t, writerOptions(t, ""))
+	members := &statedLevel{Client: writer.Inside(w).Recorder().Client()}
+	writer.Inside(w).SetLevels(census.NewLevels(members))
+	members.level.Store(uint32(feature.Packed))
+	withFields := tradeOf(1)
+	withFields.Fields = tier
+	for _, entry := range slices.Concat(asSent("ABC"), []Entry{withFields, TradingState{Instrument: "NEW"}}) {
+		wantError(t, w.Publish(1, entry), ErrInvalid, "newer than v0.7")
+	}
+	for _, p := range []Pair{{Instrument: "NEW"}, {Instrument: "ABC", Fields: tier}} {
+		wantError(t, w.ListPairs(t.Context(), p), ErrInvalid, "newer than v0.7")
+	}
+	stop := Order{Instrument: "ABC", ID: 1, Side: Buy, Price: dec("1"), Volume: 2, Trigger: Rise, TriggerPrice: dec("2"), Display: 1}
+	noError(t, w.Publish(1, stop, Triggered(stop), TradingState{Instrument: "ABC", Halted: true})) // v0.7 has their records
+
+	members.level.Store(uint32(feature.AsSent))
+	noError(t, w.Publish(2, asSent("NEW")...))
+}
