@@ -121,6 +121,9 @@ func rowFor(e *pb.Event, table *tables.Table) anyevent.Values {
 	if event := eventOf[kind]; event != "" {
 		want["event"] = event
 	}
+	if kind == "cancel" { // its word is not its name
+		want["reason"] = record.CancelReason(pb.CancelReason_value[want["reason"]]).String()
+	}
 	for _, name := range []string{"asset", "maker_fee_asset", "taker_fee_asset"} {
 		if asset, has := want[name]; has {
 			want[name] = cmp.Or(asset, "USD")

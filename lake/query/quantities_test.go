@@ -39,7 +39,7 @@ func (e *ownEngine) exporter() *export.Exporter {
 	return export.New(export.Config{Client: e.Client, Lake: e.Lake})
 }
 
-func expect(t *testing.T, c *Conn, answers map[string]string) {
+func expectAnswers(t *testing.T, c *Conn, answers map[string]string) {
 	t.Helper()
 	for query, want := range answers {
 		if got := answer(t, c, query); got != want {
@@ -48,7 +48,7 @@ func expect(t *testing.T, c *Conn, answers map[string]string) {
 	}
 }
 
-func tradeOf(instrument string, id uint64, price, quantity string) ch.Trade {
+func statedTrade(instrument string, id uint64, price, quantity string) ch.Trade {
 	return ch.Trade{Instrument: instrument, ID: id, Price: ch.MustDecimal(price), Quantity: ch.MustDecimal(quantity), TakerSide: ch.Buy}
 }
 
@@ -56,17 +56,17 @@ func TestALateLotChangesNoStatedQuantity(t *testing.T) {
 	long.Scenario(t)
 	e, one := newOwnEngine(t), ch.MustDecimal("1")
 	must(0, e.ListPairs(t.Context(), ch.Pair{Instrument: "A", Tick: one}))
-	e.publish(ch.Trade{Instrument: "A", ID: 1, Price: one, Volume: 4}, tradeOf("A", 2, "1", "4"))
+	e.publish(ch.Trade{Instrument: "A", ID: 1, Price: one, Volume: 4}, statedTrade("A", 2, "1", "4"))
 	must(e.exporter().Export(t.Context()))
 	must(0, e.ListPairs(t.Context(), ch.Pair{Instrument: "A", Tick: one, Base: "A", Quote: "USD", Lot: ch.MustDecimal("0.25")}))
-	e.publish(tradeOf("A", 3, "1", "4"))
+	e.publish(statedTrade("A", 3, "1", "4"))
 	answers := map[string]string{
 		"select trade_id, quantity, volume, base from trades order by 1": "1 1.00 4 A; 2 4.00 A; 3 4.00 16 A",
 		"select quantity, volume is null from bars('1000 years')":        "9.00 true",
 	}
-	expect(t, connectTo(t, e.Config), answers)
+	expectAnswers(t, connectTo(t, e.Config), answers)
 	must(e.exporter().Once(t.Context()))
-	expect(t, connectTo(t, Config{Lake: e.Lake}), answers)
+	expectAnswers(t, connectTo(t, Config{Lake: e.Lake}), answers)
 }
 
 // Prices and quantities have as many decimals as some value needs, so that their products fit into 38 digits.
@@ -77,26 +77,26 @@ func TestDecimalsGrowWithTheValues(t *testing.T) {
 	e.publish(ch.Trade{Instrument: "A", ID: 1, Price: ch.MustDecimal("1.5"), Volume: 2, Fields: ch.FieldsOf(map[string]string{"tier": "vip"})})
 	c := connectTo(t, e.Config)
 	const first = "select price, quantity, fields->>'tier' from trades where trade_id = 1"
-	expect(t, c, map[string]string{first: "1.5 2.000000000000 vip"})
+	expectAnswers(t, c, map[string]string{first: "1.5 2.000000000000 vip"})
 	large := strings.Repeat("9", 18)
-	e.publish(tradeOf("A", 2, large, "1000000"))
+	e.publish(statedTrade("A", 2, large, "1000000"))
 	must(e.exporter().Once(t.Context()))
-	e.publish(tradeOf("B", 3, "0.000000000003", "0.5"), tradeOf("B", 4, "0.000000000006", "1"))
+	e.publish(statedTrade("B", 3, "0.000000000003", "0.5"), statedTrade("B", 4, "0.000000000006", "1"))
 	answers := map[string]string{
 		first: "1.500000000000 2.0 vip",
 		"select price * quantity from trades where trade_id = 2":              large + "000000.0000000000000",
 		"select low, vwap, quantity from daily_bars() where instrument = 'B'": "0.000000000003 5e-12 1.5",
 	}
-	expect(t, c, answers)
+	expectAnswers(t, c, answers)
 	must(e.exporter().Once(t.Context()))
-	expect(t, connectTo(t, Config{Lake: e.Lake}), answers)
+	expectAnswers(t, connectTo(t, Config{Lake: e.Lake}), answers)
 }
 
 func TestAStatementNeedsNoLotForAQuantity(t *testing.T) {
 	long.Scenario(t)
 	e := newOwnEngine(t)
 	buy := func(instrument string, id uint64, quantity string) ch.Trade {
-		trade := tradeOf(instrument, id, "2000.125", quantity)
+		trade := statedTrade(instrument, id, "2000.125", quantity)
 		trade.TakerAccount = 7
 		return trade
 	}
@@ -105,12 +105,12 @@ func TestAStatementNeedsNoLotForAQuantity(t *testing.T) {
 	e.publish(buy("ETH-USD", 1, "0.2"), buy("ETH-USD", 1, "0.1"), ch.Bust(buy("ETH-USD", 1, "0.2")))
 	c := connectTo(t, e.Config)
 	const sums = "select sum(exchanged)::float8, arg_max(closing, day)::float8, sum(busted_trades) from statement(7)"
-	expect(t, c, map[string]string{sums: "-200.0125 799.9875 1", "select quantity from standing_trades": "0.1"})
+	expectAnswers(t, c, map[string]string{sums: "-200.0125 799.9875 1", "select quantity from standing_trades": "0.1"})
 
-	e.publish(tradeOf("LATE", 2, "1", "1"))
+	e.publish(statedTrade("LATE", 2, "1", "1"))
 	must(0, e.ListPairs(t.Context(), ch.Pair{Instrument: "LATE", Base: "ETH", Quote: "USD"}))
 	e.publish(buy("LATE", 3, "0.1"))
-	expect(t, c, map[string]string{sums: "-400.025 599.975 1"})
+	expectAnswers(t, c, map[string]string{sums: "-400.025 599.975 1"})
 }
 
 func TestJSONInDataIsFound(t *testing.T) {
@@ -124,5 +124,5 @@ func TestJSONInDataIsFound(t *testing.T) {
 	for _, value := range []string{"data->>'a'", "(t.data->'a')", "data::json->>'a'", "cast(t.data as json)->>'a'", "json_extract(data, 'a')", "json_extract_string(data, '$.a')"} {
 		answers["select n"+rows+" where n > 0 and "+value+" = 'true'"] = "1"
 	}
-	expect(t, connect(t), answers)
+	expectAnswers(t, connect(t), answers)
 }

@@ -225,9 +225,9 @@ func (j *join) unitsJoin() string {
 		j.rows(tables.TermsTable, between(0, math.MaxUint64)), j.rows(tables.PriceUnits, units))
 }
 
-// derivedIn returns the derived columns of a table that a text may name. It must put all names in double quotes.
-func derivedIn(t *tables.Table, text string) []string {
-	return slices.DeleteFunc(slices.Clone(derivedColumns[t]), func(name string) bool { return !strings.Contains(text, `"`+name+`"`) })
+// derivedIn returns the derived columns that a text may name. It must put all names in double quotes.
+func (s *source) derivedIn(text string) []string {
+	return slices.DeleteFunc(slices.Clone(s.reading.cut.derived(s.table)), func(name string) bool { return !strings.Contains(text, `"`+name+`"`) })
 }
 
 // joinRows returns the constant of that name, or less if the events of a part may have many fields.
@@ -253,7 +253,7 @@ func (p part) split(rows int64) (parts []part) {
 func (s *scan) unfinishedRows(a *aside, p part) string {
 	where, released := cmp.Or(s.where, "true"), s.reading.cut.underived(s.table)
 	events := s.storedRows(p, released, where)
-	if compared := derivedIn(s.table, where); len(compared) > 0 { // only the rows that pass get the other columns
+	if compared := s.derivedIn(where); len(compared) > 0 { // only the rows that pass get the other columns
 		events = fmt.Sprintf("SELECT %s FROM (%s) WHERE %s", nameList(released), a.joined(p, s.storedRows(p, released, "true"), compared), where)
 	}
 	return a.joined(p, events, s.derived)

@@ -15,7 +15,7 @@ from conftest import BIN, PATIENCE_SECONDS, ROOT
 # Each entry has a text of a file, and what is put after it.
 LINES = {
     "tables/finished.go": {
-        "type finishedTrade struct {\n\tTrade\n": 'Taker string `parquet:"taker,optional" refill:"yes"`\n',
+        "type finishedTrade struct {\n\ttrade\n": 'Taker string `parquet:"taker,optional" refill:"yes"`\n',
         "func (t *finishedTrade) finish(c *cursor) {\n": "defer func() { t.Taker = t.TakerAccountText }()\n",
         "type finishedAssetEntry struct {\n\tassetEntry\n": 'Memo string `parquet:"memo,optional"`\n',
     },
