@@ -21,7 +21,7 @@ HELM4     := $(BIN)/helm4
 FUZZTIME  ?= 10s
 SEEDS     ?= 1-10000
 DEMO_ARGS ?=
-UP_ARGS   ?= --dir data --instrument DEMO=0.01:SOL:USD:0.001
+UP_ARGS   ?= --dir data
 PROGRAMS  := ./cmd/operator ./cmd/storagenode ./cmd/exchange ./cmd/gateway ./cmd/countinghouse
 IMAGE     ?= countinghouse:dev
 LAKE_IMAGE ?= countinghouse-lake:dev

@@ -17,18 +17,18 @@ func ExampleOpenWriter() {
 	dir, _ := os.MkdirTemp("", "engine")
 	defer os.RemoveAll(dir)
 
-	ctx, price := context.Background(), countinghouse.MustDecimal("100.25")
+	ctx, price, quantity := context.Background(), countinghouse.MustDecimal("100.25"), countinghouse.MustDecimal("3")
+	source := countinghouse.FieldsOf(map[string]string{"source": "web"})
 	w, err := countinghouse.OpenWriter(ctx, countinghouse.WriterOptions{
-		Engine: "example",
-		Dir:    dir, BacklogBytes: 64 << 20, Instruments: []countinghouse.Listing{{Instrument: "ABC", Tick: countinghouse.MustDecimal("0.01")}},
+		Engine: "example", Dir: dir, BacklogBytes: 64 << 20,
 	})
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer w.Close()
 	err = w.Publish(w.Sequence()+1,
-		countinghouse.Order{Instrument: "ABC", ID: 8, Account: 2, Side: countinghouse.Buy, Price: price, Volume: 3},
-		countinghouse.Trade{Instrument: "ABC", ID: 1, TakerOrderID: 8, TakerAccount: 2, TakerSide: countinghouse.Buy, Price: price, Volume: 3},
+		countinghouse.Order{Instrument: "ABC", ID: 8, Account: 2, Side: countinghouse.Buy, Price: price, Quantity: quantity, Fields: source},
+		countinghouse.Trade{Instrument: "ABC", ID: 1, TakerOrderID: 8, TakerAccount: 2, TakerSide: countinghouse.Buy, Price: price, Quantity: quantity},
 		countinghouse.AccountUpdate{Instrument: "ABC", Account: 2, Long: 3, Balance: countinghouse.MustDecimal("699.25")},
 	)
 	if err != nil {

@@ -56,6 +56,29 @@ func sample(t Type) Record {
 		p.Add(TopicTakerAccountText, "user-é")
 		p.Add(TopicData, "\x00\xff")
 		p.Take(r.PackedTexts(), 3)
+	case TypeTaggedTexts:
+		var p Packer
+		p.Add(TopicTradeText, "t-1")
+		p.AddTagged(TopicFields, string(MakeOwnFields(map[string]string{"tier": "vip", "a": ""})))
+		p.TakeTagged(r.TaggedTexts(), 300)
+	case TypeDecimalTrade, TypeDecimalBust:
+		b := r.DecimalTrade()
+		b.TradeID, b.MakerOrderID, b.TakerOrderID, b.MakerAccount, b.TakerAccount = 1, 2, 3, 4, 5
+		b.MakerFee, b.TakerFee, b.TakerSide, b.MakerOffset, b.TakerOffset = 8, 9, Sell, Open, CloseToday
+		b.SetNumbers(Number{-6, 0, true}, Number{7, 12, true}, Number{99_999_999, 3, true})
+	case TypeDecimalOrder, TypeDecimalTrigger, TypeDecimalAmend, TypeDecimalCancel, TypeRejection:
+		b := r.DecimalOrder()
+		b.OrderID, b.ClientOrderID, b.Account, b.ValidUntil = 1, 2, 3, 20250117
+		b.Side, b.Offset, b.Kind, b.TimeInForce, b.Trigger, b.Reason, b.KeptPriority = Sell, Reduce, PostOnly, GTD, Rise, CancelLimits, 1
+		b.SetNumbers(OrderNumbers{
+			Price: Number{-4, 1, true}, Quantity: Number{5, 2, true}, TriggerPrice: Number{6, 3, true}, Display: Number{7, 4, true},
+			OldQuantity: Number{0, 0, true}, Lot: Number{8, 5, true},
+		})
+		if t == TypeRejection {
+			b.InLots = 1
+		}
+	case TypeOtherEvent:
+		r.OtherEvent().OrderID, r.OtherEvent().Account = 1, 2
 	case TypePriceUnit:
 		r.PriceUnit().Size, r.PriceUnit().Decimals = 1, 2
 	case TypeDelisting:
@@ -196,7 +219,7 @@ func TestCheckNamesWhatIsWrong(t *testing.T) {
 	}{
 		{"version", func(r *Record) { r.Version = 2 }, ErrVersion, "version 2"},
 		{"zeroed", func(r *Record) { *r = Record{} }, ErrVersion, "version 0"},
-		{"type", func(r *Record) { r.Type = typeLimit }, ErrVersion, "record type 26"},
+		{"type", func(r *Record) { r.Type = typeLimit }, ErrVersion, "record type 35"},
 		{"flags", func(r *Record) { r.Flags = 0x8000 }, ErrVersion, "flags 0x8000"},
 		{"seq", func(r *Record) { r.Seq = 0 }, ErrCorrupt, "start at 1"},
 		{"global sequence number", func(r *Record) { r.GlobalSeq = 0 }, ErrCorrupt, "start at 1"},

@@ -14,7 +14,7 @@ var helpLayout = help.Layout{
 		{Title: "Test and measure", Names: []string{"demo", "torture", "replay", "restart-check", "year"}},
 	},
 	Examples: map[string]string{
-		"up":             "--dir data --instrument DEMO=0.01",
+		"up":             "--dir data",
 		"import":         "--dir data BTCUSDT-trades-2025-01.zip",
 		"playground":     "",
 		"tail":           "--server 127.0.0.1:7070 -f",

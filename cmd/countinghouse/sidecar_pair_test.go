@@ -157,10 +157,10 @@ func (s *sidecars) expect(method, url, body string, code int, text string) {
 func (s *sidecars) expire(i int) {
 	s.t.Helper()
 	const request = `{"after":%d,"durable":true,"transactions":[{"sequence":%d,"events":[
-		{"instrument":"ABC","trade":{"tradeId":%[2]d,"price":"1.25","volume":1}},
+		{"instrument":"ABC","trade":{"tradeId":%[2]d,"price":"1.253","quantity":0.5},"fields":{"last":true}},
 		{"instrument":"ABC","settlement":{"day":20261218,"price":1.253}},
 		{"instrument":"ABC","adjustment":{"accountText":"alice","amount":"-1E-8","reason":"funding"}},
-		{"instrument":"ABC","delisting":{}}]}]}`
+		{"instrument":"ABC","delisting":{},"fields":{"why":"expiry"}}]}]}`
 	s.expect("POST", s.http[i]+"/v1/publish", fmt.Sprintf(request, s.sequence, s.sequence+10), http.StatusOK, "")
 	s.sequence += 10
 }

@@ -147,7 +147,9 @@ func TestAnotherEnginesRecordsSwitchSites(t *testing.T) {
 		here, there := (sequence+1)%2, sequence%2
 		request := new(sidecarpb.PublishRequest)
 		if err := protojson.Unmarshal(fmt.Appendf(nil, `{"transactions": [{"sequence": %d, "events": [{"instrument": "ABC", "trade":
-			{"trade_id": %[1]d, "price": "1.25", "volume": 1, "taker_side": "SIDE_BUY"}}]}]}`, sequence), request); err != nil {
+			{"trade_id": %[1]d, "price": "1.25", "volume": 1, "taker_side": "SIDE_BUY"}},
+			{"instrument": "ABC", "order": {"order_id": %[1]d, "side": "SIDE_BUY", "quantity": "0.5"}, "fields": {"source": "web"}},
+			{"other": {"kind": "recall-request"}}]}]}`, sequence), request); err != nil {
 			t.Fatal(err)
 		}
 		eventually(t, "publish", func() error {
@@ -166,6 +168,10 @@ func TestAnotherEnginesRecordsSwitchSites(t *testing.T) {
 		}
 		eventually(t, "switch", func() error {
 			_, _, err := execute(t, "site", "switch", "--exchange", addresses[here], "--timeout", "1m")
+			return err
+		})
+		eventually(t, "the other site has the same transaction", func() error {
+			_, err := engines[there].Publish(ctx, request)
 			return err
 		})
 	}

@@ -33,7 +33,7 @@ func open(o ch.WriterOptions) (*ch.Writer, error) {
 }
 
 func main() {
-	o := ch.WriterOptions{Instruments: []ch.Listing{{Instrument: "ABC", Tick: ch.MustDecimal("0.01")}}}
+	var o ch.WriterOptions
 	flag.StringVar(&o.Dir, "dir", "data", "local directory")
 	flag.StringVar(&o.Shards, "shards", "", "shard map (default: an embedded node)")
 	flag.StringVar(&o.Engine, "engine", "example", "name of this engine")
@@ -52,7 +52,7 @@ func main() {
 	var kept []uint64 // stands for the input from which a real engine could make its transactions again
 	for n := w.Sequence() + 1; n <= last; n = w.Sequence() + 1 {
 		time.Sleep(time.Millisecond) // a real engine would match orders here
-		trade := ch.Trade{Instrument: "ABC", ID: n, Price: ch.Decimal{Units: 10000 + int64(n%100), Scale: 2}, Volume: 3, TakerSide: ch.Buy}
+		trade := ch.Trade{Instrument: "ABC", ID: n, Price: ch.Decimal{Units: 10000 + int64(n%100), Scale: 2}, Quantity: ch.MustDecimal("0.3"), TakerSide: ch.Buy}
 		err := w.Publish(n, trade)
 		if errors.Is(err, ch.ErrFull) {
 			continue

@@ -29,7 +29,7 @@ async function call(method, request) {
 const kept = new Map()
 
 function transaction(n) {
-  const trade = { tradeId: String(n), price: `100.${String(n % 100n).padStart(2, '0')}`, volume: 3, takerSide: 'SIDE_BUY' }
+  const trade = { tradeId: String(n), price: `100.${String(n % 100n).padStart(2, '0')}`, quantity: '0.3', takerSide: 'SIDE_BUY' }
   if (!kept.has(n)) kept.set(n, { sequence: String(n), events: [{ instrument: 'XYZ', trade }] })
   return kept.get(n)
 }
@@ -42,7 +42,9 @@ function dropDurable({ durableSequence }) {
 }
 
 async function publishTheRest() {
-  const stored = await call('list', { listings: [{ instrument: 'XYZ', tick: '0.01' }] })
+  const { takes } = await call('getStatus', {})
+  if (!takes.includes('quantity')) throw new Error('the sidecar takes no quantities: upgrade it')
+  const stored = await call('publish', { after: '0', durable: true })
   console.log('continuing after', stored.sequence)
   let after = BigInt(stored.sequence)
   for (; after < BigInt(last); after++) {

@@ -5,7 +5,6 @@ package writer_test
 import (
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"testing"
 
@@ -22,7 +21,10 @@ var tier = FieldsOf(map[string]string{"tier": "vip", "liquidation": "false"})
 // asSent has an entry of each kind that v0.7 lacks, as a follower gets it.
 func asSent(name string) []Entry {
 	return []Entry{
-		Trade{Instrument: name, ID: 1, Price: dec("64000.125"), Quantity: dec("0.00000017"), MakerOffset: record.Net, TakerOffset: record.Net, Fields: tier},
+		Trade{
+			Instrument: name, ID: 1, Price: dec("64000.125"), Quantity: dec("0.00000017"), Fields: tier,
+			MakerOffset: record.Net, TakerOffset: record.Net, MakerFee: dec("0.01"), TakerFee: dec("0.02"),
+		},
 		Order{
 			Instrument: name, ID: 2, Side: Sell, Offset: record.Net, Kind: Limit, TimeInForce: GTD, ValidUntil: 20301231, Price: dec("0"), Quantity: dec("1.5"),
 			Trigger: Fall, TriggerPrice: dec("-3"), DisplayQuantity: dec("0.5"),
@@ -36,23 +38,9 @@ func asSent(name string) []Entry {
 	}
 }
 
-func sentEntryOf(e *Event) Entry {
-	if e.Trigger != nil {
-		return Triggered(*e.Trigger)
-	}
-	for _, body := range []Entry{e.Trade, e.Order, e.Amend, e.Cancel, e.Rejection, e.TradingState, e.Other} {
-		if pointer := reflect.ValueOf(body); !pointer.IsNil() {
-			return pointer.Elem().Interface().(Entry)
-		}
-	}
-	return nil
-}
-
 func allEvents(t *testing.T, w *Writer) (events []Event) {
 	t.Helper()
-	noError(t, w.WaitDurable(t.Context()))
-	for transaction, err := range Follow(t.Context(), FollowOptions{Shards: w.Shards(), UntilNow: true}) {
-		noError(t, err)
+	for _, transaction := range followed(t, w, FollowOptions{}) {
 		events = append(events, transaction.Events...)
 	}
 	return events
@@ -65,7 +53,7 @@ func TestEntriesAsSentComeBackEqual(t *testing.T) {
 	var got []Entry
 	for _, e := range allEvents(t, w) {
 		if e.Type != "listing" {
-			got = append(got, sentEntryOf(&e))
+			got = append(got, entryOf(e))
 		}
 	}
 	if !slices.Equal(got, want) {

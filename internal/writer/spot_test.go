@@ -44,6 +44,14 @@ func entryOf(e Event) Entry {
 		return Bust(*e.Bust)
 	case e.Order != nil:
 		return *e.Order
+	case e.Trigger != nil:
+		return Triggered(*e.Trigger)
+	case e.Rejection != nil:
+		return *e.Rejection
+	case e.TradingState != nil:
+		return *e.TradingState
+	case e.Other != nil:
+		return *e.Other
 	case e.Amend != nil:
 		return *e.Amend
 	case e.Cancel != nil:

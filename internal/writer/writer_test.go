@@ -203,7 +203,7 @@ func TestWriterRefusesWhatCannotBeExported(t *testing.T) {
 	wantError(t, w.PublishAt(1, time.Unix(0, 1_700_000_000_000), tradeOf(1)), ErrInvalid, "1971 and now: 1700000000000 looks like milliseconds")
 	wantError(t, w.PublishAt(1, time.Now().Add(time.Hour), tradeOf(1)), ErrInvalid, "ahead")
 	wantError(t, w.List(t.Context(), Listing{Instrument: "__JOURNAL__", Tick: Decimal{Units: 1}}), ErrInvalid, "reserved")
-	wantError(t, w.List(t.Context(), Listing{Instrument: "XYZ"}), ErrInvalid, "Tick 0")
+	wantError(t, w.List(t.Context(), Listing{Instrument: "XYZ", Tick: dec("0")}), ErrInvalid, "Tick 0")
 	publishTrades(t, w, 1)
 	wantTrades(t, w, 1)
 	noError(t, w.Close())

@@ -104,7 +104,7 @@ func TestTheFeedKnowsAllTypesAndValues(t *testing.T) {
 	for typ := record.Type(1); typ.Known(); typ++ {
 		r := record.Record{Header: record.Header{Type: typ}}
 		r.AssetEntry().Kind = record.AssetBalance
-		if typeOf(&r) == "" && typ != record.TypeHistoryCut && typ != record.TypeOrderNamed && typ != record.TypeBustBasis && typ != record.TypePriceUnit && typ != record.TypePackedTexts {
+		if typeOf(&r) == "" && typ != record.TypeHistoryCut && typ != record.TypeOrderNamed && typ != record.TypeBustBasis && typ != record.TypePriceUnit && !typ.IsTexts() {
 			t.Errorf("%s becomes no event", typ)
 		}
 	}

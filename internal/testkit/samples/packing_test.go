@@ -13,7 +13,6 @@ import (
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 func tradeWithTexts(n uint64) countinghouse.Trade {
@@ -98,34 +97,5 @@ func TestTextsArePackedOnceNoMemberOfV06IsLeft(t *testing.T) {
 	t.Cleanup(func() { _ = w.Close() })
 	r.awaitPacking(w)
 	check(t, w.Publish(1, tradeWithTexts(1))) // it is stored in notes
-	r.expectTrades(w.Sequence())
-}
-
-func TestMembersWithPackedTextsGoBackToV07(t *testing.T) {
-	long.Needs(t, "an earlier release")
-	if testing.Short() {
-		t.Skip("it builds an earlier release")
-	}
-	ctx, v07 := t.Context(), buildRelease(t, "00eedfed")
-	r, options := startForEngine(t, v07)
-	w := must(countinghouse.OpenWriter(ctx, options))(t)
-	t.Cleanup(func() { _ = w.Close() })
-	r.awaitPacking(w)
-	for _, build := range []string{today, v07} {
-		r.link("storagenode", build)
-		for _, m := range r.Members() {
-			check(t, r.StopNode(m.ID))
-			r.publishNext(ctx, w)
-			check(t, r.StartNode(ctx, m.ID))
-			var st *storagepb.StatusResponse
-			r.await(m.ID+" answers", func(ctx context.Context) (err error) {
-				st, err = r.shards.Status(ctx, m.Shard, m.ID)
-				return err
-			})
-			if st.Damage+st.Doubt+st.Repair+st.Repaired != "" {
-				t.Fatalf("member %s has not opened its files: %v", m.ID, st)
-			}
-		}
-	}
 	r.expectTrades(w.Sequence())
 }

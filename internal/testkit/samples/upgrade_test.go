@@ -76,7 +76,7 @@ func buildRelease(t *testing.T, commit string) string {
 	for _, argv := range [][]string{
 		{"git", "-C", "../../..", "archive", "--output", archive, commit},
 		{"tar", "-C", dir, "-xf", archive},
-		{"go", "-C", dir, "build", "-trimpath", "-ldflags=-s -w", "-o", "bin/", "./cmd/storagenode", "./cmd/exchange"},
+		{"go", "-C", dir, "build", "-trimpath", "-ldflags=-s -w", "-o", "bin/", "./cmd/storagenode", "./cmd/exchange", "./cmd/countinghouse"},
 	} {
 		cmd := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")

@@ -135,6 +135,29 @@ func execute(t *testing.T, args ...string) (int, string) {
 	return code, out.String()
 }
 
+func TestOnlyAQuantityThatFitsTheLotHasAVolume(t *testing.T) {
+	server := startSidecar(t)
+	j, to := prepare(t, server, "A", "1,5,1,")
+	must(0, j.load(t.Context(), to))
+
+	const later = "2,4,2, 3,4,0.000000005,"
+	j, to = prepare(t, server, "A", later)
+	j.needsLots = true // as with a sidecar of v0.7
+	if err := j.load(t.Context(), to); !strings.Contains(fmt.Sprint(err), "line 3: the quantity 0.000000005") {
+		t.Error(err)
+	}
+	j, to = prepare(t, server, "A", later)
+	must(0, j.load(t.Context(), to))
+	var got []any
+	for _, e := range standing(t, to, 0, "A") {
+		got = append(got, e.GetTrade().Volume, e.AsSent)
+	}
+	sums := j.markets[0].summary()
+	if text := fmt.Sprintf("%v %s %s", got, sums.NewQuantity, sums.NewValue); text != "[100000000 false 200000000 false 0 true] 2.000000005 8.00000002" {
+		t.Error(text)
+	}
+}
+
 func TestEachTradeIsStoredOnce(t *testing.T) {
 	long.Scenario(t)
 	server := startSidecar(t)
@@ -159,7 +182,8 @@ func TestEachTradeIsStoredOnce(t *testing.T) {
 		{"finer", "1,5,1, ; 2,-5.125,0.00001, ; 3,0,1,", "1,5,1, 2,-5.125,0.00001, 3,0,1,", ""},
 		{"huge", "1,0.00000001,900000000000.5,", "1,0.00000001,900000000000.5,", ""},
 		{"merged", "1,5,1, 3,5,1, ; merge 2,5,1, 4,5,1, ; 2,5,1, 4,5,1,", "1,5,1, 3,5,1, 2,5,1, 4,5,1,", ""},
-		{"too fine", "1,5,1, ; 2,5,1, 3,5,0.000000005,", "1,5,1,", "line 3: the quantity 0.000000005"},
+		{"finer than the lot", "1,5,1, ; 2,5,1, 3,5,0.000000005, ; 2,5,1, 3,5,0.000000005,", "1,5,1, 2,5,1, 3,5,0.000000005,", ""},
+		{"too many lots", "1,5,1, ; 2,5,900000000000000000,", "1,5,1, 2,5,900000000000000000,", ""},
 		{"cut between equal rows", "1,4,1, 2,5,1, | 2,5,1, 3,6,1,", "", "--equal-rows distinct"},
 		{"cut before the last row", "1,4,1, 2,5,1, ; 2,5,1,", "1,4,1, 2,5,1,", "--equal-rows distinct"},
 		{"the earlier piece later", "2,5,1, 3,6,1, ; 1,4,1, 2,5,1,", "2,5,1, 3,6,1,", "--equal-rows distinct"},

@@ -59,7 +59,9 @@ func (j *job) readLedger(ctx context.Context, from *store, last uint64) error {
 
 func (j *job) takeTerms(instrument, tick, lot string) (err error) {
 	t := j.terms[instrument]
-	t.tick, err = parseExact(tick)
+	if tick != "" { // somebody else may have published a quantity
+		t.tick, err = parseExact(tick)
+	}
 	if err == nil && lot != "" {
 		t.lot, err = parseExact(lot)
 	}
@@ -81,7 +83,7 @@ func (j *job) readTrades(ctx context.Context, from *store) error {
 	first, last := int64(math.MaxInt64), int64(0)
 	for _, m := range j.markets {
 		first, last = min(first, m.from), max(last, m.to)
-		if m.storedTick.Units != 0 {
+		if _, isStored := j.terms[m.name]; isStored {
 			names = append(names, m.name)
 		}
 	}

@@ -16,13 +16,13 @@ func TestARefusedFirstImportLeavesNothing(t *testing.T) {
 	}
 	t.Setenv("PATH", bin)
 	for flags, rows := range map[string]string{
-		"":                        "1,5,1,a 2,6,1,b 3,5,1,a",
-		"--lot 7":                 "1,5,1,",
-		"--lot 7 --skip-bad-rows": "1,5,1, 2,x,1,",
-		"--lot 1.23456789":        "1,5,1.23456789,",
-		"--instrument __A":        "1,5,1,",
-		"--base \x01":             "1,5,1,",
-		"--tick 0.1":              "1,x,1,",
+		"":                         "1,5,1,a 2,6,1,b 3,5,1,a",
+		"--tick 7":                 "1,5,1,",
+		"--tick 7 --skip-bad-rows": "1,5,1, 2,x,1,",
+		"--lot 1.23456789":         "1,5,1.23456789,",
+		"--instrument __A":         "1,5,1,",
+		"--base \x01":              "1,5,1,",
+		"--tick 0.1":               "1,x,1,",
 	} {
 		for _, below := range []string{"", "new/data"} {
 			dir := t.TempDir()

@@ -256,7 +256,7 @@ func TestHealthFollowsTheWriter(t *testing.T) {
 func TestTheInstrumentFlag(t *testing.T) {
 	f := flags{WriterFlags: WriterFlags{Options: writer.Options{Dir: "d"}}, listen: map[string]*string{"listen": new("localhost:1"), "http-listen": new("")}}
 	f.Listings = []string{"A=1", "E/B=0.5:E:B:0.01"}
-	if err := f.complete(); err != nil || fmt.Sprint(f.Pairs) != "[{A 1   0} {E/B 0.5 E B 0.01}]" {
+	if err := f.complete(); err != nil || fmt.Sprint(f.Pairs) != "[{A 1   0 {}} {E/B 0.5 E B 0.01 {}}]" {
 		t.Error(f.Pairs, err)
 	}
 	if f.Listings = []string{"A=1:E:B:1:1"}; f.complete() == nil {

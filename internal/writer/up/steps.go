@@ -64,16 +64,15 @@ func (s *firstSteps) offerSample(engine string, last uint64) {
 		return
 	}
 	const post = `-sS -H 'Content-Type: application/json' http://%s%s -d '{"engine": %q, %s}'`
-	const listing = `"listings": [{"instrument": "DEMO", "tick": "0.01", "base": "SOL", "quote": "USD", "lot": "0.001"}]`
 	const trade = `"transactions": [{"sequence": 1, "events": [{"instrument": "DEMO", ` +
-		`"trade": {"tradeText": "7c9e6679-7425-40de-944b-e07fc1f90ae7", "price": "100.25", "volume": 1500, ` +
-		`"takerSide": "buy", "takerAccountText": "desk-1", "takerFee": "0.0015", "takerFeeAsset": "SOL"}}]}], "durable": true`
+		`"trade": {"tradeText": "7c9e6679-7425-40de-944b-e07fc1f90ae7", "price": "100.25", "quantity": "1.5", ` +
+		`"takerSide": "buy", "takerAccountText": "desk-1", "takerFee": "0.0015", "takerFeeAsset": "SOL"}, "fields": {"tier": "vip"}}]}], "durable": true`
 	engine = cmp.Or(engine, "example")
-	s.Commands.Publish = fmt.Sprintf("curl "+post+" --next "+post, s.HTTP, sidecar.ListPath, engine, listing, s.HTTP, sidecar.PublishPath, engine, trade)
+	s.Commands.Publish = fmt.Sprintf("curl "+post, s.HTTP, sidecar.PublishPath, engine, trade)
 }
 
 func (s *firstSteps) setCommands() {
-	c, columns := &s.Commands, "time, instrument, price, volume"
+	c, columns := &s.Commands, "time, instrument, price, quantity"
 	if s.Clusters != "" {
 		columns = "cluster, " + columns
 	}
@@ -115,7 +114,7 @@ func (s *firstSteps) print(p *output.Printer) error {
 	}
 	c := s.Commands
 	if c.Publish != "" {
-		p.Line("\nList an instrument and publish a trade:\n\n    %s", c.Publish)
+		p.Line("\nPublish a trade:\n\n    %s", c.Publish)
 	}
 	p.Line("\nFollow all transactions:\n\n    %s", c.Follow)
 	if c.Query != "" {
