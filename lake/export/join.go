@@ -75,7 +75,7 @@ var errTimeUp = errors.New("the time is up")
 func (j *dayJoiner) fromCursor(ctx context.Context) (damage error) {
 	at := j.x.cursors.get(j.t)
 	defer func() { j.x.cursors.set(j.t, at) }()
-	today, from := tables.DayOf(time.Now().UnixNano()), at.joined
+	today, from := j.x.today(), at.joined
 	done := make(map[days]bool)
 	for f, err := range j.index.Ascending(ctx, func(f *warehouse.File) bool { return f.Last >= from && !done[daysOf(*f)] }) {
 		if err != nil {
@@ -210,7 +210,7 @@ var errUnlike = errors.New("the files' columns have different types")
 
 // joinGroup replaces files by fewer. Small ones are merged row by row, because small row groups slow queries down.
 func (x *Exporter) joinGroup(ctx context.Context, t *tables.Table, loaded *table.Table, group []warehouse.File) error {
-	if bytesOf(group) <= compactedBytesMax {
+	if bytesOf(group) <= x.mergedBytesMax {
 		group, _ = nextMerge(group, group)
 		return x.counted(group, x.compactGroup(ctx, t, group, nil, x.continuous))
 	}
