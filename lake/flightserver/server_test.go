@@ -78,7 +78,7 @@ func rows(ctx context.Context, c *flightsql.Client, info *flight.FlightInfo, err
 	defer r.Release()
 	for r.Next() {
 		batch := r.RecordBatch()
-		for i := 0; i < int(batch.NumRows()) && len(first) < 20; i++ {
+		for i := 0; i < int(batch.NumRows()) && len(first) < 30; i++ {
 			var values []string
 			for _, column := range batch.Columns() {
 				values = append(values, column.ValueStr(i))
