@@ -21,7 +21,7 @@ LINES = {
     },
     "tables/ids.go": {'"trades": {': '"taker": 500,', '"busts": {': '"taker": 500,', '"asset_entries": {': '"memo": 500,'},
     "query/unfinished.go": {
-        "var topicsOfColumns = map[string]record.Topic{": "\"taker\": record.TopicTakerAccountText, \"memo\": '?',"
+        "var topicsOfColumns = map[string]record.Topic{": '"taker": record.TopicTakerAccountText, "memo": \'?\','
     },
 }
 
