@@ -4,8 +4,6 @@ package tables
 // Exporters add it to existing tables, and it is null in the files that lack it. If a derived column has values for
 // earlier records too, tag it refill:"yes": files without it then count as unfinished.
 
-import "fmt"
-
 // headIDs are the field ids of the columns of Head.
 var headIDs = map[string]int{"global_seq": GlobalSeqField, "instrument": 2, "seq": 3, "time": TimeField, "time_ns": 5, "transaction_end": 6}
 
@@ -100,9 +98,5 @@ func fieldID(table, column string) int {
 	if id, isHead := headIDs[column]; isHead {
 		return id
 	}
-	id, isKnown := fieldIDs[table][column]
-	if !isKnown {
-		panic(fmt.Sprintf("tables: the column %s of %s has no field id", column, table))
-	}
-	return id
+	return fieldIDs[table][column] // a test finds a column without one
 }

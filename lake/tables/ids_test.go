@@ -35,6 +35,9 @@ func TestTheFieldIDsOfTheReleaseStay(t *testing.T) {
 			if other, isTaken := byID[f.ID]; isTaken {
 				t.Errorf("%s: %s and %s have the id %d", table.Name, other, f.Name, f.ID)
 			}
+			if f.ID == 0 {
+				t.Errorf("%s: write down an id for %s", table.Name, f.Name)
+			}
 			byID[f.ID] = f.Name
 			was, existed := released[table.Name]
 			if existed && f.ID > was.columns && f.Required {
