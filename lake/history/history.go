@@ -97,7 +97,7 @@ func (f *Follower) learned(sym record.Symbol) (tables.Scale, bool) {
 	return s.Named(name), listed && named
 }
 
-// namedWithin is how many of a stream's first records hold its listing and its long name.
+// namedWithin is how many of a stream's first records hold its listing and its long name, apart from the listing's fields.
 const namedWithin = 4
 
 // Scale returns how to convert an instrument's ticks to prices, and its long name. They come from the first records of
@@ -114,7 +114,7 @@ func (f *Follower) Scale(ctx context.Context, sym record.Symbol) (tables.Scale, 
 			return s, nil
 		}
 	}
-	for seq := uint64(1); seq <= namedWithin; seq++ {
+	for seq, last := uint64(1), uint64(namedWithin); seq <= last; seq++ {
 		r, err := f.fromShard(ctx, sym, seq, answerTimeout)
 		if err != nil {
 			return tables.Scale{}, errors.Join(err, lakeErr)
@@ -124,6 +124,9 @@ func (f *Follower) Scale(ctx context.Context, sym record.Symbol) (tables.Scale, 
 		}
 		if r != nil {
 			f.learn(r)
+		}
+		if r != nil && r.Type.IsTexts() && seq <= tables.DetailsWithin {
+			last++
 		}
 		if s, ok := f.learned(sym); ok {
 			return s, nil

@@ -5,11 +5,15 @@ package query
 import (
 	"strings"
 	"testing"
+	"time"
 
 	ch "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lake/export"
+	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -39,15 +43,6 @@ func (e *ownEngine) exporter() *export.Exporter {
 	return export.New(export.Config{Client: e.Client, Lake: e.Lake})
 }
 
-func expectAnswers(t *testing.T, c *Conn, answers map[string]string) {
-	t.Helper()
-	for query, want := range answers {
-		if got := answer(t, c, query); got != want {
-			t.Errorf("%s:\n got %s\nwant %s", query, got, want)
-		}
-	}
-}
-
 func statedTrade(instrument string, id uint64, price, quantity string) ch.Trade {
 	return ch.Trade{Instrument: instrument, ID: id, Price: ch.MustDecimal(price), Quantity: ch.MustDecimal(quantity), TakerSide: ch.Buy}
 }
@@ -64,9 +59,9 @@ func TestALateLotChangesNoStatedQuantity(t *testing.T) {
 		"select trade_id, quantity, volume, base from trades order by 1": "1 1.00 4 A; 2 4.00 A; 3 4.00 16 A",
 		"select quantity, volume is null from bars('1000 years')":        "9.00 true",
 	}
-	expectAnswers(t, connectTo(t, e.Config), answers)
+	expect(t, connectTo(t, e.Config), answers)
 	must(e.exporter().Once(t.Context()))
-	expectAnswers(t, connectTo(t, Config{Lake: e.Lake}), answers)
+	expect(t, connectTo(t, Config{Lake: e.Lake}), answers)
 }
 
 // Prices and quantities have as many decimals as some value needs, so that their products fit into 38 digits.
@@ -77,7 +72,7 @@ func TestDecimalsGrowWithTheValues(t *testing.T) {
 	e.publish(ch.Trade{Instrument: "A", ID: 1, Price: ch.MustDecimal("1.5"), Volume: 2, Fields: ch.FieldsOf(map[string]string{"tier": "vip"})})
 	c := connectTo(t, e.Config)
 	const first = "select price, quantity, fields->>'tier' from trades where trade_id = 1"
-	expectAnswers(t, c, map[string]string{first: "1.5 2.000000000000 vip"})
+	expect(t, c, map[string]string{first: "1.5 2.000000000000 vip"})
 	large := strings.Repeat("9", 18)
 	e.publish(statedTrade("A", 2, large, "1000000"))
 	must(e.exporter().Once(t.Context()))
@@ -87,9 +82,9 @@ func TestDecimalsGrowWithTheValues(t *testing.T) {
 		"select price * quantity from trades where trade_id = 2":              large + "000000.0000000000000",
 		"select low, vwap, quantity from daily_bars() where instrument = 'B'": "0.000000000003 5e-12 1.5",
 	}
-	expectAnswers(t, c, answers)
+	expect(t, c, answers)
 	must(e.exporter().Once(t.Context()))
-	expectAnswers(t, connectTo(t, Config{Lake: e.Lake}), answers)
+	expect(t, connectTo(t, Config{Lake: e.Lake}), answers)
 }
 
 func TestAStatementNeedsNoLotForAQuantity(t *testing.T) {
@@ -105,12 +100,12 @@ func TestAStatementNeedsNoLotForAQuantity(t *testing.T) {
 	e.publish(buy("ETH-USD", 1, "0.2"), buy("ETH-USD", 1, "0.1"), ch.Bust(buy("ETH-USD", 1, "0.2")))
 	c := connectTo(t, e.Config)
 	const sums = "select sum(exchanged)::float8, arg_max(closing, day)::float8, sum(busted_trades) from statement(7)"
-	expectAnswers(t, c, map[string]string{sums: "-200.0125 799.9875 1", "select quantity from standing_trades": "0.1"})
+	expect(t, c, map[string]string{sums: "-200.0125 799.9875 1", "select quantity from standing_trades": "0.1"})
 
 	e.publish(statedTrade("LATE", 2, "1", "1"))
 	must(0, e.ListPairs(t.Context(), ch.Pair{Instrument: "LATE", Base: "ETH", Quote: "USD"}))
 	e.publish(buy("LATE", 3, "0.1"))
-	expectAnswers(t, c, map[string]string{sums: "-400.025 599.975 1"})
+	expect(t, c, map[string]string{sums: "-400.025 599.975 1"})
 }
 
 func TestJSONInDataIsFound(t *testing.T) {
@@ -124,5 +119,41 @@ func TestJSONInDataIsFound(t *testing.T) {
 	for _, value := range []string{"data->>'a'", "(t.data->'a')", "data::json->>'a'", "cast(t.data as json)->>'a'", "json_extract(data, 'a')", "json_extract_string(data, '$.a')"} {
 		answers["select n"+rows+" where n > 0 and "+value+" = 'true'"] = "1"
 	}
-	expectAnswers(t, connect(t), answers)
+	expect(t, connect(t), answers)
+}
+
+func TestTheCommonViewUnitesQuantitiesAndVolumes(t *testing.T) {
+	long.Scenario(t)
+	_, _, inLots := tradingCluster(t, "lots", "USD", "0.01", 7)
+	w, _, stated := tradingCluster(t, "stated", "USD", "0.1", 7)
+	trade, fields := statedTrade("A", 4, "0.00005", "0.25"), ch.FieldsOf(map[string]string{"tier": "vip"})
+	trade.Fields = fields
+	order := ch.Order{Instrument: "A", ID: 1, Side: ch.Sell, Price: trade.Price, Quantity: trade.Quantity}
+	must(0, w.Publish(4, trade, order, ch.Other{Kind: "recall", Instrument: "A"}, ch.Rejection{Cause: "late", Fields: fields}))
+	must(0, w.WaitDurable(t.Context()))
+	c, _ := commonView(t, inLots, stated)
+	expect(t, c, map[string]string{
+		"select cluster, min(price), sum(quantity), count(volume) from trades group by 1 order by 1": "lots 0.01000 3.000000000000 3; stated 0.00005 3.250000000000 3",
+		"select cluster, sum(quantity)::float8 from daily_bars() group by 1 order by 1":              "lots 3.0; stated 3.25",
+		"select cluster, price, quantity::float8, volume from book_at('A', now())":                   "stated 0.00005 0.25",
+		"select cluster, remaining_quantity::float8 from order_life(1)":                              "stated 0.25",
+		"select cluster, kind, instrument from other_events":                                         "stated recall A",
+		"select distinct event from audit_trail where fields->>'tier' = 'vip' order by 1":            "rejection; trade",
+	})
+	if got := answer(t, c, "select trade_id from trades where fields->>? = ?", "tier", "vip"); got != "4" {
+		t.Errorf("with parameters: %q", got)
+	}
+}
+
+func TestALongNameIsFoundBehindItsListingsFields(t *testing.T) {
+	long.Scenario(t)
+	const name = "BTC-27DEC24-100000-C"
+	e := newOwnEngine(t)
+	must(0, e.ListPairs(t.Context(), ch.Pair{Instrument: name, Fields: ch.FieldsOf(map[string]string{"terms": strings.Repeat("x", 4000)})}))
+	e.publish(statedTrade(name, 1, "1", "1"))
+	symbol := must(record.PublishedSymbol(name))
+	wait.Limit(time.Minute).Until(t, "the shard has all", func() bool { return e.Stats().Delivered == e.Stats().Published })
+	if got := must(history.Follow(e.Client, 0).Scale(t.Context(), symbol)); got != got.Named(name) {
+		t.Errorf("the scale is %+v", got)
+	}
 }

@@ -112,7 +112,7 @@ func (s *source) scan(columns []uint64) *scan {
 		}
 	}
 	sc := &scan{source: s, selectList: strings.Join(each, ", ")}
-	sc.derived = s.derivedIn(sc.selectList+s.where)
+	sc.derived = s.derivedIn(sc.selectList + s.where)
 	sc.addParts(s.scanned)
 	s.reading.rows.Add(s.rows())
 	sc.unopened = s.rest
