@@ -22,9 +22,9 @@ func (t *terms) describe(c *cursor) {
 	t.Fields = c.fields()
 }
 
-func (m *cashMovement) describe(c *cursor) {
-	c.moveTo(m.GlobalSeq)
-	m.ownValues = c.ownValues()
+func (c *cashMovement) describe(texts *cursor) {
+	texts.moveTo(c.GlobalSeq)
+	c.ownValues = texts.ownValues()
 }
 
 func (s *tradingState) describe(c *cursor) {
