@@ -24,6 +24,15 @@ func TestIDs(t *testing.T) {
 		TypeAssetAdjusted:  {{AccountID, 1}},
 		TypeWithdraw:       {{AccountID, 1}},
 
+		TypeDecimalOrder:   {{OrderID, 1}, {AccountID, 3}},
+		TypeDecimalTrigger: {{OrderID, 1}, {AccountID, 3}},
+		TypeDecimalAmend:   {{OrderID, 1}, {AccountID, 3}},
+		TypeDecimalCancel:  {{OrderID, 1}, {AccountID, 3}},
+		TypeRejection:      {{OrderID, 1}, {AccountID, 3}},
+		TypeDecimalTrade:   {{OrderID, 2}, {OrderID, 3}, {TradeID, 1}, {AccountID, 4}, {AccountID, 5}},
+		TypeDecimalBust:    {{OrderID, 2}, {OrderID, 3}, {TradeID, 1}, {AccountID, 4}, {AccountID, 5}},
+		TypeOtherEvent:     {{OrderID, 1}, {AccountID, 2}},
+
 		TypeParticipantState: {{AccountID, 1}},
 		TypeHistoryCut:       {{AccountID, CutAccount}},
 	}

@@ -122,7 +122,9 @@ func TestBodiesSayTheirOffsets(t *testing.T) {
 	for record.Type(known + 1).Known() {
 		known++
 	}
-	if checked != known-4 { // Deposit and Withdraw share a body, and so do OrderInsert and OrderTriggered, the three asset entries, and both settlements; Countdown is a second one
+	// Deposit and Withdraw share a body. So do OrderInsert and OrderTriggered, the three asset entries, both settlements, the two decimal
+	// trades, and the five decimal order events. Countdown is a second body of its type.
+	if checked != known-9 {
 		t.Errorf("%d bodies were checked, for %d types of records", checked, known)
 	}
 }

@@ -115,8 +115,13 @@ func TestLaterOutbox(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "outbox")
 			writeOutbox(t, dir)
 			patch(t, filepath.Join(dir, c.file), 8, c.crcAt)
+			later, known := "version 2", "version 1"
+			if name == "control" { // its version 2 announces records that v0.7 lacks
+				patch(t, filepath.Join(dir, c.file), 8, c.crcAt)
+				later, known = "version 3", "version 2"
+			}
 			_, err := outbox.Open(dir, outboxOptions())
-			refused(t, err, outbox.ErrVersion, c.file, "version 2", "version 1")
+			refused(t, err, outbox.ErrVersion, c.file, later, known)
 		})
 	}
 }
@@ -201,11 +206,11 @@ func TestLaterStore(t *testing.T) {
 		dir := copied(t, "storagenode/store/testdata/shard-v1")
 		patch(t, filepath.Join(dir, name), 8, -4)
 		later, known := "version 2", "version 1"
-		if name == "SHARD" { // its version 2 holds stubs, 3 moves, and 4 the identity
-			patch(t, filepath.Join(dir, name), 8, -4)
-			patch(t, filepath.Join(dir, name), 8, -4)
-			patch(t, filepath.Join(dir, name), 8, -4)
-			later, known = "version 5", "version 4"
+		if name == "SHARD" { // its version 2 holds stubs, 3 moves, 4 the identity, and 5 announces records that v0.7 lacks
+			for range 4 {
+				patch(t, filepath.Join(dir, name), 8, -4)
+			}
+			later, known = "version 6", "version 5"
 		}
 		_, err := store.Open(vfs.Default, dir, store.Options{})
 		refused(t, err, record.ErrVersion, name, later, known)

@@ -43,9 +43,9 @@ func (r *rollout) underLoad(w *countinghouse.Writer, trade func(uint64) counting
 	check(r.t, load.Wait())
 }
 
-// restart starts a member with the linked build, and expects that it finds its files whole.
-func (r *rollout) restart(m localcluster.Member) {
-	check(r.t, errors.Join(r.StopNode(m.ID), r.StartNode(r.ctx, m.ID)))
+// start starts a member with the linked build, and expects that it finds its files whole.
+func (r *rollout) start(m localcluster.Member) {
+	check(r.t, r.StartNode(r.ctx, m.ID))
 	var st *storagepb.StatusResponse
 	r.await(m.ID+" answers", func(ctx context.Context) (err error) {
 		st, err = r.shards.Status(ctx, m.Shard, m.ID)
@@ -59,7 +59,8 @@ func (r *rollout) restart(m localcluster.Member) {
 func (r *rollout) restartAll(build string) {
 	r.link("storagenode", build)
 	for _, m := range r.Members() {
-		r.restart(m)
+		check(r.t, r.StopNode(m.ID))
+		r.start(m)
 	}
 }
 
@@ -130,7 +131,7 @@ func TestV07TakesOverUntilAnEventIsStoredAsSent(t *testing.T) {
 		t.Fatalf("the sidecar of v0.7 has started, or changed the outbox: %s", said)
 	}
 	for _, m := range r.Members() {
-		r.await(m.ID+" takes a snapshot, whose manifest ends with a new record", func(ctx context.Context) error {
+		r.await(m.ID+" takes a snapshot, and so writes the new records to its store", func(ctx context.Context) error {
 			_, err := r.shards.Snapshot(ctx, m.Shard, m.ID)
 			return err
 		})
@@ -139,8 +140,8 @@ func TestV07TakesOverUntilAnEventIsStoredAsSent(t *testing.T) {
 		r.link("storagenode", v07)
 		_ = r.StartNode(ctx, m.ID) // it may listen before it ends
 		r.await(m.ID+" stops", func(context.Context) error {
-			if log := r.LogTail(m.ID); !strings.Contains(log, "unknown version 5") {
-				return errors.New(log)
+			if !strings.Contains(string(must(os.ReadFile(m.LogFile))(t)), "SHARD: unknown version 5") {
+				return errors.New(r.LogTail(m.ID))
 			}
 			return nil
 		})
@@ -148,8 +149,8 @@ func TestV07TakesOverUntilAnEventIsStoredAsSent(t *testing.T) {
 			t.Fatalf("v0.7 has changed the files of %s", m.ID)
 		}
 		r.link("storagenode", today)
-		r.KillNode(m.ID)
-		r.restart(m)
+		_ = r.KillNode(m.ID) // it may have ended already
+		r.start(m)
 	}
 	r.expectTrades(w.Sequence())
 }
