@@ -15,13 +15,13 @@ from conftest import BIN, PATIENCE_SECONDS, ROOT
 # Each entry has a text of a file, and what is put after it.
 LINES = {
     "tables/finished.go": {
-        "type finishedTrade struct {\n\tTrade\n": 'Taker string `parquet:"taker,optional" refill:"yes"`\n',
+        "type finishedTrade struct {\n\ttrade\n": 'Taker string `parquet:"taker,optional" refill:"yes"`\n',
         "func (t *finishedTrade) finish(c *cursor) {\n": "defer func() { t.Taker = t.TakerAccountText }()\n",
         "type finishedAssetEntry struct {\n\tassetEntry\n": 'Memo string `parquet:"memo,optional"`\n',
     },
     "tables/ids.go": {'"trades": {': '"taker": 500,', '"busts": {': '"taker": 500,', '"asset_entries": {': '"memo": 500,'},
     "query/unfinished.go": {
-        "var topicsOfColumns = map[string]record.Topic{": "\"taker\": record.TopicTakerAccountText, \"memo\": '?',"
+        "var topicsOfColumns = map[string]record.Topic{": '"taker": record.TopicTakerAccountText, "memo": \'?\','
     },
 }
 
