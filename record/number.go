@@ -6,9 +6,12 @@ import (
 )
 
 const (
-	// NumberDigitsMax and NumberDecimalsMax bound a Number.
-	NumberDigitsMax, NumberDecimalsMax = 18, 12
-	numberUnitsMax                     = 999_999_999_999_999_999
+	// NumberDigitsMax is the most digits of a Number.
+	NumberDigitsMax = 18
+	// NumberDecimalsMax is the most decimals among them.
+	NumberDecimalsMax = 12
+
+	numberUnitsMax = 999_999_999_999_999_999
 )
 
 // Number is a price or a quantity that depends on no listing: Units × 10^-Decimals. Its decimals have no trailing zeros, so equal

@@ -2710,8 +2710,7 @@ type Status struct {
 	// In a pair, GetStatus says whether the sidecar that was called is "active" or "standby", and whether the standby could take over.
 	Role         string `protobuf:"bytes,14,opt,name=role,proto3" json:"role,omitempty"`
 	StandbyReady bool   `protobuf:"varint,15,opt,name=standby_ready,json=standbyReady,proto3" json:"standby_ready,omitempty"`
-	// What the sidecar takes beyond v0.7: "quantity", "fields", "order_life" and "other". Only GetStatus sets it. Check it before you
-	// send those over gRPC.
+	// What the sidecar takes beyond v0.7: "quantity", "fields", "order_life" and "other". Check it before you send those over gRPC.
 	Takes         []string `protobuf:"bytes,17,rep,name=takes,proto3" json:"takes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -42,9 +42,8 @@ function dropDurable({ durableSequence }) {
 }
 
 async function publishTheRest() {
-  const { takes } = await call('getStatus', {})
-  if (!takes.includes('quantity')) throw new Error('the sidecar takes no quantities: upgrade it')
   const stored = await call('publish', { after: '0', durable: true })
+  if (!stored.takes.includes('quantity')) throw new Error('the sidecar takes no quantities: upgrade it')
   console.log('continuing after', stored.sequence)
   let after = BigInt(stored.sequence)
   for (; after < BigInt(last); after++) {

@@ -1561,6 +1561,10 @@ components:
                     type: string
                 accountText:
                     type: string
+                quantity:
+                    type: string
+                oldQuantity:
+                    type: string
         FeedAssetBalance:
             type: object
             properties:
@@ -1660,6 +1664,9 @@ components:
                     type: string
                 accountText:
                     type: string
+                quantity:
+                    type: string
+                    description: If the event is as_sent and this is empty or 0, the cancel ends all that is left.
         FeedCountdown:
             type: object
             properties:
@@ -1736,15 +1743,28 @@ components:
                     description: The transaction's act, if that has changed nothing else, such as a request for a handover.
                 balance:
                     $ref: '#/components/schemas/FeedBalance'
+                other:
+                    $ref: '#/components/schemas/FeedOther'
                 data:
                     type: string
                     description: Bytes that your own engine has added. Traders do not get them.
                     format: bytes
+                fields:
+                    type: object
+                    additionalProperties:
+                        type: string
+                    description: The fields that your own engine has added. Traders do not get them.
+                asSent:
+                    type: boolean
+                    description: |-
+                        Your own engine has given no volume. A price or a quantity is then empty unless it was stated, and has no trailing zeros. A
+                         volume is 0 unless the quantity is a whole number of the instrument's lots.
         FeedListing:
             type: object
             properties:
                 tick:
                     type: string
+                    description: Empty if your own engine has stated none.
                 tickValueMinorUnits:
                     type: string
                     description: What a lot gains when the price rises by a tick. It is no decimal, because no record may have named the currency yet.
@@ -1837,6 +1857,27 @@ components:
                     type: string
                 accountText:
                     type: string
+                quantity:
+                    type: string
+                    description: Here and in amends, cancels and rejections, only an event that is as_sent has quantities.
+                displayQuantity:
+                    type: string
+        FeedOther:
+            type: object
+            properties:
+                kind:
+                    type: string
+                account:
+                    type: string
+                orderId:
+                    type: string
+                accountText:
+                    type: string
+                orderText:
+                    type: string
+            description: |-
+                Other is an event of your own engine that has no type here. Its content is in the event's fields. A trader gets it if it has
+                 one of its accounts, or neither an account nor an order.
         FeedRejection:
             type: object
             properties:
@@ -1899,6 +1940,12 @@ components:
                     type: string
                     format: enum
                 triggerPrice:
+                    type: string
+                quantity:
+                    type: string
+                orderText:
+                    type: string
+                accountText:
                     type: string
             description: Rejection is a request that had no effect, as its sender stated it. Its account and instrument need not exist.
         FeedRestriction:
@@ -2008,7 +2055,7 @@ components:
                     description: Of the price, and of fees that name no asset. Empty for a name such as ETH/BTC that was listed without a quote.
                 quantity:
                     type: string
-                    description: The amount of the base asset, if the instrument has a lot size.
+                    description: The amount of the base asset, if the event is as_sent or the instrument has a lot size.
                 makerFeeAsset:
                     type: string
                 takerFeeAsset:

@@ -8,7 +8,7 @@ import "slices"
 const entryKey, entryValue = 1, 2
 
 // Entry adds the entry in the field to a map, which may be nil.
-func (r *Reader) Entry(texts *Texts, to map[string]string, field string) map[string]string {
+func (r *Reader) Entry(texts *Texts, to map[string]string, keysMax int, field string) map[string]string {
 	var key, value string
 	entry := r.Inner()
 	for entry.Next() {
@@ -22,9 +22,14 @@ func (r *Reader) Entry(texts *Texts, to map[string]string, field string) map[str
 	if to == nil {
 		to = make(map[string]string)
 	}
-	to[key], r.Err = value, entry.Err
+	if hasRoom(to, keysMax) {
+		to[key] = value
+	}
+	r.Err = entry.Err
 	return to
 }
+
+func hasRoom(m map[string]string, keysMax int) bool { return keysMax == 0 || len(m) < keysMax }
 
 // AppendMap adds a field for each entry.
 func AppendMap(b []byte, number uint64, m map[string]string) []byte {
@@ -57,7 +62,7 @@ func SortedKeys(room []string, m map[string]string) []string {
 }
 
 // Map reads an object. A number or a boolean counts as its text, and a key with null is left out.
-func (r *JSONReader) Map(texts *Texts) map[string]string {
+func (r *JSONReader) Map(texts *Texts, keysMax int) map[string]string {
 	if !r.skip('{') {
 		r.invalid("map")
 	}
@@ -76,7 +81,9 @@ func (r *JSONReader) Map(texts *Texts) map[string]string {
 		}
 		switch text, inQuotes := r.scalar(); {
 		case inQuotes, string(text) == "true", string(text) == "false", new(number).parse(text, true):
-			m[key] = texts.String(text)
+			if hasRoom(m, keysMax) {
+				m[key] = texts.String(text)
+			}
 		case string(text) != "null":
 			r.fail("invalid value for key %.60q of field %s: %s: use a string, a number or a boolean, and put an object or an array into a string", key, r.field, r.shown())
 		}

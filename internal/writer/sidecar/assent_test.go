@@ -125,12 +125,12 @@ func TestRefusalsOfEventsAsSentNameTheirCause(t *testing.T) {
 	r := newRig(t)
 	client := pb.NewSidecarClient(r.dial(engine))
 	var keys []string
-	for i := range 65 {
+	for i := range 1000 {
 		keys = append(keys, fmt.Sprintf(`"%d": ""`, i))
 	}
 	const good = `"trade": {"tradeId": 1, "price": "1", "quantity": "1"}`
 	for event, want := range map[string]string{
-		good + `, "fields": {` + strings.Join(keys, ",") + `}`:          "fields: 65 keys: use at most 64",
+		good + `, "fields": {` + strings.Join(keys, ",") + `}`:          "fields: too many keys: use at most 64",
 		good + `, "fields": {"a": "` + strings.Repeat("x", 4096) + `"}`: "4097 bytes: use at most 4096",
 		good + `, "fields": {"": "1"}`:                                  "event 1: fields: a key is empty",
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/calls/wire"
 	"github.com/countinghouse/countinghouse/internal/calls/wire/sidecarwire"
+	"github.com/countinghouse/countinghouse/record"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
@@ -34,7 +35,12 @@ const (
 // decoder holds the messages of one request, from its arrival until its answer.
 type decoder struct{ sidecarwire.Decoder }
 
-var decoders = sync.Pool{New: func() any { return &decoder{sidecarwire.Decoder{Texts: wire.Texts{Large: true}}} }}
+// keysDecodedMax is enough to refuse an event's fields. Millions of keys must not become a map first.
+const keysDecodedMax = record.OwnFieldsMax + 1
+
+var decoders = sync.Pool{New: func() any {
+	return &decoder{sidecarwire.Decoder{Texts: wire.Texts{Large: true}, KeysMax: keysDecodedMax}}
+}}
 
 // release ends the life of the request that was read.
 func (d *decoder) release() {
@@ -49,7 +55,7 @@ func (d *decoder) read(f format, body []byte, request any) error {
 	case *pb.PublishRequest:
 		return decodeWith(f, body, m, &d.Unknown, d.PublishRequest, d.PublishRequestJSON)
 	case *pb.ListRequest:
-		var own sidecarwire.Decoder // the writer keeps the names, which must not hold large blocks
+		own := sidecarwire.Decoder{KeysMax: keysDecodedMax} // the writer keeps the names, which must not hold large blocks
 		return decodeWith(f, body, m, &own.Unknown, own.ListRequest, own.ListRequestJSON)
 	case *pb.StatusRequest:
 		return decodeWith(f, body, m, &d.Unknown, d.StatusRequest, d.StatusRequestJSON)

@@ -83,7 +83,7 @@ func (p *parser) fields(fields map[string]string) record.OwnFields {
 		return ""
 	}
 	if len(fields) > record.OwnFieldsMax {
-		p.err = cmp.Or(p.err, fmt.Errorf("fields: %d keys: use at most %d", len(fields), record.OwnFieldsMax))
+		p.err = cmp.Or(p.err, fmt.Errorf("fields: too many keys: use at most %d", record.OwnFieldsMax))
 		return ""
 	}
 	size := 0

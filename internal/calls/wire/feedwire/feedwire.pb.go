@@ -13,6 +13,7 @@ import (
 type Decoder struct {
 	Texts                        wire.Texts
 	Unknown                      wire.Unknown // the last such field
+	KeysMax                      int          // unless it is 0, a map drops further keys
 	ofTransactionEventsHolders   wire.Slab[*feedpb.Event]
 	ofTransactionEvents          wire.Slab[feedpb.Event]
 	ofTransactionAct             wire.Slab[feedpb.Act]
@@ -281,7 +282,7 @@ func (d *Decoder) Event(r wire.Reader, m *feedpb.Event) error {
 		case 25<<3 | wire.Delimited:
 			m.Data = d.Texts.Bytes(r.Body())
 		case 27<<3 | wire.Delimited:
-			m.Fields = r.Entry(&d.Texts, m.Fields, "fields")
+			m.Fields = r.Entry(&d.Texts, m.Fields, d.KeysMax, "fields")
 		case 28<<3 | wire.Varint:
 			m.AsSent = r.Value != 0
 		default:

@@ -8,7 +8,7 @@ import (
 // decoders writes the type Decoder, with a method for each message.
 func decoders(o out, messages []*protogen.Message) {
 	o.line("// Decoder holds the blocks from which messages are allocated. The zero value is ready.")
-	o.line("type Decoder struct {\nTexts wire.Texts\nUnknown wire.Unknown // the last such field")
+	o.line("type Decoder struct {\nTexts wire.Texts\nUnknown wire.Unknown // the last such field\nKeysMax int // unless it is 0, a map drops further keys")
 	for _, m := range messages {
 		for _, f := range m.Fields {
 			declareSlabs(o, f)
@@ -65,7 +65,7 @@ func decodeField(o out, f *protogen.Field) {
 	}
 	o.line("case %d<<3 | wire.Delimited:", f.Desc.Number())
 	if shapeOf(f) == texts {
-		o.line("m.%s = r.Entry(&d.Texts, m.%[1]s, %q)", f.GoName, f.Desc.TextName())
+		o.line("m.%s = r.Entry(&d.Texts, m.%[1]s, d.KeysMax, %q)", f.GoName, f.Desc.TextName())
 		return
 	}
 	target := makeInner(o, f)

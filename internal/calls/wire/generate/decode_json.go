@@ -50,7 +50,7 @@ func decodeMember(o out, f *protogen.Field) {
 	case scalar, optional:
 		setScalar(o, f, decodeJSONScalar(o, f))
 	case texts:
-		o.line("m.%s = r.Map(&d.Texts)", f.GoName)
+		o.line("m.%s = r.Map(&d.Texts, d.KeysMax)", f.GoName)
 	case list:
 		o.line("array := r.Array()\nfor array.Next() {")
 		decodeJSONInner(o, f)

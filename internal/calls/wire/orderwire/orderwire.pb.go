@@ -12,6 +12,7 @@ import (
 type Decoder struct {
 	Texts   wire.Texts
 	Unknown wire.Unknown // the last such field
+	KeysMax int          // unless it is 0, a map drops further keys
 }
 
 // SubmitRequest merges an encoded message into m.

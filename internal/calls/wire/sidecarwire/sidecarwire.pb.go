@@ -12,6 +12,7 @@ import (
 type Decoder struct {
 	Texts                               wire.Texts
 	Unknown                             wire.Unknown // the last such field
+	KeysMax                             int          // unless it is 0, a map drops further keys
 	ofPublishRequestTransactionsHolders wire.Slab[*sidecarpb.Transaction]
 	ofPublishRequestTransactions        wire.Slab[sidecarpb.Transaction]
 	ofTransactionEventsHolders          wire.Slab[*sidecarpb.Event]
@@ -239,7 +240,7 @@ func (d *Decoder) Event(r wire.Reader, m *sidecarpb.Event) error {
 		case 12<<3 | wire.Delimited:
 			m.Data = d.Texts.Bytes(r.Body())
 		case 20<<3 | wire.Delimited:
-			m.Fields = r.Entry(&d.Texts, m.Fields, "fields")
+			m.Fields = r.Entry(&d.Texts, m.Fields, d.KeysMax, "fields")
 		default:
 			d.Unknown = r.KeepUnknown(m)
 		}
@@ -681,7 +682,7 @@ func (d *Decoder) Listing(r wire.Reader, m *sidecarpb.Listing) error {
 		case 5<<3 | wire.Delimited:
 			m.Lot = r.Text(&d.Texts, "lot")
 		case 6<<3 | wire.Delimited:
-			m.Fields = r.Entry(&d.Texts, m.Fields, "fields")
+			m.Fields = r.Entry(&d.Texts, m.Fields, d.KeysMax, "fields")
 		default:
 			d.Unknown = r.KeepUnknown(m)
 		}
@@ -1547,7 +1548,7 @@ func (d *Decoder) EventJSON(r *wire.JSONReader, m *sidecarpb.Event) {
 			}
 		case "fields":
 			if object.Take(19) {
-				m.Fields = r.Map(&d.Texts)
+				m.Fields = r.Map(&d.Texts, d.KeysMax)
 			}
 		default:
 			object.Unknown()
@@ -2256,7 +2257,7 @@ func (d *Decoder) ListingJSON(r *wire.JSONReader, m *sidecarpb.Listing) {
 			}
 		case "fields":
 			if object.Take(5) {
-				m.Fields = r.Map(&d.Texts)
+				m.Fields = r.Map(&d.Texts, d.KeysMax)
 			}
 		default:
 			object.Unknown()
