@@ -87,9 +87,13 @@ func (v *venueRig) trade(engines ...string) {
 	defer conn.Close()
 	for _, engine := range engines {
 		request := &pb.PublishRequest{Engine: engine}
+		cluster := engine
+		if engine == "spot" { // it was alone at first
+			cluster = "main"
+		}
 		for range 10 {
-			v.made[engine]++
-			n := uint64(v.made[engine])
+			v.made[cluster]++
+			n := uint64(v.made[cluster])
 			trade := &pb.Event{Instrument: "IF2501", Body: &pb.Event_Trade{Trade: &pb.Trade{TradeId: n, Price: "1", Volume: 1}}}
 			request.Transactions = append(request.Transactions, &pb.Transaction{Sequence: n, Events: []*pb.Event{trade}})
 		}
