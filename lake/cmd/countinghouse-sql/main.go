@@ -46,8 +46,8 @@ func main() {
 
 // contents lists the tables and views for the help.
 const contents = "Tables: trades, busts, bust_bases, order_events, order_names, account_updates, cash_movements, adjustments,\n" +
-	"terms, settlements, trading_states, participant_states, voids, asset_entries, price_units, packed_texts;\n" +
-	"\"describe trades;\" shows the columns of one.\n" +
+	"terms, settlements, trading_states, participant_states, voids, asset_entries, price_units, packed_texts,\n" +
+	"other_events, rejected_requests; \"describe trades;\" shows the columns of one.\n" +
 	"Views: audit_trail, acts, rejections, standing_trades, orders, countdowns, for another engine instruments and transactions,\n" +
 	"find_order(ID), order_life(ID), bars('1m'), bars('1d', ZONE), daily_bars(), daily_bars(ZONE, '21:00'),\n" +
 	"book_at(INSTRUMENT, TIME), positions_at(TIME), balances_at(TIME), assets_at(TIME),\n" +

@@ -234,7 +234,7 @@ func (s *site) besideTheOriginal(t *testing.T) {
 }
 
 func (s *site) torn(t *testing.T) {
-	const newest = "exchange/terms/metadata/v3.metadata.json"
+	newest := fmt.Sprintf("exchange/terms/metadata/v%s.metadata.json", s.late["exchange/terms/metadata/version-hint.text"])
 	for name, files := range map[string]tree{
 		"data before metadata":  s.late.with("/data/", s.early),
 		"manifests are missing": s.late.with(".avro", s.early),
