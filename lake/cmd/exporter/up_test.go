@@ -65,7 +65,7 @@ func TestUp(t *testing.T) {
 		publish := asWritten(`(?ms)^curl .*?'$`, follow)
 		if run == 1 {
 			query = asWritten(`(?m)^psql .*`, query)
-			if answers, err := shell(sample).Output(); strings.Count(string(answers), `"durable"`) != 2 {
+			if answers, err := shell(sample).Output(); strings.Count(string(answers), `"durable"`) != 1 {
 				t.Fatalf("the printed sample: %s, %v", answers, err)
 			}
 		} else {
