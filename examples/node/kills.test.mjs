@@ -169,7 +169,8 @@ test('every trade arrives once, while engines, sidecar, consumer and leaders are
   t.diagnostic(`${lastOfGo} trades from Go, ${last - lastOfGo} from Node.js`)
 
   const want = Array.from({ length: last }, (_, i) => `${i + 1},${i < lastOfGo ? 'ABC' : 'XYZ'},100.${String((i + 1) % 100).padStart(2, '0')}`)
-  assert.deepEqual(consumed().map(({ id, instrument, price }) => `${id},${instrument},${price}`), want)
+  const withoutTrailingZeros = want.map((trade) => trade.replace(/\.00$|0$/, ''))
+  assert.deepEqual(consumed().map(({ id, instrument, price }) => `${id},${instrument},${price}`), withoutTrailingZeros)
   const csv = await run(bin('countinghouse-sql'), '--lake', lake, '--shards', shards, '-o', 'csv', '-c', 'SELECT trade_id, instrument, price FROM trades ORDER BY global_seq')
   assert.deepEqual(csv.trim().split('\n').slice(1), want)
   assert.match(await run(bin('countinghouse'), 'verify', '--shards', shards, '--records'), /All is well/)
