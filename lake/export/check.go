@@ -28,7 +28,7 @@ const (
 func (x *Exporter) keepWhole(ctx context.Context) {
 	var swept, checked time.Time
 	for {
-		if time.Since(checked) >= checkEvery {
+		if time.Since(checked) >= checkEvery || x.damaged.Load() > 0 { // the status should soon show a repair
 			checked = time.Now()
 			if err := x.check(ctx, x.rests(ctx)); err != nil && ctx.Err() == nil {
 				x.metrics.upkeepFailures.Inc()
@@ -83,6 +83,7 @@ func (x *Exporter) check(ctx context.Context, pause func()) error {
 		}
 		total, damaged = total+found, errors.Join(damaged, named)
 	}
+	x.damage.Store(new(firstLine(damaged)))
 	x.damaged.Store(int64(total))
 	x.showObstacles()
 	if damaged != nil {

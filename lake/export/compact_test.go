@@ -38,7 +38,7 @@ func TestAMergeTakesBoundedMemoryAndHurriesOnlyWhenFilesPileUp(t *testing.T) {
 		{behindFiles - 1, 1 << 20, compactionFiles, true},
 		{behindFiles, 1 << 20, compactionFiles, false},
 		{behindFiles, pageRows / 2, 2 * compactionFiles, false},
-		{1000, 10, 1000, false},
+		{1000, 10, mergedFilesMax, false},
 	} {
 		files := slices.Repeat([]warehouse.File{{Rows: c.rows}}, c.files)
 		group, paced := nextMerge(files, files)

@@ -57,7 +57,7 @@ func (x *Exporter) noteExported(ctx context.Context) {
 // problem returns what is wrong with the lake although exports succeed, or "".
 func (x *Exporter) problem() string {
 	if n := x.damaged.Load(); n > 0 {
-		return fmt.Sprintf("%d files of the lake are missing or damaged: run \"countinghouse lake verify\"", n)
+		return fmt.Sprintf("%d files of the lake are missing or damaged: put them back from a copy; the exporter's log names more than this one: %s", n, *x.damage.Load())
 	}
 	if missing, since := x.follower.Missing(); missing > 0 && time.Since(since) > time.Minute {
 		return fmt.Sprintf("no shard has record %d, and the export cannot continue without it", missing)
@@ -66,10 +66,14 @@ func (x *Exporter) problem() string {
 		return problem
 	}
 	if cause := x.unfinishable.Load(); cause != nil {
-		first, _, _ := strings.Cut(strings.ToValidUTF8((*cause).Error(), "?"), "\n")
-		return "some of the lake's rows cannot be finished: " + first
+		return "some of the lake's rows cannot be finished: " + firstLine(*cause)
 	}
 	return ""
+}
+
+func firstLine(err error) string {
+	first, _, _ := strings.Cut(strings.ToValidUTF8(fmt.Sprint(err), "?"), "\n")
+	return first
 }
 
 // label labels the lake once.

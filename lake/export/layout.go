@@ -21,9 +21,8 @@ const (
 	spanRowsMax = 1 << 16
 	// fewDays is how many days of a batch get a file each, however small. So midnight or a late row makes no span.
 	fewDays = 8
-	// A file of past days with fewer than thinRows is merged with its neighbours, at most thinFilesMax at once.
-	thinRows     = spanRowsMax / 4
-	thinFilesMax = 1024
+	// A file of past days with fewer than thinRows is merged with its neighbours, at most mergedFilesMax at once.
+	thinRows = spanRowsMax / 4
 )
 
 // days is a range of UTC days, counted from 1970.
@@ -122,7 +121,7 @@ func thinFiles(files []warehouse.File, today int64) []warehouse.File {
 	})
 	for ; len(thin) > 0; thin = thin[1:] {
 		n, rows := 0, int64(0)
-		for _, f := range thin[:min(len(thin), thinFilesMax)] {
+		for _, f := range thin[:min(len(thin), mergedFilesMax)] {
 			if f.Last-thin[0].First > batchRecordsMax {
 				break
 			}

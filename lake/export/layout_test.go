@@ -115,7 +115,7 @@ func TestWhichFilesOfThePastAreMerged(t *testing.T) {
 		rows                           int64
 		merged                         int
 	}{
-		"ten thin years":             {3650, 1, 1, 1, thinFilesMax},
+		"ten thin years":             {3650, 1, 1, 1, mergedFilesMax},
 		"too few thin days":          {compactionFiles, 1, 1, 1, 0},
 		"enough for a full span":     {10, 1, 10_000, 10_000, 6},
 		"busy days":                  {100, 1, thinRows, thinRows, 0},

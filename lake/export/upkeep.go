@@ -241,10 +241,10 @@ func (o *obstacles) damagedFiles() []damagedFile {
 // problem returns what a status says about them, or "".
 func (o *obstacles) problem() string {
 	if damaged := o.damagedFiles(); len(damaged) > 0 {
-		return fmt.Sprintf("a damaged file holds up the lake's upkeep: %v: run \"countinghouse lake verify\"", damaged[0].damage)
+		return fmt.Sprintf("a damaged file holds up the lake's upkeep: %v: put it back from a copy", damaged[0].damage)
 	}
 	if err := o.waiting(); err != nil {
-		return "the backup goes on, but " + err.Error()
+		return err.Error()
 	}
 	return ""
 }

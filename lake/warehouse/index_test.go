@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
@@ -170,6 +172,22 @@ func TestAFileIsReplacedOnlyOnce(t *testing.T) {
 	}
 	if _, err := Replace(t.Context(), l.trades, files[:1], []File{l.file(1, 10, "A")}); !errors.Is(err, ErrReplaced) || !errors.Is(err, ErrNotCommitted) {
 		t.Errorf("a second time: %v", err)
+	}
+}
+
+// A flipped bit in a manifest has the same effect as the renaming.
+func TestNoDataFileIsAnOrphanWhileOneIsMissing(t *testing.T) {
+	l := open(t, t.TempDir())
+	trades := appendTrade(t, l, 1)
+	listed, _ := LocalPath(expectTrades(t, l, 1)[0].Path)
+	other := filepath.Join(filepath.Dir(listed), "other.parquet")
+	must(t, os.Rename(listed, other))
+	if orphans, err := Orphans(t.Context(), trades, -time.Hour); len(orphans) != 0 || err != nil {
+		t.Errorf("%v, %v", orphans, err)
+	}
+	must(t, os.Link(other, listed))
+	if orphans, err := Orphans(t.Context(), trades, -time.Hour); len(orphans) != 1 || filepath.Base(orphans[0]) != "other.parquet" {
+		t.Errorf("once the file is back: %v, %v", orphans, err)
 	}
 }
 

@@ -2,6 +2,7 @@ package warehouse
 
 import (
 	"context"
+	"errors"
 	"hash/maphash"
 	"io/fs"
 	"net/url"
@@ -18,7 +19,7 @@ const orphansMax = 1 << 16
 // Orphans returns the files of a table that belong to no snapshot and are older than a given age. A commit that is under
 // way may still need them. A file becomes an orphan when a compaction has replaced it and its snapshots have expired, or
 // when the exporter that wrote it was killed or lost a race. Metadata versions are excluded, because they must be
-// removed in ascending order; see the package documentation.
+// removed in ascending order; see the package documentation. So are all data files while one is missing.
 func Orphans(ctx context.Context, t *table.Table, older time.Duration) ([]string, error) {
 	return OrphansPaced(ctx, t, older, func() {})
 }
@@ -37,11 +38,13 @@ func OrphansPaced(ctx context.Context, t *table.Table, older time.Duration, paus
 	if err != nil {
 		return nil, err
 	}
+	var present nameSet
 	err = from.WalkDir(t.Location(), func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || len(orphans) == orphansMax {
+		if err != nil || d.IsDir() {
 			return err
 		}
-		if base := d.Name(); used.has(base) || versionName.MatchString(base) || base == hintName {
+		present.add(name)
+		if base := d.Name(); len(orphans) == orphansMax || used.has(base) || versionName.MatchString(base) || base == hintName {
 			return nil
 		}
 		info, err := d.Info()
@@ -53,11 +56,48 @@ func OrphansPaced(ctx context.Context, t *table.Table, older time.Duration, paus
 	if err != nil {
 		return nil, err
 	}
+	slices.Sort(present)
+	if slices.ContainsFunc(orphans, isDataFile) {
+		isWhole, err := hasAllFiles(ctx, from, t, present, pause)
+		if err != nil {
+			return nil, err
+		}
+		if !isWhole {
+			orphans = slices.DeleteFunc(orphans, isDataFile)
+		}
+	}
 	strays, err := strayOrphans(ctx, t, older)
 	if err != nil {
 		return nil, err
 	}
 	return append(orphans, strays...), nil
+}
+
+func isDataFile(name string) bool { return path.Ext(name) == ".parquet" }
+
+// hasAllFiles reports whether all files of a table's current snapshot exist, and are as many as it says. Manifests have no
+// checksum. If one is damaged, a sound data file may look like an orphan, and the file that it names is missing.
+func hasAllFiles(ctx context.Context, from tableIO, t *table.Table, present nameSet, pause func()) (bool, error) {
+	listed := 0
+	for f, err := range stream(ctx, t) {
+		if err != nil {
+			return false, err
+		}
+		listed++
+		pause()
+		if present.has(path.Base(f.Path)) {
+			continue
+		}
+		_, err := from.Stat(f.Path) // another engine may write outside the table's directory
+		if errors.Is(err, fs.ErrNotExist) {
+			return false, nil
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	said, _, _, err := Size(ctx, t)
+	return listed >= said, err
 }
 
 // nameSet has files by the hashes of their names, without directories, which engines spell in different ways. So it

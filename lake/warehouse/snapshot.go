@@ -35,6 +35,7 @@ func metadataDir(location string) string { return strings.TrimRight(location, "/
 type tableIO interface {
 	iceio.WriteFileIO
 	iceio.ListableIO
+	iceio.StatIO
 }
 
 func openTableIO(ctx context.Context, open table.FSysF) (tableIO, error) {

@@ -52,11 +52,11 @@ func runConsumer(ctx context.Context, server, path string) {
 	_, position := readLedger(path)
 	for tx, err := range countinghouse.Follow(ctx, countinghouse.FollowOptions{Servers: []string{server}, After: position, Types: []string{"trade"}}) {
 		must(0, err)
-		if tx.Cluster == "" { // spot is still alone, and this consumer wants the engines that come
-			tx.Position = "spot:" + tx.Position
+		if tx.Cluster == "" { // main is still alone, and this consumer wants the engines that come
+			tx.Position = "main:" + tx.Position
 		}
 		for _, e := range tx.Events {
-			must(fmt.Fprintln(ledger, cmp.Or(tx.Cluster, "spot"), e.Instrument, e.Trade.ID, tx.Position))
+			must(fmt.Fprintln(ledger, cmp.Or(tx.Cluster, "main"), e.Instrument, e.Trade.ID, tx.Position))
 		}
 		fmt.Print(".")
 		must(os.Stdin.Read(make([]byte, 1)))

@@ -55,6 +55,6 @@ func (d Disk) Ask(bytes int64) error {
 	if d.Free-bytes >= d.Reserve() {
 		return nil
 	}
-	return fmt.Errorf("%w: its disk has %d MiB free, of which %d MiB are left to new records; "+
-		"unless the removal of replaced files frees enough, enlarge the disk", ErrNoRoom, d.Free/mib, d.Reserve()/mib)
+	return fmt.Errorf("%w: its disk has %d MiB free, and it needs %d MiB, because it leaves %d MiB to new records; "+
+		"unless the removal of replaced files frees enough, enlarge the disk", ErrNoRoom, d.Free/mib, (d.Reserve()+bytes+mib-1)/mib, d.Reserve()/mib)
 }
