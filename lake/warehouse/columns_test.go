@@ -1,6 +1,7 @@
 package warehouse
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,5 +39,18 @@ func TestATableGetsColumnsInAnyOrderAndKeepsUnknownOnes(t *testing.T) {
 		if _, err := l.AddColumns(t.Context(), tables.Trades, trades, taken); err == nil || !strings.Contains(err.Error(), "another engine") {
 			t.Errorf("an id or a name that is taken: %v", err)
 		}
+	}
+}
+
+func TestAnotherEnginesColumnLeavesRoomForOurs(t *testing.T) {
+	const releasedIDs = 33 // of trades in v0.7
+	l, wanted := open(t, t.TempDir()), tables.Trades.FinishedSchema(2)
+	released := slices.DeleteFunc(wanted.Fields(), func(f iceberg.NestedField) bool { return f.ID > releasedIDs })
+	trades, err := l.CreateTable(t.Context(), ID(tables.Trades), withColumn(iceberg.NewSchema(0, released...), releasedIDs+1, "theirs"))
+	must(t, err)
+	trades, err = l.AddColumns(t.Context(), tables.Trades, trades, wanted)
+	must(t, err)
+	if theirs, _ := trades.Schema().FindFieldByID(releasedIDs + 1); theirs.Name != "theirs" || LacksColumns(trades, wanted) {
+		t.Errorf("the table is %s", trades.Schema())
 	}
 }
