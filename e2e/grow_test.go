@@ -89,7 +89,7 @@ func (r *reader) useContainer() (position string) {
 	r.run(`printf 'time,symbol,price,quantity\n2020-01-02T03:04:05Z,OLD,5,1\n' >trades.csv; chmod a+r trades.csv`)
 	r.follow("up.md", "In a container")
 	printed := func(pattern string) string { return r.await("docker logs ch-up", pattern) }
-	r.run(printed(`curl .*/v1/list.*`))
+	r.run(printed(`curl .*/v1/publish.*`))
 	r.await(printed(`psql .*`), `(?s)spot.*100\.25.*history.*OLD`)
 	event := r.await(printed(`curl .*/v1/feed.*`)+"'&types=trade&untilNow=true'", `id: .*\n(event.*\n)?data: .*100\.25`)
 	r.await("curl -sS 127.0.0.1:7073/readyz", "READY")
