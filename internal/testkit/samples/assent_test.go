@@ -98,9 +98,6 @@ func sidecarOfV07(t *testing.T, v07 string, o countinghouse.WriterOptions) (isRe
 
 func TestV07TakesOverUntilAnEventIsStoredAsSent(t *testing.T) {
 	long.Needs(t, "an earlier release")
-	if testing.Short() {
-		t.Skip("it builds an earlier release")
-	}
 	ctx, v07 := t.Context(), buildRelease(t, "00eedfed")
 	r, options := startForEngine(t, v07)
 	w := must(countinghouse.OpenWriter(ctx, options))(t)
