@@ -75,7 +75,7 @@ func (r *reader) await(script, pattern string) (match string) {
 // publishing returns curl's arguments after the server's URL, for trade n.
 func publishing(n int) string {
 	return fmt.Sprintf(`/v1/publish -H 'Content-Type: application/json' -d '{"engine": "spot", "durable": true, "transactions": [{"sequence": %d,
-		"events": [{"instrument": "DEMO", "trade": {"tradeId": %[1]d, "price": "1", "volume": 1}}]}]}'`, n)
+		"events": [{"instrument": "DEMO", "trade": {"tradeId": %[1]d, "price": "1", "quantity": "1"}}]}]}'`, n)
 }
 
 // useContainer imports one trade and publishes two. It returns the position after the first of those, and stops the container.
