@@ -106,12 +106,13 @@ func (c *cut) undoings(ctx context.Context) (*undoings, error) {
 	return all, nil
 }
 
-// A bust mostly follows its trade soon. So the search begins with about firstFiles files before each bust, and at most
-// firstReachMax records. It reaches reachGrowth times as far for the busts that have no trade with their price and volume there.
+// A bust mostly follows its trade soon. So the search begins with firstFiles files before each bust. It takes filesGrowth
+// times as many for the busts that have no trade with their price and volume there. A manifest that ends more than nearRecords
+// before all later busts counts as one file.
 const (
-	firstFiles    = 2
-	firstReachMax = 1 << 20
-	reachGrowth   = 4
+	firstFiles  = 2
+	filesGrowth = 4
+	nearRecords = 1 << 24
 )
 
 // findBusted returns the trades of the busts after a global sequence number.
@@ -122,8 +123,7 @@ func (c *cut) findBusted(ctx context.Context, after uint64) (found []undoing, er
 	}
 	defer a.disconnect()
 	busts := fmt.Sprintf("(FROM (%s) WHERE global_seq > %d)", a.rows(tables.Busts, between(after+1, c.complete)), after)
-	files, _, _ := c.lake[tables.Trades].Totals()
-	search := bustSearch{reach: min(firstFiles*c.complete/uint64(max(files, 1))+1, firstReachMax), open: make(map[int64]int64)}
+	search := bustSearch{taken: firstFiles, open: make(map[int64]int64)}
 	err = a.eachRow("SELECT global_seq, trade_id, maker_order_id FROM "+busts, func(v []Vector, row int) {
 		bust, id := At[int64](&v[0], row), At[int64](&v[1], row)
 		if id == 0 {
@@ -132,7 +132,10 @@ func (c *cut) findBusted(ctx context.Context, after uint64) (found []undoing, er
 			search.open[bust] = id
 		}
 	})
-	for ; err == nil && len(search.open) > 0; search.reach *= reachGrowth {
+	if err == nil {
+		err = search.findBeginnings(ctx, c.lake[tables.Trades].Manifests)
+	}
+	for ; err == nil && len(search.open) > 0; search.taken *= filesGrowth {
 		query := fmt.Sprintf(`SELECT b.global_seq, max(t.global_seq), coalesce(max(t.global_seq) FILTER (t.price = b.price AND %s), 0)
 			FROM (%s) t JOIN %s b ON t.instrument = b.instrument AND t.trade_id = b.trade_id AND b.trade_id <> 0 AND t.global_seq < b.global_seq GROUP BY b.global_seq`,
 			a.isSameSize(), a.rows(tables.Trades, search.needed()), busts)
@@ -163,16 +166,46 @@ func (a *aside) isSameSize() string {
 
 // bustSearch chooses the files in which the trades of some busts are sought.
 type bustSearch struct {
-	reach uint64          // how many records before each bust are read
-	open  map[int64]int64 // by global_seq, the trade ids of the busts whose trades are not known yet
+	beginnings []uint64        // of the files of trades, in ascending order
+	taken      int             // how many files before each bust are read
+	open       map[int64]int64 // by global_seq, the trade ids of the busts whose trades are not known yet
 }
 
 // from returns the global_seq from which on all trades are read for a bust.
-func (s *bustSearch) from(bust int64) uint64 { return uint64(bust) - min(uint64(bust), s.reach) }
+func (s *bustSearch) from(bust int64) uint64 {
+	before, _ := slices.BinarySearch(s.beginnings, uint64(bust))
+	if before <= s.taken {
+		return 0
+	}
+	return s.beginnings[before-s.taken]
+}
+
+func (s *bustSearch) findBeginnings(ctx context.Context, trades warehouse.Manifests) error {
+	busts := slices.Sorted(maps.Keys(s.open))
+	for _, m := range trades {
+		later, _ := slices.BinarySearch(busts, int64(m.First))
+		if later == len(busts) {
+			continue
+		}
+		bust := uint64(busts[later])
+		if bust-min(bust, m.Last) > nearRecords {
+			s.beginnings = append(s.beginnings, m.First)
+			continue
+		}
+		for f, err := range m.Files(ctx) {
+			if err != nil {
+				return unreadable(tables.Trades, err)
+			}
+			s.beginnings = append(s.beginnings, f.First)
+		}
+	}
+	slices.Sort(s.beginnings)
+	return nil
+}
 
 // needed wants the files that may have the trade of an open bust.
 func (s *bustSearch) needed() warehouse.Wanted {
-	now := bustSearch{reach: s.reach, open: maps.Clone(s.open)} // the scan may ask while answers come in
+	now := bustSearch{beginnings: s.beginnings, taken: s.taken, open: maps.Clone(s.open)} // the scan may ask while answers come in
 	busts := slices.Sorted(maps.Keys(now.open))
 	return func(f *warehouse.File) bool {
 		low, high, known := f.Range("trade_id")
