@@ -285,7 +285,7 @@ func (r *Record) Diff(other *Record) []string {
 	var differ []string
 	for i := range min(len(mine), len(theirs)) { // a sequence mark has more
 		if mine[i].Value != theirs[i].Value {
-			differ = append(differ, fmt.Sprintf("%s %v not %v", mine[i].Name, mine[i].Value, theirs[i].Value))
+			differ = append(differ, fmt.Sprintf("%s %v not %v", mine[i].Name, orNone(mine[i].Value), orNone(theirs[i].Value)))
 		}
 	}
 	if differ == nil {
@@ -297,6 +297,13 @@ func (r *Record) Diff(other *Record) []string {
 		}
 	}
 	return differ
+}
+
+func orNone(value any) any {
+	if value == "" {
+		return "none"
+	}
+	return value
 }
 
 const headerFields = 6

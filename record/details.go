@@ -32,6 +32,7 @@ func (r *Record) IsDetailOf(event uint64) bool {
 // Details is what the records after an event of a foreign engine say about it. The zero value says nothing.
 type Details struct {
 	MakerFee, TakerFee *AssetEntry // nil unless the fee names its asset
+	StatesZero         bool        // see TopicStatedZero
 
 	text   []byte
 	spans  ['z' - 'a' + 1]span // of text, by topic
@@ -57,7 +58,7 @@ func (d *Details) Read(event uint64, lists ...[]*Record) error {
 	if len(d.text) > 0 {
 		d.text, d.spans = d.text[:0], [len(d.spans)]span{}
 	}
-	d.MakerFee, d.TakerFee, d.awaits = nil, nil, 0
+	d.MakerFee, d.TakerFee, d.StatesZero, d.awaits = nil, nil, false, 0
 	hasDataNotes := false
 	for _, list := range lists {
 		for _, r := range list {
@@ -104,6 +105,8 @@ func (d *Details) add(r *Record) error {
 	case r.Type == TypeTaggedTexts:
 		b := r.TaggedTexts()
 		return d.addPiece(b.GlobalSeq, b.piece[:], b.place&firstTagged != 0, b.place&lastTagged != 0)
+	case r.IsNote() && r.Note().Topic == TopicStatedZero:
+		d.StatesZero = true
 	case r.IsNote():
 		d.addNote(r.Note())
 	case r.AssetEntry().Kind == AssetMakerFee:

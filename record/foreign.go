@@ -161,6 +161,10 @@ const (
 	TopicInstrument       Topic = 'i' // the name of the instrument that an adjustment is for
 )
 
+// TopicStatedZero is the topic of an empty note, at any feature level. It follows an event in ticks that may leave a price out, and has
+// stated it as 0: a cancel, a market order, or an amend with that old price.
+const TopicStatedZero Topic = 'z'
+
 // OfEvent reports whether notes of the topic are about one event.
 func (t Topic) OfEvent() bool { return t >= 'a' && t <= 'z' }
 

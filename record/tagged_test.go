@@ -22,7 +22,7 @@ func TestAReaderSkipsATopicThatItDoesNotKnow(t *testing.T) {
 	want := map[string]string{"a": "", "é\"": "\x00\n\\" + strings.Repeat("x", 4000)}
 	var p Packer
 	p.Add(TopicTradeText, "t-1")
-	p.AddTagged('z', "\xff\x00")
+	p.AddTagged('y', "\xff\x00")
 	p.AddTagged(200, strings.Repeat("\x00", 1000))
 	p.Add(TopicMakerOrderText, "m-1")
 	p.AddTagged(TopicFields, string(MakeOwnFields(want)))
@@ -36,7 +36,7 @@ func TestAReaderSkipsATopicThatItDoesNotKnow(t *testing.T) {
 	if err := json.Unmarshal(d.Fields().AppendJSON(nil), &got); err != nil || !maps.Equal(got, want) {
 		t.Errorf("the fields are %.80s: %v", d.Fields(), err)
 	}
-	if texts := string(d.Text(TopicTradeText)) + string(d.Text('z')) + string(d.Text(TopicMakerOrderText)); texts != "t-1m-1" {
+	if texts := string(d.Text(TopicTradeText)) + string(d.Text('y')) + string(d.Text(TopicMakerOrderText)); texts != "t-1m-1" {
 		t.Errorf("the texts are %q", texts)
 	}
 

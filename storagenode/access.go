@@ -45,6 +45,7 @@ var Access = identity.Access{
 	storagepb.Query_Scan_FullMethodName:        readers,
 	storagepb.Query_Tail_FullMethodName:        readers,
 	storagepb.Query_Instruments_FullMethodName: readers,
+	storagepb.Finder_Find_FullMethodName:       readers,
 
 	storagepb.Stubs_Find_FullMethodName:    readers,
 	storagepb.Stubs_List_FullMethodName:    readers,

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/countinghouse/countinghouse/storagenode/hosts"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -24,6 +25,7 @@ const guardedPrefix = "/countinghouse.storage.v1."
 // If history returns recheck, the member serves that call only as a follower, and runs recheck before each answer.
 type identityGuard struct {
 	cluster, shard, id string
+	namespace          string // "" unless the operator runs the member
 	timeline           func() uint64
 	history            func(ctx context.Context, method string) (recheck func() error, err error)
 }
@@ -46,6 +48,9 @@ func (g identityGuard) check(ctx context.Context, method string) (recheck func()
 	}
 	if got := md.Get(transport.MetadataMember); len(got) > 0 && got[0] != g.id {
 		return nil, rpcerr.New(storagepb.Code_CODE_WRONG_CLUSTER, "the message is for member %s, but this is member %s: the name resolves to another node's address", got[0], g.id)
+	}
+	if got := md.Get(hosts.MetadataNamespace); len(got) > 0 && g.namespace != "" && got[0] != g.namespace {
+		return nil, rpcerr.New(storagepb.Code_CODE_WRONG_CLUSTER, "the call is for namespace %s, but member %s is in %s: the name resolves to another pod's address", got[0], g.id, g.namespace)
 	}
 	if method == storagepb.Admin_Status_FullMethodName {
 		return nil, nil // even an abandoned member shows its status

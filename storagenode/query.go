@@ -31,8 +31,11 @@ const tailsPerQuery = 4
 // enter admits a query, or fails with CODE_OVERLOADED. Call leave when the query ends.
 func (s *Server) enter(kind string) (leave func(), err error) {
 	places, what := s.queries, "queries"
-	if kind == "tail" {
+	switch kind {
+	case "tail":
 		places, what = s.tails, "tails"
+	case "find":
+		places, what = s.finds, "lookups"
 	}
 	select {
 	case places <- struct{}{}:

@@ -21,6 +21,8 @@ import (
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/codec"
+	"github.com/countinghouse/countinghouse/storagenode/hosts"
+	"github.com/countinghouse/countinghouse/storagenode/internal/nearby"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -39,6 +41,8 @@ const (
 	keepaliveMinimum   = 5 * time.Second
 	readyCheckInterval = 250 * time.Millisecond
 	stopGrace          = 2 * time.Second
+	// callWorkers goroutines are kept for calls. Growing the stack of a new one costs a short call a tenth of its time.
+	callWorkers = 32
 )
 
 // Options configure a Server. Zero fields take their defaults.
@@ -47,7 +51,7 @@ type Options struct {
 	// default 64.
 	AppendWindow int
 	// QueriesMax is the maximum number of concurrent Get, Scan, Trim and Verify calls;
-	// default 256. Tails are counted apart; see tailsPerQuery.
+	// default 256. Lookups and tails are counted apart; see tailsPerQuery.
 	QueriesMax int
 	// AppendStreamsMax is the maximum number of open Append streams; default 256. At the
 	// limit, a new stream replaces one that has received nothing for ReaderTimeout.
@@ -105,7 +109,8 @@ type Server struct {
 	health  *health.Server
 	metrics *metrics
 	queries chan struct{} // one element for each running query
-	tails   chan struct{} // and for each tail
+	tails   chan struct{} // for each tail,
+	finds   chan struct{} // and for each lookup
 	appends appendStreams
 	limit   *connlimit.Limit
 	stop    context.CancelFunc
@@ -113,6 +118,7 @@ type Server struct {
 
 	delivered atomic.Pointer[delivered]
 	mover     *mover
+	finder    *finder
 	exporters exporterNotes
 	assigning sync.Mutex // held while the list of instruments is replaced, since a claim reads it first
 }
@@ -122,7 +128,7 @@ func New(r *replica.Replica, o Options) *Server {
 	o = o.withDefaults()
 	s := &Server{
 		opts: o, replica: r, health: health.NewServer(), metrics: newMetrics(),
-		queries: make(chan struct{}, o.QueriesMax), tails: make(chan struct{}, tailsPerQuery*o.QueriesMax),
+		queries: make(chan struct{}, o.QueriesMax), tails: make(chan struct{}, tailsPerQuery*o.QueriesMax), finds: make(chan struct{}, o.QueriesMax),
 		appends: appendStreams{began: time.Now(), max: o.AppendStreamsMax, idle: o.ReaderTimeout, open: make(map[*appendStream]bool)},
 	}
 	s.limit = connlimit.New(o.ConnectionsMax, "node")
@@ -137,6 +143,8 @@ func New(r *replica.Replica, o Options) *Server {
 	storagepb.RegisterRelayServer(s.grpc, &relay{server: s, open: make(chan struct{}, tunnelsMax)})
 	storagepb.RegisterIdentitiesServer(s.grpc, &identities{server: s})
 	storagepb.RegisterQueryServer(s.grpc, &query{server: s})
+	s.finder = newFinder(s)
+	storagepb.RegisterFinderServer(s.grpc, s.finder)
 	storagepb.RegisterRepairServer(s.grpc, &repair{server: s, running: make(chan struct{}, salvagesMax)})
 	storagepb.RegisterStubsServer(s.grpc, &stubs{server: s})
 	s.mover = &mover{server: s, wanted: make(chan struct{}, 1)}
@@ -147,8 +155,15 @@ func New(r *replica.Replica, o Options) *Server {
 	return s
 }
 
+func (s *Server) guard() identityGuard {
+	return identityGuard{
+		cluster: s.replica.Cluster(), shard: s.replica.Shard(), id: s.replica.ID(), namespace: hosts.NamespaceOf(string(s.replica.Transport().LocalAddr())),
+		timeline: s.replica.Timeline, history: s.checkHistory,
+	}
+}
+
 func (s *Server) serverOptions() []grpc.ServerOption {
-	guard := identityGuard{cluster: s.replica.Cluster(), shard: s.replica.Shard(), id: s.replica.ID(), timeline: s.replica.Timeline, history: s.checkHistory}
+	guard := s.guard()
 	unary := []grpc.UnaryServerInterceptor{guard.unary}
 	stream := []grpc.StreamServerInterceptor{guard.stream, slowReaders{s.opts.ReaderTimeout, s.metrics}.stream}
 	options := []grpc.ServerOption{
@@ -163,6 +178,7 @@ func (s *Server) serverOptions() []grpc.ServerOption {
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: keepaliveInterval, Timeout: keepaliveTimeout}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: keepaliveMinimum, PermitWithoutStream: true}),
 		grpc.MaxConcurrentStreams(s.opts.StreamsMax),
+		grpc.NumStreamWorkers(callWorkers),
 	}
 	if s.opts.TLS != nil {
 		gate := identity.Gate{Access: Access, Shard: s.replica.Shard(), Refused: s.metrics.forbid}
@@ -176,6 +192,10 @@ func (s *Server) serverOptions() []grpc.ServerOption {
 // Serve serves the listener until Stop is called or the listener fails.
 func (s *Server) Serve(l net.Listener) error {
 	s.mover.started.Do(func() { go s.mover.run(s.stopped) })
+	if s.opts.TLS == nil {
+		withdraw := nearby.Offer(l.Addr().String(), s.finder.guarded())
+		defer withdraw()
+	}
 	err := s.grpc.Serve(s.limit.Listen(l))
 	if errors.Is(err, grpc.ErrServerStopped) {
 		return nil

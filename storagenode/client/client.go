@@ -63,7 +63,7 @@ type Options struct {
 	// default 10 s, so it keeps up with a shard whose members are all replaced while the shard map stays the same.
 	LookAhead    bool
 	MembersEvery time.Duration
-	// Lookup, if set, is used instead of DNS.
+	// Lookup, if set, is used instead of DNS. Without it, a client in a pod keeps to its namespace; see hosts.NamespaceVariable.
 	Lookup hosts.LookupFunc
 	// Dial holds further gRPC options.
 	Dial []grpc.DialOption
@@ -97,6 +97,7 @@ type Client struct {
 
 	pin         pin
 	journalAway atomic.Bool // the last read did without the journal
+	followers   followers
 
 	lookingAhead sync.Mutex // so that an older list of addresses never replaces a newer one
 
@@ -142,7 +143,7 @@ func New(m *Map, o Options) (*Client, error) {
 }
 
 func (c *Client) add(def *Shard) {
-	s := newShard(c.Map().Cluster, def, c.hosts.Dial)
+	s := newShard(c.Map().Cluster, def, c.hosts)
 	s.options, s.pin = c.dialOptions(s), &c.pin
 	s.route = func() []grpc.DialOption { return c.partnerRoute(s) }
 	c.shards[def.Name] = s

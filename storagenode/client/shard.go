@@ -27,7 +27,7 @@ type shard struct {
 	cluster string
 	def     *Shard
 	options []grpc.DialOption
-	connect hosts.DialFunc
+	hosts   *hosts.Book
 	route   func() []grpc.DialOption // further options of a connection that is made now
 	pin     *pin
 	life    context.Context // done once the shard is closed
@@ -71,10 +71,10 @@ type connection struct {
 	socket atomic.Pointer[net.Conn] // the current one; nil before the first dial, and with another dialler
 }
 
-func newShard(cluster string, def *Shard, connect hosts.DialFunc) *shard {
+func newShard(cluster string, def *Shard, book *hosts.Book) *shard {
 	life, end := context.WithCancel(context.Background())
 	return &shard{
-		cluster: cluster, def: def, connect: connect, life: life, end: end, route: func() []grpc.DialOption { return nil },
+		cluster: cluster, def: def, hosts: book, life: life, end: end, route: func() []grpc.DialOption { return nil },
 		members: slices.Concat(def.Members, def.learned), listed: len(def.Members), links: make(map[string]*link),
 	}
 }
@@ -83,13 +83,13 @@ func newShard(cluster string, def *Shard, connect hosts.DialFunc) *shard {
 func (s *shard) newConn(address string, more ...grpc.DialOption) (c *connection, err error) {
 	c = new(connection)
 	dialler := grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
-		socket, err := s.connect(ctx, address)
+		socket, err := s.hosts.Dial(ctx, address)
 		if err == nil {
 			c.socket.Store(&socket)
 		}
 		return socket, err
 	})
-	c.ClientConn, err = grpc.NewClient(passthrough+address, slices.Concat([]grpc.DialOption{dialler}, s.options, s.route(), more)...)
+	c.ClientConn, err = grpc.NewClient(passthrough+address, slices.Concat([]grpc.DialOption{dialler, s.hosts.StateNamespace(address)}, s.options, s.route(), more)...)
 	return c, err
 }
 

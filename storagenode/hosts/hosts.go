@@ -1,5 +1,5 @@
 // Package hosts caches addresses, so that members stay reachable during a DNS outage, even in
-// a failover.
+// a failover. It also keeps a pod to the members of its own namespace.
 package hosts
 
 import (
@@ -38,8 +38,9 @@ type LookupFunc func(ctx context.Context, host string) ([]string, error)
 
 // Book remembers the IP addresses of hosts. All methods may be called from any goroutine.
 type Book struct {
-	dial   DialFunc
-	lookup LookupFunc
+	dial      DialFunc
+	lookup    LookupFunc
+	namespace string // in which members are looked up; "" for the one in their names
 
 	mu      sync.Mutex
 	known   map[string][]string // IP addresses by host; guarded by mu
@@ -61,18 +62,21 @@ type answer struct {
 	err  error
 }
 
-// New returns a Book. A nil dial means plain TCP, a nil lookup the system's resolver.
+// New returns a Book. A nil dial means plain TCP, a nil lookup the system's resolver. In a pod, that finds only the
+// members of the pod's namespace; see NamespaceVariable.
 func New(dial DialFunc, lookup LookupFunc) *Book {
 	if dial == nil {
 		dial = func(ctx context.Context, address string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", address)
 		}
 	}
+	namespace := ""
 	if lookup == nil {
-		lookup = net.DefaultResolver.LookupHost
+		namespace = ownNamespace()
+		lookup = within(namespace, net.DefaultResolver.LookupHost)
 	}
 	return &Book{
-		dial: dial, lookup: lookup,
+		dial: dial, lookup: lookup, namespace: namespace,
 		known: make(map[string][]string), asking: make(map[string]*answer), watched: make(map[string]bool),
 		guesses: make(map[string][]guess),
 	}

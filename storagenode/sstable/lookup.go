@@ -2,6 +2,7 @@ package sstable
 
 import (
 	"encoding/binary"
+	"hash/crc32"
 	"sync"
 
 	"golang.org/x/sys/unix"
@@ -203,7 +204,8 @@ func (t *Table) idBytes(off uint64, n int) ([]byte, error) {
 	first, last := off/pageSize, (off+uint64(n)-1)/pageSize
 	if t.mapped != nil {
 		for page := first; page <= last; page++ {
-			if _, err := t.idPage(page); err != nil {
+			from, to := max(off, page*pageSize), min(off+uint64(n), (page+1)*pageSize)
+			if err := t.verifyIDs(page, from%pageSize, from%pageSize+to-from); err != nil {
 				return nil, err
 			}
 		}
@@ -218,6 +220,45 @@ func (t *Table) idBytes(off uint64, n int) ([]byte, error) {
 		all = append(all, b...)
 	}
 	return all[off-first*pageSize:][:n], nil
+}
+
+// pieceSize is the unit in which a page of ids is verified once it has been verified whole. A bucket is about half a piece, and
+// fetching all of its page from memory would be most of a search's cost.
+const pieceSize = 256
+
+// pieceSums has the CRC32C of each piece of a page.
+type pieceSums [pageSize / pieceSize]uint32
+
+// verifyIDs verifies the bytes from … to−1 of a page of ids in the mapping.
+func (t *Table) verifyIDs(page, from, to uint64) error {
+	b := t.mapped[t.foot.idsOff+page*pageSize:][:min(pageSize, t.foot.idsLen-page*pageSize)]
+	sumOf := func(piece uint64) uint32 {
+		return crc32.Checksum(b[piece*pieceSize:min((piece+1)*pieceSize, uint64(len(b)))], record.Castagnoli)
+	}
+	if sums := t.idSums[page].Load(); sums != nil {
+		isIntact := true
+		err := t.guarded(func() {
+			for piece := from / pieceSize; piece*pieceSize < to; piece++ {
+				isIntact = isIntact && sumOf(piece) == sums[piece]
+			}
+		})
+		if isIntact || err != nil {
+			return err
+		}
+	}
+	if _, err := t.idPage(page); err != nil {
+		return err
+	}
+	sums := new(pieceSums)
+	err := t.guarded(func() {
+		for piece := uint64(0); piece*pieceSize < uint64(len(b)); piece++ {
+			sums[piece] = sumOf(piece)
+		}
+	})
+	if err == nil {
+		t.idSums[page].Store(sums)
+	}
+	return err
 }
 
 // idPage returns a page of the section of ids and verifies its checksum.

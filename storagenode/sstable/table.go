@@ -40,7 +40,9 @@ type Table struct {
 	pageOK bitset
 	idOK   bitset
 
-	idsAsked atomic.Bool // the kernel was asked to read ahead all ids
+	idsAsked  atomic.Bool                 // the kernel was asked to read ahead all ids
+	blockEnds []atomic.Uint64             // see BlockEnd; 0 until it is known
+	idSums    []atomic.Pointer[pieceSums] // by page of ids; nil until a search has read it
 }
 
 // Open opens a table and checks its footer and index. A mapped table holds no file
@@ -80,6 +82,7 @@ func (t *Table) load() error {
 		return err
 	}
 	t.pageOK, t.idOK = newBitset(foot.recordPages()), newBitset(int(foot.pages))
+	t.blockEnds, t.idSums = make([]atomic.Uint64, foot.blocks), make([]atomic.Pointer[pieceSums], foot.pages)
 	return t.mmap()
 }
 

@@ -332,7 +332,7 @@ func (t *Transport) peer(a raft.ServerAddress) (context.Context, *peer, error) {
 	if p, ok := t.peers[a]; ok {
 		return t.calls, p, nil
 	}
-	conn, err := grpc.NewClient("passthrough:///"+string(a), t.dialOptions()...)
+	conn, err := grpc.NewClient("passthrough:///"+string(a), append(t.dialOptions(), t.hosts.StateNamespace(string(a)))...)
 	if err != nil {
 		return nil, nil, fmt.Errorf("peer %s: %w", a, err)
 	}

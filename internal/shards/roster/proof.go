@@ -16,6 +16,8 @@ const (
 )
 
 const (
+	faultNoShards = "has no shards that "
+
 	faultUnexported  = "has lost its shards before its lake was seen complete, so SQL may lack records"
 	remedyUnexported = "put its former values back, so that its retained volumes are exported"
 

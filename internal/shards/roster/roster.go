@@ -140,12 +140,20 @@ func (r Roster) Faulty() []string {
 func (r Roster) Warning(name string) string {
 	remedy := "correct the values"
 	switch {
+	case r[name].AwaitsShards():
+		return fmt.Sprintf("cluster %s %s: create them, or %s", name, strings.Join(r[name].Faults, ", and "), remedy)
 	case slices.Contains(r[name].Faults, faultUnexported):
 		remedy = remedyUnexported
 	case slices.Contains(r[name].Faults, faultUnseenWriter):
 		remedy = remedyUnseenWriter
 	}
 	return fmt.Sprintf("cluster %s %s: %s, or accept that with \"kubectl countinghouse forget %[1]s\"", name, strings.Join(r[name].Faults, ", and "), remedy)
+}
+
+// AwaitsShards reports whether a new cluster lacks only its first shards. An installation creates those last.
+func (c Cluster) AwaitsShards() bool {
+	hasOtherFault := slices.ContainsFunc(c.Faults, func(fault string) bool { return !strings.HasPrefix(fault, faultNoShards) })
+	return !c.HasBegun && len(c.Faults) > 0 && !hasOtherFault
 }
 
 // Forget accepts all that a cluster has lost. The next update remembers what it still has.
@@ -280,7 +288,7 @@ func (r Roster) readerFaults(name string, now Namespace) (faults []string) {
 		case isListed && entry.HasEnded() && parts.HasWriter:
 			faults = append(faults, "has a writer, although the values of "+view+" say that it has ended")
 		case isListed && !entry.HasEnded() && !parts.HasShards:
-			faults = append(faults, "has no shards that "+view+" could read")
+			faults = append(faults, faultNoShards+view+" could read")
 		case hasLaterRecords:
 			faults = append(faults, fmt.Sprintf("has records up to %d, but the values of %s give %d as its end, so the feed may skip the rest", c.StoppedAt, view, entry.End.GlobalSeq))
 		case isListed, !v.Runs && hasOtherReaders:

@@ -157,6 +157,16 @@ func TestAClusterStaysOrIsNamed(t *testing.T) {
 	}
 }
 
+func TestOnlyANewClusterAwaitsItsShards(t *testing.T) {
+	listed := namespace("live writer exporter")
+	for before, awaits := range map[string]bool{"nothing": true, "live formed writer exporter": false, "live records writer exporter": false} {
+		r := Roster{}.Updated(namespace(before)).Updated(listed)
+		if r["b"].AwaitsShards() != awaits || strings.Contains(r.Warning("b"), "forget") == awaits {
+			t.Errorf("after %s: it awaits shards: %t; %s", before, r["b"].AwaitsShards(), r.Warning("b"))
+		}
+	}
+}
+
 func TestAFullViewKeepsNoMore(t *testing.T) {
 	r, now := Roster{}.Updated(namespace("live records")), namespace("records")
 	v := now.Views["v"]

@@ -38,6 +38,7 @@ type Memtable struct {
 	open        [][]record.Record // batches that are in no run yet
 	openRecords int
 	bytes       int64
+	chains      *chains // nil only without batches
 }
 
 // Bytes returns the size of the batches, counted unpacked. It is 0 only if there are none.
@@ -45,6 +46,9 @@ func (m *Memtable) Bytes() int64 { return m.bytes }
 
 // With returns m followed by b, whose memory it keeps.
 func (m Memtable) With(b *record.Batch) Memtable {
+	if m.chains == nil {
+		m.chains = new(chains)
+	}
 	m.bytes += int64(b.Size()) + batchOverhead
 	if b.Packed() {
 		m = m.Sealed()
@@ -78,6 +82,7 @@ func (m Memtable) After(last uint64) Memtable {
 		m.bytes -= r.bytes()
 	}
 	m.runs = slices.Clone(m.runs[done:]) // a copy, so that the dropped runs can be freed
+	m.chains = new(chains)
 	return m
 }
 

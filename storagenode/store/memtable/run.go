@@ -97,6 +97,25 @@ func (c *Cursor) At(seq uint64) ([]record.Record, error) {
 	}
 }
 
+// Around is At for a new cursor, whose reader wants only seq and a few records after it.
+func (c *Cursor) Around(seq uint64) ([]record.Record, error) {
+	const few = 8
+	r := c.run
+	if r.packed == nil {
+		return batchOf(r.batches, seq), nil
+	}
+	for next := r.first; ; {
+		rs, _, err := c.reader.Take(int(seq + few - next))
+		if err != nil {
+			return nil, r.changed(err)
+		}
+		next += uint64(len(rs))
+		if next > seq {
+			return rs, nil
+		}
+	}
+}
+
 // Close makes c the zero value.
 func (c *Cursor) Close() {
 	if c.reader != nil {
