@@ -33,14 +33,20 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// liveHelm returns a function that runs Helm against the tests' API server, and returns all that it prints.
-func liveHelm(t *testing.T) func(args ...string) (string, error) {
+// kubeconfig returns a file that leads to the tests' API server.
+func kubeconfig(t *testing.T) string {
 	c, path := apiserver.Config(t), filepath.Join(t.TempDir(), "kubeconfig")
 	must(t, clientcmd.WriteToFile(api.Config{
 		Clusters:  map[string]*api.Cluster{"test": {Server: c.Host, CertificateAuthorityData: c.CAData}},
 		AuthInfos: map[string]*api.AuthInfo{"test": {ClientCertificateData: c.CertData, ClientKeyData: c.KeyData}},
 		Contexts:  map[string]*api.Context{"test": {Cluster: "test", AuthInfo: "test"}}, CurrentContext: "test",
 	}, path))
+	return path
+}
+
+// liveHelm returns a function that runs Helm against the tests' API server, and returns all that it prints.
+func liveHelm(t *testing.T) func(args ...string) (string, error) {
+	path := kubeconfig(t)
 	return func(args ...string) (string, error) {
 		out, log, err := run(t, append(args, "--kubeconfig", path, "--namespace", namespace, "--disable-openapi-validation")...)
 		return out + log, err
@@ -67,6 +73,12 @@ func TestAPIServerRelease(t *testing.T) {
 		trusted.AppendCertsFromPEM(before.Data["ca.crt"])
 		_, err = host.Leaf.Verify(x509.VerifyOptions{Roots: trusted, DNSName: "localhost"})
 		must(t, err)
+	})
+	t.Run("a restored copy of the release does not name the original's objects", func(t *testing.T) {
+		manifest, log, err := run(t, "get", "manifest", release, "--kubeconfig", kubeconfig(t), "--namespace", namespace)
+		if err != nil || !strings.Contains(manifest, "kind: InstrumentShard") || strings.Contains(manifest, "\n  namespace: ") {
+			t.Errorf("%v: %s%s", err, log, manifest)
+		}
 	})
 	t.Run("a second exchange is neither advised nor accepted", func(t *testing.T) {
 		notes, err := helm("install", "page", chart, "--set", "operator.enabled=false,gateway.enabled=true,gateway.exchanges={x-exchange-0:7070,x-exchange-1:7070}")

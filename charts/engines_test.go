@@ -166,15 +166,46 @@ func TestBadListsOfEnginesAreRefused(t *testing.T) {
 	}
 }
 
+func testPod(t *testing.T, objects []object) *corev1.Pod {
+	t.Helper()
+	for _, o := range objects {
+		if pod, isPod := o.typed.(*corev1.Pod); isPod {
+			return pod
+		}
+	}
+	t.Fatal("there is no pod")
+	return nil
+}
+
+func TestKubectlApplyNeverChangesTheTestPod(t *testing.T) {
+	before, after := testPod(t, render(t, "")), testPod(t, render(t, strings.Replace(withEngines, "tests: {enabled: false}", "", 1)))
+	if before.Name == after.Name {
+		t.Errorf("%s asks %v, and then %v", before.Name, before.Spec.Containers[0].Args, after.Spec.Containers[0].Args)
+	}
+}
+
+func TestSQLCanBeUpgradedBeforeTheExporters(t *testing.T) {
+	objects := render(t, `{engines: [{name: spot, shards: []}], exchange: {enabled: true},
+  history: {enabled: true, image: {tag: old}, sql: {enabled: true, imageTag: new}}}`)
+	for _, name := range []string{"x-history", "x-spot-history", "x-sql"} {
+		all, _ := containers(t, objects, name)
+		for _, c := range all {
+			if want := map[string]string{"exporter": ":old", "sql": ":new"}[c.Name]; c.Image != "countinghouse-lake"+want {
+				t.Errorf("%s of %s runs %s", c.Name, name, c.Image)
+			}
+		}
+	}
+}
+
 func TestHelmTestAsksEveryServer(t *testing.T) {
 	objects := render(t, strings.Replace(withEngines, "tests: {enabled: false}", "", 1))
 	var asked []string
-	for _, arg := range find[corev1.Pod](t, objects, "Pod", "x-test").Spec.Containers[0].Args {
+	for _, arg := range testPod(t, objects).Spec.Containers[0].Args {
 		address, err := url.Parse(arg)
 		if err != nil {
 			t.Fatal(err)
 		}
-		name, _, _ := strings.Cut(address.Host, ".")
+		name := address.Hostname()
 		find[corev1.Service](t, objects, "Service", name)
 		if address.RawQuery == "service=clusters" {
 			asked = append(asked, name)

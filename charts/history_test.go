@@ -98,6 +98,15 @@ func TestHistoryInS3(t *testing.T) {
 	}
 }
 
+func TestOnlyALakeOutsideTheNamespaceHasAnOwner(t *testing.T) {
+	for values, isOutside := range map[string]bool{"": false, "lake: s3://b/p": true, "externalCatalog: {url: 'https://c'}": true} {
+		all, _ := containers(t, render(t, "history: {enabled: true, "+values+"}"), "x-history")
+		if env := all["exporter"].Env; slices.Contains(env, corev1.EnvVar{Name: "COUNTINGHOUSE_LAKE_OWNER", Value: namespace}) != isOutside {
+			t.Errorf("with %q the exporter has %v", values, env)
+		}
+	}
+}
+
 func portNames(c *corev1.Container) (names []string) {
 	for _, p := range c.Ports {
 		names = append(names, p.Name)

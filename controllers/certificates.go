@@ -22,7 +22,6 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	"github.com/countinghouse/countinghouse/controllers/podstate"
 	"github.com/countinghouse/countinghouse/controllers/resource"
-	"github.com/countinghouse/countinghouse/controllers/survey"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/revocation"
 )
@@ -47,7 +46,8 @@ func (p *pass) roles() []identity.Role {
 }
 
 // certificates maintains the secrets of the cluster's authority, of its roles, and of the
-// shard's members.
+// shard's members. The operator deletes none of them: it cannot know who still trusts the authority, or whether
+// the cluster's shards are about to be restored.
 //
 // Each change of the authority increases its generation. Every other secret records the generation it was written for
 // and never goes back, even after a stale read. The next change waits until all secrets are updated, and their readers
@@ -110,6 +110,10 @@ func (p *pass) authority(ctx context.Context) (*certificates.State, error) {
 	have, err := p.secret(ctx, resource.AuthoritySecret(p.shard.Spec.Cluster))
 	if err != nil {
 		return nil, err
+	}
+	if have == nil && p.isArriving() {
+		p.certificatesWait("Waiting", "the shard was restored, and the secret of its authority may follow")
+		return nil, nil
 	}
 	if have == nil {
 		return p.found(ctx)
@@ -246,8 +250,7 @@ func (p *pass) keep(ctx context.Context, state *certificates.State, revoked revo
 		}
 	}
 	if generationOf(have) > state.Generation {
-		p.certificatesWait("Waiting", "the authority's secret will be read again")
-		return nil, nil
+		return nil, p.explainNewer(ctx, name)
 	}
 	if want.Data, err = p.leaf(state, id, p.hosts[name], have, revoked); err != nil {
 		return nil, fmt.Errorf("certificate of %s: %w", id, err)
@@ -264,6 +267,21 @@ func (p *pass) keep(ctx context.Context, state *certificates.State, revoked revo
 	}
 	want.ResourceVersion = have.ResourceVersion
 	return p.unlessOthers(ctx, want, p.r.Update(ctx, want))
+}
+
+// explainNewer notes why a secret is of a later generation than the authority. Either the cache lags, or the two were
+// restored from different backups.
+func (p *pass) explainNewer(ctx context.Context, name string) error {
+	authority := new(corev1.Secret)
+	if err := p.r.Uncached.Get(ctx, client.ObjectKeyFromObject(p.authoritySecret), authority); client.IgnoreNotFound(err) != nil {
+		return err
+	}
+	if authority.ResourceVersion != p.authoritySecret.ResourceVersion {
+		p.certificatesWait("Waiting", "the authority's secret will be read again")
+		return nil
+	}
+	p.certificatesStall("Outdated", fmt.Sprintf("secret %s is older than secret %s: restore its later copy, or delete it to have another authority introduced", authority.Name, name))
+	return nil
 }
 
 // unlessOthers returns the written secret, or nil if a concurrent write won.
@@ -493,37 +511,6 @@ func (p *pass) credentials(ctx context.Context) (*identity.Source, bool) {
 		return nil, false
 	}
 	return source, true
-}
-
-// dropCertificates deletes the secrets of clusters that have no shard left in a namespace, and of views that have no Service.
-func (r *Reconciler) dropCertificates(ctx context.Context, namespace string) error {
-	var secrets corev1.SecretList
-	if err := r.List(ctx, &secrets, client.InNamespace(namespace), client.MatchingLabels(resource.CertificateLabels())); err != nil || len(secrets.Items) == 0 {
-		return err
-	}
-	var shards v1.InstrumentShardList
-	if err := r.Uncached.List(ctx, &shards, client.InNamespace(namespace)); err != nil { // the cache may not have a new one yet
-		return err
-	}
-	var views corev1.ServiceList
-	if err := r.Uncached.List(ctx, &views, client.InNamespace(namespace), client.HasLabels{survey.LabelView}); err != nil {
-		return err
-	}
-	for i := range secrets.Items {
-		s := &secrets.Items[i]
-		if slices.ContainsFunc(views.Items, func(view corev1.Service) bool {
-			return view.Labels[survey.LabelView] == s.Labels[resource.LabelCluster]
-		}) {
-			continue
-		}
-		if slices.ContainsFunc(shards.Items, func(shard v1.InstrumentShard) bool { return inManaged(&shard, s.Labels[resource.LabelCluster]) }) {
-			continue
-		}
-		if err := client.IgnoreNotFound(r.Delete(ctx, s, client.Preconditions{UID: &s.UID})); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // certificatesStall is certificatesWait for a problem that needs intervention.

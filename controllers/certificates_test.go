@@ -680,8 +680,8 @@ func TestShardsOfOneClusterShareAnAuthority(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if left := w.secret("demo-ca") != nil; left != (s == second) {
-			t.Errorf("after %s was deleted, the authority is there: %t", s.Name, left)
+		if w.secret("demo-ca") == nil {
+			t.Errorf("the authority was deleted with %s", s.Name)
 		}
 	}
 }

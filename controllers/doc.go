@@ -7,8 +7,9 @@
 //
 //   - The status records a member, with a number that was never used, before its volume
 //     claim is created, and the claim's UID before its pod is created. A member whose
-//     claim is gone or was replaced has lost its data. It leaves, and a member with a new
-//     number takes its place.
+//     claim is gone has lost its data, unless the claim is made again on the same disk. It
+//     leaves, and a member with a new number takes its place.
+//   - A claim or pod that the operator has not made for this shard may hold data; see foreign.go.
 //   - The first members form the shard. The status records all of them before any is
 //     created, so that all get the same list of peers, even if the spec changes.
 //   - Each change of the certificate authority has a generation. The next change waits

@@ -579,8 +579,10 @@ func TestAPIServerManyShards(t *testing.T) {
 		if got := now[http.MethodPost] - done[http.MethodPost]; got != want {
 			t.Errorf("%d objects were created for %d shards, want %d", got, made, want)
 		}
-		if got := now[http.MethodPatch] - done[http.MethodPatch]; got != 4*made {
-			t.Errorf("%d patches for %d shards, not one for each claim, which is kept from then on, and one when all are", got, made)
+		// Each claim is patched when it is kept and when its image has run, and the first one again when all are kept.
+		// The shard is patched once, when it is formed.
+		if got := now[http.MethodPatch] - done[http.MethodPatch]; got != 8*made {
+			t.Errorf("%d patches for %d shards, want 8 for each", got, made)
 		}
 		if got := now[http.MethodPut] - done[http.MethodPut]; got > 10*made {
 			t.Errorf("%d updates for %d shards, which are of the status", got, made)

@@ -18,6 +18,8 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/reclaim"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // accept determines which instruments the shard owns. If two shards of a cluster name the
@@ -59,24 +61,31 @@ func (p *pass) bootstrap(ctx context.Context) error {
 			st.Bootstrapped = true
 			return p.remember(ctx) // before the shard gets an instrument, and with it records
 		}
+		if p.raft == nil && decide.AwaitsClaims(st) {
+			return p.adopt(ctx)
+		}
 		return nil
 	}
 	if err := p.observeClaims(ctx, p.r.Uncached, p.own()...); err != nil {
 		return err
 	}
+	empty := reclaim.NeverUsed(slices.Collect(maps.Values(p.claims)))
 	switch {
 	case len(p.claims) > 0 && p.claimsEnd():
-		p.later("the volume claims of an earlier shard of this name are being deleted")
+		p.stallIfLasting("the volume claims of an earlier shard of this name are being deleted")
 		return nil
-	case p.isForming() && p.podsEnd():
+	case len(empty) > 0 && p.podsEnd():
 		p.later("the volume claims of an earlier shard of this name, which never had records, are deleted")
-		return reclaim.DeleteClaims(ctx, p.r, slices.Collect(maps.Values(p.claims)))
+		return reclaim.DeleteClaims(ctx, p.r, empty)
 	case len(p.claims) > 0 && len(p.adoptable()) == 0:
 		p.stall("the existing volume claims belong to abandoned members, or not to the shard: nothing of an earlier shard is left to go on from; delete them to have another one formed: %s",
 			strings.Join(slices.Sorted(maps.Keys(p.claims)), ", "))
 		return nil
 	case len(p.claims) > 0:
 		return p.adopt(ctx)
+	}
+	if may, err := p.mayForm(ctx); !may {
+		return err
 	}
 	for n := range p.shard.Spec.Replicas {
 		st.Members = append(st.Members, v1.MemberStatus{ID: resource.MemberName(p.shard.Name, n), Role: v1.RoleJoining, First: true})
@@ -115,25 +124,30 @@ func (p *pass) ends(o client.Object) bool {
 	})
 }
 
-// adoptable returns the members that have a volume, except abandoned ones.
+// adoptable returns the members that have a volume and are not in the status, except abandoned ones.
 func (p *pass) adoptable() (ids []string) {
 	for id, claim := range p.claims {
-		if _, ok := resource.MemberNumber(p.shard.Name, id); ok && claim.Annotations[resource.AnnotationRecovery] == "" && !p.ends(claim) {
+		_, isMember := resource.MemberNumber(p.shard.Name, id)
+		isRecorded := slices.ContainsFunc(p.status().Members, func(m v1.MemberStatus) bool { return m.ID == id })
+		if isMember && !isRecorded && claim.Annotations[resource.AnnotationRecovery] == "" && !p.ends(claim) {
 			ids = append(ids, id)
 		}
 	}
 	return ids
 }
 
-// adopt records the existing volumes as the shard's members.
+// adopt records the existing volumes as the shard's members. A restore may bring them one by one.
 func (p *pass) adopt(ctx context.Context) error {
-	st := p.status()
+	st, found := p.status(), p.adoptable()
+	if len(found) == 0 {
+		return nil
+	}
 	for id := range p.claims { // do not reuse the numbers of abandoned members either
 		if n, ok := resource.MemberNumber(p.shard.Name, id); ok {
 			st.NextMember = max(st.NextMember, n+1)
 		}
 	}
-	for _, id := range p.adoptable() {
+	for _, id := range found {
 		st.Members = append(st.Members, v1.MemberStatus{ID: id, Role: v1.RoleJoining, ClaimUID: p.claims[id].UID})
 	}
 	p.sortMembers()
@@ -178,7 +192,7 @@ func (p *pass) runPod(ctx context.Context, m *v1.MemberStatus) error {
 	case !decide.Stays(m) || m.ClaimUID == "":
 	case pod == nil:
 		p.later("member %s starts", m.ID)
-		built, err := resource.Pod(p.shard, m.ID, p.formation(m), p.r.Defaults)
+		built, err := p.buildPod(m.ID, p.formation(m))
 		if err != nil {
 			return err
 		}
@@ -191,6 +205,8 @@ func (p *pass) runPod(ctx context.Context, m *v1.MemberStatus) error {
 	case p.ends(pod):
 		// A terminating pod still runs and counts towards the quorum.
 		p.later("the pod of member %s ends", m.ID)
+	case p.isBeingFilled(pod):
+		p.awaitPod(pod)
 	case pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded:
 		p.later("the pod of member %s has ended", m.ID)
 		return p.delete(ctx, pod) // for example after an eviction
@@ -291,7 +307,11 @@ func (p *pass) step(ctx context.Context, what string, do func(context.Context) e
 				p.raft, p.asked = decide.ViewOf(st), askTimeout-attemptTimeout
 			}
 		}
-		p.later("%s: %v", what, err)
+		say := p.later
+		if refusal := rpcerr.FromError(err); refusal != nil && refusal.Code == storagepb.Code_CODE_INVALID && refusal.LastSeq > 0 {
+			say = p.stallIfLasting // an instrument has records, and no other shard has asked for it yet
+		}
+		say("%s: %v", what, err)
 		return nil
 	}
 	p.reformed = true
@@ -391,7 +411,13 @@ func (p *pass) learn(ctx context.Context, id string) error {
 func (p *pass) leave(ctx context.Context, id string) error {
 	if p.raft.Members[id] == nil { // it has not joined yet
 		i := slices.IndexFunc(p.status().Members, func(m v1.MemberStatus) bool { return m.ID == id })
-		p.status().Members[i].Role = v1.RoleLeaving
+		m := &p.status().Members[i]
+		m.Role = v1.RoleLeaving
+		if claim := p.claims[id]; claim != nil && !p.hasMade(claim) {
+			// The group has never had what this claim holds: it may be from a later backup than the others.
+			m.ClaimUID, m.Volume = "", ""
+			p.event(corev1.EventTypeWarning, "VolumeKept", "volume claim %s belongs to no member, and may hold data: delete it once nobody needs it", id)
+		}
 		p.later("member %s is not wanted any more", id)
 		return p.remember(ctx)
 	}
@@ -472,12 +498,12 @@ func (p *pass) clear(ctx context.Context, m *v1.MemberStatus) (bool, error) {
 	if p.isAbandoned(m.ID) || p.shard.Spec.Storage.Retention.WhenScaled == v1.RetentionRetain {
 		return true, nil
 	}
-	if err := p.dropVolume(ctx, m); err != nil {
-		return false, err
-	}
 	claim := p.claims[m.ID]
-	if claim == nil || claim.UID != m.ClaimUID {
-		return true, nil
+	if claim != nil && claim.UID != m.ClaimUID {
+		return true, nil // somebody else has made it, maybe on the same volume
+	}
+	if err := p.dropVolume(ctx, m); err != nil || claim == nil {
+		return true, err
 	}
 	delete(p.claims, m.ID)
 	return true, p.delete(ctx, claim)

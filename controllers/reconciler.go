@@ -137,7 +137,6 @@ func (r *Reconciler) SetupWithManager(m ctrl.Manager) error {
 		Owns(&corev1.Pod{}).Owns(&corev1.Service{}).Owns(&policyv1.PodDisruptionBudget{}).Owns(&networkingv1.NetworkPolicy{}).
 		Watches(&corev1.PersistentVolumeClaim{}, handler.EnqueueRequestsFromMapFunc(ofShard)).
 		Watches(&v1.InstrumentShard{}, handler.EnqueueRequestsFromMapFunc(r.concerned), builder.WithPredicates(shareChanged)).
-		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(ofCluster)).
 		Watches(&corev1.Service{}, handler.EnqueueRequestsFromMapFunc(r.certifiers)).
 		WithOptions(controller.Options{MaxConcurrentReconciles: r.Workers, RateLimiter: retry.Delays()}).
 		Complete(r)
@@ -152,16 +151,6 @@ func shardOf(o client.Object) []string {
 		return []string{name}
 	}
 	return nil
-}
-
-// ofCluster maps an authority's secret to a request. This lets a starting operator delete the authority of a cluster
-// whose last shard was deleted while no operator ran.
-func ofCluster(_ context.Context, o client.Object) []ctrl.Request {
-	cluster := o.GetLabels()[resource.LabelCluster]
-	if o.GetName() != resource.AuthoritySecret(cluster) {
-		return nil
-	}
-	return []ctrl.Request{{NamespacedName: types.NamespacedName{Namespace: o.GetNamespace(), Name: o.GetName()}}}
 }
 
 // ofShard returns the shard of a volume claim, which may have no owner reference to it.
@@ -199,7 +188,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 // leave cleans up after a deleted shard.
 func (r *Reconciler) leave(ctx context.Context, shard types.NamespacedName) (ctrl.Result, error) {
 	r.inventories.Delete(shard)
-	err := errors.Join(reclaim.DropForming(ctx, r, r.Uncached, shard), r.dropCertificates(ctx, shard.Namespace), r.leaveNamespace(ctx, shard.Namespace))
+	err := errors.Join(reclaim.DropForming(ctx, r, r.Uncached, shard), r.leaveNamespace(ctx, shard.Namespace))
 	if apierrors.IsConflict(err) {
 		return ctrl.Result{RequeueAfter: requeueAtOnce}, nil
 	}
@@ -313,7 +302,7 @@ func (p *pass) reconcile(ctx context.Context) error {
 		}
 		return p.report(ctx)
 	}
-	phases := []func(context.Context) error{p.accept, p.surround, p.certify, p.bootstrap, p.storage}
+	phases := []func(context.Context) error{p.accept, p.surround, p.certify, p.bootstrap, p.storage, p.annotateHistory, p.explainReplaced}
 	if p.shard.Spec.Hibernated {
 		phases = append(phases, p.hibernate)
 	} else {
@@ -374,15 +363,19 @@ func (p *pass) stall(format string, args ...any) {
 // waitsShown bounds how many of pass.waits the status shows.
 const waitsShown = 3
 
-// next says what the shard waits for. If only numbers have changed since the last
-// reconciliation, such as a member's lag, it returns the old text, so that the status
-// stays the same.
+// next says what the shard waits for.
 func (p *pass) next() string {
 	text := strings.Join(p.waits[:min(len(p.waits), waitsShown)], "; ")
 	if more := len(p.waits) - waitsShown; more > 0 {
 		text += fmt.Sprintf("; and %d more", more)
 	}
-	c := meta.FindStatusCondition(p.before.Conditions, v1.ConditionReconciling)
+	return p.steady(v1.ConditionReconciling, text)
+}
+
+// steady returns a condition's old message if it differs from text only in numbers, such as a member's lag, so that the
+// status stays the same. Otherwise it returns text.
+func (p *pass) steady(kind, text string) string {
+	c := meta.FindStatusCondition(p.before.Conditions, kind)
 	if c != nil && numbers.ReplaceAllString(c.Message, "$1") == numbers.ReplaceAllString(text, "$1") {
 		return c.Message
 	}
@@ -514,8 +507,12 @@ func (p *pass) create(ctx context.Context, o client.Object) error {
 }
 
 // delete deletes an object if it exists. It does not delete an object with the same name
-// but another UID.
+// but another UID, nor a pod that may be restoring its files.
 func (p *pass) delete(ctx context.Context, o client.Object) error {
+	if pod, isPod := o.(*corev1.Pod); isPod && p.isBeingFilled(pod) {
+		p.awaitPod(pod)
+		return nil
+	}
 	uid := o.GetUID()
 	return client.IgnoreNotFound(p.r.Delete(ctx, o, client.Preconditions{UID: &uid}))
 }

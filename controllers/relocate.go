@@ -69,7 +69,11 @@ func (p *pass) beginMove(ctx context.Context) error {
 			if len(names) > 0 && decide.CanMove(p.layout.Shard(to)) {
 				return p.recordMove(ctx, to, names[:min(len(names), storagepb.MoveStreamsMax)], kind.stubs)
 			}
-			p.later("instruments move to shard %s once that is available, and not paused", to)
+			say := p.later
+			if !decide.CanMove(p.layout.Shard(to)) {
+				say = p.stallIfLasting
+			}
+			say("instruments move to shard %s once that is available, and not paused", to)
 		}
 	}
 	return nil

@@ -55,7 +55,10 @@ func (p *pass) mustReplace(ctx context.Context, pod *corev1.Pod) (bool, error) {
 }
 
 func (p *pass) differs(ctx context.Context, pod *corev1.Pod) (bool, error) {
-	want, err := resource.Pod(p.shard, pod.Name, resource.Formation{}, p.r.Defaults)
+	if p.isBeingFilled(pod) {
+		return false, nil
+	}
+	want, err := p.buildPod(pod.Name, resource.Formation{})
 	if err != nil {
 		return false, err
 	}
@@ -77,7 +80,7 @@ func (p *pass) differs(ctx context.Context, pod *corev1.Pod) (bool, error) {
 	if !podstate.Stuck(pod, p.now()) {
 		return false, nil
 	}
-	fresh, err := resource.Pod(p.shard, pod.Name, resource.Formation{}, p.r.Defaults)
+	fresh, err := p.buildPod(pod.Name, resource.Formation{})
 	return err == nil && p.admittedDifferently(ctx, pod, fresh), nil
 }
 
@@ -132,7 +135,7 @@ func (p *pass) admittedDifferently(ctx context.Context, pod, fresh *corev1.Pod) 
 // admitsSuccessor reports whether the API server would accept a member's next pod, and stalls the shard if not. A quota
 // proves nothing, because the present pod still counts against it.
 func (p *pass) admitsSuccessor(ctx context.Context, id string) bool {
-	next, err := resource.Pod(p.shard, id, resource.Formation{}, p.r.Defaults)
+	next, err := p.buildPod(id, resource.Formation{})
 	if err == nil {
 		err = p.r.Create(ctx, next, client.DryRunAll) // admission and validation come before the check of the name
 	}

@@ -269,11 +269,6 @@ func TestAMistakeOutsideTheSpecIsCorrected(t *testing.T) {
 		correct func(*world)
 		isWrong func(*corev1.Pod) bool
 	}{
-		"the operator's image": {
-			func(w *world) { w.defaults.Image = badImage },
-			func(w *world) { w.defaults.Image = fixedImage },
-			func(pod *corev1.Pod) bool { return pod.Spec.Containers[0].Image == badImage },
-		},
 		"the service account's pull secret": {
 			func(*world) {},
 			func(w *world) {

@@ -89,7 +89,7 @@ func (p *pass) describe(m *v1.MemberStatus) {
 		m.Pod, m.Ready = pod.Name, podstate.Ready(pod)
 		m.Fenced = pod.Annotations[resource.AnnotationFenced] != ""
 	}
-	p.timeStart(m, pod)
+	p.timeWait(m, pod)
 	// The member's last role would not do: a learner may have been promoted just before it was lost.
 	if m.Role == v1.RoleLost && p.raft != nil && !p.raft.Pending {
 		m.NonVoter = !p.raft.Members[m.ID].GetVoter()
@@ -123,16 +123,8 @@ func (p *pass) describe(m *v1.MemberStatus) {
 	st.Replicas++
 }
 
-// timeStart keeps m.WaitingSince. The age of the pod would not do: there may be none, or a new one every few seconds
-// because the kubelet rejects each. A changed spec gets the full time again.
-func (p *pass) timeStart(m *v1.MemberStatus, pod *corev1.Pod) {
-	switch {
-	case p.shard.Spec.Hibernated || p.isLeftAlone() || !decide.Stays(m) || pod != nil && pod.Status.Phase == corev1.PodRunning:
-		m.WaitingSince = nil
-	case m.WaitingSince == nil || p.before.ObservedGeneration != p.shard.Generation:
-		m.WaitingSince = new(metav1.NewTime(p.now().Truncate(time.Second)))
-	}
-}
+// reasonRecordsRefused is the reason of ConditionAvailable while disks are full.
+const reasonRecordsRefused = "RecordsRefused"
 
 func (p *pass) conditions() {
 	st := p.status()
@@ -153,7 +145,7 @@ func (p *pass) conditions() {
 	case decide.Restoring(p.shard):
 		p.condition(v1.ConditionAvailable, false, string(v1.RestoreRunning), "the shard takes no records before it has those of the lake")
 	case p.raft.Refuses != "":
-		p.condition(v1.ConditionAvailable, false, "RecordsRefused", "the shard takes no records: "+p.raft.Refuses)
+		p.condition(v1.ConditionAvailable, false, reasonRecordsRefused, "the shard takes no records: "+p.raft.Refuses)
 	default:
 		p.condition(v1.ConditionAvailable, true, "LeaderAndQuorum", "a member leads, and a quorum is ready")
 	}
@@ -237,27 +229,7 @@ func (p *pass) hibernates() bool {
 
 // summarize derives the conditions that tools wait for. Call it after the others are set.
 func (p *pass) summarize() {
-	message := p.stalled
-	for _, of := range []struct {
-		kind  string
-		wrong metav1.ConditionStatus
-	}{
-		{v1.ConditionQuorumLost, metav1.ConditionTrue}, {v1.ConditionAccepted, metav1.ConditionFalse}, {v1.ConditionVolumesGrown, metav1.ConditionFalse},
-	} {
-		if c := meta.FindStatusCondition(p.status().Conditions, of.kind); c != nil && c.Status == of.wrong && !p.recovering() {
-			message = cmp.Or(message, c.Message)
-		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(p.pods)) {
-		if why := podstate.LastingFailure(p.pods[id], p.now()); why != "" {
-			message = cmp.Or(message, fmt.Sprintf("the pod of member %s does not start: %s", id, why))
-		}
-	}
-	for _, m := range p.status().Members {
-		if m.WaitingSince != nil && p.now().Sub(m.WaitingSince.Time) >= podstate.StalledAfter {
-			message = cmp.Or(message, fmt.Sprintf("the pod of member %s does not start: %s", m.ID, cmp.Or(podstate.Failure(p.pods[m.ID]), p.next())))
-		}
-	}
+	message := p.obstacle()
 	p.reportProgressing()
 	// Each condition is set once: a change back and forth would be a new transition.
 	switch {
@@ -268,7 +240,7 @@ func (p *pass) summarize() {
 		p.condition(v1.ConditionStalled, false, "NoObstacle", "nobody needs to intervene")
 		p.condition(v1.ConditionReconciling, false, reasonDone, "the shard is what its spec says")
 	default:
-		p.condition(v1.ConditionStalled, false, "NoObstacle", "nobody needs to intervene")
+		p.condition(v1.ConditionStalled, false, "NoObstacle", "waiting may still help")
 		p.condition(v1.ConditionReconciling, true, "Working", p.next())
 	}
 	for _, of := range []struct {

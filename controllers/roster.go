@@ -97,7 +97,8 @@ func (r rosterReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl
 
 func (r rosterReconciler) warnOfNewFaults(s *survey.Survey) {
 	for _, name := range s.Roster.Faulty() {
-		if r.Events == nil || slices.Equal(s.Before[name].Faults, s.Roster[name].Faults) {
+		isNew := !slices.Equal(s.Before[name].Faults, s.Roster[name].Faults)
+		if r.Events == nil || !isNew || s.Roster[name].AwaitsShards() { // if its shards never come, the alert fires
 			continue
 		}
 		about := client.Object(s.Stored)

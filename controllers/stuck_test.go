@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -20,6 +21,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
+	"github.com/countinghouse/countinghouse/controllers/reclaim"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/retry"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
@@ -398,7 +400,9 @@ func (k *keeper) AssignInstruments(ctx context.Context, names []string) error {
 		return k.world.AssignInstruments(ctx, names)
 	}
 	k.records++
-	return rpcerr.New(storagepb.Code_CODE_INVALID, "instrument IC2501 holds %d records and can not be taken off the shard's list", k.records)
+	refusal := rpcerr.New(storagepb.Code_CODE_INVALID, "instrument IC2501 holds %d records and can not be taken off the shard's list", k.records)
+	refusal.LastSeq = uint64(k.records)
+	return refusal
 }
 
 // An instrument that the shard can not give up does not block the replacement of pods.
@@ -463,9 +467,9 @@ func TestAClaimWithoutRecordsIsLeft(t *testing.T) {
 	w := newWorld(t)
 	earlier := &v1.InstrumentShard{ObjectMeta: metav1.ObjectMeta{Name: w.name.Name, Namespace: w.name.Namespace}}
 	claim := built.Claim(earlier, "futures-0", false)
-	if err := w.client.Create(t.Context(), claim); err != nil {
-		t.Fatal(err)
-	}
+	w.must(w.client.Create(t.Context(), claim))
+	reclaim.MarkNeverUsed(claim, []types.UID{claim.UID})
+	w.must(w.client.Update(t.Context(), claim))
 	w.createShard(3)
 	w.converge()
 	w.expect()

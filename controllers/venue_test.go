@@ -168,6 +168,7 @@ func (v *venue) pass(name string) {
 	v.must(v.w.list(&pods))
 	for _, pod := range pods.Items {
 		if pod.Status.Phase = corev1.PodRunning; !podstate.Ready(&pod) {
+			v.w.bind(v.w.claimOf(pod.Name))
 			v.w.probe(&pod)
 		}
 	}

@@ -91,7 +91,7 @@ func (r viewReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.R
 	}
 	services.Items = slices.DeleteFunc(services.Items, func(s corev1.Service) bool { return !metav1.HasAnnotation(s.ObjectMeta, annotationClusters) })
 	if len(services.Items) == 0 {
-		return ctrl.Result{}, errors.Join(r.dropCertificates(ctx, req.Namespace), r.leaveNamespace(ctx, req.Namespace))
+		return ctrl.Result{}, r.leaveNamespace(ctx, req.Namespace)
 	}
 	works, err := r.worksIn(ctx, req.Namespace)
 	if err != nil || !works {
@@ -192,16 +192,23 @@ func (p *pass) filesOf(ctx context.Context, cluster string) (map[string][]byte, 
 	if err := p.r.Uncached.Get(ctx, client.ObjectKey{Namespace: p.shard.Namespace, Name: resource.ShardMap(cluster)}, &shardMap); err != nil {
 		return nil, client.IgnoreNotFound(err)
 	}
+	files := map[string][]byte{resource.ShardMapKey: mapFile(&shardMap)}
+	var shards v1.InstrumentShardList
+	if err := p.r.List(ctx, &shards, client.InNamespace(p.shard.Namespace), client.UnsafeDisableDeepCopy); err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(shards.Items, func(s v1.InstrumentShard) bool { return s.Spec.Cluster == cluster && s.Spec.TLS.Mode == v1.TLSOff }) {
+		return files, nil // a secret may be left from an earlier cluster of this name
+	}
 	var reader corev1.Secret
 	key := client.ObjectKey{Namespace: p.shard.Namespace, Name: resource.RoleSecret(cluster, string(identity.Reader))}
 	err := p.r.Get(ctx, key, &reader)
 	if apierrors.IsNotFound(err) {
 		err = p.r.Uncached.Get(ctx, key, &reader) // the cache lacks a provided certificate
 	}
-	if client.IgnoreNotFound(err) != nil { // a cluster without TLS has none
+	if client.IgnoreNotFound(err) != nil {
 		return nil, err
 	}
-	files := map[string][]byte{resource.ShardMapKey: mapFile(&shardMap)}
 	maps.Copy(files, reader.Data)
 	return files, nil
 }

@@ -92,13 +92,12 @@ func TestAViewGetsTheFilesOfItsClusters(t *testing.T) {
 	}
 }
 
-func TestAViewHasItsOwnAuthorityWhileItExists(t *testing.T) {
+func TestAViewHasItsOwnAuthority(t *testing.T) {
 	long.Scenario(t)
 	v := newViewRig(t)
 	v.must(v.turn())
 	first := v.secret("x-view-reader-tls").Data[identity.TrustFile]
 	for end := v.clock.Add(defaultAuthorityLifetime); v.clock.Before(end); v.clock = v.clock.Add(5 * 24 * time.Hour) {
-		v.must(v.dropCertificates(t.Context(), "trading"))
 		files := v.secret("x-view-reader-tls").Data
 		reader := identity.Options{Now: v.Now, Accept: identity.Expect(identity.Identity{Cluster: "x-view", Role: identity.Reader})}
 		_, err := identity.FromPEM(files[identity.CertFile], files[identity.KeyFile], files[identity.TrustFile], reader)
@@ -115,10 +114,8 @@ func TestAViewHasItsOwnAuthorityWhileItExists(t *testing.T) {
 
 	v.must(v.Delete(t.Context(), &corev1.Service{ObjectMeta: v.meta}))
 	v.must(v.turn())
-	var left corev1.SecretList
-	v.must(v.List(t.Context(), &left))
-	if len(left.Items) > 0 {
-		t.Errorf("secret %s outlives the view", left.Items[0].Name)
+	if !bytes.Equal(v.secret("x-view-ca").Data[identity.TrustFile], last[identity.TrustFile]) {
+		t.Error("the authority does not wait for the view to be restored")
 	}
 }
 

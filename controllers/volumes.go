@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
@@ -32,19 +33,24 @@ func (p *pass) storage(ctx context.Context) error {
 	var small []*corev1.PersistentVolumeClaim
 	for i := range p.status().Members {
 		m := &p.status().Members[i]
+		if !keeps(p.claims[m.ID], m) {
+			isBack, err := p.takeBack(ctx, m)
+			if err != nil { // without an answer, the member must not count as lost
+				if err := p.tolerate(ctx, "volume claim "+m.ID, err); err != nil {
+					return err
+				}
+				continue
+			}
+			changed = changed || isBack
+		}
 		claim := p.claims[m.ID]
 		switch {
 		case m.Role == v1.RoleLost || m.Role == v1.RoleLeaving:
 		case m.ClaimUID == "" && claim == nil:
-			claim = resource.Claim(p.shard, m.ID, p.deletesClaims())
-			if err := p.tolerate(ctx, "volume claim "+m.ID, p.create(ctx, claim)); err != nil {
+			if err := p.tolerate(ctx, "volume claim "+m.ID, p.createClaim(ctx, m)); err != nil {
 				return err
 			}
-			if claim.UID == "" { // it was refused, or existed already
-				p.later("volume claim %s will be read again", m.ID)
-				continue
-			}
-			p.claims[m.ID], m.ClaimUID, changed = claim, claim.UID, true
+			changed = changed || m.ClaimUID != ""
 		case m.ClaimUID == "" && p.ends(claim):
 			p.later("volume claim %s is being deleted and will be recreated", m.ID)
 		case m.ClaimUID == "":
@@ -60,7 +66,7 @@ func (p *pass) storage(ctx context.Context) error {
 			if !p.status().Bootstrapped && p.raft == nil {
 				// The shard never had a leader, and so no record: there is nothing to lose.
 				p.later("volume claim %s is gone and will be recreated", m.ID)
-				m.ClaimUID, changed = "", true
+				m.ClaimUID, m.VolumeID, changed = "", "", true
 				if pod := p.pods[m.ID]; pod != nil && pod.DeletionTimestamp.IsZero() { // the pod blocks the claim's deletion
 					if err := p.tolerate(ctx, "pod of member "+m.ID, p.delete(ctx, pod)); err != nil {
 						return err
@@ -70,6 +76,10 @@ func (p *pass) storage(ctx context.Context) error {
 			}
 			m.Role, changed = v1.RoleLost, true
 			p.event(corev1.EventTypeWarning, "MemberLost", "the volume of member %s is gone: another member takes its place", m.ID)
+		case claim.Spec.VolumeName == "" && !p.isEmpty(m, claim):
+			if holdsUpPod := !p.shard.Spec.Hibernated && !hasStarted(p.pods[m.ID]); holdsUpPod {
+				p.later("volume claim %s has no volume yet, and stays because it may be waiting for a restore", m.ID)
+			}
 		case resource.ClaimIsWrong(p.shard, claim) || p.hasOldDefault(ctx, claim):
 			if err := p.tolerate(ctx, "volume claim "+m.ID, p.remake(ctx, m, claim)); err != nil {
 				return err
@@ -79,6 +89,11 @@ func (p *pass) storage(ctx context.Context) error {
 		case p.before.ObservedGeneration != p.shard.Generation && claim.Spec.Resources.Requests.Storage().Cmp(p.shard.Spec.Storage.Size) > 0:
 			p.event(corev1.EventTypeWarning, "VolumeLarger", "volume claim %s keeps its %s, but a new member would get %s", m.ID, claim.Spec.Resources.Requests.Storage(), &p.shard.Spec.Storage.Size)
 		}
+		if keeps(claim, m) {
+			if err := p.tolerate(ctx, "volume of member "+m.ID, p.noteVolume(ctx, m, claim)); err != nil {
+				return err
+			}
+		}
 	}
 	if err := p.tolerate(ctx, "growth of volumes", p.growAll(ctx, small)); err != nil {
 		return err
@@ -87,6 +102,24 @@ func (p *pass) storage(ctx context.Context) error {
 		return nil
 	}
 	return p.remember(ctx)
+}
+
+// createClaim creates a member's claim, and notes it in m.
+func (p *pass) createClaim(ctx context.Context, m *v1.MemberStatus) error {
+	claim := resource.Claim(p.shard, m.ID, p.deletesClaims())
+	p.mark(&claim.ObjectMeta)
+	if err := p.create(ctx, claim); err != nil {
+		return err
+	}
+	if claim.UID != "" {
+		p.claims[m.ID], m.ClaimUID = claim, claim.UID
+		return nil
+	}
+	isTaken, err := p.stallIfTaken(ctx, m.ID)
+	if !isTaken {
+		p.later("volume claim %s will be read again", m.ID)
+	}
+	return err
 }
 
 // tolerate records an error that concerns one member only, and returns nil: the others must
@@ -105,7 +138,7 @@ func (p *pass) tolerate(ctx context.Context, what string, err error) error {
 	return nil
 }
 
-// remake deletes a claim without a volume. The status forgets the claim first: the member
+// remake deletes a claim for which isEmpty holds. The status forgets the claim first: the member
 // would count as lost otherwise.
 func (p *pass) remake(ctx context.Context, m *v1.MemberStatus, claim *corev1.PersistentVolumeClaim) error {
 	p.later("volume claim %s will be recreated: the storage class or size has changed, and it has no volume yet", claim.Name)
@@ -214,7 +247,8 @@ func (p *pass) retainClaims(ctx context.Context) error {
 	}
 	for _, id := range slices.Sorted(maps.Keys(p.claims)) { // the one with AnnotationForming first
 		claim := p.claims[id]
-		owns := p.deletesClaims() && claim.Annotations[resource.AnnotationRecovery] == "" // abandoned ones always stay
+		alwaysStays := claim.Annotations[resource.AnnotationRecovery] != "" || p.isReplaced(claim)
+		owns := p.deletesClaims() && !alwaysStays
 		if p.ends(claim) || p.isOwned(claim) == owns {
 			continue
 		}
@@ -271,8 +305,20 @@ func (p *pass) setOwned(ctx context.Context, claim *corev1.PersistentVolumeClaim
 			return client.IgnoreNotFound(err)
 		}
 		want.OwnerReferences = append(want.OwnerReferences, resource.Owner(p.shard))
+	} else if claim.Annotations[resource.AnnotationForming] != "" {
+		reclaim.MarkNeverUsed(want, p.firstClaims())
 	}
 	return client.IgnoreNotFound(p.patchClaim(ctx, claim, want))
+}
+
+// firstClaims returns the claims that the operator has made to form the shard.
+func (p *pass) firstClaims() (uids []types.UID) {
+	for _, m := range p.status().Members {
+		if claim := p.claims[m.ID]; m.First && keeps(claim, &m) && p.hasMade(claim) {
+			uids = append(uids, claim.UID)
+		}
+	}
+	return uids
 }
 
 // patchClaim patches claim to match want. It updates *claim only if the patch succeeds, because later phases rely on it.

@@ -182,7 +182,8 @@ func (w *world) watched(c client.WithWatch) client.WithWatch {
 			if isDryPatch(opts) {
 				return c.Patch(ctx, o, p, opts...)
 			}
-			if claim, ok := o.(*corev1.PersistentVolumeClaim); ok && w.operates {
+			change, _ := p.Data(o)
+			if claim, ok := o.(*corev1.PersistentVolumeClaim); ok && w.operates && strings.Contains(string(change), `"requests"`) {
 				w.did(decide.StepGrow, claim.Name)
 			}
 			return w.write(c.Patch(ctx, o, p, opts...))
@@ -456,6 +457,7 @@ func (w *world) bind(claim *corev1.PersistentVolumeClaim) {
 	volume := new(corev1.PersistentVolume)
 	volume.Name = "volume-" + string(claim.UID)
 	volume.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimDelete
+	volume.Spec.CSI = &corev1.CSIPersistentVolumeSource{Driver: "disks.example.com", VolumeHandle: "disk-" + string(claim.UID)}
 	claim.Spec.VolumeName = volume.Name
 	if err := errors.Join(w.client.Create(context.Background(), volume), w.client.Update(context.Background(), claim)); err != nil {
 		w.t.Fatal(err)

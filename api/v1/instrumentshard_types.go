@@ -93,7 +93,7 @@ type InstrumentShardSpec struct {
 	// +kubebuilder:validation:Enum=1;3;5;7
 	Replicas int32 `json:"replicas,omitempty"`
 
-	// Image of the storage node; the operator's default when empty.
+	// Image of the storage node; when empty, the one that ran last, or at first the operator's default.
 	//
 	// +kubebuilder:validation:MaxLength=512
 	Image string `json:"image,omitempty"`

@@ -139,13 +139,14 @@ type MemberStatus struct {
 	Role MemberRole `json:"role,omitempty"`
 	// Ready is set while the member knows a leader and has caught up.
 	Ready bool `json:"ready,omitempty"`
-	// WaitingSince is when the member began to wait for a pod that runs. After five minutes the shard is Stalled.
+	// WaitingSince is when the member began to wait, without a sign of progress, for its pod, a leader or its health. After five minutes at most the shard is Stalled.
 	WaitingSince *metav1.Time `json:"waitingSince,omitempty"`
 	// Fenced is set if the member's latest pod was taken out of service.
 	Fenced bool `json:"fenced,omitempty"`
-	// ClaimUID is the UID of the volume claim with the member's data. A claim with a different UID is a different disk,
-	// so the member is replaced.
+	// ClaimUID is the UID of the volume claim with the member's data. If that claim is gone, the member is replaced.
 	ClaimUID types.UID `json:"claimUID,omitempty"`
+	// VolumeID identifies the disk behind the claim. The member goes on with a claim that is made again on that disk.
+	VolumeID string `json:"volumeID,omitempty"`
 	// Volume is the member's persistent volume, if the operator has made sure that it outlives its claim, by changing
 	// its reclaim policy if necessary. It does so if volumes are to be retained when the shard is deleted.
 	Volume string `json:"volume,omitempty"`

@@ -42,7 +42,7 @@ operator:
   enabled: true
   # One is active, the others stand by.
   replicas: 1
-  # Default image of storage nodes; the chart's image when empty. Changing it restarts nothing.
+  # Image of new shards without spec.image; the chart's image when empty. Existing shards keep theirs.
   storageImage: ""
   # Number of shards reconciled concurrently.
   workers: 4
@@ -470,6 +470,8 @@ history:
   sql:
     # Serve PostgreSQL clients, over TLS.
     enabled: false
+    # Tag of the SQL servers' image, to upgrade them before the exporters; history.image.tag when empty.
+    imageTag: ""
     # Secret with the output of `countinghouse-sql password` under the key "passwords". Without
     # it, clients need a certificate.
     passwordSecretName: ""

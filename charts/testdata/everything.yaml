@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   podSelector:
@@ -63,9 +63,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   maxUnavailable: 1
@@ -91,9 +91,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   maxUnavailable: 0
@@ -115,9 +115,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   maxUnavailable: 1
@@ -137,9 +137,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   maxUnavailable: 1
@@ -159,9 +159,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 ---
 # Source: countinghouse/templates/history.yaml
@@ -174,9 +174,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 ---
 # Source: countinghouse/templates/operator.yaml
@@ -189,9 +189,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 ---
 # Source: countinghouse/templates/exchange.yaml
@@ -205,9 +205,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 data:
   instruments.yaml: |
@@ -225,9 +225,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
     grafana_dashboard: "1"
 data:
@@ -1876,9 +1876,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 rules:
   - apiGroups:
@@ -2010,9 +2010,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 rules:
   - apiGroups:
@@ -2144,9 +2144,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 rules:
   - apiGroups:
@@ -2172,9 +2172,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: system-x-operator}
 subjects:
@@ -2190,9 +2190,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: system-x-operator}
 subjects:
@@ -2208,9 +2208,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: x-operator-leases}
 subjects:
@@ -2226,9 +2226,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
     countinghouse.io/cluster: "demo"
 spec:
@@ -2253,9 +2253,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
     countinghouse.io/cluster: "demo"
 spec:
@@ -2279,9 +2279,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
     countinghouse.io/cluster: "demo"
   annotations:
@@ -2308,9 +2308,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
     countinghouse.io/cluster: "demo"
   annotations:
@@ -2336,9 +2336,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
     countinghouse.io/cluster: "demo"
 spec:
@@ -2361,9 +2361,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
   annotations:
     countinghouse.io/certificate: demo-trader-alice-tls
@@ -2388,9 +2388,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
   annotations:
     countinghouse.io/certificate: demo-trader-alice-tls
@@ -2416,9 +2416,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
   annotations:
     countinghouse.io/certificate: demo-trader-alice-tls
@@ -2443,9 +2443,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
   annotations:
     countinghouse.io/certificate: demo-exporter-tls
@@ -2469,9 +2469,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   clusterIP: None
@@ -2493,9 +2493,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
     countinghouse.io/cluster: "demo"
   annotations:
@@ -2519,9 +2519,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   selector:
@@ -2541,9 +2541,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   selector:
@@ -2564,9 +2564,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   replicas: 1
@@ -2634,6 +2634,8 @@ spec:
             - name: GOMEMLIMIT
               valueFrom:
                 resourceFieldRef: {resource: limits.memory}
+            # A restored copy of this pod in another namespace must not write to the same lake.
+            - {name: COUNTINGHOUSE_LAKE_OWNER, value: "system"}
           envFrom:
             - secretRef: {name: "history-s3"}
           ports:
@@ -2755,9 +2757,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   replicas: 2
@@ -2773,8 +2775,8 @@ spec:
         app.kubernetes.io/instance: x
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: countinghouse
-        app.kubernetes.io/version: 0.1.0
-        helm.sh/chart: countinghouse-0.1.0
+        app.kubernetes.io/version: 0.8.0
+        helm.sh/chart: countinghouse-0.8.0
         team: records
     spec:
       serviceAccountName: "x-operator"
@@ -2856,9 +2858,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   replicas: 2
@@ -3049,9 +3051,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   replicas: 2
@@ -3196,9 +3198,9 @@ metadata:
   name: "futures"
   namespace: "system"
   labels:
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
   annotations:
     # Uninstalling the chart must not delete the records.
@@ -3226,9 +3228,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   namespaceSelector:
@@ -3253,9 +3255,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   selector:
@@ -3277,9 +3279,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   selector:
@@ -3300,9 +3302,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   selector:
@@ -3324,9 +3326,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
 spec:
   # No rule mixes the series of two clusters. The label countinghouse_io_cluster tells them apart within a namespace. The
@@ -3862,9 +3864,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
     release: prometheus
 spec:
@@ -3881,15 +3883,15 @@ spec:
 apiVersion: v1
 kind: Pod
 metadata:
-  name: x-test
+  name: x-test-60dfeb
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: test
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.1.0
+    helm.sh/chart: countinghouse-0.8.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.8.0"
     team: records
   annotations:
     helm.sh/hook: test
@@ -3923,6 +3925,6 @@ spec:
         capabilities: {drop: [ALL]}
       command: [/countinghouse, probe, --timeout=2m]
       args:
-        - http://x-operator-metrics.system.svc:8080/metrics
-        - http://x-exchange.system.svc:7071/readyz
-        - http://x-history-pods.system.svc:7201/readyz?service=clusters
+        - http://x-operator-metrics:8080/metrics
+        - http://x-exchange:7071/readyz
+        - http://x-history-pods:7201/readyz?service=clusters

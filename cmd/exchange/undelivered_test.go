@@ -9,7 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
-// Its standby does not give the records up, not even after a restart. They are delivered when the exchange is back.
+// Its standby does not give the records up, not even after a restart, or alone. They are delivered when the exchange is back.
 func TestActiveExchangeThatStopsWithUndeliveredRecordsFails(t *testing.T) {
 	long.Scenario(t)
 	cluster, shards := storage(t)
@@ -38,6 +38,7 @@ func TestActiveExchangeThatStopsWithUndeliveredRecordsFails(t *testing.T) {
 	if err := cluster.StartNode(t.Context(), journal); err != nil {
 		t.Fatal(err)
 	}
+	mustRefuse(t, "records that storage lacks", standby.alone()...)
 	for _, m := range both {
 		m.args = append(m.args, "--takeover-after", "400ms") // a start waits 8 times as long for the partner
 	}

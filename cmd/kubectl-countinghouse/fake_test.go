@@ -355,8 +355,11 @@ func (w *world) execute(input string, args ...string) (string, error) {
 	root := newRoot(func(s *settings) (*session, error) {
 		return &session{
 			kube: w.kube, namespace: "trading", timeout: s.timeout, poll: time.Millisecond, now: func() time.Time { return noon },
-			reach: func(ctx context.Context, namespace, pod string, _ int) (net.Conn, error) {
+			reach: func(ctx context.Context, namespace, pod string, port int) (net.Conn, error) {
 				address, ok := w.addrs[pod]
+				if ofPort := w.addrs[fmt.Sprint(pod, ":", port)]; ofPort != "" {
+					address = ofPort
+				}
 				if !ok || namespace != "trading" {
 					return nil, fmt.Errorf("pod %s/%s is not running", namespace, pod)
 				}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgproto3"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -80,6 +81,9 @@ func TestStatusCoversTheServers(t *testing.T) {
 		{"exporter h cannot export", false, func(w *world) {
 			w.answers(serverPod("h", "history"), http.StatusOK, "countinghouse_exporter_failing 1")
 		}},
+		{"sql old - - healthy", true, oldSQLServer(&pgproto3.CommandComplete{})},
+		{"sql old fails queries: Ambiguous reference", false, oldSQLServer(&pgproto3.ErrorResponse{Message: "Ambiguous reference"})},
+		{"could not be sent a query", false, func(w *world) { w.answers(serverPod("old", "history"), http.StatusOK, "") }},
 		{"feed f cannot read spot:", false, func(w *world) {
 			w.answers(serverPod("f", "feed"), http.StatusOK, `countinghouse_feed_cluster_up{name="futures"} 1
 countinghouse_feed_cluster_up{name="spot"} 0`)
@@ -104,7 +108,7 @@ countinghouse_feed_cluster_up{name="spot"} 0`)
 			evicted := serverPod("evicted", "history")
 			evicted.Status.Phase = corev1.PodFailed
 			w.create(evicted)
-			w.answers(serverPod("successor", "history"), http.StatusOK, "")
+			w.answers(serverPod("successor", "history"), http.StatusOK, "countinghouse_sql_failing 0")
 		}},
 		{"exchange ch-exchange-1 needs attention", false, func(w *world) {
 			writers(1, "")(w)

@@ -58,7 +58,8 @@ func (s *session) members(ctx context.Context, shard *v1.InstrumentShard, ids []
 	if err != nil {
 		return nil, err
 	}
-	return client.New(m, client.Options{AttemptTimeout: s.timeout, TLS: certificate, Dial: []grpc.DialOption{
+	lookup := net.DefaultResolver.LookupHost // without one, a plugin that runs in a pod could reach only that pod's namespace
+	return client.New(m, client.Options{AttemptTimeout: s.timeout, TLS: certificate, Lookup: lookup, Dial: []grpc.DialOption{
 		connlimit.Reserved(),
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
 			pod, _, _ := strings.Cut(address, ".") // members name each other by their addresses in the cluster

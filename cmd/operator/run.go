@@ -39,6 +39,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/shardmetrics"
 	"github.com/countinghouse/countinghouse/internal/cli/ownership"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/system/pod"
 )
 
 // reconcileMax bounds a reconciliation, so that a silent API server holds no worker for ever. Each step can be repeated.
@@ -168,7 +169,7 @@ func (f *flags) manager(rc *rest.Config) (ctrl.Manager, error) {
 	r := &controllers.Reconciler{
 		Client: m.GetClient(), Defaults: resource.Defaults{Image: f.image}, Namespace: f.namespace,
 		Dial: controllers.DialMembers, Events: recorder, Workers: f.workers, Propagation: f.propagation,
-		Lease: f.lease(), MapObstacle: maps.Obstacle, MapChanges: mapChanges, Domain: clusterDomain("/etc/resolv.conf"),
+		Lease: f.lease(), MapObstacle: maps.Obstacle, MapChanges: mapChanges, Domain: pod.Here().Domain,
 	}
 	if err := r.SetupWithManager(m); err != nil {
 		return nil, err

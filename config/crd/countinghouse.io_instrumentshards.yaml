@@ -260,8 +260,8 @@ spec:
                   volumes. The shard accepts no records until this is unset.
                 type: boolean
               image:
-                description: Image of the storage node; the operator's default when
-                  empty.
+                description: Image of the storage node; when empty, the one that ran
+                  last, or at first the operator's default.
                 maxLength: 512
                 type: string
               imagePullPolicy:
@@ -2360,9 +2360,8 @@ spec:
                   description: MemberStatus is one member.
                   properties:
                     claimUID:
-                      description: |-
-                        ClaimUID is the UID of the volume claim with the member's data. A claim with a different UID is a different disk,
-                        so the member is replaced.
+                      description: ClaimUID is the UID of the volume claim with the
+                        member's data. If that claim is gone, the member is replaced.
                       type: string
                     damage:
                       description: Damage that the member has found in its files,
@@ -2430,9 +2429,15 @@ spec:
                         Volume is the member's persistent volume, if the operator has made sure that it outlives its claim, by changing
                         its reclaim policy if necessary. It does so if volumes are to be retained when the shard is deleted.
                       type: string
+                    volumeID:
+                      description: VolumeID identifies the disk behind the claim.
+                        The member goes on with a claim that is made again on that
+                        disk.
+                      type: string
                     waitingSince:
-                      description: WaitingSince is when the member began to wait for
-                        a pod that runs. After five minutes the shard is Stalled.
+                      description: WaitingSince is when the member began to wait,
+                        without a sign of progress, for its pod, a leader or its health.
+                        After five minutes at most the shard is Stalled.
                       format: date-time
                       type: string
                     zone:

@@ -49,6 +49,12 @@ func isAdopted(st *v1.InstrumentShardStatus) bool {
 	return st.Bootstrapped && !slices.ContainsFunc(st.Members, func(m v1.MemberStatus) bool { return m.First || tookPart(m) })
 }
 
+// AwaitsClaims reports whether a shard's members were recorded from existing claims, and nothing has happened since.
+// Further claims may then be part of the same restore.
+func AwaitsClaims(st *v1.InstrumentShardStatus) bool {
+	return isAdopted(st) && !slices.ContainsFunc(st.Members, func(m v1.MemberStatus) bool { return m.Role == v1.RoleLost })
+}
+
 // tookPart reports whether a member was seen in the Raft group and has not lost its volume.
 func tookPart(m v1.MemberStatus) bool { return m.Role != v1.RoleJoining && m.Role != v1.RoleLost }
 

@@ -71,6 +71,34 @@ func Starting(pod *corev1.Pod) bool {
 	})
 }
 
+// Initializing returns the first init container of a pending pod that has yet to finish, or "". Sidecars never finish,
+// and do not count.
+func Initializing(pod *corev1.Pod) string {
+	if pod.Status.Phase != corev1.PodPending && pod.Status.Phase != "" {
+		return ""
+	}
+	for _, c := range pod.Spec.InitContainers {
+		isSidecar := c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways
+		ended := initState(pod, c.Name).Terminated
+		if hasFinished := ended != nil && ended.ExitCode == 0; !hasFinished && !isSidecar {
+			return c.Name
+		}
+	}
+	return ""
+}
+
+// InitRuns reports whether the container that Initializing returns is running.
+func InitRuns(pod *corev1.Pod) bool { return initState(pod, Initializing(pod)).Running != nil }
+
+func initState(pod *corev1.Pod, name string) corev1.ContainerState {
+	for _, c := range pod.Status.InitContainerStatuses {
+		if c.Name == name {
+			return c.State
+		}
+	}
+	return corev1.ContainerState{}
+}
+
 // stuckAfter is the age from which a pod that is not ready counts as stuck without any
 // other sign.
 const stuckAfter = time.Minute
@@ -115,25 +143,34 @@ const (
 	crashedWithin = 10 * time.Minute // the kubelet waits up to 5 minutes between two starts
 )
 
-// LastingFailure is like Failure, but returns "" until the pod is StalledAfter old. It also detects failures that only
+// retriedFor is how long the kubelet may try in vain to pull an image or to create a container.
+const retriedFor = 90 * time.Second
+
+// LastingFailure is like Failure, but returns "" while waiting may help. It also detects failures that only
 // show over time: the kubelet reports a missing secret just like a normal start.
 func LastingFailure(pod *corev1.Pod, now time.Time) string {
-	if why := Failure(pod); why == "InvalidImageName" || why == "ErrImageNeverPull" { // waiting mends neither
-		return why
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		last := c.LastTerminationState.Terminated
+		if last != nil && !c.Ready && c.RestartCount >= crashesMin && now.Before(last.FinishedAt.Add(crashedWithin)) {
+			return fmt.Sprintf("it ends again and again, the last time with exit code %d (%s)", last.ExitCode, last.Reason)
+		}
 	}
-	if now.Before(pod.CreationTimestamp.Add(StalledAfter)) {
+	why, patience := Failure(pod), StalledAfter
+	switch why {
+	case "InvalidImageName", "ErrImageNeverPull":
+		return why
+	case "ErrImagePull", "ImagePullBackOff", "CreateContainerConfigError", "CreateContainerError":
+		patience = retriedFor
+	}
+	if now.Before(pod.CreationTimestamp.Add(patience)) {
 		return ""
 	}
 	for _, c := range pod.Status.ContainerStatuses {
-		last, waits := c.LastTerminationState.Terminated, c.State.Waiting
-		switch {
-		case last != nil && !c.Ready && c.RestartCount >= crashesMin && now.Before(last.FinishedAt.Add(crashedWithin)):
-			return fmt.Sprintf("it ends again and again, the last time with exit code %d (%s)", last.ExitCode, last.Reason)
-		case last == nil && waits != nil && waits.Reason == "ContainerCreating":
+		if waits := c.State.Waiting; c.LastTerminationState.Terminated == nil && waits != nil && waits.Reason == "ContainerCreating" {
 			return "its container is not created: kubectl describe pod says which secret, ConfigMap or volume is missing"
 		}
 	}
-	return Failure(pod)
+	return why
 }
 
 // Admission holds the fields that the API server may set or change when it creates a pod. The values come from the

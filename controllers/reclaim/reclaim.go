@@ -11,6 +11,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/countinghouse/countinghouse/controllers/resource"
 )
 
 // Annotation on a persistent volume holds its original reclaim policy, while it has to
@@ -83,6 +85,21 @@ func (v *Volumes) Release(ctx context.Context, c client.Client, uncached client.
 	volume.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimPolicy(volume.Annotations[Annotation])
 	delete(volume.Annotations, Annotation)
 	return client.IgnoreNotFound(c.Patch(ctx, volume, client.MergeFrom(before)))
+}
+
+// ID identifies the disk behind a volume, even if the volume's object is made again. If the volume is gone or may not
+// be read, ID returns its name.
+func (v *Volumes) ID(ctx context.Context, uncached client.Reader, name string) (string, error) {
+	volume, err := v.get(ctx, uncached, name)
+	switch {
+	case err != nil:
+		return "", err
+	case volume == nil:
+		return name, nil
+	case volume.Spec.CSI != nil:
+		return resource.Hash([]string{volume.Spec.CSI.Driver, volume.Spec.CSI.VolumeHandle})
+	}
+	return resource.Hash([]any{volume.Spec.PersistentVolumeSource, volume.Spec.NodeAffinity}) // a path means one disk on each node
 }
 
 func (v *Volumes) get(ctx context.Context, uncached client.Reader, name string) (*corev1.PersistentVolume, error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/sites"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -66,11 +67,7 @@ func (v *venue) current() exchange.Config {
 }
 
 func (v *venue) tradeAlone(ctx context.Context, config exchange.Config, warm *exchange.Standby) error {
-	open := exchange.Open
-	if warm != nil {
-		open = warm.TakeOver
-	}
-	x, err := open(ctx, config)
+	x, err := pairhost.OpenAlone(ctx, config, warm)
 	if err != nil {
 		return err
 	}

@@ -120,6 +120,9 @@ func (n *Node) RunFrom(ctx context.Context, c exchange.Config, host Host, warm *
 	if err := n.configure(c); err != nil {
 		return err
 	}
+	if err := pairhost.NotePaired(c.OutboxDir); err != nil {
+		return err
+	}
 	n.host = host
 	return n.member.Run(ctx)
 }

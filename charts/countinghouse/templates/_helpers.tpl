@@ -78,11 +78,20 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 {{ include "countinghouse.labels" . }}
 {{- end }}
 
+{{/* An object's namespace, after a line break. Only helm template states it. Helm stores what it installs in a secret, and
+with a namespace in there, helm uninstall or upgrade in a restored copy would act on the original. */}}
+{{- define "countinghouse.namespace" }}
+{{- include "countinghouse.findSets" . }}
+{{- if not .Release.countinghouseLive }}
+  namespace: {{ .Release.Namespace | quote }}
+{{- end }}
+{{- end }}
+
 {{/* Takes the context, the component and the object's name. It ends with the labels, so more can follow. */}}
 {{- define "countinghouse.metadata" -}}
 metadata:
   name: {{ last . | quote }}
-  namespace: {{ (first .).Release.Namespace | quote }}
+  {{- include "countinghouse.namespace" (first .) }}
   labels:
     {{- include "countinghouse.selector" (slice . 0 2) | nindent 4 }}
     {{- include "countinghouse.labels" (first .) | nindent 4 }}

@@ -22,11 +22,14 @@ Results are kept in .Release, the only map that parts and subcharts share. */}}
 {{- end }}
 {{- end }}
 
-{{/* Sets .Release.countinghouseSets: the StatefulSets by name. That of an exchange or writer also gets runs, cluster, and its flags by name. */}}
+{{/* Sets .Release.countinghouseSets: the StatefulSets by name. That of an exchange or writer also gets runs, cluster, and its flags by name.
+Sets .Release.countinghouseLive if Helm can see the cluster. */}}
 {{- define "countinghouse.findSets" }}
 {{- if not (hasKey .Release "countinghouseSets") }}
   {{- $_ := set .Release "countinghouseSets" dict }}
-  {{- range $set := (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+  {{- $list := lookup "apps/v1" "StatefulSet" .Release.Namespace "" }}
+  {{- $_ = set .Release "countinghouseLive" (not (empty $list)) }}
+  {{- range $set := $list.items }}
     {{- $_ = set $.Release.countinghouseSets .metadata.name $set }}
     {{- $pod := .spec.template.spec }}
     {{- range concat (default list $pod.initContainers) $pod.containers }}

@@ -145,6 +145,10 @@ spec:
           env:
             {{- include "countinghouse.historyEnv" . | nindent 12 }}
             {{- include "countinghouse.goMemoryLimit" . | nindent 12 }}
+            {{- if or (not $onVolume) ($h.externalCatalog).url }}
+            # A restored copy of this pod in another namespace must not write to the same lake.
+            - {name: COUNTINGHOUSE_LAKE_OWNER, value: {{ .Release.Namespace | quote }}}
+            {{- end }}
           {{- with $h.s3.secretName }}
           envFrom:
             - secretRef: {name: {{ . | quote }}}
@@ -173,7 +177,8 @@ spec:
         {{- end }}
         {{- if $h.sql.enabled }}
         - name: sql
-          {{- include "countinghouse.container" (list . .Values.history.image $h.sql.resources) | nindent 10 }}
+          {{- $image := dict "repository" $h.image.repository "tag" (default $h.image.tag $h.sql.imageTag) }}
+          {{- include "countinghouse.container" (list . $image $h.sql.resources) | nindent 10 }}
           command: [/countinghouse-sql]
           args:
             {{- if $isView }}

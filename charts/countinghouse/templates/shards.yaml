@@ -16,7 +16,7 @@ apiVersion: countinghouse.io/v1
 kind: InstrumentShard
 metadata:
   name: {{ .name | quote }}
-  namespace: {{ $.Release.Namespace | quote }}
+  {{- include "countinghouse.namespace" $ }}
   labels:
     {{- include "countinghouse.labels" $ | nindent 4 }}
   annotations:

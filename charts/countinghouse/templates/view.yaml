@@ -4,7 +4,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "countinghouse.view" . }}
-  namespace: {{ .Release.Namespace | quote }}
+  {{- include "countinghouse.namespace" . }}
   labels:
     {{- include "countinghouse.labels" . | nindent 4 }}
 data:

@@ -63,6 +63,9 @@ func (d *Driver) Prepared(ctx context.Context) error {
 		return status.Error(codes.FailedPrecondition, "this exchange does not take requests yet")
 	}
 	for first := true; ; first = false {
+		if !d.isActive() { // the next heartbeat would take its leave back
+			return status.Error(codes.FailedPrecondition, "this exchange is not active any more")
+		}
 		answer, err := d.Ask(ctx, pb.PairRole_PAIR_ROLE_ACTIVE)
 		switch {
 		case ctx.Err() != nil:
@@ -147,7 +150,8 @@ func (d *Driver) Leave() {
 	}
 	ctx, cancel := d.Host.WithTimeout(context.Background(), d.TakeoverAfter/2)
 	defer cancel()
-	if _, err := d.Ask(ctx, pb.PairRole_PAIR_ROLE_LEAVING); err != nil {
+	answer, err := d.Ask(ctx, pb.PairRole_PAIR_ROLE_LEAVING)
+	if err != nil {
 		d.Log.Warn("asking the other exchange to take over failed", "error", err)
 		return
 	}
@@ -155,6 +159,10 @@ func (d *Driver) Leave() {
 	for d.Host.Sleep(ctx, 10*time.Millisecond) {
 		if d.Partner.Takes(ctx) {
 			return
+		}
+		// An earlier heartbeat may have arrived later. The standby would then wait as for a silent partner.
+		if answer.GetRole() == pb.PairRole_PAIR_ROLE_STANDBY {
+			answer, _ = d.Ask(ctx, pb.PairRole_PAIR_ROLE_LEAVING) // the first one has arrived
 		}
 	}
 }

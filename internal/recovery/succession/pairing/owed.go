@@ -19,6 +19,11 @@ import (
 // ErrOwed keeps an exchange from starting as the active one.
 var ErrOwed = errors.New("the other exchange's outbox has records that storage lacks")
 
+// IsMissingFrom reports whether the journal ends before the position. One of another history does not count.
+func (o Owed) IsMissingFrom(end succession.JournalEnd) bool {
+	return o.Through > end.Stored && checkHistory("", end.History, o.History, o.Through) == nil
+}
+
 // keepOwed stores what the partner owes until ctx ends. Heartbeats do not wait for it: while storage is down, a slow
 // disk here would stop trading.
 func (d *Driver) keepOwed(ctx context.Context) {

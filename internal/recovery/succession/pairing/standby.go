@@ -10,6 +10,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/listing"
+	"github.com/countinghouse/countinghouse/exchange/loss"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/pairrules"
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
@@ -21,10 +22,15 @@ import (
 func (d *Driver) retire(ctx context.Context) error {
 	lost, err := d.Site.Retire(ctx)
 	d.lost.Add(lost.Records)
-	if lost.Records > 0 {
-		d.Log.Error("records were lost when the other exchange took over", "records", lost.Records, "orders", lost.Orders, "client_order_ids", lost.Sample, "money", lost.Money, "kept", lost.Kept)
-	}
+	LogLoss(d.Log, lost)
 	return err
+}
+
+// LogLoss reports the records of a retired outbox that storage lacks, if there are any.
+func LogLoss(log *slog.Logger, lost loss.Loss) {
+	if lost.Records > 0 {
+		log.Error("records were lost when the other exchange took over", "records", lost.Records, "orders", lost.Orders, "client_order_ids", lost.Sample, "money", lost.Money, "kept", lost.Kept)
+	}
 }
 
 // standBy follows the active exchange until it falls silent, and then takes over.

@@ -1,0 +1,104 @@
+package pairhost
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/countinghouse/countinghouse/exchange"
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
+	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
+)
+
+// pairedPath names an empty file. It is there from an exchange's start in a pair until it has started alone.
+func pairedPath(outboxDir string) string { return filepath.Clean(outboxDir) + ".paired" }
+
+func wasPaired(outboxDir string) bool {
+	_, err := os.Stat(pairedPath(outboxDir))
+	return err == nil
+}
+
+// NotePaired tells a later OpenAlone that a partner may have taken over from this exchange.
+func NotePaired(outboxDir string) error {
+	if wasPaired(outboxDir) {
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(pairedPath(outboxDir)), 0o750); err != nil {
+		return err
+	}
+	return atomicfile.Write(pairedPath(outboxDir), nil)
+}
+
+// OpenAlone starts an exchange without a partner, from the standby of a replica unless that is nil. If the exchange last ran
+// in a pair, this one start still follows the pair's rules. After it, a later writer is a stranger.
+func OpenAlone(ctx context.Context, c exchange.Config, warm *exchange.Standby) (x *exchange.Exchange, err error) {
+	switch {
+	case warm != nil:
+		x, err = warm.TakeOver(ctx, c)
+	case wasPaired(c.OutboxDir):
+		x, err = openAfterPair(ctx, c)
+	default:
+		return exchange.Open(ctx, c)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := os.RemoveAll(pairedPath(c.OutboxDir)); err != nil {
+		_, closeErr := x.Close()
+		return nil, errors.Join(err, closeErr)
+	}
+	return x, nil
+}
+
+// openAfterPair continues from storage if the partner has taken over, and otherwise from the outbox.
+func openAfterPair(ctx context.Context, c exchange.Config) (*exchange.Exchange, error) {
+	if err := checkPartnerDelivered(ctx, c); err != nil {
+		return nil, err
+	}
+	x, refusal := exchange.Open(ctx, c)
+	mayBeOutdated := errors.Is(refusal, exchange.ErrDiverged) && !errors.Is(refusal, lineage.ErrForeign)
+	if !mayBeOutdated || CheckMovable(c.OutboxDir) != nil {
+		return x, refusal
+	}
+	isOutdated, err := exchange.Succeeded(ctx, c)
+	if err != nil || !isOutdated {
+		return nil, errors.Join(refusal, err)
+	}
+	c.Log.Warn("the former partner has taken over since, so this exchange continues from the shards")
+	lost, err := exchange.Retire(ctx, c)
+	pairing.LogLoss(c.Log, lost)
+	if err != nil {
+		return nil, err
+	}
+	c.Init = false // it was meant for the first start
+	return exchange.Open(ctx, c)
+}
+
+// checkPartnerDelivered fails if storage is silent, or lacks records that the partner has answered.
+func checkPartnerDelivered(ctx context.Context, c exchange.Config) error {
+	if c.AcceptLoss {
+		return nil
+	}
+	end, err := exchange.ReadJournalEnd(ctx, c)
+	if err != nil {
+		return fmt.Errorf("only the shards know whether the former partner has taken over; if you know that it has not, remove %s: %w", pairedPath(c.OutboxDir), err)
+	}
+	own, err := exchange.LastIncarnation(c)
+	if err != nil {
+		return err
+	}
+	if wroteLast := own > 0 && end.Writer <= own; wroteLast {
+		return nil
+	}
+	owed, err := Files(func() *exchange.Config { return &c }).ReadOwed()
+	if err != nil {
+		return err
+	}
+	if owed.IsMissingFrom(end) || end.Overdue > end.Stored {
+		return fmt.Errorf("%w: run both as a pair until it has delivered them (on Kubernetes, set exchange.standby=true), or give them up with --accept-loss", pairing.ErrOwed)
+	}
+	return nil
+}
