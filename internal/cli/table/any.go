@@ -30,10 +30,12 @@ type Head struct {
 	Names  []string   // nil if the file has no header
 	Sample [][]string // the first rows, which may be short or bad; at least one if there is no header
 	Nests  bool       // a name like data.price is that of a nested field
+	// Float32s has the cells whose numbers are stored with only seven digits. The caller may set it.
+	Float32s []int
 	// Spare is how many cells a row may have beyond the header's. The caller may set it.
 	Spare int
 
-	reader *Reader
+	*Reader // it has no columns before Select
 }
 
 // Open reads the beginning of a table or of JSON.
@@ -42,13 +44,11 @@ func (a Any) Open(r io.Reader) (*Head, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", a.Err, err)
 	}
-	f := Format{Err: a.Err, Clean: func(line string) string { return line }}
-	head, err := f.readHead(lines, nil)
+	t, err := Format{Err: a.Err}.readHead(lines, nil)
 	if err != nil {
 		return nil, err
 	}
-	t := &Reader{format: f, feed: feed{ahead: head, lines: lines, clean: f.Clean}}
-	h := &Head{reader: t}
+	h, head := &Head{Reader: t}, t.feed.ahead
 	_, isDocument := lines.(*document)
 	switch {
 	case len(head) == 0:
@@ -72,12 +72,12 @@ func (a Any) Open(r io.Reader) (*Head, error) {
 
 // OpenRows is Open for a table that is no text. next returns io.EOF after the last row. Rows count as lines.
 func (a Any) OpenRows(names []string, sample [][]string, next func() ([]string, error)) *Head {
-	t := &Reader{format: Format{Err: a.Err}, layout: layout{header: names, least: len(names), most: len(names)}, mark: '.'}
+	t := &Reader{format: Format{Err: a.Err}, layout: layout{header: names, least: len(names), most: len(names)}}
 	t.read = func() ([]string, error) {
 		t.feed.rowLine++
 		return next()
 	}
-	return &Head{Names: names, Sample: sample, Nests: true, reader: t}
+	return &Head{Names: names, Sample: sample, Nests: true, Reader: t}
 }
 
 func (a Any) linesOf(r io.Reader) (lineSource, error) {
@@ -160,27 +160,24 @@ func (t *Reader) beginAny(isKnown func(string) bool) error {
 	return nil
 }
 
-// Select returns the reader of the columns that are in the cells at. A cell of -1 means that the file lacks the column.
-func (h *Head) Select(columns []string, at []int) *Reader {
-	t := h.reader
-	t.format.Columns, t.at = columns, at
-	t.least, t.most = max(t.least, slices.Max(at)+1), t.most+h.Spare
-	if t.mark == 0 {
-		t.findMark()
+// Select makes the reader read the columns that are in the cells at. A cell of -1 means that the file lacks the column.
+// mark is the decimal mark, or "" if the file must show it.
+func (h *Head) Select(columns []string, at []int, mark string) {
+	h.format.Columns, h.at = columns, at
+	if mark != "" {
+		h.mark = mark[0]
 	}
-	return t
+	h.least, h.most = max(h.least, slices.Max(at)+1), h.most+h.Spare
+	for _, row := range h.Sample {
+		h.findMark(row)
+	}
 }
 
 // RepeatsHeader reports whether the row is the header again, as in files that were joined.
 func (t *Reader) RepeatsHeader() bool { return slices.Equal(t.row, t.header) }
 
-// Cell returns the row's cell of a number from 0, whether or not it is in a selected column.
-func (t *Reader) Cell(i int) string {
-	if i >= len(t.row) {
-		return ""
-	}
-	return strings.TrimSpace(t.row[i])
-}
+// Row returns all cells of the row. They are valid until the next one.
+func (t *Reader) Row() []string { return t.row }
 
 // rowError is a fault after which the next row can be read.
 type rowError struct{ error }

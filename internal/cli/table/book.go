@@ -17,7 +17,7 @@ type bookCell struct {
 
 func bookCells(header []string) (cells []bookCell) {
 	for i, name := range header {
-		if slices.Contains(bookKeys, key(name)) {
+		if slices.Contains(bookKeys, Key(name)) {
 			cells = append(cells, bookCell{at: i})
 		}
 	}

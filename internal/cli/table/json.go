@@ -18,11 +18,8 @@ import (
 // LineStart names the word with which a logger has begun a line of JSON. Usually that is a time.
 const LineStart = "line_start"
 
-const (
-	// valueBytesMax bounds a line of JSON, an element of a file's array, or an object that spans lines.
-	valueBytesMax = 32 << 20
-	depthMax      = 32
-)
+// valueBytesMax bounds a line of JSON, an element of a file's array, or an object that spans lines.
+const valueBytesMax = 32 << 20
 
 var (
 	// jsonBegin matches an object or an array of objects, perhaps after a logger's words.
@@ -130,7 +127,7 @@ func (t *Reader) beginJSON(isVital func(string) bool) (sample [][]string, err er
 	for _, row := range first {
 		sample = append(sample, j.cells(row))
 	}
-	t.header, t.least, t.most, t.mark, t.read = j.header, len(names), len(names), '.', j.next
+	t.header, t.least, t.most, t.read = j.header, len(names), len(names), j.next
 	return sample, nil
 }
 
@@ -185,93 +182,60 @@ func (j *jsonRows) rowsIn(l line) ([]fields, error) {
 	if words := strings.Fields(l.text[:begin]); len(words) > 0 {
 		outer[LineStart] = words[0]
 	}
-	rows, err := j.expand(outer, "", []byte(strings.TrimSpace(l.text[begin:])), 0)
-	if err != nil {
-		return nil, fmt.Errorf("line %d is not one whole JSON object: %w", l.number, err)
+	decoder := json.NewDecoder(strings.NewReader(l.text[begin:]))
+	decoder.UseNumber() // it keeps numbers as they are written
+	var value any
+	err := decoder.Decode(&value)
+	isWhole := err == nil && strings.TrimSpace(l.text[begin:][decoder.InputOffset():]) == ""
+	if !isWhole || membersOf(value) == nil {
+		return nil, fmt.Errorf("line %d is not one whole JSON object", l.number)
 	}
-	return rows, nil
+	return j.expand(outer, "", value), nil
 }
-
-// listBegin matches an array of objects or of arrays.
-var listBegin = regexp.MustCompile(`^\[\s*[\[{]`)
 
 // expand adds a value's fields to a row. If the row then lacks the vital field, and has a list, it is only an envelope: each
 // element of the list gives a row, which has the envelope's fields too.
-func (j *jsonRows) expand(row fields, prefix string, value []byte, depth int) (rows []fields, err error) {
-	var lists []string
-	if err := row.add(prefix, value, &lists, depth); err != nil {
-		return nil, err
-	}
+func (j *jsonRows) expand(row fields, prefix string, value any) (rows []fields) {
+	lists := make(map[string][]any)
+	row.add(prefix, value, lists)
 	if len(lists) == 0 || slices.ContainsFunc(slices.Collect(maps.Keys(row)), j.isVital) {
-		return []fields{row}, nil
+		return []fields{row}
 	}
-	slices.SortFunc(lists, byName)
-	envelope := maps.Clone(row)
-	maps.DeleteFunc(envelope, func(name, _ string) bool { return slices.Contains(lists, name) })
-	for _, list := range lists {
-		var elements []json.RawMessage
-		if err := json.Unmarshal([]byte(row[list]), &elements); err != nil {
-			return nil, err
-		}
-		for _, element := range elements {
-			more, err := j.expand(maps.Clone(envelope), list+".", element, depth+1)
-			if err != nil {
-				return nil, err
-			}
-			rows = append(rows, more...)
+	for _, name := range slices.SortedFunc(maps.Keys(lists), byName) {
+		for _, element := range lists[name] {
+			rows = append(rows, j.expand(maps.Clone(row), name+".", element)...)
 		}
 	}
-	return rows, nil
+	return rows
 }
 
-// add keeps numbers as they are written. It collects the names of the fields that are lists.
-func (f fields) add(prefix string, container []byte, lists *[]string, depth int) error {
-	if depth > depthMax {
-		return fmt.Errorf("it is nested over %d deep", depthMax)
-	}
-	values, err := membersOf(container)
-	if err != nil {
-		return err
-	}
-	for name, value := range values {
-		var text string
-		switch value[0] {
-		case '{':
-			if err := f.add(prefix+name+".", value, lists, depth+1); err != nil {
-				return err
-			}
-			continue
-		case '"', 'n': // null is empty
-			if err := json.Unmarshal(value, &text); err != nil {
-				return err
-			}
-		default:
-			text = string(value)
-		}
-		f[prefix+name] = text
+// add collects the arrays of objects or of arrays in lists.
+func (f fields) add(prefix string, container any, lists map[string][]any) {
+	_, isArrayRow := container.([]any)
+	for name, value := range membersOf(container) {
+		array, isArray := value.([]any)
+		_, isObject := value.(map[string]any)
 		switch {
-		case value[0] != '[':
-		case listBegin.Match(value):
-			*lists = append(*lists, prefix+name)
-		case container[0] == '[': // an array within an array row
-			if err := f.add(prefix+name+".", value, lists, depth+1); err != nil {
-				return err
-			}
+		case len(array) > 0 && membersOf(array[0]) != nil:
+			lists[prefix+name] = array
+		case isObject, isArray && isArrayRow:
+			f.add(prefix+name+".", value, lists)
+		case value == nil:
+			f[prefix+name] = ""
+		default:
+			f[prefix+name] = fmt.Sprint(value)
 		}
 	}
-	return nil
 }
 
-func membersOf(container []byte) (members map[string]json.RawMessage, err error) {
-	if !bytes.HasPrefix(container, []byte("[")) {
-		err = json.Unmarshal(container, &members)
-		return members, err
+// membersOf returns nil unless a value is an object or an array.
+func membersOf(value any) map[string]any {
+	members, _ := value.(map[string]any)
+	if array, isArray := value.([]any); isArray {
+		members = make(map[string]any, len(array))
+		for i, element := range array {
+			members[strconv.Itoa(i+1)] = element
+		}
 	}
-	var elements []json.RawMessage
-	err = json.Unmarshal(container, &elements)
-	members = make(map[string]json.RawMessage, len(elements))
-	for i, element := range elements {
-		members[strconv.Itoa(i+1)] = element
-	}
-	return members, err
+	return members
 }

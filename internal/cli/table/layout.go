@@ -103,7 +103,7 @@ func pair(cells []string) int {
 // noPairs refuses a row above the header, where sorting may have put it. A line such as "Day,20250102" is a title.
 func noPairs(titles []line, separator rune) error {
 	for _, l := range titles {
-		if cells := l.cells(separator); pair(cells) > 0 && !slices.Contains([]string{"day", "date"}, key(cells[0])) {
+		if cells := l.cells(separator); pair(cells) > 0 && !slices.Contains([]string{"day", "date"}, Key(cells[0])) {
 			return fmt.Errorf("line %d looks like a row, but is above the header: move it down, or take it out", l.number)
 		}
 	}
@@ -124,8 +124,8 @@ func counting(cells []string) bool {
 	return true
 }
 
-// key reduces a column's name to what counts.
-func key(name string) string {
+// Key reduces a column's name to what counts.
+func Key(name string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsDigit(r) {
 			return unicode.ToLower(r)
@@ -138,12 +138,12 @@ func key(name string) string {
 func (f Format) locate(header []string) (at []int, twice string) {
 	keys := make([]string, len(header))
 	for i, name := range header {
-		keys[i] = key(name)
+		keys[i] = Key(name)
 	}
 	for _, names := range f.Columns {
 		i := -1
 		for name := range strings.SplitSeq(names, "|") {
-			if i = slices.Index(keys, key(name)); i >= 0 {
+			if i = slices.Index(keys, Key(name)); i >= 0 {
 				break
 			}
 		}

@@ -31,14 +31,6 @@ func NewLines(r io.Reader) (*Lines, error) {
 	return linesUpTo(lineBytesMax, text), nil
 }
 
-func textOf(r io.Reader) (io.Reader, error) {
-	plain, err := inflate(r)
-	if err != nil {
-		return nil, err
-	}
-	return transform.NewReader(plain, unicode.BOMOverride(transform.Nop)), nil
-}
-
 func linesUpTo(bytesMax int, text io.Reader) *Lines {
 	l := &Lines{scanner: bufio.NewScanner(text), bytesMax: bytesMax}
 	l.scanner.Split(cutLine)
@@ -75,7 +67,8 @@ var notText = map[string]string{
 	"DBN":              "the file is in Databento's binary encoding: save it as CSV",
 }
 
-func inflate(r io.Reader) (io.Reader, error) {
+// textOf unpacks gzip, and decodes a text that begins with a byte order mark.
+func textOf(r io.Reader) (io.Reader, error) {
 	b := bufio.NewReader(r)
 	magic, err := b.Peek(4)
 	if string(magic) == "ARRO" { // only Feather's mark is longer
@@ -90,9 +83,10 @@ func inflate(r io.Reader) (io.Reader, error) {
 		}
 	}
 	if !bytes.HasPrefix(magic, []byte{0x1f, 0x8b}) {
-		return b, nil
+		return transform.NewReader(b, unicode.BOMOverride(transform.Nop)), nil
 	}
-	return gzip.NewReader(b)
+	plain, err := gzip.NewReader(b)
+	return transform.NewReader(plain, unicode.BOMOverride(transform.Nop)), err
 }
 
 // Next returns the next line without its line end. The line is valid until the next call.

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"regexp"
@@ -13,13 +14,16 @@ const (
 	DecimalsMax = 12
 	amountMax   = 1 << 60
 	exponentMax = 30
-	// floatDigits is how many digits survive a float64, and shownDigits how many a spreadsheet shows of a long number.
-	floatDigits = 15
+	// FloatDigits is how many digits survive a float64, and shownDigits how many a spreadsheet shows of a long number.
+	FloatDigits = 15
 	shownDigits = 6
 )
 
 // ErrNumber means that a cell is not a valid number.
 var ErrNumber = errors.New("not a number in range")
+
+// ErrMark means that nothing shows the decimal mark of a number like 1,234.
+var ErrMark = errors.New("may have decimals or thousands")
 
 // Number is an exact decimal: digits × 10^exponent.
 type Number struct {
@@ -31,8 +35,8 @@ type Number struct {
 // Parse reads a number with a decimal point, such as 236.47 or 7.3e-05.
 func Parse(s string) (Number, bool) { return parse(s, '.') }
 
-// grouped matches digits with marks between the thousands.
-var grouped = regexp.MustCompile(`^[1-9]\d{0,2}([.,'’ \x{a0}\x{202f}]\d{3})+$`)
+// grouped matches digits with marks between the thousands, also as in India.
+var grouped = regexp.MustCompile(`^[1-9]\d{0,2}([.,'’ \x{a0}\x{202f}]\d{3})+$|^[1-9]\d?(,\d\d)+,\d{3}$`)
 
 func allDigits(s string) bool {
 	for i := range len(s) {
@@ -60,7 +64,7 @@ func parse(s string, mark byte) (n Number, ok bool) {
 		whole, fraction = s[:i], s[i+1:]
 	}
 	if !allDigits(whole) && grouped.MatchString(whole) {
-		whole = key(whole)
+		whole = Key(whole)
 	}
 	n.digits, n.exponent = whole+fraction, n.exponent-len(fraction)
 	if n.digits == "" || !allDigits(n.digits) {
@@ -92,19 +96,15 @@ func markOf(s string) byte {
 	return s[last]
 }
 
-// findMark looks for the decimal mark in the first rows.
-func (t *Reader) findMark() {
-	for _, l := range t.feed.ahead {
-		cells := l.cells(t.separator)
-		for _, i := range t.at {
-			if i < 0 || i >= len(cells) {
-				continue
-			}
-			cell := strings.TrimSpace(cells[i])
-			if _, ok := parse(cell, markOf(cell)); ok && markOf(cell) != 0 {
-				t.mark = markOf(cell)
-				return
-			}
+// findMark looks for the decimal mark in one of the first rows, unless it is known.
+func (t *Reader) findMark(row []string) {
+	for _, i := range t.at {
+		if t.mark != 0 || i < 0 || i >= len(row) {
+			continue
+		}
+		cell := strings.TrimSpace(row[i])
+		if _, ok := parse(cell, markOf(cell)); ok {
+			t.mark = markOf(cell)
 		}
 	}
 }
@@ -169,15 +169,18 @@ func (n Number) Units() (int64, bool) {
 }
 
 // Number reads a cell exactly.
-func (t *Reader) Number(column int) Number {
-	s := t.Text(column)
+func (t *Reader) Number(column int) Number { return t.NumberOf(column, t.Text(column)) }
+
+// NumberOf is Number for a part of the cell, such as the 1.5 of $1.5.
+func (t *Reader) NumberOf(column int, s string) Number {
 	own := markOf(s)
-	if t.mark == 0 {
-		t.mark = own
+	// Files with a point between thousands have semicolons, or currency signs. The numbers of JSON and Parquet never have one.
+	hasBarePoint := strings.Contains(s, ".") && s == t.Text(column) && t.separator != ';'
+	mayDecide := t.mark == 0 || t.separator == 0
+	if own == 0 && hasBarePoint && mayDecide {
+		own = '.'
 	}
-	if t.mark == 0 && t.separator != ';' && strings.Contains(s, ".") {
-		t.mark = '.' // files with a point between thousands have semicolons
-	}
+	t.mark = cmp.Or(t.mark, own)
 	n, ok := parse(s, t.mark)
 	switch {
 	case s == "":
@@ -187,8 +190,8 @@ func (t *Reader) Number(column int) Number {
 	case !ok:
 		t.Fail(column, "%.40q: %w: write it like 1234.5", s, ErrNumber)
 	case t.mark == 0 && strings.ContainsAny(s, ".,"):
-		t.Fail(column, "%q may have decimals or thousands: save the file with commas between columns, decimal points, and no marks between thousands", s)
-	case n.exponent > 0 && n.Magnitude() >= 12 && strings.Contains(s, "E+") && (len(n.digits) <= shownDigits || n.Magnitude() > floatDigits):
+		t.Fail(column, "%q %w: save the file with commas between columns, decimal points, and no marks between thousands", s, ErrMark)
+	case n.exponent > 0 && n.Magnitude() >= 12 && strings.Contains(s, "E+") && (len(n.digits) <= shownDigits || n.Magnitude() > FloatDigits):
 		t.Fail(column, "a spreadsheet has rounded %.40q: use the original file, or import this column as text", s)
 	}
 	return n
@@ -205,18 +208,18 @@ func (n Number) WithoutNoise() Number {
 			}
 		}
 		// A difference has the noise of its larger operands: 1000.3-1000.1 is 0.1999999999999318.
-		if near := n.rounded(11); near.Decimals() <= 8 {
+		if near := n.Rounded(11); near.Decimals() <= 8 {
 			return near
 		}
 	}
-	if noise := len(n.digits) - floatDigits; noise > 0 && n.Decimals() > 9 { // such as 236.61000000000001
-		return n.rounded(n.Decimals() - noise)
+	if noise := len(n.digits) - FloatDigits; noise > 0 && n.Decimals() > 9 { // such as 236.61000000000001
+		return n.Rounded(n.Decimals() - noise)
 	}
 	return n
 }
 
-// rounded returns n with at most so many decimals, or unchanged if that takes more than 64 bits.
-func (n Number) rounded(decimals int) Number {
+// Rounded returns n with at most so many decimals, or unchanged if that takes more than 64 bits.
+func (n Number) Rounded(decimals int) Number {
 	v, ok := n.scaled(decimals, math.MaxUint64)
 	if !ok {
 		return n

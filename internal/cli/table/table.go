@@ -63,26 +63,28 @@ func Open(r io.Reader, f Format) (*Reader, error) {
 
 // OpenLines is Open for a caller that has taken the line first from lines already.
 func OpenLines(lines *Lines, first []byte, f Format) (*Reader, error) {
-	if f.Clean == nil {
-		f.Clean = func(line string) string { return line }
-	}
-	head, err := f.readHead(lines, first)
+	t, err := f.readHead(lines, first)
 	if err != nil {
 		return nil, err
 	}
-	t := &Reader{format: f, feed: feed{lines: lines, clean: f.Clean}}
-	if t.layout, t.feed.ahead, err = f.find(head); err != nil {
+	if t.layout, t.feed.ahead, err = f.find(t.feed.ahead); err != nil {
 		return nil, err
 	}
 	t.read = newCSV(&t.feed, t.separator).Read
-	t.findMark()
+	for _, l := range t.feed.ahead {
+		t.findMark(l.cells(t.separator))
+	}
 	if f.OneBook {
 		t.book = bookCells(t.header)
 	}
 	return t, nil
 }
 
-func (f Format) readHead(lines lineSource, first []byte) ([]line, error) {
+// readHead returns a reader that has taken the first lines ahead.
+func (f Format) readHead(lines lineSource, first []byte) (*Reader, error) {
+	if f.Clean == nil {
+		f.Clean = func(line string) string { return line }
+	}
 	var head []line
 	for text, ok := first, true; ok; text, ok = lines.Next() {
 		if len(text) > 0 {
@@ -95,7 +97,7 @@ func (f Format) readHead(lines lineSource, first []byte) ([]line, error) {
 	if err := lines.Err(); err != nil {
 		return nil, fmt.Errorf("%w: %w", f.Err, err)
 	}
-	return head, nil
+	return &Reader{format: f, feed: feed{ahead: head, lines: lines, clean: f.Clean}}, nil
 }
 
 func newCSV(r io.Reader, separator rune) *csv.Reader {
@@ -176,9 +178,6 @@ func (t *Reader) Others() iter.Seq2[string, string] {
 func (t *Reader) NumberIn(cell string) (_ Number, isNumber bool) {
 	return parse(cell, cmp.Or(markOf(cell), t.mark, '.'))
 }
-
-// Key reduces a column's name to what counts.
-func Key(name string) string { return key(name) }
 
 // filled returns the number of cells up to the last one that is not blank.
 func filled(row []string) int {

@@ -18,7 +18,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
-var advice = regexp.MustCompile(`give (--[a-z-]+)(?: (\S*[^\s.,;]))?`)
+var advice = regexp.MustCompile(`give (--[a-z=-]+)(?: (\S*[^\s.,;]))?`)
 
 // save takes a file's name and lines, with "|" between them.
 func save(file string) string {
@@ -69,9 +69,9 @@ func TestAdviceLeadsToTheTruth(t *testing.T) {
 		"a share class on two exchanges": {
 			file: "A.csv|time,exchange,sym_suffix,price,qty|" + at + ",N,,5,2|" + at + ",Q,B,6,2", choices: []int{1, 0}, truth: one + ", A.B 03-04 09:30:00 6 2",
 		},
-		"words with prices of their own": {
+		"books under a file's name": {
 			file: "A.csv|time,book,price,qty|" + at + ",X,5,2|" + at + ",X,6,2|" + at + ",Y,50,2|" + at + ",Y,60,2", choices: []int{0},
-			truth: "A.X 03-04 09:30:00 5 2, A.X 03-04 09:30:00 6 2, A.Y 03-04 09:30:00 50 2, A.Y 03-04 09:30:00 60 2",
+			truth: "X 03-04 09:30:00 5 2, X 03-04 09:30:00 6 2, Y 03-04 09:30:00 50 2, Y 03-04 09:30:00 60 2",
 		},
 		"a share among other codes": {
 			file: "x.csv|万得代码,交易所代码,委托代码,time,BS标志,price,qty|000001.SZ,000001,0," + at + ",B,50000,2", choices: []int{0, 0}, truth: "000001.SZ 03-04 09:30:00 5 2 SIDE_BUY",
@@ -98,16 +98,21 @@ func TestAdviceLeadsToTheTruth(t *testing.T) {
 		"one file for two instruments":     {stored: head + at + ",5,2,", file: head + at + ",5,2,", flags: "--instrument B", choices: []int{1}, truth: one + ", B" + one[1:]},
 		"the later piece first":            {stored: "A.txt" + head[5:] + at + ",6,2,2", file: head + at + ",5,2,1", choices: []int{0}, also: "A.txt", truth: one + ", A 03-04 09:30:00 6 2"},
 
-		"billionths":               {file: "A.csv|ts_event,price,size|" + at + ",5000000000,2", choices: []int{0}, truth: one},
-		"ten-thousandths":          {file: "A.csv|time,price,qty,turnover|" + at + ",50000,2,10", choices: []int{0}, truth: one},
-		"a turnover in thousands":  {file: "A.csv|time,price,qty,turnover|" + at + ",5,2,0.01", choices: []int{1}, truth: one},
-		"a cancel without a price": {file: head + at + ",0,9,|" + at + ",5,2,", choices: []int{0}, truth: one},
-		"a cancel with one":        {file: "A.csv|time,price,qty,ExecType|" + at + ",7,9,4|" + at + ",5,2,F", choices: []int{0}, truth: one},
-		"a sale below 0":           {file: head + at + ",5,-2,", choices: []int{0}, truth: one + " SIDE_SELL"},
-		"a bad row below 0":        {file: head + at + ",5,2,|" + at + ",5,-1,", choices: []int{1}, truth: one},
+		"an auction":                  {file: sided + at + ",5,2,,0|1709544601,6,2,,2", flags: "--sides 1,2", choices: []int{0}, fill: []string{"BUY,SELL", "1,2,0"}, truth: two + " SIDE_SELL"},
+		"18 decimals":                 {file: head + at + ",5,1.999999999999999944,", choices: []int{1}, truth: one},
+		"a comma and three decimals":  {file: "A.csv|time;price;qty|" + at + ";5,000;2", choices: []int{0}, fill: []string{"','", ","}, truth: one},
+		"a dividend":                  {file: "A.csv|Action,time,price,qty|Verkauf," + at + ",5,2|Dividende," + at + ",1,2", flags: "--skip-bad-rows", choices: []int{0}, fill: []string{"WORD", "verkauf"}, truth: one},
+		"fewer rows of the same file": {stored: head + at + ",5,2,1|1709544601,6,2,2", file: head + at + ",5,2,1|1709544601,6,2,2", flags: "--only id=1", choices: []int{0}, truth: one},
+		"fewer rows in place of all":  {stored: head + at + ",5,2,1|1709544601,6,2,2", file: head + at + ",5,2,1|1709544601,6,2,2", flags: "--only id=1 --replace", truth: one},
+		"billionths":                  {file: "A.csv|ts_event,price,size|" + at + ",5000000000,2", choices: []int{0}, truth: one},
+		"ten-thousandths":             {file: "A.csv|time,price,qty,turnover|" + at + ",50000,2,10", choices: []int{0}, truth: one},
+		"a turnover in thousands":     {file: "A.csv|time,price,qty,turnover|" + at + ",5,2,0.01", choices: []int{1}, truth: one},
+		"a cancel without a price":    {file: head + at + ",0,9,|" + at + ",5,2,", choices: []int{0}, truth: one},
+		"a cancel with one":           {file: "A.csv|time,price,qty,ExecType|" + at + ",7,9,4|" + at + ",5,2,F", choices: []int{0}, truth: one},
+		"a sale below 0":              {file: head + at + ",5,-2,", choices: []int{0}, truth: one + " SIDE_SELL"},
+		"a bad row below 0":           {file: head + at + ",5,2,|" + at + ",5,-1,", choices: []int{1, 0}, truth: one},
 		"sales are not skipped": {
-			file: head + at + ",5,2,|" + at + ",5,-2,|" + at + ",5,-2,", flags: "--skip-bad-rows", choices: []int{0},
-			truth: one + " SIDE_BUY, " + one + " SIDE_SELL, " + one + " SIDE_SELL",
+			file: head + at + ",5,2,|" + at + ",5,-2,", flags: "--skip-bad-rows", choices: []int{0}, truth: one + " SIDE_BUY, " + one + " SIDE_SELL",
 		},
 		"a sign against the side": {file: sided + at + ",5,-2,,buy", choices: []int{0, 0}, truth: one + " SIDE_SELL"},
 		"floats":                  {file: head + at + ",5.0000000000000009,2,", choices: []int{0}, truth: one},
@@ -115,7 +120,7 @@ func TestAdviceLeadsToTheTruth(t *testing.T) {
 		"the day first":           {file: head + "04/03/2024 09:30,5,2,", choices: []int{0}, truth: one},
 		"the month first":         {file: head + "03/04/2024 09:30,5,2,", choices: []int{1}, truth: one},
 		"no date":                 {file: head + "09:30:00,5,2,", choices: []int{0}, fill: []string{"YYYY-MM-DD", "2024-03-04"}, truth: one},
-		"digits for the time":     {file: "A-2024-03-04.csv|time,price,qty|93000000,5,2", choices: []int{0, 0}, truth: one},
+		"digits for the time":     {file: "A-2024-03-04.csv|time,price,qty|93000000,5,2", choices: []int{0, 0}, fill: []string{"PATTERN", "%H%M%S%3f"}, truth: one},
 		"another day":             {file: "A-2024-03-04.csv|time,price,qty|09:30,5,2", flags: "--date 2024-03-01", choices: []int{0}, truth: one},
 		"a pattern":               {file: head + "4Mar24-9h30,5,2,", choices: []int{0}, fill: []string{"PATTERN", "%d%b%y-%Hh%M"}, truth: one},
 		"an encoding":             {file: "x.csv|time,price,qty,symbol|" + at + ",5,2,A\xa0", choices: []int{0}, fill: []string{"NAME", "windows-1252"}, truth: one},
@@ -149,7 +154,7 @@ func TestAdviceLeadsToTheTruth(t *testing.T) {
 				if code != program.ExitUsage || choice >= len(named) {
 					t.Fatalf("%q: %d: %s", args, code, out)
 				}
-				args = append(args, strings.Fields(named[choice][1]+" "+strings.NewReplacer(c.fill...).Replace(named[choice][2]))...)
+				args = append(args, strings.Fields(named[choice][1]+" "+strings.Trim(strings.NewReplacer(c.fill...).Replace(named[choice][2]), "'"))...)
 			}
 			succeed(t, server, append(args, strings.Fields(c.also)...)...)
 			var got []string
@@ -165,10 +170,19 @@ func TestAdviceLeadsToTheTruth(t *testing.T) {
 	}
 }
 
-func TestFilesOfTwoContractsDoNotShareAName(t *testing.T) {
-	for other, want := range map[string]int{"CME_ESM4_20240304": program.ExitUsage, "CME_ESH4_20240305_PART2": 0} {
-		if code, out := execute(t, "--dry-run", "--instrument", "ES", write(t, "CME_ESH4_20240304", "1,5,1,"), write(t, other, "2,6,1,")); code != want {
-			t.Errorf("%s: %d: %s", other, code, out)
+func TestAListWithTheNewestFirstKeepsTheOrderOfEqualTimes(t *testing.T) {
+	t.Chdir(t.TempDir())
+	list := func(first int) string { // two times, with ten trades each
+		var trades []string
+		for price := first + 19; price >= first; price-- {
+			trades = append(trades, fmt.Sprintf(`{"time":%d,"price":%d,"qty":1}`, 1700000000+(price-1)/10, price))
+		}
+		return `{"result":{"list":[` + strings.Join(trades, ",") + "]}}"
+	}
+	for _, lines := range []string{list(1), list(1) + "|" + list(21), list(21) + "|" + list(1)} {
+		_, out := execute(t, "--dry-run", save("A.json|"+lines))
+		if !regexp.MustCompile(`(?s) A +1 .* A +2 .* A +3 .* A +4 .* A +5 `).MatchString(out) {
+			t.Error(out)
 		}
 	}
 }

@@ -23,6 +23,8 @@ import (
 	"github.com/countinghouse/countinghouse/internal/writer/tradefile"
 )
 
+var errSides = errors.New("--sides takes the word for buy, the word for sell, and perhaps one for neither, such as 1,2,0")
+
 type flags struct {
 	tradefile.Options
 	dir, server, tlsDir string
@@ -41,7 +43,7 @@ type flags struct {
 
 // Command returns the command "import".
 func Command(format *output.Format) *cobra.Command {
-	var f flags
+	f := flags{Options: tradefile.Options{Columns: make(map[string]string), Scale: make(map[string]int)}}
 	cmd := &cobra.Command{
 		Use:   "import --dir DIR | --server HOST:PORT FILE...",
 		Short: "Load trades from CSV, JSON or Parquet, or take an import back",
@@ -57,6 +59,7 @@ func Command(format *output.Format) *cobra.Command {
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, paths []string) error {
 			f.namesEngine = cmd.Flags().Changed("engine")
+			f.NoSales = cmd.Flags().Changed("signed-quantity") && !f.SignedQuantity
 			if err := cmp.Or(f.checkTask(paths), f.complete()); err != nil {
 				return fmt.Errorf("%w: %w", program.ErrUsage, err)
 			}
@@ -80,6 +83,7 @@ func Command(format *output.Format) *cobra.Command {
 	fs.StringSliceVar(&f.undo, "undo", nil, "`imports` to take back, by their numbers or files; any files that you name take their place")
 	fs.BoolVar(&f.replace, "replace", false, "let each file take the place of its earlier import")
 	fs.BoolVar(&f.skipsBadRows, "skip-bad-rows", false, "leave out the rows that are damaged or no trades, and save them to a file in --dir; with --dry-run or --server, in the working directory")
+	fs.Func("only", "`COLUMN=WORD,...`: read only the rows with one of these words, and count the others; repeat it for further columns", f.addChoice)
 	fs.StringVar(&f.Instrument, "instrument", "", "`name` of the instrument (default: from a column, or the file's name)")
 	fs.Func("columns", "`ROLE=COLUMN,...` with a heading, a number from 1, or nothing for none; suffix and ignore take several, as in a+b; the roles are "+strings.Join(tradefile.Roles(), ", "), f.addColumns)
 	fs.Func("time-zone", "`zone` of the times that name none, such as Europe/London (default: UTC)", func(name string) (err error) {
@@ -94,11 +98,13 @@ func Command(format *output.Format) *cobra.Command {
 	})
 	fs.Func("encoding", "`name` of the files' encoding, such as gbk or windows-1252 (default: UTF-8, UTF-16, or GBK with a known heading)", f.setEncoding)
 	fs.Func("scale", "`ROLE=UNIT,...` if price or quantity counts a power of ten, such as price=1e-9", f.addScales)
-	fs.BoolVar(&f.SignedQuantity, "signed-quantity", false, "read a quantity below 0 as a taker's sale, and the others as purchases")
-	fs.StringSliceVar(&f.Sides, "sides", nil, "`BUY,SELL`: the file's words for the two sides, such as 1,2")
+	fs.BoolVar(&f.SignedQuantity, "signed-quantity", false, "read a quantity below 0 as a taker's sale, and the others as purchases; with =false, such a row is bad")
+	fs.Func("sides", "`BUY,SELL[,NEITHER]`: the file's words for the sides, such as 1,2,0", f.setSides)
 	fs.BoolVar(&f.ZeroPrices, "zero-prices", false, "take rows with the price 0 for trades")
 	fs.StringVar(&f.order, "order", "", "`ids or lines`: what orders the trades of one time (default: ids if they rise with the time)")
 	fs.BoolVar(&f.Floats, "floats", false, "take the noise off printed floating-point numbers: read 236.61000000000001 as 236.61")
+	fs.BoolVar(&f.Round, "round", false, "round prices and quantities to what can be stored, 12 decimals and 18 digits, but never to 0")
+	fs.StringVar(&f.Mark, "decimal-mark", "", "`mark` before the decimals, a point or a comma (default: as the numbers show)")
 	fs.StringVar(&f.tickText, "tick", "", "`step` of prices (default: their last decimal)")
 	fs.StringVar(&f.lotText, "lot", "", "`quantity` of a volume of 1, which never changes (default: 0.00000001 if that fits)")
 	fs.StringVar(&f.base, "base", "", "`asset` of the quantities (default: none is stated)")
@@ -122,9 +128,6 @@ func parseStep(flag, text string) (step decimal.Decimal, err error) {
 }
 
 func (f *flags) addColumns(list string) error {
-	if f.Columns == nil {
-		f.Columns = make(map[string]string)
-	}
 	for pair := range strings.SplitSeq(list, ",") {
 		role, column, hasSign := strings.Cut(strings.TrimSpace(pair), "=")
 		if !hasSign || !slices.Contains(tradefile.Roles(), role) {
@@ -135,10 +138,34 @@ func (f *flags) addColumns(list string) error {
 	return nil
 }
 
-func (f *flags) addScales(list string) error {
-	if f.Scale == nil {
-		f.Scale = make(map[string]int)
+func (f *flags) addChoice(text string) error {
+	column, list, hasSign := strings.Cut(text, "=")
+	if !hasSign || column == "" {
+		return errors.New("write it like 'Action=Market buy,Limit sell'")
 	}
+	words := []string{list} // a word may have a comma
+	for word := range strings.SplitSeq(list, ",") {
+		words = append(words, strings.TrimSpace(word))
+	}
+	f.Only = append(f.Only, tradefile.Choice{Column: column, Words: words})
+	return nil
+}
+
+// setSides lets a later list replace an earlier one. Single words add up.
+func (f *flags) setSides(list string) error {
+	if strings.Contains(list, ",") {
+		f.Sides = nil
+	}
+	for word := range strings.SplitSeq(list, ",") {
+		if len(f.Sides) == 3 || slices.Contains(f.Sides, strings.ToLower(word)) {
+			return errSides
+		}
+		f.Sides = append(f.Sides, strings.ToLower(word))
+	}
+	return nil
+}
+
+func (f *flags) addScales(list string) error {
 	for pair := range strings.SplitSeq(list, ",") {
 		role, text, _ := strings.Cut(strings.TrimSpace(pair), "=")
 		unit, _ := table.Parse(text)
@@ -176,10 +203,6 @@ func (f *flags) checkTask(paths []string) error {
 	return nil
 }
 
-func areTwoWords(words []string) bool {
-	return len(words) == 2 && !strings.EqualFold(words[0], words[1])
-}
-
 func (f *flags) complete() (err error) {
 	if f.tick, err = parseStep("tick", f.tickText); err != nil {
 		return err
@@ -194,8 +217,10 @@ func (f *flags) complete() (err error) {
 		return fmt.Errorf("--date %s: write it like 2025-01-31", f.Date)
 	case !slices.Contains([]string{"", byIDs, byLines}, f.order):
 		return fmt.Errorf("--order %s: use ids or lines", f.order)
-	case f.Sides != nil && !areTwoWords(f.Sides):
-		return errors.New("--sides takes the word for buy and the word for sell, such as 1,2")
+	case !slices.Contains([]string{"", ".", ","}, f.Mark):
+		return fmt.Errorf("--decimal-mark %s: use '.' or ','", f.Mark)
+	case len(f.Sides) == 1:
+		return errSides
 	case !hasOneTarget && !f.dryRun:
 		return errors.New("give either --dir or --server")
 	case f.tlsDir != "" && f.server == "":

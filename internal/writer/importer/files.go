@@ -34,10 +34,12 @@ type series struct {
 	slack  int64 // how far its times may be off
 
 	previous  tradefile.Trade // the last row read
+	line      int             // of that row
 	reusesID  int             // a line that has the id of the row before, but another time or other amounts; or 0
 	sharesIDs bool            // such a line has other amounts, so the ids are not those of trades
-	trend     int             // steps forward in time, less those back
-	otherName string          // another instrument that has its first trade
+	trend     int             // steps forward in time from line to line, less those back
+	listTrend int             // the same within lines, which in JSON may have lists of trades
+	misnamed  error           // if another instrument has its first trade
 	overlap
 }
 
@@ -49,36 +51,16 @@ func (j *job) readFiles(ctx context.Context, paths []string) error {
 		}
 	}
 	if len(paths) > 0 && j.rows == 0 {
-		return fmt.Errorf("%s: the file is empty, or has no trades below the header", paths[0])
+		causes := strings.Join(j.files[0].Causes(), "; ")
+		return fmt.Errorf("%s has no trades: %s", paths[0], cmp.Or(causes, "the file is empty, or has only a header"))
 	}
 	if j.base != "" && len(j.markets) > 1 {
 		return fmt.Errorf("--base is for one instrument, and the files have %d", len(j.markets))
-	}
-	if err := j.checkFileNames(); err != nil {
-		return err
 	}
 	for _, s := range j.series {
 		j.noteOtherName(s.market.name, s.claim.Opener)
 	}
 	return j.bad.save()
-}
-
-// checkFileNames refuses one --instrument for files that are named after different ones.
-func (j *job) checkFileNames() error {
-	var first *file
-	for _, f := range j.files {
-		_, hasColumn := f.Columns["instrument"]
-		symbols := tradefile.SymbolsIn(f.Name)
-		switch {
-		case j.Instrument == "", hasColumn, symbols == "":
-		case first == nil:
-			first = f
-		case symbols != tradefile.SymbolsIn(first.Name):
-			return fmt.Errorf("by their names, %s and %s have different instruments, and both would become %s: import each in a command of its own, with its --instrument",
-				first.Name, f.Name, j.Instrument)
-		}
-	}
-	return nil
 }
 
 func (j *job) readFile(ctx context.Context, name string, from io.Reader) (err error) {
@@ -126,7 +108,7 @@ func (j *job) addRow(s *series, t tradefile.Trade, line int) error {
 	if j.rows%progressRows == 0 {
 		j.print.Progress("read %s rows, now in %s", output.Count(j.rows), output.Visible(s.file))
 	}
-	return j.sorter.add(row{Trade: t, market: s.market.index, series: s.index, line: int64(line)})
+	return j.sorter.add(row{Trade: t, market: s.market.index, series: s.index, line: int64(line), nth: uint32(s.rows)})
 }
 
 func (s *series) note(t tradefile.Trade, line int) {
@@ -134,20 +116,26 @@ func (s *series) note(t tradefile.Trade, line int) {
 		s.reusesID = line
 		s.sharesIDs = s.sharesIDs || amountsDigest(t) != amountsDigest(s.previous)
 	}
-	s.trend += cmp.Compare(t.Time, s.previous.Time)
+	if line == s.line {
+		s.listTrend += cmp.Compare(t.Time, s.previous.Time)
+	} else {
+		s.trend += cmp.Compare(t.Time, s.previous.Time)
+	}
 	if t.Time < s.opener.Time {
 		s.opener = t
 	}
 	if t.Time >= s.closer.Time {
 		s.closer = t
 	}
-	s.previous, s.rows = t, s.rows+1
+	s.previous, s.line, s.rows = t, line, s.rows+1
 	s.market.note(t)
 }
 
 func (j *job) endSeries(s *series, f *file) {
 	s.digest = f.digest
 	s.claim = claim{Instrument: s.market.name, First: s.opener.Time, Last: s.closer.Time, Opener: digestOf(s.opener), Closer: repeatDigest(s.closer)}
+	at, _ := slices.BinarySearchFunc(s.market.waiting, s, func(a, b *series) int { return cmp.Compare(a.claim.First, b.claim.First) })
+	s.market.waiting = slices.Insert(s.market.waiting, at, s)
 	if f.LacksZone {
 		s.slack, s.market.mayBeShifted = zoneMax, true
 	}

@@ -115,7 +115,7 @@ func (j *job) unite(in *instant) error {
 	return nil
 }
 
-// bySource puts the store first, then earlier files. A file that has its newest trades first is read backwards.
+// bySource puts the store first, then earlier files. A file or a list that has its newest trades first is read backwards.
 func (j *job) bySource(a, b row) int {
 	if a.series <= inStore || b.series <= inStore {
 		return cmp.Or(cmp.Compare(a.series, b.series), cmp.Compare(a.line, b.line))
@@ -124,10 +124,14 @@ func (j *job) bySource(a, b row) int {
 	if x != y {
 		return cmp.Or(cmp.Compare(x.opener.Time, y.opener.Time), cmp.Compare(x.closer.Time, y.closer.Time), cmp.Compare(a.series, b.series))
 	}
-	if x.trend < 0 {
-		return cmp.Compare(b.line, a.line)
+	order, trend := cmp.Compare(a.line, b.line), cmp.Or(x.trend, x.listTrend)
+	if order == 0 {
+		order, trend = cmp.Compare(a.nth, b.nth), cmp.Or(x.listTrend, x.trend)
 	}
-	return cmp.Compare(a.line, b.line)
+	if trend < 0 {
+		return -order
+	}
+	return order
 }
 
 // numberOf returns the number that an id spells, or 0. The id 007 is a text.

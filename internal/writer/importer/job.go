@@ -159,13 +159,12 @@ func (j *job) check(ctx context.Context) error {
 		j.seams.areCuts = true
 	}
 	var checked int64
-	spans := newSpans(j.series)
 	err := j.eachInstant(ctx, func(in *instant) error {
 		checked++
 		if checked%progressRows == 0 {
 			j.print.Progress("checked up to %s", timeText(in.time))
 		}
-		spans.note(in)
+		in.market.compareSeries(in)
 		return j.count(in)
 	})
 	if err == nil && !j.merge {

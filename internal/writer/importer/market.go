@@ -3,7 +3,6 @@ package importer
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"math/big"
 
 	"github.com/countinghouse/countinghouse/internal/cli/table"
@@ -23,12 +22,13 @@ const (
 
 // market is an instrument of the files, or of an import that is taken back.
 type market struct {
-	name        string
-	index       int32
-	rows        int64
-	first, last int64 // times
-	low, high   pricePoint
-	ids         idTrend
+	name          string
+	index         int32
+	rows          int64
+	first, last   int64 // times
+	low, high     decimal.Decimal
+	ids           idTrend
+	waiting, open []*series // those that begin after the present instant, by their first times, and those that cover it
 
 	from, to         int64   // the window: the times of the stored trades that matter
 	mayBeShifted     bool    // a file in it names no zone
@@ -42,28 +42,35 @@ type market struct {
 	tick, lot             decimal.Decimal
 	finestTick            decimal.Decimal // replaces the stored tick if a price needs it
 
-	added     int64
-	addedLots big.Int
-	// addedValues sums price × lots, by the decimals of the price.
-	addedValues        [table.DecimalsMax + 1]big.Int
-	lots, units, value big.Int // scratch
-
-	// The sums of the new trades that do not fit the lot, and the most decimals of their quantities.
-	oddQuantity, oddValue big.Rat
-	oddDecimals           uint8
+	added           int64
+	quantity, value sum // of the new trades
 }
 
-// pricePoint is a price, with a float that mostly spares an exact comparison.
-type pricePoint struct {
-	exact decimal.Decimal
-	rough float64
+// sum adds products of decimals exactly.
+type sum struct {
+	byDecimals    [2*table.DecimalsMax + 1]big.Int
+	a, b, product big.Int // scratch
 }
 
-func (p pricePoint) isBelow(other pricePoint) bool {
-	if p.rough != other.rough || p.exact == other.exact {
-		return p.rough < other.rough
+func (s *sum) add(a, b decimal.Decimal) {
+	total := &s.byDecimals[a.Scale+b.Scale]
+	total.Add(total, s.product.Mul(s.a.SetInt64(a.Units), s.b.SetInt64(b.Units)))
+}
+
+func (s *sum) rat() *big.Rat {
+	total := new(big.Rat)
+	for i := len(s.byDecimals) - 1; i >= 0; i-- {
+		total.Add(total.Quo(total, big.NewRat(10, 1)), new(big.Rat).SetInt(&s.byDecimals[i]))
 	}
-	return p.exact.Cmp(other.exact) < 0
+	return total
+}
+
+// isBelow mostly spares the exact comparison, which is slow.
+func isBelow(a, b decimal.Decimal) bool {
+	if a.Float() != b.Float() || a == b {
+		return a.Float() < b.Float()
+	}
+	return a.Cmp(b) < 0
 }
 
 func (m *market) cover(from, to int64) { m.from, m.to = min(m.from, from), max(m.to, to) }
@@ -73,12 +80,11 @@ func (m *market) note(t tradefile.Trade) {
 	m.first, m.last = min(m.first, t.Time), max(m.last, t.Time)
 	m.priceDecimals, m.quantityDecimals = max(m.priceDecimals, t.Price.Scale), max(m.quantityDecimals, t.Quantity.Scale)
 	m.quantityDigits = max(m.quantityDigits, wholeDigits(t.Quantity))
-	price := pricePoint{t.Price, float64(t.Price.Units) / math.Pow10(int(t.Price.Scale))}
-	if m.rows == 1 || price.isBelow(m.low) {
-		m.low = price
+	if m.rows == 1 || isBelow(t.Price, m.low) {
+		m.low = t.Price
 	}
-	if m.rows == 1 || m.high.isBelow(price) {
-		m.high = price
+	if m.rows == 1 || isBelow(m.high, t.Price) {
+		m.high = t.Price
 	}
 }
 
@@ -94,7 +100,7 @@ func wholeDigits(d decimal.Decimal) int {
 // usualLot is the lot of a new instrument.
 func (m *market) usualLot() decimal.Decimal {
 	room := decimal.DigitsMax - m.quantityDigits
-	isCheap := max(m.high.rough, -m.low.rough) < cheap
+	isCheap := max(m.high.Float(), -m.low.Float()) < cheap
 	if isCheap || room < lotDecimals {
 		room -= spareDigits
 	}
@@ -123,21 +129,12 @@ func (m *market) count(t tradefile.Trade, needsLots bool) error {
 	if _, fits := steps(t.Price, m.finestTick); !fits {
 		return fmt.Errorf("the price %s is no multiple of the tick %s, or has over %d digits with its decimals: give another --tick", t.Price, m.finestTick, decimal.DigitsMax)
 	}
-	lots, fits := steps(t.Quantity, m.lot)
-	if !fits && needsLots {
+	if _, fits := steps(t.Quantity, m.lot); !fits && needsLots {
 		return fmt.Errorf("the quantity %s does not fit the lot %s, and the sidecar takes only lots: upgrade it", t.Quantity, m.lot)
 	}
 	m.added++
-	if !fits {
-		quantity := t.Quantity.Rat()
-		m.oddQuantity.Add(&m.oddQuantity, quantity)
-		m.oddValue.Add(&m.oddValue, quantity.Mul(quantity, t.Price.Rat()))
-		m.oddDecimals = max(m.oddDecimals, t.Quantity.Scale)
-		return nil
-	}
-	m.addedLots.Add(&m.addedLots, m.lots.SetInt64(lots))
-	sum := &m.addedValues[t.Price.Scale]
-	sum.Add(sum, m.value.Mul(&m.lots, m.units.SetInt64(t.Price.Units)))
+	m.quantity.add(t.Quantity, decimal.Decimal{Units: 1})
+	m.value.add(t.Quantity, t.Price)
 	return nil
 }
 

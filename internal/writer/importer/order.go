@@ -29,16 +29,12 @@ type idTrend struct {
 
 func byNumber(a, b row) int { return cmp.Compare(numberOf(a.ID), numberOf(b.ID)) }
 
-// idRange returns a low of 0 unless all trades have numbers.
+// idRange returns a low of 0 unless there are trades, and all have numbers.
 func idRange(trades []row) (low, high uint64) {
-	for i, r := range trades {
-		n := numberOf(r.ID)
-		if i == 0 || n < low {
-			low = n
-		}
-		high = max(high, n)
+	if len(trades) == 0 {
+		return 0, 0
 	}
-	return low, high
+	return numberOf(slices.MinFunc(trades, byNumber).ID), numberOf(slices.MaxFunc(trades, byNumber).ID)
 }
 
 func (t *idTrend) note(in *instant) {

@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 )
@@ -15,25 +14,13 @@ type overlap struct {
 	guessed     *guess
 }
 
-// spans follows which series cover the present instant.
-type spans struct {
-	waiting []*series // by their first times
-	open    map[*market][]*series
-}
-
-func newSpans(all []*series) *spans {
-	byFirst := func(a, b *series) int { return cmp.Compare(a.claim.First, b.claim.First) }
-	return &spans{slices.SortedFunc(slices.Values(all), byFirst), make(map[*market][]*series)}
-}
-
-func (p *spans) note(in *instant) {
-	for ; len(p.waiting) > 0 && p.waiting[0].claim.First <= in.time; p.waiting = p.waiting[1:] {
-		s := p.waiting[0]
-		p.open[s.market] = append(p.open[s.market], s)
+// compareSeries takes the market's instants in order.
+func (m *market) compareSeries(in *instant) {
+	for len(m.waiting) > 0 && m.waiting[0].claim.First <= in.time {
+		m.open, m.waiting = append(m.open, m.waiting[0]), m.waiting[1:]
 	}
-	open := slices.DeleteFunc(p.open[in.market], func(s *series) bool { return s.claim.Last < in.time })
-	p.open[in.market] = open
-	for _, s := range open {
+	m.open = slices.DeleteFunc(m.open, func(s *series) bool { return s.claim.Last < in.time })
+	for _, s := range m.open {
 		s.compare(in)
 	}
 }
@@ -98,12 +85,9 @@ func (j *job) checkOverlap(s *series) error {
 	if j.merge {
 		return j.checkMerge(s)
 	}
-	if err := s.checkName(); err != nil {
-		return err
-	}
 	lacks := s.lacks
-	if lacks == nil {
-		return nil
+	if s.misnamed != nil || lacks == nil {
+		return s.misnamed
 	}
 	return fmt.Errorf("%s is new, but the file lacks a trade of %s within its time: %s at %s on %s, in %s. "+
 		"If these are the same trades with other times, amounts or ids, they would count twice; --columns id= compares them without ids. "+

@@ -65,7 +65,7 @@ func (j *job) listMarkets(ctx context.Context, to *store) error {
 
 // publish stores a run; see ledger.go.
 func (j *job) publish(ctx context.Context, to *store, after uint64) error {
-	p := &publisher{job: j, to: to, sequence: after, next: j.newRequest(), sent: j.newRequest()}
+	p := &publisher{job: j, to: to, sequence: after}
 	err := p.publishRun(ctx)
 	lastErr := p.sending.Wait()
 	err = cmp.Or(err, lastErr)
@@ -81,34 +81,12 @@ func (j *job) publish(ctx context.Context, to *store, after uint64) error {
 // publisher fills one request while the store takes the other.
 type publisher struct {
 	*job
-	to         *store
-	sequence   uint64 // of the last transaction
-	next, sent *request
-	events     int // in next
-	sending    errgroup.Group
-	done       int64 // trades and busts
-}
-
-// request is a PublishRequest with the memory of its transactions.
-type request struct {
-	pb.PublishRequest
-	slots []slot
-}
-
-// slot is the memory of one trade or bust.
-type slot struct {
-	transaction pb.Transaction
-	events      [1]*pb.Event
-	event       pb.Event
-	asTrade     pb.Event_Trade
-	asBust      pb.Event_Bust
-	trade       pb.Trade
-}
-
-func (j *job) newRequest() *request {
-	const notesAround = 2
-	transactions := j.added + j.busted + int64(len(j.entries)) + notesAround
-	return &request{pb.PublishRequest{Engine: j.engine, Durable: true}, make([]slot, min(requestTrades, transactions))}
+	to       *store
+	sequence uint64 // of the last transaction
+	next     []*pb.Transaction
+	events   int // in next
+	sending  errgroup.Group
+	done     int64 // trades and busts
 }
 
 func (p *publisher) publishRun(ctx context.Context) error {
@@ -142,7 +120,7 @@ func (p *publisher) addNote(ctx context.Context, n note) error {
 		return err
 	}
 	first, _ := slices.Concat(p.entries, p.undone)[0].span()
-	return p.add(ctx, &pb.Transaction{Time: first, Events: events})
+	return p.add(ctx, first, events...)
 }
 
 func (p *publisher) addInstant(ctx context.Context, in *instant) error {
@@ -156,44 +134,37 @@ func (p *publisher) addInstant(ctx context.Context, in *instant) error {
 		return nil
 	}
 	for _, r := range in.busts {
-		s := p.slotFor(in.market, r)
-		s.trade.MakerOrderId, s.event.Body = uint64(r.line), &s.asBust // a bust without an id names its trade so
-		if err := p.add(ctx, &s.transaction); err != nil {
+		bust := in.market.tradeOf(r)
+		bust.MakerOrderId = uint64(r.line) // a bust without an id names its trade so
+		if err := p.add(ctx, r.Time, &pb.Event{Instrument: in.market.name, Body: &pb.Event_Bust{Bust: bust}}); err != nil {
 			return err
 		}
 	}
 	for _, r := range added {
-		s := p.slotFor(in.market, r)
-		s.trade.TradeId, s.event.Body, s.event.Data = numberOf(r.ID), &s.asTrade, p.series[r.series].storedOrigin(r).data()
-		if s.trade.TradeId == 0 {
-			s.trade.TradeText = r.ID
+		trade, data := in.market.tradeOf(r), p.series[r.series].storedOrigin(r).data()
+		trade.TradeId = numberOf(r.ID)
+		if trade.TradeId == 0 {
+			trade.TradeText = r.ID
 		}
-		if err := p.add(ctx, &s.transaction); err != nil {
+		if err := p.add(ctx, r.Time, &pb.Event{Instrument: in.market.name, Data: data, Body: &pb.Event_Trade{Trade: trade}}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// slotFor fills the next slot with what a trade and its bust have in common.
-func (p *publisher) slotFor(m *market, r row) *slot {
-	s := &p.next.slots[len(p.next.Transactions)]
-	s.trade = pb.Trade{Price: r.Price.String(), TakerSide: pb.Side(r.Side)}
+// tradeOf returns what a trade and its bust have in common.
+func (m *market) tradeOf(r row) *pb.Trade {
 	if lots, fits := steps(r.Quantity, cmp.Or(m.storedLot, m.lot)); fits {
-		s.trade.Volume = lots
-	} else {
-		s.trade.Quantity = r.Quantity.String()
+		return &pb.Trade{Price: r.Price.String(), TakerSide: pb.Side(r.Side), Volume: lots}
 	}
-	s.asTrade.Trade, s.asBust.Bust, s.events[0] = &s.trade, &s.trade, &s.event
-	s.event = pb.Event{Instrument: m.name}
-	s.transaction = pb.Transaction{Time: r.Time, Events: s.events[:]}
-	return s
+	return &pb.Trade{Price: r.Price.String(), TakerSide: pb.Side(r.Side), Quantity: r.Quantity.String()}
 }
 
-func (p *publisher) add(ctx context.Context, t *pb.Transaction) error {
+func (p *publisher) add(ctx context.Context, at int64, events ...*pb.Event) error {
 	p.sequence++
-	t.Sequence = p.sequence
-	p.next.Transactions, p.events = append(p.next.Transactions, t), p.events+len(t.Events)
+	p.next = append(p.next, &pb.Transaction{Sequence: p.sequence, Time: at, Events: events})
+	p.events += len(events)
 	if p.events < requestTrades {
 		return nil
 	}
@@ -205,9 +176,8 @@ func (p *publisher) flush(ctx context.Context) error {
 	if err := p.sending.Wait(); err != nil || p.events == 0 {
 		return err
 	}
-	p.next, p.sent, p.events = p.sent, p.next, 0
-	p.next.Transactions = p.next.Transactions[:0]
-	req, done := &p.sent.PublishRequest, p.done
+	req, done := &pb.PublishRequest{Engine: p.engine, Durable: true, Transactions: p.next}, p.done
+	p.next, p.events = nil, 0
 	p.sending.Go(func() error {
 		_, err := call(ctx, p.to.Publish, req)
 		if err == nil {

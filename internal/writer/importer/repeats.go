@@ -21,12 +21,7 @@ const (
 )
 
 // recent remembers the latest trades that have an id, without their times.
-type recent struct{ newer, older map[twinKey]sighting }
-
-type sighting struct {
-	time, line int64
-	series     int32
-}
+type recent struct{ newer, older map[twinKey]row }
 
 func timeless(r row) twinKey {
 	r.Time = 0
@@ -35,25 +30,19 @@ func timeless(r row) twinKey {
 
 func (c *recent) add(r row) {
 	if c.newer == nil || len(c.newer) == recentMax {
-		c.newer, c.older = c.older, c.newer
-		clear(c.newer)
+		c.newer, c.older = make(map[twinKey]row, len(c.newer)), c.newer
 	}
-	if c.newer == nil {
-		c.newer = make(map[twinKey]sighting)
-	}
-	c.newer[timeless(r)] = sighting{r.Time, r.line, r.series}
+	c.newer[timeless(r)] = r
 }
 
 // find returns an earlier row with the same id, amounts and side.
 func (c *recent) find(r row) (earlier row, found bool) {
-	s, found := c.newer[timeless(r)]
+	earlier, found = c.newer[timeless(r)]
 	if !found {
-		s, found = c.older[timeless(r)]
+		earlier, found = c.older[timeless(r)]
 	}
-	earlier = r
-	earlier.Time, earlier.line, earlier.series = s.time, s.line, s.series
-	isForTwins := s.series != r.series && isZoneShift(r.Time-s.time)
-	return earlier, found && r.Time-s.time <= repeatWithin && !isForTwins
+	isForTwins := earlier.series != r.series && isZoneShift(r.Time-earlier.Time)
+	return earlier, found && r.Time-earlier.Time <= repeatWithin && !isForTwins
 }
 
 // dropRepeats takes the repeats out of an instant's rows, or refuses them.

@@ -1,12 +1,10 @@
 package importer
 
 import (
-	"math/big"
 	"strings"
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
-	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/internal/writer/tradefile"
 )
 
@@ -55,17 +53,12 @@ type shownRow struct {
 func timeText(at int64) string { return time.Unix(0, at).UTC().Format(time.RFC3339Nano) }
 
 func (m *market) summary() summary {
-	quantity, value := new(big.Rat).SetInt(&m.addedLots), new(big.Rat)
-	for decimals := range m.addedValues {
-		unit := decimal.Decimal{Units: 1, Scale: uint8(decimals)}.Rat()
-		value.Add(value, unit.Mul(unit, new(big.Rat).SetInt(&m.addedValues[decimals])))
-	}
-	quantity.Add(quantity.Mul(quantity, m.lot.Rat()), &m.oddQuantity)
-	value.Add(value.Mul(value, m.lot.Rat()), &m.oddValue)
+	quantity, value := m.quantity.rat(), m.value.rat()
+	quantityDecimals, _ := quantity.FloatPrec()
 	valueDecimals, _ := value.FloatPrec() // it is exact
 	return summary{
-		Name: m.name, Tick: m.tick.String(), Lot: m.lot.String(), First: timeText(m.first), Last: timeText(m.last), Low: m.low.exact.String(), High: m.high.exact.String(),
-		Rows: m.rows, New: m.added, NewQuantity: quantity.FloatString(int(max(m.lot.Scale, m.oddDecimals))), NewValue: value.FloatString(valueDecimals),
+		Name: m.name, Tick: m.tick.String(), Lot: m.lot.String(), First: timeText(m.first), Last: timeText(m.last), Low: m.low.String(), High: m.high.String(),
+		Rows: m.rows, New: m.added, NewQuantity: quantity.FloatString(max(int(m.lot.Scale), quantityDecimals)), NewValue: value.FloatString(valueDecimals),
 	}
 }
 
@@ -74,10 +67,7 @@ func (j *job) firstRows() []shownRow {
 	for _, trades := range j.firstInstants {
 		j.putInOrder(trades)
 		for _, r := range trades[:min(len(trades), rowsShown-len(shown))] {
-			side := "none"
-			if r.Side != 0 {
-				side = r.Side.String()
-			}
+			side := [...]string{"none", "buy", "sell"}[r.Side]
 			shown = append(shown, shownRow{timeText(r.Time), j.markets[r.market].name, r.Price.String(), r.Quantity.String(), side, r.ID})
 		}
 	}
@@ -95,13 +85,16 @@ func (j *job) showFile(f tradefile.Found) {
 		}
 	}
 	j.print.Line("%s: %s rows", f.Name, output.Count(f.Rows))
-	for _, fact := range [][2]string{{"layout", f.Dump}, {"columns", strings.Join(columns, ",")}, {"ignored", strings.Join(f.Ignored, ",")}, {"times", f.Times}} {
+	for _, fact := range [][2]string{{"layout", f.Dump}, {"columns", strings.Join(columns, ",")}, {"ignored", strings.Join(f.Ignored, ",")}, {"times", f.Times}, {"assumed", f.Assumed}} {
 		if fact[1] != "" {
 			j.print.Line("  %-8s %s", fact[0], fact[1])
 		}
 	}
-	if f.Voided > 0 {
-		j.print.Line("  left out %s further rows that the venue has voided: their price and quantity are 0", output.Count(f.Voided))
+	for _, cause := range f.Causes() {
+		j.print.Line("  left out %s", cause)
+	}
+	if j.Round {
+		j.print.Line("  rounded  %s prices and quantities", output.Count(f.Rounded))
 	}
 }
 
@@ -132,7 +125,7 @@ func (j *job) showSummary() {
 }
 
 func (j *job) result() result {
-	r := result{Cluster: j.engine, DryRun: j.dryRun, Rows: j.rows, New: j.added, FirstRows: j.firstRows(), TakenBack: j.busted, Bad: j.bad.count, BadRowsFile: j.bad.path()}
+	r := result{Cluster: j.engine, DryRun: j.dryRun, Rows: j.rows, New: j.added, FirstRows: j.firstRows(), TakenBack: j.busted, Bad: j.bad.count, BadRowsFile: j.bad.path}
 	for _, f := range j.files {
 		r.Files = append(r.Files, f.Found)
 	}
@@ -170,7 +163,7 @@ func (j *job) showResult() error {
 		j.print.Line("Skipped %s rows that repeat a stored trade or another row.", output.Count(j.rows-j.added))
 	}
 	if j.bad.count > 0 {
-		j.print.Line("Left out %s bad rows, which are in %s. The first: %s: %s", output.Count(j.bad.count), j.bad.path(), j.bad.first.File, j.bad.first.Cause)
+		j.print.Line("Left out %s bad rows, which are in %s.", output.Count(j.bad.count), j.bad.path)
 	}
 	if len(j.entries) > 0 {
 		j.print.Line("To take this import back, give --undo %s.", numbersOf(j.entries))

@@ -3,8 +3,8 @@ package importer
 import (
 	"bufio"
 	"cmp"
-	"container/heap"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -25,9 +25,10 @@ const (
 // row is a trade, and where it comes from.
 type row struct {
 	tradefile.Trade
-	market int32 // index in job.markets
-	series int32 // index in job.series, inStore or bustInStore
-	line   int64 // in the store: the global sequence number of the trade
+	market int32  // index in job.markets
+	series int32  // index in job.series, inStore or bustInStore
+	line   int64  // in the store: the global sequence number of the trade
+	nth    uint32 // of its series; it orders the rows of one line
 	origin
 }
 
@@ -42,19 +43,14 @@ func byInstant(a, b row) int {
 	return cmp.Compare(a.market, b.market)
 }
 
-// sorter sorts any number of rows by instant. It keeps sorted runs in a file without a name, which a crash cannot leave behind.
+// sorter sorts any number of rows by instant. It keeps sorted runs in a temporary file.
 type sorter struct {
 	dir     string
 	rowsMax int   // of a run
 	rows    []row // the next run
 	file    *os.File
-	runs    []extent
+	runs    []*io.SectionReader
 	size    int64 // of the file
-}
-
-type extent struct {
-	offset, bytes int64
-	rows          int
 }
 
 func (s *sorter) add(r row) error {
@@ -70,10 +66,7 @@ func (s *sorter) spill() (err error) {
 		return nil
 	}
 	if s.file == nil {
-		if s.file, err = os.CreateTemp(s.dir, ".import-"); err != nil {
-			return err
-		}
-		if err := os.Remove(s.file.Name()); err != nil {
+		if s.file, err = tradefile.TempFile(s.dir); err != nil {
 			return err
 		}
 	}
@@ -84,7 +77,7 @@ func (s *sorter) spill() (err error) {
 		n, _ := out.Write(r.appendTo(out.AvailableBuffer())) // Flush returns the error
 		s.size += int64(n)
 	}
-	s.runs = append(s.runs, extent{begin, s.size - begin, len(s.rows)})
+	s.runs = append(s.runs, io.NewSectionReader(s.file, begin, s.size-begin))
 	s.rows = s.rows[:0]
 	return out.Flush()
 }
@@ -96,25 +89,17 @@ func (s *sorter) each(yield func(row) error) error {
 	}
 	var open cursors
 	for _, run := range s.runs {
-		from := io.NewSectionReader(s.file, run.offset, run.bytes)
-		c := &cursor{from: bufio.NewReaderSize(from, min(int(run.bytes), mergeBytes/len(s.runs))), left: run.rows}
-		if err := c.next(); err != nil {
+		from := bufio.NewReaderSize(io.NewSectionReader(run, 0, run.Size()), min(int(run.Size()), mergeBytes/len(s.runs)))
+		if err := open.advance(&cursor{from: from}); err != nil {
 			return err
 		}
-		heap.Push(&open, c)
 	}
 	for len(open) > 0 {
-		if err := yield(open[0].row); err != nil {
+		c := open[len(open)-1]
+		open = open[:len(open)-1]
+		if err := cmp.Or(yield(c.row), open.advance(c)); err != nil {
 			return err
 		}
-		if open[0].left == 0 {
-			heap.Pop(&open)
-			continue
-		}
-		if err := open[0].next(); err != nil {
-			return err
-		}
-		heap.Fix(&open, 0)
 	}
 	return nil
 }
@@ -127,7 +112,7 @@ func (s *sorter) close() {
 }
 
 // headBytes precede a row's id in the file. The last of them is the id's length.
-const headBytes = 53
+const headBytes = 57
 
 var order = binary.LittleEndian
 
@@ -137,6 +122,7 @@ func (r *row) appendTo(b []byte) []byte {
 	}
 	b = order.AppendUint32(b, uint32(r.market))
 	b = order.AppendUint32(b, uint32(r.series))
+	b = order.AppendUint32(b, r.nth)
 	b = append(b, r.Price.Scale, r.Quantity.Scale, byte(r.Side), r.edges, byte(len(r.ID)))
 	return append(b, r.ID...)
 }
@@ -145,7 +131,6 @@ func (r *row) appendTo(b []byte) []byte {
 type cursor struct {
 	row
 	from *bufio.Reader
-	left int
 	room [headBytes + math.MaxUint8]byte
 }
 
@@ -159,23 +144,22 @@ func (c *cursor) next() error {
 	}
 	number := func(i int) int64 { return int64(order.Uint64(b[8*i:])) }
 	c.Time, c.Price.Units, c.Quantity.Units, c.line = number(0), number(1), number(2), number(3)
-	c.market, c.series = int32(order.Uint32(b[40:])), int32(order.Uint32(b[44:]))
-	c.Price.Scale, c.Quantity.Scale, c.Side, c.ID = b[48], b[49], record.Side(b[50]), string(id)
-	c.origin = origin{uint64(number(4)), b[51]}
-	c.left--
+	c.market, c.series, c.nth = int32(order.Uint32(b[40:])), int32(order.Uint32(b[44:])), order.Uint32(b[48:])
+	c.Price.Scale, c.Quantity.Scale, c.Side, c.ID = b[52], b[53], record.Side(b[54]), string(id)
+	c.origin = origin{uint64(number(4)), b[55]}
 	return nil
 }
 
-// cursors is a heap.Interface.
+// cursors are sorted by their rows, the earliest last.
 type cursors []*cursor
 
-func (c *cursors) Len() int           { return len(*c) }
-func (c *cursors) Less(i, j int) bool { return byInstant((*c)[i].row, (*c)[j].row) < 0 }
-func (c *cursors) Swap(i, j int)      { (*c)[i], (*c)[j] = (*c)[j], (*c)[i] }
-func (c *cursors) Push(x any)         { *c = append(*c, x.(*cursor)) }
-
-func (c *cursors) Pop() any {
-	last := (*c)[len(*c)-1]
-	*c = (*c)[:len(*c)-1]
-	return last
+// advance moves a cursor to its next row and inserts it, unless its run has ended.
+func (all *cursors) advance(c *cursor) error {
+	if _, err := c.from.Peek(1); errors.Is(err, io.EOF) {
+		return nil
+	}
+	err := c.next()
+	at, _ := slices.BinarySearchFunc(*all, c, func(a, b *cursor) int { return byInstant(b.row, a.row) })
+	*all = slices.Insert(*all, at, c)
+	return err
 }

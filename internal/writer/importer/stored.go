@@ -57,22 +57,19 @@ func (j *job) readLedger(ctx context.Context, from *store, last uint64) error {
 	return nil
 }
 
-func (j *job) takeTerms(instrument, tick, lot string) (err error) {
-	t := j.terms[instrument]
-	if tick != "" { // somebody else may have published a quantity
-		t.tick, err = parseExact(tick)
-	}
-	if err == nil && lot != "" {
-		t.lot, err = parseExact(lot)
-	}
-	j.terms[strings.Clone(instrument)] = t
-	return err
+// takeTerms gets no tick or lot if somebody else has published a quantity.
+func (j *job) takeTerms(instrument, tick, lot string) error {
+	old := j.terms[instrument]
+	newTick, tickErr := parseExact(cmp.Or(tick, "0"))
+	newLot, lotErr := parseExact(cmp.Or(lot, "0"))
+	j.terms[strings.Clone(instrument)] = terms{cmp.Or(newTick, old.tick), cmp.Or(newLot, old.lot)}
+	return cmp.Or(tickErr, lotErr)
 }
 
-// In tradesQuery, a bust has the global_seq of its trade.
+// In tradesQuery, a bust has the global_seq of its trade, and amounts of 0.
 const tradesQuery = `SELECT global_seq, 'trade' AS kind, instrument, time_ns, price::VARCHAR AS price, quantity::VARCHAR AS quantity, taker_side,
   coalesce(trade_text, nullif(trade_id, 0)::VARCHAR) AS id, data::VARCHAR AS data FROM trades WHERE %[1]s AND %[2]s
-UNION ALL SELECT maker_order_id, 'bust', instrument, time_ns, '', '', '', '', '' FROM busts WHERE %[1]s AND %[2]s AND trade_id = 0`
+UNION ALL SELECT maker_order_id, 'bust', instrument, time_ns, '0', '0', '', '', '' FROM busts WHERE %[1]s AND %[2]s AND trade_id = 0`
 
 // filterNamesMax is the most instruments that a search names. For more it reads all.
 const filterNamesMax = 500
@@ -125,76 +122,62 @@ type tradeReader struct {
 	count    int64
 }
 
-// storedRow is a row whose instrument and amounts are still texts.
-type storedRow struct {
-	row
-	instrument, price, quantity, data string
-}
-
 var sides = map[string]record.Side{"buy": record.Buy, "sell": record.Sell}
 
 func (t *tradeReader) takeRow(cells []string) error {
-	r := storedRow{instrument: cells[2], price: cells[4], quantity: cells[5], data: cells[8]}
-	r.series, r.line, r.Time, r.Side, r.ID = inStore, int64(numberOf(cells[0])), int64(numberOf(cells[3])), sides[cells[6]], cells[7]
+	r := row{series: inStore, line: int64(numberOf(cells[0])), origin: parseOrigin(cells[8])}
+	r.Time, r.Side, r.ID = int64(numberOf(cells[3])), sides[cells[6]], strings.Clone(cells[7])
 	if cells[1] == "bust" {
 		r.series = bustInStore
 	}
-	return t.take(r)
+	return t.take(r, cells[2], cells[4], cells[5])
 }
 
 func (t *tradeReader) takeEvent(e *feedpb.Event) error {
 	b := cmp.Or(e.GetTrade(), e.GetBust())
-	r := storedRow{instrument: e.Instrument, price: b.Price, quantity: b.Quantity, data: string(e.Data)}
-	r.series, r.line, r.Time, r.Side, r.ID = inStore, int64(e.GlobalSeq), e.Time, record.Side(b.TakerSide), b.TradeText
+	r := row{series: inStore, line: int64(e.GlobalSeq), origin: parseOrigin(string(e.Data))}
+	r.Time, r.Side, r.ID = e.Time, record.Side(b.TakerSide), strings.Clone(b.TradeText)
 	if r.ID == "" && b.TradeId != 0 {
 		r.ID = strconv.FormatUint(b.TradeId, 10)
 	}
 	if e.GetBust() == nil {
-		return t.take(r)
+		return t.take(r, e.Instrument, b.Price, b.Quantity)
 	}
 	if b.TradeId != 0 { // somebody's own bust, which the same file must not bring back
 		return nil
 	}
-	r.series, r.line = bustInStore, int64(b.MakerOrderId)
-	return t.take(r)
+	return t.take(row{Trade: tradefile.Trade{Time: e.Time}, series: bustInStore, line: int64(b.MakerOrderId)}, e.Instrument, "0", "0")
 }
 
-func (t *tradeReader) take(r storedRow) error {
+// take completes a row with what is still text.
+func (t *tradeReader) take(r row, instrument, price, quantity string) error {
 	t.count++
 	if t.count%progressRows == 0 {
 		t.print.Progress("read %s stored trades", output.Count(t.count))
 	}
-	m := t.named[r.instrument]
+	m := t.named[instrument]
 	isInWindow := m != nil && m.from <= r.Time && r.Time <= m.to
-	isUnlisted := slices.ContainsFunc(t.unlisted, func(e *entry) bool { return owner{entry: e}.has(r.row) == yes })
+	isUnlisted := slices.ContainsFunc(t.unlisted, func(e *entry) bool { return owner{entry: e}.has(r) == yes })
 	if !isInWindow && !isUnlisted {
 		return nil
 	}
-	if err := r.parse(); err != nil {
-		return fmt.Errorf("a stored trade of %s: %w", r.instrument, err)
+	var priceErr, quantityErr error
+	r.Price, priceErr = parseExact(price)
+	r.Quantity, quantityErr = parseExact(quantity)
+	if err := cmp.Or(priceErr, quantityErr); err != nil {
+		return fmt.Errorf("a stored trade of %s: %w", instrument, err)
 	}
 	if isUnlisted {
-		t.noteOtherName(r.instrument, digestOf(r.Trade))
+		t.noteOtherName(instrument, digestOf(r.Trade))
 	}
 	if !isInWindow {
 		return nil
 	}
 	r.market = m.index
 	if r.edges != 0 {
-		t.twins.watch(r.row)
+		t.twins.watch(r)
 	}
-	return t.sorter.add(r.row)
-}
-
-func (r *storedRow) parse() error {
-	if r.series == bustInStore {
-		return nil
-	}
-	var priceErr, quantityErr error
-	r.Price, priceErr = parseExact(r.price)
-	r.Quantity, quantityErr = parseExact(r.quantity)
-	r.ID, r.origin = strings.Clone(r.ID), parseOrigin(r.data)
-	return cmp.Or(priceErr, quantityErr)
+	return t.sorter.add(r)
 }
 
 func parseExact(text string) (decimal.Decimal, error) {

@@ -108,20 +108,14 @@ func (j *job) errZone(s *series, other row, shift int64) error {
 func (j *job) noteOtherName(instrument string, digest uint64) {
 	for _, s := range j.namedByFile[digest] {
 		if s.market.name != instrument {
-			s.otherName = instrument
+			s.misnamed = fmt.Errorf("%s: by its name it has %s, but it begins with a trade of %s: give --instrument %s. If the name is right, give --instrument %s",
+				s.file, s.market.name, instrument, shell.Quote(instrument), shell.Quote(s.market.name))
 		}
 	}
 }
 
-func (s *series) checkName() error {
-	if s.otherName == "" {
-		return nil
-	}
-	return fmt.Errorf("%s: by its name it has %s, but it begins with a trade of %s: give --instrument %s. If the name is right, give --instrument %s",
-		s.file, s.market.name, s.otherName, shell.Quote(s.otherName), shell.Quote(s.market.name))
-}
-
 // checkRereading refuses the bytes of an earlier import if they now give other trades, as after a flag was corrected.
+// If it only gives fewer, the others would stay unnoticed.
 func (j *job) checkRereading() error {
 	if j.merge {
 		return nil
@@ -129,7 +123,7 @@ func (j *job) checkRereading() error {
 	for _, f := range j.files {
 		now := f.entry()
 		earlier := those(j.ledger.entries, func(e *entry) bool { return e.Checksum == now.Checksum && e.stands() && !slices.Contains(j.undone, e) })
-		if len(earlier) > 0 && f.addsTrades() && !slices.ContainsFunc(earlier, now.hasSameTrades) {
+		if len(earlier) > 0 && !slices.ContainsFunc(earlier, now.hasSameTrades) {
 			return fmt.Errorf("%s: import %d of %s has read the same bytes as other trades. If it was wrong, give --undo %s, and this reading replaces it. If both are meant, give --merge",
 				f.Name, earlier[0].number, earlier[0].label(), numbersOf(earlier))
 		}

@@ -3,7 +3,6 @@ package tradefile
 import (
 	"archive/zip"
 	"bufio"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -60,8 +59,9 @@ func withTable(kind table.Any, from io.Reader, seen io.Writer, use func(*table.H
 		if err != nil {
 			return err
 		}
-		defer rows.Close()
-		return use(kind.OpenRows(rows.Names, rows.Sample(), rows.Next))
+		head := kind.OpenRows(rows.Names, rows.Sample(), rows.Next)
+		head.Float32s = rows.Float32s
+		return use(head)
 	})
 }
 
@@ -75,16 +75,18 @@ func beginsWith(from io.Reader, magic string) (io.Reader, bool) {
 		}
 	}
 	buffered := bufio.NewReader(from)
-	begin, err := buffered.Peek(len(magic))
-	if err != nil && !errors.Is(err, io.EOF) {
-		return failedReader{err}, false
-	}
+	begin, _ = buffered.Peek(len(magic)) // the next read fails again
 	return buffered, string(begin) == magic
 }
 
-type failedReader struct{ err error }
-
-func (r failedReader) Read([]byte) (int, error) { return 0, r.err }
+// TempFile makes a file without a name, which a crash cannot leave behind.
+func TempFile(dir string) (*os.File, error) {
+	f, err := os.CreateTemp(dir, ".import-")
+	if err != nil {
+		return nil, err
+	}
+	return f, os.Remove(f.Name())
+}
 
 // withFile copies a pipe or an archive's member to a temporary file first.
 func withFile(from io.Reader, use func(f *os.File, size int64) error) error {
@@ -95,14 +97,11 @@ func withFile(from io.Reader, use func(f *os.File, size int64) error) error {
 		}
 		return use(f, info.Size())
 	}
-	f, err := os.CreateTemp("", ".import-")
+	f, err := TempFile("")
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	if err := os.Remove(f.Name()); err != nil {
-		return err
-	}
 	size, err := io.Copy(f, from)
 	if err != nil {
 		return err
@@ -111,9 +110,16 @@ func withFile(from io.Reader, use func(f *os.File, size int64) error) error {
 }
 
 func eachMember(path string, f *os.File, size int64, read func(name string, from io.Reader) error) error {
-	members, err := tablesIn(f, size)
+	archive, err := zip.NewReader(f, size)
 	if err != nil {
-		return named(path, err)
+		return fmt.Errorf("%s: %w: is the download complete?", path, err)
+	}
+	if slices.ContainsFunc(archive.File, func(f *zip.File) bool { return f.Name == "[Content_Types].xml" || f.Name == "mimetype" }) {
+		return fmt.Errorf("%s: the file is a workbook: save it as CSV", path)
+	}
+	members := slices.DeleteFunc(archive.File, func(f *zip.File) bool { return f.UncompressedSize64 == 0 || noTable.MatchString(f.Name) })
+	if len(members) == 0 {
+		return fmt.Errorf("%s: the archive has no tables", path)
 	}
 	for _, member := range members {
 		name := path + "/" + member.Name
@@ -127,21 +133,6 @@ func eachMember(path string, f *os.File, size int64, read func(name string, from
 		}
 	}
 	return nil
-}
-
-func tablesIn(f *os.File, size int64) ([]*zip.File, error) {
-	archive, err := zip.NewReader(f, size)
-	if err != nil {
-		return nil, fmt.Errorf("%w: is the download complete?", err)
-	}
-	if slices.ContainsFunc(archive.File, func(f *zip.File) bool { return f.Name == "[Content_Types].xml" || f.Name == "mimetype" }) {
-		return nil, errors.New("the file is a workbook: save it as CSV")
-	}
-	tables := slices.DeleteFunc(archive.File, func(f *zip.File) bool { return f.UncompressedSize64 == 0 || noTable.MatchString(f.Name) })
-	if len(tables) == 0 {
-		return nil, errors.New("the archive has no tables")
-	}
-	return tables, nil
 }
 
 func named(name string, err error) error {

@@ -2,7 +2,9 @@ package tradefile
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -10,17 +12,31 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/countinghouse/countinghouse/internal/cli/table"
-	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// trade reads the row. It is valid unless Err says otherwise.
+// trade reads the row. It is valid unless Err or a question says otherwise.
 func (r *reader) trade() Trade {
-	r.checkAction()
+	r.name = r.instrument()
 	t := Trade{Time: r.time(), Price: r.price(), Quantity: r.quantity(), ID: r.id(), Side: r.side()}
-	if !r.SignedQuantity {
-		return t
+	r.checkKind(t.Side)
+	switch {
+	case r.SignedQuantity:
+		return r.signed(t)
+	case t.Quantity.Units >= 0:
+	case r.NoSales:
+		r.Fail(quantity, "%.40q is not above 0", r.Text(quantity))
+	case r.Skip != nil && r.Has(side) && t.Side == record.Buy: // it is no sale
+		r.misfits++
+		r.Fail(quantity, "%.40q is not above 0 (--signed-quantity takes it for a sale)", r.Text(quantity))
+	default:
+		r.ask(quantity, "%.40q is not above 0. If that means a sale, give --signed-quantity. If such rows are bad, give --signed-quantity=false", r.Text(quantity))
 	}
+	return t
+}
+
+// signed takes the side from the sign of the quantity.
+func (r *reader) signed(t Trade) Trade {
 	signed := record.Buy
 	if t.Quantity.Units < 0 {
 		signed, t.Quantity.Units = record.Sell, -t.Quantity.Units
@@ -61,82 +77,53 @@ func (r *reader) instrument() string {
 	return cmp.Or(own, r.Instrument, r.found.Instrument)
 }
 
-// isVoided finds the rows that Binance has withdrawn. They stay in its files, with zeros.
-func (r *reader) isVoided() bool {
-	isZero := func(text string) bool { return strings.HasPrefix(text, "0") && strings.Trim(text, "0.,") == "" }
-	return r.Has(buyerIsMaker) && isZero(r.Text(price)) && isZero(r.Text(quantity))
-}
-
-// checkAction keeps out files of orders, which have times, prices and quantities too.
-func (r *reader) checkAction() {
-	switch strings.ToLower(r.Text(action)) {
-	case "", "t", "trade", "aggtrade", "match", "last_match", "fill", "buy", "sell":
-	default:
-		r.Fail(action, "%.40q is no trade (--columns action= takes all rows for trades)", r.Text(action))
-	}
-	if cell := r.firstTelling(r.notTrades); cell >= 0 {
-		r.FailRow("%.40q in the column %.40q is no trade (--columns action= takes all rows for trades)", r.Cell(cell), r.columns.names[cell])
-	}
-}
-
-// Exact returns a number as a Trade has it, and whether it can be stored.
-func Exact(n table.Number) (decimal.Decimal, bool) {
-	units, fits := n.Units()
-	return decimal.Decimal{Units: units, Scale: uint8(n.Decimals())}, fits && n.Decimals() <= table.DecimalsMax
-}
-
-func fitsWithoutNoise(n table.Number) bool {
-	_, fits := Exact(n.WithoutNoise())
-	return fits
-}
-
-func (r *reader) amount(column int) decimal.Decimal {
-	read := r.Number
-	if r.Floats {
-		read = r.Amount
-	}
-	n := read(column)
-	if places := r.Scale[roles[column].name]; places != 0 {
-		n = n.Shifted(places)
-	}
-	d, fits := Exact(n)
-	switch {
-	case fits:
-	case r.Floats, !fitsWithoutNoise(n):
-		r.Fail(column, "%.40q has more than %d decimals or %d digits: round the column", r.Text(column), table.DecimalsMax, decimal.DigitsMax)
-	default:
-		r.ask(column, "%.40q has more than %d decimals or %d digits: if a program has printed floating-point numbers, give --floats",
-			r.Text(column), table.DecimalsMax, decimal.DigitsMax)
-	}
-	return d
-}
-
-func (r *reader) price() decimal.Decimal {
-	d := r.amount(price)
-	if d.Units == 0 && !r.ZeroPrices {
-		r.Fail(price, "0 is mostly a cancel or a placeholder (--zero-prices takes it for a price, as of a spread)")
-	}
-	return d
-}
-
-func (r *reader) quantity() decimal.Decimal {
-	d := r.amount(quantity)
-	if d.Units == 0 {
-		r.Fail(quantity, "%.40q is not above 0", r.Text(quantity))
-	}
-	if d.Units < 0 && !r.SignedQuantity {
-		r.ask(quantity, "%.40q is not above 0. If that means a sale, give --signed-quantity. If the row is bad, give --skip-bad-rows", r.Text(quantity))
-	}
-	return d
-}
-
-const (
-	idBytesMax = 100
-	// floatDigits is how many digits of a number survive a spreadsheet.
-	floatDigits = 15
-	// cutIDsMin is how many ids must look cut before chance is ruled out.
-	cutIDsMin = 4
+// The words of brokers.
+var (
+	buyWord  = regexp.MustCompile(`(?i)(\b|_)(buy|bought|purchase|kauf|koop|achat|compra)(\b|_)|[买買]`)
+	sellWord = regexp.MustCompile(`(?i)(\b|_)(sell|sold|verkauf|verkoop|vent[ae]|venda)(\b|_)|[卖賣売]`)
+	// sideWord finds what may be either.
+	sideWord    = regexp.MustCompile(`(?i)buy|sell|bought|sold|sale|purchase|short|cover|kauf|koop|achat|vent[ae]|vend|compra|[买卖買賣売]`)
+	noTradeWord = regexp.MustCompile(`(?i)^(` + payments + `|transfer|fee|tax)$|cancel|\bbust|revers|撤`)
 )
+
+// findKinds returns the columns whose words show that they tell purchases and sales from other rows.
+func (c *columns) findKinds() (cells []int) {
+	for cell, key := range c.keys {
+		isOther := c.uses(cell) || c.isGiven(action) || roles[side].has(key) || codeHeading.MatchString(key) // such as the name Best Buy
+		if (cell == c.at[action] || !isOther) && (c.hasAny(cell, buyWord.MatchString) || c.hasAny(cell, sellWord.MatchString)) {
+			cells = append(cells, cell)
+		}
+	}
+	return cells
+}
+
+// checkKind keeps out orders and dividends, which have times, prices and quantities too. Beside buy and sell, an unknown word may mean either.
+func (r *reader) checkKind(taker record.Side) {
+	c, cell, word := r.columns, r.firstTelling(r.notTrades), r.Text(action)
+	showsTrade := func(cell int) bool {
+		_, isKnown := sideOf(cellOf(r.Row(), cell))
+		return isKnown && cellOf(r.Row(), cell) != "" || c.only[cell] != nil || sideWord.MatchString(cellOf(r.Row(), cell))
+	}
+	isSure, isUsual := cell >= 0, indexFold([]string{"", "t", "trade", "aggtrade", "match", "last_match", "fill", "buy", "sell"}, word) >= 0
+	switch {
+	case isSure, r.Has(action) && (isUsual || c.only[c.at[action]] != nil):
+	case r.Has(action): // in a feed of orders, no other word means a trade
+		cell, isSure = c.at[action], !slices.Contains(r.kinds, c.at[action]) && !sideWord.MatchString(word)
+	case taker == 0 && r.kinds != nil && !slices.ContainsFunc(r.kinds, showsTrade):
+		cell = r.kinds[0]
+	}
+	switch word = cellOf(r.Row(), cell); {
+	case word == "":
+	case isSure, noTradeWord.MatchString(word):
+		r.FailRow("%.40q in the column %.40q is no trade (to name the words that are, use %s)", word, c.names[cell], c.onlyFlag(cell))
+	default:
+		words := slices.Compact(slices.Sorted(slices.Values(c.texts(cell))))
+		r.questions = append(r.questions, fmt.Errorf("line %d: %.40q may be a trade or none: give %s with all words that mean one. The first rows have %.300q. If all rows are trades, give %s",
+			r.Line(), word, c.onlyFlag(cell), strings.Join(words, ","), c.flag(ignore, cell)))
+	}
+}
+
+const idBytesMax = 100
 
 // floatID matches what becomes of an id in a column of floating-point numbers.
 var floatID = regexp.MustCompile(`^\d+([.,]0+|([.,]\d+)?[eE]\+\d+)$|^\d{1,3}([, ]\d{3})+$`)
@@ -159,7 +146,7 @@ func (r *reader) id() string {
 	}
 	if strings.ContainsAny(text, ".,+ ") && floatID.MatchString(text) {
 		n := r.Number(id)
-		if n.Magnitude() > floatDigits || strings.Contains(text, "+") {
+		if n.Magnitude() > table.FloatDigits || strings.Contains(text, "+") {
 			r.ask(id, "%.40q is a floating-point number, and may have lost digits: use the original file, or give --columns id=", text)
 		}
 		return n.String()
@@ -167,48 +154,46 @@ func (r *reader) id() string {
 	if len(text) > idBytesMax || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
 		r.Fail(id, "%.40q: an id has up to %d bytes of printable UTF-8", text, idBytesMax)
 	}
-	r.countCutID(text)
 	return text
-}
-
-// countCutID counts the long numbers that end in zeros. One that does not sets the count to -1 for good.
-func (r *reader) countCutID(text string) {
-	if r.cutIDs < 0 || len(text) <= floatDigits {
-		return
-	}
-	r.cutIDs++
-	if strings.Trim(text[floatDigits:], "0") != "" || strings.Trim(text, "0123456789") != "" {
-		r.cutIDs = -1
-	}
 }
 
 func (r *reader) side() record.Side {
 	switch {
 	case r.Has(side):
-		return r.sideIn(side, record.Buy, record.Sell)
+		return [...]record.Side{record.Buy, record.Sell, 0}[r.sideIn(side)]
 	case r.Has(makerSide):
-		return r.sideIn(makerSide, record.Sell, record.Buy)
+		return [...]record.Side{record.Sell, record.Buy, 0}[r.sideIn(makerSide)]
 	case r.Text(buyerIsMaker) != "":
 		return [...]record.Side{record.Sell, record.Buy}[r.Word(buyerIsMaker, "true", "false", "1", "0", "t", "f", "yes", "no", "y", "n")%2]
 	}
 	return 0
 }
 
-func (r *reader) sideIn(column int, ifBuy, ifSell record.Side) record.Side {
-	if r.Sides != nil && strings.EqualFold(r.Text(column), r.Sides[0]) {
-		return ifBuy
+// sideWords have the places of Options.Sides: buy, sell and neither. Databento has A for a sale.
+var sideWords = map[string]int{"buy": 0, "b": 0, "sell": 1, "s": 1, "a": 1, "": 2, "n": 2, "none": 2, "unknown": 2, "neutral": 2, "中性盘": 2}
+
+// sideOf also takes a text like Stop sell, which has the word of just one side.
+func sideOf(word string) (place int, isKnown bool) {
+	if place, isKnown = sideWords[strings.ToLower(word)]; isKnown {
+		return place, true
 	}
-	if r.Sides != nil && strings.EqualFold(r.Text(column), r.Sides[1]) {
-		return ifSell
+	has := []bool{buyWord.MatchString(word), sellWord.MatchString(word)}
+	return slices.Index(has, true), has[0] != has[1] && !noTradeWord.MatchString(word)
+}
+
+func (r *reader) sideIn(column int) (place int) {
+	word := r.Text(column)
+	if i := indexFold(r.Sides, word); i >= 0 {
+		return i
 	}
-	switch strings.ToLower(r.Text(column)) {
-	case "buy", "b", "买", "买入", "买盘":
-		return ifBuy
-	case "sell", "s", "a", "卖", "卖出", "卖盘": // Databento has A for a sale
-		return ifSell
-	case "", "n", "none", "unknown", "中性盘":
-		return 0
+	if i, isKnown := sideOf(word); isKnown {
+		return i
 	}
-	r.ask(column, "%.40q is neither buy nor sell: give --sides BUY,SELL with the file's two words. To store no sides, give --columns %s=", r.Text(column), roles[column].name)
-	return 0
+	report := r.ask
+	if noTradeWord.MatchString(word) {
+		report, r.misfits = r.Fail, r.misfits+1
+	}
+	report(column, "%.40q is neither buy nor sell: give --sides BUY,SELL with the file's words, and a third if one means neither. To store no sides, give --columns %s=. To choose the rows, give %s",
+		word, roles[column].name, r.columns.onlyFlag(r.columns.at[column]))
+	return sideWords[""]
 }

@@ -67,14 +67,6 @@ func Roles() (names []string) {
 	return names
 }
 
-// mayMean reports whether a heading is a role's by custom or by the options.
-func (o *Options) mayMean(r role, heading string) bool {
-	given := o.Columns[r.name]
-	isGivenByName := strings.Trim(given, "0123456789") != ""
-	isGiven := isGivenByName && table.Key(given) == table.Key(heading)
-	return isGiven || r.has(keyOf(heading))
-}
-
 // bilingual matches a heading like price/价格.
 var bilingual = regexp.MustCompile(`^([\w ]+)/[^\x00-\x7f]`)
 
@@ -86,8 +78,13 @@ func keyOf(heading string) string {
 	return table.Key(zoneInHeading.ReplaceAllString(heading, ""))
 }
 
+// isKnown reports whether a heading is a role's by custom or by the options.
 func (o *Options) isKnown(heading string) bool {
-	return slices.ContainsFunc(roles[:], func(r role) bool { return o.mayMean(r, heading) })
+	return slices.ContainsFunc(roles[:], func(r role) bool {
+		given := o.Columns[r.name]
+		isGiven := strings.Trim(given, "0123456789") != "" && table.Key(given) == table.Key(heading)
+		return isGiven || r.has(keyOf(heading))
+	})
 }
 
 func (o *Options) isPrice(field string) bool {
@@ -106,18 +103,20 @@ func splitField(field string) (parent, name string) {
 
 // columns finds out what a file's columns mean.
 type columns struct {
+	head    *table.Head
 	names   []string
 	keys    []string // keyOf each name, or of its last part if it is nested
 	parents []string // the other parts
 	sample  [][]string
 	given   map[string]string // by the options, or by a known layout
 	at      []int             // the cell of each role, or -1
-
-	suffixes, ignored []int
+	lists   map[int][]int     // the cells of suffix and of ignore
+	proof   int               // the cell that was the value of a vague quantity, or -1
+	only    [][]string        // by cell: the words of the rows that are read, or nil for any
 }
 
 func (c *columns) uses(cell int) bool {
-	return slices.Contains(c.at, cell) || slices.Contains(c.suffixes, cell) || slices.Contains(c.ignored, cell)
+	return slices.Contains(c.at, cell) || slices.Contains(c.lists[suffix], cell) || slices.Contains(c.lists[ignore], cell)
 }
 
 // unused yields the cells without a role, and their keys.
@@ -131,26 +130,23 @@ func (c *columns) unused() iter.Seq2[int, string] {
 	}
 }
 
-// listOf returns nil for a role that takes one column.
-func (c *columns) listOf(role int) *[]int {
-	switch role {
-	case suffix:
-		return &c.suffixes
-	case ignore:
-		return &c.ignored
-	}
-	return nil
-}
-
 func cellOf(row []string, cell int) string {
 	if cell < 0 || cell >= len(row) {
 		return ""
 	}
-	return row[cell]
+	return strings.TrimSpace(row[cell])
+}
+
+// texts returns a column of the sample.
+func (c *columns) texts(cell int) (all []string) {
+	for _, row := range c.sample {
+		all = append(all, cellOf(row, cell))
+	}
+	return all
 }
 
 func (r *reader) columnsOf(head *table.Head) *columns {
-	c := &columns{names: head.Names, sample: head.Sample, given: make(map[string]string), at: slices.Repeat([]int{-1}, len(roles))}
+	c := &columns{head: head, proof: -1, names: head.Names, sample: head.Sample, given: make(map[string]string), at: slices.Repeat([]int{-1}, len(roles)), lists: make(map[int][]int)}
 	switch {
 	case c.names == nil:
 		for i := range head.Sample[0] {
@@ -176,72 +172,70 @@ func (r *reader) columnsOf(head *table.Head) *columns {
 	return c
 }
 
-// assign places the given roles first, and looks for the others among the remaining columns.
-func (c *columns) assign() (err error) {
+func (c *columns) placeGiven() error {
 	for i, role := range roles {
-		heading := c.given[role.name]
-		if heading == "" {
-			continue
+		given := c.given[role.name]
+		headings := []string{given}
+		if i >= suffix && !slices.Contains(c.names, given) {
+			headings = strings.Split(given, "+")
 		}
-		if err := c.place(i, heading); err != nil {
-			return err
-		}
-	}
-	for _, i := range []int{price, moment, quantity, date, instrument, id, side, makerSide, buyerIsMaker, action, zone, milliseconds} { // the price shows where a nested trade is
-		_, isGiven := c.given[roles[i].name]
-		isSecondSide := i >= side && i <= buyerIsMaker && max(c.at[side], c.at[makerSide], c.at[buyerIsMaker]) >= 0
-		if isGiven || isSecondSide {
-			continue
-		}
-		c.at[i], err = c.usualCell(i)
-		if err != nil {
-			return err
-		}
-	}
-	c.findActions()
-	return c.checkComplete()
-}
-
-func (c *columns) place(role int, given string) error {
-	list, headings := c.listOf(role), []string{given}
-	if list != nil && !slices.Contains(c.names, given) {
-		headings = strings.Split(given, "+")
-	}
-	for _, heading := range headings {
-		cell := cellNamed(c.names, heading)
-		switch {
-		case cell < 0, c.uses(cell):
-			return c.explain(fmt.Errorf("--columns %s=%s: name one of %.200q, and each only once", roles[role].name, given, strings.Join(c.names, ",")))
-		case list != nil:
-			*list = append(*list, cell)
-		default:
-			c.at[role] = cell
+		for _, heading := range headings {
+			switch cell := cellNamed(c.names, heading); {
+			case given == "":
+			case cell < 0, c.uses(cell):
+				return fmt.Errorf("--columns %s=%s: name one of %.200q, and each only once", role.name, given, strings.Join(c.names, ","))
+			case i >= suffix:
+				c.lists[i] = append(c.lists[i], cell)
+			default:
+				c.at[i] = cell
+			}
 		}
 	}
 	return nil
 }
 
-func (c *columns) checkComplete() error {
-	lacks := slices.Index(c.at[:quantity+1], -1)
-	if lacks < 0 {
-		return nil
+// placeUsual looks for the other roles among the remaining columns. Its error names all that are in doubt.
+func (c *columns) placeUsual() error {
+	var questions []error
+	for _, i := range []int{price, moment, quantity, date, instrument, id, side, makerSide, buyerIsMaker, action, zone, milliseconds} { // the price shows where a nested trade is
+		isSecondSide := i >= side && i <= buyerIsMaker && c.hasSide()
+		if c.isGiven(i) || isSecondSide {
+			continue
+		}
+		cells := c.usualCells(i)
+		if len(cells) > 1 {
+			questions = append(questions, fmt.Errorf("the %s may be in %.40q or in %.40q: give --columns %[1]s=%[4]d or %[1]s=%[5]d",
+				roles[i].name, c.names[cells[0]], c.names[cells[1]], cells[0]+1, cells[1]+1))
+		}
+		if len(cells) > 0 {
+			c.at[i] = cells[0]
+		}
 	}
-	first := ""
-	if len(c.sample) > 0 {
-		first = strings.Join(c.sample[0], ",")
-	}
-	if len(c.names) > 0 && c.names[0] == "1" {
-		return fmt.Errorf("the file has no header, and begins with %.200q: count its columns from 1, and give --columns time=NUMBER,price=NUMBER,quantity=NUMBER", first)
-	}
-	return c.explain(fmt.Errorf("no column is known as the %s among %.200q, which begin with %.200q: name it with --columns %[1]s=HEADING", roles[lacks].name, strings.Join(c.names, ","), first))
+	c.findActions()
+	return allOf(questions...)
 }
 
-// explain replaces an error about headings if those are illegible.
-func (c *columns) explain(err error) error {
-	if !utf8.ValidString(strings.Join(c.names, ",")) {
-		return fmt.Errorf("the header %s", needsEncoding)
+// checkComplete names all columns that are missing. A time of day needs a date too.
+func (r *reader) checkComplete() error {
+	c := r.columns
+	var lacks []string
+	for i, cell := range c.at[:quantity+1] {
+		if cell < 0 {
+			lacks = append(lacks, roles[i].name)
+		}
 	}
-	return err
+	first := strings.Join(slices.Concat(c.sample[:min(len(c.sample), 1)]...), ",")
+	if lacks == nil {
+		return nil
+	}
+	if c.at[date] < 0 && r.Date == "" && timeOfDay.MatchString(first) {
+		lacks = append(lacks, roles[date].name)
+	}
+	if cellOf(c.names, 0) == "1" {
+		return fmt.Errorf("the file has no header, and begins with %.200q: count its columns from 1, and give --columns %s=NUMBER", first, strings.Join(lacks, "=NUMBER,"))
+	}
+	return fmt.Errorf("no column is known as the %s among %.200q, which begin with %.200q: give --columns %s=HEADING",
+		strings.Join(lacks, " or the "), strings.Join(c.names, ","), first, strings.Join(lacks, "=HEADING,"))
 }
 
 const needsEncoding = "is not in UTF-8: give --encoding NAME, such as gbk, shift_jis or windows-1252"
@@ -256,31 +250,27 @@ func cellNamed(names []string, heading string) int {
 	return slices.IndexFunc(names, func(name string) bool { return table.Key(name) == table.Key(heading) })
 }
 
-// usualCell looks first beside the price, and then in the envelope, whose id and action are no trade's. Only price, time and
+// usualCells looks first beside the price, and then in the envelope, whose id and action are no trade's. Only price, time and
 // instrument may be anywhere else.
-func (c *columns) usualCell(role int) (int, error) {
+func (c *columns) usualCells(role int) []int {
 	home := cellOf(c.parents, c.at[price])
-	cells := c.usualCells(role, func(parent string) bool { return parent == home })
+	cells := c.cellsWithin(role, func(parent string) bool { return parent == home })
 	if len(cells) == 0 && role != id && role != action {
-		cells = c.usualCells(role, func(parent string) bool { return strings.HasPrefix(home, parent) })
+		cells = c.cellsWithin(role, func(parent string) bool { return strings.HasPrefix(home, parent) })
 	}
 	mayBeElsewhere := role == price || role == moment || role == instrument
 	if len(cells) == 0 && mayBeElsewhere {
-		cells = c.usualCells(role, func(string) bool { return true })
+		cells = c.cellsWithin(role, func(string) bool { return true })
 	}
-	if role == quantity && len(cells) > 1 {
-		cells = c.withoutValues(cells)
+	if role != quantity {
+		return cells
 	}
-	switch len(cells) {
-	case 0:
-		return -1, nil
-	case 1:
-		return cells[0], nil
-	}
-	return 0, fmt.Errorf("the %s may be in %.40q or in %.40q: give --columns %[1]s=%[4]d or %[1]s=%[5]d", roles[role].name, c.names[cells[0]], c.names[cells[1]], cells[0]+1, cells[1]+1)
+	return slices.DeleteFunc(slices.Clone(cells), func(cell int) bool {
+		return slices.ContainsFunc(cells, func(other int) bool { return c.isValueOf(cell, other) })
+	})
 }
 
-func (c *columns) usualCells(role int, isWithin func(parent string) bool) (cells []int) {
+func (c *columns) cellsWithin(role int, isWithin func(parent string) bool) (cells []int) {
 	for heading := range strings.FieldsSeq(roles[role].headings) {
 		for cell, key := range c.keys {
 			if key == heading && isWithin(c.parents[cell]) && !c.uses(cell) {
@@ -294,41 +284,40 @@ func (c *columns) usualCells(role int, isWithin func(parent string) bool) (cells
 	return cells
 }
 
-// withoutValues drops the candidates for the quantity that are the price times another. At a price of 1 it cannot tell.
-func (c *columns) withoutValues(cells []int) []int {
-	return slices.DeleteFunc(slices.Clone(cells), func(cell int) bool {
-		return slices.ContainsFunc(cells, func(other int) bool { return c.isValue(cell, other, 1) && !c.isValue(other, cell, 1) })
-	})
+func (c *columns) isGiven(role int) bool {
+	_, isGiven := c.given[roles[role].name]
+	return isGiven
 }
 
-func (c *columns) isGuessed(role int) bool {
-	_, isGiven := c.given[roles[role].name]
-	return c.at[role] >= 0 && !isGiven
+// isDeclined reports whether the options say that no column has a role.
+func (c *columns) isDeclined(role int) bool {
+	return c.isGiven(role) && c.given[roles[role].name] == ""
 }
+
+func (c *columns) isGuessed(role int) bool { return c.at[role] >= 0 && !c.isGiven(role) }
+
+func (c *columns) hasSide() bool { return max(c.at[side], c.at[makerSide], c.at[buyerIsMaker]) >= 0 }
 
 func (c *columns) hasAll(keys string) bool {
 	return !slices.ContainsFunc(strings.Fields(keys), func(key string) bool { return !slices.Contains(c.keys, key) })
 }
 
-// flag returns the flag that gives a role to a cell, or to none for -1.
-func (c *columns) flag(role, cell int) string {
-	if cell < 0 {
-		return "--columns " + roles[role].name + "="
-	}
-	return "--columns " + roles[role].name + "=" + shell.Quote(c.spell([]int{cell}))
+// flag returns the flag that gives a role to cells, or adds them to its list.
+func (c *columns) flag(role int, cells ...int) string {
+	return "--columns " + roles[role].name + "=" + shell.Quote(c.spell(slices.Concat(c.lists[role], cells)...))
 }
 
-// listFlag returns the flag that adds cells to those of a role.
-func (c *columns) listFlag(role int, cells ...int) string {
-	return "--columns " + roles[role].name + "=" + shell.Quote(c.spell(slices.Concat(*c.listOf(role), cells)))
+// onlyFlag returns the flag that chooses rows by a cell.
+func (c *columns) onlyFlag(cell int) string {
+	return "--only " + shell.Quote(c.spell(cell)+"=WORD,...")
 }
 
-// spell names cells as --columns takes them.
-func (c *columns) spell(cells []int) string {
+// spell names cells as --columns and --only take them.
+func (c *columns) spell(cells ...int) string {
 	var names []string
 	for _, cell := range cells {
 		name := c.names[cell]
-		isUsable := name != "" && !strings.ContainsAny(name, ",+") && cellNamed(c.names, name) == cell
+		isUsable := name != "" && !strings.ContainsAny(name, ",+=") && cellNamed(c.names, name) == cell
 		if !isUsable {
 			name = strconv.Itoa(cell + 1)
 		}
@@ -342,11 +331,11 @@ func (c *columns) describe(f *Found) {
 	for cell, name := range c.names {
 		if role := slices.Index(c.at, cell); role >= 0 {
 			f.Columns[roles[role].name] = name
-		} else if name != "" && !slices.Contains(c.suffixes, cell) {
+		} else if name != "" && !slices.Contains(c.lists[suffix], cell) {
 			f.Ignored = append(f.Ignored, name)
 		}
 	}
-	if len(c.suffixes) > 0 {
-		f.Columns[roles[suffix].name] = c.spell(c.suffixes)
+	if len(c.lists[suffix]) > 0 {
+		f.Columns[roles[suffix].name] = c.spell(c.lists[suffix]...)
 	}
 }

@@ -94,22 +94,3 @@ func dayIn(path string) string {
 	}
 	return string(dateInName.ExpandString(nil, "$1-$2-$3", name, at))
 }
-
-var (
-	datesInName  = regexp.MustCompile(`(19|20)\d\d[-_.]?(0[1-9]|1[0-2])[-_.]?[0-3]\d|` + month)
-	symbolInName = regexp.MustCompile(`^([A-Z][A-Z0-9]{2,}|[a-z]{1,2}\d{4})$`)
-	timeInName   = regexp.MustCompile(`^(JAN|FEB|MAR|APR|MAY|JUNE?|JULY?|AUG|SEP|OCT|NOV|DEC|CSV|T)\d*Z?$`)
-)
-
-// SymbolsIn returns the words of a file's name that may name an instrument, or "". It only tells files apart.
-func SymbolsIn(path string) string {
-	name := datesInName.ReplaceAllString(filepath.Base(path), " ")
-	words := strings.FieldsFunc(name, func(c rune) bool { return strings.ContainsRune(" -_.", c) })
-	var symbols []string
-	for _, word := range words {
-		if symbolInName.MatchString(word) && !timeInName.MatchString(word) && !noInstrument.MatchString(word) {
-			symbols = append(symbols, word)
-		}
-	}
-	return strings.Join(symbols, " ")
-}

@@ -34,8 +34,7 @@ func (c *columns) checkOneTradeEach() error {
 // checkShortNames looks for a time or a side that lies beside a nested price, under a name such as T or S.
 func (c *columns) checkShortNames() error {
 	home := c.parents[c.at[price]]
-	_, isSideGiven := c.given[roles[side].name]
-	lacksSide := !isSideGiven && max(c.at[side], c.at[makerSide], c.at[buyerIsMaker]) < 0
+	lacksSide := !c.isGiven(side) && !c.hasSide()
 	hasEnvelopesTime := c.isGuessed(moment) && c.parents[c.at[moment]] != home
 	for cell, parent := range slices.Backward(c.parents) { // Binance's T is the trade's time, and E the message's
 		switch {
@@ -43,7 +42,7 @@ func (c *columns) checkShortNames() error {
 		case hasEnvelopesTime && c.hasTimesLike(cell, c.at[moment]):
 			return fmt.Errorf("%.40q is the time of the message, and %.40q may be that of the trade: give %s, or else give %s",
 				c.names[c.at[moment]], c.names[cell], c.flag(moment, cell), c.flag(moment, c.at[moment]))
-		case lacksSide && c.hasSides(cell):
+		case lacksSide && c.hasWord(cell, "buy", "sell"):
 			return fmt.Errorf("%.40q has sides. If they are the taker's, give %s. If they are the maker's, give %s", c.names[cell], c.flag(side, cell), c.flag(makerSide, cell))
 		}
 	}

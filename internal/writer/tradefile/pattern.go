@@ -1,7 +1,6 @@
 package tradefile
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -20,15 +19,15 @@ type Pattern struct {
 	hasZone    bool
 }
 
-// directives has what each one matches. Right before or after another, one with a width must have that many digits.
+// directives has what each one matches, and its piece of a Go layout. Right before or after another, one with a width must have that many digits.
 var directives = map[string]struct {
-	form  string
-	width int
+	form, layout string
+	width        int
 }{
-	"Y": {`\d{4}`, 4}, "y": {`\d\d`, 2}, "m": {`\d\d?`, 2}, "d": {` ?\d\d?`, 2}, "b": {`\pL{3,}`, 0}, "a": {`\pL+`, 0},
-	"H": {`\d\d?`, 2}, "I": {`\d\d?`, 2}, "M": {`\d\d?`, 2}, "S": {`\d\d?`, 2}, "p": {`[AaPp][Mm]`, 0}, "s": {`\d{1,5}`, 0},
-	"f": {`\d{1,9}`, 0}, "2f": {`\d{2}`, 2}, "3f": {`\d{3}`, 3}, "6f": {`\d{6}`, 6}, "9f": {`\d{9}`, 9},
-	"z": {`Z|UTC|GMT|[+-]\d\d(?::?\d\d)?`, 0},
+	"Y": {`\d{4}`, "2006", 4}, "y": {`\d\d`, "06", 2}, "m": {`\d\d?`, "1", 2}, "d": {` ?\d\d?`, "2", 2}, "b": {`\pL{3,}`, "Jan", 0}, "a": {`\pL+`, "", 0},
+	"H": {`\d\d?`, "15", 2}, "I": {`\d\d?`, "3", 2}, "M": {`\d\d?`, "4", 2}, "S": {`\d\d?`, "5", 2}, "p": {`[AaPp][Mm]`, "PM", 0}, "s": {`\d{1,5}`, "15:4:5", 0},
+	"f": {`\d{1,9}`, ".9", 0}, "2f": {`\d{2}`, ".9", 2}, "3f": {`\d{3}`, ".9", 3}, "6f": {`\d{6}`, ".9", 6}, "9f": {`\d{9}`, ".9", 9},
+	"z": {`Z|UTC|GMT|[+-]\d\d(?::?\d\d)?`, "-0700", 0},
 }
 
 var (
@@ -95,54 +94,42 @@ func (p *Pattern) check() error {
 	return nil
 }
 
-// spelling is what a text has for each directive. All fractions are under f.
-type spelling ['z' + 1]string
-
 // parse reads a text. day is like 2025-01-31, and counts only if the pattern has no date.
 func (p *Pattern) parse(text, day string) (at time.Time, ok bool) {
 	groups := p.form.FindStringSubmatch(strings.Repeat("0", max(p.digits-len(text), 0)) + text)
 	if groups == nil || text == "" {
 		return at, false
 	}
-	var s spelling
+	var layout, value string
+	if !p.hasDate {
+		layout, value = time.DateOnly, day
+	}
 	for i, name := range p.directives {
-		s[name[len(name)-1]] = strings.TrimSpace(groups[i+1])
+		layout, value = layout+"|"+directives[name].layout, value+"|"+respell(name, strings.TrimSpace(groups[i+1]))
 	}
-	layout := time.DateOnly
-	if p.hasDate {
-		layout, day = s.date()
-	}
-	clockLayout, clock := s.clock()
-	at, err := time.Parse(layout+" "+clockLayout+" -0700", day+" "+clock+" "+s.zone())
+	at, err := time.Parse(layout, value)
 	return at, err == nil
 }
 
-func (s *spelling) date() (layout, text string) {
-	layout, text = "2006 2 ", cmp.Or(s['Y'], s['y'])+" "+s['d']+" "
-	if s['Y'] == "" {
-		layout = "06 2 "
+// respell fits the text of a directive to its layout.
+func respell(directive, text string) string {
+	switch directive[len(directive)-1] {
+	case 'a':
+		return ""
+	case 'b':
+		return text[:len("Jan")]
+	case 'p':
+		return strings.ToUpper(text)
+	case 'f':
+		return "." + text + "0"
+	case 's':
+		seconds, _ := strconv.Atoi(text) // it has only digits
+		return fmt.Sprintf("%d:%d:%d", seconds/3600, seconds/60%60, seconds%60)
+	case 'z':
+		if !strings.ContainsAny(text, "+-") {
+			return "+0000"
+		}
+		return (strings.Replace(text, ":", "", 1) + "00")[:len("+0000")]
 	}
-	if s['b'] != "" {
-		return layout + "Jan", text + s['b'][:3]
-	}
-	return layout + "1", text + s['m']
-}
-
-func (s *spelling) clock() (layout, text string) {
-	fraction := "." + cmp.Or(s['f'], "0")
-	if seconds, err := strconv.Atoi(s['s']); err == nil {
-		return "15:4:5", fmt.Sprintf("%d:%d:%d%s", seconds/3600, seconds/60%60, seconds%60, fraction)
-	}
-	rest := ":" + cmp.Or(s['M'], "0") + ":" + cmp.Or(s['S'], "0") + fraction
-	if s['I'] != "" {
-		return "3:4:5 PM", s['I'] + rest + " " + strings.ToUpper(s['p'])
-	}
-	return "15:4:5", cmp.Or(s['H'], "0") + rest
-}
-
-func (s *spelling) zone() string {
-	if !strings.ContainsAny(s['z'], "+-") {
-		return "+0000"
-	}
-	return (strings.Replace(s['z'], ":", "", 1) + "00")[:len("+0000")]
+	return text
 }

@@ -17,6 +17,9 @@ const (
 
 var units = [...]string{"Unix seconds", "Unix milliseconds", "Unix microseconds", "Unix nanoseconds"}
 
+// anyDay stands in for a date that was asked for, so that the rest of the row can be checked.
+var anyDay = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+
 func (r *reader) time() (at int64) {
 	text := r.Text(moment)
 	switch {
@@ -52,24 +55,18 @@ func isCompact(text string) bool {
 	return hasLength && "19" <= text && text < "21" && strings.Trim(text, "0123456789") == ""
 }
 
-// numericClock matches times of day such as 93000120.
-var numericClock = regexp.MustCompile(`^(9|[01]\d|2[0-3])[0-5]\d[0-5]\d\d{3}$`)
-
+// failTime counts a misfit unless a row has shown that the file's times can be read.
 func (r *reader) failTime(text string) {
-	const fault = "%.40q is neither a Unix time since 1990 nor a date with a time, like 2025-01-31 09:30:00.25"
-	switch {
-	case r.found.Rows > 0, !strings.ContainsAny(text, "0123456789"):
-		r.Fail(moment, fault, text)
-	case numericClock.MatchString(text):
-		r.ask(moment, fault+". If it is hours, minutes, seconds and milliseconds, give --time-format %%H%%M%%S%%3f", text)
-	default:
-		r.ask(moment, fault+": give --time-format PATTERN, written like '%%d.%%m.%%Y %%H:%%M:%%S.%%f'", text)
+	if r.found.Rows == 0 && r.Err() == nil && digits.MatchString(text) {
+		r.misfits++
 	}
+	r.Fail(moment, "%.40q is neither a Unix time since 1990 nor a date with a time, like 2025-01-31 09:30:00.25. "+
+		"For another form, give --time-format PATTERN, written like '%%d.%%m.%%Y %%H:%%M:%%S.%%f', or %%H%%M%%S%%3f for 93000250", text)
 }
 
 func (r *reader) unixTime() int64 {
 	text := r.Text(moment)
-	isNumeric := text != "" && text[0] >= '0' && text[0] <= '9' && !strings.ContainsAny(text, "-/")
+	isNumeric := text != "" && text[0] >= '0' && text[0] <= '9' && strings.Trim(text, "0123456789.,eE+'’ \u00a0\u202f") == ""
 	if !isNumeric {
 		r.failTime(text)
 	}
@@ -78,6 +75,9 @@ func (r *reader) unixTime() int64 {
 	if !isTime || n.Magnitude() < secondsDigits {
 		r.failTime(text)
 		return 0
+	}
+	if mantissa, _, isRounded := strings.Cut(text, "E+"); isRounded && len(mantissa) <= len("1.70955") {
+		r.Fail(moment, "a spreadsheet has rounded %.40q: use the original file", text)
 	}
 	unit := (n.Magnitude() - secondsDigits) / 3
 	if n.Decimals() > 9-3*unit {
@@ -95,6 +95,7 @@ var (
 	zones        = []string{"", "Z07:00", "Z0700", "Z07", " Z07:00", " Z0700"}
 
 	unorderedDate = regexp.MustCompile(`^\d\d?[-/]\d\d?[-/]\d\d`)
+	timeOfDay     = regexp.MustCompile(`(^|,)\d\d?:\d\d`) // as a cell of a row
 )
 
 // layoutOf returns "" if no layout fits.
@@ -135,6 +136,7 @@ func (r *reader) parse(text string) time.Time {
 	case err == nil:
 	case r.DateOrder == "" && unorderedDate.MatchString(text):
 		r.ask(moment, "%.40q: if the day is first, give --date-order dmy. If the month is, give --date-order mdy", text)
+		return anyDay
 	default:
 		r.failTime(text)
 	}
@@ -151,7 +153,8 @@ func (r *reader) patternTime(text string) int64 {
 		at, fits = p.parse(r.Text(date)+" "+text, "")
 	}
 	if !fits {
-		r.ask(moment, "%.40q does not fit the --time-format %s", text, p.text)
+		r.misfits++
+		r.Fail(moment, "%.40q does not fit the --time-format %s", text, p.text)
 	}
 	return r.placed(at, p.hasZone, !p.hasDate, "")
 }
@@ -169,8 +172,10 @@ func (r *reader) day() string {
 		r.ask(moment, "%.40q has no date, nor has the file's name: give --date YYYY-MM-DD, or --columns date=HEADING", r.Text(moment))
 	case r.namedDay != "" && r.namedDay != r.Date:
 		r.ask(moment, "--date says %s, and the file's name %s: rename the file, or give --date %s", r.Date, r.namedDay, DateInName)
+	default:
+		return r.Date
 	}
-	return r.Date
+	return anyDay.Format(time.DateOnly)
 }
 
 // placed checks a time that was parsed, and puts it into the row's zone unless it has named its own.

@@ -6,7 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
 
@@ -24,14 +27,18 @@ type Options struct {
 	Zone       *time.Location // of times that name none; nil for UTC
 	DateOrder  string         // "dmy", "mdy" or ""
 	Floats     bool           // amounts are printed binary fractions
+	Round      bool           // amounts lose the decimals that cannot be stored
+	Mark       string         // before the decimals: ".", ",", or "" if the file must show it
 
 	Encoding       encoding.Encoding // nil to detect it
 	TimeFormat     *Pattern          // nil for the usual forms
 	Date           string            // of times of day: like 2025-01-31, DateInName, or ""
 	Scale          map[string]int    // by role: the power of ten that one unit of its column is worth
 	SignedQuantity bool              // a quantity below 0 is a sale
+	NoSales        bool              // such a quantity is a bad row
 	ZeroPrices     bool
-	Sides          []string // the words for buy and for sell, or nil
+	Sides          []string // the words for buy, for sell, and perhaps for neither; or nil
+	Only           []Choice // a row is read if it fits all of them
 	// Skip, if set, gets each bad row, and the others are read.
 	Skip func(BadRow) error
 }
@@ -55,12 +62,17 @@ type Found struct {
 	Columns map[string]string `json:"columns"`        // as in Options
 	Ignored []string          `json:"ignored,omitempty"`
 	Times   string            `json:"times"`
+	Assumed string            `json:"assumed,omitempty"` // what nothing in the file proves
 	// Instrument is the instrument, if only the file's name gives it.
 	Instrument string `json:"instrument,omitempty"`
 	// Voided counts the rows that the venue has marked as no trades. They are not among Rows.
 	Voided int64 `json:"voided,omitempty"`
 	// Bad counts the rows that Options.Skip has got.
 	Bad int64 `json:"bad,omitempty"`
+	// LeftOut counts all rows that are not among Rows, by their causes.
+	LeftOut []Cause `json:"leftOut,omitempty"`
+	// Rounded counts the prices and quantities that Options.Round has changed.
+	Rounded int64 `json:"rounded,omitempty"`
 	// LacksZone says that a time was read in Options.Zone.
 	LacksZone bool `json:"-"`
 	// Checksum is that of the file's bytes, with their number.
@@ -76,11 +88,19 @@ type reader struct {
 	columns *columns
 	found   Found
 	now     int64
-	leftOut leftOut
-	cutIDs  int // see countCutID
+	misfits int64 // bad rows that may show a misreading, if there are many
 
+	// Of the present row:
+	name      string  // its instrument
+	questions []error // see ask
+	rounded   int64
+
+	isExamined          bool
 	rivals              []rival
 	notTrades, ownFills []telltale
+	kinds               []int // see findKinds
+	lastPrice           float64
+	firstValues         map[columnOf]string
 
 	layout   string // of the last date
 	namedDay string // the date in the file's name, or ""
@@ -91,8 +111,8 @@ type reader struct {
 
 // Read yields the rows of a file, up to the first bad one that is not skipped. An empty file has none.
 func Read(name string, from io.Reader, o Options, yield Yield) (Found, error) {
-	r := &reader{Options: o, found: Found{Name: name}, now: time.Now().UnixNano(), namedDay: dayIn(name), zones: make(map[string]*time.Location)}
-	r.Instrument, r.nights.last = PlainName(o.Instrument), make(map[string]*time.Time)
+	r := &reader{Options: o, found: Found{Name: name}, now: time.Now().UnixNano(), namedDay: dayIn(name), zones: map[string]*time.Location{"": nil}}
+	r.Instrument, r.nights.last, r.firstValues = PlainName(o.Instrument), make(map[string]*time.Time), make(map[columnOf]string)
 	kind := table.Any{Err: errInvalid, IsKnown: o.isKnown, IsVital: o.isPrice, Encoding: o.Encoding}
 	err := withTable(kind, from, &r.ending, func(head *table.Head) error {
 		if err := r.begin(head); err != nil {
@@ -109,23 +129,40 @@ func Read(name string, from io.Reader, o Options, yield Yield) (Found, error) {
 
 func (r *reader) begin(head *table.Head) error {
 	c := r.columnsOf(head)
-	if err := cmp.Or(c.checkOneTradeEach(), c.assign()); err != nil {
+	r.columns, r.Reader = c, head.Reader
+	err := cmp.Or(c.checkOneTradeEach(), c.placeGiven(), c.choose(r.Only))
+	if err == nil {
+		err = allOf(c.placeUsual(), r.checkComplete(), r.findInstrument())
+	}
+	if err != nil && !utf8.ValidString(strings.Join(c.names, ",")) { // no advice on headings would help
+		return fmt.Errorf("the header %s", needsEncoding)
+	}
+	if err != nil {
 		return err
+	}
+	if slices.Contains(head.Float32s, c.at[moment]) && r.TimeFormat == nil {
+		return fmt.Errorf("the column %.40q is a float32, which rounds Unix times to two minutes: save the times as a timestamp or an int64", c.names[c.at[moment]])
 	}
 	c.describe(&r.found)
-	r.columns, r.Reader = c, head.Select(Roles(), c.at)
-	r.watchRivals()
-	if heading, isGiven := c.given[roles[action].name]; !isGiven || heading != "" {
-		r.notTrades = c.telltales(notTrades)
+	head.Select(Roles(), c.at, r.Mark)
+	return r.examine()
+}
+
+// examine raises the doubts about the columns. While no row with a price was seen, it is repeated with the next row as the sample.
+func (r *reader) examine() error {
+	c := r.columns
+	r.isExamined = slices.ContainsFunc(c.numbers(c.at[price]), func(p float64) bool { return p != 0 })
+	r.rivals, r.ownFills, r.kinds = c.findRivals(), c.telltales(ownFills), c.findKinds()
+	r.notTrades = slices.DeleteFunc(c.telltales(notTrades), func(t telltale) bool { return c.isDeclined(action) || c.only[t.cell] != nil })
+	return allOf(c.checkMarket(), c.checkSide(), c.checkShortNames(), r.checkQuantity(), r.findZone(), r.checkScale())
+}
+
+// allOf joins questions, so that a person can answer them in one try.
+func allOf(questions ...error) error {
+	if all := errors.Join(questions...); all != nil {
+		return errors.New(strings.ReplaceAll(all.Error(), "\n", ". Also, "))
 	}
-	if c.isGuessed(side) && c.keys[c.at[side]] == "side" {
-		r.ownFills = c.telltales(ownFills)
-	}
-	err := cmp.Or(c.checkMarket(), r.findInstrument(), c.checkSide(), c.checkShortNames(), c.checkQuantity(), r.findZone())
-	if err != nil || len(r.Scale) > 0 {
-		return err
-	}
-	return c.checkScale()
+	return nil
 }
 
 func (r *reader) readRows(yield Yield) error {
@@ -134,39 +171,50 @@ func (r *reader) readRows(yield Yield) error {
 			return err
 		}
 	}
-	if r.cutIDs >= cutIDsMin {
-		return errors.New("all long ids have only zeros after 15 digits, as a spreadsheet leaves them: use the original file, or give --columns id=")
-	}
 	return cmp.Or(r.checkLeftOut(), r.checkNights(), r.checkEnding())
 }
 
 func (r *reader) readRow(yield Yield) error {
-	switch {
-	case r.Err() != nil:
-		return r.leaveOut()
-	case r.RepeatsHeader():
-		return nil
-	case r.isVoided():
-		r.found.Voided++
-		return nil
-	}
-	t, name := r.trade(), r.instrument()
+	r.questions, r.rounded = nil, 0
 	if r.Err() != nil {
 		return r.leaveOut()
 	}
-	if r.Instrument != "" && name != r.Instrument {
-		return fmt.Errorf("line %d: the file says %.40q, and --instrument %s. Leave that flag out to keep the file's names. "+
-			"If all rows are of one instrument, rename it with --columns instrument=", r.Line(), name, r.Instrument)
+	if r.RepeatsHeader() || r.passesOver() {
+		return nil
 	}
-	name = r.withSuffixes(name)
-	r.nights.note(name, r.Line())
-	r.ending.noteCell(r.Cell(len(r.columns.names)-1), r.Line())
-	if err := cmp.Or(r.checkRivals(name), r.checkOwnFill()); err != nil {
+	if !r.isExamined && r.found.Rows == 0 {
+		r.columns.sample = [][]string{slices.Clone(r.Row())}
+		if err := r.examine(); err != nil {
+			return err
+		}
+	}
+	t := r.trade()
+	if r.Err() != nil {
+		return r.leaveOut()
+	}
+	r.checkOwnFill()
+	if err := allOf(r.questions...); err != nil {
 		return err
 	}
-	r.found.Rows++
-	if err := yield(name, t, r.Line()); err != nil {
+	if err := r.accept(t, yield); err != nil {
 		return fmt.Errorf("line %d: %w", r.Line(), err)
 	}
 	return nil
+}
+
+// accept yields a valid row, unless it shows that the file is misread.
+func (r *reader) accept(t Trade, yield Yield) error {
+	if r.Instrument != "" && r.name != r.Instrument {
+		return fmt.Errorf("the file says %.40q, and --instrument %s. Leave that flag out to keep the file's names. "+
+			"If all rows are of one instrument, rename it with --columns instrument=", r.name, r.Instrument)
+	}
+	name := r.withSuffixes(r.name)
+	r.nights.note(name, r.Line())
+	r.ending.noteCell(cellOf(r.Row(), len(r.columns.names)-1), r.Line())
+	if err := cmp.Or(r.checkRivals(name, t), r.checkProof(name)); err != nil {
+		return err
+	}
+	r.found.Rows++
+	r.found.Rounded += r.rounded
+	return yield(name, t, r.Line())
 }

@@ -58,11 +58,9 @@ func (r *reader) findZone() error {
 
 // cutAbbreviation takes a word like EST off a time.
 func cutAbbreviation(text string) (rest, abbreviation string) {
-	if !strings.HasSuffix(text, "T") && !strings.HasSuffix(text, "MSK") {
-		return text, ""
-	}
 	i := strings.LastIndexByte(text, ' ')
-	if i < 0 {
+	endsLikeZone := strings.HasSuffix(text, "T") || strings.HasSuffix(text, "MSK")
+	if i < 0 || !endsLikeZone {
 		return text, ""
 	}
 	return text[:i], text[i+1:]
@@ -70,40 +68,26 @@ func cutAbbreviation(text string) (rest, abbreviation string) {
 
 // inRowsZone returns when the clocks of the row's zone show what wall shows in UTC.
 func (r *reader) inRowsZone(wall time.Time, abbreviation string) time.Time {
-	place, named := cmp.Or(r.Zone, time.UTC), cmp.Or(abbreviation, r.Text(zone))
-	if named != "" {
-		exact := r.cachedZone(named)
-		if exact == nil {
-			return r.abbreviated(wall, named)
-		}
-		place = exact
+	named := cmp.Or(abbreviation, r.Text(zone))
+	exact, isCached := r.zones[named]
+	if !isCached {
+		exact = zoneNamed(named)
 	}
-	r.noteZone(place)
+	if !isCached && exact != nil {
+		r.zones[strings.Clone(named)] = exact
+	}
+	place := cmp.Or(exact, r.Zone, time.UTC)
+	if !r.found.LacksZone {
+		r.found.Times, r.found.LacksZone = cmp.Or(r.found.Times, "dates in "+place.String()), true
+	}
+	if named != "" && exact == nil {
+		return r.abbreviated(wall, named)
+	}
 	at, isUnique := inZone(wall, place)
 	if !isUnique {
 		r.Fail(moment, "%.40q is skipped or repeated when the clocks of %s change: write its offset, like +01:00", r.Text(moment), place)
 	}
 	return at
-}
-
-func (r *reader) cachedZone(text string) *time.Location {
-	const cachedMax = 1 << 10
-	place, isCached := r.zones[text]
-	if isCached {
-		return place
-	}
-	place = zoneNamed(text)
-	if len(r.zones) < cachedMax {
-		r.zones[strings.Clone(text)] = place
-	}
-	return place
-}
-
-func (r *reader) noteZone(place *time.Location) {
-	if r.found.Times == "" {
-		r.found.Times = "dates in " + place.String()
-	}
-	r.found.LacksZone = true
 }
 
 // abbreviated takes the offset that has this name in Options.Zone around that day. So it also settles a repeated hour.
@@ -112,7 +96,6 @@ func (r *reader) abbreviated(wall time.Time, abbreviation string) time.Time {
 		r.ask(moment, "%.40q may stand for several zones: %s", abbreviation, zoneAdvice)
 		return wall
 	}
-	r.noteZone(r.Zone)
 	for _, shift := range [...]time.Duration{-24 * time.Hour, 24 * time.Hour} {
 		if name, seconds := wall.Add(shift).In(r.Zone).Zone(); name == abbreviation {
 			return wall.Add(-time.Duration(seconds) * time.Second)

@@ -9,48 +9,54 @@ import (
 	"strings"
 
 	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/compress"
 )
 
 // batchRows is how many rows are decoded at once.
 const batchRows = 512
 
-// Reader gives the columns that are no lists or maps. A field of a struct is named like data.price. The caller must close it.
+// Reader gives the columns that are no lists or maps. A field of a struct is named like data.price.
 type Reader struct {
-	Names []string
+	Names    []string
+	Float32s []int // the indexes of such columns
 
 	columns  []*column
-	rowsLeft int64    // that are not decoded yet
-	cells    []string // of a batch, row by row
-	unread   []string // its end
-
-	values []parquet.Value
-	text   []byte
-	ends   []int // of each value in text
+	rowsLeft int64      // that are not decoded yet
+	unread   [][]string // of a batch
 }
 
 type column struct {
 	write writer
 	// The library's reader of a whole column would keep each chunk's dictionary and last page.
-	chunks []parquet.ColumnChunk // those not opened yet
-	pages  parquet.Pages         // of one chunk; nil between two
-	page   parquet.Page
-	values parquet.ValueReader // of page; nil at its end
+	chunks []parquet.ColumnChunk          // those not opened yet
+	open   parquet.ColumnChunkValueReader // nil between two
+	room   [batchRows]parquet.Value
 }
 
 // Open reads the file's footer and its first rows.
 func Open(from io.ReaderAt, size int64) (_ *Reader, err error) {
 	defer explain(&err)
-	f, err := parquet.OpenFile(from, size, parquet.SkipBloomFilters(true), parquet.SkipPageIndex(true))
+	codecs := parquet.FileCompressionCodecs(orEmpty{&parquet.Snappy}, orEmpty{&parquet.Gzip}, orEmpty{&parquet.Brotli})
+	f, err := parquet.OpenFile(from, size, parquet.SkipBloomFilters(true), parquet.SkipPageIndex(true), codecs)
 	if err != nil {
 		return nil, err
 	}
-	r := &Reader{rowsLeft: f.NumRows(), values: make([]parquet.Value, batchRows)}
+	r := &Reader{rowsLeft: f.NumRows()}
 	r.addColumns(f.Root(), f.RowGroups())
 	if len(r.columns) == 0 {
 		return nil, errors.New("it has only lists")
 	}
-	r.cells = make([]string, batchRows*len(r.columns))
 	return r, r.decode()
+}
+
+// orEmpty also takes no bytes at all, which is what a page of only nulls may have. Zstd and LZ4 do so by themselves.
+type orEmpty struct{ compress.Codec }
+
+func (c orEmpty) Decode(room, packed []byte) ([]byte, error) {
+	if len(packed) == 0 {
+		return room[:0], nil
+	}
+	return c.Codec.Decode(room, packed)
 }
 
 func (r *Reader) addColumns(group *parquet.Column, rowGroups []parquet.RowGroup) {
@@ -58,20 +64,19 @@ func (r *Reader) addColumns(group *parquet.Column, rowGroups []parquet.RowGroup)
 		switch {
 		case c.Repeated():
 		case c.Leaf():
+			if c.Type().Kind() == parquet.Float {
+				r.Float32s = append(r.Float32s, len(r.Names))
+			}
 			r.Names = append(r.Names, strings.Join(c.Path(), "."))
-			r.columns = append(r.columns, newColumn(c, rowGroups))
+			leaf := &column{write: writerOf(c.Type())}
+			for _, g := range rowGroups {
+				leaf.chunks = append(leaf.chunks, g.ColumnChunks()[c.Index()])
+			}
+			r.columns = append(r.columns, leaf)
 		default:
 			r.addColumns(c, rowGroups)
 		}
 	}
-}
-
-func newColumn(leaf *parquet.Column, rowGroups []parquet.RowGroup) *column {
-	c := &column{write: writerOf(leaf.Type())}
-	for _, g := range rowGroups {
-		c.chunks = append(c.chunks, g.ColumnChunks()[leaf.Index()])
-	}
-	return c
 }
 
 // explain also catches a panic, with which the library may answer a damaged page. The result wraps no io.EOF.
@@ -86,11 +91,9 @@ func explain(err *error) {
 }
 
 // Sample returns the first rows. It must precede Next.
-func (r *Reader) Sample() [][]string {
-	return slices.Collect(slices.Chunk(slices.Clone(r.unread), len(r.columns)))
-}
+func (r *Reader) Sample() [][]string { return r.unread }
 
-// Next returns the next row, or io.EOF. A null is an empty cell. A later call overwrites the row.
+// Next returns the next row, or io.EOF. A null is an empty cell.
 func (r *Reader) Next() (row []string, err error) {
 	if len(r.unread) == 0 {
 		if r.rowsLeft == 0 {
@@ -101,79 +104,44 @@ func (r *Reader) Next() (row []string, err error) {
 			return nil, err
 		}
 	}
-	row, r.unread = r.unread[:len(r.columns)], r.unread[len(r.columns):]
+	row, r.unread = r.unread[0], r.unread[1:]
 	return row, nil
 }
 
 func (r *Reader) decode() error {
-	rows := int(min(r.rowsLeft, batchRows))
+	count := int(min(r.rowsLeft, batchRows))
+	rows := slices.Collect(slices.Chunk(make([]string, count*len(r.columns)), len(r.columns)))
 	for i, c := range r.columns {
-		r.text, r.ends = r.text[:0], r.ends[:0]
-		for len(r.ends) < rows {
-			values, err := c.read(r.values[:rows-len(r.ends)])
-			if err != nil {
-				return fmt.Errorf("column %s: %w", r.Names[i], err)
-			}
-			for _, v := range values {
-				if !v.IsNull() {
-					r.text = c.write(r.text, v)
-				}
-				r.ends = append(r.ends, len(r.text))
-			}
-		}
-		text, begin := string(r.text), 0
-		for row, end := range r.ends {
-			r.cells[row*len(r.columns)+i], begin = text[begin:end], end
+		if err := c.fill(rows, i); err != nil {
+			return fmt.Errorf("column %s: %w", r.Names[i], err)
 		}
 	}
-	r.rowsLeft, r.unread = r.rowsLeft-int64(rows), r.cells[:rows*len(r.columns)]
+	r.rowsLeft, r.unread = r.rowsLeft-int64(count), rows
 	return nil
 }
 
-// read returns values of one page, perhaps none. They are valid until the next call.
-func (c *column) read(room []parquet.Value) (_ []parquet.Value, err error) {
-	if c.values == nil {
-		parquet.Release(c.page)
-		c.page, err = c.nextPage()
+// fill writes the column's next values into one cell of each row.
+func (c *column) fill(rows [][]string, cell int) error {
+	for len(rows) > 0 {
+		if c.open == nil {
+			if len(c.chunks) == 0 {
+				return io.ErrUnexpectedEOF
+			}
+			c.open, c.chunks = parquet.NewColumnChunkValueReader(c.chunks[0]), c.chunks[1:]
+		}
+		n, err := c.open.ReadValues(c.room[:len(rows)])
+		for i, v := range c.room[:n] {
+			if !v.IsNull() {
+				rows[i][cell] = c.write(v)
+			}
+		}
+		rows = rows[n:]
+		if errors.Is(err, io.EOF) {
+			c.open, err = nil, c.open.Close()
+		}
 		if err != nil {
-			return nil, err
+			return err
 		}
-		c.values = c.page.Values()
 	}
-	n, err := c.values.ReadValues(room)
-	switch {
-	case errors.Is(err, io.EOF):
-		c.values, err = nil, nil
-	case err == nil && n == 0:
-		err = io.ErrNoProgress
-	}
-	return room[:n], err
-}
-
-func (c *column) nextPage() (parquet.Page, error) {
-	for c.pages != nil || len(c.chunks) > 0 {
-		if c.pages == nil {
-			c.pages, c.chunks = c.chunks[0].Pages(), c.chunks[1:]
-		}
-		page, err := c.pages.ReadPage()
-		if !errors.Is(err, io.EOF) {
-			return page, err
-		}
-		c.closeChunk()
-	}
-	return nil, io.EOF
-}
-
-func (c *column) closeChunk() {
-	if c.pages != nil {
-		_ = c.pages.Close() // it only frees buffers
-		c.pages = nil
-	}
-}
-
-// Close frees the pages.
-func (r *Reader) Close() {
-	for _, c := range r.columns {
-		c.closeChunk()
-	}
+	return nil
 }

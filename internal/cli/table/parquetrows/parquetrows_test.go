@@ -34,7 +34,6 @@ func TestMemoryDoesNotGrowWithTheRowGroups(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer r.Close()
 	before := liveBytes()
 	for i := range groups * groupRows {
 		cells, err := r.Next()
@@ -42,6 +41,7 @@ func TestMemoryDoesNotGrowWithTheRowGroups(t *testing.T) {
 			t.Fatalf("row %d: %q, %v", i, cells, err)
 		}
 	}
+	defer runtime.KeepAlive(r)
 	const groupBytes = 8 * groupRows
 	if grown := liveBytes() - before; grown > 10*groupBytes {
 		t.Errorf("after %d row groups of %d bytes, it holds %d more", groups, groupBytes, grown)

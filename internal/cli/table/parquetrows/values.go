@@ -1,21 +1,22 @@
 package parquetrows
 
 import (
-	"encoding/hex"
 	"fmt"
 	"math/big"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// writer appends a value that is not null.
-type writer func(text []byte, v parquet.Value) []byte
+// writer spells a value that is not null.
+type writer func(v parquet.Value) string
 
 const (
 	clockLayout   = "15:04:05.999999999"
+	localLayout   = time.DateOnly + "T" + clockLayout
 	secondsPerDay = 24 * 60 * 60
 	julianEpoch   = 2_440_588 // the Julian day of 1970-01-01
 )
@@ -27,23 +28,22 @@ func writerOf(t parquet.Type) writer {
 	}
 	switch l := logical.Value.(type) {
 	case *format.TimestampType:
-		return timestampWriter(l.Unit.Value.Duration(), l.IsAdjustedToUTC)
-	case *format.DateType:
-		return func(text []byte, v parquet.Value) []byte {
-			return time.Unix(integer(v)*secondsPerDay, 0).UTC().AppendFormat(text, time.DateOnly)
+		if l.IsAdjustedToUTC {
+			return timeWriter(l.Unit.Value.Duration(), time.RFC3339Nano)
 		}
+		return timeWriter(l.Unit.Value.Duration(), localLayout)
 	case *format.TimeType:
-		return func(text []byte, v parquet.Value) []byte {
-			return time.Unix(0, integer(v)*int64(l.Unit.Value.Duration())).UTC().AppendFormat(text, clockLayout)
+		return timeWriter(l.Unit.Value.Duration(), clockLayout)
+	case *format.DateType:
+		return func(v parquet.Value) string {
+			return time.Unix(integer(v)*secondsPerDay, 0).UTC().Format(time.DateOnly)
 		}
 	case *format.DecimalType:
 		return decimalWriter(int(l.Scale))
 	case *format.UUIDType:
 		return writeUUID
 	case *format.Float16Type: // its bytes must not pass for digits
-		return func(text []byte, v parquet.Value) []byte {
-			return hex.AppendEncode(append(text, "float16 "...), v.ByteArray())
-		}
+		return func(v parquet.Value) string { return fmt.Sprintf("float16 %x", v.ByteArray()) }
 	case *format.IntType:
 		if !l.IsSigned {
 			return writeUnsigned
@@ -60,96 +60,71 @@ func integer(v parquet.Value) int64 {
 }
 
 // writePlain gives a float as the shortest decimal that it stands for.
-func writePlain(text []byte, v parquet.Value) []byte {
+func writePlain(v parquet.Value) string {
 	switch v.Kind() {
 	case parquet.Boolean:
-		return strconv.AppendBool(text, v.Boolean())
+		return strconv.FormatBool(v.Boolean())
 	case parquet.Int32, parquet.Int64:
-		return strconv.AppendInt(text, integer(v), 10)
+		return strconv.FormatInt(integer(v), 10)
 	case parquet.Float:
-		return appendFloat(text, float64(v.Float()), 32, 1<<24)
+		return writeFloat(float64(v.Float()), 32, 1<<24)
 	case parquet.Double:
-		return appendFloat(text, v.Double(), 64, 1<<53)
-	case parquet.Int96: // Spark's timestamp: the nanoseconds of the day, and the Julian day
+		return writeFloat(v.Double(), 64, 1<<53)
+	case parquet.Int96: // Spark's timestamp is an instant: the nanoseconds of the day in UTC, and the Julian day
 		n := v.Int96()
-		return appendLocal(text, time.Unix((int64(n[2])-julianEpoch)*secondsPerDay, int64(n[1])<<32|int64(n[0])))
+		return time.Unix((int64(n[2])-julianEpoch)*secondsPerDay, int64(n[1])<<32|int64(n[0])).UTC().Format(time.RFC3339Nano)
 	}
-	return append(text, v.ByteArray()...)
+	return string(v.ByteArray())
 }
 
-// appendFloat uses an exponent where not all whole numbers exist, so that a rounded id shows as one.
-func appendFloat(text []byte, f float64, bits int, wholeMax float64) []byte {
+// writeFloat uses an exponent where not all whole numbers exist, so that a rounded id shows as one.
+func writeFloat(f float64, bits int, wholeMax float64) string {
 	if f > wholeMax {
-		return strconv.AppendFloat(text, f, 'e', -1, bits)
+		return strconv.FormatFloat(f, 'e', -1, bits)
 	}
-	return strconv.AppendFloat(text, f, 'f', -1, bits)
+	return strconv.FormatFloat(f, 'f', -1, bits)
 }
 
-func writeUnsigned(text []byte, v parquet.Value) []byte {
+func writeUnsigned(v parquet.Value) string {
 	if v.Kind() == parquet.Int32 {
-		return strconv.AppendUint(text, uint64(v.Uint32()), 10)
+		return strconv.FormatUint(uint64(v.Uint32()), 10)
 	}
-	return strconv.AppendUint(text, v.Uint64(), 10)
+	return strconv.FormatUint(v.Uint64(), 10)
 }
 
-func writeUUID(text []byte, v parquet.Value) []byte {
+func writeUUID(v parquet.Value) string {
 	b := v.ByteArray()
-	return fmt.Appendf(text, "%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
-func timestampWriter(unit time.Duration, isUTC bool) writer {
+func timeWriter(unit time.Duration, layout string) writer {
 	perSecond := int64(time.Second / unit)
-	return func(text []byte, v parquet.Value) []byte {
-		at := time.Unix(v.Int64()/perSecond, v.Int64()%perSecond*int64(unit))
-		if isUTC {
-			return at.UTC().AppendFormat(text, time.RFC3339Nano)
-		}
-		return appendLocal(text, at)
+	return func(v parquet.Value) string {
+		return time.Unix(integer(v)/perSecond, integer(v)%perSecond*int64(unit)).UTC().Format(layout)
 	}
-}
-
-// appendLocal writes what a clock in UTC shows, without the zone.
-func appendLocal(text []byte, at time.Time) []byte {
-	text = at.UTC().AppendFormat(text, time.RFC3339Nano)
-	return text[:len(text)-len("Z")]
 }
 
 func decimalWriter(scale int) writer {
-	var room []byte
-	return func(text []byte, v parquet.Value) []byte {
-		room = appendUnits(room[:0], v)
-		digits := room
-		if digits[0] == '-' {
-			text, digits = append(text, '-'), digits[1:]
-		}
-		whole := max(len(digits)-scale, 0)
-		text = append(text, digits[:whole]...)
-		if whole == 0 {
-			text = append(text, '0')
-		}
+	var units big.Int
+	return func(v parquet.Value) string {
+		setUnits(&units, v)
+		text := fmt.Sprintf("%+0*d", len("+0")+scale, &units)
 		if scale > 0 {
-			text = append(text, '.')
+			text = text[:len(text)-scale] + "." + text[len(text)-scale:]
 		}
-		for range scale - len(digits) {
-			text = append(text, '0')
-		}
-		return append(text, digits[whole:]...)
+		return strings.TrimPrefix(text, "+")
 	}
 }
 
-// appendUnits appends a decimal without its point. As bytes, it is in big-endian two's complement.
-func appendUnits(text []byte, v parquet.Value) []byte {
+// setUnits reads a decimal without its point. As bytes, it is in big-endian two's complement.
+func setUnits(units *big.Int, v parquet.Value) {
 	if v.Kind() == parquet.Int32 || v.Kind() == parquet.Int64 {
-		return strconv.AppendInt(text, integer(v), 10)
+		units.SetInt64(integer(v))
+		return
 	}
 	b := v.ByteArray()
-	units := int64(int8(b[0]))
-	for _, next := range b[1:] {
-		if units != units<<8>>8 {
-			wide := new(big.Int).Lsh(big.NewInt(int64(int8(b[0]))), uint(8*(len(b)-1)))
-			return wide.Add(wide, new(big.Int).SetBytes(b[1:])).Append(text, 10)
-		}
-		units = units<<8 | int64(next)
+	units.SetBytes(b)
+	if int8(b[0]) < 0 {
+		units.Sub(units, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
 	}
-	return strconv.AppendInt(text, units, 10)
 }

@@ -1,0 +1,133 @@
+package tradefile
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/internal/cli/table"
+)
+
+// Choice names the words that a trade has in a column.
+type Choice struct {
+	Column string
+	Words  []string
+}
+
+// BadRow is a row that was left out.
+type BadRow struct {
+	File  string `json:"file"`
+	Line  int    `json:"line"`
+	Cause string `json:"cause"`
+	Text  string `json:"text"`
+}
+
+// Cause says why rows were left out. Of causes that differ only in numbers, it has the first.
+type Cause struct {
+	Cause string `json:"cause"`
+	Rows  int64  `json:"rows"`
+	kind  string
+}
+
+// causesMax is how many causes of a file are counted apart.
+const causesMax = 50
+
+func (f *Found) count(kind, cause string) {
+	i := slices.IndexFunc(f.LeftOut, func(c Cause) bool { return c.kind == kind || c.kind == "" })
+	if i < 0 && len(f.LeftOut) == causesMax {
+		kind, cause = "", "further causes"
+	}
+	if i < 0 {
+		i, f.LeftOut = len(f.LeftOut), append(f.LeftOut, Cause{Cause: cause, kind: kind})
+	}
+	f.LeftOut[i].Rows++
+}
+
+// choose finds the columns of the choices, and takes the other rows out of the sample.
+func (c *columns) choose(all []Choice) error {
+	c.only = make([][]string, len(c.names))
+	for _, choice := range all {
+		cell := cellNamed(c.names, choice.Column)
+		if cell < 0 {
+			return fmt.Errorf("--only %s=: name one of %.200q", choice.Column, strings.Join(c.names, ","))
+		}
+		c.only[cell] = append(c.only[cell], choice.Words...)
+	}
+	c.sample = slices.DeleteFunc(slices.Clone(c.sample), func(row []string) bool { return c.unchosen(row) >= 0 })
+	return nil
+}
+
+// unchosen returns a cell that has none of its chosen words, or -1.
+func (c *columns) unchosen(row []string) int {
+	for cell, words := range c.only {
+		if words != nil && indexFold(words, cellOf(row, cell)) < 0 {
+			return cell
+		}
+	}
+	return -1
+}
+
+func indexFold(words []string, text string) int {
+	return slices.IndexFunc(words, func(word string) bool { return strings.EqualFold(word, text) })
+}
+
+// passesOver counts a row that was not chosen, or that Binance has withdrawn. Those stay in its files, with zeros.
+func (r *reader) passesOver() bool {
+	isZero := func(text string) bool { return strings.HasPrefix(text, "0") && strings.Trim(text, "0.,") == "" }
+	cause := "the venue has voided them: their price and quantity are 0"
+	switch cell := r.columns.unchosen(r.Row()); {
+	case cell >= 0:
+		cause = fmt.Sprintf("--only does not name %.40q in the column %.40q", cellOf(r.Row(), cell), r.columns.names[cell])
+	case r.Has(buyerIsMaker) && isZero(r.Text(price)) && isZero(r.Text(quantity)):
+		r.found.Voided++
+	default:
+		return false
+	}
+	r.found.count(cause, cause)
+	return true
+}
+
+// ask notes that a flag would read a cell. Unless the row has a fault too, it is a trade, and is never left out.
+func (r *reader) ask(column int, format string, args ...any) {
+	r.questions = append(r.questions, fmt.Errorf("line %d, column %s: %w", r.Line(), r.columns.names[r.columns.at[column]], fmt.Errorf(format, args...)))
+}
+
+var digits = regexp.MustCompile(`\d[\d.,]*`)
+
+// leaveOut passes over the bad row if that was asked for. Otherwise it returns the row's error.
+func (r *reader) leaveOut() error {
+	cause := r.Err()
+	text, isOfRow := r.Forgive()
+	switch {
+	case !isOfRow:
+		return cause
+	case errors.Is(cause, table.ErrMark):
+		return allOf(append(r.questions, fmt.Errorf("give --decimal-mark ',' if a comma precedes the decimals, and otherwise --decimal-mark '.': %w", cause))...)
+	case r.Skip == nil:
+		return allOf(append(r.questions, fmt.Errorf("%w. To leave such rows out, give --skip-bad-rows", cause))...)
+	}
+	r.found.Bad++
+	r.found.count(digits.ReplaceAllString(cause.Error(), "0"), cause.Error())
+	return r.Skip(BadRow{File: r.found.Name, Line: r.Line(), Cause: cause.Error(), Text: text})
+}
+
+// checkLeftOut refuses a file that is misread rather than damaged.
+func (r *reader) checkLeftOut() error {
+	const share = 10 // good rows for each misfit
+	hasManyMisfits := r.misfits > 1 && r.misfits*share > r.found.Rows
+	areAllBad := r.found.Rows == 0 && r.found.Bad > 0
+	if hasManyMisfits || areAllBad {
+		return fmt.Errorf("too many rows are bad: %s", strings.Join(r.found.Causes(), "; "))
+	}
+	return nil
+}
+
+// Causes returns a line for each of LeftOut.
+func (f *Found) Causes() (lines []string) {
+	for _, c := range f.LeftOut {
+		lines = append(lines, fmt.Sprintf("%d × %s", c.Rows, c.Cause))
+	}
+	return lines
+}
