@@ -106,8 +106,11 @@ func TestFollowSelectsAndResumes(t *testing.T) {
 	if code != http.StatusOK || strings.Contains(body, "3921.4") || !regexp.MustCompile(`\nid: \d+-\w{8}-\w{16}\ndata: .*"price":"2600.0"`).MatchString(body) {
 		t.Errorf("with Last-Event-ID: %d %s", code, body)
 	}
+	if code, body := v.get(gateway, "types=trade", v.position()); code != http.StatusNoContent {
+		t.Errorf("an EventSource that reconnects at the end: %d %s", code, body)
+	}
 	for query, want := range map[string]int{
-		"after=x": 400, "after=-1": 400, "after=1-2": 400, "types=trades": 400, "types=": 400, "acount=1": 400, "accounts=0": 400, "accounts=a": 400,
+		"after=now": 200, "after=x": 400, "after=-1": 400, "after=1-2": 400, "types=trades": 400, "types=": 400, "acount=1": 400, "accounts=0": 400, "accounts=a": 400,
 		"instruments=%ff": 400, "instruments=IF2510": 404, "after=99999": 409,
 	} {
 		if code, body := v.get(gateway, query, ""); code != want {

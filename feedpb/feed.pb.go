@@ -505,6 +505,546 @@ func (Trading) EnumDescriptor() ([]byte, []int) {
 	return file_feedpb_feed_proto_rawDescGZIP(), []int{7}
 }
 
+type Found_Role int32
+
+const (
+	Found_ROLE_UNSPECIFIED Found_Role = 0
+	Found_ROLE_MAKER       Found_Role = 1
+	Found_ROLE_TAKER       Found_Role = 2
+)
+
+// Enum value maps for Found_Role.
+var (
+	Found_Role_name = map[int32]string{
+		0: "ROLE_UNSPECIFIED",
+		1: "ROLE_MAKER",
+		2: "ROLE_TAKER",
+	}
+	Found_Role_value = map[string]int32{
+		"ROLE_UNSPECIFIED": 0,
+		"ROLE_MAKER":       1,
+		"ROLE_TAKER":       2,
+	}
+)
+
+func (x Found_Role) Enum() *Found_Role {
+	p := new(Found_Role)
+	*p = x
+	return p
+}
+
+func (x Found_Role) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Found_Role) Descriptor() protoreflect.EnumDescriptor {
+	return file_feedpb_feed_proto_enumTypes[8].Descriptor()
+}
+
+func (Found_Role) Type() protoreflect.EnumType {
+	return &file_feedpb_feed_proto_enumTypes[8]
+}
+
+func (x Found_Role) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Found_Role.Descriptor instead.
+func (Found_Role) EnumDescriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{4, 0}
+}
+
+type FillsRequest struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Account     uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	AccountText string                 `protobuf:"bytes,2,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
+	// Empty for all instruments.
+	Instrument string `protobuf:"bytes,3,opt,name=instrument,proto3" json:"instrument,omitempty"`
+	// At most 1,000; 0 for 50.
+	Limit uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Page.next of the previous page; empty for the first.
+	Before string `protobuf:"bytes,5,opt,name=before,proto3" json:"before,omitempty"`
+	// Only for the common feed: the clusters to search. Empty for all.
+	Clusters      []string `protobuf:"bytes,6,rep,name=clusters,proto3" json:"clusters,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FillsRequest) Reset() {
+	*x = FillsRequest{}
+	mi := &file_feedpb_feed_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FillsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FillsRequest) ProtoMessage() {}
+
+func (x *FillsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_feedpb_feed_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FillsRequest.ProtoReflect.Descriptor instead.
+func (*FillsRequest) Descriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *FillsRequest) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *FillsRequest) GetAccountText() string {
+	if x != nil {
+		return x.AccountText
+	}
+	return ""
+}
+
+func (x *FillsRequest) GetInstrument() string {
+	if x != nil {
+		return x.Instrument
+	}
+	return ""
+}
+
+func (x *FillsRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *FillsRequest) GetBefore() string {
+	if x != nil {
+		return x.Before
+	}
+	return ""
+}
+
+func (x *FillsRequest) GetClusters() []string {
+	if x != nil {
+		return x.Clusters
+	}
+	return nil
+}
+
+// The fields from instrument on are those of FillsRequest.
+type TradesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TradeId       uint64                 `protobuf:"varint,1,opt,name=trade_id,json=tradeId,proto3" json:"trade_id,omitempty"`
+	TradeText     string                 `protobuf:"bytes,2,opt,name=trade_text,json=tradeText,proto3" json:"trade_text,omitempty"`
+	Instrument    string                 `protobuf:"bytes,3,opt,name=instrument,proto3" json:"instrument,omitempty"`
+	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	Before        string                 `protobuf:"bytes,5,opt,name=before,proto3" json:"before,omitempty"`
+	Clusters      []string               `protobuf:"bytes,6,rep,name=clusters,proto3" json:"clusters,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TradesRequest) Reset() {
+	*x = TradesRequest{}
+	mi := &file_feedpb_feed_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TradesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TradesRequest) ProtoMessage() {}
+
+func (x *TradesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_feedpb_feed_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TradesRequest.ProtoReflect.Descriptor instead.
+func (*TradesRequest) Descriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *TradesRequest) GetTradeId() uint64 {
+	if x != nil {
+		return x.TradeId
+	}
+	return 0
+}
+
+func (x *TradesRequest) GetTradeText() string {
+	if x != nil {
+		return x.TradeText
+	}
+	return ""
+}
+
+func (x *TradesRequest) GetInstrument() string {
+	if x != nil {
+		return x.Instrument
+	}
+	return ""
+}
+
+func (x *TradesRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *TradesRequest) GetBefore() string {
+	if x != nil {
+		return x.Before
+	}
+	return ""
+}
+
+func (x *TradesRequest) GetClusters() []string {
+	if x != nil {
+		return x.Clusters
+	}
+	return nil
+}
+
+// The fields from instrument on are those of FillsRequest.
+type OrderEventsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	OrderId       uint64                 `protobuf:"varint,1,opt,name=order_id,json=orderId,proto3" json:"order_id,omitempty"`
+	OrderText     string                 `protobuf:"bytes,2,opt,name=order_text,json=orderText,proto3" json:"order_text,omitempty"`
+	Instrument    string                 `protobuf:"bytes,3,opt,name=instrument,proto3" json:"instrument,omitempty"`
+	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	Before        string                 `protobuf:"bytes,5,opt,name=before,proto3" json:"before,omitempty"`
+	Clusters      []string               `protobuf:"bytes,6,rep,name=clusters,proto3" json:"clusters,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OrderEventsRequest) Reset() {
+	*x = OrderEventsRequest{}
+	mi := &file_feedpb_feed_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OrderEventsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OrderEventsRequest) ProtoMessage() {}
+
+func (x *OrderEventsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_feedpb_feed_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OrderEventsRequest.ProtoReflect.Descriptor instead.
+func (*OrderEventsRequest) Descriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *OrderEventsRequest) GetOrderId() uint64 {
+	if x != nil {
+		return x.OrderId
+	}
+	return 0
+}
+
+func (x *OrderEventsRequest) GetOrderText() string {
+	if x != nil {
+		return x.OrderText
+	}
+	return ""
+}
+
+func (x *OrderEventsRequest) GetInstrument() string {
+	if x != nil {
+		return x.Instrument
+	}
+	return ""
+}
+
+func (x *OrderEventsRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *OrderEventsRequest) GetBefore() string {
+	if x != nil {
+		return x.Before
+	}
+	return ""
+}
+
+func (x *OrderEventsRequest) GetClusters() []string {
+	if x != nil {
+		return x.Clusters
+	}
+	return nil
+}
+
+// Page is a part of a lookup's answer. Nothing was found only if all three fields are empty.
+type Page struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The newest first, by global_seq. The common feed merges its clusters by time.
+	Found []*Found `protobuf:"bytes,1,rep,name=found,proto3" json:"found,omitempty"`
+	// If set, pass it as before for the older events. A long search may end a page early, even without an event.
+	Next string `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	// Set if this page may lack events that only the lake has.
+	Trimmed []*Trimmed `protobuf:"bytes,3,rep,name=trimmed,proto3" json:"trimmed,omitempty"`
+	// If set, it tells a person what else this page may lack, and how to get that.
+	Omission      string `protobuf:"bytes,4,opt,name=omission,proto3" json:"omission,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Page) Reset() {
+	*x = Page{}
+	mi := &file_feedpb_feed_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Page) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Page) ProtoMessage() {}
+
+func (x *Page) ProtoReflect() protoreflect.Message {
+	mi := &file_feedpb_feed_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Page.ProtoReflect.Descriptor instead.
+func (*Page) Descriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Page) GetFound() []*Found {
+	if x != nil {
+		return x.Found
+	}
+	return nil
+}
+
+func (x *Page) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
+func (x *Page) GetTrimmed() []*Trimmed {
+	if x != nil {
+		return x.Trimmed
+	}
+	return nil
+}
+
+func (x *Page) GetOmission() string {
+	if x != nil {
+		return x.Omission
+	}
+	return ""
+}
+
+type Found struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Follow after its global_seq less one to get the rest of its transaction, with sequence and act.
+	Event *Event `protobuf:"bytes,1,opt,name=event,proto3" json:"event,omitempty"`
+	// For a trade that was found by an account or an order: which of its fields are theirs, and whether they bought or sold.
+	Role Found_Role `protobuf:"varint,2,opt,name=role,proto3,enum=countinghouse.feed.v1.Found_Role" json:"role,omitempty"`
+	Side Side       `protobuf:"varint,3,opt,name=side,proto3,enum=countinghouse.feed.v1.Side" json:"side,omitempty"`
+	// For a trade: the bust that has undone it, if there is one.
+	Bust *Event `protobuf:"bytes,4,opt,name=bust,proto3" json:"bust,omitempty"`
+	// The bust may mean a trimmed trade with the same id instead. Only SQL can tell.
+	BustIsDoubtful bool `protobuf:"varint,6,opt,name=bust_is_doubtful,json=bustIsDoubtful,proto3" json:"bust_is_doubtful,omitempty"`
+	// Only in the common feed.
+	Cluster       string `protobuf:"bytes,5,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Found) Reset() {
+	*x = Found{}
+	mi := &file_feedpb_feed_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Found) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Found) ProtoMessage() {}
+
+func (x *Found) ProtoReflect() protoreflect.Message {
+	mi := &file_feedpb_feed_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Found.ProtoReflect.Descriptor instead.
+func (*Found) Descriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Found) GetEvent() *Event {
+	if x != nil {
+		return x.Event
+	}
+	return nil
+}
+
+func (x *Found) GetRole() Found_Role {
+	if x != nil {
+		return x.Role
+	}
+	return Found_ROLE_UNSPECIFIED
+}
+
+func (x *Found) GetSide() Side {
+	if x != nil {
+		return x.Side
+	}
+	return Side_SIDE_UNSPECIFIED
+}
+
+func (x *Found) GetBust() *Event {
+	if x != nil {
+		return x.Bust
+	}
+	return nil
+}
+
+func (x *Found) GetBustIsDoubtful() bool {
+	if x != nil {
+		return x.BustIsDoubtful
+	}
+	return false
+}
+
+func (x *Found) GetCluster() string {
+	if x != nil {
+		return x.Cluster
+	}
+	return ""
+}
+
+// Trimmed says from when on an answer is whole. SQL has the earlier events.
+type Trimmed struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// No event after this global sequence number is missing, and none after this time.
+	GlobalSeq uint64 `protobuf:"varint,1,opt,name=global_seq,json=globalSeq,proto3" json:"global_seq,omitempty"`
+	Time      int64  `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"`
+	Lake      string `protobuf:"bytes,3,opt,name=lake,proto3" json:"lake,omitempty"`
+	// Only in the common feed.
+	Cluster       string `protobuf:"bytes,4,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Trimmed) Reset() {
+	*x = Trimmed{}
+	mi := &file_feedpb_feed_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Trimmed) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Trimmed) ProtoMessage() {}
+
+func (x *Trimmed) ProtoReflect() protoreflect.Message {
+	mi := &file_feedpb_feed_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Trimmed.ProtoReflect.Descriptor instead.
+func (*Trimmed) Descriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Trimmed) GetGlobalSeq() uint64 {
+	if x != nil {
+		return x.GlobalSeq
+	}
+	return 0
+}
+
+func (x *Trimmed) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *Trimmed) GetLake() string {
+	if x != nil {
+		return x.Lake
+	}
+	return ""
+}
+
+func (x *Trimmed) GetCluster() string {
+	if x != nil {
+		return x.Cluster
+	}
+	return ""
+}
+
 // An event must pass all three filters. An empty filter passes everything, and each takes up to 10,000 values.
 type FollowRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -535,7 +1075,7 @@ type FollowRequest struct {
 
 func (x *FollowRequest) Reset() {
 	*x = FollowRequest{}
-	mi := &file_feedpb_feed_proto_msgTypes[0]
+	mi := &file_feedpb_feed_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -547,7 +1087,7 @@ func (x *FollowRequest) String() string {
 func (*FollowRequest) ProtoMessage() {}
 
 func (x *FollowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[0]
+	mi := &file_feedpb_feed_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -560,7 +1100,7 @@ func (x *FollowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRequest.ProtoReflect.Descriptor instead.
 func (*FollowRequest) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{0}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *FollowRequest) GetAfter() string {
@@ -659,7 +1199,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_feedpb_feed_proto_msgTypes[1]
+	mi := &file_feedpb_feed_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -671,7 +1211,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[1]
+	mi := &file_feedpb_feed_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -684,7 +1224,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{1}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Transaction) GetPosition() string {
@@ -753,7 +1293,7 @@ type Absent struct {
 
 func (x *Absent) Reset() {
 	*x = Absent{}
-	mi := &file_feedpb_feed_proto_msgTypes[2]
+	mi := &file_feedpb_feed_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -765,7 +1305,7 @@ func (x *Absent) String() string {
 func (*Absent) ProtoMessage() {}
 
 func (x *Absent) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[2]
+	mi := &file_feedpb_feed_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -778,7 +1318,7 @@ func (x *Absent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Absent.ProtoReflect.Descriptor instead.
 func (*Absent) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{2}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Absent) GetClusters() []*Absence {
@@ -798,7 +1338,7 @@ type Absence struct {
 
 func (x *Absence) Reset() {
 	*x = Absence{}
-	mi := &file_feedpb_feed_proto_msgTypes[3]
+	mi := &file_feedpb_feed_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -810,7 +1350,7 @@ func (x *Absence) String() string {
 func (*Absence) ProtoMessage() {}
 
 func (x *Absence) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[3]
+	mi := &file_feedpb_feed_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -823,7 +1363,7 @@ func (x *Absence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Absence.ProtoReflect.Descriptor instead.
 func (*Absence) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{3}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Absence) GetCluster() string {
@@ -850,7 +1390,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_feedpb_feed_proto_msgTypes[4]
+	mi := &file_feedpb_feed_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -862,7 +1402,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[4]
+	mi := &file_feedpb_feed_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -875,7 +1415,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{4}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Batch) GetTransactions() []*Transaction {
@@ -903,7 +1443,7 @@ type Act struct {
 
 func (x *Act) Reset() {
 	*x = Act{}
-	mi := &file_feedpb_feed_proto_msgTypes[5]
+	mi := &file_feedpb_feed_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -915,7 +1455,7 @@ func (x *Act) String() string {
 func (*Act) ProtoMessage() {}
 
 func (x *Act) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[5]
+	mi := &file_feedpb_feed_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -928,7 +1468,7 @@ func (x *Act) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Act.ProtoReflect.Descriptor instead.
 func (*Act) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{5}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Act) GetAuthor() string {
@@ -982,7 +1522,7 @@ type PositionError struct {
 
 func (x *PositionError) Reset() {
 	*x = PositionError{}
-	mi := &file_feedpb_feed_proto_msgTypes[6]
+	mi := &file_feedpb_feed_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -994,7 +1534,7 @@ func (x *PositionError) String() string {
 func (*PositionError) ProtoMessage() {}
 
 func (x *PositionError) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[6]
+	mi := &file_feedpb_feed_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1007,7 +1547,7 @@ func (x *PositionError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionError.ProtoReflect.Descriptor instead.
 func (*PositionError) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{6}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PositionError) GetReason() string {
@@ -1084,7 +1624,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_feedpb_feed_proto_msgTypes[7]
+	mi := &file_feedpb_feed_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1096,7 +1636,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[7]
+	mi := &file_feedpb_feed_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1109,7 +1649,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{7}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Event) GetType() string {
@@ -1516,7 +2056,7 @@ type Trade struct {
 
 func (x *Trade) Reset() {
 	*x = Trade{}
-	mi := &file_feedpb_feed_proto_msgTypes[8]
+	mi := &file_feedpb_feed_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1528,7 +2068,7 @@ func (x *Trade) String() string {
 func (*Trade) ProtoMessage() {}
 
 func (x *Trade) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[8]
+	mi := &file_feedpb_feed_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1541,7 +2081,7 @@ func (x *Trade) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trade.ProtoReflect.Descriptor instead.
 func (*Trade) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{8}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Trade) GetTradeId() uint64 {
@@ -1726,7 +2266,7 @@ type Order struct {
 
 func (x *Order) Reset() {
 	*x = Order{}
-	mi := &file_feedpb_feed_proto_msgTypes[9]
+	mi := &file_feedpb_feed_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1738,7 +2278,7 @@ func (x *Order) String() string {
 func (*Order) ProtoMessage() {}
 
 func (x *Order) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[9]
+	mi := &file_feedpb_feed_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1751,7 +2291,7 @@ func (x *Order) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Order.ProtoReflect.Descriptor instead.
 func (*Order) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{9}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Order) GetOrderId() uint64 {
@@ -1927,7 +2467,7 @@ type Amend struct {
 
 func (x *Amend) Reset() {
 	*x = Amend{}
-	mi := &file_feedpb_feed_proto_msgTypes[10]
+	mi := &file_feedpb_feed_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1939,7 +2479,7 @@ func (x *Amend) String() string {
 func (*Amend) ProtoMessage() {}
 
 func (x *Amend) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[10]
+	mi := &file_feedpb_feed_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1952,7 +2492,7 @@ func (x *Amend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amend.ProtoReflect.Descriptor instead.
 func (*Amend) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{10}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Amend) GetOrderId() uint64 {
@@ -2098,7 +2638,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_feedpb_feed_proto_msgTypes[11]
+	mi := &file_feedpb_feed_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2110,7 +2650,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[11]
+	mi := &file_feedpb_feed_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2123,7 +2663,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{11}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Cancel) GetOrderId() uint64 {
@@ -2248,7 +2788,7 @@ type AccountUpdate struct {
 
 func (x *AccountUpdate) Reset() {
 	*x = AccountUpdate{}
-	mi := &file_feedpb_feed_proto_msgTypes[12]
+	mi := &file_feedpb_feed_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2260,7 +2800,7 @@ func (x *AccountUpdate) String() string {
 func (*AccountUpdate) ProtoMessage() {}
 
 func (x *AccountUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[12]
+	mi := &file_feedpb_feed_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2273,7 +2813,7 @@ func (x *AccountUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountUpdate.ProtoReflect.Descriptor instead.
 func (*AccountUpdate) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{12}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *AccountUpdate) GetAccount() uint64 {
@@ -2371,7 +2911,7 @@ type AssetBalance struct {
 
 func (x *AssetBalance) Reset() {
 	*x = AssetBalance{}
-	mi := &file_feedpb_feed_proto_msgTypes[13]
+	mi := &file_feedpb_feed_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2383,7 +2923,7 @@ func (x *AssetBalance) String() string {
 func (*AssetBalance) ProtoMessage() {}
 
 func (x *AssetBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[13]
+	mi := &file_feedpb_feed_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2396,7 +2936,7 @@ func (x *AssetBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssetBalance.ProtoReflect.Descriptor instead.
 func (*AssetBalance) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{13}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *AssetBalance) GetAsset() string {
@@ -2435,7 +2975,7 @@ type Balance struct {
 
 func (x *Balance) Reset() {
 	*x = Balance{}
-	mi := &file_feedpb_feed_proto_msgTypes[14]
+	mi := &file_feedpb_feed_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2447,7 +2987,7 @@ func (x *Balance) String() string {
 func (*Balance) ProtoMessage() {}
 
 func (x *Balance) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[14]
+	mi := &file_feedpb_feed_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2460,7 +3000,7 @@ func (x *Balance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Balance.ProtoReflect.Descriptor instead.
 func (*Balance) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{14}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Balance) GetAccount() uint64 {
@@ -2509,7 +3049,7 @@ type AccountOpened struct {
 
 func (x *AccountOpened) Reset() {
 	*x = AccountOpened{}
-	mi := &file_feedpb_feed_proto_msgTypes[15]
+	mi := &file_feedpb_feed_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2521,7 +3061,7 @@ func (x *AccountOpened) String() string {
 func (*AccountOpened) ProtoMessage() {}
 
 func (x *AccountOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[15]
+	mi := &file_feedpb_feed_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2534,7 +3074,7 @@ func (x *AccountOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountOpened.ProtoReflect.Descriptor instead.
 func (*AccountOpened) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{15}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *AccountOpened) GetAccount() uint64 {
@@ -2577,7 +3117,7 @@ type Transfer struct {
 
 func (x *Transfer) Reset() {
 	*x = Transfer{}
-	mi := &file_feedpb_feed_proto_msgTypes[16]
+	mi := &file_feedpb_feed_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2589,7 +3129,7 @@ func (x *Transfer) String() string {
 func (*Transfer) ProtoMessage() {}
 
 func (x *Transfer) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[16]
+	mi := &file_feedpb_feed_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2602,7 +3142,7 @@ func (x *Transfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transfer.ProtoReflect.Descriptor instead.
 func (*Transfer) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{16}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Transfer) GetAccount() uint64 {
@@ -2686,7 +3226,7 @@ type Adjustment struct {
 
 func (x *Adjustment) Reset() {
 	*x = Adjustment{}
-	mi := &file_feedpb_feed_proto_msgTypes[17]
+	mi := &file_feedpb_feed_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2698,7 +3238,7 @@ func (x *Adjustment) String() string {
 func (*Adjustment) ProtoMessage() {}
 
 func (x *Adjustment) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[17]
+	mi := &file_feedpb_feed_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2711,7 +3251,7 @@ func (x *Adjustment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Adjustment.ProtoReflect.Descriptor instead.
 func (*Adjustment) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{17}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Adjustment) GetAccount() uint64 {
@@ -2813,7 +3353,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_feedpb_feed_proto_msgTypes[18]
+	mi := &file_feedpb_feed_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2825,7 +3365,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[18]
+	mi := &file_feedpb_feed_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2838,7 +3378,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{18}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Rejection) GetRequest() string {
@@ -2975,7 +3515,7 @@ type Other struct {
 
 func (x *Other) Reset() {
 	*x = Other{}
-	mi := &file_feedpb_feed_proto_msgTypes[19]
+	mi := &file_feedpb_feed_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2987,7 +3527,7 @@ func (x *Other) String() string {
 func (*Other) ProtoMessage() {}
 
 func (x *Other) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[19]
+	mi := &file_feedpb_feed_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3000,7 +3540,7 @@ func (x *Other) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Other.ProtoReflect.Descriptor instead.
 func (*Other) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{19}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Other) GetKind() string {
@@ -3055,7 +3595,7 @@ type Restriction struct {
 
 func (x *Restriction) Reset() {
 	*x = Restriction{}
-	mi := &file_feedpb_feed_proto_msgTypes[20]
+	mi := &file_feedpb_feed_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3067,7 +3607,7 @@ func (x *Restriction) String() string {
 func (*Restriction) ProtoMessage() {}
 
 func (x *Restriction) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[20]
+	mi := &file_feedpb_feed_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3080,7 +3620,7 @@ func (x *Restriction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restriction.ProtoReflect.Descriptor instead.
 func (*Restriction) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{20}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Restriction) GetParticipant() string {
@@ -3155,7 +3695,7 @@ type Countdown struct {
 
 func (x *Countdown) Reset() {
 	*x = Countdown{}
-	mi := &file_feedpb_feed_proto_msgTypes[21]
+	mi := &file_feedpb_feed_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3167,7 +3707,7 @@ func (x *Countdown) String() string {
 func (*Countdown) ProtoMessage() {}
 
 func (x *Countdown) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[21]
+	mi := &file_feedpb_feed_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3180,7 +3720,7 @@ func (x *Countdown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Countdown.ProtoReflect.Descriptor instead.
 func (*Countdown) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{21}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Countdown) GetAccount() uint64 {
@@ -3228,7 +3768,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_feedpb_feed_proto_msgTypes[22]
+	mi := &file_feedpb_feed_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3240,7 +3780,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[22]
+	mi := &file_feedpb_feed_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3253,7 +3793,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{22}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Listing) GetTick() string {
@@ -3306,7 +3846,7 @@ type TradingState struct {
 
 func (x *TradingState) Reset() {
 	*x = TradingState{}
-	mi := &file_feedpb_feed_proto_msgTypes[23]
+	mi := &file_feedpb_feed_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3318,7 +3858,7 @@ func (x *TradingState) String() string {
 func (*TradingState) ProtoMessage() {}
 
 func (x *TradingState) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[23]
+	mi := &file_feedpb_feed_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3331,7 +3871,7 @@ func (x *TradingState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TradingState.ProtoReflect.Descriptor instead.
 func (*TradingState) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{23}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *TradingState) GetHalted() bool {
@@ -3385,7 +3925,7 @@ type Settlement struct {
 
 func (x *Settlement) Reset() {
 	*x = Settlement{}
-	mi := &file_feedpb_feed_proto_msgTypes[24]
+	mi := &file_feedpb_feed_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3397,7 +3937,7 @@ func (x *Settlement) String() string {
 func (*Settlement) ProtoMessage() {}
 
 func (x *Settlement) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[24]
+	mi := &file_feedpb_feed_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3410,7 +3950,7 @@ func (x *Settlement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settlement.ProtoReflect.Descriptor instead.
 func (*Settlement) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{24}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Settlement) GetDay() uint32 {
@@ -3452,7 +3992,60 @@ var File_feedpb_feed_proto protoreflect.FileDescriptor
 
 const file_feedpb_feed_proto_rawDesc = "" +
 	"\n" +
-	"\x11feedpb/feed.proto\x12\x15countinghouse.feed.v1\"\xb8\x02\n" +
+	"\x11feedpb/feed.proto\x12\x15countinghouse.feed.v1\"\xb5\x01\n" +
+	"\fFillsRequest\x12\x18\n" +
+	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12!\n" +
+	"\faccount_text\x18\x02 \x01(\tR\vaccountText\x12\x1e\n" +
+	"\n" +
+	"instrument\x18\x03 \x01(\tR\n" +
+	"instrument\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x16\n" +
+	"\x06before\x18\x05 \x01(\tR\x06before\x12\x1a\n" +
+	"\bclusters\x18\x06 \x03(\tR\bclusters\"\xb3\x01\n" +
+	"\rTradesRequest\x12\x19\n" +
+	"\btrade_id\x18\x01 \x01(\x04R\atradeId\x12\x1d\n" +
+	"\n" +
+	"trade_text\x18\x02 \x01(\tR\ttradeText\x12\x1e\n" +
+	"\n" +
+	"instrument\x18\x03 \x01(\tR\n" +
+	"instrument\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x16\n" +
+	"\x06before\x18\x05 \x01(\tR\x06before\x12\x1a\n" +
+	"\bclusters\x18\x06 \x03(\tR\bclusters\"\xb8\x01\n" +
+	"\x12OrderEventsRequest\x12\x19\n" +
+	"\border_id\x18\x01 \x01(\x04R\aorderId\x12\x1d\n" +
+	"\n" +
+	"order_text\x18\x02 \x01(\tR\torderText\x12\x1e\n" +
+	"\n" +
+	"instrument\x18\x03 \x01(\tR\n" +
+	"instrument\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x16\n" +
+	"\x06before\x18\x05 \x01(\tR\x06before\x12\x1a\n" +
+	"\bclusters\x18\x06 \x03(\tR\bclusters\"\xa4\x01\n" +
+	"\x04Page\x122\n" +
+	"\x05found\x18\x01 \x03(\v2\x1c.countinghouse.feed.v1.FoundR\x05found\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\x128\n" +
+	"\atrimmed\x18\x03 \x03(\v2\x1e.countinghouse.feed.v1.TrimmedR\atrimmed\x12\x1a\n" +
+	"\bomission\x18\x04 \x01(\tR\bomission\"\xd7\x02\n" +
+	"\x05Found\x122\n" +
+	"\x05event\x18\x01 \x01(\v2\x1c.countinghouse.feed.v1.EventR\x05event\x125\n" +
+	"\x04role\x18\x02 \x01(\x0e2!.countinghouse.feed.v1.Found.RoleR\x04role\x12/\n" +
+	"\x04side\x18\x03 \x01(\x0e2\x1b.countinghouse.feed.v1.SideR\x04side\x120\n" +
+	"\x04bust\x18\x04 \x01(\v2\x1c.countinghouse.feed.v1.EventR\x04bust\x12(\n" +
+	"\x10bust_is_doubtful\x18\x06 \x01(\bR\x0ebustIsDoubtful\x12\x18\n" +
+	"\acluster\x18\x05 \x01(\tR\acluster\"<\n" +
+	"\x04Role\x12\x14\n" +
+	"\x10ROLE_UNSPECIFIED\x10\x00\x12\x0e\n" +
+	"\n" +
+	"ROLE_MAKER\x10\x01\x12\x0e\n" +
+	"\n" +
+	"ROLE_TAKER\x10\x02\"j\n" +
+	"\aTrimmed\x12\x1d\n" +
+	"\n" +
+	"global_seq\x18\x01 \x01(\x04R\tglobalSeq\x12\x12\n" +
+	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x12\n" +
+	"\x04lake\x18\x03 \x01(\tR\x04lake\x12\x18\n" +
+	"\acluster\x18\x04 \x01(\tR\acluster\"\xb8\x02\n" +
 	"\rFollowRequest\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12 \n" +
 	"\vinstruments\x18\x02 \x03(\tR\vinstruments\x12\x1a\n" +
@@ -3812,7 +4405,11 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\x14TRADING_CLOSING_ONLY\x10\x02\x12\x13\n" +
 	"\x0fTRADING_STOPPED\x10\x032\\\n" +
 	"\x04Feed\x12T\n" +
-	"\x06Follow\x12$.countinghouse.feed.v1.FollowRequest\x1a\".countinghouse.feed.v1.Transaction0\x01B/Z-github.com/countinghouse/countinghouse/feedpbb\x06proto3"
+	"\x06Follow\x12$.countinghouse.feed.v1.FollowRequest\x1a\".countinghouse.feed.v1.Transaction0\x012\xf8\x01\n" +
+	"\aLookups\x12I\n" +
+	"\x05Fills\x12#.countinghouse.feed.v1.FillsRequest\x1a\x1b.countinghouse.feed.v1.Page\x12K\n" +
+	"\x06Trades\x12$.countinghouse.feed.v1.TradesRequest\x1a\x1b.countinghouse.feed.v1.Page\x12U\n" +
+	"\vOrderEvents\x12).countinghouse.feed.v1.OrderEventsRequest\x1a\x1b.countinghouse.feed.v1.PageB/Z-github.com/countinghouse/countinghouse/feedpbb\x06proto3"
 
 var (
 	file_feedpb_feed_proto_rawDescOnce sync.Once
@@ -3826,100 +4423,119 @@ func file_feedpb_feed_proto_rawDescGZIP() []byte {
 	return file_feedpb_feed_proto_rawDescData
 }
 
-var file_feedpb_feed_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_feedpb_feed_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_feedpb_feed_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
+var file_feedpb_feed_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_feedpb_feed_proto_goTypes = []any{
-	(Side)(0),             // 0: countinghouse.feed.v1.Side
-	(Offset)(0),           // 1: countinghouse.feed.v1.Offset
-	(Kind)(0),             // 2: countinghouse.feed.v1.Kind
-	(TimeInForce)(0),      // 3: countinghouse.feed.v1.TimeInForce
-	(Trigger)(0),          // 4: countinghouse.feed.v1.Trigger
-	(CancelReason)(0),     // 5: countinghouse.feed.v1.CancelReason
-	(Phase)(0),            // 6: countinghouse.feed.v1.Phase
-	(Trading)(0),          // 7: countinghouse.feed.v1.Trading
-	(*FollowRequest)(nil), // 8: countinghouse.feed.v1.FollowRequest
-	(*Transaction)(nil),   // 9: countinghouse.feed.v1.Transaction
-	(*Absent)(nil),        // 10: countinghouse.feed.v1.Absent
-	(*Absence)(nil),       // 11: countinghouse.feed.v1.Absence
-	(*Batch)(nil),         // 12: countinghouse.feed.v1.Batch
-	(*Act)(nil),           // 13: countinghouse.feed.v1.Act
-	(*PositionError)(nil), // 14: countinghouse.feed.v1.PositionError
-	(*Event)(nil),         // 15: countinghouse.feed.v1.Event
-	(*Trade)(nil),         // 16: countinghouse.feed.v1.Trade
-	(*Order)(nil),         // 17: countinghouse.feed.v1.Order
-	(*Amend)(nil),         // 18: countinghouse.feed.v1.Amend
-	(*Cancel)(nil),        // 19: countinghouse.feed.v1.Cancel
-	(*AccountUpdate)(nil), // 20: countinghouse.feed.v1.AccountUpdate
-	(*AssetBalance)(nil),  // 21: countinghouse.feed.v1.AssetBalance
-	(*Balance)(nil),       // 22: countinghouse.feed.v1.Balance
-	(*AccountOpened)(nil), // 23: countinghouse.feed.v1.AccountOpened
-	(*Transfer)(nil),      // 24: countinghouse.feed.v1.Transfer
-	(*Adjustment)(nil),    // 25: countinghouse.feed.v1.Adjustment
-	(*Rejection)(nil),     // 26: countinghouse.feed.v1.Rejection
-	(*Other)(nil),         // 27: countinghouse.feed.v1.Other
-	(*Restriction)(nil),   // 28: countinghouse.feed.v1.Restriction
-	(*Countdown)(nil),     // 29: countinghouse.feed.v1.Countdown
-	(*Listing)(nil),       // 30: countinghouse.feed.v1.Listing
-	(*TradingState)(nil),  // 31: countinghouse.feed.v1.TradingState
-	(*Settlement)(nil),    // 32: countinghouse.feed.v1.Settlement
-	nil,                   // 33: countinghouse.feed.v1.Event.FieldsEntry
+	(Side)(0),                  // 0: countinghouse.feed.v1.Side
+	(Offset)(0),                // 1: countinghouse.feed.v1.Offset
+	(Kind)(0),                  // 2: countinghouse.feed.v1.Kind
+	(TimeInForce)(0),           // 3: countinghouse.feed.v1.TimeInForce
+	(Trigger)(0),               // 4: countinghouse.feed.v1.Trigger
+	(CancelReason)(0),          // 5: countinghouse.feed.v1.CancelReason
+	(Phase)(0),                 // 6: countinghouse.feed.v1.Phase
+	(Trading)(0),               // 7: countinghouse.feed.v1.Trading
+	(Found_Role)(0),            // 8: countinghouse.feed.v1.Found.Role
+	(*FillsRequest)(nil),       // 9: countinghouse.feed.v1.FillsRequest
+	(*TradesRequest)(nil),      // 10: countinghouse.feed.v1.TradesRequest
+	(*OrderEventsRequest)(nil), // 11: countinghouse.feed.v1.OrderEventsRequest
+	(*Page)(nil),               // 12: countinghouse.feed.v1.Page
+	(*Found)(nil),              // 13: countinghouse.feed.v1.Found
+	(*Trimmed)(nil),            // 14: countinghouse.feed.v1.Trimmed
+	(*FollowRequest)(nil),      // 15: countinghouse.feed.v1.FollowRequest
+	(*Transaction)(nil),        // 16: countinghouse.feed.v1.Transaction
+	(*Absent)(nil),             // 17: countinghouse.feed.v1.Absent
+	(*Absence)(nil),            // 18: countinghouse.feed.v1.Absence
+	(*Batch)(nil),              // 19: countinghouse.feed.v1.Batch
+	(*Act)(nil),                // 20: countinghouse.feed.v1.Act
+	(*PositionError)(nil),      // 21: countinghouse.feed.v1.PositionError
+	(*Event)(nil),              // 22: countinghouse.feed.v1.Event
+	(*Trade)(nil),              // 23: countinghouse.feed.v1.Trade
+	(*Order)(nil),              // 24: countinghouse.feed.v1.Order
+	(*Amend)(nil),              // 25: countinghouse.feed.v1.Amend
+	(*Cancel)(nil),             // 26: countinghouse.feed.v1.Cancel
+	(*AccountUpdate)(nil),      // 27: countinghouse.feed.v1.AccountUpdate
+	(*AssetBalance)(nil),       // 28: countinghouse.feed.v1.AssetBalance
+	(*Balance)(nil),            // 29: countinghouse.feed.v1.Balance
+	(*AccountOpened)(nil),      // 30: countinghouse.feed.v1.AccountOpened
+	(*Transfer)(nil),           // 31: countinghouse.feed.v1.Transfer
+	(*Adjustment)(nil),         // 32: countinghouse.feed.v1.Adjustment
+	(*Rejection)(nil),          // 33: countinghouse.feed.v1.Rejection
+	(*Other)(nil),              // 34: countinghouse.feed.v1.Other
+	(*Restriction)(nil),        // 35: countinghouse.feed.v1.Restriction
+	(*Countdown)(nil),          // 36: countinghouse.feed.v1.Countdown
+	(*Listing)(nil),            // 37: countinghouse.feed.v1.Listing
+	(*TradingState)(nil),       // 38: countinghouse.feed.v1.TradingState
+	(*Settlement)(nil),         // 39: countinghouse.feed.v1.Settlement
+	nil,                        // 40: countinghouse.feed.v1.Event.FieldsEntry
 }
 var file_feedpb_feed_proto_depIdxs = []int32{
-	15, // 0: countinghouse.feed.v1.Transaction.events:type_name -> countinghouse.feed.v1.Event
-	13, // 1: countinghouse.feed.v1.Transaction.act:type_name -> countinghouse.feed.v1.Act
-	12, // 2: countinghouse.feed.v1.Transaction.batch:type_name -> countinghouse.feed.v1.Batch
-	10, // 3: countinghouse.feed.v1.Transaction.absent:type_name -> countinghouse.feed.v1.Absent
-	11, // 4: countinghouse.feed.v1.Absent.clusters:type_name -> countinghouse.feed.v1.Absence
-	9,  // 5: countinghouse.feed.v1.Batch.transactions:type_name -> countinghouse.feed.v1.Transaction
-	16, // 6: countinghouse.feed.v1.Event.trade:type_name -> countinghouse.feed.v1.Trade
-	17, // 7: countinghouse.feed.v1.Event.order:type_name -> countinghouse.feed.v1.Order
-	17, // 8: countinghouse.feed.v1.Event.trigger:type_name -> countinghouse.feed.v1.Order
-	18, // 9: countinghouse.feed.v1.Event.amend:type_name -> countinghouse.feed.v1.Amend
-	19, // 10: countinghouse.feed.v1.Event.cancel:type_name -> countinghouse.feed.v1.Cancel
-	20, // 11: countinghouse.feed.v1.Event.account_update:type_name -> countinghouse.feed.v1.AccountUpdate
-	23, // 12: countinghouse.feed.v1.Event.account_opened:type_name -> countinghouse.feed.v1.AccountOpened
-	24, // 13: countinghouse.feed.v1.Event.deposit:type_name -> countinghouse.feed.v1.Transfer
-	24, // 14: countinghouse.feed.v1.Event.withdrawal:type_name -> countinghouse.feed.v1.Transfer
-	28, // 15: countinghouse.feed.v1.Event.restriction:type_name -> countinghouse.feed.v1.Restriction
-	30, // 16: countinghouse.feed.v1.Event.listing:type_name -> countinghouse.feed.v1.Listing
-	31, // 17: countinghouse.feed.v1.Event.trading_state:type_name -> countinghouse.feed.v1.TradingState
-	32, // 18: countinghouse.feed.v1.Event.settlement:type_name -> countinghouse.feed.v1.Settlement
-	29, // 19: countinghouse.feed.v1.Event.countdown:type_name -> countinghouse.feed.v1.Countdown
-	16, // 20: countinghouse.feed.v1.Event.bust:type_name -> countinghouse.feed.v1.Trade
-	25, // 21: countinghouse.feed.v1.Event.adjustment:type_name -> countinghouse.feed.v1.Adjustment
-	26, // 22: countinghouse.feed.v1.Event.rejection:type_name -> countinghouse.feed.v1.Rejection
-	13, // 23: countinghouse.feed.v1.Event.act:type_name -> countinghouse.feed.v1.Act
-	22, // 24: countinghouse.feed.v1.Event.balance:type_name -> countinghouse.feed.v1.Balance
-	27, // 25: countinghouse.feed.v1.Event.other:type_name -> countinghouse.feed.v1.Other
-	33, // 26: countinghouse.feed.v1.Event.fields:type_name -> countinghouse.feed.v1.Event.FieldsEntry
-	0,  // 27: countinghouse.feed.v1.Trade.taker_side:type_name -> countinghouse.feed.v1.Side
-	1,  // 28: countinghouse.feed.v1.Trade.maker_offset:type_name -> countinghouse.feed.v1.Offset
-	1,  // 29: countinghouse.feed.v1.Trade.taker_offset:type_name -> countinghouse.feed.v1.Offset
-	0,  // 30: countinghouse.feed.v1.Order.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 31: countinghouse.feed.v1.Order.offset:type_name -> countinghouse.feed.v1.Offset
-	2,  // 32: countinghouse.feed.v1.Order.kind:type_name -> countinghouse.feed.v1.Kind
-	3,  // 33: countinghouse.feed.v1.Order.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
-	4,  // 34: countinghouse.feed.v1.Order.trigger:type_name -> countinghouse.feed.v1.Trigger
-	0,  // 35: countinghouse.feed.v1.Amend.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 36: countinghouse.feed.v1.Amend.offset:type_name -> countinghouse.feed.v1.Offset
-	0,  // 37: countinghouse.feed.v1.Cancel.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 38: countinghouse.feed.v1.Cancel.offset:type_name -> countinghouse.feed.v1.Offset
-	5,  // 39: countinghouse.feed.v1.Cancel.reason:type_name -> countinghouse.feed.v1.CancelReason
-	21, // 40: countinghouse.feed.v1.AccountUpdate.assets:type_name -> countinghouse.feed.v1.AssetBalance
-	0,  // 41: countinghouse.feed.v1.Rejection.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 42: countinghouse.feed.v1.Rejection.offset:type_name -> countinghouse.feed.v1.Offset
-	2,  // 43: countinghouse.feed.v1.Rejection.kind:type_name -> countinghouse.feed.v1.Kind
-	3,  // 44: countinghouse.feed.v1.Rejection.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
-	7,  // 45: countinghouse.feed.v1.Restriction.own:type_name -> countinghouse.feed.v1.Trading
-	7,  // 46: countinghouse.feed.v1.Restriction.operator:type_name -> countinghouse.feed.v1.Trading
-	6,  // 47: countinghouse.feed.v1.TradingState.phase:type_name -> countinghouse.feed.v1.Phase
-	8,  // 48: countinghouse.feed.v1.Feed.Follow:input_type -> countinghouse.feed.v1.FollowRequest
-	9,  // 49: countinghouse.feed.v1.Feed.Follow:output_type -> countinghouse.feed.v1.Transaction
-	49, // [49:50] is the sub-list for method output_type
-	48, // [48:49] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	13, // 0: countinghouse.feed.v1.Page.found:type_name -> countinghouse.feed.v1.Found
+	14, // 1: countinghouse.feed.v1.Page.trimmed:type_name -> countinghouse.feed.v1.Trimmed
+	22, // 2: countinghouse.feed.v1.Found.event:type_name -> countinghouse.feed.v1.Event
+	8,  // 3: countinghouse.feed.v1.Found.role:type_name -> countinghouse.feed.v1.Found.Role
+	0,  // 4: countinghouse.feed.v1.Found.side:type_name -> countinghouse.feed.v1.Side
+	22, // 5: countinghouse.feed.v1.Found.bust:type_name -> countinghouse.feed.v1.Event
+	22, // 6: countinghouse.feed.v1.Transaction.events:type_name -> countinghouse.feed.v1.Event
+	20, // 7: countinghouse.feed.v1.Transaction.act:type_name -> countinghouse.feed.v1.Act
+	19, // 8: countinghouse.feed.v1.Transaction.batch:type_name -> countinghouse.feed.v1.Batch
+	17, // 9: countinghouse.feed.v1.Transaction.absent:type_name -> countinghouse.feed.v1.Absent
+	18, // 10: countinghouse.feed.v1.Absent.clusters:type_name -> countinghouse.feed.v1.Absence
+	16, // 11: countinghouse.feed.v1.Batch.transactions:type_name -> countinghouse.feed.v1.Transaction
+	23, // 12: countinghouse.feed.v1.Event.trade:type_name -> countinghouse.feed.v1.Trade
+	24, // 13: countinghouse.feed.v1.Event.order:type_name -> countinghouse.feed.v1.Order
+	24, // 14: countinghouse.feed.v1.Event.trigger:type_name -> countinghouse.feed.v1.Order
+	25, // 15: countinghouse.feed.v1.Event.amend:type_name -> countinghouse.feed.v1.Amend
+	26, // 16: countinghouse.feed.v1.Event.cancel:type_name -> countinghouse.feed.v1.Cancel
+	27, // 17: countinghouse.feed.v1.Event.account_update:type_name -> countinghouse.feed.v1.AccountUpdate
+	30, // 18: countinghouse.feed.v1.Event.account_opened:type_name -> countinghouse.feed.v1.AccountOpened
+	31, // 19: countinghouse.feed.v1.Event.deposit:type_name -> countinghouse.feed.v1.Transfer
+	31, // 20: countinghouse.feed.v1.Event.withdrawal:type_name -> countinghouse.feed.v1.Transfer
+	35, // 21: countinghouse.feed.v1.Event.restriction:type_name -> countinghouse.feed.v1.Restriction
+	37, // 22: countinghouse.feed.v1.Event.listing:type_name -> countinghouse.feed.v1.Listing
+	38, // 23: countinghouse.feed.v1.Event.trading_state:type_name -> countinghouse.feed.v1.TradingState
+	39, // 24: countinghouse.feed.v1.Event.settlement:type_name -> countinghouse.feed.v1.Settlement
+	36, // 25: countinghouse.feed.v1.Event.countdown:type_name -> countinghouse.feed.v1.Countdown
+	23, // 26: countinghouse.feed.v1.Event.bust:type_name -> countinghouse.feed.v1.Trade
+	32, // 27: countinghouse.feed.v1.Event.adjustment:type_name -> countinghouse.feed.v1.Adjustment
+	33, // 28: countinghouse.feed.v1.Event.rejection:type_name -> countinghouse.feed.v1.Rejection
+	20, // 29: countinghouse.feed.v1.Event.act:type_name -> countinghouse.feed.v1.Act
+	29, // 30: countinghouse.feed.v1.Event.balance:type_name -> countinghouse.feed.v1.Balance
+	34, // 31: countinghouse.feed.v1.Event.other:type_name -> countinghouse.feed.v1.Other
+	40, // 32: countinghouse.feed.v1.Event.fields:type_name -> countinghouse.feed.v1.Event.FieldsEntry
+	0,  // 33: countinghouse.feed.v1.Trade.taker_side:type_name -> countinghouse.feed.v1.Side
+	1,  // 34: countinghouse.feed.v1.Trade.maker_offset:type_name -> countinghouse.feed.v1.Offset
+	1,  // 35: countinghouse.feed.v1.Trade.taker_offset:type_name -> countinghouse.feed.v1.Offset
+	0,  // 36: countinghouse.feed.v1.Order.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 37: countinghouse.feed.v1.Order.offset:type_name -> countinghouse.feed.v1.Offset
+	2,  // 38: countinghouse.feed.v1.Order.kind:type_name -> countinghouse.feed.v1.Kind
+	3,  // 39: countinghouse.feed.v1.Order.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
+	4,  // 40: countinghouse.feed.v1.Order.trigger:type_name -> countinghouse.feed.v1.Trigger
+	0,  // 41: countinghouse.feed.v1.Amend.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 42: countinghouse.feed.v1.Amend.offset:type_name -> countinghouse.feed.v1.Offset
+	0,  // 43: countinghouse.feed.v1.Cancel.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 44: countinghouse.feed.v1.Cancel.offset:type_name -> countinghouse.feed.v1.Offset
+	5,  // 45: countinghouse.feed.v1.Cancel.reason:type_name -> countinghouse.feed.v1.CancelReason
+	28, // 46: countinghouse.feed.v1.AccountUpdate.assets:type_name -> countinghouse.feed.v1.AssetBalance
+	0,  // 47: countinghouse.feed.v1.Rejection.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 48: countinghouse.feed.v1.Rejection.offset:type_name -> countinghouse.feed.v1.Offset
+	2,  // 49: countinghouse.feed.v1.Rejection.kind:type_name -> countinghouse.feed.v1.Kind
+	3,  // 50: countinghouse.feed.v1.Rejection.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
+	7,  // 51: countinghouse.feed.v1.Restriction.own:type_name -> countinghouse.feed.v1.Trading
+	7,  // 52: countinghouse.feed.v1.Restriction.operator:type_name -> countinghouse.feed.v1.Trading
+	6,  // 53: countinghouse.feed.v1.TradingState.phase:type_name -> countinghouse.feed.v1.Phase
+	15, // 54: countinghouse.feed.v1.Feed.Follow:input_type -> countinghouse.feed.v1.FollowRequest
+	9,  // 55: countinghouse.feed.v1.Lookups.Fills:input_type -> countinghouse.feed.v1.FillsRequest
+	10, // 56: countinghouse.feed.v1.Lookups.Trades:input_type -> countinghouse.feed.v1.TradesRequest
+	11, // 57: countinghouse.feed.v1.Lookups.OrderEvents:input_type -> countinghouse.feed.v1.OrderEventsRequest
+	16, // 58: countinghouse.feed.v1.Feed.Follow:output_type -> countinghouse.feed.v1.Transaction
+	12, // 59: countinghouse.feed.v1.Lookups.Fills:output_type -> countinghouse.feed.v1.Page
+	12, // 60: countinghouse.feed.v1.Lookups.Trades:output_type -> countinghouse.feed.v1.Page
+	12, // 61: countinghouse.feed.v1.Lookups.OrderEvents:output_type -> countinghouse.feed.v1.Page
+	58, // [58:62] is the sub-list for method output_type
+	54, // [54:58] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_feedpb_feed_proto_init() }
@@ -3927,8 +4543,8 @@ func file_feedpb_feed_proto_init() {
 	if File_feedpb_feed_proto != nil {
 		return
 	}
-	file_feedpb_feed_proto_msgTypes[1].OneofWrappers = []any{}
-	file_feedpb_feed_proto_msgTypes[7].OneofWrappers = []any{
+	file_feedpb_feed_proto_msgTypes[7].OneofWrappers = []any{}
+	file_feedpb_feed_proto_msgTypes[13].OneofWrappers = []any{
 		(*Event_Trade)(nil),
 		(*Event_Order)(nil),
 		(*Event_Trigger)(nil),
@@ -3955,10 +4571,10 @@ func file_feedpb_feed_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_feedpb_feed_proto_rawDesc), len(file_feedpb_feed_proto_rawDesc)),
-			NumEnums:      8,
-			NumMessages:   26,
+			NumEnums:      9,
+			NumMessages:   32,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_feedpb_feed_proto_goTypes,
 		DependencyIndexes: file_feedpb_feed_proto_depIdxs,

@@ -136,3 +136,199 @@ var Feed_ServiceDesc = grpc.ServiceDesc{
 	},
 	Metadata: "feedpb/feed.proto",
 }
+
+const (
+	Lookups_Fills_FullMethodName       = "/countinghouse.feed.v1.Lookups/Fills"
+	Lookups_Trades_FullMethodName      = "/countinghouse.feed.v1.Lookups/Trades"
+	Lookups_OrderEvents_FullMethodName = "/countinghouse.feed.v1.Lookups/OrderEvents"
+)
+
+// LookupsClient is the client API for Lookups service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Lookups finds events by an id, the newest first. Every server of the feed serves it, and a trader finds what the feed
+// would give it. An answer has all that was durable when the call began. If a part cannot be searched, the call fails:
+// call again after UNAVAILABLE and RESOURCE_EXHAUSTED.
+//
+// Give an id as a number or as a text. If your own engine has given both, only the number finds it.
+type LookupsClient interface {
+	// Fills finds the trades of an account. A trade with itself is found once for each side.
+	Fills(ctx context.Context, in *FillsRequest, opts ...grpc.CallOption) (*Page, error)
+	// Trades finds the trades with an id, and their busts. An id may repeat, so there can be several.
+	Trades(ctx context.Context, in *TradesRequest, opts ...grpc.CallOption) (*Page, error)
+	// OrderEvents finds all events that name an order, including its trades and rejections.
+	OrderEvents(ctx context.Context, in *OrderEventsRequest, opts ...grpc.CallOption) (*Page, error)
+}
+
+type lookupsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewLookupsClient(cc grpc.ClientConnInterface) LookupsClient {
+	return &lookupsClient{cc}
+}
+
+func (c *lookupsClient) Fills(ctx context.Context, in *FillsRequest, opts ...grpc.CallOption) (*Page, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Page)
+	err := c.cc.Invoke(ctx, Lookups_Fills_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *lookupsClient) Trades(ctx context.Context, in *TradesRequest, opts ...grpc.CallOption) (*Page, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Page)
+	err := c.cc.Invoke(ctx, Lookups_Trades_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *lookupsClient) OrderEvents(ctx context.Context, in *OrderEventsRequest, opts ...grpc.CallOption) (*Page, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Page)
+	err := c.cc.Invoke(ctx, Lookups_OrderEvents_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// LookupsServer is the server API for Lookups service.
+// All implementations must embed UnimplementedLookupsServer
+// for forward compatibility.
+//
+// Lookups finds events by an id, the newest first. Every server of the feed serves it, and a trader finds what the feed
+// would give it. An answer has all that was durable when the call began. If a part cannot be searched, the call fails:
+// call again after UNAVAILABLE and RESOURCE_EXHAUSTED.
+//
+// Give an id as a number or as a text. If your own engine has given both, only the number finds it.
+type LookupsServer interface {
+	// Fills finds the trades of an account. A trade with itself is found once for each side.
+	Fills(context.Context, *FillsRequest) (*Page, error)
+	// Trades finds the trades with an id, and their busts. An id may repeat, so there can be several.
+	Trades(context.Context, *TradesRequest) (*Page, error)
+	// OrderEvents finds all events that name an order, including its trades and rejections.
+	OrderEvents(context.Context, *OrderEventsRequest) (*Page, error)
+	mustEmbedUnimplementedLookupsServer()
+}
+
+// UnimplementedLookupsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedLookupsServer struct{}
+
+func (UnimplementedLookupsServer) Fills(context.Context, *FillsRequest) (*Page, error) {
+	return nil, status.Error(codes.Unimplemented, "method Fills not implemented")
+}
+func (UnimplementedLookupsServer) Trades(context.Context, *TradesRequest) (*Page, error) {
+	return nil, status.Error(codes.Unimplemented, "method Trades not implemented")
+}
+func (UnimplementedLookupsServer) OrderEvents(context.Context, *OrderEventsRequest) (*Page, error) {
+	return nil, status.Error(codes.Unimplemented, "method OrderEvents not implemented")
+}
+func (UnimplementedLookupsServer) mustEmbedUnimplementedLookupsServer() {}
+func (UnimplementedLookupsServer) testEmbeddedByValue()                 {}
+
+// UnsafeLookupsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to LookupsServer will
+// result in compilation errors.
+type UnsafeLookupsServer interface {
+	mustEmbedUnimplementedLookupsServer()
+}
+
+func RegisterLookupsServer(s grpc.ServiceRegistrar, srv LookupsServer) {
+	// If the following call panics, it indicates UnimplementedLookupsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Lookups_ServiceDesc, srv)
+}
+
+func _Lookups_Fills_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FillsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LookupsServer).Fills(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Lookups_Fills_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LookupsServer).Fills(ctx, req.(*FillsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Lookups_Trades_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TradesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LookupsServer).Trades(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Lookups_Trades_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LookupsServer).Trades(ctx, req.(*TradesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Lookups_OrderEvents_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OrderEventsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LookupsServer).OrderEvents(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Lookups_OrderEvents_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LookupsServer).OrderEvents(ctx, req.(*OrderEventsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Lookups_ServiceDesc is the grpc.ServiceDesc for Lookups service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Lookups_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "countinghouse.feed.v1.Lookups",
+	HandlerType: (*LookupsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Fills",
+			Handler:    _Lookups_Fills_Handler,
+		},
+		{
+			MethodName: "Trades",
+			Handler:    _Lookups_Trades_Handler,
+		},
+		{
+			MethodName: "OrderEvents",
+			Handler:    _Lookups_OrderEvents_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "feedpb/feed.proto",
+}

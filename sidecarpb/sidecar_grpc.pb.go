@@ -43,6 +43,7 @@ type SidecarClient interface {
 	// Publish stores transactions in order, each whole or not at all. It stores none if their numbers do not rise or one
 	// has no events. After another error, those before the failed one may stay.
 	// It is idempotent: a transaction that is stored already is compared, and not stored again.
+	// A request that has overtaken another waits up to 500 ms for it.
 	//
 	//	UNAVAILABLE, DEADLINE_EXCEEDED  send the same request again
 	//	RESOURCE_EXHAUSTED              the backlog is full: send it again later
@@ -105,6 +106,7 @@ type SidecarServer interface {
 	// Publish stores transactions in order, each whole or not at all. It stores none if their numbers do not rise or one
 	// has no events. After another error, those before the failed one may stay.
 	// It is idempotent: a transaction that is stored already is compared, and not stored again.
+	// A request that has overtaken another waits up to 500 ms for it.
 	//
 	//	UNAVAILABLE, DEADLINE_EXCEEDED  send the same request again
 	//	RESOURCE_EXHAUSTED              the backlog is full: send it again later

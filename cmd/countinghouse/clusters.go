@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/cli/shell"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/writer/importer"
@@ -59,6 +61,18 @@ func (r *clusterResult) fail(err error) {
 
 // examiner makes the report of a running cluster.
 type examiner func(*target) (clusterReport, error)
+
+// examineDirectory is examineClusters for the directory of up or import.
+func examineDirectory(ctx context.Context, p *output.Printer, dir string, timeout durationFlag, examine examiner) error {
+	if !updir.HasList(dir) {
+		return program.Exit(program.ExitUsage, fmt.Errorf("--dir %s: neither up nor import has worked there; for another cluster give --shards", dir))
+	}
+	err := examineClusters(ctx, p, filepath.Join(dir, updir.ListName), timeout, examine)
+	if program.ExitCode(err) == program.ExitUnavailable && !updir.IsUp(dir) {
+		return fmt.Errorf("%w; up does not run there: start it with: countinghouse up --dir %s", err, shell.Quote(dir))
+	}
+	return err
+}
 
 // examineClusters examines the clusters of a file at once, so that an absent one delays no other, and prints their reports.
 // Its error names each cluster that is not well, also one that has records in a directory of up and no entry.

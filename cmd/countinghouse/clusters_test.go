@@ -154,7 +154,13 @@ func TestStatusAndVerifyNameEachAbsentCluster(t *testing.T) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
-	for _, line := range []string{"status --shards x", "status --exchange x", "verify x", "verify --clusters x"} {
+	if out, _, _ := execute(t, "status", "--dir", dir, "--timeout", "1m", "-o", "json"); !strings.Contains(out, `"no-lake"`) {
+		t.Errorf("the directory has %s", out)
+	}
+	if _, _, err := execute(t, "status", "--dir", t.TempDir()); !strings.Contains(fmt.Sprint(err), "neither up nor import") {
+		t.Errorf("an empty directory: %v", err)
+	}
+	for _, line := range []string{"status --dir x", "status --shards x", "status --exchange x", "verify x", "verify --clusters x"} {
 		if _, _, err := execute(t, append(strings.Fields(line), "--clusters", file)...); program.ExitCode(err) != program.ExitUsage {
 			t.Errorf("%s: %v", line, err)
 		}

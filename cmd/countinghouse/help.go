@@ -9,7 +9,7 @@ var helpLayout = help.Layout{
 		{Title: "Check health", Names: []string{"status", "verify", "journal", "probe"}},
 		{Title: "Run one part", Names: []string{"sidecar", "feed", "cluster", "subscriber"}},
 		{Title: "Run a market on our exchange", Names: []string{"account", "order", "participant", "halt", "settle", "close-outs", "bust", "instruments"}},
-		{Title: "Change a cluster", Names: []string{"move", "assign", "handover", "retire", "forget", "revoke"}},
+		{Title: "Change a cluster", Names: []string{"move", "assign", "handover", "retire", "forget", "new-key", "revoke"}},
 		{Title: "Repair and restore", Names: []string{"replace-member", "recover", "takeover", "site", "lake", "restore"}},
 		{Title: "Test and measure", Names: []string{"demo", "torture", "replay", "restart-check", "year"}},
 	},

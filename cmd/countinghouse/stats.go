@@ -38,19 +38,23 @@ type memberStats struct {
 func newStats(s *settings) *cobra.Command {
 	var t target
 	var exchanges []string
-	var clustersFile string
+	var clustersFile, dir string
 	cmd := &cobra.Command{
 		Use:     "status",
 		Aliases: []string{"stats"},
 		Short:   "Show each shard's leader, members and streams, and the roles of exchanges",
 		Long: "Show each shard's leader, members and streams, the backup, and the roles of exchanges.\n\n" +
 			"Exits with 1 if a shard has no leader, the backup needs attention, no --exchange answers, or a takeover waits.\n" +
-			"With --clusters it shows every cluster of the file, and fails with the name of each that is absent or not well.",
+			"With --dir or --clusters it shows every cluster, and fails with the name of each that is absent or not well.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, p := cmd.Context(), s.printer(cmd)
-			if clustersFile != "" {
-				return examineClusters(ctx, p, clustersFile, t.timeout, func(t *target) (clusterReport, error) { return t.stats(ctx, nil) })
+			examine := func(t *target) (clusterReport, error) { return t.stats(ctx, nil) }
+			switch {
+			case dir != "":
+				return examineDirectory(ctx, p, dir, t.timeout, examine)
+			case clustersFile != "":
+				return examineClusters(ctx, p, clustersFile, t.timeout, examine)
 			}
 			r, err := t.stats(ctx, exchanges)
 			if err != nil {
@@ -66,7 +70,11 @@ func newStats(s *settings) *cobra.Command {
 	t.bindOptional(cmd)
 	bindClusters(cmd, &clustersFile)
 	cmd.Flags().StringSliceVar(&exchanges, "exchange", nil, "`host:port` of an exchange to ask as well; may be repeated")
-	cmd.MarkFlagsOneRequired("shards", "clusters")
+	cmd.Flags().StringVar(&dir, "dir", "", "`directory` of up or import, to cover all its clusters instead of --shards")
+	cmd.MarkFlagsOneRequired("dir", "shards", "clusters")
+	for _, other := range []string{"shards", "clusters", "exchange", "replica", "tls-dir"} {
+		cmd.MarkFlagsMutuallyExclusive("dir", other)
+	}
 	cmd.MarkFlagsMutuallyExclusive("clusters", "exchange")
 	return cmd
 }

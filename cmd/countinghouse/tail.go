@@ -17,6 +17,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
+	"github.com/countinghouse/countinghouse/internal/calls/keys"
 	"github.com/countinghouse/countinghouse/internal/cli/bookmark"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
@@ -33,7 +34,7 @@ type feedTail struct {
 }
 
 func (f *feedTail) bind(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVar(&f.servers, "server", nil, "read from one of these `addresses`, which serve the same feed, instead of --shards")
+	cmd.Flags().StringSliceVar(&f.servers, "server", nil, "read from one of these `addresses`, which serve the same feed, instead of --shards; a key is taken from $"+keys.Variable)
 	cmd.Flags().StringVar(&f.clusters, "clusters", "", "read the common feed of the clusters that this `file` lists, instead of --shards")
 	cmd.Flags().StringSliceVar(&f.onlyClusters, "cluster", nil, "print only the common feed's events of the clusters with these `names`")
 	cmd.Flags().StringSliceVar(&f.instruments, "instrument", nil, "print only the feed's events of these `instruments`")
@@ -78,6 +79,8 @@ func (f *feedTail) open(cmd *cobra.Command, t *target) (*feed.Client, error) {
 		return nil, errors.New("--replica: the feed comes from the leaders: name an instrument, or leave the flag out")
 	case f.clusters != "":
 		return feed.OfClusters(f.clusters, log)
+	case len(f.servers) > 0 && source == nil && keys.FromEnvironment() != "":
+		return feed.OfServersWithKey(f.servers, keys.FromEnvironment(), log)
 	case len(f.servers) > 0:
 		return feed.OfServers(f.servers, source, log)
 	default:

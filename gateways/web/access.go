@@ -18,6 +18,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/calls/keys"
 )
 
 // public are the methods whose answers are the same for everybody.
@@ -107,14 +108,14 @@ func (a *Access) identify(r *http.Request) (*http.Request, error) {
 		if a.Keys == nil {
 			return nil, errNoKey
 		}
-		h := a.Keys.find(keyOf(r))
+		h := a.Keys.find(keys.Of(r))
 		if h == nil {
 			return nil, errNoKey
 		}
-		if h.account != 0 { // a signing key is not valid without a signature
+		if h.Account != 0 { // a signing key is not valid without a signature
 			return nil, errSigningKey
 		}
-		return r.WithContext(context.WithValue(context.WithValue(withAuthor(r.Context(), h.author(keyOf(r))), callerKey{}, &h.id), holderKey{}, h.name)), nil
+		return r.WithContext(context.WithValue(context.WithValue(withAuthor(r.Context(), h.author(keys.Of(r))), callerKey{}, &h.ID), holderKey{}, h.Name)), nil
 	}
 	id, err := c.verify(a.TLS.ServerConfig().VerifyConnection, r.TLS)
 	if err != nil {

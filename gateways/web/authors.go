@@ -6,6 +6,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/author"
+	"github.com/countinghouse/countinghouse/internal/calls/keys"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -28,10 +29,10 @@ func vouch(ctx context.Context) context.Context {
 
 // author is zero unless the key is an operator's.
 func (h *holder) author(key string) record.Act {
-	if h.id.Role != identity.Operator {
+	if h.ID.Role != identity.Operator {
 		return record.Act{}
 	}
-	return author.OfKey(h.name, hashOf(key))
+	return author.OfKey(h.Name, keys.Hash(key))
 }
 
 // authorOf is zero unless the certificate, whose identity is id, is an operator's.

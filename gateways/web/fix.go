@@ -44,11 +44,11 @@ func (f fixClients) Login(state *tls.ConnectionState, username, password string)
 	if f.Keys == nil {
 		return nil, errors.New("Username (553), Password (554): this gateway has no file of keys")
 	}
-	if h := f.Keys.find(username); h != nil && h.account != 0 && hmac.Equal([]byte(h.secret(username)), []byte(password)) {
-		return f.holder(h.name+" as "+h.id.String(), &h.id, h.account, h.author(username)), nil
+	if h := f.Keys.find(username); h != nil && h.Account != 0 && hmac.Equal([]byte(h.secret(username)), []byte(password)) {
+		return f.holder(h.Name+" as "+h.ID.String(), &h.ID, h.Account, h.author(username)), nil
 	}
-	if h := f.Keys.find(password); h != nil && h.account == 0 {
-		return f.holder(h.name+" as "+h.id.String(), &h.id, 0, h.author(password)), nil
+	if h := f.Keys.find(password); h != nil && h.Account == 0 {
+		return f.holder(h.Name+" as "+h.ID.String(), &h.ID, 0, h.author(password)), nil
 	}
 	return nil, errors.New("Username (553), Password (554): log on with an API key and its secret, or with a key as the password")
 }

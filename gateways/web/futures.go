@@ -25,8 +25,8 @@ func (f futures) Holder(key string) *fapi.Holder {
 		return nil
 	}
 	h := f.Keys.find(key)
-	if h == nil || h.account == 0 {
+	if h == nil || h.Account == 0 {
 		return nil
 	}
-	return &fapi.Holder{Name: h.name, Account: h.account, Secret: h.secret(key), Operator: h.author(key), May: func(method string) error { return f.Check(&h.id, method) }}
+	return &fapi.Holder{Name: h.Name, Account: h.Account, Secret: h.secret(key), Operator: h.author(key), May: func(method string) error { return f.Check(&h.ID, method) }}
 }

@@ -9,21 +9,22 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/system/followed"
 )
 
 // HostCertificate is a certificate for public host names that browsers and bots trust. Its files may change at any
 // time. It is safe for concurrent use.
 type HostCertificate struct {
-	followed
-	cert *tls.Certificate // guarded by mu, like what follows
-	seen os.FileInfo
+	files followed.Files
+	cert  *tls.Certificate // guarded by files.Mu, like what follows
+	seen  os.FileInfo
 }
 
 // OpenHostCertificate reads tls.crt, with intermediate certificates, and tls.key from a directory.
 func OpenHostCertificate(dir string, log *slog.Logger) (*HostCertificate, error) {
 	h := &HostCertificate{}
-	h.followed = followed{what: "the certificate for host names", log: log, load: func() error { return h.read(dir) }}
-	return h, h.load()
+	h.files = followed.Files{What: "the certificate for host names", Log: log, Load: func() error { return h.read(dir) }}
+	return h, h.files.Load()
 }
 
 func (h *HostCertificate) read(dir string) error {
@@ -56,9 +57,9 @@ func (h *HostCertificate) before(otherwise func(*tls.ClientHelloInfo) (*tls.Cert
 }
 
 func (h *HostCertificate) current() *tls.Certificate {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.refresh()
+	h.files.Mu.Lock()
+	defer h.files.Mu.Unlock()
+	h.files.Refresh()
 	return h.cert
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/internal/system/followed"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
@@ -60,7 +61,7 @@ func TestBrowsersSeeTheCertificateForTheirHostName(t *testing.T) {
 		t.Errorf("a client of the cluster: %d %s", code, text)
 	}
 	dir.PutFiles(map[string][]byte{"tls.crt": []byte("half"), "tls.key": nil})
-	time.AfterFunc(2*pollEvery, func() { put(next) })
+	time.AfterFunc(2*followed.PollEvery, func() { put(next) })
 	eventually(t, "the next certificate is shown", func() bool {
 		before, now := trusts(public), trusts(next)
 		if now != nil && before != nil {

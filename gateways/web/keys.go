@@ -1,8 +1,6 @@
 package web
 
 import (
-	"bufio"
-	"bytes"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -10,14 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"net/url"
-	"os"
-	"strconv"
 	"strings"
 
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/calls/keys"
 )
 
 // Keys authenticate people and bots without a certificate. The file has one line per key: a name, a role such as reader
@@ -28,85 +23,26 @@ import (
 // file alone nor the key alone, which such clients send openly, is enough to sign.
 //
 // Keys are safe for concurrent use.
-type Keys struct {
-	followed
-	path, cluster string
-	byHash        map[string]*holder // guarded by mu, like what follows
-	seen          os.FileInfo
-}
+type Keys struct{ file *keys.File }
 
 // holder is the owner of a key.
-type holder struct {
-	name string
-	id   identity.Identity
-	// Set for a signing key only.
-	account uint64
-	salt    string
-}
+type holder keys.Holder
 
 // secret derives the secret of a signing key.
 func (h *holder) secret(key string) string {
 	mac := hmac.New(sha256.New, []byte(key))
-	mac.Write([]byte(h.salt))
+	mac.Write([]byte(h.Salt))
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
 // OpenKeys reads the keys of a cluster from a file. Errors name the line.
 func OpenKeys(path, cluster string, log *slog.Logger) (*Keys, error) {
-	k := &Keys{path: path, cluster: cluster}
-	k.followed = followed{what: "the file of keys", log: log, load: k.read}
-	return k, k.load()
+	file, err := keys.Open(path, rolesOf(cluster), log)
+	return &Keys{file}, err
 }
 
-func (k *Keys) read() error {
-	info, err := os.Stat(k.path)
-	if err != nil || atomicfile.Unchanged(info, k.seen) {
-		return err
-	}
-	text, err := os.ReadFile(k.path)
-	if err != nil {
-		return err
-	}
-	found := map[string]*holder{}
-	lines := bufio.NewScanner(bytes.NewReader(text))
-	for n := 1; lines.Scan(); n++ {
-		line := strings.TrimSpace(lines.Text())
-		if line == "" || strings.HasPrefix(line, "#") {
-			continue
-		}
-		hash, h, err := parseKey(line, k.cluster)
-		if err != nil {
-			return fmt.Errorf("%s, line %d: %w", k.path, n, err)
-		}
-		found[hash] = h
-	}
-	if err := lines.Err(); err != nil {
-		return fmt.Errorf("%s: %w", k.path, err)
-	}
-	k.byHash, k.seen = found, info
-	return nil
-}
-
-func parseKey(line, cluster string) (hash string, h *holder, err error) {
-	fields := strings.Fields(line)
-	if len(fields) != 3 && len(fields) != 5 {
-		return "", nil, errors.New("write a name, a role and a hash, and for a key that signs an account and a salt, as the command new-key prints them")
-	}
-	id, err := roleOf(fields[1], cluster)
-	if err != nil {
-		return "", nil, err
-	}
-	if b, err := hex.DecodeString(fields[2]); err != nil || len(b) != sha256.Size {
-		return "", nil, errors.New("the last word is no hash: make the line with the command new-key")
-	}
-	h = &holder{name: fields[0], id: id}
-	if len(fields) == 5 {
-		if h.account, err = strconv.ParseUint(fields[3], 10, 64); err != nil || h.account == 0 {
-			return "", nil, fmt.Errorf("account %q: use a number above 0", fields[3])
-		}
-		h.salt = fields[4]
-	}
-	return strings.ToLower(fields[2]), h, nil
+func rolesOf(cluster string) keys.Roles {
+	return func(role string) (identity.Identity, error) { return roleOf(role, cluster) }
 }
 
 // roleOf returns the identity that a role such as trader/alice stands for.
@@ -119,17 +55,7 @@ func roleOf(role, cluster string) (identity.Identity, error) {
 }
 
 // find returns the owner of a key, or nil.
-func (k *Keys) find(key string) *holder {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.refresh()
-	return k.byHash[hashOf(key)]
-}
-
-func hashOf(key string) string {
-	sum := sha256.Sum256([]byte(key))
-	return hex.EncodeToString(sum[:])
-}
+func (k *Keys) find(key string) *holder { return (*holder)(k.file.Find(key)) }
 
 // NewKey returns a new key, and the line for it in the file of keys.
 func NewKey(name, role string) (key, line string, err error) {
@@ -139,8 +65,8 @@ func NewKey(name, role string) (key, line string, err error) {
 	if _, err := roleOf(role, "any"); err != nil {
 		return "", "", err
 	}
-	key = rand.Text() + rand.Text()
-	return key, fmt.Sprintf("%s %s %s", name, role, hashOf(key)), nil
+	key = keys.New()
+	return key, keys.Line(name, role, key), nil
 }
 
 // NewSigningKey returns a new key that signs requests for an account, its secret, and the line for it in the file
@@ -150,15 +76,6 @@ func NewSigningKey(name, role string, account uint64) (key, secret, line string,
 		return "", "", "", errors.New("account 0: use a number above 0")
 	}
 	key, line, err = NewKey(name, role)
-	h := holder{salt: rand.Text()}
-	return key, h.secret(key), fmt.Sprintf("%s %d %s", line, account, h.salt), err
-}
-
-// keyOf returns a request's key: a bot's bearer token, or the basic-auth password from a browser.
-func keyOf(r *http.Request) string {
-	if _, password, ok := r.BasicAuth(); ok {
-		return password
-	}
-	key, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	return key
+	h := holder{Salt: rand.Text()}
+	return key, h.secret(key), fmt.Sprintf("%s %d %s", line, account, h.Salt), err
 }

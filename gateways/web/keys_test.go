@@ -17,6 +17,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	keyfile "github.com/countinghouse/countinghouse/internal/calls/keys"
 )
 
 // keyed is a gateway with a file of keys.
@@ -133,16 +134,6 @@ func TestABadFileOfKeysIsNamed(t *testing.T) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 	}
-	write(t, file, line)
-	k, err := OpenKeys(file, "test", discard)
-	if err != nil {
-		t.Fatal(err)
-	}
-	write(t, file, "nonsense")
-	k.looked = k.looked.Add(-pollEvery)
-	if k.find("x"); len(k.byHash) != 1 || k.logged == "" {
-		t.Errorf("a file that was broken later: %d keys, %q", len(k.byHash), k.logged)
-	}
 }
 
 // Any line of the key file is either parsed or reported as invalid.
@@ -155,8 +146,8 @@ func FuzzParseKey(f *testing.F) {
 	f.Add(line)
 	f.Add(signing)
 	f.Fuzz(func(t *testing.T, line string) {
-		hash, h, err := parseKey(line, "test")
-		if err == nil && (len(hash) != 64 || h.id.Cluster != "test" || (h.account == 0) != (h.salt == "")) {
+		hash, h, err := keyfile.ParseLine(line, rolesOf("test"))
+		if err == nil && (len(hash) != 64 || h.ID.Cluster != "test" || (h.Account == 0) != (h.Salt == "")) {
 			t.Errorf("%q became %q, %+v", line, hash, h)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/countinghouse/countinghouse/gateways/fapi"
+	"github.com/countinghouse/countinghouse/internal/calls/keys"
 )
 
 // Limits bound what clients can make a gateway do. A field that is zero has its default.
@@ -170,9 +171,9 @@ func (a *Access) clientName(r *http.Request) string {
 	}
 	host := hostOf(r.RemoteAddr)
 	if a.Keys != nil {
-		for _, key := range []string{fapi.KeyOf(r), keyOf(r)} {
+		for _, key := range []string{fapi.KeyOf(r), keys.Of(r)} {
 			if h := a.Keys.find(key); key != "" && h != nil {
-				return h.name + " at " + host // the signature is not checked yet: someone who has only seen the key must not use up its owner's limit
+				return h.Name + " at " + host // the signature is not checked yet: someone who has only seen the key must not use up its owner's limit
 			}
 		}
 	}

@@ -524,6 +524,57 @@ paths:
                         application/json:
                             schema:
                                 $ref: '#/components/schemas/Status'
+    /v1/fills:
+        get:
+            tags:
+                - Lookups
+            description: Fills finds the trades of an account. A trade with itself is found once for each side.
+            operationId: Lookups_Fills
+            parameters:
+                - name: account
+                  in: query
+                  schema:
+                    type: string
+                - name: accountText
+                  in: query
+                  schema:
+                    type: string
+                - name: instrument
+                  in: query
+                  description: Empty for all instruments.
+                  schema:
+                    type: string
+                - name: limit
+                  in: query
+                  description: At most 1,000; 0 for 50.
+                  schema:
+                    type: integer
+                    format: uint32
+                - name: before
+                  in: query
+                  description: Page.next of the previous page; empty for the first.
+                  schema:
+                    type: string
+                - name: clusters
+                  in: query
+                  description: 'Only for the common feed: the clusters to search. Empty for all.'
+                  schema:
+                    type: array
+                    items:
+                        type: string
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/FeedPage'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
     /v1/instruments:
         get:
             tags:
@@ -673,6 +724,53 @@ paths:
                         application/json:
                             schema:
                                 $ref: '#/components/schemas/HaltResponse'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
+    /v1/order-events:
+        get:
+            tags:
+                - Lookups
+            description: OrderEvents finds all events that name an order, including its trades and rejections.
+            operationId: Lookups_OrderEvents
+            parameters:
+                - name: orderId
+                  in: query
+                  schema:
+                    type: string
+                - name: orderText
+                  in: query
+                  schema:
+                    type: string
+                - name: instrument
+                  in: query
+                  schema:
+                    type: string
+                - name: limit
+                  in: query
+                  schema:
+                    type: integer
+                    format: uint32
+                - name: before
+                  in: query
+                  schema:
+                    type: string
+                - name: clusters
+                  in: query
+                  schema:
+                    type: array
+                    items:
+                        type: string
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/FeedPage'
                 default:
                     description: Default error response
                     content:
@@ -961,6 +1059,53 @@ paths:
                         application/json:
                             schema:
                                 $ref: '#/components/schemas/StateResponse'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
+    /v1/trades:
+        get:
+            tags:
+                - Lookups
+            description: Trades finds the trades with an id, and their busts. An id may repeat, so there can be several.
+            operationId: Lookups_Trades
+            parameters:
+                - name: tradeId
+                  in: query
+                  schema:
+                    type: string
+                - name: tradeText
+                  in: query
+                  schema:
+                    type: string
+                - name: instrument
+                  in: query
+                  schema:
+                    type: string
+                - name: limit
+                  in: query
+                  schema:
+                    type: integer
+                    format: uint32
+                - name: before
+                  in: query
+                  schema:
+                    type: string
+                - name: clusters
+                  in: query
+                  schema:
+                    type: array
+                    items:
+                        type: string
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/FeedPage'
                 default:
                     description: Default error response
                     content:
@@ -1759,6 +1904,38 @@ components:
                     description: |-
                         Your own engine has given no volume. A price or a quantity is then empty unless it was stated, and has no trailing zeros. A
                          volume is 0 unless the quantity is a whole number of the instrument's lots.
+        FeedFound:
+            type: object
+            properties:
+                event:
+                    allOf:
+                        - $ref: '#/components/schemas/FeedEvent'
+                    description: Follow after its global_seq less one to get the rest of its transaction, with sequence and act.
+                role:
+                    enum:
+                        - ROLE_UNSPECIFIED
+                        - ROLE_MAKER
+                        - ROLE_TAKER
+                    type: string
+                    description: 'For a trade that was found by an account or an order: which of its fields are theirs, and whether they bought or sold.'
+                    format: enum
+                side:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                bust:
+                    allOf:
+                        - $ref: '#/components/schemas/FeedEvent'
+                    description: 'For a trade: the bust that has undone it, if there is one.'
+                bustIsDoubtful:
+                    type: boolean
+                    description: The bust may mean a trimmed trade with the same id instead. Only SQL can tell.
+                cluster:
+                    type: string
+                    description: Only in the common feed.
         FeedListing:
             type: object
             properties:
@@ -1878,6 +2055,26 @@ components:
             description: |-
                 Other is an event of your own engine that has no type here. Its content is in the event's fields. A trader gets it if it has
                  one of its accounts, or neither an account nor an order.
+        FeedPage:
+            type: object
+            properties:
+                found:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedFound'
+                    description: The newest first, by global_seq. The common feed merges its clusters by time.
+                next:
+                    type: string
+                    description: If set, pass it as before for the older events. A long search may end a page early, even without an event.
+                trimmed:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedTrimmed'
+                    description: Set if this page may lack events that only the lake has.
+                omission:
+                    type: string
+                    description: If set, it tells a person what else this page may lack, and how to get that.
+            description: Page is a part of a lookup's answer. Nothing was found only if all three fields are empty.
         FeedRejection:
             type: object
             properties:
@@ -2155,6 +2352,20 @@ components:
                     type: string
                 referenceText:
                     type: string
+        FeedTrimmed:
+            type: object
+            properties:
+                globalSeq:
+                    type: string
+                    description: No event after this global sequence number is missing, and none after this time.
+                time:
+                    type: string
+                lake:
+                    type: string
+                cluster:
+                    type: string
+                    description: Only in the common feed.
+            description: Trimmed says from when on an answer is whole. SQL has the earlier events.
         GoogleProtobufAny:
             type: object
             properties:
@@ -3056,6 +3267,13 @@ tags:
     - name: Countdowns
       description: Countdowns holds dead man's switches, which cancel the orders of a client that has gone silent.
     - name: Feed
+    - name: Lookups
+      description: |-
+        Lookups finds events by an id, the newest first. Every server of the feed serves it, and a trader finds what the feed
+         would give it. An answer has all that was durable when the call began. If a part cannot be searched, the call fails:
+         call again after UNAVAILABLE and RESOURCE_EXHAUSTED.
+
+         Give an id as a number or as a text. If your own engine has given both, only the number finds it.
     - name: MarketData
       description: MarketData publishes order books and the drop copy.
     - name: Operations

@@ -126,7 +126,8 @@ func New(o Options) (*Server, error) {
 		grpc.UnknownServiceHandler(s.forward),
 	)
 	s.feed = feed.NewServer(feed.Source{Storage: o.Storage, Exchange: o.Exchange}, s.viewer)
-	feedpb.RegisterFeedServer(s.grpc, s.feed)
+	s.feed.Register(s.grpc)
+	s.metrics.registry.MustRegister(s.feed.Metrics())
 	paths, err := s.paths()
 	if err != nil {
 		return nil, fmt.Errorf("gateway: %w", err)
@@ -173,6 +174,10 @@ func (s *Server) paths() (*http.ServeMux, error) {
 	}
 	s.lasts(mux, feed.Pattern, s.feed)
 	s.lasts(mux, feedpb.Feed_Follow_FullMethodName, api)
+	for pattern, lookup := range s.feed.LookupRoutes() {
+		mux.Handle(pattern, lookup)
+	}
+	mux.Handle("/"+feedpb.Lookups_ServiceDesc.ServiceName+"/", named(api))
 	for _, service := range standard {
 		path := "/" + service.ServiceName + "/"
 		mux.Handle(path, s.grpc)
@@ -273,6 +278,7 @@ func (s *Server) api() (http.Handler, error) {
 		offered[i] = vanguard.NewServiceWithSchema(s.serviceOf(name), s.grpc, vanguard.WithTypeResolver(protoregistry.GlobalTypes), vanguard.WithMaxMessageBufferBytes(most))
 	}
 	offered = append(offered, vanguard.NewService(feedpb.Feed_ServiceDesc.ServiceName, s.grpc, vanguard.WithMaxMessageBufferBytes(messageBytesMax)))
+	offered = append(offered, vanguard.NewService(feedpb.Lookups_ServiceDesc.ServiceName, s.grpc, vanguard.WithMaxMessageBufferBytes(pb.AnswerBytesMax)))
 	return vanguard.NewTranscoder(offered,
 		vanguard.WithDefaultServiceOptions(
 			vanguard.WithTargetProtocols(vanguard.ProtocolGRPC), vanguard.WithTargetCodecs(vanguard.CodecProto),

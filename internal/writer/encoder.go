@@ -65,6 +65,8 @@ type Encoder struct {
 	inAccounts bool // it has a record in the account stream
 	hasAssets  bool // some transaction had an AssetEntry, a rejection or an other event there
 
+	takesNotes func() bool // whether the cluster does
+
 	packs         bool // texts go into packer, and not into notes; see packing.go
 	packer        record.Packer
 	hasNotedTexts bool // some transaction had texts while packs was false
@@ -215,6 +217,7 @@ func (e Stager[D]) stageOrderInLots(o *Order[D], kind record.Type) {
 	} else {
 		e.checkIDs(o.ID, o.ClientOrderID|o.Account)
 	}
+	event := len(e.staged)
 	b := e.stage(e.current, kind).OrderInsert()
 	b.OrderID, b.ClientOrderID, b.Account = ids.order, ids.client, ids.account
 	b.Side, b.Offset, b.Kind, b.TimeInForce = e.side(o.Side), e.offset(o.Offset), cmp.Or(o.Kind, record.Limit), cmp.Or(o.TimeInForce, record.GTC)
@@ -237,8 +240,12 @@ func (e Stager[D]) stageOrderInLots(o *Order[D], kind record.Type) {
 		e.refuse("Display %d: use 0 to %d lots", o.Display, int64(record.DisplayMax-1))
 	}
 	b.SetDisplay(o.Display)
+	mayLackPrice := !b.Kind.Priced()
 	if hasTexts {
 		e.stageTexts("IDText", o.IDText, o.AccountText, o.Data, o.Fields)
+	}
+	if mayLackPrice {
+		e.noteStatedZero(event, Decimal(o.Price))
 	}
 }
 
@@ -262,6 +269,7 @@ func (e Stager[D]) stageCancelInLots(c *Cancel[D]) {
 	} else {
 		e.checkIDs(c.OrderID, c.ClientOrderID|c.Account)
 	}
+	event := len(e.staged)
 	b := e.stage(e.current, record.TypeOrderCancel).OrderCancel()
 	b.OrderID, b.ClientOrderID, b.Account = ids.order, ids.client, ids.account
 	b.Side, b.Offset, b.Reason = e.side(c.Side), e.offset(c.Offset), e.reason(c.Reason)
@@ -269,6 +277,7 @@ func (e Stager[D]) stageCancelInLots(c *Cancel[D]) {
 	if hasTexts {
 		e.stageTexts("OrderText", c.OrderText, c.AccountText, c.Data, c.Fields)
 	}
+	e.noteStatedZero(event, Decimal(c.Price))
 }
 
 // Amend stages the change of an order.
@@ -291,6 +300,7 @@ func (e Stager[D]) stageAmendInLots(a *Amend[D]) {
 	} else {
 		e.checkIDs(a.OrderID, a.ClientOrderID|a.Account)
 	}
+	event := len(e.staged)
 	b := e.stage(e.current, record.TypeOrderAmend).OrderAmend()
 	b.OrderID, b.ClientOrderID, b.Account = ids.order, ids.client, ids.account
 	if b.Side, b.Offset = e.side(a.Side), e.offset(a.Offset); a.KeptPriority {
@@ -305,6 +315,7 @@ func (e Stager[D]) stageAmendInLots(a *Amend[D]) {
 	if hasTexts {
 		e.stageTexts("OrderText", a.OrderText, a.AccountText, a.Data, a.Fields)
 	}
+	e.noteStatedZero(event, Decimal(a.OldPrice))
 }
 
 // AccountUpdate stages the state of an account.
@@ -417,6 +428,13 @@ func (e *Encoder) offset(o record.Offset) record.Offset {
 		e.refuse("its offset is unknown")
 	}
 	return o
+}
+
+func (e *Encoder) optionalOffset(o record.Offset) record.Offset {
+	if o == 0 {
+		return 0
+	}
+	return e.offset(o)
 }
 
 func (e *Encoder) lots(field string, lots, least int64) int64 {

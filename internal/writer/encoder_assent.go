@@ -124,9 +124,9 @@ func (e Stager[D]) stageOrderAsSent(o *Order[D], kind record.Type) {
 		asSent = record.TypeDecimalTrigger
 	}
 	b := e.stageDecimalOrder(e.current, asSent, orderIDs{o.ID, o.ClientOrderID, o.Account}, o.IDText, o.ClientOrderText, o.AccountText)
-	b.Side, b.Offset, b.Kind, b.TimeInForce = e.optionalSide(o.Side), e.offset(o.Offset), o.Kind, o.TimeInForce
+	b.Side, b.Offset, b.Kind, b.TimeInForce = e.optionalSide(o.Side), e.optionalOffset(o.Offset), o.Kind, o.TimeInForce
 	if asSent == record.TypeDecimalOrder {
-		b.Side, b.Kind, b.TimeInForce = e.side(o.Side), cmp.Or(o.Kind, record.Limit), cmp.Or(o.TimeInForce, record.GTC)
+		b.Side, b.Offset, b.Kind, b.TimeInForce = e.side(o.Side), e.offset(o.Offset), cmp.Or(o.Kind, record.Limit), cmp.Or(o.TimeInForce, record.GTC)
 	}
 	e.checkKind(b.Kind, b.TimeInForce)
 	b.Trigger, b.ValidUntil = e.trigger(o.Trigger, isStated(o.TriggerPrice)), e.optionalDate("ValidUntil", o.ValidUntil)
@@ -145,7 +145,7 @@ func (e Stager[D]) stageAmendAsSent(a *Amend[D]) {
 		e.refuse("Volume 0: use 1 or more lots, or give the old volume as a quantity")
 	}
 	b := e.stageDecimalOrder(e.current, record.TypeDecimalAmend, orderIDs{a.OrderID, a.ClientOrderID, a.Account}, a.OrderText, a.ClientOrderText, a.AccountText)
-	b.Side, b.Offset = e.optionalSide(a.Side), e.offset(a.Offset)
+	b.Side, b.Offset = e.optionalSide(a.Side), e.optionalOffset(a.Offset)
 	if a.KeptPriority {
 		b.KeptPriority = 1
 	}
@@ -167,7 +167,7 @@ func (e Stager[D]) stageCancelAsSent(c *Cancel[D]) {
 		return
 	}
 	b := e.stageDecimalOrder(e.current, record.TypeDecimalCancel, orderIDs{c.OrderID, c.ClientOrderID, c.Account}, c.OrderText, c.ClientOrderText, c.AccountText)
-	b.Side, b.Offset, b.Reason = e.optionalSide(c.Side), e.offset(c.Offset), e.reason(c.Reason)
+	b.Side, b.Offset, b.Reason = e.optionalSide(c.Side), e.optionalOffset(c.Offset), e.reason(c.Reason)
 	e.setNumbers(b, c.Volume, record.OrderNumbers{
 		Price: e.number("Price", Decimal(c.Price)), Quantity: e.quantity("Quantity", Decimal(c.Quantity)), Lot: e.current.statedLot(),
 	})
@@ -192,10 +192,7 @@ func (e Stager[D]) Rejection(j *Rejection[D]) {
 	}
 	event := len(e.staged)
 	b := e.stageDecimalOrder(e.accounts, record.TypeRejection, orderIDs{j.OrderID, j.ClientOrderID, j.Account}, j.OrderText, j.ClientOrderText, j.AccountText)
-	b.Side, b.Kind, b.TimeInForce = e.optionalSide(j.Side), j.Kind, j.TimeInForce
-	if j.Offset != 0 {
-		b.Offset = e.offset(j.Offset)
-	}
+	b.Side, b.Offset, b.Kind, b.TimeInForce = e.optionalSide(j.Side), e.optionalOffset(j.Offset), j.Kind, j.TimeInForce
 	e.checkKind(j.Kind, j.TimeInForce)
 	e.setNumbers(b, j.Volume, record.OrderNumbers{
 		Price: e.number("Price", Decimal(j.Price)), TriggerPrice: e.number("TriggerPrice", Decimal(j.TriggerPrice)),

@@ -148,6 +148,17 @@ func (e *Encoder) stagePieces(event int, topic record.Topic, text string) {
 	}
 }
 
+// noteStatedZero tells an optional price of 0 from one that was left out, because a record in ticks has 0 for both. It must follow
+// the event's texts.
+func (e *Encoder) noteStatedZero(event int, price Decimal) {
+	isStatedZero := isStated(price) && price.Units == 0
+	if !isStatedZero || !e.takesNotes() {
+		return
+	}
+	n := e.more(e.staged[event], record.TypeOrderNamed).Note()
+	n.Topic, n.Before = record.TopicStatedZero, uint32(len(e.staged)-1-event)
+}
+
 // orderIDs are the ids that an order, an amend and a cancel have in common.
 type orderIDs struct {
 	order, client, account uint64

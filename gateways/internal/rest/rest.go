@@ -43,6 +43,12 @@ var routes = map[string]string{
 	"Control.State":                "GET /v1/state",
 	"Control.Role":                 "GET /v1/role",
 	"Feed.Follow":                  "GET /v1/feed",
+	"Lookups.Fills":                "GET /v1/fills",
+	"Lookups.Trades":               "GET /v1/trades",
+	"Lookups.OrderEvents":          "GET /v1/order-events",
+	"Sidecar.Publish":              "POST /v1/publish",
+	"Sidecar.List":                 "POST /v1/list",
+	"Sidecar.GetStatus":            "GET /v1/status",
 }
 
 // Annotate gives the methods of a file their routes, as google.api.http options.

@@ -1,26 +1,14 @@
 // Drives the page of a playground in a real browser. `make browser` runs it.
 import assert from 'node:assert/strict'
-import { execFileSync, spawn } from 'node:child_process'
-import { mkdirSync } from 'node:fs'
+import { spawn } from 'node:child_process'
 import { createServer } from 'node:http'
 import { after, before, test } from 'node:test'
-import { chromium } from 'playwright-core'
+import { launch, pictures } from './browser.mjs'
 
-const pictures = process.env.PICTURES ?? '../../../bin/page'
 let playground, browser, where
 const errors = []
 
-function browserPath() {
-  if (process.env.CHROMIUM) return process.env.CHROMIUM
-  try {
-    return execFileSync('sh', ['-c', 'command -v chromium || command -v chromium-browser || command -v google-chrome'], { encoding: 'utf8' }).trim()
-  } catch {
-    throw new Error('no chromium on PATH: install it, or set CHROMIUM to its path')
-  }
-}
-
 before(async () => {
-  mkdirSync(pictures, { recursive: true })
   playground = spawn('../../../bin/countinghouse', ['playground', '-o', 'json', '--rate', '200'], { stdio: ['ignore', 'pipe', 'inherit'] })
   const line = await new Promise((found, failed) => {
     let text = ''
@@ -28,7 +16,7 @@ before(async () => {
     playground.on('exit', code => failed(new Error(`the playground ended with ${code}`)))
   })
   where = JSON.parse(line)
-  browser = await chromium.launch({ executablePath: browserPath(), args: ['--disable-gpu'], timeout: 60_000 })
+  browser = await launch()
 }, { timeout: 120_000 })
 
 after(async () => {

@@ -149,20 +149,30 @@ func (l *Limit) move(c *Conn, to *list.List) {
 }
 
 // ServerOption makes a server admit or refuse each connection at its first call. A refused call is not executed.
-func (l *Limit) ServerOption() grpc.ServerOption {
+func (l *Limit) ServerOption() grpc.ServerOption { return grpc.InTapHandle(l.admit) }
+
+// ServerOptionAfter is ServerOption with a check that each call must pass first. Until one does, its connection stays a newcomer.
+func (l *Limit) ServerOptionAfter(check func(*tap.Info) error) grpc.ServerOption {
 	return grpc.InTapHandle(func(ctx context.Context, call *tap.Info) (context.Context, error) {
-		c := Of(ctx)
-		if c == nil {
-			return ctx, nil
+		if err := check(call); err != nil {
+			return ctx, err
 		}
-		if c.in.Load() == &l.newcomers {
-			l.judge(c, isReserved(ctx, call))
-		}
-		if in := c.in.Load(); in == &l.clients || in == &l.reserved {
-			return ctx, nil
-		}
-		return ctx, status.Errorf(codes.Unavailable, "the server has its limit of %d client connections: share connections, or raise its --connections-max", l.clientsMax)
+		return l.admit(ctx, call)
 	})
+}
+
+func (l *Limit) admit(ctx context.Context, call *tap.Info) (context.Context, error) {
+	c := Of(ctx)
+	if c == nil {
+		return ctx, nil
+	}
+	if c.in.Load() == &l.newcomers {
+		l.judge(c, isReserved(ctx, call))
+	}
+	if in := c.in.Load(); in == &l.clients || in == &l.reserved {
+		return ctx, nil
+	}
+	return ctx, status.Errorf(codes.Unavailable, "the server has its limit of %d client connections: share connections, or raise its --connections-max", l.clientsMax)
 }
 
 func (l *Limit) judge(c *Conn, reserved bool) {

@@ -21,7 +21,8 @@ func OfClusters(path string, log *slog.Logger) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{log: log, close: common.Close, read: func(ctx context.Context, req *feedpb.FollowRequest, yield Yield) error {
+	lookUp := func(ctx context.Context, q *Question) (*feedpb.Page, error) { return common.lookUp(ctx, Everybody, q) }
+	return &Client{log: log, close: common.Close, lookUp: lookUp, read: func(ctx context.Context, req *feedpb.FollowRequest, yield Yield) error {
 		return common.read(ctx, Everybody, req, yield)
 	}}, nil
 }

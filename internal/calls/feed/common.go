@@ -42,6 +42,7 @@ type Common struct {
 	implied clusters.Cluster
 	log     *slog.Logger
 	running sync.WaitGroup
+	lookups lookupCounts
 }
 
 // OpenCommon fails only if the file is wrong. A cluster whose shard map or certificate is missing is absent until they come.
@@ -217,7 +218,7 @@ func (c *Common) dial(ctx context.Context, cl *cluster, certificates *identity.S
 	if certificates != nil {
 		c.running.Go(func() { certificates.Run(ctx) })
 	}
-	source := Source{Storage: storage, isOneOfMany: true}
+	source := Source{Storage: storage, isOneOfMany: true, known: new(knowledge)}
 	if len(cl.Exchanges()) == 0 {
 		return source, nil
 	}

@@ -12,7 +12,8 @@ var (
 )
 
 // Describe implements prometheus.Collector.
-func (*Common) Describe(ch chan<- *prometheus.Desc) {
+func (c *Common) Describe(ch chan<- *prometheus.Desc) {
+	c.lookups.Describe(ch)
 	for _, d := range []*prometheus.Desc{upDesc, storedDesc, consumersDesc, transactionsDesc, interruptionsDesc} {
 		ch <- d
 	}
@@ -20,6 +21,7 @@ func (*Common) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c *Common) Collect(ch chan<- prometheus.Metric) {
+	c.lookups.Collect(ch)
 	for _, cl := range c.all() {
 		if cl.HasEnded() {
 			continue

@@ -11,10 +11,10 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/calls/keys"
 )
 
 // compareWait is how long a silent server delays the comparison of the servers.
@@ -23,7 +23,7 @@ const compareWait = 3 * time.Second
 // servers are alternatives for one feed. A client reads one at a time, and the next after each failure.
 type servers struct {
 	addresses []string
-	transport credentials.TransportCredentials
+	transport grpc.DialOption
 	log       *slog.Logger
 
 	failures    int
@@ -44,7 +44,7 @@ func (s *servers) read(ctx context.Context, req *feedpb.FollowRequest, yield Yie
 }
 
 func (s *servers) call(ctx context.Context, address string, req *feedpb.FollowRequest, yield Yield) error {
-	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(s.transport))
+	conn, err := grpc.NewClient("passthrough:///"+address, s.transport)
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func (s *servers) call(ctx context.Context, address string, req *feedpb.FollowRe
 	if lacksService(err) {
 		return status.Errorf(codes.Unimplemented, `%s serves no feed: name a gateway, a sidecar, "countinghouse up" or "countinghouse feed", not an exchange or a storage node`, address)
 	}
-	return err
+	return keys.Explain(err)
 }
 
 // lacksService reports whether gRPC itself has refused a call, because the server is of another kind.

@@ -115,6 +115,7 @@ type JSONObject struct {
 
 	r      *JSONReader
 	fields uint64 // a bit for each that was taken
+	nulls  uint64 // a bit for each of those that was null
 	oneofs uint64 // a bit for each that is set
 }
 
@@ -153,10 +154,17 @@ func (o *JSONObject) Take(index uint) bool {
 	}
 	if r.peek() == 'n' && bytes.HasPrefix(r.input[r.at:], []byte("null")) {
 		r.at += len("null")
+		o.nulls |= 1 << index
 		return false
 	}
 	return r.err == nil
 }
+
+// HasValue reports whether the object has given a value to the field with an index.
+func (o *JSONObject) HasValue(index uint) bool { return o.fields&^o.nulls&(1<<index) != 0 }
+
+// Refuse fails for a reason of the caller's.
+func (o *JSONObject) Refuse(why string) { o.r.fail("%s", why) }
 
 // TakeChoice is Take for a field of a oneof.
 func (o *JSONObject) TakeChoice(index, oneof uint, oneofName string) bool {

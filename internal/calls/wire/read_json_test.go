@@ -20,8 +20,8 @@ import (
 // beyondTheLibrary matches its refusals of the kinds of values in TestValuesAsProgramsWriteThem.
 var beyondTheLibrary = regexp.MustCompile(`invalid value for (string field \w+: -?\d|string field value: [tfn]|enum field \w+: "[A-Za-z_\\]|int64 field (time|phaseEnds|phase_ends): ")`)
 
-// plainWord matches the decoder's refusal of base64, of which the library may drop some bits. TestAPlainWordIsNoData has the details.
-var plainWord = regexp.MustCompile(`bytes field data: "[^"]*[^AQgw=]=*": use base64`)
+// stricter matches the decoder's own refusals. TestAPlainWordIsNoData and TestAnAmendToNoLotsIsRefused have the details.
+var stricter = regexp.MustCompile(`bytes field data: "([^"]*[^AQgw=]=*|[a-z_-]{2,8})": use base64|an amend has the volume 0`)
 
 // agreeOnJSON compares a decoder with the library.
 func agreeOnJSON[M any, P interface {
@@ -33,7 +33,7 @@ func agreeOnJSON[M any, P interface {
 	clear(input)
 	switch {
 	case err == nil && beyondTheLibrary.MatchString(fmt.Sprint(refusal)):
-	case refusal == nil && plainWord.MatchString(fmt.Sprint(err)):
+	case refusal == nil && stricter.MatchString(fmt.Sprint(err)):
 	case (refusal == nil) != (err == nil):
 		t.Fatalf("%q as %T: the library says %v, and the decoder %v", b, want, refusal, err)
 	case err != nil && !utf8.ValidString(err.Error()):
@@ -94,12 +94,26 @@ func FuzzJSONValues(f *testing.F) {
 }
 
 func TestAPlainWordIsNoData(t *testing.T) {
-	for text, want := range map[string]string{"d2Vi": "web", "d2U=": "we", "d2U": "we", "web": "", "web=": "", "mobile-app": "", "two words": ""} {
+	for text, want := range map[string]string{
+		"d2Vi": "web", "d2U=": "we", "d2U": "we", "web": "", "web=": "", "mobile-app": "", "two words": "",
+		"ios": "", "web-chat": "", "ios=": "\x8a\x8b", "-__-": "\xfb\xff\xfe",
+	} {
 		var e sidecarpb.Event
 		err := wire.ReadJSON(fmt.Appendf(nil, `{"data":%q}`, text), &e, new(sidecarwire.Decoder).EventJSON)
 		isRefused := strings.Contains(fmt.Sprint(err), "use base64")
 		if isRefused != (want == "") || !isRefused && string(e.Data) != want {
 			t.Errorf("%s: %q, %v", text, e.Data, err)
+		}
+	}
+}
+
+func TestAnAmendToNoLotsIsRefused(t *testing.T) {
+	for amend, isRefused := range map[string]bool{
+		`{"volume":0}`: true, `{"volume":"0","quantity":null}`: true, `{"volume":null}`: false, `{"volume":1}`: false, `{"volume":0,"quantity":""}`: false,
+	} {
+		err := wire.ReadJSON([]byte(amend), new(sidecarpb.Amend), new(sidecarwire.Decoder).AmendJSON)
+		if isRefused != (err != nil) {
+			t.Errorf("%s: %v", amend, err)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/hex"
+	"regexp"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -23,8 +24,17 @@ var (
 	strictURL, strictRawURL = base64.URLEncoding.Strict(), base64.RawURLEncoding.Strict()
 )
 
-// Bytes reads base64 in either alphabet, with or without padding. It refuses a text that would come back with another last letter,
-// because that is a plain word.
+// plainWord matches texts such as "ios" and "web-chat". As base64 they would be at most six bytes.
+var plainWord = regexp.MustCompile(`^[a-z][a-z_-]{1,7}$`)
+
+// isAlteredWord reports whether a text is a plain word that would come back with padding, or in the other alphabet.
+func isAlteredWord(text []byte) bool {
+	isAltered := len(text)%4 != 0 || bytes.ContainsAny(text, "-_")
+	return isAltered && plainWord.Match(text)
+}
+
+// Bytes reads base64 in either alphabet, with or without padding. It refuses a plain word that would not come back as it was sent,
+// and any text that would come back with another last letter.
 func (r *JSONReader) Bytes(texts *Texts) []byte {
 	text, ok := r.quoted()
 	encoding, unpadded := strictStd, strictRawStd
@@ -38,8 +48,8 @@ func (r *JSONReader) Bytes(texts *Texts) []byte {
 		r.data = make([]byte, max(size, 2*len(r.data)))
 	}
 	n, err := encoding.Decode(r.data, text)
-	if !ok || err != nil {
-		r.fail("invalid value for bytes field %s: %s: use base64, or put a text into the event's fields", r.field, r.shown())
+	if !ok || err != nil || isAlteredWord(text) {
+		r.fail("invalid value for bytes field %s: %s: use base64 with padding, or put a text into the event's fields", r.field, r.shown())
 	}
 	return texts.Bytes(r.data[:n])
 }

@@ -32,6 +32,13 @@ func (s *Slab[T]) Make(n int) []T {
 	return s.block[s.used-n : s.used : s.used]
 }
 
+// Expect makes the next n values come from one block.
+func (s *Slab[T]) Expect(n int) {
+	if n > len(s.block)-s.used {
+		s.block, s.used = make([]T, n), 0
+	}
+}
+
 // Put returns a copy of v.
 func (s *Slab[T]) Put(v T) *T {
 	own := s.New()

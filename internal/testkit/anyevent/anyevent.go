@@ -282,14 +282,7 @@ func (s *Source) price(onTick bool) string {
 	return s.decimal(record.NumberDigitsMax, record.NumberDecimalsMax, true)
 }
 
-// optionalPrice gives no 0 with a volume, because SQL takes that for none.
-func (s *Source) optionalPrice(inLots bool) string {
-	price := maybe(s, s.price(inLots))
-	if inLots && price == "0" {
-		return ""
-	}
-	return price
-}
+func (s *Source) optionalPrice(inLots bool) string { return maybe(s, s.price(inLots)) }
 
 func (s *Source) priceUnlessAsSent(inLots bool) string {
 	if inLots {

@@ -105,7 +105,10 @@ func Want(sent *pb.Event) Values {
 			v.fill(volume, wholeLots(v[quantity]))
 		}
 	}
-	if kind != "rejection" {
+	isSidelessCancel := kind == "cancel" && v["side"] == ""
+	followsOrder := kind == "trigger" || kind == "amend" || kind == "cancel"
+	mayLackOffset := kind == "rejection" || isSidelessCancel || followsOrder && isAsSent
+	if !mayLackOffset {
 		for _, name := range []string{"offset", "maker_offset", "taker_offset"} {
 			v.fill(name, "OFFSET_NET")
 		}

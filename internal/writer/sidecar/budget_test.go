@@ -69,7 +69,7 @@ func requestOf(f format, event string, after uint64, n int) []byte {
 func TestPublishingKeepsItsAllocationBudget(t *testing.T) {
 	long.Scenario(t)
 	const budget, events, triesMax = 0.3, 100, 50
-	p := &publisher{writer: newRig(t).writer}
+	p := newPublisher(newRig(t).writer)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for _, f := range []format{inProtobuf, inJSON} {
 		for _, event := range everyEvent() {

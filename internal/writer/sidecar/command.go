@@ -112,7 +112,8 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 		}
 		defer listeners[flag].Close()
 	}
-	s, registry := &server{log: f.Log, healthy: health.NewServer()}, program.Registry()
+	registry := program.Registry()
+	s := &server{log: f.Log, healthy: health.NewServer(), registry: registry, hasNode: f.Dir != "" && f.Shards == ""}
 	announce := func() error {
 		s.announced.Store(true)
 		return f.printReady(p, s, listeners)

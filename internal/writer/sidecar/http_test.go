@@ -30,6 +30,14 @@ func TestPublishingAsJSON(t *testing.T) {
 	}{
 		{engine, PublishPath, first, "Origin: https://example.org", 403, "web page"},
 		{engine, PublishPath, first, "Sec-Fetch-Site: same-site", 403, "web page"},
+		{engine, PublishPath, first, "Sec-Fetch-Site: same-origin", 403, "may not publish"},
+		{engine, ListPath, "{}", "Origin: https://" + r.httpOn.Addr().String(), 403, "may not publish"},
+		{reader, StatusPath, "", "Sec-Fetch-Site: same-origin", 200, "sequence"},
+		{reader, StatusPath, "", "Origin: https://" + r.httpOn.Addr().String(), 200, "sequence"},
+		{reader, StatusPath, "", "Origin: https://127.0.0.1:1", 403, "another site"},
+		{reader, "/v1/feed?untilNow=true", "", "Origin: https://behind-a-proxy.example", 200, "position"},
+		{reader, StatusPath, "", "Origin: null", 403, "another site"},
+		{reader, StatusPath, "", "Sec-Fetch-Site: cross-site", 403, "another site"},
 		{engine, PublishPath, first, "Content-Type: text/plain", 400, "application/json"},
 		{reader, PublishPath, first, "", 403, "role reader"},
 		{engine, PublishPath, strings.Replace(first, "durable", "durabel", 1), "", 400, "durabel"},
@@ -47,7 +55,7 @@ func TestPublishingAsJSON(t *testing.T) {
 		{reader, StatusPath, "", "", 200, `"engine":"spot"`},
 	} {
 		request := must(http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+r.httpOn.Addr().String()+c.path, strings.NewReader(c.body)))
-		if request.Header.Set("Content-Type", "application/json; charset=utf-8"); strings.HasPrefix(c.path, StatusPath) {
+		if request.Header.Set("Content-Type", "application/json; charset=utf-8"); c.body == "" {
 			request.Method = http.MethodGet
 		}
 		if name, value, has := strings.Cut(c.header, ": "); has {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -27,7 +28,9 @@ func publisherWith(t *testing.T, shards string, instruments ...string) (*publish
 	if err == nil {
 		t.Cleanup(func() { w.Close() })
 	}
-	return &publisher{writer: w}, err
+	p := newPublisher(w)
+	p.turns.wait = time.Millisecond
+	return p, err
 }
 
 func requestAfter(after uint64, durable bool, numbers ...int) *pb.PublishRequest {
@@ -54,6 +57,21 @@ func TestTwoEnginesDoNotShareASidecar(t *testing.T) {
 	} {
 		r.publish(engine, fmt.Sprintf(`{"engine": %q, "transactions": [%s]}`, c.name, numbered(c.number)), c.want)
 	}
+}
+
+func TestCallersMayOvertakeEachOther(t *testing.T) {
+	p := must(publisherWith(t, "", "ABC=1"))
+	p.turns.wait = time.Hour
+	var callers sync.WaitGroup
+	for n := 64; n > 0; n-- {
+		callers.Go(func() {
+			answer, err := p.Publish(t.Context(), requestAfter(uint64(n-1), true, n))
+			if err != nil || answer.DurableSequence < uint64(n) {
+				t.Errorf("transaction %d: %v, %v", n, answer, err)
+			}
+		})
+	}
+	callers.Wait()
 }
 
 // The engine's numbers are 5, 9, 12, 13 and 20. It has answers for 9 and 12, which the successor does not find.

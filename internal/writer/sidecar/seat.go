@@ -62,7 +62,7 @@ func (s *seat) open(ctx context.Context) error {
 }
 
 func (s *seat) sit(w *writer.Writer) {
-	s.taken.Store(&publisher{writer: w})
+	s.taken.Store(newPublisher(w))
 	s.setHealth(healthpb.HealthCheckResponse_SERVING, "")
 }
 

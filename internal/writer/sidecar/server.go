@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/net/netutil"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
@@ -35,6 +36,8 @@ const (
 	verifyEvery = 2 * time.Second
 	// stopGrace is how long running calls may take at a stop.
 	stopGrace = 5 * time.Second
+	// callWorkers goroutines are kept for calls. Growing the stack of a new one costs a short call a tenth of its time.
+	callWorkers = 32
 )
 
 var everybody = []identity.Role{identity.Exchange, identity.Operator, identity.Reader, identity.Exporter, identity.Trader}
@@ -45,6 +48,10 @@ var access = identity.Access{
 	pb.Sidecar_List_FullMethodName:      {identity.Exchange},
 	pb.Sidecar_GetStatus_FullMethodName: {identity.Exchange, identity.Operator, identity.Reader},
 	feedpb.Feed_Follow_FullMethodName:   everybody,
+
+	feedpb.Lookups_Fills_FullMethodName:       everybody,
+	feedpb.Lookups_Trades_FullMethodName:      everybody,
+	feedpb.Lookups_OrderEvents_FullMethodName: everybody,
 
 	exchangepb.Sites_Status_FullMethodName:  {identity.Exchange, identity.Operator, identity.Reader},
 	exchangepb.Sites_Read_FullMethodName:    {identity.Exchange, identity.Operator, identity.Reader},
@@ -69,11 +76,14 @@ type server struct {
 	venue   pb.SidecarServer // if set, it publishes in place of engine
 	site    *host.Site       // nil if it serves only the common feed
 	common  *feed.Server     // if set, it takes the place of the feed of storage
+	front   Front
 	healthy *health.Server
 	storage *client.Client
 	tls     *identity.Source // nil for none
 	log     *slog.Logger
 
+	registry  prometheus.Registerer // nil with common
+	hasNode   bool                  // its writer's storage node runs in this process
 	exposure  Exposure
 	announced atomic.Bool // it has said that it is ready
 }
@@ -94,10 +104,19 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run fun
 	events := s.common
 	if events == nil {
 		events = feed.NewServer(feed.Source{Storage: s.storage}, s.viewer)
+		s.registry.MustRegister(events.Metrics())
+	}
+	if s.hasNode {
+		events.ShareProcess()
 	}
 	limit := connlimit.New(connectionsMax, "sidecar")
-	calls := grpc.NewServer(append(s.grpcOptions(), limit.ServerOption())...)
-	feedpb.RegisterFeedServer(calls, events)
+	keyed, options := s.exposure.Keyed, []grpc.ServerOption{limit.ServerOption()}
+	if keyed.Guards(grpcOn.Addr().String()) {
+		options = keyed.grpcOptions(limit)
+	}
+	s.exposure.isWebKeyed = httpOn != nil && keyed.Guards(httpOn.Addr().String())
+	calls := grpc.NewServer(append(s.grpcOptions(), options...)...)
+	events.Register(calls)
 	pair := s.engine.paired()
 	if s.site != nil {
 		exchangepb.RegisterSitesServer(calls, pairSites{s.site, pair})
@@ -123,6 +142,9 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run fun
 			config := s.tls.ServerConfig()
 			config.NextProtos = []string{"http/1.1"}
 			httpOn = tls.NewListener(httpOn, config)
+		}
+		if s.exposure.isWebKeyed {
+			httpOn, web.Handler = keyed.Encrypt(httpOn), keyed.Guard(web.Handler)
 		}
 		g.Go(func() error { return web.Serve(httpOn) })
 	}
@@ -159,7 +181,7 @@ func (s *server) grpcOptions() []grpc.ServerOption {
 	options := []grpc.ServerOption{
 		grpc.MaxRecvMsgSize(requestBytesMax), grpc.MaxConcurrentStreams(callsMax),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
-		grpc.UnaryInterceptor(dropAbandoned),
+		grpc.UnaryInterceptor(dropAbandoned), grpc.NumStreamWorkers(callWorkers),
 	}
 	if s.tls == nil {
 		return options

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health"
@@ -55,7 +56,7 @@ func newRig(t *testing.T) *rig {
 	}}
 	w := must(writer.Open(t.Context(), writer.Options{Dir: t.TempDir(), BacklogBytes: 35 << 20}))
 	s := &server{healthy: health.NewServer(), storage: must(client.New(must(client.LoadMap(w.Shards())), client.Options{})), log: slog.New(slog.DiscardHandler)}
-	s.engine = &seat{server: s}
+	s.engine, s.registry = &seat{server: s}, prometheus.NewRegistry()
 	s.engine.sit(w)
 	if err := (&flags{WriterFlags: WriterFlags{Options: writer.Options{Shards: w.Shards(), Log: s.log}}}).connectSite(s, s.storage.Map()); err != nil {
 		t.Fatal(err)

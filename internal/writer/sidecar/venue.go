@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"net/http"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/health"
@@ -18,6 +20,7 @@ import (
 type Venue struct {
 	Engines  pb.SidecarServer
 	Clusters *feed.Common
+	Front    Front
 	Exposure Exposure
 	Log      *slog.Logger
 
@@ -26,10 +29,31 @@ type Venue struct {
 	HomeDir string
 }
 
+// Front is what a venue serves over HTTP beyond the sidecar's own routes.
+type Front struct {
+	Routes map[string]http.Handler // by their patterns; they only read
+	Page   http.Handler            // gets the paths outside the API; nil for none
+}
+
+// around adds the page to the API. Any site may link to the page, because its files hold no records.
+func (f Front) around(api http.Handler) http.Handler {
+	if f.Page == nil {
+		return api
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/v1/") || r.URL.Path == openAPIPath {
+			api.ServeHTTP(w, r)
+			return
+		}
+		f.Page.ServeHTTP(w, r)
+	})
+}
+
 // Serve answers until ctx is done or run returns.
 func (v Venue) Serve(ctx context.Context, grpcOn, httpOn net.Listener, run func(context.Context) error) error {
-	s := &server{venue: v.Engines, exposure: v.Exposure, log: v.Log, healthy: health.NewServer()}
+	s := &server{venue: v.Engines, front: v.Front, exposure: v.Exposure, log: v.Log, healthy: health.NewServer()}
 	s.common = feed.NewCommonServer(v.Clusters, s.viewer, feed.Everybody)
+	s.common.ShareProcess()
 	s.healthy.SetServingStatus(pb.Sidecar_ServiceDesc.ServiceName, healthpb.HealthCheckResponse_SERVING)
 	if v.Home != nil {
 		f := new(flags)

@@ -44,6 +44,9 @@ func (u *upRun) takes(after, want string) string {
 	u.t.Helper()
 	answer := u.open("untilNow=true", after) //nolint:bodyclose // open does that
 	events := must(io.ReadAll(answer.Body))
+	if after != "" && want == "" && answer.StatusCode == http.StatusNoContent {
+		return after
+	}
 	var got []string
 	for _, found := range tradeID.FindAllSubmatch(events, -1) {
 		got = append(got, string(found[1]))

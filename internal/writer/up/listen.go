@@ -18,9 +18,9 @@ func (u *up) bindAddresses(fs *pflag.FlagSet) {
 	fs.StringVar(&u.http, "http-listen", loopback+":7071", "host:port for the same over HTTP")
 	fs.StringVar(&u.pg, "pg-listen", loopback+":7072", "host:port for PostgreSQL clients")
 	fs.StringVar(&u.metricsAt, "metrics-listen", "", "host:port for the Prometheus metrics of all parts, at /metrics, and for /healthz and /readyz (default: none)")
-	fs.StringVar(&u.host, "host", loopback, "`address` to listen on with the default ports, such as 0.0.0.0 in a container")
-	fs.BoolVar(&u.exposure.Insecure, "insecure", false, "allow addresses beyond loopback: whoever reaches them can publish and read all records, unencrypted")
-	fs.StringSliceVar(&u.exposure.Hosts, "allow-host", nil, "a host `name` by which HTTP clients may call; may be repeated")
+	fs.StringVar(&u.host, "host", loopback, "`address` to listen on with the default ports, such as 0.0.0.0; beyond loopback all is encrypted, and needs a key")
+	fs.BoolVar(&u.exposure.Insecure, "insecure", false, "ask for no key beyond loopback: whoever reaches the addresses can publish and read all records, unencrypted")
+	fs.StringSliceVar(&u.allowedHosts, "allow-host", nil, "a host `name` by which clients call, for the certificate and the printed commands, or to allow it without keys; may be repeated")
 }
 
 // endpoint is an address that up listens on.
@@ -37,24 +37,19 @@ func (u *up) endpoints() []endpoint {
 	return all
 }
 
-// checkAddresses applies --host, and refuses what needs --insecure.
+// checkAddresses applies --host.
 func (u *up) checkAddresses(fs *pflag.FlagSet) error {
 	u.hasMetrics = u.metricsAt != ""
 	for _, e := range u.endpoints() {
-		given := fmt.Sprintf("--%s %s", e.flag, *e.address)
 		_, port, err := net.SplitHostPort(*e.address)
 		if err != nil {
-			return fmt.Errorf("%s: give host:port, such as %s:7080", given, loopback)
+			return fmt.Errorf("--%s %s: give host:port, such as %s:7080", e.flag, *e.address, loopback)
 		}
 		if !fs.Changed(e.flag) {
-			given, *e.address = "--host "+u.host, net.JoinHostPort(strings.Trim(u.host, "[]"), port)
-		}
-		if !sidecar.IsLoopback(*e.address) && !u.exposure.Insecure {
-			return fmt.Errorf("%s can be reached from other machines, and up asks nobody for a password: listen on %s, run countinghouse sidecar "+
-				"with certificates, or accept that with --insecure", given, loopback)
+			*e.address = net.JoinHostPort(strings.Trim(u.host, "[]"), port)
 		}
 	}
-	u.exposure.Hosts = append(u.exposure.Hosts, reachable(u.http)) // the printed commands use it
+	u.exposure.Hosts = append([]string{reachable(u.http)}, u.allowedHosts...) // the printed commands use the first
 	return nil
 }
 
@@ -65,6 +60,9 @@ func (u *up) claimPorts(fs *pflag.FlagSet) (release func(), err error) {
 			return nil, usage(err)
 		}
 	}
+	if err := u.guard(); err != nil {
+		return nil, err
+	}
 	if !u.hasMetrics {
 		return func() {}, nil
 	}
@@ -72,8 +70,12 @@ func (u *up) claimPorts(fs *pflag.FlagSet) (release func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	probes := u.monitor.probes(u.Log).Serve(l, u.Log)
-	return func() { _ = probes.Close() }, nil
+	probes := u.monitor.probes(u.Log)
+	if u.isGuarded(u.metricsAt) { // a supervisor's probes have no key, and learn only the names of parts
+		l, probes.Metrics = u.exposure.Keyed.Encrypt(l), u.exposure.Keyed.Guard(probes.Metrics)
+	}
+	server := probes.Serve(l, u.Log)
+	return func() { _ = server.Close() }, nil
 }
 
 func (u *up) claimPort(e endpoint, isChosen bool) error {
@@ -106,9 +108,10 @@ func (u *up) openAddresses() (open []string) {
 // reachable turns a listener's address into one to call. That also suits the host of a container which publishes the port.
 func reachable(address string) string {
 	host, port, err := net.SplitHostPort(address)
-	isEverywhere := host == "" || net.ParseIP(host).IsUnspecified()
-	if err == nil && isEverywhere {
+	if err == nil && isEverywhere(host) {
 		return net.JoinHostPort(loopback, port)
 	}
 	return address
 }
+
+func isEverywhere(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }

@@ -3,13 +3,14 @@ package up
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/pflag"
 )
 
-func TestOnlyInsecureOpensUp(t *testing.T) {
+func TestOnlyInsecureOpensUpWithoutKeys(t *testing.T) {
 	for args, want := range map[string]string{
 		"":                                       "",
 		"--host ::1":                             "",
@@ -23,13 +24,17 @@ func TestOnlyInsecureOpensUp(t *testing.T) {
 			u, fs := new(up), new(pflag.FlagSet)
 			u.bindAddresses(fs)
 			must(0, fs.Parse(strings.Fields(args+permission)))
-			err := u.checkAddresses(fs)
-			mustRefuse := want != "" && permission == ""
-			if mustRefuse != (err != nil) {
-				t.Errorf("%s%s: %v", args, permission, err)
-			}
-			if got := strings.Join(u.openAddresses(), " "); err == nil && got != want {
+			u.Dir = t.TempDir()
+			must(0, u.checkAddresses(fs))
+			must(0, u.guard())
+			if got := strings.Join(u.openAddresses(), " "); got != want {
 				t.Errorf("%s%s opens %s", args, permission, got)
+			}
+			for _, e := range u.endpoints() {
+				needsKey := slices.Contains(strings.Fields(want), *e.address) && permission == ""
+				if u.isGuarded(*e.address) != needsKey {
+					t.Errorf("%s%s: --%s needs a key: %v", args, permission, e.flag, !needsKey)
+				}
 			}
 		}
 	}

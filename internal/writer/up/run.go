@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
@@ -20,7 +21,8 @@ type engineRun struct {
 	name string // what the engine was called at the start, or ""
 	stop context.CancelFunc
 
-	opened     chan struct{} // closed once the next three are set
+	opened     chan struct{} // closed once the next four are set
+	openedAt   time.Time
 	writer     *writer.Writer
 	publisher  pb.SidecarServer
 	exporterAt string
@@ -74,7 +76,7 @@ func (v *venue) runEngine(ctx context.Context, r *engineRun, c clusters.Cluster)
 	}
 	var exporting sync.WaitGroup
 	_ = e.startExporter(ctx, &exporting, w.Shards()) // the first steps say that the program is missing
-	r.writer, r.publisher, r.exporterAt = w, sidecar.Publisher(w), e.exporterAt
+	r.openedAt, r.writer, r.publisher, r.exporterAt = time.Now(), w, sidecar.Publisher(w), e.exporterAt
 	close(r.opened)
 	sleep.Until(ctx, w.Done())
 	failure := w.Err()

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"path/filepath"
 	"sync"
@@ -21,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/system/ports"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
+	"github.com/countinghouse/countinghouse/internal/writer/up/access"
 )
 
 // up is a sidecar with an embedded node for each engine, and the lake's programs beside it.
@@ -31,6 +33,8 @@ type up struct {
 	rootEngine    string        // the name of the engine in --dir itself, if enrol has found one
 	isRootImplied bool          // that engine runs, although the file did not list it at the start
 	exposure      sidecar.Exposure
+	allowedHosts  []string
+	access        *access.Dir // nil unless an address asks for a key
 	grpc, http    string
 	host          string // of the addresses that no flag gives
 	pg, metricsAt string
@@ -47,7 +51,8 @@ func Command(format *output.Format) *cobra.Command {
 		Long: "Run the whole storage on this machine: publishing, the feed, the lake and SQL.\n\n" +
 			"It prints commands that publish, follow and query, and runs until Ctrl-C. The next start goes on from there.\n" +
 			"DIR/lake is the backup. A stop completes it, and a start that finds only the lake restores from it.\n" +
-			"It listens on loopback, and takes a free port if a default one is in use. In a container, give --host 0.0.0.0 --insecure.\n\n" +
+			"It listens on loopback, and takes a free port if a default one is in use. For other machines give --host 0.0.0.0:\n" +
+			"it then encrypts, and prints a key for the engine and one for readers.\n\n" +
 			"Each --engine gets its own cluster and lake in DIR/NAME, and DIR/clusters.yaml lists them. All share the ports: a request\n" +
 			"names its engine, and feed and SQL cover every cluster of the list. Later starts run them all, named or not. To add an\n" +
 			"engine while the others trade, give this command in a second terminal.",
@@ -145,10 +150,20 @@ func (u *up) serveSQL(ctx context.Context, p *output.Printer, steps firstSteps) 
 	if err != nil {
 		steps.lacks("SQL", err)
 	} else {
-		steps.SQL = "postgresql://reader@" + reachable(u.pg) + "/countinghouse"
+		steps.SQL = u.readersSQL()
 	}
-	steps.GRPC, steps.HTTP, steps.Metrics = reachable(steps.GRPC), reachable(steps.HTTP), reachable(u.metricsAt)
-	steps.Open, steps.trims = u.openAddresses(), u.keepHot != 0
+	if steps.Keys, err = u.makeKeys(); err != nil {
+		return err
+	}
+	steps.Page, steps.isGRPCKeyed = u.urlOf(steps.HTTP), u.isGuarded(steps.GRPC)
+	if u.hasMetrics {
+		steps.Metrics, steps.metricsURL = u.forClients(u.metricsAt), u.urlOf(u.metricsAt)
+	}
+	steps.GRPC, steps.HTTP = u.forClients(steps.GRPC), u.forClients(steps.HTTP)
+	if u.exposure.Insecure {
+		steps.Open = u.openAddresses()
+	}
+	steps.trims = u.keepHot != 0
 	u.monitor.isServing.Store(true)
 	defer u.monitor.isServing.Store(false)
 	if err := steps.print(p); err != nil {
@@ -159,12 +174,42 @@ func (u *up) serveSQL(ctx context.Context, p *output.Printer, steps firstSteps) 
 	return nil
 }
 
+// urlOf takes the address of a listener for HTTP.
+func (u *up) urlOf(address string) string {
+	if u.isGuarded(address) {
+		return "https://" + u.forClients(address)
+	}
+	return "http://" + u.forClients(address)
+}
+
+const encryptedSQL = "?sslmode=require"
+
+// readersSQL returns the URL for SQL clients, without a password.
+func (u *up) readersSQL() string {
+	address := "postgresql://reader@" + u.forClients(u.pg) + "/countinghouse"
+	if u.isGuarded(u.pg) {
+		return address + encryptedSQL
+	}
+	return address
+}
+
+// ownSQL returns the URL by which this process reaches its SQL server. It may have a password.
+func (u *up) ownSQL() string {
+	if !u.isGuarded(u.pg) {
+		return u.readersSQL()
+	}
+	own := url.URL{Scheme: "postgresql", User: url.UserPassword(access.OwnUser, u.access.OwnPassword), Host: reachable(u.pg), Path: "/countinghouse"}
+	return own.String() + encryptedSQL
+}
+
 func (u *up) sqlServer() (*child, error) {
 	args := []string{"--clusters", u.list(), "--pg-listen", u.pg}
 	if root := u.clusterList().Implied; u.isRootImplied {
 		args = append(args, "--shards", root.Shards, "--lake", root.Lake)
 	}
-	if !sidecar.IsLoopback(u.pg) {
+	if u.isGuarded(u.pg) {
+		args = append(args, "--host-tls-dir", u.access.Path, "--password-file", u.access.PasswordFile())
+	} else if !sidecar.IsLoopback(u.pg) {
 		args = append(args, "--insecure")
 	}
 	if u.hasMetrics {

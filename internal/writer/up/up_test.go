@@ -245,13 +245,14 @@ func TestTheFirstEngineGetsNoSecondCluster(t *testing.T) {
 	u.trade("spot", 1, "A", stored)
 	startUp(t, dir, "--engine futures,instrument=A=1").endsWith(noError)
 	u.trade("", 1, "A", "one of spot, futures")
+	u.trade("futures", 1, "A", stored) // it has started
 	u.endsWith(noError)
 
 	must(0, moveRootEngine(dir, away))
 	startUp(t, dir, both+" --engine options").endsWith("cannot tell its name")
 	u = startUp(t, dir, both)
 	u.runs("main futures")
-	u.trade("futures", 1, "A", stored)
+	u.trade("futures", 2, "A", stored)
 	u.trade("spot", 1, "A", "neither its store nor its lake")
 	must(0, moveRootEngine(away, dir))
 	startUp(t, dir, "--engine spot").endsWith(noError)

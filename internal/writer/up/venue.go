@@ -65,6 +65,7 @@ func (v *venue) run(ctx context.Context) error {
 	}
 	v.up.monitor.watch(v.parts)
 	err = v.serve(ctx, grpcOn, httpOn)
+	hasServed := err == nil
 	v.list.Close()
 	v.running.Wait()
 	all := v.list.Last()
@@ -72,10 +73,17 @@ func (v *venue) run(ctx context.Context) error {
 		return ofEngine(v.up.engineNameOf(all[0].Cluster), all[0].Member.err)
 	}
 	for _, l := range engines(all) {
-		err = errors.Join(err, ofEngine(l.Name, l.Member.err))
+		failure := l.Member.err
+		if hasServed && errors.Is(failure, context.Canceled) {
+			failure = errStoppedEarly
+		}
+		err = errors.Join(err, ofEngine(l.Name, failure))
 	}
 	return err
 }
+
+// errStoppedEarly takes the place of a cancellation, which would be printed as just "interrupted", and hide the other engines' errors.
+var errStoppedEarly = errors.New("it was still starting, so its backup is not known to be whole: the next start completes it")
 
 func (v *venue) serve(ctx context.Context, grpcOn, httpOn net.Listener) error {
 	u := v.up
@@ -83,7 +91,7 @@ func (v *venue) serve(ctx context.Context, grpcOn, httpOn net.Listener) error {
 	if !u.isRootImplied {
 		steps.Clusters = u.list()
 	}
-	server := sidecar.Venue{Engines: v, Exposure: u.exposure, Log: u.Log, HomeDir: u.Dir}
+	server := sidecar.Venue{Engines: v, Front: v.front(), Exposure: u.exposure, Log: u.Log, HomeDir: u.Dir}
 	home, err := v.start(ctx, &steps)
 	if err != nil {
 		return err
@@ -171,8 +179,8 @@ func (v *venue) completeEnded(ctx context.Context, c clusters.Cluster) string {
 	switch {
 	case !c.HasEnded(), dir == "":
 		return ""
-	case !updir.MayHaveRecords(dir) && !lakehead.HasOtherCatalog(c.Lake):
-		return fmt.Sprintf("SQL lacks the cluster %s, whose lake is gone: put a copy at %s, or give its records up with: %s", c.Name, c.Lake, v.up.forgetCommand(c.Name))
+	case v.hasLostLake(c):
+		return v.explainLostLake(c)
 	case isOfImports, foreign.LacksStore(dir):
 		return ""
 	}
@@ -186,6 +194,16 @@ func (v *venue) completeEnded(ctx context.Context, c clusters.Cluster) string {
 		return fmt.Sprintf("Engine %s has ended, and its lake may lack records: %v", c.Name, err)
 	}
 	return ""
+}
+
+// hasLostLake reports whether nothing is left of an ended cluster that has its home in the directory.
+func (v *venue) hasLostLake(c clusters.Cluster) bool {
+	dir := v.up.homeOf(c)
+	return c.HasEnded() && dir != "" && !updir.MayHaveRecords(dir) && !lakehead.HasOtherCatalog(c.Lake)
+}
+
+func (v *venue) explainLostLake(c clusters.Cluster) string {
+	return fmt.Sprintf("SQL lacks the cluster %s, whose lake is gone: put a copy at %s, or give its records up with: %s", c.Name, c.Lake, v.up.forgetCommand(c.Name))
 }
 
 func (v *venue) explainDown(c clusters.Cluster, why error) string {

@@ -167,8 +167,19 @@ func ImportDirs(root string) (dirs []string) {
 func WasImportedInto(dir string) bool { return MayExist(ImportLock(dir)) }
 
 // IsImporting reports whether an import is known to hold its lock. One that begins meanwhile tries the lock again.
-func IsImporting(dir string) bool {
-	lock, err := os.Open(ImportLock(dir))
+func IsImporting(dir string) bool { return isLocked(ImportLock(dir)) }
+
+// IsUp reports whether up runs in a directory.
+func IsUp(root string) bool { return isLocked(filepath.Join(root, "up.lock")) }
+
+// HasList reports whether Load finds clusters in a directory, with or without the list's file.
+func HasList(root string) bool {
+	list := filepath.Join(root, ListName)
+	return rootOf(list) != "" || MayExist(list)
+}
+
+func isLocked(path string) bool {
+	lock, err := os.Open(path)
 	if err != nil {
 		return false
 	}

@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"flag"
 	"io"
 	"log"
 	"os"
@@ -18,15 +19,17 @@ import (
 )
 
 func main() {
-	if len(os.Args) < 2 {
-		log.Fatal("usage: openapi PLUGIN [ARGUMENT...]")
+	patch := flag.String("patch", "", "a YAML `file` with changes to the document, as a JSON merge patch")
+	flag.Parse()
+	if flag.NArg() == 0 {
+		log.Fatal("usage: openapi [-patch FILE] PLUGIN [ARGUMENT...]")
 	}
-	if err := run(exec.Command(os.Args[1], os.Args[2:]...)); err != nil {
+	if err := run(exec.Command(flag.Arg(0), flag.Args()[1:]...), *patch); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func run(plugin *exec.Cmd) error {
+func run(plugin *exec.Cmd, patch string) error {
 	b, err := io.ReadAll(os.Stdin)
 	if err != nil {
 		return err
@@ -37,15 +40,26 @@ func run(plugin *exec.Cmd) error {
 	}
 	for _, file := range req.ProtoFile {
 		rest.Annotate(file)
-		if file.GetPackage() == "countinghouse.feed.v1" {
+		switch file.GetPackage() {
+		case "countinghouse.feed.v1":
 			prefixTypes(file, "Feed")
+		case "countinghouse.sidecar.v1":
+			prefixTypes(file, "Sidecar")
 		}
 	}
 	if b, err = proto.Marshal(req); err != nil {
 		return err
 	}
-	plugin.Stdin, plugin.Stdout, plugin.Stderr = bytes.NewReader(b), os.Stdout, os.Stderr
-	return plugin.Run()
+	plugin.Stdin, plugin.Stderr = bytes.NewReader(b), os.Stderr
+	b, err = plugin.Output()
+	if err == nil && patch != "" {
+		b, err = patchResponse(b, patch)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = os.Stdout.Write(b)
+	return err
 }
 
 // prefixTypes renames a file's messages, because an OpenAPI document has only one namespace.
@@ -55,7 +69,8 @@ func prefixTypes(file *descriptorpb.FileDescriptorProto, prefix string) {
 	for _, message := range file.MessageType {
 		*message.Name = prefix + *message.Name
 		for _, field := range message.Field {
-			if field.GetType() == descriptorpb.FieldDescriptorProto_TYPE_MESSAGE {
+			isWithinMessage := strings.Contains(strings.TrimPrefix(field.GetTypeName(), scope), ".")
+			if field.GetType() == descriptorpb.FieldDescriptorProto_TYPE_MESSAGE || isWithinMessage {
 				rename(field.TypeName)
 			}
 		}

@@ -1,8 +1,8 @@
 // Candles and depth on a canvas.
-const colour = name => getComputedStyle(document.documentElement).getPropertyValue('--' + name).trim()
+export const colour = name => getComputedStyle(document.documentElement).getPropertyValue('--' + name).trim()
 
 // surface returns a canvas' context in CSS pixels, cleared.
-function surface(canvas) {
+export function surface(canvas) {
   const { clientWidth: width, clientHeight: height } = canvas, ratio = devicePixelRatio || 1
   if (canvas.width !== Math.round(width * ratio) || canvas.height !== Math.round(height * ratio)) {
     canvas.width = Math.round(width * ratio)
@@ -16,12 +16,11 @@ function surface(canvas) {
 }
 
 // steps returns round numbers between low and high, about n, and no closer than least.
-function steps(low, high, n, least) {
+export function steps(low, high, n, least) {
   const rough = Math.max((high - low) / n, least), power = 10 ** Math.floor(Math.log10(rough))
   const step = power * [1, 2, 5, 10].find(m => m * power >= rough)
-  const found = []
-  for (let v = Math.ceil(low / step) * step; v <= high; v += step) found.push(v)
-  return found
+  const first = Math.ceil(low / step)
+  return Array.from({ length: Math.floor(high / step) - first + 1 }, (_, i) => (first + i) * step)
 }
 
 // merge makes bars of length ms from shorter ones.
@@ -38,15 +37,18 @@ export function merge(bars, ms) {
   return out
 }
 
-const wide = 8, right = 58, bottom = 18
+const wide = 8, bottom = 18
 
-// candles draws the newest bars that fit, and returns the one under x.
-export function candles(canvas, bars, ms, decimals, x) {
+const localTime = (bar, ms) => bar.time % (ms * 12) === 0 ? new Date(bar.time).toLocaleTimeString('en-GB').slice(0, ms < 60000 ? 8 : 5) : ''
+
+// candles draws the newest bars that fit, and returns the one under x. label returns the text below a bar, or ''.
+export function candles(canvas, bars, ms, decimals, x, label = localTime) {
   const { c, width, height } = surface(canvas)
+  const right = Math.max(58, 14 + c.measureText(Number(bars.at(-1)?.high).toFixed(decimals)).width)
   const room = Math.max(1, Math.floor((width - right) / wide)), shown = bars.slice(-room)
   if (!shown.length) return null
   const low = Math.min(...shown.map(b => +b.low)), high = Math.max(...shown.map(b => +b.high)), most = Math.max(...shown.map(b => b.volume))
-  const pad = (high - low) * 0.06 || 1, lots = height * 0.16, area = height - bottom - lots - 6
+  const pad = (high - low) * 0.06 || Math.abs(high) / 1000 || 1, lots = height * 0.16, area = height - bottom - lots - 6
   const y = p => 6 + (high + pad - p) / (high - low + 2 * pad) * (area - 6)
   const faint = colour('faint'), line = colour('line')
   c.textBaseline = 'middle'
@@ -71,10 +73,11 @@ export function candles(canvas, bars, ms, decimals, x) {
     const h = b.volume / most * lots
     c.fillRect(at + 1, height - bottom - h, wide - 3, h)
     c.globalAlpha = 1
-    if (b.time % (ms * 12) === 0) {
+    const text = label(b, ms)
+    if (text) {
       c.fillStyle = faint
       c.textAlign = 'center'
-      if (at > 20) c.fillText(new Date(b.time).toLocaleTimeString('en-GB').slice(0, ms < 60000 ? 8 : 5), at + wide / 2, height - 7)
+      if (at > 20) c.fillText(text, at + wide / 2, height - 7)
       c.textAlign = 'left'
     }
   })

@@ -14,11 +14,12 @@ type Decoder struct {
 	Texts                        wire.Texts
 	Unknown                      wire.Unknown // the last such field
 	KeysMax                      int          // unless it is 0, a map drops further keys
-	ofTransactionEventsHolders   wire.Slab[*feedpb.Event]
-	ofTransactionEvents          wire.Slab[feedpb.Event]
-	ofTransactionAct             wire.Slab[feedpb.Act]
-	ofTransactionBatch           wire.Slab[feedpb.Batch]
-	ofTransactionAbsent          wire.Slab[feedpb.Absent]
+	ofPageFoundHolders           wire.Slab[*feedpb.Found]
+	ofPageFound                  wire.Slab[feedpb.Found]
+	ofPageTrimmedHolders         wire.Slab[*feedpb.Trimmed]
+	ofPageTrimmed                wire.Slab[feedpb.Trimmed]
+	ofFoundEvent                 wire.Slab[feedpb.Event]
+	ofFoundBust                  wire.Slab[feedpb.Event]
 	ofEventTradeHolders          wire.Slab[feedpb.Event_Trade]
 	ofEventTrade                 wire.Slab[feedpb.Trade]
 	ofEventOrderHolders          wire.Slab[feedpb.Event_Order]
@@ -61,43 +62,62 @@ type Decoder struct {
 	ofEventOther                 wire.Slab[feedpb.Other]
 	ofAccountUpdateAssetsHolders wire.Slab[*feedpb.AssetBalance]
 	ofAccountUpdateAssets        wire.Slab[feedpb.AssetBalance]
+	ofTransactionEventsHolders   wire.Slab[*feedpb.Event]
+	ofTransactionEvents          wire.Slab[feedpb.Event]
+	ofTransactionAct             wire.Slab[feedpb.Act]
+	ofTransactionBatch           wire.Slab[feedpb.Batch]
+	ofTransactionAbsent          wire.Slab[feedpb.Absent]
 	ofBatchTransactionsHolders   wire.Slab[*feedpb.Transaction]
 	ofBatchTransactions          wire.Slab[feedpb.Transaction]
 	ofAbsentClustersHolders      wire.Slab[*feedpb.Absence]
 	ofAbsentClusters             wire.Slab[feedpb.Absence]
 }
 
-// Transaction merges an encoded message into m.
-func (d *Decoder) Transaction(r wire.Reader, m *feedpb.Transaction) error {
+// Page merges an encoded message into m.
+func (d *Decoder) Page(r wire.Reader, m *feedpb.Page) error {
 	for r.Next() {
 		switch r.Tag {
 		case 1<<3 | wire.Delimited:
-			m.Position = r.Text(&d.Texts, "position")
+			next := d.ofPageFound.New()
+			m.Found = d.ofPageFoundHolders.Append(m.Found, next)
+			r.Err = d.Found(r.Inner(), next)
 		case 2<<3 | wire.Delimited:
-			next := d.ofTransactionEvents.New()
-			m.Events = d.ofTransactionEventsHolders.Append(m.Events, next)
-			r.Err = d.Event(r.Inner(), next)
-		case 3<<3 | wire.Varint:
-			m.More = r.Value != 0
+			m.Next = r.Text(&d.Texts, "next")
+		case 3<<3 | wire.Delimited:
+			next := d.ofPageTrimmed.New()
+			m.Trimmed = d.ofPageTrimmedHolders.Append(m.Trimmed, next)
+			r.Err = d.Trimmed(r.Inner(), next)
 		case 4<<3 | wire.Delimited:
-			if m.Act == nil {
-				m.Act = d.ofTransactionAct.New()
+			m.Omission = r.Text(&d.Texts, "omission")
+		default:
+			d.Unknown = r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// Found merges an encoded message into m.
+func (d *Decoder) Found(r wire.Reader, m *feedpb.Found) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Delimited:
+			if m.Event == nil {
+				m.Event = d.ofFoundEvent.New()
 			}
-			r.Err = d.Act(r.Inner(), m.Act)
-		case 5<<3 | wire.Varint:
-			m.Sequence = uint64(r.Value)
-		case 6<<3 | wire.Delimited:
-			if m.Batch == nil {
-				m.Batch = d.ofTransactionBatch.New()
+			r.Err = d.Event(r.Inner(), m.Event)
+		case 2<<3 | wire.Varint:
+			m.Role = feedpb.Found_Role(r.Value)
+		case 3<<3 | wire.Varint:
+			m.Side = feedpb.Side(r.Value)
+		case 4<<3 | wire.Delimited:
+			if m.Bust == nil {
+				m.Bust = d.ofFoundBust.New()
 			}
-			r.Err = d.Batch(r.Inner(), m.Batch)
-		case 7<<3 | wire.Delimited:
-			m.Cluster = new(r.Text(&d.Texts, "cluster"))
-		case 8<<3 | wire.Delimited:
-			if m.Absent == nil {
-				m.Absent = d.ofTransactionAbsent.New()
-			}
-			r.Err = d.Absent(r.Inner(), m.Absent)
+			r.Err = d.Event(r.Inner(), m.Bust)
+		case 6<<3 | wire.Varint:
+			m.BustIsDoubtful = r.Value != 0
+		case 5<<3 | wire.Delimited:
+			m.Cluster = r.Text(&d.Texts, "cluster")
 		default:
 			d.Unknown = r.KeepUnknown(m)
 		}
@@ -828,6 +848,63 @@ func (d *Decoder) Other(r wire.Reader, m *feedpb.Other) error {
 	return r.Err
 }
 
+// Trimmed merges an encoded message into m.
+func (d *Decoder) Trimmed(r wire.Reader, m *feedpb.Trimmed) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Varint:
+			m.GlobalSeq = uint64(r.Value)
+		case 2<<3 | wire.Varint:
+			m.Time = int64(r.Value)
+		case 3<<3 | wire.Delimited:
+			m.Lake = r.Text(&d.Texts, "lake")
+		case 4<<3 | wire.Delimited:
+			m.Cluster = r.Text(&d.Texts, "cluster")
+		default:
+			d.Unknown = r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
+// Transaction merges an encoded message into m.
+func (d *Decoder) Transaction(r wire.Reader, m *feedpb.Transaction) error {
+	for r.Next() {
+		switch r.Tag {
+		case 1<<3 | wire.Delimited:
+			m.Position = r.Text(&d.Texts, "position")
+		case 2<<3 | wire.Delimited:
+			next := d.ofTransactionEvents.New()
+			m.Events = d.ofTransactionEventsHolders.Append(m.Events, next)
+			r.Err = d.Event(r.Inner(), next)
+		case 3<<3 | wire.Varint:
+			m.More = r.Value != 0
+		case 4<<3 | wire.Delimited:
+			if m.Act == nil {
+				m.Act = d.ofTransactionAct.New()
+			}
+			r.Err = d.Act(r.Inner(), m.Act)
+		case 5<<3 | wire.Varint:
+			m.Sequence = uint64(r.Value)
+		case 6<<3 | wire.Delimited:
+			if m.Batch == nil {
+				m.Batch = d.ofTransactionBatch.New()
+			}
+			r.Err = d.Batch(r.Inner(), m.Batch)
+		case 7<<3 | wire.Delimited:
+			m.Cluster = new(r.Text(&d.Texts, "cluster"))
+		case 8<<3 | wire.Delimited:
+			if m.Absent == nil {
+				m.Absent = d.ofTransactionAbsent.New()
+			}
+			r.Err = d.Absent(r.Inner(), m.Absent)
+		default:
+			d.Unknown = r.KeepUnknown(m)
+		}
+	}
+	return r.Err
+}
+
 // Batch merges an encoded message into m.
 func (d *Decoder) Batch(r wire.Reader, m *feedpb.Batch) error {
 	for r.Next() {
@@ -873,35 +950,46 @@ func (d *Decoder) Absence(r wire.Reader, m *feedpb.Absence) error {
 	return r.Err
 }
 
-// AppendTransaction adds the encoding of m.
-func AppendTransaction(b []byte, m *feedpb.Transaction) []byte {
-	if len(m.Position) > 0 {
-		b = wire.AppendText(b, 1, m.Position)
+// AppendPage adds the encoding of m.
+func AppendPage(b []byte, m *feedpb.Page) []byte {
+	for _, v := range m.Found {
+		head, body := wire.Begin(b, 1)
+		b = wire.End(AppendFound(head, v), body)
 	}
-	for _, v := range m.Events {
-		head, body := wire.Begin(b, 2)
+	if len(m.Next) > 0 {
+		b = wire.AppendText(b, 2, m.Next)
+	}
+	for _, v := range m.Trimmed {
+		head, body := wire.Begin(b, 3)
+		b = wire.End(AppendTrimmed(head, v), body)
+	}
+	if len(m.Omission) > 0 {
+		b = wire.AppendText(b, 4, m.Omission)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendFound adds the encoding of m.
+func AppendFound(b []byte, m *feedpb.Found) []byte {
+	if v := m.GetEvent(); v != nil {
+		head, body := wire.Begin(b, 1)
 		b = wire.End(AppendEvent(head, v), body)
 	}
-	if m.More {
-		b = wire.AppendVarint(b, 3, 1)
+	if m.Role != 0 {
+		b = wire.AppendVarint(b, 2, uint64(m.Role))
 	}
-	if v := m.GetAct(); v != nil {
+	if m.Side != 0 {
+		b = wire.AppendVarint(b, 3, uint64(m.Side))
+	}
+	if v := m.GetBust(); v != nil {
 		head, body := wire.Begin(b, 4)
-		b = wire.End(AppendAct(head, v), body)
+		b = wire.End(AppendEvent(head, v), body)
 	}
-	if m.Sequence != 0 {
-		b = wire.AppendVarint(b, 5, uint64(m.Sequence))
+	if m.BustIsDoubtful {
+		b = wire.AppendVarint(b, 6, 1)
 	}
-	if v := m.GetBatch(); v != nil {
-		head, body := wire.Begin(b, 6)
-		b = wire.End(AppendBatch(head, v), body)
-	}
-	if m.Cluster != nil {
-		b = wire.AppendText(b, 7, *m.Cluster)
-	}
-	if v := m.GetAbsent(); v != nil {
-		head, body := wire.Begin(b, 8)
-		b = wire.End(AppendAbsent(head, v), body)
+	if len(m.Cluster) > 0 {
+		b = wire.AppendText(b, 5, m.Cluster)
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
@@ -1610,6 +1698,56 @@ func AppendOther(b []byte, m *feedpb.Other) []byte {
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
+// AppendTrimmed adds the encoding of m.
+func AppendTrimmed(b []byte, m *feedpb.Trimmed) []byte {
+	if m.GlobalSeq != 0 {
+		b = wire.AppendVarint(b, 1, uint64(m.GlobalSeq))
+	}
+	if m.Time != 0 {
+		b = wire.AppendVarint(b, 2, uint64(m.Time))
+	}
+	if len(m.Lake) > 0 {
+		b = wire.AppendText(b, 3, m.Lake)
+	}
+	if len(m.Cluster) > 0 {
+		b = wire.AppendText(b, 4, m.Cluster)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
+// AppendTransaction adds the encoding of m.
+func AppendTransaction(b []byte, m *feedpb.Transaction) []byte {
+	if len(m.Position) > 0 {
+		b = wire.AppendText(b, 1, m.Position)
+	}
+	for _, v := range m.Events {
+		head, body := wire.Begin(b, 2)
+		b = wire.End(AppendEvent(head, v), body)
+	}
+	if m.More {
+		b = wire.AppendVarint(b, 3, 1)
+	}
+	if v := m.GetAct(); v != nil {
+		head, body := wire.Begin(b, 4)
+		b = wire.End(AppendAct(head, v), body)
+	}
+	if m.Sequence != 0 {
+		b = wire.AppendVarint(b, 5, uint64(m.Sequence))
+	}
+	if v := m.GetBatch(); v != nil {
+		head, body := wire.Begin(b, 6)
+		b = wire.End(AppendBatch(head, v), body)
+	}
+	if m.Cluster != nil {
+		b = wire.AppendText(b, 7, *m.Cluster)
+	}
+	if v := m.GetAbsent(); v != nil {
+		head, body := wire.Begin(b, 8)
+		b = wire.End(AppendAbsent(head, v), body)
+	}
+	return append(b, m.ProtoReflect().GetUnknown()...)
+}
+
 // AppendBatch adds the encoding of m.
 func AppendBatch(b []byte, m *feedpb.Batch) []byte {
 	for _, v := range m.Transactions {
@@ -1639,36 +1777,45 @@ func AppendAbsence(b []byte, m *feedpb.Absence) []byte {
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
-// AppendTransactionJSON adds m as JSON, with its default values.
-func AppendTransactionJSON(b []byte, m *feedpb.Transaction) []byte {
+// AppendPageJSON adds m as JSON, with its default values.
+func AppendPageJSON(b []byte, m *feedpb.Page) []byte {
 	b = append(b, '{')
-	b = append(b, `"position":`...)
-	b = append(wire.JSONText(b, m.Position), ',')
-	b = append(b, `"events":[`...)
-	for _, v := range m.Events {
-		b = append(AppendEventJSON(b, v), ',')
+	b = append(b, `"found":[`...)
+	for _, v := range m.Found {
+		b = append(AppendFoundJSON(b, v), ',')
 	}
 	b = append(wire.JSONClose(b, ']'), ',')
-	b = append(b, `"more":`...)
-	b = append(strconv.AppendBool(b, m.More), ',')
-	if v := m.GetAct(); v != nil {
-		b = append(b, `"act":`...)
-		b = append(AppendActJSON(b, v), ',')
+	b = append(b, `"next":`...)
+	b = append(wire.JSONText(b, m.Next), ',')
+	b = append(b, `"trimmed":[`...)
+	for _, v := range m.Trimmed {
+		b = append(AppendTrimmedJSON(b, v), ',')
 	}
-	b = append(b, `"sequence":`...)
-	b = append(wire.JSONUint(b, m.Sequence), ',')
-	if v := m.GetBatch(); v != nil {
-		b = append(b, `"batch":`...)
-		b = append(AppendBatchJSON(b, v), ',')
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"omission":`...)
+	b = append(wire.JSONText(b, m.Omission), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendFoundJSON adds m as JSON, with its default values.
+func AppendFoundJSON(b []byte, m *feedpb.Found) []byte {
+	b = append(b, '{')
+	if v := m.GetEvent(); v != nil {
+		b = append(b, `"event":`...)
+		b = append(AppendEventJSON(b, v), ',')
 	}
-	if m.Cluster != nil {
-		b = append(b, `"cluster":`...)
-		b = append(wire.JSONText(b, *m.Cluster), ',')
+	b = append(b, `"role":`...)
+	b = append(wire.JSONEnum(b, int32(m.Role), feedpb.Found_Role_name), ',')
+	b = append(b, `"side":`...)
+	b = append(wire.JSONEnum(b, int32(m.Side), feedpb.Side_name), ',')
+	if v := m.GetBust(); v != nil {
+		b = append(b, `"bust":`...)
+		b = append(AppendEventJSON(b, v), ',')
 	}
-	if v := m.GetAbsent(); v != nil {
-		b = append(b, `"absent":`...)
-		b = append(AppendAbsentJSON(b, v), ',')
-	}
+	b = append(b, `"bustIsDoubtful":`...)
+	b = append(strconv.AppendBool(b, m.BustIsDoubtful), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
 	return wire.JSONClose(b, '}')
 }
 
@@ -2218,6 +2365,53 @@ func AppendOtherJSON(b []byte, m *feedpb.Other) []byte {
 	b = append(wire.JSONText(b, m.AccountText), ',')
 	b = append(b, `"orderText":`...)
 	b = append(wire.JSONText(b, m.OrderText), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendTrimmedJSON adds m as JSON, with its default values.
+func AppendTrimmedJSON(b []byte, m *feedpb.Trimmed) []byte {
+	b = append(b, '{')
+	b = append(b, `"globalSeq":`...)
+	b = append(wire.JSONUint(b, m.GlobalSeq), ',')
+	b = append(b, `"time":`...)
+	b = append(wire.JSONInt(b, m.Time), ',')
+	b = append(b, `"lake":`...)
+	b = append(wire.JSONText(b, m.Lake), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendTransactionJSON adds m as JSON, with its default values.
+func AppendTransactionJSON(b []byte, m *feedpb.Transaction) []byte {
+	b = append(b, '{')
+	b = append(b, `"position":`...)
+	b = append(wire.JSONText(b, m.Position), ',')
+	b = append(b, `"events":[`...)
+	for _, v := range m.Events {
+		b = append(AppendEventJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"more":`...)
+	b = append(strconv.AppendBool(b, m.More), ',')
+	if v := m.GetAct(); v != nil {
+		b = append(b, `"act":`...)
+		b = append(AppendActJSON(b, v), ',')
+	}
+	b = append(b, `"sequence":`...)
+	b = append(wire.JSONUint(b, m.Sequence), ',')
+	if v := m.GetBatch(); v != nil {
+		b = append(b, `"batch":`...)
+		b = append(AppendBatchJSON(b, v), ',')
+	}
+	if m.Cluster != nil {
+		b = append(b, `"cluster":`...)
+		b = append(wire.JSONText(b, *m.Cluster), ',')
+	}
+	if v := m.GetAbsent(); v != nil {
+		b = append(b, `"absent":`...)
+		b = append(AppendAbsentJSON(b, v), ',')
+	}
 	return wire.JSONClose(b, '}')
 }
 

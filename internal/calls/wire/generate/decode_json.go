@@ -27,8 +27,19 @@ func jsonDecoders(o out, messages []*protogen.Message) {
 		for _, f := range m.Fields {
 			decodeMember(o, f)
 		}
-		o.line("default:\nobject.Unknown()\n}\n}\n}")
+		o.line("default:\nobject.Unknown()\n}\n}")
+		if m.Desc.Name() == "Amend" {
+			refuseAmendToNoLots(o, m.Desc.Fields())
+		}
+		o.line("}")
 	}
+}
+
+// refuseAmendToNoLots keeps a stated volume of 0 from counting as none, which would leave the order in the book. A program that
+// writes every field has a quantity too.
+func refuseAmendToNoLots(o out, fields protoreflect.FieldDescriptors) {
+	o.line("if m.Volume == 0 && object.HasValue(%d) && !object.HasValue(%d) {", fields.ByName("volume").Index(), fields.ByName("quantity").Index())
+	o.line("object.Refuse(%q)\n}", "an amend has the volume 0: cancel the order, or leave the volume out to keep it")
 }
 
 func decodeMember(o out, f *protogen.Field) {

@@ -1799,6 +1799,9 @@ func (d *Decoder) AmendJSON(r *wire.JSONReader, m *sidecarpb.Amend) {
 			object.Unknown()
 		}
 	}
+	if m.Volume == 0 && object.HasValue(2) && !object.HasValue(13) {
+		object.Refuse("an amend has the volume 0: cancel the order, or leave the volume out to keep it")
+	}
 }
 
 // CancelJSON reads an object into m, which is empty; see wire.ReadJSON.

@@ -1,0 +1,239 @@
+// Drives the page of countinghouse up in a real browser. `make browser` runs it. The tests share one directory, in this order.
+// The README's picture, docs/start/up.png, is up-readme.png after pngquant.
+import assert from 'node:assert/strict'
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { tmpdir } from 'node:os'
+import { createInterface } from 'node:readline'
+import { after, afterEach, before, test } from 'node:test'
+import { launch, pictures } from './browser.mjs'
+
+const root = mkdtempSync(`${tmpdir()}/up-page-`), errors = [], called = new Set()
+let browser, page, up, address = '127.0.0.1:0'
+
+async function start(dir, ...flags) {
+  const listen = ['--listen', '127.0.0.1:0', '--http-listen', address, '--pg-listen', '127.0.0.1:0']
+  up = spawn('../../../bin/countinghouse', ['up', '-o', 'json', '--dir', `${root}/${dir}`, ...listen, ...flags], { stdio: ['ignore', 'pipe', 'inherit'] })
+  for await (const line of createInterface(up.stdout)) return address = JSON.parse(line).http
+  throw new Error('up has ended')
+}
+
+async function stop(signal = 'SIGKILL') {
+  if (!up || up.exitCode !== null || up.signalCode !== null) return
+  up.kill(signal)
+  await once(up, 'exit')
+}
+
+before(async () => {
+  [browser] = await Promise.all([launch('--disable-lcd-text', '--host-resolver-rules=MAP rebound.test 127.0.0.1'), start('first')])
+  page = await browser.newPage({ viewport: { width: 1280, height: 800 } })
+  page.setDefaultTimeout(90_000)
+  page.on('pageerror', e => errors.push(String(e)))
+  page.on('console', m => /Content.Security.Policy/.test(m.text()) && errors.push(m.text()))
+  page.on('request', r => r.resourceType() === 'fetch' && called.add(new URL(r.url()).pathname))
+}, { timeout: 120_000 })
+
+afterEach(() => assert.deepEqual(errors.splice(0), []))
+
+after(async () => {
+  await browser?.close()
+  await stop()
+  rmSync(root, { recursive: true, maxRetries: 10 })
+}, { timeout: 60_000 })
+
+const shows = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor()
+const sql = async (body, query = '') => (await fetch(`http://${address}/v1/sql${query}`, { method: 'POST', body })).json()
+
+async function picture(name, fullPage = true) {
+  await page.evaluate(() => scrollTo(0, 0))
+  await page.screenshot({ path: `${pictures}/up-${name}.png`, fullPage })
+}
+
+async function ask(statement) {
+  await page.fill('#sql textarea', statement)
+  await page.click('#run')
+}
+
+async function publish(engine, transactions) {
+  const { sequence } = await (await fetch(`http://${address}/v1/status?engine=${engine}`)).json()
+  const body = JSON.stringify({ engine, durable: true, transactions: transactions.map((t, i) => ({ sequence: Number(sequence) + 1 + i, ...t })) })
+  const answer = await fetch(`http://${address}/v1/publish`, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body })
+  assert.equal(answer.status, 200, await answer.text())
+}
+
+let seed = 7, lastID = 0
+const random = () => (seed = seed * 48271 % 2147483647) / 2147483647
+const pick = all => all[Math.floor(random() * all.length)]
+const prices = { 'BTC-USD': 64000, 'ETH-USD': 3100, 'BTC-PERP': 64050 }, desks = ['alder', 'birch', 'cedar', 'maple', 'rowan']
+
+function trade(instrument, ms = Date.now()) {
+  prices[instrument] *= 1 + (random() - 0.495) / 2000
+  const [taker, maker] = desks.toSpliced(Math.floor(random() * 3), 1).slice(pick([0, 1, 2]))
+  return { time: `${Math.floor(ms)}000000`, events: [{ instrument, fields: { tier: pick(['vip', 'retail', 'retail']) }, trade: {
+    tradeId: ++lastID, price: prices[instrument].toFixed(2), quantity: (0.001 + random() ** 4).toFixed(3), takerSide: pick(['buy', 'sell']),
+    takerAccountText: taker, makerAccountText: maker, takerFee: '0.25', takerFeeAsset: 'USDT',
+  } }] }
+}
+
+async function fitsAPhone(name) {
+  await page.setViewportSize({ width: 400, height: 800 })
+  const tooWide = await page.$$eval('html, section', all => all.filter(e => e.scrollWidth > e.clientWidth).map(e => e.id || e.tagName))
+  await picture(name)
+  await page.setViewportSize({ width: 1280, height: 800 })
+  assert.deepEqual(tooWide, [])
+}
+
+test('an empty store shows a command that publishes the first trade', async () => {
+  await page.goto(`http://${address}/`)
+  await shows('#verdict', 'All is well')
+  await shows('#disk', /free of/)
+  await shows('#tables summary', 'Each side of the trades')
+  await picture('empty')
+  await fitsAPhone('empty-phone')
+  execFileSync('sh', ['-c', await page.textContent('#first pre') + ' -sSf --noproxy "*"'])
+  await shows('#tape tbody tr', /DEMObuy100.251.5desk-1 ← – · tier: vip/)
+  await shows('#chart .answer', 'close 100.25')
+  assert.ok(await page.isHidden('#first'))
+})
+
+test("a venue's texts stay text", async () => {
+  const evil = '<script>hacked=1</script><img src=x onerror=hacked=1>', instrument = `'",${evil}`
+  await publish('example', [{ events: [{ instrument, fields: { [evil]: evil }, trade: { tradeText: '=1+1', price: '999999.000000000001', quantity: '2', takerSide: 'sell', takerAccountText: evil } }] }])
+  await shows('#tape tbody tr', `${instrument}sell999,999.0000000000012– ← ${evil} · ${evil}: ${evil}`)
+  await page.click('#tape tbody button')
+  await shows('#chart .answer', 'close 999,999.000000000001')
+  for (const time of ['', 'time,']) { // as bars and as lines
+    await ask(`select ${time} instrument, taker_account_text as "${evil}", fields, trade_text, price from trades order by global_seq`)
+    await shows('#rows', `${instrument}${evil}{`)
+    await page.click('#aschart')
+    await shows('#plot', instrument)
+    await page.click('#astable')
+  }
+  const [download] = await Promise.all([page.waitForEvent('download'), page.click('#save')])
+  assert.match(readFileSync(await download.path(), 'utf8'), /,'=1\+1,999999\.000000000001\n$/)
+  await ask(`select error('${evil}')`)
+  await shows('#failure', evil)
+  assert.equal(await page.locator('main script, main img').count(), 0)
+  assert.equal(await page.evaluate(() => window.hacked), undefined)
+})
+
+test('SQL is exact, only reads, says when rows are missing, and can be cancelled', async () => {
+  assert.deepEqual((await sql('{"sql": "select 9223372036854775807, $1::numeric, null", "parameters": [0.10000000000000000001]}')).rows, [['9223372036854775807', '0.10000000000000000001', null]])
+  assert.deepEqual((await sql('select to_timestamp(0)', '?timeZone=Asia/Shanghai')).rows, [['1970-01-01 08:00:00+08']])
+  assert.match((await sql('delete from trades')).message, /only read/)
+  await ask('from range(1500)')
+  await shows('#sql .answer', 'Only the first 1,000 rows')
+  const [download] = await Promise.all([page.waitForEvent('download'), page.click('#save')])
+  assert.equal(readFileSync(await download.path(), 'utf8').trim().split('\n').length, 1501)
+
+  const isRunning = async () => (await sql("from pg_stat_activity where state = 'active' and query like 'select sum(hash%'")).rows.length > 0
+  await ask('select sum(hash(range)) from range(1000000000000)')
+  while (!await isRunning());
+  await page.click('#cancel')
+  await shows('#sql .answer', 'Cancelled.')
+  while (await isRunning());
+
+  await page.fill('aside input', 'rebate')
+  await shows('#tables details[open] div', 'A rebate is negative.')
+  await page.fill('aside input', '')
+})
+
+test('it calls only described routes, no page publishes, and other sites read nothing', async t => {
+  const document = await (await fetch(`http://${address}/openapi.yaml`)).text()
+  assert.deepEqual([...called].filter(path => !document.includes(`\n    ${path}:\n`)), [])
+  const list = () => fetch('v1/list', { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: '{}' }).then(r => r.status)
+  assert.equal(await page.evaluate(list), 403)
+
+  const site = createServer((_, answer) => answer.setHeader('Content-Type', 'text/html').end(
+    `<form method=post enctype=text/plain action=http://${address}/v1/sql><input name="select 1" value=1><button>go</button></form><iframe src=http://${address}/></iframe><a href=http://${address}/>link</a>`))
+  t.after(() => site.close().closeAllConnections())
+  await once(site.listen(0, '127.0.0.1'), 'listening')
+  const other = await browser.newPage(), home = `http://127.0.0.1:${site.address().port}/`
+  const statusOf = async (path, act) => (await Promise.all([other.waitForResponse(`http://${address}${path}`), act()]))[0].status()
+  await other.goto(home)
+  assert.equal(await other.frames()[1].locator('#verdict').count(), 0)
+  assert.equal(await statusOf('/v1/sql', () => other.click('button')), 403)
+  await other.goto(home)
+  assert.equal(await statusOf('/', () => other.click('a')), 200)
+  assert.equal((await other.goto(`http://rebound.test:${address.split(':')[1]}/v1/overview`)).status(), 403)
+  await other.close()
+})
+
+test('it says when it has lost the server', async () => {
+  await stop()
+  await shows('#lost', 'The server does not answer. What you see is from')
+  await shows('#verdict', 'No connection')
+  await picture('lost')
+})
+
+test('it keeps up with two busy engines, and each example runs', async () => {
+  await start('venue', '--engine', 'spot', '--engine', 'futures')
+  await shows('#engines', /spot.*futures/) // the page comes back by itself
+  const now = Date.now(), past = n => Array.from({ length: n }, (_, i) => now - (n - i) * 6e6 / n)
+  await publish('futures', past(1000).map(ms => trade('BTC-PERP', ms - 60_000)))
+  await publish('spot', past(3000).map((ms, i) => trade(i % 3 === 0 ? 'ETH-USD' : 'BTC-USD', ms)))
+  await shows('#tape', 'ETH-USD')
+  await page.selectOption('#chart select', 'spot/BTC-USD')
+  await page.click('#spans :text-is("1m")')
+  await shows('#chart .answer', `close ${Math.floor(prices['BTC-USD'] / 1000)},`)
+  for (const example of await page.locator('#examples button').all()) {
+    await example.click()
+    await shows('#sql .answer', /^[1-9][\d,]* rows in/)
+  }
+  await page.click('#examples :text("Trades a minute")')
+  await page.click('#aschart')
+  await shows('#plot', 'ETH-USD')
+  await picture('lines')
+  await page.click('#examples :text("Turnover")')
+  await shows('#plot th', 'BTC-USD')
+
+  let isTrading = true
+  const trading = Promise.all([['spot', 'BTC-USD', 'ETH-USD'], ['futures', 'BTC-PERP']].map(async ([engine, ...instruments]) => {
+    while (isTrading) await publish(engine, Array.from({ length: 4 }, () => trade(pick(instruments))))
+  }))
+  await shows('#engines section:first-child dl div:nth-child(2) dd', /^[1-9]/)
+  await shows('#tape', 'BTC-PERP')
+  await picture('readme', false)
+  await page.emulateMedia({ colorScheme: 'dark' })
+  await fitsAPhone('phone')
+  await page.emulateMedia({ colorScheme: 'light' })
+  isTrading = false
+  await trading
+
+  const burst = Array.from({ length: 3000 }, () => trade('ETH-USD')), last = trade('BTC-USD'), notes = Array(3000).fill({ other: { kind: 'note' } })
+  last.events[0].trade.price = '12345.67'
+  await publish('spot', [...burst, last, { events: notes }]) // it is far from both ends
+  await shows('#tape tbody tr:first-child', '12,345.67')
+})
+
+test('it works beside an engine that is down, and shows a failing backup', async () => {
+  await stop('SIGINT')
+  renameSync(`${root}/venue/futures`, `${root}/away`)
+  await start('venue')
+  await page.reload()
+  await shows('#problems', 'Engine futures is down')
+  await shows('#tape tbody tr:first-child', '12,345.67')
+  await shows('#chart .answer', 'close 12,345.67')
+  await page.check('#skip input')
+  await ask('select count(*) from trades')
+  await shows('#sql .answer', 'without futures')
+
+  // The feed lacks trimmed records only once the journal has dropped them too.
+  await page.route('**/v1/feed?*', route => route.fulfill({ status: 410, json: { code: 11, message: 'trimmed' } }), { times: 1 })
+  await page.reload()
+  await shows('#tape tbody tr:first-child', '12,345.67')
+  assert.equal(await page.textContent('#tape .answer'), '')
+
+  // Storage takes 10 s to report a failing exporter, and the tests of package up cover what is missing.
+  const overview = await (await fetch(`http://${address}/v1/overview`)).json(), problem = 'export: no space left on device'
+  Object.assign(overview.clusters[0].status.backup, { problem, lagRecords: '1200' })
+  await page.route('**/v1/overview', route => route.fulfill({ json: { ...overview, hasSql: false, problems: [...overview.problems, problem] } }))
+  await page.reload()
+  await shows('#verdict', '2 problems')
+  await shows('#engines dd.bad', '1,200 records behind')
+  await shows('#tape tbody tr:first-child', '12,345.67')
+  await shows('#chart .answer', 'Candles need SQL')
+  await picture('trouble')
+})

@@ -1,0 +1,45 @@
+// Asks for the overview once a second, and passes it to each part of the page.
+import { request } from './api.js'
+import { updateBox } from './box.js'
+import { updateCandles } from './candles.js'
+import { $ } from './dom.js'
+import { showFirstStep } from './first.js'
+import { showHealth, showLost } from './health.js'
+import { updateTables } from './tables.js'
+import { forgetTrades, hasTrades, updateTape } from './tape.js'
+
+const pause = 1000, patience = 8000
+
+let wasLost = false
+let isLockedOut = false // each further request would make the browser ask for a password
+
+async function look() {
+  let overview
+  try {
+    overview = await (await request('v1/overview', {}, { signal: AbortSignal.timeout(patience) })).json()
+  } catch (e) {
+    showLost(e)
+    wasLost = true
+    isLockedOut = e.status === 401
+    return
+  }
+  if (wasLost) forgetTrades()
+  wasLost = false
+  showHealth(overview)
+  const isUnused = c => c.status?.sequence === '0'
+  const isEmpty = !hasTrades() && overview.clusters.every(isUnused)
+  showFirstStep(isEmpty ? overview.clusters[0] : undefined)
+  $('#market').hidden = isEmpty
+  updateTape(overview)
+  if (!isEmpty) updateCandles(overview)
+  updateTables(overview)
+  updateBox(overview)
+}
+
+const whenSeen = () => new Promise(seen => document.addEventListener('visibilitychange', seen, { once: true }))
+
+while (!isLockedOut) {
+  await look().catch(reportError)
+  await new Promise(later => setTimeout(later, pause))
+  if (document.hidden) await whenSeen()
+}

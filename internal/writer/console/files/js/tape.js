@@ -1,0 +1,172 @@
+// The newest trades. Following the whole feed would make the writer's process encode every trade, so the page reads only
+// the last records of each engine, once a second. SQL adds what lies further back, is trimmed, or was imported.
+import { millisOf, paced, plain, request, select, statesOf, utc } from './api.js'
+import { choose, offer } from './candles.js'
+import { $, answer, grouped, list, make, row, set } from './dom.js'
+
+const shownMax = 12, paddedMax = 8
+const windowMin = 128, windowMax = 32_768 // records
+const readBytesMax = 256 << 10, readsMax = 8
+const othersEvery = 30_000 // ms
+
+const tails = new Map() // by cluster: its newest trades, the record up to which it was read, and how many records to read
+let needsSQL = true, listed = '', hasAny = false, faults = {}
+
+export const hasTrades = () => hasAny
+
+function tailOf(cluster) {
+  if (!tails.has(cluster)) tails.set(cluster, { trades: [], seen: 0, window: windowMin })
+  return tails.get(cluster)
+}
+
+// forgetTrades is for a server that was away: it may have come back with another store.
+export function forgetTrades() {
+  tails.clear()
+  needsSQL = true
+}
+
+export function updateTape(overview) {
+  const hasOthers = overview.clusters.some(c => !c.status) // nothing tells when an import has added trades
+  const edition = statesOf(overview) + (hasOthers ? Math.floor(performance.now() / othersEvery) : '')
+  needsSQL ||= edition !== listed
+  listed = edition
+  for (const name of tails.keys()) {
+    if (!overview.clusters.some(c => c.name === name)) tails.delete(name)
+  }
+  readFeeds(overview)
+  if (needsSQL && overview.hasSql) readSQL(overview)
+}
+
+const readFeeds = paced(async overview => {
+  faults.feed = ''
+  for (const { name, status } of overview.clusters.filter(c => c.status)) {
+    await catchUp(name, Number(status.durable)).catch(e => { faults.feed = `The trades of ${name} may be old: ${e.message}` })
+  }
+  show()
+}, 2)
+
+const readSQL = paced(async overview => {
+  needsSQL = false
+  try {
+    const rows = await select(overview, `from standing_trades order by time desc, global_seq desc limit ${shownMax}`)
+    rows.map(fromSQL).forEach(add)
+    faults.sql = ''
+  } catch (e) {
+    needsSQL = true
+    faults.sql = `Older trades are missing: ${e.message}`
+  }
+  show()
+})
+
+// catchUp looks for a window of the last records that has enough trades, but not so many that the newest are cut off.
+async function catchUp(cluster, durable) {
+  if (durable < tailOf(cluster).seen) tails.delete(cluster) // it was restored, or is another store
+  const tail = tailOf(cluster)
+  if (durable === tail.seen) return
+  let tooNarrow = 0, tooWide = 0, lacks = false
+  for (let reads = 0; reads < readsMax; reads++) {
+    const tried = tail.window, after = Math.max(tail.seen, durable - tried)
+    const { events, isCut, isTrimmed } = await read(cluster, after).catch(unlessTrimmed)
+    events.slice(-shownMax).forEach(e => add(fromFeed(cluster, e)))
+    const hasSkipped = after > tail.seen || isTrimmed
+    lacks = isCut ? tried > windowMin : hasSkipped && events.length < shownMax
+    if (isCut) tooWide = tried
+    else if (lacks) tooNarrow = tried
+    if (tooNarrow && tooWide) tail.window = Math.floor((tooNarrow + tooWide) / 2)
+    else if (isCut || events.length > 8 * shownMax) tail.window = Math.max(windowMin, tried >> 2)
+    else if (lacks && !isTrimmed) tail.window = Math.min(windowMax, tried * 4)
+    if (!lacks || tail.window === tried) break
+  }
+  needsSQL ||= lacks
+  tail.seen = durable
+}
+
+function unlessTrimmed(error) {
+  const outOfRange = 11 // gRPC's code
+  if (error.code !== outOfRange) throw error
+  return { events: [], isTrimmed: true }
+}
+
+async function read(cluster, after) {
+  const query = { clusters: cluster, after: `${cluster}:${after}`, types: 'trade,bust', untilNow: true }
+  const response = await request('v1/feed', query, { signal: AbortSignal.timeout(10_000) })
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
+  let text = '', isCut = false
+  for (let part = await reader.read(); !part.done; part = await reader.read()) {
+    text += part.value
+    isCut = text.length > readBytesMax && text.lastIndexOf('\n\n') > text.indexOf('"type":') // one transaction must be whole
+    if (isCut) await reader.cancel()
+  }
+  const messages = text.split('\n').slice(0, -1).filter(line => line.startsWith('data: ')).map(line => JSON.parse(line.slice('data: '.length)))
+  const failure = messages.find(m => m.code)
+  if (failure) throw Object.assign(new Error(failure.message), { code: failure.code })
+  return { events: messages.flatMap(m => m.events ?? []), isCut }
+}
+
+const accountOf = (text, number) => text || (number && number !== '0' ? number : '')
+
+function fromFeed(cluster, e) {
+  const t = e.trade ?? e.bust
+  return {
+    cluster, seq: Number(e.globalSeq), time: Number(BigInt(e.time) / 1_000_000n), instrument: e.instrument, isBust: e.type === 'bust',
+    side: { SIDE_BUY: 'buy', SIDE_SELL: 'sell' }[t.takerSide] ?? '', price: t.price, quantity: t.quantity || t.volume,
+    taker: accountOf(t.takerAccountText, t.takerAccount), maker: accountOf(t.makerAccountText, t.makerAccount), fields: e.fields ?? {},
+  }
+}
+
+const fromSQL = t => ({
+  cluster: t.cluster, seq: Number(t.global_seq), time: millisOf(t.time), instrument: t.instrument, isBust: false,
+  side: t.taker_side === 'none' ? '' : t.taker_side, price: t.price, quantity: t.quantity ?? t.volume,
+  taker: accountOf(t.taker_account_text, t.taker_account), maker: accountOf(t.maker_account_text, t.maker_account), fields: JSON.parse(t.fields ?? '{}'),
+})
+
+function add(trade) {
+  const tail = tailOf(trade.cluster)
+  if (tail.trades.some(t => t.seq === trade.seq)) return
+  tail.trades = [...tail.trades, trade].sort((a, b) => b.seq - a.seq).slice(0, shownMax)
+}
+
+// newest merges the clusters by time. Each keeps its own order, even if its engine's times go back.
+function newest() {
+  const queues = [...tails.values()].map(tail => [...tail.trades]), merged = []
+  while (merged.length < shownMax && queues.some(q => q.length)) {
+    merged.push(queues.filter(q => q.length).reduce((a, b) => b[0].time > a[0].time ? b : a).shift())
+  }
+  return merged
+}
+
+function details(t) {
+  const [buyer, seller] = t.side === 'buy' ? [t.taker, t.maker] : [t.maker, t.taker]
+  const accounts = buyer || seller ? [`${buyer || '–'} ← ${seller || '–'}`] : []
+  const remark = t.isBust ? ['undoes an earlier trade'] : []
+  return [...remark, ...accounts, ...Object.entries(t.fields).map(([name, value]) => `${name}: ${value}`)].join(' · ')
+}
+
+// aligned gives a trade's price or quantity as many decimals as the others of its instrument have, up to paddedMax.
+function aligned(trade, name, trades) {
+  const partsOf = t => plain(t[name] ?? '').split('.')
+  const decimals = Math.max(...trades.filter(t => t.instrument === trade.instrument).map(t => partsOf(t)[1]?.length ?? 0))
+  const [whole, fraction = ''] = partsOf(trade)
+  return grouped(whole && decimals ? `${whole}.${fraction.padEnd(Math.min(decimals, paddedMax), '0')}` : whole)
+}
+
+function show() {
+  const trades = newest(), today = utc(Date.now()).slice(0, 10), fault = faults.feed || faults.sql
+  hasAny = trades.length > 0
+  trades.forEach(offer)
+  list($('#tape tbody'), trades, row(6), (tr, t) => {
+    const [time, instrument, side, price, quantity, more] = tr.children, when = utc(t.time)
+    set(time, when.startsWith(today) ? when.slice(11) : when.slice(0, 19))
+    if (!instrument.firstChild) instrument.append(make('button', { type: 'button' }))
+    set(instrument.firstChild, t.instrument)
+    instrument.firstChild.title = `Candles of ${t.instrument}, of ${t.cluster}`
+    instrument.firstChild.onclick = () => choose(t)
+    set(side, t.isBust ? 'bust' : t.side)
+    side.className = t.isBust ? 'bust' : t.side
+    set(price, aligned(t, 'price', trades))
+    set(quantity, aligned(t, 'quantity', trades))
+    set(more, details(t))
+    more.title = more.textContent
+  })
+  answer('#tape', fault || (hasAny ? '' : 'No trade yet.'), Boolean(fault))
+}

@@ -1,0 +1,1995 @@
+# Generated with protoc-gen-openapi
+# https://github.com/google/gnostic/tree/master/cmd/protoc-gen-openapi
+
+openapi: 3.0.3
+info:
+    title: Countinghouse storage
+    version: v1
+    description: >-
+        Publish an engine's transactions, and read them back. Amounts and 64-bit integers are strings. An error has a gRPC code and a message. A server leaves out the routes that it lacks: only countinghouse up has SQL and the overview.
+paths:
+    /v1/feed:
+        get:
+            tags:
+                - Feed
+            description: |-
+                Follow sends the transactions after a position. A trader gets only its participant's accounts, and the events that
+                 concern no account.
+
+                 After UNAVAILABLE, call again with the last position that you have processed. OUT_OF_RANGE means that the position
+                 was trimmed, and DATA_LOSS that it was rewritten. Both carry a PositionError, and their message says the same.
+            operationId: Feed_Follow
+            parameters:
+                - name: after
+                  in: query
+                  description: |-
+                    A Transaction.position, a global sequence number, "oldest" for the oldest record that is not trimmed, or "now".
+                     Empty for the beginning.
+                  schema:
+                    type: string
+                - name: instruments
+                  in: query
+                  schema:
+                    type: array
+                    items:
+                        type: string
+                - name: accounts
+                  in: query
+                  schema:
+                    type: array
+                    items:
+                        type: string
+                - name: types
+                  in: query
+                  description: Values of Event.type.
+                  schema:
+                    type: array
+                    items:
+                        type: string
+                - name: untilNow
+                  in: query
+                  description: End the stream after the transactions that are final now.
+                  schema:
+                    type: boolean
+                - name: corrections
+                  in: query
+                  description: |-
+                    The consumer handles corrections. It then gets busts with trades, and adjustments with deposits or withdrawals.
+                     Otherwise the stream ends with FAILED_PRECONDITION before such a correction, unless types names it.
+                  schema:
+                    type: boolean
+                - name: accountTexts
+                  in: query
+                  description: More accounts, by their textual ids, if the engine gives them no numbers of its own.
+                  schema:
+                    type: array
+                    items:
+                        type: string
+                - name: clusters
+                  in: query
+                  description: 'Only for the common feed: the clusters to read. Empty for all, including those that are added later.'
+                  schema:
+                    type: array
+                    items:
+                        type: string
+                - name: Last-Event-ID
+                  in: header
+                  description: It overrides after.
+                  schema: {type: string}
+            responses:
+                "200":
+                    description: >-
+                        Server-sent events. The data of each is a FeedTransaction as JSON, and its id is the position. An event named position has no events, and one named error has a Status.
+                    content:
+                        text/event-stream:
+                            schema: {type: string}
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
+                "204":
+                    description: With untilNow, no event follows Last-Event-ID.
+    /v1/fills:
+        get:
+            tags:
+                - Lookups
+            description: Fills finds the trades of an account. A trade with itself is found once for each side.
+            operationId: Lookups_Fills
+            parameters:
+                - name: account
+                  in: query
+                  schema:
+                    type: string
+                - name: accountText
+                  in: query
+                  schema:
+                    type: string
+                - name: instrument
+                  in: query
+                  description: Empty for all instruments.
+                  schema:
+                    type: string
+                - name: limit
+                  in: query
+                  description: At most 1,000; 0 for 50.
+                  schema:
+                    type: integer
+                    format: uint32
+                - name: before
+                  in: query
+                  description: Page.next of the previous page; empty for the first.
+                  schema:
+                    type: string
+                - name: clusters
+                  in: query
+                  description: 'Only for the common feed: the clusters to search. Empty for all.'
+                  schema:
+                    type: array
+                    items:
+                        type: string
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/FeedPage'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
+    /v1/list:
+        post:
+            tags:
+                - Sidecar
+            description: |-
+                List adds instruments, also delisted ones, or changes their ticks, and waits until that is durable. It is idempotent.
+                 Its errors are those of Publish.
+            operationId: Sidecar_List
+            requestBody:
+                content:
+                    application/json:
+                        schema:
+                            $ref: '#/components/schemas/SidecarListRequest'
+                required: true
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/SidecarStatus'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
+    /v1/order-events:
+        get:
+            tags:
+                - Lookups
+            description: OrderEvents finds all events that name an order, including its trades and rejections.
+            operationId: Lookups_OrderEvents
+            parameters:
+                - name: orderId
+                  in: query
+                  schema:
+                    type: string
+                - name: orderText
+                  in: query
+                  schema:
+                    type: string
+                - name: instrument
+                  in: query
+                  schema:
+                    type: string
+                - name: limit
+                  in: query
+                  schema:
+                    type: integer
+                    format: uint32
+                - name: before
+                  in: query
+                  schema:
+                    type: string
+                - name: clusters
+                  in: query
+                  schema:
+                    type: array
+                    items:
+                        type: string
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/FeedPage'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
+    /v1/publish:
+        post:
+            tags:
+                - Sidecar
+            description: |-
+                Publish stores transactions in order, each whole or not at all. It stores none if their numbers do not rise or one
+                 has no events. After another error, those before the failed one may stay.
+                 It is idempotent: a transaction that is stored already is compared, and not stored again.
+                 A request that has overtaken another waits up to 500 ms for it.
+
+                   UNAVAILABLE, DEADLINE_EXCEEDED  send the same request again
+                   RESOURCE_EXHAUSTED              the backlog is full: send it again later
+                   FAILED_PRECONDITION             it does not follow the last stored transaction: continue after Status.sequence
+                   ALREADY_EXISTS                  something else is stored under a sequence number, or an account has another owner
+                   OUT_OF_RANGE                    a repeated transaction is only in the lake, and was not compared
+                   INVALID_ARGUMENT                it cannot be stored and exported exactly, or is above 32 MiB; the message says which
+                   ABORTED                         another writer has taken over: stop
+                   PERMISSION_DENIED               the cluster belongs to another engine, or the certificate has another role
+            operationId: Sidecar_Publish
+            requestBody:
+                content:
+                    application/json:
+                        schema:
+                            $ref: '#/components/schemas/SidecarPublishRequest'
+                required: true
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/SidecarStatus'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
+    /v1/status:
+        get:
+            tags:
+                - Sidecar
+            description: GetStatus tells an engine that starts how far it has got.
+            operationId: Sidecar_GetStatus
+            parameters:
+                - name: engine
+                  in: query
+                  description: It is checked like that of a PublishRequest, but never stored. Over HTTP it is a query parameter.
+                  schema:
+                    type: string
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/SidecarStatus'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
+    /v1/trades:
+        get:
+            tags:
+                - Lookups
+            description: Trades finds the trades with an id, and their busts. An id may repeat, so there can be several.
+            operationId: Lookups_Trades
+            parameters:
+                - name: tradeId
+                  in: query
+                  schema:
+                    type: string
+                - name: tradeText
+                  in: query
+                  schema:
+                    type: string
+                - name: instrument
+                  in: query
+                  schema:
+                    type: string
+                - name: limit
+                  in: query
+                  schema:
+                    type: integer
+                    format: uint32
+                - name: before
+                  in: query
+                  schema:
+                    type: string
+                - name: clusters
+                  in: query
+                  schema:
+                    type: array
+                    items:
+                        type: string
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/FeedPage'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
+    /v1/sql:
+        post:
+            tags: [Sql]
+            description: >-
+                Query runs one read-only statement in DuckDB's dialect. A body that is not JSON is the statement itself. The statement is cancelled after a minute, or when the caller hangs up. A result of more than 100,000 rows or 16 MiB is refused.
+            operationId: Sql_Query
+            parameters:
+                - name: format
+                  in: query
+                  description: In CSV, an apostrophe marks each text that a spreadsheet would compute or change.
+                  schema: {type: string, enum: [json, csv]}
+                - name: maxRows
+                  in: query
+                  description: Only for JSON. A longer or too large result is then cut, and has truncated set.
+                  schema: {type: integer, minimum: 1, maximum: 100000}
+                - name: timeZone
+                  in: query
+                  description: Such as Asia/Shanghai. Times are read and shown in it.
+                  schema: {type: string}
+                - name: skipClusters
+                  in: query
+                  description: Clusters to leave out, with commas between them.
+                  schema: {type: string}
+            requestBody:
+                required: true
+                content:
+                    application/json:
+                        schema: {$ref: '#/components/schemas/SqlRequest'}
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema: {$ref: '#/components/schemas/SqlResult'}
+                        text/csv:
+                            schema: {type: string}
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema: {$ref: '#/components/schemas/Status'}
+    /v1/overview:
+        get:
+            tags: [Overview]
+            description: Get says whether all is well, and how far each engine is.
+            operationId: Overview_Get
+            responses:
+                "200":
+                    description: OK, also if there are problems.
+                    content:
+                        application/json:
+                            schema: {$ref: '#/components/schemas/Overview'}
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema: {$ref: '#/components/schemas/Status'}
+components:
+    schemas:
+        FeedAbsence:
+            type: object
+            properties:
+                cluster:
+                    type: string
+                reason:
+                    type: string
+        FeedAbsent:
+            type: object
+            properties:
+                clusters:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedAbsence'
+            description: Absent has the clusters that cannot be read now. Their transactions follow when they return.
+        FeedAccountOpened:
+            type: object
+            properties:
+                account:
+                    type: string
+                participant:
+                    type: string
+                currency:
+                    type: string
+        FeedAccountUpdate:
+            type: object
+            properties:
+                account:
+                    type: string
+                balance:
+                    type: string
+                frozen:
+                    type: string
+                margin:
+                    type: string
+                realised:
+                    type: string
+                fees:
+                    type: string
+                long:
+                    type: string
+                    description: All lots held, and how many of them were opened today.
+                short:
+                    type: string
+                longToday:
+                    type: string
+                shortToday:
+                    type: string
+                assets:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedAssetBalance'
+                    description: In place of lots, if the instrument exchanges assets.
+                accountText:
+                    type: string
+            description: |-
+                AccountUpdate is the state of an account after the transaction. The fields from realised on cover only the event's
+                 instrument.
+        FeedAct:
+            type: object
+            properties:
+                author:
+                    type: string
+                    description: The common name of a certificate, or the name of a gateway's key.
+                credential:
+                    type: string
+                    description: '"certificate" and its serial number, or "key" and the start of its hash.'
+                via:
+                    type: string
+                    description: The gateway that vouches for the author.
+                reason:
+                    type: string
+                globalSeq:
+                    type: string
+                    description: Of the transaction's first record. A consumer that begins after it gets no act.
+            description: Act says who asked for a transaction, and why. Any text may be empty.
+        FeedAdjustment:
+            type: object
+            properties:
+                account:
+                    type: string
+                reference:
+                    type: string
+                asset:
+                    type: string
+                    description: The currency or asset of amount and balance.
+                amount:
+                    type: string
+                    description: Added to the balance; it may be negative.
+                balance:
+                    type: string
+                    description: After the adjustment. Empty for your own engine, which states balances in events of their own.
+                counterparty:
+                    type: string
+                    description: The account with the opposite change; 0 for the venue. A trader gets 0 for another participant's account.
+                tradeId:
+                    type: string
+                    description: The trade that it corrects, 0 for none.
+                reason:
+                    type: string
+                    description: As your own engine has stated it, such as "funding". The exchange's reason is in the transaction's act.
+                accountText:
+                    type: string
+                referenceText:
+                    type: string
+            description: Adjustment corrects a balance. One between two accounts is a transaction with an event for each.
+        FeedAmend:
+            type: object
+            properties:
+                orderId:
+                    type: string
+                clientOrderId:
+                    type: string
+                clientOrderText:
+                    type: string
+                account:
+                    type: string
+                side:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                offset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
+                    type: string
+                    format: enum
+                price:
+                    type: string
+                volume:
+                    type: string
+                    description: Lots left after the change.
+                oldPrice:
+                    type: string
+                oldVolume:
+                    type: string
+                keptPriority:
+                    type: boolean
+                frozenMargin:
+                    type: string
+                frozenFee:
+                    type: string
+                orderText:
+                    type: string
+                accountText:
+                    type: string
+                quantity:
+                    type: string
+                oldQuantity:
+                    type: string
+        FeedAssetBalance:
+            type: object
+            properties:
+                asset:
+                    type: string
+                balance:
+                    type: string
+                locked:
+                    type: string
+        FeedBalance:
+            type: object
+            properties:
+                account:
+                    type: string
+                asset:
+                    type: string
+                total:
+                    type: string
+                locked:
+                    type: string
+                    description: The part of total that is held for resting orders.
+                accountText:
+                    type: string
+            description: Balance is what an account of your own engine has of one asset after the transaction.
+        FeedBatch:
+            type: object
+            properties:
+                transactions:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedTransaction'
+            description: Batch has the messages that were waiting to be sent. Take them in order, as if each had come alone.
+        FeedCancel:
+            type: object
+            properties:
+                orderId:
+                    type: string
+                clientOrderId:
+                    type: string
+                clientOrderText:
+                    type: string
+                account:
+                    type: string
+                side:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                offset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
+                    type: string
+                    format: enum
+                price:
+                    type: string
+                volume:
+                    type: string
+                    description: Lots cancelled.
+                reason:
+                    enum:
+                        - CANCEL_REASON_UNSPECIFIED
+                        - CANCEL_REASON_USER
+                        - CANCEL_REASON_IOC
+                        - CANCEL_REASON_FOK
+                        - CANCEL_REASON_END_OF_DAY
+                        - CANCEL_REASON_OWN
+                        - CANCEL_REASON_FUNDS
+                        - CANCEL_REASON_POSITION
+                        - CANCEL_REASON_POSITION_LIMIT
+                        - CANCEL_REASON_SELF_TRADE
+                        - CANCEL_REASON_WOULD_TRADE
+                        - CANCEL_REASON_LIMITS
+                        - CANCEL_REASON_BOOK_FULL
+                        - CANCEL_REASON_BACKLOG
+                        - CANCEL_REASON_CARRIED
+                        - CANCEL_REASON_STOPPED
+                        - CANCEL_REASON_PARTICIPANT_LIMIT
+                        - CANCEL_REASON_REDUCE_ONLY
+                        - CANCEL_REASON_COUNTDOWN
+                        - CANCEL_REASON_OPERATOR
+                    type: string
+                    format: enum
+                releasedMargin:
+                    type: string
+                releasedFee:
+                    type: string
+                orderText:
+                    type: string
+                accountText:
+                    type: string
+                quantity:
+                    type: string
+                    description: If the event is as_sent and this is empty or 0, the cancel ends all that is left.
+        FeedCountdown:
+            type: object
+            properties:
+                account:
+                    type: string
+                scope:
+                    type: string
+                    description: The instrument whose orders it cancels; empty for all.
+                key:
+                    type: string
+                    description: A hash of its name.
+                timeoutMillis:
+                    type: integer
+                    description: 0 once it was stopped or has run out.
+                    format: uint32
+            description: Countdown means that a dead man's switch of an account has started, changed or ended. Renewals are no events.
+        FeedEvent:
+            type: object
+            properties:
+                type:
+                    type: string
+                    description: The name of the body's field, such as "trade". Skip types that you do not know.
+                globalSeq:
+                    type: string
+                time:
+                    type: string
+                instrument:
+                    type: string
+                    description: Empty if the event concerns no instrument.
+                seq:
+                    type: string
+                    description: In the stream of the instrument, or of the accounts.
+                trade:
+                    $ref: '#/components/schemas/FeedTrade'
+                order:
+                    $ref: '#/components/schemas/FeedOrder'
+                trigger:
+                    allOf:
+                        - $ref: '#/components/schemas/FeedOrder'
+                    description: A stop order has reached its trigger price, or an order returns after a settlement.
+                amend:
+                    $ref: '#/components/schemas/FeedAmend'
+                cancel:
+                    $ref: '#/components/schemas/FeedCancel'
+                accountUpdate:
+                    $ref: '#/components/schemas/FeedAccountUpdate'
+                accountOpened:
+                    $ref: '#/components/schemas/FeedAccountOpened'
+                deposit:
+                    $ref: '#/components/schemas/FeedTransfer'
+                withdrawal:
+                    $ref: '#/components/schemas/FeedTransfer'
+                restriction:
+                    $ref: '#/components/schemas/FeedRestriction'
+                listing:
+                    $ref: '#/components/schemas/FeedListing'
+                tradingState:
+                    $ref: '#/components/schemas/FeedTradingState'
+                settlement:
+                    $ref: '#/components/schemas/FeedSettlement'
+                countdown:
+                    $ref: '#/components/schemas/FeedCountdown'
+                bust:
+                    allOf:
+                        - $ref: '#/components/schemas/FeedTrade'
+                    description: The trade with this id is undone, and its fees are refunded. Its orders do not get their volume back.
+                adjustment:
+                    $ref: '#/components/schemas/FeedAdjustment'
+                rejection:
+                    $ref: '#/components/schemas/FeedRejection'
+                act:
+                    allOf:
+                        - $ref: '#/components/schemas/FeedAct'
+                    description: The transaction's act, if that has changed nothing else, such as a request for a handover.
+                balance:
+                    $ref: '#/components/schemas/FeedBalance'
+                other:
+                    $ref: '#/components/schemas/FeedOther'
+                data:
+                    type: string
+                    description: Bytes that your own engine has added. Traders do not get them.
+                    format: bytes
+                fields:
+                    type: object
+                    additionalProperties:
+                        type: string
+                    description: The fields that your own engine has added. Traders do not get them.
+                asSent:
+                    type: boolean
+                    description: |-
+                        Your own engine has given no volume. A price or a quantity is then empty unless it was stated, and has no trailing zeros. A
+                         volume is 0 unless the quantity is a whole number of the instrument's lots.
+        FeedFound:
+            type: object
+            properties:
+                event:
+                    allOf:
+                        - $ref: '#/components/schemas/FeedEvent'
+                    description: Follow after its global_seq less one to get the rest of its transaction, with sequence and act.
+                role:
+                    enum:
+                        - ROLE_UNSPECIFIED
+                        - ROLE_MAKER
+                        - ROLE_TAKER
+                    type: string
+                    description: 'For a trade that was found by an account or an order: which of its fields are theirs, and whether they bought or sold.'
+                    format: enum
+                side:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                bust:
+                    allOf:
+                        - $ref: '#/components/schemas/FeedEvent'
+                    description: 'For a trade: the bust that has undone it, if there is one.'
+                bustIsDoubtful:
+                    type: boolean
+                    description: The bust may mean a trimmed trade with the same id instead. Only SQL can tell.
+                cluster:
+                    type: string
+                    description: Only in the common feed.
+        FeedListing:
+            type: object
+            properties:
+                tick:
+                    type: string
+                    description: Empty if your own engine has stated none.
+                tickValueMinorUnits:
+                    type: string
+                    description: What a lot gains when the price rises by a tick. It is no decimal, because no record may have named the currency yet.
+                base:
+                    type: string
+                    description: As your own engine has stated them. A lot is an amount of base.
+                quote:
+                    type: string
+                lot:
+                    type: string
+            description: Listing means that an instrument was listed, or that its terms have changed. Only your own engine can change a tick.
+        FeedOrder:
+            type: object
+            properties:
+                orderId:
+                    type: string
+                clientOrderId:
+                    type: string
+                clientOrderText:
+                    type: string
+                    description: The text that client_order_id stands for, if the request gave one.
+                account:
+                    type: string
+                side:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                offset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
+                    type: string
+                    format: enum
+                price:
+                    type: string
+                    description: For a market order, the worst price it may trade at.
+                volume:
+                    type: string
+                kind:
+                    enum:
+                        - KIND_UNSPECIFIED
+                        - KIND_LIMIT
+                        - KIND_MARKET
+                        - KIND_POST_ONLY
+                    type: string
+                    format: enum
+                timeInForce:
+                    enum:
+                        - TIME_IN_FORCE_UNSPECIFIED
+                        - TIME_IN_FORCE_GFD
+                        - TIME_IN_FORCE_IOC
+                        - TIME_IN_FORCE_FOK
+                        - TIME_IN_FORCE_GTC
+                        - TIME_IN_FORCE_GTD
+                    type: string
+                    format: enum
+                trigger:
+                    enum:
+                        - TRIGGER_UNSPECIFIED
+                        - TRIGGER_RISE
+                        - TRIGGER_FALL
+                    type: string
+                    format: enum
+                triggerPrice:
+                    type: string
+                validUntil:
+                    type: integer
+                    description: yyyymmdd
+                    format: uint32
+                display:
+                    type: string
+                    description: An iceberg's visible lots.
+                frozenMargin:
+                    type: string
+                frozenFee:
+                    type: string
+                forced:
+                    type: boolean
+                    description: An operator has placed it to close the account's position.
+                orderText:
+                    type: string
+                accountText:
+                    type: string
+                quantity:
+                    type: string
+                    description: Here and in amends, cancels and rejections, only an event that is as_sent has quantities.
+                displayQuantity:
+                    type: string
+        FeedOther:
+            type: object
+            properties:
+                kind:
+                    type: string
+                account:
+                    type: string
+                orderId:
+                    type: string
+                accountText:
+                    type: string
+                orderText:
+                    type: string
+            description: |-
+                Other is an event of your own engine that has no type here. Its content is in the event's fields. A trader gets it if it has
+                 one of its accounts, or neither an account nor an order.
+        FeedPage:
+            type: object
+            properties:
+                found:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedFound'
+                    description: The newest first, by global_seq. The common feed merges its clusters by time.
+                next:
+                    type: string
+                    description: If set, pass it as before for the older events. A long search may end a page early, even without an event.
+                trimmed:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedTrimmed'
+                    description: Set if this page may lack events that only the lake has.
+                omission:
+                    type: string
+                    description: If set, it tells a person what else this page may lack, and how to get that.
+            description: Page is a part of a lookup's answer. Nothing was found only if all three fields are empty.
+        FeedRejection:
+            type: object
+            properties:
+                request:
+                    type: string
+                    description: '"submit", "amend" or "cancel".'
+                cause:
+                    type: string
+                    description: Such as "insufficient-funds".
+                count:
+                    type: string
+                    description: If not 0, so many rejections were only counted, and the fields after account are unset.
+                account:
+                    type: string
+                orderId:
+                    type: string
+                clientOrderId:
+                    type: string
+                clientOrderText:
+                    type: string
+                side:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                offset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
+                    type: string
+                    format: enum
+                price:
+                    type: string
+                volume:
+                    type: string
+                kind:
+                    enum:
+                        - KIND_UNSPECIFIED
+                        - KIND_LIMIT
+                        - KIND_MARKET
+                        - KIND_POST_ONLY
+                    type: string
+                    format: enum
+                timeInForce:
+                    enum:
+                        - TIME_IN_FORCE_UNSPECIFIED
+                        - TIME_IN_FORCE_GFD
+                        - TIME_IN_FORCE_IOC
+                        - TIME_IN_FORCE_FOK
+                        - TIME_IN_FORCE_GTC
+                        - TIME_IN_FORCE_GTD
+                    type: string
+                    format: enum
+                triggerPrice:
+                    type: string
+                quantity:
+                    type: string
+                orderText:
+                    type: string
+                accountText:
+                    type: string
+            description: Rejection is a request that had no effect, as its sender stated it. Its account and instrument need not exist.
+        FeedRestriction:
+            type: object
+            properties:
+                participant:
+                    type: string
+                account:
+                    type: string
+                own:
+                    enum:
+                        - TRADING_UNSPECIFIED
+                        - TRADING_ALLOWED
+                        - TRADING_CLOSING_ONLY
+                        - TRADING_STOPPED
+                    type: string
+                    format: enum
+                operator:
+                    enum:
+                        - TRADING_UNSPECIFIED
+                        - TRADING_ALLOWED
+                        - TRADING_CLOSING_ONLY
+                        - TRADING_STOPPED
+                    type: string
+                    format: enum
+                requests:
+                    type: integer
+                    format: uint32
+                orderLots:
+                    type: string
+                orderValue:
+                    type: string
+                margin:
+                    type: string
+            description: Restriction replaces the restrictions of a participant or of an account. A limit of zero is none.
+        FeedSettlement:
+            type: object
+            properties:
+                day:
+                    type: integer
+                    description: yyyymmdd
+                    format: uint32
+                price:
+                    type: string
+                final:
+                    type: boolean
+                    description: All positions were closed at the price, and the instrument has expired.
+                upperLimit:
+                    type: string
+                    description: Of the next day; empty if final, and for your own engine.
+                lowerLimit:
+                    type: string
+        FeedTrade:
+            type: object
+            properties:
+                tradeId:
+                    type: string
+                price:
+                    type: string
+                volume:
+                    type: string
+                takerSide:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                makerOrderId:
+                    type: string
+                makerAccount:
+                    type: string
+                makerFee:
+                    type: string
+                makerOffset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
+                    type: string
+                    format: enum
+                takerOrderId:
+                    type: string
+                takerAccount:
+                    type: string
+                takerFee:
+                    type: string
+                takerOffset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
+                    type: string
+                    format: enum
+                currency:
+                    type: string
+                    description: Of the price, and of fees that name no asset. Empty for a name such as ETH/BTC that was listed without a quote.
+                quantity:
+                    type: string
+                    description: The amount of the base asset, if the event is as_sent or the instrument has a lot size.
+                makerFeeAsset:
+                    type: string
+                takerFeeAsset:
+                    type: string
+                tradeText:
+                    type: string
+                makerOrderText:
+                    type: string
+                takerOrderText:
+                    type: string
+                makerAccountText:
+                    type: string
+                takerAccountText:
+                    type: string
+            description: |-
+                For a trader, the order id, account, fee and offset of another participant's side are unset.
+                 A trade without a taker has no taker_side. Its maker fields are the buyer's, and its taker fields the seller's.
+                 Here and below, a field that ends in _text has the textual id that your own engine gave, if it gave one.
+        FeedTradingState:
+            type: object
+            properties:
+                halted:
+                    type: boolean
+                delisted:
+                    type: boolean
+                phase:
+                    enum:
+                        - PHASE_UNSPECIFIED
+                        - PHASE_CONTINUOUS
+                        - PHASE_AUCTION
+                        - PHASE_MATCH
+                        - PHASE_CLOSED
+                    type: string
+                    format: enum
+                phaseEnds:
+                    type: string
+                    description: 0 if the phase has no end.
+                lastTradingDay:
+                    type: integer
+                    description: yyyymmdd, 0 for none.
+                    format: uint32
+        FeedTransaction:
+            type: object
+            properties:
+                position:
+                    type: string
+                    description: Store it together with the effects of the events. Empty if more is set.
+                events:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedEvent'
+                more:
+                    type: boolean
+                    description: The next message continues this transaction. A gRPC message has at most 4,096 events, and is below 4 MiB.
+                act:
+                    allOf:
+                        - $ref: '#/components/schemas/FeedAct'
+                    description: Set with the position, if the request has an author or a reason. Traders do not get it.
+                sequence:
+                    type: string
+                    description: |-
+                        Set with the position: your own engine's number of this transaction. It is 0 for the exchange, for listings, and
+                         without events. It is also 0 before the first sequence mark, if the mark before your position was trimmed.
+                batch:
+                    allOf:
+                        - $ref: '#/components/schemas/FeedBatch'
+                    description: Only if the request asks for batches. The message then has no other field.
+                cluster:
+                    type: string
+                    description: 'Only in the common feed: the cluster of the events. Set with the position. Ids and accounts belong to their cluster.'
+                absent:
+                    allOf:
+                        - $ref: '#/components/schemas/FeedAbsent'
+                    description: Only in the common feed's messages without events, while a cluster cannot be read. One is sent at each change.
+            description: |-
+                Transaction has the selected events of one request to the engine. A message without events only reports the position:
+                 at the start, after 5 s of silence, and at the end.
+        FeedTransfer:
+            type: object
+            properties:
+                account:
+                    type: string
+                reference:
+                    type: string
+                asset:
+                    type: string
+                    description: The currency or asset of amount and balance.
+                amount:
+                    type: string
+                balance:
+                    type: string
+                    description: After the transfer. Empty for your own engine, which states balances in events of their own.
+                volume:
+                    type: string
+                    description: Set if lots of the event's instrument were moved. amount is then the change of the balance.
+                accountText:
+                    type: string
+                referenceText:
+                    type: string
+        FeedTrimmed:
+            type: object
+            properties:
+                globalSeq:
+                    type: string
+                    description: No event after this global sequence number is missing, and none after this time.
+                time:
+                    type: string
+                lake:
+                    type: string
+                cluster:
+                    type: string
+                    description: Only in the common feed.
+            description: Trimmed says from when on an answer is whole. SQL has the earlier events.
+        GoogleProtobufAny:
+            type: object
+            properties:
+                '@type':
+                    type: string
+                    description: The type of the serialized message.
+            additionalProperties: true
+            description: Contains an arbitrary serialized message along with a @type that describes the type of the serialized message.
+        SidecarAccountOpened:
+            type: object
+            properties:
+                account:
+                    type: string
+                participant:
+                    type: string
+                accountText:
+                    type: string
+                    description: It only gives the account's number, and is not stored.
+            description: |-
+                AccountOpened gives a new account to a participant, whose followers then see its events. Other accounts need none.
+                 The owner never changes.
+        SidecarAccountUpdate:
+            type: object
+            properties:
+                account:
+                    type: string
+                balance:
+                    type: string
+                frozen:
+                    type: string
+                margin:
+                    type: string
+                realised:
+                    type: string
+                fees:
+                    type: string
+                long:
+                    type: string
+                short:
+                    type: string
+                accountText:
+                    type: string
+            description: |-
+                AccountUpdate is the state of an account after the transaction. The fields from realised on cover only the event's
+                 instrument.
+        SidecarAdjustment:
+            type: object
+            properties:
+                account:
+                    type: string
+                asset:
+                    type: string
+                    description: Empty for the cluster's currency.
+                amount:
+                    type: string
+                    description: Negative if the account pays.
+                reason:
+                    type: string
+                    description: Up to 100 bytes, such as "funding", "rebate" or "liquidation".
+                reference:
+                    type: string
+                    description: The engine's id of the adjustment.
+                accountText:
+                    type: string
+                referenceText:
+                    type: string
+            description: |-
+                Adjustment changes an account's money for another cause than a trade or a transfer. It states no balance: add a
+                 Balance or an AccountUpdate for that. Account, amount and reason are required.
+        SidecarAmend:
+            type: object
+            properties:
+                orderId:
+                    type: string
+                price:
+                    type: string
+                volume:
+                    type: string
+                    description: Lots left after the change.
+                side:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                account:
+                    type: string
+                clientOrderId:
+                    type: string
+                offset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
+                    type: string
+                    format: enum
+                oldPrice:
+                    type: string
+                oldVolume:
+                    type: string
+                keptPriority:
+                    type: boolean
+                orderText:
+                    type: string
+                clientOrderText:
+                    type: string
+                accountText:
+                    type: string
+                quantity:
+                    type: string
+                    description: What is left after the change.
+                oldQuantity:
+                    type: string
+            description: The id is required. With a volume, so are price and side. Otherwise what it does not state stays as it was.
+        SidecarBackup:
+            type: object
+            properties:
+                exported:
+                    type: string
+                    description: The position up to which it is complete; 0 if no exporter has said so.
+                lagRecords:
+                    type: string
+                    description: The durable records that it lacks.
+                problem:
+                    type: string
+                    description: Why it is stuck or not whole, or why its state is unknown; otherwise empty.
+                unfinishedRows:
+                    type: string
+                    description: The rows that the exporter has yet to rewrite with their texts, fees and quantity. Their records are whole.
+            description: Backup says how far the lake is.
+        SidecarBalance:
+            type: object
+            properties:
+                account:
+                    type: string
+                asset:
+                    type: string
+                    description: Empty for the cluster's currency.
+                total:
+                    type: string
+                locked:
+                    type: string
+                    description: The part of total that is held for resting orders.
+                accountText:
+                    type: string
+            description: Balance is what an account has of one asset after the transaction.
+        SidecarCancel:
+            type: object
+            properties:
+                orderId:
+                    type: string
+                price:
+                    type: string
+                volume:
+                    type: string
+                    description: Lots cancelled. If the order has more, they stay in the book.
+                side:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                account:
+                    type: string
+                clientOrderId:
+                    type: string
+                offset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
+                    type: string
+                    format: enum
+                reason:
+                    enum:
+                        - CANCEL_REASON_UNSPECIFIED
+                        - CANCEL_REASON_USER
+                        - CANCEL_REASON_IOC
+                        - CANCEL_REASON_FOK
+                        - CANCEL_REASON_END_OF_DAY
+                        - CANCEL_REASON_OWN
+                        - CANCEL_REASON_FUNDS
+                        - CANCEL_REASON_POSITION
+                        - CANCEL_REASON_POSITION_LIMIT
+                        - CANCEL_REASON_SELF_TRADE
+                        - CANCEL_REASON_WOULD_TRADE
+                        - CANCEL_REASON_LIMITS
+                        - CANCEL_REASON_BOOK_FULL
+                        - CANCEL_REASON_BACKLOG
+                        - CANCEL_REASON_CARRIED
+                        - CANCEL_REASON_STOPPED
+                        - CANCEL_REASON_PARTICIPANT_LIMIT
+                        - CANCEL_REASON_REDUCE_ONLY
+                        - CANCEL_REASON_COUNTDOWN
+                        - CANCEL_REASON_OPERATOR
+                    type: string
+                    format: enum
+                orderText:
+                    type: string
+                clientOrderText:
+                    type: string
+                accountText:
+                    type: string
+                quantity:
+                    type: string
+                    description: What is cancelled. If the order has more, that stays in the book.
+            description: Only the id is required. A cancel without a volume, and with no quantity or 0, ends all that is left.
+        SidecarDelisting:
+            type: object
+            properties: {}
+            description: Delisting ends an instrument. Only adjustments, rejections and other events may name it afterwards, until List lists it again.
+        SidecarEvent:
+            type: object
+            properties:
+                instrument:
+                    type: string
+                    description: Of all but account_opened, deposit, withdrawal and balance. An adjustment, a rejection or an other event may have one.
+                trade:
+                    $ref: '#/components/schemas/SidecarTrade'
+                order:
+                    $ref: '#/components/schemas/SidecarOrder'
+                amend:
+                    $ref: '#/components/schemas/SidecarAmend'
+                cancel:
+                    $ref: '#/components/schemas/SidecarCancel'
+                accountUpdate:
+                    $ref: '#/components/schemas/SidecarAccountUpdate'
+                accountOpened:
+                    $ref: '#/components/schemas/SidecarAccountOpened'
+                bust:
+                    allOf:
+                        - $ref: '#/components/schemas/SidecarTrade'
+                    description: Undoes the trade that it repeats, and refunds its fees.
+                deposit:
+                    $ref: '#/components/schemas/SidecarTransfer'
+                withdrawal:
+                    $ref: '#/components/schemas/SidecarTransfer'
+                balance:
+                    $ref: '#/components/schemas/SidecarBalance'
+                adjustment:
+                    $ref: '#/components/schemas/SidecarAdjustment'
+                settlement:
+                    $ref: '#/components/schemas/SidecarSettlement'
+                delisting:
+                    $ref: '#/components/schemas/SidecarDelisting'
+                trigger:
+                    allOf:
+                        - $ref: '#/components/schemas/SidecarOrder'
+                    description: A stop order has reached its trigger price, and enters the book. Without a volume it needs only the order's id.
+                rejection:
+                    $ref: '#/components/schemas/SidecarRejection'
+                tradingState:
+                    $ref: '#/components/schemas/SidecarTradingState'
+                other:
+                    $ref: '#/components/schemas/SidecarOther'
+                data:
+                    type: string
+                    description: 'Up to 256 bytes of the engine''s own, for all but account_opened and delisting. In JSON they are base64: put a text into fields.'
+                    format: bytes
+                fields:
+                    type: object
+                    additionalProperties:
+                        type: string
+                    description: |-
+                        The venue's own fields: up to 64, whose keys and values have up to 4,096 bytes together. In JSON, a number or a boolean
+                         counts as its text, and null as no field.
+        SidecarListRequest:
+            type: object
+            properties:
+                listings:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/SidecarListing'
+                engine:
+                    type: string
+                    description: See PublishRequest.
+                after:
+                    type: string
+                    description: |-
+                        The sequence number of the engine's last transaction before this call, 0 for none. The call fails with
+                         FAILED_PRECONDITION if a takeover has lost that transaction, or if it would change something after a later one.
+                         Set it when you change a tick. Without it, the listings take effect after whichever transaction is the last.
+        SidecarListing:
+            type: object
+            properties:
+                instrument:
+                    type: string
+                    description: Up to 64 bytes of printable UTF-8, like base, quote and every other asset.
+                tick:
+                    type: string
+                    description: |-
+                        Only events with a volume need it. The prices of such orders are multiples of it. Trades, cancels and busts may also be on an
+                         earlier tick. Without it, the tick stays as it is.
+                base:
+                    type: string
+                    description: |-
+                        The traded asset, the asset of prices, and how much of base a volume of 1 is. Each is optional. Once stated it never
+                         changes, and need not be repeated.
+                quote:
+                    type: string
+                lot:
+                    type: string
+                fields:
+                    type: object
+                    additionalProperties:
+                        type: string
+                    description: As in Event, such as a strike. They replace all earlier ones. Without any, those stay.
+        SidecarOrder:
+            type: object
+            properties:
+                orderId:
+                    type: string
+                price:
+                    type: string
+                volume:
+                    type: string
+                side:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                account:
+                    type: string
+                clientOrderId:
+                    type: string
+                offset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
+                    type: string
+                    format: enum
+                kind:
+                    enum:
+                        - KIND_UNSPECIFIED
+                        - KIND_LIMIT
+                        - KIND_MARKET
+                        - KIND_POST_ONLY
+                    type: string
+                    format: enum
+                timeInForce:
+                    enum:
+                        - TIME_IN_FORCE_UNSPECIFIED
+                        - TIME_IN_FORCE_GFD
+                        - TIME_IN_FORCE_IOC
+                        - TIME_IN_FORCE_FOK
+                        - TIME_IN_FORCE_GTC
+                        - TIME_IN_FORCE_GTD
+                    type: string
+                    format: enum
+                orderText:
+                    type: string
+                clientOrderText:
+                    type: string
+                accountText:
+                    type: string
+                quantity:
+                    type: string
+                trigger:
+                    enum:
+                        - TRIGGER_UNSPECIFIED
+                        - TRIGGER_RISE
+                        - TRIGGER_FALL
+                    type: string
+                    description: A stop order waits outside the book until a trigger event. With a volume it needs its trigger_price.
+                    format: enum
+                triggerPrice:
+                    type: string
+                validUntil:
+                    type: string
+                    description: yyyymmdd of a GTD order's last day.
+                display:
+                    type: string
+                    description: 'An iceberg''s visible part: in lots with a volume, and otherwise as a quantity.'
+                displayQuantity:
+                    type: string
+            description: Id and side are required. With a volume, so is the price, except in a market order.
+        SidecarOther:
+            type: object
+            properties:
+                kind:
+                    type: string
+                    description: 'Required: up to 100 bytes, such as "recall-request".'
+                account:
+                    type: string
+                orderId:
+                    type: string
+                accountText:
+                    type: string
+                orderText:
+                    type: string
+            description: Other is any event that has no message here. Its content goes into the event's fields. Its instrument need not exist.
+        SidecarPublishRequest:
+            type: object
+            properties:
+                transactions:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/SidecarTransaction'
+                durable:
+                    type: boolean
+                    description: |-
+                        Answer only when all that is published is on the disks of a quorum. Otherwise the answer comes at once, and the
+                         transactions survive a lone sidecar's process but not its machine. With no transactions, the call only waits, and needs after.
+                after:
+                    type: string
+                    description: |-
+                        The sequence number before the first transaction's, 0 for none. Default: one less. It keeps requests that overtake
+                         each other, a takeover, or a sidecar that has lost its disk, from leaving a hole.
+                engine:
+                    type: string
+                    description: |-
+                        The engine's name: up to 128 letters, digits and the signs . _ - /. A cluster keeps the first name that it gets, and refuses
+                         others. A request without a name is not checked.
+        SidecarRejection:
+            type: object
+            properties:
+                request:
+                    type: string
+                    description: '"submit", "amend", "cancel" or another text of up to 100 bytes.'
+                cause:
+                    type: string
+                    description: Up to 100 bytes, such as "insufficient-funds".
+                orderId:
+                    type: string
+                price:
+                    type: string
+                quantity:
+                    type: string
+                volume:
+                    type: string
+                side:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                account:
+                    type: string
+                clientOrderId:
+                    type: string
+                offset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
+                    type: string
+                    format: enum
+                kind:
+                    enum:
+                        - KIND_UNSPECIFIED
+                        - KIND_LIMIT
+                        - KIND_MARKET
+                        - KIND_POST_ONLY
+                    type: string
+                    format: enum
+                timeInForce:
+                    enum:
+                        - TIME_IN_FORCE_UNSPECIFIED
+                        - TIME_IN_FORCE_GFD
+                        - TIME_IN_FORCE_IOC
+                        - TIME_IN_FORCE_FOK
+                        - TIME_IN_FORCE_GTC
+                        - TIME_IN_FORCE_GTD
+                    type: string
+                    format: enum
+                triggerPrice:
+                    type: string
+                orderText:
+                    type: string
+                clientOrderText:
+                    type: string
+                accountText:
+                    type: string
+            description: |-
+                Rejection is a request that had no effect, as its sender stated it. Nothing is required, and nothing has a default. Its
+                 instrument need not exist, and is not listed for it.
+        SidecarSettlement:
+            type: object
+            properties:
+                day:
+                    type: string
+                    description: yyyymmdd
+                price:
+                    type: string
+                    description: It need not be on the tick.
+                final:
+                    type: boolean
+                    description: The instrument has expired.
+            description: |-
+                Settlement states the price at the end of a trading day, or at the expiry. It moves no money and cancels no order.
+                 Day and price are required.
+        SidecarStatus:
+            type: object
+            properties:
+                sequence:
+                    type: string
+                    description: |-
+                        The engine's number of the last published transaction, 0 for none. In the answer to List or a durable Publish, that
+                         transaction is durable. After a takeover, it can be lower than in other answers before.
+                durableSequence:
+                    type: string
+                    description: The engine's number of the last durable transaction, 0 for none. The engine may drop its input up to there.
+                published:
+                    type: string
+                    description: |-
+                        The position of the last published record, the one up to which all are durable, and the one up to which the
+                         instruments' shards have them too.
+                durable:
+                    type: string
+                delivered:
+                    type: string
+                refused:
+                    type: string
+                    description: How often the backlog was full.
+                delay:
+                    type: string
+                    description: Why delivery is held up; empty while it runs.
+                backup:
+                    allOf:
+                        - $ref: '#/components/schemas/SidecarBackup'
+                    description: Only GetStatus sets this field and the next two.
+                engine:
+                    type: string
+                    description: The name of the cluster's engine; empty if it has none.
+                instrumentFaults:
+                    type: array
+                    items:
+                        type: string
+                    description: Why values of --instrument are skipped, one text for each instrument.
+                role:
+                    type: string
+                    description: In a pair, GetStatus says whether the sidecar that was called is "active" or "standby", and whether the standby could take over.
+                standbyReady:
+                    type: boolean
+                takes:
+                    type: array
+                    items:
+                        type: string
+                    description: 'What the sidecar takes beyond v0.7: "quantity", "fields", "order_life" and "other". Check it before you send those over gRPC.'
+            description: A position counts records, like global_seq in the feed and in SQL.
+        SidecarTrade:
+            type: object
+            properties:
+                tradeId:
+                    type: string
+                price:
+                    type: string
+                volume:
+                    type: string
+                takerSide:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                makerOrderId:
+                    type: string
+                makerAccount:
+                    type: string
+                makerFee:
+                    type: string
+                makerOffset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
+                    type: string
+                    format: enum
+                takerOrderId:
+                    type: string
+                takerAccount:
+                    type: string
+                takerFee:
+                    type: string
+                takerOffset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
+                    type: string
+                    format: enum
+                makerFeeAsset:
+                    type: string
+                    description: Empty for the cluster's currency. A fee that names its asset may have 20 digits before the point and 18 after.
+                takerFeeAsset:
+                    type: string
+                tradeText:
+                    type: string
+                makerOrderText:
+                    type: string
+                takerOrderText:
+                    type: string
+                makerAccountText:
+                    type: string
+                takerAccountText:
+                    type: string
+                quantity:
+                    type: string
+                    description: Of the base asset; above 0.
+            description: |-
+                Id, price, and quantity or volume are required. A trade without a taker, as in an auction, has no taker_side. Its maker fields are
+                 the buyer's, and its taker fields the seller's.
+        SidecarTradingState:
+            type: object
+            properties:
+                halted:
+                    type: boolean
+                phase:
+                    enum:
+                        - PHASE_UNSPECIFIED
+                        - PHASE_CONTINUOUS
+                        - PHASE_AUCTION
+                        - PHASE_MATCH
+                        - PHASE_CLOSED
+                    type: string
+                    format: enum
+                phaseEnds:
+                    type: string
+                    description: Unix nanoseconds, 0 if the phase has no end.
+                lastTradingDay:
+                    type: string
+                    description: yyyymmdd, 0 for none.
+            description: TradingState says how an instrument trades from now on. It lists the instrument if need be, and changes no check.
+        SidecarTransaction:
+            type: object
+            properties:
+                sequence:
+                    type: string
+                    description: The engine's own number. Numbers rise, from 1 on, and may have gaps.
+                events:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/SidecarEvent'
+                    description: From 1 to 65,536; fewer if they have texts, data or assets of fees.
+                time:
+                    type: string
+                    description: 'Unix nanoseconds. Default: the present.'
+        SidecarTransfer:
+            type: object
+            properties:
+                account:
+                    type: string
+                asset:
+                    type: string
+                    description: Empty for the cluster's currency.
+                amount:
+                    type: string
+                    description: Above 0.
+                reference:
+                    type: string
+                    description: The engine's id of the transfer.
+                accountText:
+                    type: string
+                referenceText:
+                    type: string
+            description: 'Transfer states no balance: add a Balance for that. Account and amount are required.'
+        Status:
+            type: object
+            properties:
+                code:
+                    type: integer
+                    description: The status code, which should be an enum value of [google.rpc.Code][google.rpc.Code].
+                    format: int32
+                message:
+                    type: string
+                    description: A developer-facing error message, which should be in English. Any user-facing error message should be localized and sent in the [google.rpc.Status.details][google.rpc.Status.details] field, or localized by the client.
+                details:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/GoogleProtobufAny'
+                    description: A list of messages that carry the error details.  There is a common set of message types for APIs to use.
+            description: 'The `Status` type defines a logical error model that is suitable for different programming environments, including REST APIs and RPC APIs. It is used by [gRPC](https://github.com/grpc). Each `Status` message contains three pieces of data: error code, error message, and error details. You can find out more about this error model and how to work with it in the [API Design Guide](https://cloud.google.com/apis/design/errors).'
+        SqlRequest:
+            type: object
+            required: [sql]
+            properties:
+                sql: {type: string}
+                parameters:
+                    type: array
+                    description: The values of $1, $2 and so on.
+                    items: {type: string, nullable: true}
+        SqlResult:
+            type: object
+            required: [columns, rows, truncated]
+            properties:
+                columns:
+                    type: array
+                    items: {$ref: '#/components/schemas/SqlColumn'}
+                rows:
+                    type: array
+                    description: Each value is its exact text, or null.
+                    items:
+                        type: array
+                        items: {type: string, nullable: true}
+                truncated:
+                    type: boolean
+                    description: Rows are missing. That happens only with maxRows.
+        SqlColumn:
+            type: object
+            required: [name, type]
+            properties:
+                name: {type: string}
+                type:
+                    type: string
+                    description: PostgreSQL's name, such as text, int8, numeric or timestamptz.
+        Overview:
+            type: object
+            required: [time, problems, clusters, hasSql]
+            properties:
+                time: {type: string, description: Unix nanoseconds.}
+                problems:
+                    type: array
+                    description: What needs attention. It is empty if all is well.
+                    items: {type: string}
+                clusters:
+                    type: array
+                    items: {$ref: '#/components/schemas/OverviewCluster'}
+                hasSql: {type: boolean, description: The SQL server answers.}
+                disk: {$ref: '#/components/schemas/OverviewDisk'}
+        OverviewCluster:
+            type: object
+            required: [name, state]
+            properties:
+                name: {type: string}
+                state:
+                    type: string
+                    description: >-
+                        running, starting or down; ended if only its lake is left, as of imported trades; elsewhere if another process writes it.
+                status: {$ref: '#/components/schemas/SidecarStatus'}
+        OverviewDisk:
+            type: object
+            description: Of the file systems that hold records, the one with the least room.
+            required: [freeBytes, totalBytes]
+            properties:
+                freeBytes: {type: string}
+                totalBytes: {type: string}
+    securitySchemes:
+        key:
+            type: http
+            scheme: bearer
+            description: A key that countinghouse up has printed. It needs none on loopback.
+tags:
+    - name: Feed
+    - name: Lookups
+      description: |-
+        Lookups finds events by an id, the newest first. Every server of the feed serves it, and a trader finds what the feed
+         would give it. An answer has all that was durable when the call began. If a part cannot be searched, the call fails:
+         call again after UNAVAILABLE and RESOURCE_EXHAUSTED.
+
+         Give an id as a number or as a text. If your own engine has given both, only the number finds it.
+    - name: Sidecar
+servers:
+    - url: /
+security:
+    - {}
+    - key: []
