@@ -83,7 +83,9 @@ func split(groups []tables.Group, areFirst bool) []part {
 			p := &parts[i]
 			if lastSource[i] != source {
 				lastSource[i] = source
-				p.groups = append(p.groups, tables.Group{Instrument: g.Instrument, Scale: g.Scale, Details: g.Details})
+				empty := g // a copy, because a group also has unexported texts
+				empty.Records = nil
+				p.groups = append(p.groups, empty)
 			}
 			to := &p.groups[len(p.groups)-1]
 			to.Records = append(to.Records, r)

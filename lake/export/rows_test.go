@@ -309,7 +309,11 @@ func TestADamagedFileHoldsUpOnlyTheRowsThatNeedIt(t *testing.T) {
 	restore = hide(damaged)
 	x := e.exporter()
 	must(x.Once(t.Context()))
-	const near = 200 // the trades of that file, and of the next one
+	// A record may have details of the one after it, unless the writer has put a timed record between them.
+	near, next := damaged.Rows, e.files(tables.Trades)[1]
+	if next.First == damaged.Last+1 {
+		near += next.Rows
+	}
 	if err := x.FinishRows(t.Context()); !strings.Contains(fmt.Sprint(err), damaged.Path) || x.unfinished.Load() != near || x.problem() == "" {
 		t.Errorf("%d rows are left, with the problem %q: %v", x.unfinished.Load(), x.problem(), err)
 	}

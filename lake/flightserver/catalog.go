@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql/schema_ref"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"github.com/countinghouse/countinghouse/lake/internal/dictionary"
 	"github.com/countinghouse/countinghouse/lake/query"
 )
 
@@ -125,12 +126,21 @@ func (h *handler) DoGetTables(ctx context.Context, r flightsql.GetTables) (*arro
 		if err != nil {
 			return nil, nil, h.fail(err)
 		}
-		b.Field(len(schema.Fields()) - 1).(*array.BinaryBuilder).Append(flight.SerializeSchema(columns, h.Alloc))
+		b.Field(len(schema.Fields()) - 1).(*array.BinaryBuilder).Append(flight.SerializeSchema(withRemarks(columns, dictionary.Of(name)), h.Alloc))
 	}
 	chunks := make(chan flight.StreamChunk, 1)
 	chunks <- flight.StreamChunk{Data: b.NewRecordBatch()}
 	close(chunks)
 	return schema, chunks, nil
+}
+
+// withRemarks returns a table's schema with what each column means.
+func withRemarks(schema *arrow.Schema, table dictionary.Entry) *arrow.Schema {
+	fields := schema.Fields()
+	for i, f := range fields {
+		fields[i].Metadata = flightsql.NewColumnMetadataBuilder().Remarks(dictionary.Plain(table.Column(f.Name))).Metadata()
+	}
+	return arrow.NewSchema(fields, nil)
 }
 
 func tableNames(ctx context.Context, c *query.Conn, r flightsql.GetTables) (names []string, err error) {

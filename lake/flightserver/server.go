@@ -64,6 +64,9 @@ func New(engine *query.Engine, config Config) (*Server, error) {
 	}
 	g := newGate(config.Access)
 	options := append(surviving(config.Log), grpc.ChainUnaryInterceptor(g.unary), grpc.ChainStreamInterceptor(g.stream))
+	if config.Access.Host != nil {
+		return nil, errors.New("a certificate in Access.Host is only for PostgreSQL's clients: give Access.TLS")
+	}
 	if rules := &config.Access; rules.TLS != nil {
 		options = append(options, grpc.Creds(rules.TLS.Credentials(rules.ServerTLS())))
 	}

@@ -248,7 +248,10 @@ func testCatalog(t *testing.T, e *query.Engine) {
 	defer r.Release()
 	schema, err := flight.DeserializeSchema(r.RecordBatch().Column(4).(*array.Binary).Value(0), memory.DefaultAllocator)
 	if err != nil || !schema.HasField("price") {
-		t.Errorf("columns of trades: %v, %v", schema, err)
+		t.Fatalf("columns of trades: %v, %v", schema, err)
+	}
+	if remarks, _ := schema.Field(0).Metadata.GetValue(flightsql.RemarksKey); !strings.Contains(remarks, "order of all events") {
+		t.Errorf("the first column is described as %q", remarks)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/countinghouse/countinghouse/lake/internal/dictionary"
 	"github.com/countinghouse/countinghouse/lake/query"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -84,8 +85,24 @@ func filled() string {
 	}
 	return strings.NewReplacer(
 		"{tables}", "["+strings.Join(names, ", ")+"]", "{settings}", strings.Join(settings, ", "), "{version}", serverVersion,
-		"#", "own_"+rand.Text()+"_",
+		"{dictionary}", literal(dictionaryRows()), "#", "own_"+rand.Text()+"_",
 	).Replace(catalogSQL)
+}
+
+// dictionaryRows returns a line for each object and column, with tabs between the object's name, the column's name and the text.
+func dictionaryRows() string {
+	var lines []string
+	for _, e := range dictionary.All() {
+		name := e.Name
+		if e.IsFunction {
+			name += "()"
+		}
+		lines = append(lines, name+"\t\t"+e.Text)
+		for column, text := range e.Columns {
+			lines = append(lines, name+"\t"+column+"\t"+text)
+		}
+	}
+	return dictionary.Plain(strings.Join(lines, "\n"))
 }
 
 // typeNames defines PostgreSQL types that DuckDB does not know as text.

@@ -111,7 +111,22 @@ CREATE OR REPLACE VIEW postgres.pg_collation AS
 SELECT 950::BIGINT AS oid, 'C' AS collname, 11::BIGINT AS collnamespace, 10::BIGINT AS collowner, 'c' AS collprovider, true AS collisdeterministic, -1 AS collencoding,
        'C' AS collcollate, 'C' AS collctype, NULL::VARCHAR AS collversion;
 
-CREATE OR REPLACE VIEW postgres.pg_description AS SELECT NULL::BIGINT AS objoid, NULL::BIGINT AS classoid, NULL::INTEGER AS objsubid, NULL::VARCHAR AS description WHERE false;
+-- The texts of package dictionary. They are one string, which costs a start nothing. A row without a column is of the object itself.
+-- The name of a function ends with brackets.
+CREATE OR REPLACE VIEW postgres.dictionary AS
+SELECT part[1] AS name, part[2] AS column_name, part[3] AS description FROM (SELECT string_split(unnest(string_split({dictionary}, chr(10))), chr(9)) AS part);
+CREATE OR REPLACE VIEW postgres.object_descriptions AS
+SELECT postgres.number_of(rtrim(name, '()')) AS oid, if(ends_with(name, '()'), 'pg_proc', 'pg_class') AS catalog, description FROM postgres.dictionary
+WHERE column_name = '' AND (ends_with(name, '()') OR name IN (SELECT view_name FROM duckdb_views() WHERE database_name = 'temp'));
+CREATE OR REPLACE VIEW postgres.column_descriptions AS
+SELECT postgres.number_of(table_name) AS oid, column_index::INTEGER AS ordinal, coalesce(own.description, shared.description) AS description
+FROM duckdb_columns() c LEFT JOIN postgres.dictionary own ON own.name = table_name AND own.column_name = c.column_name
+  LEFT JOIN postgres.dictionary shared ON shared.name = '*' AND shared.column_name = c.column_name
+WHERE database_name = 'temp' AND NOT internal;
+
+CREATE OR REPLACE VIEW postgres.pg_description AS
+SELECT oid AS objoid, postgres.number_of(catalog) AS classoid, 0 AS objsubid, description FROM postgres.object_descriptions
+UNION ALL SELECT oid, postgres.number_of('pg_class'), ordinal, description FROM postgres.column_descriptions;
 
 CREATE OR REPLACE VIEW postgres.pg_tables AS
 SELECT 'public' AS schemaname, name AS tablename, 'countinghouse' AS tableowner, NULL::VARCHAR AS tablespace, false AS hasindexes, false AS hasrules,
@@ -161,6 +176,8 @@ CREATE OR REPLACE VIEW postgres.own_relations AS SELECT oid AS #oid, name AS #na
 CREATE OR REPLACE VIEW postgres.own_types AS SELECT oid AS #oid, name AS #name, title AS #title, array_oid AS #array_oid FROM postgres.types;
 CREATE OR REPLACE VIEW postgres.own_namespaces AS SELECT oid AS #oid, nspname AS #name FROM postgres.pg_namespace;
 CREATE OR REPLACE VIEW postgres.own_functions AS SELECT oid AS #oid, parameters AS #parameters, definition AS #definition FROM postgres.functions;
+CREATE OR REPLACE VIEW postgres.own_objects AS SELECT oid AS #oid, description AS #description FROM postgres.object_descriptions;
+CREATE OR REPLACE VIEW postgres.own_columns AS SELECT oid AS #oid, ordinal AS #number, description AS #description FROM postgres.column_descriptions;
 
 -- What a list of numbers has at each of its places, as JDBC asks for the columns of keys.
 CREATE OR REPLACE MACRO postgres.information__pg_expandarray(list) AS unnest([{'x': list[#i], 'n': #i} for #i in range(1, len(list) + 1)]);
@@ -170,7 +187,8 @@ CREATE OR REPLACE MACRO postgres.information__pg_expandarray(list) AS unnest([{'
 CREATE OR REPLACE MACRO postgres.regclass_of(x) AS
   CASE WHEN regexp_full_match(x::VARCHAR, '[0-9]+') THEN x::BIGINT ELSE postgres.number_of(replace(regexp_replace(x::VARCHAR, '^(public|pg_catalog)\.', ''), '"', '')) END;
 CREATE OR REPLACE MACRO postgres.regclass_name(x) AS coalesce((SELECT any_value(#name) FROM postgres.own_relations #t WHERE #oid = x), CASE x WHEN 0 THEN '-' ELSE x::VARCHAR END);
-CREATE OR REPLACE MACRO postgres.regtype_of(x) AS (SELECT any_value(#oid)::BIGINT FROM postgres.own_types #t WHERE x::VARCHAR IN (#name, #title, #oid::VARCHAR));
+CREATE OR REPLACE MACRO postgres.regtype_of(x) AS
+  CASE x::VARCHAR WHEN 'trigger' THEN 2279 ELSE (SELECT any_value(#oid)::BIGINT FROM postgres.own_types #t WHERE x::VARCHAR IN (#name, #title, #oid::VARCHAR)) END;
 CREATE OR REPLACE MACRO postgres.regnamespace_of(x) AS (SELECT any_value(#oid) FROM postgres.own_namespaces #t WHERE x::VARCHAR IN (#name, #oid::VARCHAR));
 CREATE OR REPLACE MACRO postgres.regnamespace_name(x) AS (SELECT any_value(#name) FROM postgres.own_namespaces #t WHERE #oid = x);
 CREATE OR REPLACE MACRO postgres.regproc_of(x) AS postgres.number_of(x);
@@ -179,6 +197,9 @@ CREATE OR REPLACE MACRO postgres.regprocedure_of(x) AS postgres.number_of(x);
 CREATE OR REPLACE MACRO postgres.regprocedure_name(x) AS regexp_replace(x::VARCHAR, '^pg_catalog\.', '');
 CREATE OR REPLACE MACRO postgres.regrole_of(x) AS 10::BIGINT;
 CREATE OR REPLACE MACRO postgres.regrole_name(x) AS 'countinghouse';
+-- The elements of a list, or of an oidvector, which is a text here.
+CREATE OR REPLACE MACRO postgres.reg_elements(x) AS
+  CASE WHEN typeof(x) = 'VARCHAR' AND NOT starts_with(x::VARCHAR, '[') THEN regexp_extract_all(x::VARCHAR, '\S+') ELSE x::VARCHAR::VARCHAR[] END;
 CREATE OR REPLACE MACRO postgres.to_regclass(x) AS (SELECT any_value(#oid) FROM postgres.own_relations #t WHERE #oid = postgres.regclass_of(x));
 CREATE OR REPLACE MACRO postgres.to_regtype(x) AS postgres.regtype_of(x);
 
@@ -267,6 +288,7 @@ CREATE OR REPLACE MACRO postgres.pg_database_size(x) AS 0::BIGINT;
 CREATE OR REPLACE MACRO postgres.pg_stat_get_numscans(x) AS 0::BIGINT;
 CREATE OR REPLACE MACRO postgres.pg_get_keywords() AS TABLE SELECT keyword_name AS word, upper(keyword_category[1]) AS catcode, keyword_category AS catdesc FROM duckdb_keywords();
 CREATE OR REPLACE MACRO postgres.pg_tablespace_location(x) AS '';
-CREATE OR REPLACE MACRO postgres.obj_description(x, catalog) AS NULL::VARCHAR, (x) AS NULL::VARCHAR;
+CREATE OR REPLACE MACRO postgres.obj_description(x, catalog) AS (SELECT any_value(#description) FROM postgres.own_objects #t WHERE #oid = x),
+  (x) AS (SELECT any_value(#description) FROM postgres.own_objects #t WHERE #oid = x);
 CREATE OR REPLACE MACRO postgres.shobj_description(x, catalog) AS NULL::VARCHAR;
-CREATE OR REPLACE MACRO postgres.col_description(x, number) AS NULL::VARCHAR;
+CREATE OR REPLACE MACRO postgres.col_description(x, number) AS (SELECT any_value(#description) FROM postgres.own_columns #t WHERE #oid = x AND #number = number);

@@ -44,6 +44,9 @@ func testPsql(t *testing.T, e *query.Engine) {
 	for command, want := range map[string]string{
 		`\d`: "public | trades", `\dt`: "public | trading_states     | table", `\dv`: "orders", `\d trades`: "price                 | numeric(38,1)",
 		`\d+ trades`: "timestamp with time zone", `\l`: databaseName, `\dn`: "public", `\df`: "bars", `\du`: databaseName, `\dx`: "0 rows", `\dp`: "trades",
+		`\dt+`: "Each trade, even if", `\dv+`: "Each side of the trades", `\d+ busts`: "The taker's fee. It leaves out", `\d+ fills`: "When it happened", `\df+ bars`: "VWAP in steps",
+		`SELECT obj_description('voids'::regclass), col_description('voids'::regclass, 7)`:                                             "history cut. | The record's type.",
+		`SELECT description FROM pg_description WHERE objoid = 'voids'::regclass AND classoid = 'pg_class'::regclass AND objsubid = 0`: "history cut",
 		`\d nothing`: `Did not find any relation named "nothing"`, `\conninfo`: "reader", `\encoding`: "UTF8",
 		`SELECT count(*) FROM public.trades`: "(1 row)", `SELECT 1; SELECT 2`: "2", `BEGIN; SELECT 1; COMMIT`: "COMMIT",
 		`SELECT * FROM trades_`: "HINT", `DELETE FROM trades`: "the exchange's history is only read",

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lake/internal/pgtest"
 )
 
 // generatedRows are some trades, with small prices and fine fees as a spot venue has them.
@@ -155,30 +156,62 @@ func TestAnAnswerDependsOnItsQuestionAlone(t *testing.T) {
 	}
 }
 
+const generatedRecording = "testdata/generated.answers"
+
+func TestGeneratedAnswersAreThoseRecorded(t *testing.T) {
+	long.Scenario(t)
+	compareGenerated(t, pgtest.Replay(t, generatedRecording))
+}
+
 func TestGeneratedAnswersAreThoseOfPostgreSQL(t *testing.T) {
 	long.Needs(t, "PostgreSQL")
+	compareGenerated(t, pgtest.Live(t, generatedRecording, *rewrite))
+}
+
+// asFractions gives equal numbers equal texts.
+func asFractions(values []string) (texts []string) {
+	for _, v := range values {
+		if number, isNumber := new(big.Rat).SetString(v); isNumber {
+			v = number.String()
+		}
+		texts = append(texts, v)
+	}
+	return texts
+}
+
+func compareGenerated(t *testing.T, postgres *pgtest.Answers) {
 	_, address := serve(t, openEngine(t), Config{})
 	strict, err := pgconn.Connect(t.Context(), url(address)+"&dialect=postgresql")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer strict.Close(context.Background())
-	dialects, theirs := []*pgconn.PgConn{connect(t, address).PgConn(), strict}, startPostgres(t)
-	var rows bytes.Buffer
-	_, err = strict.CopyTo(t.Context(), &rows, "copy (select global_seq, instrument, taker_side, volume, price, maker_fee, taker_fee from trades) to stdout")
-	if err == nil {
-		_, err = cells(t, theirs, "create table trades (global_seq bigint, instrument text, taker_side text, volume bigint, price numeric, maker_fee numeric, taker_fee numeric)")
-	}
-	if err == nil {
-		_, err = theirs.CopyFrom(t.Context(), &rows, "copy trades from stdin")
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	dialects := []*pgconn.PgConn{connect(t, address).PgConn(), strict}
+	postgres.Prepare(func(theirs *pgconn.PgConn) {
+		var rows bytes.Buffer
+		_, err := strict.CopyTo(t.Context(), &rows, "copy (select global_seq, instrument, taker_side, volume, price, maker_fee, taker_fee from trades) to stdout")
+		if err == nil {
+			_, err = cells(t, theirs, "create table trades (global_seq bigint, instrument text, taker_side text, volume bigint, price numeric, maker_fee numeric, taker_fee numeric)")
+		}
+		if err == nil {
+			_, err = theirs.CopyFrom(t.Context(), &rows, "copy trades from stdin")
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	})
 	g := generator{rand.New(rand.NewPCG(92, 2))}
 	for i := range 300 {
 		text, withParameters := g.statement().text("", usedNames[:2]...), i%3 == 0
 		change := fmt.Sprintf("dialect %d, parameters %t", i%2, withParameters)
-		expectValues(t, change, text, firstColumn(t, dialects[i%2], text, withParameters), firstColumn(t, theirs, text, false), true)
+		got := firstColumn(t, dialects[i%2], text, withParameters)
+		recorded := pgtest.Ask(t, postgres, text, func(theirs *pgconn.PgConn) string {
+			want := firstColumn(t, theirs, text, false)
+			expectValues(t, change, text, got, want, true)
+			return digest(asFractions(want))
+		})
+		if digest(asFractions(got)) != recorded {
+			t.Errorf("%s: %s: %s", change, text, seeLive)
+		}
 	}
 }

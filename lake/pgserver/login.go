@@ -146,7 +146,8 @@ func (c *session) authenticate() error {
 
 // checkAdmitted refuses a certificate that may not read a cluster that was added since the login.
 func (c *session) checkAdmitted() error {
-	if c.trusted == nil {
+	hasCertificate := c.tls != nil && len(c.tls.ConnectionState().PeerCertificates) > 0
+	if !hasCertificate {
 		return nil
 	}
 	if err := c.server.config.Access.Admits(c.tls.ConnectionState()); err != nil {
@@ -179,6 +180,9 @@ func (c *session) checkPassword() error {
 	}
 	if answer, err = exchange.Finish(last.Data); err != nil {
 		return err
+	}
+	if rules := &c.server.config.Access; rules.Host != nil {
+		c.trusted = func() error { return rules.CheckUnchanged(c.user, exchange) }
 	}
 	c.backend.Send(&pgproto3.AuthenticationSASLFinal{Data: answer})
 	return nil

@@ -3,6 +3,7 @@ package pgserver
 import (
 	"fmt"
 	"maps"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -33,6 +34,11 @@ func testMeanings(t *testing.T, e *query.Engine) {
 		if got, err := one(t, conn, "SELECT "+text); err != nil || got != want {
 			t.Errorf("%s: %v, %v; want %v", text, got, err, want)
 		}
+	}
+	const asPgcliAsks = `SELECT coalesce(proallargtypes::regtype[], proargtypes::regtype[])::text FROM pg_proc
+		WHERE prorettype::regtype != 'trigger'::regtype AND proname = 'book_at'`
+	if got, err := one(t, conn, asPgcliAsks); err != nil || strings.Count(fmt.Sprint(got), "text") != 2 {
+		t.Errorf("the types of a function's arguments: %v, %v", got, err)
 	}
 	if got, err := one(t, conn, "SELECT 'a_' LIKE $1", `a\_`); err != nil || got != true {
 		t.Errorf("a pattern in a parameter: %v, %v", got, err)

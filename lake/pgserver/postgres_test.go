@@ -3,68 +3,20 @@ package pgserver
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"math"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+	"github.com/countinghouse/countinghouse/lake/internal/pgtest"
 )
-
-// startPostgres returns a connection to a new PostgreSQL, which listens on a socket in its own directory.
-func startPostgres(t *testing.T) *pgconn.PgConn {
-	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
-	if onPath, err := exec.LookPath("initdb"); err == nil {
-		found = append(found, onPath)
-	}
-	if len(found) == 0 {
-		t.Fatal("initdb is missing: install the package postgresql")
-	}
-	dir, err := os.MkdirTemp("/tmp", "postgres") // which another user can reach
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	program := func(name string, args ...string) *exec.Cmd {
-		cmd := exec.Command(filepath.Join(filepath.Dir(found[len(found)-1]), name), append(args, "-D", dir)...)
-		if cmd.Dir = dir; os.Getuid() == 0 { // it refuses to run as root
-			const nobody = 65534
-			cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
-			if err := os.Chown(dir, nobody, nobody); err != nil {
-				t.Fatal(err)
-			}
-		}
-		return cmd
-	}
-	if out, err := program("initdb", "--no-sync", "--username=reader", "--encoding=UTF8", "--locale=C").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	server := program("postgres", "-k", dir, "-h", "", "-F", "-c", "timezone=UTC")
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = server.Process.Signal(syscall.SIGQUIT)
-		_ = server.Wait()
-	})
-	var conn *pgconn.PgConn
-	wait.Limit(time.Minute).Until(t, "PostgreSQL answers", func() bool {
-		conn, err = pgconn.Connect(t.Context(), "user=reader dbname=postgres port=5432 host="+dir)
-		return err == nil
-	})
-	t.Cleanup(func() { conn.Close(context.Background()) })
-	return conn
-}
 
 // cells returns a statement's values as texts. All failures are alike.
 func cells(t *testing.T, conn *pgconn.PgConn, statement string) (all []string, err error) {
@@ -89,35 +41,38 @@ func alike(a, b string) bool {
 	return a == b || errX == nil && errY == nil && strings.Contains(a+b, ".") && math.Abs(x-y) <= 1e-12*math.Abs(x)
 }
 
+// digest stands for many values in a recording.
+func digest(values []string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", values))
+	return fmt.Sprintf("%d values, %x", len(values), sum[:6])
+}
+
+const seeLive = "the answer is not PostgreSQL's: without -short, a test shows where they differ"
+
+const recording = "testdata/postgres.answers"
+
+func TestAnswersAreThoseRecorded(t *testing.T) {
+	long.Scenario(t)
+	compareAnswers(t, pgtest.Replay(t, recording))
+}
+
+func TestRecordedAnswersAreThoseOfPostgreSQL(t *testing.T) {
+	long.Needs(t, "PostgreSQL")
+	compareAnswers(t, pgtest.Live(t, recording, *rewrite))
+}
+
 // Each line of testdata/postgres.sql is a query, or the select list of one. After the line "-- fail", both refuse it. After
 // "-- differ", the answers differ: docs/reference/sql.md lists those forms. After "-- refused", only PostgreSQL answers.
-func TestAnswersAreThoseOfPostgreSQL(t *testing.T) {
-	long.Needs(t, "PostgreSQL")
+func compareAnswers(t *testing.T, postgres *pgtest.Answers) {
 	_, address := serve(t, openEngine(t), Config{})
 	ours, err := pgconn.Connect(t.Context(), url(address)+"&dialect=postgresql")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer ours.Close(context.Background())
-	theirs := startPostgres(t)
-	t.Run("session statements", func(t *testing.T) { compareSessions(t, connect(t, address).PgConn(), theirs) })
-	t.Run("times and patterns", func(t *testing.T) { compareTimes(t, ours, theirs) })
-	for _, table := range []string{"trades", "order_events"} {
-		columns, err := cells(t, ours, "SELECT '\"' || attname || '\" ' || format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = '"+table+"'::regclass ORDER BY attnum")
-		if err == nil {
-			_, err = cells(t, theirs, fmt.Sprintf("CREATE TABLE %s (%s)", table, strings.Join(columns, ", ")))
-		}
-		var rows bytes.Buffer
-		if err == nil {
-			_, err = ours.CopyTo(t.Context(), &rows, "COPY "+table+" TO STDOUT")
-		}
-		if err == nil {
-			_, err = theirs.CopyFrom(t.Context(), &rows, "COPY "+table+" FROM STDIN")
-		}
-		if err != nil {
-			t.Fatal(table, err)
-		}
-	}
+	compareSessions(t, connect(t, address).PgConn(), postgres)
+	compareTimes(t, ours, postgres)
+	postgres.Prepare(func(theirs *pgconn.PgConn) { copyTables(t, ours, theirs) })
 	text, err := os.ReadFile("testdata/postgres.sql")
 	if err != nil {
 		t.Fatal(err)
@@ -135,10 +90,13 @@ func TestAnswersAreThoseOfPostgreSQL(t *testing.T) {
 			line = "select " + line
 		}
 		got, gotErr := cells(t, ours, line)
-		want, wantErr := cells(t, theirs, line)
+		want := pgtest.Ask(t, postgres, line, func(theirs *pgconn.PgConn) []string {
+			values, _ := cells(t, theirs, line) // they show a failure
+			return values
+		})
 		outcome := "differ"
 		switch {
-		case wantErr != nil && gotErr != nil:
+		case gotErr != nil && slices.Equal(got, want):
 			outcome = "fail"
 		case slices.EqualFunc(got, want, alike):
 			outcome = "alike"
@@ -146,7 +104,26 @@ func TestAnswersAreThoseOfPostgreSQL(t *testing.T) {
 			outcome = "refused"
 		}
 		if outcome != part {
-			t.Errorf("%s: %s\n here %.40q %.150v\nthere %.40q %v", outcome, line, got[:min(len(got), 8)], gotErr, want[:min(len(want), 8)], wantErr)
+			t.Errorf("%s: %s\n here %.40q %.150v\nthere %.40q", outcome, line, got[:min(len(got), 8)], gotErr, want[:min(len(want), 8)])
+		}
+	}
+}
+
+func copyTables(t *testing.T, ours, theirs *pgconn.PgConn) {
+	for _, table := range []string{"trades", "order_events"} {
+		columns, err := cells(t, ours, "SELECT '\"' || attname || '\" ' || format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = '"+table+"'::regclass ORDER BY attnum")
+		if err == nil {
+			_, err = cells(t, theirs, fmt.Sprintf("CREATE TABLE %s (%s)", table, strings.Join(columns, ", ")))
+		}
+		var rows bytes.Buffer
+		if err == nil {
+			_, err = ours.CopyTo(t.Context(), &rows, "COPY "+table+" TO STDOUT")
+		}
+		if err == nil {
+			_, err = theirs.CopyFrom(t.Context(), &rows, "COPY "+table+" FROM STDIN")
+		}
+		if err != nil {
+			t.Fatal(table, err)
 		}
 	}
 }

@@ -109,7 +109,7 @@ func newServer(engine *query.Engine, defined *catalog, config Config) *Server {
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.done.Go(s.watchClients)
-	if s.config.Access.TLS != nil {
+	if s.config.Access.TLS != nil || s.config.Access.Host != nil {
 		s.done.Go(s.watchTrust)
 	}
 	return s
@@ -239,7 +239,7 @@ func (s *Server) watchTrust() {
 		s.mu.Lock()
 		for _, c := range s.sessions {
 			if c.trusted != nil && c.trusted() != nil {
-				s.config.Log.Info("a connection ends: its client's certificate is not valid any more", "client", c.conn.RemoteAddr().String())
+				s.config.Log.Info("a connection ends: its client's certificate or password is not valid any more", "client", c.conn.RemoteAddr().String())
 				c.conn.Close()
 			}
 		}

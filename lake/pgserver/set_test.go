@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/countinghouse/countinghouse/lake/internal/pgtest"
 	"github.com/countinghouse/countinghouse/lake/query"
 )
 
@@ -32,16 +33,19 @@ begin isolation level serializable | select 1 | set transaction_isolation = 'rea
 set session authorization default; reset role; reset all; close all; unlisten *; discard sequences; discard temp | prepared | deallocate all | prepared | discard all`
 
 // compareSessions expects the same rows, tags, error codes and reports from both servers.
-func compareSessions(t *testing.T, ours, theirs *pgconn.PgConn) {
-	for _, conn := range []*pgconn.PgConn{ours, theirs} {
+func compareSessions(t *testing.T, ours *pgconn.PgConn, postgres *pgtest.Answers) {
+	prepare := func(conn *pgconn.PgConn) {
 		for name, text := range map[string]string{"prepared": "select current_setting('app.account')", "never run": "select set_config('app.account', '1', false)"} {
 			if _, err := conn.Prepare(t.Context(), name, text, nil); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
+	prepare(ours)
+	postgres.Prepare(prepare)
 	for i, step := range strings.Split(strings.ReplaceAll(sessionSteps, "\n", " | "), " | ") {
-		if got, want := outcome(t, ours, step), outcome(t, theirs, step); got != want {
+		want := pgtest.Ask(t, postgres, step, func(theirs *pgconn.PgConn) string { return outcome(t, theirs, step) })
+		if got := outcome(t, ours, step); got != want {
 			t.Errorf("step %d, %s: %s, want %s", i, step, got, want)
 		}
 	}

@@ -358,6 +358,21 @@ func (t *translator) cast() bool {
 	begin := sqlshape.Operand(t.out)
 	operand := t.out[begin:]
 	function := t.catalog.names[name+"_name"]
+	if isList := t.peek(n+1).Is("[") && t.peek(n+2).Is("]"); isList {
+		if operand[0].Kind == sqltext.String {
+			function = t.catalog.names[name+"_of"]
+		}
+		t.wrap(begin, "(SELECT list("+function+"(reg_value) ORDER BY reg_place) FROM unnest("+t.catalog.names["reg_elements"], "")
+		t.out[begin].Text += ") WITH ORDINALITY reg_list(reg_value, reg_place))"
+		t.at += n + 3
+		return true
+	}
+	isCompared := t.peek(n+1).Is("=") || t.peek(n+1).Is("!=") || t.peek(n+1).Is("<>")
+	meetsNumber := t.peek(n+2).Kind == sqltext.String && t.peek(n+3).Is("::") && t.peek(n+4).Name() == name
+	if isCompared && meetsNumber && operand[0].Kind == sqltext.Word && !strings.HasPrefix(name, "regproc") {
+		t.at += n + 1 // as in prorettype::regtype != 'trigger'::regtype, where both sides stay numbers
+		return true
+	}
 	numbered := !strings.HasPrefix(name, "regproc") || t.peek(n+1).Is("::")
 	if kind := operand[0].Kind; numbered && len(operand) == 1 && (kind == sqltext.String || kind == sqltext.Parameter) {
 		function = t.catalog.names[name+"_of"]

@@ -42,6 +42,7 @@ func TestTranslate(t *testing.T) {
 		"SELECT relations FROM trades t, LATERAL (SELECT 1) relations":                     "SELECT relations FROM trades t, LATERAL (SELECT 1) relations",
 		"SELECT x COLLATE nocase":                                                        "SELECT x COLLATE nocase",
 		"SELECT 'a.b'::regclass, (c.oid)::pg_catalog.regclass::text":                     "SELECT postgres.regclass_of('a.b'), postgres.regclass_name((c.oid))::text",
+		"SELECT c.oid::regclass != 'a'::regclass":                                        "SELECT c.oid != postgres.regclass_of('a')",
 		"SELECT f(a, (b))::regclass, x::pg_catalog.int4":                                 "SELECT postgres.regclass_name(f(a, (b))), x::int4",
 		"SELECT CAST('a' AS REGCLASS), CAST(CAST(c.oid AS pg_catalog.regclass) AS TEXT)": "SELECT  postgres.regclass_of('a'), CAST( postgres.regclass_name((c.oid)) AS TEXT)",
 		"SELECT x = ANY ('{a,b}')":                                                       `SELECT x IN ('a', 'b')`,

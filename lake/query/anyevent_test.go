@@ -193,8 +193,8 @@ func (s *sentEvents) checkFiles(t *testing.T, source string, lake *warehouse.Lak
 		columns := "*"
 		switch h.table {
 		case tables.OrderEvents:
-			columns = `* replace (if(lacks_price or stated_in is null and price = 0 and (event = 'cancel' or kind = 'market'), null, price) as price,
-				if(stated_in is null, nullif(old_price, 0), old_price) as old_price), stated_old_quantity as old_quantity, stated_display as display_quantity`
+			columns = `* replace (if(lacks_price or stated_in is null and states_zero is null and price = 0 and (event = 'cancel' or kind = 'market'), null, price) as price,
+				if(stated_in is null and states_zero is null, nullif(old_price, 0), old_price) as old_price), stated_old_quantity as old_quantity, stated_display as display_quantity`
 		case tables.RejectedRequests, tables.OtherEvents:
 			columns = "* replace (for_instrument as instrument)"
 		}
@@ -254,7 +254,7 @@ func valueText(column string, v any) string {
 	case time.Time:
 		return v.Format("20060102")
 	case string:
-		if v == "none" && strings.HasSuffix(column, "side") {
+		if v == "none" && (strings.HasSuffix(column, "side") || column == "position_effect") {
 			return ""
 		}
 		return v

@@ -57,6 +57,7 @@ func (e *Engine) defineArithmetic() error {
 		scalar{"//", operands, floatType, finiteQuotients}.register(conn),
 		scalar{"round", withDecimals, floatType, shortened(floats.Round)}.register(conn),
 		scalar{"trunc", withDecimals, floatType, shortened(floats.Trunc)}.register(conn),
+		e.defineDivide(conn),
 		registerCast(conn, &Type{ID: bindings.TypeStringLiteral}, operandType, onlyIfWritten),
 	}
 	for name, toWhole := range wholeNumbers {
@@ -82,7 +83,7 @@ func quotients(arguments []Vector, rows int, out bindings.Vector) error {
 			results.setNull(row)
 			continue
 		}
-		Slice[float64](results, rows)[row] = At[floats.Number](dividends, row).Over(At[floats.Number](divisors, row)).Float()
+		Slice[float64](results, rows)[row] = unsignedIfZero(At[floats.Number](dividends, row).Over(At[floats.Number](divisors, row)).Float())
 	}
 	return nil
 }
@@ -113,7 +114,7 @@ func eachFloat(of func(float64) float64) func([]Vector, int, bindings.Vector) er
 				results.setNull(row)
 				continue
 			}
-			Slice[float64](results, rows)[row] = of(At[float64](values, row))
+			Slice[float64](results, rows)[row] = unsignedIfZero(of(At[float64](values, row)))
 		}
 		return nil
 	}
@@ -128,10 +129,18 @@ func shortened(shorten func(float64, int) float64) func([]Vector, int, bindings.
 				results.setNull(row)
 				continue
 			}
-			Slice[float64](results, rows)[row] = shorten(At[float64](values, row), int(At[int32](decimals, row)))
+			Slice[float64](results, rows)[row] = unsignedIfZero(shorten(At[float64](values, row), int(At[int32](decimals, row))))
 		}
 		return nil
 	}
+}
+
+// unsignedIfZero keeps a small loss from becoming -0, which as a text differs from 0.
+func unsignedIfZero(x float64) float64 {
+	if x == 0 {
+		return 0
+	}
+	return x
 }
 
 func registerCast(conn bindings.Connection, from, to *Type, cost int64) error {

@@ -23,6 +23,9 @@ type probedFile struct {
 
 // Lacks implements prune.Filtered.
 func (p *probedFile) Lacks(column string, value any) bool {
+	if p.shownBounds.Lacks(column, value) {
+		return true
+	}
 	isFiltered := slices.ContainsFunc(filteredSuffixes, func(suffix string) bool { return strings.HasSuffix(column, suffix) })
 	_, isText := value.(string)
 	mayBeIncomplete := isText && p.cut.isUnfinished(p.File)

@@ -14,6 +14,7 @@ package query
 import "C"
 
 import (
+	"cmp"
 	"fmt"
 	"runtime/cgo"
 	"unsafe"
@@ -53,6 +54,9 @@ func withType(t *Type, use func(bindings.LogicalType)) {
 	use(l)
 }
 
+// anyType is that of a parameter whose argument keeps its own type.
+var anyType = &Type{ID: bindings.TypeAny}
+
 // scalar is an SQL function that computes a vector of results at a time.
 type scalar struct {
 	name       string
@@ -84,7 +88,11 @@ func countinghouse_scalar(p, input, output unsafe.Pointer) {
 	s := lent[scalar](bindings.ScalarFunctionGetExtraInfo(info))
 	arguments := make([]Vector, len(s.parameters))
 	for i, t := range s.parameters {
-		arguments[i] = newVector(t, bindings.DataChunkGetVector(chunk, bindings.IdxT(i)))
+		v := bindings.DataChunkGetVector(chunk, bindings.IdxT(i))
+		if t == anyType {
+			t = cmp.Or(typeIn(v), t)
+		}
+		arguments[i] = newVector(t, v)
 	}
 	if err := s.run(arguments, int(bindings.DataChunkGetSize(chunk)), out); err != nil {
 		bindings.ScalarFunctionSetError(info, err.Error())

@@ -18,7 +18,7 @@ var columnsOf = func() map[*tables.Table][]string {
 	names := make(map[*tables.Table][]string)
 	for _, t := range tables.All {
 		for _, f := range t.Schema(0).Fields() {
-			if !slices.Contains(asSentColumns[t], f.Name) {
+			if !slices.Contains(asSentColumns[t], f.Name) && f.Name != statesZero {
 				names[t] = append(names[t], f.Name)
 			}
 		}
@@ -40,10 +40,14 @@ var asSentColumns = map[*tables.Table][]string{
 
 // underived returns the columns that are read of a table's files, whether or not they are finished.
 func (c *cut) underived(t *tables.Table) []string {
-	if !c.facts.asSent {
-		return columnsOf[t]
+	columns := columnsOf[t]
+	if c.facts.asSent {
+		columns = slices.Concat(columns, asSentColumns[t])
 	}
-	return slices.Concat(columnsOf[t], asSentColumns[t])
+	if c.facts.foreign && t == tables.OrderEvents {
+		columns = append(slices.Clip(columns), statesZero)
+	}
+	return columns
 }
 
 // derivedColumns holds the names of the further columns that SQL shows of another engine's finished files.

@@ -92,10 +92,13 @@ type live struct {
 // ownFile is a file that the engine has written, with rows of one table from the shards.
 // The cluster's mutex guards users and old.
 type ownFile struct {
-	table    *tables.Table
-	path     string
-	bytes    int64
-	last     uint64 // global sequence number of the last row that it may have
+	table *tables.Table
+	path  string
+	bytes int64
+	// Its rows have global sequence numbers above after and up to last, and times from earliest to latest, in microseconds.
+	after, last      uint64
+	earliest, latest int64
+
 	finished uint64 // its rows have the lots that were stated up to this global sequence number
 	users    int    // number of cuts that include it
 	old      bool   // no new cut will include it
@@ -419,7 +422,7 @@ func (cl *cluster) compactFiles(ctx context.Context, t *tables.Table, small []*o
 		return err
 	}
 	var inputs []*parquet.File
-	merged := &ownFile{table: t, finished: math.MaxUint64}
+	merged := &ownFile{table: t, after: math.MaxUint64, earliest: math.MaxInt64, latest: math.MinInt64, finished: math.MaxUint64}
 	for _, f := range small {
 		b, err := os.ReadFile(f.path)
 		if err != nil {
@@ -430,7 +433,8 @@ func (cl *cluster) compactFiles(ctx context.Context, t *tables.Table, small []*o
 			return err
 		}
 		inputs = append(inputs, in)
-		merged.last, merged.finished = max(merged.last, f.last), min(merged.finished, f.finished)
+		merged.after, merged.last, merged.finished = min(merged.after, f.after), max(merged.last, f.last), min(merged.finished, f.finished)
+		merged.earliest, merged.latest = min(merged.earliest, f.earliest), max(merged.latest, f.latest)
 	}
 	err = cl.addLive(merged, func(w io.Writer) error {
 		_, err := t.Merge(w, inputs, money)
@@ -478,7 +482,9 @@ func (cl *cluster) writeLive(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		err = cl.addLive(&ownFile{table: t, last: l.batch.Through, finished: finished}, func(w io.Writer) error {
+		own := &ownFile{table: t, after: l.batch.After, last: l.batch.Through, finished: finished}
+		own.earliest, own.latest = timesOf(groups)
+		err = cl.addLive(own, func(w io.Writer) error {
 			_, err := t.Write(w, groups, money)
 			return err
 		})
@@ -488,4 +494,15 @@ func (cl *cluster) writeLive(ctx context.Context) error {
 	}
 	l.batch.Reset(l.batch.Through)
 	return nil
+}
+
+// timesOf bounds the column time of some rows.
+func timesOf(groups []tables.Group) (earliest, latest int64) {
+	earliest, latest = math.MaxInt64, math.MinInt64
+	for _, g := range groups {
+		for _, r := range g.Records {
+			earliest, latest = min(earliest, r.Time), max(latest, r.Time)
+		}
+	}
+	return time.Unix(0, earliest).UnixMicro(), time.Unix(0, latest).UnixMicro()
 }

@@ -151,6 +151,14 @@ func (e *Engine) findLakes() {
 	e.listed = []*cluster{only}
 }
 
+// Up to a LIMIT of lateRowsMax, DuckDB first sorts the keys, and then reads the other columns. Up to listedKeysMax, it tells that
+// scan each row's number, and otherwise only their range. It does so for the keys of any join, where a longer list would cost more
+// than it saves. Its own default for both is 50.
+const (
+	lateRowsMax   = 10_000
+	listedKeysMax = 2_000
+)
+
 func (e *Engine) start() error {
 	if err := e.boundMemory(); err != nil {
 		return err
@@ -188,6 +196,7 @@ func (e *Engine) start() error {
 		"SET autoinstall_known_extensions = false", "SET autoload_known_extensions = false",
 		"SET GLOBAL TimeZone = " + quote(e.zone.String()), "SET allowed_configs = ['TimeZone', '" + freshTypes + "']", // users cannot run SET
 		"SET enable_progress_bar = true", "SET enable_progress_bar_print = false", // for Conn.Progress
+		fmt.Sprint("SET GLOBAL late_materialization_max_rows = ", lateRowsMax), fmt.Sprint("SET GLOBAL dynamic_or_filter_threshold = ", listedKeysMax),
 		fmt.Sprintf("SET memory_limit = '%dB'", int64(poolShare*float64(e.MemoryBytes))),
 		"SET temp_directory = " + quote(spill), fmt.Sprintf("SET max_temp_directory_size = '%dB'", e.SpillBytes),
 		"SET allowed_directories = [" + strings.Join(allowed, ", ") + "]", "SET enable_external_access = false",

@@ -30,6 +30,9 @@ type facts struct {
 	lotsMax  uint64                 // bounds the volume of every order and trade
 	ticksMax uint64                 // bounds the price of every trade, without its sign
 
+	paired       bool // some instrument has a base asset
+	baseDecimals int  // the most decimals of those assets
+
 	foreign       bool            // another engine than our exchange has written the records
 	currency      string          // of the accounts
 	assets, units bool            // the tables asset_entries and price_units have rows
@@ -70,6 +73,7 @@ func (k *facts) add(other *facts) {
 	k.foreign, k.currency = k.foreign || other.foreign, cmp.Or(k.currency, other.currency)
 	k.assets, k.units = k.assets || other.assets, k.units || other.units
 	k.lastBust, k.asSent = max(k.lastBust, other.lastBust), k.asSent || other.asSent
+	k.paired, k.baseDecimals = k.paired || other.paired, max(k.baseDecimals, other.baseDecimals)
 	k.stated.Add(other.stated)
 	k.quotesErr, k.daysErr = cmp.Or(k.quotesErr, other.quotesErr), cmp.Or(k.daysErr, other.daysErr)
 	k.milestones = append(k.milestones, other.milestones...)
@@ -137,7 +141,11 @@ func (k *facts) addRecord(r *record.Record) {
 	case record.TypeInstrumentListed:
 		k.decimals = max(k.decimals, int(r.InstrumentListed().Decimals))
 	case record.TypeTradingState:
-		if b := r.TradingState(); b.Quote != (record.Symbol{}) {
+		b := r.TradingState()
+		if b.Base != (record.Symbol{}) {
+			k.paired, k.baseDecimals = true, max(k.baseDecimals, int(b.BaseDecimals))
+		}
+		if b.Quote != (record.Symbol{}) {
 			k.quotes[r.Instrument.String()] = asset{b.Quote.String(), int(b.QuoteDecimals)}
 		}
 	case record.TypeSettlement, record.TypeEngineSettlement:
@@ -202,7 +210,9 @@ func (k *facts) addBounds(t *tables.Table, f *warehouse.File) bool {
 		k.decimals = max(k.decimals, int(most))
 		return known
 	case tables.TradingStates:
-		return f.AllNull("quote")
+		_, most, known := f.Range("base_decimals")
+		k.paired, k.baseDecimals = k.paired || !f.AllNull("base"), max(k.baseDecimals, int(most))
+		return f.AllNull("quote") && (known || f.AllNull("base"))
 	case tables.Settlements:
 		first, last, dated := f.Range("day")
 		firstAt, ends, timed := f.Range("time")

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
@@ -91,7 +92,7 @@ func (r *reading) choose(t *tables.Table, needed *filter, top prune.Top) selecti
 	} else if top.Rows == 0 {
 		files, _ = prune.Leading(top, files, r.cut.certainRows)
 	}
-	return r.place(selection{scanned: files, rest: manifests, needed: needed})
+	return r.place(selection{inPlace: placed{live: r.cut.liveFiles(t), isLiveFirst: top.Descending}, scanned: files, rest: manifests, needed: needed})
 }
 
 // sortKeys are the columns by which a query's order selects files. All tables have them, and without nulls.
@@ -110,9 +111,19 @@ type shownBounds struct {
 	cut *cut
 }
 
-// TextRange implements prune.File. A join may give the rows of an unfinished file other texts than it stores.
+// isJoined reports whether a join may give a column other values than the file stores.
+func (b shownBounds) isJoined(column string) bool {
+	return slices.Contains(derivedColumns[b.Table()], column) && b.cut.isUnfinished(b.File)
+}
+
+// Lacks implements prune.Filtered. An engine whose ids are numbers has no texts.
+func (b shownBounds) Lacks(column string, _ any) bool {
+	return strings.HasSuffix(column, "_text") && !b.isJoined(column) && b.AllNull(column)
+}
+
+// TextRange implements prune.File.
 func (b shownBounds) TextRange(column string) (low, high string, known bool) {
-	if slices.Contains(derivedColumns[b.Table()], column) && b.cut.isUnfinished(b.File) {
+	if b.isJoined(column) {
 		return "", "", false
 	}
 	return b.File.TextRange(column)

@@ -47,7 +47,7 @@ func (c *cut) shownDerived(t *tables.Table, name string) string {
 	case name == "fields":
 		return c.shownOwn(name)
 	case name == "old_price":
-		return withDecimals(c.byForm(t, "nullif(old_price, 0)", name), c.facts.priceDecimals())
+		return withDecimals(c.byForm(t, unlessLeftOut(name), name), c.facts.priceDecimals())
 	case needsLots && c.lots.err != nil:
 		return fmt.Sprintf("cast_to_type(error(%s), %s)", quote(unreadableLots(c.lots.err).Error()), name)
 	case name == "quantity": // a lot counts as 1 until it is stated, but the files store no guess
@@ -117,17 +117,27 @@ func (c *cut) ifStated(t *tables.Table, name string) string {
 	return ""
 }
 
-// A record in ticks has 0 for a price that was left out. Only these events may do so.
-const mayLackPrice = "event = 'cancel' OR kind = 'market'"
+// A record in ticks has 0 for a price that was left out. The column statesZero is true if the engine has stated that 0.
+const (
+	statesZero = "states_zero"
+	lacksTicks = "price_ticks = 0 AND (event = 'cancel' OR kind = 'market') AND " + statesZero + " IS NOT TRUE"
+)
+
+// unlessLeftOut returns a column with an amend's old price, or null for a 0 that was not stated.
+func unlessLeftOut(oldPrice string) string {
+	return fmt.Sprintf("if(event = 'amend' AND %s, coalesce(%s, 0), nullif(%[2]s, 0))", statesZero, oldPrice)
+}
 
 func (c *cut) ifStatedOfOrder(name string) string {
 	t := tables.OrderEvents
 	switch name {
 	case "price":
-		return c.byForm(t, "if(price_ticks = 0 AND ("+mayLackPrice+"), NULL, price)", "if(lacks_price, NULL, price)")
+		return c.byForm(t, "if("+lacksTicks+", NULL, price)", "if(lacks_price, NULL, price)")
 	case "price_ticks":
-		return c.byForm(t, "if(price_ticks = 0 AND ("+mayLackPrice+"), NULL, price_ticks)", "NULL")
-	case "old_price_ticks", "old_volume":
+		return c.byForm(t, "if("+lacksTicks+", NULL, price_ticks)", "NULL")
+	case "old_price_ticks":
+		return c.byForm(t, unlessLeftOut(name), name)
+	case "old_volume":
 		return c.byForm(t, "nullif("+name+", 0)", name)
 	}
 	if !c.facts.asSent {

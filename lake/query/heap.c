@@ -92,36 +92,68 @@ static unsigned char *reallocate(void *data, unsigned char *p, uint64_t old, uin
 	return moved;
 }
 
+static int is_untouched(const struct allocator *a) {
+	return a->allocate == _ZN6duckdb9Allocator15DefaultAllocateEPNS_20PrivateAllocatorDataEm &&
+	       a->free == _ZN6duckdb9Allocator11DefaultFreeEPNS_20PrivateAllocatorDataEPhm &&
+	       a->reallocate == _ZN6duckdb9Allocator17DefaultReallocateEPNS_20PrivateAllocatorDataEPhmm;
+}
+
 int heap_bound(void) {
 	struct allocator *a = *_ZN6duckdb9Allocator25DefaultAllocatorReferenceEv();
 	if (a->allocate == allocate) return 1;
-	if (a->allocate != _ZN6duckdb9Allocator15DefaultAllocateEPNS_20PrivateAllocatorDataEm ||
-	    a->free != _ZN6duckdb9Allocator11DefaultFreeEPNS_20PrivateAllocatorDataEPhm ||
-	    a->reallocate != _ZN6duckdb9Allocator17DefaultReallocateEPNS_20PrivateAllocatorDataEPhmm) return 0;
+	if (!is_untouched(a)) return 0;
 	*a = (struct allocator){allocate, release, reallocate};
 	return 1;
 }
 
-// The allocator of a database serves its memory limit, which counts for itself, and the
-// lists that some functions make. So only allocations are refused that the limit would
-// hardly allow.
-static int beyond_limit(uint64_t size) { return size >= large && size > 2 * (uint64_t)atomic_load(&bound); }
+// The allocator of a database serves its memory limit, but also the strings and lists that
+// functions make, which that limit does not see. The two cannot be told apart here. So its
+// large allocations have a total of their own, which is above the limit.
+static _Atomic int64_t database_used;
+
+enum {
+	// In multiples of the bound. The memory limit is 3.
+	database_total = 4,
+	database_single = 2,
+};
+
+static int64_t counted(uint64_t size) { return size >= large ? size : 0; }
+
+// database_resize counts an allocation's change of size. It returns 0 if that is refused.
+static int database_resize(uint64_t old, uint64_t size) {
+	int64_t growth = counted(size) - counted(old);
+	if (growth == 0) return 1;
+	int64_t total = atomic_fetch_add(&database_used, growth) + growth, unit = atomic_load(&bound);
+	if (growth < 0) return 1;
+	if (total <= database_total * unit && counted(size) <= database_single * unit) return 1;
+	atomic_fetch_sub(&database_used, growth);
+	return 0;
+}
 
 static unsigned char *allocate_limited(void *data, uint64_t size) {
-	return beyond_limit(size) ? NULL : _ZN6duckdb9Allocator15DefaultAllocateEPNS_20PrivateAllocatorDataEm(data, size);
+	if (!database_resize(0, size)) return NULL;
+	unsigned char *p = _ZN6duckdb9Allocator15DefaultAllocateEPNS_20PrivateAllocatorDataEm(data, size);
+	if (!p) database_resize(size, 0);
+	return p;
+}
+
+static void release_limited(void *data, unsigned char *p, uint64_t size) {
+	_ZN6duckdb9Allocator11DefaultFreeEPNS_20PrivateAllocatorDataEPhm(data, p, size);
+	database_resize(size, 0);
 }
 
 static unsigned char *reallocate_limited(void *data, unsigned char *p, uint64_t old, uint64_t size) {
-	return beyond_limit(size) ? NULL : _ZN6duckdb9Allocator17DefaultReallocateEPNS_20PrivateAllocatorDataEPhmm(data, p, old, size);
+	if (!database_resize(old, size)) return NULL;
+	unsigned char *moved = _ZN6duckdb9Allocator17DefaultReallocateEPNS_20PrivateAllocatorDataEPhmm(data, p, old, size);
+	if (!moved) atomic_fetch_sub(&database_used, counted(size) - counted(old));
+	return moved;
 }
 
 int heap_bound_database(void *connection) {
 	void *context = *(void **)connection; // the first member of class Connection points to it
 	struct allocator *a = _ZN6duckdb9Allocator3GetERNS_13ClientContextE(context);
-	if (a->allocate != _ZN6duckdb9Allocator15DefaultAllocateEPNS_20PrivateAllocatorDataEm ||
-	    a->reallocate != _ZN6duckdb9Allocator17DefaultReallocateEPNS_20PrivateAllocatorDataEPhmm) return 0;
-	a->allocate = allocate_limited;
-	a->reallocate = reallocate_limited;
+	if (!is_untouched(a)) return 0;
+	*a = (struct allocator){allocate_limited, release_limited, reallocate_limited};
 	return 1;
 }
 

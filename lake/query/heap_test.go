@@ -2,6 +2,7 @@ package query
 
 import (
 	"errors"
+	"fmt"
 	"sync"
 	"testing"
 
@@ -52,6 +53,24 @@ func TestMemoryIsBounded(t *testing.T) {
 	for _, text := range small {
 		if err := run(text); err != nil {
 			t.Errorf("%s, alone: %v", text, err)
+		}
+	}
+}
+
+// The strings of a chunk of rows have a total bound, also if each is short enough and none reaches the result.
+func TestStringsWithinAQueryAreBounded(t *testing.T) {
+	long.Scenario(t)
+	const memory = 256 << 20
+	c := connect(t)
+	const hashes = "SELECT max(hash(repeat('x', 400000) || range)) FROM range(%d)"
+	laketest.BoundMemory(t, memory*5/4, func() {
+		if err := drain(t, c, fmt.Sprintf(hashes, 2000)); !errors.Is(err, ErrMemory) {
+			t.Errorf("got %v, want %v", err, ErrMemory)
+		}
+	})
+	for range 3 { // together they exceed the bound, so what is freed must count no longer
+		if err := drain(t, c, fmt.Sprintf(hashes, 300)); err != nil {
+			t.Error(err)
 		}
 	}
 }

@@ -47,11 +47,11 @@ func arguments(tokens []sqltext.Token) (each [][]sqltext.Token) {
 	begin, depth := 0, 0
 	for i, t := range tokens {
 		switch {
-		case t.Is("("):
+		case t.Is("("), t.Is("["):
 			depth++
 		case t.Is(")") && depth == 0:
 			return append(each, tokens[begin:i])
-		case t.Is(")"):
+		case t.Is(")"), t.Is("]"):
 			depth--
 		case t.Is(",") && depth == 0:
 			each, begin = append(each, tokens[begin:i]), i+1
@@ -126,17 +126,26 @@ func chooseViews(tokens []sqltext.Token) {
 			continue
 		}
 		if n := constants(tokens[i+2:]); m.required <= n && n <= len(m.parameters) {
-			tokens[i].Text = constantPrefix + t.Name()
+			tokens[i].Text = constantPrefix + m.name
+		} else if m.name != t.Name() {
+			tokens[i].Text = m.name
 		}
 	}
 }
 
-// viewAt returns the view whose call begins at token i, or nil.
+// viewAt returns the view whose call begins at token i, or nil. A statement with an asset is a view of its own, because its
+// amounts may have more decimals.
 func viewAt(tokens []sqltext.Token, i int) *macro {
-	if i+1 < len(tokens) && tokens[i+1].Is("(") && (i == 0 || !tokens[i-1].Is(".")) {
-		return viewMacros[tokens[i].Name()]
+	isCall := i+1 < len(tokens) && tokens[i+1].Is("(")
+	isQualified := i > 0 && tokens[i-1].Is(".")
+	switch name := tokens[i].Name(); {
+	case !isCall, isQualified:
+		return nil
+	case name == "statement" && len(arguments(tokens[i+2:])) == 2:
+		return viewMacros["asset_statement"]
+	default:
+		return viewMacros[name]
 	}
-	return nil
 }
 
 // constants returns the number of arguments before the closing bracket, or -1 if one may refer to a column.

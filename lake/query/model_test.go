@@ -116,7 +116,7 @@ func checkEngine(t *testing.T, e *engine, shards *client.Client) {
 	m := newModel(e)
 	// The views are the same over every source of rows. So the others answer only for the tables, and for the views that
 	// depend on what the engine learns from a source: lots, busts and the sizes of values.
-	const ofSource = `transaction_end|from (terms|instruments|transactions|bars)`
+	const ofSource = `transaction_end|from (terms|instruments|transactions|bars|fills)`
 	m.check(t, "shards", live, "")
 	m.check(t, "lake and shards", openEngine(t, Config{Lake: lake, Client: shards}), `from trades( where time|$)`)
 	through := must(exporter().Once(t.Context()))
@@ -136,7 +136,7 @@ func checkEngine(t *testing.T, e *engine, shards *client.Client) {
 		s3test.Use(t, server.URL)
 		lake = must(warehouse.Open(t.Context(), "s3://lake/history", warehouse.Options{}))
 		must(exporter().Once(t.Context()))
-		m.check(t, "bucket", openEngine(t, Config{Lake: lake}), "from trades where")
+		m.check(t, "bucket", openEngine(t, Config{Lake: lake}), "from (trades|fills) where")
 		oldlake.Unfinish(t, lake, nil, tables.Trades)
 		m.check(t, "bucket of an earlier release", openEngine(t, Config{Lake: lake}), `from trades where (time|.*'007')`)
 	}
@@ -234,29 +234,21 @@ func (m *model) priced(instrument string, price ch.Decimal, volume int64, quanti
 	return r
 }
 
-// unlessZero is for the prices that a record in ticks has as 0 if they were left out.
-func unlessZero(price ch.Decimal) ch.Decimal {
-	if price.Units == 0 {
-		return ch.Decimal{}
-	}
-	return price
-}
-
 func (m *model) orderRow(event string, o ch.Order) row {
 	client := o.ClientOrderID
 	if client == 0 && o.ClientOrderText != "" {
 		client, _ = clientid.Of(o.ClientOrderText)
 	}
-	isInTicks, side := o.Volume != 0 && o.Side != 0, any(nil)
-	if isInTicks && (event == "cancel" || o.Kind == ch.Market) {
-		o.Price = unlessZero(o.Price)
+	isInTicks, side, offset := o.Volume != 0 && o.Side != 0, any(nil), any(nil)
+	if isInTicks || event == "insert" || o.Offset != 0 {
+		offset = effect(o.Offset)
 	}
 	if o.Side != 0 {
 		side = o.Side.String()
 	}
 	return m.priced(o.Instrument, o.Price, o.Volume, o.Quantity, o.Data, o.Fields).with(row{
 		"table": "order_events", "event": event, "order_id": numberOf(o.ID, o.IDText), "client_order_id": client, "account": numberOf(o.Account, o.AccountText),
-		"side": side, "position_effect": effect(o.Offset), "frozen_margin": 0, "frozen_fee": 0, "forced": false,
+		"side": side, "position_effect": offset, "frozen_margin": 0, "frozen_fee": 0, "forced": false,
 		"order_text": orNull(o.IDText), "client_order_text": orNull(o.ClientOrderText), "account_text": orNull(o.AccountText),
 	})
 }
@@ -302,6 +294,9 @@ func (m *model) rowOf(entry ch.Entry) row {
 		return r
 	case ch.Triggered:
 		r := m.rowOf(ch.Order(v)).with(row{"event": "trigger"})
+		if v.Volume == 0 && v.Offset == 0 {
+			r["position_effect"] = nil
+		}
 		if v.Volume == 0 && v.Kind == 0 {
 			r["kind"] = nil
 		}
@@ -318,7 +313,7 @@ func (m *model) rowOf(entry ch.Entry) row {
 		return m.orderRow("amend", ch.Order{
 			Instrument: v.Instrument, ID: v.OrderID, ClientOrderID: v.ClientOrderID, Account: v.Account, Price: v.Price, Volume: v.Volume, Side: v.Side,
 			Offset: v.Offset, IDText: v.OrderText, ClientOrderText: v.ClientOrderText, AccountText: v.AccountText, Data: v.Data, Quantity: v.Quantity,
-		}).with(row{"old_price": orNull(unlessZero(v.OldPrice)), "kept_priority": v.KeptPriority}).with(m.priced(v.Instrument, v.Price, v.OldVolume, ch.Decimal{}, "", "").only("old_volume=volume old_quantity=quantity"))
+		}).with(row{"old_price": orNull(v.OldPrice), "kept_priority": v.KeptPriority}).with(m.priced(v.Instrument, v.Price, v.OldVolume, ch.Decimal{}, "", "").only("old_volume=volume old_quantity=quantity"))
 	case ch.Trade:
 		return m.tradeRow("trades", v)
 	case ch.Bust:
@@ -343,12 +338,24 @@ func (m *model) rowOf(entry ch.Entry) row {
 	return assetRow("balance", ch.Deposit{Account: v.Account, AccountText: v.AccountText, Asset: v.Asset, Amount: v.Total, Data: v.Data}).with(row{"locked": v.Locked})
 }
 
+func asTrade(entry ch.Entry) (ch.Trade, bool) {
+	if bust, isBust := entry.(ch.Bust); isBust {
+		return ch.Trade(bust), true
+	}
+	trade, isTrade := entry.(ch.Trade)
+	return trade, isTrade
+}
+
 func newModel(e *engine) *model {
 	m := &model{engine: e}
 	for _, p := range e.events {
 		m.then = p.pairs
 		r := m.rowOf(p.entry)
 		inCurrency := p.pairs[show(r["instrument"])].Quote == currency
+		if trade, isTrade := asTrade(p.entry); isTrade && trade.Volume == 0 { // a quantity may be of a pair that nobody has described
+			pair := e.pairs[trade.Instrument]
+			inCurrency = pair.Base == "" || pair.Quote == currency
+		}
 		m.rows = append(m.rows, r.with(row{"time": p.at, "time_ns": p.at.UnixNano(), "trading_day": p.at.Truncate(24 * time.Hour), "in_currency": inCurrency}))
 	}
 	return m
@@ -362,8 +369,12 @@ func (m *model) of(moment time.Time, names ...string) []row {
 }
 
 // orderSteps returns the order events, and a row for each side of the trades and busts.
-func (m *model) orderSteps(moment time.Time) (steps []row) {
-	for _, r := range m.of(moment, "order_events", "trades", "busts") {
+func (m *model) orderSteps(moment time.Time) []row {
+	return stepsOf(m.of(moment, "order_events", "trades", "busts"))
+}
+
+func stepsOf(rows []row) (steps []row) {
+	for _, r := range rows {
 		if r.is("table", "order_events") {
 			steps = append(steps, r)
 			continue
@@ -374,6 +385,9 @@ func (m *model) orderSteps(moment time.Time) (steps []row) {
 				s[column] = r[role+"_"+column]
 			}
 			s["event"], s["side"], s["detail"] = "trade", "sell", strings.TrimPrefix(role+" "+show(r[role+"_position_effect"]), map[any]string{"none": role + " "}[r["taker_side"]])
+			if !r.is("taker_side", "none") {
+				s["liquidity"] = role
+			}
 			if r.is("taker_side", "buy") == (role == "taker") {
 				s["side"] = "buy"
 			}
@@ -427,32 +441,46 @@ func leftAfter(left, step row) row {
 	return left
 }
 
-func (m *model) book(instrument string, moment time.Time) []row {
-	orders, left := make(map[string]row), make(map[string]row)
-	for _, s := range where(m.orderSteps(moment), func(s row) bool { return s.is("instrument", instrument) }) {
-		id := show(s["order_id"])
+// open returns the orders that rest or wait at a moment.
+func (m *model) open(moment time.Time) (open []row) {
+	orders, first, left := make(map[string]row), make(map[string]row), make(map[string]row)
+	for _, s := range m.orderSteps(moment) {
+		id := key(s, "instrument order_id")
 		left[id] = leftAfter(left[id], s)
 		stated := s.only("event side price kind time_in_force trigger")
 		maps.DeleteFunc(stated, func(_ string, value any) bool { return value == nil })
 		switch s["event"] {
 		case "insert":
-			orders[id] = stated
+			orders[id], first[id] = stated, s
 		case "amend":
 			orders[id] = orders[id].with(stated)
 		case "trigger":
 			orders[id] = orders[id].with(stated).with(row{"trigger": nil})
 		}
+		if orders[id] != nil && first[id] == nil {
+			first[id] = s
+		}
 	}
-	levels := make(map[string]row)
 	for id, o := range orders {
 		isImmediate := o.is("kind", "market") || o.is("time_in_force", "IOC") || o.is("time_in_force", "FOK")
-		rests := o["trigger"] == nil && (o.is("event", "amend") || !isImmediate)
-		if !rests || o["side"] == nil || o["price"] == nil || left[id].number("quantity").Sign() == 0 {
+		mayRest, waits := o.is("event", "amend") || !isImmediate, o["trigger"] != nil
+		isComplete := o["side"] != nil && o["price"] != nil && left[id]["quantity"] != nil
+		hasEnded := left[id]["quantity"] != nil && left[id].number("quantity").Sign() == 0
+		isOpen := waits || mayRest && isComplete
+		if hasEnded || !isOpen {
 			continue
 		}
+		open = append(open, first[id].with(o.only("side price")).with(left[id].only("volume quantity")).with(row{"waits": waits}))
+	}
+	return open
+}
+
+func (m *model) book(instrument string, moment time.Time) []row {
+	levels := make(map[string]row)
+	for _, o := range where(m.open(moment), func(o row) bool { return o.is("instrument", instrument) && o.is("waits", false) }) {
 		k := key(o, "side price")
 		before := row{"volume": 0, "quantity": 0}.with(levels[k])
-		levels[k] = o.only("side price volume").with(added(before, left[id], 1)).with(row{"orders": before.number("orders").Num().Int64() + 1})
+		levels[k] = o.only("side price").with(row{"volume": nil}).with(added(before, o, 1)).with(row{"orders": before.number("orders").Num().Int64() + 1})
 	}
 	return each(slices.Collect(maps.Values(levels)), func(r row) row { return r.with(row{"quantity": within26Digits(r.number("quantity"))}) })
 }
@@ -533,10 +561,24 @@ func (m *model) standing() []row {
 	rows := m.of(m.end(), "trades", "busts")
 	standing := slices.Clone(rows)
 	for i, b := range rows {
-		busted, same := -1, false
+		busted, highest := -1, 0
 		for j, t := range rows[:i] {
-			if alike := key(t, "price volume") == key(b, "price volume"); t.is("table", "trades") && key(t, "instrument trade_id") == key(b, "instrument trade_id") && (alike || !same) {
-				busted, same = j, alike
+			if !t.is("table", "trades") || key(t, "instrument trade_id") != key(b, "instrument trade_id") {
+				continue
+			}
+			fits := func(account string) bool { return b.is(account, 0) || key(t, account) == key(b, account) }
+			points := 0
+			if key(t, "price quantity") == key(b, "price quantity") {
+				points = 2
+				if fits("maker_account") && fits("taker_account") {
+					points += 2
+				}
+				if standing[j] != nil {
+					points++
+				}
+			}
+			if points >= highest {
+				busted, highest = j, points
 			}
 		}
 		if b.is("table", "busts") {
@@ -544,6 +586,46 @@ func (m *model) standing() []row {
 		}
 	}
 	return slices.DeleteFunc(standing, func(r row) bool { return r == nil })
+}
+
+func (m *model) fills() []row {
+	return each(stepsOf(m.standing()), func(s row) row {
+		r := s.only("time instrument side liquidity price quantity fee=fee_amount fee_asset fields trading_day")
+		for id, text := range map[string]string{"trade_id": "trade_text", "order_id": "order_text", "account": "account_text"} {
+			r[id] = cmp.Or(s[text], orNull(s[id].(uint64)))
+		}
+		return r
+	})
+}
+
+// numberOfText returns the number of the account that was first stated with a text.
+func (m *model) numberOfText(text string) uint64 {
+	for _, r := range m.of(m.end(), "trades", "account_updates", "asset_entries") {
+		for _, column := range []string{"account", "maker_account", "taker_account"} {
+			if r.is(column+"_text", text) {
+				return r[column].(uint64)
+			}
+		}
+	}
+	return 0
+}
+
+// inAsset returns the model of an engine that has only the account's events in one asset, and has that as its currency.
+// No pair has that asset.
+func (m *model) inAsset(asset string, account uint64) *model {
+	other := &model{engine: m.engine}
+	for _, r := range m.rows {
+		if r.is("asset", asset) {
+			other.rows = append(other.rows, r.with(row{"asset": currency}))
+		}
+		for _, role := range []string{"maker", "taker"} {
+			if r.is(role+"_account", account) && r.is(role+"_fee_asset", asset) {
+				side := r.with(row{"maker_account": 0, "taker_account": 0, "in_currency": false})
+				other.rows = append(other.rows, side.with(row{role + "_account": account, role + "_fee_asset": currency}))
+			}
+		}
+	}
+	return other
 }
 
 // about is a floating-point value.
@@ -816,6 +898,14 @@ func (m *model) answers() map[string][]row {
 	at := "(" + quote(show(middle)) + ")"
 	fullest := slices.MaxFunc(m.names, func(a, b string) int { return len(m.book(a, middle)) - len(m.book(b, middle)) })
 	answers["from book_at("+quote(fullest)+", "+at+")"] = m.book(fullest, middle)
+	const ofOrders = "select * exclude (global_seq, trigger_price) from orders_at"
+	open := each(m.open(middle), func(o row) row { return o.with(o.only("remaining=volume remaining_quantity=quantity")) })
+	answers[ofOrders+at] = where(open, func(o row) bool { return o.is("waits", false) })
+	answers[ofOrders+"("+quote(show(middle))+", waiting := true)"] = open
+	const ofFills = "select * exclude (global_seq) from fills"
+	answers[ofFills] = m.fills()
+	answers[ofFills+" where account = '2'"] = where(m.fills(), func(r row) bool { return r.is("account", 2) })
+	answers["from statement(4, "+quote(currency)+")"] = m.statement(4)
 	answers["from balances_at"+at] = m.balances(middle)
 	answers["from positions_at"+at] = where(latest(m.of(middle, "account_updates"), "account instrument"), func(r row) bool { return !r.is("long_today", 0) || !r.is("short_today", 0) })
 	answers[life+"(2)"], answers["from find_order(3)"], answers["from statement(4)"] = m.life("2", false), m.found("3"), m.statement(4)
@@ -827,6 +917,11 @@ func (m *model) answers() map[string][]row {
 		answers["from assets_at"+at] = each(where(stated, func(r row) bool { return !r.is("amount", 0) || !r.is("locked", 0) }), func(r row) row { return r.with(r.only("balance=amount")) })
 		answers["select time from trades where instrument = '"+changing+"'"] = where(m.of(end, "trades"), func(r row) bool { return r.is("instrument", changing) })
 		answers["from statement(text_id('"+uuid+"'))"] = m.statement(ch.TextID(uuid))
+		answers["from statement('"+uuid+"')"] = m.statement(m.numberOfText(uuid))
+		if !m.stated { // a trade with a quantity may be of any pair
+			answers["from statement(4, "+quote(longAsset)+")"] = m.inAsset(longAsset, 4).statement(4)
+		}
+		answers[ofFills+" where order_id = '007'"] = where(m.fills(), func(r row) bool { return r.is("order_id", "007") })
 		for _, text := range []string{longText, "007"} {
 			answers[stored+", price_ticks) from trades where taker_order_text = "+quote(text)] = where(m.of(end, "trades"), func(r row) bool { return r.is("taker_order_text", text) })
 			answers[life+"("+quote(text)+")"], answers["from find_order("+quote(text)+")"] = m.life(text, true), m.found(text)
@@ -838,7 +933,7 @@ func (m *model) answers() map[string][]row {
 	return answers
 }
 
-var ofSingleOrders = regexp.MustCompile(`from (order_events|orders|audit_trail)`)
+var ofSingleOrders = regexp.MustCompile(`from (order_events|orders|audit_trail)\b`)
 
 // check compares every column of the queries that match a pattern.
 func (m *model) check(t *testing.T, source string, s *Session, only string) {

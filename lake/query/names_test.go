@@ -25,7 +25,7 @@ func TestViewsMeetNoNameOfAStatement(t *testing.T) {
 	common, _ := commonView(t, entry)
 	alone := connectTo(t, Config{Lake: must(warehouse.Open(t.Context(), entry.Lake, warehouse.Options{}))})
 	var with []string
-	for _, name := range regexp.MustCompile(`\w+ AS \(|(FROM|JOIN) (temp\.main\.)?[a-z_]+`).FindAllString(viewsSQL+foreignSQL+foreignStatementSQL+" given AS (", -1) {
+	for _, name := range regexp.MustCompile(`\w+ AS \(|(FROM|JOIN) (temp\.main\.)?[a-z_]+`).FindAllString(viewsSQL+bookSQL+foreignSQL+foreignStatementSQL+" given AS (", -1) {
 		with = append(with, `"`+strings.TrimSuffix(lastName.FindString(name), " AS (")+`" as (select true as mine)`)
 	}
 	slices.Sort(with)
@@ -35,7 +35,7 @@ func TestViewsMeetNoNameOfAStatement(t *testing.T) {
 	allAreMine := "(select mine from given natural join last) and t.id and " + strings.Join(columns, " and ")
 	calls := map[string][]string{
 		"bars": {"'1m'", "'UTC'"}, "daily_bars": {"'UTC'", "'00:00'"}, "book_at": {"'A'", "now()"}, "positions_at": {"now()"}, "balances_at": {"now()"},
-		"assets_at": {"now()"}, "find_order": {"1"}, "order_life": {"1"}, "statement": {"7"},
+		"assets_at": {"now()"}, "find_order": {"1"}, "order_life": {"1"}, "statement": {"7"}, "asset_statement": {"7", "'USD'"}, "orders_at": {"now()"},
 	}
 	if got, want := slices.Sorted(maps.Keys(calls)), slices.Sorted(maps.Keys(viewMacros)); !slices.Equal(got, want) {
 		t.Errorf("the views are %s, but this test calls %s", want, got)

@@ -35,6 +35,7 @@ var numericMacros = func() string {
 		}
 	}
 	return exact.Macros + strings.NewReplacer("{cast}", cast, "{decimals}", strconv.Itoa(textDecimals)).Replace(exact.WithOwnNames(`
+CREATE OR REPLACE TEMP MACRO internal_constant(value, parameter) AS value;
 CREATE OR REPLACE TEMP MACRO internal_as_decimal(x) AS +{cast};
 CREATE OR REPLACE TEMP MACRO internal_too_fine(x) AS typeof(x) IN ('VARCHAR', 'JSON') AND list_transform([CAST(x AS VARCHAR)], lambda #s:
   len(regexp_extract(#s, '\.(\d*[1-9])', 1)) - coalesce(TRY_CAST(regexp_extract(#s, '[eE]([+-]?\d+)', 1) AS INTEGER), 0) > {decimals})[1];

@@ -36,7 +36,7 @@ func unusedParameter(tokens []sqltext.Token, count int) int {
 
 // argumentTypes holds the types of the views' parameters, by name. DuckDB cannot infer them, because the views convert
 // whatever they get.
-var argumentTypes = map[string]string{"moment": "TIMESTAMP WITH TIME ZONE", "period": "VARCHAR", "id": "VARCHAR"}
+var argumentTypes = map[string]string{"moment": "TIMESTAMP WITH TIME ZONE", "period": "VARCHAR", "id": "VARCHAR", "asset_name": "VARCHAR", "waiting": "BOOLEAN"}
 
 // announcedTypes holds what clients are told of some arguments that are passed on as text. Drivers send a string for
 // any type, but refuse to send a number or a duration as text.
@@ -92,6 +92,12 @@ func (c *Conn) describeParameters(ctx context.Context, s *Statement) error {
 
 // markVarying finds the columns whose decimals depend on the parameters.
 func (c *Conn) markVarying(ctx context.Context, s *Statement) {
+	if s.hasStandIns() {
+		for _, column := range s.Columns {
+			column.Type.Varies = column.Type.ID == bindings.TypeDecimal
+		}
+		return
+	}
 	finer := make([]string, len(s.types))
 	for i, t := range s.types {
 		finer[i] = sized(t, digitsMax-digitsMin)
@@ -129,10 +135,13 @@ func (s *Statement) withNumbers(args []*string) (string, []*string, error) {
 			types[i], integers[i] = f.sqlType, err == nil
 		}
 	}
-	if slices.Equal(types, s.types) {
+	if slices.Equal(types, s.types) && !s.hasStandIns() {
 		return s.text, args, nil
 	}
 	tokens := sqltext.Tokens(s.uncast)
+	if err := replaceStandIns(tokens, args); err != nil {
+		return "", nil, err
+	}
 	for at, t := range tokens {
 		// DuckDB skips no rows by an integer column that is compared with a decimal.
 		if integers[parameterIndex(t, len(types))] && compared(tokens, at) {

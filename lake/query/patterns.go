@@ -150,11 +150,7 @@ func (e *Engine) toTimestamp(arguments []Vector, rows int, out bindings.Vector) 
 		if err != nil {
 			return err
 		}
-		t := r.Wall - r.Offset
-		if !r.HasOffset {
-			t = c.Instant(r.Wall)
-		}
-		Slice[int64](results, rows)[row] = t
+		Slice[int64](results, rows)[row] = r.Instant(c.Instant)
 		return nil
 	})
 }

@@ -99,6 +99,8 @@ func (e *engine) optionalID() uint64 { return pick(e, 0, e.id(), e.id()) }
 // chinese is the longest name. It needs two notes, and a bound in a file's statistics cuts a character of it.
 const chinese = "币安人生币安人生币安人生币安人生币安人生USDT"
 
+const longAsset = "A-LONG-ASSET.016"
+
 const uuid, longText = "3f2b8c1e-7a44-4d0b-9c55-0e6f1a2b3c4d", "订单 it's a text that needs two pieces, 订单订单订单订单订单订单 "
 
 // withText returns an id as a number, as a text, or as both.
@@ -125,7 +127,7 @@ func (e *engine) asset() string {
 	if !e.details {
 		return ""
 	}
-	return pick(e, "", "", currency, "BTC", "A-LONG-ASSET.016", chinese)
+	return pick(e, "", "", currency, "BTC", longAsset, chinese)
 }
 
 func (e *engine) lots() int64 {

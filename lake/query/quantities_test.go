@@ -106,15 +106,26 @@ func TestAStatementNeedsNoLotForAQuantity(t *testing.T) {
 	must(0, e.ListPairs(t.Context(), ch.Pair{Instrument: "LATE", Base: "ETH", Quote: "USD"}))
 	e.publish(buy("LATE", 3, "0.1"))
 	expect(t, c, map[string]string{sums: "-400.025 599.975 1"})
+
+	const last = "select exchanged is null, closing::float8 from statement(7) order by day desc nulls first limit 1"
+	e.publish(buy("UNKNOWN", 4, "0.1"))
+	expect(t, c, map[string]string{last: "true"})
+	e.publish(ch.Settlement{Instrument: "UNKNOWN", Day: 20260102, Price: ch.MustDecimal("1")})
+	must(0, e.ListPairs(t.Context(), ch.Pair{Instrument: "UNKNOWN", Base: "ETH", Quote: "USD"}))
+	e.publish(ch.Deposit{Account: 7, Amount: ch.MustDecimal("1")})
+	expect(t, c, map[string]string{last: "false 400.9625", "select closing is null from statement(7) where day = '2026-01-02'": "true"})
 }
 
 func TestJSONInDataIsFound(t *testing.T) {
 	t.Parallel()
 	const rows = ` from (values (1, '{"a": true}'::blob), (2, '{"a": false}'::blob), (3, '\xFF'::blob), (4, null)) t(n, data)`
 	answers := map[string]string{
-		`select '{"a": [7]}'->>'$.a[0]', '[7]'::json->>0, {'a': 7}->>'a'`:     "7 7 7",
-		"select d->>'a' from (select max(data) filter (n = 1) d" + rows + ")": "true",
-		"select json from (select data as json" + rows + " where n = 1)":      `{\x22a\x22: true}`,
+		`select '{"a": [7]}'->>'$.a[0]', '[7]'::json->>0, {'a': 7}->>'a'`:                                                 "7 7 7",
+		"select d->>'a' from (select max(data) filter (n = 1) d" + rows + ")":                                             "true",
+		"select json_keys(data)[1], json_type(t.data, 'a'), json_contains(data, '{\"a\": true}')" + rows + " where n = 1": "a BOOLEAN true",
+		"select key" + rows + ", json_each(data) where n = 2":                                                             "a",
+		"select n from (select n, d as e from (select n, data d" + rows + ")) where (e->'a') = 'true'":                    "1",
+		"select json from (select data as json" + rows + " where n = 1)":                                                  `{\x22a\x22: true}`,
 	}
 	for _, value := range []string{"data->>'a'", "(t.data->'a')", "data::json->>'a'", "cast(t.data as json)->>'a'", "json_extract(data, 'a')", "json_extract_string(data, '$.a')"} {
 		answers["select n"+rows+" where n > 0 and "+value+" = 'true'"] = "1"
@@ -155,5 +166,33 @@ func TestALongNameIsFoundBehindItsListingsFields(t *testing.T) {
 	wait.Limit(time.Minute).Until(t, "the shard has all", func() bool { return e.Stats().Delivered == e.Stats().Published })
 	if got := must(history.Follow(e.Client, 0).Scale(t.Context(), symbol)); got != got.Named(name) {
 		t.Errorf("the scale is %+v", got)
+	}
+}
+
+// The cluster's currency is USD, and the venue trades in USDT.
+func TestEachAssetHasAStatement(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	d := ch.MustDecimal
+	m := openMarch(t, ch.Pair{Instrument: "ETH-USDT", Base: "ETH", Quote: "USDT"}, ch.Pair{Instrument: "BTC-USD", Base: "BTC", Quote: "USD"})
+	buy := func(instrument string, id uint64, feeAsset string) ch.Trade {
+		trade := statedTrade(instrument, id, "2500", "0.2")
+		trade.TakerAccountText, trade.TakerFee, trade.TakerFeeAsset = "desk-1", d("0.01"), feeAsset
+		return trade
+	}
+	m.publish(1, 9, ch.Deposit{AccountText: "desk-1", Asset: "USDT", Amount: d("1000")}, ch.Balance{AccountText: "desk-1", Asset: "ETH"})
+	m.publish(1, 10, buy("ETH-USDT", 1, "ETH"))
+	m.publish(2, 9, buy("BTC-USD", 2, ""))
+	m.publish(3, 9, buy("ETH-USDT", 3, "USDT"), buy("ETH-USDT", 4, "ETH"), ch.Bust(buy("ETH-USDT", 4, "ETH")), ch.Balance{AccountText: "desk-1", Asset: "ETH", Total: d("0.4")})
+	c := connectTo(t, Config{Client: m.shards})
+	const days = "select day(day), columns('opening|deposits|exchanged|fees|closing|unexplained')::float8, busted_trades from "
+	const inETH = "1 0.0 0.0 0.2 0.01 0.19 0.0 0; 3 0.19 0.0 0.2 0.0 0.4 0.01 1"
+	expect(t, c, map[string]string{
+		days + "statement('desk-1', 'USDT')": "1 0.0 1000.0 -500.0 0.0 500.0 0.0 0; 3 500.0 0.0 -500.0 0.01 -0.01 0.0 1",
+		days + "statement('desk-1', 'SOL')":  "",
+		days + "(select s.* from (select distinct account, fee_asset from fills) f, statement(account, fee_asset) s where fee_asset = 'ETH') order by 1": inETH,
+	})
+	if got := answer(t, c, days+"statement($1, $2)", "desk-1", "ETH"); got != inETH {
+		t.Errorf("with parameters: got %s, want %s", got, inETH)
 	}
 }

@@ -102,6 +102,6 @@ func (s *Session) check(ctx context.Context, query string) error {
 		case duckdb.STATEMENT_TYPE_SELECT, duckdb.STATEMENT_TYPE_RELATION, duckdb.STATEMENT_TYPE_CALL:
 			return nil
 		}
-		return ErrReadOnly
+		return errNoQuery(query)
 	})
 }

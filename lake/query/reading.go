@@ -42,7 +42,7 @@ func (r *reading) selected(t *tables.Table) selection {
 		r.needed[t] = r.choose(t, nil, prune.Top{})
 		return r.needed[t]
 	}
-	return selection{rest: r.cut.lake[t].Manifests}
+	return selection{inPlace: placed{live: r.cut.liveFiles(t)}, rest: r.cut.lake[t].Manifests}
 }
 
 func (e *Engine) readingOf(key string) (*reading, error) {

@@ -163,8 +163,9 @@ func (s *scan) joins(p part) bool {
 // storedRows returns the query for some columns of the rows in a part that meet a condition.
 func (s *scan) storedRows(p part, columns []string, where string) string {
 	read := slices.DeleteFunc(slices.Clone(s.columns), func(c Column) bool { return !slices.Contains(columns, c.Name) })
+	c, file := s.reading.cut, []warehouse.File{*p.file}
 	return fmt.Sprintf("SELECT %s FROM %s WHERE global_seq BETWEEN %d AND %d AND (%s) AND %s",
-		nameList(columns), s.reading.cut.readParquet(s.table, read, []warehouse.File{*p.file}), p.first, p.last, where, cmp.Or(s.times, "true"))
+		nameList(columns), c.readParquet(s.table, read, c.of.paths(file), file), p.first, p.last, where, cmp.Or(s.times, "true"))
 }
 
 // scansAtOnce is how many scans should find room in the cache together.

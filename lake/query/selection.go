@@ -40,7 +40,7 @@ func mayReadRows(query string) bool {
 var narrowingWords = []string{"where", "having", "qualify", "join", "limit", "fetch"}
 
 // wholeViews have no conditions of their own that could exclude a file.
-var wholeViews = []string{"standing_trades", "bars", "daily_bars"}
+var wholeViews = []string{"standing_trades", "fills", "bars", "daily_bars"}
 
 // readsAllRows reports whether a query needs all files of its tables, so that a plan would be in vain.
 func readsAllRows(query string) bool {
@@ -63,12 +63,15 @@ func isLarge(index warehouse.Index) bool {
 type selection struct {
 	// DuckDB's own reader gets the finished files of a directory, because it can also skip rows for joins and limits.
 	// scanFunction serves the others: it opens no file until rows are wanted.
-	inPlace, scanned []warehouse.File
+	inPlace placed
+	scanned []warehouse.File
 	// The scan also reads the files of rest that are needed.
 	rest   warehouse.Manifests
 	needed *filter
 	// Two conditions that each needed row meets. They are empty for all rows.
 	where, times string
+	// isWhereHidden means that DuckDB cannot derive where from the statement, so that its reader must be told.
+	isWhereHidden bool
 }
 
 // selectionOf returns the part of a table that a condition leaves.
@@ -76,6 +79,9 @@ func (r *reading) selectionOf(t *tables.Table, c prune.Condition) selection {
 	times := ""
 	first, last, timed := timesIn(r.cut.lake[t].Manifests)
 	if timed {
+		for _, f := range r.cut.liveFiles(t) {
+			first, last = min(first, f.earliest), max(last, f.latest)
+		}
 		low, high := c.Times(first, last)
 		if low > first || high < last {
 			times = fmt.Sprintf(`"time" BETWEEN make_timestamptz(%d::BIGINT) AND make_timestamptz(%d::BIGINT)`, low, high)
@@ -93,7 +99,8 @@ func (r *reading) selectionOf(t *tables.Table, c prune.Condition) selection {
 		return !c.Excludes(probed)
 	}
 	s := r.choose(t, needed, c.Top)
-	s.where, s.times = c.SQL, times
+	s.where, s.times, s.isWhereHidden = c.SQL, times, c.IsHidden && c.SQL != ""
+	s.inPlace.live = slices.DeleteFunc(s.inPlace.live, func(f *ownFile) bool { return timed && (f.latest < first || f.earliest > last) })
 	return s
 }
 
@@ -143,7 +150,7 @@ func (r *reading) place(s selection) selection {
 		if needsJoin || !r.cut.of.isInPlace(&f) {
 			s.scanned = append(s.scanned, f)
 		} else {
-			s.inPlace = append(s.inPlace, f)
+			s.inPlace.lake = append(s.inPlace.lake, f)
 		}
 	}
 	return s
@@ -184,15 +191,21 @@ func (s *source) query(key string) string {
 		return s.standIn()
 	}
 	var parts []string
-	if len(s.inPlace) > 0 {
-		parts = append(parts, c.rowsInPlace(t, s.columns, s.inPlace)+" AND "+cmp.Or(s.times, "true"))
-	}
-	if len(s.scanned) > 0 || len(s.rest) > 0 || len(s.inPlace) == 0 {
+	if len(s.scanned) > 0 || len(s.rest) > 0 {
 		parts = append(parts, fmt.Sprintf("FROM %s(%s, %s)", scanFunction, quote(t.Name), quote(key)))
-	} else if c.wide[t] { // the selected files may all have the narrow type
-		parts = append(parts, noRows(s.columns))
 	}
-	return c.withLiveRows(t, s.columns, parts...)
+	if len(s.inPlace.lake) > 0 || len(s.inPlace.live) > 0 {
+		rows := c.rowsInPlace(t, s.columns, s.inPlace) + " AND " + cmp.Or(s.times, "true")
+		if s.isWhereHidden {
+			rows += " AND (" + s.where + ")"
+		}
+		at := len(parts)
+		if len(s.inPlace.lake) > 0 || s.inPlace.isLiveFirst {
+			at = 0
+		}
+		parts = slices.Insert(parts, at, rows)
+	}
+	return cmp.Or(strings.Join(parts, " UNION ALL "), noRows(s.columns))
 }
 
 // standIn takes the place of a table's rows while a query is planned, because DuckDB cannot write out a plan with

@@ -81,6 +81,7 @@ func TestAnOrdersFillsNeedOnlyTheirFiles(t *testing.T) {
 			trade := tradeOf(uint64(day+1), 1)
 			trade.MakerOrderID, trade.MakerOrderText = uint64(order), fmt.Sprint("o", order)
 			trade.TakerOrderID, trade.TakerOrderText = uint64(order+1), fmt.Sprint("o", order+1)
+			trade.MakerAccount, trade.TakerAccount, trade.TakerAccountText = uint64(100+day), 1, fmt.Sprint("desk-", day)
 			trades = append(trades, trade)
 		}
 		m.publish(24*day, trades...)
@@ -89,23 +90,79 @@ func TestAnOrdersFillsNeedOnlyTheirFiles(t *testing.T) {
 		}
 	}
 	c := connectTo(t, Config{Lake: m.lake})
-	check := func(condition string, wantFiles int) {
+	check := func(from string, wantFiles int) {
 		t.Helper()
-		query := "select trade_id from trades where " + condition + " order by 1"
+		query := "select distinct trade_id from " + from + " order by 1"
 		if got := answer(t, c, query); got != "5; 6" {
 			t.Errorf("%s: %s", query, got)
 		}
 		r := run(t, t.Context(), c, query)
 		defer r.Close()
 		s := must(c.engine.readingOf(c.key)).selected(tables.Trades)
-		if got := len(s.inPlace) + len(s.scanned); got != wantFiles {
+		if got := len(s.inPlace.lake) + len(s.scanned); got != wantFiles {
 			t.Errorf("%s reads %d files, want %d", query, got, wantFiles)
 		}
 	}
-	const byText = "maker_order_text = 'o25' or taker_order_text = 'o25'"
+	const byText = "trades where maker_order_text = 'o25' or taker_order_text = 'o25'"
 	check(byText, 2)
-	check("maker_order_id = 25 or taker_order_id = 25", 2)
+	check("trades where maker_order_id = 25 or taker_order_id = 25", 2)
+	const fillsByText = "fills where order_id = 'o25'"
+	for _, from := range []string{fillsByText, "fills where account = '105' or account = 'desk-4'", "fills where trade_id in ('5', '6')", "fills where time::date between '2020-03-05' and '2020-03-06'"} {
+		check(from, 2)
+	}
 	oldlake.Unfinish(t, m.lake, nil, tables.All...)
 	c = connectTo(t, Config{Lake: m.lake})
 	check(byText, 14)
+	check(fillsByText, 14)
+}
+
+// DuckDB should sort the keys first, and fetch the other columns by their rows' numbers.
+func TestAPageReadsItsColumnsLate(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	m := openMarket(t)
+	for day := range 14 {
+		m.publish(24*day, tradeOf(uint64(day+1), 1))
+		if day%7 == 6 {
+			m.export()
+		}
+	}
+	c := connectTo(t, Config{Lake: m.lake, Client: m.shards})
+	const page = "select trade_id, price, trade_text from trades where volume = 1 order by time desc "
+	check := func(state, want string) {
+		t.Helper()
+		for _, limit := range []string{"limit 51", "limit 1000 offset 1"} {
+			if plan := explanation(t, c, page+limit); !strings.Contains(plan, "file_row_number") {
+				t.Errorf("%s, %s:\n%s", state, limit, plan)
+			}
+		}
+		expect(t, c, map[string]string{
+			"select count(*), sum(trade_id) from (" + page + "limit 100)":                                         want,
+			"select count(*), sum(trade_id) from trades where time::date <> '2020-04-30' and time > '2020-01-01'": want,
+		})
+	}
+	check("all in the lake", "14 105")
+	m.publish(24*20, tradeOf(15, 1))
+	m.publish(-24*20, tradeOf(16, 1))
+	check("with fresh trades", "16 136")
+	expect(t, c, map[string]string{"select trade_id from trades where time::date in ('2020-02-10', '2020-03-05', '2020-03-21') order by 1": "5; 15; 16"})
+
+	var many []ch.Entry
+	for id := range uint64(200) {
+		many = append(many, tradeOf(100+id, int64(1+id%2)))
+	}
+	m.publish(24*21, many...)
+	if plan := explanation(t, c, "analyze "+page+"limit 100"); !strings.Contains(plan, "file_row_number IN") {
+		t.Errorf("the second scan is not told its rows:\n%s", plan)
+	}
+}
+
+func explanation(t *testing.T, c *Conn, query string) string {
+	r := run(t, t.Context(), c, "explain "+query)
+	defer r.Close()
+	vectors, _, err := r.Next()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(vectors[1].Bytes(0))
 }

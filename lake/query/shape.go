@@ -23,8 +23,10 @@ var (
 	viewsSQL string
 	//go:embed audit.sql
 	auditSQL string
-	//go:embed foreign_book.sql
-	foreignBookSQL string
+	//go:embed book.sql
+	bookSQL string
+	//go:embed statement.sql
+	statementSQL string
 	//go:embed foreign_statement.sql
 	foreignStatementSQL string
 )
@@ -32,7 +34,7 @@ var (
 // The scripts are templates of a shape. Each statement ends with a semicolon at the end of a line.
 var (
 	notesScript = template.Must(template.New("notes").Parse(notesSQL + "{{if .Foreign}}" + foreignSQL + "{{end}}"))
-	viewScript  = template.Must(template.New("views").Parse(viewsSQL + auditSQL + "{{if .Foreign}}" + foreignBookSQL + foreignStatementSQL + "{{end}}"))
+	viewScript  = template.Must(template.New("views").Parse(viewsSQL + auditSQL + bookSQL + foreignStatementSQL + "{{if not .Foreign}}" + statementSQL + "{{end}}"))
 )
 
 // viewMacros has the parameters of the views, which are the same for every shape.
@@ -48,15 +50,27 @@ type shape struct {
 	Currency     string // its currency, as an SQL literal
 	Assets       bool   // it has stated amounts of named assets, which have more decimals than the currency
 	Busts        bool   // a trade was busted
+	Pairs        bool   // our exchange has listed an instrument that exchanges assets
 	LateLots     bool   // a listing has added assets or a lot to an instrument
 	Units        bool   // ticks of one instrument may count different units
 	WideLots     bool   // a sum of lots may exceed BIGINT
 	WideTurnover bool   // ticks times lots may exceed BIGINT
 
 	AsSent bool // events may have a quantity instead of a volume, and may lack what the engine has not stated
-	// With AsSent, the most decimals of those events' prices, and the decimals with which quantities are shown.
-	StatedDecimals, QuantityDecimals int
+	// With AsSent, the most decimals of those events' prices.
+	StatedDecimals int
+	// With AsSent or Pairs, the decimals with which quantities are shown.
+	QuantityDecimals int
 }
+
+// viewShape is the argument of a template that several views share.
+type viewShape struct {
+	shape
+	View string
+}
+
+// For is called by the scripts.
+func (s shape) For(view string) viewShape { return viewShape{s, view} }
 
 func (c *cut) shape() shape {
 	k := c.facts
@@ -67,6 +81,9 @@ func (c *cut) shape() shape {
 	}
 	if k.foreign && k.asSent {
 		s.AsSent, s.StatedDecimals, s.QuantityDecimals = true, int(k.stated.Price), c.quantityDecimals()
+	}
+	if !k.foreign && k.paired {
+		s.Pairs, s.QuantityDecimals = true, k.baseDecimals
 	}
 	return s
 }

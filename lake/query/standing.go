@@ -1,8 +1,8 @@
 package query
 
-// A bust names its trade by an id, and another engine may reuse ids. The bust means the latest earlier trade with that
-// id, and rather one with the same price and quantity. Later records cannot change that, so the engine finds each bust's
-// trade once, and standing_trades is a condition on global_seq.
+// A bust names its trade by an id, and another engine may reuse ids. Package busts says which earlier trade it
+// means. Later records cannot change that, so the engine finds each bust's trade once, and standing_trades is a
+// condition on global_seq.
 //
 // Imported trades may lack ids. So the bust of an import has no id, and its maker_order_id is the global_seq of its trade.
 
@@ -16,6 +16,7 @@ import (
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
+	"github.com/countinghouse/countinghouse/internal/calls/busts"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
@@ -41,6 +42,11 @@ func (u *undoings) find(trade int64, previous int) int {
 	}
 	i, _ := slices.BinarySearchFunc(u.sorted, trade, func(e undoing, trade int64) int { return cmp.Compare(e.trade, trade) })
 	return i
+}
+
+func (u *undoings) has(trade int64) bool {
+	i := u.find(trade, 0)
+	return i < len(u.sorted) && u.sorted[i].trade == trade
 }
 
 // busted is what has been found of the busts of one history. Its cuts share it.
@@ -96,7 +102,7 @@ func (c *cut) undoings(ctx context.Context) (*undoings, error) {
 	if known.through >= needed {
 		return known, nil
 	}
-	more, err := c.findBusted(ctx, known.through)
+	more, err := c.findBusted(ctx, known)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +113,7 @@ func (c *cut) undoings(ctx context.Context) (*undoings, error) {
 }
 
 // A bust mostly follows its trade soon. So the search begins with firstFiles files before each bust. It takes filesGrowth
-// times as many for the busts that have no trade with their price and volume there. A manifest that ends more than nearRecords
+// times as many for the busts that may mean an earlier trade than any there. A manifest that ends more than nearRecords
 // before all later busts counts as one file.
 const (
 	firstFiles  = 2
@@ -115,19 +121,19 @@ const (
 	nearRecords = 1 << 24
 )
 
-// findBusted returns the trades of the busts after a global sequence number.
-func (c *cut) findBusted(ctx context.Context, after uint64) (found []undoing, err error) {
+// findBusted returns the trades of the busts that are not known yet.
+func (c *cut) findBusted(ctx context.Context, known *undoings) ([]undoing, error) {
 	a, err := c.openAside(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer a.disconnect()
-	busts := fmt.Sprintf("(FROM (%s) WHERE global_seq > %d)", a.rows(tables.Busts, between(after+1, c.complete)), after)
-	search := bustSearch{taken: firstFiles, open: make(map[int64]int64)}
-	err = a.eachRow("SELECT global_seq, trade_id, maker_order_id FROM "+busts, func(v []Vector, row int) {
+	rows := fmt.Sprintf("(FROM (%s) WHERE global_seq > %d)", a.rows(tables.Busts, between(known.through+1, c.complete)), known.through)
+	search := bustSearch{taken: firstFiles, open: make(map[int64]int64), known: known, isUndone: make(map[int64]bool)}
+	err = a.eachRow("SELECT global_seq, trade_id, maker_order_id FROM "+rows, func(v []Vector, row int) {
 		bust, id := At[int64](&v[0], row), At[int64](&v[1], row)
 		if id == 0 {
-			found = append(found, undoing{trade: At[int64](&v[2], row), bust: bust})
+			search.found = append(search.found, undoing{trade: At[int64](&v[2], row), bust: bust})
 		} else {
 			search.open[bust] = id
 		}
@@ -135,21 +141,45 @@ func (c *cut) findBusted(ctx context.Context, after uint64) (found []undoing, er
 	if err == nil {
 		err = search.findBeginnings(ctx, c.lake[tables.Trades].Manifests)
 	}
+	likeness := fmt.Sprintf(`CASE WHEN (t.price = b.price AND %s) IS NOT TRUE THEN %d
+		WHEN b.maker_account IN (0, t.maker_account) AND b.taker_account IN (0, t.taker_account) THEN %d ELSE %d END`,
+		a.isSameSize(), busts.SameID, busts.SameAccounts, busts.SameSize)
 	for ; err == nil && len(search.open) > 0; search.taken *= filesGrowth {
-		query := fmt.Sprintf(`SELECT b.global_seq, max(t.global_seq), coalesce(max(t.global_seq) FILTER (t.price = b.price AND %s), 0)
-			FROM (%s) t JOIN %s b ON t.instrument = b.instrument AND t.trade_id = b.trade_id AND b.trade_id <> 0 AND t.global_seq < b.global_seq GROUP BY b.global_seq`,
-			a.isSameSize(), a.rows(tables.Trades, search.needed()), busts)
+		query := fmt.Sprintf(`SELECT bust, max(trade), likeness FROM (
+			SELECT b.global_seq AS bust, t.global_seq AS trade, CAST(%s AS UTINYINT) AS likeness
+			FROM (%s) t JOIN %s b ON t.instrument = b.instrument AND t.trade_id = b.trade_id AND b.trade_id <> 0 AND t.global_seq < b.global_seq
+			) GROUP BY bust, likeness, if(likeness = %d, 0, trade)`, likeness, a.rows(tables.Trades, search.needed()), rows, busts.SameID)
+		candidates := make(map[int64][]busts.Candidate)
 		err = a.eachRow(query, func(v []Vector, row int) {
-			bust, latest, same := At[int64](&v[0], row), At[int64](&v[1], row), At[int64](&v[2], row)
-			_, isOpen := search.open[bust]
-			if isOpen && uint64(same) >= search.from(bust) {
-				found = append(found, undoing{trade: cmp.Or(same, latest), bust: bust})
-				delete(search.open, bust)
-			}
+			bust := At[int64](&v[0], row)
+			candidates[bust] = append(candidates[bust], busts.Candidate{GlobalSeq: At[uint64](&v[1], row), Likeness: At[busts.Likeness](&v[2], row)})
 		})
-		maps.DeleteFunc(search.open, func(bust, _ int64) bool { return search.from(bust) == 0 }) // these have no trade
+		search.settle(candidates)
 	}
-	return found, err
+	return search.found, err
+}
+
+// settle closes the busts whose trade is certain. A bust waits for the earlier ones with its id, which may take its trade.
+func (s *bustSearch) settle(candidates map[int64][]busts.Candidate) {
+	isWaiting := make(map[int64]bool) // by trade id
+	for _, bust := range slices.Sorted(maps.Keys(s.open)) {
+		var best busts.Candidate
+		for _, c := range candidates[bust] {
+			c.IsUndone = s.isUndone[int64(c.GlobalSeq)] || s.known.has(int64(c.GlobalSeq))
+			best = busts.Better(best, c)
+		}
+		id, from := s.open[bust], s.from(bust)
+		isUnbeatable := best.IsBest() && best.GlobalSeq >= from
+		isCertain := from == 0 || isUnbeatable
+		if isWaiting[id] || !isCertain {
+			isWaiting[id] = true
+			continue
+		}
+		delete(s.open, bust)
+		if trade := int64(best.GlobalSeq); trade != 0 {
+			s.found, s.isUndone[trade] = append(s.found, undoing{trade: trade, bust: bust}), true
+		}
+	}
 }
 
 // isSameSize returns the condition that the trade t and the bust b have the same quantity. Either may have given a volume.
@@ -169,6 +199,10 @@ type bustSearch struct {
 	beginnings []uint64        // of the files of trades, in ascending order
 	taken      int             // how many files before each bust are read
 	open       map[int64]int64 // by global_seq, the trade ids of the busts whose trades are not known yet
+
+	known    *undoings // of earlier busts
+	found    []undoing
+	isUndone map[int64]bool // the trades in found
 }
 
 // from returns the global_seq from which on all trades are read for a bust.
@@ -181,13 +215,13 @@ func (s *bustSearch) from(bust int64) uint64 {
 }
 
 func (s *bustSearch) findBeginnings(ctx context.Context, trades warehouse.Manifests) error {
-	busts := slices.Sorted(maps.Keys(s.open))
+	open := slices.Sorted(maps.Keys(s.open))
 	for _, m := range trades {
-		later, _ := slices.BinarySearch(busts, int64(m.First))
-		if later == len(busts) {
+		later, _ := slices.BinarySearch(open, int64(m.First))
+		if later == len(open) {
 			continue
 		}
-		bust := uint64(busts[later])
+		bust := uint64(open[later])
 		if bust-min(bust, m.Last) > nearRecords {
 			s.beginnings = append(s.beginnings, m.First)
 			continue
@@ -206,11 +240,11 @@ func (s *bustSearch) findBeginnings(ctx context.Context, trades warehouse.Manife
 // needed wants the files that may have the trade of an open bust.
 func (s *bustSearch) needed() warehouse.Wanted {
 	now := bustSearch{beginnings: s.beginnings, taken: s.taken, open: maps.Clone(s.open)} // the scan may ask while answers come in
-	busts := slices.Sorted(maps.Keys(now.open))
+	open := slices.Sorted(maps.Keys(now.open))
 	return func(f *warehouse.File) bool {
 		low, high, known := f.Range("trade_id")
-		later, _ := slices.BinarySearch(busts, int64(f.First))
-		for _, bust := range busts[later:] {
+		later, _ := slices.BinarySearch(open, int64(f.First))
+		for _, bust := range open[later:] {
 			if now.from(bust) > f.Last {
 				break
 			}

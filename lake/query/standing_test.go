@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -58,6 +59,45 @@ func (m *market) spoilTrades(from, to int64) {
 		if day := first - tables.DayOf(march.UnixNano()); from <= day && day <= to {
 			path, _ := warehouse.LocalPath(f.Path)
 			must(0, os.Truncate(path, 10))
+		}
+	}
+}
+
+func TestABustOfARepeatedIDFindsItsAccountAndATradeThatStands(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	m := openMarket(t)
+	of := func(account uint64, volume int64) ch.Trade {
+		trade := tradeOf(1, volume)
+		trade.TakerAccount = account
+		return trade
+	}
+	for day, trade := range []ch.Trade{of(7, 1), of(7, 1), of(7, 1), of(8, 1), of(9, 2), of(9, 3)} {
+		m.publish(24*day, trade)
+		m.export()
+	}
+	c := connectTo(t, Config{Lake: m.lake, Client: m.shards})
+	lookups := must(ch.OpenLookups(ch.LookupOptions{Shards: m.w.Shards()}))
+	defer lookups.Close()
+	for _, step := range []struct {
+		busts []ch.Entry
+		want  string
+	}{
+		{[]ch.Entry{ch.Bust(of(7, 1)), ch.Bust(of(7, 1))}, "1 4 5 6"},
+		{[]ch.Entry{ch.Bust(of(9, 3)), ch.Bust(of(9, 3))}, "1 4 5"},
+		{[]ch.Entry{ch.Bust(of(0, 1))}, "1 5"},
+		{[]ch.Entry{ch.Bust(of(7, 1))}, "5"},
+	} {
+		m.publish(24*7, step.busts...)
+		expect(t, c, map[string]string{"select string_agg(day(time), ' ' order by time) from standing_trades": step.want})
+		var days []string
+		for _, f := range slices.Backward(must(lookups.Trades(t.Context(), ch.Lookup{ID: 1})).Found) {
+			if f.Trade != nil && f.UndoneBy == nil {
+				days = append(days, strconv.Itoa(f.Time.UTC().Day()))
+			}
+		}
+		if got := strings.Join(days, " "); got != step.want {
+			t.Errorf("the lookup finds the trades of the days %s standing, not %s", got, step.want)
 		}
 	}
 }
@@ -146,9 +186,10 @@ func TestTheFirstRowsOfAnOrderNeedOnlyTheirFiles(t *testing.T) {
 	})
 	m.spoilTrades(4, 9)
 	expect(t, c, map[string]string{
-		ids + "order by time desc limit 3":               "28; 27; 26",
-		ids + "order by time, trade_id limit 4 offset 3": "4; 30; 5; 6",
-		ids + "order by global_seq desc limit 3":         "30; 29; 28",
+		ids + "order by time desc limit 3":                      "28; 27; 26",
+		ids + "order by time, trade_id limit 4 offset 3":        "4; 30; 5; 6",
+		"select trade_id from fills order by time desc limit 3": "28; 28; 27",
+		ids + "order by global_seq desc limit 3":                "30; 29; 28",
 	})
 }
 

@@ -105,6 +105,7 @@ func (c *Conn) prepare(ctx context.Context, text string, types []string) (*State
 	if err != nil {
 		return nil, err
 	}
+	tokens = withStandIns(tokens, types)
 	announced := typeArguments(tokens, types)
 	chooseViews(tokens)
 	castDataAsJSON(tokens)
@@ -225,6 +226,8 @@ func (c *Conn) prepared(ctx context.Context, text string, f func(bindings.Prepar
 		switch n := bindings.ExtractStatements(c.conn, text, &all); {
 		case n == 0 && bindings.ExtractStatementsError(all) != "":
 			return newError(bindings.ExtractStatementsError(all))
+		case n != 1 && isOpenPivot(text):
+			return errOpenPivot
 		case n != 1:
 			return fmt.Errorf("%d statements where one is expected", n)
 		}
@@ -238,7 +241,7 @@ func (c *Conn) prepared(ctx context.Context, text string, f func(bindings.Prepar
 		}
 		switch t := bindings.PreparedStatementType(p); {
 		case t == bindings.StatementTypeExplain && !c.explainsQuery(text), !isQuery(t):
-			return ErrReadOnly
+			return errNoQuery(text)
 		}
 		return f(p)
 	})
@@ -284,6 +287,24 @@ func changes(text string) bool {
 		return true
 	}
 	return false
+}
+
+var errOpenPivot = newError("Not implemented Error: PIVOT must list the values that become its columns\n" +
+	"Name them, as in: PIVOT trades ON instrument IN ('BTC-USD', 'ETH-USD') USING sum(quantity) GROUP BY taker_side.")
+
+// isOpenPivot reports whether a text that is no plain query reads with PIVOT. DuckDB finds a pivot's columns by creating a type.
+func isOpenPivot(text string) bool {
+	tokens := sqltext.Tokens(text)
+	isOneStatement := len(tokens) > 0 && !has(tokens[:len(tokens)-1], ";")
+	return isOneStatement && has(tokens, "pivot", "pivot_wider") && !changes(text)
+}
+
+// errNoQuery explains why a text is not taken for a query.
+func errNoQuery(text string) error {
+	if isOpenPivot(text) {
+		return errOpenPivot
+	}
+	return ErrReadOnly
 }
 
 func isQuery(t bindings.StatementType) bool {

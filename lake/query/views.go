@@ -108,29 +108,48 @@ func reason(files []string, err error) error {
 func (w *window) rowsOf(t *tables.Table, c *cut) string {
 	lake := c.few[t]
 	switch {
-	case len(c.lake[t].Manifests) == 0 && len(c.livePaths(t)) == 0:
+	case len(c.lake[t].Manifests) == 0 && len(c.liveFiles(t)) == 0:
 		return ""
 	case w.selects():
 		return fmt.Sprintf("query(%s(%s, %s))", rowsFunction, quote(t.Name), quote(w.keyOf(c)))
 	}
-	columns := c.storedColumns(t)
-	if len(lake) == 0 {
-		return "(" + c.withLiveRows(t, columns) + ")"
-	}
-	return "(" + c.withLiveRows(t, columns, c.rowsInPlace(t, columns, lake)) + ")"
+	return "(" + c.rowsInPlace(t, c.storedColumns(t), placed{lake: lake, live: c.liveFiles(t)}) + ")"
 }
 
-// rowsInPlace returns the query for some files of a lake in a directory. It ends with a condition.
-func (c *cut) rowsInPlace(t *tables.Table, columns []Column, files []warehouse.File) string {
-	return fmt.Sprintf("SELECT %s FROM %s WHERE global_seq <= %d", nameList(namesOf(columns)), c.readParquet(t, columns, files), c.complete)
+// placed is the files of a table that DuckDB's own reader gets: those of a lake in a directory, and those with rows from the shards.
+// They go into one call, because DuckDB reads all columns of a union before it applies a limit.
+type placed struct {
+	lake        []warehouse.File
+	live        []*ownFile
+	isLiveFirst bool // the query wants the newest rows
+}
+
+// rowsInPlace returns the query for at least one file. It ends with a condition.
+func (c *cut) rowsInPlace(t *tables.Table, columns []Column, p placed) string {
+	live, overlaps := make([]string, len(p.live)), slices.ContainsFunc(p.lake, func(f warehouse.File) bool { return f.Last > c.complete })
+	for i, f := range p.live {
+		live[i], overlaps = f.path, overlaps || f.after < c.complete
+	}
+	paths, isOfLake := slices.Concat(c.of.paths(p.lake), live), fmt.Sprint("file_index < ", len(p.lake))
+	if p.isLiveFirst {
+		paths, isOfLake = slices.Concat(live, c.of.paths(p.lake)), fmt.Sprint("file_index >= ", len(live))
+	}
+	counts := "true"
+	switch {
+	case len(live) == 0:
+		counts = fmt.Sprint("global_seq <= ", c.complete)
+	case overlaps:
+		counts = fmt.Sprintf("(%s) = (global_seq <= %d)", isOfLake, c.complete)
+	}
+	return fmt.Sprintf("SELECT %s FROM %s WHERE %s", nameList(namesOf(columns)), c.readParquet(t, columns, paths, p.lake), counts)
 }
 
 // readParquet returns the call that reads some columns of a table's files. DuckDB takes the first file's columns for all,
-// unless it is told others. It must be told if the table is wide, or has got a column after a file was written.
-func (c *cut) readParquet(t *tables.Table, columns []Column, files []warehouse.File) string {
+// unless it is told others. It must be told if the table is wide, or has got a column after one of the lake's files was written.
+func (c *cut) readParquet(t *tables.Table, columns []Column, paths []string, lake []warehouse.File) string {
 	newest := slices.MaxFunc(columns, func(a, b Column) int { return cmp.Compare(t.FieldID(a.Name), t.FieldID(b.Name)) })
-	call := "read_parquet(" + list(c.of.paths(files)) + ", hive_partitioning = false"
-	if !c.wide[t] && !slices.ContainsFunc(files, func(f warehouse.File) bool { return !f.Stores(newest.Name) }) {
+	call := "read_parquet(" + list(paths) + ", hive_partitioning = false"
+	if !c.wide[t] && !slices.ContainsFunc(lake, func(f warehouse.File) bool { return !f.Stores(newest.Name) }) {
 		return call + ")"
 	}
 	described := make([]string, len(columns))
@@ -138,14 +157,6 @@ func (c *cut) readParquet(t *tables.Table, columns []Column, files []warehouse.F
 		described[i] = fmt.Sprintf("%s: {name: %[1]s, type: %s, default_value: NULL}", quote(column.Name), quote(column.Type.String()))
 	}
 	return call + ", schema = MAP {" + strings.Join(described, ", ") + "})"
-}
-
-// withLiveRows unites queries with the one for a table's rows from the shards.
-func (c *cut) withLiveRows(t *tables.Table, columns []Column, parts ...string) string {
-	if live := c.livePaths(t); len(live) > 0 {
-		parts = append(parts, fmt.Sprintf("SELECT %s FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq > %d", nameList(namesOf(columns)), list(live), c.complete))
-	}
-	return strings.Join(parts, " UNION ALL ")
 }
 
 func namesOf(columns []Column) []string {
@@ -159,13 +170,8 @@ func namesOf(columns []Column) []string {
 // nameList returns a select list.
 func nameList(names []string) string { return `"` + strings.Join(names, `", "`) + `"` }
 
-func (c *cut) livePaths(t *tables.Table) (paths []string) {
-	for _, f := range c.live {
-		if f.table == t {
-			paths = append(paths, f.path)
-		}
-	}
-	return paths
+func (c *cut) liveFiles(t *tables.Table) []*ownFile {
+	return slices.DeleteFunc(slices.Clone(c.live), func(f *ownFile) bool { return f.table != t })
 }
 
 // noRows returns a query with some columns and no rows. The optimizer removes joins with it.

@@ -1,4 +1,4 @@
--- This file and audit.sql are templates of a shape; see shape.go.
+-- This file and the other scripts of views are templates of a shape; see shape.go.
 
 -- What the views are given, or an error that says what to give. With constants nothing of
 -- this is left in the plan.
@@ -135,40 +135,6 @@ WITH b AS (
 SELECT instrument, step AS trading_day, {{template "columns of a bar" .}}
 FROM b JOIN internal_steps() USING (instrument) ORDER BY instrument, trading_day;
 
--- The orders that rested in an instrument's book at a time, by price, with the lots that icebergs hid. Unlike began,
--- last_settled is known before the query runs, and so skips the files of earlier days. The common view has instrumentCheck.
--- foreign_book.sql has that of another engine.
-{{- if not .Foreign}}
-CREATE OR REPLACE TEMP MACRO book_at(symbol, moment) AS TABLE
-WITH day AS (
-  SELECT {{if .Common}}coalesce(max(global_seq), 0){{else}}CASE WHEN (SELECT count(*) FROM terms WHERE instrument = symbol) = 0 THEN error('there is no instrument "' || symbol || '": the table terms has all')
-         ELSE coalesce(max(global_seq), 0) END{{end}} AS began
-  FROM settlements WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment))
-), events AS (
-  SELECT instrument, order_id, event, side, price, volume, global_seq,
-         CASE event WHEN 'trigger' THEN true WHEN 'insert' THEN trigger IS NULL AND kind <> 'market' AND time_in_force NOT IN ('IOC', 'FOK')
-                    END AS rests -- an amend may be of an order that waits for a price
-  FROM temp.main.order_events, day
-  WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment)) AND global_seq > began
-), orders AS (
-  SELECT instrument, order_id, arg_max(side, global_seq) AS side, arg_max(price, global_seq) AS price, arg_max(volume, global_seq) AS volume, max(global_seq) AS since
-  FROM events WHERE event <> 'cancel' GROUP BY instrument, order_id HAVING arg_max(rests, global_seq)
-), taken AS (
-  SELECT order_id, volume, global_seq FROM events WHERE event = 'cancel'
-  UNION ALL
-  SELECT maker_order_id, volume, global_seq FROM temp.main.trades, day
-  WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment)) AND global_seq > began
-  UNION ALL
-  SELECT taker_order_id, volume, global_seq FROM temp.main.trades, day
-  WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment)) AND global_seq > began
-), gone AS (
-  SELECT order_id, sum(m.volume) AS volume FROM taken m JOIN orders USING (order_id) WHERE m.global_seq > since GROUP BY order_id
-), resting AS (
-  SELECT instrument, side, price, orders.volume - coalesce(gone.volume, 0) AS volume FROM orders LEFT JOIN gone USING (order_id)
-)
-SELECT side, price, internal_volume(lots) AS volume, orders
-FROM (SELECT instrument, side, price, sum(volume) AS lots, count(*) AS orders FROM resting WHERE volume > 0 GROUP BY ALL) ORDER BY price DESC, side DESC;
-{{end}}
 -- What every account held at a time. Instruments that exchange assets have no positions: see assets_at.
 CREATE OR REPLACE TEMP MACRO positions_at(moment) AS TABLE
 WITH last AS (
@@ -206,6 +172,13 @@ FROM temp.main.trading_states WHERE base IS NOT NULL GROUP BY instrument;
 CREATE OR REPLACE TEMP MACRO internal_assets() AS TABLE
 SELECT base AS asset, base_decimals AS decimals FROM internal_pairs() UNION SELECT quote, quote_decimals FROM internal_pairs() WHERE quote IS NOT NULL;
 CREATE OR REPLACE TEMP MACRO internal_asset_amount(units, decimals) AS CAST(units AS DECIMAL(19, 0)) * CAST(pow(10, -decimals) AS DECIMAL(13, 12));
+{{- if not .Foreign}}
+-- A quantity of our exchange counts a pair's base asset, and otherwise lots.
+CREATE OR REPLACE TEMP MACRO internal_pair_lots() AS TABLE
+SELECT instrument, CAST(internal_asset_amount(any_value(base_lot_units), coalesce(any_value(base_decimals), 0)) AS DECIMAL(38, {{.QuantityDecimals}})) AS pair_lot
+FROM temp.main.trading_states WHERE base IS NOT NULL GROUP BY instrument;
+CREATE OR REPLACE TEMP MACRO internal_own_quantity(lots, lot) AS CAST(CAST(lots AS BIGINT) AS DECIMAL(38, 0)) * coalesce(lot, 1);
+{{- end}}
 
 -- What every account owned at a time besides the currency of its money. For another engine, the balances that it last stated.
 CREATE OR REPLACE TEMP MACRO assets_at(moment) AS TABLE
@@ -246,6 +219,28 @@ SELECT time, global_seq, instrument, trade_id, price, volume, fee_asset, taker_a
        quantity, trade_text, taker_order_text, taker_account_text, taker_fee_asset, taker_fee_amount, fields, price_ticks IS NULL
 {{- end}} FROM query_table(source);
 
+-- An id as its engine gave it, or null. Package prune sees through this, so that a condition on the result skips files.
+CREATE OR REPLACE TEMP MACRO internal_given_id(text, number) AS coalesce(text, CAST(nullif(number, 0) AS VARCHAR));
+
+-- Each side of the trades that stand. Unlike internal_sides it names the trades once, which halves the cost of a small query.
+CREATE OR REPLACE TEMP VIEW fills AS
+SELECT time, instrument,
+{{- if .Foreign}} internal_given_id(trade_text, trade_id) AS trade_id,
+       if(is_taker, internal_given_id(taker_order_text, taker_order_id), internal_given_id(maker_order_text, maker_order_id)) AS order_id,
+       if(is_taker, internal_given_id(taker_account_text, taker_account), internal_given_id(maker_account_text, maker_account)) AS account,
+{{- else}} CAST(trade_id AS VARCHAR) AS trade_id,
+       CAST(if(is_taker, taker_order_id, maker_order_id) AS VARCHAR) AS order_id, CAST(if(is_taker, taker_account, maker_account) AS VARCHAR) AS account,
+{{- end}}
+       if(is_taker = (taker_side = 'buy'), 'buy', 'sell') AS side, CASE WHEN taker_side = 'none' THEN NULL WHEN is_taker THEN 'taker' ELSE 'maker' END AS liquidity, price,
+{{- if .Foreign}}
+       quantity, if(is_taker, taker_fee_amount, maker_fee_amount) AS fee, if(is_taker, taker_fee_asset, maker_fee_asset) AS fee_asset, fields,
+{{- else}}
+       internal_own_quantity(volume, {{if .Pairs}}pair_lot{{else}}NULL{{end}}) AS quantity, if(is_taker, taker_fee, maker_fee) AS fee,
+       coalesce(fee_asset, nullif({{.Currency}}, '')) AS fee_asset, NULL::VARCHAR AS fields,
+{{- end}}
+       trading_day, global_seq
+FROM (SELECT *, unnest([false, true]) AS is_taker FROM temp.main.standing_trades){{if .Pairs}} LEFT JOIN internal_pair_lots() USING (instrument){{end}};
+
 -- All that happened to an order. remaining is what was left of its volume afterwards, fee
 -- what the account paid for a trade (quote_fee if that was in a quote asset), reason why it was cancelled, or for which price it waits.
 -- A number is the exchange's order id. A text is a client's id, which several orders may have had. Another engine may count order ids
@@ -282,51 +277,3 @@ SELECT time, instrument, event, account, side, price, volume,
 {{- end}}
 FROM since WINDOW w AS (PARTITION BY instrument, order_id, version ORDER BY global_seq)
 QUALIFY order_id = id_number(id) OR bool_or(named) OVER (PARTITION BY instrument, order_id, life) ORDER BY order_id, instrument, global_seq;
-
--- The trading days of an account: what came in, what went out, what it earned and paid. exchanged is the money that it got for
--- assets of pairs that it sold, less what it gave for those that it bought.
--- The last row, without a day, is the day that was not settled yet. Days are in the order of their records, because a date may have been mistyped.
-{{- if not .Foreign}}
-CREATE OR REPLACE TEMP MACRO statement(id) AS TABLE
-WITH days AS (
-  SELECT day, max(time) AS ends FROM settlements GROUP BY day
-), left_list AS (
-  SELECT instrument, global_seq FROM trading_states WHERE delisted UNION ALL SELECT instrument, global_seq FROM settlements WHERE final
-), listed_again AS ( -- profits and fees of an instrument count from there
-  SELECT l.instrument, min(t.global_seq) AS since FROM left_list l JOIN terms t ON t.instrument = l.instrument AND t.global_seq > l.global_seq
-  GROUP BY l.instrument, l.global_seq
-), own AS (
-  SELECT u.*, since FROM temp.main.account_updates u ASOF LEFT JOIN listed_again a ON u.instrument = a.instrument AND u.global_seq >= a.since WHERE account = CAST(id AS UBIGINT)
-), updates AS (
-  SELECT day, instrument, since, global_seq, balance, realised, fees FROM own ASOF LEFT JOIN days ON own.time <= days.ends
-), moves AS (
-  SELECT day, event, amount, global_seq, balance FROM temp.main.cash_movements c ASOF LEFT JOIN days ON c.time <= days.ends
-  WHERE account = CAST(id AS UBIGINT) AND account <> 0
-  UNION ALL
-  SELECT day, 'adjustment', amount, global_seq, balance FROM adjustments a ASOF LEFT JOIN days ON a.time <= days.ends WHERE account = CAST(id AS UBIGINT)
-), undone AS (
-  SELECT day, count(*) AS busted_trades FROM temp.main.busts b ASOF LEFT JOIN days ON b.time <= days.ends WHERE maker_account = CAST(id AS UBIGINT) OR taker_account = CAST(id AS UBIGINT) GROUP BY day
-), ends AS (
-  SELECT day, instrument, since, arg_max(realised, global_seq) AS realised, arg_max(fees, global_seq) AS fees, max(global_seq) AS through FROM updates GROUP BY day, instrument, since
-), steps AS (
-  SELECT day, instrument, realised - lag(realised, 1, 0) OVER w AS profit, fees - lag(fees, 1, 0) OVER w AS fees FROM ends
-  WINDOW w AS (PARTITION BY instrument, since ORDER BY through)
-), earned AS (
-  SELECT day, sum(profit) FILTER (NOT paired) AS profit, sum(profit) FILTER (paired) AS exchanged, sum(fees) AS fees
-  FROM (SELECT *, instrument IN (SELECT instrument FROM trading_states WHERE base IS NOT NULL) AS paired FROM steps) GROUP BY day
-), cash AS (
-  SELECT day, sum(amount) FILTER (event = 'deposit') AS deposits, sum(amount) FILTER (event = 'withdraw') AS withdrawals,
-         sum(amount) FILTER (event = 'adjustment') AS adjusted FROM moves GROUP BY day
-), closing AS (
-  SELECT day, arg_max(balance, global_seq) AS closing, max(global_seq) AS through FROM (
-    SELECT day, balance, global_seq FROM updates UNION ALL SELECT day, balance, global_seq FROM moves
-  ) GROUP BY day
-)
-SELECT closing.day, coalesce(lag(closing) OVER (ORDER BY through), 0) AS opening,
-       coalesce(deposits, 0) AS deposits, coalesce(withdrawals, 0) AS withdrawals, coalesce(profit, 0) AS profit,
-       coalesce(exchanged, 0) AS exchanged, coalesce(fees, 0) AS fees, closing,
-       coalesce(adjusted, 0) AS adjustments, coalesce(busted_trades, 0) AS busted_trades
-FROM closing LEFT JOIN earned ON closing.day IS NOT DISTINCT FROM earned.day LEFT JOIN cash ON closing.day IS NOT DISTINCT FROM cash.day
-  LEFT JOIN undone ON closing.day IS NOT DISTINCT FROM undone.day
-ORDER BY through;
-{{end}}

@@ -167,6 +167,7 @@ func TestViewsKeepTheirTables(t *testing.T) {
 func TestChooseViews(t *testing.T) {
 	for query, want := range map[string]string{
 		"from bars('1m')": "from constant_bars('1m')",
+		"from statement(7, 'ETH'), statement(a.id, f(1, 2))":          "from constant_asset_statement(7, 'ETH'), asset_statement(a.id, f(1, 2))",
 		"from book_at('IF2501', now() - interval 1 day), bars($1)":    "from constant_book_at('IF2501', now() - interval 1 day), constant_bars($1)",
 		"from balances_at(CAST('2026-12-14' AS date)), bars(null)":    "from constant_balances_at(CAST('2026-12-14' AS date)), constant_bars(null)",
 		"from balances_at(timestamp '2026-12-14'::timestamptz)":       "from constant_balances_at(timestamp '2026-12-14'::timestamptz)",

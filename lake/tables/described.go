@@ -36,6 +36,15 @@ func (s *tradingState) describe(c *cursor) {
 	s.ownValues = c.ownValues()
 }
 
+func (e *orderEvent) describe(c *cursor) {
+	e.StatesZero = false
+	isInTicks, hasOldZero := e.StatedIn == "", e.OldPriceTicks != nil && *e.OldPriceTicks == 0
+	if isInTicks && (e.PriceTicks == 0 || hasOldZero) {
+		c.moveTo(e.GlobalSeq)
+		e.StatesZero = c.said.StatesZero
+	}
+}
+
 // accountEventTexts has the texts of an event that lies in the account stream, whichever instrument it is about.
 type accountEventTexts struct {
 	ForInstrument string `parquet:"for_instrument,dict,optional"`

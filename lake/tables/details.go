@@ -64,6 +64,9 @@ func (b *Batch) Finish(currency string, lots *Lots) {
 // texts returns the details that a describer needs.
 func (b *Batch) texts() *Details {
 	d := NewDetails("", noDetails.lots, 0)
+	for sym, names := range b.rows[OrderNames] {
+		d.of(sym).names = names.records
+	}
 	for sym, packed := range b.rows[PackedTexts] {
 		d.of(sym).packed = packed.records
 	}

@@ -82,7 +82,7 @@ var fieldIDs = map[string]map[string]int{
 		"base": 30, "quote": 31, "quantity": 32, "old_price": 33, "order_text": 34, "client_order_text": 35, "account_text": 36,
 		"data": 37, "finished_through": 38,
 		"stated_in": 101, "lacks_price": 102, "stated_quantity": 103, "stated_display": 104, "stated_old_price": 105, "stated_old_quantity": 106,
-		"stated_lot": 107, "fields": 108,
+		"stated_lot": 107, "fields": 108, "states_zero": 109,
 	},
 	"terms": {
 		"tick_size": 7, "tick_units": 8, "decimals": 9, "tick_value_units": 10, "closing": 11, "fee_open_ppb": 12,

@@ -73,6 +73,7 @@ type orderEvent struct {
 	ValidUntil   int32  `parquet:"valid_until,date,optional"` // 0 for none
 	Display      int64  `parquet:"display,dict,optional"`     // the visible lots of an iceberg, 0 for other orders
 	statedOrder
+	StatesZero bool `parquet:"states_zero,optional"` // see record.TopicStatedZero
 }
 
 // OrderName is a row of the table order_names: the text that a client_order_id stands for. With the order 0, it is a

@@ -82,7 +82,7 @@ func fieldsInFile(t *testing.T, file []byte) (all []string) {
 
 func TestATopicOfALaterReleaseIsSkippedAndKept(t *testing.T) {
 	batch, records := taggedTrades(1, func(_ int, p *record.Packer) {
-		p.AddTagged('z', strings.Repeat("later", 40))
+		p.AddTagged('y', strings.Repeat("later", 40))
 		p.AddTagged(record.TopicFields, string(record.MakeOwnFields(map[string]string{"a": "1"})))
 	})
 	trades := fileOf(t, batch, Trades)
@@ -118,5 +118,22 @@ func TestFieldsOutgrowTheirDictionary(t *testing.T) {
 				t.Fatalf("of %d rows, row %d has other fields", len(got), i)
 			}
 		}
+	}
+}
+
+// A writer uses notes while a member or its partner is silent.
+func TestAnOtherEventHasItsTextsFromNotes(t *testing.T) {
+	header := func(t record.Type, n uint64) *record.Record {
+		return &record.Record{Header: record.Header{Version: record.Version, Type: t, Seq: n, GlobalSeq: n, Instrument: record.MustSymbol(record.AccountStream)}}
+	}
+	event, text := header(record.TypeOtherEvent, 1), header(record.TypeOrderNamed, 2)
+	text.Note().Topic, text.Note().Before = record.TopicAccountText, 1
+	text.Note().SetPiece("desk-1")
+	batch := new(Batch)
+	batch.Add([]*record.Record{event, text}, 0)
+	file := fileOf(t, batch, OtherEvents)
+	rows, err := parquet.Read[accountEventTexts](bytes.NewReader(file), int64(len(file)))
+	if err != nil || len(rows) != 1 || rows[0].AccountText != "desk-1" {
+		t.Errorf("the rows are %+v: %v", rows, err)
 	}
 }

@@ -14,7 +14,7 @@ const Variable = "TEST_LONG"
 func Scenario(t *testing.T) {
 	t.Helper()
 	if testing.Short() && os.Getenv(Variable) == "" {
-		t.Skipf("a long scenario: run make test-ci, or set %s=1", Variable)
+		t.Skipf("a long scenario: set %s=1, or run make test-ci", Variable)
 	}
 }
 
@@ -23,6 +23,6 @@ func Scenario(t *testing.T) {
 func Needs(t *testing.T, program string) {
 	t.Helper()
 	if testing.Short() {
-		t.Skipf("it needs %s: run it without -short", program)
+		t.Skipf("it needs %s, so -short leaves it out", program)
 	}
 }

@@ -26,12 +26,18 @@ func OneIn(t *testing.T, n int) Sample {
 	if !testing.Short() {
 		return Sample{stride: 1}
 	}
-	seed := os.Getenv(seedVariable)
-	t.Logf("trying one case in %d, with %s=%s", n, seedVariable, seed)
+	t.Logf("trying one case in %d, with %s=%s", n, seedVariable, os.Getenv(seedVariable))
+	return sampleFor(t.Name(), n)
+}
+
+func sampleFor(name string, n int) Sample {
 	h := fnv.New64a()
-	h.Write([]byte(seed + t.Name()))
+	h.Write([]byte(os.Getenv(seedVariable) + name))
 	return Sample{stride: n, seed: h.Sum64()}
 }
+
+// Chooses is true for one of about n names, and for others with another seed.
+func Chooses(name string, n int) bool { return sampleFor(name, n).Has(0) }
 
 // Full reports whether the sample has all cases, for assertions about the sweep as a whole.
 func (s Sample) Full() bool { return s.stride == 1 }

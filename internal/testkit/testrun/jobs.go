@@ -21,12 +21,15 @@ type test struct {
 	name   string
 	sweeps bool // it does less under -short
 	isLong bool // it is a long scenario
+
+	sharesMemory bool // its package's code has a lock or an atomic variable
 }
 
 // suite is the tests of one package, as a step divides them.
 type suite struct {
 	pkg            string // import path
 	picked, others []test
+	sharesMemory   bool
 }
 
 // job is packages of a step that one go command tests. Each go command loads and hashes all dependencies, which takes
@@ -83,6 +86,9 @@ func (s *step) suites(ctx context.Context) ([]suite, error) {
 	for line := range strings.Lines(string(listed)) {
 		fields := strings.Split(strings.TrimSpace(line), "\t")
 		su := suite{pkg: fields[0]}
+		if su.sharesMemory, err = sharesMemory(fields[1]); err != nil {
+			return nil, err
+		}
 		for _, file := range fields[2:] {
 			if err := su.add(filepath.Join(fields[1], file), s.picks); err != nil {
 				return nil, err
@@ -108,7 +114,24 @@ var (
 	testName = regexp.MustCompile(`^(Test|Fuzz|Example)`)
 	shortens = regexp.MustCompile(`\b(sweep\.OneIn|testing\.Short)\(`)
 	saysLong = regexp.MustCompile(`\blong\.Scenario\(`)
+	shares   = regexp.MustCompile(`\bsync\.(RW)?Mutex\b|\batomic\.[A-Z]`)
 )
+
+// sharesMemory reports whether the code in a directory, apart from its tests, has a lock or an atomic variable.
+func sharesMemory(dir string) (bool, error) {
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		isCode := strings.HasSuffix(entry.Name(), ".go") && !strings.HasSuffix(entry.Name(), "_test.go")
+		if !isCode {
+			continue
+		}
+		text, err := os.ReadFile(filepath.Join(dir, entry.Name()))
+		if err != nil || shares.Match(text) {
+			return err == nil, err
+		}
+	}
+	return false, err
+}
 
 // add adds the tests in a file. If picks is nil, it picks all.
 func (su *suite) add(path string, picks func(test) bool) error {
@@ -116,7 +139,7 @@ func (su *suite) add(path string, picks func(test) bool) error {
 		if !isTest(name) {
 			return
 		}
-		t := test{pkg: short(su.pkg), name: name, sweeps: shortens.Match(text), isLong: saysLong.Match(text)}
+		t := test{pkg: short(su.pkg), name: name, sweeps: shortens.Match(text), isLong: saysLong.Match(text), sharesMemory: su.sharesMemory}
 		if picks == nil || picks(t) {
 			su.picked = append(su.picked, t)
 		} else {

@@ -28,7 +28,7 @@ type results struct {
 
 	mu      sync.Mutex
 	passed  int
-	skipped map[string][]string // names, by package and reason
+	skipped map[string][]string // packages and names, by their reason
 	failed  []string            // for each failure its name and the command that repeats it
 }
 
@@ -91,8 +91,7 @@ func (r *reading) take(line []byte) {
 	case e.Action == "pass":
 		r.passed++
 	case e.Action == "skip":
-		why := short(e.Package) + " (" + reason(said[test]) + ")"
-		r.skipped[why] = append(r.skipped[why], test)
+		r.skip(short(e.Package), test, reason(said[test]))
 	default:
 		r.fail(e.Package, test, said[test])
 	}
@@ -116,6 +115,13 @@ func (r *reading) packageEnded(e event, said map[string][]byte) {
 	r.say("%s", own)
 }
 
+func (r *reading) skip(pkg, name, why string) {
+	if skipped := (test{pkg: pkg, name: name}); skipped.needsTool() && slices.Contains(r.step.flags, "-short") {
+		why += ": run " + skipped.target()
+	}
+	r.skipped[why] = append(r.skipped[why], pkg+" "+name)
+}
+
 func (r *reading) fail(pkg, test string, said []byte) {
 	r.failures[pkg]++
 	r.failed = append(r.failed, strings.TrimSpace(short(pkg)+" "+test)+"\n  "+r.step.repeat(pkg, test))
@@ -133,14 +139,23 @@ func reason(said []byte) string {
 	return string(logged[len(logged)-1][1])
 }
 
-// print prints the skipped tests, the totals, and the failures.
+// namedMax is how many skipped tests of one reason are named, unless the reason has the command that runs them.
+const namedMax = 3
+
+// print prints the totals, a line for each reason to skip, and the failures.
 func (r *results) print() error {
 	skipped := 0
-	for _, why := range slices.Sorted(maps.Keys(r.skipped)) {
-		r.say("skipped in %s: %s", why, strings.Join(r.skipped[why], " "))
-		skipped += len(r.skipped[why])
+	for _, tests := range r.skipped {
+		skipped += len(tests)
 	}
 	r.say("%d passed, %d failed, %d skipped", r.passed, len(r.failed), skipped)
+	for _, why := range slices.Sorted(maps.Keys(r.skipped)) {
+		tests := r.skipped[why]
+		if !strings.Contains(why, "run make ") {
+			why += ", as in " + strings.Join(tests[:min(len(tests), namedMax)], ", ")
+		}
+		r.say("%5d skipped: %s", len(tests), why)
+	}
 	if len(r.failed) == 0 {
 		r.say("OK after %s", r.took())
 		return nil

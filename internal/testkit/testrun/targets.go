@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/internal/testkit/sweep"
 )
 
 var everything = []string{"./..."}
@@ -67,6 +68,18 @@ func restSteps() []step {
 // allSteps is `make test-all`.
 func allSteps(shards int) []step { return append(ciSteps(shards), restSteps()...) }
 
+// target returns the command that runs a test which needs a tool.
+func (t test) target() string {
+	runsIt := func(s step) bool {
+		isOfItsModule := (s.dir == "lake") == strings.HasPrefix(t.pkg, "lake/")
+		return isOfItsModule && s.picks != nil && s.picks(t) && !slices.Contains(s.flags, "-short")
+	}
+	if slices.ContainsFunc(ciSteps(0), runsIt) {
+		return "make test-ci"
+	}
+	return "make test-rest"
+}
+
 func named(name string) func(test) bool { return func(t test) bool { return t.name == name } }
 
 // buildsRelease reports whether the test builds an earlier release from the git history.
@@ -99,14 +112,14 @@ func (t test) mayRace() bool {
 	return !t.needsTool() && !slices.Contains(single, t.pkg) && !exhaustive.MatchString(t.name) && t.name != "TestEachTestBelongsToATarget"
 }
 
-// concurrent are the packages whose main job is to share memory between goroutines. Packages that mostly translate
-// requests, or start whole programs, meet the race detector in `make test-rest`.
-var concurrent = []string{
-	"exchange", "exchange/connect", "exchange/gateway", "exchange/outbox", "exchange/outbox/seal", "exchange/outbox/wakeup", "exchange/pair",
-	"exchange/router", "exchange/subscriber",
-	"gateways/fapi/socket", "gateways/fix/session", "gateways/internal/final", "gateways/tape",
-	"internal/calls/connlimit", "internal/calls/feed", "internal/recovery/history", "internal/recovery/journal", "internal/writer/sidecar", "internal/recovery/succession",
-	"storagenode/client", "storagenode/disk", "storagenode/replica", "storagenode/statemachine", "storagenode/store", "storagenode/transport", "storagenode/wal",
+// racesInCI picks the tests of the product's packages that share memory. To stay quick, it takes only a sample of their long
+// scenarios, another one for each SWEEP_SEED. All others meet the race detector in `make test-rest`.
+func (t test) racesInCI() bool {
+	isOfProduct := !slices.ContainsFunc(forTesting, func(prefix string) bool { return strings.HasPrefix(t.pkg, prefix) })
+	isInSample := !t.isLong || sweep.Chooses(t.pkg+" "+t.name, racedScenariosOneIn)
+	return t.sharesMemory && isOfProduct && t.mayRace() && !t.sweeps && isInSample
 }
 
-func (t test) racesInCI() bool { return t.mayRace() && !t.sweeps && slices.Contains(concurrent, t.pkg) }
+const racedScenariosOneIn = 3
+
+var forTesting = []string{"lab/", "internal/testkit/", "internal/checks/"}

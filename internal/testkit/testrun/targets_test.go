@@ -82,12 +82,17 @@ func TestEachTestBelongsToATarget(t *testing.T) {
 	}
 }
 
-// A package that moves must not drop out of the race run unnoticed.
-func TestListedPackagesHaveTests(t *testing.T) {
-	for _, pkg := range concurrent {
-		if files, err := filepath.Glob(filepath.Join("../../..", pkg, "*_test.go")); len(files) == 0 {
-			t.Errorf("%s has no tests (%v): correct the list in targets.go", pkg, err)
-		}
+// The race run follows a package's code, so a package that moves stays in it.
+func TestPackagesThatShareMemoryAreRaced(t *testing.T) {
+	const tests = header + "func TestA(t *testing.T) {}\n"
+	const locked = "package x\n\nimport \"sync\"\n\nvar mu sync.Mutex\n"
+	t.Chdir(writeModule(t, map[string]string{
+		"any/place/x.go": locked, "any/place/x_test.go": tests, "lab/x/x.go": locked, "lab/x/x_test.go": tests,
+		"plain/x.go": "package x\n", "plain/x_test.go": tests, "plain/y_test.go": locked,
+	}))
+	s := step{packages: everything, picks: test.racesInCI}
+	if suites, err := s.suites(t.Context()); err != nil || len(suites) != 1 || short(suites[0].pkg) != "any/place" {
+		t.Errorf("%+v, %v", suites, err)
 	}
 }
 

@@ -58,7 +58,7 @@ func TestB(t *testing.T) { t.Skip("not on a Sunday") }
 	text := said.String()
 	for _, want := range []string{
 		"something else in ./" + dir + ": go test: exit status 2\n",
-		"one is not two", "no more", "undefined: undefined", "\n4 passed, 4 failed, 2 skipped\n", "skipped in good (not on a Sunday): TestB TestB\n",
+		"one is not two", "no more", "undefined: undefined", "\n4 passed, 4 failed, 2 skipped\n", "\n    2 skipped: not on a Sunday, as in good TestB, good TestB\n",
 		"\nbad TestBad\n  go -C " + dir + " test -count=1 -timeout 1m -run '^TestBad$' ./bad\n", "\ndies TestDies\n", "\nbroken\n  go -C " + dir + " test -count=1 -timeout 1m ./broken\n",
 	} {
 		if !strings.Contains(text, want) {
@@ -191,5 +191,19 @@ func TestPackagesOfTheLakeAreRepeatedInItsModule(t *testing.T) {
 	}
 	if steps := byModule([]string{"./lake/..."}); len(steps) != 1 {
 		t.Errorf("%d steps, want only the lake's", len(steps))
+	}
+}
+
+func TestSkippedTestsGetALineWithTheirCommand(t *testing.T) {
+	said := new(bytes.Buffer)
+	r := reading{results: newResults(said), step: &quickSteps(false)[1]}
+	r.skip("charts", "TestA", "it needs Helm")
+	r.skip("charts", "TestB", "it needs Helm")
+	r.skip("lake/readers", "TestC", "it needs npm")
+	r.skip("internal/testkit/samples", "TestUpgradeUnderLoad", "it needs a release")
+	const want = "0 passed, 0 failed, 4 skipped\n    2 skipped: it needs Helm: run make test-ci\n" +
+		"    1 skipped: it needs a release: run make test-rest\n    1 skipped: it needs npm: run make test-rest\nOK"
+	if err := r.print(); err != nil || !strings.HasPrefix(said.String(), want) {
+		t.Errorf("%v:\n%s", err, said)
 	}
 }

@@ -3,11 +3,8 @@ package main
 import (
 	"encoding/csv"
 	"io"
-	"regexp"
-	"strings"
-	"unicode"
-	"unicode/utf8"
 
+	"github.com/countinghouse/countinghouse/internal/cli/spreadsheet"
 	"github.com/countinghouse/countinghouse/lake/query"
 )
 
@@ -17,7 +14,7 @@ func writeCSV(w io.Writer, r *query.Result, raw bool) error {
 	write := func(values []string) error {
 		for i, v := range values {
 			if !raw && (header || !number(r.Columns[i].Type)) {
-				values[i] = asText(v)
+				values[i] = spreadsheet.Text(v)
 			}
 		}
 		header = false
@@ -31,32 +28,4 @@ func writeCSV(w io.Writer, r *query.Result, raw bool) error {
 	}
 	out.Flush()
 	return out.Error()
-}
-
-var (
-	// numeric matches what a spreadsheet takes for a number, or for a day and a month.
-	numeric = regexp.MustCompile(`^ *([$(]?[.,]?\d[\d.,]*([eE][-+]?\d+)?[%)]?|\d\d?[-/]\d\d?) *$`)
-	// shownAlike matches the numbers that it shows as they were written.
-	shownAlike = regexp.MustCompile(`^(0|[1-9]\d{0,10})$`)
-)
-
-// asText puts an apostrophe before a text that a spreadsheet would compute, or change as it does 007. It also marks a
-// formula after each semicolon, because in many countries a new cell begins there.
-func asText(s string) string {
-	if numeric.MatchString(s) && !shownAlike.MatchString(s) {
-		return "'" + s
-	}
-	var out strings.Builder
-	for {
-		cell, rest, more := strings.Cut(s, ";")
-		first, _ := utf8.DecodeRuneInString(strings.TrimLeftFunc(cell, unicode.IsSpace))
-		if strings.ContainsRune("=+-@＝＋－＠", first) || strings.IndexAny(cell, "\t\r\n") == 0 {
-			out.WriteByte('\'')
-		}
-		if !more {
-			return out.String() + cell
-		}
-		out.WriteString(cell + ";")
-		s = rest
-	}
 }

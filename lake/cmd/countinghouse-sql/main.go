@@ -108,7 +108,7 @@ func newCommand() *cobra.Command {
 	fs.StringVar(&f.out, "out", "", "`file` to write the result to (default: standard output; parquet needs a file)")
 	fs.BoolVar(&f.raw, "raw", false, "write csv without the apostrophe that keeps a text such as =1+1 from being a formula in a spreadsheet")
 	fs.StringVar(&f.zone, "time-zone", "", "`name` of the time zone in which times are read and shown, such as Asia/Shanghai (default: $PGTZ, or UTC; for servers UTC)")
-	program.Sizes{FlagSet: fs}.BytesVar(&f.memory, "memory", 1<<30, "memory limit for queries, in bytes or with KiB, MiB or GiB; the rest spills to disk")
+	program.Sizes{FlagSet: fs}.BytesVar(&f.memory, "memory", 1<<30, "memory limit for queries, in bytes or with KiB, MiB or GiB; the rest spills to disk, but long strings and lists can double it")
 	program.Sizes{FlagSet: fs}.BytesVar(&f.copies, "copies", 10<<30, "disk limit for local copies of a lake in S3; the lake may be larger")
 	fs.IntVar(&f.threads, "threads", 0, "number of `threads` for queries (default: one for each processor)")
 	fs.DurationVar(&f.timeout, "timeout", 0, "give up a query after this `time` (default: never)")

@@ -16,6 +16,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/cli/spreadsheet"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
@@ -59,7 +60,7 @@ func testCSV(t *testing.T, lake string) {
 
 func TestTextThatLooksLikeANumber(t *testing.T) {
 	for want := range strings.FieldsSeq("'007 '1e3 '1.0 '1,5 '5% '1-2 '13835299249756849295 7 600519 A007 2026-12-14") {
-		if got := asText(strings.TrimPrefix(want, "'")); got != want {
+		if got := spreadsheet.Text(strings.TrimPrefix(want, "'")); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
 	}

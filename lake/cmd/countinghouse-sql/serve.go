@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"net"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -24,7 +26,7 @@ import (
 type serving struct {
 	pgListen, flightListen string
 	metrics                reach.Metrics
-	passwords              string
+	passwords, hostTLS     string
 	insecure               bool
 	connections            int
 	statementTimeout       time.Duration
@@ -36,6 +38,9 @@ func (s *serving) bind(cmd *cobra.Command) {
 	fs.StringVar(&s.pgListen, "pg-listen", "", "`host:port` to answer PostgreSQL clients on, instead of one query")
 	fs.StringVar(&s.flightListen, "flight-listen", "", "`host:port` to answer Arrow Flight SQL clients on, for Python and large results")
 	fs.StringVar(&s.passwords, "password-file", "", "`file` with names and passwords of clients without a certificate")
+	fs.StringVar(&s.hostTLS, "host-tls-dir", "", "`directory` with tls.crt and tls.key that encrypt --pg-listen, in place of --tls-dir; needs --password-file")
+	cmd.MarkFlagsMutuallyExclusive("host-tls-dir", "tls-dir")
+	cmd.MarkFlagsMutuallyExclusive("host-tls-dir", "flight-listen")
 	fs.BoolVar(&s.insecure, "insecure", false, "allow addresses beyond loopback without --tls-dir: nothing is encrypted, and without --password-file anybody can read all records")
 	fs.IntVar(&s.connections, "connections-max", 100, "`number` of clients that may be connected")
 	fs.DurationVar(&s.statementTimeout, "statement-timeout", 5*time.Minute, "`time` after which a client's query ends, unless it asks for more")
@@ -49,6 +54,8 @@ func (s *serving) check() error {
 		return fmt.Errorf("%w: --connections-max: %d: use at least 1", program.ErrUsage, s.connections)
 	case s.statementTimeout <= 0:
 		return fmt.Errorf("%w: --statement-timeout: %v: use more than 0, such as 5m", program.ErrUsage, s.statementTimeout)
+	case s.hostTLS != "" && s.passwords == "":
+		return fmt.Errorf("%w: --host-tls-dir: needs --password-file, or anybody could read all records", program.ErrUsage)
 	case s.passwords == "":
 		return nil
 	}
@@ -72,6 +79,13 @@ func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards
 		go source.Run(ctx)
 		rules.TLS = source
 		s.metrics.MustRegister(source)
+	}
+	if s.hostTLS != "" {
+		host, err := tls.LoadX509KeyPair(filepath.Join(s.hostTLS, "tls.crt"), filepath.Join(s.hostTLS, "tls.key"))
+		if err != nil {
+			return fmt.Errorf("%w: --host-tls-dir: %w", program.ErrUsage, err)
+		}
+		rules.Host = &host
 	}
 	checker := selfcheck.New(e)
 	s.metrics.Ready = checker

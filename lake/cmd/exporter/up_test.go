@@ -64,7 +64,7 @@ func TestUp(t *testing.T) {
 		}
 		publish := asWritten(`(?ms)^curl .*?'$`, follow)
 		if run == 1 {
-			query = asWritten(`(?m)^psql .*`, query)
+			query = asWritten(`(?m)^curl .*/v1/sql.*`, follow)
 			if answers, err := shell(sample).Output(); strings.Count(string(answers), `"durable"`) != 1 {
 				t.Fatalf("the printed sample: %s, %v", answers, err)
 			}
@@ -80,7 +80,7 @@ func TestUp(t *testing.T) {
 		if err != nil || strings.Count(string(rows), "100.25") != run {
 			t.Errorf("run %d: %s, %v", run, rows, err)
 		}
-		if _, below, _ := strings.Cut(string(rows), "\n"); run == 1 && !strings.Contains(string(readme), strings.TrimSuffix(below, "(1 row)\n\n")) {
+		if run == 1 && !strings.Contains(string(readme), "```\n"+string(rows)+"```") {
 			t.Errorf("the README does not show\n%s", rows)
 		}
 		wait.Limit(time.Minute).Until(t, "the lake has the trade", func() bool {

@@ -23,6 +23,8 @@ var Roles = []identity.Role{identity.Exchange, identity.Reader, identity.Operato
 type Rules struct {
 	// TLS holds the server's certificate and the authorities that it trusts.
 	TLS *identity.Source
+	// Host, in place of TLS, only encrypts. It needs Passwords. A connection then ends when its user's line changes.
+	Host *tls.Certificate
 	// Passwords is a file with a line name:verifier for each user; see Verifier. It is
 	// read at each login.
 	Passwords string
@@ -36,7 +38,10 @@ type Rules struct {
 
 // Check returns an error if the rules do not allow a server at an address.
 func (r *Rules) Check(address net.Addr) error {
-	if r.TLS != nil || r.Unencrypted {
+	if r.Host != nil && r.Passwords == "" {
+		return errors.New("a certificate that only encrypts needs passwords")
+	}
+	if r.TLS != nil || r.Host != nil || r.Unencrypted {
 		return nil
 	}
 	if tcp, ok := address.(*net.TCPAddr); ok && !tcp.IP.IsLoopback() {
@@ -48,6 +53,9 @@ func (r *Rules) Check(address net.Addr) error {
 // ServerTLS returns the TLS configuration of a server, nil for none. If there is a
 // password file, client certificates are optional.
 func (r *Rules) ServerTLS() *tls.Config {
+	if r.Host != nil {
+		return &tls.Config{Certificates: []tls.Certificate{*r.Host}, MinVersion: tls.VersionTLS12}
+	}
 	if r.TLS == nil {
 		return nil
 	}

@@ -1,8 +1,7 @@
 package access
 
 import (
-	"crypto/hmac"
-	"crypto/pbkdf2"
+	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -10,76 +9,16 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
-)
 
-const (
-	scheme     = "SCRAM-SHA-256"
-	iterations = 4096
-	saltBytes  = 16
+	"github.com/countinghouse/countinghouse/internal/calls/scram"
 )
-
-// verifier is what the server stores for a password. It suffices to check the password,
-// but not to log in. See RFC 5802.
-type verifier struct {
-	iterations           int
-	salt                 []byte
-	storedKey, serverKey []byte
-}
 
 // Verifier returns the verifier of a password for the password file, in PostgreSQL's
 // format.
-func Verifier(password string) (string, error) {
-	salt := make([]byte, saltBytes)
-	if _, err := rand.Read(salt); err != nil {
-		return "", err
-	}
-	v, err := newVerifier(password, salt, iterations)
-	if err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("%s$%d:%s$%s:%s", scheme, v.iterations, encode(v.salt), encode(v.storedKey), encode(v.serverKey)), nil
-}
-
-func newVerifier(password string, salt []byte, iterations int) (verifier, error) {
-	salted, err := pbkdf2.Key(sha256.New, password, salt, iterations, sha256.Size)
-	if err != nil {
-		return verifier{}, err
-	}
-	stored := sha256.Sum256(mac(salted, "Client Key"))
-	return verifier{iterations: iterations, salt: salt, storedKey: stored[:], serverKey: mac(salted, "Server Key")}, nil
-}
-
-func mac(key []byte, text string) []byte {
-	h := hmac.New(sha256.New, key)
-	h.Write([]byte(text))
-	return h.Sum(nil)
-}
+func Verifier(password string) (string, error) { return scram.Of(password) }
 
 func encode(b []byte) string { return base64.StdEncoding.EncodeToString(b) }
-
-func parseVerifier(s string) (v verifier, err error) {
-	parts := strings.Split(s, "$")
-	bad := fmt.Errorf("it is not of the form %s$iterations:salt$key:key", scheme)
-	if len(parts) != 3 || parts[0] != scheme {
-		return v, bad
-	}
-	count, salt, _ := strings.Cut(parts[1], ":")
-	stored, server, _ := strings.Cut(parts[2], ":")
-	if v.iterations, err = strconv.Atoi(count); err != nil || v.iterations < 1 {
-		return v, bad
-	}
-	for _, field := range []struct {
-		text string
-		to   *[]byte
-	}{{salt, &v.salt}, {stored, &v.storedKey}, {server, &v.serverKey}} {
-		if *field.to, err = base64.StdEncoding.DecodeString(field.text); err != nil || len(*field.to) == 0 {
-			return v, bad
-		}
-	}
-	return v, nil
-}
 
 var errWrong = errors.New("the name or the password is wrong")
 
@@ -105,8 +44,8 @@ func CheckPasswords(file string) error {
 			continue
 		}
 		name, rest, _ := strings.Cut(line, ":")
-		if _, err := parseVerifier(rest); err != nil || name == "" {
-			return fmt.Errorf("%s, line %d: it is not of the form NAME:%s$…: make such lines with \"countinghouse-sql password NAME\"", file, n, scheme)
+		if _, err := scram.Parse(rest); err != nil || name == "" {
+			return fmt.Errorf("%s, line %d: it is not of the form NAME:%s$…: make such lines with \"countinghouse-sql password NAME\"", file, n, scram.Scheme)
 		}
 	}
 	return nil
@@ -116,22 +55,22 @@ var errUnreadable = errors.New("the server can not read its passwords at the mom
 
 // lookup returns the verifier of a user. For an unknown user or an invalid line, it returns one that matches no
 // password. Its errors go to clients, so they reveal nothing.
-func (r *Rules) lookup(user string) (verifier, error) {
+func (r *Rules) lookup(user string) (scram.Verifier, error) {
 	b, err := os.ReadFile(r.Passwords)
 	if err != nil {
-		return verifier{}, errUnreadable
+		return scram.Verifier{}, errUnreadable
 	}
 	for line := range strings.Lines(string(b)) {
 		name, rest, ok := strings.Cut(strings.TrimSpace(line), ":")
 		if !ok || name != user || strings.HasPrefix(name, "#") {
 			continue
 		}
-		if v, err := parseVerifier(rest); err == nil {
+		if v, err := scram.Parse(rest); err == nil {
 			return v, nil
 		}
 		break
 	}
-	return verifier{iterations: iterations, salt: mac(unknown, user)[:saltBytes], storedKey: unknown, serverKey: unknown}, nil
+	return scram.Verifier{Iterations: scram.Iterations, Salt: scram.MAC(unknown, user)[:scram.SaltBytes], StoredKey: unknown, ServerKey: unknown}, nil
 }
 
 // Login checks a password that the client has sent in plain text.
@@ -140,11 +79,11 @@ func (r *Rules) Login(user, password string) error {
 	if err != nil {
 		return err
 	}
-	got, err := newVerifier(password, v.salt, v.iterations)
+	got, err := scram.Derive(password, v.Salt, v.Iterations)
 	if err != nil {
 		return err
 	}
-	if subtle.ConstantTimeCompare(got.storedKey, v.storedKey) != 1 {
+	if subtle.ConstantTimeCompare(got.StoredKey, v.StoredKey) != 1 {
 		return errWrong
 	}
 	return nil
@@ -153,7 +92,7 @@ func (r *Rules) Login(user, password string) error {
 // Exchange checks by SCRAM-SHA-256 (RFC 5802, RFC 7677) that the client knows the
 // password, without the client sending it.
 type Exchange struct {
-	verifier verifier
+	verifier scram.Verifier
 	header   string // GS2 header of the client's first message, which says whether it supports channel binding
 	nonce    string
 	message  string // the messages so far, which the client's proof must cover
@@ -177,7 +116,7 @@ func (r *Rules) Begin(user string, first []byte) (*Exchange, []byte, error) {
 	}
 	nonce, _, _ = strings.Cut(nonce, ",")
 	e := &Exchange{verifier: v, header: parts[0] + "," + parts[1] + ",", nonce: nonce + rand.Text()}
-	answer := fmt.Sprintf("r=%s,s=%s,i=%d", e.nonce, encode(v.salt), v.iterations)
+	answer := fmt.Sprintf("r=%s,s=%s,i=%d", e.nonce, encode(v.Salt), v.Iterations)
 	e.message = parts[2] + "," + answer + ","
 	return e, []byte(answer), nil
 }
@@ -192,11 +131,20 @@ func (e *Exchange) Finish(last []byte) ([]byte, error) {
 	if err != nil || len(got) != sha256.Size {
 		return nil, errors.New("the proof can not be read")
 	}
-	signature := mac(e.verifier.storedKey, e.message+rest)
+	signature := scram.MAC(e.verifier.StoredKey, e.message+rest)
 	key := make([]byte, sha256.Size)
 	subtle.XORBytes(key, got, signature)
-	if stored := sha256.Sum256(key); subtle.ConstantTimeCompare(stored[:], e.verifier.storedKey) != 1 {
+	if stored := sha256.Sum256(key); subtle.ConstantTimeCompare(stored[:], e.verifier.StoredKey) != 1 {
 		return nil, errWrong
 	}
-	return []byte("v=" + encode(mac(e.verifier.serverKey, e.message+rest))), nil
+	return []byte("v=" + encode(scram.MAC(e.verifier.ServerKey, e.message+rest))), nil
+}
+
+// CheckUnchanged fails once the user has another password than at the beginning of the exchange, or none.
+func (r *Rules) CheckUnchanged(user string, e *Exchange) error {
+	now, err := r.lookup(user)
+	if err == nil && !bytes.Equal(now.StoredKey, e.verifier.StoredKey) {
+		return errors.New("its password was replaced")
+	}
+	return nil
 }

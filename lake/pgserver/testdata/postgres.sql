@@ -136,6 +136,8 @@ date_trunc('decade', timestamptz '2026-12-14 10:30Z', 'Asia/Tokyo'), date_trunc(
 to_char(2.01 / 2, '0.00'), to_char(1.5::float8, '990.000'), to_char(7, 'FM000'), to_char(date '2026-12-14', 'Dy DD Mon TZ'), to_char(time '14:30', 'HH12:MI am')
 to_char(interval '1 year 2 months 3 days 40:05:06.7', 'YYYY MM DD HH24 HH MI SS MS'), to_char(interval '-3 days -4:05:06.007', 'DD HH24:MI:SS MS')
 timestamptz '2026-12-14 10:30:00.000 +02:00', '2026-12-14 10:30:00 Z'::timestamptz, count(*) from trades where time < '2026-12-14 03:00:01 +0200'
+to_date('2024-10-Wed', 'IYYY-IW-Dy'), to_date('2024-03-075', 'YYYY-MM-DDD'), to_date('2024-03-01 86399.96', 'YYYY-MM-DD SSSS.FF1'), to_timestamp('2024 10:30+05:30', 'YYYY HH24:MITZH:TZM')
+to_char(timestamp '2026-12-14 10:30', 'HH24 TZ OF'), to_char(-1234567890123.456789::numeric(30, 6), 'FM9999999999999.000000'), to_char(interval '1 day', '')
 -- fail
 to_date('2026-02-30', 'YYYY-MM-DD')
 to_timestamp('13', 'HH12')

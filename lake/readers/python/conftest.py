@@ -12,11 +12,10 @@ from decimal import Decimal
 from pathlib import Path
 from typing import NamedTuple
 
-import grpc
 import psycopg
 import pytest
 
-from sidecarpb import sidecar_pb2, sidecar_pb2_grpc
+import countinghouse as ch
 
 ROOT = Path(__file__).resolve().parents[3]
 BIN = Path(os.environ.get("BIN", ROOT / "bin"))
@@ -94,18 +93,13 @@ def listens(host: str, port: int) -> bool:
 
 
 def publish(address: str) -> None:
-    request = sidecar_pb2.PublishRequest(durable=True)
-    for t in TRADES:
-        body = sidecar_pb2.Trade(
-            trade_id=t.trade_id, price=f"{t.price:f}", volume=t.volume, maker_account=t.maker_account, taker_side="SIDE_BUY"
-        )
-        nanos = (t.time - datetime.fromtimestamp(0, UTC)) // timedelta(microseconds=1) * 1000
-        request.transactions.add(sequence=t.trade_id, time=nanos).events.add(instrument=t.instrument, trade=body)
-    listings = [sidecar_pb2.Listing(instrument=name, tick=tick) for name, tick in TICKS.items()]
-    with grpc.insecure_channel(address, options=[("grpc.enable_http_proxy", 0)]) as channel:
-        sidecar = sidecar_pb2_grpc.SidecarStub(channel)
-        sidecar.List(sidecar_pb2.ListRequest(listings=listings), timeout=PATIENCE_SECONDS, wait_for_ready=True)
-        sidecar.Publish(request, timeout=PATIENCE_SECONDS)
+    with ch.Writer(f"http://{address}", timeout=PATIENCE_SECONDS) as w:
+        w.list(*(ch.Listing(name, tick=tick) for name, tick in TICKS.items()))
+        for t in TRADES:
+            trade = ch.Trade(
+                t.instrument, id=t.trade_id, price=t.price, volume=t.volume, maker_account=t.maker_account, taker_side="buy"
+            )
+            w.publish(t.trade_id, trade, time=t.time)
 
 
 @pytest.fixture(scope="session")
@@ -113,7 +107,8 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     """Has TRADES. Tests only read it."""
     directory = tmp_path_factory.mktemp("site")
     with ExitStack() as running:
-        sidecar = running.enter_context(server(directory, "countinghouse", "sidecar", "--dir", "data", "--listen"))
+        flags = "--dir", "data", "--listen", "127.0.0.1:0", "--http-listen"
+        sidecar = running.enter_context(server(directory, "countinghouse", "sidecar", *flags))
         publish(sidecar)
         site = Site(directory, sidecar, "")
         site.export("lake")

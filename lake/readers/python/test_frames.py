@@ -49,7 +49,7 @@ def test_the_inspector(engine: sqlalchemy.Engine) -> None:
     assert inspector.has_table("trades")
     assert not inspector.has_table("nothing")
     assert inspector.get_pk_constraint("trades")["constrained_columns"] == []
-    assert inspector.get_table_comment("trades") == {"text": None}
+    assert "Each trade" in inspector.get_table_comment("trades")["text"]
     for none in (
         inspector.get_foreign_keys,
         inspector.get_indexes,

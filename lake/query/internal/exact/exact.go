@@ -24,7 +24,7 @@ var ownPrefix = "own_" + strings.ToLower(rand.Text()[:16]) + "_"
 func WithOwnNames(script string) string { return strings.ReplaceAll(script, "#", ownPrefix) }
 
 // Macros defines what mended statements call. Each statement ends with a semicolon at the end of a line.
-var Macros = WithOwnNames(quantileMacros + `
+var Macros = WithOwnNames(quantileMacros + recursionMacros + `
 CREATE OR REPLACE TEMP MACRO internal_beside(x, other) AS cast_to_type(x, coalesce(x, other));
 CREATE OR REPLACE TEMP MACRO internal_remainder(a, b) AS internal_beside(a, b) % internal_beside(b, a);
 `)
@@ -61,7 +61,11 @@ func (db Database) Mend(statement string) (string, error) {
 	if err == nil && found.floatRemainder {
 		statement, found, err = db.rewriteAndInspect(statement, mendRemainder)
 	}
-	if err == nil && found.loss != "" {
+	if err != nil {
+		return "", err
+	}
+	narrowings := found.narrowings
+	if found.loss != "" {
 		_, found, err = db.rewriteAndInspect(statement, hideCast)
 	}
 	switch {
@@ -72,6 +76,8 @@ func (db Database) Mend(statement string) (string, error) {
 			"Cast them to a float, as in x::float8, or use the aggregates median(x), quantile_cont(x, 0.9) and mad(x), which are exact.")
 	case found.loss != "":
 		return "", found.loss
+	case len(narrowings) > 0:
+		return db.checkSteps(statement, narrowings)
 	}
 	return statement, nil
 }

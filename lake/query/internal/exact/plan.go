@@ -15,13 +15,14 @@ type findings struct {
 	between        string          // a function that computes a decimal between two others, or ""
 	floatRemainder bool            // no decimal holds both operands of a remainder, so DuckDB takes floats
 	decimalFields  map[string]bool // of the structs in the probe of mendCalls
+	narrowings     []narrowing
 }
 
 var (
 	// nonFinite matches what DuckDB writes for some floats, although JSON does not allow it.
 	nonFinite = regexp.MustCompile(`"value":(-?Infinity|NaN)`)
-	// decimalArgument matches in each plan that casts a decimal, or passes one to a function.
-	decimalArgument = regexp.MustCompile(`"arguments":\[\{"id":"(DECIMAL|LIST|ARRAY|STRUCT|TUPLE|MAP|UNION)"|WINDOW_FILL`)
+	// decimalArgument matches in each plan that casts a decimal, passes one to a function, or has a recursion.
+	decimalArgument = regexp.MustCompile(`"arguments":\[\{"id":"(DECIMAL|LIST|ARRAY|STRUCT|TUPLE|MAP|UNION)"|WINDOW_FILL|LOGICAL_RECURSIVE_CTE`)
 )
 
 // inspect reads a statement's plan before the optimizer has folded its constants.
@@ -56,6 +57,9 @@ func (f *findings) read(n node) {
 	if path, _ := child(n, "qname")["path"].([]any); len(path) > 0 {
 		function = fmt.Sprint(path[len(path)-1])
 	}
+	if kind == "LOGICAL_RECURSIVE_CTE" {
+		f.noteNarrowings(n)
+	}
 	switch field, _ := n["first"].(string); {
 	case strings.HasPrefix(field, ownPrefix) && isDecimal(child(n, "second")):
 		f.decimalFields[field] = true
@@ -85,8 +89,7 @@ func (f *findings) compare(from, to node) {
 	if from == nil || to == nil {
 		return
 	}
-	isInteger := strings.Contains(fmt.Sprint(to["id"]), "INT") && to["alias"] == nil && child(to, "type_info")["alias"] == nil
-	if (isInteger || isDecimal(to)) && scaleOf(to) < scaleOf(from) {
+	if isExact(to) && scaleOf(to) < scaleOf(from) {
 		f.loss = RoundingError(fmt.Sprintf("a value with %d decimals would be rounded to %d, to match the type of another\n"+
 			"Cast both to one type, as in x::numeric(38, %[1]d), or write round(x, %[2]d).", scaleOf(from), scaleOf(to)))
 	}
@@ -122,6 +125,15 @@ func keepsConstant(cast node) bool {
 }
 
 func isDecimal(sqlType node) bool { return sqlType["id"] == "DECIMAL" }
+
+func isFloat(sqlType node) bool { return sqlType["id"] == "DOUBLE" || sqlType["id"] == "FLOAT" }
+
+// isExact reports whether a type is a decimal or an integer.
+func isExact(sqlType node) bool {
+	hasAlias := sqlType["alias"] != nil || child(sqlType, "type_info")["alias"] != nil
+	isInteger := !hasAlias && strings.Contains(fmt.Sprint(sqlType["id"]), "INT")
+	return isDecimal(sqlType) || isInteger
+}
 
 // scaleOf returns the decimals of a decimal type, and 0 for others.
 func scaleOf(sqlType node) int {

@@ -62,7 +62,7 @@ func mendQuantile(call node, f forms) {
 	default:
 		arguments := argumentsOf(call)
 		macro, q, descends := "internal_quantile", arguments[len(arguments)-1], f.no
-		if calledName(q) == "list_value" || q["type"] == "ARRAY_CONSTRUCTOR" {
+		if isList(q) {
 			macro = "internal_quantiles"
 		}
 		if withinGroup(call)["type"] == "DESCENDING" {
@@ -71,4 +71,17 @@ func mendQuantile(call node, f forms) {
 		mended = calling(f.call, macro, values, count, q, descends)
 	}
 	replaceCall(call, mended)
+}
+
+// ConstantMacro returns its first argument. Its second keeps a parameter in the statement.
+const ConstantMacro = "internal_constant"
+
+func isList(expression node) bool {
+	switch {
+	case expression["class"] == "CAST":
+		return isList(child(expression, "child"))
+	case calledName(expression) == ConstantMacro && len(argumentsOf(expression)) > 0:
+		return isList(argumentsOf(expression)[0])
+	}
+	return calledName(expression) == "list_value" || expression["type"] == "ARRAY_CONSTRUCTOR"
 }

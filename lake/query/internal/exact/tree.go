@@ -77,9 +77,9 @@ func decode(text string) (tree node, err error) {
 }
 
 // forms are expressions that a change may put into a parse tree.
-type forms struct{ call, toText, orNull, half, halfFromEnd, no, yes, text node }
+type forms struct{ call, toText, orNull, half, halfFromEnd, no, yes, text, zero node }
 
-const formsQuery = "SELECT f(), CAST(0 AS VARCHAR), coalesce(0, NULL), 0.5, -0.5, false, true, ''"
+const formsQuery = "SELECT f(), CAST(0 AS VARCHAR), coalesce(0, NULL), 0.5, -0.5, false, true, '', 0"
 
 // rewrite returns a statement after change has seen each node of its parse tree.
 func (db Database) rewrite(statement string, change func(node, forms)) (string, error) {
@@ -93,7 +93,7 @@ func (db Database) rewrite(statement string, change func(node, forms)) (string, 
 	}
 	both := nodes(tree["statements"])
 	list := nodes(child(both[0], "node")["select_list"])
-	f := forms{list[0], list[1], list[2], list[3], list[4], list[5], list[6], list[7]}
+	f := forms{list[0], list[1], list[2], list[3], list[4], list[5], list[6], list[7], list[8]}
 	walk(both[1], func(n node) { change(n, f) })
 	tree["statements"] = both[1:]
 	changed, err := json.Marshal(tree)

@@ -17,6 +17,7 @@ type Number struct {
 	decimalsMin      int // those up to the last 0
 	has              map[string]bool
 	signFollows      bool // S stands after the digits
+	groupFollows     bool // a comma or G does
 }
 
 // OfNumber returns the pattern with a text.
@@ -38,7 +39,17 @@ func OfNumber(pattern string) (*Number, error) {
 	if len(signs) > 1 && (n.has["S"] || n.has["PR"]) {
 		return nil, errors.New("a pattern cannot have both " + signs[0] + " and " + signs[1])
 	}
+	if n.hasPoint && n.decimals == 0 && !endsWithDigitAndPoint(parts) { // PostgreSQL drops the rest of the pattern for some numbers
+		return nil, errors.New("a pattern must have a digit after its decimal point")
+	}
 	return n, nil
+}
+
+func endsWithDigitAndPoint(parts []part) bool {
+	if len(parts) < 2 {
+		return false
+	}
+	return slices.Contains([]string{"9.", "0.", "9D", "0D"}, parts[len(parts)-2].keyword+parts[len(parts)-1].keyword)
 }
 
 func (n *Number) add(p part) error {
@@ -52,7 +63,12 @@ func (n *Number) add(p part) error {
 		if n.hasPoint {
 			return errors.New("a pattern has only one decimal point")
 		}
+		if n.groupFollows {
+			return errors.New("a pattern must have a digit between a comma and its decimal point")
+		}
 		n.hasPoint = true
+	case ",", "G":
+		n.groupFollows = true
 	case "S":
 		if n.has["S"] {
 			return errors.New("a pattern has only one S")
@@ -76,7 +92,7 @@ func (n *Number) addDigit(isZero bool) {
 	if isZero && n.zerosFrom < 0 {
 		n.zerosFrom = n.wholes
 	}
-	n.wholes, n.signFollows = n.wholes+1, false
+	n.wholes, n.signFollows, n.groupFollows = n.wholes+1, false, false
 }
 
 // Append writes a number, which is given as digits with an optional sign and point. It shows at most decimalsMax decimals.
@@ -130,10 +146,10 @@ const omitted = 0
 
 // places returns a character for each digit of the pattern, and for its point.
 func (n *Number) places(whole, fraction string) []byte {
-	if len(whole) > n.wholes {
-		whole, fraction = strings.Repeat("#", n.wholes), strings.Repeat("#", n.decimals)
-	}
 	showsPoint := fraction != ""
+	if len(whole) > n.wholes {
+		whole, fraction, showsPoint = strings.Repeat("#", n.wholes), strings.Repeat("#", n.decimals), n.hasPoint
+	}
 	if n.has["FM"] {
 		fraction = fraction[:max(len(strings.TrimRight(fraction, "0")), min(n.decimalsMin, len(fraction)))]
 	}

@@ -56,8 +56,11 @@ func split(pattern string, keywordAt func(string) (part, int)) (parts []part, er
 	for rest := pattern; rest != ""; {
 		if !isQuoted {
 			p, n := keywordAt(rest)
+			if p.text != "" {
+				parts = append(parts, p)
+			}
 			if n > 0 {
-				parts, rest = append(parts, p), rest[n:]
+				rest = rest[n:]
 				continue
 			}
 		}

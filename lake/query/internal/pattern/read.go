@@ -14,8 +14,28 @@ import (
 // Reading is a time that was read.
 type Reading struct {
 	Wall      int64 // what the clock shows, in microseconds since 1970
-	Offset    int64 // of the clock from UTC, in microseconds
-	HasOffset bool
+	offset    int64 // of the clock from UTC, in microseconds
+	hasOffset bool
+	roundsTo  int64 // in microseconds; 0 for no rounding
+}
+
+// postgresEpoch is the start of the year 2000. PostgreSQL rounds halves away from it.
+const postgresEpoch = 946_684_800_000_000
+
+// Instant returns the microseconds since 1970. If the text had no offset, local converts the clock's time.
+func (r Reading) Instant(local func(wall int64) int64) int64 {
+	t := r.Wall - r.offset
+	if !r.hasOffset {
+		t = local(r.Wall)
+	}
+	return postgresEpoch + roundedMicros(t-postgresEpoch, max(r.roundsTo, 1))
+}
+
+func roundedMicros(micros, step int64) int64 {
+	if micros < 0 {
+		return -roundedMicros(-micros, step)
+	}
+	return (micros + step/2) / step * step
 }
 
 type field int
@@ -27,7 +47,7 @@ const (
 	dayOfYear
 	isoYear
 	isoWeek
-	isoDay
+	weekday // from 1 for Sunday
 	hour
 	minute
 	second
@@ -47,7 +67,7 @@ var numberFields = map[string]struct {
 	digits int
 }{
 	"YYYY": {year, 4}, "YYY": {year, 3}, "YY": {year, 2}, "Y": {year, 1}, "MM": {month, 2}, "DD": {day, 2}, "DDD": {dayOfYear, 3},
-	"IYYY": {isoYear, 4}, "IW": {isoWeek, 2}, "ID": {isoDay, 1}, "D": {ignored, 1}, "Q": {ignored, 1},
+	"IYYY": {isoYear, 4}, "IW": {isoWeek, 2}, "ID": {weekday, 1}, "D": {weekday, 1}, "Q": {ignored, 1},
 	"HH": {hour, 2}, "HH12": {hour, 2}, "HH24": {hour, 2}, "MI": {minute, 2}, "SS": {second, 2}, "SSSS": {secondOfDay, 4}, "SSSSS": {secondOfDay, 5},
 	"MS": {millis, 3}, "US": {micros, 6}, "FF1": {micros, 1}, "FF2": {micros, 2}, "FF3": {micros, 3}, "FF4": {micros, 4}, "FF5": {micros, 5}, "FF6": {micros, 6},
 	"TZH": {zoneHours, 2}, "TZM": {zoneMinutes, 2},
@@ -65,7 +85,7 @@ var nameFields = func() map[string]names {
 	}
 	plain, dotted := names{afternoon, []string{"AM", "PM"}}, names{afternoon, []string{"A.M.", "P.M."}}
 	return map[string]names{
-		"MONTH": {month, months}, "MON": {month, short(months)}, "DAY": {ignored, days}, "DY": {ignored, short(days)},
+		"MONTH": {month, months}, "MON": {month, short(months)}, "DAY": {weekday, days}, "DY": {weekday, short(days)},
 		"AM": plain, "PM": plain, "A.M.": dotted, "P.M.": dotted,
 	}
 }()
@@ -84,7 +104,7 @@ type reader struct {
 
 	hasTwelveHours bool
 	zoneSign       int
-	roundsTo       time.Duration
+	roundsTo       int64
 }
 
 // Read reads a time. As PostgreSQL does, it lets the text end before the pattern, and the pattern before the text.
@@ -126,14 +146,12 @@ func (pattern Time) checkReadable() error {
 		if !isNumber && !isName && p.keyword != "" && p.keyword != "FX" {
 			return lacking(p.text, "reading a time")
 		}
-		if isNumber || isName {
-			f := max(number.field, name.field)
-			isGregorian = isGregorian || f <= dayOfYear
-			isISO = isISO || f >= isoYear && f <= isoDay
-		}
+		isISO = isISO || slices.Contains([]string{"IYYY", "IW", "ID"}, p.keyword)
+		isOfCalendar := (isNumber || isName) && max(number.field, name.field) <= dayOfYear
+		isGregorian = isGregorian || isOfCalendar || p.keyword == "D"
 	}
 	if isISO && isGregorian {
-		return errors.New("a pattern cannot mix IYYY, IW and ID with the year, month or day of the calendar")
+		return errors.New("a pattern cannot mix IYYY, IW and ID with D, or with the year, month or day of the calendar")
 	}
 	return nil
 }
@@ -157,7 +175,6 @@ func isSeparator(c byte) bool {
 // skipCharacter follows a character of the pattern. A separator skips only a separator, and others skip anything.
 func (r *reader) skipCharacter(p part) {
 	switch {
-	case p.text == "":
 	case r.isExact:
 		r.skip(1)
 	case p.isQuoted || !isSeparator(p.text[0]):
@@ -189,7 +206,8 @@ func (r *reader) readField(p part, following []part) error {
 	if !isNumber {
 		return nil
 	}
-	if of.field == zoneHours || of.field == zoneMinutes {
+	isOfZone := of.field == zoneHours || of.field == zoneMinutes
+	if isOfZone {
 		r.readZoneSign(of.field)
 	}
 	isDelimited := p.isBare || p.ordinal != "" || !beginsWithDigit(following)
@@ -197,19 +215,29 @@ func (r *reader) readField(p part, following []part) error {
 	if err != nil {
 		return err
 	}
-	if p.ordinal != "" {
+	if !isOfZone {
 		r.skip(len(p.ordinal))
 	}
+	if err := r.set(of.field, n); err != nil {
+		return err
+	}
 	switch {
+	case p.keyword == "ID" && (n < 1 || n > 7):
+		return errors.New("it needs a day from 1 to 7")
+	case p.keyword == "ID":
+		n = n%7 + 1
 	case of.field == year && of.digits < 4 && length < 4:
 		n = nearYear(n)
 	case of.field == millis:
 		n *= powers[max(3-length, 0)]
 	case of.field == micros:
 		n *= powers[max(6-length, 0)]
-		r.roundsTo = time.Duration(powers[6-of.digits]) * time.Microsecond
 	}
-	return r.set(of.field, n)
+	if strings.HasPrefix(p.keyword, "FF") {
+		r.roundsTo = int64(powers[6-of.digits])
+	}
+	r.fields[of.field] = n
+	return nil
 }
 
 func beginsWithDigit(parts []part) bool {
@@ -217,7 +245,7 @@ func beginsWithDigit(parts []part) bool {
 		return false
 	}
 	_, isNumber := numberFields[parts[0].keyword]
-	isCharacter := parts[0].keyword == "" && parts[0].text != ""
+	isCharacter := parts[0].keyword == ""
 	return isNumber && parts[0].keyword != "TZH" || isCharacter && isDigit(parts[0].text[0])
 }
 
@@ -238,6 +266,9 @@ func (r *reader) readZoneSign(f field) {
 		r.skip(1)
 	}
 	mayBeSigned := hasSign || f == zoneHours && r.skipped > 0 // a separator of the pattern may have taken the sign
+	if f == zoneHours {
+		r.zoneSign = 1
+	}
 	if mayBeSigned && strings.HasSuffix(r.text[:len(r.text)-len(r.rest)], "-") {
 		r.zoneSign = -1
 	}
@@ -268,6 +299,9 @@ func (r *reader) readName(of names) error {
 		return fmt.Errorf("it needs a name such as %s", of.each[0])
 	}
 	r.rest = r.rest[len(of.each[i]):]
+	if of.field == weekday && r.fields[weekday] != 0 {
+		return errors.New("an earlier field has the day of the week")
+	}
 	return r.set(of.field, i+1)
 }
 
@@ -296,8 +330,8 @@ func (r *reader) result() (_ Reading, isValid bool) {
 	fraction := 1000*f[millis] + f[micros]
 	isTime := h < 24 && m < 60 && s < 60 && fraction < 1e6
 	isOffset := f[zoneHours] < 16 && f[zoneMinutes] < 60
-	wall := time.Date(date.Year(), date.Month(), date.Day(), h, m, s, 1000*fraction, time.UTC).Round(r.roundsTo)
-	reading := Reading{Wall: wall.UnixMicro(), Offset: int64(r.zoneSign*(60*f[zoneHours]+f[zoneMinutes])) * 60e6, HasOffset: r.zoneSign != 0}
+	wall := time.Date(date.Year(), date.Month(), date.Day(), h, m, s, 1000*fraction, time.UTC)
+	reading := Reading{Wall: wall.UnixMicro(), offset: int64(r.zoneSign*(60*f[zoneHours]+f[zoneMinutes])) * 60e6, hasOffset: r.zoneSign != 0, roundsTo: r.roundsTo}
 	return reading, isDate && isTime && isOffset && slices.Min(f[:]) >= 0
 }
 
@@ -310,12 +344,24 @@ func (r *reader) date() (_ time.Time, isValid bool) {
 	if f[isoWeek] > 0 {
 		fourth := time.Date(f[isoYear], time.January, 4, 0, 0, 0, 0, time.UTC) // which is always in the first week
 		monday := fourth.AddDate(0, 0, -(int(fourth.Weekday())+6)%7)
-		return monday.AddDate(0, 0, 7*(f[isoWeek]-1)+max(f[isoDay]-1, 0)), f[isoWeek] <= 53 && f[isoDay] <= 7
+		afterMonday := 0
+		if f[weekday] > 0 {
+			afterMonday = (f[weekday] + 5) % 7
+		}
+		return monday.AddDate(0, 0, 7*(f[isoWeek]-1)+afterMonday), f[isoWeek] <= 53
 	}
 	y, m, d := max(f[year], f[isoYear]), time.Month(max(f[month], 1)), max(f[day], 1)
-	if f[dayOfYear] > 0 && m == time.January && d == 1 {
-		date := time.Date(y, m, f[dayOfYear], 0, 0, 0, 0, time.UTC)
-		return date, y > 0 && date.Year() == y
+	if f[dayOfYear] > 0 { // as in PostgreSQL, it gives the month and the day, unless another field has set them above 1
+		counted := time.Date(y, time.January, f[dayOfYear], 0, 0, 0, 0, time.UTC)
+		if y == 0 || counted.Year() != y {
+			return time.Time{}, false
+		}
+		if m == time.January {
+			m = counted.Month()
+		}
+		if d == 1 {
+			d = counted.Day()
+		}
 	}
 	date := time.Date(y, m, d, 0, 0, 0, 0, time.UTC)
 	return date, date.Month() == m && date.Day() == d

@@ -10,6 +10,8 @@ import (
 var timeKeywords = spellings(`HH HH12 HH24 MI SS MS US FF1 FF2 FF3 FF4 FF5 FF6 SSSS SSSSS AM PM A.M. P.M. Y,YYY YYYY YYY YY Y IYYY IYY IY I
 	BC AD B.C. A.D. MONTH MON MM DAY DY DDD IDDD DD D ID W WW IW CC J Q RM TZ TZH TZM OF FX`, "Month", "Mon", "Day", "Dy")
 
+var timePrefixes = spellings("FM TM")
+
 // Time is a pattern for times and intervals.
 type Time []part
 
@@ -17,7 +19,10 @@ type Time []part
 func OfTime(pattern string) (Time, error) { return split(pattern, timeKeywordAt) }
 
 func timeKeywordAt(s string) (part, int) {
-	prefix := prefixIn(s, "FM", "fm", "TM", "tm")
+	prefix := prefixIn(s, timePrefixes...)
+	if prefix != "" && prefixIn(s[len(prefix):], timePrefixes...) != "" { // a second prefix is none
+		return part{text: s[len(prefix) : len(prefix)+1]}, len(prefix) + 1
+	}
 	text := prefixIn(s[len(prefix):], timeKeywords...)
 	if text == "" {
 		return part{}, len(prefix) // a prefix alone stands for nothing
@@ -47,6 +52,9 @@ func (r *reading) number(keyword string) (n, digits int, isKnown bool) {
 	case "HH24":
 		return r.hour, 2, true
 	case "HH", "HH12":
+		if r.hour%12 == 0 && r.hour < 0 {
+			return 12, 3, true // a zero takes the sign's place
+		}
 		if r.hour%12 == 0 {
 			return 12, 2, true
 		}

@@ -37,6 +37,8 @@ type Context struct {
 type Condition struct {
 	// SQL is true for at least the selected rows. It is empty for all rows.
 	SQL string
+	// IsHidden means that a part of SQL follows from a condition on an expression, which a file's reader cannot apply.
+	IsHidden bool
 	// Top is set if the plan reads the table once, and needs only its first rows in some order.
 	Top      Top
 	excludes func(File) bool
@@ -46,19 +48,23 @@ type Condition struct {
 func (c Condition) Excludes(f File) bool { return c.excludes != nil && c.excludes(f) }
 
 func allOf(parts ...Condition) Condition {
-	return Condition{SQL: join(parts, " AND "), excludes: func(f File) bool {
+	return Condition{SQL: join(parts, " AND "), IsHidden: anyHidden(parts), excludes: func(f File) bool {
 		return slices.ContainsFunc(parts, func(c Condition) bool { return c.Excludes(f) })
 	}}
 }
 
 func anyOf(parts ...Condition) Condition {
-	c := Condition{excludes: func(f File) bool {
+	c := Condition{IsHidden: anyHidden(parts), excludes: func(f File) bool {
 		return !slices.ContainsFunc(parts, func(c Condition) bool { return !c.Excludes(f) })
 	}}
 	if !slices.ContainsFunc(parts, func(c Condition) bool { return c.SQL == "" }) {
 		c.SQL = join(parts, " OR ")
 	}
 	return c
+}
+
+func anyHidden(parts []Condition) bool {
+	return slices.ContainsFunc(parts, func(c Condition) bool { return c.IsHidden && c.SQL != "" })
 }
 
 func join(parts []Condition, with string) string {
@@ -134,6 +140,12 @@ const (
 func (c Context) compare(e *expression, op string, constant value) Condition {
 	if constant.Type != e.Result {
 		return Condition{}
+	}
+	if op == "=" && e.column == "" {
+		if through, isKnown := c.equalThrough(e, constant); isKnown {
+			through.IsHidden = true
+			return through
+		}
 	}
 	if text, ok := constant.text(); ok && e.column != "" && !strings.Contains(text, "\x00") {
 		return Condition{

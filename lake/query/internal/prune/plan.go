@@ -69,8 +69,9 @@ type sqlType struct {
 }
 
 type value struct {
-	Type  sqlType         `json:"type"`
-	Value json.RawMessage `json:"value"` // missing for null
+	Type   sqlType         `json:"type"`
+	Value  json.RawMessage `json:"value"` // missing for null
+	IsNull bool            `json:"is_null"`
 }
 
 func (v value) text() (s string, ok bool) {
@@ -89,6 +90,10 @@ type expression struct {
 	Unnested struct {
 		Constant value `json:"value"`
 	} `json:"child"`
+	Cases []struct {
+		Then expression `json:"then_expr"`
+	} `json:"case_checks"`
+	Else *expression `json:"else_expr"`
 
 	column string // the table's column that a reference stands for
 }
@@ -99,8 +104,20 @@ func (e *expression) UnmarshalJSON(b []byte) error {
 		return nil
 	}
 	type plain expression
-	return json.Unmarshal(b, (*plain)(e))
+	if err := json.Unmarshal(b, (*plain)(e)); err != nil {
+		return err
+	}
+	if e.Type == caseType && e.Else != nil {
+		for _, c := range e.Cases {
+			e.Children = append(e.Children, &c.Then)
+		}
+		e.Children = append(e.Children, e.Else)
+	}
+	return nil
 }
+
+// The children of an expression of caseType are the values that it may have.
+const caseType = "CASE_EXPR"
 
 // resolve returns expressions with each reference replaced by the input that it refers to.
 func resolve(list, input []*expression) []*expression {

@@ -56,7 +56,7 @@ func (o *operator) membership(left []*expression) *expression {
 	}
 	in := &expression{Type: "COMPARE_IN", Children: resolve([]*expression{&c.Left}, left)}
 	for _, member := range members {
-		in.Children = append(in.Children, &expression{Constant: value{c.Right.Result, member.Value}})
+		in.Children = append(in.Children, &expression{Constant: value{Type: c.Right.Result, Value: member.Value}})
 	}
 	return in
 }
@@ -70,11 +70,16 @@ func (o *operator) constants() []value {
 		return nil
 	}
 	unnest := o.Children[0]
-	if unnest.Type != "LOGICAL_UNNEST" || len(unnest.Expressions) != 1 || unnest.Children[0].Type != "LOGICAL_DUMMY_SCAN" {
+	if unnest.Type != "LOGICAL_UNNEST" || unnest.Children[0].Type != "LOGICAL_DUMMY_SCAN" {
 		return nil
 	}
+	return unnest.unnested()
+}
+
+// unnested returns the members of the one constant list that an operator unnests, or else nil.
+func (o *operator) unnested() []value {
 	var list struct{ Children []value }
-	if json.Unmarshal(unnest.Expressions[0].Unnested.Constant.Value, &list) != nil {
+	if len(o.Expressions) != 1 || json.Unmarshal(o.Expressions[0].Unnested.Constant.Value, &list) != nil {
 		return nil
 	}
 	return list.Children

@@ -47,9 +47,15 @@ func unmarshalOptional(text json.RawMessage, n *int64) bool {
 	return text == nil || json.Unmarshal(text, n) == nil
 }
 
-// keepsRows reports whether an operator yields one row for each row of its children.
+// keepsRows reports whether an operator yields at least one row for each row of its children.
 func (o *operator) keepsRows() bool {
-	return o.Type == "LOGICAL_PROJECTION" || o.Type == "LOGICAL_UNION" && o.KeepsAll
+	switch o.Type {
+	case "LOGICAL_UNION":
+		return o.KeepsAll
+	case "LOGICAL_UNNEST":
+		return len(o.unnested()) > 0
+	}
+	return o.Type == "LOGICAL_PROJECTION"
 }
 
 // rank returns the best and the worst value that a file may have. Lower ones come first.
