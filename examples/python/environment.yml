@@ -3,8 +3,7 @@ name: countinghouse
 channels: [conda-forge]
 dependencies:
   - python=3.13
-  - grpcio=1.78 # brings protoc and grpc_python_plugin
-  - protobuf=6.33
+  - pip
   - psycopg=3.2
   # Only for the tests:
   - asyncpg=0.31
@@ -18,4 +17,4 @@ dependencies:
   - pytest=9
   - ruff=0.16
   - sqlalchemy=2.1
-  - types-protobuf
+  - setuptools

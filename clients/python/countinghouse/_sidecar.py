@@ -1,0 +1,132 @@
+"""The calls of sidecar.proto."""
+
+import json
+import math
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from ._errors import Conflict, Unavailable, Unsupported, WentBack
+from ._http import Outage, OutOfPlace, Servers, Silent
+
+# What the events of this package may have, in the words of Status.takes.
+NEEDS = frozenset({"quantity", "fields", "order_life", "other"})
+
+# A silent server is left after ANSWER_SECONDS_MIN. That time doubles with each silence, in case the work is only slow.
+ANSWER_SECONDS_MIN, ANSWER_SECONDS_MAX = 3.0, 48.0
+
+
+@dataclass(frozen=True)
+class Backup:
+    """How far the lake is."""
+
+    exported: int
+    lag_records: int
+    problem: str
+    unfinished_rows: int
+
+
+@dataclass(frozen=True)
+class Status:
+    """What a sidecar says of itself. sidecar.proto explains the fields."""
+
+    sequence: int
+    durable_sequence: int
+    published: int
+    durable: int
+    delivered: int
+    refused: int
+    delay: str
+    backup: Backup
+    engine: str
+    instrument_faults: list[str]
+    role: str
+    standby_ready: bool
+    takes: list[str]
+
+
+def read_status(s: dict[str, Any]) -> Status:
+    b = s.get("backup") or {}
+    return Status(
+        sequence=int(s.get("sequence", 0)),
+        durable_sequence=int(s.get("durableSequence", 0)),
+        published=int(s.get("published", 0)),
+        durable=int(s.get("durable", 0)),
+        delivered=int(s.get("delivered", 0)),
+        refused=int(s.get("refused", 0)),
+        delay=s.get("delay", ""),
+        backup=Backup(
+            int(b.get("exported", 0)), int(b.get("lagRecords", 0)), b.get("problem", ""), int(b.get("unfinishedRows", 0))
+        ),
+        engine=s.get("engine", ""),
+        instrument_faults=s.get("instrumentFaults", []),
+        role=s.get("role", ""),
+        standby_ready=s.get("standbyReady", False),
+        takes=s.get("takes", []),
+    )
+
+
+class Sidecar:
+    """Repeats each call until it has a verdict."""
+
+    def __init__(self, servers: Servers, engine: str, is_stopped: Callable[[], bool]) -> None:
+        self.servers = servers
+        self.engine = engine
+        self.is_stopped = is_stopped
+        self.trouble = ""  # why the last attempt has failed
+
+    def open(self, seconds: float) -> int:
+        """Returns the last stored sequence number, once that is durable."""
+        status = self.call("/v1/publish", self.body(0, '"durable":true'), seconds)
+        lacks = NEEDS.difference(status.takes)
+        if lacks:
+            raise Unsupported(f"the sidecar does not take {', '.join(sorted(lacks))}: upgrade it to a release after v0.7")
+        return status.sequence
+
+    def status(self, seconds: float) -> Status:
+        return self.call("/v1/status", None, seconds)
+
+    def publish(self, after: int, transactions: str, durable_sequence: int) -> None:
+        """Returns when the transactions are durable. So a takeover can lose nothing but a request that is sent again."""
+        self.store("/v1/publish", self.body(after, f'"durable":true,"transactions":[{transactions}]'), durable_sequence)
+
+    def list(self, after: int, listings: str, durable_sequence: int) -> None:
+        self.store("/v1/list", self.body(after, f'"listings":[{listings}]'), durable_sequence)
+
+    def store(self, path: str, body: bytes, durable_sequence: int) -> None:
+        try:
+            stored = self.call(path, body, math.inf).sequence
+        except OutOfPlace as refusal:
+            stored = self.status(math.inf).sequence
+            if stored >= durable_sequence:
+                raise Conflict(f"somebody else publishes as this engine: {refusal.cause}") from None
+        if stored < durable_sequence:
+            raise WentBack(
+                f"the store ends at transaction {stored}, although {durable_sequence} was durable: "
+                f"open a new writer, and publish again after {stored}",
+                stored,
+            )
+
+    def body(self, after: int, members: str) -> bytes:
+        return f'{{"engine":{json.dumps(self.engine)},"after":{after},{members}}}'.encode()
+
+    def call(self, path: str, body: bytes | None, seconds: float) -> Status:
+        query = {"engine": self.engine} if body is None else {}
+        outage, patience, end = Outage("the call of the sidecar"), ANSWER_SECONDS_MIN, time.monotonic() + seconds
+        while True:
+            try:
+                left = max(end - time.monotonic(), outage.pause, 0.05)
+                answer = self.servers.call(path, query, body, min(patience, left))
+            except Unavailable as failure:
+                self.trouble = str(failure)
+                if time.monotonic() >= end or self.is_stopped():
+                    raise Unavailable(f"no sidecar has answered in time: {failure}") from None
+                if isinstance(failure, Silent):
+                    patience = min(2 * patience, ANSWER_SECONDS_MAX)
+                time.sleep(outage.note(failure))
+                if self.is_stopped():
+                    raise
+            else:
+                self.trouble = ""
+                return read_status(answer)
