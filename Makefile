@@ -68,8 +68,8 @@ test-ci: ## the long scenarios, the race detector on the concurrent packages, a 
 test-rest: ## what CI leaves out: full sweeps, the rest of the race run, upgrades of running releases, S3 server, benchmarks' tests
 	@$(GO) run ./internal/testkit/testrun -rest $(TEST_ARGS)
 
-browser: build ## the page in a real browser (needs node, npm and chromium; pictures in bin/page)
-	cd gateways/web/browser && npm ci --no-audit --no-fund && node --test page.test.mjs
+browser: build lake ## the pages of the playground and of up in a real browser (needs node, npm and chromium; pictures in bin/page)
+	cd gateways/web/browser && npm ci --no-audit --no-fund && node --test --test-concurrency=1 page.test.mjs up.test.mjs
 
 ccxt: build ## trade on a playground with the libraries ccxt, binance and go-binance, as bots do (needs node, npm and python3)
 	cd gateways/fapi/gobinance && $(GO) test -c -o $(abspath $(BIN))/gobinance.test
@@ -80,17 +80,20 @@ own-engine: build lake ## a Go and a Node.js engine publish while programs are k
 	cd examples/node && npm ci --ignore-scripts --no-audit --no-fund && node --test kills.test.mjs
 	$(GO) -C lake test -vet=off -ldflags=-s -count=1 -run '^TestUp' ./cmd/exporter
 
-STUBS := $(abspath $(BIN))/python
-RUFF  := --no-cache --config examples/python/pyproject.toml examples/python lake/readers/python
+PYTHON_OUT := $(abspath $(BIN))/python
+RUFF       := --no-cache --config clients/python/pyproject.toml clients/python examples/python lake/readers/python
+PYTEST     := BIN=$(abspath $(BIN)) PYTHONPATH=$(PYTHON_OUT)/lib PYTHONDONTWRITEBYTECODE=1 pytest -q -p no:cacheprovider
 
-python: build lake ## Python's SQL drivers, pandas, pyiceberg, Polars and the example against the programs (needs examples/python/environment.yml)
-	@command -v grpc_python_plugin >/dev/null || { echo "activate the environment of examples/python/environment.yml: see docs/clients/python.md" >&2; exit 1; }
-	@mkdir -p $(STUBS)
-	protoc --python_out=$(STUBS) --pyi_out=$(STUBS) --grpc_out=$(STUBS) --plugin=protoc-gen-grpc="$$(command -v grpc_python_plugin)" sidecarpb/sidecar.proto feedpb/feed.proto
+# The tests get the package as pip installs it. pip builds in the source's directory, so it gets a copy.
+python: build lake ## the Python package with kills, its example, SQL drivers, pandas, pyiceberg and Polars (needs examples/python/environment.yml)
+	@command -v ruff >/dev/null || { echo "activate the environment of examples/python/environment.yml: see docs/clients/python.md" >&2; exit 1; }
 	ruff check $(RUFF)
 	ruff format --check $(RUFF)
-	cd examples/python && MYPYPATH=$(STUBS) mypy --strict --cache-dir=$(STUBS)/.mypy example.py
-	BIN=$(abspath $(BIN)) PYTHONPATH=$(STUBS) PYTHONDONTWRITEBYTECODE=1 pytest -q -p no:cacheprovider lake/readers/python
+	mypy --strict --cache-dir=$(PYTHON_OUT)/mypy clients/python examples/python
+	rm -rf $(PYTHON_OUT)/source $(PYTHON_OUT)/lib && cp -R clients/python $(PYTHON_OUT)/source
+	python -m pip install --quiet --no-index --no-build-isolation --target $(PYTHON_OUT)/lib $(PYTHON_OUT)/source
+	$(PYTEST) clients/python/tests
+	$(PYTEST) lake/readers/python
 
 trino: build lake ## a real Trino gives the answers of our SQL, also after it has compacted the lake (needs python3 and conda-forge's trino-server)
 	@command -v trino-server >/dev/null || { echo "activate an environment with conda-forge's trino-server" >&2; exit 1; }
@@ -121,7 +124,7 @@ check: chart compat test-import ## formatting, lint (which vets), the chart, com
 	$(GO) -C charts/alerts vet ./...
 	cd bench && $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
 	$(MAKE) --no-print-directory generate
-	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml gateways/fix/internal/standard/fix44.txt api config $(CHART)/files $(CHART)/crds docs/reference/metrics.md docs/reference/flags.md docs/reference/instrumentshard.md docs/reference/performance.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
+	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml internal/writer/sidecar/openapi.yaml gateways/fix/internal/standard/fix44.txt api config $(CHART)/files $(CHART)/crds docs/reference/metrics.md docs/reference/flags.md docs/reference/instrumentshard.md docs/reference/performance.md README.md README.zh.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
 
 .PHONY: compat compat-add
 compat: ## check Go API, protobuf, HTTP routes, flags, CRD and chart values against the releases (needs the git history)
@@ -135,12 +138,14 @@ generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC
 	$(TOOL) buf generate
 	$(GO) run ./internal/calls/wire/generate
 	$(TOOL) buf generate --template buf.gen.openapi.yaml
+	$(TOOL) buf generate --template buf.gen.sidecar.yaml
 	$(TOOL) controller-gen object crd paths=./api/... output:crd:dir=config/crd
 	$(TOOL) controller-gen rbac:roleName=countinghouse-operator paths=./controllers/... output:rbac:dir=config/rbac
 	cp config/crd/countinghouse.io_instrumentshards.yaml $(CHART)/crds/instrumentshards.yaml
 	cp config/rbac/role.yaml config/rbac/users.yaml config/admission/*policy.yaml config/admission/*binding.yaml $(CHART)/files/
 	$(GO) test ./gateways/fix/internal/standard -run TestTheTableIsThatOfTheStandard -rewrite
 	$(GO) test ./internal/checks/docs -run 'Page$$' -rewrite
+	$(GO) -C lake test ./internal/dictionary -rewrite
 	$(GO) -C bench run ./results/generate
 
 helm: ## Helm 3 and 4 in bin/, built from Go modules (minutes the first time)
@@ -159,7 +164,7 @@ chart: helm ## lint the Helm chart and render it with Helm 3 and 4, which must a
 	@$(HELM4) template x $(CHART) $(CHARTARGS) >$(BIN)/chart/helm4.yaml
 	@diff -bB $(BIN)/chart/helm3.yaml $(BIN)/chart/helm4.yaml
 
-bench: ## rates and latencies, in part beside NATS: tables, and JSON in bench/out (BENCH_ARGS: see bench -help)
+bench: ## rates and latencies, in part beside NATS or PostgreSQL: tables, and JSON in bench/out (BENCH_ARGS: see bench -help)
 	$(GO) -C bench run . $(BENCH_ARGS)
 
 bench-quick: ## one run of short cases, which shows that the benchmarks work: bench/out/quick.json

@@ -1,13 +1,31 @@
-# An exchange with a market that moves, its page and its APIs, in a container: what `make playground` runs.
-#
-#     make images && docker compose up
-#
-# It listens on this machine's loopback only. You can kill the processes that it names from outside. Needs Linux.
+# `docker compose up` builds Countinghouse from this checkout, and runs `countinghouse up` with its data on a volume.
 services:
+  up:
+    build:
+      context: .
+      dockerfile: source.Dockerfile
+      args: [GO_IMAGE] # another image with Go and g++, if that variable is set
+    # --insecure asks for no key, which is safe only while the ports stay on 127.0.0.1. For other machines, remove both,
+    # and put this machine's name in --allow-host: the log then shows the keys.
+    command: [/countinghouse, up, --dir, /data, --host, 0.0.0.0, --allow-host, up, --insecure]
+    ports: ["127.0.0.1:7070-7072:7070-7072"]
+    volumes: ["data:/data"]
+    restart: unless-stopped
+    stop_grace_period: 1m # a stop completes the backup
+
+  # An exchange with a market that moves, its page and its APIs: what `make playground` runs.
+  #
+  #     make images && docker compose up playground
+  #
+  # It listens on this machine's loopback only. You can kill the processes that it names from outside. Needs Linux.
   playground:
+    profiles: [playground]
     image: ${IMAGE:-countinghouse:dev}
     command: [/countinghouse, playground]
     network_mode: host
     pid: host
     tmpfs: ["/tmp:mode=1777"] # all data, until it ends
     stop_grace_period: 1m
+
+volumes:
+  data:

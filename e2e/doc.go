@@ -2,7 +2,7 @@
 // members, nodes, volumes, certificates and the operator itself. After each fault, everything that was accepted must be
 // stored exactly once.
 //
-// The steps container and grow run pages of the manual. They need kubectl, curl, psql, and the ports 7070 to 7073 of loopback.
+// The steps container and grow run pages of the manual. They need kubectl, curl, psql, and the ports 7070 to 7072 of loopback.
 //
 // The tests create a kind cluster, or use the one of E2E_KUBECONFIG. Their environment variables:
 //

@@ -192,17 +192,22 @@ func (s *suite) startEngineOf(t *testing.T, name, writer, cluster string) *corev
 	return pod
 }
 
-// feedOf returns all trades so far, as the server-sent events that a pod gives the reader of a cluster or a view.
-func (s *suite) feedOf(t *testing.T, cluster, pod string) string {
+// httpsClient calls a forwarded port with the certificate in a secret.
+func httpsClient(t *testing.T, secret map[string][]byte) *http.Client {
 	t.Helper()
-	secret := s.readerCertificate(t, cluster, engineNamespace).Data
 	own, err := tls.X509KeyPair(secret["tls.crt"], secret["tls.key"])
 	if err != nil {
 		t.Fatal(err)
 	}
 	config := &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: x509.NewCertPool(), ServerName: "localhost"}
 	config.RootCAs.AppendCertsFromPEM(secret["ca.crt"])
-	c := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}
+	return &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}
+}
+
+// feedOf returns all trades so far, as the server-sent events that a pod gives the reader of a cluster or a view.
+func (s *suite) feedOf(t *testing.T, cluster, pod string) string {
+	t.Helper()
+	c := httpsClient(t, s.readerCertificate(t, cluster, engineNamespace).Data)
 	port := s.forward(t, engineNamespace, pod, 7080)
 	answer, err := c.Get(fmt.Sprintf("https://127.0.0.1:%d/v1/feed?types=trade&untilNow=true", port))
 	if err != nil {

@@ -24,7 +24,7 @@ func (s *suite) addEngine(t *testing.T) {
 
 	s.installEngines(t, "options", "spot", "futures")
 	engines = append(engines, s.startListed(t, "options"))
-	feed, sql := s.viewPod(t, "feed"), s.viewPod(t, "history")
+	feed, sql := s.readyPod(t, engineNamespace, view, "feed"), s.readyPod(t, engineNamespace, view, "history")
 	await(t, readyWait, "the feed reads the new cluster", func(ctx context.Context) error {
 		up, err := s.metricIn(ctx, engineNamespace, feed+":7071", `countinghouse_feed_cluster_up{name="options"}`)
 		if err == nil && up != 1 {
@@ -114,12 +114,12 @@ func (s *suite) containers(t *testing.T) map[string]string {
 	return ids
 }
 
-// viewPod waits until the view's only pod of a component is ready, and returns its name.
-func (s *suite) viewPod(t *testing.T, component string) string {
+// readyPod waits until an instance's only pod of a component is ready, and returns its name.
+func (s *suite) readyPod(t *testing.T, namespace, instance, component string) string {
 	var pods corev1.PodList
-	await(t, readyWait, "the view's "+component+" is ready", func(ctx context.Context) error {
-		own := client.MatchingLabels{"app.kubernetes.io/instance": "venue-view", "app.kubernetes.io/component": component}
-		if err := s.List(ctx, &pods, client.InNamespace(engineNamespace), own); err != nil {
+	await(t, readyWait, "the "+component+" of "+instance+" is ready", func(ctx context.Context) error {
+		own := client.MatchingLabels{"app.kubernetes.io/instance": instance, "app.kubernetes.io/component": component}
+		if err := s.List(ctx, &pods, client.InNamespace(namespace), own); err != nil {
 			return err
 		}
 		if len(pods.Items) != 1 || !podReady(&pods.Items[0]) {

@@ -87,12 +87,11 @@ func (r *reader) useContainer() (position string) {
 		r.try(context.Background(), "docker rm --force ch-up ch-retire || true; docker volume rm ch-data")
 	})
 	r.run(`printf 'time,symbol,price,quantity\n2020-01-02T03:04:05Z,OLD,5,1\n' >trades.csv; chmod a+r trades.csv`)
-	r.follow("up.md", "In a container")
+	r.follow("up.md", "In a container", withoutCompose(r.T, "--engine spot")...)
 	printed := func(pattern string) string { return r.await("docker logs ch-up", pattern) }
 	r.run(printed(`curl .*/v1/publish.*`))
 	r.await(printed(`psql .*`), `(?s)spot.*100\.25.*history.*OLD`)
 	event := r.await(printed(`curl .*/v1/feed.*`)+"'&types=trade&untilNow=true'", `id: .*\n(event.*\n)?data: .*100\.25`)
-	r.await("curl -sS 127.0.0.1:7073/readyz", "READY")
 	r.await("curl -sS 127.0.0.1:7071"+publishing(2), `"sequence": *"2"`)
 	if code := r.run("docker stop ch-up >/dev/null; docker wait ch-up"); code != "0\n" {
 		r.Fatal("exit code ", code)
@@ -111,19 +110,19 @@ func (s *suite) grow(t *testing.T) {
 	s.ownNodes(t)
 	r := s.newReader(t)
 	position := r.useContainer()
-	r.follow("grow.md", "From a container")
+	r.follow("grow.md", "From a container", withoutCompose(t, "")...)
 	s.awaitEnginesGone(t)
 	r.follow("grow.md", "Kubernetes",
 		"restartPolicy: Never", "restartPolicy: Never\n  nodeSelector: {kubernetes.io/hostname: "+s.lakeWorker(t)+"}", // all pods of that image follow the volume
 		"helm install", "helm install --set=view.feed.replicas=1 "+slowTakeover)
 
 	r.await(s.curl(r, "spot-exchange-tls", "venue-spot-writer-0")+publishing(3), `"sequence": *"3"`)
-	feed := s.curl(r, "venue-view-reader-tls", s.viewPod(t, "feed")) + "'/v1/feed?types=trade&untilNow=true&after=" + position + "'"
+	feed := s.curl(r, "venue-view-reader-tls", s.readyPod(t, engineNamespace, "venue-view", "feed")) + "'/v1/feed?types=trade&untilNow=true&after=" + position + "'"
 	ids := regexp.MustCompile(`"tradeId":"\d"`).FindAllString(r.await(feed, `(?s).*"tradeId":"3".*`), -1)
 	if got := fmt.Sprint(ids); got != `["tradeId":"2" "tradeId":"3"]` {
 		t.Errorf("after %s the feed gives %s", position, got)
 	}
-	if got := s.countAs(t, "venue-view", engineNamespace, s.viewPod(t, "history"), "trades"); got != 4 {
+	if got := s.countAs(t, "venue-view", engineNamespace, s.readyPod(t, engineNamespace, "venue-view", "history"), "trades"); got != 4 {
 		t.Errorf("SQL has %d of 4 trades", got)
 	}
 	s.removeEngines(t, "venue")

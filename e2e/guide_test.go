@@ -29,7 +29,7 @@ import (
 // guideRelease is the release that docs/start/kind.md installs.
 const guideRelease = "records"
 
-// guideCommands returns the words of each command in the guide's section on the first trade.
+// guideCommands returns the words of each command in the guide's section on the first trade, for the suite's namespace.
 func guideCommands(t *testing.T) (commands [][]string) {
 	t.Helper()
 	text, err := os.ReadFile("../docs/start/kind.md")
@@ -40,7 +40,7 @@ func guideCommands(t *testing.T) (commands [][]string) {
 	section, _, _ = strings.Cut(section, "\n## ")
 	for line := range strings.Lines(section) {
 		if strings.HasPrefix(line, "    bin/") {
-			commands = append(commands, strings.Fields(line))
+			commands = append(commands, strings.Fields(strings.ReplaceAll(line, "--namespace trial", "--namespace "+namespace)))
 		}
 	}
 	if len(commands) < 3 || len(commands) > 5 || commands[0][0] != "bin/helm" {

@@ -21,9 +21,12 @@ func TestPlaygroundInAContainer(t *testing.T) {
 		t.Fatal(err)
 	}
 	var file struct {
+		Volumes  any `json:"volumes"`
 		Services struct {
+			Up         any `json:"up"`
 			Playground struct {
 				Image           string   `json:"image"`
+				Profiles        []string `json:"profiles"`
 				Command         []string `json:"command"`
 				NetworkMode     string   `json:"network_mode"`
 				PID             string   `json:"pid"`

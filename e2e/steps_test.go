@@ -30,7 +30,7 @@ type step struct {
 const earlierReleases = "earlier-releases"
 
 // These steps run the chart's writers.
-const ownEngine, severalEngines, writerLost = "own-engine", "engines", "writer-lost"
+const ownEngine, severalEngines, writerLost, namespaceRestored = "own-engine", "engines", "writer-lost", "namespace-restored"
 
 // steps are in the order in which they run.
 var steps = []step{
@@ -50,6 +50,7 @@ var steps = []step{
 	{name: "outage-status", run: (*suite).outageStatus, needs: "cluster-wide", seconds: 80},
 	{name: ownEngine, run: (*suite).publish, needs: "cluster-wide", quiet: true, seconds: 140},
 	{name: severalEngines, run: (*suite).addEngine, needs: "cluster-wide", quiet: true, seconds: 80},
+	{name: namespaceRestored, run: (*suite).restoreNamespace, needs: "cluster-wide", quiet: true, seconds: 90},
 	{name: "container", run: (*suite).runContainer, quiet: true, seconds: 15},
 	{name: "grow", run: (*suite).grow, needs: "cluster-wide", quiet: true, seconds: 90},
 	{name: "history", run: (*suite).exportHistory, seconds: 70}, // with namespaced roles again

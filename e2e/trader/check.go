@@ -52,15 +52,14 @@ func (t *trader) check(ctx context.Context, m *client.Map) (*Verdict, error) {
 		return nil, err
 	}
 	defer c.Close()
-	k := &checker{c: c, responses: t.responses(), globalSeqs: map[uint64]string{}, found: map[uint64]int{}, orders: map[uint64]int{}, cancels: map[uint64]int{}, cuts: map[span]bool{}}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
-	for _, shard := range m.Shards {
-		for _, name := range shard.Instruments {
-			if err := k.stream(ctx, shard, name); err != nil {
-				return nil, err
-			}
-		}
+	k, err := t.readAll(ctx, c, m)
+	if err == nil && k.hasGrown { // the record of a rejection has no answered seq, so await cannot wait for it
+		k, err = t.readAll(ctx, c, m)
+	}
+	if err != nil {
+		return nil, err
 	}
 	k.compare()
 	v := &Verdict{OK: len(k.problems) == 0, Records: uint64(len(k.globalSeqs)), Orders: len(k.responses.placed), Unknown: k.unknown, Members: k.members, Problems: k.problems}
@@ -68,6 +67,18 @@ func (t *trader) check(ctx context.Context, m *client.Map) (*Verdict, error) {
 		v.Problems = append(v.Problems[:20:20], words(v.Problems[20:]))
 	}
 	return v, nil
+}
+
+func (t *trader) readAll(ctx context.Context, c *client.Client, m *client.Map) (*checker, error) {
+	k := &checker{c: c, responses: t.responses(), globalSeqs: map[uint64]string{}, found: map[uint64]int{}, orders: map[uint64]int{}, cancels: map[uint64]int{}, cuts: map[span]bool{}}
+	for _, shard := range m.Shards {
+		for _, name := range shard.Instruments {
+			if err := k.stream(ctx, shard, name); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return k, nil
 }
 
 // responses is a snapshot of the exchange's responses.
@@ -110,6 +121,7 @@ type checker struct {
 	unknown    int
 	members    int
 	problems   []string
+	hasGrown   bool // a member that was read later had more records
 }
 
 func (k *checker) problem(format string, args ...any) {
@@ -136,6 +148,7 @@ func (k *checker) stream(ctx context.Context, shard client.Shard, name string) e
 		if i == 0 {
 			first, length = sum, n
 		} else if sum != first || n != length {
+			k.hasGrown = k.hasGrown || n > length
 			k.problem("%s: %s holds %d records (%08x), %s holds %d (%08x)", name, shard.Members[0].ID, length, first, memberOf(shard, m), n, sum)
 		}
 	}

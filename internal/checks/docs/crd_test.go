@@ -16,6 +16,10 @@ const crdHead = "# InstrumentShard\n\n" +
 	"The fields of `countinghouse.io/v1`. [Change a running shard](../operating/shards.md) says what happens when you edit them. This page is written from\n" +
 	"[the definition](../../config/crd/countinghouse.io_instrumentshards.yaml) by `make generate`.\n"
 
+const statusHead = "\n## status\n\n" +
+	"`kubectl explain ishard.status.members` describes the parts of a list or object. [The guide](../operating/status.md) explains the conditions.\n\n" +
+	"| Field | Type | Meaning |\n|---|---|---|\n"
+
 // kubernetesOwn are fields whose parts Kubernetes documents.
 var kubernetesOwn = []string{"affinity", "conditions", "env", "imagePullSecrets", "resources", "securityContext", "tolerations", "topologySpreadConstraints"}
 
@@ -26,9 +30,13 @@ func TestInstrumentShardPage(t *testing.T) {
 	}
 	var page strings.Builder
 	page.WriteString(crdHead)
-	for _, part := range []string{"spec", "status"} {
-		fmt.Fprintf(&page, "\n## %s\n\n| Field | Type | Default | Meaning |\n|---|---|---|---|\n", part)
-		writeFields(&page, part, crd.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties[part])
+	parts := crd.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties
+	page.WriteString("\n## spec\n\n| Field | Type | Default | Meaning |\n|---|---|---|---|\n")
+	writeFields(&page, "spec", parts["spec"])
+	page.WriteString(statusHead)
+	for _, name := range sortedKeys(parts["status"].Properties) {
+		field := parts["status"].Properties[name]
+		fmt.Fprintf(&page, "| `status.%s` | %s | %s |\n", name, fieldType(&field), cell(field.Description))
 	}
 	checkPage(t, "docs/reference/instrumentshard.md", page.String())
 }
@@ -44,8 +52,13 @@ func writeFields(page *strings.Builder, path string, of extensionsv1.JSONSchemaP
 		} else if slices.Contains(of.Required, name) {
 			byDefault = "required"
 		}
-		fmt.Fprintf(page, "| `%s.%s` | %s | %s | %s |\n", path, name, fieldType(&field), byDefault, cell(field.Description))
-		if !slices.Contains(kubernetesOwn, name) {
+		partsFollow := !slices.Contains(kubernetesOwn, name)
+		// The rows of its parts say all about an object that has only a title.
+		isTitle := len(field.Properties) > 0 && !strings.Contains(cell(field.Description), ". ")
+		if !partsFollow || !isTitle {
+			fmt.Fprintf(page, "| `%s.%s` | %s | %s | %s |\n", path, name, fieldType(&field), byDefault, cell(field.Description))
+		}
+		if partsFollow {
 			writeFields(page, path+"."+name, field)
 		}
 	}

@@ -40,8 +40,12 @@ func cell(s string) string {
 const metricsHead = `# Metrics
 
 Every metric of the servers, beside those of the Go runtime and the process. Each server has them at ` + "`/metrics`" + ` of its ` + "`--metrics-listen`" + `.
+A name that ends in ` + "`_total`" + ` is a counter. Any other is a gauge, unless it is marked as a histogram.
 [bounds.md](bounds.md) says which metric shows which bound. This page is written by ` + "`go test ./internal/checks/docs -run TestMetricsPage -rewrite`" + `.
 `
+
+// diagnostics is the section that lists only the names of its metrics.
+const diagnostics = "Storage node: diagnostics"
 
 // metricSections lists the page's sections, each with the prefixes of its metrics.
 var metricSections = []struct {
@@ -49,21 +53,19 @@ var metricSections = []struct {
 	prefixes    []string
 }{
 	{"Exchange", "", []string{"countinghouse_exchange_"}},
-	{"From the outbox to the shards", "Where the subscriber is a process of its own, that process has these metrics, and they count from each start of the exchange on. " +
-		"The exchange then has only `countinghouse_subscriber_lag_records` and `countinghouse_subscriber_lost_records_total`; " +
-		"after a start without the shards also `countinghouse_subscriber_lag_age_seconds`, `countinghouse_subscriber_errors_total` and " +
-		"`countinghouse_subscriber_state`, until they are back.", []string{"countinghouse_subscriber_"}},
+	{"From the outbox to the shards", "A separate subscriber has these metrics, and counts from each start of the exchange. " +
+		"The exchange itself then has only `lag_records` and `lost_records_total`. " +
+		"After a start without the shards it also has `lag_age_seconds`, `errors_total` and `state`, until the shards are back.", []string{"countinghouse_subscriber_"}},
 	{"Journal", "The active exchange has these.", []string{"countinghouse_journal_"}},
 	{"Exchange and its shard map", "", []string{"countinghouse_shards_"}},
-	{"Two exchanges", "An exchange with `--partner` has the first ones, and one that stands by the others.", []string{"countinghouse_pair_", "countinghouse_standby_"}},
+	{"Two exchanges", "An exchange with `--partner` has those of the pair. A standby also has those of the standby.", []string{"countinghouse_pair_", "countinghouse_standby_"}},
 	{"Two sites", "An exchange or a sidecar with `--other-site` has these.", []string{"countinghouse_site_"}},
 	{"Writer for your own engine", "A sidecar with `--dir` has these, and those of delivery and journal.", []string{"countinghouse_writer_"}},
-	{"Common feed", "The label `name` is the cluster's.", []string{"countinghouse_feed_"}},
+	{"Feed", "Only the common feed has those with the label `name`, which is the cluster's.", []string{"countinghouse_feed_"}},
 	{"Gateway", "", []string{"countinghouse_gateway_"}},
 	{"Operator", "Beside those of controller-runtime.", []string{"countinghouse_shard_", "countinghouse_operator_"}},
 	{"Storage node", "", []string{"countinghouse_node_", "countinghouse_replica_", "countinghouse_raft_"}},
-	{"Storage node: log on disk", "", []string{"countinghouse_wal_"}},
-	{"Storage node: store", "", []string{"countinghouse_store_"}},
+	{diagnostics, "These show the insides of a storage node's log and store. `/metrics` has a help text for each.", []string{"countinghouse_wal_", "countinghouse_store_"}},
 	{"Certificates", "Servers with `--tls-dir` have these.", []string{"countinghouse_tls_"}},
 	{"Exporter and Iceberg catalog", "", []string{"countinghouse_exporter_", "countinghouse_catalog_"}},
 	{"SQL server", "", []string{"countinghouse_sql_"}},
@@ -78,14 +80,9 @@ func TestMetricsPage(t *testing.T) {
 		if s.text != "" {
 			page.WriteString(s.text + "\n\n")
 		}
-		page.WriteString("| Metric and labels | Type | Shows |\n|---|---|---|\n")
 		for _, name := range inOrder {
 			if m := all[name]; slices.ContainsFunc(s.prefixes, func(p string) bool { return strings.HasPrefix(name, p) }) {
-				labels := ""
-				if m.labels != "" {
-					labels = "{" + m.labels + "}"
-				}
-				fmt.Fprintf(&page, "| `%s%s` | %s | %s |\n", name, labels, m.kind, cell(m.help))
+				page.WriteString(m.item(name, s.title != diagnostics))
 				delete(all, name)
 			}
 		}
@@ -96,9 +93,26 @@ func TestMetricsPage(t *testing.T) {
 	checkPage(t, "docs/reference/metrics.md", page.String())
 }
 
+// item returns the metric's line on the page.
+func (m metric) item(name string, withHelp bool) string {
+	item := "- `" + name
+	if m.labels != "" {
+		item += "{" + m.labels + "}"
+	}
+	item += "`"
+	if m.kind != kindByName(name) {
+		item += " (" + m.kind + ")"
+	}
+	if withHelp {
+		item += ": " + cell(m.help)
+	}
+	return item + "\n"
+}
+
 const flagsHead = `# Flags
 
-The flags of the servers, with their defaults. ` + "`--help`" + ` of each program prints the same. An empty default is none, zero or false, or what the text says.
+The flags of the servers, with their defaults. ` + "`--help`" + ` of each program prints the same. Where a flag has no value, its default is none, zero or false, or what the text says.
+A *watched* file or directory may change while the program runs.
 [bounds.md](bounds.md) says what happens at the bounds among them. This page is written by ` + "`go test ./internal/checks/docs -run TestFlagsPage -rewrite`" + `.
 `
 
@@ -130,12 +144,15 @@ func TestFlagsPage(t *testing.T) {
 			shared += row + " " + strings.ReplaceAll(strings.Join(names, ", "), "countinghouse ", "") + " |\n"
 		}
 	}
-	page := flagsHead + "\n## Shared flags\n\nThe sections below leave these out.\n\n| Flag | Default | What it sets | Programs |\n|---|---|---|---|\n" + shared
+	page := flagsHead + "\n## Shared flags\n\nThe sections below leave these out.\n\n| Flag and default | What it sets | Programs |\n|---|---|---|\n" + shared
 	for _, p := range programs {
-		page += fmt.Sprintf("\n## %s\n\n| Flag | Default | What it sets |\n|---|---|---|\n%s", p.name, own[p.name])
+		page += fmt.Sprintf("\n## %s\n\n| Flag and default | What it sets |\n|---|---|\n%s", p.name, own[p.name])
 	}
 	checkPage(t, "docs/reference/flags.md", page)
 }
+
+// saidInHead shortens the phrases of many flags that flagsHead explains once.
+var saidInHead = strings.NewReplacer(" (default: none)", "", ", which may change at any time", " (watched)")
 
 // flagOwners returns the programs that have each row of the page.
 func flagOwners(t *testing.T) map[string][]string {
@@ -151,7 +168,7 @@ func flagOwners(t *testing.T) map[string][]string {
 			t.Errorf("%s has only %d flags", p.name, len(all))
 		}
 		for name, f := range all {
-			row := fmt.Sprintf("| `--%s` | %s | %s |", name, f.byDefault(), cell(f.usage))
+			row := fmt.Sprintf("| `--%s%s` | %s |", name, f.byDefault(), cell(saidInHead.Replace(f.usage)))
 			owners[row] = append(owners[row], p.name)
 		}
 	}
@@ -198,7 +215,7 @@ func (c *code) boundFlags(path string) (all []boundFlag) {
 
 var zeroDefault = regexp.MustCompile(`^(0|false|)$`)
 
-// byDefault formats the default as a user would type it.
+// byDefault formats the default as a user would type it after the flag's name.
 func (f boundFlag) byDefault() string {
 	if f.value == nil {
 		return ""
@@ -212,13 +229,13 @@ func (f boundFlag) byDefault() string {
 	case zeroDefault.MatchString(s):
 		return ""
 	case f.binds == "DurationVar":
-		return "`" + shortDuration(time.Duration(n)) + "`"
+		return "=" + shortDuration(time.Duration(n))
 	case f.binds == "BytesVar" && n%(1<<30) == 0:
-		return fmt.Sprintf("`%dGiB`", n>>30)
+		return fmt.Sprintf("=%dGiB", n>>30)
 	case f.binds == "BytesVar" && n%(1<<20) == 0:
-		return fmt.Sprintf("`%dMiB`", n>>20)
+		return fmt.Sprintf("=%dMiB", n>>20)
 	}
-	return "`" + s + "`"
+	return "=" + s
 }
 
 // shortDuration returns 1m instead of 1m0s.
