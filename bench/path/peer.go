@@ -40,7 +40,7 @@ func besideThePeer(traders, history int) []*rig {
 	bulk.System, bulk.Note = results.ThroughSubmitAll, "the same orders; those that wait share a call, up to 256"
 	return []*rig{
 		{withHistory(history, n.start, n.connect), n.stop, slices.Concat([]*trial{peerTop}, trials(natsPeer, n.connect, half))},
-		{withHistory(history, v.start, v.trader), v.stop, slices.Concat(trials(bulk, v.exported(v.traderInBulk), top, half), trials(trader, v.exported(v.trader), top))},
+		{withHistory(history, v.start, v.trader), v.stop, slices.Concat(trials(trader, v.exported(v.trader), top, half), trials(bulk, v.exported(v.traderInBulk), top))},
 	}
 }
 

@@ -58,13 +58,7 @@ func (s *realTrades) message(n int) ([]byte, error) {
 	for i := range request.Transactions {
 		s.sequence++
 		t := spot.Trade(s.random, "C00000")
-		body := &sidecarpb.Event_Trade{Trade: &sidecarpb.Trade{
-			Price: t.Price.String(), Volume: t.Volume, TakerSide: sidecarpb.Side_SIDE_BUY,
-			TradeText: t.IDText, MakerOrderText: t.MakerOrderText, TakerOrderText: t.TakerOrderText,
-			MakerAccountText: t.MakerAccountText, TakerAccountText: t.TakerAccountText,
-			MakerFee: t.MakerFee.String(), MakerFeeAsset: t.MakerFeeAsset, TakerFee: t.TakerFee.String(), TakerFeeAsset: t.TakerFeeAsset,
-		}}
-		request.Transactions[i] = &sidecarpb.Transaction{Sequence: s.sequence, Events: []*sidecarpb.Event{{Instrument: t.Instrument, Body: body}}}
+		request.Transactions[i] = spot.Transaction(s.sequence, &t)
 	}
 	return proto.Marshal(request)
 }

@@ -33,12 +33,12 @@ const (
 )
 
 func writePeer(b *strings.Builder, r *measure.Report) {
-	writeGrid(b, r, []string{ThroughSubmitAll, ThroughTrader, NATS}, []column{
+	writeGrid(b, r, []string{ThroughTrader, NATS, ThroughSubmitAll}, []column{
 		{"Top durable orders/s", TopRate, rate}, {"p99", TopRate, p99}, {"Processor time per order", TopRate, processorTime},
 		{"At a fixed rate of", HalfRate, offered}, {"p50", HalfRate, p50}, {"p99", HalfRate, p99}, {"p99.9", HalfRate, p999},
 	})
-	top := find(r, TopRate, ThroughSubmitAll)
-	writeRatio(b, "With SubmitAll, the top rate is **%.2f times** that of NATS.", top, find(r, TopRate, NATS))
+	top := find(r, TopRate, ThroughTrader)
+	writeRatio(b, "With one order in each call, the top rate is **%.2f times** that of NATS.", top, find(r, TopRate, NATS))
 	if top != nil {
 		writeCosts(b, "Processor time per order at that rate", top, "client", "exchange", "standby", "subscriber", "leader", "followers", "exporter")
 	}

@@ -19,6 +19,7 @@ var writers = map[string]func(*strings.Builder, *measure.Report){
 	AloneSuite:    writeAlone,
 	ClustersSuite: writeClusters,
 	QueriesSuite:  writeQueries,
+	PostgresSuite: writePostgres,
 	AgeSuite:      writeAge,
 	PeerSuite:     writePeer,
 	PathSuite:     writePath,
@@ -48,15 +49,21 @@ func Fill(page, dir string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		begin := fmt.Sprintf(tablesBegin, suite)
-		before, rest, _ := strings.Cut(page, begin)
-		old, after, found := strings.Cut(rest, tablesEnd)
-		if !found || strings.Contains(old, "<!--") {
-			return "", fmt.Errorf("the page needs the line %q, and %q as its next comment", begin, tablesEnd)
+		if page, err = replace(page, fmt.Sprintf(tablesBegin, suite), Tables(r)); err != nil {
+			return "", err
 		}
-		page = before + begin + "\n" + Tables(r) + "\n" + tablesEnd + after
 	}
 	return page, nil
+}
+
+// replace puts tables between the line begin and tablesEnd.
+func replace(page, begin, tables string) (string, error) {
+	before, rest, _ := strings.Cut(page, begin)
+	old, after, found := strings.Cut(rest, tablesEnd)
+	if !found || strings.Contains(old, "<!--") {
+		return "", fmt.Errorf("the page needs the line %q, and %q as its next comment", begin, tablesEnd)
+	}
+	return before + begin + "\n" + tables + "\n" + tablesEnd + after, nil
 }
 
 func load(dir, suite string) (*measure.Report, error) {

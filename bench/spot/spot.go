@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/sidecarpb"
 )
 
 // Tick fits the prices.
@@ -18,16 +19,18 @@ var accounts = func() (all [2000]string) {
 	return all
 }()
 
+// Account returns one of the accounts.
+func Account(random *rand.Rand) string { return accounts[random.IntN(len(accounts))] }
+
 // Trade returns a trade with UUIDs for itself and both orders, named accounts, and both fees in a token.
 func Trade(random *rand.Rand, instrument string) countinghouse.Trade {
-	account := func() string { return accounts[random.IntN(len(accounts))] }
 	fee := func() countinghouse.Decimal {
 		return countinghouse.Decimal{Units: 1 + random.Int64N(1_000_000), Scale: 8}
 	}
 	return countinghouse.Trade{
 		Instrument: instrument, TakerSide: countinghouse.Buy,
 		Price: countinghouse.Decimal{Units: 6_000_000 + random.Int64N(1000), Scale: 2}, Volume: 1 + random.Int64N(9000),
-		IDText: uuid(random), MakerOrderText: uuid(random), TakerOrderText: uuid(random), MakerAccountText: account(), TakerAccountText: account(),
+		IDText: uuid(random), MakerOrderText: uuid(random), TakerOrderText: uuid(random), MakerAccountText: Account(random), TakerAccountText: Account(random),
 		MakerFee: fee(), MakerFeeAsset: "TOK", TakerFee: fee(), TakerFeeAsset: "TOK",
 	}
 }
@@ -42,4 +45,14 @@ func uuid(random *rand.Rand) string {
 		}
 	}
 	return string(text[:])
+}
+
+// Transaction returns what a sidecar takes for a trade of this package.
+func Transaction(sequence uint64, t *countinghouse.Trade) *sidecarpb.Transaction {
+	body := &sidecarpb.Event_Trade{Trade: &sidecarpb.Trade{
+		Price: t.Price.String(), Volume: t.Volume, TakerSide: sidecarpb.Side_SIDE_BUY,
+		TradeText: t.IDText, MakerOrderText: t.MakerOrderText, TakerOrderText: t.TakerOrderText, MakerAccountText: t.MakerAccountText, TakerAccountText: t.TakerAccountText,
+		MakerFee: t.MakerFee.String(), MakerFeeAsset: t.MakerFeeAsset, TakerFee: t.TakerFee.String(), TakerFeeAsset: t.TakerFeeAsset,
+	}}
+	return &sidecarpb.Transaction{Sequence: sequence, Events: []*sidecarpb.Event{{Instrument: t.Instrument, Body: body}}}
 }

@@ -1,29 +1,36 @@
-// Command generate writes the tables of docs/reference/performance.md from the published run. It runs in the folder bench.
+// Command generate writes the tables of docs/reference/performance.md and of the READMEs from the published run. It runs in the folder bench.
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 
 	"github.com/countinghouse/countinghouse/bench/results"
 )
 
+const reports = "results"
+
 func main() {
-	if err := generate(); err != nil {
+	err := errors.Join(
+		rewrite("../docs/reference/performance.md", func(page string) (string, error) { return results.Fill(page, reports) }),
+		rewrite("../README.md", func(page string) (string, error) { return results.FillHeadlines(page, reports, results.English) }),
+		rewrite("../README.zh.md", func(page string) (string, error) { return results.FillHeadlines(page, reports, results.Chinese) }),
+	)
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "generate:", err)
 		os.Exit(1)
 	}
 }
 
-func generate() error {
-	const summary = "../docs/reference/performance.md"
-	old, err := os.ReadFile(summary)
+func rewrite(path string, fill func(page string) (string, error)) error {
+	old, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	page, err := results.Fill(string(old), "results")
+	page, err := fill(string(old))
 	if err != nil {
-		return fmt.Errorf("%s: %w", summary, err)
+		return fmt.Errorf("%s: %w", path, err)
 	}
-	return os.WriteFile(summary, []byte(page), 0o644)
+	return os.WriteFile(path, []byte(page), 0o644)
 }

@@ -1,0 +1,179 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/big"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/bench/child"
+)
+
+const (
+	table = `create table trades (time timestamptz, instrument text, price numeric, quantity numeric, taker_side text, trade_text uuid primary key,
+		maker_order_text uuid, taker_order_text uuid, maker_account_text text, taker_account_text text,
+		maker_fee_asset text, maker_fee_amount numeric, taker_fee_asset text, taker_fee_amount numeric)`
+	columns = "time, instrument, price, quantity, taker_side, trade_text, maker_order_text, taker_order_text, maker_account_text, taker_account_text, " +
+		"maker_fee_asset, maker_fee_amount, taker_fee_asset, taker_fee_amount"
+	idColumn = 5
+	// nobody runs the server for root, which it refuses.
+	nobody = 65534
+)
+
+var (
+	newest = fmt.Sprintf("order by time desc limit %d", pageFills)
+	// With "or", PostgreSQL would read all fills of the account.
+	fillsQuery = fmt.Sprintf("(select %[1]s from trades where maker_account_text = $1 %[2]s) union all (select %[1]s from trades where taker_account_text = $1 %[2]s) %[2]s", columns, newest)
+)
+
+// postgres is a PostgreSQL server with one table, and its client.
+type postgres struct{ server }
+
+func startPostgres(ctx context.Context, dir string) (*postgres, error) {
+	p := new(postgres)
+	if err := p.start(ctx, dir); err != nil {
+		p.stop()
+		return nil, err
+	}
+	return p, nil
+}
+
+func (p *postgres) start(ctx context.Context, dir string) error {
+	programs, err := findPrograms()
+	if err != nil {
+		return err
+	}
+	user, err := makeHome(dir)
+	if err != nil {
+		return err
+	}
+	command := func(program string, args ...string) *exec.Cmd {
+		cmd := exec.Command(filepath.Join(programs, program), append(args, "-D", ".")...)
+		cmd.Dir, cmd.SysProcAttr = dir, &syscall.SysProcAttr{Credential: user}
+		return cmd
+	}
+	if out, err := command("initdb", "-U", "bench", "-A", "trust", "-E", "UTF8", "--locale", "C").CombinedOutput(); err != nil {
+		return fmt.Errorf("initdb: %w: %s", err, out)
+	}
+	free, err := p.ports.Free(1)
+	if err != nil {
+		return err
+	}
+	host, port, _ := net.SplitHostPort(free[0])
+	if p.process, err = child.Start(dir+".log", command("postgres", "-h", host, "-p", port, "-k", "", "-c", "timezone=UTC")); err != nil {
+		return err
+	}
+	if err := p.connect(ctx, free[0], "postgres"); err != nil {
+		return err
+	}
+	if _, err := p.pool.Exec(ctx, table); err != nil {
+		return err
+	}
+	return p.openConnections(ctx)
+}
+
+// openConnections fills the pool, so that no run pays for a connection.
+func (p *postgres) openConnections(ctx context.Context) error {
+	for range p.pool.Config().MaxConns {
+		conn, err := p.pool.Acquire(ctx)
+		if err != nil {
+			return err
+		}
+		defer conn.Release()
+	}
+	return nil
+}
+
+// findPrograms returns the directory of initdb and postgres. Debian does not put it into PATH.
+func findPrograms() (string, error) {
+	if initdb, err := exec.LookPath("initdb"); err == nil {
+		return filepath.Dir(initdb), nil
+	}
+	installed, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is valid
+	if len(installed) == 0 {
+		return "", errors.New("initdb is not in PATH: install PostgreSQL's server, or name the other suites")
+	}
+	return filepath.Dir(installed[len(installed)-1]), nil
+}
+
+// makeHome makes the server's directory, and returns who runs the server, or nil for the present user.
+func makeHome(dir string) (*syscall.Credential, error) {
+	if err := os.Mkdir(dir, 0o700); err != nil || os.Getuid() != 0 {
+		return nil, err
+	}
+	return &syscall.Credential{Uid: nobody, Gid: nobody}, errors.Join(os.Chmod(filepath.Dir(dir), 0o711), os.Chown(dir, nobody, nobody))
+}
+
+// index adds what lookups and queries need.
+func (p *postgres) index(ctx context.Context) error {
+	for _, indexed := range []string{"time", "maker_order_text", "taker_order_text", "maker_account_text, time", "taker_account_text, time"} {
+		if _, err := p.pool.Exec(ctx, "create index on trades ("+indexed+")"); err != nil {
+			return err
+		}
+	}
+	if _, err := p.pool.Exec(ctx, "vacuum analyze"); err != nil {
+		return err
+	}
+	_, err := p.pool.Exec(ctx, "checkpoint")
+	return err
+}
+
+func (p *postgres) store(ctx context.Context, trades []timed) error {
+	number := func(d countinghouse.Decimal) pgtype.Numeric {
+		return pgtype.Numeric{Int: big.NewInt(d.Units), Exp: -int32(d.Scale), Valid: true}
+	}
+	rows := make([][]any, len(trades))
+	for i := range trades {
+		t := &trades[i]
+		var ids [3]pgtype.UUID
+		if err := errors.Join(ids[0].Scan(t.IDText), ids[1].Scan(t.MakerOrderText), ids[2].Scan(t.TakerOrderText)); err != nil {
+			return err
+		}
+		rows[i] = []any{
+			t.at, t.Instrument, number(t.Price), number(countinghouse.Decimal{Units: t.Volume, Scale: 4}), "buy", ids[0], ids[1], ids[2],
+			t.MakerAccountText, t.TakerAccountText, t.MakerFeeAsset, number(t.MakerFee), t.TakerFeeAsset, number(t.TakerFee),
+		}
+	}
+	if len(rows) == 1 {
+		_, err := p.pool.Exec(ctx, "insert into trades values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) on conflict do nothing", rows[0]...)
+		return err
+	}
+	_, err := p.pool.CopyFrom(ctx, pgx.Identifier{"trades"}, strings.Split(columns, ", "), pgx.CopyFromRows(rows))
+	return err
+}
+
+func (p *postgres) lastFills(ctx context.Context, account string) ([]string, error) {
+	return p.find(ctx, fillsQuery, account)
+}
+
+// trade needs no instrument, because the id is the key.
+func (p *postgres) trade(ctx context.Context, id, _ string) ([]string, error) {
+	return p.find(ctx, "select "+columns+" from trades where trade_text = $1", id)
+}
+
+// find makes a string of each value, as the client of up does.
+func (p *postgres) find(ctx context.Context, query, argument string) ([]string, error) {
+	rows, err := p.pool.Query(ctx, query, pgx.QueryResultFormats{pgx.TextFormatCode}, argument)
+	if err != nil {
+		return nil, err
+	}
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (string, error) {
+		values := make([]string, len(row.RawValues()))
+		for i, value := range row.RawValues() {
+			values[i] = string(value)
+		}
+		return values[idColumn], nil
+	})
+}
+
+func (p *postgres) settle(context.Context) error { return nil }

@@ -1,0 +1,71 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/bench/measure"
+	"github.com/countinghouse/countinghouse/bench/results"
+	"github.com/countinghouse/countinghouse/bench/spot"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
+)
+
+var instruments = func() (all [100]string) {
+	for i := range all {
+		all[i] = fmt.Sprintf("C%02d-USD", i)
+	}
+	return all
+}()
+
+// timed is a trade with its time.
+type timed struct {
+	countinghouse.Trade
+	at time.Time
+}
+
+func newTrades(random *rand.Rand, n int) []timed {
+	trades, now := make([]timed, n), time.Now()
+	for i := range trades {
+		trades[i] = timed{spot.Trade(random, instruments[random.IntN(len(instruments))]), now}
+	}
+	return trades
+}
+
+// writes lets PostgreSQL go without the indexes that the lookups need. It has only its key.
+func (c *contest) writes(ctx context.Context, ours *up, theirs *postgres) error {
+	for _, w := range []struct {
+		name           string
+		callers, batch int
+	}{{results.OneAtATime, 1, 1}, {results.ManyCallers, 64, 1}, {results.InBatches, 1, 1000}} {
+		err := c.compare(ctx, measure.Case{Name: w.name, Unit: "/s"}, ours, theirs, func(ctx context.Context, s system) (measure.Sample, error) {
+			calls, err := c.repeat(w.callers, func(random *rand.Rand) error { return s.store(ctx, newTrades(random, w.batch)) })
+			return measure.Sample{Value: calls * float64(w.batch)}, err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// While the lookups run, a writer stores steadyBatch trades every steadyEvery.
+const steadyBatch, steadyEvery = 10, 10 * time.Millisecond
+
+// writeSteadily does so for the length of a run, and returns how long each call took.
+func (c *contest) writeSteadily(ctx context.Context, s system) (*measure.Histogram, error) {
+	waits, random, began := measure.NewHistogram(), newRandom(), time.Now()
+	for due := time.Duration(0); due < c.length; due += steadyEvery {
+		if !sleep.For(ctx, due-time.Since(began)) {
+			return nil, ctx.Err()
+		}
+		trades, called := newTrades(random, steadyBatch), time.Now()
+		if err := s.store(ctx, trades); err != nil {
+			return nil, err
+		}
+		waits.Record(time.Since(called))
+	}
+	return waits, nil
+}
