@@ -22,9 +22,6 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
-// assetsVariable names a directory with binaries to use instead of building them.
-const assetsVariable = "KUBEBUILDER_ASSETS"
-
 // startTimeout bounds how long etcd and the API server may take to be healthy, each.
 const startTimeout = 2 * time.Minute
 
@@ -88,23 +85,24 @@ func As(t *testing.T, user string) *rest.Config {
 }
 
 func start() (*envtest.Environment, error) {
-	dir := os.Getenv(assetsVariable)
-	if dir == "" {
-		var err error
-		if dir, err = binaries.Build(context.Background(), os.Stderr); err != nil {
+	paths := map[string]string{}
+	for _, name := range []string{binaries.Etcd, binaries.APIServer} {
+		path, err := binaries.Path(context.Background(), name, os.Stderr)
+		if err != nil {
 			return nil, fmt.Errorf("no API server to test against (`make kube` builds it, and `make test-all` does so first): %w", err)
 		}
+		paths[name] = path
 	}
 	crds, err := crdDirectory()
 	if err != nil {
 		return nil, err
 	}
 	stderr := new(outputTail)
-	server := &envtest.APIServer{Path: filepath.Join(dir, binaries.APIServer), Err: stderr}
+	server := &envtest.APIServer{Path: paths[binaries.APIServer], Err: stderr}
 	// Room for a thousand shards' Services.
 	server.Configure().Set("service-cluster-ip-range", "10.0.0.0/16")
 	env := &envtest.Environment{
-		ControlPlane:             envtest.ControlPlane{APIServer: server, Etcd: &envtest.Etcd{Path: filepath.Join(dir, binaries.Etcd)}},
+		ControlPlane:             envtest.ControlPlane{APIServer: server, Etcd: &envtest.Etcd{Path: paths[binaries.Etcd]}},
 		CRDDirectoryPaths:        []string{crds},
 		ErrorIfCRDPathMissing:    true,
 		UseExistingCluster:       new(bool), // never somebody's cluster
@@ -113,7 +111,7 @@ func start() (*envtest.Environment, error) {
 	}
 	if _, err := env.Start(); err != nil {
 		return nil, fmt.Errorf("the API server of %s does not start (`make kube` builds the one that is tested with): %w\n%s",
-			dir, errors.Join(err, env.Stop()), stderr)
+			paths[binaries.APIServer], errors.Join(err, env.Stop()), stderr)
 	}
 	return env, nil
 }

@@ -18,11 +18,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Names of the binaries, in the directory that Build returns.
+// Names of the binaries.
 const (
 	APIServer = "kube-apiserver"
 	Etcd      = "etcd"
 )
+
+// assetsVariable names a directory with binaries to use instead of building them. It need not have both.
+const assetsVariable = "KUBEBUILDER_ASSETS"
 
 const (
 	modFile = "tools/kubernetes/go.mod"
@@ -40,10 +43,16 @@ type pinned struct {
 	dir                   string // of the binaries; its name depends on a hash of go.mod
 }
 
-// Build returns the binaries' directory, under bin/ of the current repository. It builds
-// missing ones, which takes minutes, and reports that to progress. Concurrent processes wait
-// for each other.
-func Build(ctx context.Context, progress io.Writer) (dir string, err error) {
+// Path returns the path of a binary: in the directory of KUBEBUILDER_ASSETS, or else under bin/ of the
+// current repository. It builds a missing one, which takes minutes, and reports that to progress.
+// Concurrent processes wait for each other.
+func Path(ctx context.Context, name string, progress io.Writer) (string, error) {
+	if assets := os.Getenv(assetsVariable); assets != "" {
+		given := filepath.Join(assets, name)
+		if _, err := os.Stat(given); err == nil {
+			return given, nil
+		}
+	}
 	root, err := Repository(ctx)
 	if err != nil {
 		return "", err
@@ -57,12 +66,10 @@ func Build(ctx context.Context, progress io.Writer) (dir string, err error) {
 		return "", err
 	}
 	defer unlock()
-	for _, name := range []string{Etcd, APIServer} {
-		if err := build(ctx, root, pin, name, progress); err != nil {
-			return "", err
-		}
+	if err := build(ctx, root, pin, name, progress); err != nil {
+		return "", err
 	}
-	return pin.dir, nil
+	return filepath.Join(pin.dir, name), nil
 }
 
 // Repository returns the root of the repository that the working directory is in.
@@ -115,9 +122,10 @@ func build(ctx context.Context, root string, pin pinned, name string, progress i
 	}
 	fmt.Fprintf(progress, "building %s of Kubernetes v%s from Go modules (minutes the first time)\n", name, pin.version)
 	const version = "k8s.io/component-base/version."
+	unfinished := path + ".new" // what an interrupted build leaves must not count as the binary
 	cmd := exec.CommandContext(ctx, "go", "build", "-modfile="+modFile, "-trimpath", "-gcflags=all=",
 		"-ldflags=-s -w -X "+version+"gitVersion=v"+pin.version+" -X "+version+"gitMajor="+pin.major+" -X "+version+"gitMinor="+pin.minor,
-		"-o", path, packages[name])
+		"-o", unfinished, packages[name])
 	// Build without cgo: the binary is static, and its build cache entries are the same on every machine. The
 	// default compiler flags share these entries with other builds of Kubernetes, such as that of a kind node.
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
@@ -126,7 +134,7 @@ func build(ctx context.Context, root string, pin pinned, name string, progress i
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("build %s: %w\n%s", name, err, tail(output.String()))
 	}
-	return nil
+	return os.Rename(unfinished, path)
 }
 
 // tail returns the last lines of a text.

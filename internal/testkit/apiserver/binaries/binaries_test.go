@@ -51,3 +51,30 @@ func TestFailedBuildSaysWhy(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestOnlyABinaryThatIsNotGivenComesFromTheRepository(t *testing.T) {
+	root, assets := t.TempDir(), t.TempDir()
+	write := func(path, text string) string {
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	write(filepath.Join(root, "go.mod"), "module m\n")
+	write(filepath.Join(root, modFile), "module m\nrequire (\n\tk8s.io/kubernetes v1.34.4\n)\n")
+	pin, err := readPin(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	paths := map[string]string{APIServer: write(filepath.Join(assets, APIServer), ""), Etcd: write(filepath.Join(pin.dir, Etcd), "")}
+	t.Chdir(root)
+	t.Setenv(assetsVariable, assets)
+	for name, want := range paths {
+		if got, err := Path(t.Context(), name, t.Output()); err != nil || got != want {
+			t.Errorf("%s is at %q, want %q: %v", name, got, want, err)
+		}
+	}
+}

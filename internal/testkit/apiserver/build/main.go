@@ -1,5 +1,5 @@
 // Command build makes the Kubernetes API server and etcd that tests run against,
-// and prints their directory.
+// and prints their paths.
 package main
 
 import (
@@ -11,10 +11,12 @@ import (
 )
 
 func main() {
-	dir, err := binaries.Build(context.Background(), os.Stderr)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "build:", err)
-		os.Exit(1)
+	for _, name := range []string{binaries.Etcd, binaries.APIServer} {
+		path, err := binaries.Path(context.Background(), name, os.Stderr)
+		if err != nil {
+			fmt.Fprintln(os.Stderr, "build:", err)
+			os.Exit(1)
+		}
+		fmt.Println(path)
 	}
-	fmt.Println(dir)
 }
