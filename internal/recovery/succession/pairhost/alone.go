@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -16,15 +17,19 @@ import (
 // pairedPath names an empty file. It is there from an exchange's start in a pair until it has started alone.
 func pairedPath(outboxDir string) string { return filepath.Clean(outboxDir) + ".paired" }
 
-func wasPaired(outboxDir string) bool {
+func wasPaired(outboxDir string) (bool, error) {
 	_, err := os.Stat(pairedPath(outboxDir))
-	return err == nil
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return false, fmt.Errorf("cannot tell whether this exchange last ran in a pair: %w", err)
+	}
+	return err == nil, nil
 }
 
 // NotePaired tells a later OpenAlone that a partner may have taken over from this exchange.
 func NotePaired(outboxDir string) error {
-	if wasPaired(outboxDir) {
-		return nil
+	isNoted, err := wasPaired(outboxDir)
+	if err != nil || isNoted {
+		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(pairedPath(outboxDir)), 0o750); err != nil {
 		return err
@@ -35,10 +40,13 @@ func NotePaired(outboxDir string) error {
 // OpenAlone starts an exchange without a partner, from the standby of a replica unless that is nil. If the exchange last ran
 // in a pair, this one start still follows the pair's rules. After it, a later writer is a stranger.
 func OpenAlone(ctx context.Context, c exchange.Config, warm *exchange.Standby) (x *exchange.Exchange, err error) {
+	hadPartner, err := wasPaired(c.OutboxDir)
 	switch {
 	case warm != nil:
 		x, err = warm.TakeOver(ctx, c)
-	case wasPaired(c.OutboxDir):
+	case err != nil:
+		return nil, err
+	case hadPartner:
 		x, err = openAfterPair(ctx, c)
 	default:
 		return exchange.Open(ctx, c)
