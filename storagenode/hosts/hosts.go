@@ -14,6 +14,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
+
+	"github.com/countinghouse/countinghouse/internal/system/pod"
 )
 
 const (
@@ -74,6 +76,9 @@ func New(dial DialFunc, lookup LookupFunc) *Book {
 	if lookup == nil {
 		namespace = ownNamespace()
 		lookup = within(namespace, net.DefaultResolver.LookupHost)
+		if namespace == "" && pod.IsInside() {
+			lookup = withoutMembers(lookup)
+		}
 	}
 	return &Book{
 		dial: dial, lookup: lookup, namespace: namespace,

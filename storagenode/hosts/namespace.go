@@ -44,7 +44,7 @@ func NamespaceOf(address string) string {
 	return namespace
 }
 
-// ownNamespace returns where this process looks for members, or "" outside Kubernetes.
+// ownNamespace returns where this process looks for members, or "" if it is in no pod, or its pod does not tell.
 func ownNamespace() string {
 	return cmp.Or(strings.TrimSpace(os.Getenv(NamespaceVariable)), pod.Here().Namespace)
 }
@@ -61,6 +61,16 @@ func within(namespace string, lookup LookupFunc) LookupFunc {
 			return nil, fmt.Errorf("%w (a pod uses the shards of its own namespace, unless %s names another)", err, NamespaceVariable)
 		}
 		return ips, nil
+	}
+}
+
+// withoutMembers returns a lookup for a pod that does not know its namespace. It finds no member, because the pod may be a copy.
+func withoutMembers(lookup LookupFunc) LookupFunc {
+	return func(ctx context.Context, host string) ([]string, error) {
+		if member, _ := splitMember(host); member != "" {
+			return nil, fmt.Errorf("lookup %s: this pod's DNS search path does not begin with its namespace: set %s from the field metadata.namespace", host, NamespaceVariable)
+		}
+		return lookup(ctx, host)
 	}
 }
 

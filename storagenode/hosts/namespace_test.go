@@ -41,3 +41,13 @@ func TestAMissingMemberIsNotSoughtInTheOriginal(t *testing.T) {
 		t.Fatalf("got %v, %v", ips, err)
 	}
 }
+
+func TestAPodThatDoesNotKnowItsNamespaceFindsNoMember(t *testing.T) {
+	lookup := withoutMembers(func(context.Context, string) ([]string, error) { return []string{"10.0.0.1"}, nil })
+	if ips, err := lookup(t.Context(), "trades-0.trades-peers.live.svc"); err == nil || !strings.Contains(err.Error(), NamespaceVariable) {
+		t.Errorf("a member: got %v, %v", ips, err)
+	}
+	if ips, err := lookup(t.Context(), "shard.example.com"); err != nil || len(ips) != 1 {
+		t.Errorf("another host: got %v, %v", ips, err)
+	}
+}

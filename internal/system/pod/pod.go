@@ -6,15 +6,18 @@ import (
 	"strings"
 )
 
-// Place is where a pod runs. Both fields are empty outside a pod.
+// Place is where a pod runs. Both fields are empty outside a pod, and in a pod with a DNS search path of its own.
 type Place struct {
 	Namespace string
 	Domain    string // of the Kubernetes cluster's DNS
 }
 
+// IsInside reports whether this process runs in a pod.
+func IsInside() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" }
+
 // Here returns the place of this process.
 func Here() Place {
-	if os.Getenv("KUBERNETES_SERVICE_HOST") == "" { // a workstation may borrow a cluster's search path
+	if !IsInside() { // a workstation may borrow a cluster's search path
 		return Place{}
 	}
 	text, _ := os.ReadFile("/etc/resolv.conf") // without the file, no name of the cluster resolves

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,11 +13,13 @@ import (
 	"github.com/countinghouse/countinghouse/lake/internal/custody"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/hosts"
 )
 
 // prepare adopts a lake that has moved together with its store. It fails if the lake cannot take records.
 func (f *flags) prepare(ctx context.Context, lake *warehouse.Lake, log *slog.Logger) error {
-	if err := checkOwner(os.Getenv(ownerVariable), pod.Here().Namespace, lake.Root()); err != nil {
+	namespace := cmp.Or(pod.Here().Namespace, os.Getenv(hosts.NamespaceVariable))
+	if err := checkOwner(os.Getenv(ownerVariable), namespace, lake.Root()); err != nil {
 		return err
 	}
 	err := checkWritable(ctx, lake)
@@ -33,8 +36,11 @@ const ownerVariable = "COUNTINGHOUSE_LAKE_OWNER"
 
 // checkOwner keeps a restored copy of a namespace from exporting its own records to the original's lake.
 func checkOwner(owner, namespace, lake string) error {
-	if owner == "" || namespace == "" || owner == namespace {
+	if owner == "" || owner == namespace {
 		return nil
+	}
+	if namespace == "" {
+		return fmt.Errorf("this pod may be a copy from namespace %s, and its DNS search path does not tell: set %s from the field metadata.namespace", owner, hosts.NamespaceVariable)
 	}
 	return fmt.Errorf("this pod is a copy from namespace %s, whose exporter may still write to %s: install the release in %s, "+
 		"with a lake of its own unless the original is gone; see docs/operating/backup.md#restore-a-namespace-from-its-volumes", owner, lake, namespace)
