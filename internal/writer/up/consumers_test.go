@@ -94,14 +94,16 @@ func TestConsumersOfBothFormsGoOnWhileTheListChanges(t *testing.T) {
 	const swapped = "{name: futures, shards: shards.yaml, lake: lake}, {name: spot, shards: futures/shards.yaml, lake: futures/lake}"
 	relist(swapped + ", {name: old, lake: 's3://old', end: '9-0@2020-01-01T00:00:00Z'}")
 	u.trade("spot", 3, "A", stored)
+	resumed := string(must(io.ReadAll(u.open("untilNow=true", plain).Body))) //nolint:bodyclose // open does that
 	plain, common = u.takes(plain, "3"), u.takes(common, "3")
 	u.trade("futures", 2, "A", stored)
 	common = u.takes(common, "2")
 	u.takes(ofFutures, "2")
 	for running.Scan() && !strings.Contains(running.Text(), `"tradeId":"3"`) {
 	}
-	if !strings.Contains(running.Text(), plain) {
-		t.Errorf("a running consumer has got %q in place of %s", running.Text(), plain)
+	// plain may lie beyond the trade, because a read until now also passes later records of other types.
+	if running.Text() == "" || !strings.Contains(resumed, running.Text()+"\n") {
+		t.Errorf("a running consumer has got %q, and one that resumes %q", running.Text(), resumed)
 	}
 
 	runForget(t, dir, "old", noError)
