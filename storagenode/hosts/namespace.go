@@ -20,7 +20,7 @@ import (
 
 const (
 	// NamespaceVariable is the environment variable for a client whose shards are in another namespace than its pod.
-	NamespaceVariable = "COUNTINGHOUSE_SHARDS_NAMESPACE"
+	NamespaceVariable = pod.NamespaceVariable
 	// MetadataNamespace is the namespace in which a caller has looked for the member. A member elsewhere refuses the call,
 	// because a pod of the original may have taken over the IP address of its twin in the copy.
 	MetadataNamespace = "countinghouse-namespace"

@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// NamespaceVariable is the environment variable that names the namespace of the shards.
+const NamespaceVariable = "COUNTINGHOUSE_SHARDS_NAMESPACE"
+
 // Place is where a pod runs. Both fields are empty outside a pod, and in a pod with a DNS search path of its own.
 type Place struct {
 	Namespace string

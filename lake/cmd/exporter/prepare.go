@@ -13,12 +13,11 @@ import (
 	"github.com/countinghouse/countinghouse/lake/internal/custody"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/hosts"
 )
 
 // prepare adopts a lake that has moved together with its store. It fails if the lake cannot take records.
 func (f *flags) prepare(ctx context.Context, lake *warehouse.Lake, log *slog.Logger) error {
-	namespace := cmp.Or(pod.Here().Namespace, os.Getenv(hosts.NamespaceVariable))
+	namespace := cmp.Or(pod.Here().Namespace, os.Getenv(pod.NamespaceVariable))
 	if err := checkOwner(os.Getenv(ownerVariable), namespace, lake.Root()); err != nil {
 		return err
 	}
@@ -40,7 +39,7 @@ func checkOwner(owner, namespace, lake string) error {
 		return nil
 	}
 	if namespace == "" {
-		return fmt.Errorf("this pod may be a copy from namespace %s, and its DNS search path does not tell: set %s from the field metadata.namespace", owner, hosts.NamespaceVariable)
+		return fmt.Errorf("this pod may be a copy from namespace %s, and its DNS search path does not tell: set %s from the field metadata.namespace", owner, pod.NamespaceVariable)
 	}
 	return fmt.Errorf("this pod is a copy from namespace %s, whose exporter may still write to %s: install the release in %s, "+
 		"with a lake of its own unless the original is gone; see docs/operating/backup.md#restore-a-namespace-from-its-volumes", owner, lake, namespace)
