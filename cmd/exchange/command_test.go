@@ -43,6 +43,9 @@ func TestBadCommandLines(t *testing.T) {
 		code  int
 		words []string
 	}{
+		"open port":           {[]string{"--listen", "0.0.0.0:0"}, program.ExitUsage, []string{"--listen", "--tls-dir", "--insecure"}},
+		"open readers' port":  {[]string{"--readers-listen", ":0"}, program.ExitUsage, []string{"--readers-listen", "--tls-dir", "--insecure"}},
+		"no address":          {[]string{"--listen", ""}, program.ExitUsage, []string{"--listen", "host:port"}},
 		"no shards":           {[]string{"--shards", ""}, program.ExitUsage, []string{"--shards", "required"}},
 		"no outbox":           {[]string{"--outbox", ""}, program.ExitUsage, []string{"--outbox", "required"}},
 		"unknown flag":        {[]string{"--frobnicate"}, program.ExitUsage, []string{"--frobnicate"}},

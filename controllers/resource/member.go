@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -237,7 +238,7 @@ func container(s *v1.InstrumentShard, member string, f Formation, d Defaults) co
 	}
 	return corev1.Container{
 		Name: Container, Image: image, ImagePullPolicy: s.Spec.ImagePullPolicy,
-		Command: []string{"/storagenode"}, Args: args(s, member, f), Env: overridden(environment(), s.Spec.Env), Resources: s.Spec.Resources,
+		Command: []string{"/storagenode"}, Args: args(s, member, f), Env: overridden(memberEnvironment(s), s.Spec.Env), Resources: s.Spec.Resources,
 		Ports: []corev1.ContainerPort{
 			{Name: "grpc", ContainerPort: PortGRPC, Protocol: corev1.ProtocolTCP},
 			{Name: "metrics", ContainerPort: PortMetrics, Protocol: corev1.ProtocolTCP},
@@ -322,6 +323,15 @@ func environment() []corev1.EnvVar {
 		{Name: "GOMEMLIMIT", ValueFrom: &corev1.EnvVarSource{ResourceFieldRef: &corev1.ResourceFieldSelector{Resource: "limits.memory"}}},
 		{Name: "GOMEMLIMIT_PERCENT", Value: memoryPercent},
 	}
+}
+
+// memberEnvironment lets a member without certificates listen on its pod's address. That takes a variable, because the
+// member's image may be too old for --insecure.
+func memberEnvironment(s *v1.InstrumentShard) []corev1.EnvVar {
+	if s.Spec.TLS.Mode != v1.TLSOff {
+		return environment()
+	}
+	return append(environment(), corev1.EnvVar{Name: program.InsecureVariable, Value: "true"})
 }
 
 // overridden returns both lists as one, in which the user's variables win.

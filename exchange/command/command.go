@@ -2,6 +2,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,6 +48,7 @@ type flags struct {
 	cluster, shards, instruments, outbox string
 	listen, readersListen, metricsListen string
 	tlsDir                               string
+	insecure                             program.Insecure
 	dialFrom                             string
 	partner                              string
 	checkpointsFrom                      []string
@@ -116,11 +118,12 @@ func (f *flags) bind(cmd *cobra.Command) {
 	fs.StringVar(&f.outbox, "outbox", "", "directory of the outbox; its parent must exist (required)")
 	fs.StringVar(&f.cluster, "cluster", "", "name of the cluster; the shard map's must be the same, and its file may come later")
 	fs.StringVar(&f.instruments, "instruments", "", "file with the instruments' terms, which may change at any time (default: IF2501, IC2501 and IH2501)")
-	fs.StringVar(&f.listen, "listen", "127.0.0.1:0", "host:port to serve on; port 0 takes a free one")
+	fs.StringVar(&f.listen, "listen", "127.0.0.1:0", "host:port to serve on; port 0 takes a free one; without --tls-dir only loopback addresses")
 	fs.StringVar(&f.readersListen, "readers-listen", "", "host:port for read-only clients; their connections last 30 s, so that they follow the standby (default: none)")
 	fs.IntVar(&f.connectionsMax, "connections-max", connlimit.Default, "maximum open connections to --listen and --readers-listen together; an eighth of them is kept for the partner and the operator")
 	fs.StringVar(&f.metricsListen, "metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)")
 	fs.StringVar(&f.tlsDir, "tls-dir", "", "directory with tls.crt, tls.key and ca.crt, which may change at any time; all connections then need a certificate of the cluster (default: none, and no TLS)")
+	f.insecure.Bind(fs)
 	fs.StringVar(&f.dialFrom, "dial-from", "", "IP address of this machine from which to connect to shards and to the second exchange (default: the system chooses)")
 	program.Sizes{FlagSet: fs}.BytesVar(&f.quota, "quota", 1<<30, "maximum size of the outbox's files, in bytes or with KiB, MiB, GiB or TiB")
 	program.Sizes{FlagSet: fs}.BytesVar(&f.journalBytes, "journal-bytes", exchange.DefaultJournalBytes, "size of the journal at which new orders are refused; it grows while a shard is away")
@@ -183,6 +186,9 @@ func (f *flags) config(log *slog.Logger) (exchange.Config, error) {
 			return c, fmt.Errorf("%w: --%s: %w", program.ErrUsage, step.flag, err)
 		}
 	}
+	if err := f.checkExposure(); err != nil {
+		return c, err
+	}
 	c.Delivery, err = f.delivery.Settings()
 	return c, err
 }
@@ -200,6 +206,13 @@ func (f *flags) dial() ([]grpc.DialOption, error) {
 	return []grpc.DialOption{connlimit.Reserved(), grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
 		return d.DialContext(ctx, "tcp", address)
 	})}, nil
+}
+
+func (f *flags) checkExposure() error {
+	if f.listen == "" { // to net.Listen, that means all addresses
+		return fmt.Errorf("%w: --listen: give host:port", program.ErrUsage)
+	}
+	return cmp.Or(f.insecure.Check("listen", f.listen, f.tlsDir), f.insecure.Check("readers-listen", f.readersListen, f.tlsDir))
 }
 
 func (f *flags) checkConnections() error {

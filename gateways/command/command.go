@@ -2,6 +2,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -245,23 +246,13 @@ func (f *flags) serveFIX(cmd *cobra.Command, log *slog.Logger, s *fix.Server, be
 	}, nil
 }
 
-// onLoopback returns an error unless a flag's address is a loopback address.
-func onLoopback(flag, address string) error {
-	host, _, err := net.SplitHostPort(address)
-	if ip := net.ParseIP(host); err != nil || host != "localhost" && (ip == nil || !ip.IsLoopback()) {
-		return fmt.Errorf("%w: --%s %s: others could reach it: give --tls-dir, or listen on 127.0.0.1", program.ErrUsage, flag, address)
-	}
-	return nil
-}
-
 // certificates opens --tls-dir. It returns nil if the flag is not set.
 func (f *flags) certificates(log *slog.Logger) (*identity.Source, error) {
 	if f.tlsDir == "" {
-		err := onLoopback("listen", f.listen)
-		if err == nil && f.fixListen != "" {
-			err = onLoopback("fix-listen", f.fixListen)
+		if f.listen == "" { // to net.Listen, that means all addresses
+			return nil, fmt.Errorf("%w: --listen: give host:port", program.ErrUsage)
 		}
-		return nil, err
+		return nil, cmp.Or(program.CheckEncrypted("listen", f.listen, f.tlsDir), program.CheckEncrypted("fix-listen", f.fixListen, f.tlsDir))
 	}
 	source, err := identity.Open(f.tlsDir, identity.Options{Logger: log, Accept: func(id identity.Identity) error {
 		switch id.Role {

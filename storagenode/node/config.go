@@ -63,6 +63,7 @@ type Config struct {
 	ReaderTimeout     time.Duration
 
 	TLSDir        string // empty: no TLS
+	Insecure      bool   // without TLS, Listen may lie beyond loopback
 	MetricsListen string // host:port; empty: no metrics
 	Log           program.Log
 
@@ -81,7 +82,7 @@ func (c *Config) Bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.Cluster, "cluster", "", "name of the cluster (required)")
 	fs.StringVar(&c.Shard, "shard", "", "name of the shard (required)")
 	fs.StringVar(&c.ID, "id", "", "id of this member; never reuse it with another data directory (required)")
-	fs.StringVar(&c.Listen, "listen", "127.0.0.1:0", "host:port to serve on; port 0 takes a free one")
+	fs.StringVar(&c.Listen, "listen", "127.0.0.1:0", "host:port to serve on; port 0 takes a free one; without --tls-dir only loopback addresses")
 	fs.StringVar(&c.Advertise, "advertise", "", "host:port under which other members and clients reach this node (default: the address listened on)")
 	fs.StringVar(&c.DialFrom, "dial-from", "", "IP address of this machine from which to connect to other members (default: the system chooses)")
 	fs.StringVar(&c.DataDir, "data-dir", "", "directory for this member's data (required)")
@@ -92,6 +93,7 @@ func (c *Config) Bind(fs *pflag.FlagSet) {
 	c.bindTimeouts(fs)
 	c.bindBounds(fs)
 	fs.StringVar(&c.TLSDir, "tls-dir", "", "directory with tls.crt, tls.key and ca.crt, which may change at any time; all connections then need a certificate of the cluster (default: none, and no TLS)")
+	(*program.Insecure)(&c.Insecure).Bind(fs)
 	fs.StringVar(&c.MetricsListen, "metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)")
 	c.Log.Bind(fs)
 	c.bindDeprecated(fs)

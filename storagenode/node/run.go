@@ -42,6 +42,10 @@ func Run(ctx context.Context, c Config) error {
 	if err := c.Validate(); err != nil {
 		return fmt.Errorf("%w: %w", program.ErrUsage, err)
 	}
+	insecure := program.Insecure(c.Insecure || c.isOfEarlierOperator())
+	if err := insecure.Check("listen", c.Listen, c.TLSDir); err != nil {
+		return err
+	}
 	n := &node{cfg: c, log: log.With("member", c.ID)}
 	return member.Run(ctx, member.Config{ID: c.ID, Log: n.log, StopGrace: c.StopGrace, Prepare: n.prepare})
 }

@@ -41,6 +41,7 @@
   env:
     {{- include "countinghouse.historyEnv" . | nindent 4 }}
     {{- include "countinghouse.goMemoryLimit" . | nindent 4 }}
+    {{- include "countinghouse.insecure" . | nindent 4 }}
   {{- with .Values.history.s3.secretName }}
   envFrom:
     - secretRef: {name: {{ . | quote }}}

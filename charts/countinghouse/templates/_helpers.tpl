@@ -148,6 +148,11 @@ the kernel can reclaim them. It is the limit after admission; without one, it is
     resourceFieldRef: {resource: limits.memory}
 {{- end }}
 
+{{/* Lets a server listen without TLS. It is a variable, because the image may be too old for --insecure. */}}
+{{- define "countinghouse.insecure" -}}
+- {name: COUNTINGHOUSE_INSECURE, value: "true"}
+{{- end }}
+
 {{/* What exporter and SQL server both need to reach shards and lake. */}}
 {{- define "countinghouse.historyEnv" -}}
 {{- with .Values.history.s3.region }}

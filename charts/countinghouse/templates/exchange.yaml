@@ -171,6 +171,9 @@ spec:
             {{- end }}
           env:
             {{- include "countinghouse.goMemoryLimit" . | nindent 12 }}
+            {{- if not $x.tls.enabled }}
+            {{- include "countinghouse.insecure" . | nindent 12 }}
+            {{- end }}
           ports:
             - {name: grpc, containerPort: 7070, protocol: TCP}
             - {name: metrics, containerPort: 7071, protocol: TCP}

@@ -145,6 +145,9 @@ spec:
           env:
             {{- include "countinghouse.historyEnv" . | nindent 12 }}
             {{- include "countinghouse.goMemoryLimit" . | nindent 12 }}
+            {{- if or (not $h.tls.enabled) $h.catalog.enabled }}
+            {{- include "countinghouse.insecure" . | nindent 12 }}
+            {{- end }}
             {{- if or (not $onVolume) ($h.externalCatalog).url }}
             # A restored copy of this pod in another namespace must not write to the same lake.
             - {name: COUNTINGHOUSE_LAKE_OWNER, value: {{ .Release.Namespace | quote }}}

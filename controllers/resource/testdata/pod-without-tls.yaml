@@ -2,7 +2,7 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    countinghouse.io/built: 8a6b4c714cb12fda
+    countinghouse.io/built: d906c3b98f77e518
     countinghouse.io/spec-hash: 0a60bec515bdb337
   labels:
     app.kubernetes.io/component: storage-node
@@ -52,6 +52,8 @@ spec:
           resource: limits.memory
     - name: GOMEMLIMIT_PERCENT
       value: "85"
+    - name: COUNTINGHOUSE_INSECURE
+      value: "true"
     image: countinghouse:v1
     imagePullPolicy: IfNotPresent
     livenessProbe:

@@ -57,6 +57,9 @@ func Command(format *output.Format) *cobra.Command {
 }
 
 func (f *flags) run(ctx context.Context, log *slog.Logger, p *output.Printer) (err error) {
+	if err := f.check(); err != nil {
+		return err
+	}
 	listeners := make(map[string]net.Listener)
 	for flag, address := range f.listen {
 		if *address == "" {
@@ -67,9 +70,6 @@ func (f *flags) run(ctx context.Context, log *slog.Logger, p *output.Printer) (e
 			return err
 		}
 		defer listeners[flag].Close()
-	}
-	if err := f.check(listeners); err != nil {
-		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -97,14 +97,13 @@ func (f *flags) run(ctx context.Context, log *slog.Logger, p *output.Printer) (e
 	return server.Serve(ctx, listeners["listen"], listeners["http-listen"])
 }
 
-func (f *flags) check(listeners map[string]net.Listener) error {
-	if listeners["listen"] == nil {
+func (f *flags) check() error {
+	if *f.listen["listen"] == "" {
 		return fmt.Errorf("%w: --listen: give host:port", program.ErrUsage)
 	}
 	for _, flag := range []string{"listen", "http-listen"} {
-		l := listeners[flag]
-		if l != nil && f.tlsDir == "" && !l.Addr().(*net.TCPAddr).IP.IsLoopback() {
-			return fmt.Errorf("%w: --%s %s can be reached from other machines: give --tls-dir, or listen on 127.0.0.1", program.ErrUsage, flag, *f.listen[flag])
+		if err := program.CheckEncrypted(flag, *f.listen[flag], f.tlsDir); err != nil {
+			return err
 		}
 	}
 	return nil
