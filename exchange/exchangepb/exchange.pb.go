@@ -3975,7 +3975,7 @@ type CashRequest struct {
 	// the last 262,144 references across all accounts. With one that it may have forgotten, the call fails with Unknown
 	// and the reason too-old.
 	Reference uint64 `protobuf:"varint,3,opt,name=reference,proto3" json:"reference,omitempty"`
-	// Delay the answer until the record is on disk on a quorum of its shard, so that it survives a failover. If that is
+	// Has no effect. The answer always waits until the journal has the record, so that it survives a failover. If that is
 	// uncertain, the call fails with Unknown, and can be retried with the same reference.
 	Durable bool `protobuf:"varint,4,opt,name=durable,proto3" json:"durable,omitempty"`
 	// To move lots of a spot instrument without a base asset: its name, and the number of lots. Deposited lots add their
@@ -4366,7 +4366,7 @@ type AccountResponse struct {
 	Assets []*AssetBalance `protobuf:"bytes,14,rep,name=assets,proto3" json:"assets,omitempty"`
 	// There are further positions: call Account after the last one. Deposits and withdrawals answer with up to 10000.
 	MorePositions bool `protobuf:"varint,15,opt,name=more_positions,json=morePositions,proto3" json:"more_positions,omitempty"`
-	// As in HaltResponse. A deposit or withdrawal without durable does not wait, and sets it. A query never does.
+	// As in HaltResponse. Only the answer to OpenAccount can have it.
 	NotDurable bool `protobuf:"varint,16,opt,name=not_durable,json=notDurable,proto3" json:"not_durable,omitempty"`
 	// As in OrderResponse. Only the answer to a deposit or withdrawal has it.
 	Epoch         uint32 `protobuf:"varint,17,opt,name=epoch,proto3" json:"epoch,omitempty"`
@@ -5635,7 +5635,7 @@ type SettleResponse struct {
 	Expired []string `protobuf:"bytes,4,rep,name=expired,proto3" json:"expired,omitempty"`
 	// close_out has only the first 100000 accounts: call CloseOuts after the last one.
 	MoreCloseOuts bool `protobuf:"varint,5,opt,name=more_close_outs,json=moreCloseOuts,proto3" json:"more_close_outs,omitempty"`
-	// As in HaltResponse.
+	// Never set, because the call succeeds only once the journal has its records.
 	NotDurable    bool `protobuf:"varint,6,opt,name=not_durable,json=notDurable,proto3" json:"not_durable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5801,7 +5801,7 @@ type BustResponse struct {
 	AlreadyBusted bool `protobuf:"varint,2,opt,name=already_busted,json=alreadyBusted,proto3" json:"already_busted,omitempty"`
 	// Orders of the two accounts that were cancelled, because they would have closed the trade's lots.
 	OrdersCanceled uint64 `protobuf:"varint,3,opt,name=orders_canceled,json=ordersCanceled,proto3" json:"orders_canceled,omitempty"`
-	// As in HaltResponse.
+	// Never set, because the call succeeds only once the journal has its records.
 	NotDurable    bool `protobuf:"varint,4,opt,name=not_durable,json=notDurable,proto3" json:"not_durable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5976,7 +5976,7 @@ type AdjustCashResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The account as it is now.
 	Account *AccountResponse `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
-	// As in HaltResponse.
+	// Never set, because the call succeeds only once the journal has its records.
 	NotDurable    bool `protobuf:"varint,2,opt,name=not_durable,json=notDurable,proto3" json:"not_durable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

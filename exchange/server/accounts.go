@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/grpc/status"
-
 	"github.com/countinghouse/countinghouse/exchange/account"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -60,7 +58,7 @@ func (a *accounts) Withdraw(ctx context.Context, r *pb.CashRequest) (*pb.Account
 	return a.move(ctx, r, record.TypeWithdraw)
 }
 
-// move executes a deposit or withdrawal. If the request asks for durability, move waits for it before answering.
+// move executes a deposit or withdrawal.
 func (a *accounts) move(ctx context.Context, r *pb.CashRequest, typ record.Type) (*pb.AccountResponse, error) {
 	do, err := a.movement(r, typ)
 	if err != nil {
@@ -70,35 +68,23 @@ func (a *accounts) move(ctx context.Context, r *pb.CashRequest, typ record.Type)
 	if err != nil {
 		return nil, err
 	}
-	if r.Durable {
-		if !a.reserveWait() {
-			return nil, statusOf(risk.Overloaded, "")
-		}
-		defer a.durableWaits.Add(-1)
+	call, end, err := a.beginMoneyCall()
+	if err != nil {
+		return nil, err
 	}
-	began := a.x.Load()
-	res, view := a.x.Router().AccountRequest(r.Account, by.sign(func(now int64, e *core.Exchange) core.Receipt {
+	defer end()
+	res, view := call.backend.Router().AccountRequest(r.Account, by.sign(func(now int64, e *core.Exchange) core.Receipt {
 		return e.SentAfter(r.SentAfterGlobalSeq, func() core.Receipt { return do(now, e) })
 	}))
-	if r.Durable && res.Reason == risk.OK {
-		if res.GlobalSeq == 0 {
-			return nil, uncertain(errDropped.Error())
-		}
-		stored := make(chan error, 1)
-		a.x.OnDurable(res.GlobalSeq, func(err error) { stored <- err })
-		select {
-		case err := <-stored:
-			if err != nil {
-				return nil, uncertain(whyNotDurable(err))
-			}
-		case <-ctx.Done():
-			return nil, status.FromContextError(ctx.Err()).Err()
+	if res.Reason == risk.OK {
+		if err := call.confirm(ctx, res.GlobalSeq); err != nil {
+			return nil, err
 		}
 	}
 	out, err := a.answer(r.Account, r.Asset, res, view)
 	if err == nil {
 		out.Balance, out.BalanceDecimal = res.Balance, a.money().FormatMoney(res.Balance)
-		out.NotDurable, out.Epoch = !r.Durable, a.epochSince(began)
+		out.Epoch = call.epoch
 	}
 	return out, err
 }

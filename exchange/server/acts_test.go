@@ -58,9 +58,6 @@ func TestAdministrativeCallsWaitForTheJournal(t *testing.T) {
 		if _, err := f.entry.CancelAll(ctx, &pb.CancelAllRequest{Account: 1}); err != nil || len(waits) > 0 {
 			t.Error("a trader has waited", err)
 		}
-		if out, err := f.money.Deposit(ctx, &pb.CashRequest{Account: 1, Amount: 1}); !out.GetNotDurable() || len(waits) > 0 {
-			t.Error(out, err)
-		}
 	}
 }
 

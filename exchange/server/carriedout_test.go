@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"testing"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -10,12 +11,11 @@ import (
 // exchange would execute it again.
 func TestADepositIsAnsweredAfterTheEnd(t *testing.T) {
 	f := start(t, Options{})
-	go func() {
-		<-f.x.arrived
+	f.confirmWith(t, func(context.Context, uint64) error {
 		f.x.Router().Close()
-		f.x.release(nil)
-	}()
-	out, err := f.money.Deposit(t.Context(), &pb.CashRequest{Account: 1, Amount: 5, Durable: true})
+		return nil
+	})
+	out, err := f.money.Deposit(t.Context(), &pb.CashRequest{Account: 1, Amount: 5})
 	if err != nil || out.Balance != funds+5 || out.Available != funds+5 {
 		t.Errorf("%v, %v", out, err)
 	}

@@ -87,8 +87,12 @@ func (o *operations) Bust(ctx context.Context, r *pb.BustRequest) (*pb.BustRespo
 		return nil, err
 	}
 	defer done()
-	x := o.x.Load().backend // another backend may have another history
-	t, err := o.findTrade(ctx, x, sym, r)
+	call, end, err := o.beginMoneyCall()
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	t, err := o.findTrade(ctx, call.backend, sym, r)
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +102,7 @@ func (o *operations) Bust(ctx context.Context, r *pb.BustRequest) (*pb.BustRespo
 		}
 	}
 	var res core.Busted
-	why := x.Router().Control(by.sign(func(now int64, e *core.Exchange) core.Receipt {
+	why := call.backend.Router().Control(by.sign(func(now int64, e *core.Exchange) core.Receipt {
 		res = e.Bust(now, t, r.DryRun)
 		return res.Receipt
 	})).Reason
@@ -108,15 +112,18 @@ func (o *operations) Bust(ctx context.Context, r *pb.BustRequest) (*pb.BustRespo
 	if why != risk.OK {
 		return nil, statusOf(why, res.Detail)
 	}
+	if !t.Busted && !r.DryRun { // findTrade has read an earlier bust from storage
+		if err := call.confirm(ctx, res.GlobalSeq); err != nil {
+			return nil, err
+		}
+	}
 	trade := &pb.Execution{Instrument: o.nameOf(t.Instrument), Seq: t.Seq, Time: t.Time}
 	traded(trade, &t.TradeExecuted)
 	inDecimals(trade, &t.Day.Terms, o.money())
 	if quote := &t.Day.Terms.Quote; !t.Day.Terms.InCurrency() {
 		trade.MakerFeeDecimal, trade.TakerFeeDecimal = quote.Format(t.MakerFee), quote.Format(t.TakerFee)
 	}
-	return &pb.BustResponse{
-		Trade: trade, AlreadyBusted: t.Busted, OrdersCanceled: uint64(res.OrdersCanceled), NotDurable: !t.Busted && !r.DryRun && !o.final(ctx, res.GlobalSeq),
-	}, nil
+	return &pb.BustResponse{Trade: trade, AlreadyBusted: t.Busted, OrdersCanceled: uint64(res.OrdersCanceled)}, nil
 }
 
 // takeLastPrice completes a trade with the operator's price, or checks that against the stored one.
@@ -215,7 +222,12 @@ func (o *operations) AdjustCash(ctx context.Context, r *pb.AdjustCashRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	res, view := o.x.Router().AccountRequest(r.Account, by.sign(func(now int64, e *core.Exchange) core.Receipt {
+	call, end, err := o.beginMoneyCall()
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	res, view := call.backend.Router().AccountRequest(r.Account, by.sign(func(now int64, e *core.Exchange) core.Receipt {
 		return e.SentAfter(r.SentAfterGlobalSeq, func() core.Receipt { return e.AdjustCash(now, adjustment) })
 	}))
 	if res.Reason != risk.OK && r.Counterparty != 0 {
@@ -225,7 +237,10 @@ func (o *operations) AdjustCash(ctx context.Context, r *pb.AdjustCashRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	return &pb.AdjustCashResponse{Account: account, NotDurable: !o.final(ctx, res.GlobalSeq)}, nil
+	if err := call.confirm(ctx, res.GlobalSeq); err != nil {
+		return nil, err
+	}
+	return &pb.AdjustCashResponse{Account: account}, nil
 }
 
 func (a *accounts) adjustment(r *pb.AdjustCashRequest) (c record.CashAdjusted, err error) {

@@ -161,11 +161,11 @@ type undelivering struct {
 	err error
 }
 
-func (u undelivering) OnDurable(_ uint64, done func(error)) { done(u.err) }
+func (u undelivering) WaitDurable(context.Context, uint64) error { return u.err }
 
 func TestUncertainNamesItsCause(t *testing.T) {
 	f := start(t, Options{})
-	deposit := &pb.CashRequest{Account: 1, Amount: 1, Durable: true}
+	deposit := &pb.CashRequest{Account: 1, Amount: 1}
 	check := func(err error, want string) {
 		t.Helper()
 		if status.Code(err) != codes.Unknown || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "may have taken over") {

@@ -154,6 +154,9 @@ func (s *Server) forwardUnary(ctx context.Context, in any, info *grpc.UnaryServe
 	if !ok || out == nil {
 		return answer, err
 	}
+	if cash, isCash := in.(*pb.CashRequest); isCash {
+		cash.Durable = true // an exchange of v0.8 waits only then
+	}
 	taken := false
 	failed := s.forward(ctx, info.FullMethod, request, out, func() bool {
 		answer, err = next(ctx, in)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"net"
 	"path/filepath"
 	"sync"
@@ -32,6 +33,9 @@ func (b *backend) OnDurable(_ uint64, done func(error)) {
 	b.mu.Unlock()
 	b.arrived <- struct{}{}
 }
+
+// WaitDurable confirms the calls that move money at once.
+func (*backend) WaitDurable(context.Context, uint64) error { return nil }
 
 // release ends all waits with err.
 func (b *backend) release(err error) {

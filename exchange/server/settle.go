@@ -35,17 +35,25 @@ func (c *control) Settle(ctx context.Context, r *pb.SettleRequest) (*pb.SettleRe
 	if err != nil {
 		return nil, err
 	}
+	call, end, err := c.beginMoneyCall()
+	if err != nil {
+		return nil, err
+	}
+	defer end()
 	var res core.Settled
-	why := c.x.Router().Control(by.sign(func(now int64, e *core.Exchange) core.Receipt {
+	why := call.backend.Router().Control(by.sign(func(now int64, e *core.Exchange) core.Receipt {
 		res = settle(now, e)
 		return core.Receipt{Reason: res.Reason}
 	})).Reason
 	if why != risk.OK {
-		return nil, c.notSettled(ctx, r.Day, why, res.Detail)
+		return nil, call.notSettled(ctx, r.Day, why, res.Detail)
+	}
+	if err := call.confirm(ctx, res.GlobalSeq); err != nil {
+		return nil, err
 	}
 	out := &pb.SettleResponse{
 		CloseOut: res.CloseOut[:min(len(res.CloseOut), closeOutsMax)], MoreCloseOuts: len(res.CloseOut) > closeOutsMax,
-		OrdersCanceled: uint64(res.OrdersCanceled), UpdatesLate: uint64(res.UpdatesLate), NotDurable: !c.final(ctx, res.GlobalSeq),
+		OrdersCanceled: uint64(res.OrdersCanceled), UpdatesLate: uint64(res.UpdatesLate),
 	}
 	for _, sym := range res.Expired {
 		out.Expired = append(out.Expired, c.nameOf(sym))
@@ -54,9 +62,11 @@ func (c *control) Settle(ctx context.Context, r *pb.SettleRequest) (*pb.SettleRe
 }
 
 // notSettled returns a refusal. A caller who repeats a settlement takes bad-day for success, so that waits for the journal.
-func (s *Server) notSettled(ctx context.Context, day uint32, why risk.Reason, detail string) error {
-	if why == risk.BadDay && day == s.x.Router().Day() && !s.final(ctx, 0) {
-		detail += ", which is not durable yet"
+func (c moneyCall) notSettled(ctx context.Context, day uint32, why risk.Reason, detail string) error {
+	if why == risk.BadDay && day == c.backend.Router().Day() {
+		if err := c.confirm(ctx, 0); err != nil {
+			return err
+		}
 	}
 	return statusOf(why, detail)
 }
@@ -138,7 +148,7 @@ func (o *operations) PreviewSettlement(ctx context.Context, r *pb.SettleRequest)
 	}
 	res := settle(x.Router().Now(), e)
 	if res.Reason != risk.OK {
-		return nil, o.notSettled(ctx, whole.Day, res.Reason, res.Detail)
+		return nil, moneyCall{o.x.Load()}.notSettled(ctx, whole.Day, res.Reason, res.Detail)
 	}
 	out.OrdersCanceled, out.CloseOutCount = uint64(res.OrdersCanceled), uint64(len(res.CloseOut))
 	addEffects(out, before, e, o.money())

@@ -22,7 +22,7 @@ func TestSettlementsAreCheckedAgainstTheClock(t *testing.T) {
 	}{
 		{20620102, false, "in the future"}, {20250103, false, "in the future"}, {20250102, false, ""}, {20250120, false, "in the future"},
 		{20250103, false, ""}, {20250106, false, ""}, // as a simulator steps
-		{20250108, false, "in the future"}, {20620102, true, ""}, {20620102, true, "not durable yet"}, {20250102, false, "set unusual"},
+		{20250108, false, "in the future"}, {20620102, true, ""}, {20620102, true, "settled last: 20620102"}, {20250102, false, "set unusual"},
 	} {
 		_, err := f.ctl.Settle(t.Context(), &pb.SettleRequest{Day: c.day, Unusual: c.unusual, Prices: map[string]string{"IF2501": middle, "IC2501": "5800.0", "IH2501": "2662.8"}})
 		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {

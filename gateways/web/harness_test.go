@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"io"
 	"log/slog"
 	"net"
@@ -57,7 +58,7 @@ func startExchange(t *testing.T, source *identity.Source) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Start(x); err != nil {
+	if err := s.Start(unstored{x}); err != nil {
 		t.Fatal(err)
 	}
 	l := listen(t)
@@ -65,6 +66,11 @@ func startExchange(t *testing.T, source *identity.Source) string {
 	t.Cleanup(func() { s.Stop(100 * time.Millisecond) })
 	return l.Addr().String()
 }
+
+// unstored is an exchange without storage, which confirms the calls that move money at once.
+type unstored struct{ *exchange.Exchange }
+
+func (unstored) WaitDurable(context.Context, uint64) error { return nil }
 
 func listen(t *testing.T) net.Listener {
 	t.Helper()

@@ -1166,7 +1166,7 @@ components:
                     description: 'There are further positions: call Account after the last one. Deposits and withdrawals answer with up to 10000.'
                 notDurable:
                     type: boolean
-                    description: As in HaltResponse. A deposit or withdrawal without durable does not wait, and sets it. A query never does.
+                    description: As in HaltResponse. Only the answer to OpenAccount can have it.
                 epoch:
                     type: integer
                     description: As in OrderResponse. Only the answer to a deposit or withdrawal has it.
@@ -1206,7 +1206,7 @@ components:
                     description: The account as it is now.
                 notDurable:
                     type: boolean
-                    description: As in HaltResponse.
+                    description: Never set, because the call succeeds only once the journal has its records.
         AmendRequest:
             type: object
             properties:
@@ -1334,7 +1334,7 @@ components:
                     description: Orders of the two accounts that were cancelled, because they would have closed the trade's lots.
                 notDurable:
                     type: boolean
-                    description: As in HaltResponse.
+                    description: Never set, because the call succeeds only once the journal has its records.
         CancelAfterRequest:
             type: object
             properties:
@@ -1385,7 +1385,7 @@ components:
                 durable:
                     type: boolean
                     description: |-
-                        Delay the answer until the record is on disk on a quorum of its shard, so that it survives a failover. If that is
+                        Has no effect. The answer always waits until the journal has the record, so that it survives a failover. If that is
                          uncertain, the call fails with Unknown, and can be retried with the same reference.
                 instrument:
                     type: string
@@ -3080,7 +3080,7 @@ components:
                     description: 'close_out has only the first 100000 accounts: call CloseOuts after the last one.'
                 notDurable:
                     type: boolean
-                    description: As in HaltResponse.
+                    description: Never set, because the call succeeds only once the journal has its records.
         SettlementPreview:
             type: object
             properties:
