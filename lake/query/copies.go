@@ -37,7 +37,7 @@ func (cl *cluster) use(ctx context.Context, f *warehouse.File) (done func(), err
 		return func() {}, nil
 	}
 	done, err = cl.engine.copies.Use(ctx, cl.pathOf(f), f.Bytes, func() error {
-		to, err := os.OpenFile(cl.pathOf(f), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+		to, err := os.OpenFile(cl.pathOf(f), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 		if err != nil {
 			return err
 		}

@@ -2,7 +2,6 @@ package warehouse
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -249,7 +248,7 @@ func (s *Survey) publish(ctx context.Context, t *tables.Table, metadata table.Me
 	v := s.versions[t.Name]
 	next := versionFile{number: v.files[0].number + 1}
 	next.path = s.catalog.versionPath(ID(t), next.number)
-	text, err := json.Marshal(metadata)
+	text, err := versionText(metadata)
 	if err != nil {
 		return err
 	}

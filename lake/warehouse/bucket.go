@@ -130,13 +130,7 @@ func (b bucketFS) ReadFile(name string) ([]byte, error) {
 }
 
 // Open reads the whole object into memory. Iceberg calls it for manifests, which are small.
-func (b bucketFS) Open(name string) (iceio.File, error) {
-	content, err := b.ReadFile(name)
-	if err != nil {
-		return nil, err
-	}
-	return download{bytes.NewReader(content), name}, nil
-}
+func (b bucketFS) Open(name string) (iceio.File, error) { return openChecked(b, name) }
 
 func (b bucketFS) Create(name string) (iceio.FileWriter, error) {
 	return &upload{to: b, name: name}, nil

@@ -3,7 +3,6 @@ package warehouse
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,6 +20,8 @@ import (
 	"github.com/apache/iceberg-go/catalog"
 	"github.com/apache/iceberg-go/table"
 	"github.com/google/uuid"
+
+	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 )
 
 // versionsKept is how many versions of a table's metadata are kept.
@@ -212,6 +213,9 @@ func isAhead(m table.Metadata) bool {
 }
 
 func parseMetadata(text []byte, location string) (table.Metadata, error) {
+	if err := lakehead.CheckSeal(text); err != nil {
+		return nil, unreadable(location, err)
+	}
 	metadata, err := table.ParseMetadataBytes(text)
 	if err == nil && isAhead(metadata) {
 		metadata, err = table.ParseMetadataBytes(notAfter(text, time.Now()))
@@ -352,7 +356,7 @@ func keepsThrough(before, after *table.Table) error {
 func (c *ownCatalog) write(ctx context.Context, id table.Identifier, metadata table.Metadata, version int) (stored table.Metadata, location string, err error) {
 	io := c.open(ctx)
 	location = c.versionPath(id, version)
-	text, err := json.Marshal(metadata)
+	text, err := versionText(metadata)
 	if err == nil {
 		stored, err = c.parse(id, text, location)
 	}

@@ -2,6 +2,7 @@ package warehouse
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,7 +53,7 @@ func (c copyFS) fetch(original string) (name string, content *bytes.Reader, err 
 	var b []byte
 	if name, err = c.rebase(original); err == nil {
 		if b, err = c.from.ReadFile(name); !errors.Is(err, fs.ErrNotExist) {
-			return name, bytes.NewReader(b), err
+			return name, bytes.NewReader(b), cmp.Or(err, checkAvro(name, b))
 		}
 	}
 	dir, after, ok := strayPlace(c.original)

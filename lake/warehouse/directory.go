@@ -26,6 +26,14 @@ func pathOf(name string) (string, error) {
 	return path, nil
 }
 
+// Open checks a manifest or a manifest list that has a checksum.
+func (s syncedFS) Open(name string) (iceio.File, error) {
+	if !hasSum(name) {
+		return s.LocalFS.Open(name)
+	}
+	return openChecked(s, name)
+}
+
 // Create returns a file that Close syncs, with its name.
 func (syncedFS) Create(name string) (iceio.FileWriter, error) {
 	path, err := pathOf(name)

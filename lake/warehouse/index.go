@@ -207,7 +207,7 @@ func (l *Lister) Index(ctx context.Context, t *table.Table) (Index, error) {
 		l.origin = &origin{version, columnsOf(tableOf(t), t.Schema()), openerOf(t)}
 	}
 	if s := t.CurrentSnapshot(); s.ManifestList != l.list {
-		entries, err := s.Manifests(from)
+		entries, err := manifestsOf(s, from)
 		if err != nil {
 			return Index{}, err
 		}
@@ -303,7 +303,7 @@ func stream(ctx context.Context, t *table.Table) iter.Seq2[File, error] {
 		from, err := t.FS(ctx)
 		var manifests []iceberg.ManifestFile
 		if err == nil {
-			manifests, err = t.CurrentSnapshot().Manifests(from)
+			manifests, err = manifestsOf(t.CurrentSnapshot(), from)
 		}
 		if err != nil {
 			yield(File{}, err)

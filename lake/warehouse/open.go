@@ -1,6 +1,7 @@
 package warehouse
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -49,32 +50,42 @@ func (l *Lake) OpenFile(ctx context.Context, f File) (*Opened, error) {
 		}
 		out.ReaderAt, out.Closer, to = temporary, temporary, temporary
 	}
-	if err := f.copy(to, in); err != nil {
+	if err := f.Check(io.TeeReader(in, to), out); err != nil {
 		return nil, errors.Join(err, out.Close())
 	}
 	return out, nil
 }
 
-// CopyFile writes the content of a data file. If the file is missing or damaged, the error is a Damage.
-func (l *Lake) CopyFile(ctx context.Context, to io.Writer, f File) error {
+// CheckFile reads a data file completely. If it is missing or damaged, the error is a Damage. Any other error proves nothing.
+func (l *Lake) CheckFile(ctx context.Context, f File) error {
+	in, err := l.OpenFile(ctx, f)
+	if err != nil {
+		return err
+	}
+	return in.Close()
+}
+
+// CopyFile writes the content of a data file to an empty file, which is open for reading too. Its errors are those of CheckFile.
+func (l *Lake) CopyFile(ctx context.Context, to *os.File, f File) error {
 	in, err := l.open(ctx).stream(f.Path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return errors.Join(Damage{Path: f.Path, Bytes: f.Bytes, Missing: true}, err)
+		return Damage{Path: f.Path, Bytes: f.Bytes, Missing: true}
 	}
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	return f.copy(to, in)
+	return f.Check(io.TeeReader(in, to), to)
 }
 
-func (f *File) copy(to io.Writer, in io.Reader) error {
+// Check returns a Damage unless a stream has the file's content. again has the same bytes once the stream has ended.
+func (f *File) Check(stream io.Reader, again io.ReaderAt) error {
 	sum := crc32.New(record.Castagnoli)
-	n, err := io.Copy(io.MultiWriter(sum, to), in)
+	n, err := io.CopyBuffer(sum, struct{ io.Reader }{stream}, make([]byte, min(max(f.Bytes, 0)+1, 1<<18))) // a WriterTo would ignore the buffer
 	if err != nil {
 		return err
 	}
-	return f.check(n, sum.Sum32())
+	return f.check(again, n, sum.Sum32())
 }
 
 // HasSum reports whether an exporter has written a file, and not another engine.
@@ -89,20 +100,20 @@ func (l *Lake) ReadFile(ctx context.Context, f File) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return b, f.check(int64(len(b)), crc32.Checksum(b, record.Castagnoli))
+	return b, f.check(bytes.NewReader(b), int64(len(b)), crc32.Checksum(b, record.Castagnoli))
 }
 
 // check compares what was read with what was written.
-func (f *File) check(bytes int64, sum uint32) error {
-	if bytes != f.Bytes {
-		return Damage{Path: f.Path, Bytes: f.Bytes, Found: bytes}
+func (f *File) check(content io.ReaderAt, size int64, sum uint32) error {
+	if size != f.Bytes {
+		return Damage{Path: f.Path, Bytes: f.Bytes, Found: size}
 	}
 	m := sumOf.FindStringSubmatch(f.Path)
 	if m == nil {
-		return nil
+		return f.checkPages(content)
 	}
 	if want, err := strconv.ParseUint(m[1], 16, 32); err != nil || uint32(want) != sum {
-		return Damage{Path: f.Path, Bytes: f.Bytes, Found: bytes, Changed: true}
+		return Damage{Path: f.Path, Bytes: f.Bytes, Found: size, Changed: true}
 	}
 	return nil
 }

@@ -4,11 +4,11 @@ package warehouse
 // It also escapes the table's location in the names of new manifests.
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -74,15 +74,8 @@ func (t *totals) add(d iceberg.DataFile) {
 // nextManifest is a manifest while it is written.
 type nextManifest struct {
 	*iceberg.ManifestWriter
-	name    string
-	file    io.WriteCloser
-	bytes   int64
+	content bytes.Buffer
 	entries int
-}
-
-func (m *nextManifest) Write(p []byte) (int, error) {
-	m.bytes += int64(len(p))
-	return m.file.Write(p)
 }
 
 // beginSnapshot returns a snapshot whose files go to a directory. The caller finishes or discards it.
@@ -113,14 +106,10 @@ func (s *nextSnapshot) manifestFor(specID int32) (*nextManifest, error) {
 	if spec == nil {
 		return nil, fmt.Errorf("the table lacks its partition spec %d", specID)
 	}
-	m = &nextManifest{name: fmt.Sprintf("%s%s-m%d.avro", s.dir, s.commit, len(s.written)), entries: 1}
-	s.written = append(s.written, m.name)
+	m = &nextManifest{entries: 1}
 	var err error
-	if m.file, err = s.to.Create(m.name); err != nil {
-		return nil, err
-	}
 	s.open[specID] = m
-	m.ManifestWriter, err = iceberg.NewManifestWriter(s.of.Metadata().Version(), m, *spec, s.of.Schema(), s.SnapshotID)
+	m.ManifestWriter, err = iceberg.NewManifestWriter(s.of.Metadata().Version(), &m.content, *spec, s.of.Schema(), s.SnapshotID)
 	return m, err
 }
 
@@ -130,10 +119,14 @@ func (s *nextSnapshot) closeManifest(specID int32) error {
 		return nil
 	}
 	delete(s.open, specID)
-	if err := errors.Join(m.ManifestWriter.Close(), m.file.Close()); err != nil {
+	if err := m.Close(); err != nil {
 		return err
 	}
-	listed, err := m.ToManifestFile(m.name, m.bytes)
+	name, err := s.writeAvro(fmt.Sprintf("%s%s-m%d", s.dir, s.commit, len(s.written)), m.content.Bytes())
+	if err != nil {
+		return err
+	}
+	listed, err := m.ToManifestFile(name, int64(m.content.Len()))
 	s.manifests = append(s.manifests, listed)
 	return err
 }
@@ -214,19 +207,18 @@ func (s *nextSnapshot) finish(operation table.Operation, note iceberg.Properties
 	s.manifests = append(s.manifests, kept...)
 	s.Summary = &table.Summary{Operation: operation, Properties: s.summary()}
 	maps.Copy(s.Summary.Properties, note)
-	s.TimestampMs, s.ManifestList = time.Now().UnixMilli(), fmt.Sprintf("%ssnap-%d-0-%s.avro", s.dir, s.SnapshotID, s.commit)
+	s.TimestampMs = time.Now().UnixMilli()
 	version, firstRow := s.of.Metadata().Version(), int64(0)
 	if version >= 3 { // another engine has upgraded the table, whose rows are then numbered
 		firstRow = s.of.Metadata().NextRowID()
 		s.FirstRowID, s.AddedRows = &firstRow, new(unnumberedRows(s.manifests))
 	}
-	s.written = append(s.written, s.ManifestList)
-	list, err := s.to.Create(s.ManifestList)
-	if err != nil {
-		return nil, err
+	var list bytes.Buffer
+	err := iceberg.WriteManifestList(version, &list, s.SnapshotID, s.ParentSnapshotID, &s.SequenceNumber, firstRow, s.manifests)
+	if err == nil {
+		s.ManifestList, err = s.writeAvro(fmt.Sprintf("%ssnap-%d-0-%s", s.dir, s.SnapshotID, s.commit), list.Bytes())
 	}
-	err = iceberg.WriteManifestList(version, list, s.SnapshotID, s.ParentSnapshotID, &s.SequenceNumber, firstRow, s.manifests)
-	if err := errors.Join(err, list.Close()); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	return []table.Update{table.NewAddSnapshotUpdate(new(s.Snapshot)), s.moveBranch()}, nil
@@ -288,9 +280,6 @@ func (s *nextSnapshot) summary() iceberg.Properties {
 
 // discard removes the files of a snapshot that will never be committed. Orphans finds those that an error leaves.
 func (s *nextSnapshot) discard() {
-	for _, m := range s.open {
-		_ = m.file.Close()
-	}
 	clear(s.open)
 	for _, name := range s.written {
 		_ = s.to.Remove(name)
@@ -300,7 +289,7 @@ func (s *nextSnapshot) discard() {
 // change writes the manifests for a change of the files, and returns those of the parent that stay as they are.
 func (s *nextSnapshot) change(ctx context.Context, c *change) (kept []iceberg.ManifestFile, err error) {
 	if parent := s.of.CurrentSnapshot(); parent != nil {
-		if kept, err = parent.Manifests(s.to); err != nil {
+		if kept, err = manifestsOf(parent, s.to); err != nil {
 			return nil, err
 		}
 	}
