@@ -87,6 +87,7 @@ type Disk struct {
 type call struct {
 	what  string
 	start time.Time
+	looks int // how often watchForHangs has seen it
 }
 
 // New returns a Disk that watches for hung writes. Call Check to read the free space once, and Watch to keep it up to
@@ -126,12 +127,16 @@ func (d *Disk) Collect(ch chan<- prometheus.Metric) {
 	d.slowWrites.Collect(ch)
 }
 
+// hungLooks is how often watchForHangs looks within HungTimeout. It counts its looks, not the time, so that a pause of the
+// whole process is not taken for a disk that hangs.
+const hungLooks = 10
+
 func (d *Disk) watchForHangs() {
-	interval := max(d.o.HungTimeout/10, time.Millisecond)
+	interval := max(d.o.HungTimeout/hungLooks, time.Millisecond)
 	for {
 		select {
 		case <-time.After(sleep.Left(interval)):
-			if c, hangs := d.hung(); hangs {
+			if c, hangs := d.look(); hangs {
 				d.o.OnFatal(fmt.Errorf("%s has taken %s: the disk hangs", c.what, time.Since(c.start).Round(time.Millisecond)))
 				return
 			}
@@ -141,13 +146,16 @@ func (d *Disk) watchForHangs() {
 	}
 }
 
-func (d *Disk) hung() (call, bool) {
+// look returns a call that has been under way for more than hungLooks looks.
+func (d *Disk) look() (_ call, hangs bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, c := range d.calls {
-		if time.Since(c.start) > d.o.HungTimeout {
+	for serial, c := range d.calls {
+		c.looks++
+		if c.looks > hungLooks {
 			return c, true
 		}
+		d.calls[serial] = c
 	}
 	return call{}, false
 }
@@ -157,7 +165,7 @@ func (d *Disk) timed(what string, write func() error) error {
 	d.mu.Lock()
 	serial := d.next
 	d.next++
-	d.calls[serial] = call{what, time.Now()}
+	d.calls[serial] = call{what: what, start: time.Now()}
 	d.mu.Unlock()
 	defer func() {
 		d.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -40,6 +41,32 @@ func TestAHungDiskEndsTheNode(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Errorf("the write itself: %v", err)
 	}
+}
+
+func TestAPauseOfTheProcessIsNoHungDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, fatal := newDisk(t, func(o *Options) { o.HungTimeout = 10 * time.Second })
+		write := func(takes, pause time.Duration) {
+			d.Write("append", isFull, func() error {
+				d.mu.Lock()
+				for serial, c := range d.calls { // the clock goes on during a pause, and nothing runs
+					c.start = c.start.Add(-pause)
+					d.calls[serial] = c
+				}
+				d.mu.Unlock()
+				time.Sleep(takes)
+				return nil
+			})
+		}
+		write(9*time.Second, time.Hour)
+		if len(fatal) > 0 {
+			t.Fatal(<-fatal)
+		}
+		write(12*time.Second, 0)
+		if len(fatal) == 0 {
+			t.Error("a write of 12 s passes")
+		}
+	})
 }
 
 func TestAFailedWriteEndsTheNode(t *testing.T) {
