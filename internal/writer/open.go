@@ -55,6 +55,9 @@ type Options struct {
 	JournalBytes int64
 	Log          *slog.Logger
 
+	// IsOfUp is set by the command up, which alone may write to its directory while it runs.
+	IsOfUp bool
+
 	turn *turn // nil for a lone writer
 }
 
@@ -77,6 +80,9 @@ func (w *Writer) open(ctx context.Context, o *Options) (err error) {
 		return err
 	}
 	if w.money, err = o.money(); err != nil {
+		return err
+	}
+	if err := o.checkBesideUp(); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(o.Dir, 0o750); err != nil {

@@ -40,6 +40,9 @@ func NewPaired(o Options, c pairhost.Config, seat Seat) (*Paired, error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}
+	if err := o.checkBesideUp(); err != nil {
+		return nil, err
+	}
 	first, err := o.exchangeConfig(o.Shards)
 	if err != nil {
 		return nil, err
