@@ -2,12 +2,14 @@ package reach
 
 import (
 	"log/slog"
+	"net"
 	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/system/socket"
 )
 
 // Metrics holds a program's metrics and the flag for the address where they are served.
@@ -21,7 +23,7 @@ type Metrics struct {
 // Bind adds the flag to a command.
 func (m *Metrics) Bind(cmd *cobra.Command) {
 	m.Registry = program.Registry()
-	cmd.Flags().StringVar(&m.listen, "metrics-listen", "", "`host:port` to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)")
+	cmd.Flags().StringVar(&m.listen, "metrics-listen", "", "`host:port` or unix:PATH to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)")
 }
 
 // Serve serves all metrics if the flag is set. The caller must call stop.
@@ -29,10 +31,17 @@ func (m *Metrics) Serve(log *slog.Logger) (stop func(), err error) {
 	if m.listen == "" {
 		return func() {}, nil
 	}
-	l, err := program.Listen("metrics-listen", m.listen)
+	l, err := m.listener()
 	if err != nil {
 		return nil, err
 	}
 	h := program.Probes{Metrics: program.Handler(m.Registry), Ready: m.Ready}.Serve(l, log)
 	return func() { _ = h.Close() }, nil
+}
+
+func (m *Metrics) listener() (net.Listener, error) {
+	if path, isSocket := socket.Parse(m.listen); isSocket {
+		return path.Listen()
+	}
+	return program.Listen("metrics-listen", m.listen)
 }

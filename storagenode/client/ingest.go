@@ -177,7 +177,10 @@ func (c *Client) leaderStatus(ctx context.Context, s *shard, conn *grpc.ClientCo
 		return st, err
 	}
 	r := rpcerr.New(storagepb.Code_CODE_NOT_LEADER, "%s does not lead shard %s", st.Id, s.def.Name)
-	r.LeaderID, r.LeaderAddress, r.Term = st.LeaderId, st.LeaderAddress, st.Term
+	r.Term = st.Term
+	if st.LeaderId != st.Id { // a member that is just being elected names itself, by an address that may not be the map's
+		r.LeaderID, r.LeaderAddress = st.LeaderId, st.LeaderAddress
+	}
 	return nil, r
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -89,7 +90,7 @@ func (s *shard) newConn(address string, more ...grpc.DialOption) (c *connection,
 		}
 		return socket, err
 	})
-	c.ClientConn, err = grpc.NewClient(passthrough+address, slices.Concat([]grpc.DialOption{dialler, s.hosts.StateNamespace(address)}, s.options, s.route(), more)...)
+	c.ClientConn, err = grpc.NewClient(passthrough+url.PathEscape(address), slices.Concat([]grpc.DialOption{dialler, s.hosts.StateNamespace(address)}, s.options, s.route(), more)...)
 	return c, err
 }
 
@@ -273,7 +274,10 @@ func (s *shard) release(address string) {
 const passthrough = "passthrough:///"
 
 // addressOf returns the address that conn was made for.
-func addressOf(conn *grpc.ClientConn) string { return strings.TrimPrefix(conn.Target(), passthrough) }
+func addressOf(conn *grpc.ClientConn) string {
+	address, _ := url.PathUnescape(strings.TrimPrefix(conn.Target(), passthrough)) // newConn has escaped it
+	return address
+}
 
 // candidate returns the address to try next: the leader if it is known, otherwise each member in turn. It skips the
 // addresses in asked, and returns "" if none is left.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/yamlfile"
 	"github.com/countinghouse/countinghouse/internal/shards/placement"
+	"github.com/countinghouse/countinghouse/internal/system/socket"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -39,7 +40,7 @@ type Shard struct {
 // Member is one replica of a shard.
 type Member struct {
 	ID      string `json:"id"`
-	Address string `json:"address"` // host:port
+	Address string `json:"address"` // host:port, or unix:PATH
 }
 
 // LoadMap reads a Map from a YAML file; errors name the file and the field.
@@ -48,9 +49,27 @@ func LoadMap(path string) (*Map, error) {
 	if err != nil {
 		return nil, fmt.Errorf("shard map: %w", err)
 	}
-	m, err := ParseMap(b)
+	return ParseMapOf(path, b)
+}
+
+// ParseMapOf is ParseMap for the text of a file. The relative path of a socket begins at that file's directory.
+func ParseMapOf(path string, text []byte) (*Map, error) {
+	m, err := ParseMap(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	for _, s := range m.Shards {
+		for i, member := range s.Members {
+			written, isSocket := socket.Parse(member.Address)
+			if !isSocket {
+				continue
+			}
+			found, err := written.Beside(path)
+			if err != nil {
+				return nil, fmt.Errorf("shard map: %w", err)
+			}
+			s.Members[i].Address = found.String()
+		}
 	}
 	return m, nil
 }
@@ -115,7 +134,7 @@ func (m *Map) YAML() ([]byte, error) {
 }
 
 // Check returns the first error in the map. Names must be non-empty and unique, each instrument must be in only one
-// shard, and each address must be host:port.
+// shard, and each address must be host:port or unix:PATH.
 func (m *Map) Check() error {
 	if m.Cluster == "" {
 		return errors.New("shard map: cluster is empty: name the cluster that the nodes were started with")
@@ -185,7 +204,8 @@ func (s *Shard) checkMembers(ids, addresses map[string]bool) error {
 		if member.ID == "" || ids[member.ID] {
 			return fmt.Errorf("shard map: shard %s: members[%d].id %q is empty or used twice", s.Name, i, member.ID)
 		}
-		if _, _, err := net.SplitHostPort(member.Address); err != nil {
+		_, isSocket := socket.Parse(member.Address)
+		if _, _, err := net.SplitHostPort(member.Address); err != nil && !isSocket {
 			return fmt.Errorf("shard map: shard %s: members[%d].address %q: %w: use host:port", s.Name, i, member.Address, err)
 		}
 		if addresses[member.Address] {

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 
 	"github.com/countinghouse/countinghouse/internal/system/pod"
+	"github.com/countinghouse/countinghouse/internal/system/socket"
 )
 
 const (
@@ -87,10 +88,13 @@ func New(dial DialFunc, lookup LookupFunc) *Book {
 	}
 }
 
-// Dial connects to host:port. If DNS does not answer, it uses the last known address, and
+// Dial connects to host:port, or to unix:PATH. If DNS does not answer, it uses the last known address, and
 // closes the connection later if the host has moved. A host that DNS reports as unknown has no
 // address.
 func (b *Book) Dial(ctx context.Context, address string) (net.Conn, error) {
+	if path, isSocket := socket.Parse(address); isSocket {
+		return path.Dial(ctx)
+	}
 	if !Named(address) {
 		return b.dial(ctx, address)
 	}
@@ -253,6 +257,9 @@ func (b *Book) Run(ctx context.Context) {
 
 // Named reports whether host:port has a name that must be looked up.
 func Named(address string) bool {
+	if _, isSocket := socket.Parse(address); isSocket {
+		return false
+	}
 	host, _, err := net.SplitHostPort(address)
 	return err == nil && host != "" && net.ParseIP(host) == nil
 }

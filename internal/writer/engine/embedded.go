@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,7 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/internal/shards/member"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
-	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/system/socket"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -31,15 +30,15 @@ import (
 // embeddedName is the name of an embedded node, of its shard and of its directory. Its cluster's name begins with it.
 const embeddedName = "embedded"
 
-// Embedded is a cluster of one storage node in this process. It listens on loopback and owns all instruments.
+// Embedded is a cluster of one storage node in this process. It owns all instruments, and listens on a socket in its directory.
 type Embedded struct {
 	MapPath string
 	// Running ends when the node has stopped, with the reason as its cause.
 	Running context.Context
 
 	stop   context.CancelFunc
+	dir    string
 	lock   *os.File
-	ports  ports.Set
 	server atomic.Pointer[storagenode.Server]
 }
 
@@ -49,7 +48,13 @@ const embeddedSegmentBytes = 8 << 20
 // embeddedCacheBytes is the memory for recent log entries. It is small, because no follower asks for them.
 const embeddedCacheBytes = 8 << 20
 
+// embeddedDiskWait outlasts any disk that comes back. No other member could take over from a node that gave up.
+const embeddedDiskWait = 365 * 24 * time.Hour
+
 const mapFile = "shards.yaml"
+
+// embeddedSocket is relative, so that a copy of the directory does not lead to the original's node.
+const embeddedSocket socket.Path = embeddedName + ".sock"
 
 // HasEmbedded reports whether the cluster in dir is an embedded node. If dir has none, the error wraps fs.ErrNotExist.
 func HasEmbedded(dir string) (bool, error) {
@@ -79,7 +84,7 @@ func StartNode(dir string) (*Embedded, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
-	e := &Embedded{MapPath: filepath.Join(dir, mapFile), lock: lock}
+	e := &Embedded{MapPath: filepath.Join(dir, mapFile), dir: dir, lock: lock}
 	m, err := e.writeMap()
 	if err != nil {
 		return nil, errors.Join(err, e.release())
@@ -87,7 +92,7 @@ func StartNode(dir string) (*Embedded, error) {
 	c := member.Config{
 		ID:      embeddedName,
 		Log:     slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})).With("member", embeddedName),
-		Prepare: func() (member.Start, error) { return e.prepare(dir, m) },
+		Prepare: func() (member.Start, error) { return e.prepare(m.Cluster) },
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	running, stopped := context.WithCancelCause(context.Background())
@@ -104,22 +109,30 @@ func (e *Embedded) noteServer(s *storagenode.Server) (stop func(), err error) {
 	return func() { e.server.Store(nil) }, nil
 }
 
-func (e *Embedded) prepare(dir string, m *client.Map) (member.Start, error) {
-	address := m.Shards[0].Members[0].Address
-	l, err := net.Listen("tcp", address)
+func (e *Embedded) prepare(cluster string) (member.Start, error) {
+	path, err := embeddedSocket.Beside(e.MapPath)
+	if err != nil {
+		return member.Start{}, err
+	}
+	l, err := path.Listen()
+	if err != nil {
+		return member.Start{}, fmt.Errorf("%w: the directory must be on a file system that can hold a socket", err)
+	}
+	address := embeddedSocket.String()
 	return member.Start{Listener: l, Beside: e.noteServer, Server: storagenode.Options{Version: version.String()}, Replica: replica.Config{
-		Cluster: m.Cluster, Shard: embeddedName, ID: embeddedName, Address: address, DataDir: filepath.Join(dir, embeddedName),
+		Cluster: cluster, Shard: embeddedName, ID: embeddedName, Address: address, DataDir: filepath.Join(e.dir, embeddedName),
 		Peers: []datadir.Peer{{ID: embeddedName, Address: address}}, Instruments: []record.Symbol{record.MustSymbol(record.AccountStream)},
 		HeartbeatTimeout: 50 * time.Millisecond, // it waits for no other member
+		HungDiskTimeout:  embeddedDiskWait,
 		WAL: wal.Options{
 			SegmentBytes: embeddedSegmentBytes, RecycleFiles: wal.DefaultRecycleFiles * wal.DefaultSegmentBytes / embeddedSegmentBytes,
 			CacheBytes: embeddedCacheBytes, ReplayBytes: embeddedCacheBytes,
 		},
 		BallastBytes: embeddedSegmentBytes,
-	}}, err
+	}}, nil
 }
 
-// writeMap keeps the cluster's name and, if it is free, the address of the last run.
+// writeMap keeps the cluster's name. It leaves a map that names the socket, so that a node can start on a full disk.
 func (e *Embedded) writeMap() (*client.Map, error) {
 	m, err := client.LoadMap(e.MapPath)
 	switch {
@@ -131,19 +144,20 @@ func (e *Embedded) writeMap() (*client.Map, error) {
 		return nil, err
 	case !isEmbedded(m):
 		return nil, fmt.Errorf("%s is not the map of an embedded node: name it as the shard map, or use another directory", e.MapPath)
-	case e.ports.Claim(m.Shards[0].Members[0].Address):
+	case e.isOwnSocket(m.Shards[0].Members[0].Address):
 		return m, nil
 	}
-	free, err := e.ports.Free(1)
-	if err != nil {
-		return nil, err
-	}
-	m.Shards[0].Members[0].Address = free[0]
+	m.Shards[0].Members[0].Address = embeddedSocket.String()
 	text, err := m.YAML()
 	if err != nil {
 		return nil, err
 	}
 	return m, atomicfile.Write(e.MapPath, text)
+}
+
+func (e *Embedded) isOwnSocket(address string) bool {
+	own, err := embeddedSocket.Beside(e.MapPath)
+	return err == nil && own.String() == address
 }
 
 // Close stops the node. It returns the node's error if that has failed.
@@ -156,7 +170,14 @@ func (e *Embedded) Close() error {
 	return e.release()
 }
 
+// release removes the outbox's sockets, which tools that copy a directory refuse. The node's lock still keeps writers out.
 func (e *Embedded) release() error {
-	e.ports.Release()
+	box := filepath.Join(e.dir, OutboxName)
+	entries, _ := os.ReadDir(box) // there may be no outbox
+	for _, entry := range entries {
+		if entry.Type() == fs.ModeSocket {
+			_ = os.Remove(filepath.Join(box, entry.Name())) // the next start replaces it
+		}
+	}
 	return e.lock.Close()
 }

@@ -8,12 +8,14 @@ import (
 	"log/slog"
 	"net"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/socket"
 )
 
 const (
@@ -29,10 +31,19 @@ type child struct {
 	stderr io.Writer
 	log    *slog.Logger
 	ended  chan struct{} // closed when its first run has
+
+	metricsAt socket.Path // "" if it serves none
 }
 
 func newChild(path string, args []string, stderr io.Writer, log *slog.Logger) *child {
-	return &child{path, args, stderr, log, make(chan struct{})}
+	return &child{path: path, args: args, stderr: stderr, log: log, ended: make(chan struct{})}
+}
+
+// serveMetrics has the program serve its metrics and probes on a socket in dir.
+func (c *child) serveMetrics(dir string) socket.Path {
+	c.metricsAt = socket.Path(filepath.Join(dir, filepath.Base(c.path)+".sock"))
+	c.args = append(c.args, "--metrics-listen", c.metricsAt.String())
+	return c.metricsAt
 }
 
 // run runs the program once, and stops it if ctx ends. stdout may be nil.
@@ -48,6 +59,9 @@ func (c *child) run(ctx context.Context, stdout io.Writer) error {
 
 // keep runs the program until ctx ends, and starts it again whenever it stops.
 func (c *child) keep(ctx context.Context) {
+	if c.metricsAt != "" {
+		defer func() { _ = c.metricsAt.Remove() }() // the program leaves it if it is killed
+	}
 	noteEnd := sync.OnceFunc(func() { close(c.ended) })
 	for pause := restartPauseMin; ; pause = min(2*pause, restartPauseMax) {
 		began, err := time.Now(), c.run(ctx, nil)

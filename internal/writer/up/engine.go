@@ -17,7 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/cli/shell"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
-	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/system/socket"
 	"github.com/countinghouse/countinghouse/internal/writer"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
@@ -36,7 +36,7 @@ type localEngine struct {
 
 	keepHot    time.Duration
 	hasMetrics bool
-	exporterAt string // where the exporter serves its metrics, if hasMetrics
+	exporterAt socket.Path // where the exporter serves its metrics, if hasMetrics
 }
 
 func (e *localEngine) lake() string { return foreign.LakeIn(realPath(e.Dir)) }
@@ -58,6 +58,7 @@ func (e *localEngine) open(ctx context.Context, p *output.Printer) (*writer.Writ
 	if err := e.restore(ctx, p); err != nil {
 		return nil, err
 	}
+	e.IsOfUp = true
 	return e.OpenWriter(ctx)
 }
 
@@ -88,20 +89,11 @@ func (e *localEngine) startExporter(ctx context.Context, running *sync.WaitGroup
 	if e.keepHot != 0 {
 		exporter.args = append(exporter.args, "--keep-hot", e.keepHot.String())
 	}
-	var reserved ports.Set
 	if e.hasMetrics {
-		free, err := reserved.Free(1)
-		if err != nil {
-			return err
-		}
-		e.exporterAt = free[0]
-		exporter.args = append(exporter.args, "--metrics-listen", e.exporterAt)
+		e.exporterAt = exporter.serveMetrics(e.Dir)
 	}
 	e.exports = true
-	running.Go(func() {
-		defer reserved.Release()
-		exporter.keep(ctx)
-	})
+	running.Go(func() { exporter.keep(ctx) })
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package up
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
@@ -12,8 +13,8 @@ import (
 	"github.com/countinghouse/countinghouse/internal/writer/updir"
 )
 
-// join has the up that runs in the directory start the engines of --engine: the new ones, and those that are down. inUse is
-// the error if there are none.
+// join has the up that runs in the directory start the engines of --engine: the new ones, and those that are down. Without
+// that flag it means all that are down. inUse is the error if there are none.
 func (u *up) join(ctx context.Context, p *output.Printer, inUse error) error {
 	names, err := u.enrol(ctx, p, true)
 	if err != nil {
@@ -24,13 +25,15 @@ func (u *up) join(ctx context.Context, p *output.Printer, inUse error) error {
 		return err
 	}
 	for _, c := range listed {
-		isGiven := u.dirOf(c) != "" && indexOfEngine(u.given, u.engineNameOf(c)) >= 0
-		if !isGiven || slices.Contains(names, c.Name) {
+		isGiven := indexOfEngine(u.given, u.engineNameOf(c)) >= 0
+		meansAll := len(u.given) == 0 && !u.isRootImplied // up ends with a lone engine
+		isMeant := isGiven || meansAll
+		if !isMeant || u.dirOf(c) == "" || slices.Contains(names, c.Name) {
 			continue
 		}
 		switch err := u.revive(ctx, p, c); {
 		case errors.Is(err, outbox.ErrLocked):
-			p.Note("Engine %s runs already, and keeps its terms.", u.engineNameOf(c))
+			p.Note("Engine %s runs already, and keeps its terms.", cmp.Or(u.engineNameOf(c), c.Name))
 		case err != nil:
 			return ofEngine(c.Name, err)
 		default:

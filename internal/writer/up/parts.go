@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"slices"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
+	"github.com/countinghouse/countinghouse/internal/system/socket"
 	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 )
@@ -42,7 +44,7 @@ func (v *venue) parts() (all []part) {
 }
 
 // engineParts returns an engine's writer, node and exporter. w is nil if it has not started.
-func engineParts(cluster, podPrefix string, w *writer.Writer, exporterAt string) []part {
+func engineParts(cluster, podPrefix string, w *writer.Writer, exporterAt socket.Path) []part {
 	labels := func(container string) prometheus.Labels {
 		l := partLabels(podPrefix+container, container)
 		l["countinghouse_io_cluster"] = cluster
@@ -83,13 +85,13 @@ func downPart(labels prometheus.Labels) part {
 	return part{labels, gather, func(context.Context) error { return errDown }}
 }
 
-// childPart returns the program whose --metrics-listen is address. That is "" if it was not started.
-func childPart(labels prometheus.Labels, address string) part {
-	if address == "" {
+// childPart returns the program that serves its metrics at a socket. That is "" if it was not started.
+func childPart(labels prometheus.Labels, at socket.Path) part {
+	if at == "" {
 		return downPart(labels)
 	}
 	gather := func(ctx context.Context) ([]*dto.MetricFamily, error) {
-		text, err := fetch(ctx, "http://"+address+"/metrics")
+		text, err := fetch(ctx, at, "/metrics")
 		if err != nil {
 			return nil, err
 		}
@@ -98,18 +100,19 @@ func childPart(labels prometheus.Labels, address string) part {
 		return slices.Collect(maps.Values(families)), err
 	}
 	ready := func(ctx context.Context) error {
-		_, err := fetch(ctx, "http://"+address+"/readyz")
+		_, err := fetch(ctx, at, "/readyz")
 		return err
 	}
 	return part{labels, gather, ready}
 }
 
-func fetch(ctx context.Context, url string) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+func fetch(ctx context.Context, at socket.Path, route string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost"+route, nil)
 	if err != nil {
 		return nil, err
 	}
-	answer, err := http.DefaultClient.Do(request)
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return at.Dial(ctx) }
+	answer, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
 		return nil, err
 	}

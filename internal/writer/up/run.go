@@ -9,6 +9,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/system/socket"
 	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 	"github.com/countinghouse/countinghouse/internal/writer/updir"
@@ -25,7 +26,7 @@ type engineRun struct {
 	openedAt   time.Time
 	writer     *writer.Writer
 	publisher  pb.SidecarServer
-	exporterAt string
+	exporterAt socket.Path
 
 	ended context.Context // done once err is set
 	err   error

@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/internal/system/socket"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 	"github.com/countinghouse/countinghouse/internal/writer/up/access"
@@ -212,13 +213,13 @@ func (u *up) sqlServer() (*child, error) {
 	} else if !sidecar.IsLoopback(u.pg) {
 		args = append(args, "--insecure")
 	}
+	server, err := u.child("countinghouse-sql", args...)
 	if u.hasMetrics {
-		free, err := u.ports.Free(1)
-		if err != nil {
-			return nil, err
+		var at socket.Path
+		if err == nil {
+			at = server.serveMetrics(u.Dir)
 		}
-		args = append(args, "--metrics-listen", free[0])
-		u.monitor.watch(func() []part { return []part{childPart(partLabels("sql", "sql"), free[0])} })
+		u.monitor.watch(func() []part { return []part{childPart(partLabels("sql", "sql"), at)} })
 	}
-	return u.child("countinghouse-sql", args...)
+	return server, err
 }

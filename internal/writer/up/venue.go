@@ -1,7 +1,6 @@
 package up
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/cli/shell"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
@@ -207,7 +207,10 @@ func (v *venue) explainLostLake(c clusters.Cluster) string {
 }
 
 func (v *venue) explainDown(c clusters.Cluster, why error) string {
-	command := v.up.commandFor(cmp.Or(v.up.engineNameOf(c), "NAME"))
+	command := "countinghouse up --dir " + shell.Quote(v.up.Dir)
+	if name := v.up.engineNameOf(c); name != "" {
+		command = v.up.commandFor(name)
+	}
 	return fmt.Sprintf("Engine %s is down: %v. Once that is mended, start it beside the others with: %s", c.Name, why, command)
 }
 

@@ -63,9 +63,9 @@ func (f *File) load() (*client.Map, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.parsed == nil || !bytes.Equal(text, f.text) {
-		m, err := client.ParseMap(text)
+		m, err := client.ParseMapOf(f.Path, text)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", f.Path, err)
+			return nil, err
 		}
 		f.text, f.parsed = text, m
 	}
