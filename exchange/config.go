@@ -125,6 +125,9 @@ type Config struct {
 	// MayContinue, if set, is asked before a start continues a history after the record end. Its error means that later
 	// records are lost, and ends the start unless AcceptLoss is set.
 	MayContinue func(history string, end uint64) error
+	// AskLake, if set, returns nil once MayContinue knows the lake's end. A start whose volumes may be restored copies
+	// repeats the call until then.
+	AskLake func(context.Context) error
 	// MayRecord, if set, is asked before a Recorder fences the writer of a cluster that has records. Its error ends the start.
 	MayRecord func(context.Context, *client.Client) error
 

@@ -77,7 +77,7 @@ func Retire(ctx context.Context, config Config) (lost loss.Loss, err error) {
 			return lost, err
 		}
 	}
-	if removeErr := os.Remove(statefile.Path(dir)); !errors.Is(removeErr, os.ErrNotExist) {
+	if removeErr := statefile.Remove(dir); !errors.Is(removeErr, os.ErrNotExist) {
 		err = errors.Join(err, removeErr)
 	}
 	return lost, err

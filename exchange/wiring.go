@@ -31,7 +31,7 @@ func (c *Config) succession(shards *client.Client) (*succession.Config, *files) 
 		StorageWait: c.StorageWait, OfflineAfter: c.OfflineAfter, CheckpointEvery: c.CheckpointEvery,
 		Retention: journal.Retention{Keep: c.JournalKeep, BytesMax: uint64(c.JournalBytes)},
 		Yield:     c.Yield, MayDisplace: c.MayDisplace, OnFence: c.OnFence, PartnerLevel: c.partnerLevel, Engine: c.acceptForeign, MayBegin: c.MayBegin,
-		MayContinue: c.MayContinue,
+		MayContinue: c.MayContinue, AskLake: c.AskLake,
 		Journal: func(wait time.Duration) *journal.Config {
 			o := subscriber.Default()
 			return &journal.Config{

@@ -143,7 +143,7 @@ func (f *flags) bind(cmd *cobra.Command) {
 	fs.DurationVar(&f.closeWait, "close-wait", 5*time.Second, "how long shutdown waits for the outbox to be delivered, and before that for a standby")
 	fs.DurationVar(&f.checkpointEvery, "checkpoint-every", time.Minute, "how often a checkpoint is written beside the outbox; negative: only at shutdown")
 	fs.StringSliceVar(&f.checkpointsFrom, "checkpoints-from", nil, "host:port of exporters to fetch a checkpoint from if the start needs trimmed records; with --standby, of a pair's exchanges, which are asked first (default: none)")
-	fs.StringVar(&f.exporter, "exporter", "", "host:port of the --checkpoint-listen of this venue's exporter: the exchange does not start if its lake has more than the shards; it also serves checkpoints, and trimmed records for a replica (default: none)")
+	fs.StringVar(&f.exporter, "exporter", "", "host:port of the --checkpoint-listen of this venue's exporter: the exchange does not start if its lake has more than the shards, and waits for its answer if they may have been restored; it also serves checkpoints, and trimmed records for a replica (default: none)")
 	f.site.Bind(fs)
 	fs.DurationVar(&f.stopGrace, "stop-grace", time.Second, "how long shutdown waits for calls to finish")
 	fs.BoolVar(&f.standby, "standby", false, "only follow the exchange that takes orders, and answer queries")

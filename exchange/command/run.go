@@ -88,12 +88,12 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.C
 	}
 	defer site.Close()
 	config.MayBegin = site.MayBegin
-	if f.exporter != "" { // only once, so that a takeover waits for nobody
-		lake, err := lakehead.Ask(ctx, f.exporter, config.Client)
-		if err != nil {
-			config.Log.Warn("this start cannot compare its records with the lake", "error", err)
+	if f.exporter != "" {
+		exporter := &lakehead.Exporter{Address: f.exporter, Options: config.Client}
+		config.AskLake, config.MayContinue = exporter.Ask, exporter.MayContinue
+		if err := exporter.Ask(ctx); err != nil {
+			config.Log.Info("the lake's end is not known yet", "error", err)
 		}
-		config.MayContinue = lake.MayContinue
 	}
 	options := server.Options{
 		ConnectionsMax: f.connectionsMax, TLS: config.Client.TLS, Metrics: []prometheus.Collector{shards, site}, Sites: site, Refusal: site.Refusal,

@@ -41,6 +41,8 @@ type State struct {
 	// Dropped is the last known number of records lost to the policy Drop. If it is not zero, the
 	// history is incomplete.
 	Dropped uint64 `json:"dropped,omitempty"`
+	// Mark names the mark of the last start; see IsOfLastStart. The checksum leaves it out, like Durable.
+	Mark string `json:"mark,omitempty"`
 	// CRC32C is the file's checksum in 8 hex digits, computed with this field empty and without
 	// the final newline.
 	CRC32C string `json:"crc32c"`
@@ -103,7 +105,7 @@ func Load(outboxDir, cluster string) (*State, error) {
 // checksum returns the CRC32C of the state.
 func (s *State) checksum() (string, error) {
 	bare := *s
-	bare.CRC32C, bare.Durable = "", false
+	bare.CRC32C, bare.Durable, bare.Mark = "", false, ""
 	b, err := json.MarshalIndent(&bare, "", "  ")
 	return fmt.Sprintf("%08x", crc32.Checksum(b, record.Castagnoli)), err
 }

@@ -43,14 +43,15 @@ func (w *Writer) Backup(ctx context.Context) (Backup, error) {
 	return Backup{Exported: b.Exported, LagRecords: b.LagRecords, Problem: b.Problem, UnfinishedRows: b.UnfinishedRows}, nil
 }
 
-// heedLake makes the start fail beside a lake that holds more than storage. A lake that cannot be read stops only a
-// writer without records. It returns the lake's head, if that is known.
+// heedLake makes the start fail beside a lake that holds more than storage. A start that may follow a restore waits
+// for a silent exporter. An unreadable lake in Dir stops only a writer without records. It returns the head of that lake.
 func (o *Options) heedLake(ctx context.Context, config *exchange.Config) (lake lakehead.Head) {
 	var unknown error
 	switch {
 	case o.Exporter != "":
-		lake, unknown = lakehead.Ask(ctx, o.Exporter, config.Client)
-		config.MayContinue = lake.MayContinue
+		exporter := &lakehead.Exporter{Address: o.Exporter, Options: config.Client}
+		config.AskLake, config.MayContinue = exporter.Ask, exporter.MayContinue
+		unknown = exporter.Ask(ctx)
 	case o.Shards == "":
 		lake, unknown = lakehead.Read(engine.LakeIn(o.Dir))
 		config.MayContinue = func(history string, end uint64) error { return o.checkOwnLake(lake, lineage.Name(history), end) }
@@ -58,7 +59,7 @@ func (o *Options) heedLake(ctx context.Context, config *exchange.Config) (lake l
 		return lake
 	}
 	if unknown != nil && o.Log != nil {
-		o.Log.Warn("this start cannot compare its records with the lake", "error", unknown)
+		o.Log.Warn("the lake's end is not known yet", "error", unknown)
 	}
 	mayContinue := config.MayContinue
 	config.MayBegin = func(context.Context) error {

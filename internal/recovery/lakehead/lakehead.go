@@ -7,6 +7,7 @@ package lakehead
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -46,11 +47,39 @@ func (h Head) MayContinue(history string, end uint64) error {
 		"put back the newest volumes, or restore empty shards from the lake, with spec.restore or \"countinghouse restore\"", h.End, end)
 }
 
-// answerWait is how long a silent exporter delays a start.
+// answerWait is how long a silent exporter delays a start that can do without it.
 const answerWait = 3 * time.Second
 
-// Ask asks the exporter whose --checkpoint-listen is address.
-func Ask(ctx context.Context, address string, o client.Options) (Head, error) {
+// Exporter is an exporter, and its first answer. It is safe for concurrent use.
+type Exporter struct {
+	Address string // its --checkpoint-listen
+	Options client.Options
+
+	head atomic.Pointer[Head]
+}
+
+// Ask is succession.Config.AskLake. After the first answer it returns at once.
+func (e *Exporter) Ask(ctx context.Context) error {
+	if e.head.Load() != nil {
+		return nil
+	}
+	head, err := ask(ctx, e.Address, e.Options)
+	if err == nil {
+		e.head.Store(&head)
+	}
+	return err
+}
+
+// MayContinue is succession.Config.MayContinue. It objects to nothing before the first answer.
+func (e *Exporter) MayContinue(history string, end uint64) error {
+	head := e.head.Load()
+	if head == nil {
+		return nil
+	}
+	return head.MayContinue(history, end)
+}
+
+func ask(ctx context.Context, address string, o client.Options) (Head, error) {
 	transport := insecure.NewCredentials()
 	if o.TLS != nil {
 		transport = o.TLS.Client(identity.Identity{Cluster: o.TLS.Self().Cluster, Role: identity.Exporter})

@@ -47,6 +47,13 @@ func (s *start) fence(ctx context.Context) (err error) {
 		if err := s.consider(ctx); err != nil {
 			return err
 		}
+		if s.mustAwaitLake(max(s.stored.end, s.published)) {
+			if err := s.awaitLake(ctx); err != nil {
+				return err
+			}
+			s.found = nil
+			continue
+		}
 		if err := s.checkVacant(ctx); err != nil {
 			return err
 		}

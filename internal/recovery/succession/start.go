@@ -40,6 +40,7 @@ type start struct {
 	found    *survey          // nil while storage does not answer
 	known    *statefile.State // nil in FenceLater
 	from     base
+	lake     lakeDoubt
 	replayed bool          // from is used up
 	progress atomic.Uint64 // grows while long work advances
 }
@@ -63,6 +64,7 @@ func (w *Writer) Start(ctx context.Context, known *statefile.State, standby *Mir
 		return Started{}, err
 	}
 	defer func() { err = errors.Join(err, w.outbox.Release()) }()
+	s.lake = s.doubtLake(standby)
 	if err = silence; err == nil || s.needsStorage() != "" {
 		err = s.online(ctx)
 	}
@@ -165,6 +167,11 @@ func (s *start) offline(ctx context.Context, cause error) (err error) {
 	}
 	if err := s.checkBeginning(ctx); err != nil {
 		return err
+	}
+	if s.mustAwaitLake(s.published) {
+		if err := s.awaitLake(ctx); err != nil {
+			return err
+		}
 	}
 	if s.checkLake(s.published) != nil {
 		return fmt.Errorf("%w: %w", errNeeded("the lake goes further than the outbox"), cause)
@@ -421,6 +428,7 @@ func (s *start) finish(ctx context.Context) error {
 			return err
 		}
 	}
+	s.markStart()
 	if *s.known != before {
 		if err := s.Disk.StoreState(s.known); err != nil {
 			return err

@@ -163,6 +163,8 @@ type Config struct {
 	MayBegin     func(context.Context) error
 	// MayContinue fails if the lake has records of the history after end.
 	MayContinue func(history string, end uint64) error
+	// AskLake returns nil once MayContinue knows the lake's end.
+	AskLake func(context.Context) error
 	// Engine is set for the writer of another engine, whose records are not replayed. It vets the first sequence mark.
 	Engine func(first *record.AccountOpened) error
 	// Track is set for the standby of such a writer. It loads the state that the Mirror keeps instead of books.
