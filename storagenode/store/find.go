@@ -185,6 +185,9 @@ func (f *finder) isVoid(ctx context.Context, t *trail, seq uint64) (isVoid bool,
 		return nil
 	}}
 	err = cuts.instrument(t.in)
+	if seq <= t.in.view.Load().trimmed() { // a trim since the search began may have taken the cut too
+		return false, errGone
+	}
 	return isVoid, err
 }
 

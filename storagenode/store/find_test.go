@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -187,5 +188,33 @@ func TestFindAgreesWithAScan(t *testing.T) {
 			}
 		}
 		mustClose(t, m.shard)
+	}
+}
+
+func TestATrimDuringASearchRevivesNoVoidTrade(t *testing.T) {
+	sym := contracts(1)[0]
+	m := &findModel{
+		t: t, dice: rand.New(rand.NewPCG(1, 1)), shard: mustOpen(t, vfs.NewMem(), "shard", smallOptions(t)), streams: []record.Symbol{sym},
+		of: map[record.Symbol][]record.Record{}, stored: map[record.Symbol]int{},
+	}
+	defer mustClose(t, m.shard)
+	noError(t, m.shard.SetOwned(m.next(), m.streams))
+	_, err := m.shard.OpenStream(m.next(), sym, 1)
+	noError(t, err)
+	m.add(sym, record.TypeTradeExecuted, func(r *record.Record) { r.TradeExecuted().TradeID = 1 })
+	m.add(sym, record.TypeHistoryCut, func(r *record.Record) { r.HistoryCut().Records = 1 })
+	m.store()
+
+	q, err := finding.QueryOf(&storagepb.FindQuery{Sought: finding.Trades, Id: 1, Limit: 1})
+	noError(t, err)
+	f, events := finders.Get().(*finder), finding.NewEvents()
+	defer f.release()
+	f.shard, f.q, f.workMax = m.shard, q, findWorkMax
+	f.begin(m.shard.owned.Load())
+	trim, err := m.shard.describe(m.shard.find0(sym), 2)
+	trim.Where = "/lake"
+	noError(t, err, m.shard.Trim(m.next(), []StreamTrim{{Instrument: sym, Trim: trim}}))
+	if _, err := f.merge(t.Context(), events); events.Len() > 0 || !errors.Is(err, errGone) {
+		t.Errorf("%d events, %v: want the search to begin again", events.Len(), err)
 	}
 }

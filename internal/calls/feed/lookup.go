@@ -141,6 +141,18 @@ func (s *sheet) cut(n int) {
 	}
 }
 
+// drop removes the events from an index on whose global sequence numbers are in a set.
+func (s *sheet) drop(first int, globalSeqs map[uint64]bool) {
+	kept := first
+	for i := first; i < len(s.found); i++ {
+		if !globalSeqs[s.found[i].Event.GlobalSeq] {
+			s.found[kept], s.sizes[kept] = s.found[i], s.sizes[i]
+			kept++
+		}
+	}
+	s.found, s.sizes = s.found[:kept], s.sizes[:kept]
+}
+
 // fitting returns how many events fit into a page.
 func (s *sheet) fitting(limit int) int {
 	records := 0
@@ -295,7 +307,7 @@ func (l *looking) find(ctx context.Context, query *storagepb.FindQuery) (_ *hits
 			return nil, err
 		}
 		h.merge(&hits{events, busts, part.Floor})
-		if query.Sought == lookups[l.q.Lookup].sought {
+		if query.Sought == lookups[l.q.Lookup].sought || query.Sought == storagepb.Sought_SOUGHT_REJECTIONS {
 			l.noteTrim(part)
 		}
 	}

@@ -6,6 +6,7 @@ package feed
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math/big"
 	"slices"
 	"strconv"
@@ -42,18 +43,27 @@ func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
 		return nil
 	}
 	undone, settled := map[uint64]undoing{}, map[tradeKey]bool{} // the first is by the trade's global sequence number
+	trimmed := map[uint64]bool{}                                 // the trades that have left the shards since the first search
 	for _, rs := range suspects {
 		b := rs[0].TradeExecuted()
-		key := tradeKey{b.Instrument, b.TradeID}
+		key := keyOf(&rs[0])
 		if b.TradeID == 0 {
 			undone[b.MakerOrderID] = undoing{bust: rs}
 		} else if !settled[key] {
 			settled[key] = true
-			if err := l.pairNamesakes(ctx, key, undone); err != nil {
+			n, err := l.findNamesakes(ctx, key)
+			if err == nil {
+				err = l.noteLost(n, h, trimmed)
+			}
+			if err == nil {
+				err = l.pairNamesakes(ctx, n, undone)
+			}
+			if err != nil {
 				return err
 			}
 		}
 	}
+	l.drop(first, trimmed)
 	for i := first; i < len(l.found); i++ {
 		f := l.found[i]
 		bust := undone[f.Event.GlobalSeq].bust
@@ -74,22 +84,62 @@ type tradeKey struct {
 	id         uint64
 }
 
-// pairNamesakes reads all trades and busts with an id, and notes the first bust of each trade.
-func (l *looking) pairNamesakes(ctx context.Context, key tradeKey, undone map[uint64]undoing) error {
-	var all [][]record.Record
-	mayLackTrades := false
+func keyOf(r *record.Record) tradeKey { return tradeKey{r.Instrument, r.TradeExecuted().TradeID} }
+
+// namesakes are the trades and busts with one key that the shards have.
+type namesakes struct {
+	key    tradeKey
+	events [][]record.Record   // the newest first
+	trim   *storagepb.Findings // the part whose trimmed records may have the key and go furthest, or nil
+}
+
+func (l *looking) findNamesakes(ctx context.Context, key tradeKey) (*namesakes, error) {
+	n := &namesakes{key: key}
 	query := &storagepb.FindQuery{Sought: storagepb.Sought_SOUGHT_TRADES, Id: key.id, Instrument: key.instrument.String(), Limit: pageEventsMax}
 	for query.Before != 1 {
 		h, err := l.find(ctx, query)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		all, query.Before = append(all, h.events...), h.floor+1
-		mayLackTrades = mayLackTrades || slices.ContainsFunc(l.answer.Parts, func(p *storagepb.Findings) bool { return p.TrimmedGlobalSeq != 0 })
-		if len(all) > namesakesMax {
-			return status.Errorf(codes.FailedPrecondition, "over %d trades and busts of %s have the id %d: ask SQL which of them stand", namesakesMax, key.instrument, key.id)
+		n.events, query.Before = append(n.events, h.events...), h.floor+1
+		for _, part := range l.answer.Parts {
+			if part.TrimmedGlobalSeq > n.trim.GetTrimmedGlobalSeq() {
+				n.trim = part
+			}
+		}
+		if len(n.events) > namesakesMax {
+			return nil, status.Errorf(codes.FailedPrecondition, "over %d trades and busts of %s have the id %d: ask SQL which of them stand", namesakesMax, key.instrument, key.id)
 		}
 	}
+	return n, nil
+}
+
+func (n *namesakes) has(globalSeq uint64) bool {
+	_, found := slices.BinarySearchFunc(n.events, globalSeq, func(rs []record.Record, sought uint64) int { return cmp.Compare(sought, rs[0].GlobalSeq) })
+	return found
+}
+
+// noteLost adds to a set the trades that an earlier search has found, and that are not among their namesakes any more.
+// Nobody can tell now whether they stand, so the page counts them as trimmed.
+func (l *looking) noteLost(n *namesakes, earlier *hits, trimmed map[uint64]bool) error {
+	for _, rs := range earlier.events {
+		r := &rs[0]
+		isTrade := likeExchange(r.Type) == record.TypeTradeExecuted
+		if !isTrade || keyOf(r) != n.key || n.has(r.GlobalSeq) {
+			continue
+		}
+		if r.GlobalSeq > n.trim.GetTrimmedGlobalSeq() {
+			return fmt.Errorf("record %d has left the history during the search", r.GlobalSeq)
+		}
+		trimmed[r.GlobalSeq] = true
+		l.noteTrim(n.trim)
+	}
+	return nil
+}
+
+// pairNamesakes notes the first bust of each trade.
+func (l *looking) pairNamesakes(ctx context.Context, n *namesakes, undone map[uint64]undoing) error {
+	all, mayLackTrades := n.events, n.trim != nil
 	events, err := l.convert(ctx, all, Viewer{All: true})
 	if err != nil {
 		return err
