@@ -1,18 +1,19 @@
 package warehouse
 
 // Iceberg's metadata has no checksums, and one wrong bound in a manifest hides a file from queries. So the lake adds them where
-// other engines do not look: in the names of manifests and manifest lists, and in the first field of a table's version.
+// other engines do not look: in the sync marker of manifests and manifest lists, and in the first field of a table's version.
 // Files of other engines, and of releases up to v0.8, have none.
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
-	"regexp"
 	"strconv"
+	"strings"
 
 	"github.com/apache/iceberg-go"
 	iceio "github.com/apache/iceberg-go/io"
@@ -22,30 +23,49 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-func sumText(content []byte) string {
-	return fmt.Sprintf("%08x", crc32.Checksum(content, record.Castagnoli))
+const (
+	// Avro puts a marker of markerBytes after a file's header and after each block, and lets the writer choose it. Ours is
+	// markerStart, and the CRC32C of the file with zeros for its markers. So a tool that writes the file anew drops the checksum.
+	markerBytes = 16
+	markerStart = "\x00ch-crc32c\x00\x01"
+	// summedSuffix ends the names of those files.
+	summedSuffix = "-summed.avro"
+)
+
+// hasSum reports whether a manifest or a manifest list was written with a checksum.
+func hasSum(name string) bool { return strings.HasSuffix(name, summedSuffix) }
+
+// markerFor returns our marker for an Avro file that has any marker.
+func markerFor(content, present []byte) []byte {
+	blank := bytes.ReplaceAll(content, present, make([]byte, markerBytes))
+	return binary.BigEndian.AppendUint32([]byte(markerStart), crc32.Checksum(blank, record.Castagnoli))
 }
-
-var avroSum = regexp.MustCompile(`-crc([0-9a-f]{8})\.avro$`)
-
-// hasSum reports whether a manifest or a manifest list has a checksum.
-func hasSum(name string) bool { return avroSum.MatchString(name) }
 
 // writeAvro stores a manifest or a manifest list, and returns its name, which begins with stem.
 func (s *nextSnapshot) writeAvro(stem string, content []byte) (name string, err error) {
-	name = stem + "-crc" + sumText(content) + ".avro"
+	name = stem + summedSuffix
 	s.written = append(s.written, name)
 	file, err := s.to.Create(name)
 	if err != nil {
 		return "", err
 	}
-	_, err = file.Write(content)
+	random := content[len(content)-markerBytes:]
+	_, err = file.Write(bytes.ReplaceAll(content, random, markerFor(content, random)))
 	return name, errors.Join(err, file.Close())
 }
 
-// checkAvro returns a Damage if a name has a checksum, and the content has another.
+// markerIn returns the first of our markers in a file, or nil. A file that is cut before it is no Avro.
+func markerIn(content []byte) []byte {
+	at := bytes.Index(content, []byte(markerStart))
+	if at < 0 {
+		return nil
+	}
+	return content[at:min(at+markerBytes, len(content))]
+}
+
+// checkAvro returns a Damage if a file has a checksum, and does not fit it.
 func checkAvro(name string, content []byte) error {
-	if m := avroSum.FindStringSubmatch(name); m != nil && m[1] != sumText(content) {
+	if marker := markerIn(content); marker != nil && !bytes.Equal(marker, markerFor(content, marker)) {
 		return Damage{Path: name, Changed: true}
 	}
 	return nil
@@ -72,7 +92,7 @@ func versionText(metadata table.Metadata) ([]byte, error) {
 // checkListed finds a manifest list without a checksum that ends after a block, which Avro cannot tell from a whole one.
 func checkListed(s *table.Snapshot, manifests []iceberg.ManifestFile) error {
 	stated, err := strconv.Atoi(orZero(s.Summary).Properties["total-data-files"])
-	if err != nil || hasSum(s.ManifestList) {
+	if err != nil {
 		return nil
 	}
 	listed := 0
@@ -99,6 +119,9 @@ func manifestsOf(s *table.Snapshot, from iceio.IO) ([]iceberg.ManifestFile, erro
 	manifests, err := iceberg.ReadManifestList(bytes.NewReader(content))
 	if err != nil {
 		return nil, unreadable(s.ManifestList, err)
+	}
+	if markerIn(content) != nil {
+		return manifests, nil
 	}
 	return manifests, checkListed(s, manifests)
 }
