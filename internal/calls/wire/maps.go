@@ -10,7 +10,7 @@ const entryKey, entryValue = 1, 2
 // Entry adds the entry in the field to a map, which may be nil.
 func (r *Reader) Entry(texts *Texts, to map[string]string, keysMax int, field string) map[string]string {
 	var key, value string
-	entry := r.Inner()
+	entry := r.inner(r.Quota.takeKey())
 	for entry.Next() {
 		switch entry.Tag {
 		case entryKey<<3 | Delimited:
@@ -72,6 +72,7 @@ func (r *JSONReader) Map(texts *Texts, keysMax int) map[string]string {
 		if !isQuoted {
 			r.unexpected("a key in quotes")
 		}
+		r.stopAt(r.quota.takeKey())
 		key := texts.String(name)
 		if _, isTaken := m[key]; isTaken {
 			r.fail("duplicate key %s in field %s", r.shown(), r.field)

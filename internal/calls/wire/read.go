@@ -24,6 +24,7 @@ type Reader struct {
 	Tag   uint64 // the field's number<<3, with its type
 	Value uint64 // of a Varint
 	Err   error  // ends the reading
+	Quota *Quota // nil for none
 
 	message          []byte
 	start, body, end int // of the field
@@ -87,11 +88,14 @@ func (r *Reader) Text(texts *Texts, field string) string {
 }
 
 // Inner returns a reader of the message in the field.
-func (r *Reader) Inner() Reader {
+func (r *Reader) Inner() Reader { return r.inner(r.Quota.takeMessage()) }
+
+// inner returns a reader that yields nothing if there is a refusal.
+func (r *Reader) inner(refusal error) Reader {
 	if r.depth+1 >= protowire.DefaultRecursionLimit {
-		return Reader{Err: errDepth}
+		refusal = errDepth
 	}
-	return Reader{message: r.Body(), depth: r.depth + 1}
+	return Reader{Err: refusal, Quota: r.Quota, message: r.Body(), depth: r.depth + 1}
 }
 
 // Unknown is a field that its message does not have, or not with that type. The zero value is none.

@@ -14,12 +14,13 @@ type JSONReader struct {
 	field []byte // the name of the current field, as it is written
 	plain []byte // room for a string without its escapes
 	data  []byte // room for decoded base64
+	quota *Quota
 	err   error
 }
 
-// ReadJSON reads the whole input into m, with a generated method.
-func ReadJSON[M any](input []byte, m *M, decode func(*JSONReader, *M)) error {
-	r := &JSONReader{input: input}
+// ReadJSON reads the whole input into m, with a generated method. quota may be nil.
+func ReadJSON[M any](input []byte, m *M, decode func(*JSONReader, *M), quota *Quota) error {
+	r := &JSONReader{input: input, quota: quota}
 	decode(r, m)
 	r.peek()
 	if r.at < len(input) {
@@ -74,6 +75,13 @@ func (r *JSONReader) fail(format string, args ...any) {
 	r.err = fmt.Errorf("line %d:%d: %s", line, column, fmt.Sprintf(format, args...))
 }
 
+// stopAt notes an error, if there is one, that has no place in the input.
+func (r *JSONReader) stopAt(err error) {
+	if r.err == nil {
+		r.err = err
+	}
+}
+
 // shown returns the start of the last token, for an error.
 func (r *JSONReader) shown() string {
 	if r.token == len(r.input) {
@@ -123,6 +131,9 @@ type JSONObject struct {
 func (r *JSONReader) Object() JSONObject {
 	if !r.skip('{') {
 		r.invalid("message")
+	}
+	if isInner := r.field != nil; isInner {
+		r.stopAt(r.quota.takeMessage())
 	}
 	return JSONObject{r: r}
 }

@@ -29,7 +29,7 @@ func agreeOnJSON[M any, P interface {
 	proto.Message
 }](t *testing.T, b []byte, decode func(*wire.JSONReader, *M)) {
 	want, got, input := P(new(M)), new(M), bytes.Clone(b)
-	refusal, err := protojson.Unmarshal(b, want), wire.ReadJSON(input, got, decode)
+	refusal, err := protojson.Unmarshal(b, want), wire.ReadJSON(input, got, decode, nil)
 	clear(input)
 	switch {
 	case err == nil && beyondTheLibrary.MatchString(fmt.Sprint(refusal)):
@@ -99,7 +99,7 @@ func TestAPlainWordIsNoData(t *testing.T) {
 		"ios": "", "web-chat": "", "ios=": "\x8a\x8b", "-__-": "\xfb\xff\xfe",
 	} {
 		var e sidecarpb.Event
-		err := wire.ReadJSON(fmt.Appendf(nil, `{"data":%q}`, text), &e, new(sidecarwire.Decoder).EventJSON)
+		err := wire.ReadJSON(fmt.Appendf(nil, `{"data":%q}`, text), &e, new(sidecarwire.Decoder).EventJSON, nil)
 		isRefused := strings.Contains(fmt.Sprint(err), "use base64")
 		if isRefused != (want == "") || !isRefused && string(e.Data) != want {
 			t.Errorf("%s: %q, %v", text, e.Data, err)
@@ -111,7 +111,7 @@ func TestAnAmendToNoLotsIsRefused(t *testing.T) {
 	for amend, isRefused := range map[string]bool{
 		`{"volume":0}`: true, `{"volume":"0","quantity":null}`: true, `{"volume":null}`: false, `{"volume":1}`: false, `{"volume":0,"quantity":""}`: false,
 	} {
-		err := wire.ReadJSON([]byte(amend), new(sidecarpb.Amend), new(sidecarwire.Decoder).AmendJSON)
+		err := wire.ReadJSON([]byte(amend), new(sidecarpb.Amend), new(sidecarwire.Decoder).AmendJSON, nil)
 		if isRefused != (err != nil) {
 			t.Errorf("%s: %v", amend, err)
 		}
@@ -120,7 +120,7 @@ func TestAnAmendToNoLotsIsRefused(t *testing.T) {
 
 func TestNumbersAndBooleansInFieldsKeepTheirText(t *testing.T) {
 	var e sidecarpb.Event
-	err := wire.ReadJSON([]byte(`{"fields":{"a":12345678901234567890.10,"b":-1E3,"c":false,"d":null,"e":"null"}}`), &e, new(sidecarwire.Decoder).EventJSON)
+	err := wire.ReadJSON([]byte(`{"fields":{"a":12345678901234567890.10,"b":-1E3,"c":false,"d":null,"e":"null"}}`), &e, new(sidecarwire.Decoder).EventJSON, nil)
 	if got := fmt.Sprint(e.Fields); err != nil || got != "map[a:12345678901234567890.10 b:-1E3 c:false e:null]" {
 		t.Errorf("%s, %v", got, err)
 	}
@@ -142,7 +142,7 @@ func TestErrorsNameTheField(t *testing.T) {
 		`{"data":""},7`:                  `message field events: 7`,
 		`{"instrument":"\x"}`:            `field instrument has an invalid escape`,
 	} {
-		err := wire.ReadJSON([]byte(`{"events":[`+event+`]}`), new(sidecarpb.Transaction), d.TransactionJSON)
+		err := wire.ReadJSON([]byte(`{"events":[`+event+`]}`), new(sidecarpb.Transaction), d.TransactionJSON, nil)
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v, want %s", event, err, want)
 		}
@@ -156,7 +156,7 @@ func TestErrorsNameTheField(t *testing.T) {
 func TestValuesAsProgramsWriteThem(t *testing.T) {
 	var d sidecarwire.Decoder
 	var order sidecarpb.Order
-	err := wire.ReadJSON([]byte(`{"price": 9007199254740993.25, "side": "buy", "kind": "Post_Only", "timeInForce": "IOC", "offset": "offset_open"}`), &order, d.OrderJSON)
+	err := wire.ReadJSON([]byte(`{"price": 9007199254740993.25, "side": "buy", "kind": "Post_Only", "timeInForce": "IOC", "offset": "offset_open"}`), &order, d.OrderJSON, nil)
 	want := &sidecarpb.Order{
 		Price: "9007199254740993.25", Side: sidecarpb.Side_SIDE_BUY, Kind: sidecarpb.Kind_KIND_POST_ONLY,
 		TimeInForce: sidecarpb.TimeInForce_TIME_IN_FORCE_IOC, Offset: sidecarpb.Offset_OFFSET_OPEN,
@@ -172,7 +172,7 @@ func TestValuesAsProgramsWriteThem(t *testing.T) {
 		`"1970-01-01T00:00:00Z"`: refused, `"0001-01-01T00:00:00Z"`: refused, `"2600-01-01T00:00:00Z"`: refused,
 	} {
 		var got sidecarpb.Transaction
-		err := wire.ReadJSON([]byte(`{"time":`+value+`}`), &got, d.TransactionJSON)
+		err := wire.ReadJSON([]byte(`{"time":`+value+`}`), &got, d.TransactionJSON, nil)
 		isRight := err == nil && got.Time == want
 		if want == refused {
 			isRight = strings.Contains(fmt.Sprint(err), "nanoseconds")

@@ -179,7 +179,7 @@ func finish(web *http.Server) {
 
 func (s *server) grpcOptions() []grpc.ServerOption {
 	options := []grpc.ServerOption{
-		grpc.MaxRecvMsgSize(requestBytesMax), grpc.MaxConcurrentStreams(callsMax),
+		grpc.MaxConcurrentStreams(callsMax),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
 		grpc.UnaryInterceptor(dropAbandoned), grpc.NumStreamWorkers(callWorkers),
 	}
