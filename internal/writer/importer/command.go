@@ -248,8 +248,7 @@ func (j *job) run(ctx context.Context, paths []string, stderr io.Writer) (err er
 	case j.server != "":
 		server, err = j.connect(ctx, log)
 	default:
-		defer j.removeUnusedDirs()
-		err = j.prepareDirectory()
+		return j.runInDirectory(ctx, paths, stderr, log)
 	}
 	if err != nil {
 		return err
@@ -259,9 +258,6 @@ func (j *job) run(ctx context.Context, paths []string, stderr io.Writer) (err er
 	}
 	if server != nil {
 		return j.load(ctx, server)
-	}
-	if !j.dryRun {
-		return j.intoDirectory(ctx, stderr, log)
 	}
 	if err := j.check(ctx); err != nil {
 		return j.refusal(ctx, err)

@@ -32,7 +32,8 @@ type job struct {
 	stdin  io.Reader
 	sorter sorter
 
-	madeDirs []string // --dir and its parents, if they were missing
+	madeDirs     []string // --dir and its parents, if they were missing
+	extendsLocal bool     // its cluster is in --dir, and was there before
 
 	// What the files have:
 	files       []*file
@@ -91,6 +92,9 @@ func (j *job) load(ctx context.Context, to *store) error {
 	}
 	if now != j.comparedAt {
 		return errOvertaken
+	}
+	if err := j.checkRoom(); err != nil {
+		return fmt.Errorf("%w. Nothing was stored", err)
 	}
 	j.showSummary()
 	if err := j.listMarkets(ctx, to); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/calls/resend"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/writer/up"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
@@ -72,7 +73,7 @@ func (j *job) publish(ctx context.Context, to *store, after uint64) error {
 	if status.Code(err) == codes.AlreadyExists {
 		return errOvertaken
 	}
-	if err != nil {
+	if err != nil && !up.HasGivenWay(ctx) {
 		j.print.Note("A part may be stored. The same command does the rest.")
 	}
 	return err

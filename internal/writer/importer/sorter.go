@@ -51,6 +51,7 @@ type sorter struct {
 	file    *os.File
 	runs    []*io.SectionReader
 	size    int64 // of the file
+	count   int64 // of its rows
 }
 
 func (s *sorter) add(r row) error {
@@ -78,6 +79,7 @@ func (s *sorter) spill() (err error) {
 		s.size += int64(n)
 	}
 	s.runs = append(s.runs, io.NewSectionReader(s.file, begin, s.size-begin))
+	s.count += int64(len(s.rows))
 	s.rows = s.rows[:0]
 	return out.Flush()
 }
@@ -103,6 +105,9 @@ func (s *sorter) each(yield func(row) error) error {
 	}
 	return nil
 }
+
+// meanIDBytes is valid after each, and rounds down.
+func (s *sorter) meanIDBytes() int64 { return max(s.size/max(s.count, 1)-headBytes, 0) }
 
 func (s *sorter) close() {
 	if s.file != nil {

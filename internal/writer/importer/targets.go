@@ -31,9 +31,32 @@ import (
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
+// runInDirectory gives up before the engines in --dir run out of room.
+func (j *job) runInDirectory(ctx context.Context, paths []string, stderr io.Writer, log *slog.Logger) error {
+	defer j.removeUnusedDirs()
+	if err := j.prepareDirectory(); err != nil {
+		return err
+	}
+	checkRoom := func() error { return up.CheckRoom(j.dir, 0) }
+	if err := checkRoom(); err != nil {
+		return err
+	}
+	ctx, stop := up.WhileRoom(ctx, checkRoom)
+	defer stop()
+	err := j.intoDirectory(ctx, paths, stderr, log)
+	if errors.Is(err, context.Canceled) && up.HasGivenWay(ctx) { // before it has opened its cluster
+		return fmt.Errorf("%w. Nothing was stored", context.Cause(ctx))
+	}
+	return err
+}
+
 // intoDirectory loads a cluster below --dir. A first import is checked before that cluster is made.
-func (j *job) intoDirectory(ctx context.Context, stderr io.Writer, log *slog.Logger) error {
+func (j *job) intoDirectory(ctx context.Context, paths []string, stderr io.Writer, log *slog.Logger) error {
+	if err := j.readFiles(ctx, paths); err != nil {
+		return j.refusal(ctx, err)
+	}
 	local := up.Local{Dir: filepath.Join(j.dir, j.engine), Log: log, Stderr: stderr}
+	j.extendsLocal = updir.MayExist(local.Dir)
 	if !updir.MayHaveRecords(local.Dir) {
 		if err := j.compare(ctx, new(store), 0); err != nil || j.lists {
 			return err

@@ -32,8 +32,6 @@ const (
 	completionPoll = 50 * time.Millisecond
 	// importsWait is how long incomplete lakes delay the start of SQL.
 	importsWait = 30 * time.Second
-	// enginesRoomBytes must stay free for the engines when up completes a lake. Their nodes refuse records below 256 MiB.
-	enginesRoomBytes = 320 << 20
 )
 
 var errBusy = errors.New("another process works on the cluster")

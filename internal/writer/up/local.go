@@ -37,6 +37,7 @@ const (
 )
 
 // Run restores the store if only its lake is left, and calls work with the open writer. Then it completes the lake, and lists it.
+// If it gives way on a full disk, it removes a cluster that it has made itself.
 func (l Local) Run(ctx context.Context, p *output.Printer, work func(calls pb.SidecarServer, shards, lake string) error) error {
 	root := filepath.Dir(l.Dir)
 	if err := foreign.CheckNotRetired(root); err != nil {
@@ -50,6 +51,22 @@ func (l Local) Run(ctx context.Context, p *output.Printer, work func(calls pb.Si
 		return err
 	}
 	defer lock.Close()
+	isOwn := !updir.MayExist(l.Dir)
+	err = l.fill(ctx, p, work)
+	if err == nil {
+		return l.list(p)
+	}
+	if !HasGivenWay(ctx) {
+		return err
+	}
+	if !isOwn {
+		return fmt.Errorf("%w. A part may be stored, and the same command does the rest", context.Cause(ctx))
+	}
+	return errors.Join(fmt.Errorf("%w. Nothing was kept", context.Cause(ctx)), os.RemoveAll(l.Dir))
+}
+
+// fill returns once the writer and the exporter have stopped.
+func (l Local) fill(ctx context.Context, p *output.Printer, work func(calls pb.SidecarServer, shards, lake string) error) error {
 	e := &localEngine{stderr: l.Stderr, log: program.Log{Level: "warn", Format: "text"}}
 	e.Dir, e.Log = l.Dir, l.Log
 	e.setImportTerms()
@@ -66,9 +83,13 @@ func (l Local) Run(ctx context.Context, p *output.Printer, work func(calls pb.Si
 	if err := e.runExporter(ctx, new(struct{}), "--once", "--data-dir", l.Dir, "--lake", e.lake()); err != nil {
 		return fmt.Errorf("all is stored, but the lake is not complete: run the same command again: %w", err)
 	}
+	return nil
+}
+
+func (l Local) list(p *output.Printer) error {
 	isNew, err := listLake(l.Dir)
 	if isNew {
-		p.Note("A running up shows the trades now. Otherwise start it: countinghouse up --dir %s", shell.Quote(root))
+		p.Note("A running up shows the trades now. Otherwise start it: countinghouse up --dir %s", shell.Quote(filepath.Dir(l.Dir)))
 	}
 	return err
 }
