@@ -182,15 +182,16 @@ class Servers:
         return answer
 
     def _connect(self, address: Address, seconds: float) -> HTTPConnection:
-        connected = socket.create_connection((address.host, address.port), min(seconds, CONNECT_SECONDS))
-        try:
-            connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            if address.is_secure and self._trust:
-                connected = self._trust.shake_hands(connected, address.host)
-                self._trust.check(connected)
-        except BaseException:
-            connected.close()
-            raise
+        def dial() -> socket.socket:
+            plain = socket.create_connection((address.host, address.port), min(seconds, CONNECT_SECONDS))
+            try:
+                plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            except BaseException:
+                plain.close()
+                raise
+            return plain
+
+        connected = self._trust.connect(dial, address.host) if address.is_secure and self._trust else dial()
         connection = HTTPConnection(address.host, address.port)
         connection.sock = connected
         connection.auto_open = 0  # or it would reconnect by itself, without TLS

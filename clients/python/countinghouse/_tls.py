@@ -5,7 +5,9 @@ import os
 import re
 import socket
 import ssl
+from collections.abc import Callable
 from contextlib import suppress
+from functools import cached_property
 from pathlib import Path
 
 from ._errors import Denied
@@ -17,6 +19,16 @@ class Trust:
     def __init__(self) -> None:
         self.context = ssl.create_default_context()
 
+    def connect(self, dial: Callable[[], socket.socket], host: str) -> ssl.SSLSocket:
+        with dial() as plain:  # the handshake takes the socket over
+            secured = self.shake_hands(plain, host)
+        try:
+            self.check(secured)
+        except BaseException:
+            secured.close()
+            raise
+        return secured
+
     def shake_hands(self, plain: socket.socket, host: str) -> ssl.SSLSocket:
         return self.context.wrap_socket(plain, server_hostname=host)
 
@@ -25,7 +37,7 @@ class Trust:
 
 
 class Pinned(Trust):
-    """Accepts only the certificate that a key of "countinghouse up" names, under any host name."""
+    """Accepts the server that a key of "countinghouse up" names, under any host name, and a proxy that Trust accepts."""
 
     def __init__(self, fingerprint: str) -> None:
         self.fingerprint = fingerprint.lower()
@@ -33,10 +45,41 @@ class Pinned(Trust):
         self.context.check_hostname = False
         self.context.verify_mode = ssl.CERT_NONE
 
+    @cached_property
+    def proxies(self) -> Trust:
+        return Trust()
+
+    def connect(self, dial: Callable[[], socket.socket], host: str) -> ssl.SSLSocket:
+        try:
+            return super().connect(dial, host)
+        except Denied as mismatch:
+            try:
+                return self.proxies.connect(dial, host)  # the ssl module verifies only during a handshake
+            except ssl.SSLCertVerificationError as error:
+                advice = "behind a proxy that ends TLS, this machine must trust the proxy's certificate, as through SSL_CERT_FILE"
+                raise Denied(f"{mismatch}; {advice} ({error.verify_message})") from None
+
     def check(self, secured: ssl.SSLSocket) -> None:
-        shown = hashlib.sha256(secured.getpeercert(binary_form=True) or b"").hexdigest()
-        if not shown.startswith(self.fingerprint):
-            raise Denied("the server's certificate is not the one that the key names: check the address and the key")
+        shown = secured.getpeercert(binary_form=True) or b""
+        with suppress(ValueError):
+            if self.names(shown) or self.names(public_key_of(shown)) or self.names_original(secured, public_key_of(shown)):
+                return
+        raise Denied("the server's certificate is not the one that the key names: check the address and the key")
+
+    def names(self, der: bytes) -> bool:
+        return hashlib.sha256(der).hexdigest().startswith(self.fingerprint)
+
+    def names_original(self, secured: ssl.SSLSocket, public_key: bytes) -> bool:
+        """A key of v0.8 names a certificate, which comes after a renewed one. The handshake proves only their public key."""
+        return any(self.names(der) and public_key_of(der) == public_key for der in chain_of(secured))
+
+
+def chain_of(secured: ssl.SSLSocket) -> list[bytes]:
+    """Returns the certificates that the server has sent. The call for that is private before Python 3.13."""
+    if hasattr(secured, "get_unverified_chain"):
+        return list(secured.get_unverified_chain())
+    ask = getattr(getattr(secured, "_sslobj", None), "get_unverified_chain", list)
+    return [ssl.PEM_cert_to_DER_cert(certificate.public_bytes()) for certificate in ask()]
 
 
 class Identities(Trust):
@@ -105,10 +148,22 @@ def content_at(der: bytes, at: int) -> tuple[int, int]:
     return start, start + length
 
 
+SEQUENCE, INTEGER, VERSION = 0x30, 0x02, 0xA0
+
+
 def public_key_of(der: bytes) -> bytes:
-    """Returns the SubjectPublicKeyInfo of a verified certificate of version 3."""
-    certificate, _ = content_at(der, 0)
-    at, _ = content_at(der, certificate)
-    for _skipped in ("version", "serial number", "algorithm", "issuer", "validity", "subject"):
-        _, at = content_at(der, at)
-    return der[at : content_at(der, at)[1]]
+    """Returns the SubjectPublicKeyInfo of a certificate of version 3.
+
+    It raises ValueError for any other form. OpenSSL takes some, in which a stranger could make another key look like this one.
+    """
+
+    def element(at: int, tag: int) -> tuple[int, int]:
+        if len(der) < at + 2 or der[at] != tag or der[at + 1] == 0x80:  # that length is indefinite
+            raise ValueError("the certificate is not of version 3, in DER")
+        return content_at(der, at)
+
+    certificate, _ = element(0, SEQUENCE)
+    at, _ = element(certificate, SEQUENCE)
+    for tag in VERSION, INTEGER, SEQUENCE, SEQUENCE, SEQUENCE, SEQUENCE:  # the last four: algorithm, issuer, validity and subject
+        _, at = element(at, tag)
+    return der[at : element(at, SEQUENCE)[1]]

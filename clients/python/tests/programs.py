@@ -118,7 +118,7 @@ class Site:
             program.kill()
 
 
-def certify(directory: Path, name: str, identity: str = "", authority: str = "") -> Path:
+def certify(directory: Path, name: str, identity: str = "", authority: str = "", host: str = "") -> Path:
     """Makes a tls_dir, as docs/operating/certificates.md does. Without an authority, its certificate signs itself."""
     (directory / name).mkdir()
     command = f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -days 2 -subj /CN={name}"
@@ -127,6 +127,8 @@ def certify(directory: Path, name: str, identity: str = "", authority: str = "")
         command += f" -CA {authority}/tls.crt -CAkey {authority}/tls.key -addext basicConstraints=CA:FALSE"
         command += f" -addext extendedKeyUsage=serverAuth,clientAuth -addext subjectAltName=URI:spiffe://{identity}"
         (directory / name / "ca.crt").write_bytes((directory / authority / "tls.crt").read_bytes())
+    elif host:
+        command += f" -addext subjectAltName=IP:{host}"
     subprocess.run(command.split(), cwd=directory, check=True, capture_output=True)
     return directory / name
 

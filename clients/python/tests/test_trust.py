@@ -29,6 +29,38 @@ def test_a_key_reaches_only_the_server_that_it_names(tmp_path: Path, monkeypatch
     assert "Bearer" not in asked[0]
 
 
+def key_for(pinned: bytes) -> str:
+    return "secret-" + hashlib.sha256(pinned).hexdigest()[:32]
+
+
+def test_keys_outlast_a_renewal(tmp_path: Path) -> None:
+    server, stranger = certify(tmp_path, "server"), certify(tmp_path, "stranger")
+    original = (server / "tls.crt").read_text()
+    public = subprocess.check_output(["openssl", "pkey", "-in", server / "tls.key", "-pubout", "-outform", "der"])
+    renewed = subprocess.check_output(["openssl", "req", "-x509", "-key", server / "tls.key", "-subj", "/CN=renewed"], text=True)
+    (server / "tls.crt").write_text(renewed + original)
+    (stranger / "tls.crt").write_text((stranger / "tls.crt").read_text() + original)
+    for key in key_for(public), key_for(ssl.PEM_cert_to_DER_cert(original)):
+        with scripted(answer({}), tls_dir=server) as (url, asked):
+            ch.Lookups(url, key=key).trades(1)
+        assert len(asked) == 1
+        with scripted(tls_dir=stranger) as (url, asked), pytest.raises(ch.Denied, match="not the one"):
+            ch.Lookups(url, key=key).trades(1)
+        assert asked == []
+
+
+def test_a_key_passes_a_proxy_that_the_machine_trusts_for_its_host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    proxy, other = certify(tmp_path, "proxy", host="127.0.0.1"), certify(tmp_path, "other", host="127.0.0.2")
+    (tmp_path / "trusted").write_text((proxy / "tls.crt").read_text() + (other / "tls.crt").read_text())
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "trusted"))
+    with scripted(answer({}), tls_dir=proxy) as (url, asked):
+        ch.Lookups(url, key=key_for(b"up")).trades(1)
+    assert asked[0].endswith(key_for(b"up"))
+    with scripted(tls_dir=other) as (url, asked), pytest.raises(ch.Denied, match="proxy"):
+        ch.Lookups(url, key=key_for(b"up")).trades(1)
+    assert asked == []
+
+
 @pytest.mark.parametrize(
     ("address", "key"),
     [("http://example.invalid:7071", "secret"), ("https://127.0.0.1:0", "a\nsecret"), ("https://a:secret@127.0.0.1:0", "")],
