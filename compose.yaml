@@ -5,9 +5,9 @@ services:
       context: .
       dockerfile: source.Dockerfile
       args: [GO_IMAGE] # another image with Go and g++, if that variable is set
-    # --insecure asks for no key, which is safe only while the ports stay on 127.0.0.1. For other machines, remove both,
-    # and put this machine's name in --allow-host: the log then shows the keys.
-    command: [/countinghouse, up, --dir, /data, --host, 0.0.0.0, --allow-host, up, --insecure]
+    # The log of the first start shows the keys, and commands that use them. For other machines, take 127.0.0.1 out of the ports,
+    # and put this machine's name in its place in --allow-host.
+    command: [/countinghouse, up, --dir, /data, --host, 0.0.0.0, --allow-host, 127.0.0.1, --allow-host, up]
     ports: ["127.0.0.1:7070-7072:7070-7072"]
     volumes: ["data:/data"]
     restart: unless-stopped

@@ -42,6 +42,7 @@ func withoutCompose(t *testing.T, flags string) []string {
 		"docker compose up", fmt.Sprintf("%s -d --name ch-up --restart %s --stop-timeout %.0f -p %s LAKE_IMAGE:TAG %s %s\n%s",
 			run, up.Restart, grace.Seconds(), strings.Join(up.Ports, " -p "), strings.Join(up.Command, " "), flags, awaitUp),
 		"docker compose exec up", "docker exec ch-up",
+		"docker compose cp up:", "docker cp ch-up:",
 		"docker compose stop", "docker stop ch-up",
 		"docker compose run", run,
 		" up /countinghouse", " LAKE_IMAGE:TAG /countinghouse",

@@ -89,10 +89,12 @@ func (r *reader) useContainer() (position string) {
 	r.run(`printf 'time,symbol,price,quantity\n2020-01-02T03:04:05Z,OLD,5,1\n' >trades.csv; chmod a+r trades.csv`)
 	r.follow("up.md", "In a container", withoutCompose(r.T, "--engine spot")...)
 	printed := func(pattern string) string { return r.await("docker logs ch-up", pattern) }
-	r.run(printed(`curl .*/v1/publish.*`))
-	r.await(printed(`psql .*`), `(?s)spot.*100\.25.*history.*OLD`)
-	event := r.await(printed(`curl .*/v1/feed.*`)+"'&types=trade&untilNow=true'", `id: .*\n(event.*\n)?data: .*100\.25`)
-	r.await("curl -sS 127.0.0.1:7071"+publishing(2), `"sequence": *"2"`)
+	withKeys := printed(`ENGINE_KEY=\S+`) + "; " + printed(`READER_KEY=\S+`) + "; "
+	r.run(withKeys + printed(`curl .*/v1/publish.*`))
+	r.await(withKeys+strings.Replace(printed(`PGPASSWORD=.*`), "/data/up.access/", "", 1), `(?s)spot.*100\.25.*history.*OLD`)
+	event := r.await(withKeys+printed(`curl .*/v1/feed.*`)+"'&types=trade&untilNow=true'", `id: .*\n(event.*\n)?data: .*100\.25`)
+	const curl = `curl -sS --cacert tls.crt -H "Authorization: Bearer $ENGINE_KEY" https://127.0.0.1:7071`
+	r.await(withKeys+curl+publishing(2), `"sequence": *"2"`)
 	if code := r.run("docker stop ch-up >/dev/null; docker wait ch-up"); code != "0\n" {
 		r.Fatal("exit code ", code)
 	}
