@@ -135,8 +135,12 @@ func (c *session) authenticate() error {
 			return &failure{code: invalidAuthorization, message: err.Error()}
 		}
 	}
-	if rules.Passwords == "" {
-		return nil // there is no TLS, because with TLS the handshake requires a certificate
+	needsPassword, err := rules.NeedsPassword(func() error { return rules.Users.Check(c.socket) })
+	if err != nil {
+		return &failure{code: invalidAuthorization, message: err.Error()}
+	}
+	if !needsPassword {
+		return nil
 	}
 	if err := c.checkPassword(); err != nil {
 		return &failure{code: invalidPassword, message: "login of " + quoteName(c.user) + ": " + err.Error()}
@@ -181,7 +185,7 @@ func (c *session) checkPassword() error {
 	if answer, err = exchange.Finish(last.Data); err != nil {
 		return err
 	}
-	if rules := &c.server.config.Access; rules.Host != nil {
+	if rules := &c.server.config.Access; rules.FollowsPasswords() {
 		c.trusted = func() error { return rules.CheckUnchanged(c.user, exchange) }
 	}
 	c.backend.Send(&pgproto3.AuthenticationSASLFinal{Data: answer})

@@ -109,7 +109,7 @@ func newServer(engine *query.Engine, defined *catalog, config Config) *Server {
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.done.Go(s.watchClients)
-	if s.config.Access.TLS != nil || s.config.Access.Host != nil {
+	if s.config.Access.TLS != nil || s.config.Access.FollowsPasswords() {
 		s.done.Go(s.watchTrust)
 	}
 	return s

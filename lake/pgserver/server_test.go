@@ -124,7 +124,7 @@ func TestServer(t *testing.T) {
 	e := openEngine(t)
 	for name, test := range map[string]func(*testing.T, *query.Engine){
 		"sessions": testSessions, "activity": testActivity, "recordings": testRecordings, "psql": testPsql, "types": testTypes, "parameters": testParameters, "errors": testErrors,
-		"bounds": testBounds, "idle": testIdle, "cursors": testCursors, "cursors of SQL": testCursorsOfSQL, "access": testAccess, "prepared statements": testPreparedStatements,
+		"bounds": testBounds, "idle": testIdle, "cursors": testCursors, "cursors of SQL": testCursorsOfSQL, "access": testAccess, "other users": testOtherUsers, "prepared statements": testPreparedStatements,
 		"idle timeouts": testIdleTimeouts, "settings as values": testSettingsAsValues, "zones": testZones, "meanings": testMeanings, "values of Go": testValuesOfGo,
 		"numeric parameters": testNumericParameters, "numeric texts": testNumericTexts, "numeric arithmetic": testNumericArithmetic,
 		"copy formats": testCopyFormats, "copy refusals": testCopyRefusals, "copy streams": testCopyStreams, "copy extended": testCopyExtended,

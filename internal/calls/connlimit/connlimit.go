@@ -3,6 +3,8 @@
 // A server can not tell who has connected until the first call arrives. So a new connection is a newcomer at first, and
 // its first call decides whether it stays. Clients may hold seven eighths of the places. If all places are taken, a new
 // connection replaces a refused one, or else the oldest newcomer. A connection that was admitted is never replaced.
+//
+// A server that an engine shares with readers admits nobody for good but that engine: see Shared.
 package connlimit
 
 import (
@@ -10,6 +12,7 @@ import (
 	"container/list"
 	"context"
 	"net"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -35,6 +38,8 @@ const (
 	// refusedFor is how long a refused connection stays open, so that its client learns why. Closing it then makes the
 	// client try its other addresses.
 	refusedFor = 250 * time.Millisecond
+	// roomPoll is how often a new connection looks for a place while all that it could replace are too young.
+	roomPoll = 2 * time.Millisecond
 
 	reservedAgent = "countinghouse-reserved"
 )
@@ -56,13 +61,14 @@ func isReserved(ctx context.Context, call *tap.Info) bool {
 type Limit struct {
 	max, clientsMax int
 	refusedFor      time.Duration
+	grace           time.Duration // how long a newcomer is safe from being replaced
 	open            prometheus.Gauge
 	refusals        prometheus.Counter
 
 	mu sync.Mutex
 	// Each open connection is in one of these lists, oldest first.
 	// Invariant: together they have at most max elements, and clients has at most clientsMax.
-	newcomers, refused, clients, reserved list.List
+	newcomers, refused, idle, clients, reserved list.List
 }
 
 // New returns a limit of at least one connection. subsystem is the middle of its metrics' names.
@@ -103,7 +109,11 @@ func (l *listener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		c := &Conn{Conn: raw, limit: l.limit}
-		loser := l.limit.enter(c)
+		loser, wait := l.limit.enter(c)
+		for wait > 0 { // later connections wait in the kernel's queue, and keep their order
+			time.Sleep(min(wait, roomPoll))
+			loser, wait = l.limit.enter(c)
+		}
 		if loser != nil {
 			_ = loser.Close() // its client will try again
 		}
@@ -113,28 +123,54 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-// enter adds a newcomer. At the limit it returns the connection to close, which is c if all others are admitted.
-func (l *Limit) enter(c *Conn) (loser *Conn) {
+// enter adds a newcomer. At the limit it returns the connection to close, which is c if all others are admitted. If it returns
+// a wait instead, it has changed nothing.
+func (l *Limit) enter(c *Conn) (loser *Conn, wait time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.count() == l.max {
+		loser, wait = l.weakest()
+		if wait > 0 {
+			return nil, wait
+		}
 		if l.refused.Len() == 0 { // a refused connection is counted already
 			l.refusals.Inc()
 		}
-		oldest := cmp.Or(l.refused.Front(), l.newcomers.Front())
-		if oldest == nil {
-			return c
+		if loser == nil {
+			return c, 0
 		}
-		loser = oldest.Value.(*Conn)
 		l.move(loser, nil)
 	}
 	l.move(c, &l.newcomers)
-	return loser
+	return loser, 0
+}
+
+// weakest returns the connection that a new one replaces, or how long it takes until there is one, or neither. REQUIRES: mu held.
+func (l *Limit) weakest() (loser *Conn, wait time.Duration) {
+	refused, idle, newcomer := oldest(&l.refused), oldest(&l.idle), oldest(&l.newcomers)
+	if refused != nil || newcomer == nil {
+		return cmp.Or(refused, idle), 0
+	}
+	wait = l.grace - time.Since(newcomer.since)
+	switch {
+	case idle != nil && wait > 0, idle != nil && idle.since.Before(newcomer.since):
+		return idle, 0
+	case wait > 0:
+		return nil, wait
+	}
+	return newcomer, 0
+}
+
+func oldest(of *list.List) *Conn {
+	if of.Len() == 0 {
+		return nil
+	}
+	return of.Front().Value.(*Conn)
 }
 
 // count returns the number of open connections. REQUIRES: mu held.
 func (l *Limit) count() int {
-	return l.newcomers.Len() + l.refused.Len() + l.clients.Len() + l.reserved.Len()
+	return l.newcomers.Len() + l.refused.Len() + l.idle.Len() + l.clients.Len() + l.reserved.Len()
 }
 
 // move puts a connection into another list. With nil it frees the connection's place. REQUIRES: mu held.
@@ -143,23 +179,13 @@ func (l *Limit) move(c *Conn, to *list.List) {
 		from.Remove(c.element)
 	}
 	if to != nil {
-		c.element = to.PushBack(c)
+		c.element, c.since = to.PushBack(c), time.Now()
 	}
 	l.open.Set(float64(l.count()))
 }
 
 // ServerOption makes a server admit or refuse each connection at its first call. A refused call is not executed.
 func (l *Limit) ServerOption() grpc.ServerOption { return grpc.InTapHandle(l.admit) }
-
-// ServerOptionAfter is ServerOption with a check that each call must pass first. Until one does, its connection stays a newcomer.
-func (l *Limit) ServerOptionAfter(check func(*tap.Info) error) grpc.ServerOption {
-	return grpc.InTapHandle(func(ctx context.Context, call *tap.Info) (context.Context, error) {
-		if err := check(call); err != nil {
-			return ctx, err
-		}
-		return l.admit(ctx, call)
-	})
-}
 
 func (l *Limit) admit(ctx context.Context, call *tap.Info) (context.Context, error) {
 	c := Of(ctx)
@@ -185,10 +211,15 @@ func (l *Limit) judge(c *Conn, reserved bool) {
 	case l.clients.Len() < l.clientsMax:
 		l.move(c, &l.clients)
 	default:
-		l.move(c, &l.refused)
-		l.refusals.Inc()
-		time.AfterFunc(l.refusedFor, func() { _ = c.Close() })
+		l.refuse(c)
 	}
+}
+
+// refuse closes a connection after refusedFor. REQUIRES: mu held.
+func (l *Limit) refuse(c *Conn) {
+	l.move(c, &l.refused)
+	l.refusals.Inc()
+	time.AfterFunc(l.refusedFor, func() { _ = c.Close() })
 }
 
 // Conn is a connection that holds a place.
@@ -198,8 +229,10 @@ type Conn struct {
 	Faults atomic.Int32
 
 	limit   *Limit
-	in      atomic.Pointer[list.List] // nil once it is closed; written with limit.mu held, like element
+	in      atomic.Pointer[list.List] // nil once it is closed; written with limit.mu held, like what follows
 	element *list.Element
+	since   time.Time // when it came into its list
+	reads   int       // that run; only Shared counts them
 }
 
 // Close closes the connection and frees its place.
@@ -222,12 +255,12 @@ func (a localAddr) Unwrap() net.Addr { return a.Addr }
 // LocalAddr implements net.Conn.
 func (c *Conn) LocalAddr() net.Addr { return localAddr{c.Conn.LocalAddr(), c} }
 
-// Of returns the connection of a call, or nil if it did not come through Listen.
+// Of returns the connection of a gRPC call or an HTTP request, or nil if it did not come through Listen.
 func Of(ctx context.Context) *Conn {
-	p, ok := peer.FromContext(ctx)
-	if !ok {
-		return nil
+	address := ctx.Value(http.LocalAddrContextKey)
+	if p, isGRPC := peer.FromContext(ctx); isGRPC && address == nil {
+		address = p.LocalAddr
 	}
-	local, _ := p.LocalAddr.(localAddr)
+	local, _ := address.(localAddr)
 	return local.conn
 }

@@ -164,6 +164,9 @@ func (c *connection) isSocketEmpty() bool {
 // CloseWrite lets net/http deliver a refusal before it closes a connection with unread bytes.
 func (c *connection) CloseWrite() error { return c.Conn.(*net.TCPConn).CloseWrite() }
 
+// SyscallConn implements syscall.Conn.
+func (c *connection) SyscallConn() (syscall.RawConn, error) { return c.raw, nil }
+
 // localAddr leads from a request to its connection. Both servers give a request only the connection's addresses.
 type localAddr struct {
 	net.Addr

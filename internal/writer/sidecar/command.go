@@ -15,10 +15,13 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
+	"github.com/countinghouse/countinghouse/internal/system/localuser"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 )
@@ -27,9 +30,13 @@ type flags struct {
 	WriterFlags
 	pairFlags
 	listen map[string]*string // by flag
+	users  localuser.Users
 	log    program.Log
 	site   host.Flags
 }
+
+// AllowUserUsage describes the flag localuser.Flag.
+const AllowUserUsage = "a `user` of this machine, by name or number, who may call without --tls-dir, beside root and the server's own; may be repeated"
 
 // Command returns the command "sidecar".
 func Command(format *output.Format) *cobra.Command {
@@ -47,7 +54,10 @@ func Command(format *output.Format) *cobra.Command {
 			if f.Log, err = f.log.Logger(cmd.ErrOrStderr()); err != nil {
 				return err
 			}
-			if err := f.complete(); err != nil {
+			switch err := f.complete(); {
+			case errors.Is(err, program.ErrUsage):
+				return err
+			case err != nil:
 				return fmt.Errorf("%w: %w", program.ErrUsage, err)
 			}
 			return f.run(cmd.Context(), output.New(*format, cmd.OutOrStdout(), cmd.ErrOrStderr()))
@@ -72,6 +82,7 @@ func Command(format *output.Format) *cobra.Command {
 		"http-listen":    fs.String("http-listen", "", "the same for publishing as JSON, and the feed as server-sent events (default: none)"),
 		"metrics-listen": fs.String("metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz, /readyz and /stoppable (default: none)"),
 	}
+	fs.Var(&f.users, localuser.Flag, AllowUserUsage)
 	f.log.Bind(fs)
 	return cmd
 }
@@ -92,8 +103,8 @@ func (f *flags) complete() error {
 		return fmt.Errorf("--other-site: %w", err)
 	}
 	for _, flag := range []string{"listen", "http-listen"} {
-		if address := *f.listen[flag]; address != "" && f.TLSDir == "" && !IsLoopback(address) {
-			return fmt.Errorf("--%s %s can be reached from other machines: give --tls-dir, or listen on 127.0.0.1", flag, address)
+		if err := program.CheckEncrypted(flag, *f.listen[flag], f.TLSDir); err != nil {
+			return err
 		}
 	}
 	_, err := os.Stat(f.Dir)
@@ -114,15 +125,17 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 	}
 	registry := program.Registry()
 	s := &server{log: f.Log, healthy: health.NewServer(), registry: registry, hasNode: f.Dir != "" && f.Shards == ""}
+	s.exposure.Users = f.users
 	announce := func() error {
 		s.announced.Store(true)
 		return f.printReady(p, s, listeners)
 	}
 	if f.Dir != "" {
+		updir.Conceal(f.Dir, f.Log)
 		s.engine = &seat{flags: f, server: s, registry: registry, announce: announce}
 	}
 	if l := listeners["metrics-listen"]; l != nil { // a start may take long, and must not look like a dead process
-		defer s.probes(registry).Serve(l, f.Log).Close()
+		defer s.probes(registry).Serve(connlimit.ForProbes(l), f.Log).Close()
 	}
 	run := func(ctx context.Context) error {
 		<-ctx.Done()

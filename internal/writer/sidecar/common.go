@@ -14,12 +14,14 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/system/localuser"
 )
 
 // CommonFeed is the sidecar's server with the common feed, and without a writer.
 type CommonFeed struct {
 	Clusters *feed.Common
 	TLS      *identity.Source // nil for none
+	Users    localuser.Users  // who may call without TLS, beside root and the user of this process
 	// GrantsAll gives each caller all clusters, unless it is a trader. Otherwise it gets those that it could read directly.
 	GrantsAll bool
 	Log       *slog.Logger
@@ -27,7 +29,7 @@ type CommonFeed struct {
 
 // Serve answers until ctx is done. httpOn may be nil.
 func (f CommonFeed) Serve(ctx context.Context, grpcOn, httpOn net.Listener) error {
-	s := &server{tls: f.TLS, log: f.Log, healthy: health.NewServer()}
+	s := &server{tls: f.TLS, exposure: Exposure{Users: f.Users}, log: f.Log, healthy: health.NewServer()}
 	s.common = feed.NewCommonServer(f.Clusters, s.viewer, f.permit)
 	return s.serve(ctx, grpcOn, httpOn, func(ctx context.Context) error {
 		<-ctx.Done()

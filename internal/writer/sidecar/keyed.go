@@ -3,26 +3,24 @@ package sidecar
 import (
 	"context"
 	"crypto/tls"
+	"io"
 	"net"
-	"net/http"
-	"slices"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
-	"google.golang.org/grpc/tap"
 
-	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
-	"github.com/countinghouse/countinghouse/internal/calls/httpapi"
 	"github.com/countinghouse/countinghouse/internal/calls/keys"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
-// Keyed guards the listeners beyond loopback of a server without a cluster's certificates: they encrypt, and ask for a key.
+// Keyed has the keys of a server without a cluster's certificates. Beyond loopback it encrypts, and asks everybody for a key. On
+// loopback it asks only the other users of the machine.
 type Keyed struct {
-	Certificate tls.Certificate
+	Certificate *keys.Shown
 	// Find returns nil for a key that is not valid.
 	Find func(key string) *keys.Holder
 }
@@ -30,31 +28,16 @@ type Keyed struct {
 var errKey = status.Error(codes.Unauthenticated, `the key is missing, wrong or replaced: send the one that up has printed as "Authorization: Bearer KEY", `+
 	`or in a browser as the password; "countinghouse new-key" replaces a lost one`)
 
-// Guards reports whether a listener's address needs a key. k may be nil.
+// Guards reports whether a listener's address encrypts, and always needs a key. k may be nil.
 func (k *Keyed) Guards(address string) bool { return k != nil && !IsLoopback(address) }
 
+// config resumes no session, so each connection sees the present certificate, and nothing is sent before a request.
 func (k *Keyed) config(protocol string) *tls.Config {
-	return &tls.Config{Certificates: []tls.Certificate{k.Certificate}, MinVersion: tls.VersionTLS12, NextProtos: []string{protocol}}
+	return &tls.Config{GetCertificate: k.Certificate.GetCertificate, MinVersion: tls.VersionTLS12, NextProtos: []string{protocol}, SessionTicketsDisabled: true}
 }
 
-// Encrypt returns a listener for HTTPS.
-func (k *Keyed) Encrypt(l net.Listener) net.Listener { return tls.NewListener(l, k.config("http/1.1")) }
-
-// Guard serves a request for as long as its key is valid.
-func (k *Keyed) Guard(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		key := keys.Of(r)
-		holder := k.Find(key)
-		if holder == nil {
-			w.Header().Set("WWW-Authenticate", `Basic realm="Countinghouse: any name, and the key as the password"`)
-			httpapi.Refuse(w, errKey)
-			return
-		}
-		ctx, cancel := k.whileValid(context.WithValue(r.Context(), callerKey{}, holder.ID), key)
-		defer cancel(nil)
-		next.ServeHTTP(w, r.WithContext(ctx))
-	})
-}
+// encrypt returns a listener for HTTPS.
+func (k *Keyed) encrypt(l net.Listener) net.Listener { return tls.NewListener(l, k.config("http/1.1")) }
 
 // whileValid returns a context that ends with the cause errKey once a key is not valid any more.
 func (k *Keyed) whileValid(ctx context.Context, key string) (context.Context, context.CancelCauseFunc) {
@@ -69,32 +52,44 @@ func (k *Keyed) whileValid(ctx context.Context, key string) (context.Context, co
 	return ctx, cancel
 }
 
-func (k *Keyed) grpcOptions(limit *connlimit.Limit) []grpc.ServerOption {
-	return []grpc.ServerOption{grpc.Creds(credentials.NewTLS(k.config("h2"))), limit.ServerOptionAfter(k.admit), grpc.ChainStreamInterceptor(k.watch)}
+func (k *Keyed) credentials() credentials.TransportCredentials {
+	return credentials.NewTLS(k.config("h2"))
 }
 
-// admit sees a call before its message is read, so a stranger's message takes no memory.
-func (k *Keyed) admit(call *tap.Info) error {
-	holder := k.Find(keyIn(call.Header))
-	switch {
-	case holder == nil:
-		return errKey
-	case !slices.Contains(access[call.FullMethodName], holder.ID.Role):
-		return status.Errorf(codes.PermissionDenied, "the %s's key may not call %s", holder.Name, call.FullMethodName)
-	}
-	return nil
+// optionalTLS encrypts for the clients that begin with TLS. Ours do whenever they have a key.
+type optionalTLS struct {
+	credentials.TransportCredentials
 }
 
-// watch ends a stream whose key is replaced.
-func (k *Keyed) watch(server any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
-	header, _ := metadata.FromIncomingContext(stream.Context())
-	ctx, cancel := k.whileValid(stream.Context(), keyIn(header))
-	defer cancel(nil)
-	err := next(server, boundedStream{stream, ctx})
-	if cause := context.Cause(ctx); status.Code(cause) == codes.Unauthenticated {
-		return cause
+// tlsHandshake is the first byte of a client of TLS.
+const tlsHandshake = 0x16
+
+// ServerHandshake runs under the server's time limit for new connections.
+func (o optionalTLS) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	first := make([]byte, 1)
+	if _, err := io.ReadFull(conn, first); err != nil {
+		return nil, nil, err
 	}
-	return err
+	conn = &rewound{conn, first}
+	if first[0] == tlsHandshake {
+		return o.TransportCredentials.ServerHandshake(conn)
+	}
+	return insecure.NewCredentials().ServerHandshake(conn)
+}
+
+// rewound is a connection whose first bytes are read again.
+type rewound struct {
+	net.Conn
+	first []byte
+}
+
+func (r *rewound) Read(into []byte) (int, error) {
+	if len(r.first) == 0 {
+		return r.Conn.Read(into)
+	}
+	n := copy(into, r.first)
+	r.first = r.first[n:]
+	return n, nil
 }
 
 func keyIn(header metadata.MD) string {

@@ -22,18 +22,23 @@ func isFromPage(r *http.Request) bool {
 }
 
 // isFromOwnPage needs Origin only over plain HTTP beyond loopback, where browsers leave Sec-Fetch-Site out.
-func isFromOwnPage(r *http.Request) bool {
+func (e Exposure) isFromOwnPage(r *http.Request) bool {
 	if site := r.Header.Get("Sec-Fetch-Site"); site != "" {
 		return site == "same-origin"
 	}
 	origin, err := url.Parse(r.Header.Get("Origin"))
-	return err == nil && strings.EqualFold(origin.Host, r.Host)
+	if err != nil {
+		return false
+	}
+	isProxied := IsLoopback(r.Host) || hostOf(r.Host) == r.Host // a proxy puts its target there, or leaves the port out
+	isAllowedName := e.allows(origin.Host) && !IsLoopback(origin.Host)
+	return strings.EqualFold(origin.Host, r.Host) || (isProxied && isAllowedName)
 }
 
-func refuseOtherSites(next http.Handler) http.Handler {
+func (e Exposure) refuseOtherSites(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isFromPage(r) && !isFromOwnPage(r) {
-			httpapi.Refuse(w, status.Error(codes.PermissionDenied, "a web page of another site may not call this server"))
+		if isFromPage(r) && !e.isFromOwnPage(r) {
+			httpapi.Refuse(w, status.Error(codes.PermissionDenied, "a web page of another site may not call this server; a proxy must pass the header Host on as it is"))
 			return
 		}
 		w.Header().Set("X-Content-Type-Options", "nosniff")

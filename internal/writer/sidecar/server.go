@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/net/netutil"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health"
@@ -20,7 +19,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/calls/hangup"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
@@ -109,13 +107,9 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run fun
 	if s.hasNode {
 		events.ShareProcess()
 	}
-	limit := connlimit.New(connectionsMax, "sidecar")
-	keyed, options := s.exposure.Keyed, []grpc.ServerOption{limit.ServerOption()}
-	if keyed.Guards(grpcOn.Addr().String()) {
-		options = keyed.grpcOptions(limit)
-	}
-	s.exposure.isWebKeyed = httpOn != nil && keyed.Guards(httpOn.Addr().String())
-	calls := grpc.NewServer(append(s.grpcOptions(), options...)...)
+	grpcDoor := s.doorOf(grpcOn)
+	s.exposure.isWebKeyed = httpOn != nil && s.doorOf(httpOn).entrance == forKeys
+	calls := grpc.NewServer(append(s.grpcOptions(), grpcDoor.grpcOptions()...)...)
 	events.Register(calls)
 	pair := s.engine.paired()
 	if s.site != nil {
@@ -135,16 +129,15 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run fun
 		storagepb.RegisterRelayServer(calls, pair.Member)
 	}
 	g, serving := errgroup.WithContext(ctx)
-	g.Go(func() error { return calls.Serve(limit.Listen(hangup.Listen(grpcOn))) })
+	g.Go(func() error { return calls.Serve(grpcDoor.listen(grpcOn)) })
 	web := &http.Server{Handler: s.handler(events), ReadHeaderTimeout: stopGrace, IdleTimeout: time.Minute, ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug)}
 	if httpOn != nil {
-		if httpOn = netutil.LimitListener(hangup.Listen(httpOn), connectionsMax); s.tls != nil {
+		httpDoor := s.doorOf(httpOn)
+		httpOn, web.Handler = httpDoor.encrypt(httpDoor.listen(httpOn)), httpDoor.guard(web.Handler)
+		if s.tls != nil {
 			config := s.tls.ServerConfig()
 			config.NextProtos = []string{"http/1.1"}
 			httpOn = tls.NewListener(httpOn, config)
-		}
-		if s.exposure.isWebKeyed {
-			httpOn, web.Handler = keyed.Encrypt(httpOn), keyed.Guard(web.Handler)
 		}
 		g.Go(func() error { return web.Serve(httpOn) })
 	}
@@ -182,6 +175,7 @@ func (s *server) grpcOptions() []grpc.ServerOption {
 		grpc.MaxConcurrentStreams(callsMax),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
 		grpc.UnaryInterceptor(dropAbandoned), grpc.NumStreamWorkers(callWorkers),
+		grpc.ConnectionTimeout(stopGrace), // a stop waits for silent connections
 	}
 	if s.tls == nil {
 		return options

@@ -1,6 +1,7 @@
 package up
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,36 +9,88 @@ import (
 	"net/url"
 	"os"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/countinghouse/countinghouse/internal/calls/keys"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/shell"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 	"github.com/countinghouse/countinghouse/internal/writer/up/access"
 )
 
-// guard has the addresses beyond loopback encrypt and ask for a key, unless --insecure is given.
-func (u *up) guard() (err error) {
-	if u.exposure.Insecure || len(u.openAddresses()) == 0 {
+// renewEvery is how often up looks whether the machine has a new address, or the certificate ends soon.
+const renewEvery = time.Minute
+
+// guard has up ask other users and machines for a key, unless --insecure is given.
+func (u *up) guard() error {
+	if u.exposure.Insecure {
 		return nil
 	}
-	if u.access, err = access.Prepare(u.Dir, u.ownNames()); err != nil {
+	err := u.openAccess()
+	if err != nil && len(u.openAddresses()) == 0 { // up can start on a full disk
+		u.Log.Warn("only root and up's own user can call it, because it cannot check keys", "error", err)
+		return nil
+	}
+	return err
+}
+
+func (u *up) openAccess() error {
+	files, err := access.Prepare(u.Dir)
+	if err != nil {
 		return err
 	}
-	find, err := u.access.Finder(u.Log)
-	u.exposure.Keyed = &sidecar.Keyed{Certificate: u.access.Certificate, Find: find}
-	return err
+	u.renew(files)
+	shown, err := keys.OpenShown(files.Path, u.Log)
+	if err != nil {
+		return err
+	}
+	find, err := files.Finder(u.Log)
+	if err != nil {
+		return err
+	}
+	u.access, u.exposure.Keyed = files, &sidecar.Keyed{Certificate: shown, Find: find}
+	return nil
+}
+
+func (u *up) renew(files *access.Dir) {
+	if err := files.Renew(u.ownHosts()); err != nil {
+		u.Log.Warn("the certificate is not renewed yet: clients with a copy of tls.crt may refuse it", "error", err)
+	}
+}
+
+// keepRenewing renews the certificate until stop is called.
+func (u *up) keepRenewing() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var renewing sync.WaitGroup
+	renewing.Go(func() {
+		for u.access != nil && sleep.For(ctx, renewEvery) {
+			u.renew(u.access)
+		}
+	})
+	return func() {
+		cancel()
+		renewing.Wait()
+	}
 }
 
 func (u *up) isGuarded(address string) bool { return u.exposure.Keyed.Guards(address) }
 
-// ownNames returns the names and addresses by which clients may know this machine.
-func (u *up) ownNames() []string {
-	names := append([]string{"localhost", loopback, "::1"}, machineAddresses()...)
+func (u *up) ownHosts() access.Hosts {
 	name, _ := os.Hostname() // the other names do without it
-	for _, address := range append([]string{name, u.grpc, u.http, u.pg}, u.allowedHosts...) {
-		if host := hostOf(address); isName(host) && !slices.Contains(names, host) {
+	return access.Hosts{
+		Given: namesIn(u.allowedHosts),
+		Found: namesIn(append([]string{"localhost", loopback, "::1", name, u.grpc, u.http, u.pg}, machineAddresses()...)),
+	}
+}
+
+// namesIn returns the hosts of addresses, as far as a certificate can have them.
+func namesIn(addresses []string) (names []string) {
+	for _, address := range addresses {
+		if host := hostOf(address); isName(host) {
 			names = append(names, host)
 		}
 	}
@@ -99,13 +152,14 @@ type printedKeys struct {
 	NewKey      string `json:"newKey"` // the command, without its last word
 }
 
-// makeKeys makes those that are missing. It is called just before they are printed, because only their hashes are kept.
+// makeKeys makes those that are missing. It is called just before they are printed, because only their hashes are kept. On
+// loopback the owner needs none, and makes those of other users with new-key.
 func (u *up) makeKeys() (*printedKeys, error) {
-	if u.access == nil {
+	if u.access == nil || len(u.openAddresses()) == 0 {
 		return nil, nil
 	}
 	made := &printedKeys{
-		Certificate: u.access.CertificateFile(), CurlPin: access.CurlPin(u.access.Certificate), NewKey: "countinghouse new-key --dir " + shell.Quote(u.Dir),
+		Certificate: u.access.CertificateFile(), CurlPin: u.access.CurlPin(), NewKey: "countinghouse new-key --dir " + shell.Quote(u.Dir),
 	}
 	for name, key := range map[string]*string{access.Engine: &made.Engine, access.Reader: &made.Reader} {
 		has, err := u.access.Has(name)
@@ -124,8 +178,8 @@ func NewKey(format *output.Format) *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use:   "new-key --dir DIR engine|reader",
-		Short: "Replace one of the two keys that up asks for beyond loopback",
-		Long: "Replace one of the two keys that up asks for beyond loopback, and print the new one. up may go on running.\n\n" +
+		Short: "Make or replace one of the two keys that up asks other users and machines for",
+		Long: "Make or replace one of the two keys that up asks other users and machines for, and print it. up may go on running.\n\n" +
 			"The reader's old key ends within seconds, with its streams and SQL connections.\n" +
 			"The engine's old key works until the new one is first used, so a running engine loses nothing.",
 		Example:   "  countinghouse new-key --dir data reader",
@@ -134,7 +188,7 @@ func NewKey(format *output.Format) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			files, err := access.Open(dir)
 			if errors.Is(err, fs.ErrNotExist) {
-				return usage(fmt.Errorf("--dir %s has no keys: up makes them when it first listens beyond loopback, as with --host 0.0.0.0", dir))
+				return usage(fmt.Errorf("--dir %s has no certificate for keys yet: start up there once, without --insecure", dir))
 			}
 			if err != nil {
 				return err

@@ -3,6 +3,7 @@ package up
 import (
 	"fmt"
 	"net"
+	"net/http"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -19,7 +20,7 @@ func (u *up) bindAddresses(fs *pflag.FlagSet) {
 	fs.StringVar(&u.pg, "pg-listen", loopback+":7072", "host:port for PostgreSQL clients")
 	fs.StringVar(&u.metricsAt, "metrics-listen", "", "host:port for the Prometheus metrics of all parts, at /metrics, and for /healthz and /readyz (default: none)")
 	fs.StringVar(&u.host, "host", loopback, "`address` to listen on with the default ports, such as 0.0.0.0; beyond loopback all is encrypted, and needs a key")
-	fs.BoolVar(&u.exposure.Insecure, "insecure", false, "ask for no key beyond loopback: whoever reaches the addresses can publish and read all records, unencrypted")
+	fs.BoolVar(&u.exposure.Insecure, "insecure", false, "ask nobody for a key: whoever reaches the addresses can publish and read all records, unencrypted")
 	fs.StringSliceVar(&u.allowedHosts, "allow-host", nil, "a host `name` by which clients call, for the certificate and the printed commands, or to allow it without keys; may be repeated")
 }
 
@@ -71,11 +72,25 @@ func (u *up) claimPorts(fs *pflag.FlagSet) (release func(), err error) {
 		return nil, err
 	}
 	probes := u.monitor.probes(u.Log)
-	if u.isGuarded(u.metricsAt) { // a supervisor's probes have no key, and learn only the names of parts
-		l, probes.Metrics = u.exposure.Keyed.Encrypt(l), u.exposure.Keyed.Guard(probes.Metrics)
-	}
+	probes.Ready = inTurn(probes.Ready)
+	l, probes.Metrics = u.exposure.GuardMetrics(l, inTurn(probes.Metrics)) // a supervisor's probes have no key, and learn only the names of parts
 	server := probes.Serve(l, u.Log)
 	return func() { _ = server.Close() }, nil
+}
+
+// probesAtOnce bounds the requests to one path of --metrics-listen that run. Each opens a connection to each child.
+const probesAtOnce = 2
+
+func inTurn(next http.Handler) http.Handler {
+	turns := make(chan struct{}, probesAtOnce)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case turns <- struct{}{}:
+			defer func() { <-turns }()
+			next.ServeHTTP(w, r)
+		case <-r.Context().Done():
+		}
+	})
 }
 
 func (u *up) claimPort(e endpoint, isChosen bool) error {

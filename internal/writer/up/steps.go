@@ -113,7 +113,7 @@ func (s *firstSteps) setCommands() {
 	statement := fmt.Sprintf("'select %s from trades order by time desc limit 10'", columns)
 	c.CurlSQL = fmt.Sprintf("%s %s/v1/sql -d %s", s.curl("-sS", readerKey), s.Page, statement)
 	c.Query = fmt.Sprintf("psql %s -c %s", s.SQL, statement)
-	if strings.HasSuffix(s.SQL, encryptedSQL) {
+	if strings.Contains(s.SQL, verifiedSQL) {
 		c.Query = fmt.Sprintf("PGPASSWORD=$%s psql '%s' -c %s", readerKey, s.SQL, statement)
 	}
 }
@@ -172,6 +172,9 @@ func (s *firstSteps) print(p *output.Printer) error {
 	}
 	if c.Query != "" {
 		p.Line("\nQuery:\n\n    %s\n    %s", c.CurlSQL, c.Query)
+	}
+	if strings.Contains(s.SQL, verifiedSQL) {
+		p.Line("\nOn another machine, or outside a container, give sslrootcert a copy of %s.", s.Keys.Certificate)
 	}
 	for _, why := range s.Missing {
 		p.Line("\n%s", why)

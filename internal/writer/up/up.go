@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -24,6 +26,7 @@ import (
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 	"github.com/countinghouse/countinghouse/internal/writer/up/access"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
 )
 
 // up is a sidecar with an embedded node for each engine, and the lake's programs beside it.
@@ -35,7 +38,7 @@ type up struct {
 	isRootImplied bool          // that engine runs, although the file did not list it at the start
 	exposure      sidecar.Exposure
 	allowedHosts  []string
-	access        *access.Dir // nil unless an address asks for a key
+	access        *access.Dir // nil if up has no keys
 	grpc, http    string
 	host          string // of the addresses that no flag gives
 	pg, metricsAt string
@@ -52,8 +55,8 @@ func Command(format *output.Format) *cobra.Command {
 		Long: "Run the whole storage on this machine: publishing, the feed, the lake and SQL.\n\n" +
 			"It prints commands that publish, follow and query, and runs until Ctrl-C. The next start goes on from there.\n" +
 			"DIR/lake is the backup. A stop completes it, and a start that finds only the lake restores from it.\n" +
-			"It listens on loopback, and takes a free port if a default one is in use. For other machines give --host 0.0.0.0:\n" +
-			"it then encrypts, and prints a key for the engine and one for readers.\n\n" +
+			"It listens on loopback, and takes a free port if a default one is in use. Other users of this machine need a key\n" +
+			"from new-key. For other machines give --host 0.0.0.0: it then encrypts, and prints a key for the engine and one for readers.\n\n" +
 			"Each --engine gets its own cluster and lake in DIR/NAME, and DIR/clusters.yaml lists them. All share the ports: a request\n" +
 			"names its engine, and feed and SQL cover every cluster of the list. Later starts run them all, named or not. To add an\n" +
 			"engine while the others trade, give this command in a second terminal.",
@@ -114,6 +117,7 @@ func (u *up) run(cmd *cobra.Command, p *output.Printer) error {
 		return err
 	}
 	u.Dir = realPath(u.Dir)
+	updir.Conceal(u.Dir, u.Log)
 	lock, err := u.lock()
 	if errors.Is(err, errRunning) {
 		if u.keepHot != 0 {
@@ -130,6 +134,7 @@ func (u *up) run(cmd *cobra.Command, p *output.Printer) error {
 		return err
 	}
 	defer release()
+	defer u.keepRenewing()()
 	if _, err := u.enrol(cmd.Context(), p, false); err != nil {
 		return err
 	}
@@ -183,13 +188,14 @@ func (u *up) urlOf(address string) string {
 	return "http://" + u.forClients(address)
 }
 
-const encryptedSQL = "?sslmode=require"
+// verifiedSQL is followed by the file with the authority. No other server has a certificate of that one, so the host may have any name.
+const verifiedSQL = "?sslmode=verify-ca&sslrootcert="
 
 // readersSQL returns the URL for SQL clients, without a password.
 func (u *up) readersSQL() string {
 	address := "postgresql://reader@" + u.forClients(u.pg) + "/countinghouse"
 	if u.isGuarded(u.pg) {
-		return address + encryptedSQL
+		return address + verifiedSQL + strings.NewReplacer("%2F", "/", "+", "%20").Replace(url.QueryEscape(u.access.CertificateFile()))
 	}
 	return address
 }
@@ -200,7 +206,7 @@ func (u *up) ownSQL() string {
 		return u.readersSQL()
 	}
 	own := url.URL{Scheme: "postgresql", User: url.UserPassword(access.OwnUser, u.access.OwnPassword), Host: reachable(u.pg), Path: "/countinghouse"}
-	return own.String() + encryptedSQL
+	return own.String() + "?sslmode=require"
 }
 
 func (u *up) sqlServer() (*child, error) {
@@ -208,10 +214,13 @@ func (u *up) sqlServer() (*child, error) {
 	if root := u.clusterList().Implied; u.isRootImplied {
 		args = append(args, "--shards", root.Shards, "--lake", root.Lake)
 	}
-	if u.isGuarded(u.pg) {
-		args = append(args, "--host-tls-dir", u.access.Path, "--password-file", u.access.PasswordFile())
-	} else if !sidecar.IsLoopback(u.pg) {
+	switch {
+	case u.exposure.Insecure:
 		args = append(args, "--insecure")
+	case u.isGuarded(u.pg):
+		args = append(args, "--host-tls-dir", u.access.Path, "--password-file", u.access.PasswordFile())
+	case u.access != nil:
+		args = append(args, "--password-file", u.access.PasswordFile(), "--allow-user", strconv.Itoa(os.Geteuid()))
 	}
 	server, err := u.child("countinghouse-sql", args...)
 	if u.hasMetrics {

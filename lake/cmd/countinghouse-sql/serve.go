@@ -2,11 +2,9 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"net"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -14,7 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/calls/keys"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/system/localuser"
 	"github.com/countinghouse/countinghouse/lake/flightserver"
 	"github.com/countinghouse/countinghouse/lake/internal/selfcheck"
 	"github.com/countinghouse/countinghouse/lake/pgserver"
@@ -28,6 +28,7 @@ type serving struct {
 	metrics                reach.Metrics
 	passwords, hostTLS     string
 	insecure               bool
+	users                  localuser.Users
 	connections            int
 	statementTimeout       time.Duration
 }
@@ -38,10 +39,11 @@ func (s *serving) bind(cmd *cobra.Command) {
 	fs.StringVar(&s.pgListen, "pg-listen", "", "`host:port` to answer PostgreSQL clients on, instead of one query")
 	fs.StringVar(&s.flightListen, "flight-listen", "", "`host:port` to answer Arrow Flight SQL clients on, for Python and large results")
 	fs.StringVar(&s.passwords, "password-file", "", "`file` with names and passwords of clients without a certificate")
-	fs.StringVar(&s.hostTLS, "host-tls-dir", "", "`directory` with tls.crt and tls.key that encrypt --pg-listen, in place of --tls-dir; needs --password-file")
+	fs.StringVar(&s.hostTLS, "host-tls-dir", "", "`directory` with tls.crt and tls.key that encrypt --pg-listen, in place of --tls-dir; may change at any time; needs --password-file")
 	cmd.MarkFlagsMutuallyExclusive("host-tls-dir", "tls-dir")
 	cmd.MarkFlagsMutuallyExclusive("host-tls-dir", "flight-listen")
 	fs.BoolVar(&s.insecure, "insecure", false, "allow addresses beyond loopback without --tls-dir: nothing is encrypted, and without --password-file anybody can read all records")
+	fs.Var(&s.users, localuser.Flag, "a `user` of this machine, by name or number, who needs no password without TLS, beside root and the server's own; may be repeated")
 	fs.IntVar(&s.connections, "connections-max", 100, "`number` of clients that may be connected")
 	fs.DurationVar(&s.statementTimeout, "statement-timeout", 5*time.Minute, "`time` after which a client's query ends, unless it asks for more")
 }
@@ -67,7 +69,7 @@ func (s *serving) check() error {
 
 // run serves until ctx ends.
 func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards, log *slog.Logger) error {
-	rules := access.Rules{Passwords: s.passwords, Unencrypted: s.insecure}
+	rules := access.Rules{Passwords: s.passwords, Unencrypted: s.insecure, Users: s.users}
 	if e.Clusters != nil {
 		rules.Gate = e.Clusters
 	}
@@ -81,11 +83,11 @@ func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards
 		s.metrics.MustRegister(source)
 	}
 	if s.hostTLS != "" {
-		host, err := tls.LoadX509KeyPair(filepath.Join(s.hostTLS, "tls.crt"), filepath.Join(s.hostTLS, "tls.key"))
+		host, err := keys.OpenShown(s.hostTLS, log)
 		if err != nil {
 			return fmt.Errorf("%w: --host-tls-dir: %w", program.ErrUsage, err)
 		}
-		rules.Host = &host
+		rules.Host = host
 	}
 	checker := selfcheck.New(e)
 	s.metrics.Ready = checker

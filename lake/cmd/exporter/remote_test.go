@@ -151,7 +151,7 @@ func TestUpAsksForKeysBeyondLoopback(t *testing.T) {
 	u.says(c.CurlQuery, reader, "100.25")
 	u.says(c.CurlQuery, wrong, refused)
 	u.says(c.Query, wrong, "password is wrong")
-	u.says(strings.Replace(c.Query, "=require", "=disable", 1), reader, "not encrypted")
+	u.says(strings.Replace(c.Query, "=verify-ca", "=disable", 1), reader, "not encrypted")
 	u.says(`PGPASSWORD=$READER_KEY psql '`+u.SQL+`' -c "from read_text('`+u.dir+`/data/up.access/tls.key')"`, reader, "ERROR")
 	const trusting = "curl -sS --cacert data/up.access/tls.crt "
 	u.says(trusting+"-u me:$READER_KEY "+u.Page+"/v1/status", reader, `"durable"`)
@@ -195,8 +195,10 @@ func TestUpAsksForKeysBeyondLoopback(t *testing.T) {
 	u.says(c.Query, newReader, "100.25")
 	u.stop()
 
+	check(t, os.Rename(filepath.Join(u.dir, "data/up.access/tls.crt"), filepath.Join(u.dir, "tls.crt"))) // a client's copy
 	check(t, os.RemoveAll(filepath.Join(u.dir, "data/up.access")))
 	u = startKeyedUp(t, u.dir)
 	u.says(u.Commands.Query, u.Keys.Reader, "100.25")
+	u.says(strings.Replace(c.Query, u.dir+"/data/up.access/", "", 1), u.Keys.Reader, "certificate verify failed")
 	u.stop()
 }

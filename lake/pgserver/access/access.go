@@ -2,7 +2,7 @@
 //
 // With TLS, a client authenticates by a certificate whose role may read records. If there
 // is a password file, a name and a password suffice. Without TLS nothing is encrypted,
-// and servers listen only on loopback.
+// and servers listen only on loopback, for some users of the machine.
 package access
 
 import (
@@ -13,18 +13,19 @@ import (
 	"slices"
 
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/calls/keys"
+	"github.com/countinghouse/countinghouse/internal/system/localuser"
 )
 
 // Roles may read records; see docs/reference/roles.md.
 var Roles = []identity.Role{identity.Exchange, identity.Reader, identity.Operator}
 
-// Rules say who may connect. The zero value admits everybody who can reach a loopback
-// address.
+// Rules say who may connect. The zero value admits root and the user of this process, on loopback.
 type Rules struct {
 	// TLS holds the server's certificate and the authorities that it trusts.
 	TLS *identity.Source
 	// Host, in place of TLS, only encrypts. It needs Passwords. A connection then ends when its user's line changes.
-	Host *tls.Certificate
+	Host *keys.Shown
 	// Passwords is a file with a line name:verifier for each user; see Verifier. It is
 	// read at each login.
 	Passwords string
@@ -32,8 +33,11 @@ type Rules struct {
 	Gate interface {
 		Admit(tls.ConnectionState) error
 	}
-	// Unencrypted allows listeners without TLS that other machines can reach.
+	// Unencrypted allows listeners without TLS that other machines can reach. Without Passwords it admits everybody.
 	Unencrypted bool
+	// Users are admitted like the user of this process, if there is no TLS. With Passwords they all need one, unless Users has
+	// somebody. A connection then ends when its user's line changes.
+	Users localuser.Users
 }
 
 // Check returns an error if the rules do not allow a server at an address.
@@ -50,11 +54,32 @@ func (r *Rules) Check(address net.Addr) error {
 	return nil
 }
 
+// NeedsPassword decides on a client without a certificate. checkUser returns what Users.Check says of its connection. The error
+// says why the client may not connect at all.
+func (r *Rules) NeedsPassword(checkUser func() error) (bool, error) {
+	isEncrypted := r.TLS != nil || r.Host != nil
+	switch {
+	case isEncrypted:
+		return true, nil
+	case r.Passwords != "":
+		return len(r.Users) == 0 || checkUser() != nil, nil
+	case r.Unencrypted:
+		return false, nil
+	}
+	if err := checkUser(); err != nil {
+		return false, fmt.Errorf("%w: the server's owner can let you in with --%s or --password-file", err, localuser.Flag)
+	}
+	return false, nil
+}
+
+// FollowsPasswords reports whether a connection ends when its user's line changes.
+func (r *Rules) FollowsPasswords() bool { return r.Host != nil || len(r.Users) > 0 }
+
 // ServerTLS returns the TLS configuration of a server, nil for none. If there is a
 // password file, client certificates are optional.
 func (r *Rules) ServerTLS() *tls.Config {
 	if r.Host != nil {
-		return &tls.Config{Certificates: []tls.Certificate{*r.Host}, MinVersion: tls.VersionTLS12}
+		return &tls.Config{GetCertificate: r.Host.GetCertificate, MinVersion: tls.VersionTLS12}
 	}
 	if r.TLS == nil {
 		return nil

@@ -1,4 +1,4 @@
-// Package access keeps what makes up safe beyond loopback: its certificate, and the hashes of its two keys.
+// Package access keeps what lets other machines and users into up: its certificates, and the hashes of its two keys.
 //
 // The keys are in a file like a gateway's. The reader's key is also in a file of the SQL server's passwords.
 package access
@@ -38,10 +38,11 @@ const OwnUser = "up"
 
 // Dir is the subdirectory of up for these files. No engine can have its name.
 type Dir struct {
-	Path        string
-	Certificate tls.Certificate
+	Path string
 	// OwnPassword is that of OwnUser. It is derived from the certificate's private key.
 	OwnPassword string
+
+	trusted tls.Certificate // those of CertificateFile, with the private key
 }
 
 func pathIn(root string) string { return filepath.Join(root, "up.access") }
@@ -68,7 +69,7 @@ func Open(root string) (*Dir, error) {
 	}
 	private, err := os.ReadFile(d.privateFile())
 	if err == nil {
-		d.Certificate, err = tls.X509KeyPair(certificate, private)
+		d.trusted, err = tls.X509KeyPair(certificate, private)
 	}
 	if err != nil { // not wrapped: it must not pass for a first start
 		return nil, fmt.Errorf("%s: %s: restore that directory, or remove it to get a new certificate and new keys", d.Path, err.Error())
@@ -77,11 +78,11 @@ func Open(root string) (*Dir, error) {
 	return d, nil
 }
 
-// Prepare is Open, but first makes a certificate for some hosts if there is none. The caller must have up's lock.
-func Prepare(root string, hosts []string) (*Dir, error) {
+// Prepare is Open, but first makes an authority if there is none. The caller must have up's lock.
+func Prepare(root string) (*Dir, error) {
 	d, err := Open(root)
 	if errors.Is(err, fs.ErrNotExist) {
-		if err = (&Dir{Path: pathIn(root)}).create(hosts); err == nil {
+		if err = (&Dir{Path: pathIn(root)}).create(); err == nil {
 			d, err = Open(root)
 		}
 	}
@@ -96,9 +97,9 @@ func Prepare(root string, hosts []string) (*Dir, error) {
 	return d, errors.Join(d.setPassword(OwnUser, d.OwnPassword), d.editKeys(func(lines []string) []string { return lines }))
 }
 
-// create writes the certificate last, so an interrupted call is made again. Earlier keys would name another certificate.
-func (d *Dir) create(hosts []string) error {
-	certificate, private, err := newCertificate(hosts)
+// create writes the certificate last, so an interrupted call is made again. Earlier keys would name another server.
+func (d *Dir) create() error {
+	certificate, private, err := newAuthority()
 	if err != nil {
 		return err
 	}
@@ -177,7 +178,7 @@ func (d *Dir) NewKey(name string) (key string, err error) {
 		return "", err
 	}
 	defer lock.Close()
-	key = keys.NewPinned(d.Certificate.Certificate[0])
+	key = keys.NewPinned(d.pinned())
 	if name == Reader {
 		if err := d.setPassword(Reader, key); err != nil {
 			return "", err
