@@ -55,6 +55,14 @@ func (w *twoProcesses) carry(t *testing.T, more ...string) *process {
 	return p
 }
 
+// fund runs a subscriber only until the accounts have their money.
+func (w *twoProcesses) fund(t *testing.T, exchange *process) {
+	t.Helper()
+	s := w.carry(t)
+	fund(t, exchange)
+	s.kill()
+}
+
 // await waits until the program has logged words.
 func (p *process) await(t *testing.T, words string) {
 	t.Helper()
@@ -136,7 +144,7 @@ func TestTradesWithoutSubscriberAndStorage(t *testing.T) {
 	t.Parallel()
 	w := newTwoProcesses(t, "--init")
 	p := mustStart(t, w.exchange...)
-	fund(t, p)
+	w.fund(t, p)
 	for _, m := range w.cluster.Members() {
 		if err := w.cluster.KillNode(m.ID); err != nil {
 			t.Fatal(err)
@@ -188,11 +196,12 @@ func TestCarriesWithoutTheExchange(t *testing.T) {
 	t.Parallel()
 	w := newTwoProcesses(t)
 	p := mustStart(t, w.exchange...)
-	fund(t, p)
+	w.fund(t, p)
 	acks := tradeAndKill(t, p, rand.New(rand.NewPCG(2, 2)))
-	for name, seq := range stored(t, w.client) {
-		if seq != 0 {
-			t.Fatalf("%s holds %d records, and nobody carries", name, seq)
+	before := stored(t, w.client)
+	for _, a := range acks {
+		if a.seq > 0 && before[a.instrument] >= a.seq {
+			t.Fatalf("%s holds record %d, and nobody carries", a.instrument, a.seq)
 		}
 	}
 	w.carry(t)
@@ -220,6 +229,7 @@ func TestOneSubscriberAtATime(t *testing.T) {
 	p := mustStart(t, w.exchange...)
 	first := w.carry(t)
 	first.await(t, "delivering")
+	fund(t, p)
 	if err := first.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
@@ -228,7 +238,7 @@ func TestOneSubscriberAtATime(t *testing.T) {
 	if code := second.cmd.ProcessState.ExitCode(); code != 1 || !strings.Contains(second.log.String(), fmt.Sprint("process ", first.cmd.Process.Pid)) {
 		t.Fatalf("the second one ended with code %d: %s", code, second.log)
 	}
-	fund(t, p)
+	tradeFor(t, p, 0)
 	if err := first.cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
