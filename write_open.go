@@ -20,7 +20,8 @@ type WriterOptions struct {
 	// TLSDir has tls.crt, tls.key and ca.crt, with the role exchange, for shards that ask for a certificate.
 	TLSDir string
 	// Exporter is the host:port of the --checkpoint-listen of the cluster's exporter. OpenWriter then fails if the lake
-	// has records that storage has lost. Without it, a writer with an embedded node looks at the lake in Dir/lake.
+	// has records that storage has lost, and waits for the exporter if storage may have been restored.
+	// Without it, a writer with an embedded node looks at the lake in Dir/lake.
 	Exporter string
 	// Displace takes over from another Writer that is alive. What that one has not made durable is lost.
 	Displace bool
