@@ -89,6 +89,16 @@ func TestAPIServerRelease(t *testing.T) {
 			t.Error(out)
 		}
 	})
+	t.Run("a cluster gets no second lake by default", func(t *testing.T) {
+		const values = "operator.enabled=false,exchange.cluster=backed,"
+		if out, err := helm("install", "backup", chart, "--set", values+"history.enabled=true"); err != nil {
+			t.Fatal(out)
+		}
+		out, err := helm("install", "trades", chart, "--set", values+"exchange.enabled=true", "--dry-run=server")
+		if err != nil || strings.Contains(out, "trades-history") || strings.Contains(out, "makes no backup") {
+			t.Error(out)
+		}
+	})
 	t.Run("a scaled shard stays so until the values change", func(t *testing.T) {
 		const path = "/apis/countinghouse.io/v1/namespaces/" + namespace + "/instrumentshards/accounts"
 		must(t, kube.RESTClient().Patch("application/merge-patch+json").AbsPath(path, "scale").Body([]byte(`{"spec":{"replicas":5}}`)).Do(t.Context()).Error())

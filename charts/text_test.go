@@ -11,6 +11,7 @@ shards: [{name: "on", spec: {cluster: "007", instruments: ["007"]}}]
 watchNamespaces: ["007", `+namespace+`]
 serviceAccount: {name: "007"}
 exchange: {enabled: true, cluster: "007", priorityClassName: "007", storage: {className: "007"}, tls: {secretName: "007"}}
+history: {tls: {secretName: "007"}}
 `)
 	if err != nil {
 		t.Fatal(err, stderr)

@@ -179,7 +179,7 @@ func (c *cluster) buildImages(t *testing.T, chosen choice) {
 		}
 	}
 	c.releases = append(c.releases, buildRelease(t, os.Getenv("E2E_RELEASE")))
-	if chosen["history"] || chosen[ownEngine] || chosen[severalEngines] || chosen[writerLost] || chosen[namespaceRestored] || chosen["container"] || chosen["grow"] {
+	if chosen["history"] || chosen[ownEngine] || chosen[severalEngines] || chosen[writerLost] || chosen[namespaceRestored] || chosen["container"] || chosen["grow"] || chosen["first-trade"] {
 		c.lakeImage = "countinghouse-lake:e2e"
 		run(t, "..", nil, "make", "lake-image", "LAKE_IMAGE="+c.lakeImage)
 	}

@@ -355,10 +355,11 @@ func (s *suite) loseQuorum(t *testing.T) {
 	}
 }
 
-// looks inspects and verifies a shard with the kubectl plugin.
+// looks inspects and verifies a shard with the kubectl plugin. The release has no lake yet, so the status must fail.
 func (s *suite) looks(t *testing.T) {
+	s.healthy(t)
 	screen, err := s.plugin(t, "status")
-	if err != nil {
+	if err == nil || !strings.Contains(screen, "no lake has the records") {
 		t.Fatalf("%v\n%s", err, screen)
 	}
 	t.Logf("kubectl countinghouse status\n%s", screen)

@@ -100,12 +100,18 @@ func (s *suite) installValues(t *testing.T, release, values string, b build, fla
 	t.Helper()
 	s.awaitEnginesGone(t)
 	repository, tag, _ := strings.Cut(b.image, ":")
-	lake, lakeTag, _ := strings.Cut(s.lakeImage, ":")
 	s.helm(t, append([]string{
 		"upgrade", "--install", release, b.chart, "--namespace=" + engineNamespace, "--create-namespace", "--values=" + b.chart + "/" + values, "--wait", "--timeout=4m",
-		"--set-string=image.repository=" + repository + ",image.tag=" + tag + ",history.image.repository=" + lake + ",history.image.tag=" + lakeTag,
-		`--set-json=history.nodeSelector={"` + controlPlane + `": ""},history.tolerations=[{"key": "` + controlPlane + `", "operator": "Exists"}]`,
+		"--set-string=image.repository=" + repository + ",image.tag=" + tag, s.lakeImageFlag(), lakeOnControlPlane,
 	}, flags...)...)
+}
+
+// lakeOnControlPlane is Helm's flag that keeps the lake's pods on the node that has their image.
+const lakeOnControlPlane = `--set-json=history.nodeSelector={"` + controlPlane + `": ""},history.tolerations=[{"key": "` + controlPlane + `", "operator": "Exists"}]`
+
+func (s *suite) lakeImageFlag() string {
+	repository, tag, _ := strings.Cut(s.lakeImage, ":")
+	return "--set-string=history.image.repository=" + repository + ",history.image.tag=" + tag
 }
 
 func (s *suite) awaitEnginesGone(t *testing.T) {

@@ -53,7 +53,7 @@ func guideCommands(t *testing.T) (commands [][]string) {
 func (s *suite) firstTrade(t *testing.T) {
 	commands := guideCommands(t)
 	repository, tag, _ := strings.Cut(s.image, ":")
-	s.helm(t, append(commands[0][1:], "--set-string=image.repository="+repository+",image.tag="+tag)...)
+	s.helm(t, append(commands[0][1:], "--set-string=image.repository="+repository+",image.tag="+tag, s.lakeImageFlag(), lakeOnControlPlane)...)
 	var out string
 	for _, words := range commands[1 : len(commands)-1] {
 		out = run(t, "..", []string{"KUBECONFIG=" + s.kubeconfig}, words[0], append(words[1:], "--timeout=30s")...)
@@ -62,6 +62,13 @@ func (s *suite) firstTrade(t *testing.T) {
 	if !strings.Contains(out, "traded 1 at 3921.4") || !strings.Contains(out, "stored") {
 		t.Fatal("no trade was stored")
 	}
+	await(t, time.Minute, "the default lake has records", func(context.Context) error {
+		screen, err := s.plugin(t, "status") // the trial's shard of one member may fail it
+		if !regexp.MustCompile(`up to record [1-9]`).MatchString(screen) {
+			return errors.Join(errors.New(screen), err)
+		}
+		return nil
+	})
 	page := s.servePage(t, commands[len(commands)-1])
 	for path, want := range map[string]string{
 		"": "<title>", "v1/instruments": "IF2501", "watch?instrument=IF2501": "3921.4",

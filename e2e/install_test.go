@@ -86,6 +86,7 @@ func withExchange(t *testing.T, pause string) func(map[string]any) {
 	terms = regexp.MustCompile(`reference_price: "[^"]*"`).ReplaceAllString(terms, `reference_price: "3900.0"`)
 	// On a busy machine, requests decide who runs. With less, orders wait behind the API server.
 	return func(v map[string]any) {
+		v["history"] = map[string]any{"enabled": false} // the step history adds it
 		v["exchange"] = map[string]any{
 			"enabled": true, "init": true, "standby": false, "instruments": terms, "quota": "512MiB", "closeWait": pause,
 			"storage":   map[string]any{"size": "1Gi"},

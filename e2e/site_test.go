@@ -27,7 +27,7 @@ func (s *suite) switchSites(t *testing.T) {
 	repository, tag, _ := strings.Cut(s.image, ":")
 	s.copyReader(t, namespace, secondSite)
 	s.helm(t, "install", guideRelease, chart, "--namespace="+secondSite, "--values="+chart+"/values-trial.yaml", other(namespace),
-		"--set-string=image.repository="+repository+",image.tag="+tag, "--set=exchange.otherSite.replica=true,operator.enabled=false,gateway.enabled=false",
+		"--set-string=image.repository="+repository+",image.tag="+tag, "--set=exchange.otherSite.replica=true,operator.enabled=false,gateway.enabled=false,history.enabled=false",
 		`--set-json=shards=[{"name": "all", "spec": {"instruments": ["IF2501", "IC2501", "IH2501", "__ACCOUNT__"], "replicas": 1, "storage": {"size": "1Gi"},`+
 			`"limits": {"segmentBytes": 16777216, "logCacheBytes": 16777216}, "resources": {"requests": {"cpu": "50m", "memory": "128Mi"}}}}]`)
 	s.copyReader(t, secondSite, namespace)

@@ -1,4 +1,4 @@
-# A whole venue in one release, small enough for one machine: operator, two shards, two exchanges and a gateway.
+# A whole venue in one release, small enough for one machine: operator, two shards, two exchanges, a gateway and the lake.
 exchange:
   enabled: true
   quota: 256MiB
@@ -14,6 +14,10 @@ gateway:
   role: trader
   tls:
     hostNames: [localhost]
+history:
+  storage: {size: 1Gi}
+  resources:
+    requests: {cpu: 50m, memory: 128Mi}
 shards:
   - name: futures
     spec:

@@ -398,13 +398,14 @@ gateway:
 # An exporter that copies the records of all shards of exchange.cluster to an Apache
 # Iceberg lake, and an SQL server over lake and shards.
 history:
-  # Run the exporter.
-  enabled: false
+  # Run the exporter, whose lake is the backup. When null, it runs in the release of the exchange or writer, unless
+  # Helm sees that another release exports the cluster.
+  enabled: null
   # Its own image, which `make lake-image` builds.
   image:
-    # Registry and name.
-    repository: countinghouse-lake
-    # The chart's appVersion when empty.
+    # Registry and name; image.repository with the suffix -lake when empty.
+    repository: ""
+    # When empty: image.tag if repository is empty too, or else the chart's appVersion.
     tag: ""
   # Where the lake is: s3://BUCKET/PREFIX. A volume claim when empty. Only with a bucket do backup and SQL leave a
   # dead node by themselves.
@@ -448,8 +449,8 @@ history:
   # How far back other engines can query the tables as of a time, such as 24h. 5m when empty.
   keepSnapshots: ""
   tls:
-    # Connect to storage nodes with mTLS.
-    enabled: true
+    # Connect to storage nodes with mTLS. When null, it does unless this release's exchange does not.
+    enabled: null
     # Secret with tls.crt, tls.key and ca.crt; <cluster>-exporter-tls when empty.
     secretName: ""
     # Host names and IP addresses that the operator adds to the SQL server's certificate, beside those of its Services.

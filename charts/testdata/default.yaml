@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
 ---
 # Source: countinghouse/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -22,9 +22,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
 rules:
   - apiGroups:
     - ""
@@ -155,8 +155,8 @@ metadata:
     app.kubernetes.io/instance: x
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: countinghouse
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: countinghouse-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: countinghouse-0.9.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
   annotations:
     # The CustomResourceDefinition outlives the operator, and kubectl get all needs this role for as long.
@@ -183,8 +183,8 @@ metadata:
     app.kubernetes.io/instance: x
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: countinghouse
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: countinghouse-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: countinghouse-0.9.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
   annotations:
     # The CustomResourceDefinition outlives the operator, and kubectl get all needs this role for as long.
@@ -211,9 +211,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: system-x-operator}
 subjects:
   - {kind: ServiceAccount, name: "x-operator", namespace: "system"}
@@ -228,9 +228,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
 rules:
   - apiGroups:
     - coordination.k8s.io
@@ -255,9 +255,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: x-operator-leases}
 subjects:
   - {kind: ServiceAccount, name: "x-operator", namespace: "system"}
@@ -272,9 +272,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
 spec:
   selector:
     app.kubernetes.io/name: countinghouse
@@ -293,9 +293,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
 spec:
   replicas: 1
   selector:
@@ -310,8 +310,8 @@ spec:
         app.kubernetes.io/instance: x
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: countinghouse
-        app.kubernetes.io/version: 0.8.0
-        helm.sh/chart: countinghouse-0.8.0
+        app.kubernetes.io/version: 0.9.0
+        helm.sh/chart: countinghouse-0.9.0
     spec:
       serviceAccountName: "x-operator"
       enableServiceLinks: false
@@ -325,7 +325,7 @@ spec:
       terminationGracePeriodSeconds: 20
       containers:
         - name: operator
-          image: countinghouse:0.8.0
+          image: countinghouse:0.9.0
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -339,7 +339,7 @@ spec:
             capabilities: {drop: [ALL]}
           command: [/operator]
           args:
-            - --image=countinghouse:0.8.0
+            - --image=countinghouse:0.9.0
             - --leader-elect
             - --workers=4
             - --metrics-listen=:8080
@@ -382,9 +382,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
   annotations:
     # Shards outlive the operator, and need the policy most when it is gone.
     helm.sh/resource-policy: keep
@@ -421,9 +421,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
   annotations:
     # Shards outlive the operator, and need the policy most when it is gone.
     helm.sh/resource-policy: keep
@@ -456,8 +456,8 @@ metadata:
     app.kubernetes.io/instance: x
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: countinghouse
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: countinghouse-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: countinghouse-0.9.0
   name: system-x-operator-hold
 spec:
   matchConstraints:
@@ -490,9 +490,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
   annotations:
     # Shards outlive the operator, and need the policy most when it is gone.
     helm.sh/resource-policy: keep
@@ -521,9 +521,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
   annotations:
     # Shards outlive the operator, and need the policy most when it is gone.
     helm.sh/resource-policy: keep
@@ -541,8 +541,8 @@ metadata:
     app.kubernetes.io/instance: x
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: countinghouse
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: countinghouse-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: countinghouse-0.9.0
   name: system-x-operator-hold
 spec:
   policyName: system-x-operator-hold
@@ -553,15 +553,15 @@ spec:
 apiVersion: v1
 kind: Pod
 metadata:
-  name: x-test-bbb30e
+  name: x-test-0438d0
   namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: test
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -578,7 +578,7 @@ spec:
     seccompProfile: {type: RuntimeDefault}
   containers:
     - name: probe
-      image: countinghouse:0.8.0
+      image: countinghouse:0.9.0
       imagePullPolicy: IfNotPresent
       resources:
         limits:

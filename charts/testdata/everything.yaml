@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   podSelector:
@@ -63,9 +63,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   maxUnavailable: 1
@@ -91,9 +91,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   maxUnavailable: 0
@@ -115,9 +115,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   maxUnavailable: 1
@@ -137,9 +137,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   maxUnavailable: 1
@@ -159,9 +159,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 ---
 # Source: countinghouse/templates/history.yaml
@@ -174,9 +174,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 ---
 # Source: countinghouse/templates/operator.yaml
@@ -189,9 +189,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 ---
 # Source: countinghouse/templates/exchange.yaml
@@ -205,9 +205,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 data:
   instruments.yaml: |
@@ -225,9 +225,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
     grafana_dashboard: "1"
 data:
@@ -1876,9 +1876,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 rules:
   - apiGroups:
@@ -2010,9 +2010,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 rules:
   - apiGroups:
@@ -2144,9 +2144,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 rules:
   - apiGroups:
@@ -2172,9 +2172,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: system-x-operator}
 subjects:
@@ -2190,9 +2190,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: system-x-operator}
 subjects:
@@ -2208,9 +2208,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: x-operator-leases}
 subjects:
@@ -2226,9 +2226,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
     countinghouse.io/cluster: "demo"
 spec:
@@ -2253,9 +2253,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
     countinghouse.io/cluster: "demo"
 spec:
@@ -2279,9 +2279,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
     countinghouse.io/cluster: "demo"
   annotations:
@@ -2308,9 +2308,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
     countinghouse.io/cluster: "demo"
   annotations:
@@ -2336,9 +2336,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
     countinghouse.io/cluster: "demo"
 spec:
@@ -2361,9 +2361,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
   annotations:
     countinghouse.io/certificate: demo-trader-alice-tls
@@ -2388,9 +2388,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
   annotations:
     countinghouse.io/certificate: demo-trader-alice-tls
@@ -2416,9 +2416,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
   annotations:
     countinghouse.io/certificate: demo-trader-alice-tls
@@ -2443,9 +2443,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
   annotations:
     countinghouse.io/certificate: demo-exporter-tls
@@ -2469,9 +2469,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   clusterIP: None
@@ -2493,9 +2493,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
     countinghouse.io/cluster: "demo"
   annotations:
@@ -2519,9 +2519,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   selector:
@@ -2541,9 +2541,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   selector:
@@ -2564,9 +2564,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   replicas: 1
@@ -2634,6 +2634,7 @@ spec:
             - name: GOMEMLIMIT
               valueFrom:
                 resourceFieldRef: {resource: limits.memory}
+            - {name: COUNTINGHOUSE_INSECURE, value: "true"}
             # A restored copy of this pod in another namespace must not write to the same lake.
             - {name: COUNTINGHOUSE_LAKE_OWNER, value: "system"}
           envFrom:
@@ -2757,9 +2758,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   replicas: 2
@@ -2775,8 +2776,8 @@ spec:
         app.kubernetes.io/instance: x
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: countinghouse
-        app.kubernetes.io/version: 0.8.0
-        helm.sh/chart: countinghouse-0.8.0
+        app.kubernetes.io/version: 0.9.0
+        helm.sh/chart: countinghouse-0.9.0
         team: records
     spec:
       serviceAccountName: "x-operator"
@@ -2858,9 +2859,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   replicas: 2
@@ -3051,9 +3052,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   replicas: 2
@@ -3198,9 +3199,9 @@ metadata:
   name: "futures"
   namespace: "system"
   labels:
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
   annotations:
     # Uninstalling the chart must not delete the records.
@@ -3228,9 +3229,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   namespaceSelector:
@@ -3255,9 +3256,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   selector:
@@ -3279,9 +3280,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   selector:
@@ -3302,9 +3303,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   selector:
@@ -3326,9 +3327,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
 spec:
   # No rule mixes the series of two clusters. The label countinghouse_io_cluster tells them apart within a namespace. The
@@ -3864,9 +3865,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
     release: prometheus
 spec:
@@ -3889,9 +3890,9 @@ metadata:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: test
     app.kubernetes.io/instance: "x"
-    helm.sh/chart: countinghouse-0.8.0
+    helm.sh/chart: countinghouse-0.9.0
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     team: records
   annotations:
     helm.sh/hook: test

@@ -29,7 +29,7 @@
 {{/* The container that serves all lakes of the view as one catalog. Takes the view's context. */}}
 {{- define "countinghouse.commonCatalog" -}}
 - name: catalog
-  {{- include "countinghouse.container" (list . .Values.history.image .Values.history.resources) | nindent 2 }}
+  {{- include "countinghouse.container" (list . (include "countinghouse.lakeImage" . | fromYaml) .Values.history.resources) | nindent 2 }}
   command: [/exporter, catalog]
   args:
     - --clusters=/view/clusters.yaml

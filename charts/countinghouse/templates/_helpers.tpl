@@ -169,7 +169,7 @@ the kernel can reclaim them. It is the limit after admission; without one, it is
 {{- else }}
 - {name: shards, mountPath: /shards, readOnly: true}
 {{- end }}
-{{- if .Values.history.tls.enabled }}
+{{- if include "countinghouse.historyHasTLS" . }}
 - {name: tls, mountPath: /tls, readOnly: true}
 {{- end }}
 {{- if include "countinghouse.catalogSecret" . }}

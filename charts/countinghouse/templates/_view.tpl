@@ -13,10 +13,10 @@ context. */}}
 {{- define "countinghouse.clustersFile" -}}
 clusters:
 {{- $own := include "countinghouse.cluster" . }}
-{{- $hasOwn := or .Values.exchange.enabled (include "countinghouse.hasWriter" .) .Values.history.enabled }}
+{{- $hasOwn := or .Values.exchange.enabled (include "countinghouse.hasWriter" .) (include "countinghouse.hasHistory" .) }}
 {{- if $hasOwn }}
-  {{- $tls := and .Values.exchange.tls.enabled .Values.history.tls.enabled }}
-  {{- $lake := and .Values.history.enabled (default "/lake" .Values.history.lake) }}
+  {{- $tls := and .Values.exchange.tls.enabled (not (empty (include "countinghouse.historyHasTLS" .))) }}
+  {{- $lake := and (include "countinghouse.hasHistory" .) (default "/lake" .Values.history.lake) }}
   {{- $exchange := and .Values.exchange.enabled (include "countinghouse.exchangeAddresses" .) }}
   {{- include "countinghouse.clusterEntry" (dict "name" $own "exchange" $exchange "lake" $lake "tls" $tls) }}
 {{- end }}
@@ -120,7 +120,7 @@ countinghouse.io/clusters: {{ sortAlpha $live | join "," | quote }}
 {{- end }}
 {{- $own := include "countinghouse.cluster" . }}
 {{- $isMeant := or .Values.exchange.enabled (include "countinghouse.hasWriter" .) .Values.shards (ne $own "countinghouse") }}
-{{- if and .Values.history.enabled (not $isMeant) (not (include "countinghouse.hasShards" (list . $own))) }}
+{{- if and (include "countinghouse.hasHistory" .) (not $isMeant) (not (include "countinghouse.hasShards" (list . $own))) }}
   {{- fail "history.enabled: it exports the cluster of exchange or engine, and this release has neither: turn it off. Entries of engines get their lakes and SQL without it" }}
 {{- end }}
 {{- end }}

@@ -145,7 +145,7 @@ spec:
             - --partner={{ include "countinghouse.exchangeAddresses" . }}
             - --takeover-after={{ $x.takeoverAfter }}
             {{- end }}
-            {{- if .Values.history.enabled }}
+            {{- if include "countinghouse.hasHistory" . }}
             - --exporter={{ include "countinghouse.history" . }}-checkpoints:7300
             {{- end }}
             {{- with $other.address }}

@@ -3,9 +3,12 @@
 
 {{- /* An engine's part has only the exporter, and the view has none. */}}
 {{- define "countinghouse.historyObjects" }}
-{{- if .Values.history.enabled }}
+{{- if include "countinghouse.hasHistory" . }}
 {{- $name := include "countinghouse.history" . }}
 {{- $h := .Values.history }}
+{{- $hasTLS := include "countinghouse.historyHasTLS" . }}
+{{- $image := include "countinghouse.lakeImage" . | fromYaml }}
+{{- include "countinghouse.checkDefaultHistory" . }}
 {{- $lake := default "/lake" $h.lake }}
 {{- $release := default . (.Part).parent }}
 {{- $isView := (.Part).isView }}
@@ -21,7 +24,7 @@
 {{- $affinity = include "countinghouse.together" (list $affinity $sharers) | fromYaml }}
 {{- end }}
 {{- $tls := default (printf "%s-exporter-tls" (include "countinghouse.cluster" .)) $h.tls.secretName }}
-{{- if and $h.sql.enabled (not $h.tls.enabled) }}
+{{- if and $h.sql.enabled (not $hasTLS) }}
 {{- fail "history.sql.enabled: PostgreSQL clients are answered over TLS only: set history.tls.enabled, too" }}
 {{- end }}
 {{- if and $h.catalog.enabled (not $h.catalog.tokenSecretName) }}
@@ -111,7 +114,7 @@ spec:
       containers:
         {{- if not $isView }}
         - name: exporter
-          {{- include "countinghouse.container" (list . .Values.history.image $h.resources) | nindent 10 }}
+          {{- include "countinghouse.container" (list . $image $h.resources) | nindent 10 }}
           command: [/exporter]
           args:
             - --shards=/shards/shards.yaml
@@ -128,7 +131,7 @@ spec:
             - --metrics-listen=:7200
             - --log-level={{ $h.logLevel }}
             - --log-format={{ $h.logFormat }}
-            {{- if $h.tls.enabled }}
+            {{- if $hasTLS }}
             - --tls-dir=/tls
             {{- end }}
             {{- if $h.catalog.enabled }}
@@ -145,7 +148,7 @@ spec:
           env:
             {{- include "countinghouse.historyEnv" . | nindent 12 }}
             {{- include "countinghouse.goMemoryLimit" . | nindent 12 }}
-            {{- if or (not $h.tls.enabled) $h.catalog.enabled }}
+            {{- if or (not $hasTLS) $h.catalog.enabled }}
             {{- include "countinghouse.insecure" . | nindent 12 }}
             {{- end }}
             {{- if or (not $onVolume) ($h.externalCatalog).url }}
@@ -180,8 +183,8 @@ spec:
         {{- end }}
         {{- if $h.sql.enabled }}
         - name: sql
-          {{- $image := dict "repository" $h.image.repository "tag" (default $h.image.tag $h.sql.imageTag) }}
-          {{- include "countinghouse.container" (list . $image $h.sql.resources) | nindent 10 }}
+          {{- $sqlImage := dict "repository" $image.repository "tag" (default $image.tag $h.sql.imageTag) }}
+          {{- include "countinghouse.container" (list . $sqlImage $h.sql.resources) | nindent 10 }}
           command: [/countinghouse-sql]
           args:
             {{- if $isView }}
@@ -258,7 +261,7 @@ spec:
           persistentVolumeClaim:
             claimName: {{ include "countinghouse.lakeClaim" $release | quote }}
         {{- end }}
-        {{- if $h.tls.enabled }}
+        {{- if $hasTLS }}
         - name: tls
           secret:
             secretName: {{ $tls | quote }}

@@ -75,7 +75,7 @@ data:
 {{- if include "countinghouse.hasWriter" . }}
 {{- include "countinghouse.podMonitor" (list . "writer" "metrics") }}
 {{- end }}
-{{- if .Values.history.enabled }}
+{{- if include "countinghouse.hasHistory" . }}
 {{- include "countinghouse.podMonitor" (list . "history" "metrics" (and .Values.history.sql.enabled "sql-metrics")) }}
 {{- end }}
 {{- if and (.Part).isView .Values.view.feed.enabled }}

@@ -20,7 +20,7 @@
   "protocol" (default "tls" .Values.engine.service.appProtocol)
   "maxUnavailable" 1
   "remedy" $remedy
-  "exporter" (and .Values.history.enabled (printf "%s-checkpoints:7300" (include "countinghouse.history" .)))
+  "exporter" (and (include "countinghouse.hasHistory" .) (printf "%s-checkpoints:7300" (include "countinghouse.history" .)))
 ) }}
 {{- end }}
 {{- end }}

@@ -52,7 +52,7 @@ containers:
 {{- if include "countinghouse.hasWriter" . }}
 - http://{{ include "countinghouse.writer" . }}-pods:7071/readyz
 {{- end }}
-{{- if and .Values.history.enabled .Values.history.sql.enabled }}
+{{- if and (include "countinghouse.hasHistory" .) .Values.history.sql.enabled }}
 - http://{{ include "countinghouse.history" . }}-pods:7201/readyz?service=clusters
 {{- end }}
 {{- if and (.Part).isView .Values.view.feed.enabled }}
