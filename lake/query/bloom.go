@@ -3,6 +3,7 @@ package query
 // DuckDB asks a file's Bloom filters only about a condition on one column. An order's fills have the order in one of two.
 
 import (
+	"context"
 	"os"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ var filteredSuffixes = []string{"order_id", "trade_id", "order_text", "trade_tex
 // probedFile is a file of a lake in a directory. It is opened when its filters are first asked.
 type probedFile struct {
 	shownBounds
+	ctx      context.Context
 	isOpened bool
 	file     *os.File
 	content  *parquet.File // nil if the file cannot be read, which the query will report
@@ -58,6 +60,9 @@ func (p *probedFile) open() {
 		return
 	}
 	p.isOpened = true
+	if p.ctx.Err() != nil || p.cut.of.check(p.ctx, p.File) != nil { // a flipped bit in a filter would hide rows
+		return
+	}
 	file, err := os.Open(p.cut.of.pathOf(p.File))
 	if err != nil {
 		return

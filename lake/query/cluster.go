@@ -42,6 +42,8 @@ type cluster struct {
 	lots       *lotsState
 	unlisted   bool
 
+	lakeIsDamaged, liveIsDamaged atomic.Bool // since the last refresh; see forgetDamaged
+
 	mu  sync.Mutex // guards now, and the users of cuts and files
 	now *cut
 }

@@ -81,11 +81,6 @@ func (c *Conn) Close() {
 	// Any statement makes DuckDB free what it holds of the last one.
 	err := c.execute(context.Background(), "SET SESSION TimeZone = "+quote(e.zone.String()))
 	c.letGo()
-	for _, d := range c.defined {
-		if d.failing != nil { // the next user checks the files of this table again
-			d.form, d.failing = "", nil
-		}
-	}
 	next := newConn(c.window, c.conn)
 	next.zone, c.conn = e.zone, bindings.Connection{}
 	isKept := err == nil && e.keepIdle(next)

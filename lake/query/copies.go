@@ -31,22 +31,51 @@ func (cl *cluster) pathOf(f *warehouse.File) string {
 	return cl.stem + strings.ReplaceAll(strings.TrimPrefix(f.Path, cl.Lake.Root()+"/"), "/", "+")
 }
 
-// use keeps one of the lake's files at pathOf(f) until the caller calls done.
+// use keeps one of the lake's files at pathOf(f) until the caller calls done. It fails unless the file is whole.
 func (cl *cluster) use(ctx context.Context, f *warehouse.File) (done func(), err error) {
 	if _, local := localPath(f.Path); local && !cl.remote {
-		return func() {}, nil
+		return func() {}, cl.check(ctx, f)
 	}
-	done, err = cl.engine.copies.Use(ctx, cl.pathOf(f), f.Bytes, func() error {
-		to, err := os.OpenFile(cl.pathOf(f), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
-		if err != nil {
-			return err
-		}
-		return errors.Join(cl.Lake.CopyFile(ctx, to, *f), to.Close())
-	})
+	path, checked := cl.pathOf(f), cl.engine.checked
+	isWhole := func() bool { // only a checksum can tell that a copy is as good as the file in the lake
+		return checked.Has(path) || f.HasSum() && checked.Check(path, func() error { return checkCopy(path, f) }) == nil
+	}
+	if cl.engine.copies.Has(path) && !isWhole() {
+		cl.engine.copies.Drop(path)
+	}
+	done, err = cl.engine.copies.Use(ctx, path, f.Bytes, func() error { return cl.fetch(ctx, f) })
 	if errors.Is(err, filecache.ErrFull) {
-		err = fmt.Errorf("%w: %s: %w", ErrTooLarge, f.Path, err)
+		return nil, fmt.Errorf("%w: %s: %w", ErrTooLarge, f.Path, err)
 	}
-	return done, err
+	if err != nil {
+		return nil, err
+	}
+	if err := checked.Check(path, func() error { return checkCopy(path, f) }); err != nil { // another statement has kept it from being dropped
+		done()
+		return nil, fmt.Errorf("the copy %s: %w: run the statement again, and check the disk of TMPDIR", path, err)
+	}
+	return done, nil
+}
+
+func (cl *cluster) fetch(ctx context.Context, f *warehouse.File) error {
+	to, err := os.OpenFile(cl.pathOf(f), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(cl.noteDamage(cl.Lake.CopyFile(ctx, to, *f)), to.Close()); err != nil {
+		return err
+	}
+	cl.engine.checked.Add(to.Name())
+	return nil
+}
+
+func checkCopy(path string, f *warehouse.File) error {
+	in, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	return f.Check(in, in)
 }
 
 // dropCopies removes the copies of the files that the lake's next state lacks. The cache drops those that this misses

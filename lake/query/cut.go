@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"math"
 	"os"
@@ -95,6 +96,7 @@ type ownFile struct {
 	table *tables.Table
 	path  string
 	bytes int64
+	sum   uint32 // its CRC32C
 	// Its rows have global sequence numbers above after and up to last, and times from earliest to latest, in microseconds.
 	after, last      uint64
 	earliest, latest int64
@@ -133,7 +135,8 @@ func (cl *cluster) take(ctx context.Context) (*cut, error) {
 	}
 	cl.mu.Lock()
 	now := cl.now
-	if now != nil && now.through == next.through && now.history == next.history && now.loaded.Equal(next.loaded) {
+	isSameEnd := now != nil && now.through == next.through && now.history == next.history
+	if isSameEnd && now.loaded.Equal(next.loaded) && slices.Equal(now.live, next.live) {
 		now.users++
 		cl.mu.Unlock()
 		return now, nil
@@ -222,8 +225,9 @@ func (cl *cluster) refresh(ctx context.Context) error {
 	if err := cl.open(ctx); err != nil {
 		return err
 	}
+	cl.forgetDamaged()
 	if err := cl.refreshLake(ctx); err != nil {
-		return fmt.Errorf("read the lake %s: %w", cl.Lake.Root(), err)
+		return fmt.Errorf("read the lake %s: %w", cl.Lake.Root(), cl.noteDamage(err))
 	}
 	for {
 		if err := cl.refreshLots(ctx); err != nil {
@@ -251,12 +255,18 @@ func (cl *cluster) refreshLake(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if t == nil { // the lake does not exist yet, or no longer
-		cl.lake = lakeState{}
+	isKnown := t != nil && t.MetadataLocation() == cl.lake.metadata && warehouse.LakeID(t) == cl.lake.id
+	if isKnown && time.Since(cl.lake.loaded) < lakeFor {
+		cl.lake.checked = began
 		return nil
 	}
-	if t.MetadataLocation() == cl.lake.metadata && warehouse.LakeID(t) == cl.lake.id && time.Since(cl.lake.loaded) < lakeFor {
-		cl.lake.checked = began
+	if cl.Client == nil { // or else the shards have what the lake has lost, or refuse
+		if err := cl.Lake.CheckEnd(ctx, t); err != nil {
+			return err
+		}
+	}
+	if t == nil { // the lake does not exist yet, or no longer
+		cl.lake = lakeState{}
 		return nil
 	}
 	state := lakeState{metadata: t.MetadataLocation(), loaded: time.Now(), checked: began}
@@ -299,7 +309,7 @@ func (cl *cluster) list(ctx context.Context, state *lakeState, loaded []*table.T
 		if state.money[t], err = warehouse.Money(loaded[i]); err != nil {
 			return err
 		}
-		if isLarge(indexes[i]) {
+		if cl.engine.isLarge(indexes[i]) {
 			state.isLarge = true
 		} else if state.few[t], err = indexes[i].Collect(ctx, nil); err != nil {
 			return err
@@ -424,7 +434,7 @@ func (cl *cluster) compactFiles(ctx context.Context, t *tables.Table, small []*o
 	var inputs []*parquet.File
 	merged := &ownFile{table: t, after: math.MaxUint64, earliest: math.MaxInt64, latest: math.MinInt64, finished: math.MaxUint64}
 	for _, f := range small {
-		b, err := os.ReadFile(f.path)
+		b, err := f.read()
 		if err != nil {
 			return err
 		}
@@ -454,12 +464,14 @@ func (cl *cluster) addLive(own *ownFile, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	err = write(f)
+	sum := crc32.New(record.Castagnoli)
+	err = write(io.MultiWriter(f, sum))
 	size, sizeErr := f.Seek(0, io.SeekEnd)
 	if err := errors.Join(err, sizeErr, f.Close()); err != nil {
 		return errors.Join(err, os.Remove(path))
 	}
-	own.path, own.bytes = path, size
+	own.path, own.bytes, own.sum = path, size, sum.Sum32()
+	cl.engine.checked.Add(path)
 	cl.live.files = append(cl.live.files, own)
 	cl.engine.files.Add(float64(size))
 	return nil

@@ -23,9 +23,7 @@ type definition struct {
 	text string
 	uses []string // the names that must be defined before
 	form string   // the cut.form of its tables, because DuckDB remembers a view's types
-
-	// failing, for a table with files, defines it so that queries report why text has failed.
-	failing func(error) string
+	err  error    // if set, there is no text, and a statement that needs the name fails
 }
 
 func (d *definition) equals(other *definition) bool {
@@ -78,11 +76,10 @@ func (w *window) outdated(names []string, find finder) (lacking []named) {
 // define brings the definitions of some names up to date.
 func (w *window) define(ctx context.Context, names []string, find finder) error {
 	for _, d := range w.outdated(names, find) {
-		err := w.apply(ctx, d)
-		if err != nil && d.failing != nil && ctx.Err() == nil { // a damaged file must fail only the queries that read its table
-			err = w.apply(ctx, named{d.name, &definition{text: d.failing(err)}})
+		if d.err != nil {
+			return d.err
 		}
-		if err != nil {
+		if err := w.apply(ctx, d); err != nil {
 			return fmt.Errorf("%s: %w", d.name, err)
 		}
 	}
@@ -91,11 +88,7 @@ func (w *window) define(ctx context.Context, names []string, find finder) error 
 
 func (w *window) apply(ctx context.Context, d named) error {
 	delete(w.defined, d.name) // an interrupt leaves it unknown
-	text := d.text
-	if d.failing == nil {
-		text = unchecked(text)
-	}
-	if err := w.exec(ctx, text); err != nil {
+	if err := w.exec(ctx, unchecked(d.text)); err != nil {
 		return err
 	}
 	w.defined[d.name] = d.definition

@@ -29,6 +29,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/lake/internal/venue"
 	"github.com/countinghouse/countinghouse/lake/metrics"
+	"github.com/countinghouse/countinghouse/lake/query/internal/checked"
 	"github.com/countinghouse/countinghouse/lake/query/internal/filecache"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -82,8 +83,11 @@ type Engine struct {
 	// lakeDirs are the lakes that DuckDB may read. It takes no more once it runs, so it gets copies of later ones.
 	lakeDirs []string
 	copies   *filecache.Cache
-	// chosenFilesMax is the constant, except in tests.
+	checked  *checked.Files
+	// These are the constants, except in tests.
+	fewFiles       int
 	chosenFilesMax int
+	aheadBytesMax  int64
 	metrics        *metrics.Set
 	files          prometheus.Gauge
 
@@ -117,6 +121,7 @@ func Open(c Config) (*Engine, error) {
 		return nil, fmt.Errorf("temporary files: %w: set TMPDIR to a directory where this user may create files", err)
 	}
 	e := &Engine{Config: c, dir: dir, lock: lock, described: make(map[[2]string][]Column), chosenFilesMax: chosenFilesMax}
+	e.checked, e.fewFiles, e.aheadBytesMax = checked.New(checkedFilesMax), fewFiles, aheadBytesMax
 	e.zoneNames = sync.OnceValue(e.listZones)
 	e.findLakes()
 	e.metrics = metrics.New("sql")
@@ -195,6 +200,7 @@ func (e *Engine) start() error {
 	settings := []string{
 		"SET autoinstall_known_extensions = false", "SET autoload_known_extensions = false",
 		"SET GLOBAL TimeZone = " + quote(e.zone.String()), "SET allowed_configs = ['TimeZone', '" + freshTypes + "']", // users cannot run SET
+		"SET enable_external_file_cache = false",                                  // it would keep a damaged file's bytes if the mended one has the same time
 		"SET enable_progress_bar = true", "SET enable_progress_bar_print = false", // for Conn.Progress
 		fmt.Sprint("SET GLOBAL late_materialization_max_rows = ", lateRowsMax), fmt.Sprint("SET GLOBAL dynamic_or_filter_threshold = ", listedKeysMax),
 		fmt.Sprintf("SET memory_limit = '%dB'", int64(poolShare*float64(e.MemoryBytes))),

@@ -62,6 +62,9 @@ func (c *cut) shownDerived(t *tables.Table, name string) string {
 
 // quantityBeside returns the quantity for a column of lots in order_events, or what the engine has stated in its place.
 func (c *cut) quantityBeside(lots, stated, key string) string {
+	if c.lots.err != nil { // try() would hide the error of statedLot
+		return fmt.Sprintf("CAST(error(%s) AS %s)", quote(unreadableLots(c.lots.err).Error()), priceType(tables.PriceDecimals))
+	}
 	ofLots := func(lots string) string {
 		return fmt.Sprintf("try(CAST(%s AS DECIMAL(26, 0)) * coalesce(%s, 1))", lots, statedLot("instrument", key))
 	}

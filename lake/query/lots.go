@@ -59,6 +59,7 @@ func (cl *cluster) refreshLots(ctx context.Context) error {
 		return nil
 	}
 	err := s.reader.Update(ctx, cl.lake.complete, cl.lake.files[tables.TermsTable].Manifests, cl.lake.files[tables.OrderNames].Manifests, cl.openFile)
+	err = cl.noteDamage(err)
 	mayPass := ctx.Err() != nil || cl.remote && !errors.As(err, new(warehouse.Damage))
 	if err != nil && mayPass {
 		return err

@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -145,7 +146,7 @@ func (s *scan) take() (part, error) {
 		m := s.unopened[0]
 		files, _, err := s.needed.appendNeeded(s.reading.ctx, nil, m, math.MaxInt)
 		if err != nil {
-			return part{}, unreadable(s.table, err)
+			return part{}, s.reading.cut.of.noteDamage(err)
 		}
 		s.unopened = s.unopened[1:]
 		s.reading.rowsDone.Add(m.Rows - s.addParts(files))
@@ -233,12 +234,16 @@ func (r *fileReader) open(s *scan, p part) (err error) {
 	}
 	rows := s.storedRows(p, slices.Concat(c.underived(s.table), s.derived), cmp.Or(s.where, "true"))
 	if s.joins(p) {
+		if err := c.of.checkLive(c.live); err != nil {
+			return err
+		}
 		rows = s.unfinishedRows(r.conn, p)
 	}
 	r.rows = p.rows
 	r.result, err = r.conn.stream(ctx, fmt.Sprintf("SELECT %s FROM (%s)", s.selectList, rows))
 	if err != nil && ctx.Err() == nil {
-		return reason([]string{c.of.pathOf(p.file)}, err)
+		first, _, _ := strings.Cut(err.Error(), "\n")
+		return errors.New(first)
 	}
 	return err
 }

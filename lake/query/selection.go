@@ -8,7 +8,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"os"
 	"slices"
 	"strings"
 
@@ -54,9 +53,9 @@ func readsAllRows(query string) bool {
 	return !slices.ContainsFunc(words, func(word string) bool { return slices.Contains(narrowingWords, word) })
 }
 
-func isLarge(index warehouse.Index) bool {
+func (e *Engine) isLarge(index warehouse.Index) bool {
 	files, rows, _ := index.Totals()
-	return files > fewFiles || rows > fewRows
+	return files > e.fewFiles || rows > fewRows
 }
 
 // selection is the part of a table that a statement needs.
@@ -94,7 +93,7 @@ func (r *reading) selectionOf(t *tables.Table, c prune.Condition) selection {
 		return !isOutside && !c.Excludes(shownBounds{f, r.cut})
 	})
 	needed.byContent = func(f *warehouse.File) bool {
-		probed := &probedFile{shownBounds: shownBounds{f, r.cut}}
+		probed := &probedFile{shownBounds: shownBounds{f, r.cut}, ctx: r.ctx}
 		defer probed.close()
 		return !c.Excludes(probed)
 	}
@@ -140,28 +139,21 @@ func (w *window) selectFiles(ctx context.Context, query string) error {
 	return nil
 }
 
-// place gives DuckDB's own reader the files of a selection that it can read. A missing file is left to scanFunction,
+// place gives DuckDB's own reader the files of a selection that it can read. A damaged file is left to scanFunction,
 // which names it.
 func (r *reading) place(s selection) selection {
 	files := s.scanned
 	s.scanned = nil
-	for _, f := range files {
+	isWhole := r.cut.of.checkAhead(r.ctx, files)
+	for i, f := range files {
 		needsJoin := !r.underived && r.cut.isUnfinished(&f)
-		if needsJoin || !r.cut.of.isInPlace(&f) {
+		if needsJoin || !isWhole[i] {
 			s.scanned = append(s.scanned, f)
 		} else {
 			s.inPlace.lake = append(s.inPlace.lake, f)
 		}
 	}
 	return s
-}
-
-func (cl *cluster) isInPlace(f *warehouse.File) bool {
-	if cl.remote {
-		return false
-	}
-	_, err := os.Stat(cl.pathOf(f))
-	return err == nil
 }
 
 // rowsFunction(table, key of a window) returns the query for the table's rows in the window's statement.

@@ -123,6 +123,12 @@ const (
 
 // findBusted returns the trades of the busts that are not known yet.
 func (c *cut) findBusted(ctx context.Context, known *undoings) ([]undoing, error) {
+	if c.facts.asSent && c.lots.err != nil { // see isSameSize
+		return nil, unreadableLots(c.lots.err)
+	}
+	if err := c.of.checkLive(c.live); err != nil {
+		return nil, err
+	}
 	a, err := c.openAside(ctx)
 	if err != nil {
 		return nil, err
@@ -139,7 +145,7 @@ func (c *cut) findBusted(ctx context.Context, known *undoings) ([]undoing, error
 		}
 	})
 	if err == nil {
-		err = search.findBeginnings(ctx, c.lake[tables.Trades].Manifests)
+		err = c.of.noteDamage(search.findBeginnings(ctx, c.lake[tables.Trades].Manifests))
 	}
 	likeness := fmt.Sprintf(`CASE WHEN (t.price = b.price AND %s) IS NOT TRUE THEN %d
 		WHEN b.maker_account IN (0, t.maker_account) AND b.taker_account IN (0, t.taker_account) THEN %d ELSE %d END`,

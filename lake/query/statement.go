@@ -76,10 +76,11 @@ func (c *Conn) describer(ctx context.Context, query string) (*Conn, error) {
 		}
 		return c.outline.Conn, nil
 	}
-	if c.seen == nil {
-		if err := c.moveTo(ctx, nil, query); err != nil {
-			return nil, err
-		}
+	if c.seen != nil && c.show(ctx, query) == nil { // it fails if that cut has a damaged file, which a newer one may lack
+		return c, nil
+	}
+	if err := c.moveTo(ctx, nil, query); err != nil {
+		return nil, err
 	}
 	return c, c.show(ctx, query)
 }

@@ -2,11 +2,8 @@ package query
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -16,6 +13,9 @@ import (
 
 // These macros give a script the window's key for the cluster, and the type of its prices.
 const keyMacro, shownMacro = "internal_key", "shown"
+
+// lotMacro returns the lot of an instrument; see foreign.sql.
+const lotMacro = "internal_lot"
 
 // names returns the names of a cut's tables, views and macros, without the cluster's prefix.
 func (c *cut) names() []string {
@@ -45,6 +45,8 @@ func (w *window) definitionIn(c *cut, name string) *definition {
 		return nil
 	case own == keyMacro:
 		return &definition{text: createMacro + name + "() AS " + quote(w.keyOf(c))}
+	case own == lotMacro && c.lots.err != nil && c.through > 0: // views call it within try(), which would hide its error
+		return &definition{err: unreadableLots(c.lots.err)}
 	case own == shownMacro:
 		return &definition{text: fmt.Sprintf("%s(price) AS CAST(price AS DECIMAL(38, %d))", createMacro+name, c.facts.priceDecimals())}
 	}
@@ -64,16 +66,14 @@ func (w *window) definitionIn(c *cut, name string) *definition {
 // table returns the definition of a table.
 func (w *window) table(t *tables.Table, c *cut) *definition {
 	as := func(rows string) string { return createView + c.of.prefix + t.Name + " AS " + rows }
-	selectFrom := "SELECT " + c.shownColumns(t, w.keyOf(c)) + " FROM "
-	none, rows := selectFrom+"("+noRows(c.storedColumns(t))+")", w.rowsOf(t, c)
+	if err := c.of.checkLive(c.liveFiles(t)); err != nil {
+		return &definition{err: unreadable(t, err)}
+	}
+	selectFrom, rows := "SELECT "+c.shownColumns(t, w.keyOf(c))+" FROM ", w.rowsOf(t, c)
 	if rows == "" {
-		return &definition{text: as(none)}
+		return &definition{text: as(selectFrom + "(" + noRows(c.storedColumns(t)) + ")")}
 	}
-	failing := func(err error) string {
-		message := quote(unreadable(t, reason(c.of.paths(c.few[t]), err)).Error())
-		return as(fmt.Sprintf("SELECT e.* FROM (SELECT 1) LEFT JOIN (%s) e ON false WHERE error(%s) IS NULL", none, message))
-	}
-	return &definition{text: as(selectFrom + rows), form: c.form, failing: failing}
+	return &definition{text: as(selectFrom + rows), form: c.form}
 }
 
 // withoutRows returns a cut with the same columns.
@@ -85,24 +85,6 @@ func unreadable(t *tables.Table, why error) error {
 	return fmt.Errorf("table %s can not be read: %w", t.Name, why)
 }
 
-// reason says why a table's files cannot be read. DuckDB's error says only that it found
-// no files.
-func reason(files []string, err error) error {
-	for _, path := range files {
-		f, openErr := os.Open(path)
-		switch {
-		case openErr == nil:
-			f.Close()
-		case errors.Is(openErr, fs.ErrNotExist):
-			return fmt.Errorf("%s is missing: %w", path, warehouse.ErrDamaged)
-		default:
-			return openErr
-		}
-	}
-	first, _, _ := strings.Cut(err.Error(), "\n")
-	return errors.New(first)
-}
-
 // rowsOf returns the stored rows of a table, for FROM: from the lake's files up to
 // c.complete, from the shards after it. It returns "" if there is no file.
 func (w *window) rowsOf(t *tables.Table, c *cut) string {
@@ -110,7 +92,7 @@ func (w *window) rowsOf(t *tables.Table, c *cut) string {
 	switch {
 	case len(c.lake[t].Manifests) == 0 && len(c.liveFiles(t)) == 0:
 		return ""
-	case w.selects():
+	case w.selects(), !c.areFewWhole(t):
 		return fmt.Sprintf("query(%s(%s, %s))", rowsFunction, quote(t.Name), quote(w.keyOf(c)))
 	}
 	return "(" + c.rowsInPlace(t, c.storedColumns(t), placed{lake: lake, live: c.liveFiles(t)}) + ")"

@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
+	"strconv"
+	"strings"
+	"time"
 
 	"github.com/apache/iceberg-go/table"
 
@@ -30,11 +34,11 @@ func (l *Lake) CheckEnd(ctx context.Context, last *table.Table) error {
 	}
 	loader, _ := catalogOf(last) // only that of a copy matters
 	if copied, isCopy := loader.(surveyCatalog); isCopy && copied.Torn != nil {
-		c.recent.CompareAndSwap(copied.Survey, nil) // the next reader sees at once if the copy was completed
+		c.expireSurvey()
 		return fmt.Errorf(`the copy is torn: %w: copy it again, or give up the records after number %d with "countinghouse lake adopt --allow-torn"`,
 			copied.Torn, copied.Through)
 	}
-	return nil
+	return c.checkHint(c.open(ctx), last)
 }
 
 // checkUnbegun fails if a lake without its last table has records in another.
@@ -47,4 +51,30 @@ func (l *Lake) checkUnbegun(ctx context.Context) error {
 		return fmt.Errorf("%s/metadata has no version: %w", l.tableRoot(ID(tables.TermsTable)), ErrDamaged)
 	}
 	return nil
+}
+
+// checkHint fails if a table lacks its newest version. The hint is written after the version that it names.
+func (c *ownCatalog) checkHint(io fullIO, t *table.Table) error {
+	loaded, hintPath := versionsIn([]string{path.Base(t.MetadataLocation())}), c.hintPath(t.Identifier())
+	hint, _ := io.ReadFile(hintPath) // a table needs none
+	hinted, _ := strconv.Atoi(strings.TrimSpace(string(hint)))
+	if len(loaded) == 0 || hinted <= loaded[0] {
+		return nil
+	}
+	newest := c.versionPath(t.Identifier(), hinted)
+	there, err := exists(io, newest)
+	if there || err != nil {
+		return err
+	}
+	c.expireSurvey()
+	return fmt.Errorf("%s is missing, although %s names it: copy the lake again, or remove the hint to accept version %d", newest, hintPath, loaded[0])
+}
+
+// expireSurvey lets the next reader of a copy see at once if that has been completed.
+func (c *ownCatalog) expireSurvey() {
+	if s := c.recent.Load(); s != nil {
+		expired := *s
+		expired.made = time.Time{}
+		c.recent.CompareAndSwap(s, &expired)
+	}
 }

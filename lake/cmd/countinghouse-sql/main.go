@@ -171,7 +171,6 @@ func (f *flags) run(cmd *cobra.Command) error {
 		defer config.Clusters.Close()
 	}
 	if f.lake != "" {
-		f.catalog.Log = log
 		f.catalog.OnlySource = !f.shards.Given()
 		if config.Lake, err = reach.OpenLake(ctx, f.lake, f.catalog); err != nil {
 			return err
