@@ -4,7 +4,7 @@
 // its first call decides whether it stays. Clients may hold seven eighths of the places. If all places are taken, a new
 // connection replaces a refused one, or else the oldest newcomer. A connection that was admitted is never replaced.
 //
-// A server that an engine shares with readers admits nobody for good but that engine: see Shared.
+// A server that an engine shares with readers has other rules: see Shared.
 package connlimit
 
 import (

@@ -24,7 +24,7 @@ const (
 // fewer under a low limit of open files.
 //
 // If all places are taken, a new connection replaces the one that has been of no use for the longest time. The server protects
-// a connection with Reserve or Hold. Those that it holds take at most half of the places, so the engine always finds one.
+// a connection with Reserve, for up to a quarter of the places, or with Hold, for up to half. So a new one always finds a place.
 func Shared(on net.Listener, connectionsMax int) net.Listener {
 	return newShared(min(connectionsMax, openFilesMax()/filesDivisor)).Listen(on)
 }
@@ -48,15 +48,24 @@ func openFilesMax() int {
 	return int(min(files.Cur, Highest))
 }
 
-// Reserve protects the connection for good. c may be nil.
+// Reserve protects the connection of a call that no reader can make, also after the call. If the engine leaves too many
+// connections open, the one that it has not used for the longest time loses that protection. c may be nil.
 func (c *Conn) Reserve() {
-	if c == nil || c.in.Load() == &c.limit.reserved {
+	if c == nil {
 		return
 	}
-	c.limit.mu.Lock()
-	defer c.limit.mu.Unlock()
-	if c.in.Load() != nil {
-		c.limit.move(c, &c.limit.reserved)
+	l := c.limit
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch c.in.Load() {
+	case nil:
+	case &l.reserved:
+		l.reserved.MoveToBack(c.element)
+	default:
+		l.move(c, &l.reserved)
+	}
+	if l.reserved.Len() > l.max/4 {
+		l.move(oldest(&l.reserved), &l.idle)
 	}
 }
 

@@ -68,6 +68,20 @@ func TestNoCrowdKeepsTheEngineOut(t *testing.T) {
 	}
 }
 
+func TestAnEngineThatLeavesConnectionsOpenStillConnects(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newShared(8).Listen(pipes{})
+		busy := arrive(t, l)
+		for range 20 {
+			busy.Reserve()
+			arrive(t, l).Reserve()
+		}
+		if !isOpen(busy) {
+			t.Error("the connection in use has ended")
+		}
+	})
+}
+
 func TestTheLongestUnusedConnectionGivesWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newShared(4).Listen(pipes{})

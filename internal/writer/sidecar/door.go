@@ -58,7 +58,7 @@ func (s *server) doorOf(l net.Listener) door {
 // GuardMetrics returns the listener to serve on, and a handler that lets in those who may read the records.
 func (e Exposure) GuardMetrics(l net.Listener, metrics http.Handler) (net.Listener, http.Handler) {
 	d := e.doorOf(l)
-	return d.encrypt(connlimit.ForProbes(d.checkUsers(l))), d.guard(metrics)
+	return d.encrypt(connlimit.ForProbes(d.checkUsers(l))), d.guard(holding(metrics))
 }
 
 // listen takes a listener of TCP.
@@ -166,7 +166,7 @@ func (d door) admitCall(ctx context.Context, call *tap.Info) (context.Context, e
 	return ctx, nil
 }
 
-// protect keeps the connection of an admitted call from being replaced: for good if no reader could have made the call.
+// protect keeps the connection of an admitted call from being replaced: beyond the call if no reader could have made the call.
 //
 // A call for the status leaves a new connection as it is. That is safe for a moment, even if readers hold all that they may.
 func protect(ctx context.Context, method string) {
