@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/system/localuser"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 )
 
@@ -21,6 +22,7 @@ type flags struct {
 	clusters, tlsDir string
 	grantAll         bool
 	listen           map[string]*string // by flag
+	users            localuser.Users
 	log              program.Log
 }
 
@@ -51,6 +53,7 @@ func Command(format *output.Format) *cobra.Command {
 		"http-listen":    fs.String("http-listen", "", "the same for server-sent events (default: none)"),
 		"metrics-listen": fs.String("metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)"),
 	}
+	fs.Var(&f.users, localuser.Flag, sidecar.AllowUserUsage)
 	f.log.Bind(fs)
 	cobra.CheckErr(cmd.MarkFlagRequired("clusters"))
 	return cmd
@@ -73,7 +76,7 @@ func (f *flags) run(ctx context.Context, log *slog.Logger, p *output.Printer) (e
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	server, registry := sidecar.CommonFeed{GrantsAll: f.grantAll, Log: log}, program.Registry()
+	server, registry := sidecar.CommonFeed{GrantsAll: f.grantAll, Users: f.users, Log: log}, program.Registry()
 	if f.tlsDir != "" {
 		server.TLS, err = identity.Open(f.tlsDir, identity.Options{Logger: log})
 		if err != nil {
