@@ -58,6 +58,7 @@ func (cl *cluster) use(ctx context.Context, f *warehouse.File) (done func(), err
 }
 
 func (cl *cluster) fetch(ctx context.Context, f *warehouse.File) error {
+	cl.engine.makeRoom(f.Bytes)
 	to, err := os.OpenFile(cl.pathOf(f), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err

@@ -27,6 +27,7 @@ import (
 	"github.com/duckdb/duckdb-go/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/countinghouse/countinghouse/lake/internal/space"
 	"github.com/countinghouse/countinghouse/lake/internal/venue"
 	"github.com/countinghouse/countinghouse/lake/metrics"
 	"github.com/countinghouse/countinghouse/lake/query/internal/checked"
@@ -47,7 +48,7 @@ type Config struct {
 	// MemoryBytes bounds the memory of queries. Beyond it they spill to Dir. Default 1
 	// GiB.
 	MemoryBytes int64
-	// SpillBytes bounds what queries spill to Dir; default 10 GiB.
+	// SpillBytes bounds what queries spill to Dir; default 10 GiB. They leave 512 MiB of its disk free.
 	SpillBytes int64
 	// CopyBytes bounds the local copies of a remote lake's files in Dir; default 10 GiB.
 	// The lake may be larger.
@@ -56,6 +57,8 @@ type Config struct {
 	TimeZone string
 	// Threads is the number of threads for queries; default: the number of processors.
 	Threads int
+	// diskOf is space.DiskOf, except in tests.
+	diskOf func(dir string) (space.Disk, bool)
 	// Progress, if set, is called during long work that precedes a query.
 	Progress func(format string, args ...any)
 }
@@ -70,6 +73,9 @@ type Engine struct {
 	// Conn.
 	native  bindings.Database
 	bounded bool // boundMemory has succeeded
+
+	following     sync.WaitGroup // see followRoom
+	stopFollowing func()
 
 	zone      *time.Location // of Config.TimeZone
 	zoneNames func() map[string]string
@@ -112,6 +118,9 @@ func Open(c Config) (*Engine, error) {
 	}
 	if c.CopyBytes == 0 {
 		c.CopyBytes = 10 << 30
+	}
+	if c.diskOf == nil {
+		c.diskOf = space.DiskOf
 	}
 	if c.Progress == nil {
 		c.Progress = func(string, ...any) {}
@@ -190,7 +199,7 @@ func (e *Engine) start() error {
 	if err := e.defineArithmetic(); err != nil {
 		return err
 	}
-	spill := filepath.Join(e.dir, "spill")
+	spillLimit := e.spillLimit()
 	// Statements can reach only the data directories. They cannot write there, because
 	// sessions reject every statement that is not a query.
 	allowed := []string{quote(e.dir)}
@@ -199,12 +208,12 @@ func (e *Engine) start() error {
 	}
 	settings := []string{
 		"SET autoinstall_known_extensions = false", "SET autoload_known_extensions = false",
-		"SET GLOBAL TimeZone = " + quote(e.zone.String()), "SET allowed_configs = ['TimeZone', '" + freshTypes + "']", // users cannot run SET
+		"SET GLOBAL TimeZone = " + quote(e.zone.String()), "SET allowed_configs = ['TimeZone', '" + freshTypes + "', '" + spillSetting + "']", // users cannot run SET
 		"SET enable_external_file_cache = false",                                  // it would keep a damaged file's bytes if the mended one has the same time
 		"SET enable_progress_bar = true", "SET enable_progress_bar_print = false", // for Conn.Progress
 		fmt.Sprint("SET GLOBAL late_materialization_max_rows = ", lateRowsMax), fmt.Sprint("SET GLOBAL dynamic_or_filter_threshold = ", listedKeysMax),
 		fmt.Sprintf("SET memory_limit = '%dB'", int64(poolShare*float64(e.MemoryBytes))),
-		"SET temp_directory = " + quote(spill), fmt.Sprintf("SET max_temp_directory_size = '%dB'", e.SpillBytes),
+		"SET temp_directory = " + quote(e.spillDir()), setSpillLimit(spillLimit),
 		"SET allowed_directories = [" + strings.Join(allowed, ", ") + "]", "SET enable_external_access = false",
 	}
 	if e.Threads > 0 {
@@ -215,6 +224,9 @@ func (e *Engine) start() error {
 			return fmt.Errorf("%s: %w", s, err)
 		}
 	}
+	ctx, cancel := context.WithCancel(context.Background())
+	e.stopFollowing = cancel
+	e.following.Go(func() { e.followRoom(ctx, spillLimit) })
 	return nil
 }
 
@@ -223,6 +235,10 @@ func (e *Engine) Collector() prometheus.Collector { return e.metrics }
 
 // Close ends all sessions and removes the temporary files.
 func (e *Engine) Close() error {
+	if e.stopFollowing != nil {
+		e.stopFollowing()
+	}
+	e.following.Wait()
 	e.mu.Lock()
 	idle := e.idle
 	e.idle, e.closed = nil, true

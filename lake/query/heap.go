@@ -86,8 +86,8 @@ func translated(err error) error {
 	return err
 }
 
-// ErrSpill means that a query needs more disk space than Config.SpillBytes.
-var ErrSpill = errors.New("the query needs more room for temporary files than it may take: ask for less, or allow more memory with --memory")
+// ErrSpill means that a query needs more disk space than Config.SpillBytes, or than the disk can spare.
+var ErrSpill = errors.New("the query needs more room for temporary files than it may take: ask for less, allow more memory with --memory, or free space on the disk of TMPDIR")
 
 // reserve charges the copies of a chunk's longest row against the memory bound, until release.
 func (r *Result) reserve(vectors []Vector, rows int) error {
