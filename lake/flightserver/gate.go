@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"github.com/countinghouse/countinghouse/internal/system/localuser"
 	"github.com/countinghouse/countinghouse/lake/pgserver/access"
 )
 
@@ -42,10 +43,14 @@ func newGate(rules access.Rules) *gate {
 // needsToken reports whether a client has no certificate and must present a token. The
 // error says why it may not connect.
 func (g *gate) needsToken(ctx context.Context) (bool, error) {
-	if g.rules.TLS == nil {
-		return g.rules.Passwords != "", nil
-	}
 	p, _ := peer.FromContext(ctx)
+	if g.rules.TLS == nil {
+		needs, err := g.rules.NeedsPassword(func() error { return localuser.Refusal(p.Addr) })
+		if err != nil {
+			return false, status.Error(codes.PermissionDenied, err.Error())
+		}
+		return needs, nil
+	}
 	info, ok := p.AuthInfo.(credentials.TLSInfo)
 	if !ok {
 		return false, status.Error(codes.Unauthenticated, "the connection is not encrypted")

@@ -101,6 +101,9 @@ func (s *Server) Serve(l net.Listener) error {
 	if err := s.config.Access.Check(l.Addr()); err != nil {
 		return err
 	}
+	if s.config.Access.TLS == nil {
+		l = s.config.Access.Users.Listen(l)
+	}
 	if err := s.grpc.Serve(l); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
 		return err
 	}

@@ -106,6 +106,7 @@ func TestServer(t *testing.T) {
 	}
 	t.Cleanup(func() { e.Close() })
 	t.Run("queries", func(t *testing.T) { testQueries(t, e, trades) })
+	t.Run("other users", func(t *testing.T) { testOtherUsers(t, e) })
 	t.Run("parameters", func(t *testing.T) { testParameters(t, e) })
 	t.Run("decimals", func(t *testing.T) { testDecimals(t, e) })
 	t.Run("catalog", func(t *testing.T) { testCatalog(t, e) })
