@@ -201,6 +201,9 @@ func (c *code) boundFlags(path string) (all []boundFlag) {
 			} else if fun.Sel.Name != "String" {
 				return true
 			}
+			if fun.Sel.Name == "Var" { // it takes no default
+				args = []ast.Expr{args[0], nil, args[1]}
+			}
 			if len(args) != 3 {
 				return true
 			}
