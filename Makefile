@@ -31,8 +31,8 @@ TEST_ARGS ?=
 TIME      ?= 10m
 PKG       ?= ./...
 E2E_KILLS ?= 4
-RELEASE_COMMIT := 00eedfed
-E2E_RELEASES := E2E_OLDER_RELEASE=f7594b1,155ac92,c0d6e99,88718c8,cf6c0aeb E2E_RELEASE=$(RELEASE_COMMIT)
+RELEASE_COMMIT := cc2682ce
+E2E_RELEASES := E2E_OLDER_RELEASE=f7594b1,155ac92,c0d6e99,88718c8,cf6c0aeb,00eedfed E2E_RELEASE=$(RELEASE_COMMIT)
 # Only targets that need it ask git. That touches .git, and so would repeat the tests that read the whole tree.
 GIT_DESC   = $(shell git describe --always --dirty 2>/dev/null || echo unknown)
 STAMP      = -X github.com/countinghouse/countinghouse/version.Build=$(GIT_DESC)
@@ -250,8 +250,9 @@ e2e: ## on a kind cluster that it creates: install, trade, and inject faults (Do
 e2e-long: ## e2e with ten trials of each kill and takeover (an hour and more)
 	$(E2E_RELEASES) E2E_KILLS=20 E2E_TAKEOVERS=10 $(GO) -C e2e test -v -count 1 -timeout 120m .
 
-kind-up: images ## a kind cluster with the images on it, to try things on
+kind-up: images lake-image ## a kind cluster with the images on it, to try things on
 	$(GO) -C e2e run ./kindup -image $(IMAGE)
+	$(GO) -C e2e run ./kindup -image $(LAKE_IMAGE)
 
 kind-down: ## delete the cluster of kind-up
 	$(GO) -C e2e tool kind delete cluster --name countinghouse

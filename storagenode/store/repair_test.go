@@ -291,7 +291,7 @@ func TestAScrubContinuesAtItsCursor(t *testing.T) {
 // The first release's tables have another version, so their rebuilt files have other checksums.
 func TestStoresOfEarlierReleasesAreScrubbedAndRepaired(t *testing.T) {
 	long.Scenario(t)
-	for _, release := range []string{"715613b", "f7594b1", "155ac92", "c0d6e99", "88718c8", "cf6c0aeb", "00eedfed"} {
+	for _, release := range []string{"715613b", "f7594b1", "155ac92", "c0d6e99", "88718c8", "cf6c0aeb", "00eedfed", "cc2682ce"} {
 		dirs, _ := filepath.Glob(filepath.Join(released.Unpack(t, release), "s1-0", "store-*"))
 		s := mustOpen(t, vfs.Default, dirs[0], Options{Peers: func() []Peer { return nil }})
 		noError(t, scrubbed(t, s))

@@ -6,7 +6,8 @@
 //	go test ./internal/testkit/samples -run TestSamples -record NAME -programs DIR/bin
 //	go -C lake test ./cmd/exporter -run TestSamples -record NAME -programs DIR/bin
 //
-// The second command records both the exchange's lake and the directories of up.
+// The second command records both the exchange's lake and the directories of up. Their days are too small to be joined, so
+// build that exporter with a compactedBytesMax of 1 KiB.
 package samples
 
 import (

@@ -12,6 +12,7 @@ const (
 	// Venue has the engines spot and futures, each in a subdirectory. Spot's trades have UUIDs, named accounts, fees in a
 	// token and a lot. They span several days and two runs of up. Between the runs one tick changes, and one lot is stated.
 	// From v0.7 on, its texts are packed and its rows are finished, and it has two imports. The first was taken back.
+	// From v0.8 on, spot has events as sent, fields and joined days.
 	Venue = "venue"
 	// Alone has one engine in the directory itself, and no list of clusters.
 	Alone = "alone"

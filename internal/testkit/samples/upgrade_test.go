@@ -42,6 +42,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 		{"88718c8", feature.Named, feature.Wide},
 		{"cf6c0aeb", feature.Named, feature.Lifecycle},
 		{"00eedfed", feature.Named, feature.Packed},
+		{"cc2682ce", feature.Named, feature.AsSent},
 	} {
 		t.Run(release.commit, func(t *testing.T) {
 			old := buildRelease(t, release.commit)

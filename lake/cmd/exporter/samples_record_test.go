@@ -4,13 +4,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/testkit/samples"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 )
 
 // object is a JSON object of the sidecar's routes.
@@ -123,6 +126,49 @@ func (e *sampleEngine) tradeBare(instrument string, trades int) {
 	}
 }
 
+// tradeAsSent adds each kind of event that has a quantity or fields. Its instrument has no listing.
+func (e *sampleEngine) tradeAsSent(instrument string) {
+	on := func(kind string, body object) object {
+		return object{"instrument": instrument, kind: body, "fields": object{"tier": "vip", "desk": e.account()}}
+	}
+	for i := range 6 {
+		trade := e.spotTrade()
+		delete(trade, "volume")
+		trade["price"], trade["quantity"] = fmt.Sprintf("0.0000%d", 1234+i), fmt.Sprintf("%d.125", 1+i)
+		orderWith := func(more object) object {
+			maps.Copy(more, object{"orderText": trade["makerOrderText"], "accountText": trade["makerAccountText"], "side": "SIDE_SELL", "price": trade["price"]})
+			return more
+		}
+		e.add(on("order", orderWith(object{"quantity": "20.5", "displayQuantity": "1.5", "timeInForce": "TIME_IN_FORCE_GTD", "validUntil": 20261231})))
+		e.add(on("amend", orderWith(object{"quantity": "10.25", "oldQuantity": "20.5"})))
+		e.add(on("trade", trade))
+		switch i {
+		case 1:
+			e.add(on("bust", trade))
+		case 2:
+			e.add(on("cancel", orderWith(object{"quantity": "7.125"})))
+		}
+	}
+	stop := object{"orderText": e.uuid(), "accountText": e.account(), "side": "SIDE_BUY", "price": "2", "quantity": "0.5", "trigger": "TRIGGER_RISE", "triggerPrice": "1.75"}
+	e.add(on("order", stop))
+	e.add(on("trigger", stop))
+	e.add(on("rejection", object{"request": "submit", "cause": "insufficient-funds", "accountText": e.account(), "side": "SIDE_BUY", "price": "3", "quantity": "0.25"}))
+	e.add(on("tradingState", object{"halted": true}))
+	e.add(on("other", object{"kind": "recall-request", "accountText": e.account()}))
+	e.add(object{"deposit": object{"accountText": e.account(), "asset": "TOK", "amount": "5"}, "fields": object{"chain": "testnet"}})
+}
+
+// joinedFiles returns the files of trades in which a day's row groups were copied together.
+func joinedFiles(t *testing.T, lake string) (found []string) {
+	check(t, filepath.WalkDir(filepath.Join(lake, "exchange", "trades"), func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && strings.Contains(entry.Name(), "joined-") {
+			found = append(found, path)
+		}
+		return err
+	}))
+	return found
+}
+
 var bitcoin = object{"instrument": "BTC/USDT", "tick": "0.05", "base": "BTC", "quote": "USDT", "lot": "0.00001"}
 
 func recordVenue(t *testing.T, dir string) samples.Shown {
@@ -148,6 +194,17 @@ func recordVenue(t *testing.T, dir string) samples.Shown {
 	futures.add(object{"instrument": "IF2603", "settlement": object{"day": 20260302, "price": "3911.37", "final": true}})
 	futures.add(object{"instrument": "IF2603", "delisting": object{}})
 	futures.publish(up)
+	up.stop()
+
+	for range 2 { // each run leaves a file of the same day
+		up = startUp(t, *programs, dir)
+		spot.list(up, object{"instrument": "BTC/USDT", "fields": object{"segment": "main"}})
+		spot.tradeAsSent("A token with a long name/USDT")
+		spot.publish(up)
+		up.stop()
+	}
+	up = startUp(t, *programs, dir)
+	wait.Limit(time.Minute).Until(t, "a day is joined", func() bool { return len(joinedFiles(t, filepath.Join(dir, "spot", "lake"))) > 0 })
 	up.stop()
 
 	for _, file := range sampleImports {

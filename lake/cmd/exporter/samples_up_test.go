@@ -29,6 +29,11 @@ import (
 // v06 is the only release whose sample of up has neither finished rows, nor packed texts, nor imports.
 const v06 = "cf6c0aeb"
 
+// v07 is the last release whose sample has neither events as sent, nor fields, nor a joined day.
+const v07 = "00eedfed"
+
+func hasEventsAsSent(release string) bool { return release != v06 && release != v07 }
+
 // Today's up shows in each directory what its release showed. Engines and consumers go on where they were.
 func TestSamplesOfUp(t *testing.T) {
 	long.Scenario(t)
@@ -45,12 +50,25 @@ func TestSamplesOfUp(t *testing.T) {
 				if release != v06 && len(shown.Tables["packed_texts"].Rows) == 0 {
 					t.Error("the sample has no packed texts")
 				}
+				if hasEventsAsSent(release) && name == samples.Venue {
+					expectNewerForms(t, dir, shown)
+				}
 				continueDirectory(t, bin, dir, shown)
 				if release != v06 && name == samples.Venue {
 					continueImports(t, bin, dir, shown)
 				}
 			})
 		}
+	}
+}
+
+func expectNewerForms(t *testing.T, dir string, shown samples.Shown) {
+	trades, err := json.Marshal(shown.Tables["trades"])
+	check(t, err)
+	hasFields, hasQuantity := bytes.Contains(trades, []byte("vip")), bytes.Contains(trades, []byte(`"1.125`))
+	joined := joinedFiles(t, filepath.Join(dir, "spot", "lake"))
+	if !hasFields || !hasQuantity || len(joined) == 0 {
+		t.Errorf("the sample has fields: %t; a quantity as sent: %t; joined files: %v", hasFields, hasQuantity, joined)
 	}
 }
 
@@ -144,6 +162,9 @@ func TestLakesOfRealTrades(t *testing.T) {
 					if len(want.Rows) == 0 {
 						t.Errorf("the sample has no %s", name)
 					}
+					if hasEventsAsSent(release) {
+						name = withCommonQuantity(name, want)
+					}
 					sql.compare(name, want)
 				}
 			}
@@ -164,6 +185,15 @@ func TestLakesOfRealTrades(t *testing.T) {
 			t.Run("after an export", compare)
 		})
 	}
+}
+
+// withCommonQuantity returns a table whose quantity has 12 decimals, as a server of several clusters shows it. A server of one
+// cluster with events as sent shows only the decimals that they need.
+func withCommonQuantity(name string, shown samples.Table) string {
+	if !slices.Contains(shown.Columns, "quantity") {
+		return name
+	}
+	return "(select * replace (quantity::decimal(38, 12) as quantity) from " + name + ")"
 }
 
 // ofCluster returns one cluster's rows, without the two last columns, which only a server of several clusters has.
