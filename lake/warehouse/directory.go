@@ -14,6 +14,9 @@ import (
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 )
 
+// Other users of the machine have no access to a lake. Its group may read it: query engines, and pods with an fsGroup.
+const dirMode, fileMode = 0o750, 0o640
+
 // syncedFS is the local file system. The library does not sync the manifests that it writes, so after a power failure
 // the metadata, which is synced, would name empty files.
 type syncedFS struct{ iceio.LocalFS }
@@ -43,11 +46,23 @@ func (syncedFS) Create(name string) (iceio.FileWriter, error) {
 	if err := makeDir(filepath.Dir(path)); err != nil {
 		return nil, err
 	}
-	f, err := os.Create(path)
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, fileMode)
 	if err != nil {
 		return nil, err
 	}
 	return syncedFile{f}, nil
+}
+
+// WriteFile is for hints, whose loss does no harm: it does not sync.
+func (syncedFS) WriteFile(name string, content []byte) error {
+	path, err := pathOf(name)
+	if err != nil {
+		return err
+	}
+	if err := makeDir(filepath.Dir(path)); err != nil {
+		return err
+	}
+	return os.WriteFile(path, content, fileMode)
 }
 
 type syncedFile struct{ *os.File }
@@ -65,7 +80,7 @@ func makeDir(dir string) error {
 	if err := makeDir(parent); err != nil {
 		return err
 	}
-	if err := os.Mkdir(dir, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := os.Mkdir(dir, dirMode); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return atomicfile.SyncDir(parent)
@@ -110,7 +125,7 @@ func (syncedFS) createFrom(name string, content *os.File) error {
 		return err
 	}
 	dir := filepath.Dir(path)
-	if err := errors.Join(content.Chmod(0o644), content.Sync(), makeDir(dir)); err != nil {
+	if err := errors.Join(content.Chmod(fileMode), content.Sync(), makeDir(dir)); err != nil {
 		return err
 	}
 	if err := os.Link(content.Name(), path); err != nil {
