@@ -33,6 +33,7 @@ func (x *Exporter) keepCompact(ctx context.Context) {
 	defer tick.Stop()
 	for _, t := range tables.All { // a start believes the clock, or an exporter that restarts often would expire nothing
 		x.noted[t] = time.Now().Add(-statesKept)
+		_ = x.retried(ctx, t, x.guard) // or else the first expiry does it, and reports the error
 	}
 	for {
 		if x.Lake.CheckLive(ctx) == nil { // otherwise the export reports it
@@ -58,6 +59,11 @@ func (x *Exporter) keepCompact(ctx context.Context) {
 			}
 		}
 	}
+}
+
+func (x *Exporter) guard(ctx context.Context, loaded *table.Table) error {
+	_, err := x.Lake.Guard(ctx, loaded)
+	return err
 }
 
 // tidy compacts a table and expires its old snapshots. It expires them even if compaction fails, because a

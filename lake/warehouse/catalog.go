@@ -314,6 +314,9 @@ func (c *ownCatalog) commit(ctx context.Context, id table.Identifier, requiremen
 	if err == nil {
 		next, err = keepLog(current.Metadata(), next, updates)
 	}
+	if err == nil {
+		next, err = keepGuard(current.Metadata(), next)
+	}
 	if err != nil {
 		return nil, "", fmt.Errorf("%w: %w", ErrInvalidCommit, err)
 	}

@@ -22,14 +22,15 @@ func (l *Lake) Thin(ctx context.Context, t *table.Table, older time.Duration, li
 	ids := surplus(slices.DeleteFunc(slices.Clone(t.Metadata().Snapshots()), func(s table.Snapshot) bool {
 		return named[s.SnapshotID] || s.TimestampMs >= before
 	}), limit)
-	if len(ids) == 0 {
+	if len(ids) == 0 || t.CurrentSnapshot() == nil {
 		return 0, nil
 	}
 	var update table.Update = table.NewRemoveSnapshotsUpdate(ids, false)
 	if l.own {
 		update = thinning{update}
 	}
-	if _, _, err := l.CommitTable(ctx, t.Identifier(), unchanged, []table.Update{update}); err != nil {
+	updates := []table.Update{guardAt(t.CurrentSnapshot().SnapshotID), update}
+	if _, _, err := l.CommitTable(ctx, t.Identifier(), unchanged, updates); err != nil {
 		return 0, err
 	}
 	return len(ids), nil

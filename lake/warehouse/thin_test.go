@@ -34,6 +34,9 @@ func TestThinnedSnapshotsAreFoundByTime(t *testing.T) {
 		if left := len(trades.Metadata().Snapshots()) - recent - 1; left > limit || left < limit/2 || trades.SnapshotByName("audit") == nil {
 			t.Errorf("%d old snapshots are left beside the tagged one", left)
 		}
+		if trades.SnapshotByName(guardTag) == nil {
+			t.Error("the table has gaps, and no guard")
+		}
 		for n := range commits {
 			s := trades.SnapshotAsOf(began.Add(time.Duration(n)*time.Minute).UnixMilli(), true)
 			if s == nil {
