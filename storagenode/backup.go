@@ -65,12 +65,17 @@ func (n *exporterNotes) problem(lead <-chan struct{}, state *storagepb.JournalSt
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.enter(lead)
-	isBehind, silence := state.Exported > 0 && state.Exported < state.End, time.Since(n.since)
+	if state.End == 0 { // no exporter reports before the first record
+		n.since = time.Now()
+	}
+	isBehind, silence := state.Exported < state.End, time.Since(n.since)
 	switch {
 	case time.Since(n.export.at) < exportVouches:
 		return n.export.problem
 	case time.Since(n.failure.at) < failureKept:
 		return n.failure.problem
+	case isBehind && silence >= exporterSilence && state.Exported == 0:
+		return storagepb.NoBackup
 	case isBehind && silence >= exporterSilence:
 		return fmt.Sprintf("no exporter has reported for %v: start it, or read its log", silence.Round(time.Second))
 	}

@@ -38,5 +38,11 @@ func TestTheLeaderSaysWhyTheBackupIsStuck(t *testing.T) {
 		expect("a minute later", "no exporter has reported for 1m0s")
 		state.Exported = state.End
 		expect("with a whole backup", "")
+		state.Exported, state.End = 0, 0
+		expect("without records", "")
+		state.End = 1
+		expect("just after the first record", "")
+		time.Sleep(exporterSilence)
+		expect("without a lake", "no lake has the records")
 	})
 }

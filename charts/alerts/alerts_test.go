@@ -47,7 +47,7 @@ var examples = map[string]struct{ bad, good, says string }{
 		`up{countinghouse_io_shard="s1",pod="s1-2"} 1x700 0x20; up{pod="other"} 0`, "Member s1-2",
 	},
 	"CountinghouseExporterSilent": {
-		`countinghouse_writer_published_records 5; up{container="exporter"} 0`,
+		`countinghouse_writer_published_records 5`,
 		`countinghouse_writer_published_records 5; countinghouse_exporter_exported_global_seq{pod="old"} 5x500; countinghouse_exporter_exported_global_seq{pod="new"} _x500 5x220`, "runs in trading/a",
 	},
 	"CountinghouseClusterAbsent": {

@@ -31,7 +31,7 @@ var processes = map[string]struct {
 		"AuthorityExpires":    `countinghouse_tls_authority_expiry_timestamp_seconds 1`,
 		"CertificateUnusable": `countinghouse_tls_files_unusable 1`,
 	}},
-	"exchange": {operator + exchange, operator, "ExchangeSilent", map[string]string{
+	"exchange": {operator + exporter + exchange, operator + exporter, "ExchangeSilent", map[string]string{
 		"ExchangeNotStarted": `countinghouse_exchange_started{pod="x-0",instance="restarted"} 0`,
 		"DeliveryLags":       `countinghouse_subscriber_lag_age_seconds 90`,
 		"JournalFillsUp":     `countinghouse_journal_limit_bytes 9; countinghouse_journal_bytes 9`,
@@ -54,7 +54,7 @@ var processes = map[string]struct {
 		"TermsFaulty":        `countinghouse_exchange_instrument_file_faulty 1`,
 		"DayNotSettled":      `countinghouse_exchange_settlement_missed 1`,
 	}},
-	"writer": {operator + writer, operator, "WriterDown", map[string]string{
+	"writer": {operator + exporter + writer, operator + exporter, "WriterDown", map[string]string{
 		"WriterRefuses": `countinghouse_writer_refused_total` + rises,
 	}},
 	"exporter": {writer + exporter, writer, "ExporterSilent", map[string]string{
@@ -66,10 +66,10 @@ var processes = map[string]struct {
 		"RecordsStay":   `countinghouse_exporter_last_trim_timestamp_seconds 1`,
 		"RecordMissing": `countinghouse_exporter_missing_seconds 900`,
 	}},
-	"feed": {writer + `countinghouse_feed_cluster_up{name="futures"} 1; `, writer, "FeedSilent", map[string]string{
+	"feed": {writer + exporter + `countinghouse_feed_cluster_up{name="futures"} 1; `, writer + exporter, "FeedSilent", map[string]string{
 		"ClusterAbsent": `countinghouse_feed_cluster_up{name="spot"} 0`,
 	}},
-	"sql": {writer + `countinghouse_sql_files_bytes 1; `, writer, "QueriesUnserved", map[string]string{
+	"sql": {writer + exporter + `countinghouse_sql_files_bytes 1; `, writer + exporter, "QueriesUnserved", map[string]string{
 		"QueriesFail": `countinghouse_sql_failing 1`,
 	}},
 	"operator": {leader + operator, leader, "OperatorSilent", map[string]string{

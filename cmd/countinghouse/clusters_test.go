@@ -105,6 +105,7 @@ func TestStatusAndVerifyNameEachAbsentCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer w.Close()
+	noteBackup(t, w.Shards())
 	for lake, properties := range map[string]string{
 		"old": `"countinghouse.history": "00000000000000bb@0"`, "other": `"countinghouse.history": "00000000000000aa@0"`, "torn": `"count`,
 	} {

@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/shards/move"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -44,7 +45,7 @@ func newStats(s *settings) *cobra.Command {
 		Aliases: []string{"stats"},
 		Short:   "Show each shard's leader, members and streams, and the roles of exchanges",
 		Long: "Show each shard's leader, members and streams, the backup, and the roles of exchanges.\n\n" +
-			"Exits with 1 if a shard has no leader, the backup needs attention, no --exchange answers, or a takeover waits.\n" +
+			"Exits with 1 if a shard has no leader, the backup is missing or needs attention, no --exchange answers, or a takeover waits.\n" +
 			"With --dir or --clusters it shows every cluster, and fails with the name of each that is absent or not well.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -93,10 +94,10 @@ func (t *target) stats(ctx context.Context, exchanges []string) (*clusterStats, 
 		return nil, err
 	}
 	defer c.Close()
+	file := c.Map()
+	all := t.awaitStats(ctx, c)
 	ctx, cancel := t.bounded(ctx)
 	defer cancel()
-	file := c.Map()
-	all := collectStats(ctx, c, t.replica)
 	if len(all) == 0 {
 		return nil, program.Exit(program.ExitUsage, fmt.Errorf("no member %q in the shard map", t.replica))
 	}
@@ -106,6 +107,27 @@ func (t *target) stats(ctx context.Context, exchanges []string) (*clusterStats, 
 	}
 	spellStats(ctx, c, file, all)
 	return &clusterStats{members: all, exchanges: asked, history: c.History(), askedOne: t.replica != ""}, nil
+}
+
+const (
+	// firstExportWait is more than an exporter takes for the first records of a new cluster.
+	firstExportWait = 10 * time.Second
+	firstExportPoll = 250 * time.Millisecond
+)
+
+// awaitStats collects the members' status. A cluster that has just begun gets some time for its first export.
+func (t *target) awaitStats(ctx context.Context, c *client.Client) []memberStats {
+	waiting, stop := context.WithTimeout(ctx, min(firstExportWait, t.timeout.orDefault()))
+	defer stop()
+	for {
+		asking, cancel := t.bounded(ctx)
+		all := collectStats(asking, c, t.replica)
+		cancel()
+		awaits := slices.ContainsFunc(all, func(m memberStats) bool { return m.Status.GetBackup().AwaitsFirstExport() })
+		if !awaits || !sleep.For(waiting, firstExportPoll) {
+			return all
+		}
+	}
 }
 
 // MarshalJSON gives members and exchanges in one list.
@@ -135,7 +157,7 @@ func (r *clusterStats) check() error {
 	if shards := leaderless(r.members, r.askedOne); len(shards) > 0 {
 		return program.Exit(program.ExitFailed, fmt.Errorf("these shards have no leader: %s", strings.Join(shards, ", ")))
 	}
-	return cmp.Or(checkBackup(r.members), checkRoles(r.exchanges))
+	return cmp.Or(checkRoles(r.exchanges), checkBackup(r.members))
 }
 
 func printBackup(p *output.Printer, all []memberStats) {
@@ -146,10 +168,10 @@ func printBackup(p *output.Printer, all []memberStats) {
 	}
 }
 
-// checkBackup fails if the journal's leader reports a problem with the backup.
+// checkBackup fails if the journal's leader reports a problem with the backup, or that there is none.
 func checkBackup(all []memberStats) error {
 	for _, m := range all {
-		if problem := m.Status.GetBackup().GetProblem(); problem != "" {
+		if problem := m.Status.GetBackup().Fault(); problem != "" {
 			return program.Exit(program.ExitFailed, fmt.Errorf("the backup needs attention: %s", problem))
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -24,7 +25,7 @@ func TestStatusFailsWhileTheBackupIsStuck(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if _, _, err := execute(t, "status", "--shards", cluster.MapPath); err != nil {
+	if _, _, err := execute(t, "status", "--shards", cluster.MapPath, "--timeout", "1s"); !strings.Contains(fmt.Sprint(err), storagepb.NoBackup) {
 		t.Errorf("without an exporter: %v", err)
 	}
 	const problem = "the bucket is full"
@@ -52,5 +53,18 @@ func TestStatsShowHealing(t *testing.T) {
 		if strings.Count(b.String(), want) != 1 {
 			t.Errorf("want %q once in:\n%s", want, &b)
 		}
+	}
+}
+
+// noteBackup tells a cluster, as an exporter would, that a lake has its first record.
+func noteBackup(t *testing.T, shards string) {
+	t.Helper()
+	c, err := (&target{shards: shards}).connect()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if err := c.NoteBackup(t.Context(), &storagepb.JournalNote{Position: 1}); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -38,5 +38,8 @@ func (r report) backupSummary() string {
 	if r.BackupUnconfirmed {
 		return fmt.Sprintf("up to record %d; the operator has yet to confirm that no record follows", r.Backup.GetExported())
 	}
+	if r.Backup.AwaitsFirstExport() {
+		return "needs attention: " + r.Backup.Fault()
+	}
 	return r.Backup.Summary()
 }

@@ -28,6 +28,17 @@ func TestAStuckBackupNeedsAttention(t *testing.T) {
 	}
 }
 
+func TestRecordsWithoutALakeNeedAttention(t *testing.T) {
+	w := newWorld(t)
+	for _, node := range w.nodes {
+		node.status.Backup = &storagepb.Backup{LagRecords: 7}
+	}
+	out, err := w.execute("", "status", "futures")
+	if err == nil || !strings.Contains(out, storagepb.NoBackup) {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
 func TestAStoppedClustersBackupIsCompleteOnceTheOperatorKnows(t *testing.T) {
 	for isExported, says := range map[bool]string{false: "has yet to confirm", true: "0 records behind"} {
 		w := worldWithRecords(t)

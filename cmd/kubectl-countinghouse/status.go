@@ -191,7 +191,7 @@ func (s *session) report(v *view) report {
 	if c := meta.FindStatusCondition(st.Conditions, v1.ConditionConcentrated); c != nil && (c.Reason == v1.ReasonOneNode || c.Reason == v1.ReasonOneZone) {
 		troubled = true
 	}
-	troubled = troubled || r.Backup.GetProblem() != ""
+	troubled = troubled || r.Backup.Fault() != ""
 	r.Healthy = r.OperatorSilent == nil && (works || r.Hibernated) && !troubled
 	return r
 }

@@ -10,6 +10,22 @@ func (x *JournalState) Backup() *Backup {
 	return &Backup{Exported: x.Exported, LagRecords: x.End - min(x.Exported, x.End), Problem: x.BackupProblem, UnfinishedRows: x.UnfinishedRows}
 }
 
+// NoBackup is the problem of a cluster whose records no exporter has taken.
+const NoBackup = "no lake has the records: run the program exporter, or read its log"
+
+// AwaitsFirstExport reports whether there are records, and no exporter has said anything yet.
+func (x *Backup) AwaitsFirstExport() bool {
+	return x.GetExported() == 0 && x.GetLagRecords() > 0 && x.GetProblem() == ""
+}
+
+// Fault returns why a status must fail, or "". Unlike Problem, it gives a first export no time.
+func (x *Backup) Fault() string {
+	if x.AwaitsFirstExport() {
+		return NoBackup
+	}
+	return x.GetProblem()
+}
+
 // Summary is what a status shows people under the heading "backup".
 func (x *Backup) Summary() string {
 	text := fmt.Sprintf("up to record %d, %d records behind", x.Exported, x.LagRecords)

@@ -25,8 +25,6 @@ const (
 	// inspectEvery is how long an inspection counts, if the SQL server has answered within sqlCheckWait.
 	inspectEvery = 5 * time.Second
 	sqlCheckWait = 3 * time.Second
-	// firstExportWait is how long a lake may stay empty. Storage reports an exporter's silence only after its first export.
-	firstExportWait = time.Minute
 	// diskBytesLow leaves time to act before a node refuses records.
 	diskBytesLow = 1 << 30
 )
@@ -167,24 +165,15 @@ func (v *venue) stateOf(ctx context.Context, l listed) clusterState {
 	if err != nil {
 		return v.downState(l, errors.New(status.Convert(err).Message()))
 	}
-	s.Backup.Problem = cmp.Or(s.Backup.Problem, lackOfBackup(s.Backup, time.Since(r.openedAt)))
+	if _, err := program.Beside("exporter"); err != nil {
+		s.Backup.Problem = err.Error()
+	}
 	text, _ := protojson.MarshalOptions{EmitDefaultValues: true}.Marshal(s) // without it, the status is left out
 	return clusterState{Name: l.Name, State: "running", Status: text, problems: problemsOf(cmp.Or(s.Engine, l.Name), s)}
 }
 
 func (v *venue) downState(l listed, why error) clusterState {
 	return clusterState{Name: l.Name, State: "down", problems: []string{v.explainDown(l.Cluster, why)}}
-}
-
-// lackOfBackup returns why no exporter works, or "". Storage cannot know that.
-func lackOfBackup(b *pb.Backup, running time.Duration) string {
-	if _, err := program.Beside("exporter"); err != nil {
-		return err.Error()
-	}
-	if b.Exported == 0 && b.LagRecords > 0 && running > firstExportWait {
-		return "nothing has been exported: the log says why"
-	}
-	return ""
 }
 
 func problemsOf(engine string, s *pb.Status) (problems []string) {

@@ -6,11 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
 func TestOpenAPIDescribesTheRoutesOfUp(t *testing.T) {
@@ -45,21 +43,5 @@ func TestTheOverviewNamesAllThatIsMissing(t *testing.T) {
 		if !strings.Contains(text, want) {
 			t.Errorf("%s lacks %s", text, want)
 		}
-	}
-}
-
-func TestAnExporterThatHasNeverWorkedIsAProblem(t *testing.T) {
-	programs := t.TempDir()
-	must(0, os.WriteFile(filepath.Join(programs, "exporter"), nil, 0o700))
-	t.Setenv("PATH", programs)
-	never := &pb.Backup{LagRecords: 5}
-	if why := lackOfBackup(never, time.Second); why != "" {
-		t.Errorf("at the start: %s", why)
-	}
-	if why := lackOfBackup(&pb.Backup{Exported: 1, LagRecords: 5}, time.Hour); why != "" {
-		t.Errorf("while it lags: %s", why)
-	}
-	if lackOfBackup(never, time.Hour) == "" {
-		t.Error("an hour without an export is no problem")
 	}
 }
