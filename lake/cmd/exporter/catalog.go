@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"time"
 
@@ -22,6 +21,7 @@ func (f *flags) bindCatalogServer(cmd *cobra.Command) {
 	fs := cmd.Flags()
 	fs.StringVar(&f.catalogListen, "catalog-listen", "", "`host:port` to serve the Iceberg REST catalog on, for Trino, Spark and others (default: none)")
 	fs.StringVar(&f.catalogToken, "catalog-listen-token-file", "", "`file` with the token that clients of that catalog must show")
+	f.insecure.Bind(fs)
 }
 
 func newCatalogCommand() *cobra.Command {
@@ -47,6 +47,9 @@ func (f *flags) serveClusters(cmd *cobra.Command, path string) error {
 	if path == "" || f.catalogListen == "" {
 		return fmt.Errorf("%w: --clusters, --catalog-listen: both are required", program.ErrUsage)
 	}
+	if err := f.checkExposure(); err != nil {
+		return err
+	}
 	log, err := f.log.Logger(cmd.ErrOrStderr())
 	if err != nil {
 		return err
@@ -60,7 +63,7 @@ func (f *flags) serveClusters(cmd *cobra.Command, path string) error {
 		return fmt.Errorf("%w: --clusters: %w", program.ErrUsage, err)
 	}
 	defer all.Close()
-	server, err := f.listenCatalog(restcatalog.ForClusters(all, restcatalog.Options{Token: token, Log: log}), token, log)
+	server, err := f.listenCatalog(restcatalog.ForClusters(all, restcatalog.Options{Token: token, Log: log}), log)
 	if err != nil {
 		return err
 	}
@@ -88,17 +91,13 @@ func (f *flags) serveCatalog(lake *warehouse.Lake, log *slog.Logger) (*http.Serv
 	if err != nil {
 		return nil, fmt.Errorf("%w: --catalog-listen: %w", program.ErrUsage, err)
 	}
-	return f.listenCatalog(h, token, log)
+	return f.listenCatalog(h, log)
 }
 
-func (f *flags) listenCatalog(h *restcatalog.Handler, token string, log *slog.Logger) (*http.Server, error) {
+func (f *flags) listenCatalog(h *restcatalog.Handler, log *slog.Logger) (*http.Server, error) {
 	l, err := program.Listen("catalog-listen", f.catalogListen)
 	if err != nil {
 		return nil, err
-	}
-	if address, ok := l.Addr().(*net.TCPAddr); token == "" && ok && !address.IP.IsLoopback() {
-		l.Close()
-		return nil, fmt.Errorf("%w: --catalog-listen: %s is reached from other machines: give a --catalog-listen-token-file", program.ErrUsage, l.Addr())
 	}
 	f.metrics.MustRegister(h.Collector())
 	s := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second}

@@ -58,6 +58,7 @@ type flags struct {
 	catalogToken  string
 	keepHot       time.Duration
 	checkpoints   string
+	insecure      program.Insecure
 }
 
 func newCommand() *cobra.Command {
@@ -115,7 +116,7 @@ func (f *flags) check() error {
 	if _, err := warehouse.Location(f.lake); err != nil {
 		return fmt.Errorf("%w: --lake: %w", program.ErrUsage, err)
 	}
-	return nil
+	return f.checkExposure()
 }
 
 func (f *flags) run(cmd *cobra.Command) error {
