@@ -56,14 +56,14 @@ func (x *Exporter) noteExported(ctx context.Context) {
 
 // problem returns what is wrong with the lake although exports succeed, or "".
 func (x *Exporter) problem() string {
-	if n := x.damaged.Load(); n > 0 {
-		return fmt.Sprintf("%d files of the lake are missing or damaged: put them back from a copy; the exporter's log names more than this one: %s", n, *x.damage.Load())
+	if damage := x.obstacles.damage(); damage != "" {
+		return damage
 	}
 	if missing, since := x.follower.Missing(); missing > 0 && time.Since(since) > time.Minute {
 		return fmt.Sprintf("no shard has record %d, and the export cannot continue without it", missing)
 	}
-	if problem := x.obstacles.problem(); problem != "" {
-		return problem
+	if err := x.obstacles.waiting(); err != nil {
+		return err.Error()
 	}
 	if cause := x.unfinishable.Load(); cause != nil {
 		return "some of the lake's rows cannot be finished: " + firstLine(*cause)

@@ -11,10 +11,10 @@ type meters struct {
 	*metrics.Set
 	lagGauges
 	stuck, lastTime, damaged, failing     prometheus.Gauge
-	unfinished, waitsForRoom              prometheus.Gauge
+	unfinished, waitsForRoom, scrubbed    prometheus.Gauge
 	records, bytes                        prometheus.Counter
 	commits, retries, failures, compacted prometheus.Counter
-	upkeepFailures                        prometheus.Counter
+	upkeepFailures, repairs               prometheus.Counter
 }
 
 func newMeters() *meters {
@@ -24,7 +24,9 @@ func newMeters() *meters {
 	m.stored = s.Gauge("stored_global_seq", "Highest global sequence number in the shards.")
 	m.stuck = s.Gauge("missing_seconds", "How long the export has waited for a missing record while later ones are stored; 0 if none is missing.")
 	m.lastTime = s.Gauge("last_commit_timestamp_seconds", "Unix time of the last commit that advanced the lake.")
-	m.damaged = s.Gauge("damaged_files", "Files of the lake that are missing or have the wrong size, checked every ten minutes, or in which upkeep has found other bytes.")
+	m.damaged = s.Gauge("damaged_files", "Files of the lake that are known to be missing or damaged, and are not mended yet.")
+	m.scrubbed = s.Gauge("scrub_completed_timestamp_seconds", "Unix time when the scrub last ended a pass over the lake's files.")
+	m.repairs = s.Counter("repairs_total", "Repairs of the lake's tables.")
 	m.failing = s.Gauge("failing", "1 while the last export has failed.")
 	m.unfinished = s.Gauge("unfinished_rows", "Rows of a user's engine that still lack their texts, fees or quantity in the lake's files.")
 	m.waitsForRoom = s.Gauge("upkeep_waits_for_room", "1 while the lake's disk has too little room to merge files or finish rows.")

@@ -8,6 +8,7 @@ package export
 // can do that. The other loads the gate again, finds a last record that its shards lack, and stops.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -142,8 +143,14 @@ func (x *Exporter) load(ctx context.Context, t *tables.Table) (*table.Table, err
 	if err != nil {
 		return nil, err
 	}
-	if _, err := x.loadLast(ctx); err != nil { // after make, so that a later rollback fails the commit
+	last, err := x.loadLast(ctx) // after make, so that a later rollback fails the commit
+	if err != nil {
 		return nil, err
+	}
+	if warehouse.CheckComplete(last, t, loaded) != nil { // a commit would hide that the table has lost rows
+		if loaded, err = x.Lake.CheckHead(ctx, t); loaded == nil || err != nil { // or another exporter has just committed
+			return nil, cmp.Or(err, errReplaced)
+		}
 	}
 	return loaded, x.checkRows(ctx, loaded)
 }

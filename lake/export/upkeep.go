@@ -4,9 +4,9 @@ package export
 // pass over the whole table once after a start.
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -178,14 +178,20 @@ func (x *Exporter) askRoom(bytes int64) error {
 	return err
 }
 
-// damagedFilesMax bounds the damaged files that upkeep remembers. It finds the others again once those are back.
+// damagedFilesMax bounds the damaged files that the exporter remembers. It keeps the newest, whose records the shards are most
+// likely to have, and finds the others again.
 const damagedFilesMax = 100
 
-// obstacles is what holds upkeep up. It is safe for concurrent use.
+// obstacles is the lake's damage, and what else holds upkeep up. It is safe for concurrent use.
 type obstacles struct {
 	mu                sync.Mutex
 	noRoom, lastRound error // a refusal in this round of upkeep, and in the one before
 	damaged           map[string]damagedFile
+	findings          map[*tables.Table]finding
+	checkpoint        error  // a Damage
+	earlier           string // what an earlier exporter has found, until that is checked again
+	unmended          error  // why the last repair has failed
+	unreadable        error  // why the scrub is held up
 }
 
 type damagedFile struct {
@@ -221,14 +227,16 @@ func (o *obstacles) noteDamage(f warehouse.File, err error) {
 	damage, isDamage := errors.AsType[warehouse.Damage](err)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	_, isKnown := o.damaged[f.Path]
-	if !isDamage || !isKnown && len(o.damaged) >= damagedFilesMax {
+	if !isDamage {
 		return
 	}
 	if o.damaged == nil {
 		o.damaged = make(map[string]damagedFile)
 	}
 	o.damaged[f.Path] = damagedFile{f, damage, time.Now().Add(time.Duration(f.Bytes/compactedBytesMax) * compactEvery)}
+	if len(o.damaged) > damagedFilesMax {
+		delete(o.damaged, slices.MinFunc(slices.Collect(maps.Values(o.damaged)), func(a, b damagedFile) int { return cmp.Compare(a.First, b.First) }).Path)
+	}
 }
 
 func (o *obstacles) forget(path string) {
@@ -244,20 +252,9 @@ func (o *obstacles) damagedFiles() []damagedFile {
 	return slices.SortedFunc(maps.Values(o.damaged), func(a, b damagedFile) int { return strings.Compare(a.Path, b.Path) })
 }
 
-// problem returns what a status says about them, or "".
-func (o *obstacles) problem() string {
-	if damaged := o.damagedFiles(); len(damaged) > 0 {
-		return fmt.Sprintf("a damaged file holds up the lake's upkeep: %v: put it back from a copy", damaged[0].damage)
-	}
-	if err := o.waiting(); err != nil {
-		return err.Error()
-	}
-	return ""
-}
-
-// showObstacles sets the metrics. Check and upkeep may have found the same files.
+// showObstacles sets the metrics.
 func (x *Exporter) showObstacles() {
-	damaged := max(x.damaged.Load(), int64(len(x.obstacles.damagedFiles())))
+	damaged := x.obstacles.countDamaged()
 	if cause := x.unfinishable.Load(); cause != nil && errors.As(*cause, new(warehouse.Damage)) {
 		damaged = max(damaged, 1)
 	}

@@ -149,6 +149,20 @@ func (c *Contents) Check(ctx context.Context, through uint64) error {
 	return first
 }
 
+// CheckFiles reads the files with records after one global sequence number and up to another, and the manifests that list them.
+func (c *Contents) CheckFiles(ctx context.Context, after, through uint64) error {
+	wanted := c.having(through, func(f *warehouse.File) bool { return f.Last > after })
+	for f, err := range c.all.Reread(ctx, wanted) {
+		if err != nil {
+			return err
+		}
+		if err := c.lake.CheckFile(ctx, f); err != nil {
+			return c.damaged(f, err)
+		}
+	}
+	return nil
+}
+
 // Point is a point in the history: a global sequence number, or a time in Unix
 // nanoseconds. The zero value is the end.
 type Point struct {

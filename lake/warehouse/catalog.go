@@ -60,14 +60,19 @@ func (c *ownCatalog) hintPath(id table.Identifier) string {
 	return c.tableRoot(id) + "/metadata/" + hintName
 }
 
-// newest returns the highest version of the table's metadata and its text, or the error of whyAbsent. Each request to a bucket
-// takes a round trip, so it makes few while the hint is right.
-func (c *ownCatalog) newest(io fullIO, id table.Identifier) (version int, text []byte, err error) {
-	if hint, err := io.ReadFile(c.hintPath(id)); err == nil {
+// hintIn returns the version that the hint of the table at a location names, or 0.
+func hintIn(io fullIO, location string) (version int) {
+	if hint, err := io.ReadFile(metadataDir(location) + hintName); err == nil {
 		version, _ = strconv.Atoi(strings.TrimSpace(string(hint)))
 	}
-	if version > 0 {
-		version, text, err = c.readFrom(io, id, version)
+	return version
+}
+
+// newest returns the highest version of the table's metadata and its text, or the error of whyAbsent. Each request to a bucket
+// takes a round trip, so it makes few while the hint is right.
+func (c *ownCatalog) newest(io fullIO, id table.Identifier, hinted int) (version int, text []byte, err error) {
+	if hinted > 0 {
+		version, text, err = c.readFrom(io, id, hinted)
 		if !errors.Is(err, fs.ErrNotExist) {
 			return version, text, err
 		}
@@ -153,7 +158,9 @@ func (c *ownCatalog) LoadTable(ctx context.Context, id table.Identifier) (*table
 }
 
 func (c *ownCatalog) load(ctx context.Context, id table.Identifier) (*table.Table, int, error) {
-	version, text, err := c.newest(c.open(ctx), id)
+	io := c.open(ctx)
+	hinted := hintIn(io, c.tableRoot(id))
+	version, text, err := c.newest(io, id, hinted)
 	if err != nil {
 		return nil, 0, fmt.Errorf("table %s: %w", c.tableRoot(id), err)
 	}
@@ -165,6 +172,9 @@ func (c *ownCatalog) load(ctx context.Context, id table.Identifier) (*table.Tabl
 	t := c.made(id, metadata, location)
 	if err := c.checkOwn(t); err != nil {
 		return nil, 0, err
+	}
+	if version < hinted { // the hint is written after its version
+		return nil, 0, Damage{Path: c.versionPath(id, hinted), Missing: true}
 	}
 	return t, version, nil
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// ErrDamaged means that data files of the lake were removed or changed.
-var ErrDamaged = fmt.Errorf("files of the lake are %w: put them back from a copy, or, unless the shards were trimmed, export to a new lake", record.ErrCorrupt)
+// ErrDamaged means that files of the lake were removed or changed.
+var ErrDamaged = fmt.Errorf(`files of the lake are %w: an exporter mends them while the shards have the records ("exporter --scrub" at once); otherwise put them back from a copy`, record.ErrCorrupt)
 
 // Damage describes a damaged data file.
 type Damage struct {

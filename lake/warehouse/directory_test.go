@@ -58,7 +58,7 @@ func TestAnEmptyHintIsNotVersionOne(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if version, _, err := c.newest(io, id); version != 400 {
+	if version, _, err := c.newest(io, id, hintIn(io, c.tableRoot(id))); version != 400 {
 		t.Errorf("version %d, %v", version, err)
 	}
 }

@@ -16,6 +16,8 @@
 // then creates a version that was removed long ago, finds that the version before it is
 // missing too, and does not report success.
 //
+// A version that the hint names, and that does not exist, was lost. The table then cannot be loaded until a Repair.
+//
 // # Why a copy never touches its original
 //
 // Iceberg names files by absolute locations. A table whose metadata names another location is

@@ -155,6 +155,16 @@ func (ms Manifests) Each(ctx context.Context, wanted Wanted) iter.Seq2[File, err
 	}
 }
 
+// Reread is Each, but reads the manifests from the storage, and so finds those that were damaged since they were cached.
+func (ms Manifests) Reread(ctx context.Context, wanted Wanted) iter.Seq2[File, error] {
+	for _, m := range ms {
+		if wanted.has(&m.File) {
+			opened.drop(m)
+		}
+	}
+	return ms.Each(ctx, wanted)
+}
+
 // Collect returns the wanted files, sorted by their first records. The caller knows them to be few.
 func (ms Manifests) Collect(ctx context.Context, wanted Wanted) ([]File, error) {
 	files, err := collect(ms.Each(ctx, wanted))

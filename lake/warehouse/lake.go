@@ -138,7 +138,8 @@ func (l *Lake) Exists(ctx context.Context, t *tables.Table) (bool, error) {
 	if !ok {
 		return false, errForeignCatalog
 	}
-	version, _, err := c.newest(c.open(ctx), ID(t))
+	io := c.open(ctx)
+	version, _, err := c.newest(io, ID(t), hintIn(io, c.tableRoot(ID(t))))
 	if errors.Is(err, catalog.ErrNoSuchTable) || errors.Is(err, ErrMoved) {
 		return false, nil
 	}

@@ -58,6 +58,9 @@ func (l *Lake) OpenFile(ctx context.Context, f File) (*Opened, error) {
 
 // CheckFile reads a data file completely. If it is missing or damaged, the error is a Damage. Any other error proves nothing.
 func (l *Lake) CheckFile(ctx context.Context, f File) error {
+	if f.HasSum() { // that takes one pass, and so no temporary copy
+		return l.copyChecked(ctx, io.Discard, nil, f)
+	}
 	in, err := l.OpenFile(ctx, f)
 	if err != nil {
 		return err
@@ -67,6 +70,10 @@ func (l *Lake) CheckFile(ctx context.Context, f File) error {
 
 // CopyFile writes the content of a data file to an empty file, which is open for reading too. Its errors are those of CheckFile.
 func (l *Lake) CopyFile(ctx context.Context, to *os.File, f File) error {
+	return l.copyChecked(ctx, to, to, f)
+}
+
+func (l *Lake) copyChecked(ctx context.Context, to io.Writer, again io.ReaderAt, f File) error {
 	in, err := l.open(ctx).stream(f.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Damage{Path: f.Path, Bytes: f.Bytes, Missing: true}
@@ -75,7 +82,7 @@ func (l *Lake) CopyFile(ctx context.Context, to *os.File, f File) error {
 		return err
 	}
 	defer in.Close()
-	return f.Check(io.TeeReader(in, to), to)
+	return f.Check(io.TeeReader(in, to), again)
 }
 
 // Check returns a Damage unless a stream has the file's content. again has the same bytes once the stream has ended.

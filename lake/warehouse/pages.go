@@ -64,7 +64,8 @@ func (f *File) readPages(from io.ReaderAt) error {
 			}
 		}
 	}
-	if rows != f.Rows || rows != file.NumRows() {
+	isMiscounted := f.Rows != unknownRows && rows != f.Rows
+	if isMiscounted || rows != file.NumRows() {
 		return errPage
 	}
 	return nil

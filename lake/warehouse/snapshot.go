@@ -288,10 +288,16 @@ func (s *nextSnapshot) discard() {
 
 // change writes the manifests for a change of the files, and returns those of the parent that stay as they are.
 func (s *nextSnapshot) change(ctx context.Context, c *change) (kept []iceberg.ManifestFile, err error) {
-	if parent := s.of.CurrentSnapshot(); parent != nil {
-		if kept, err = manifestsOf(parent, s.to); err != nil {
-			return nil, err
-		}
+	if c.repair != nil {
+		kept, err = c.repair.manifests(s)
+	} else {
+		kept, err = s.parentsManifests()
+	}
+	if err == nil && c.sealing != nil {
+		kept, err = c.sealing.write(ctx, s, kept)
+	}
+	if err != nil {
+		return nil, err
 	}
 	kept = slices.DeleteFunc(kept, func(m iceberg.ManifestFile) bool { return !m.HasAddedFiles() && !m.HasExistingFiles() })
 	deleted := make(map[string]bool, len(c.remove))
@@ -320,15 +326,26 @@ func (s *nextSnapshot) change(ctx context.Context, c *change) (kept []iceberg.Ma
 	if s.removed.files != int64(len(c.remove)) {
 		return nil, fmt.Errorf("table %s lists a file twice: run \"countinghouse lake verify\"", s.of.Location())
 	}
+	if c.repair != nil {
+		lost := c.repair.lost
+		s.removed = totals{s.removed.files + lost.files, s.removed.rows + lost.rows, s.removed.bytes + lost.bytes}
+	}
 	kept = without(kept, touched)
 	return s.mergeSmall(ctx, kept)
 }
 
-// mergeSmall merges small manifests, and returns the others.
+func (s *nextSnapshot) parentsManifests() ([]iceberg.ManifestFile, error) {
+	if parent := s.of.CurrentSnapshot(); parent != nil {
+		return manifestsOf(parent, s.to)
+	}
+	return nil, nil
+}
+
+// mergeSmall merges small manifests, and returns the others. One without a checksum waits for its Sealing.
 func (s *nextSnapshot) mergeSmall(ctx context.Context, manifests []iceberg.ManifestFile) ([]iceberg.ManifestFile, error) {
 	var small []iceberg.ManifestFile
 	for _, m := range slices.Backward(manifests) {
-		if hasData(m) && liveFiles(m) < manifestFilesMax/2 {
+		if hasData(m) && hasSum(m.FilePath()) && liveFiles(m) < manifestFilesMax/2 {
 			small = append(small, m)
 		}
 	}

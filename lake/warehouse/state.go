@@ -126,16 +126,8 @@ func (l *Lake) Contents(ctx context.Context, last *table.Table) (s State, all []
 		if has > s.Through {
 			s.Ahead = append(s.Ahead, all[i].Properties()[lastProperty])
 		}
-		text, ok := last.Properties()[eachProperty+t.Name]
-		if !ok {
-			continue
-		}
-		wanted, err := parseMark(text)
-		if err != nil {
-			return State{}, nil, fmt.Errorf("table %s: property %s%s: %w", last.Location(), eachProperty, t.Name, err)
-		}
-		if has < wanted {
-			return State{}, nil, fmt.Errorf("%w: table %s has its rows up to record %d, and had them up to %d", ErrIncomplete, t.Name, has, wanted)
+		if err := CheckComplete(last, t, all[i]); err != nil {
+			return State{}, nil, err
 		}
 	}
 	return s, all, nil
@@ -150,6 +142,12 @@ func asSent(last *table.Table) (level feature.Level, d tables.Decimals, err erro
 		return 0, d, fmt.Errorf("table %s: property %s: %w", last.Location(), decimalsProperty, err)
 	}
 	return feature.AsSent, d, nil
+}
+
+// LevelOf returns State.Level of the lake whose last table this is.
+func LevelOf(last *table.Table) feature.Level {
+	level, _, _ := asSent(last) // Contents reports the error
+	return level
 }
 
 // marksAtEnd adds the marks with which the lake has ended so far, if only marks have followed.

@@ -12,6 +12,8 @@ import (
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
+
+	"github.com/countinghouse/countinghouse/lake/tables"
 )
 
 // anyVersionName matches the lake's own names for metadata, and those of REST catalogs.
@@ -47,6 +49,7 @@ type tableVersions struct {
 // listVersions returns nil if the table has no version.
 func listVersions(from copyFS) (*tableVersions, error) {
 	v := &tableVersions{copyFS: from, manifests: make(map[string]error)}
+	hinted := hintIn(v.from, v.location()) // before the versions, which are written first
 	names, err := v.from.list(v.location()+"/metadata", "")
 	for _, name := range names {
 		if m := anyVersionName.FindStringSubmatch(name); m != nil {
@@ -58,6 +61,9 @@ func listVersions(from copyFS) (*tableVersions, error) {
 		return nil, err
 	}
 	slices.SortStableFunc(v.files, func(a, b versionFile) int { return cmp.Compare(b.number, a.number) })
+	if v.table == tables.TermsTable.Name && hinted > v.files[0].number { // the last table tells if another has lost rows
+		v.tear = Damage{Path: fmt.Sprintf("%s/metadata/v%d.metadata.json", v.location(), hinted), Missing: true}
+	}
 	v.files = v.files[:min(len(v.files), 2*versionsKept)]
 	for _, f := range v.files {
 		if v.newest, err = v.read(f); !isTear(err) {

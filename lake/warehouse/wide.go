@@ -19,7 +19,8 @@ func IsWide(t *table.Table) bool {
 	})
 }
 
-var errWidened = errors.New("the table's money columns have got a 19th digit for a large amount: try again")
+// ErrWidened means that the table must be loaded again; see WriteRows.
+var ErrWidened = errors.New("the table's money columns have got a 19th digit for a large amount: try again")
 
 // WriteRows is Write for a file from package tables. If an amount needs more digits than the table has, it widens the
 // table and fails. The caller then loads the table again.
@@ -29,7 +30,7 @@ func (l *Lake) WriteRows(ctx context.Context, t *tables.Table, loaded *table.Tab
 		return File{}, err
 	}
 	if needsWide && !IsWide(loaded) {
-		return File{}, errors.Join(l.widen(ctx, loaded), errWidened)
+		return File{}, errors.Join(l.widen(ctx, loaded), ErrWidened)
 	}
 	return l.writeFitted(ctx, t, loaded, name, content, needsWide)
 }

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,6 +50,7 @@ type flags struct {
 	catalog       warehouse.Options
 	once          bool
 	onlyRecords   bool
+	scrub         bool
 	format        output.Format
 	interval      time.Duration
 	keep          time.Duration
@@ -86,6 +88,7 @@ func newCommand() *cobra.Command {
 	reach.BindCatalog(cmd, &f.catalog)
 	fs.BoolVar(&f.once, "once", false, "export what the shards hold now, finish the lake's rows, and end; without shards, only check and finish the rows")
 	fs.BoolVar(&f.onlyRecords, "only-records", false, "with --once: leave older rows unfinished, as \"up\" does when it stops")
+	fs.BoolVar(&f.scrub, "scrub", false, "read all files of the lake at the scrub's rate, mend what is damaged, and end; without shards, only what the lake itself can mend")
 	fs.VarP(&f.format, "output", "o", "with --once: \"table\" for people, \"json\" for machines")
 	fs.DurationVar(&f.interval, "interval", 3*time.Second, "`time` between two commits while records come")
 	fs.DurationVar(&f.keep, "keep-files", time.Hour, "`time` to keep unreferenced files for running queries; they stay at least 10m")
@@ -106,6 +109,8 @@ func (f *flags) check() error {
 		return fmt.Errorf("%w: --keep-snapshots: %v: use 1m to %v", program.ErrUsage, f.keepSnapshots, keepSnapshotsMax)
 	case f.keepHot != 0 && f.keepHot < time.Second:
 		return fmt.Errorf("%w: --keep-hot: %v: use at least 1s, preferably days: trimmed records can be read only from the lake", program.ErrUsage, f.keepHot)
+	case f.scrub && (f.once || f.keepHot != 0):
+		return fmt.Errorf("%w: --scrub: cannot be combined with --once or --keep-hot", program.ErrUsage)
 	case f.keepHot != 0 && f.once:
 		return fmt.Errorf("%w: --keep-hot: cannot be combined with --once", program.ErrUsage)
 	case f.catalogToken != "" && f.catalogListen == "":
@@ -132,6 +137,9 @@ func (f *flags) run(cmd *cobra.Command) error {
 	lake, err := reach.OpenLake(ctx, f.lake, f.catalog)
 	if err != nil {
 		return f.reported(ctx, log, err)
+	}
+	if f.scrub {
+		return f.scrubOnce(ctx, lake, log)
 	}
 	if f.once && !f.shards.Given() {
 		return f.finishEnded(ctx, cmd, lake, log)
@@ -166,7 +174,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 	}
 	defer stop()
 	return f.shards.Follow(ctx, log, func(ctx context.Context, c *client.Client) error {
-		x := export.New(export.Config{Client: c, Lake: lake, Interval: f.interval, Keep: f.keep, KeepSnapshots: f.keepSnapshots, Log: log})
+		x := f.newExporter(c, lake, log)
 		if f.once {
 			return f.exportOnce(ctx, cmd, x)
 		}
@@ -174,7 +182,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 		defer f.metrics.Unregister(x.Collector())
 		log.Info("exporting", "lake", lake.Root())
 		if f.keepHot != 0 {
-			t := trim.New(trim.Config{Client: c, Lake: lake, KeepHot: f.keepHot, Grace: min(trimGrace, f.keepHot/10), ForeignOnly: f.checkpoints == "", Idle: x.IsStandby, Log: log})
+			t := trim.New(trim.Config{Client: c, Lake: lake, KeepHot: f.keepHot, Grace: min(trimGrace, f.keepHot/10), ForeignOnly: f.checkpoints == "", Idle: x.IsStandby, Damage: x.Damage, Log: log})
 			if err := t.CheckEngine(ctx); err != nil {
 				return fmt.Errorf("%w: %w", program.ErrUsage, err)
 			}
@@ -187,6 +195,24 @@ func (f *flags) run(cmd *cobra.Command) error {
 		x.Run(ctx)
 		return x.Finish(ctx)
 	})
+}
+
+// newExporter takes nil for a lake without shards.
+func (f *flags) newExporter(c *client.Client, lake *warehouse.Lake, log *slog.Logger) *export.Exporter {
+	return export.New(export.Config{
+		Client: c, Lake: lake, Interval: f.interval, Keep: f.keep, KeepSnapshots: f.keepSnapshots, Log: log,
+		Checkpoints: trim.Checkpoints{Client: c, Lake: lake, Log: log},
+	})
+}
+
+func (f *flags) scrubOnce(ctx context.Context, lake *warehouse.Lake, log *slog.Logger) error {
+	if head, err := lake.Head(ctx); err == nil && head.ID == "" {
+		return fmt.Errorf("%w: --lake: %s has no lake", program.ErrUsage, lake.Root())
+	}
+	if !f.shards.Given() {
+		return f.newExporter(nil, lake, log).Scrub(ctx)
+	}
+	return f.shards.Follow(ctx, log, func(ctx context.Context, c *client.Client) error { return f.newExporter(c, lake, log).Scrub(ctx) })
 }
 
 // checkWritable refuses a copy, and a directory without rights. Storage that is away passes, because the export checks again.
@@ -219,14 +245,18 @@ type tableState struct {
 
 func (f *flags) exportOnce(ctx context.Context, cmd *cobra.Command, x *export.Exporter) error {
 	began := time.Now()
+	var damage error
+	if !f.onlyRecords {
+		damage = x.Mend(ctx)
+	}
 	through, err := x.Export(ctx)
 	if err != nil {
-		return err
+		return errors.Join(err, damage)
 	}
 	if !f.onlyRecords {
 		err = x.FinishRows(ctx)
 	}
-	return errors.Join(err, f.report(ctx, cmd, x, through, began))
+	return errors.Join(err, cmp.Or(f.report(ctx, cmd, x, through, began), damage))
 }
 
 // finishEnded finishes the rows of a lake whose shards are gone.
@@ -243,7 +273,7 @@ func (f *flags) finishEnded(ctx context.Context, cmd *cobra.Command, lake *wareh
 		return fmt.Errorf("%w: --shards: is required: name the shard map's file", program.ErrUsage)
 	}
 	log.Warn("without --shards or --data-dir nothing is exported: the lake's rows are only checked and finished")
-	x := export.New(export.Config{Lake: lake, Log: log})
+	x := f.newExporter(nil, lake, log)
 	return errors.Join(x.RepairRows(ctx), f.report(ctx, cmd, x, through, began))
 }
 

@@ -47,7 +47,7 @@ func checkOwner(owner, namespace, lake string) error {
 
 // reported tells the shards why the exporter cannot start, and returns that error.
 func (f *flags) reported(ctx context.Context, log *slog.Logger, err error) error {
-	if f.once || f.shards.File == "" {
+	if f.once || f.scrub || f.shards.File == "" {
 		return err
 	}
 	_ = f.shards.Follow(ctx, log, func(ctx context.Context, c *client.Client) error { // the lake's error comes first

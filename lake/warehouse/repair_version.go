@@ -1,0 +1,123 @@
+package warehouse
+
+// If a table's newest version is lost, a repair goes on from the one before it. That version still has all files of its current
+// snapshot, because a sweep removes a replaced file only after a further commit has expired the snapshot.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
+	"github.com/countinghouse/countinghouse/lake/tables"
+)
+
+// ErrNoVersion means that a table has no version that can be read.
+var ErrNoVersion = errors.New("the table has no version left")
+
+// load sets Table, Has and Needs.
+func (r *Repair) load(ctx context.Context) (err error) {
+	var last *table.Table
+	if r.of != tables.TermsTable {
+		if last, err = r.lake.Table(ctx, tables.TermsTable); err != nil {
+			return err
+		}
+	}
+	r.Table, err = r.lake.Table(ctx, r.of)
+	if own, is := r.lake.Catalog.(*ownCatalog); is && isTear(err) {
+		r.lostVersion = true
+		r.Table, err = own.lastReadable(ctx, ID(r.of))
+	}
+	if err != nil {
+		return err
+	}
+	if r.Table == nil {
+		return ErrNoVersion
+	}
+	if err := CheckLive(ctx, r.Table); err != nil {
+		return err
+	}
+	if r.Has, err = TableState(r.Table); err != nil {
+		return err
+	}
+	switch {
+	case last != nil && r.lostVersion && Adoption(r.Table) != Adoption(last) && r.Has.Through > 0:
+		return errors.New("the version before it is from before an adoption")
+	case last != nil:
+		r.Needs, err = markOf(last, r.of)
+	case r.lostVersion:
+		r.Needs, err = r.lake.furthest(ctx)
+	}
+	return err
+}
+
+// furthest returns how far the last table can have been: as far as any other.
+func (l *Lake) furthest(ctx context.Context) (furthest uint64, err error) {
+	others, err := l.otherTables(ctx)
+	if err != nil {
+		return 0, err
+	}
+	for _, t := range others {
+		through, err := Through(t)
+		if err != nil {
+			return 0, err
+		}
+		furthest = max(furthest, through)
+	}
+	return furthest, nil
+}
+
+// lastReadable returns the newest version that is sound. A commit to it comes after the damaged ones. If a table has only a
+// damaged first version, which never has rows, that is removed.
+func (c *ownCatalog) lastReadable(ctx context.Context, id table.Identifier) (*table.Table, error) {
+	io := c.open(ctx)
+	versions, err := c.versions(io, id)
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(versions)
+	for _, version := range slices.Backward(versions) {
+		location := c.versionPath(id, version)
+		text, err := io.ReadFile(location)
+		if err != nil {
+			return nil, err
+		}
+		metadata, err := parseMetadata(text, location)
+		if err != nil && lakehead.IsSealed(text) { // it is as it was written, perhaps by a later release
+			return nil, err
+		}
+		if err == nil {
+			t := table.New(id, metadata, location, c.fsOf, successor{c, metadata, location, slices.Max(versions) + 1})
+			return t, c.checkOwn(t)
+		}
+	}
+	if !slices.Equal(versions, []int{1}) {
+		return nil, fmt.Errorf("no version in %s/metadata can be read", c.tableRoot(id))
+	}
+	return nil, io.Remove(c.versionPath(id, 1))
+}
+
+// successor commits one version of a table, which follows an earlier one than its number says.
+type successor struct {
+	*ownCatalog
+	before   table.Metadata
+	location string // of before
+	version  int
+}
+
+// CommitTable needs no requirements: it fails if anybody has committed since before was read.
+func (c successor) CommitTable(ctx context.Context, id table.Identifier, _ []table.Requirement, updates []table.Update) (table.Metadata, string, error) {
+	next, err := table.UpdateTableMetadata(c.before, updates, c.location)
+	if err != nil {
+		return nil, "", fmt.Errorf("%w: %w", ErrInvalidCommit, err)
+	}
+	next, location, err := c.write(ctx, id, next, c.version)
+	if errors.Is(err, fs.ErrExist) {
+		err = fmt.Errorf("%w: another writer made %s", table.ErrCommitFailed, location)
+	}
+	return next, location, err
+}
