@@ -109,6 +109,10 @@ func (v *venue) serve(ctx context.Context, grpcOn, httpOn net.Listener) error {
 		starting, startSQL := context.WithTimeout(ctx, importsWait)
 		defer startSQL()
 		g.Go(func() error {
+			u.keepEndedWhole(ctx, starting.Done())
+			return nil
+		})
+		g.Go(func() error {
 			u.keepImports(ctx, v.printer, startSQL)
 			return nil
 		})

@@ -101,9 +101,14 @@ func errUnserved(root, name string, listed []clusters.Cluster) error {
 		dir, ListName, first, ServeCommand(root, name), clusters.ForgetCommand(root, name))
 }
 
-// CheckEnded fails if a listed cluster has ended, and its directory has a store that may go further than its lake. For a
-// cluster of imports it is CheckImports.
+// CheckEnded fails if a listed cluster has ended, and a scrub has found its lake damaged, or its directory has a store that may go
+// further than its lake. For a cluster of imports that is CheckImports.
 func (s Survey) CheckEnded(c clusters.Cluster, checkLedger func(dir string) error) error {
+	if c.HasEnded() && c.LakeDir() != "" {
+		if problem := lakehead.ReadScrub(c.LakeDir()).Problem; problem != "" {
+			return fmt.Errorf("%s. A running up looks again by itself; otherwise run: exporter --scrub --lake %s", problem, shell.Quote(c.LakeDir()))
+		}
+	}
 	dir := filepath.Dir(c.Lake)
 	isInSubdirectory := filepath.Dir(dir) == s.root
 	isInPlace := isInSubdirectory || dir == s.root

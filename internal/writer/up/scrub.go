@@ -1,0 +1,77 @@
+package up
+
+// The lakes of imports and of ended engines have no exporter that runs. So up has them scrubbed, one at a time. The scrub leaves
+// its findings in the lake, where each status reads them.
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
+	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/internal/writer/updir"
+)
+
+const (
+	// A lake rests for scrubRestFactor times as long as its scrub has taken, within these bounds.
+	scrubRestFactor            = 100
+	scrubRestMin, scrubRestMax = time.Minute, 24 * time.Hour
+	// scrubPoll is how often up looks for lakes that are due.
+	scrubPoll = 10 * time.Second
+)
+
+// keepEndedWhole scrubs and mends the lakes of the directory's ended clusters, from when begin is closed until ctx ends.
+func (u *up) keepEndedWhole(ctx context.Context, begin <-chan struct{}) {
+	<-begin
+	due := make(map[string]time.Time) // by lake
+	for ; ctx.Err() == nil; sleep.Together(ctx, scrubPoll) {
+		listed, _ := u.loadFile() // the overview reports the error
+		for _, c := range listed {
+			if !u.isScrubbed(c) || time.Now().Before(due[c.Lake]) {
+				continue
+			}
+			began := time.Now()
+			err := u.scrub(ctx, c)
+			if errors.Is(err, errBusy) || ctx.Err() != nil {
+				continue
+			}
+			if err != nil {
+				u.Log.Error("the lake of an ended cluster has failed its scrub", "cluster", c.Name, "error", err)
+			}
+			due[c.Lake] = time.Now().Add(min(max(scrubRestFactor*time.Since(began), scrubRestMin), scrubRestMax))
+		}
+	}
+}
+
+// isScrubbed reports whether a cluster has ended, and has a lake in up's directory that needs no other catalog.
+func (u *up) isScrubbed(c clusters.Cluster) bool {
+	dir := u.homeOf(c)
+	return c.HasEnded() && dir != "" && updir.MayExist(c.Lake) && !updir.IsImporting(dir) && !lakehead.HasOtherCatalog(c.Lake)
+}
+
+// scrub reads a lake beside any import. It takes the cluster's store only for damage that the lake alone cannot mend.
+func (u *up) scrub(ctx context.Context, c clusters.Cluster) error {
+	dir := u.homeOf(c)
+	e := u.engineIn(dir, c.Name)
+	exporter, err := e.child("exporter", "--scrub", "--lake", c.Lake)
+	if err != nil {
+		return err
+	}
+	err = exporter.run(ctx, nil)
+	isDamaged := lakehead.ReadScrub(c.Lake).Problem != ""
+	if err == nil || !isDamaged || foreign.LacksStore(dir) {
+		return err
+	}
+	lock, err := lockDirectory(dir)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if updir.IsImporting(dir) {
+		return errBusy
+	}
+	return e.runExporter(ctx, new(struct{}), "--once", "--data-dir", dir, "--lake", c.Lake)
+}
