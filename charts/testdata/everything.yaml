@@ -3693,10 +3693,6 @@ spec:
         - alert: CountinghouseExporterSilent
           expr: >-
             group by (cluster, namespace, countinghouse_io_cluster) (
-            last_over_time(countinghouse_exporter_exported_global_seq[1d])
-            or up{container="exporter"}
-            or last_over_time(ALERTS{alertname="CountinghouseExporterSilent"}[1d]))
-            and on (cluster, namespace, countinghouse_io_cluster) (
             last_over_time(countinghouse_exchange_published_records[3m])
             or last_over_time(countinghouse_writer_published_records[3m])
             or last_over_time(countinghouse_site_replica[3m]))
