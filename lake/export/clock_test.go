@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -31,7 +32,8 @@ func redate(t *testing.T, dir string, by time.Duration) {
 				ms, _ := strconv.ParseInt(value, 10, 64)
 				return key + ":" + strconv.FormatInt(ms+by.Milliseconds(), 10)
 			})
-			if err := os.WriteFile(name, []byte(moved), 0o600); err != nil {
+			_, fields, _ := strings.Cut(moved, ",") // after the checksum
+			if err := os.WriteFile(name, lakehead.Sealed([]byte(fields)), 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
