@@ -212,7 +212,12 @@ func (f *flags) scrubOnce(ctx context.Context, lake *warehouse.Lake, log *slog.L
 	if !f.shards.Given() {
 		return f.newExporter(nil, lake, log).Scrub(ctx)
 	}
-	return f.shards.Follow(ctx, log, func(ctx context.Context, c *client.Client) error { return f.newExporter(c, lake, log).Scrub(ctx) })
+	return f.shards.Follow(ctx, log, func(ctx context.Context, c *client.Client) error {
+		x := f.newExporter(c, lake, log)
+		damage := x.Scrub(ctx)
+		_, err := x.Once(ctx) // a repair may have set the lake back by a commit, and leaves its rows unfinished
+		return cmp.Or(damage, err)
+	})
 }
 
 // checkWritable refuses a copy, and a directory without rights. Storage that is away passes, because the export checks again.
