@@ -187,13 +187,19 @@ func TestLakesOfRealTrades(t *testing.T) {
 	}
 }
 
-// withCommonQuantity returns a table whose quantity has 12 decimals, as a server of several clusters shows it. A server of one
+// withCommonQuantity returns a table whose quantities have 12 decimals, as a server of several clusters shows them. A server of one
 // cluster with events as sent shows only the decimals that they need.
 func withCommonQuantity(name string, shown samples.Table) string {
-	if !slices.Contains(shown.Columns, "quantity") {
+	var casts []string
+	for _, column := range shown.Columns {
+		if strings.HasSuffix(column, "quantity") {
+			casts = append(casts, column+"::decimal(38, 12) as "+column)
+		}
+	}
+	if len(casts) == 0 {
 		return name
 	}
-	return "(select * replace (quantity::decimal(38, 12) as quantity) from " + name + ")"
+	return "(select * replace (" + strings.Join(casts, ", ") + ") from " + name + ")"
 }
 
 // ofCluster returns one cluster's rows, without the two last columns, which only a server of several clusters has.
