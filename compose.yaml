@@ -21,7 +21,7 @@ services:
   playground:
     profiles: [playground]
     image: ${IMAGE:-countinghouse:dev}
-    command: [/countinghouse, playground]
+    command: [/countinghouse, playground, --allow-user, all] # it runs as another user than you, and its market is made up
     network_mode: host
     pid: host
     tmpfs: ["/tmp:mode=1777"] # all data, until it ends

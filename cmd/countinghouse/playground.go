@@ -75,6 +75,7 @@ func newPlayground(s *settings) *cobra.Command {
 	cmd.Flags().StringVar(&c.File, "instruments", "", "`file` with the terms of what is traded, such as 'countinghouse instruments VENUE' prints (default: IF2501, IC2501 and IH2501)")
 	cmd.Flags().BoolVar(&perpetuals, "perpetuals", false, "trade SOLUSDT and LINKUSDT with a contract size of 1, which many trading bots assume")
 	cmd.Flags().IntVar(&replicas, "replicas", 3, "storage nodes in each shard: 1, 3 or 5")
+	program.BindUsers(cmd.Flags(), &c.Users)
 	recording.add(cmd.Flags(), 1)
 	cmd.Flags().StringVar(&keep, "data-dir", "", "keep all data in this `directory`, which must be empty (default: a temporary one that is removed)")
 	return cmd

@@ -5,10 +5,12 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"runtime"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/system/localuser"
 )
 
 // gatewayPort is where the chart's gateways listen.
@@ -26,10 +29,12 @@ func newPage(s *settings) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "page", Short: "Show a gateway's web page on this machine", Args: program.FlagsOnly,
 		Long: "Show a gateway's web page on this machine, until Ctrl-C.\n\n" +
-			"Requests go to the gateway over TLS, with the reader's certificate. Meanwhile every user of this machine\n" +
-			"can read what a reader can.",
+			"Requests go to the gateway over TLS, with the reader's certificate. On Linux, other users of this machine\n" +
+			"are refused. Elsewhere they can read what a reader can.",
 	}
 	port := cmd.Flags().Uint16("port", 0, "`port` of 127.0.0.1 to listen on (default: a free one)")
+	var users localuser.Users
+	program.BindUsers(cmd.Flags(), &users)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		session, err := s.connect(s)
 		if err != nil {
@@ -46,6 +51,9 @@ func newPage(s *settings) *cobra.Command {
 			return err
 		}
 		defer l.Close()
+		if runtime.GOOS == "linux" { // no other system tells a caller's user
+			l = users.Only(l, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
+		}
 		if at := fmt.Sprintf("http://%s/", l.Addr()); s.format != output.JSON {
 			s.printer(cmd).Line("the page is at %s until Ctrl-C", at)
 		} else if err := s.printer(cmd).JSON(map[string]string{"url": at}); err != nil {

@@ -28,6 +28,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
+	"github.com/countinghouse/countinghouse/internal/system/localuser"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
@@ -49,6 +50,7 @@ type flags struct {
 	listen, readersListen, metricsListen string
 	tlsDir                               string
 	insecure                             program.Insecure
+	users                                localuser.Users
 	dialFrom                             string
 	partner                              string
 	checkpointsFrom                      []string
@@ -124,6 +126,7 @@ func (f *flags) bind(cmd *cobra.Command) {
 	fs.StringVar(&f.metricsListen, "metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)")
 	fs.StringVar(&f.tlsDir, "tls-dir", "", "directory with tls.crt, tls.key and ca.crt, which may change at any time; all connections then need a certificate of the cluster (default: none, and no TLS)")
 	f.insecure.Bind(fs)
+	program.BindUsers(fs, &f.users)
 	fs.StringVar(&f.dialFrom, "dial-from", "", "IP address of this machine from which to connect to shards and to the second exchange (default: the system chooses)")
 	program.Sizes{FlagSet: fs}.BytesVar(&f.quota, "quota", 1<<30, "maximum size of the outbox's files, in bytes or with KiB, MiB, GiB or TiB")
 	program.Sizes{FlagSet: fs}.BytesVar(&f.journalBytes, "journal-bytes", exchange.DefaultJournalBytes, "size of the journal at which new orders are refused; it grows while a shard is away")

@@ -72,7 +72,10 @@ func (f *flags) run(ctx context.Context, cmd *cobra.Command) (err error) {
 		}
 		defer (*port.l).Close()
 	}
-	return f.serve(ctx, cmd, config, l, readers, metrics)
+	if readers != nil {
+		readers = f.insecure.Guard(readers, f.tlsDir, f.users, log)
+	}
+	return f.serve(ctx, cmd, config, f.insecure.Guard(l, f.tlsDir, f.users, log), readers, metrics)
 }
 
 // serve serves l, and readers and metrics unless they are nil, until ctx ends or the exchange fails. During the

@@ -24,6 +24,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/shards/census"
+	"github.com/countinghouse/countinghouse/internal/system/localuser"
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
@@ -40,6 +41,7 @@ type flags struct {
 	shardsTLSDir, hostTLS  string
 	stopGrace              time.Duration
 	limits                 web.Limits
+	users                  localuser.Users
 	log                    program.Log
 }
 
@@ -73,6 +75,7 @@ func New() *cobra.Command {
 	fs.IntVar(&f.limits.ClientCallsMax, "client-calls-max", 64, "concurrent calls per client; the same limit applies to its streams and to its open pages")
 	fs.IntVar(&f.limits.ConnectionsMax, "http-connections-max", 1<<16, "open connections, as far as the limit of open files allows; a quarter of this number may come from one address")
 	fs.DurationVar(&f.stopGrace, "stop-grace", time.Second, "how long shutdown waits for calls to finish")
+	program.BindUsers(fs, &f.users)
 	f.log.Bind(fs)
 	cmd.AddCommand(newKey())
 	return cmd
@@ -202,7 +205,7 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, o web.Options, l 
 		defer stop()
 	}
 	served := make(chan error, 1)
-	go func() { served <- s.Serve(l) }()
+	go func() { served <- s.Serve(f.guard(l, o.Log)) }()
 	if f.metricsListen != "" { // only now, because the probes report the gateway as ready
 		m, err := program.Listen("metrics-listen", f.metricsListen)
 		if err != nil {
@@ -225,6 +228,14 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, o web.Options, l 
 	return <-served
 }
 
+// guard keeps the machine's other users out, unless callers need a certificate or a key.
+func (f *flags) guard(l net.Listener, log *slog.Logger) net.Listener {
+	if f.tlsDir != "" {
+		return l
+	}
+	return f.users.Only(l, log)
+}
+
 // serveFIX accepts FIX clients. It returns a function that logs them out.
 func (f *flags) serveFIX(cmd *cobra.Command, log *slog.Logger, s *fix.Server, beside *web.Server) (stop func(), err error) {
 	l, err := program.Listen("fix-listen", f.fixListen)
@@ -234,7 +245,7 @@ func (f *flags) serveFIX(cmd *cobra.Command, log *slog.Logger, s *fix.Server, be
 	served := make(chan struct{})
 	go func() {
 		defer close(served)
-		if err := s.Serve(beside.Bound(l)); err != nil {
+		if err := s.Serve(beside.Bound(f.guard(l, log))); err != nil {
 			log.Error("no more FIX clients can connect", "error", err)
 		}
 	}()

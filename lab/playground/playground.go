@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/web"
 	"github.com/countinghouse/countinghouse/internal/calls/resend"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/system/localuser"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/orderflow/recorded"
@@ -36,9 +37,10 @@ type Config struct {
 	NodeArgs    []string // further flags of the storage nodes
 	Shards      []localcluster.Shard
 	Instruments order.Set
-	File        string  // the file that Instruments came from; empty for the default instruments
-	Listen      string  // host:port of the gateway; empty for 8080 or another free port
-	Rate        float64 // requests a second
+	File        string          // the file that Instruments came from; empty for the default instruments
+	Listen      string          // host:port of the gateway; empty for 8080 or another free port
+	Users       localuser.Users // who may call gateway and exchanges, beside root and this one
+	Rate        float64         // requests a second
 	// Recording, if set, replaces the synthetic flow. Speed is a multiple of the recorded speed; 0 means as fast as
 	// possible.
 	Recording *recorded.Recording
@@ -112,7 +114,7 @@ func (p *playground) start(ctx context.Context) error {
 		return err
 	}
 	p.out.Progress("starting exchanges and gateway")
-	if err := p.cluster.RunExchanges([]string{c.Program, "exchange"}, true, "--instruments", c.File); err != nil {
+	if err := p.cluster.RunExchanges([]string{c.Program, "exchange"}, true, append(c.Users.Args(), "--instruments", c.File)...); err != nil {
 		return err
 	}
 	keys, err := p.makeKey()
@@ -124,9 +126,11 @@ func (p *playground) start(ctx context.Context) error {
 			return err
 		}
 	}
-	p.gateway, err = p.cluster.StartProgram(ctx, "gateway", p.listen(),
+	command := []string{
 		c.Program, "gateway", "--shards", p.cluster.MapPath, "--keys", keys, "--exchange", strings.Join(p.cluster.Exchanges.Addresses[:], ","), "--fix-listen", p.fix,
-		"--fix-sessions", filepath.Join(c.Dir, "fix-sessions"))
+		"--fix-sessions", filepath.Join(c.Dir, "fix-sessions"),
+	}
+	p.gateway, err = p.cluster.StartProgram(ctx, "gateway", p.listen(), append(command, c.Users.Args()...)...)
 	if err != nil {
 		return err
 	}

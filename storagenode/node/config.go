@@ -14,6 +14,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/system/localuser"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
@@ -64,6 +65,7 @@ type Config struct {
 
 	TLSDir        string // empty: no TLS
 	Insecure      bool   // without TLS, Listen may lie beyond loopback
+	users         localuser.Users
 	MetricsListen string // host:port; empty: no metrics
 	Log           program.Log
 
@@ -94,6 +96,7 @@ func (c *Config) Bind(fs *pflag.FlagSet) {
 	c.bindBounds(fs)
 	fs.StringVar(&c.TLSDir, "tls-dir", "", "directory with tls.crt, tls.key and ca.crt, which may change at any time; all connections then need a certificate of the cluster (default: none, and no TLS)")
 	(*program.Insecure)(&c.Insecure).Bind(fs)
+	program.BindUsers(fs, &c.users)
 	fs.StringVar(&c.MetricsListen, "metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)")
 	c.Log.Bind(fs)
 	c.bindDeprecated(fs)

@@ -42,8 +42,8 @@ func Run(ctx context.Context, c Config) error {
 	if err := c.Validate(); err != nil {
 		return fmt.Errorf("%w: %w", program.ErrUsage, err)
 	}
-	insecure := program.Insecure(c.Insecure || c.isOfEarlierOperator())
-	if err := insecure.Check("listen", c.Listen, c.TLSDir); err != nil {
+	c.Insecure = c.Insecure || c.isOfEarlierOperator()
+	if err := program.Insecure(c.Insecure).Check("listen", c.Listen, c.TLSDir); err != nil {
 		return err
 	}
 	n := &node{cfg: c, log: log.With("member", c.ID)}
@@ -72,7 +72,7 @@ func (n *node) prepare() (s member.Start, err error) {
 	if tls != nil {
 		s.Replica.Transport.DialOptions = append(s.Replica.Transport.DialOptions, grpc.WithTransportCredentials(tls.Client(n.cfg.identity())))
 	}
-	s.Listener, s.Server = l, n.cfg.serverOptions()
+	s.Listener, s.Server = program.Insecure(n.cfg.Insecure).Guard(l, n.cfg.TLSDir, n.cfg.users, n.log), n.cfg.serverOptions()
 	s.Server.Version, s.Server.TLS = version.String(), tls
 	s.Beside = func(server *storagenode.Server) (func(), error) { return n.beside(server, tls, address) }
 	return s, nil

@@ -53,7 +53,7 @@ func Command(format *output.Format) *cobra.Command {
 		"http-listen":    fs.String("http-listen", "", "the same for server-sent events (default: none)"),
 		"metrics-listen": fs.String("metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)"),
 	}
-	fs.Var(&f.users, localuser.Flag, sidecar.AllowUserUsage)
+	program.BindUsers(fs, &f.users)
 	f.log.Bind(fs)
 	cobra.CheckErr(cmd.MarkFlagRequired("clusters"))
 	return cmd

@@ -2,11 +2,14 @@ package program
 
 import (
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"strconv"
 
 	"github.com/spf13/pflag"
+
+	"github.com/countinghouse/countinghouse/internal/system/localuser"
 )
 
 // InsecureVariable set to true stands for --insecure. Unlike the flag, it does not stop the program of an earlier release.
@@ -28,6 +31,19 @@ func (i Insecure) Check(flag, address, tlsDir string) error {
 		return nil
 	}
 	return CheckLoopback(flag, address, "give --tls-dir, or listen on 127.0.0.1; on a network that you trust, give --insecure")
+}
+
+// Guard closes a listener to the machine's other users, unless the server has TLS or the flag is set.
+func (i Insecure) Guard(l net.Listener, tlsDir string, allowed localuser.Users, log *slog.Logger) net.Listener {
+	if bool(i) || tlsDir != "" {
+		return l
+	}
+	return allowed.Only(l, log)
+}
+
+// BindUsers adds the flag --allow-user to fs.
+func BindUsers(fs *pflag.FlagSet, allowed *localuser.Users) {
+	fs.Var(allowed, localuser.Flag, "a `user` of this machine, by name or number, who may call without TLS, beside root and the server's own; may be repeated, or be all")
 }
 
 // CheckEncrypted refuses the address of a flag if it lies beyond loopback, and there is no --tls-dir.

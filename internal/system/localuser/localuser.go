@@ -21,12 +21,19 @@ const Flag = "allow-user"
 
 const root = 0
 
+// everybody is the name all. No user has this id.
+const everybody = 1<<32 - 1
+
 // Users has the ids of those who may call, beside root and the user of this process. It is a pflag.Value.
 type Users []uint32
 
-// Set adds users by their names or numbers, with commas between them.
+// Set adds users by their names or numbers, with commas between them. The name all stands for every caller.
 func (u *Users) Set(text string) error {
 	for name := range strings.SplitSeq(text, ",") {
+		if name == "all" {
+			*u = append(*u, everybody)
+			continue
+		}
 		number := name
 		if known, err := user.Lookup(name); err == nil {
 			number = known.Uid
@@ -42,11 +49,22 @@ func (u *Users) Set(text string) error {
 
 func (u *Users) String() string { return strings.Trim(fmt.Sprint(*u), "[]") }
 
+// Args returns the flags that give another program the same users.
+func (u Users) Args() (args []string) {
+	for _, id := range u {
+		args = append(args, fmt.Sprintf("--%s=%d", Flag, id))
+	}
+	return args
+}
+
 // Type implements pflag.Value.
 func (*Users) Type() string { return "user" }
 
 // Check returns why the caller of an accepted connection is not one of the users, or nil. It is quick.
 func (u Users) Check(accepted net.Conn) error {
+	if slices.Contains(u, everybody) {
+		return nil
+	}
 	id, err := callerOf(accepted)
 	if err != nil {
 		return fmt.Errorf("%w (%w)", ErrUnknown, err)

@@ -35,9 +35,6 @@ type flags struct {
 	site   host.Flags
 }
 
-// AllowUserUsage describes the flag localuser.Flag.
-const AllowUserUsage = "a `user` of this machine, by name or number, who may call without --tls-dir, beside root and the server's own; may be repeated"
-
 // Command returns the command "sidecar".
 func Command(format *output.Format) *cobra.Command {
 	var f flags
@@ -82,7 +79,7 @@ func Command(format *output.Format) *cobra.Command {
 		"http-listen":    fs.String("http-listen", "", "the same for publishing as JSON, and the feed as server-sent events (default: none)"),
 		"metrics-listen": fs.String("metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz, /readyz and /stoppable (default: none)"),
 	}
-	fs.Var(&f.users, localuser.Flag, AllowUserUsage)
+	program.BindUsers(fs, &f.users)
 	f.log.Bind(fs)
 	return cmd
 }
