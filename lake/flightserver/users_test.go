@@ -19,7 +19,9 @@ import (
 
 func testOtherUsers(t *testing.T, e *query.Engine) {
 	dialer := otheruser.Dialer(t)
-	asOther := grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", address) })
+	asOther := grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		return dialer.DialContext(ctx, "tcp", address)
+	})
 	for want, rules := range map[codes.Code]access.Rules{codes.PermissionDenied: {}, codes.OK: {Users: localuser.Users{otheruser.ID}}} {
 		client, err := flightsql.NewClient(serve(t, e, Config{Access: rules}), nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()), asOther)
 		if err != nil {

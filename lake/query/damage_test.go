@@ -2,6 +2,7 @@ package query
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
@@ -273,6 +274,9 @@ func TestADamagedFileFailsOnlyItsCluster(t *testing.T) {
 	replace(t, filepath.Join(coin.Lake, name), nil)
 	if got := firstText(t.Context(), c, nil, countTrades+" where instrument = 'A'"); !strings.Contains(got, name+" is missing") {
 		t.Errorf("both clusters: %s", got)
+	}
+	if _, err := outcome(t, c, "from trades"); !errors.Is(err, warehouse.ErrDamaged) {
+		t.Errorf("all rows: %v", err)
 	}
 	expect(t, c, map[string]string{countTrades + " where cluster = 'spot'": "3"})
 }

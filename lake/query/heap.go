@@ -11,6 +11,8 @@ import (
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 	"github.com/duckdb/duckdb-go/v2"
+
+	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
 const (
@@ -70,6 +72,9 @@ func translated(err error) error {
 	database.Msg = strings.ReplaceAll(database.Msg, constantPrefix, "")
 	if _, why, found := strings.Cut(database.Msg, ErrTooLarge.Error()); found { // DuckDB keeps only the text of a scan's error
 		return fmt.Errorf("%w%s", ErrTooLarge, why)
+	}
+	if what, _, found := strings.Cut(database.Msg, warehouse.ErrDamaged.Error()); found { // DuckDB would blame the statement
+		return fmt.Errorf("%s%w", strings.TrimPrefix(what, "Invalid Input Error: "), warehouse.ErrDamaged)
 	}
 	switch m := database.Msg; {
 	case strings.Contains(m, "max_temp_directory_size"):
