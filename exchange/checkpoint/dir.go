@@ -39,7 +39,7 @@ func (d Dir) read(from io.Reader, pause func()) (string, *core.Snapshot, error) 
 
 // Save writes a checkpoint atomically, and removes old ones.
 func (d Dir) Save(s *core.Snapshot) error {
-	if err := os.MkdirAll(d.Path, 0o755); err != nil {
+	if err := os.MkdirAll(d.Path, 0o750); err != nil {
 		return fmt.Errorf("checkpoint: %w", err)
 	}
 	unfinished, _ := fs.Glob(os.DirFS(d.Path), "*"+suffix+".tmp") // of processes that were killed

@@ -105,7 +105,7 @@ func plan(o Options) (*Cluster, error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
+	if err := os.MkdirAll(o.Dir, 0o750); err != nil {
 		return nil, fmt.Errorf("local cluster: %w", err)
 	}
 	lock, err := lockDir(o.Dir)

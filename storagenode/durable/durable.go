@@ -20,8 +20,8 @@ const checksumBufferBytes = 128 << 10
 // TempSuffix ends the name of a file that is still being written.
 const TempSuffix = ".tmp"
 
-// DirMode is the mode of the directories that a node creates.
-const DirMode = 0o755
+// DirMode is the mode of the directories that a node creates. It keeps other users from the records.
+const DirMode = 0o750
 
 // ErrSyncFailed means that an fsync failed. What the disk holds is then unknown, and a
 // later successful fsync proves nothing.

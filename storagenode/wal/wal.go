@@ -129,7 +129,7 @@ func Open(fs vfs.FS, dir string, opts Options) (*WAL, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := fs.MkdirAll(dir, 0o755); err != nil {
+	if err := fs.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("wal: %s: %w", dir, err)
 	}
 	lock, err := fs.Lock(fs.PathJoin(dir, lockName))

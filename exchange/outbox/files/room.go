@@ -52,7 +52,7 @@ func FillReserve(dir string, bytes int64) int64 {
 	if left >= bytes || !HasRoom(dir, 2*bytes-left) {
 		return left
 	}
-	f, err := os.OpenFile(filepath.Join(dir, ReserveName), os.O_RDWR|os.O_CREATE, 0o644)
+	f, err := os.OpenFile(filepath.Join(dir, ReserveName), os.O_RDWR|os.O_CREATE, 0o640)
 	if err != nil {
 		return left
 	}

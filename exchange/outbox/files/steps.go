@@ -81,7 +81,7 @@ func Open(path string, flag int) (*os.File, error) {
 	if err := calling(s, path); err != nil {
 		return nil, err
 	}
-	return os.OpenFile(path, flag, 0o644)
+	return os.OpenFile(path, flag, 0o640)
 }
 
 // Stat returns the error of os.Stat.
@@ -128,7 +128,7 @@ func MakeDir(dir string) error {
 	if err := calling(StepMkdir, dir); err != nil {
 		return fmt.Errorf("outbox: %w", err)
 	}
-	err := os.Mkdir(dir, 0o755)
+	err := os.Mkdir(dir, 0o750)
 	if os.IsExist(err) {
 		return nil
 	}

@@ -60,7 +60,7 @@ func Open(dir, own, peer string, log *slog.Logger) (*Socket, error) {
 		s.log.Warn("cannot create a socket in the outbox; polling instead, which is slower and takes more processor time", "error", err)
 		return s, nil
 	}
-	_ = unix.Chmod(own, 0o666) // the peer may be another user; the directory's permissions keep strangers out
+	_ = unix.Chmod(own, 0o660) // the peer may be another user of the group
 	return s, nil
 }
 

@@ -33,7 +33,7 @@ type code struct {
 
 var loadCode = sync.OnceValues(func() (*code, error) {
 	c := &code{
-		fset: token.NewFileSet(), info: types.Info{Types: map[ast.Expr]types.TypeAndValue{}},
+		fset: token.NewFileSet(), info: types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}},
 		byPath: map[string]*types.Package{}, byName: map[string][]*types.Package{}, files: map[string][]*ast.File{}, basename: map[string]bool{},
 	}
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"go/ast"
 	"go/constant"
+	"go/types"
 	"maps"
 	"os"
 	"path/filepath"
@@ -154,6 +155,22 @@ func TestFlagsPage(t *testing.T) {
 // saidInHead shortens the phrases of many flags that flagsHead explains once.
 var saidInHead = strings.NewReplacer(" (default: none)", "", ", which may change at any time", " (watched)")
 
+// optionalFlags are those of package program that only some programs bind, each with the end of its binder's full name.
+var optionalFlags = map[string]string{"allow-user": "program.BindUsers", "insecure": "program.Insecure).Bind"}
+
+// calls reports whether a package names a function whose full name ends in suffix.
+func (c *code) calls(path, suffix string) bool {
+	for _, f := range c.files[path] {
+		for n := range ast.Preorder(f) {
+			name, _ := n.(*ast.Ident)
+			if function, ok := c.info.Uses[name].(*types.Func); ok && strings.HasSuffix(function.FullName(), suffix) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // flagOwners returns the programs that have each row of the page.
 func flagOwners(t *testing.T) map[string][]string {
 	c, owners := theCode(t), map[string][]string{}
@@ -161,7 +178,10 @@ func flagOwners(t *testing.T) map[string][]string {
 		all := map[string]boundFlag{}
 		for _, path := range p.packages {
 			for _, f := range c.boundFlags(module + path) {
-				all[f.name] = f
+				binder, isOptional := optionalFlags[f.name]
+				if !isOptional || path != "/internal/cli/program" || c.calls(module+p.packages[0], binder) {
+					all[f.name] = f
+				}
 			}
 		}
 		if len(all) < 5 {

@@ -19,7 +19,7 @@ const module = "github.com/countinghouse/countinghouse/"
 const public = "."
 
 // everywhere may be imported by all packages.
-var everywhere = []string{"internal/cli/shell", "internal/system/sleep", "internal/calls/patience", "internal/recovery/task", "internal/recovery/fact", "internal/recovery/feature", "internal/recovery/history/lineage"}
+var everywhere = []string{"internal/system/localuser", "internal/cli/shell", "internal/system/sleep", "internal/calls/patience", "internal/recovery/task", "internal/recovery/fact", "internal/recovery/feature", "internal/recovery/history/lineage"}
 
 // allowed lists, for each of our packages, which others of ours its code (not its
 // tests) may import. A name that ends in "/" stands for all below it.
@@ -220,7 +220,7 @@ var allowed = map[string][]string{
 	"feedpb":                 {},
 	"internal/calls/httpapi": {},
 	"internal/calls/sqlhttp": {"internal/calls/httpapi", "internal/cli/spreadsheet"},
-	"internal/cli/feedcmd":   {"internal/system/localuser", "identity", "internal/calls/feed", "internal/cli/output", "internal/cli/program", "internal/shards/clusters", "internal/writer/sidecar"},
+	"internal/cli/feedcmd":   {"identity", "internal/calls/feed", "internal/cli/output", "internal/cli/program", "internal/shards/clusters", "internal/writer/sidecar"},
 	"internal/calls/feed": {
 		"internal/calls/keys",
 		"internal/calls/busts", "internal/shards/clusters", "internal/recovery/lakehead", "exchange/connect",
@@ -317,7 +317,7 @@ var allowed = map[string][]string{
 	"internal/writer/updir":   {"exchange/outbox", "internal/recovery/lakehead", "internal/shards/clusters", "internal/writer/engine"},
 	"internal/writer/console": {"gateways/web/page"},
 	"internal/writer/up":      {"internal/system/socket", "internal/writer/console", "internal/calls/sqlhttp", "internal/calls/keys", "internal/writer/up/access", "internal/writer/updir", "record", "exchange/outbox", "exchange/outbox/files", "exchange/statefile", "internal/calls/feed", "internal/cli/output", "internal/cli/program", "internal/recovery/lakehead", "internal/shards/clusters", "internal/system/atomicfile", "internal/system/ports", "internal/writer", "internal/writer/catalog", "internal/writer/engine", "internal/writer/sidecar", "sidecarpb", "storagenode/client"},
-	"internal/writer/sidecar": {"internal/writer/updir", "internal/system/localuser", "internal/calls/keys", "internal/calls/hangup", "storagenode/storagepb", "internal/shards/clusters", "internal/recovery/succession", "internal/recovery/succession/pairhost", "internal/writer", "internal/calls/wire", "internal/calls/wire/", "internal/writer/decimal", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", "record", "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
+	"internal/writer/sidecar": {"internal/writer/updir", "internal/calls/keys", "internal/calls/hangup", "storagenode/storagepb", "internal/shards/clusters", "internal/recovery/succession", "internal/recovery/succession/pairhost", "internal/writer", "internal/calls/wire", "internal/calls/wire/", "internal/writer/decimal", "exchange/exchangepb", "internal/writer/engine", "internal/recovery/sites", "internal/recovery/sites/host", "record", "exchange", "feedpb", "identity", "internal/calls/connlimit", "internal/calls/feed", "internal/calls/httpapi", "internal/cli/output", "internal/cli/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
 
 	"internal/writer/tradefile": {"internal/cli/shell", "internal/cli/table", "internal/cli/table/parquetrows", "internal/writer/decimal", "record"},
 	"internal/writer/importer": {
@@ -369,14 +369,14 @@ var allowed = map[string][]string{
 	"lake/internal/oldlake":     {"lake/tables", "lake/warehouse"},
 	"lake/internal/oldlake/age": {"lake/tables", "lake/warehouse"},
 	"lake/internal/derive":      {"lake/tables", "lake/warehouse", "record"},
-	"lake/export":               {"lake/internal/space", "lake/internal/custody", "lake/internal/derive", "exchange/streams", "lake/history", "lake/metrics", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
+	"lake/export":               {"internal/recovery/lakehead", "lake/internal/space", "lake/internal/custody", "lake/internal/derive", "exchange/streams", "lake/history", "lake/metrics", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
 	"lake/internal/sqlshape":    {"lake/query/sqltext"},
 	"lake/query":                {"lake/internal/space", "internal/calls/busts", "internal/shards/clusters", "lake/internal/venue", "lake/internal/sqlshape", "exchange/clientid", "exchange/order", "exchange/streams", "lake/history", "lake/metrics", "lake/query/internal/", "lake/query/sqltext", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
-	"lake/pgserver/access":      {"internal/system/localuser", "internal/calls/keys", "internal/calls/scram", "identity"},
+	"lake/pgserver/access":      {"internal/calls/keys", "internal/calls/scram", "identity"},
 	"lake/query/internal/":      {"lake/query/internal/clock"},
 	"lake/internal/dictionary":  {},
 	"lake/pgserver":             {"lake/internal/dictionary", "lake/internal/sqlshape", "lake/metrics", "lake/pgserver/access", "lake/query", "lake/query/sqltext", "lake/tables"},
-	"lake/flightserver":         {"internal/system/localuser", "lake/internal/dictionary", "lake/metrics", "lake/pgserver/access", "lake/query"},
+	"lake/flightserver":         {"lake/internal/dictionary", "lake/metrics", "lake/pgserver/access", "lake/query"},
 	"lake/reach":                {"internal/system/socket", "exchange/outbox", "exchange/streams", "identity", "internal/writer/engine", "internal/cli/program", "lab/localcluster", "lake/internal/secret", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile", "storagenode/node"},
 	"lake/restore":              {"exchange/checkpoint", "storagenode/sstable", "storagenode/store/sharddir", "exchange/order", "exchange/subscriber", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"lake/restore/command":      {"exchange/outbox", "internal/writer/engine", "internal/cli/output", "internal/cli/program", "lab/localcluster", "lake/reach", "lake/readback", "lake/restore", "lake/warehouse", "record", "storagenode/client"},
@@ -386,6 +386,7 @@ var allowed = map[string][]string{
 		"lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"lake/cmd/": {
+		"internal/calls/keys",
 		"internal/cli/spreadsheet", "internal/system/pod", "internal/shards/clusters",
 		"lake/internal/custody", "exchange/exchangepb", "lake/readback", "record", "identity", "internal/cli/output", "internal/cli/program", "internal/system/wallclock", "lake/export", "lake/flightserver", "lake/pgserver", "lake/pgserver/access", "lake/query", "lake/query/sqltext",
 		"lake/internal/selfcheck", "lake/internal/space", "lake/internal/backup", "lake/internal/venue", "lake/reach", "lake/restcatalog", "lake/restore/command", "lake/tables", "lake/trim", "lake/warehouse", "storagenode/client", "version",

@@ -22,6 +22,7 @@ func (f *flags) bindCatalogServer(cmd *cobra.Command) {
 	fs.StringVar(&f.catalogListen, "catalog-listen", "", "`host:port` to serve the Iceberg REST catalog on, for Trino, Spark and others (default: none)")
 	fs.StringVar(&f.catalogToken, "catalog-listen-token-file", "", "`file` with the token that clients of that catalog must show")
 	f.insecure.Bind(fs)
+	program.BindUsers(fs, &f.users)
 }
 
 func newCatalogCommand() *cobra.Command {
@@ -98,6 +99,9 @@ func (f *flags) listenCatalog(h *restcatalog.Handler, log *slog.Logger) (*http.S
 	l, err := program.Listen("catalog-listen", f.catalogListen)
 	if err != nil {
 		return nil, err
+	}
+	if f.catalogToken == "" {
+		l = f.users.Only(l, log)
 	}
 	f.metrics.MustRegister(h.Collector())
 	s := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second}

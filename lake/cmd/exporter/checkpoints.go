@@ -20,6 +20,7 @@ func (f *flags) serveCheckpoints(lake *warehouse.Lake, certificates *identity.So
 	if err != nil {
 		return nil, err
 	}
+	l = f.insecure.Guard(l, f.shards.TLSDir, f.users, log)
 	s := trim.NewServer(lake, certificates)
 	pb.RegisterSitesServer(s, newLakeSite(lake))
 	go func() {

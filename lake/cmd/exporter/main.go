@@ -15,6 +15,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/system/localuser"
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/internal/backup"
@@ -61,6 +62,7 @@ type flags struct {
 	keepHot       time.Duration
 	checkpoints   string
 	insecure      program.Insecure
+	users         localuser.Users
 }
 
 func newCommand() *cobra.Command {
