@@ -4,7 +4,7 @@ import "github.com/countinghouse/countinghouse/internal/cli/help"
 
 var helpLayout = help.Layout{
 	Flags: []help.Group{
-		{Title: "Basics", Names: []string{"shards", "outbox", "instruments", "listen", "tls-dir", "insecure", "cluster"}},
+		{Title: "Basics", Names: []string{"shards", "outbox", "instruments", "listen", "tls-dir", "insecure", "allow-user", "cluster"}},
 		{Title: "Standby", Names: []string{"partner", "takeover-after", "standby", "readers-listen"}},
 		{Title: "Second site", Names: []string{"other-site", "other-site-tls-dir", "replica"}},
 		{Title: "Logs and metrics", Names: []string{"metrics-listen", "log-level", "log-format"}},
