@@ -40,7 +40,7 @@ func (m *Metrics) Serve(log *slog.Logger) (stop func(), err error) {
 }
 
 func (m *Metrics) listener() (net.Listener, error) {
-	if path, isSocket := socket.Parse(m.listen); isSocket {
+	if path, isSocket := socket.PathOf(m.listen); isSocket {
 		return path.Listen()
 	}
 	return program.Listen("metrics-listen", m.listen)

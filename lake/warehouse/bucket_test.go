@@ -175,7 +175,7 @@ func TestStorageIsProbedForExistingTables(t *testing.T) {
 		}
 		return false
 	})
-	withVersions(t, l, 2)
+	withVersions(t, l, 3)
 	careless.Store(true)
 	loaded, err := open(t, l.Root()).Table(t.Context(), tables.Trades)
 	must(t, err)

@@ -60,7 +60,7 @@ func ParseMapOf(path string, text []byte) (*Map, error) {
 	}
 	for _, s := range m.Shards {
 		for i, member := range s.Members {
-			written, isSocket := socket.Parse(member.Address)
+			written, isSocket := socket.PathOf(member.Address)
 			if !isSocket {
 				continue
 			}
@@ -204,7 +204,7 @@ func (s *Shard) checkMembers(ids, addresses map[string]bool) error {
 		if member.ID == "" || ids[member.ID] {
 			return fmt.Errorf("shard map: shard %s: members[%d].id %q is empty or used twice", s.Name, i, member.ID)
 		}
-		_, isSocket := socket.Parse(member.Address)
+		_, isSocket := socket.PathOf(member.Address)
 		if _, _, err := net.SplitHostPort(member.Address); err != nil && !isSocket {
 			return fmt.Errorf("shard map: shard %s: members[%d].address %q: %w: use host:port", s.Name, i, member.Address, err)
 		}

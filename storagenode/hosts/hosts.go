@@ -92,7 +92,7 @@ func New(dial DialFunc, lookup LookupFunc) *Book {
 // closes the connection later if the host has moved. A host that DNS reports as unknown has no
 // address.
 func (b *Book) Dial(ctx context.Context, address string) (net.Conn, error) {
-	if path, isSocket := socket.Parse(address); isSocket {
+	if path, isSocket := socket.PathOf(address); isSocket {
 		return path.Dial(ctx)
 	}
 	if !Named(address) {
@@ -257,7 +257,7 @@ func (b *Book) Run(ctx context.Context) {
 
 // Named reports whether host:port has a name that must be looked up.
 func Named(address string) bool {
-	if _, isSocket := socket.Parse(address); isSocket {
+	if _, isSocket := socket.PathOf(address); isSocket {
 		return false
 	}
 	host, _, err := net.SplitHostPort(address)

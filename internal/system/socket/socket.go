@@ -18,14 +18,14 @@ type Path string
 
 const scheme = "unix:"
 
-// Parse reads an address of the form unix:PATH.
-func Parse(address string) (path Path, isSocket bool) {
+// PathOf reads an address of the form unix:PATH.
+func PathOf(address string) (path Path, isSocket bool) {
 	file, isSocket := strings.CutPrefix(address, scheme)
 	isPort := strings.Trim(file, "0123456789") == "" // a host may be called unix
 	return Path(file), isSocket && !isPort
 }
 
-// String returns the address that Parse reads.
+// String returns the address that PathOf reads.
 func (p Path) String() string { return scheme + string(p) }
 
 // Network makes a Path a net.Addr.

@@ -57,7 +57,7 @@ func TestListenReplacesOnlyASocket(t *testing.T) {
 
 func TestAHostMayBeCalledUnix(t *testing.T) {
 	for address, want := range map[string]bool{"unix:a.sock": true, "unix:/run/1": true, "unix:7000": false, "unix:": false, "host:7000": false} {
-		if _, got := Parse(address); got != want {
+		if _, got := PathOf(address); got != want {
 			t.Errorf("%s is a socket: %v", address, got)
 		}
 	}
