@@ -127,10 +127,10 @@ check: chart compat test-import ## formatting, lint (which vets), the chart, com
 	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml internal/writer/sidecar/openapi.yaml gateways/fix/internal/standard/fix44.txt api config $(CHART)/files $(CHART)/crds docs/reference/metrics.md docs/reference/flags.md docs/reference/instrumentshard.md docs/reference/performance.md README.md README.zh.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
 
 .PHONY: compat compat-add
-compat: ## check Go API, protobuf, HTTP routes, flags, CRD and chart values against the releases (needs the git history)
+compat: ## check Go API, protobuf, HTTP routes, flags, CRD and chart values against the last release (needs the git history)
 	$(GO) run ./internal/checks/compat -release $(RELEASE_COMMIT)
 
-compat-add: ## add RELEASE_COMMIT to the releases that compat checks
+compat-add: ## make RELEASE_COMMIT the release that compat checks
 	$(GO) run ./internal/checks/compat -release $(RELEASE_COMMIT) -add
 
 generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC from controllers/, metrics, flags and benchmark tables for the docs

@@ -105,7 +105,6 @@ func (p *pass) decide(ctx context.Context, name string) error {
 			rec.Abandoned = append(rec.Abandoned, m.ID)
 		}
 	}
-	rec.GivenUp = rec.Abandoned
 	st.Recovery = rec
 	p.event(corev1.EventTypeWarning, "Recovering", "the shard goes on from member %s alone; %s are abandoned, and what they acknowledged without it is lost",
 		name, strings.Join(rec.Abandoned, ", "))

@@ -155,10 +155,6 @@ type Config struct {
 	// copying takes at most a thousandth of the time, and checkpointing as a whole a twentieth. Default 1 minute;
 	// negative for a checkpoint at shutdown only.
 	CheckpointEvery time.Duration
-	// Deprecated: Use OfflineAfter, which wins if both are set.
-	DrainWait time.Duration
-	// Deprecated: Use CheckpointEvery, which wins if both are set.
-	StateEvery time.Duration
 
 	// Progress, if set, is called about ten times a second during Open and Close. It must return quickly.
 	Progress func(Progress)
@@ -202,8 +198,6 @@ type Progress struct {
 }
 
 func (c *Config) complete() error {
-	setDefault(&c.OfflineAfter, c.DrainWait)
-	setDefault(&c.CheckpointEvery, c.StateEvery)
 	if err := c.check(); err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}

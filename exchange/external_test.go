@@ -13,8 +13,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/held"
 	"github.com/countinghouse/countinghouse/exchange/risk"
-	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -268,7 +268,7 @@ func TestCompareWhileAnotherProcessDelivers(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer h.Close()
-	before, err := streams.ReadEnds(t.Context(), x.Client(), nil)
+	before, err := history.Of(x.Client()).ReadEnds(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -73,7 +73,7 @@ func TestAFollowerNoticesALossInAnIdleStream(t *testing.T) {
 	if err := x.WaitDrained(bounded(t)); err != nil {
 		t.Fatal(err)
 	}
-	ends, err := streams.ReadEnds(bounded(t), x.Client(), nil)
+	ends, err := history.Of(x.Client()).ReadEnds(bounded(t), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,8 +83,8 @@ func TestAFollowerNoticesALossInAnIdleStream(t *testing.T) {
 			read[shorter]++
 			read[symbols[2]]-- // another stream has taken the lost record's place
 		}
-		f := streams.FollowAfter(x.Client(), x.Published(), read)
-		stored, err := f.Read(bounded(t), func(streams.Transactions) error { return nil })
+		f := history.Of(x.Client()).FollowAfter(x.Published(), read)
+		stored, err := f.Read(bounded(t), func(history.Transactions) error { return nil })
 		if err != nil && !want || stored != x.Published() || f.Lost() != want {
 			t.Errorf("%q is shorter: lost %t, %d of %d records stored, %v", shorter, f.Lost(), stored, x.Published(), err)
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/shards/move"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
@@ -119,7 +119,7 @@ func TestShardsAreDrainedUnderDurableOrders(t *testing.T) {
 // mustCount checks that a client finds each stream once, and each durable record.
 func mustCount(t *testing.T, c *client.Client, want uint64) {
 	t.Helper()
-	ends, err := streams.ReadEnds(bounded(t), c, nil)
+	ends, err := history.Of(c).ReadEnds(bounded(t), nil)
 	var records uint64
 	for sym := range ends {
 		err = errors.Join(err, c.Scan(bounded(t), sym, client.Range{}, client.Replica{}, func(rs []record.Record) error {

@@ -12,7 +12,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
@@ -78,7 +77,7 @@ func OpenRecorder(ctx context.Context, config Config, accept func(first *record.
 }
 
 // drain waits until the shards have all published records, and returns the ends of their streams.
-func (x *Exchange) drain(ctx context.Context) (streams.Ends, error) {
+func (x *Exchange) drain(ctx context.Context) (history.Ends, error) {
 	progress := func() uint64 { return x.Durable() + x.stats().Cursor }
 	if err := sleep.UnlessStuck(ctx, x.config.StorageWait, progress, x.WaitDrained); err != nil {
 		return nil, errors.Join(fmt.Errorf("this start needs all shards: %w", err), x.stats().LastError)
@@ -96,7 +95,7 @@ func (x *Exchange) drain(ctx context.Context) (streams.Ends, error) {
 func (c *Config) isForeign() bool { return c.acceptForeign != nil }
 
 // Drain waits until all shards have all records, and returns the ends of their streams. Nobody may publish meanwhile.
-func (r *Recorder) Drain(ctx context.Context) (streams.Ends, error) {
+func (r *Recorder) Drain(ctx context.Context) (history.Ends, error) {
 	ends, err := r.x.drain(ctx)
 	return ends, r.reword(err)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -38,7 +38,7 @@ type Rebuilt struct {
 // for missing or duplicate sequence numbers, incomplete transactions, and records that contradict each other.
 func Rebuild(ctx context.Context, c *client.Client, o RebuildOptions) (*Rebuilt, error) {
 	began := time.Now()
-	ends, err := streams.ReadEnds(ctx, c, o.From)
+	ends, err := history.Of(c).ReadEnds(ctx, o.From)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func Rebuild(ctx context.Context, c *client.Client, o RebuildOptions) (*Rebuilt,
 		defer rest.Close()
 		extra = append(extra, rest)
 	}
-	src := streams.Open(ctx, c, ends.All(), extra...)
+	src := history.Of(c).Open(ctx, ends.All(), extra...)
 	defer src.Close()
 	b, total := rebuild.New(), ends.Records()
 	err = succession.Replay(ctx, b, src, nil, func(done uint64) {
@@ -72,14 +72,14 @@ func Rebuild(ctx context.Context, c *client.Client, o RebuildOptions) (*Rebuilt,
 }
 
 // undelivered returns the journal's records from the first that a shard may lack.
-func undelivered(ctx context.Context, c *client.Client, ends streams.Ends) (*streams.Reader, error) {
+func undelivered(ctx context.Context, c *client.Client, ends history.Ends) (*history.Reader, error) {
 	state, err := c.Journal(ctx)
 	if err != nil || !state.IsOpen() {
-		return streams.Open(ctx, c, nil), err
+		return history.Of(c).Open(ctx, nil), err
 	}
 	after := state.End
 	for _, end := range ends {
 		after = min(after, end.CompleteThrough)
 	}
-	return streams.Follow(c, max(after, state.Start)).Until(ctx, state.End), nil
+	return history.Of(c).Follow(max(after, state.Start)).Until(ctx, state.End), nil
 }

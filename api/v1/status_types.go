@@ -248,7 +248,7 @@ type RecoveryStatus struct {
 	//
 	// +listType=set
 	Abandoned []string `json:"abandoned,omitempty"`
-	// GivenUp repeats abandoned under its first name.
+	// GivenUp is what v0.1 stored in place of abandoned.
 	//
 	// +listType=set
 	GivenUp []string `json:"givenUp,omitempty"`

@@ -66,7 +66,6 @@ func newReplay(s *settings) *cobra.Command {
 		},
 	}
 	f.add(cmd.Flags(), 0)
-	program.Renamed(cmd.Flags(), "instruments", "names")
 	cmd.Flags().StringSliceVar(&f.Trades, "trades", nil, "l3: `files` of reported trades, one for each FILE")
 	cmd.Flags().BoolVar(&f.follow, "follow", false, "l3: where the recording shows a fill that the exchange did not make, take the lots off the book")
 	cmd.Flags().DurationVar(&f.window, "window", 2*time.Second, "how far apart a recorded trade and the exchange's may be")

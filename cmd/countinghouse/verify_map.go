@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/shards/move"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -57,7 +57,7 @@ func checkMap(ctx context.Context, c *client.Client, file *client.Map) error {
 // checkStored counts the records up to a global sequence number, which no shard waits for any more. Each number has one
 // record, except before a history cut. Before a trim, the count would miss released streams.
 func checkStored(ctx context.Context, c *client.Client, through uint64) error {
-	ends, err := streams.ReadEnds(ctx, c, nil)
+	ends, err := history.Of(c).ReadEnds(ctx, nil)
 	if err != nil || through == 0 {
 		return err
 	}
@@ -89,7 +89,7 @@ func checkStored(ctx context.Context, c *client.Client, through uint64) error {
 		errMapLacks, through-after-(found-later), after+1, through)
 }
 
-func recordsAfter(ctx context.Context, c *client.Client, ends streams.Ends, globalSeq uint64) (n uint64, err error) {
+func recordsAfter(ctx context.Context, c *client.Client, ends history.Ends, globalSeq uint64) (n uint64, err error) {
 	parts, err := ends.From(ctx, c, globalSeq+1, func() {})
 	for i := range parts {
 		n += parts[i].Seq + 1 - parts[i].First

@@ -87,9 +87,6 @@ func New() *cobra.Command {
 		Version: version.String(),
 		Args:    program.FlagsOnly,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkDeprecated(cmd.Flags()); err != nil {
-				return err
-			}
 			program.CatchBrokenPipe() // Ctrl-C also ends a tee, and a log line must not cut the handover short
 			return flagError(f.run(cmd.Context(), cmd))
 		},
@@ -153,7 +150,6 @@ func (f *flags) bind(cmd *cobra.Command) {
 	fs.StringVar(&f.partner, "partner", "", "host:port of the other exchange of an active/standby pair; or both addresses, of which the one that starts with this host's name is ignored (default: none)")
 	fs.DurationVar(&f.takeoverAfter, "takeover-after", 600*time.Millisecond, "how long the active exchange may be silent before the standby takes over; set the same on both")
 	f.log.Bind(cmd.Flags())
-	bindDeprecated(fs)
 }
 
 // config reads the files and checks the flags.

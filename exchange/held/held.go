@@ -12,7 +12,6 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
-	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
@@ -164,7 +163,7 @@ func (s *outboxSource) wanted(r *record.Record) (bool, error) {
 // undelivered, it reads everything stored from the first of them on, because another exchange may have reused their
 // numbers in any stream. known is from a checkpoint, if there is one. A long backlog takes long to compare, so wait
 // limits only the time without progress; after that the error wraps sleep.ErrStuck.
-func (h *History) Compare(ctx context.Context, c *client.Client, stored streams.Ends, known subscriber.Known, wait time.Duration) error {
+func (h *History) Compare(ctx context.Context, c *client.Client, stored history.Ends, known subscriber.Known, wait time.Duration) error {
 	err := succession.CompareShards(ctx, history.Source{Shards: c}, records{h.Reader, h}, stored, wait)
 	if err == nil { // a shard that was restored from a backup gets the last records again, if the outbox still has them
 		h.RedeliverThrough, err = subscriber.RewindAll(ctx, h.dir, c.Map(), h.CursorsAtOpen, stored.LastSeqs(), known)

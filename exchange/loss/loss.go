@@ -4,10 +4,6 @@ package loss
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/record"
@@ -26,11 +22,7 @@ type Loss struct {
 	Kept  string // where the outbox with the records is; "" if there are none
 }
 
-const (
-	sampleMax = 100
-	// kept is how many outboxes with lost records Prune keeps.
-	kept = 2
-)
+const sampleMax = 100
 
 // Add counts a record.
 func (l *Loss) Add(r *record.Record) {
@@ -54,18 +46,6 @@ func (l *Loss) Add(r *record.Record) {
 			l.Sample = append(l.Sample, id)
 		}
 	}
-}
-
-// Prune removes the oldest outboxes with lost records.
-//
-// Deprecated: They may hold the only copy of their records, so the exchange leaves that to a person.
-func Prune(dir string) error {
-	all, err := os.ReadDir(filepath.Dir(dir)) // sorted, and so by time
-	all = slices.DeleteFunc(all, func(e os.DirEntry) bool { return !strings.HasPrefix(e.Name(), filepath.Base(dir)+".lost-") })
-	for ; err == nil && len(all) > kept; all = all[1:] {
-		err = os.RemoveAll(filepath.Join(filepath.Dir(dir), all[0].Name()))
-	}
-	return err
 }
 
 // FirstMissing returns the global sequence number of the first of a stream's consecutive

@@ -24,8 +24,8 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
@@ -90,7 +90,7 @@ func wantTrades(t *testing.T, w *Writer, want ...uint64) {
 	t.Helper()
 	noError(t, w.WaitDurable(t.Context()))
 	var got []uint64
-	_, err := streams.Follow(writer.Inside(w).Recorder().Client(), 0).Read(t.Context(), func(tx streams.Transactions) error {
+	_, err := history.Of(writer.Inside(w).Recorder().Client()).Follow(0).Read(t.Context(), func(tx history.Transactions) error {
 		for _, r := range tx.Records {
 			if r.Type == record.TypeTradeExecuted {
 				got = append(got, r.TradeExecuted().TradeID)

@@ -14,7 +14,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 	"github.com/google/uuid"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	shardhistory "github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -219,9 +219,9 @@ func (x *Exporter) followFrom(ctx context.Context, last *table.Table, low, high 
 	probe := func(after uint64) error {
 		f, err := follow(after)
 		if err == nil {
-			_, err = f.Read(ctx, func(streams.Transactions) error { return errEnough })
+			_, err = f.Read(ctx, func(shardhistory.Transactions) error { return errEnough })
 		}
-		if _, isVoid := streams.LastValid(err); isVoid || errors.Is(err, errEnough) {
+		if _, isVoid := shardhistory.LastValid(err); isVoid || errors.Is(err, errEnough) {
 			return nil
 		}
 		return err
@@ -296,7 +296,7 @@ func (f *refill) fillHoles(ctx context.Context, last *table.Table) error {
 	}
 	first := max(r.First, follower.Through()+1)
 	if _, err = f.fill(ctx, follower, first, r.Last); err != nil {
-		valid, isVoid := streams.LastValid(err)
+		valid, isVoid := shardhistory.LastValid(err)
 		if !isVoid || len(f.made.files) > 0 {
 			return err
 		}
@@ -321,7 +321,7 @@ func (f *refill) fill(ctx context.Context, follower *history.Follower, first, la
 		pacer.Urgency = func() float64 { return finishingUrgency }
 		pause = pacer.Pause
 	}
-	_, err = follower.Read(ctx, func(t streams.Transactions) error {
+	_, err = follower.Read(ctx, func(t shardhistory.Transactions) error {
 		batch.Add(t.Records, t.Voids)
 		if batch.Through < last && batch.Records < batchRecordsMax {
 			return nil

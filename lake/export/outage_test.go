@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 )
@@ -36,7 +36,7 @@ func TestTheLagIsNotNegativeWhileShardsDoNotAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Client.Close() // its calls fail without the timeout
-	if err := running.export(t.Context()); !errors.Is(err, streams.ErrNoAnswer) {
+	if err := running.export(t.Context()); !errors.Is(err, history.ErrNoAnswer) {
 		t.Fatal(err)
 	}
 	if got := lag(t, running); got != 0 {

@@ -10,7 +10,7 @@ import (
 	"hash/crc32"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	shardhistory "github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record"
@@ -30,7 +30,7 @@ type Terms func(ctx context.Context, yield func(*record.Record) error) error
 
 // Follower reads all records after a global sequence number. It is not goroutine-safe.
 type Follower struct {
-	*streams.Follower
+	*shardhistory.Follower
 	client *client.Client
 	terms  Terms // nil once they were read
 	scales map[record.Symbol]tables.Scale
@@ -42,7 +42,7 @@ type Follower struct {
 // Follow returns a follower that begins after the global sequence number through, which
 // must be the last of a transaction, or 0.
 func Follow(c *client.Client, through uint64) *Follower {
-	return &Follower{Follower: streams.Follow(c, through), client: c, scales: make(map[record.Symbol]tables.Scale), names: new(record.Names), assets: new(tables.AssetNames), opened: new(record.Record)}
+	return &Follower{Follower: shardhistory.Of(c).Follow(through), client: c, scales: make(map[record.Symbol]tables.Scale), names: new(record.Names), assets: new(tables.AssetNames), opened: new(record.Record)}
 }
 
 // Continue is Follow after the end of a lake. It checks the lake's last record, which last names, as Check does. terms
@@ -65,9 +65,9 @@ func Resume(ctx context.Context, c *client.Client, name lineage.Name, through ui
 	return f, nil
 }
 
-// Read is streams.Follower.Read. It remembers the scales and names of the instruments that are listed on the way.
-func (f Follower) Read(ctx context.Context, yield func(streams.Transactions) error) (stored uint64, err error) {
-	return f.Follower.Read(ctx, func(t streams.Transactions) error {
+// Read is shardhistory.Follower.Read. It remembers the scales and names of the instruments that are listed on the way.
+func (f Follower) Read(ctx context.Context, yield func(shardhistory.Transactions) error) (stored uint64, err error) {
+	return f.Follower.Read(ctx, func(t shardhistory.Transactions) error {
 		for _, r := range t.Records {
 			f.learn(r)
 			f.assets.Learn(r)

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lake/internal/venue"
@@ -184,7 +184,7 @@ func (cl *cluster) probe(ctx context.Context) error {
 	if !errors.Is(err, sleep.ErrStuck) { // a refusal is an answer, which take reports
 		return nil
 	}
-	return fmt.Errorf("%w (waited %v): ask \"countinghouse status\" about %s", streams.ErrNoAnswer, probeTimeout, cl.entry.Shards)
+	return fmt.Errorf("%w (waited %v): ask \"countinghouse status\" about %s", history.ErrNoAnswer, probeTimeout, cl.entry.Shards)
 }
 
 // checkDistinct refuses two cuts of one history, whose records a query would count twice.

@@ -17,7 +17,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	shardhistory "github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -359,7 +359,7 @@ func (cl *cluster) refreshLive(ctx context.Context) error {
 	l.batch.Reset(l.follower.Through())
 	batchRecords := liveBatchRecords / max(1, len(cl.engine.clusters()))
 	var writing error
-	_, err := l.follower.Read(ctx, func(t streams.Transactions) error {
+	_, err := l.follower.Read(ctx, func(t shardhistory.Transactions) error {
 		l.batch.Add(t.Records, t.Voids)
 		for _, r := range t.Records[t.Voids:] {
 			l.facts.addRecord(r)

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	shardhistory "github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/history"
@@ -74,7 +74,7 @@ func TestWaitingStatementsShareAFailure(t *testing.T) {
 	e.Client, e.live.follower = closed, nil
 	errs := takeTogether(e, ctx, ctx, ctx)
 	for i, err := range errs {
-		if !errors.Is(err, streams.ErrNoAnswer) {
+		if !errors.Is(err, shardhistory.ErrNoAnswer) {
 			t.Errorf("statement %d: %v", i, err)
 		} else if !errors.Is(err, errs[0]) {
 			t.Errorf("statement %d has made an attempt of its own", i)

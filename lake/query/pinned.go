@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 )
 
 // Pinned is one state of all tables, which several statements can read; see Conn.RunAt. With Config.Clusters it has the
@@ -62,7 +62,7 @@ func (p *Pinned) read(ctx context.Context, needed []*cluster) ([]*cut, error) {
 			if p.cuts[at] == nil && !metSilence.Load() {
 				p.cuts[at], err = cl.reach(ctx)
 			}
-			if errors.Is(err, streams.ErrNoAnswer) {
+			if errors.Is(err, history.ErrNoAnswer) {
 				metSilence.Store(true)
 			}
 			cuts[i] = p.cuts[at]

@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
@@ -102,7 +102,7 @@ func (s *Shards) run(ctx context.Context, log *slog.Logger, maps nextMap, do fun
 	for {
 		next, err := s.with(ctx, m, certificates, maps, do)
 		if next == nil {
-			if errors.Is(err, streams.ErrNoAnswer) {
+			if errors.Is(err, history.ErrNoAnswer) {
 				return program.Exit(program.ExitUnavailable, err)
 			}
 			return err

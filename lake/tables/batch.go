@@ -187,21 +187,3 @@ func appendGroups(out []Group, g Group, units []unit) []Group {
 	}
 	return out
 }
-
-// ByDay splits groups by the UTC day of their rows. Rows keep their order.
-//
-// Deprecated: A data file may have rows of several days.
-func ByDay(groups []Group) map[int64][]Group {
-	days := make(map[int64][]Group)
-	for _, g := range groups {
-		for rest := g.Records; len(rest) > 0; rest = rest[len(g.Records):] {
-			day := DayOf(rest[0].Time)
-			g.Records = rest
-			if n := slices.IndexFunc(rest, func(r *record.Record) bool { return DayOf(r.Time) != day }); n > 0 {
-				g.Records = rest[:n]
-			}
-			days[day] = append(days[day], g)
-		}
-	}
-	return days
-}

@@ -186,11 +186,6 @@ func (l *Lots) Late() uint64 {
 	return l.newest
 }
 
-// Outdates reports whether a statement after finishedThrough may be about rows up to the global sequence number last.
-func (l *Lots) Outdates(finishedThrough, last uint64) bool {
-	return l.OutdatesSome(finishedThrough, last, func(string) bool { return true })
-}
-
 // OutdatesSome is Outdates for the instruments that mayHave accepts. It is asked about the name and about the symbol,
 // which v0.4 may have stored in the name's place.
 func (l *Lots) OutdatesSome(finishedThrough, last uint64, mayHave func(instrument string) bool) bool {

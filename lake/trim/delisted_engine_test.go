@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse"
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
@@ -115,7 +115,7 @@ func checkCostOfReleased(t *testing.T, shards string, released record.Symbol) {
 	if calls.Load() != 0 {
 		t.Error("all streams were listed to open one")
 	}
-	ends := must(streams.ReadEnds(t.Context(), c, nil))
+	ends := must(history.Of(c).ReadEnds(t.Context(), nil))
 	state := must(engine.ReadState(t.Context(), c, ends, func() {}))
 	if former, _ := state.Formers.Find(released); former.TickSize != 15 || former.Decimals != 1 || former.Seq != ends[released].Seq {
 		t.Errorf("the state has %+v", former)

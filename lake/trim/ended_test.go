@@ -17,7 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
@@ -184,7 +184,7 @@ func TestDelistedStreamsLeave(t *testing.T) {
 	v.works(v.shards.Client) // without a journal, a start opens every stream of the map
 	v.restored()
 	c = v.shards.Client
-	if _, err := streams.Follow(v.withoutNames(), 0).Read(ctx, func(streams.Transactions) error { return nil }); !errors.Is(err, rpcerr.ErrTrimmed) {
+	if _, err := history.Of(v.withoutNames()).Follow(0).Read(ctx, func(history.Transactions) error { return nil }); !errors.Is(err, rpcerr.ErrTrimmed) {
 		t.Errorf("a reader of all records: %v", err)
 	}
 	v.works(v.withoutNames())

@@ -91,6 +91,24 @@ func (m *Manifest) read(ctx context.Context) iter.Seq2[File, error] {
 	}
 }
 
+// Files returns all data files of a table's current snapshot. Unlike an Index, it holds them all in memory.
+func (l *Lake) Files(ctx context.Context, t *tables.Table) ([]File, error) {
+	loaded, err := l.Table(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	return FilesOf(ctx, loaded)
+}
+
+// FilesOf is Files for a loaded table.
+func FilesOf(ctx context.Context, t *table.Table) ([]File, error) {
+	index, err := new(Lister).Index(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	return collect(index.Each(ctx, nil))
+}
+
 func collect(files iter.Seq2[File, error]) (all []File, err error) {
 	for f, err := range files {
 		if err != nil {

@@ -139,7 +139,7 @@ func TestCommitsAndReadersLeaveOtherManifestsAlone(t *testing.T) {
 	if _, err := index.Collect(t.Context(), nil); err == nil {
 		t.Error("the missing manifest passes for an empty one")
 	}
-	if _, err := l.lake.Damaged(t.Context(), tables.Trades); !errors.Is(err, ErrDamaged) {
+	if err := l.lake.EachDamaged(t.Context(), l.trades, func() {}, func(File, Damage) {}); !errors.Is(err, ErrDamaged) {
 		t.Errorf("the check says %v", err)
 	}
 }

@@ -110,7 +110,7 @@ type JournalRange struct {
 
 // ReadJournal yields records in order; each slice ends with a transaction. It resumes after leader changes. It returns
 // the last state that it saw, and no error, at the journal's end, and as soon as the journal is not open or does not
-// cover the position. Package exchange/streams also reads what the journal lacks.
+// cover the position. Package history also reads what the journal lacks.
 func (c *Client) ReadJournal(ctx context.Context, r JournalRange, yield Yield) (*storagepb.JournalState, error) {
 	state, d := new(storagepb.JournalState), &frame.Decoder{After: r.After, Last: r.Last}
 	within := c.o.AttemptTimeout

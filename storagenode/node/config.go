@@ -69,11 +69,6 @@ type Config struct {
 	MetricsListen string // host:port; empty: no metrics
 	Log           program.Log
 
-	// Deprecated: Use Log.
-	LogLevel, LogFormat string
-	// Deprecated: The WAL is always used.
-	LogStore string
-
 	ready io.Writer // gets one line when the node is ready
 	log   io.Writer
 }
@@ -99,7 +94,6 @@ func (c *Config) Bind(fs *pflag.FlagSet) {
 	program.BindUsers(fs, &c.users)
 	fs.StringVar(&c.MetricsListen, "metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)")
 	c.Log.Bind(fs)
-	c.bindDeprecated(fs)
 }
 
 func (c *Config) bindTimeouts(fs *pflag.FlagSet) {
@@ -156,9 +150,6 @@ func (c *Config) Validate() error {
 	}
 	if c.DialFrom != "" && net.ParseIP(c.DialFrom) == nil {
 		bad("dial-from", "%q is not an IP address", c.DialFrom)
-	}
-	if c.LogStore != "" && c.LogStore != "wal" && c.LogStore != "boltdb" {
-		bad("log-store", "%q is unknown: leave the flag out", c.LogStore)
 	}
 	if c.Join && len(c.Peers) > 0 {
 		bad("join", "excludes --peers: a joining node learns the members from the shard")

@@ -35,7 +35,7 @@ func Run(ctx context.Context, c Config) error {
 	if c.ready == nil {
 		c.ready = io.Discard
 	}
-	log, err := c.logger()
+	log, err := c.Log.Logger(c.log)
 	if err != nil {
 		return err
 	}

@@ -165,5 +165,5 @@ func FromError(err error) *Error {
 			return FromProto(p)
 		}
 	}
-	return fromRefusal(st)
+	return nil
 }

@@ -9,6 +9,9 @@
 {{- if and $other.replica $x.init }}
 {{- fail "exchange.init: a replica begins no venue of its own: turn it off" }}
 {{- end }}
+{{- if and $x.standby $x.storage.existingClaim }}
+{{- fail "exchange.storage.existingClaim holds only one outbox: set exchange.standby=false, or use exchange.storage.size and className instead" }}
+{{- end }}
 {{- $pair := dict
   "root" .
   "path" "exchange"

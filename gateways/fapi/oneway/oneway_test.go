@@ -31,7 +31,7 @@ func TestHeld(t *testing.T) {
 		}
 	}
 	stop := &pb.SubmitRequest{Instrument: "long", Side: sell, Volume: 5, TriggerPrice: "9"}
-	if err := Offset(stop, params.Values{"reduceOnly": "true"}, func() (Held, error) { return Of(a, "long"), nil }); err != nil || stop.Offset != pb.Offset_OFFSET_REDUCE || !stop.CancelOwn {
+	if err := SetOffset(stop, params.Values{"reduceOnly": "true"}); err != nil || stop.Offset != pb.Offset_OFFSET_REDUCE || !stop.CancelOwn {
 		t.Errorf("an order that stops the loss of lots that another one is to close: %v, %v", stop, err)
 	}
 }

@@ -3,7 +3,7 @@ package final
 import (
 	"testing"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -12,7 +12,7 @@ func TestAFeedIsBounded(t *testing.T) {
 	f := &Feed{streams: map[record.Symbol]*stream{}, live: true}
 	quiet, busy := record.MustSymbol("QUIET"), record.MustSymbol("BUSY")
 	add := func(symbol record.Symbol, seq uint64) {
-		f.add(streams.Transactions{Records: []*record.Record{{Header: record.Header{Instrument: symbol, Seq: seq, GlobalSeq: f.through + 1}}}})
+		f.add(history.Transactions{Records: []*record.Record{{Header: record.Header{Instrument: symbol, Seq: seq, GlobalSeq: f.through + 1}}}})
 	}
 	add(quiet, 7)
 	for seq := range uint64(recentRecordsMax + 2) {

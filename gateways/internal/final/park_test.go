@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -26,7 +26,7 @@ func TestAParkedReaderResumesOnceThereIsWork(t *testing.T) {
 		}
 		for i, want := range []int64{0, 1, 1} {
 			seq := uint64(4 + i)
-			f.add(streams.Transactions{Records: []*record.Record{{Header: record.Header{Instrument: a, Seq: seq, GlobalSeq: 96 + seq}}}})
+			f.add(history.Transactions{Records: []*record.Record{{Header: record.Header{Instrument: a, Seq: seq, GlobalSeq: 96 + seq}}}})
 			if synctest.Wait(); resumed.Load() != want {
 				t.Errorf("%d have resumed after record %d", resumed.Load(), seq)
 			}

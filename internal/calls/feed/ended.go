@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
@@ -118,7 +118,7 @@ func (e endedCluster) check(after string) error {
 	if p.history != "" && head.History != "" {
 		err = p.checkIn(head.History)
 	}
-	lastValid, isVoid := streams.LastValid(err)
+	lastValid, isVoid := history.LastValid(err)
 	switch {
 	case isVoid:
 		return errVoided(p, lastValid)

@@ -13,7 +13,6 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 	exact "github.com/countinghouse/countinghouse/internal/writer/decimal"
@@ -236,7 +235,7 @@ func (u *units) readName(ctx context.Context, instrument record.Symbol) (err err
 
 // readAsset searches the instruments for one that exchanges the asset.
 func (u *units) readAsset(ctx context.Context, name record.Symbol) error {
-	ends, err := streams.ReadEnds(ctx, u.Storage, nil)
+	ends, err := history.Of(u.Storage).ReadEnds(ctx, nil)
 	for instrument := range ends {
 		if err == nil && u.assets[name] == nil && u.scales[instrument] == nil {
 			err = unlessTrimmed(u.readScale(ctx, instrument))

@@ -22,7 +22,7 @@ func buildPrograms(tree, dir string) (programs, error) {
 		return "", err
 	}
 	built := map[string]bool{}
-	for _, module := range modules(tree) {
+	for _, module := range []string{tree, filepath.Join(tree, "lake")} {
 		if _, err := output(module, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", dir+"/", "./cmd/..."); err != nil {
 			return "", err
 		}

@@ -43,8 +43,7 @@ func TestMain(m *testing.M) {
 	} else {
 		fs.String("all", "", "")
 		fs.String("file", "", "")
-		fs.String("new", "", "")
-		program.Renamed(fs, "old", "new")
+		fs.String("old", "", "")
 		fs.Int("wait", 0, "")
 	}
 	os.Exit(program.Run(context.Background(), root, os.Args[1:], os.Stdout, os.Stderr))
@@ -88,14 +87,28 @@ func TestGoBreaks(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(tree, dir, "p.go"), []byte("package p; "+text), 0o644))
 		}
 		must(t, os.WriteFile(filepath.Join(tree, "go.mod"), []byte("module m\ngo 1.26"), 0o644))
-		must(t, os.WriteFile(filepath.Join(tree, "lake/go.mod"), []byte("module m/lake\ngo 1.26"), 0o644))
-		api, err := loadAPI(tree)
+		api, err := loadAPI(tree, "./...")
 		must(t, err)
 		return api
 	}
-	released := load(map[string]string{"a": `import "io"; type Old int; var V io.Reader`, "b": "", "internal/c": "", "lake/d": "func F() {}"})
-	current := load(map[string]string{"a": `import "io"; type New int; type Old = New; var V io.Writer`, "lake/d": "func G() {}"})
-	expect(t, goBreaks(released, current), "./a.V: changed from io.Reader to io.Writer", "package b: removed", "./lake/d.F: removed")
+	released := load(map[string]string{"a": `import "io"; type Old int; var V io.Reader`, "b": "", "d": "func F() {}"})
+	current := load(map[string]string{"a": `import "io"; type New int; type Old = New; var V io.Writer`, "d": "func G() {}"})
+	expect(t, goBreaks(released, current), "./a.V: changed from io.Reader to io.Writer", "package b: removed", "./d.F: removed")
+}
+
+func TestOnlyListedNamesOfALimitedPackageLast(t *testing.T) {
+	page := "| [the root](../../doc.go) | a |\n| [`b/c`](../../b/c) | b |\n\n- `b/c`: `New`, `Map`, `Client.Get`\n"
+	promised := parsePromise(page)
+	expect(t, promised.folders, ".", "./b/c")
+	for line, want := range map[string]bool{
+		"Writer: removed": true, "./b/c.New: removed": true, "./b/c.Map.Name: removed": true, "./b/c.(*Map).Check: removed": true,
+		"./b/c.(*Client).Get: removed": true, "./b/c.Client: removed": true,
+		"./b/c.NewOther: removed": false, "./b/c.(*Client).GetOther: removed": false,
+	} {
+		if promised.covers(line) != want {
+			t.Errorf("%s is covered: %t", line, !want)
+		}
+	}
 }
 
 func parse(t *testing.T, text string) (o object) {

@@ -18,15 +18,6 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-// modules returns the folders of a tree's released Go modules.
-func modules(tree string) []string {
-	dirs := []string{tree}
-	if _, err := os.Stat(filepath.Join(tree, "lake", "go.mod")); err == nil {
-		dirs = append(dirs, filepath.Join(tree, "lake"))
-	}
-	return dirs
-}
-
 // goBreaks returns the changes that apidiff calls incompatible.
 func goBreaks(released, current *apidiff.Module) (breaks []string) {
 	for _, c := range apidiff.ModuleChanges(released, current).Changes {
@@ -54,30 +45,25 @@ func goList(dir string, args ...string) (all []goPackage, err error) {
 	return all, err
 }
 
-// loadAPI returns the packages of a tree that other modules can import.
-func loadAPI(tree string) (*apidiff.Module, error) {
+// loadAPI returns packages of a tree's root module, which are named by their folders.
+func loadAPI(tree string, folders ...string) (*apidiff.Module, error) {
 	path, err := output(tree, "go", "list", "-m")
 	if err != nil {
 		return nil, err
 	}
 	api := &apidiff.Module{Path: strings.TrimSpace(string(path))}
-	for _, dir := range modules(tree) {
-		if err := loadModule(api, dir); err != nil {
-			return nil, err
-		}
-	}
-	return api, nil
+	return api, loadPackages(api, tree, folders)
 }
 
-// loadModule adds a module's public packages to api. It type-checks the project's declarations from source, and reads
-// the libraries from the build cache. The apidiff command would compile the whole of each release.
-func loadModule(api *apidiff.Module, dir string) error {
+// loadPackages type-checks the project's declarations from source, and reads the libraries from the build cache. The apidiff
+// command would compile the whole release.
+func loadPackages(api *apidiff.Module, dir string, folders []string) error {
 	foreign := func(path string) bool { return !strings.HasPrefix(path+"/", api.Path+"/") }
-	own, err := goList(dir, "-deps", "./...") // each package follows its imports
+	own, err := goList(dir, append([]string{"-deps"}, folders...)...) // each package follows its imports
 	if err != nil {
 		return err
 	}
-	own = slices.DeleteFunc(own, func(p goPackage) bool { return foreign(p.ImportPath) || p.Name == "main" })
+	own = slices.DeleteFunc(own, func(p goPackage) bool { return foreign(p.ImportPath) })
 	libraries := []string{"unsafe"} // without any name, go list would take the current folder
 	for _, p := range own {
 		libraries = append(libraries, slices.DeleteFunc(p.Imports, func(path string) bool { return !foreign(path) || path == "C" })...)
@@ -90,7 +76,7 @@ func loadModule(api *apidiff.Module, dir string) error {
 		if err := l.check(p); err != nil {
 			return err
 		}
-		if !p.DepOnly && !strings.Contains(p.ImportPath+"/", "/internal/") {
+		if !p.DepOnly {
 			api.Packages = append(api.Packages, l.checked[p.ImportPath])
 		}
 	}
@@ -136,7 +122,7 @@ func (l *loader) check(p goPackage) error {
 		files = append(files, f)
 	}
 	config := types.Config{Importer: l, IgnoreFuncBodies: true, FakeImportC: true}
-	checked, err := config.Check(regrouped(os.DirFS("."), p.ImportPath), l.files, files, nil)
+	checked, err := config.Check(p.ImportPath, l.files, files, nil)
 	if err != nil {
 		return fmt.Errorf("type-checking %s: %w", p.ImportPath, err)
 	}

@@ -1,6 +1,5 @@
-// Command compat checks that the working tree still offers what each release offered: Go API, protobuf messages and
-// services, HTTP routes, commands and flags, CRD fields and chart values. Run it with make compat;
-// docs/reference/compatibility.md says how to add a release.
+// Command compat checks that the working tree still offers what the last release offered: the documented Go packages, protobuf
+// messages and services, HTTP routes, commands and flags, CRD fields and chart values. Run it with make compat.
 package main
 
 import (
@@ -9,7 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,20 +15,18 @@ import (
 	"strings"
 	"sync"
 
-	"golang.org/x/exp/apidiff"
 	"golang.org/x/sync/errgroup"
 )
 
 const (
-	releasesDir    = "internal/checks/compat/releases" // has a folder for each release, named after its commit
-	commandsFile   = "commands.txt"
-	exceptionsFile = "exceptions.txt"
+	commandsFile   = "internal/checks/compat/commands.txt"
+	exceptionsFile = "internal/checks/compat/exceptions.txt"
 	programsDir    = "bin/compat" // kept, so that the next run links only what has changed
 )
 
 func main() {
-	commit := flag.String("release", "", "the newest release's `commit` (required)")
-	add := flag.Bool("add", false, "add the release to "+releasesDir+" instead of checking")
+	commit := flag.String("release", "", "the last release's `commit` (required)")
+	add := flag.Bool("add", false, "record the release's commands and empty the exceptions, instead of checking")
 	flag.Parse()
 	if err := run(*commit, *add); err != nil {
 		fmt.Fprintln(os.Stderr, "compat:", err)
@@ -50,66 +46,51 @@ func run(commit string, add bool) error {
 	if add {
 		return addRelease(commit, scratch)
 	}
-	if _, err := os.Stat(filepath.Join(releasesDir, commit)); err != nil {
-		return fmt.Errorf("%w: run 'make compat-add' and commit the result", err)
-	}
-	releases, err := os.ReadDir(releasesDir)
+	recorded, err := os.ReadFile(commandsFile)
 	if err != nil {
 		return err
 	}
-	all := guards()
-	var errs []error
-	for _, r := range releases {
-		errs = append(errs, checkRelease(r.Name(), scratch, all))
+	if !bytes.HasPrefix(recorded, []byte(commandsHead(commit))) {
+		return fmt.Errorf("%s is not of %s: run 'make compat-add' and commit the result", commandsFile, commit)
 	}
-	return errors.Join(errs...)
+	return checkRelease(commit, scratch)
+}
+
+func commandsHead(commit string) string {
+	return "# The commands of " + commit + ", each with its flags and values that it accepted. Written by make compat-add.\n"
 }
 
 // release is a released commit and a folder with its files.
 type release struct{ commit, tree string }
 
-func (r release) file(name string) string { return filepath.Join(releasesDir, r.commit, name) }
-
 // A guard returns one line for each thing that a release offered and the working tree does not.
 type guard func(release) ([]string, error)
 
-func guards() map[string]guard {
-	api := sync.OnceValues(func() (*apidiff.Module, error) { return loadAPI(".") })
-	built := sync.OnceValues(func() (programs, error) { return buildPrograms(".", programsDir) })
-	return map[string]guard{
-		"go": func(r release) ([]string, error) {
-			current, err := api()
-			if err != nil {
-				return nil, err
-			}
-			released, err := loadAPI(r.tree)
-			if err != nil {
-				return nil, err
-			}
-			return goBreaks(released, current), nil
-		},
-		"command": func(r release) ([]string, error) {
-			p, err := built()
-			if err != nil {
-				return nil, err
-			}
-			lines, err := readLines(r.file(commandsFile))
-			return p.breaks(lines), err
-		},
-		"proto": protoBreaks,
-		"crd":   documents("config/crd/*_*.yaml", crdBreaks),
-		"chart": documents("charts/*/values.schema.json", chartBreaks),
-		"http":  documents("gateways/web/openapi.yaml", routeBreaks),
-	}
+var guards = map[string]guard{
+	"go":      documentedBreaks,
+	"command": commandBreaks,
+	"proto":   protoBreaks,
+	"crd":     documents("config/crd/*_*.yaml", crdBreaks),
+	"chart":   documents("charts/*/values.schema.json", chartBreaks),
+	"http":    documents("gateways/web/openapi.yaml", routeBreaks),
 }
 
-func checkRelease(commit, scratch string, guards map[string]guard) error {
+func commandBreaks(release) ([]string, error) {
+	built, err := buildPrograms(".", programsDir)
+	if err != nil {
+		return nil, err
+	}
+	lines, err := readLines(commandsFile)
+	return built.breaks(lines), err
+}
+
+func checkRelease(commit, scratch string) error {
 	r, err := extract(commit, scratch)
 	if err != nil {
 		return err
 	}
-	exceptions, err := readLines(r.file(exceptionsFile))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	exceptions, err := readLines(exceptionsFile)
+	if err != nil {
 		return err
 	}
 	var (
@@ -145,7 +126,7 @@ func (r release) judge(w io.Writer, breaks, exceptions []string) error {
 	}
 	for _, line := range exceptions {
 		if !slices.Contains(breaks, line) {
-			problems = append(problems, fmt.Sprintf("unused line in %s: %s", r.file(exceptionsFile), line))
+			problems = append(problems, fmt.Sprintf("unused line in %s: %s", exceptionsFile, line))
 		}
 	}
 	if len(problems) == 0 {
@@ -154,7 +135,7 @@ func (r release) judge(w io.Writer, breaks, exceptions []string) error {
 	}
 	slices.Sort(problems)
 	fmt.Fprintf(w, "release %s:\n  %s\n", r.commit, strings.Join(slices.Compact(problems), "\n  "))
-	return fmt.Errorf("release %s is broken: keep the old spelling beside the new one, see docs/reference/compatibility.md", r.commit)
+	return fmt.Errorf("release %s is broken: see docs/reference/compatibility.md", r.commit)
 }
 
 // addRelease builds a release's programs and records their commands and flags, so that no check has to build them.
@@ -171,11 +152,8 @@ func addRelease(commit, scratch string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(r.file(""), 0o755); err != nil {
-		return err
-	}
-	text := "# The release's commands, each with its flags and values that it accepted. Written by make compat-add.\n" + strings.Join(lines, "\n") + "\n"
-	return os.WriteFile(r.file(commandsFile), []byte(text), 0o644)
+	text := commandsHead(commit) + strings.Join(lines, "\n") + "\n"
+	return errors.Join(os.WriteFile(commandsFile, []byte(text), 0o644), os.WriteFile(exceptionsFile, nil, 0o644))
 }
 
 func extract(commit, scratch string) (release, error) {

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"go/types"
-	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -11,7 +10,7 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-// movedBreaks compares the fields and methods of each released type that is now an alias of an internal one. apidiff only
+// movedBreaks compares the fields and methods of each released type that is now an alias of one in another package. apidiff only
 // says that such a type has changed.
 func movedBreaks(released, current *apidiff.Module) (breaks []string) {
 	for _, was := range released.Packages {
@@ -21,7 +20,7 @@ func movedBreaks(released, current *apidiff.Module) (breaks []string) {
 		}
 		for _, name := range was.Scope().Names() {
 			now, is := current.Packages[i].Scope().Lookup(name).(*types.TypeName)
-			if !is || !now.Exported() || !strings.Contains(types.Unalias(now.Type()).String(), "/internal/") {
+			if !is || !now.Exported() || !isOfAnotherPackage(now) {
 				continue
 			}
 			had, has := members(was.Scope().Lookup(name).Type()), members(now.Type())
@@ -35,23 +34,10 @@ func movedBreaks(released, current *apidiff.Module) (breaks []string) {
 	return breaks
 }
 
-// regrouped returns the import path that a release's package has in today's tree. Up to v0.4, the packages under internal were
-// in no groups. Users reach some of their types through released names, and these must be compared with today's.
-func regrouped(today fs.FS, importPath string) string {
-	rest, internal := strings.CutPrefix(importPath, internalPrefix)
-	if !internal {
-		return importPath
-	}
-	if here, _ := fs.Glob(today, "internal/"+rest+"/*.go"); len(here) > 0 {
-		return importPath
-	}
-	if found, _ := fs.Glob(today, "internal/*/"+rest); len(found) == 1 {
-		return internalPrefix + strings.TrimPrefix(found[0], "internal/")
-	}
-	return importPath
+func isOfAnotherPackage(name *types.TypeName) bool {
+	named, isNamed := types.Unalias(name.Type()).(*types.Named)
+	return isNamed && named.Obj().Pkg() != name.Pkg()
 }
-
-const internalPrefix = "github.com/countinghouse/countinghouse/internal/"
 
 // members returns the types of the exported fields and methods, without the names of packages and parameters.
 func members(t types.Type) map[string]string {

@@ -4,7 +4,6 @@ import (
 	"go/types"
 	"strings"
 	"testing"
-	"testing/fstest"
 
 	"golang.org/x/exp/apidiff"
 )
@@ -22,16 +21,5 @@ func TestAMovedTypeKeepsItsFields(t *testing.T) {
 	}
 	if got := movedBreaks(released, module("m/internal/p", types.Int)); len(got) != 1 || !strings.HasPrefix(got[0], "./p.End.Seq") {
 		t.Errorf("a changed field: %q", got)
-	}
-}
-
-func TestAReleasesInternalPackagesGetTodaysPaths(t *testing.T) {
-	today := fstest.MapFS{"internal/recovery/history/lineage/a.go": {}, "internal/recovery/history/a.go": {}, "internal/cli/program/a.go": {}}
-	for was, want := range map[string]string{
-		"history": "recovery/history", "history/lineage": "recovery/history/lineage", "cli/program": "cli/program", "gone": "gone",
-	} {
-		if got := regrouped(today, internalPrefix+was); got != internalPrefix+want {
-			t.Errorf("%s is %s, want %s", was, got, want)
-		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -13,21 +12,9 @@ import (
 
 const repairGuide = "docs/repair/README.md"
 
-// The alerts and messages of releases name the addresses in testdata/released.txt. Each leads on, and nothing else lies
-// directly in docs.
-func TestReleasedAddressesLeadOn(t *testing.T) {
-	named := map[string]bool{}
-	for address := range strings.FieldsSeq(string(file(t, "testdata/released.txt"))) {
-		page, heading, _ := strings.Cut(address, "#")
-		named[page] = true
-		if !slices.ContainsFunc(readPage(t, page), func(l line) bool {
-			return (heading == "" || anchor(l.heading) == heading) && linkPattern.MatchString(l.text)
-		}) {
-			t.Errorf("%s has no link", address)
-		}
-	}
+func TestEachPageLiesInTheFolderOfItsReader(t *testing.T) {
 	for _, page := range allPages(t) {
-		if filepath.Dir(page) == "docs" && !named[page] {
+		if filepath.Dir(page) == "docs" {
 			t.Errorf("%s belongs in the folder of its reader", page)
 		}
 	}
@@ -35,13 +22,13 @@ func TestReleasedAddressesLeadOn(t *testing.T) {
 
 var pageName = regexp.MustCompile(`\bdocs/[\w/-]+\.md\b`)
 
-func TestPagesThatTheCodeNamesAreNoPointers(t *testing.T) {
+func TestPagesThatTheCodeNamesExist(t *testing.T) {
 	names := pageName.FindAllString(theCode(t).text.String()+string(golden(t, "charts/countinghouse/values.yaml")), -1)
 	if len(names) == 0 {
 		t.Fatal("the code names no page")
 	}
 	for _, page := range names {
-		if _, err := os.Stat(filepath.Join(root, page)); err != nil || filepath.Dir(page) == "docs" {
+		if _, err := os.Stat(filepath.Join(root, page)); err != nil {
 			t.Errorf("the code names %s, which has moved", page)
 		}
 	}

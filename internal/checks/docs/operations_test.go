@@ -23,7 +23,7 @@ const (
 // operations returns the pages for people who run the exchange.
 func operations(t *testing.T) []string {
 	t.Helper()
-	more := []string{dashboard, "docs/clients/order-types.md", "docs/sql/lake.md", "docs/reference/healing.md", "docs/reference/kubernetes.md", "docs/reference/pair.md", "docs/reference/releases.md", "docs/reference/sql.md"}
+	more := []string{dashboard, "docs/clients/order-types.md", "docs/sql/lake.md", "docs/reference/healing.md", "docs/reference/kubernetes.md", "docs/reference/pair.md", "docs/reference/sql.md"}
 	return slices.DeleteFunc(allPages(t), func(page string) bool {
 		return !slices.Contains(more, page) && !slices.Contains([]string{"docs/start", "docs/market", "docs/operating", "docs/repair"}, filepath.Dir(page))
 	})

@@ -70,7 +70,7 @@ func anchor(heading string) string {
 // allPages returns the project's Markdown files.
 func allPages(t *testing.T) (all []string) {
 	t.Helper()
-	for _, pattern := range []string{"*.md", "bench/*.md", "docs/*.md", "docs/*/*.md", "charts/*/README.md", "*/*/DESIGN.md"} {
+	for _, pattern := range []string{"*.md", "bench/*.md", "docs/*/*.md", "charts/*/README.md", "*/*/DESIGN.md"} {
 		found, err := fs.Glob(os.DirFS(root), pattern)
 		if err != nil || len(found) == 0 {
 			t.Fatalf("no page matches %s: %v", pattern, err)

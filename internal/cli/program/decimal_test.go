@@ -15,7 +15,6 @@ func numericCommands() (root, sub *cobra.Command) {
 	root.PersistentFlags().Uint64("account", 0, "")
 	fs := sub.Flags()
 	fs.Int32("lots", 5, "")
-	Renamed(fs, "volume", "lots")
 	fs.Int64Slice("ids", nil, "")
 	fs.Float64("rate", 0, "")
 	fs.String("name", "", "")
@@ -25,7 +24,7 @@ func numericCommands() (root, sub *cobra.Command) {
 func TestNumbersInFlagsAreDecimal(t *testing.T) {
 	for typed, want := range map[string]string{
 		"account=0100": "100", "account=089": "89", "account=000": "0", "account=0_100": "100", "account=1_000": "1000",
-		"lots=-010": "-10", "volume=010": "10", "ids=010,08": "[10,8]", "rate=00.5": "0.5", "rate=1e3": "1000", "name=0100": "0100",
+		"lots=-010": "-10", "lots=010": "10", "ids=010,08": "[10,8]", "rate=00.5": "0.5", "rate=1e3": "1000", "name=0100": "0100",
 		"account=0x40": "", "account=0b1": "", "account=0o7": "", "account=1,000": "", "account=1.5": "", "account=": "",
 		"ids=1,0x2": "", "rate=0x1p4": "", "rate=NaN": "",
 	} {

@@ -120,7 +120,6 @@ func prepare(cmd *cobra.Command, begun *bool) {
 	if work := cmd.RunE; work != nil {
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
 			*begun = true
-			noteDeprecated(cmd)
 			return work(cmd, args)
 		}
 	}

@@ -33,3 +33,6 @@ type Source struct {
 	// Gentle makes a reader of the merged shards fetch little at a time, for work that runs beside orders.
 	Gentle bool
 }
+
+// Of returns the source that reads shards on the real machine.
+func Of(shards Shards) Source { return Source{Shards: shards} }

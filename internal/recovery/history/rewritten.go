@@ -28,6 +28,15 @@ func (r *Retraction) Error() string {
 
 func (r *Retraction) Unwrap() error { return errors.Join(client.ErrRewritten, r.cause) }
 
+// LastValid reports whether a follower has failed because a history cut or a restore voids its position. If so, it
+// returns the global sequence number of the last record that still counts.
+func LastValid(err error) (globalSeq uint64, voided bool) {
+	if r, is := errors.AsType[*Retraction](err); is && r.Exact {
+		return r.LastValid, true
+	}
+	return 0, false
+}
+
 // Continue returns the history in which a reader goes on that has read own up to a position, and finds a part that holds
 // found up to end. It fails with a Retraction or a lineage.ForeignError.
 func Continue(own lineage.Name, position uint64, part string, found lineage.Name, end uint64) (lineage.Name, error) {
@@ -56,9 +65,6 @@ func (f *Follower) short(end uint64) error {
 	f.lost = true
 	return fmt.Errorf("the shards hold records up to %d, but %d were read before: is this the same exchange?", end, f.through)
 }
-
-// CompareWithShards does nothing: a follower always compares its last record with the stored one.
-func (f *Follower) CompareWithShards() {}
 
 // compareLast fails unless the shards have the follower's last record, or have trimmed it.
 func (f *Follower) compareLast(ctx context.Context) error {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse"
-	stored "github.com/countinghouse/countinghouse/exchange/streams"
+	stored "github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
@@ -40,7 +40,7 @@ func startForEngine(t *testing.T, release string) (*rollout, countinghouse.Write
 func (r *rollout) publishNext(ctx context.Context, w *countinghouse.Writer) (isPacked bool) {
 	next := w.Sequence() + 1
 	check(r.t, errors.Join(w.Publish(next, tradeWithTexts(next)), w.WaitDurable(ctx)))
-	must(stored.Follow(r.shards, 0).Read(ctx, func(got stored.Transactions) error {
+	must(stored.Of(r.shards).Follow(0).Read(ctx, func(got stored.Transactions) error {
 		for _, one := range got.Records {
 			isPacked = isPacked || one.Type == record.TypePackedTexts
 		}

@@ -19,7 +19,7 @@ import (
 	"slices"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -145,7 +145,7 @@ func ReadWindow(ctx context.Context, c *client.Client, from uint64) (*Window, er
 		return nil, err
 	}
 	w := windowAfter(mark, from)
-	_, err = streams.Follow(c, mark.GlobalSeq).Read(ctx, func(t streams.Transactions) error {
+	_, err = history.Of(c).Follow(mark.GlobalSeq).Read(ctx, func(t history.Transactions) error {
 		if w.add(t.Records); w.records >= windowRecords {
 			return errEnough
 		}
@@ -193,7 +193,7 @@ func markInJournal(ctx context.Context, c *client.Client, sequence uint64) (foun
 	if err != nil || !journal.IsOpen() {
 		return nil, err
 	}
-	_, err = streams.Follow(c, max(journal.Start, journal.End-min(journal.End, recentRecords))).Read(ctx, func(t streams.Transactions) error {
+	_, err = history.Of(c).Follow(max(journal.Start, journal.End-min(journal.End, recentRecords))).Read(ctx, func(t history.Transactions) error {
 		if last := t.Records[len(t.Records)-1]; isMarkBefore(last, sequence) {
 			found = new(*last)
 		} else if last.IsSequenceMark() {

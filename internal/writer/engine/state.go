@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
@@ -84,7 +83,7 @@ func (s *State) LastSeqs() map[record.Symbol]uint64 {
 }
 
 // ReadState reads the state from the shards, which must have all records. It calls progress for each answer.
-func ReadState(ctx context.Context, c *client.Client, ends streams.Ends, progress func()) (*State, error) {
+func ReadState(ctx context.Context, c *client.Client, ends history.Ends, progress func()) (*State, error) {
 	mark, err := markFrom(ctx, c, ends[Accounts].Seq)
 	if err != nil {
 		return nil, err
@@ -122,7 +121,7 @@ func ReadState(ctx context.Context, c *client.Client, ends streams.Ends, progres
 const releasedAtOnce = 1024
 
 // readReleased adds the delisted instruments that the shards have released. They are too many to ask for each.
-func (s *State) readReleased(ctx context.Context, c *client.Client, ends streams.Ends, progress func()) error {
+func (s *State) readReleased(ctx context.Context, c *client.Client, ends history.Ends, progress func()) error {
 	for shard, all := range history.ReleasedByShard(ends) {
 		for names := range slices.Chunk(all, releasedAtOnce) {
 			found, err := c.Stubs(ctx, shard, client.Replica{}, names)
@@ -240,7 +239,7 @@ func (s *State) Advance(ctx context.Context, from history.Source, end uint64, pr
 	sequence := s.Mark.AccountOpened().Sequence
 	f := from.Follow(s.Mark.GlobalSeq)
 	f.Expect(s.History)
-	_, err := f.Read(ctx, func(t streams.Transactions) error {
+	_, err := f.Read(ctx, func(t history.Transactions) error {
 		progress()
 		sequence, _ = numbered(sequence, t.Records)
 		for _, r := range t.Records {

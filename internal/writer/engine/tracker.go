@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -82,7 +81,7 @@ func LoadTracker(ctx context.Context, c *client.Client, cache *Cache, progress f
 		}
 		complete = min(complete, max(at.CompleteThrough, journal.Start))
 	}
-	ends, err := streams.ReadEnds(ctx, c, nil)
+	ends, err := history.Of(c).ReadEnds(ctx, nil)
 	if err == nil {
 		err = history.Source{Shards: c}.AddReleased(ctx, ends)
 	}
@@ -97,7 +96,7 @@ func LoadTracker(ctx context.Context, c *client.Client, cache *Cache, progress f
 
 // trackShards reads the state from shards that are being written, so each stream ends at another position. None lacks a
 // record up to complete. The records from there on bring all streams to the same position.
-func trackShards(ctx context.Context, c *client.Client, ends streams.Ends, complete uint64, progress func()) (*Tracker, error) {
+func trackShards(ctx context.Context, c *client.Client, ends history.Ends, complete uint64, progress func()) (*Tracker, error) {
 	if ends[Accounts].Seq == 0 {
 		return NewTracker(), nil
 	}
@@ -107,7 +106,7 @@ func trackShards(ctx context.Context, c *client.Client, ends streams.Ends, compl
 	}
 	t := track(s)
 	t.through = complete
-	_, err = streams.Follow(c, complete).Read(ctx, func(got streams.Transactions) error {
+	_, err = history.Of(c).Follow(complete).Read(ctx, func(got history.Transactions) error {
 		progress()
 		for _, r := range got.Records {
 			if err := t.Add(r); err != nil {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse"
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -25,12 +25,12 @@ func TestATrackerBeginsOnShardsThatEndUnevenly(t *testing.T) {
 	defer w.Close()
 	c := must(client.New(must(client.LoadMap(w.Shards())), client.Options{}))
 	defer c.Close()
-	trade := func(name string) (ends streams.Ends) {
+	trade := func(name string) (ends history.Ends) {
 		must(0, w.List(ctx, countinghouse.Listing{Instrument: name, Tick: one}))
 		sequence := w.Sequence() + 2 // the gap brings a mark, so that none follows later
 		must(0, w.Publish(sequence, countinghouse.Trade{Instrument: name, ID: sequence, Price: one, Volume: 1}))
 		wait.Limit(time.Minute).Until(t, "the shard has all", func() bool {
-			ends = must(streams.ReadEnds(ctx, c, nil))
+			ends = must(history.Of(c).ReadEnds(ctx, nil))
 			return ends.Records() == w.Stats().Published
 		})
 		return ends
@@ -42,7 +42,7 @@ func TestATrackerBeginsOnShardsThatEndUnevenly(t *testing.T) {
 	trade("ABC")
 	late := trade("DEF")
 	want := must(engine.ReadState(ctx, c, late, func() {}))
-	for name, ends := range map[string][2]streams.Ends{"the instruments lag": {early, late}, "the accounts lag": {late, early}} {
+	for name, ends := range map[string][2]history.Ends{"the instruments lag": {early, late}, "the accounts lag": {late, early}} {
 		mixed := maps.Clone(ends[0])
 		mixed[engine.Accounts] = ends[1][engine.Accounts]
 		got := must(engine.TrackShards(ctx, c, mixed, early.GlobalSeq(), func() {}))

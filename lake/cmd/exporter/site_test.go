@@ -14,11 +14,11 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/exchange/connect"
-	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/desk"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
@@ -78,7 +78,7 @@ func TestTheLakeSeedsAReplicaAndKeepsANewVenueOut(t *testing.T) {
 	check(t, err)
 	defer storage.Close()
 	until(first, "order sell 1 IF2501 --price 3921.4 --account 1", "resting", func() bool {
-		ends, err := streams.ReadEnds(ctx, storage, nil)
+		ends, err := history.Of(storage).ReadEnds(ctx, nil)
 		state, _ := storage.Journal(ctx)
 		return err == nil && state.GetStart() > 0 && ends.CheckTrimmed(nil) != nil
 	})

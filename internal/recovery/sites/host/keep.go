@@ -12,9 +12,9 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
+	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
 	"github.com/countinghouse/countinghouse/record"
@@ -52,7 +52,7 @@ func (k keeping) Keep(ctx context.Context, a *storagepb.Abandonment) error {
 
 // copyRecords also counts them. It fails unless it reaches the last one.
 func (k keeping) copyRecords(ctx context.Context, a *storagepb.Abandonment, to io.Writer) error {
-	from := streams.Follow(k.site.client, a.Fork).Until(ctx, a.Last)
+	from := history.Of(k.site.client).Follow(a.Fork).Until(ctx, a.Last)
 	defer from.Close()
 	for {
 		r, err := from.Next()

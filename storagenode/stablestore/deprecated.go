@@ -1,8 +1,0 @@
-package stablestore
-
-import "github.com/countinghouse/countinghouse/record"
-
-// ErrCorrupt has moved.
-//
-// Deprecated: Use [record.ErrCorrupt].
-var ErrCorrupt = record.ErrCorrupt
