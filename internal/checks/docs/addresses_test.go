@@ -13,10 +13,8 @@ import (
 const repairGuide = "docs/repair/README.md"
 
 func TestEachPageLiesInTheFolderOfItsReader(t *testing.T) {
-	for _, page := range allPages(t) {
-		if filepath.Dir(page) == "docs" {
-			t.Errorf("%s belongs in the folder of its reader", page)
-		}
+	if stray, err := filepath.Glob(filepath.Join(root, "docs/*.md")); len(stray) > 0 || err != nil {
+		t.Errorf("%v belong in the folders of their readers: %v", stray, err)
 	}
 }
 
