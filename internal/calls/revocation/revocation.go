@@ -17,6 +17,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/countinghouse/countinghouse/internal/cli/bom"
 )
 
 const (
@@ -70,7 +72,7 @@ func (l List) Has(k Key) bool {
 
 // Read adds the keys of a file. It reports the first bad line, and adds the good ones all the same.
 func (l List) Read(text []byte) (failed error) {
-	for i, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
+	for i, line := range strings.Split(string(bom.Strip(text)), "\n") {
 		words := strings.Fields(line)
 		if len(words) == 0 || words[0][0] == '#' {
 			continue

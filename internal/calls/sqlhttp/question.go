@@ -17,6 +17,8 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/countinghouse/countinghouse/internal/cli/bom"
 )
 
 const jsonForm = `{"sql": "select $1", "parameters": ["text"]} with Content-Type: application/json`
@@ -86,7 +88,7 @@ func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 		return nil, invalid("the body has not come whole: %v", err)
 	}
 	_ = deadline.SetReadDeadline(time.Time{}) // or it would cancel a long statement
-	return bytes.TrimPrefix(body, []byte("\uFEFF")), nil
+	return bom.Strip(body), nil
 }
 
 // readOptions refuses unknown, empty and repeated ones, so that a misspelled one does not change the answer.

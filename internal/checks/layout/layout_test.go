@@ -19,7 +19,7 @@ const module = "github.com/countinghouse/countinghouse/"
 const public = "."
 
 // everywhere may be imported by all packages.
-var everywhere = []string{"internal/system/localuser", "internal/cli/shell", "internal/system/sleep", "internal/calls/patience", "internal/recovery/task", "internal/recovery/fact", "internal/recovery/feature", "internal/recovery/history/lineage"}
+var everywhere = []string{"internal/cli/bom", "internal/system/localuser", "internal/cli/shell", "internal/system/sleep", "internal/calls/patience", "internal/recovery/task", "internal/recovery/fact", "internal/recovery/feature", "internal/recovery/history/lineage"}
 
 // allowed lists, for each of our packages, which others of ours its code (not its
 // tests) may import. A name that ends in "/" stands for all below it.
@@ -32,6 +32,7 @@ var allowed = map[string][]string{
 	"internal/testkit/apiserver/":       {"internal/testkit/apiserver/binaries"},
 	"internal/calls/revocation":         {},
 	"internal/cli/shell":                {},
+	"internal/cli/bom":                  {},
 	"internal/cli/help":                 {},
 	"internal/testkit/helptest":         {"internal/cli/help"},
 	"internal/cli/output":               {},

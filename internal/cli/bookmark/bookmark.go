@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/countinghouse/countinghouse/internal/cli/bom"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
@@ -65,7 +66,7 @@ func Open(path string, out io.Writer) (f *File, position string, err error) {
 			f.save()
 		}
 	})
-	return f, strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff")), nil
+	return f, strings.TrimSpace(string(bom.Strip(text))), nil
 }
 
 func (f *File) Write(b []byte) (int, error) {

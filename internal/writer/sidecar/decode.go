@@ -11,6 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/calls/wire"
 	"github.com/countinghouse/countinghouse/internal/calls/wire/sidecarwire"
+	"github.com/countinghouse/countinghouse/internal/cli/bom"
 	"github.com/countinghouse/countinghouse/record"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
@@ -119,7 +120,7 @@ func (d *decoder) read(f format, body []byte, request any) error {
 // decodeWith refuses a field that the sidecar does not know. The decoder of protobuf notes one in unknown.
 func decodeWith[M any](f format, body []byte, m *M, quota *wire.Quota, unknown *wire.Unknown, protobuf func(wire.Reader, *M) error, json func(*wire.JSONReader, *M)) error {
 	if f == inJSON {
-		return wire.ReadJSON(bytes.TrimPrefix(body, []byte("\uFEFF")), m, json, quota)
+		return wire.ReadJSON(bom.Strip(body), m, json, quota)
 	}
 	r := wire.Read(body)
 	r.Quota = quota

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"unicode"
+
+	"github.com/countinghouse/countinghouse/internal/cli/bom"
 )
 
 // Read returns the only line of a file. Its errors never quote the content.
@@ -14,7 +16,7 @@ func Read(file string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	line := strings.TrimSpace(strings.TrimPrefix(string(content), "\ufeff"))
+	line := strings.TrimSpace(string(bom.Strip(content)))
 	if line == "" {
 		return "", fmt.Errorf("%s is empty", file)
 	}
