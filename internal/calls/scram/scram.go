@@ -3,13 +3,14 @@ package scram
 
 import (
 	"crypto/hmac"
-	"crypto/pbkdf2"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/xdg-go/scram"
 )
 
 // The parameters of a new verifier.
@@ -21,11 +22,7 @@ const (
 
 // Verifier is what the server stores for a password. It suffices to check the password,
 // but not to log in. See RFC 5802.
-type Verifier struct {
-	Iterations           int
-	Salt                 []byte
-	StoredKey, ServerKey []byte
-}
+type Verifier = scram.StoredCredentials
 
 // Of returns the verifier of a password for the password file, in PostgreSQL's
 // format.
@@ -34,31 +31,32 @@ func Of(password string) (string, error) {
 	if _, err := rand.Read(salt); err != nil {
 		return "", err
 	}
-	v, err := Derive(password, salt, Iterations)
+	v, err := derive(password, scram.KeyFactors{Salt: string(salt), Iters: Iterations})
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%s$%d:%s$%s:%s", Scheme, v.Iterations, encode(v.Salt), encode(v.StoredKey), encode(v.ServerKey)), nil
+	return fmt.Sprintf("%s$%d:%s$%s:%s", Scheme, v.Iters, encode([]byte(v.Salt)), encode(v.StoredKey), encode(v.ServerKey)), nil
 }
 
-// Derive returns the verifier of a password with a given salt.
-func Derive(password string, salt []byte, iterations int) (Verifier, error) {
-	salted, err := pbkdf2.Key(sha256.New, password, salt, iterations, sha256.Size)
+// derive takes the password's bytes as they are. With SASLprep, some passwords would no longer fit their stored verifiers.
+func derive(password string, factors scram.KeyFactors) (Verifier, error) {
+	client, err := scram.SHA256.NewClientUnprepped("", password, "")
 	if err != nil {
 		return Verifier{}, err
 	}
-	stored := sha256.Sum256(MAC(salted, "Client Key"))
-	return Verifier{Iterations: iterations, Salt: salt, StoredKey: stored[:], ServerKey: MAC(salted, "Server Key")}, nil
+	return client.GetStoredCredentialsWithError(factors)
+}
+
+// Matches reports whether v is a verifier of a password.
+func Matches(v Verifier, password string) bool {
+	derived, err := derive(password, v.KeyFactors)
+	return err == nil && hmac.Equal(derived.StoredKey, v.StoredKey)
 }
 
 // Fits reports whether a text is a verifier of a password.
 func Fits(text, password string) bool {
 	v, err := Parse(text)
-	if err != nil {
-		return false
-	}
-	derived, err := Derive(password, v.Salt, v.Iterations)
-	return err == nil && hmac.Equal(derived.StoredKey, v.StoredKey)
+	return err == nil && Matches(v, password)
 }
 
 // MAC is HMAC-SHA-256.
@@ -79,16 +77,19 @@ func Parse(s string) (v Verifier, err error) {
 	}
 	count, salt, _ := strings.Cut(parts[1], ":")
 	stored, server, _ := strings.Cut(parts[2], ":")
-	if v.Iterations, err = strconv.Atoi(count); err != nil || v.Iterations < 1 {
+	v.Iters, err = strconv.Atoi(count)
+	if err != nil || v.Iters < 1 {
 		return v, bad
 	}
+	var saltBytes []byte
 	for _, field := range []struct {
 		text string
 		to   *[]byte
-	}{{salt, &v.Salt}, {stored, &v.StoredKey}, {server, &v.ServerKey}} {
+	}{{salt, &saltBytes}, {stored, &v.StoredKey}, {server, &v.ServerKey}} {
 		if *field.to, err = base64.StdEncoding.DecodeString(field.text); err != nil || len(*field.to) == 0 {
 			return v, bad
 		}
 	}
+	v.Salt = string(saltBytes)
 	return v, nil
 }

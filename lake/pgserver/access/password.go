@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
-	"crypto/subtle"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"os"
 	"strings"
+
+	sasl "github.com/xdg-go/scram"
 
 	"github.com/countinghouse/countinghouse/internal/calls/scram"
 )
@@ -17,8 +17,6 @@ import (
 // Verifier returns the verifier of a password for the password file, in PostgreSQL's
 // format.
 func Verifier(password string) (string, error) { return scram.Of(password) }
-
-func encode(b []byte) string { return base64.StdEncoding.EncodeToString(b) }
 
 var errWrong = errors.New("the name or the password is wrong")
 
@@ -70,7 +68,8 @@ func (r *Rules) lookup(user string) (scram.Verifier, error) {
 		}
 		break
 	}
-	return scram.Verifier{Iterations: scram.Iterations, Salt: scram.MAC(unknown, user)[:scram.SaltBytes], StoredKey: unknown, ServerKey: unknown}, nil
+	factors := sasl.KeyFactors{Iters: scram.Iterations, Salt: string(scram.MAC(unknown, user)[:scram.SaltBytes])}
+	return scram.Verifier{KeyFactors: factors, StoredKey: unknown, ServerKey: unknown}, nil
 }
 
 // Login checks a password that the client has sent in plain text.
@@ -79,11 +78,7 @@ func (r *Rules) Login(user, password string) error {
 	if err != nil {
 		return err
 	}
-	got, err := scram.Derive(password, v.Salt, v.Iterations)
-	if err != nil {
-		return err
-	}
-	if subtle.ConstantTimeCompare(got.StoredKey, v.StoredKey) != 1 {
+	if !scram.Matches(v, password) {
 		return errWrong
 	}
 	return nil
@@ -92,10 +87,8 @@ func (r *Rules) Login(user, password string) error {
 // Exchange checks by SCRAM-SHA-256 (RFC 5802, RFC 7677) that the client knows the
 // password, without the client sending it.
 type Exchange struct {
-	verifier scram.Verifier
-	header   string // GS2 header of the client's first message, which says whether it supports channel binding
-	nonce    string
-	message  string // the messages so far, which the client's proof must cover
+	verifier     scram.Verifier
+	conversation *sasl.ServerConversation
 }
 
 // Begin answers the client's first message.
@@ -104,40 +97,29 @@ func (r *Rules) Begin(user string, first []byte) (*Exchange, []byte, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	// The message is "n,,n=name,r=nonce". PostgreSQL's clients leave the name empty: they
-	// have sent it before.
-	parts := strings.SplitN(string(first), ",", 3)
-	if len(parts) != 3 || parts[0] != "n" && parts[0] != "y" {
-		return nil, nil, errors.New("the client wants to bind the channel, which this server does not offer")
+	// The name in the message does not count: PostgreSQL's clients have sent theirs before.
+	server, err := sasl.SHA256.NewServer(func(string) (scram.Verifier, error) { return v, nil })
+	if err != nil {
+		return nil, nil, err
 	}
-	_, nonce, ok := strings.Cut(parts[2], ",r=")
-	if !ok {
-		return nil, nil, errors.New("the first message has no nonce")
+	e := &Exchange{verifier: v, conversation: server.NewConversation()}
+	answer, err := e.conversation.Step(string(first))
+	if err != nil {
+		return nil, nil, fmt.Errorf("the client's first message: %w", err)
 	}
-	nonce, _, _ = strings.Cut(nonce, ",")
-	e := &Exchange{verifier: v, header: parts[0] + "," + parts[1] + ",", nonce: nonce + rand.Text()}
-	answer := fmt.Sprintf("r=%s,s=%s,i=%d", e.nonce, encode(v.Salt), v.Iterations)
-	e.message = parts[2] + "," + answer + ","
 	return e, []byte(answer), nil
 }
 
 // Finish checks the client's last message and returns the server's.
 func (e *Exchange) Finish(last []byte) ([]byte, error) {
-	rest, proof, ok := strings.Cut(string(last), ",p=")
-	if !ok || rest != "c="+encode([]byte(e.header))+",r="+e.nonce {
-		return nil, errors.New("the last message does not fit the first")
-	}
-	got, err := base64.StdEncoding.DecodeString(proof)
-	if err != nil || len(got) != sha256.Size {
-		return nil, errors.New("the proof can not be read")
-	}
-	signature := scram.MAC(e.verifier.StoredKey, e.message+rest)
-	key := make([]byte, sha256.Size)
-	subtle.XORBytes(key, got, signature)
-	if stored := sha256.Sum256(key); subtle.ConstantTimeCompare(stored[:], e.verifier.StoredKey) != 1 {
+	answer, err := e.conversation.Step(string(last))
+	if answer == sasl.ErrInvalidProof {
 		return nil, errWrong
 	}
-	return []byte("v=" + encode(scram.MAC(e.verifier.ServerKey, e.message+rest))), nil
+	if err != nil {
+		return nil, fmt.Errorf("the client's last message: %w", err)
+	}
+	return []byte(answer), nil
 }
 
 // CheckUnchanged fails once the user has another password than at the beginning of the exchange, or none.
