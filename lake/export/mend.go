@@ -172,7 +172,7 @@ func (x *Exporter) repairOnce(ctx context.Context, t *tables.Table, damaged []wa
 	}
 	x.metrics.repairs.Inc()
 	x.Log.Warn("mended damage of the lake: check its storage", "table", t.Name, "data_files", len(damaged), "from_shards", len(f.made.files))
-	_ = x.retried(ctx, tables.TermsTable, warehouse.NoteRepair) // or else a reader fails once more, and then looks again
+	_ = x.retried(ctx, tables.TermsTable, x.Lake.NoteRepair) // or else a reader fails once more, and then looks again
 	return nil
 }
 

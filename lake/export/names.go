@@ -96,7 +96,7 @@ func (x *Exporter) mendNamesOf(ctx context.Context, t *tables.Table, complete ui
 		if loaded.Metadata().TableUUID() != checked.Metadata().TableUUID() {
 			return errReplaced
 		}
-		return warehouse.NoteNamesChecked(ctx, loaded, through)
+		return x.Lake.NoteNamesChecked(ctx, loaded, through)
 	})
 }
 

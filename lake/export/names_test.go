@@ -73,9 +73,9 @@ func exportAsV04(t *testing.T, l *warehouse.Lake, records []record.Record) {
 		before := iceberg.Properties{named: loaded.Properties()[named]}
 		state := warehouse.State{Through: batch.Through}
 		if of == tables.TermsTable {
-			loaded, err = warehouse.Complete(t.Context(), loaded, state, others, files...)
+			loaded, err = l.MarkComplete(t.Context(), loaded, state, others, files...)
 		} else {
-			loaded, err = warehouse.Append(t.Context(), loaded, state, files...)
+			loaded, err = l.Append(t.Context(), loaded, state, files...)
 		}
 		check(err)
 		tx := loaded.NewTransaction()

@@ -146,7 +146,7 @@ func TestTwoClustersBeginOneLake(t *testing.T) {
 				return err
 			}
 			branch, _ := x.follower.History().Branch(1, 1)
-			_, err = warehouse.Append(t.Context(), trades, warehouse.State{Through: x.batch.Through, Last: "IF2501 2 00000000", History: branch})
+			_, err = x.Lake.Append(t.Context(), trades, warehouse.State{Through: x.batch.Through, Last: "IF2501 2 00000000", History: branch})
 			return err
 		})
 		if _, err := x.Once(t.Context()); !errors.Is(err, history.ErrOtherExchange) {

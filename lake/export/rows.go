@@ -330,7 +330,7 @@ func (x *Exporter) commitFinished(ctx context.Context, view *derive.View, t *tab
 			return errors.New("another exporter knows later lots: the rows are finished again")
 		}
 		return made.offer(ctx, func(ctx context.Context) error {
-			_, err := warehouse.Overwrite(ctx, loaded, old, made.files)
+			_, err := x.Lake.Overwrite(ctx, loaded, old, made.files)
 			return err
 		})
 	})

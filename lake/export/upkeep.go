@@ -86,7 +86,7 @@ func (x *Exporter) splitManifests(ctx context.Context, t *tables.Table) error {
 	}
 	x.Log.Info("splitting large manifests", "table", t.Name)
 	return x.retried(ctx, t, func(ctx context.Context, loaded *table.Table) error {
-		_, err := warehouse.SplitManifests(ctx, loaded)
+		_, err := x.Lake.SplitManifests(ctx, loaded)
 		return err
 	})
 }

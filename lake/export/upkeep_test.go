@@ -139,7 +139,7 @@ func TestUpkeepLeavesTheFilesOfALaterReleaseAlone(t *testing.T) {
 	loaded = must(e.lake.AddColumns(t.Context(), tables.PackedTexts, loaded, schema))
 	old := e.files(tables.PackedTexts)[0]
 	newer := must(e.lake.Write(t.Context(), loaded, daysOf(old).path(loaded, "newer"), withLaterColumn(must(e.lake.ReadFile(t.Context(), old)))))
-	must(warehouse.Replace(t.Context(), loaded, []warehouse.File{old}, []warehouse.File{newer}))
+	must(e.lake.Replace(t.Context(), loaded, []warehouse.File{old}, []warehouse.File{newer}))
 	if problem := e.problem(e.exporter()); problem != "" {
 		t.Error(problem)
 	}

@@ -32,7 +32,7 @@ func TestEachClusterIsANamespace(t *testing.T) {
 		check(err)
 		terms, err := lake.Make(ctx, tables.TermsTable, decimals)
 		check(err)
-		_, err = warehouse.Complete(ctx, terms, warehouse.State{Through: 1}, nil)
+		_, err = lake.MarkComplete(ctx, terms, warehouse.State{Through: 1}, nil)
 		check(errors.Join(err, clusters.Put(path, entry)))
 	}
 	all, err := venue.Open(clusters.List{Path: path}, warehouse.Options{}, slog.New(slog.DiscardHandler))

@@ -195,7 +195,7 @@ func TestFilesThatAreNotSorted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := warehouse.Replace(t.Context(), loaded, old, []warehouse.File{compacted}); err != nil {
+		if _, err := l.Replace(t.Context(), loaded, old, []warehouse.File{compacted}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -177,9 +177,10 @@ func TestStorageIsProbedForExistingTables(t *testing.T) {
 	})
 	withVersions(t, l, 3)
 	careless.Store(true)
-	loaded, err := open(t, l.Root()).Table(t.Context(), tables.Trades)
+	reopened := open(t, l.Root())
+	loaded, err := reopened.Table(t.Context(), tables.Trades)
 	must(t, err)
-	if _, err := Append(t.Context(), loaded, State{Through: 1}); err == nil || !strings.Contains(err.Error(), "If-None-Match") {
+	if _, err := reopened.Append(t.Context(), loaded, State{Through: 1}); err == nil || !strings.Contains(err.Error(), "If-None-Match") {
 		t.Error(err)
 	}
 }

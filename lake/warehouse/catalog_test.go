@@ -16,7 +16,7 @@ func TestACommittedTableKeepsNoEarlierVersionInMemory(t *testing.T) {
 	for through := uint64(2); through < 5; through++ {
 		f, err := l.Write(t.Context(), trades, trades.Location()+"/data/"+uuid.NewString(), tradeFile(t))
 		must(t, err)
-		trades, err = Append(t.Context(), trades, State{Through: through}, f)
+		trades, err = l.Append(t.Context(), trades, State{Through: through}, f)
 		must(t, err)
 	}
 	if runtime.GC(); first.Value() != nil {

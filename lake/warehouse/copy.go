@@ -32,6 +32,7 @@ type copyFS struct {
 	table    string
 	original string // the table's location, as its metadata has it
 	through  uint64 // the copy is read up to this global sequence number
+	torn     error  // the Torn of its Survey
 }
 
 // rebase returns where the copy has a file that the metadata names by the original's URL. It goes by the table's

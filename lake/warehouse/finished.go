@@ -79,7 +79,7 @@ func LotsChecked(t *table.Table) uint64 {
 func (x Index) LotsChecked() uint64 { return x.lotsChecked }
 
 // NoteLotsChecked commits that no finished file of a table lacks a lot that was stated up to a global sequence number.
-func NoteLotsChecked(ctx context.Context, t *table.Table, through uint64) error {
-	_, err := commit(ctx, t, &change{properties: iceberg.Properties{lotsProperty: fmt.Sprintf("%s %d", t.Metadata().TableUUID(), through)}})
+func (l *Lake) NoteLotsChecked(ctx context.Context, t *table.Table, through uint64) error {
+	_, err := l.commit(ctx, t, &change{properties: iceberg.Properties{lotsProperty: fmt.Sprintf("%s %d", t.Metadata().TableUUID(), through)}})
 	return err
 }

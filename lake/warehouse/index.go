@@ -232,7 +232,7 @@ func (l *Lister) Index(ctx context.Context, t *table.Table) (Index, error) {
 	defer l.mu.Unlock()
 	if l.origin == nil || l.origin.version != version {
 		l.replace("", nil)
-		l.origin = &origin{version, columnsOf(tableOf(t), t.Schema()), openerOf(t)}
+		l.origin = &origin{version, columnsOf(tableOf(t), t.Schema()), t.FS}
 	}
 	if s := t.CurrentSnapshot(); s.ManifestList != l.list {
 		entries, err := manifestsOf(s, from)

@@ -52,7 +52,7 @@ func (l *ledger) file(first, last uint64, instrument string) File {
 
 func (l *ledger) append(files ...File) {
 	var err error
-	l.trades, err = Append(l.Context(), l.trades, State{Through: uint64(l.made)}, files...)
+	l.trades, err = l.lake.Append(l.Context(), l.trades, State{Through: uint64(l.made)}, files...)
 	must(l.T, err)
 }
 
@@ -124,7 +124,7 @@ func TestCommitsAndReadersLeaveOtherManifestsAlone(t *testing.T) {
 
 	replaced := l.listed(all[1:])[:1]
 	var err error
-	l.trades, err = Overwrite(t.Context(), l.trades, replaced, []File{l.file(11, 20, "B")})
+	l.trades, err = l.lake.Overwrite(t.Context(), l.trades, replaced, []File{l.file(11, 20, "B")})
 	must(t, err)
 	l.append(l.file(31, 40, "A"))
 	index := l.index(lister)
@@ -167,10 +167,10 @@ func TestAFileIsReplacedOnlyOnce(t *testing.T) {
 	files := l.listed(l.index(new(Lister)).Manifests)
 	var err error
 	for _, f := range files { // the second is in a new manifest by then
-		l.trades, err = Replace(t.Context(), l.trades, []File{f}, []File{l.file(f.First, f.Last, "A")})
+		l.trades, err = l.lake.Replace(t.Context(), l.trades, []File{f}, []File{l.file(f.First, f.Last, "A")})
 		must(t, err)
 	}
-	if _, err := Replace(t.Context(), l.trades, files[:1], []File{l.file(1, 10, "A")}); !errors.Is(err, ErrReplaced) || !errors.Is(err, ErrNotCommitted) {
+	if _, err := l.lake.Replace(t.Context(), l.trades, files[:1], []File{l.file(1, 10, "A")}); !errors.Is(err, ErrReplaced) || !errors.Is(err, ErrNotCommitted) {
 		t.Errorf("a second time: %v", err)
 	}
 }
@@ -219,7 +219,7 @@ func TestManifestsStayFewAndSmall(t *testing.T) {
 	if index := l.index(new(Lister)); !index.NeedsSplit() || len(l.listed(index.Manifests)) != l.made {
 		t.Fatal("the large manifest is not found, or not read whole")
 	}
-	l.trades, err = SplitManifests(t.Context(), l.trades)
+	l.trades, err = l.lake.SplitManifests(t.Context(), l.trades)
 	must(t, err)
 	for range smallManifestsMax + 3 {
 		l.append(l.file(uint64(l.made), uint64(l.made), "A"))

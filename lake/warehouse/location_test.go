@@ -72,7 +72,7 @@ func appendTrade(t *testing.T, l *Lake, through uint64) *table.Table {
 	must(t, err)
 	f, err := l.Write(t.Context(), trades, trades.Location()+"/data/"+uuid.NewString(), tradeFile(t))
 	must(t, err)
-	trades, err = Append(t.Context(), trades, State{Through: through}, f)
+	trades, err = l.Append(t.Context(), trades, State{Through: through}, f)
 	must(t, err)
 	complete(t, l, through, trades)
 	return trades
@@ -82,7 +82,7 @@ func complete(t *testing.T, l *Lake, through uint64, trades *table.Table) {
 	t.Helper()
 	last, err := l.Make(t.Context(), tables.TermsTable, 2)
 	must(t, err)
-	_, err = Complete(t.Context(), last, State{Through: through}, map[*tables.Table]*table.Table{tables.Trades: trades})
+	_, err = l.MarkComplete(t.Context(), last, State{Through: through}, map[*tables.Table]*table.Table{tables.Trades: trades})
 	must(t, err)
 }
 
@@ -182,7 +182,7 @@ func TestALakeStaysUnderItsName(t *testing.T) {
 		trades := appendTrade(t, l, 3)
 		compacted, err := l.Write(t.Context(), trades, trades.Location()+"/data/compacted", tradeFile(t))
 		must(t, err)
-		_, err = Replace(t.Context(), trades, expectTrades(t, l, 3)[:1], []File{compacted})
+		_, err = l.Replace(t.Context(), trades, expectTrades(t, l, 3)[:1], []File{compacted})
 		must(t, err)
 		before := len(filesUnder(t, l, parent))
 		if sweep(t, l); len(filesUnder(t, l, parent)) >= before {
@@ -322,7 +322,7 @@ func TestARejectedCommitLeavesNoManifestUnderAnOddName(t *testing.T) {
 	f, err := l.Write(t.Context(), stale, stale.Location()+"/data/lost", tradeFile(t))
 	must(t, err)
 	before := filesUnder(t, l, l.root)
-	if _, err := Append(t.Context(), stale, State{Through: 3}, f); !errors.Is(err, ErrNotCommitted) || !slices.Equal(filesUnder(t, l, l.root), before) {
+	if _, err := l.Append(t.Context(), stale, State{Through: 3}, f); !errors.Is(err, ErrNotCommitted) || !slices.Equal(filesUnder(t, l, l.root), before) {
 		t.Errorf("%v: %q", err, filesUnder(t, l, l.root))
 	}
 }

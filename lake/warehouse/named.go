@@ -42,7 +42,7 @@ func UncheckedNames(t *table.Table) (after, through uint64, err error) {
 }
 
 // NoteNamesChecked commits that all rows up to a global sequence number have their names.
-func NoteNamesChecked(ctx context.Context, t *table.Table, through uint64) error {
-	_, err := commit(ctx, t, &change{properties: iceberg.Properties{namesCheckedProperty: strconv.FormatUint(through, 10)}})
+func (l *Lake) NoteNamesChecked(ctx context.Context, t *table.Table, through uint64) error {
+	_, err := l.commit(ctx, t, &change{properties: iceberg.Properties{namesCheckedProperty: strconv.FormatUint(through, 10)}})
 	return err
 }

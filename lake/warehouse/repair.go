@@ -46,6 +46,7 @@ type Repair struct {
 	First, Last uint64
 
 	lake    *Lake
+	catalog table.CatalogIO // takes the commit: the lake's own, or a successor if a version is lost
 	of      *tables.Table
 	sound   Manifests
 	dropped map[string]bool // the manifests that are damaged
@@ -60,7 +61,7 @@ type Repair struct {
 // is a FileDamage if it meets another damaged file, which must then be repaired together with these. It wraps ErrNoVersion
 // if the table must be created first.
 func (l *Lake) BeginRepair(ctx context.Context, of *tables.Table, damaged []File) (*Repair, error) {
-	r := &Repair{lake: l, of: of, dropped: make(map[string]bool)}
+	r := &Repair{lake: l, catalog: l.Catalog, of: of, dropped: make(map[string]bool)}
 	if err := r.load(ctx); err != nil {
 		return nil, err
 	}
@@ -171,7 +172,7 @@ func (r *Repair) Commit(ctx context.Context, reached State) error {
 	if LotsChecked(t) > 0 { // a file that is taken back may be from before a late lot
 		c.properties[lotsProperty] = ""
 	}
-	_, err = commit(ctx, t, c)
+	_, err = r.lake.commitThrough(ctx, r.catalog, t, c)
 	return err
 }
 
@@ -219,8 +220,8 @@ func (r *Repair) Close() {
 }
 
 // NoteRepair tells the readers that watch only the last table to list the others again.
-func NoteRepair(ctx context.Context, last *table.Table) error {
-	_, err := commit(ctx, last, &change{properties: iceberg.Properties{repairedProperty: uuid.NewString()}})
+func (l *Lake) NoteRepair(ctx context.Context, last *table.Table) error {
+	_, err := l.commit(ctx, last, &change{properties: iceberg.Properties{repairedProperty: uuid.NewString()}})
 	return err
 }
 

@@ -30,7 +30,7 @@ func (r *Repair) load(ctx context.Context) (err error) {
 	r.Table, err = r.lake.Table(ctx, r.of)
 	if own, is := r.lake.Catalog.(*ownCatalog); is && isTear(err) {
 		r.lostVersion = true
-		r.Table, err = own.lastReadable(ctx, ID(r.of))
+		r.Table, r.catalog, err = own.lastReadable(ctx, ID(r.of))
 	}
 	if err != nil {
 		return err
@@ -71,34 +71,35 @@ func (l *Lake) furthest(ctx context.Context) (furthest uint64, err error) {
 	return furthest, nil
 }
 
-// lastReadable returns the newest version that is sound. A commit to it comes after the damaged ones. If a table has only a
-// damaged first version, which never has rows, that is removed.
-func (c *ownCatalog) lastReadable(ctx context.Context, id table.Identifier) (*table.Table, error) {
+// lastReadable returns the newest version that is sound. A commit through the returned catalog comes after the damaged ones.
+// If a table has only a damaged first version, which never has rows, that is removed.
+func (c *ownCatalog) lastReadable(ctx context.Context, id table.Identifier) (*table.Table, table.CatalogIO, error) {
 	io := c.open(ctx)
 	versions, err := c.versions(io, id)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	slices.Sort(versions)
 	for _, version := range slices.Backward(versions) {
 		location := c.versionPath(id, version)
 		text, err := io.ReadFile(location)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		metadata, err := parseMetadata(text, location)
 		if err != nil && lakehead.IsSealed(text) { // it is as it was written, perhaps by a later release
-			return nil, err
+			return nil, nil, err
 		}
 		if err == nil {
-			t := table.New(id, metadata, location, c.fsOf, successor{c, metadata, location, slices.Max(versions) + 1})
-			return t, c.checkOwn(t)
+			next := successor{c, metadata, location, slices.Max(versions) + 1}
+			t := table.New(id, metadata, location, c.fsOf, next)
+			return t, next, c.checkOwn(t)
 		}
 	}
 	if !slices.Equal(versions, []int{1}) {
-		return nil, fmt.Errorf("no version in %s/metadata can be read", c.tableRoot(id))
+		return nil, nil, fmt.Errorf("no version in %s/metadata can be read", c.tableRoot(id))
 	}
-	return nil, io.Remove(c.versionPath(id, 1))
+	return nil, nil, io.Remove(c.versionPath(id, 1))
 }
 
 // successor commits one version of a table, which follows an earlier one than its number says.

@@ -24,13 +24,14 @@ func (ms Manifests) Unsealed() *Manifest {
 
 // Sealing is the replacement of a manifest by one with a checksum.
 type Sealing struct {
+	lake      *Lake
 	manifest  string
 	corrected map[string]iceberg.DataFile // by path
 }
 
 // BeginSealing reads all files of a manifest. It calls checked after each, with its Damage or nil.
 func (l *Lake) BeginSealing(ctx context.Context, t *table.Table, m *Manifest, checked func(File, error)) (*Sealing, error) {
-	s := &Sealing{manifest: m.Path, corrected: make(map[string]iceberg.DataFile)}
+	s := &Sealing{lake: l, manifest: m.Path, corrected: make(map[string]iceberg.DataFile)}
 	listAgrees := m.Rows == m.entry.AddedRows()+m.entry.ExistingRows()
 	for f, err := range m.Files(ctx) {
 		if err != nil {
@@ -60,7 +61,7 @@ func (l *Lake) BeginSealing(ctx context.Context, t *table.Table, m *Manifest, ch
 
 // Commit replaces the manifest. If the table no longer has it, the error wraps ErrReplaced.
 func (s *Sealing) Commit(ctx context.Context, t *table.Table) error {
-	_, err := commit(ctx, t, &change{operation: table.OpReplace, sealing: s})
+	_, err := s.lake.commit(ctx, t, &change{operation: table.OpReplace, sealing: s})
 	return err
 }
 

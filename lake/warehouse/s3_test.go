@@ -64,7 +64,7 @@ func oneCommitterWins(t *testing.T, at string) {
 				t.Fatal(err)
 			}
 			running.Go(func() {
-				next, err := Append(t.Context(), present, State{Through: uint64(committers*round + c + 1)}, written)
+				next, err := l.Append(t.Context(), present, State{Through: uint64(committers*round + c + 1)}, written)
 				mu.Lock()
 				defer mu.Unlock()
 				if err == nil {
@@ -106,10 +106,10 @@ func TestThroughDoesNotFall(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Append(t.Context(), made, State{Through: 200}); err != nil {
+	if _, err := l.Append(t.Context(), made, State{Through: 200}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Append(t.Context(), made, State{Through: 100}); !errors.Is(err, table.ErrCommitFailed) {
+	if _, err := l.Append(t.Context(), made, State{Through: 100}); !errors.Is(err, table.ErrCommitFailed) {
 		t.Errorf("up to 100 after up to 200: %v", err)
 	}
 }
@@ -151,12 +151,13 @@ func TestCommitIsMadeThoughAnAnswerIsLost(t *testing.T) {
 		if err := server.MakeBucket(bucket); err != nil {
 			t.Fatal(err)
 		}
-		made, err := open(t, "s3://"+bucket).Make(context.Background(), tables.Trades, 2)
+		l := open(t, "s3://"+bucket)
+		made, err := l.Make(context.Background(), tables.Trades, 2)
 		if err != nil {
 			t.Fatal(err)
 		}
 		proxy.Plan(bucket, plan)
-		_, err = Append(t.Context(), made, State{Through: 1})
+		_, err = l.Append(t.Context(), made, State{Through: 1})
 		return proxy.Release(bucket), err
 	}
 	requests, err := commit("none", s3test.Plan{})

@@ -32,7 +32,7 @@ type State struct {
 	History lineage.Name
 	// ID identifies the lake; see LakeID. Commits ignore it.
 	ID string
-	// Marks is how many of the last records are known to be sequence marks. Only Complete uses it.
+	// Marks is how many of the last records are known to be sequence marks. Only MarkComplete uses it.
 	Marks uint64
 	// Level is the highest feature level among the records of a commit. Contents and State set it only to feature.AsSent, if the lake has such records.
 	Level feature.Level
@@ -162,9 +162,9 @@ func marksAtEnd(last *table.Table, s State) uint64 {
 	return marks + s.Through - before
 }
 
-// Complete commits t, the last table in commit order, and marks the whole lake as complete up to s.Through. others
+// MarkComplete commits t, the last table in commit order, and marks the whole lake as complete up to s.Through. others
 // holds the current versions of the tables that were committed since t's previous commit.
-func Complete(ctx context.Context, t *table.Table, s State, others map[*tables.Table]*table.Table, files ...File) (*table.Table, error) {
+func (l *Lake) MarkComplete(ctx context.Context, t *table.Table, s State, others map[*tables.Table]*table.Table, files ...File) (*table.Table, error) {
 	notes := s.names()
 	notes[marksProperty] = fmt.Sprintf("%d %d", marksAtEnd(t, s), s.Through)
 	for other, loaded := range others {
@@ -187,5 +187,5 @@ func Complete(ctx context.Context, t *table.Table, s State, others map[*tables.T
 	}
 	addAsSentNotice(notes, t, s)
 	addUpgradeNotice(notes, t.Properties())
-	return commit(ctx, t, appending(t, s.Through, notes, files))
+	return l.commit(ctx, t, appending(t, s.Through, notes, files))
 }

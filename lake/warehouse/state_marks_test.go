@@ -23,9 +23,9 @@ func TestTheHeadCountsOnlyMarksThatEndTheLake(t *testing.T) {
 		byEarlierRelease     bool
 	}{{5, 1, 1, false}, {7, 2, 3, false}, {9, 1, 1, false}, {10, 0, 0, true}, {11, 1, 1, false}} {
 		if c.byEarlierRelease {
-			last, err = Append(ctx, last, State{Through: c.through})
+			last, err = l.Append(ctx, last, State{Through: c.through})
 		} else {
-			last, err = Complete(ctx, last, State{Through: c.through, Marks: c.marks}, nil)
+			last, err = l.MarkComplete(ctx, last, State{Through: c.through, Marks: c.marks}, nil)
 		}
 		head, unreadable := lakehead.Read(dir)
 		if err := cmp.Or(err, unreadable); err != nil || head.Marks != c.want {

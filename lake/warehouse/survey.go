@@ -193,7 +193,7 @@ func (c surveyCatalog) LoadTable(_ context.Context, id table.Identifier) (*table
 		return nil, err
 	}
 	return table.New(id, metadata, t.MetadataLocation(), func(ctx context.Context) (iceio.IO, error) {
-		return copyFS{from: c.catalog.open(ctx), root: c.catalog.root, table: name, original: t.Location(), through: c.Through}, nil
+		return copyFS{from: c.catalog.open(ctx), root: c.catalog.root, table: name, original: t.Location(), through: c.Through, torn: c.Torn}, nil
 	}, c), nil
 }
 

@@ -32,11 +32,14 @@ func (l *Lake) CheckEnd(ctx context.Context, last *table.Table) error {
 	if last == nil {
 		return l.checkUnbegun(ctx)
 	}
-	loader, _ := catalogOf(last) // only that of a copy matters
-	if copied, isCopy := loader.(surveyCatalog); isCopy && copied.Torn != nil {
+	from, err := last.FS(ctx)
+	if err != nil {
+		return err
+	}
+	if copied, isCopy := from.(copyFS); isCopy && copied.torn != nil {
 		c.expireSurvey()
 		return fmt.Errorf(`the copy is torn: %w: copy it again, or give up the records after number %d with "countinghouse lake adopt --allow-torn"`,
-			copied.Torn, copied.Through)
+			copied.torn, copied.through)
 	}
 	return c.checkHint(c.open(ctx), last)
 }

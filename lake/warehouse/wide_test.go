@@ -29,7 +29,7 @@ func TestNoCommitNamesASchemaThatWideningHasRemoved(t *testing.T) {
 	if err = errors.Join(err, lake.widen(t.Context(), narrow)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Append(t.Context(), narrow, State{Through: 1}, file); !errors.Is(err, table.ErrCommitFailed) {
+	if _, err := lake.Append(t.Context(), narrow, State{Through: 1}, file); !errors.Is(err, table.ErrCommitFailed) {
 		t.Errorf("the commit of a writer that has not seen it: %v", err)
 	}
 }

@@ -151,7 +151,7 @@ func (v *View) NoteExamined(ctx context.Context, t *tables.Table, loaded *table.
 			return err
 		}
 	}
-	return warehouse.NoteLotsChecked(ctx, loaded, s.lots.late)
+	return v.Lake.NoteLotsChecked(ctx, loaded, s.lots.late)
 }
 
 // IsBehindLots reports whether a table promises lots that the view may not know. It must then get no rows from the view.

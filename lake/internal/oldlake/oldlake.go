@@ -55,6 +55,6 @@ func Rewrite(t testing.TB, l *warehouse.Lake, of *tables.Table, f warehouse.File
 	if err != nil {
 		return err
 	}
-	_, err = warehouse.Replace(t.Context(), loaded, []warehouse.File{f}, []warehouse.File{rewritten})
+	_, err = l.Replace(t.Context(), loaded, []warehouse.File{f}, []warehouse.File{rewritten})
 	return err
 }
