@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/shards/health"
 )
 
 // exchangeRole is an exchange's role, or the error that the call returned.
@@ -76,27 +76,10 @@ func printRoles(p *output.Printer, all []exchangeRole) {
 	}
 }
 
-// stallMax is longer than the election of a new leader for the journal.
-const stallMax = 5 * time.Second
-
-// checkRoles fails if the answers show that nobody takes requests, or that nothing becomes durable.
-func checkRoles(all []exchangeRole) error {
-	down := 0
-	for _, x := range all {
-		if missing := x.Role.GetMissingRecords(); missing > 0 {
-			return program.Exit(program.ExitFailed, fmt.Errorf("%s waits for %d records of its partner's outbox: start the partner on that outbox, "+
-				"or give them up with: countinghouse takeover %[1]s --accept-loss", x.Address, missing))
-		}
-		if x.Role.GetActive() && x.Role.StalledSeconds > stallMax.Seconds() {
-			return program.Exit(program.ExitFailed, fmt.Errorf("no record of %s has become durable for %.0f s: check that it reaches the journal's shard, "+
-				"and that its subscriber runs if it has a separate one", x.Address, x.Role.StalledSeconds))
-		}
-		if x.Role == nil {
-			down++
-		}
+func (x exchangeRole) observed() health.Writer {
+	w := health.Writer{Name: x.Address, Error: x.Error, MissingRecords: x.Role.GetMissingRecords()}
+	if x.Role.GetActive() {
+		w.Stalled = time.Duration(x.Role.StalledSeconds * float64(time.Second))
 	}
-	if down > 0 && down == len(all) {
-		return program.Exit(program.ExitFailed, fmt.Errorf("no exchange or sidecar answers: %s", all[0].Error))
-	}
-	return nil
+	return w
 }

@@ -88,11 +88,11 @@ func TestASidecarsStandbyWaitsForNoUnansweredTransaction(t *testing.T) {
 
 func TestStatusFailsWhileNothingBecomesDurable(t *testing.T) {
 	role := &exchangepb.RoleResponse{Active: true, StalledSeconds: 2}
-	if err := checkRoles([]exchangeRole{{Address: "a:1", Role: role}}); err != nil {
+	if err := (&clusterStats{exchanges: []exchangeRole{{Address: "a:1", Role: role}}}).check(); err != nil {
 		t.Errorf("during an election: %v", err)
 	}
 	role.StalledSeconds = 9
-	if err := checkRoles([]exchangeRole{{Address: "a:1", Role: role}}); !strings.Contains(fmt.Sprint(err), "no record of a:1 has become durable for 9 s") {
+	if err := (&clusterStats{exchanges: []exchangeRole{{Address: "a:1", Role: role}}}).check(); !strings.Contains(fmt.Sprint(err), "no record of a:1 has become durable for 9 s") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/shards/health"
 	"github.com/countinghouse/countinghouse/internal/shards/move"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -150,14 +150,42 @@ func (r *clusterStats) print(p *output.Printer) {
 	printRoles(p, r.exchanges)
 }
 
+// check passes over an impaired member, which the table shows: its shard goes on.
 func (r *clusterStats) check() error {
-	if !slices.ContainsFunc(r.members, func(m memberStats) bool { return m.Status != nil }) {
-		return program.Exit(program.ExitUnavailable, fmt.Errorf("no member answers: %s", r.members[0].Error))
+	for _, fault := range health.Faults(r.observed()) {
+		if fault.Severity == health.Unreachable {
+			return program.Exit(program.ExitUnavailable, errors.New(fault.Text))
+		}
+		if fault.Severity == health.Failing {
+			return program.Exit(program.ExitFailed, errors.New(fault.Text))
+		}
 	}
-	if shards := leaderless(r.members, r.askedOne); len(shards) > 0 {
-		return program.Exit(program.ExitFailed, fmt.Errorf("these shards have no leader: %s", strings.Join(shards, ", ")))
+	return nil
+}
+
+func (r *clusterStats) observed() (c health.Cluster) {
+	for _, m := range r.members {
+		isNewShard := len(c.Shards) == 0 || c.Shards[len(c.Shards)-1].Name != m.Shard
+		if isNewShard {
+			c.Shards = append(c.Shards, health.Shard{Name: m.Shard})
+		}
+		shard := &c.Shards[len(c.Shards)-1]
+		shard.Members = append(shard.Members, health.Member{ID: m.Member, Status: m.Status, Error: m.Error, Foreign: m.Foreign})
+		shard.HasLeader = shard.HasLeader || r.showsLeader(m)
+		c.Backup = cmp.Or(c.Backup, m.Status.GetBackup().Fault())
 	}
-	return cmp.Or(checkRoles(r.exchanges), checkBackup(r.members))
+	for _, x := range r.exchanges {
+		c.Writers = append(c.Writers, x.observed())
+	}
+	return c
+}
+
+// showsLeader reports whether a member says that it leads. If only one member was asked, it is enough that it knows a leader.
+func (r *clusterStats) showsLeader(m memberStats) bool {
+	if r.askedOne && m.Status.GetLeaderId() != "" {
+		return true
+	}
+	return m.Status.GetState() == "leader"
 }
 
 func printBackup(p *output.Printer, all []memberStats) {
@@ -166,27 +194,6 @@ func printBackup(p *output.Printer, all []memberStats) {
 			p.Line("backup: %s", backup.Summary())
 		}
 	}
-}
-
-// checkBackup fails if the journal's leader reports a problem with the backup, or that there is none.
-func checkBackup(all []memberStats) error {
-	for _, m := range all {
-		if problem := m.Status.GetBackup().Fault(); problem != "" {
-			return program.Exit(program.ExitFailed, fmt.Errorf("the backup needs attention: %s", problem))
-		}
-	}
-	return nil
-}
-
-// leaderless returns the shards of which no member says that it leads. If only one member was asked, it is enough that
-// it knows a leader.
-func leaderless(all []memberStats, askedOne bool) (shards []string) {
-	led := make(map[string]bool)
-	for _, m := range all {
-		led[m.Shard] = led[m.Shard] || m.Status.GetState() == "leader" || askedOne && m.Status.GetLeaderId() != ""
-	}
-	maps.DeleteFunc(led, func(_ string, is bool) bool { return is })
-	return slices.Sorted(maps.Keys(led))
 }
 
 func collectStats(ctx context.Context, c *client.Client, only string) []memberStats {

@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/shards/health"
 	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -112,6 +113,8 @@ type report struct {
 	Members        []memberReport     `json:"members"`
 	Conditions     []conditionReport  `json:"conditions"`
 	Recovery       *v1.RecoveryStatus `json:"recovery,omitempty"`
+
+	observed health.Shard
 }
 
 type memberReport struct {
@@ -137,11 +140,6 @@ type memberReport struct {
 	Repaired    string `json:"repaired,omitempty"` // the last finished repair
 	RepairedAgo string `json:"repaired_ago,omitempty"`
 	ScrubbedAgo string `json:"scrubbed_ago,omitempty"`
-}
-
-func (m memberReport) impaired() bool {
-	votes := m.Role == string(v1.RoleLeader) || m.Role == string(v1.RoleFollower)
-	return m.Error != "" || m.Damage != "" || m.Repair != "" || m.Foreign != "" || m.DiskFull || votes && (!m.Ready || m.Doubt != "")
 }
 
 type conditionReport struct {
@@ -174,7 +172,12 @@ func (s *session) report(v *view) report {
 	for _, m := range st.Members {
 		member, own := v.member(m), v.asked[m.ID].status
 		member.RepairedAgo, member.ScrubbedAgo = s.sinceNanos(own.GetRepairedUnixNanos()), s.sinceNanos(own.GetScrubbedUnixNanos())
-		if r.Members = append(r.Members, member); member.Ready && m.Role != v1.RoleLost && m.Role != v1.RoleLeaving {
+		r.Members = append(r.Members, member)
+		r.observed.Members = append(r.observed.Members, health.Member{
+			ID: m.ID, Status: own, Error: member.Error, Foreign: member.Foreign,
+			IsVoter: m.Role == v1.RoleLeader || m.Role == v1.RoleFollower, IsReady: member.Ready,
+		})
+		if member.Ready && m.Role != v1.RoleLost && m.Role != v1.RoleLeaving {
 			r.Ready++
 		}
 	}
@@ -186,14 +189,39 @@ func (s *session) report(v *view) report {
 	}
 	available := meta.FindStatusCondition(st.Conditions, v1.ConditionAvailable)
 	r.Hibernated = available != nil && available.Reason == v1.ReasonHibernated
-	works := available != nil && available.Status == metav1.ConditionTrue && r.Leader != "" && !slices.ContainsFunc(r.Members, memberReport.impaired)
-	troubled := meta.IsStatusConditionTrue(st.Conditions, v1.ConditionDegraded) || meta.IsStatusConditionTrue(st.Conditions, v1.ConditionStalled)
-	if c := meta.FindStatusCondition(st.Conditions, v1.ConditionConcentrated); c != nil && (c.Reason == v1.ReasonOneNode || c.Reason == v1.ReasonOneZone) {
-		troubled = true
-	}
-	troubled = troubled || r.Backup.Fault() != ""
-	r.Healthy = r.OperatorSilent == nil && (works || r.Hibernated) && !troubled
+	r.observed.Name, r.observed.HasLeader, r.observed.IsHibernated = r.Shard, r.Leader != "", r.Hibernated
+	r.observed.Warnings = operatorWarnings(v, r.Hibernated)
+	r.judge()
 	return r
+}
+
+// judge sets Healthy.
+func (r *report) judge() {
+	r.Healthy = len(health.Faults(health.Cluster{Shards: []health.Shard{r.observed}, Backup: r.Backup.Fault()})) == 0
+}
+
+// operatorWarnings returns what a shard's conditions hold against it, and whether they are outdated.
+func operatorWarnings(v *view, isHibernated bool) (warnings []string) {
+	conditions := v.shard.Status.Conditions
+	if !v.silent.IsZero() {
+		warnings = append(warnings, "no operator works")
+	}
+	if !isHibernated && !meta.IsStatusConditionTrue(conditions, v1.ConditionAvailable) {
+		warnings = append(warnings, "it is not available")
+	}
+	for _, c := range conditions {
+		switch c.Type {
+		case v1.ConditionDegraded, v1.ConditionStalled:
+			if c.Status == metav1.ConditionTrue {
+				warnings = append(warnings, c.Message)
+			}
+		case v1.ConditionConcentrated:
+			if c.Reason == v1.ReasonOneNode || c.Reason == v1.ReasonOneZone {
+				warnings = append(warnings, c.Message)
+			}
+		}
+	}
+	return warnings
 }
 
 // sinceNanos is since for a Unix time. It returns "" for 0.
@@ -284,7 +312,9 @@ func noteForeign(reports []report) {
 			return third.Cluster == r.Cluster && !slices.Contains(third.Instruments, record.AccountStream) && third.History.Root() == own[r.Cluster].Root()
 		})
 		if err := own[r.Cluster].Check("the shard", r.History, 0); err != nil {
-			r.Healthy, r.Foreign = false, err.Error()+": "+lineage.Advice(thirdAgrees)
+			r.Foreign = err.Error() + ": " + lineage.Advice(thirdAgrees)
+			r.observed.Foreign = r.Foreign
+			r.judge()
 		}
 	}
 }

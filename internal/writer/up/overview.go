@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/internal/shards/health"
 	"github.com/countinghouse/countinghouse/internal/writer/updir"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
@@ -177,14 +179,9 @@ func (v *venue) downState(l listed, why error) clusterState {
 }
 
 func problemsOf(engine string, s *pb.Status) (problems []string) {
-	if s.Delay != "" {
-		problems = append(problems, fmt.Sprintf("The records of %s wait for storage: %s", engine, s.Delay))
-	}
-	if s.Backup.Problem != "" {
-		problems = append(problems, fmt.Sprintf("The backup of %s needs attention: %s", engine, s.Backup.Problem))
-	}
-	for _, fault := range s.InstrumentFaults {
-		problems = append(problems, fmt.Sprintf("Engine %s skips an instrument: %s", engine, fault))
+	writer := health.Writer{Name: engine, Delay: s.Delay, InstrumentFaults: s.InstrumentFaults}
+	for _, fault := range health.Faults(health.Cluster{Name: engine, Writers: []health.Writer{writer}, Backup: s.Backup.Problem}) {
+		problems = append(problems, strings.ToUpper(fault.Text[:1])+fault.Text[1:])
 	}
 	return problems
 }
