@@ -152,16 +152,15 @@ func TestLookupsHideVoidTradesAndMissNoShard(t *testing.T) {
 			succeed(t, err)
 		}
 	})
-	expectFound(t, l.Fills, lookup{ID: 1}, "price=3900.0") // without a journal
-	v.BeginJournal(t)
+	expectFound(t, l.Fills, lookup{ID: 1}, "price=3900.0")
 	v.trade("IH2501", 1, 2, "2600")
 	expectFound(t, l.Fills, lookup{ID: 1}, "price=2600.0", "price=3900.0")
 
-	v.Kill(t, "s2-0")
-	expectFound(t, l.Fills, lookup{ID: 1, Instrument: "IF2501"}, "price=3900.0")
+	v.Kill(t, "s1-0")
+	expectFound(t, l.Fills, lookup{ID: 1, Instrument: "IH2501"}, "price=2600.0")
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
-	if page, err := l.Fills(ctx, lookup{ID: 1}); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "s2") {
+	if page, err := l.Fills(ctx, lookup{ID: 1}); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "s1") {
 		t.Errorf("without a shard: %+v, %v", page, err)
 	}
 }

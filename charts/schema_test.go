@@ -26,8 +26,8 @@ func TestSchemaHasTheValues(t *testing.T) {
 }
 
 // ownedByOthers matches schema entries that the chart does not define. For example, Helm adds global to every chart.
-// view.sql inherits from history.sql.
-var ownedByOthers = regexp.MustCompile(`^(global|view\.sql\..*|.*resources\.claims)$`)
+// Only the values of v0.8 set exchange.beginJournal. view.sql inherits from history.sql.
+var ownedByOthers = regexp.MustCompile(`^(global|exchange\.beginJournal|view\.sql\..*|.*resources\.claims)$`)
 
 // mayBeNull has the maps that the templates do without. With --reuse-values, an earlier release's values lack all but resources.
 var mayBeNull = map[string]bool{"resources": true, "otherSite": true, "engine": true, "externalCatalog": true, "view": true, "view.sql": true, "view.feed": true}

@@ -35,7 +35,6 @@ func (p *pass) accept(ctx context.Context) error {
 	p.layout = decide.NewLayout(p.shard, all.Items)
 	share := p.layout.Share(p.raft)
 	st.Instruments, st.Patterns, st.RefusedInstruments, st.Arriving = share.Instruments, share.Patterns, share.Refused, share.Arriving
-	p.holdLongNames()
 	if len(p.layout.Incoming()) > 0 && (p.before.HoldsRecords || p.isPrepared()) {
 		st.HoldsRecords = true // the source of the move waits for this
 	}

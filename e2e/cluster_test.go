@@ -60,16 +60,14 @@ type cluster struct {
 	lakeImage   string
 	out         string
 
-	// The suite installs the first of the releases, and upgrades from each.
-	releases []build
+	// The suite installs the last release, and upgrades from it.
+	released build
 }
 
 // build is the image and the chart of one commit.
 type build struct{ image, chart string }
 
 func (c *cluster) today() build { return build{c.image, chart} }
-
-func (c *cluster) oldest() build { return c.releases[0] }
 
 // list returns the words of an environment variable, which commas or spaces separate.
 func list(variable string) []string {
@@ -96,9 +94,9 @@ func newCluster(t *testing.T, chosen choice) *cluster {
 		c.createKind(t)
 	} else {
 		c.image, c.traderImage, c.lakeImage = required(t, "E2E_IMAGE"), required(t, "E2E_TRADER_IMAGE"), required(t, "E2E_LAKE_IMAGE")
-		c.releases = []build{c.today()}
+		c.released = c.today()
 		if image := os.Getenv("E2E_RELEASE_IMAGE"); image != "" {
-			c.releases[0] = build{image, filepath.Join(releasedSource(t, os.Getenv("E2E_RELEASE")), chart)}
+			c.released = build{image, filepath.Join(releasedSource(t, os.Getenv("E2E_RELEASE")), chart)}
 		}
 	}
 	if c.rest, err = clientcmd.BuildConfigFromFlags("", c.kubeconfig); err != nil {
@@ -167,18 +165,13 @@ func (c *cluster) createKind(t *testing.T) {
 	c.loadImages(t)
 }
 
-// buildImages builds what the chosen steps run in the cluster: the project's image, those of
-// the releases, the lake's and the trader's.
+// buildImages builds what the chosen steps run in the cluster: the project's image, that of
+// the last release, the lake's and the trader's.
 func (c *cluster) buildImages(t *testing.T, chosen choice) {
 	t.Helper()
 	c.image, c.traderImage = "countinghouse:e2e", "countinghouse-trader:e2e"
 	run(t, "..", nil, "make", "images", "IMAGE="+c.image)
-	if chosen[earlierReleases] {
-		for _, commit := range olderReleases(list("E2E_OLDER_RELEASE"), os.Getenv("E2E_SAMPLE")) {
-			c.releases = append(c.releases, buildRelease(t, commit))
-		}
-	}
-	c.releases = append(c.releases, buildRelease(t, os.Getenv("E2E_RELEASE")))
+	c.released = buildRelease(t, os.Getenv("E2E_RELEASE"))
 	if chosen["history"] || chosen[ownEngine] || chosen[severalEngines] || chosen[writerLost] || chosen[namespaceRestored] || chosen["container"] || chosen["grow"] || chosen["first-trade"] {
 		c.lakeImage = "countinghouse-lake:e2e"
 		run(t, "..", nil, "make", "lake-image", "LAKE_IMAGE="+c.lakeImage)
@@ -203,11 +196,7 @@ func (c *cluster) loadImages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	images := []string{c.image, c.traderImage}
-	for _, r := range c.releases {
-		images = append(images, r.image)
-	}
-	loadOn(t, all, images...)
+	loadOn(t, all, c.image, c.traderImage, c.released.image)
 	if c.lakeImage != "" {
 		loadOn(t, []nodes.Node{first}, c.lakeImage)
 	}

@@ -13,7 +13,6 @@
 //	E2E_TRADER_IMAGE as E2E_IMAGE, for the program in trader
 //	E2E_LAKE_IMAGE   as E2E_IMAGE, for exporter and SQL server
 //	E2E_RELEASE      the commit that the suite upgrades from (make e2e: the last release)
-//	E2E_OLDER_RELEASE on kind, the commits of earlier releases, oldest first, for the step earlier-releases; a sample takes two
 //	E2E_RELEASE_IMAGE as E2E_IMAGE, for that commit; without it, an existing cluster runs E2E_IMAGE from the start
 //	KIND_NODE_IMAGE  the node image of the kind cluster
 //	E2E_CLUSTER      the name of the kind cluster, default countinghouse-e2e; an existing one is reused and kept

@@ -27,7 +27,7 @@ const engineNamespace, writerName = "engine", "spot-writer"
 // publish installs the last release's values for a user's engine. An engine in another pod publishes while the writers are
 // upgraded, held and drained.
 func (s *suite) publish(t *testing.T) {
-	s.installWriters(t, s.releases[len(s.releases)-1], slowTakeover)
+	s.installWriters(t, s.released, slowTakeover)
 	engine := s.startEngine(t)
 	s.timePause(t, "the upgrade from the last release", func() { s.installWriters(t, s.today(), slowTakeover) })
 	s.timePause(t, "a rolling upgrade", func() { s.rollPair(t, engineNamespace, writerName) })

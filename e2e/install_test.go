@@ -105,8 +105,8 @@ func (s *suite) install(t *testing.T) {
 	if err := s.Create(t.Context(), ns); err != nil {
 		t.Fatal(err)
 	}
-	s.installed = s.oldest().image
-	s.helm(t, "install", release, s.oldest().chart, "--values="+s.values(t, nil), "--wait", "--timeout=3m")
+	s.installed = s.released.image
+	s.helm(t, "install", release, s.released.chart, "--values="+s.values(t, nil), "--wait", "--timeout=3m")
 	s.helm(t, "test", release)
 }
 
@@ -147,7 +147,7 @@ func (s *suite) endRotation(t *testing.T) {
 
 // startExchange upgrades the release to one with an exchange, and starts the trader.
 func (s *suite) startExchange(t *testing.T) {
-	s.helm(t, "upgrade", release, s.oldest().chart, "--values="+s.values(t, withExchange(t, "10s")), "--wait", "--timeout=3m")
+	s.helm(t, "upgrade", release, s.released.chart, "--values="+s.values(t, withExchange(t, "10s")), "--wait", "--timeout=3m")
 	s.helm(t, "test", release)
 	delivers := func(pod int) string { // a sidecar of each exchange
 		return fmt.Sprintf("http://%s-%d.%s-pods.%s.svc:7072/metrics", exchangeName, pod, exchangeName, namespace)

@@ -26,9 +26,6 @@ type step struct {
 	seconds int
 }
 
-// earlierReleases is the step for which the suite installs the oldest release, and not the last one.
-const earlierReleases = "earlier-releases"
-
 // These steps run the chart's writers.
 const ownEngine, severalEngines, writerLost, namespaceRestored = "own-engine", "engines", "writer-lost", "namespace-restored"
 
@@ -38,9 +35,7 @@ var steps = []step{
 	{name: "shards", run: (*suite).createShards, always: true, quiet: true},
 	{name: "exchange", run: (*suite).startExchange, always: true, quiet: true},
 	{name: "upgrade", run: (*suite).upgradeRelease, always: true},
-	{name: earlierReleases, run: (*suite).viaLaterReleases, seconds: 400},
 	{name: "image", run: (*suite).rolloutImage, always: true}, // from here on nothing runs an earlier release
-	{name: "upgraded", run: (*suite).upgradeEnds, always: true},
 	{name: "calm", run: func(s *suite, t *testing.T) { s.trader.trades(t) }, always: true},
 	{name: "rotate", run: (*suite).beginRotation, quiet: true}, // it waits for minutes, so the steps that restart no member run meanwhile
 	{name: "second-release", run: (*suite).installSecond, quiet: true, seconds: 20},
@@ -128,14 +123,6 @@ func hashOf(seed string) uint64 {
 	h := fnv.New64a()
 	h.Write([]byte(seed))
 	return h.Sum64()
-}
-
-// olderReleases returns all commits without a seed. A sample takes the oldest and one more, so it does not grow with each release.
-func olderReleases(commits []string, seed string) []string {
-	if seed == "" || len(commits) <= 2 {
-		return commits
-	}
-	return []string{commits[0], commits[1+hashOf(seed)%uint64(len(commits)-1)]}
 }
 
 func (c choice) sample(seed string) {

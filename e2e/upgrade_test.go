@@ -1,12 +1,9 @@
 package e2e
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"testing"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -49,23 +46,7 @@ func (s *suite) upgradeRelease(t *testing.T) {
 	}
 	s.switchTo(t, s.today(), before)
 	for _, name := range s.trader.shards {
-		haveImage(t, s.oldest().image, s.pods(t, namespace, name)...)
-	}
-}
-
-// viaLaterReleases makes the cluster one of each later release in turn, and upgrades from that too. It first rolls operator and
-// exchange back, which works because the older members have kept the feature level from rising. One shard skips these
-// releases, so that today's members meet those of all.
-func (s *suite) viaLaterReleases(t *testing.T) {
-	if len(s.releases) == 1 {
-		t.Skip("E2E_OLDER_RELEASE is not set, or the cluster was given")
-	}
-	for _, r := range s.releases[1:] {
-		s.switchTo(t, r, s.podUIDs(t))
-		s.roll(t, map[string]string{"accounts": r.image, "index": r.image, "futures": s.image})
-		s.journalBegins(t)
-		s.trader.trades(t)
-		s.switchTo(t, s.today(), s.podUIDs(t))
+		haveImage(t, s.released.image, s.pods(t, namespace, name)...)
 	}
 }
 
@@ -88,7 +69,7 @@ func (s *suite) switchTo(t *testing.T, b build, before map[string]string) {
 
 // rolloutImage gives all shards today's image.
 func (s *suite) rolloutImage(t *testing.T) {
-	if s.oldest().image == s.image {
+	if s.released.image == s.image {
 		t.Log("E2E_RELEASE_IMAGE is not set: limits are changed in place of the image")
 	}
 	s.roll(t, map[string]string{"accounts": s.image, "index": s.image, "futures": s.image})
@@ -99,7 +80,7 @@ func (s *suite) roll(t *testing.T, images map[string]string) {
 	t.Helper()
 	for name, image := range images {
 		s.change(t, namespace, name, func(x *v1.InstrumentShard) {
-			if x.Spec.Image = image; s.oldest().image == s.image {
+			if x.Spec.Image = image; s.released.image == s.image {
 				x.Spec.Limits.Queries++
 			}
 		})
@@ -108,29 +89,6 @@ func (s *suite) roll(t *testing.T, images map[string]string) {
 		s.settled(t, namespace, name)
 		haveImage(t, image, s.pods(t, namespace, name)...)
 	}
-}
-
-// upgradeEnds waits until the exchange has noticed that everything is upgraded.
-func (s *suite) upgradeEnds(t *testing.T) {
-	s.journalBegins(t)
-	await(t, readyWait, "the history has a name", func(ctx context.Context) error {
-		var named bool
-		err := s.trader.call(ctx, "POST", "named", nil, s.trader.shardMap(t), &named)
-		if err == nil && !named {
-			err = errors.New("not in all shards")
-		}
-		return err
-	})
-}
-
-func (s *suite) journalBegins(t *testing.T) {
-	await(t, time.Minute, "the journal begins", func(ctx context.Context) error {
-		open, err := s.metric(ctx, exchangeName+"-0:7071", "countinghouse_journal_open")
-		if err == nil && open != 1 {
-			err = errors.New("it is not open")
-		}
-		return err
-	})
 }
 
 func haveImage(t *testing.T, image string, pods ...corev1.Pod) {

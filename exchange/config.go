@@ -81,15 +81,7 @@ type Config struct {
 	// JournalBytes bounds the journal, which grows while a shard is away. At the bound, new orders are refused as by a
 	// full outbox. Default 4 GiB. The bound is never more than half of the free space of the journal's disks.
 	JournalBytes int64
-	// BeginJournal calls Exchange.BeginJournal as soon as all programs are upgraded.
-	BeginJournal bool
-	// DeferJournal keeps a new or restored cluster from beginning its journal by itself, so that programs of a release
-	// without journals can still write there.
-	DeferJournal bool
-	// PartnerKnowsJournal, if set, returns an error unless the other exchange of a pair could take over a journal.
-	PartnerKnowsJournal func(context.Context) error
-	// PartnerLevel, if set, returns the highest feature level that the other exchange can follow. Package pair sets it. It
-	// wins over PartnerKnowsJournal.
+	// PartnerLevel, if set, returns the highest feature level that the other exchange can follow. Package pair sets it.
 	PartnerLevel func(context.Context) (feature.Level, error)
 	// Client tunes the connections to the storage nodes.
 	Client client.Options

@@ -10,11 +10,11 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Countdowns and reduce-only orders wait for the journal. Then they outlive a takeover, and a start without storage.
+// Countdowns and reduce-only orders outlive a takeover, and a start without storage.
 func TestCountdownsAndReducersOutliveTheirExchange(t *testing.T) {
 	long.Scenario(t)
 	storage := startStorage(t, 1)
-	active, passive := directConfig(t, storage.Map()), directConfig(t, storage.Map())
+	active, passive := testConfig(t, storage.Map()), testConfig(t, storage.Map())
 	x, in := open(t, active), &active.Instruments.Instruments[0]
 	submit := func(account uint64, side record.Side, offset record.Offset, lots, ticks int64, want risk.Reason) uint64 {
 		t.Helper()
@@ -33,11 +33,6 @@ func TestCountdownsAndReducersOutliveTheirExchange(t *testing.T) {
 	fund(t, x)
 	submit(1, record.Buy, record.Net, 3, 0, risk.OK)
 	submit(2, record.Sell, record.Net, 3, 0, risk.OK)
-	submit(1, record.Sell, record.Reduce, 3, 9, risk.NotUpgraded)
-	count(math.MaxUint32, risk.NotUpgraded, false)
-	if err := x.BeginJournal(bounded(t)); err != nil {
-		t.Fatal(err)
-	}
 	id := submit(1, record.Sell, record.Reduce, 3, 9, risk.OK)
 	count(math.MaxUint32, risk.OK, false)
 

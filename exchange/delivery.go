@@ -59,7 +59,7 @@ func (x *Exchange) shareDetour() {
 // startSubscriber runs the subscriber as a goroutine.
 func (x *Exchange) startSubscriber() error {
 	p, err := subscriber.NewProcess(subscriber.ProcessConfig{
-		OutboxDir: x.config.OutboxDir, Shards: x.config.Shards, Storage: subscriber.FromClient(x.client),
+		OutboxDir: x.config.OutboxDir, Client: x.client,
 		Options: x.config.Delivery, Hold: x.files.hold, Lost: x.lost, Tracker: x.delivery, Waiting: x.delivery.Collector(), Log: x.config.Log,
 	})
 	if err != nil {
@@ -79,9 +79,8 @@ func (x *Exchange) grant(p succession.Permit) error {
 	if err := x.noteIncarnation(p.Incarnation); err != nil {
 		return err
 	}
-	g := subscriber.NewGrant(x.config.Shards, x.outbox.OpenCount(), p.Incarnation, p.Known)
-	g.SetLevel(p.Level)
-	g.History, g.Journal, g.Detour = p.History, p.Journals(), x.config.Client.Detour.Via()
+	g := subscriber.NewGrant(x.config.Shards, x.outbox.OpenCount(), p.Incarnation, p.History, p.Known)
+	g.Detour = x.config.Client.Detour.Via()
 	return g.Write(x.config.OutboxDir)
 }
 
@@ -90,9 +89,6 @@ const askEvery = 5 * time.Millisecond
 
 // awaitShards returns once every shard has its records up to a durable position. It also returns if giveUp says so.
 func (x *Exchange) awaitShards(ctx context.Context, through uint64, giveUp func(*storagepb.JournalState) bool) error {
-	if !x.UsesJournal() {
-		return nil
-	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	reached := make(chan error, 1)

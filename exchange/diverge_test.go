@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -218,16 +217,16 @@ func TestOutboxThatLostItsEnd(t *testing.T) {
 	}
 }
 
-// A shard that has lost its data gets it again from the outbox. If the outbox no longer has all of it, the exchange
+// The journal's shard has lost its data, and gets it again from the outbox. If the outbox no longer has all of it, the exchange
 // notices, and does not deliver the later part alone.
 func TestStoreThatLostItsData(t *testing.T) {
 	long.Scenario(t)
 	storage := startStorage(t, 1)
-	config := directConfig(t, storage.Map())
+	config := testConfig(t, storage.Map())
 	last := traded(t, config, 1)
 	lose := func() {
 		storage.Kill()
-		if err := os.RemoveAll(storage.Of("s2")[0].DataDir); err != nil {
+		if err := os.RemoveAll(storage.Of("s1")[0].DataDir); err != nil {
 			t.Fatal(err)
 		}
 		for _, m := range storage.Members() {
@@ -244,18 +243,6 @@ func TestStoreThatLostItsData(t *testing.T) {
 	mustEqual(t, "the state", last.State, state(t, x))
 	closeDrained(t, x)
 	mustRebuild(t, storage.Map(), last.State)
-	lose()
-	held := make(map[record.Symbol]uint64)
-	for _, name := range storage.Map().Shards[0].Instruments {
-		held[record.MustSymbol(name)] = math.MaxUint64
-	}
-	// Simulate a start that is interrupted before the shard has the records again.
-	if again, err := subscriber.RewindAll(t.Context(), config.OutboxDir, storage.Map(), map[string]uint64{"s2": math.MaxUint64}, held, subscriber.Known{}); again == 0 || err != nil {
-		t.Fatal(again, err)
-	}
-	x = open(t, config)
-	mustEqual(t, "the state after a start that was stopped", last.State, state(t, x))
-	closeDrained(t, x)
 	lose()
 	forget(t, config)
 	mustRefuse(t, config, ErrDiverged, "missing")

@@ -184,8 +184,8 @@ func (x *Exchange) Backlog(due uint64) uint64 {
 	return 0
 }
 
-// WaitDurable blocks until every record up to globalSeq is in the journal, on the disks of a quorum. Without a journal,
-// the slowest shard decides. It fails with ctx's error, with subscriber.ErrStopped if the exchange stops, or with ErrDropped.
+// WaitDurable blocks until every record up to globalSeq is in the journal, on the disks of a quorum.
+// It fails with ctx's error, with subscriber.ErrStopped if the exchange stops, or with ErrDropped.
 func (x *Exchange) WaitDurable(ctx context.Context, globalSeq uint64) error {
 	if err := x.checkWhole(); err != nil {
 		return err
@@ -309,7 +309,7 @@ func (x *Exchange) close() (out Closed, err error) {
 		return Progress{Phase: PhaseDrain, Done: x.stats().Cursor, Total: x.outbox.Published()}
 	})
 	out.Drained = x.delivery.WaitDrained(ctx) == nil
-	if out.Drained && x.UsesJournal() {
+	if out.Drained {
 		x.leaveDurable(ctx)
 	}
 	stop()

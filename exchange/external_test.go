@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -27,7 +28,7 @@ func carry(t *testing.T, config Config) (p *subscriber.Process, stop func() erro
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	p, err = subscriber.NewProcess(subscriber.ProcessConfig{OutboxDir: config.OutboxDir, Shards: config.Shards, Storage: subscriber.FromClient(c)})
+	p, err = subscriber.NewProcess(subscriber.ProcessConfig{OutboxDir: config.OutboxDir, Client: c})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -248,7 +249,7 @@ func TestInternalBesideAnotherProcess(t *testing.T) {
 		t.Fatal(err)
 	}
 	open(t, config)
-	p, err := subscriber.NewProcess(subscriber.ProcessConfig{OutboxDir: config.OutboxDir, Shards: config.Shards, Storage: subscriber.FromClient(x.Client())})
+	p, err := subscriber.NewProcess(subscriber.ProcessConfig{OutboxDir: config.OutboxDir, Client: x.Client()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -280,7 +281,7 @@ func TestCompareWhileAnotherProcessDelivers(t *testing.T) {
 		t.Fatal(err)
 	}
 	trade(x, rand.New(rand.NewPCG(1, 1)), 500) // these wait for delivery
-	if err := h.Compare(t.Context(), x.Client(), before, subscriber.Known{}, time.Minute); err != nil {
+	if err := succession.CompareShards(t.Context(), history.Of(x.Client()), &files{Writer: x.outbox, History: h}, before, time.Minute); err != nil {
 		t.Error(err)
 	}
 }

@@ -74,14 +74,6 @@ func testConfig(t *testing.T, m *client.Map) Config {
 	}
 }
 
-// directConfig is testConfig for a cluster whose journal has not begun.
-func directConfig(t *testing.T, m *client.Map) Config {
-	t.Helper()
-	c := testConfig(t, m)
-	c.DeferJournal = true
-	return c
-}
-
 // storageless shortens the waits of a configuration for a start without storage.
 func storageless(c Config) Config {
 	c.Init, c.OfflineAfter, c.CloseWait, c.StorageWait = true, 50*time.Millisecond, time.Millisecond, 200*time.Millisecond

@@ -81,24 +81,6 @@ func TestBothExchangesReportAFaultyFile(t *testing.T) {
 	}
 }
 
-// A release without the journal cannot replay a longer list, and a cluster can go back to it until the journal begins.
-func TestALongListWaitsForTheJournal(t *testing.T) {
-	config := storageless(testConfig(t, noStorage()))
-	config.DeferJournal = true
-	open(t, config).Close()
-	terms := config.Instruments.Instruments[0]
-	for i := range listedBeforeJournalMax {
-		terms.Symbol = record.MustSymbol(fmt.Sprint("C", i))
-		config.Instruments.Instruments = append(config.Instruments.Instruments, terms)
-		config.Shards.Shards[0].Instruments = append(config.Shards.Shards[0].Instruments, terms.Symbol.String())
-	}
-	config.DeferJournal = false // the outbox remembers the level
-	x := open(t, config)
-	if n, why := x.Stats().Core.Instruments, fmt.Sprint(x.Recovery().Postponed); n != listedBeforeJournalMax || !strings.Contains(why, "3 new instruments wait") {
-		t.Errorf("%d are listed: %s", n, why)
-	}
-}
-
 // A mistyped name or prefix looks like a removal beside a new contract. A delisting would lose halts and settlement prices.
 func TestAMistypedNameDelistsNothing(t *testing.T) {
 	config, file := testConfig(t, startStorage(t, 1).Map()), contractFile{t, filepath.Join(t.TempDir(), "instruments.yaml")}

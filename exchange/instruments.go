@@ -72,16 +72,9 @@ func summary(errs []error) error {
 	return errors.Join(errs...)
 }
 
-// listedBeforeJournalMax is how many instruments a release without the journal can replay. Until the journal begins, a
-// cluster can go back to such a release.
-const listedBeforeJournalMax = 1024
-
 // limit takes the new instruments for which there is no room out of c, and returns why.
 func (x *Exchange) limit(c *listing.Changes, listed int, find func(record.Symbol) (core.InstrumentView, bool)) error {
-	most, remedy := x.config.readyRecords(), "a settlement writes a record for each at once, so use larger segments"
-	if most > listedBeforeJournalMax && !x.pastRollback() {
-		most, remedy = listedBeforeJournalMax, "more need the journal, so begin it"
-	}
+	most := x.config.readyRecords()
 	wanted := len(c.List)
 	c.List = slices.DeleteFunc(c.List, func(t order.Instrument) bool {
 		if _, known := find(t.Symbol); known {
@@ -93,14 +86,13 @@ func (x *Exchange) limit(c *listing.Changes, listed int, find func(record.Symbol
 	if len(c.List) == wanted {
 		return nil
 	}
-	return fmt.Errorf("%d new instruments wait, because at most %d can be listed: %s", wanted-len(c.List), most, remedy)
+	return fmt.Errorf("%d new instruments wait, because at most %d can be listed: a settlement writes a record for each at once, so use larger segments", wanted-len(c.List), most)
 }
 
-// admitNames takes the new instruments whose long names cannot be listed yet out of c, and returns why. It runs before
-// shards are asked to take them, because a shard of an earlier release must not get a derived symbol.
+// admitNames takes the new instruments whose long names the map would misplace out of c, and returns why.
 func (x *Exchange) admitNames(c *listing.Changes, find func(record.Symbol) (core.InstrumentView, bool)) error {
 	var why []error
-	shards, complete := x.client.Map(), x.complete()
+	shards := x.client.Map()
 	c.List = slices.DeleteFunc(c.List, func(t order.Instrument) bool {
 		if t.LongName == "" {
 			return false
@@ -109,9 +101,6 @@ func (x *Exchange) admitNames(c *listing.Changes, find func(record.Symbol) (core
 			return false
 		}
 		err := shards.CheckPlacement(t.LongName)
-		if !complete {
-			err = fmt.Errorf("instrument %s: %w", t.LongName, core.ErrLongName)
-		}
 		if err != nil {
 			why = append(why, err)
 		}

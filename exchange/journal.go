@@ -1,48 +1,22 @@
 package exchange
 
 import (
-	"context"
-
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
 
-// ErrNotUpgraded means that the journal cannot begin, because a program is of a release without it, or does not answer.
-var ErrNotUpgraded = succession.ErrNotUpgraded
-
-// BeginJournal switches a cluster of an earlier release to the journal while trading goes on, and returns once it is
-// open. From then on, programs of that release can neither store nor write. A new cluster begins by itself.
-func (x *Exchange) BeginJournal(ctx context.Context) error {
-	return x.writer.Begin(ctx)
-}
-
-// UsesJournal reports whether records go through the journal, or will once the subscriber has begun it.
-func (x *Exchange) UsesJournal() bool { return x.writer.Permit().Journals() }
-
-// History returns the name of the exchange's history. It is empty until the upgrade from a release without names is complete.
+// History returns the name of the exchange's history.
 func (x *Exchange) History() lineage.Name { return x.writer.Permit().History }
-
-// Level returns the cluster's feature level, which says what may be written.
-func (x *Exchange) Level() feature.Level { return x.writer.Permit().Level }
-
-// pastRollback reports whether records may be written that a release without the journal cannot replay.
-func (x *Exchange) pastRollback() bool { return x.Level() >= feature.Journal }
-
-// complete reports whether authors, rejections and corrections may be recorded.
-func (x *Exchange) complete() bool { return x.Level() >= feature.Named }
 
 // keepJournal runs the succession.Keeper.
 func (x *Exchange) keepJournal() {
 	k := &succession.Keeper{Writer: x.writer, HoldOrders: x.gateway.Load().HoldOrders, Failures: &x.upkeepFailures}
 	for ; x.alive.Err() == nil; sleep.Together(x.alive, pollEvery) {
 		for _, shard := range x.client.Map().Shards { // a move lists nothing in its target, whose cursor counts while the journal is repaired
-			if x.UsesJournal() {
-				_ = x.delivery.Add(shard.Name) // it fails until the shard's sender runs
-			}
+			_ = x.delivery.Add(shard.Name) // it fails until the shard's sender runs
 		}
 		k.Turn(x.alive)
 	}

@@ -2,7 +2,6 @@ package exchange
 
 import (
 	"context"
-	"errors"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -15,12 +14,12 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -218,67 +217,29 @@ func TestAStaleStartFencesNoJournalWriter(t *testing.T) {
 	tradeDurably(t, other, 10)
 }
 
-func TestTheJournalBeginsUnderLoad(t *testing.T) {
-	long.Scenario(t)
-	storage := startStorage(t, 1)
-	config := directConfig(t, storage.Map())
-	partner := errors.New("the partner is old")
-	config.PartnerKnowsJournal = func(context.Context) error { return partner }
+// withYoungJournal returns an exchange whose journal has begun again after its last record.
+func withYoungJournal(t *testing.T, config Config) *Exchange {
+	t.Helper()
 	x := open(t, config)
 	fund(t, x)
-	early := follow(t, testConfig(t, storage.Map()))
-	defer early.Close()
-	if err := x.BeginJournal(bounded(t)); !errors.Is(err, partner) {
-		t.Fatalf("with an old partner: %v", err)
+	closeDrained(t, x)
+	config.AcceptLoss = true
+	x = open(t, config)
+	if s := journalState(t, x); s.Start != x.Published() {
+		t.Fatalf("%v, with %d published", s, x.Published())
 	}
-	partner = nil
-	up := down(t, storage, "s2")
-	if err := x.BeginJournal(bounded(t)); !errors.Is(err, ErrNotUpgraded) || journalState(t, x).Epoch != 0 {
-		t.Fatalf("with a member that may be old: %v", err)
-	}
-	up()
-	tradeDurably(t, x, 50)
-	begun := make(chan error, 1)
-	go func() { begun <- x.BeginJournal(t.Context()) }()
-	for len(begun) == 0 {
-		tradeDurably(t, x, 20)
-	}
-	if err := <-begun; err != nil {
-		t.Fatal(err)
-	}
-	tradeDurably(t, x, 50)
-	if s := journalState(t, x); !s.IsOpen() || s.Start == 0 || s.End != x.Published() {
-		t.Errorf("%v, with %d published", s, x.Published())
-	}
-
-	// An exchange of the earlier release opens all streams. It is refused, and disturbs nobody.
-	for sym, want := range map[record.Symbol]error{record.MustSymbol(record.AccountStream): rpcerr.ErrFenced, symbols[1]: nil} {
-		if _, err := x.Client().OpenStream(bounded(t), sym, subscriber.Epoch(99, 0)); !errors.Is(err, want) {
-			t.Errorf("an old writer of %s: %v, want %v", sym, err, want)
-		}
-	}
-	tradeDurably(t, x, 50)
-	drained(t, x)
-	late := follow(t, testConfig(t, storage.Map()))
-	defer late.Close()
-	want := closeDrained(t, x)
-	mustEqual(t, "a standby from before", want, caughtUp(t, early, want.GlobalSeq))
-	mustEqual(t, "a standby from after", want, caughtUp(t, late, want.GlobalSeq))
-	mustEqual(t, "a start without a checkpoint", want, state(t, open(t, testConfig(t, storage.Map()))))
-	mustRebuild(t, storage.Map(), want)
+	return x
 }
 
 // A journal that has just begun has no record to compare an outbox with.
 func TestAStaleOutboxDoesNotContinueAnEmptyJournal(t *testing.T) {
 	storage := startStorage(t, 1)
-	x := open(t, directConfig(t, storage.Map()))
-	fund(t, x)
-	drained(t, x) // over empty shards, the journal would begin with these records
-	if err := x.BeginJournal(bounded(t)); err != nil {
-		t.Fatal(err)
-	}
+	x := withYoungJournal(t, testConfig(t, storage.Map()))
 	stale := testConfig(t, noStorage())
 	traded(t, storageless(stale), 7)
+	if err := (&files{config: &stale}).SetLabel(succession.Label{History: x.History()}); err != nil {
+		t.Fatal(err)
+	}
 	stale.Shards = storage.Map()
 	mustRefuse(t, stale, ErrDiverged, "the journal begins after", "move the outbox away")
 	tradeDurably(t, x, 10)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	outboxfiles "github.com/countinghouse/countinghouse/exchange/outbox/files"
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
@@ -23,11 +22,12 @@ const (
 	labelFormat = 1
 )
 
-// labelFile is the JSON file in an outbox's directory that names its history. Earlier releases ignore it.
+// labelFile is the JSON file in an outbox's directory that names its history.
 type labelFile struct {
 	Format int `json:"format"`
 	succession.Label
-	CRC32C string `json:"crc32c"` // of the values above, with a space between them
+	Level  feature.Level `json:"level"`
+	CRC32C string        `json:"crc32c"` // of the values above, with a space between them
 }
 
 func (l *labelFile) checksum() string {
@@ -50,16 +50,11 @@ func (f *files) Label() (succession.Label, error) {
 	case l.Format != labelFormat || l.Level > feature.Newest:
 		return l.Label, fmt.Errorf("%s: %w: format %d, feature level %d", path, record.ErrVersion, l.Format, l.Level)
 	}
-	if l.Level < feature.Journal { // an earlier release notes the journal only in its grant
-		if g, err := subscriber.ReadGrant(f.config.OutboxDir); err == nil && g.RequiresJournal() {
-			l.Level = feature.Journal
-		}
-	}
 	return l.Label, nil
 }
 
 func (f *files) SetLabel(label succession.Label) error {
-	l := labelFile{Format: labelFormat, Label: label}
+	l := labelFile{Format: labelFormat, Label: label, Level: feature.Newest}
 	l.CRC32C = l.checksum()
 	b, err := json.MarshalIndent(l, "", "  ")
 	if err != nil {

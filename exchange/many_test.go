@@ -6,10 +6,12 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -66,14 +68,22 @@ func TestIdleStreamsCostAStandbyLittle(t *testing.T) {
 	}
 }
 
-// A follower is not sent the ends of streams without news, but must notice if one of them has become shorter.
+// While the journal is sealed, a follower is not sent the ends of streams without news, but must notice if one of them has become shorter.
 func TestAFollowerNoticesALossInAnIdleStream(t *testing.T) {
-	x := open(t, directConfig(t, startStorage(t, 1).Map()))
+	m := startStorage(t, 1).Map()
+	x := open(t, testConfig(t, m))
 	fund(t, x) // the last record is in the accounts' stream
-	if err := x.WaitDrained(bounded(t)); err != nil {
+	published := closeDrained(t, x).GlobalSeq
+	c, err := client.New(m, client.Options{})
+	if err != nil {
 		t.Fatal(err)
 	}
-	ends, err := history.Of(x.Client()).ReadEnds(bounded(t), nil)
+	defer c.Close()
+	sealer := journal.Config{Storage: journal.Remote{Client: c, SearchTimeout: time.Minute, AnswerTimeout: time.Minute}, Incarnation: 99}
+	if err := sealer.Seal(bounded(t)); err != nil {
+		t.Fatal(err)
+	}
+	ends, err := history.Of(c).ReadEnds(bounded(t), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,13 +93,13 @@ func TestAFollowerNoticesALossInAnIdleStream(t *testing.T) {
 			read[shorter]++
 			read[symbols[2]]-- // another stream has taken the lost record's place
 		}
-		f := history.Of(x.Client()).FollowAfter(x.Published(), read)
+		f := history.Of(c).FollowAfter(published, read)
 		stored, err := f.Read(bounded(t), func(history.Transactions) error { return nil })
-		if err != nil && !want || stored != x.Published() || f.Lost() != want {
-			t.Errorf("%q is shorter: lost %t, %d of %d records stored, %v", shorter, f.Lost(), stored, x.Published(), err)
+		if err != nil && !want || stored != published || f.Lost() != want {
+			t.Errorf("%q is shorter: lost %t, %d of %d records stored, %v", shorter, f.Lost(), stored, published, err)
 		}
 	}
-	if seq, err := x.Client().LastSeq(bounded(t), symbols[1], client.Replica{}); err != nil || seq != ends[symbols[1]].Seq {
+	if seq, err := c.LastSeq(bounded(t), symbols[1], client.Replica{}); err != nil || seq != ends[symbols[1]].Seq {
 		t.Errorf("the last seq of %s: %d, %v", symbols[1], seq, err)
 	}
 }

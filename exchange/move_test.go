@@ -221,13 +221,9 @@ func TestWithAJournalAShardMayAppearDuringAStart(t *testing.T) {
 func TestAShardThatJoinsAYoungJournalBecomesComplete(t *testing.T) {
 	long.Scenario(t)
 	t.Parallel()
-	config := directConfig(t, startStorage(t, 1).Map())
+	config := testConfig(t, startStorage(t, 1).Map())
 	config.CheckpointEvery = time.Hour
-	x := open(t, config)
-	fund(t, x)
-	if err := x.BeginJournal(bounded(t)); err != nil {
-		t.Fatal(err)
-	}
+	x := withYoungJournal(t, config)
 	x.Client().Extend(startShards(t, []localcluster.Shard{{Name: "s3", Replicas: 1}}).Map())
 	until(t, "the new shard is complete", func() bool {
 		at, _ := x.Client().Position(bounded(t), "s3")

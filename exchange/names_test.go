@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
@@ -13,7 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// A long name waits for the feature level, and for ever if a pattern misleads. A standby learns the name from the records.
+// A long name waits if a pattern misleads. A standby learns the name from the records.
 func TestLongNamesFollowTheirFile(t *testing.T) {
 	long.Scenario(t)
 	const option, misled = "BTC-27DEC24-100000-C", "ETH-27DEC24-4000-C"
@@ -21,20 +20,11 @@ func TestLongNamesFollowTheirFile(t *testing.T) {
 		{Name: "s1", Instruments: []string{record.AccountStream}, Patterns: []string{"*"}, Replicas: 1},
 		{Name: "s2", Instruments: []string{"IF2501"}, Patterns: []string{"ETH-27DEC24*"}, Replicas: 1},
 	})
-	config := directConfig(t, storage.Map())
+	config := testConfig(t, storage.Map())
 	file := contractFile{t, filepath.Join(t.TempDir(), "instruments.yaml")}
 	file.write(contracts("IF2501", option, misled))
 	config.InstrumentFile = file.path
 	x := open(t, config)
-	if why := fmt.Sprint(x.Recovery().Postponed); x.Recovery().Listed != 1 || !strings.Contains(why, option+": a name of more than 16 characters needs feature level 3") {
-		t.Fatalf("%d are listed: %s", x.Recovery().Listed, why)
-	}
-	if err := x.BeginJournal(bounded(t)); err != nil {
-		t.Fatal(err)
-	}
-	closeDrained(t, x)
-	config.DeferJournal, config.CheckpointEvery = false, 10*time.Millisecond
-	x = open(t, config) // it raises the level while it runs
 	awaitListed(t, x, "IF2501", placement.Stream(option))
 	if err := x.WaitDrained(bounded(t)); err != nil {
 		t.Fatal(err)

@@ -7,7 +7,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -17,14 +16,13 @@ type postponed struct {
 	why     []error
 	unowned []record.Symbol // new instruments that wait for a shard
 	day     uint32
-	level   feature.Level
 	shards  *client.Map
 	tried   time.Time
 	pause   time.Duration // until the next try, if nothing else changes
 }
 
 func (x *Exchange) postpone(why []error) postponed {
-	return postponed{why: why, day: x.router.Day(), level: x.Level(), shards: x.client.Map(), tried: time.Now()}
+	return postponed{why: why, day: x.router.Day(), shards: x.client.Map(), tried: time.Now()}
 }
 
 // due reports whether postponed changes are worth another comparison of all instruments.
@@ -33,7 +31,7 @@ func (x *Exchange) due(p *postponed) bool {
 		return false
 	}
 	asked := x.claim(p.unowned, askTimeout)
-	return x.router.Day() != p.day || x.Level() != p.level || x.client.Map() != p.shards || time.Since(p.tried) >= p.pause || slices.ContainsFunc(p.why, passesSoon) ||
+	return x.router.Day() != p.day || x.client.Map() != p.shards || time.Since(p.tried) >= p.pause || slices.ContainsFunc(p.why, passesSoon) ||
 		slices.ContainsFunc(p.unowned, func(instrument record.Symbol) bool { return x.taken(instrument, asked) == nil })
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
@@ -123,9 +122,6 @@ func (r *Recorder) Admit(instruments []record.Symbol) error {
 func (r *Recorder) Checkpoint(globalSeq uint64, lastSeqs map[record.Symbol]uint64) {
 	r.x.writer.NoteCheckpoint(&core.Snapshot{GlobalSeq: globalSeq, Time: time.Now().UnixNano()}, lastSeqs)
 }
-
-// Level is Exchange.Level.
-func (r *Recorder) Level() feature.Level { return r.x.Level() }
 
 // Levels returns what the members have said of their feature levels.
 func (r *Recorder) Levels() *census.Levels { return r.levels }

@@ -113,12 +113,12 @@ func bytesOfLost(dir string) (bytes int64) {
 // judge also counts the records that are lost.
 func judge(ctx context.Context, c *succession.Config, disk *files, lost *loss.Loss) (v succession.Verdict, err error) {
 	disk.options.SegmentRecords = 0 // the outbox is only read, and the setting may have changed
-	known, err := statefile.Load(c.OutboxDir, c.Map.Cluster)
+	known, err := statefile.Load(c.OutboxDir, disk.config.Shards.Cluster)
 	if errors.Is(err, record.ErrVersion) {
 		return v, err
 	}
 	if err != nil { // a standby needs none
-		known = statefile.New(c.OutboxDir, c.Map.Cluster)
+		known = statefile.New(c.OutboxDir, disk.config.Shards.Cluster)
 	}
 	if v, err = c.Judge(ctx, known); err != nil || v.Lost == 0 {
 		return v, err

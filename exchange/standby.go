@@ -130,8 +130,7 @@ func (s *Standby) Close() error {
 }
 
 // TakeOver turns the standby into the active exchange. It fences the old one, applies its last stored records, and
-// accepts orders when it returns. Only before the journal has begun can stored records follow a gap. They are voided; none
-// of them was acknowledged as durable. There must be no outbox. The standby is unusable afterwards; after an error, call Follow
+// accepts orders when it returns. There must be no outbox. The standby is unusable afterwards; after an error, call Follow
 // again.
 func (s *Standby) TakeOver(ctx context.Context, config Config) (*Exchange, error) {
 	s.stop()

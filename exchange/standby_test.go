@@ -155,11 +155,11 @@ func TestStandbyFetchesACheckpoint(t *testing.T) {
 	}
 }
 
-// The exchange that takes over voids stored records that follow a gap, and they are reported as lost.
+// What a takeover leaves in the old outbox is reported as lost.
 func TestWhatIsGivenUpIsCountedAsLost(t *testing.T) {
 	long.Scenario(t)
 	storage := startStorage(t, 1)
-	active, passive := directConfig(t, storage.Map()), directConfig(t, storage.Map())
+	active, passive := testConfig(t, storage.Map()), testConfig(t, storage.Map())
 	x := open(t, active)
 	fund(t, x)
 	if err := x.WaitDrained(bounded(t)); err != nil {
@@ -178,7 +178,6 @@ func TestWhatIsGivenUpIsCountedAsLost(t *testing.T) {
 			t.Fatal(r.Reason)
 		}
 	}
-	delivered(t, x, 1)
 	x.config.CloseWait = time.Millisecond
 	x.Close()
 	up()
@@ -207,18 +206,18 @@ func TestAStandbyThatCouldNotTakeOver(t *testing.T) {
 	}
 }
 
-// A shard has lost records that the standby has applied. Only the active exchange's outbox has them, so the standby treats the
+// The journal's shard has lost records that the standby has applied. Only the active exchange's outbox has them, so the standby treats the
 // shards as unreachable and does not take over.
 func TestAStandbyWaitsForRecordsThatAShardHasLost(t *testing.T) {
 	long.Scenario(t)
 	storage := startStorage(t, 1)
-	x := open(t, directConfig(t, storage.Map()))
+	x := open(t, testConfig(t, storage.Map()))
 	fund(t, x)
 	trade(x, rand.New(rand.NewPCG(4, 9)), 300)
 	if err := x.WaitDrained(bounded(t)); err != nil {
 		t.Fatal(err)
 	}
-	s := follow(t, directConfig(t, storage.Map()))
+	s := follow(t, testConfig(t, storage.Map()))
 	caughtUp(t, s, x.Stats().Outbox.Published)
 	s.stop()
 	defer s.client.Close()
@@ -232,7 +231,7 @@ func TestAStandbyWaitsForRecordsThatAShardHasLost(t *testing.T) {
 		t.Fatal(err, heard)
 	}
 	storage.Kill()
-	if err := os.RemoveAll(storage.Of("s2")[0].DataDir); err != nil {
+	if err := os.RemoveAll(storage.Of("s1")[0].DataDir); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range storage.Members() {

@@ -134,8 +134,6 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 		return err
 	}
 	ex.SetLiveOrdersMax(r.config.LiveOrdersMax)
-	ex.AwaitUpgrade(r.Exchange.pastRollback)
-	ex.AwaitComplete(r.Exchange.complete)
 	ex.AwaitClock(r.config.isClockInDoubt)
 	if r.known.IDs > 0 { // a start without the shards stays in the previous id range: the outbox has every id issued from it
 		ex.BeginIDs(r.known.IDs)

@@ -10,12 +10,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
@@ -224,32 +222,4 @@ func TestAnAcceptedLossBranchesAndARepairDoesNot(t *testing.T) {
 	}
 	mustRefuse(t, own.config, lineage.ErrForeign, "part after record")
 	tradeDurably(t, y, 10)
-}
-
-func TestAnUpgradedHistoryIsNamedOnceAllCanFollow(t *testing.T) {
-	long.Scenario(t)
-	t.Parallel()
-	config := directConfig(t, startStorage(t, 1).Map())
-	traded(t, config, 1)
-	var partner, asked atomic.Uint32
-	partner.Store(uint32(feature.Journal))
-	config.DeferJournal, config.BeginJournal = false, true
-	config.PartnerLevel = func(context.Context) (feature.Level, error) {
-		asked.Add(1)
-		return feature.Level(partner.Load()), nil
-	}
-	x := open(t, config)
-	until(t, "the partner holds the level down", func() bool { return asked.Load() > 2 })
-	if s := journalState(t, x); x.Level() != feature.Journal || s.GetIdentity().Name() != "" {
-		t.Fatalf("level %d, %v", x.Level(), s)
-	}
-	partner.Store(uint32(feature.Named))
-	until(t, "all shards have the name", func() bool { return journalState(t, x).GetIdentity().GetAllNamed() })
-	tradeDurably(t, x, 50)
-	want := state(t, x)
-	closeAtOnce(x)
-	y := open(t, config)
-	if mustEqual(t, "the next start", want, state(t, y)); y.History() != x.History() || y.Recovery().Checkpoint == 0 {
-		t.Errorf("history %s after %s: %+v", y.History(), x.History(), y.Recovery())
-	}
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -176,12 +177,12 @@ func rebuildFails(t *testing.T, m *client.Map) {
 	}
 }
 
-// An outbox is lost when one shard has its records and the other does not. Durable records are kept, the rest are
+// An outbox is lost when one shard has its records, and the journal's has lost them. Earlier records are kept, the rest are
 // voided with AcceptLoss, and trading continues, even if it happens again.
 func TestLostOutboxInFrontOfUnevenShards(t *testing.T) {
 	long.Scenario(t)
 	storage := startStorage(t, 1)
-	config := directConfig(t, storage.Map())
+	config := testConfig(t, storage.Map())
 	config.CheckpointEvery = -1
 	x := open(t, config)
 	fund(t, x)
@@ -192,21 +193,16 @@ func TestLostOutboxInFrontOfUnevenShards(t *testing.T) {
 			t.Fatal(err)
 		}
 		kept := x.Stats().Outbox.Published
-		up := down(t, storage, "s2")
+		goBack := testcluster.Copy(t, storage, "s1")
 		trade(x, rng, 200)
-		delivered(t, x, 0)
-		if x.delivery.Durable() >= x.Stats().Outbox.Published {
-			t.Fatal("durable without its shard")
-		}
-		x.config.CloseWait = time.Millisecond
-		x.Close()
+		closeDrained(t, x)
 		if err := errors.Join(os.RemoveAll(config.OutboxDir), os.Remove(statefile.Path(config.OutboxDir))); err != nil {
 			t.Fatal(err)
 		}
-		up()
+		goBack()
 		rebuildFails(t, storage.Map())
 		config.AcceptLoss = false
-		mustRefuse(t, config, ErrDiverged, "--accept-loss", "cannot be replayed")
+		mustRefuse(t, config, ErrDiverged, "--accept-loss")
 		config.AcceptLoss = true
 		x = open(t, config)
 		if cut := x.Recovery().Cut; cut == nil || cut.From < kept || cut.To <= cut.From || len(cut.Records) == 0 {
@@ -228,25 +224,24 @@ func TestLostOutboxInFrontOfUnevenShards(t *testing.T) {
 func TestOutboxBehindOneShardAndAheadOfTheOther(t *testing.T) {
 	long.Scenario(t)
 	storage := startStorage(t, 1)
-	config := directConfig(t, storage.Map())
+	config := testConfig(t, storage.Map())
 	config.QuotaBytes = 6 << 20 // few enough files that no more are being made while they are copied
 	x := open(t, config)
 	fund(t, x)
 	rng := rand.New(rand.NewPCG(3, 4))
 	trade(x, rng, 100)
-	up := down(t, storage, "s2")
+	drained(t, x)
+	goBack := testcluster.Copy(t, storage, "s1")
 	trade(x, rng, 100)
-	delivered(t, x, 0)
+	drained(t, x)
 	held := x.Stats().Outbox.Published
 	behind := filepath.Join(t.TempDir(), "behind")
 	if err := copyFiles(behind, config.OutboxDir); err != nil {
 		t.Fatal(err)
 	}
 	trade(x, rng, 100)
-	delivered(t, x, 0)
-	x.config.CloseWait = time.Millisecond
-	x.Close()
-	up()
+	closeDrained(t, x)
+	goBack()
 	known := needsShards(behind)
 	if err := known.Store(); err != nil {
 		t.Fatal(err)
@@ -255,7 +250,7 @@ func TestOutboxBehindOneShardAndAheadOfTheOther(t *testing.T) {
 	if err := storage.AwaitLeaders(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	x = openSlowly(t, config, 80) // StorageWait does not limit a delivery that advances
+	x = openSlowly(t, config, 40) // StorageWait does not limit a delivery that advances
 	if cut := x.Recovery().Cut; cut == nil || cut.From < held {
 		t.Fatalf("the outbox held records up to %d, cut %+v", held, cut)
 	}
@@ -483,28 +478,23 @@ func resting(ctx context.Context, x *Exchange, sym record.Symbol) error {
 func TestMachineThatComesBackLate(t *testing.T) {
 	long.Scenario(t)
 	for _, c := range []struct {
-		name     string
-		running  bool // the other exchange still runs when the first comes back
-		delivers bool // a record after the undelivered one is stored, and must be voided
-	}{{"running", true, false}, {"ended", false, false}, {"uneven", true, true}, {"uneven and ended", false, true}} {
+		name    string
+		running bool // the other exchange still runs when the first comes back
+	}{{"running", true}, {"ended", false}} {
 		t.Run(c.name, func(t *testing.T) {
 			storage := startStorage(t, 1)
-			config := directConfig(t, storage.Map())
+			config := testConfig(t, storage.Map())
 			config.CheckpointEvery = -1
 			first := open(t, config)
 			fund(t, first)
 			if err := first.WaitDrained(bounded(t)); err != nil {
 				t.Fatal(err)
 			}
-			up := down(t, storage, "s2") // it owns IC2501 and IH2501
+			up := down(t, storage, "s1") // it has the journal
 			quick, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 			defer cancel()
 			if err := resting(quick, first, symbols[1]); !errors.Is(err, context.DeadlineExceeded) {
-				t.Fatalf("durable without its shard: %v", err)
-			}
-			if c.delivers {
-				_ = resting(quick, first, symbols[0]) // not durable either, because an earlier record is not
-				delivered(t, first, 0)
+				t.Fatalf("durable without the journal: %v", err)
 			}
 			first.config.CloseWait = time.Millisecond
 			first.Close()
@@ -512,8 +502,7 @@ func TestMachineThatComesBackLate(t *testing.T) {
 			if err := storage.AwaitLeaders(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			next := directConfig(t, storage.Map())
-			next.AcceptLoss = c.delivers
+			next := testConfig(t, storage.Map())
 			second := open(t, next)
 			for range 10 {
 				if err := resting(bounded(t), second, symbols[2]); err != nil {
@@ -535,26 +524,25 @@ func TestMachineThatComesBackLate(t *testing.T) {
 				}
 				want = closeDrained(t, second)
 			}
-			next.AcceptLoss = false
 			last := open(t, next)
 			mustEqual(t, "the other one's state", want, state(t, last))
 		})
 	}
 }
 
-// Another exchange writes between a start's reads of the stream ends. The start notices, and accepts nothing.
+// Another exchange writes between a start's survey and its fence. The start notices, and accepts nothing.
 func TestAnotherWritesWhileAStartFences(t *testing.T) {
 	long.Scenario(t)
-	for _, method := range []string{storagepb.Query_Instruments_FullMethodName, storagepb.Ingest_OpenStream_FullMethodName} {
-		for calls := 1; calls <= 6; calls++ {
+	for _, method := range []string{storagepb.Query_Instruments_FullMethodName, storagepb.Journal_Open_FullMethodName} {
+		for calls := 1; calls <= 2; calls++ {
 			t.Run(fmt.Sprintf("%s %d", filepath.Base(method), calls), func(t *testing.T) {
 				storage := startStorage(t, 1)
-				config := directConfig(t, storage.Map())
+				config := testConfig(t, storage.Map())
 				config.CheckpointEvery = -1
 				x := open(t, config)
 				fund(t, x)
 				closeDrained(t, x)
-				other := open(t, directConfig(t, storage.Map()))
+				other := open(t, testConfig(t, storage.Map()))
 				var seen atomic.Int64
 				var written atomic.Bool
 				config.Client.Dial = []grpc.DialOption{
@@ -595,12 +583,12 @@ func TestAnotherWritesWhileAStartFences(t *testing.T) {
 func TestAnotherWritesWhileALateStartFences(t *testing.T) {
 	long.Scenario(t)
 	storage := startStorage(t, 1)
-	config := directConfig(t, storage.Map())
+	config := testConfig(t, storage.Map())
 	config.CheckpointEvery = -1
 	x := open(t, config)
 	fund(t, x)
 	closeDrained(t, x)
-	other := open(t, directConfig(t, storage.Map()))
+	other := open(t, testConfig(t, storage.Map()))
 	var reached atomic.Bool
 	var write sync.Once
 	config.Client.Dial = []grpc.DialOption{
@@ -609,7 +597,7 @@ func TestAnotherWritesWhileALateStartFences(t *testing.T) {
 			if !reached.Load() {
 				return status.Error(codes.Unavailable, "not reached yet")
 			}
-			if called == storagepb.Ingest_OpenStream_FullMethodName {
+			if called == storagepb.Journal_Open_FullMethodName {
 				write.Do(func() {
 					if err := resting(ctx, other, symbols[1]); err != nil {
 						t.Error(err)
@@ -701,24 +689,5 @@ func TestALateFenceYields(t *testing.T) {
 	}
 	if err := x.Writes(bounded(t)); !errors.Is(err, ErrShards) {
 		t.Errorf("it could get a lease meanwhile: %v", err)
-	}
-}
-
-// Without a journal, durability is tracked for the shards that a start was given. It must not trade an instrument of another one.
-func TestAShardAppearsDuringAStart(t *testing.T) {
-	whole := startStorage(t, 1).Map()
-	traded(t, directConfig(t, whole), 1)
-	config := directConfig(t, &client.Map{Cluster: whole.Cluster, Shards: whole.Shards[:1:1]})
-	config.Instruments.Instruments = config.Instruments.Instruments[:1]
-	c, err := client.New(whole, config.Client) // as if Config.Follow had been fast
-	if err := errors.Join(err, config.complete()); err != nil {
-		t.Fatal(err)
-	}
-	x, err := start(t.Context(), config, c, nil)
-	if err == nil {
-		x.Close()
-	}
-	if err == nil || errors.Is(err, ErrShards) || !strings.Contains(err.Error(), "shard s2 has entered") {
-		t.Errorf("got %v", err)
 	}
 }

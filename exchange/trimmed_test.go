@@ -119,7 +119,7 @@ func TestStartAfterRecordsHaveLeft(t *testing.T) {
 func TestComesBackAfterItsLastRecordsHaveLeft(t *testing.T) {
 	long.Scenario(t)
 	storage := startStorage(t, 1)
-	config := directConfig(t, storage.Map())
+	config := testConfig(t, storage.Map())
 	config.CheckpointEvery = -1
 	x := open(t, config)
 	fund(t, x)
@@ -146,7 +146,9 @@ func TestComesBackAfterItsLastRecordsHaveLeft(t *testing.T) {
 	for _, m := range storage.Members() {
 		storage.ResumeNode(m.ID)
 	}
-	last := closeDrained(t, x)
+	closeDrained(t, x)
+	config.AcceptLoss = true // the journal begins again, without these records
+	last := closeDrained(t, open(t, config))
 	s, _, err := CheckpointDir(config).Newest()
 	if err != nil || s == nil || s.GlobalSeq != last.GlobalSeq {
 		t.Fatal(s, err)

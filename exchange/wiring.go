@@ -10,9 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
-	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -26,16 +24,17 @@ func (c *Config) succession(shards *client.Client) (*succession.Config, *files) 
 	return &succession.Config{
 		Shards: shards, Disk: disk, Checkpoints: sparseCheckpoints(*c), Saved: new(checkpoint.Newest),
 		Partner: c.fetchers(c.FetchCheckpoint), Archives: c.fetchers(c.Archives...),
-		Name: presence.Name(c.OutboxDir), Map: c.Shards, OutboxDir: c.OutboxDir, Log: c.Log, Clock: c.Clock,
-		Init: c.Init, AcceptLoss: c.AcceptLoss, BeginJournal: c.BeginJournal, DeferJournal: c.DeferJournal,
+		Name: presence.Name(c.OutboxDir), OutboxDir: c.OutboxDir, Log: c.Log, Clock: c.Clock,
+		Init: c.Init, AcceptLoss: c.AcceptLoss,
 		StorageWait: c.StorageWait, OfflineAfter: c.OfflineAfter, CheckpointEvery: c.CheckpointEvery,
 		Retention: journal.Retention{Keep: c.JournalKeep, BytesMax: uint64(c.JournalBytes)},
-		Yield:     c.Yield, MayDisplace: c.MayDisplace, OnFence: c.OnFence, PartnerLevel: c.partnerLevel, Engine: c.acceptForeign, MayBegin: c.MayBegin,
+		Yield:     c.Yield, MayDisplace: c.MayDisplace, OnFence: c.OnFence, PartnerLevel: c.PartnerLevel, Engine: c.acceptForeign, MayBegin: c.MayBegin,
 		MayContinue: c.MayContinue, AskLake: c.AskLake,
 		Journal: func(wait time.Duration) *journal.Config {
 			o := subscriber.Default()
 			return &journal.Config{
-				Storage: direct.Remote(shards, wait, wait), Log: c.Log, CheckEvery: o.AckTimeout, RetryMin: o.RetryMin, RetryMax: o.RetryMax,
+				Storage: journal.Remote{Client: shards, SearchTimeout: wait, AnswerTimeout: wait},
+				Log:     c.Log, CheckEvery: o.AckTimeout, RetryMin: o.RetryMin, RetryMax: o.RetryMax,
 				BatchRecords: cmp.Or(c.Delivery.BatchRecords, o.BatchRecords), Window: cmp.Or(c.Delivery.Window, o.Window), Linger: o.Linger,
 			}
 		},
@@ -61,16 +60,6 @@ func (c *Config) fetchers(sources ...checkpoint.Source) (all []succession.Fetche
 		}
 	}
 	return all
-}
-
-func (c *Config) partnerLevel(ctx context.Context) (feature.Level, error) {
-	switch {
-	case c.PartnerLevel != nil:
-		return c.PartnerLevel(ctx)
-	case c.PartnerKnowsJournal != nil:
-		return feature.Journal, c.PartnerKnowsJournal(ctx)
-	}
-	return feature.Known, nil
 }
 
 // ask puts a question to storage for an exchange that is not running. The client follows changes of the shard map.

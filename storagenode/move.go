@@ -137,7 +137,7 @@ func (m *moves) Offer(ctx context.Context, req *storagepb.Move) (*storagepb.Move
 			return nil, nil
 		}
 		if !shard.HasReserved() {
-			return nil, rpcerr.New(storagepb.Code_CODE_INVALID, "no journal has delivered to this shard: begin the journal first")
+			return nil, rpcerr.New(storagepb.Code_CODE_INVALID, "no journal has delivered to this shard: start the exchange or writer first")
 		}
 		offer := &storagepb.Move{Id: req.Id, Peer: req.Peer, Streams: req.Streams}
 		return &storagepb.MoveStep{Action: storagepb.MoveAction_MOVE_ACTION_OFFER, Move: offer}, checkBegin(shard, state.GetLeaving(), req, true)

@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -90,12 +91,17 @@ type writtenTo struct {
 
 func newWrittenTo(t *testing.T, n int) *writtenTo {
 	t.Helper()
-	w := &writtenTo{t: t, cluster: newCluster(t, n, patient)}
+	w := &writtenTo{t: t, cluster: newCluster(t, n, func(cfg *replica.Config) {
+		patient(cfg)
+		if len(cfg.Instruments) > 0 { // a member that joins learns them
+			cfg.Instruments = symbols("A", record.AccountStream)
+		}
+	})}
 	for _, m := range w.cluster.members {
 		w.members = append(w.members, client.Member{ID: m.id, Address: m.address})
 	}
 	w.leader()
-	shards := &client.Map{Cluster: clusterName, Shards: []client.Shard{{Name: shardName, Instruments: []string{"A"}, Members: slices.Clone(w.members)}}}
+	shards := &client.Map{Cluster: clusterName, Shards: []client.Shard{{Name: shardName, Instruments: []string{"A", record.AccountStream}, Members: slices.Clone(w.members)}}}
 	var err error
 	if w.client, err = client.New(shards, client.Options{AttemptTimeout: 2 * time.Second}); err != nil {
 		t.Fatal(err)
@@ -108,7 +114,7 @@ func newWrittenTo(t *testing.T, n int) *writtenTo {
 	}
 	t.Cleanup(func() { box.Close() })
 	if w.sub, err = subscriber.New(subscriber.Config{
-		OutboxDir: dir, Incarnation: 1, Shards: shards, Storage: subscriber.FromClient(w.client),
+		OutboxDir: dir, Incarnation: 1, Client: w.client,
 	}); err != nil {
 		t.Fatal(err)
 	}
@@ -134,9 +140,13 @@ func (w *writtenTo) delivered() {
 	w.t.Helper()
 	from := w.source.published()
 	eventually(w.t, "more is published", func() bool { return w.source.published() > from })
-	if err := w.sub.WaitDrained(testContext(w.t)); err != nil {
-		w.t.Fatal(err)
-	}
+	w.drain()
+}
+
+func (w *writtenTo) drain() {
+	w.t.Helper()
+	published := w.source.published()
+	eventually(w.t, "the shard has all records", func() bool { return w.sub.Stats().Cursor >= published })
 }
 
 func (w *writtenTo) setMembers() {
@@ -190,9 +200,7 @@ func TestAllMembersAreReplacedUnderASubscriber(t *testing.T) {
 	w.delivered()
 	w.source.stop()
 	last := w.source.published()
-	if err := w.sub.WaitDrained(testContext(t)); err != nil {
-		t.Fatal(err)
-	}
+	w.drain()
 	w.sameAsPublished()
 	var got []record.Record
 	err := w.client.Scan(testContext(t), record.MustSymbol("A"), client.Range{}, client.Replica{}, func(rs []record.Record) error {

@@ -116,9 +116,6 @@ exchange:
   instruments: ""
   # Maximum size of the outbox; the volume must be somewhat larger.
   quota: 4GiB
-  # Switch a cluster of an earlier release to the journal once all members and exchanges are upgraded. There is no
-  # rollback then. A new cluster has a journal in any case.
-  beginJournal: true
   # A second site; see docs/operating/second-site.md. Give each site the other's address.
   otherSite:
     # host:port of the other site's exchange Service.

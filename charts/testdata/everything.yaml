@@ -2969,7 +2969,6 @@ spec:
             - --partner=x-exchange-0:7070,x-exchange-1:7070
             - --takeover-after=600ms
             - --exporter=x-history-checkpoints:7300
-            - --begin-journal
             - --init
             - --tls-dir=/tls
           env:

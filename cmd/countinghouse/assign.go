@@ -45,9 +45,6 @@ func newAssign(s *settings) *cobra.Command {
 				present, err := c.Instruments(ctx, shard.Name, client.Replica{})
 				list := wanted.ListOf(shard.Name, present)
 				if err == nil {
-					err = checkReadsLongNames(ctx, c, shard, present, list)
-				}
-				if err == nil {
 					err = c.Reassign(ctx, shard.Name, list)
 				}
 				if cancel(); err != nil {

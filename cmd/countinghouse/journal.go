@@ -9,12 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
@@ -80,7 +75,6 @@ func newJournal(s *settings) *cobra.Command {
 		},
 	}
 	t.bind(cmd)
-	cmd.AddCommand(newJournalBegin(s))
 	return cmd
 }
 
@@ -144,7 +138,7 @@ func (r *journalReport) print(p *output.Printer) {
 		}
 	}
 	if r.Status == "absent" {
-		p.Line(`there is no journal: a new or restored cluster begins it with its exchange, an upgraded one with "countinghouse journal begin"`)
+		p.Line("there is no journal: the next start of the exchange or writer begins it")
 		return
 	}
 	p.Line("the journal is %s, and has the records after %s up to %s in %s", r.Status, output.Count(r.Start), output.Count(r.End), output.Bytes(r.Bytes))
@@ -172,43 +166,4 @@ func (r *journalReport) print(p *output.Printer) {
 	if r.Lake != "" {
 		p.Line("the backup is lake %s", r.Lake)
 	}
-}
-
-func newJournalBegin(s *settings) *cobra.Command {
-	var t target
-	cmd := &cobra.Command{
-		Use:   "begin ADDRESS",
-		Short: "Switch an upgraded cluster to the journal, through the active exchange at this host:port",
-		Long: "Switch an upgraded cluster to the journal, through the active exchange at this host:port.\n\n" +
-			"Trading goes on. It is refused until all members and both exchanges are upgraded. Afterwards they cannot be rolled back.",
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			transport, err := exchangeTransport(t.tlsDir)
-			if err != nil {
-				return err
-			}
-			conn, err := grpc.NewClient(args[0], grpc.WithTransportCredentials(transport), connlimit.Reserved())
-			if err != nil {
-				return program.Exit(program.ExitUsage, err)
-			}
-			defer conn.Close()
-			ctx, cancel := t.bounded(cmd.Context())
-			defer cancel()
-			switch _, err := pb.NewUpgradeClient(conn).BeginJournal(ctx, new(pb.BeginJournalRequest)); {
-			case status.Code(err) == codes.Unimplemented:
-				return errors.New("the exchange is of a release without a journal: upgrade it first")
-			case status.Code(err) == codes.FailedPrecondition:
-				return errors.New(status.Convert(err).Message())
-			case err != nil:
-				return reached(err)
-			case s.format == output.JSON:
-				return s.printer(cmd).JSON(map[string]string{"status": "open"})
-			}
-			s.printer(cmd).Line("the journal is open")
-			return nil
-		},
-	}
-	cmd.Flags().StringVar(&t.tlsDir, "tls-dir", "", "`directory` with tls.crt, tls.key and ca.crt of an operator")
-	cmd.Flags().Var(&t.timeout, "timeout", "give up after this `time`, such as 10s")
-	return cmd
 }

@@ -3,16 +3,12 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/shards/placement"
-	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // namesWait is how long a command asks the shards for long names. After that it shows symbols.
@@ -60,23 +56,4 @@ func nameOfArg(ctx context.Context, c *client.Client, from client.Replica, instr
 		return nil, program.Exit(program.ExitUsage, fmt.Errorf("%s was never listed: its symbol %s belongs to %s", instrument, stream, stated))
 	}
 	return names, nil
-}
-
-// checkReadsLongNames returns an error if a list has a shard's first long name, unless all members say that they can read
-// its symbol. A member of an earlier release would stop at such an entry of the log.
-func checkReadsLongNames(ctx context.Context, c *client.Client, shard client.Shard, present *storagepb.InstrumentsResponse, list []string) error {
-	derived := func(st *storagepb.InstrumentStats) bool { return placement.Derived(st.Instrument) }
-	if !slices.ContainsFunc(list, placement.Derived) || slices.ContainsFunc(present.GetInstruments(), derived) {
-		return nil
-	}
-	for _, m := range shard.Members {
-		st, err := c.BriefStatus(ctx, shard.Name, m.ID)
-		if err == nil && st.Knows() < feature.Named {
-			err = fmt.Errorf("it runs release %s: upgrade it", st.Version)
-		}
-		if err != nil {
-			return fmt.Errorf("shard %s gets names of more than %d characters once member %s says that it knows them: %w", shard.Name, record.SymbolSize, m.ID, err)
-		}
-	}
-	return nil
 }

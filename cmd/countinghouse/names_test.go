@@ -149,11 +149,6 @@ func TestLongNames(t *testing.T) {
 		t.Errorf("the shard map has lost a name: %v\n%s", err, text)
 	}
 
-	// A member that does not answer may be of an earlier release.
-	first := client.Shard{Name: "s1", Members: []client.Member{{ID: "absent"}}}
-	if err := checkReadsLongNames(t.Context(), x.Client(), first, nil, []string{placement.Stream(option)}); err == nil || !strings.Contains(err.Error(), "once member absent") {
-		t.Errorf("a shard's first long name: %v", err)
-	}
 	must(mapedit.Edit(shards, func(m *client.Map) error {
 		m.Shards[0].Instruments = append(m.Shards[0].Instruments, unlisted)
 		return nil

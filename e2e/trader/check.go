@@ -31,17 +31,6 @@ const (
 	checkPause = 50 * time.Millisecond
 )
 
-// named reports whether all shards have the history's name.
-func (t *trader) named(ctx context.Context, m *client.Map) (bool, error) {
-	c, err := client.New(m, client.Options{TLS: t.reader})
-	if err != nil {
-		return false, err
-	}
-	defer c.Close()
-	state, err := c.Journal(ctx)
-	return state.GetIdentity().GetAllNamed(), err
-}
-
 // check reads every stream from every member. Trading must be paused.
 func (t *trader) check(ctx context.Context, m *client.Map) (*Verdict, error) {
 	if !t.paused.Load() {

@@ -7,7 +7,6 @@
 //	POST /shards         follow these shards; the body is a shard map
 //	POST /pause /resume  pause or resume trading
 //	POST /durable?is=B   set whether requests wait until they are durable
-//	POST /named          whether the shards of the map in the body have a named history
 //	POST /check          compare the shards of the map in the body with the answers
 //
 // It uses only the network protocols of the exchange and the storage nodes.
@@ -126,13 +125,6 @@ func routes(ctx context.Context, t *trader) http.Handler {
 			return nil, err
 		}
 		return m, t.follow(ctx, m)
-	})
-	answer("POST /named", func(r *http.Request) (any, error) {
-		m, err := readMap(r.Body)
-		if err != nil {
-			return nil, err
-		}
-		return t.named(r.Context(), m)
 	})
 	answer("POST /check", func(r *http.Request) (any, error) {
 		m, err := readMap(r.Body)

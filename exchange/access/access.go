@@ -54,8 +54,6 @@ var Methods = identity.Access{
 	pb.Participants_SetLimits_FullMethodName:    operators,
 	pb.Participants_Restrictions_FullMethodName: anyone,
 
-	pb.Upgrade_BeginJournal_FullMethodName: operators,
-
 	pb.Control_Halt_FullMethodName:   operators,
 	pb.Control_Settle_FullMethodName: operators,
 	pb.Control_State_FullMethodName:  auditors,

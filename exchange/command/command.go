@@ -60,7 +60,6 @@ type flags struct {
 	takeoverAfter                        time.Duration
 	quota, journalBytes                  int64
 	journalKeep                          time.Duration
-	beginJournal                         bool
 	policy, subscriber                   string
 	segmentRecords, headroomRecords      int
 	liveOrdersMax, connectionsMax        int
@@ -128,7 +127,6 @@ func (f *flags) bind(cmd *cobra.Command) {
 	program.Sizes{FlagSet: fs}.BytesVar(&f.quota, "quota", 1<<30, "maximum size of the outbox's files, in bytes or with KiB, MiB, GiB or TiB")
 	program.Sizes{FlagSet: fs}.BytesVar(&f.journalBytes, "journal-bytes", exchange.DefaultJournalBytes, "size of the journal at which new orders are refused; it grows while a shard is away")
 	fs.DurationVar(&f.journalKeep, "journal-keep", exchange.DefaultJournalKeep, "how long the journal keeps records that all shards have")
-	fs.BoolVar(&f.beginJournal, "begin-journal", false, "switch a cluster of an earlier release to the journal as soon as all its programs are upgraded; there is no rollback then")
 	fs.StringVar(&f.policy, "policy", gateway.Reject.String(), "when the quota is used up: reject orders, or drop their records; drop is for simulators, and rules out rebuild and restart")
 	fs.IntVar(&f.segmentRecords, "segment-records", 0, "records in one file of the outbox, a multiple of 32, fixed at its creation (default 65536)")
 	fs.IntVar(&f.liveOrdersMax, "live-orders-max", core.DefaultLiveOrdersMax, "orders that may rest in one book")
@@ -157,7 +155,7 @@ func (f *flags) config(log *slog.Logger) (exchange.Config, error) {
 	c := exchange.Config{
 		OutboxDir: f.outbox, SegmentRecords: f.segmentRecords, HeadroomRecords: f.headroomRecords, LiveOrdersMax: f.liveOrdersMax, Init: f.init, AcceptLoss: f.acceptLoss,
 		StorageWait: f.storageWait, OfflineAfter: f.offlineAfter, CloseWait: f.closeWait, CheckpointEvery: f.checkpointEvery,
-		JournalBytes: f.journalBytes, JournalKeep: f.journalKeep, BeginJournal: f.beginJournal,
+		JournalBytes: f.journalBytes, JournalKeep: f.journalKeep,
 		InstrumentFile: f.instruments, Log: log, Progress: logProgress(log),
 		MayDisplace: func(uint64) bool { return f.displace },
 	}

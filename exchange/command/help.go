@@ -11,7 +11,7 @@ var helpLayout = help.Layout{
 		{Title: "Start and stop", Names: []string{"init", "storage-wait", "offline-after", "stop-grace", "close-wait"}},
 		{Title: "Backup and checkpoints", Names: []string{"exporter", "checkpoints-from", "checkpoint-every"}},
 		{Title: "Limits", Names: []string{"quota", "policy", "headroom-records", "segment-records", "live-orders-max", "connections-max"}},
-		{Title: "Journal", Names: []string{"journal-bytes", "journal-keep", "begin-journal"}},
+		{Title: "Journal", Names: []string{"journal-bytes", "journal-keep"}},
 		{Title: "Delivery to the shards", Names: []string{"preset", "batch-size", "linger", "window", "subscriber", "dial-from"}},
 		{Title: "Repairs that can lose records", Names: []string{"accept-loss", "displace"}},
 	},

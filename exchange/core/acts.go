@@ -5,16 +5,10 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// AwaitComplete sets the source of Complete. It must not turn false again.
-func (e *Exchange) AwaitComplete(complete func() bool) { e.complete = complete }
-
-// Complete reports whether records may be written that release 155ac92 could not replay.
-func (e *Exchange) Complete() bool { return e.complete == nil || e.complete() }
-
-// As runs requests whose transactions state an act, which may be nil. Before Complete they state nothing. Neither does
-// what the exchange does by itself meanwhile, such as activating stop orders.
+// As runs requests whose transactions state an act, which may be nil. What the exchange does by itself meanwhile, such
+// as activating stop orders, states nothing.
 func (e *Exchange) As(act *record.Act, operator bool, requests func()) {
-	if act != nil && e.Complete() {
+	if act != nil {
 		defer e.gw.Sign(e.gw.Sign(&gateway.Signature{Notes: act.Notes()}))
 	}
 	e.byOperator = operator
@@ -27,7 +21,7 @@ func (e *Exchange) ByOperator() bool { return e.byOperator }
 
 // askedBy returns the reason of a cancel that the running request asks for.
 func (e *Exchange) askedBy() record.CancelReason {
-	if e.byOperator && e.Complete() {
+	if e.byOperator {
 		return record.CancelByOperator
 	}
 	return record.CancelByUser
@@ -40,9 +34,6 @@ func (e *Exchange) Note(now int64, instrument record.Symbol, notes []record.Note
 	s := &e.accounts
 	if m := e.bySymbol.Get(&instrument); m != nil && !m.Expired {
 		s = &m.Stream
-	}
-	if !e.Complete() {
-		return 0
 	}
 	return e.gw.Noted(s, now, notes)
 }

@@ -21,9 +21,6 @@ func (e *Exchange) AdjustCash(now int64, a record.CashAdjusted) Receipt {
 		}
 		return res
 	}
-	if !e.Complete() {
-		return Receipt{Reason: risk.NotUpgraded}
-	}
 	if e.isClockInDoubt() {
 		return Receipt{Reason: risk.ClockInDoubt}
 	}

@@ -41,8 +41,6 @@ func (e *Exchange) Bust(now int64, t *bust.Trade, dryRun bool) (res Busted) {
 	switch {
 	case t.Busted:
 		return res
-	case !e.Complete():
-		return noBust(risk.NotUpgraded, "trade %d", t.TradeID)
 	case m == nil || t.Settled || t.Seq <= m.DaySeq:
 		return noBust(risk.TradeSettled, "trade %d", t.TradeID)
 	case e.isClockInDoubt():

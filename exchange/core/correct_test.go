@@ -65,20 +65,6 @@ func TestBustSeesWhatHappenedMeanwhile(t *testing.T) {
 	}
 }
 
-func TestCorrectionsAwaitTheUpgrade(t *testing.T) {
-	s := newScript(t)
-	s.e.AwaitComplete(func() bool { return false })
-	s.runAll(oneTrade)
-	for _, command := range []string{"bust X 1", "adjust 1 5"} {
-		if out := s.runAll(command); !strings.Contains(out, risk.NotUpgraded.String()) {
-			t.Errorf("%s: %s", command, out)
-		}
-	}
-	if out := s.runAll("desk sell X 1 close-any 1 @1000"); !strings.Contains(out, "resting") || strings.Contains(out, "display") {
-		t.Errorf("an operator's order: %s", out)
-	}
-}
-
 func TestTodayCanFollowAMistypedDay(t *testing.T) {
 	s := newScript(t)
 	s.now = time.Date(2026, 3, 4, 16, 0, 0, 0, time.UTC).UnixNano()
@@ -88,14 +74,12 @@ func TestTodayCanFollowAMistypedDay(t *testing.T) {
 		t.Errorf("without unusual: %+v", res)
 	}
 	for _, c := range []struct {
-		day      uint32
-		complete bool
-		want     risk.Reason
+		day  uint32
+		want risk.Reason
 	}{
-		{20260304, false, risk.NotUpgraded}, {20250304, true, risk.BadDay}, {20270304, true, risk.BadDay},
-		{20260304, true, risk.OK}, {20260304, true, risk.BadDay}, {20260303, true, risk.BadDay}, {20260305, true, risk.OK},
+		{20250304, risk.BadDay}, {20270304, risk.BadDay},
+		{20260304, risk.OK}, {20260304, risk.BadDay}, {20260303, risk.BadDay}, {20260305, risk.OK},
 	} {
-		s.e.AwaitComplete(func() bool { return c.complete })
 		if res := s.e.SettleBack(s.now, c.day, prices); res.Reason != c.want {
 			t.Errorf("%+v: %+v", c, res)
 		}

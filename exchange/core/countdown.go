@@ -55,8 +55,6 @@ func (e *Exchange) admitCountdown(c *Countdown) risk.Reason {
 	case c.Instrument != record.Symbol{} && e.bySymbol.Get(&c.Instrument) == nil:
 		return risk.UnknownInstrument
 	case c.Millis == 0:
-	case !e.upgraded():
-		return risk.NotUpgraded
 	case e.countdowns.Full(c.Account):
 		return risk.TooManyCountdowns
 	}

@@ -65,8 +65,6 @@ type Exchange struct {
 
 	countdowns   countdown.List
 	countdownsAt uint64      // no record of a countdown has a higher global sequence number
-	upgraded     func() bool // see AwaitUpgrade
-	complete     func() bool // see AwaitComplete
 	clockDoubt   func() bool // see AwaitClock
 	byOperator   bool        // see As
 }
@@ -100,7 +98,6 @@ func empty() *Exchange {
 		accounts: gateway.Stream{Symbol: accountSymbol}, calendars: calendar.None{},
 
 		liveOrdersMax: DefaultLiveOrdersMax,
-		upgraded:      func() bool { return true },
 	}
 }
 
@@ -188,10 +185,6 @@ func (e *Exchange) pool(m *market.Market) {
 
 // Follow sets the calendars for listings and settlements. Without calendars, a new instrument trades at once.
 func (e *Exchange) Follow(c calendar.Source) { e.calendars = c }
-
-// AwaitUpgrade makes the exchange refuse reduce-only orders and countdowns while upgraded returns false. Release f7594b1
-// could not replay their records.
-func (e *Exchange) AwaitUpgrade(upgraded func() bool) { e.upgraded = upgraded }
 
 // Halt stops trading in an instrument. Orders and amends are refused, cancels are
 // accepted. Halting a halted instrument changes nothing.

@@ -13,10 +13,10 @@ import (
 
 func isForced(o *order.Order) bool { return o.Forced }
 
-// force marks an operator's order, if the mark may be written yet. An iceberg stays an ordinary order, because the mark
+// force marks an operator's order. An iceberg stays an ordinary order, because the mark
 // takes the place of the display size; see record.OrderInsert.Forced.
 func (e *Exchange) force(n *NewOrder, d *order.Order) {
-	d.Forced = !d.Offset.Opens() && e.Complete() && n.Display == 0 && n.Volume < record.DisplayMax
+	d.Forced = !d.Offset.Opens() && n.Display == 0 && n.Volume < record.DisplayMax
 }
 
 // clearWay cancels the traders' orders that claim the lots of the forced order d. They may be too many for one

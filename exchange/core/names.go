@@ -1,7 +1,6 @@
 package core
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
@@ -10,9 +9,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/record"
 )
-
-// ErrLongName says why a long name cannot be listed before Complete.
-var ErrLongName = errors.New("a name of more than 16 characters needs feature level 3: finish the upgrade of all programs")
 
 // Name returns the name of an instrument that is listed or was. For any other, it returns the symbol's text.
 func (e *Exchange) Name(instrument record.Symbol) string {
@@ -37,8 +33,6 @@ func (e *Exchange) checkName(terms *order.Instrument) error {
 	case !terms.Symbol.Derived():
 	case terms.LongName == "":
 		err = fmt.Errorf("instrument %s: the symbol is derived from a long name: give that name", terms.Symbol)
-	case taken == "" && !e.Complete():
-		err = fmt.Errorf("instrument %s: %w", terms.LongName, ErrLongName)
 	default:
 		err = terms.CheckName(taken)
 	}

@@ -76,10 +76,7 @@ func TestLongNamesThatAreRefused(t *testing.T) {
 			t.Errorf("%s: got %v, want %q and no record", terms.Name(), err, want)
 		}
 	}
-	first, upgraded := termsNamed(t, twin), false
-	e.AwaitComplete(func() bool { return upgraded })
-	refuses(first, "needs feature level 3")
-	upgraded = true
+	first := termsNamed(t, twin)
 	bare, wrong := first, first
 	bare.LongName, wrong.LongName = "", "BTC-27DEC24-100000-C"
 	refuses(bare, "give that name")

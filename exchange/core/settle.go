@@ -45,8 +45,6 @@ func (e *Exchange) SettleBack(now int64, day uint32, prices []SettlementPrice) S
 	switch {
 	case !e.mayGoBack(now, day):
 		return e.Settle(now, day, prices)
-	case !e.Complete():
-		return Settled{Reason: risk.NotUpgraded}
 	case len(e.expired()) == len(e.markets):
 		return badPrice("all instruments have expired; list one without a last trading day first")
 	}

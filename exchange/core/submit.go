@@ -29,9 +29,6 @@ func (e *Exchange) Submit(now int64, n *NewOrder) (res Result) {
 		if n.ValidUntil != 0 && n.ValidUntil <= e.passed(m, e.day) {
 			return e.Refuse(now, n, risk.BadDay)
 		}
-		if draft.Offset.Reduces() && !e.upgraded() {
-			return e.Refuse(now, n, risk.NotUpgraded)
-		}
 		// A stop order decides when it triggers, unless its account may place only closing orders.
 		if draft.Offset == record.Net && (n.Trigger == 0 || e.participants.Refuses(draft.AccountIndex, record.Net)) && e.mustClose(m, draft) {
 			draft.Offset = m.Terms.Closes(record.CloseAny)

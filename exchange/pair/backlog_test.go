@@ -136,7 +136,7 @@ func (w *world) deliver(ctx context.Context, dir string) {
 		return
 	}
 	defer c.Close()
-	p, err := subscriber.NewProcess(subscriber.ProcessConfig{OutboxDir: dir, Shards: w.direct, Storage: subscriber.FromClient(c)})
+	p, err := subscriber.NewProcess(subscriber.ProcessConfig{OutboxDir: dir, Client: c})
 	if err == nil {
 		err = p.Run(ctx)
 	}

@@ -25,10 +25,6 @@ func TestCorrectionsAcrossAHandover(t *testing.T) {
 	x, ctx := w.fund(), t.Context()
 	_, _, other := w.connect(x)
 	awaitStandby(t, other)
-	w.until("the newest level", func() (complete bool) {
-		x.Router().Query(func(_ int64, e *core.Exchange) { complete = e.Complete() })
-		return complete
-	})
 	must := func(_ any, err error) {
 		t.Helper()
 		if err != nil {

@@ -22,21 +22,16 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// Each exchange has its own copy of the shard map. A standby whose copy lacks a shard could not deliver there. Without a
-// journal, that shard's records even look lost, and a takeover would void everything after the first of them.
+// Each exchange has its own copy of the shard map. A standby whose copy lacks a shard could not deliver there.
 func TestNoTakeoverWithAnIncompleteShardMap(t *testing.T) {
 	long.Scenario(t)
-	t.Run("journal", func(t *testing.T) { incompleteShardMap(t, false) })
-	t.Run("no journal", func(t *testing.T) { incompleteShardMap(t, true) })
-}
-
-func incompleteShardMap(t *testing.T, deferJournal bool) {
 	const later = "IH2501"
 	w := newWorldOf(t, 1,
 		localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", record.AccountStream}, Replicas: 1},
@@ -58,7 +53,6 @@ func incompleteShardMap(t *testing.T, deferJournal bool) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
-	w.deferJournal = deferJournal
 	w.takeoverAfter = time.Second // so that a busy machine causes no takeover of its own
 	w.start(ctx, &running)
 	x := w.fund()
@@ -77,9 +71,9 @@ func incompleteShardMap(t *testing.T, deferJournal bool) {
 	w.until("the standby hears that the account is durable", func() bool {
 		r := w.nodes[active].driver.Request(pb.PairRole_PAIR_ROLE_ACTIVE)
 		answer, err := w.nodes[standby].Heartbeat(ctx, r)
-		return err == nil && r.DurableThrough >= opened.GlobalSeq && (deferJournal || answer.Obstacle != "")
+		return err == nil && r.DurableThrough >= opened.GlobalSeq && answer.Obstacle != ""
 	})
-	if !deferJournal && w.nodes[active].driver.Prepared(ctx) == nil {
+	if w.nodes[active].driver.Prepared(ctx) == nil {
 		t.Error("a handover would begin")
 	}
 	defer w.net.Impose(netfault.Fault{Blackhole: true}, netfault.Both(names[0], names[1])...)()
@@ -211,38 +205,29 @@ func TestAnExchangeWithoutAnOutboxGivesWay(t *testing.T) {
 	}
 }
 
-// A standby would void the records after the gap, though the partner's outbox may still fill it.
+// The partner's outbox may still fill the gap, so the start must not take itself for succeeded.
 func TestAFirstStartThatFindsAGapDoesNotStandBy(t *testing.T) {
 	long.Scenario(t)
 	w := newWorldOf(t, 1, localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501"}, Replicas: 1},
 		localcluster.Shard{Name: "s2", Instruments: []string{record.AccountStream}, Replicas: 1})
 	config := exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}
-	config.CloseWait, config.DeferJournal = time.Millisecond, true
 	x, err := exchange.Open(t.Context(), config)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer x.Close()
-	lagging := w.cluster.Of("s2")[0].ID
-	if err := errors.Join(x.WaitDurable(t.Context(), x.Router().OpenAccount(1).GlobalSeq), w.cluster.KillNode(lagging)); err != nil {
+	x.Router().OpenAccount(1)
+	if err := x.WaitDrained(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	goBack := testcluster.Copy(t, w.cluster, "s2")
 	x.Router().Deposit(1, 1_000_000_00, 0)
 	symbol := record.MustSymbol("IF2501")
 	order := x.Router().Submit(&core.NewOrder{Instrument: symbol, Account: 1, Side: record.Buy, Offset: record.Open, Price: 19607, Volume: 1})
-	for stored := false; !stored; time.Sleep(time.Millisecond) {
-		held, err := x.Client().Instruments(t.Context(), "s1", client.Replica{})
-		if err != nil || order.Status != core.Resting {
-			t.Fatal(order, err)
-		}
-		for _, stream := range held.Instruments {
-			stored = stored || stream.LastGlobalSeq >= order.GlobalSeq
-		}
+	if closed, err := x.Close(); err != nil || !closed.Drained || order.Status != core.Resting {
+		t.Fatal(order, err)
 	}
-	_, err = x.Close()
-	if err := errors.Join(err, w.cluster.StartNode(t.Context(), lagging)); err != nil {
-		t.Fatal(err)
-	}
+	goBack()
 	n := newNode(t, "127.0.0.1:1")
 	n.base.Store(new(config))
 	n.base.Load().OutboxDir = filepath.Join(t.TempDir(), "outbox")

@@ -219,34 +219,6 @@ func TestLongRequestsAreNoSilence(t *testing.T) {
 	})
 }
 
-// Without a journal, a takeover needs every shard, also one that has all its records and gets no new ones.
-func TestNoHandoverWithoutAnIdleShard(t *testing.T) {
-	long.Scenario(t)
-	w := newWorldOf(t, 1,
-		localcluster.Shard{Name: "s1", Instruments: []string{"IH2501"}, Replicas: 1},
-		localcluster.Shard{Name: "s2", Instruments: []string{"IF2501", "IC2501", record.AccountStream}, Replicas: 1})
-	w.deferJournal = true
-	w.takeoverAfter = 3 * time.Second // as in TestNoHandoverWithoutStorage
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer cancel()
-	w.start(ctx, &running)
-	x := w.fund()
-	active, conn, other := w.connect(x)
-	awaitStandby(t, other)
-	if err := w.nodes[active].driver.Prepared(ctx); err != nil {
-		t.Fatal(err)
-	}
-	w.net.Impose(netfault.Fault{Blackhole: true}, append(netfault.Both(names[0], store), netfault.Both(names[1], store)...)...)
-	if _, err := pb.NewPairClient(conn).Handover(ctx, &pb.HandoverRequest{}); status.Code(err) != codes.FailedPrecondition {
-		t.Errorf("the handover: %v", err)
-	}
-	if r := x.Router().Deposit(1, 5, 77); r.Reason != risk.OK {
-		t.Errorf("after the attempt: %v", r.Reason)
-	}
-}
-
 // A shard with full disks answers reads. A standby that fenced its journal would stop the active exchange, and could
 // not start.
 func TestNoChangeOfRolesWhileAShardIsFull(t *testing.T) {

@@ -71,8 +71,6 @@ type world struct {
 	intercept grpc.UnaryClientInterceptor
 	// external is exchange.Config.ExternalSubscriber.
 	external bool
-	// deferJournal is exchange.Config.DeferJournal.
-	deferJournal bool
 	// set and follow are exchange.Config.Instruments and Follow.
 	set    order.Set
 	follow func(context.Context, *client.Client)
@@ -156,7 +154,7 @@ func (w *world) start(ctx context.Context, running *sync.WaitGroup) {
 			defer n.Close()
 			err := n.Run(own, exchange.Config{
 				Shards: w.shards, Instruments: w.set, OutboxDir: cmp.Or(w.dirs[i], filepath.Join(t.TempDir(), "outbox")), SegmentRecords: 4096, QuotaBytes: 64 << 20,
-				ExternalSubscriber: w.external, Follow: w.follow, DeferJournal: w.deferJournal,
+				ExternalSubscriber: w.external, Follow: w.follow,
 				StorageWait: 3 * time.Second, OfflineAfter: 100 * time.Millisecond, CloseWait: w.closeWait, CheckpointEvery: 100 * time.Millisecond,
 				Client: client.Options{AttemptTimeout: 300 * time.Millisecond, RetryPauseMax: 50 * time.Millisecond, MembersEvery: w.membersEvery, Dial: options}, Log: logger,
 			}, s)

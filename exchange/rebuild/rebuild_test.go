@@ -130,7 +130,7 @@ func (c *coverage) check(t *testing.T) {
 		switch why {
 		case risk.Overloaded, risk.TooManyRequests, risk.Malformed, risk.UnknownInstrument, risk.UnknownParticipant, risk.OffTick, risk.AccountExists, risk.BadAccount, risk.BadDay,
 			risk.BadPrices, risk.BadTerms, risk.Unavailable, risk.Uncertain, risk.TooOld, risk.NotYourOrder, risk.NotYourAccount,
-			risk.NotUpgraded, risk.TooManyCountdowns, risk.ForcedClose, risk.UnknownTrade, risk.TradeSettled, risk.ClockInDoubt:
+			risk.TooManyCountdowns, risk.ForcedClose, risk.UnknownTrade, risk.TradeSettled, risk.ClockInDoubt:
 			continue // this flow does not cause them
 		}
 		if c.refused[why] == 0 {

@@ -121,8 +121,8 @@ const (
 	TooOld
 	// ReduceOnly: the net position leaves nothing for a reduce-only order, or too little for one that is FOK.
 	ReduceOnly
-	// NotUpgraded: the request needs records that an earlier release cannot replay, and the upgrade is not finished.
-	NotUpgraded
+	// retired was "not-upgraded". Its number is not used again.
+	retired
 	// TooManyCountdowns: the account or the exchange has the maximum number of countdowns.
 	TooManyCountdowns
 	// ForcedClose: the request would change or displace an operator's closing order.
@@ -182,7 +182,6 @@ var names = [reasonLimit]struct{ name, message string }{
 	Uncertain:            {"uncertain", "another exchange may have taken over during the request: ask it for the outcome"},
 	TooOld:               {"too-old", "the exchange has forgotten whether it executed a request with this id, and has not executed this one: look for the outcome in the account's records"},
 	ReduceOnly:           {"reduce-only", "the order is reduce-only, and the account has no position for it to reduce, or its other orders close that first"},
-	NotUpgraded:          {"not-upgraded", "the request needs records that an earlier release cannot read; upgrade all storage nodes and exchanges, and if there is no journal yet, run: countinghouse journal begin"},
 	TooManyCountdowns:    {"too-many-countdowns", "the account or the exchange has reached its limit of countdowns; stop one, or use one for all instruments"},
 	ForcedClose:          {"forced-close", "an operator's order is closing the position, and this request would change or displace it; only an operator can cancel that order"},
 	UnknownTrade:         {"unknown-trade", "the instrument's shard has no trade of that id; for one that is only in the lake, adjust cash instead"},
@@ -192,7 +191,7 @@ var names = [reasonLimit]struct{ name, message string }{
 
 // String returns the reason's name, such as "insufficient-funds"; "" for OK.
 func (r Reason) String() string {
-	if r < reasonLimit {
+	if r < reasonLimit && r != retired {
 		return names[r].name
 	}
 	return fmt.Sprintf("reason-%d", uint8(r))
@@ -210,7 +209,9 @@ func (r Reason) Message() string {
 func Reasons() []Reason {
 	all := make([]Reason, 0, reasonLimit-1)
 	for r := OK + 1; r < reasonLimit; r++ {
-		all = append(all, r)
+		if r != retired {
+			all = append(all, r)
+		}
 	}
 	return all
 }

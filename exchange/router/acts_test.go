@@ -2,7 +2,6 @@ package router
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/core"
@@ -14,11 +13,10 @@ import (
 var night = &record.Act{Author: "night", Reason: "why"}
 
 // signedDay returns an exchange whose acts have led to a stop order's trigger, and its records.
-func signedDay(t *testing.T, complete bool) (*core.Exchange, []record.Record) {
+func signedDay(t *testing.T) (*core.Exchange, []record.Record) {
 	t.Helper()
 	sink, x := gateway.NewMemory(1<<13, 0), terms().Symbol
 	e := core.New(gateway.New(sink, gateway.Options{Currency: "USD"}))
-	e.AwaitComplete(func() bool { return complete })
 	if _, err := e.ListInstrument(1, terms()); err != nil || e.Note(1, record.Symbol{}, night.Notes()) != 0 {
 		t.Fatal("a note begins the account stream", err)
 	}
@@ -45,7 +43,7 @@ func signedDay(t *testing.T, complete bool) (*core.Exchange, []record.Record) {
 }
 
 func TestEachTransactionOfAnActIsSignedAndReplays(t *testing.T) {
-	e, records := signedDay(t, true)
+	e, records := signedDay(t)
 	p, first := core.NewReplayer(), 0
 	var signed []string
 	for i := range records {
@@ -87,15 +85,6 @@ func TestEachTransactionOfAnActIsSignedAndReplays(t *testing.T) {
 	want, _ := e.Answer(1, 3)
 	if got, ok := next.Answer(1, 3); !ok || got != want || next.Deposit(5, 1, 1e6, 5) != e.Deposit(5, 1, 1e6, 5) {
 		t.Error("a retry gets another answer after a replay")
-	}
-}
-
-func TestNothingIsSignedBelowTheLevel(t *testing.T) {
-	_, records := signedDay(t, false)
-	if i := slices.IndexFunc(records, func(r record.Record) bool {
-		return r.IsNote() || r.Type == record.TypeOrderCancel && r.OrderCancel().Reason == record.CancelByOperator
-	}); i >= 0 {
-		t.Error(&records[i])
 	}
 }
 

@@ -83,10 +83,9 @@ func (s *Server) final(ctx context.Context, globalSeq uint64) bool {
 
 // deeds are the administrative calls that write no record of their own.
 var deeds = map[string]string{
-	pb.Pair_Handover_FullMethodName:        "asked for a handover",
-	pb.Takeover_AcceptLoss_FullMethodName:  "asked to accept a loss",
-	pb.Upgrade_BeginJournal_FullMethodName: "asked to begin the journal",
-	pb.Sites_Switch_FullMethodName:         "asked for a switch to the other site",
+	pb.Pair_Handover_FullMethodName:       "asked for a handover",
+	pb.Takeover_AcceptLoss_FullMethodName: "asked to accept a loss",
+	pb.Sites_Switch_FullMethodName:        "asked for a switch to the other site",
 }
 
 // actUnary is an interceptor that records deeds. It also withholds an answer with not_durable if this exchange is no longer

@@ -32,7 +32,6 @@ var grpcCodes = map[risk.Reason]codes.Code{
 	risk.TooManyRequests:      codes.ResourceExhausted,
 	risk.Overloaded:           codes.ResourceExhausted,
 	risk.TooManyCountdowns:    codes.ResourceExhausted,
-	risk.NotUpgraded:          codes.FailedPrecondition,
 	risk.ClockInDoubt:         codes.FailedPrecondition,
 	risk.Unavailable:          codes.Unavailable,
 	risk.Uncertain:            codes.Unknown,

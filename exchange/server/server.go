@@ -166,7 +166,7 @@ type Server struct {
 // is all of them together.
 var services = []string{
 	"", pb.OrderEntry_ServiceDesc.ServiceName, pb.MarketData_ServiceDesc.ServiceName,
-	pb.Accounts_ServiceDesc.ServiceName, pb.Participants_ServiceDesc.ServiceName, pb.Control_ServiceDesc.ServiceName, pb.Upgrade_ServiceDesc.ServiceName,
+	pb.Accounts_ServiceDesc.ServiceName, pb.Participants_ServiceDesc.ServiceName, pb.Control_ServiceDesc.ServiceName,
 	pb.Countdowns_ServiceDesc.ServiceName, pb.Operations_ServiceDesc.ServiceName, pb.BatchEntry_ServiceDesc.ServiceName,
 }
 
@@ -212,7 +212,6 @@ func (s *Server) serving(age time.Duration) *grpc.Server {
 	pb.RegisterOrderEntryServer(g, &orderEntry{Server: s})
 	pb.RegisterBatchEntryServer(g, &orderEntry{Server: s})
 	pb.RegisterCountdownsServer(g, &countdowns{Server: s})
-	pb.RegisterUpgradeServer(g, &upgrade{Server: s})
 	pb.RegisterMarketDataServer(g, &marketData{Server: s})
 	pb.RegisterAccountsServer(g, &accounts{Server: s})
 	pb.RegisterParticipantsServer(g, &restrictions{Server: s})

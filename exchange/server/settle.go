@@ -223,8 +223,8 @@ func (o *operations) propose(ctx context.Context, x Backend, r *pb.SettleRequest
 
 // scratchCopy returns a snapshot, and an exchange in that state whose records go nowhere.
 func scratchCopy(x Backend) (*core.Snapshot, *core.Exchange, error) {
-	complete, newDay := false, core.NewDay(nil)
-	x.Router().Query(func(_ int64, e *core.Exchange) { complete, newDay = e.Complete(), e.NewDay() })
+	newDay := core.NewDay(nil)
+	x.Router().Query(func(_ int64, e *core.Exchange) { newDay = e.NewDay() })
 	s, _ := x.Router().SparseSnapshot()
 	if s == nil {
 		return nil, nil, statusOf(risk.Unavailable, "")
@@ -239,7 +239,6 @@ func scratchCopy(x Backend) (*core.Snapshot, *core.Exchange, error) {
 		return nil, nil, status.Errorf(codes.Internal, "the state cannot be copied: %v", err)
 	}
 	e.Follow(tradingDays{of: x.Config().Instruments.Calendars})
-	e.AwaitComplete(func() bool { return complete })
 	e.OnNewDay(newDay)
 	return s, e, nil
 }

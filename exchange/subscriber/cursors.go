@@ -42,18 +42,17 @@ func (k *kept) Retain(after uint64) error {
 	return err
 }
 
-// position implements journal.Outbox. Behind a journal there is only one. It is copied to the cursors of all shards,
-// where exchanges of every release look for it.
+// position implements journal.Outbox. It is copied to the cursors of all shards, where the exchange looks for it.
 type position struct {
 	kept
 	of      *Subscriber
 	cursors []*outbox.Reader
-	senders []*sender
 }
 
-func (s *Subscriber) position(senders []*sender, cursors ...*outbox.Reader) *position {
+func (s *Subscriber) position() *position {
+	cursors := s.readers()
 	lead := slices.MaxFunc(cursors, func(a, b *outbox.Reader) int { return cmp.Compare(a.Cursor(), b.Cursor()) }) // a new shard's begins at the oldest record
-	return &position{kept: kept{Reader: lead}, of: s, cursors: cursors, senders: senders}
+	return &position{kept: kept{Reader: lead}, of: s, cursors: cursors}
 }
 
 func (c *position) Durable() uint64 { return c.Cursor() }
@@ -63,21 +62,13 @@ func (c *position) SetDurable(globalSeq uint64) {
 	for _, r := range c.cursors {
 		r.SetCursor(globalSeq)
 	}
-	if sd := c.senders[0]; sd.own == c {
-		sd.stats.oldest.Store(0)
-		c.noteOldest()
-		sd.cursor.raise(globalSeq)
-	}
 	c.of.moved()
 }
 
-// noteOldest tells the senders that had no lag since when they have one. c may be nil.
+// noteOldest tells the senders that had no lag since when they have one.
 func (c *position) noteOldest() {
-	if c == nil {
-		return
-	}
 	if r, ok := c.At(c.Cursor() + 1); ok {
-		for _, sd := range c.senders {
+		for _, sd := range c.of.senders {
 			sd.stats.oldest.CompareAndSwap(0, r.Time)
 		}
 	}
@@ -113,10 +104,10 @@ func (c *position) Await(ctx context.Context, after uint64, d time.Duration) {
 	}
 }
 
-// openFormer opens the cursors of shards that have left the map. They move on behind the journal with the others, because
+// openFormer opens the cursors of shards that have left the map. They move on with the others, because
 // the outbox recycles behind them, and the exchange may still watch them.
 func (s *Subscriber) openFormer() error {
-	names, err := FormerCursorNames(s.config.OutboxDir, s.config.Shards)
+	names, err := FormerCursorNames(s.config.OutboxDir, s.shards)
 	for _, name := range names {
 		r, err := outbox.OpenReader(s.config.OutboxDir, name)
 		if err != nil {

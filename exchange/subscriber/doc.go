@@ -3,15 +3,8 @@
 // It connects the outbox's files to a Pipeline of internal/recovery/journal. A writer makes all records durable in the journal, in
 // order, and a sender for each shard copies them on. The outbox then has one position, which all shards' cursors repeat.
 //
-// # Without a journal
-//
-// The senders read the outbox instead of the journal before the journal of an upgraded cluster begins, and in a Subscriber
-// that runs by itself. Each has its own cursor then: the global sequence number up to which every record of its shard is
-// durable on a quorum. It sends what there is, in a window of batches, and sends again when that is stored.
-//
-// After any error a sender ends its session. It reopens its streams with the next epoch, and skips the records that the
-// shard already has. The upper 32 bits of an epoch are the exchange's incarnation, the next 16 the tenure (see below), and
-// the lowest 16 count its sessions. While a shard is down, its records stay in the outbox.
+// Each write has an epoch. Its upper 32 bits are the exchange's incarnation, the next 16 the tenure (see below), and the
+// lowest 16 count the sessions. After any error the writer ends its session, and reopens the journal with the next epoch.
 //
 // # In the exchange's process or beside it
 //
@@ -19,15 +12,13 @@
 // another process; either way, the two communicate through files in the outbox's directory.
 // Three rules decide who may write:
 //
-//   - The exchange fences. At its start it opens the journal, or all streams, with an incarnation above
+//   - The exchange fences. At its start it opens the journal with an incarnation above
 //     all earlier ones. Only then does it write a Grant: the incarnation, and the open count of
 //     the outbox for which the grant holds. A Process never takes an incarnation by
 //     itself. Otherwise the Process of an exchange that was replaced could take the
 //     streams back.
-//   - Each sender takes a tenure of the incarnation before it delivers.
-//     It opens all streams of its shard. If the shard reports a higher epoch of the same
-//     incarnation, it retries with the tenure after that epoch's. The sender of an earlier
-//     Process is then fenced, and ends with ErrSuperseded. Tenures need no file.
+//   - The writer takes a tenure of the incarnation before it delivers: it opens the journal in the tenure after
+//     the journal's epoch. The writer of an earlier Process is then fenced, and ends with ErrSuperseded.
 //   - A lock in the outbox's directory, see TakeHold, keeps a second Process
 //     out to begin with.
 //

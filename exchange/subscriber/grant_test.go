@@ -7,14 +7,11 @@ import (
 	"path/filepath"
 	"reflect"
 	"testing"
-
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 )
 
 func TestAnotherProcessReadsTheWholeGrant(t *testing.T) {
 	for _, known := range []Known{{}, {GlobalSeq: 9, LastSeqs: map[string]uint64{"IF2501": 4, "IC2501": 5}}} {
-		dir, want, got := t.TempDir(), NewGrant(testMap(), 2, 3, known), new(Grant)
-		want.SetLevel(feature.Newest)
+		dir, want, got := t.TempDir(), NewGrant(testMap(), 2, 3, ownName, known), new(Grant)
 		if err := want.Write(dir); err != nil {
 			t.Fatal(err)
 		}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,7 +15,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
-	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -29,63 +27,36 @@ const (
 	subscriberSocket = "wake-subscriber" // there are new records
 )
 
-// The two formats of a grant have the same fields. A subscriber of a release without journals refuses the second.
-const (
-	grantFormat        = 1
-	grantFormatJournal = 2
-)
+// grantFormat is the format that is written, and under which records are delivered. Format 1 has the same fields, and is
+// from a cluster without a journal.
+const grantFormat = 2
 
 // Grant states that an exchange has fenced all earlier writers, and that its outbox may be
 // delivered under its incarnation.
 type Grant struct {
-	Format  int    `json:"format"` // 1 or 2
+	Format  int    `json:"format"`
 	Cluster string `json:"cluster"`
 	// OpenCount is the outbox's open count when the grant was written. The grant expires as soon as a writer opens the
 	// outbox again.
 	OpenCount uint64 `json:"open_count"`
-	// Incarnation is the exchange's incarnation when it opened the streams.
+	// Incarnation is the exchange's incarnation when it fenced.
 	Incarnation uint64 `json:"incarnation"`
-	// Shards are the streams of each shard, by name.
-	Shards map[string][]string `json:"shards"`
 	// Known is what the shards held at some point. The first check for lost records starts there.
 	Known Known `json:"known"`
-	// Journal makes the subscriber deliver through the journal, and begin it if it is not open.
-	Journal bool `json:"journal,omitempty"`
-	// Level says what may be written. ReadGrant derives it for the grants of earlier releases.
+	// Level is the cluster's feature level. A subscriber that does not know it waits.
 	Level feature.Level `json:"level,omitempty"`
-	// History is the name of the outbox's history, if it has one.
+	// History is the name of the outbox's history.
 	History lineage.Name `json:"history,omitempty"`
 	// Detour is the address of the exchange's partner, while the journal's shard must be reached through it.
 	Detour string `json:"detour,omitempty"`
 }
 
-// SetLevel sets Level. From feature.Journal on it calls RequireJournal, for subscribers that know no levels.
-func (g *Grant) SetLevel(level feature.Level) {
-	if g.Level = level; level >= feature.Journal {
-		g.RequireJournal()
-	}
-}
-
-// RequireJournal sets Journal, and locks out subscribers that would ignore it.
-func (g *Grant) RequireJournal() { g.Format, g.Journal = grantFormatJournal, true }
-
-// RequiresJournal reports whether RequireJournal was called.
-func (g *Grant) RequiresJournal() bool { return g.Format == grantFormatJournal }
-
 // NewGrant returns the grant for an outbox with the given open count.
-func NewGrant(m *client.Map, openCount, incarnation uint64, known Known) *Grant {
-	return &Grant{Format: grantFormat, Cluster: m.Cluster, OpenCount: openCount, Incarnation: incarnation, Shards: streamsOf(m), Known: known}
+func NewGrant(m *client.Map, openCount, incarnation uint64, history lineage.Name, known Known) *Grant {
+	return &Grant{Format: grantFormat, Cluster: m.Cluster, OpenCount: openCount, Incarnation: incarnation, Level: feature.Newest, History: history, Known: known}
 }
 
-func streamsOf(m *client.Map) map[string][]string {
-	all := make(map[string][]string, len(m.Shards))
-	for i := range m.Shards {
-		all[m.Shards[i].Name] = slices.Sorted(slices.Values(placement.Streams(m.Shards[i].Instruments)))
-	}
-	return all
-}
-
-// lastWritten spares the exchange's own process the parsing of its grant, which names every stream twice.
+// lastWritten spares the exchange's own process the parsing of its grant, which names every stream.
 var lastWritten atomic.Pointer[writtenGrant]
 
 type writtenGrant struct {
@@ -133,33 +104,20 @@ func ReadGrant(dir string) (*Grant, error) {
 	} else if err := json.Unmarshal(b, g); err != nil {
 		return nil, fmt.Errorf("subscriber: %s: %w", path, err)
 	}
-	if g.Format != grantFormat && g.Format != grantFormatJournal {
-		return nil, fmt.Errorf("subscriber: %s: format %d; this build reads up to %d", path, g.Format, grantFormatJournal)
+	if g.Format < 1 || g.Format > grantFormat {
+		return nil, fmt.Errorf("subscriber: %s: format %d; this build reads up to %d", path, g.Format, grantFormat)
 	}
 	if g.Level > feature.Newest {
 		return nil, fmt.Errorf("subscriber: %s: level %d; this build knows up to %d: upgrade it", path, g.Level, feature.Newest)
 	}
-	if g.Journal {
-		g.Level = max(g.Level, feature.Journal)
-	}
-	g.Level, g.Journal = max(g.Level, feature.Direct), g.Level >= feature.Journal
 	return g, nil
 }
 
-// Fits returns an error if m assigns one of the exchange's streams to another shard or to none. m may
-// have extra streams: the exchange picks up new shards and instruments while it runs. With a journal, m only has to
-// lead there: streams may have moved, and no sender passes a record without a shard.
-func (g *Grant) Fits(m *client.Map) error {
-	if g.RequiresJournal() && m.ShardOf(record.AccountStream) != nil {
-		return nil
-	}
-	own := streamsOf(m)
-	for _, name := range slices.Sorted(maps.Keys(g.Shards)) {
-		for _, stream := range g.Shards[name] {
-			if _, has := slices.BinarySearch(own[name], stream); !has {
-				return fmt.Errorf("%w: shard %s lacks the stream %s here: give the subscriber the exchange's shard map", ErrOtherShards, name, stream)
-			}
-		}
+// checkLeadsToJournal returns an error if m lacks the journal's shard. It may differ from the exchange's map otherwise:
+// streams move, and no sender passes a record without a shard.
+func checkLeadsToJournal(m *client.Map) error {
+	if m.ShardOf(record.AccountStream) == nil {
+		return fmt.Errorf("%w: no shard has the stream %s here: give the subscriber the exchange's shard map", ErrOtherShards, record.AccountStream)
 	}
 	return nil
 }

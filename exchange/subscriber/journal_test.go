@@ -1,29 +1,21 @@
 package subscriber
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
-
-	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
-	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
-	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -31,11 +23,9 @@ import (
 // The test binary stands in for a storage node.
 func TestMain(m *testing.M) { testcluster.Main(m) }
 
-// venue is a rig whose shards are real nodes.
+// venue is a rig with a grant, a tracker and a Process.
 type venue struct {
 	*rig
-	nodes   *localcluster.Cluster
-	name    lineage.Name
 	tracker *Tracker
 	*running
 }
@@ -60,40 +50,20 @@ func startNodes(t *testing.T) *localcluster.Cluster {
 }
 
 func newVenue(t *testing.T, nodes *localcluster.Cluster, name lineage.Name) *venue {
-	v := &venue{rig: newRig(t), nodes: nodes}
+	v := &venue{rig: rigOn(t, nodes)}
+	v.options = Options{AckTimeout: time.Second, RetryMax: 100 * time.Millisecond}
 	v.tracker = v.follow(func(err error) { t.Errorf("delivery has stopped: %v", err) })
 	v.regrant(name, Known{})
 	return v
 }
 
 func (v *venue) regrant(name lineage.Name, known Known) {
-	g := NewGrant(testMap(), v.writer.OpenCount(), 1, known)
-	if g.SetLevel(feature.Journal); name != "" {
-		g.SetLevel(feature.Named)
-	}
-	v.name, g.History = name, name
-	must(v.rig.t, g.Write(v.dir))
+	v.name = name
+	must(v.rig.t, NewGrant(testMap(), v.writer.OpenCount(), 1, name, known).Write(v.dir))
 }
 
-func (v *venue) dial(options ...grpc.DialOption) *client.Client {
-	c, err := client.New(v.nodes.Map(), client.Options{Dial: options})
-	must(v.rig.t, err)
-	v.rig.t.Cleanup(func() { c.Close() })
-	return c
-}
-
-func (v *venue) deliver() *venue { return v.deliverTo(FromClient(v.dial())) }
-
-func (v *venue) deliverTo(s Storage) *venue {
-	t := v.rig.t
-	p, err := NewProcess(ProcessConfig{OutboxDir: v.dir, Shards: s.Shards(), Storage: s, Options: Options{AckTimeout: time.Second, RetryMax: 100 * time.Millisecond}})
-	must(t, err)
-	ctx, cancel := context.WithCancel(t.Context())
-	run := &running{t: t, p: p, cancel: cancel, done: make(chan error, 1)}
-	var ended sync.WaitGroup
-	ended.Go(func() { run.done <- p.Run(ctx) })
-	t.Cleanup(ended.Wait)
-	v.running = run
+func (v *venue) deliver() *venue {
+	v.running = v.carry()
 	return v
 }
 
@@ -145,15 +115,9 @@ func (v *venue) journal() *journal.State {
 }
 
 func (v *venue) mustHoldAll() {
-	t, c := v.rig.t, v.dial()
+	t := v.rig.t
 	t.Helper()
-	for sym, want := range v.published {
-		var got []record.Record
-		must(t, c.Scan(bounded(t), sym, client.Range{}, client.Replica{}, func(rs []record.Record) error { got = append(got, rs...); return nil }))
-		if !slices.Equal(got, want) {
-			t.Errorf("%s: %d records are stored, and %d were published", sym, len(got), len(want))
-		}
-	}
+	v.compare()
 	for _, shard := range []string{"s1", "s2"} {
 		if name, _ := v.holds(shard); name != v.name {
 			t.Errorf("shard %s is named %q", shard, name)
@@ -294,7 +258,7 @@ func TestAnEmptyOverlapIsNoEvidence(t *testing.T) {
 	if state, err := c.TrimJournal(bounded(t), &storagepb.JournalTrimRequest{Through: 12}); err != nil || state.Start < 10 {
 		t.Fatal(state, err)
 	}
-	name := lineage.New(0xa1, 13) // as an upgrade names it
+	name := lineage.New(0xa1, 13) // as a migration names it
 	must(t, c.NameShard(bounded(t), "s1", &storagepb.NameRequest{History: string(name), Level: uint32(feature.Named)}))
 	v.regrant(name, Known{})
 	v.deliver().await(1, isForeign)
@@ -334,77 +298,6 @@ func TestARepairWaitsForMissingRecords(t *testing.T) {
 	v.swap("s1", right)
 	v.trade(1)
 	v.mustHoldAll()
-}
-
-// counting wraps a Storage and its streams.
-type counting struct {
-	Storage
-	batches *atomic.Int64
-}
-
-type countingStream struct {
-	Stream
-	batches *atomic.Int64
-}
-
-func (c counting) Append(ctx context.Context, shard string) (Stream, error) {
-	s, err := c.Storage.Append(ctx, shard)
-	return countingStream{s, c.batches}, err
-}
-
-func (s countingStream) Send(batch []byte) error {
-	s.batches.Add(1)
-	return s.Stream.Send(batch)
-}
-
-// homemade is a Storage that knows nothing of FromClient.
-type homemade struct{ direct.Client }
-
-func (h homemade) Append(ctx context.Context, shard string) (Stream, error) {
-	return h.Client.Append(ctx, shard)
-}
-
-func TestAnyStorageWorksWithAJournal(t *testing.T) {
-	long.Scenario(t)
-	for name, wraps := range map[string]bool{"a wrapper of FromClient": true, "a Storage of its own": false} {
-		t.Run(name, func(t *testing.T) {
-			v := newVenue(t, startNodes(t), ownName)
-			var batches, opens atomic.Int64
-			c := v.dial(grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, o ...grpc.CallOption) error {
-				if method == storagepb.Journal_Open_FullMethodName {
-					opens.Add(1)
-				}
-				return invoke(ctx, method, req, reply, conn, o...)
-			}))
-			var inner Storage = homemade{direct.Client{Client: c}}
-			if wraps {
-				inner = FromClient(c)
-			}
-			v.deliverTo(counting{inner, &batches}).trade(5)
-			before := batches.Load()
-			v.trade(5)
-			if v.mustHoldAll(); v.journal().End != 20 || batches.Load() == before || wraps && opens.Load() == 0 {
-				t.Errorf("%v; the Storage carried %d batches, and its client opened the journal %d times", v.journal(), batches.Load(), opens.Load())
-			}
-		})
-	}
-}
-
-// A stream that the map gains during a session is compared like the others.
-func TestANewStreamAheadOfTheOutboxIsDiverged(t *testing.T) {
-	r := newRig(t)
-	r.publish("C")
-	s, _ := r.start(1)
-	r.drain(s)
-	r.giveXAShard()
-	x := record.MustSymbol("X")
-	r.fake.set(func() {
-		r.fake.held[x].records = []record.Record{{}, {Header: record.Header{Instrument: x, Seq: 2, GlobalSeq: 99}}}
-	})
-	r.publish("X")
-	if err := s.WaitDrained(bounded(t)); !errors.Is(err, ErrDiverged) {
-		t.Errorf("got %v", err)
-	}
 }
 
 func TestARestartDuringARepairSupersedesNobody(t *testing.T) {

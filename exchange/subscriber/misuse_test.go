@@ -11,19 +11,15 @@ import (
 
 // A writer that asks the shards for their last seq, and forgets its own backlog, uses numbers twice.
 func TestAUsedSeqIsNotReportedAsStored(t *testing.T) {
-	for _, stored := range []int{0, 1} {
-		r, a := newRig(t), record.MustSymbol("A")
-		r.publish("A", "A", "A")
-		r.fake.held[a].records = append([]record.Record(nil), r.published[a][:stored]...)
-		r.published[a] = r.published[a][:1]
-		r.publish("A")
-		if info, err := outbox.Inspect(r.dir); err != nil || len(info.Problems) != 1 {
-			t.Errorf("verify finds %+v, %v", info, err)
-		}
-		s, _ := r.start(1)
-		if err := s.WaitDrained(bounded(t)); !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "A seq 2") {
-			t.Errorf("with %d stored: %v", stored, err)
-		}
+	r, a := newRig(t), record.MustSymbol("A")
+	r.publish("A", "A", "A")
+	r.published[a] = r.published[a][:1]
+	r.publish("A")
+	if info, err := outbox.Inspect(r.dir); err != nil || len(info.Problems) != 1 {
+		t.Errorf("verify finds %+v, %v", info, err)
+	}
+	if err := r.subscriber(1).Run(bounded(t)); !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "A seq 2") {
+		t.Errorf("got %v", err)
 	}
 }
 
@@ -34,8 +30,7 @@ func TestAStreamWithoutAListingIsRefused(t *testing.T) {
 	trade.Begin(record.TypeTradeExecuted)
 	trade.Seq, trade.Instrument = 1, record.MustSymbol("A")
 	r.writer.Commit()
-	s, _ := r.start(1)
-	if err := s.WaitDrained(bounded(t)); err == nil || !strings.Contains(err.Error(), "instead of InstrumentListed") {
+	if err := r.subscriber(1).Run(bounded(t)); err == nil || !strings.Contains(err.Error(), "instead of InstrumentListed") {
 		t.Errorf("got %v", err)
 	}
 }

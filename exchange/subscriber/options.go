@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -16,8 +17,7 @@ type Options struct {
 	// BatchRecords is the size at which a batch is sent, 1 to
 	// record.MaxBatchRecords. Default 100.
 	BatchRecords int
-	// Linger is how long a batch waits for more records. Without a journal, it waits for the batches in flight instead.
-	// Default 10 ms.
+	// Linger is how long a batch waits for more records. Default 10 ms.
 	Linger time.Duration
 	// Window is the maximum number of batches in flight to a shard. Default 8.
 	Window int
@@ -104,14 +104,11 @@ type Config struct {
 	// Incarnation goes into the upper half of every epoch: 1 to 2³²−1, higher
 	// than any the shards have seen from this exchange.
 	Incarnation uint64
-	// Shards says which shard owns which instrument.
-	Shards *client.Map
-	// Storage reaches the shards; see FromClient.
-	Storage Storage
+	// History is the name of the outbox's history.
+	History lineage.Name
+	// Client reaches the shards. There is a sender for each shard that its map has when New is called.
+	Client  *client.Client
 	Options Options
-	// Ahead is the global sequence number up to which the shards may hold records that the outbox
-	// lost in a machine crash. If it is 0, any such record is ErrDiverged.
-	Ahead uint64
 	// Lost, if set, returns how many records the exchange dropped because the outbox was full. It is only for
 	// statistics.
 	Lost func() uint64
@@ -121,15 +118,16 @@ type Config struct {
 	Log *slog.Logger
 }
 
+// Known holds the last seq of each stream at a global sequence number, as a checkpoint does.
+// The zero value stands for an empty history.
+type Known = journal.Known
+
 func (c *Config) complete() error {
 	switch {
-	case c.Shards == nil || c.Storage == nil:
-		return fmt.Errorf("subscriber: Shards and Storage must be set")
+	case c.Client == nil:
+		return fmt.Errorf("subscriber: Client must be set")
 	case c.Incarnation == 0 || c.Incarnation > math.MaxUint32:
 		return fmt.Errorf("subscriber: Incarnation: %d; use 1 to %d", c.Incarnation, uint32(math.MaxUint32))
-	}
-	if err := c.Shards.Check(); err != nil {
-		return err
 	}
 	return c.Options.complete()
 }

@@ -37,12 +37,7 @@ const (
 type ProcessConfig struct {
 	// OutboxDir is the outbox's directory. The outbox need not be there yet.
 	OutboxDir string
-	// Shards says which shard owns which instrument, as the exchange's map does.
-	Shards *client.Map
-	// Storage reaches the shards; see FromClient.
-	Storage Storage
-	// Client reaches the journal. By default it is the client of FromClient, if Storage comes from there or wraps that,
-	// and otherwise a new one without TLS, for the addresses of Storage's map.
+	// Client reaches the shards, and has their map.
 	Client  *client.Client
 	Options Options
 	// Hold is the outbox's subscriber lock, if the caller has taken it already. The Process then serves only this
@@ -83,7 +78,7 @@ func NewProcess(c ProcessConfig) (*Process, error) {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
-	probe := Config{Shards: c.Shards, Storage: c.Storage, Options: c.Options, Incarnation: 1}
+	probe := Config{Client: c.Client, Options: c.Options, Incarnation: 1}
 	if err := probe.complete(); err != nil {
 		return nil, err
 	}
@@ -149,8 +144,8 @@ func (p *Process) look() (grant *Grant, waits string, err error) {
 		return nil, "the exchange has not created the outbox yet", nil
 	case err != nil:
 		return nil, err.Error(), nil
-	case id.Cluster != p.config.Shards.Cluster:
-		return nil, "", fmt.Errorf("outbox %s: %w: %q, the shard map is of %q", dir, outbox.ErrWrongCluster, id.Cluster, p.config.Shards.Cluster)
+	case id.Cluster != p.config.Client.Map().Cluster:
+		return nil, "", fmt.Errorf("outbox %s: %w: %q, the shard map is of %q", dir, outbox.ErrWrongCluster, id.Cluster, p.config.Client.Map().Cluster)
 	}
 	if p.hold != nil && !p.hold.Valid() { // the outbox was replaced
 		p.release()
@@ -173,8 +168,10 @@ func (p *Process) look() (grant *Grant, waits string, err error) {
 		return nil, "the exchange has not fenced earlier writers yet", nil
 	case err != nil:
 		return nil, err.Error(), nil
+	case g.Format != grantFormat:
+		return nil, "the cluster has no journal yet; the exchange's next start migrates it", nil
 	}
-	if err := g.Fits(p.config.Storage.Shards()); err != nil {
+	if err := checkLeadsToJournal(p.config.Client.Map()); err != nil {
 		return nil, "", err
 	}
 	return g, "", nil
@@ -205,22 +202,13 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	c := Config{
-		OutboxDir: p.config.OutboxDir, Incarnation: grant.Incarnation, Shards: p.config.Storage.Shards(), Storage: p.config.Storage,
+		OutboxDir: p.config.OutboxDir, Incarnation: grant.Incarnation, History: grant.History, Client: p.config.Client,
 		Options: p.config.Options, Known: grant.Known, Lost: p.config.Lost, Log: p.config.Log,
 	}
-	remote := p.lentClient(c.Shards)
-	if remote == nil && grant.Journal {
-		own, release, err := p.ownClient(ctx, c.Shards)
-		if err != nil {
-			return err
-		}
-		defer release()
-		remote = own
+	if p.config.Tracker == nil { // an exchange pins its own client
+		c.Client.Expect(grant.History)
 	}
-	if remote != nil && p.config.Tracker == nil { // an exchange pins its own client
-		remote.Expect(grant.History)
-	}
-	s, socket, err := p.open(c, grant.Journal)
+	s, socket, err := p.open(c)
 	switch {
 	case err != nil && p.config.Hold != nil && !errors.Is(err, outbox.ErrCursorInUse):
 		return err
@@ -235,18 +223,18 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 		t.local.Store(socket)
 		s.connect(t.poll, socket.Next)
 	}
-	s.onStop = func(shard string, err error) { p.senderStopped(grant, s, socket, shard, err, cancel) }
+	s.onStop = func(err error) { p.senderStopped(grant, s, socket, err, cancel) }
 	p.current.Store(s)
 	p.noteWaiting("")
 	p.config.Log.Info("delivering", "outbox", p.config.OutboxDir, "incarnation", grant.Incarnation, "from", s.Stats().Cursor, "published", s.senders[0].reader.Published())
 	var watching sync.WaitGroup
-	watching.Go(func() { p.watch(ctx, grant, socket, c.Shards, cancel) })
+	watching.Go(func() { p.watch(ctx, grant, socket, s.shards, cancel) })
 	watching.Go(func() {
 		for ctx.Err() == nil {
 			socket.Broadcast(p.recheck)
 		}
 	})
-	err = s.run(ctx, grant, remote)
+	err = s.Run(ctx)
 	id, unknown := outbox.Identify(p.config.OutboxDir)
 	cause := context.Cause(ctx)
 	switch {
@@ -266,15 +254,10 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 }
 
 // open opens the cursors and the socket.
-func (p *Process) open(c Config, journal bool) (*Subscriber, *wakeup.Socket, error) {
+func (p *Process) open(c Config) (*Subscriber, *wakeup.Socket, error) {
 	s, err := New(c)
 	if err != nil {
 		return nil, nil, err
-	}
-	if journal {
-		if err := s.openFormer(); err != nil {
-			return nil, nil, errors.Join(err, s.closeReaders())
-		}
 	}
 	socket, err := wakeup.Open(c.OutboxDir, subscriberSocket, exchangeSocket, c.Log)
 	if err == nil && !p.hold.Valid() { // the grant is not for these cursors
@@ -291,17 +274,17 @@ var (
 	errGrantVoid  = errors.New("the exchange has started again")
 	errNextTenure = errors.New("the session numbers are used up")
 	errNewShard   = errors.New("the shards have changed")
-	errRegranted  = errors.New("the level or the history's name has changed")
+	errRegranted  = errors.New("the history's name has changed")
 )
 
-// watch stops delivery when the grant expires or changes its level or name, or a shard is added or removed. Delivery
+// watch stops delivery when the grant expires or changes its name, or a shard is added or removed. Delivery
 // then restarts with a sender for each shard.
 func (p *Process) watch(ctx context.Context, grant *Grant, socket *wakeup.Socket, shards *client.Map, cancel context.CancelCauseFunc) {
 	var changed <-chan struct{}
 	var read os.FileInfo
 	for ; ctx.Err() == nil; sleep.Until(ctx, changed) {
 		changed = p.changes.Next()
-		if now := p.config.Storage.Shards(); !slices.Equal(CursorNames(now), CursorNames(shards)) {
+		if now := p.config.Client.Map(); !slices.Equal(CursorNames(now), CursorNames(shards)) {
 			p.config.Log.Info("a shard was added or removed", "shards", len(now.Shards))
 			cancel(errNewShard)
 			return
@@ -320,7 +303,7 @@ func (p *Process) watch(ctx context.Context, grant *Grant, socket *wakeup.Socket
 			continue
 		}
 		p.config.Detour.Set(now.Detour)
-		if read = info; now.Level != grant.Level || now.History != grant.History {
+		if read = info; now.History != grant.History {
 			cancel(errRegranted)
 			return
 		}
@@ -339,8 +322,8 @@ func (p *Process) expired(grant *Grant, socket *wakeup.Socket) bool {
 
 // senderStopped reports why a sender has stopped for good. If the exchange's own restart has fenced it, nobody reads
 // the report, because it carries the old open count.
-func (p *Process) senderStopped(grant *Grant, s *Subscriber, socket *wakeup.Socket, shard string, err error, cancel context.CancelCauseFunc) {
-	log := p.config.Log.With("shard", shard, "error", err)
+func (p *Process) senderStopped(grant *Grant, s *Subscriber, socket *wakeup.Socket, err error, cancel context.CancelCauseFunc) {
+	log := p.config.Log.With("error", err)
 	switch {
 	case errors.Is(err, ErrSuperseded):
 		cancel(err)

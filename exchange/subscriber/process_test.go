@@ -23,10 +23,10 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/outbox/wakeup"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
-	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // never is a recheck that no test lives to see.
@@ -44,7 +44,7 @@ func (r *rig) carry() *running { return r.carryRechecking(recheckEvery) }
 
 func (r *rig) carryRechecking(every time.Duration) *running {
 	r.t.Helper()
-	p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Shards: testMap(), Storage: r.fake, Options: r.options})
+	p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Client: r.dialSpoiled(), Options: r.options})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -88,21 +88,21 @@ func (r *running) awaitWord(words string) {
 	}
 }
 
-// fence does what a starting exchange does: it opens all streams with a new
-// incarnation.
+func (r *rig) config(incarnation uint64) *journal.Config {
+	return &journal.Config{Storage: journal.Remote{Client: r.dial(), SearchTimeout: 20 * time.Second, AnswerTimeout: 20 * time.Second}, Incarnation: incarnation}
+}
+
+// fence does what a starting exchange does: it opens the journal with a new incarnation.
 func (r *rig) fence(incarnation uint64) {
 	r.t.Helper()
-	for sym := range r.fake.held {
-		if _, err := r.fake.OpenStream(r.t.Context(), sym, Epoch(incarnation, 0)); err != nil {
-			r.t.Fatal(err)
-		}
-	}
+	_, err := r.dial().OpenJournal(bounded(r.t), &storagepb.JournalOpenRequest{Epoch: Epoch(incarnation, 0), Create: true})
+	must(r.t, err)
 }
 
 // grant lets the subscriber deliver under the incarnation.
 func (r *rig) grant(incarnation uint64) {
 	r.t.Helper()
-	if err := NewGrant(testMap(), r.writer.OpenCount(), incarnation, Known{}).Write(r.dir); err != nil {
+	if err := NewGrant(testMap(), r.writer.OpenCount(), incarnation, r.name, Known{}).Write(r.dir); err != nil {
 		r.t.Fatal(err)
 	}
 }
@@ -167,16 +167,12 @@ func TestAProcessCarriesUnderAGrantOnly(t *testing.T) {
 	f := r.follow(nil)
 	r.mustDrain(f)
 	run.awaitWord("")
-	if s, ok := run.p.Stats(); !ok || s.Persisted != 2 {
-		t.Errorf("statistics %+v, %t", s, ok)
-	}
+	r.until("the statistics lack the records", func() bool { s, ok := run.p.Stats(); return ok && s.Persisted == 2 })
 	if f.Durable() != 2 {
 		t.Errorf("the tracker sees %d", f.Durable())
 	}
-	if err := run.stop(); err != nil {
-		t.Error(err)
-	}
 	r.compare()
+	must(t, run.stop())
 }
 
 // The exchange restarts repeatedly under random faults, and sometimes the process does too. Every record is
@@ -186,15 +182,15 @@ func TestAProcessFollowsTheExchange(t *testing.T) {
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 3))
 	r := newRig(t)
-	mischief := rand.New(rand.NewPCG(seed, 4))
+	spoils := rand.New(rand.NewPCG(seed, 4))
 	run := r.carry()
 	names := []string{"A", "B", record.AccountStream, "C", "D"}
 	incarnation := uint64(0)
 	for range 12 {
 		incarnation += 1 + rng.Uint64N(3)
-		r.fake.set(func() { r.fake.rng = nil })
+		r.faults.set(func() { r.faults.rng = nil })
 		r.fence(incarnation)
-		r.fake.set(func() { r.fake.rng = mischief })
+		r.faults.set(func() { r.faults.rng = spoils })
 		r.grant(incarnation)
 		for range 50 {
 			tx := []string{names[rng.IntN(len(names))], names[rng.IntN(len(names))]}
@@ -212,7 +208,7 @@ func TestAProcessFollowsTheExchange(t *testing.T) {
 		r.openWriter(0)
 	}
 	run.awaitWord("has not fenced")
-	r.fake.set(func() { r.fake.rng = nil })
+	r.faults.set(func() { r.faults.rng = nil })
 	r.fence(incarnation + 1)
 	r.grant(incarnation + 1)
 	r.mustDrain(r.follow(nil))
@@ -225,38 +221,22 @@ func TestALaterProcessFencesAnEarlierOne(t *testing.T) {
 	r := newRig(t)
 	r.fence(3)
 	r.grant(3)
-	r.publish("A", "C")
-	gate := make(chan struct{})
-	r.fake.gate = gate
+	r.options.AckTimeout = 200 * time.Millisecond // an idle writer looks that often
 	other := *r
 	other.dir = copyOf(t, r.dir)
 	early := other.carry()
-	early.awaitFlight(2)
+	r.until("the earlier one does not run", func() bool { s, ok := early.p.Stats(); return ok && s.State == StateRunning })
+	r.until("it has not opened the journal", func() bool { return epochFile(other.dir).Last() > 0 })
 	late := r.carry()
-	late.awaitFlight(2) // so it has opened the streams
-	close(gate)
 	if err := early.ended(); !errors.Is(err, ErrSuperseded) {
 		t.Errorf("the earlier one ended with %v", err)
 	}
+	r.publish("A", "C")
 	r.mustDrain(r.follow(nil))
 	r.compare()
 	other.mustHaveNoReport()
 	if err := late.stop(); err != nil {
 		t.Error(err)
-	}
-}
-
-// awaitFlight returns once n batches are in flight.
-func (r *running) awaitFlight(n int) {
-	r.t.Helper()
-	for end := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
-		if s, ok := r.p.Stats(); ok && s.InFlight == n {
-			return
-		}
-		if time.Now().After(end) {
-			s, _ := r.p.Stats()
-			r.t.Fatalf("not %d batches are on their way: %+v", n, s)
-		}
 	}
 }
 
@@ -270,7 +250,7 @@ func copyOf(t *testing.T, dir string) string {
 }
 
 func TestNoProcessBesideAnother(t *testing.T) {
-	r := newRig(t)
+	r := rigOn(t, nil)
 	r.grant(1)
 	first := r.carry()
 	first.awaitWord("")
@@ -304,7 +284,6 @@ func TestTheExchangeHearsThatItIsFenced(t *testing.T) {
 	if s := f.Stats(); s.State != StateFenced || s.LagRecords != 2 {
 		t.Errorf("statistics %+v", s)
 	}
-	r.publish("D") // so that both senders learn it
 	run.awaitWord("waiting for the exchange to restart")
 	r.openWriter(0)
 	r.fence(6)
@@ -332,12 +311,14 @@ func TestTheOwnStartIsNoFence(t *testing.T) {
 
 func TestDivergedIsReported(t *testing.T) {
 	r := newRig(t)
+	other := rigOn(t, r.nodes)
+	other.publish("B")
+	s, stop := other.start(1)
+	other.drain(s)
+	must(t, stop())
 	r.publish("A")
-	other := r.published[record.MustSymbol("A")][0]
-	other.CashMove().Amount++
-	r.fake.held[other.Instrument].records = []record.Record{other}
-	r.fence(1)
-	r.grant(1)
+	r.fence(2)
+	r.grant(2)
 	f := r.follow(nil)
 	r.carry()
 	if err := f.WaitDurable(bounded(t), 1); !errors.Is(err, ErrDiverged) {
@@ -345,77 +326,31 @@ func TestDivergedIsReported(t *testing.T) {
 	}
 }
 
-// The map may have grown since the process started.
-func TestAGrantIsComparedWithTheCurrentMap(t *testing.T) {
-	r := newRig(t)
-	r.grant(1)
-	first := testMap()
-	first.Shards = first.Shards[:1]
-	p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Shards: first, Storage: r.fake})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer p.release()
-	if g, waits, err := p.look(); g == nil {
-		t.Errorf("waits for %q: %v", waits, err)
-	}
-}
-
 func TestAnotherMapOrClusterEndsTheProcess(t *testing.T) {
-	r := newRig(t)
-	m := testMap()
-	m.Shards[0].Instruments, m.Shards[1].Instruments = []string{"A", record.AccountStream}, []string{"B", "C", "D"} // B has moved
-	if err := NewGrant(m, r.writer.OpenCount(), 1, Known{}).Write(r.dir); err != nil {
-		t.Fatal(err)
+	r := rigOn(t, nil)
+	r.grant(1)
+	for want, spoil := range map[error]func(*client.Map){
+		ErrOtherShards:         func(m *client.Map) { m.Shards = m.Shards[1:] },
+		outbox.ErrWrongCluster: func(m *client.Map) { m.Cluster = "other" },
+	} {
+		m := testMap()
+		spoil(m)
+		c, err := client.New(m, client.Options{})
+		must(t, err)
+		defer c.Close()
+		p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Client: c})
+		must(t, err)
+		if err := p.Run(bounded(t)); !errors.Is(err, want) {
+			t.Errorf("got %v, want %v", err, want)
+		}
 	}
-	if err := r.carry().ended(); !errors.Is(err, ErrOtherShards) || !strings.Contains(err.Error(), "shard s2 lacks the stream B") {
-		t.Errorf("another map: %v", err)
-	}
-	m = testMap()
-	m.Cluster = "other"
-	p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Shards: m, Storage: r.fake})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := p.Run(t.Context()); !errors.Is(err, outbox.ErrWrongCluster) {
-		t.Errorf("another cluster: %v", err)
-	}
-	if _, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Shards: m, Storage: r.fake, Options: Options{Window: -1}}); err == nil {
+	if _, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Client: r.dial(), Options: Options{Window: -1}}); err == nil {
 		t.Error("a bad window is taken")
 	}
 }
 
-// A sender that runs out of session numbers takes the next tenure. The process keeps running.
-func TestTheNextTerm(t *testing.T) {
-	long.Scenario(t)
-	r := newRig(t)
-	for sym := range r.fake.held {
-		r.fake.held[sym].epoch = Epoch(1, lastSession(4))
-	}
-	r.grant(1)
-	r.carry()
-	r.publish("A", "C")
-	r.mustDrain(r.follow(nil))
-	r.fake.set(func() {
-		if e := r.fake.held[record.MustSymbol("A")].epoch; tenureOf(uint32(e)) != 5 {
-			t.Errorf("epoch %#x", e)
-		}
-	})
-	shard := direct.Adapter{Storage: directStorage{newFake(t, testMap())}}.Streams(&journal.Config{Incarnation: 1}, "s2", 0, func(int, int) {})
-	for range 1 << tenureBits {
-		if _, err := shard.Open(t.Context(), nil); err != nil {
-			t.Fatal(err)
-		}
-		shard.Close()
-	}
-	if _, err := shard.Open(t.Context(), nil); !errors.Is(err, ErrSessions) {
-		t.Errorf("beyond its tenure a sender ended with %v", err)
-	}
-	r.compare()
-}
-
 func TestATrackerEndsItsWaits(t *testing.T) {
-	r := newRig(t)
+	r := rigOn(t, nil)
 	f, err := NewTracker(TrackerConfig{Outbox: r.writer, Shards: testMap(), Lost: func() uint64 { return 3 }})
 	if err != nil {
 		t.Fatal(err)
@@ -447,7 +382,7 @@ func TestATrackerEndsItsWaits(t *testing.T) {
 
 // The internal subscriber waits for a cursor that a killed process has not released yet.
 func TestACursorIsReleasedLate(t *testing.T) {
-	r := newRig(t)
+	r := rigOn(t, nil)
 	hold, err := TakeHold(r.dir)
 	if err != nil {
 		t.Fatal(err)
@@ -457,9 +392,8 @@ func TestACursorIsReleasedLate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.fence(1)
 	r.grant(1)
-	p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Shards: testMap(), Storage: r.fake, Options: r.options, Hold: hold})
+	p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Client: r.dialSpoiled(), Options: r.options, Hold: hold})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -488,7 +422,7 @@ func TestAReportNeedsNoNewFile(t *testing.T) {
 	r.mustDrain(f)
 	before := r.fileNames()
 	r.fence(5)
-	r.publish("A", "C") // both senders stop at once
+	r.publish("A", "C")
 	if err := <-reported; !errors.Is(err, ErrFenced) || errors.Is(err, ErrDiverged) {
 		t.Errorf("the exchange was told %v", err)
 	}
@@ -531,7 +465,7 @@ func TestBothSidesWakeEachOther(t *testing.T) {
 }
 
 func TestALoneWaiterWakesTheSubscriber(t *testing.T) {
-	r := newRig(t)
+	r := rigOn(t, nil)
 	socket, err := wakeup.Open(r.dir, subscriberSocket, exchangeSocket, slog.Default())
 	if err != nil {
 		t.Fatal(err)
@@ -542,27 +476,6 @@ func TestALoneWaiterWakesTheSubscriber(t *testing.T) {
 	f.OnDurable(1, func(error) {})
 	if !socket.Wait(time.Minute) {
 		t.Error("not woken")
-	}
-}
-
-// The exchange follows a new shard only once it lists one of its instruments.
-func TestTheExchangeHearsOfASenderThatItDoesNotFollow(t *testing.T) {
-	r := newRig(t)
-	r.fence(1)
-	r.grant(1)
-	if _, err := r.fake.OpenStream(t.Context(), record.MustSymbol("C"), Epoch(5, 0)); err != nil {
-		t.Fatal(err)
-	}
-	first, reported := testMap(), make(chan error, 1)
-	first.Shards = first.Shards[:1]
-	f, err := NewTracker(TrackerConfig{Outbox: r.writer, Shards: first, OnStop: func(err error) { reported <- err }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	go f.Run(t.Context())
-	r.carry()
-	if err := f.WaitDurable(bounded(t), 1); !errors.Is(err, ErrFenced) || !errors.Is(<-reported, ErrFenced) {
-		t.Errorf("the wait ended with %v", err)
 	}
 }
 
@@ -596,6 +509,14 @@ func TestADeletedOutboxIsDeliveredWhileItsExchangeRuns(t *testing.T) {
 	run.awaitWord("has not created the outbox")
 }
 
+func TestNothingIsDeliveredBeforeTheMigration(t *testing.T) {
+	r := rigOn(t, nil)
+	g := NewGrant(testMap(), r.writer.OpenCount(), 1, "", Known{})
+	g.Format = 1
+	must(t, g.Write(r.dir))
+	r.carry().awaitWord("has no journal yet")
+}
+
 func TestHandoverFilesThatAreNone(t *testing.T) {
 	dir := t.TempDir()
 	for _, text := range []string{"", "{", `{"format": 3}`} {
@@ -608,45 +529,12 @@ func TestHandoverFilesThatAreNone(t *testing.T) {
 	}
 }
 
-// A start does not rescan old retained records that a checkpoint shows the shards to have.
-func TestTheFirstLookEndsWhereEverythingIsKnownToBeHeld(t *testing.T) {
-	for known, want := range map[uint64]int{2: 2, 3: 3} { // of A, which has 3 records and loses the last
-		r := newRig(t)
-		r.publish("A", "A", "A", "B")
-		r.fence(1)
-		r.grant(1)
-		run := r.carry()
-		r.mustDrain(r.follow(nil))
-		if err := run.stop(); err != nil {
-			t.Fatal(err)
-		}
-		r.forget("A", 2)
-		r.fence(2)
-		held := map[record.Symbol]uint64{record.MustSymbol("A"): known, record.MustSymbol("B"): 1}
-		if err := NewGrant(testMap(), r.writer.OpenCount(), 2, NewKnown(r.writer.Published(), held)).Write(r.dir); err != nil {
-			t.Fatal(err)
-		}
-		r.publish("B")
-		run = r.carry()
-		r.mustDrain(r.follow(nil))
-		if has := len(r.fake.records(record.MustSymbol("A"))); has != want {
-			t.Errorf("known to end with %d, A has %d records, want %d", known, has, want)
-		}
-		if err := run.stop(); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
 // An idle sender does not poll, and misses no record.
 func TestASenderRestsUntilThereIsARecord(t *testing.T) {
 	r := newRig(t)
 	r.options.AckTimeout = time.Hour
 	var polls atomic.Int64
-	s, err := New(Config{OutboxDir: r.dir, Incarnation: 1, Shards: testMap(), Storage: r.fake, Options: r.options})
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := r.subscriber(1)
 	s.connect(func() {}, func() <-chan struct{} {
 		polls.Add(1)
 		return r.writer.Grown(r.writer.Published())
@@ -677,6 +565,7 @@ func TestAnOutboxThatGoesWhileItIsOpenedIsWaitedFor(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.Close()
+	p := &Process{config: ProcessConfig{OutboxDir: dir, Client: (&rig{t: t}).dial()}}
 	files.OnStep = func(s files.Step, _, _ string) error {
 		if s == files.StepCreate {
 			return outbox.Remove(dir)
@@ -684,7 +573,6 @@ func TestAnOutboxThatGoesWhileItIsOpenedIsWaitedFor(t *testing.T) {
 		return nil
 	}
 	defer func() { files.OnStep = nil }()
-	p := &Process{config: ProcessConfig{OutboxDir: dir, Shards: testMap()}}
 	if _, waits, err := p.look(); err != nil || !strings.Contains(waits, "removed") {
 		t.Errorf("waits for %q: %v", waits, err)
 	}
@@ -695,7 +583,7 @@ func TestAnOutboxThatGoesWhileItIsOpenedIsWaitedFor(t *testing.T) {
 func TestNoReportToTheNextOutbox(t *testing.T) {
 	r := newRig(t)
 	r.grant(1)
-	p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Shards: testMap(), Storage: r.fake})
+	p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Client: r.dialSpoiled()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,6 @@
 package subscriber
 
 import (
-	"cmp"
 	"sync/atomic"
 	"time"
 
@@ -13,19 +12,19 @@ import (
 type sender struct {
 	shard  string
 	reader *outbox.Reader
-	own    *position // nil behind a journal
-	cursor watermark
+	cursor atomic.Uint64 // the shard has all its records up to here
 	stats  senderStats
 	state  atomic.Int32
 
+	stopped bool
 	met     bool
 	records uint64 // the most that the shard has held
 }
 
-func (sd *sender) stop(s State, err error) {
-	if sd.cursor.failure() == nil {
+func (sd *sender) stop(s State) {
+	if !sd.stopped {
+		sd.stopped = true
 		sd.state.Store(int32(s))
-		sd.cursor.fail(err)
 	}
 }
 
@@ -33,7 +32,7 @@ func (sd *sender) stop(s State, err error) {
 type observer struct {
 	*Subscriber
 	byShard map[string]*sender
-	whole   *position // nil without a journal
+	whole   *position
 }
 
 func (o *observer) Report(shard string, err error) {
@@ -42,7 +41,6 @@ func (o *observer) Report(shard string, err error) {
 		o.reportJournal(err)
 		return
 	}
-	sd.own.noteOldest()
 	sd.stats.note(err)
 	state := stateOf(err)
 	if state == StateFailed {
@@ -71,31 +69,25 @@ func (o *observer) Moved(shard string, p journal.Progress) {
 	}
 	sd.met, sd.records = true, max(sd.records, p.Records)
 	sd.stats.batches.Add(uint64(p.Batches))
-	if sd.own == nil {
-		sd.stats.oldest.Store(p.Time)
-		if sd.cursor.value.Store(p.Through); p.Through >= sd.reader.Published() {
-			sd.stats.oldest.Store(0)
-		}
+	sd.stats.oldest.Store(p.Time)
+	sd.cursor.Store(p.Through)
+	if p.Through >= sd.reader.Published() {
+		sd.stats.oldest.Store(0)
 	}
-	sd.stats.publishedAfter(time.Now(), sd.cursor.load(), sd.reader.Published())
+	sd.stats.publishedAfter(time.Now(), sd.cursor.Load(), sd.reader.Published())
 	sd.state.Store(int32(StateRunning))
 }
 
-func (o *observer) InFlight(shard string, batches, stored int) {
-	sd := o.byShard[shard]
-	sd.own.noteOldest()
-	sd.stats.inFlight.Store(int64(batches))
-	sd.stats.batches.Add(uint64(stored))
+func (o *observer) InFlight(shard string, batches int) {
+	o.byShard[shard].stats.inFlight.Store(int64(batches))
 }
 
-func (o *observer) Stopped(shard string, err error) {
+func (o *observer) Stopped(err error) {
 	for _, sd := range o.senders {
-		if shard == "" || shard == sd.shard {
-			sd.stats.note(err)
-			sd.stop(stateOf(err), err)
-		}
+		sd.stats.note(err)
+		sd.stop(stateOf(err))
 	}
 	if o.onStop != nil {
-		o.onStop(cmp.Or(shard, "all"), err)
+		o.onStop(err)
 	}
 }

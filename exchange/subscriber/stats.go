@@ -104,7 +104,7 @@ func (sd *sender) snapshot(now time.Time) Stats {
 		Shard: sd.shard, State: State(sd.state.Load()),
 		Persisted: sd.stats.persisted.Load(), Batches: sd.stats.batches.Load(),
 		Errors: sd.stats.errors.Load(), InFlight: int(sd.stats.inFlight.Load()),
-		Cursor: sd.cursor.load(),
+		Cursor: sd.cursor.Load(),
 	}
 	if s.State < StateRetrying && sd.stats.awaitsJournal.Load() {
 		s.State = StateRetrying

@@ -4,26 +4,25 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
+	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
-	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 func testMap() *client.Map {
@@ -33,23 +32,28 @@ func testMap() *client.Map {
 	}}
 }
 
-// rig is an outbox, a fake cluster and what was published.
+// rig is an outbox, a cluster and what was published.
 type rig struct {
 	unfollow  func() // ends the last tracker
 	t         *testing.T
 	dir       string
 	writer    *outbox.Writer
-	fake      *fakeStorage
+	nodes     *localcluster.Cluster // nil if the shards do not run
+	faults    *mischief             // of the subscribers' clients
+	name      lineage.Name
 	options   Options
 	published map[record.Symbol][]record.Record
 }
 
-func newRig(t *testing.T) *rig {
+func newRig(t *testing.T) *rig { return rigOn(t, startNodes(t)) }
+
+func rigOn(t *testing.T, nodes *localcluster.Cluster) *rig {
 	t.Helper()
 	r := &rig{
-		t: t, dir: filepath.Join(t.TempDir(), "outbox"), fake: newFake(t, testMap()), published: map[record.Symbol][]record.Record{},
+		t: t, dir: filepath.Join(t.TempDir(), "outbox"), nodes: nodes, faults: &mischief{count: map[string]int{}}, name: ownName,
+		published: map[record.Symbol][]record.Record{},
 		options: Options{
-			BatchRecords: 10, Linger: time.Millisecond, Window: 3, RetryMin: 100 * time.Microsecond, RetryMax: time.Millisecond,
+			BatchRecords: 10, Linger: time.Millisecond, Window: 3, RetryMin: time.Millisecond, RetryMax: 10 * time.Millisecond,
 			OpenTimeout: 5 * time.Second, AckTimeout: 5 * time.Second,
 		},
 	}
@@ -105,14 +109,32 @@ func (r *rig) write(names []string) {
 	}
 }
 
+// dial returns a client that the faults do not hit.
+func (r *rig) dial(options ...grpc.DialOption) *client.Client {
+	m := testMap()
+	if r.nodes != nil {
+		m = r.nodes.Map()
+	}
+	c, err := client.New(m, client.Options{Dial: options, RetryPauseMax: 10 * time.Millisecond})
+	must(r.t, err)
+	r.t.Cleanup(func() { c.Close() })
+	return c
+}
+
+func (r *rig) dialSpoiled() *client.Client { return r.dial(r.faults.dialOptions()...) }
+
+func (r *rig) subscriber(incarnation uint64) *Subscriber {
+	r.t.Helper()
+	s, err := New(Config{OutboxDir: r.dir, Incarnation: incarnation, History: r.name, Client: r.dialSpoiled(), Options: r.options})
+	must(r.t, err)
+	return s
+}
+
 // start runs a Subscriber until the test ends or stop is called, which returns
 // Run's error.
 func (r *rig) start(incarnation uint64) (*Subscriber, func() error) {
 	r.t.Helper()
-	s, err := New(Config{OutboxDir: r.dir, Incarnation: incarnation, Shards: testMap(), Storage: r.fake, Options: r.options})
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	s := r.subscriber(incarnation)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- s.Run(ctx) }()
@@ -136,25 +158,36 @@ func bounded(t *testing.T) context.Context {
 	return ctx
 }
 
+// drain waits until the shards have all records.
 func (r *rig) drain(s *Subscriber) {
 	r.t.Helper()
-	if err := s.WaitDrained(bounded(r.t)); err != nil {
-		r.t.Fatalf("%v; %+v", err, s.Senders())
+	isBehind := func(st Stats) bool { return st.State != StateRunning || st.Cursor < r.writer.Published() }
+	if !wait.Holds(20*time.Second, func() bool { return !slices.ContainsFunc(s.Senders(), isBehind) }) {
+		r.t.Fatalf("%+v", s.Senders())
 	}
 }
 
-// compare checks that the shards hold every published record once, in order.
+func (r *rig) stored(c *client.Client, sym record.Symbol) (all []record.Record) {
+	r.t.Helper()
+	must(r.t, c.Scan(bounded(r.t), sym, client.Range{}, client.Replica{}, func(rs []record.Record) error {
+		all = append(all, rs...)
+		return nil
+	}))
+	return all
+}
+
+// compare checks that the shards get every published record once, in order.
 func (r *rig) compare() {
 	r.t.Helper()
+	c := r.dial()
 	for sym, want := range r.published {
-		got := r.fake.records(sym)
-		if len(got) != len(want) {
-			r.t.Fatalf("%s: %d records stored, %d published", sym, len(got), len(want))
-		}
-		for i := range want {
-			if got[i] != want[i] {
-				r.t.Fatalf("%s seq %d differs", sym, i+1)
-			}
+		var got []record.Record
+		wait.Holds(20*time.Second, func() bool {
+			got = r.stored(c, sym)
+			return len(got) >= len(want)
+		})
+		if !slices.Equal(got, want) {
+			r.t.Fatalf("%s: %d records are stored, and %d were published", sym, len(got), len(want))
 		}
 	}
 }
@@ -162,12 +195,12 @@ func (r *rig) compare() {
 func TestEverythingArrivesOnceInOrderUnderMischief(t *testing.T) {
 	long.Scenario(t)
 	names := []string{"A", "B", "C", "D", record.AccountStream}
-	for seed := range uint64(8) {
-		r := newRig(t)
-		r.fake.rng = rand.New(rand.NewPCG(seed, 1))
-		rng := rand.New(rand.NewPCG(seed, 2))
-		s, stop := r.start(1)
-		for range 400 {
+	r, rng := newRig(t), rand.New(rand.NewPCG(0, 2))
+	s, stop := r.start(1)
+	r.drain(s)
+	r.faults.set(func() { r.faults.rng = rand.New(rand.NewPCG(0, 1)) })
+	for range 100 {
+		for range 30 {
 			tx := make([]string, 1+rng.IntN(12))
 			for i := range tx {
 				tx[i] = names[rng.IntN(len(names))]
@@ -175,32 +208,25 @@ func TestEverythingArrivesOnceInOrderUnderMischief(t *testing.T) {
 			r.publish(tx...)
 		}
 		r.drain(s)
-		r.compare()
-		if st := s.Stats(); st.Received != r.writer.Published() || st.Persisted != st.Received || st.LagRecords != 0 || st.Cursor != r.writer.Published() || st.Errors == 0 {
-			t.Errorf("seed %d: %+v of %d", seed, st, r.writer.Published())
-		}
-		if r.fake.flightMax > r.options.Window {
-			t.Errorf("seed %d: %d batches in flight, the window is %d", seed, r.fake.flightMax, r.options.Window)
-		}
-		if err := stop(); err != nil {
-			t.Errorf("seed %d: %v", seed, err)
-		}
-		if t.Failed() || seed == 0 {
-			t.Logf("seed %d: mischief %v", seed, r.fake.mischief)
-		}
 	}
+	r.compare()
+	if st := s.Stats(); st.Received != r.writer.Published() || st.Persisted != st.Received || st.LagRecords != 0 || st.Errors == 0 {
+		t.Errorf("%+v of %d", st, r.writer.Published())
+	}
+	must(t, stop())
+	r.faults.set(func() { t.Log(r.faults.count) })
 }
 
 // The subscriber restarts under random faults, each time with the next incarnation.
 func TestRestartsGoOnWhereTheShardsAre(t *testing.T) {
 	r := newRig(t)
-	r.fake.rng = rand.New(rand.NewPCG(3, 3))
+	r.faults.rng = rand.New(rand.NewPCG(3, 3))
 	for incarnation := uint64(1); incarnation <= 10; incarnation++ {
 		s, stop := r.start(incarnation)
 		for range 60 {
 			r.publish("A", "C", "B", "A", record.AccountStream)
 		}
-		if incarnation == 10 {
+		if incarnation%3 == 1 {
 			r.drain(s)
 		}
 		if err := stop(); err != nil {
@@ -210,48 +236,10 @@ func TestRestartsGoOnWhereTheShardsAre(t *testing.T) {
 	r.compare()
 }
 
-func TestWindowIsRespectedAndFullBatchesAreSent(t *testing.T) {
-	r := newRig(t)
-	r.fake.gate, r.fake.sends = make(chan struct{}), make(chan int, 1000)
-	r.options.Linger = lingerMax
-	for range 105 {
-		r.publish("A")
-	}
-	s, _ := r.start(1)
-	for range 3 {
-		if n := <-r.fake.sends; n != 10 {
-			t.Fatalf("a batch of %d, expected a full one", n)
-		}
-	}
-	for range 7 {
-		select {
-		case n := <-r.fake.sends:
-			t.Fatalf("a batch of %d beyond the window", n)
-		default:
-		}
-		r.fake.gate <- struct{}{}
-		if n := <-r.fake.sends; n != 10 {
-			t.Fatalf("a batch of %d, expected a full one", n)
-		}
-	}
-	// The last five wait until no batch is in flight, however long the linger.
-	for range 3 {
-		r.fake.gate <- struct{}{}
-	}
-	if n := <-r.fake.sends; n != 5 {
-		t.Fatalf("a batch of %d, expected the rest of 5", n)
-	}
-	r.fake.gate <- struct{}{}
-	r.drain(s)
-	r.compare()
-	if r.fake.flightMax != 3 || s.Stats().Batches != 11 {
-		t.Errorf("%d in flight, %+v", r.fake.flightMax, s.Stats())
-	}
-}
-
 func TestStorageAwayForLong(t *testing.T) {
 	r := newRig(t)
-	r.fake.down = true
+	r.options.OpenTimeout = 50 * time.Millisecond
+	r.faults.down = true
 	s, stop := r.start(1)
 	n := 0
 	for ; r.writer.Reserve(3) || r.writer.Stats().RefusedQuota == 0; n++ {
@@ -268,7 +256,7 @@ func TestStorageAwayForLong(t *testing.T) {
 	if st := s.Stats(); st.LagRecords != r.writer.Published() || st.Persisted != 0 {
 		t.Errorf("%+v of %d", st, r.writer.Published())
 	}
-	r.fake.set(func() { r.fake.down = false })
+	r.faults.set(func() { r.faults.down = false })
 	r.drain(s)
 	r.publish("A", "D")
 	r.drain(s)
@@ -281,7 +269,8 @@ func TestStorageAwayForLong(t *testing.T) {
 // A sender that has caught up must not report the age of an old record when a new one is published, for any shard.
 func TestASenderThatIsDoneHasNoAge(t *testing.T) {
 	r := newRig(t)
-	r.fake.down = true
+	r.options.OpenTimeout = 50 * time.Millisecond
+	r.faults.down = true
 	s, stop := r.start(1)
 	r.publish("A", "C")
 	for _, l := range s.senders {
@@ -289,7 +278,7 @@ func TestASenderThatIsDoneHasNoAge(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 	}
-	r.fake.set(func() { r.fake.down = false })
+	r.faults.set(func() { r.faults.down = false })
 	r.drain(s)
 	if err := stop(); err != nil {
 		t.Fatal(err)
@@ -304,18 +293,19 @@ func TestASenderThatIsDoneHasNoAge(t *testing.T) {
 
 func TestHungLeaderIsLeft(t *testing.T) {
 	r := newRig(t)
-	r.options.AckTimeout = 20 * time.Millisecond
-	r.fake.hang = true
+	r.options.AckTimeout = 200 * time.Millisecond
 	s, _ := r.start(1)
+	r.drain(s)
+	r.faults.set(func() { r.faults.hang = true })
 	for range 50 {
 		r.publish("A", "C")
 	}
 	// A batch that is sent just as the stream is given up can fail with another error.
 	r.until("no sender says that an answer is overdue", func() bool {
 		st := s.Stats()
-		return st.Errors >= 2 && strings.Contains(fmt.Sprint(st.LastError), "no answer within 20ms")
+		return st.Errors >= 2 && strings.Contains(fmt.Sprint(st.LastError), "no answer within 200ms")
 	})
-	r.fake.set(func() { r.fake.hang = false })
+	r.faults.set(func() { r.faults.hang = false })
 	r.drain(s)
 	r.compare()
 }
@@ -325,108 +315,42 @@ func TestFencedByALaterIncarnationStopsForGood(t *testing.T) {
 	r.publish("A", "C")
 	s, stop := r.start(1)
 	r.drain(s)
-	if _, err := r.fake.OpenStream(t.Context(), record.MustSymbol("A"), Epoch(2, 1)); err != nil {
-		t.Fatal(err)
-	}
+	r.fence(2)
 	r.publish("A", "C")
-	if err := s.senders[1].cursor.wait(bounded(t), 4); err != nil {
-		t.Errorf("the other shard goes on: %v", err)
-	}
-	if err := s.WaitDrained(bounded(t)); !errors.Is(err, ErrFenced) {
-		t.Errorf("got %v", err)
-	}
-	if got := s.Senders()[0].State; got != StateFenced {
-		t.Errorf("state %v", got)
-	}
+	r.until("it is not fenced", func() bool { return s.Stats().State == StateFenced })
 	if err := stop(); !errors.Is(err, ErrFenced) {
 		t.Errorf("got %v", err)
 	}
-	if n := len(r.fake.records(record.MustSymbol("A"))); n != 1 {
+	if n := len(r.stored(r.dial(), record.MustSymbol("A"))); n != 1 {
 		t.Errorf("%d records", n)
 	}
 }
 
 func TestOwnEpochInARefusalIsNoFence(t *testing.T) {
 	r := newRig(t)
-	r.fake.loseOpen = 3
+	r.faults.lose = 3
 	r.publish("A", "B", "C")
 	s, _ := r.start(1)
 	r.drain(s)
 	r.compare()
 }
 
-func TestDivergedShardStopsForGood(t *testing.T) {
-	r := newRig(t)
-	r.publish("A", "A")
-	a := record.MustSymbol("A")
-	other := r.published[a][0]
-	other.CashMove().Amount++
-	r.fake.held[a].records = []record.Record{other}
-	s, stop := r.start(1)
-	if err := s.WaitDrained(bounded(t)); !errors.Is(err, ErrDiverged) {
-		t.Fatalf("got %v", err)
-	}
-	if err := stop(); !errors.Is(err, ErrDiverged) || s.Senders()[0].State != StateDiverged {
-		t.Errorf("got %v", err)
-	}
-}
-
-func TestShardAheadOfTheOutboxIsDiverged(t *testing.T) {
-	r := newRig(t)
-	r.publish("A")
-	a := record.MustSymbol("A")
-	ahead := r.published[a][0]
-	ahead.GlobalSeq = 99
-	r.fake.held[a].records = []record.Record{ahead}
-	s, _ := r.start(1)
-	if err := s.WaitDrained(bounded(t)); !errors.Is(err, ErrDiverged) {
-		t.Fatalf("got %v", err)
-	}
-}
-
-// A shard is restored from a backup and lacks its last acknowledged records. The outbox still has them, so they are delivered
-// again, even for a stream that gets no new records.
+// A shard goes back to a copy, twice. It gets its last records again, even for a stream that gets no new ones.
 func TestWhatAShardHasLostIsDeliveredAgain(t *testing.T) {
-	for name, quiet := range map[string]bool{"a stream without new records": true, "one with new records": false} {
-		t.Run(name, func(t *testing.T) {
-			r := newRig(t)
-			if quiet {
-				r.options.AckTimeout = 20 * time.Millisecond
-			}
-			r.publish("A", "A", "B", "A")
-			s, _ := r.start(1)
-			r.drain(s)
-			h := r.fake.held[record.MustSymbol("A")]
-			r.fake.set(func() {
-				h.records, h.epoch = h.records[:1], 1
-				for stream := range r.fake.live {
-					stream.kill(errDown)
-				}
-			})
-			if !quiet {
-				r.publish("A", "B")
-				r.drain(s)
-			}
-			ctx := bounded(t)
-			for want := len(r.published[record.MustSymbol("A")]); len(r.fake.records(record.MustSymbol("A"))) < want; time.Sleep(time.Millisecond) {
-				if ctx.Err() != nil {
-					t.Fatal("the records do not arrive")
-				}
-			}
-			r.compare()
-		})
-	}
-}
-
-// forget truncates a stream of the fake to keep records, and breaks all connections.
-func (r *rig) forget(name string, keep int) {
-	r.fake.set(func() {
-		h := r.fake.held[record.MustSymbol(name)]
-		h.records, h.epoch, r.fake.gate = h.records[:keep:keep], 1, nil
-		for stream := range r.fake.live {
-			stream.kill(errDown)
-		}
-	})
+	long.Scenario(t)
+	r := newRig(t)
+	r.options.AckTimeout = 200 * time.Millisecond
+	r.publish("C")
+	s, _ := r.start(1)
+	r.drain(s)
+	goBack := testcluster.Copy(t, r.nodes, "s2")
+	r.publish("C", "D", "C")
+	r.drain(s)
+	goBack()
+	r.compare()
+	goBack()
+	r.publish("D")
+	r.compare()
 }
 
 func (r *rig) until(what string, done func() bool) {
@@ -434,137 +358,60 @@ func (r *rig) until(what string, done func() bool) {
 	wait.Limit(20*time.Second).Until(r.t, what, done)
 }
 
-// A shard loses the records of a quiet stream, gets them again, and loses them once more.
-func TestWhatIsLostTwiceIsDeliveredTwice(t *testing.T) {
-	r := newRig(t)
-	r.options.AckTimeout = 20 * time.Millisecond
-	r.publish("A", "A", "B", "A")
-	s, _ := r.start(1)
-	r.drain(s)
-	for range 3 {
-		r.forget("A", 1)
-		r.until("the records do not arrive", func() bool { return len(r.fake.records(record.MustSymbol("A"))) == 3 })
-	}
-	r.compare()
-}
-
-// An acknowledged record may follow an unacknowledged one of another stream. If the shard then loses it, the outbox
-// still has it, after the cursor.
-func TestWhatIsLostBehindTheCursorIsDeliveredAgain(t *testing.T) {
-	r := newRig(t)
-	gate := make(chan struct{}, 1)
-	r.fake.gate = gate
-	r.publish(append([]string{"B"}, slices.Repeat([]string{"A"}, r.options.BatchRecords)...)...) // a full batch of A goes first
-	s, _ := r.start(1)
-	gate <- struct{}{}
-	r.until("no batch is acknowledged", func() bool { return s.Senders()[0].Batches == 1 })
-	if held, cursor := len(r.fake.records(record.MustSymbol("A"))), s.Senders()[0].Cursor; held != r.options.BatchRecords || cursor != 0 {
-		t.Fatalf("the shard has %d records of A, and the cursor is at %d", held, cursor)
-	}
-	r.forget("A", 1)
-	r.drain(s)
-	r.compare()
-}
-
-// A shard that was restored from the backup of another exchange is not written to.
-func TestOtherRecordsInPlaceOfLostOnesAreDiverged(t *testing.T) {
-	r := newRig(t)
-	r.publish("A", "A", "B", "A")
-	s, _ := r.start(1)
-	r.drain(s)
-	r.fake.set(func() { r.fake.held[record.MustSymbol("A")].records[0].CashMove().Amount++ })
-	r.forget("A", 1)
-	r.publish("A")
-	if err := s.WaitDrained(bounded(t)); !errors.Is(err, ErrDiverged) {
-		t.Errorf("got %v", err)
-	}
-}
-
-// If the outbox no longer has all the lost records, the sender stops and names the missing ones.
+// If neither journal nor outbox has the lost records, the sender names them.
 func TestWhatNobodyHasIsNamed(t *testing.T) {
+	long.Scenario(t)
 	r := newRig(t)
-	r.publish("A", "A", "A")
-	s, stop := r.start(1)
+	r.publish("A")
+	s, _ := r.start(1)
 	r.drain(s)
+	goBack := testcluster.Copy(t, r.nodes, "s1")
+	r.publish("A", "A")
 	for range 8 { // files of the outbox
 		for range 16 {
 			r.publish(slices.Repeat([]string{"C"}, 16)...)
 		}
 		r.drain(s)
 	}
-	h := r.fake.held[record.MustSymbol("A")]
-	if err := stop(); err != nil {
-		t.Fatal(err)
-	}
-	h.records = h.records[:1]
+	goBack()
 	r.publish("A")
-	s, _ = r.start(2)
-	err := s.WaitDrained(bounded(t))
+	r.until("no sender misses records", func() bool { return s.Senders()[0].State == StateMissing })
+	err := s.Senders()[0].LastError
 	if !errors.Is(err, ErrMissing) || !strings.Contains(err.Error(), "lost 2 records") || !strings.Contains(err.Error(), "A seq 2 to 3") {
 		t.Fatalf("got %v", err)
 	}
 }
 
-func (r *rig) giveXAShard() {
-	r.fake.set(func() {
-		r.fake.held[record.MustSymbol("X")] = &fakeInstrument{shard: "s2"}
-		m := testMap()
-		m.Shards[1].Instruments = append(m.Shards[1].Instruments, "X")
-		r.fake.shards = m
-	})
-}
-
-// Instruments are listed during delivery. Until a shard owns a new instrument, its first record and all
-// later records wait, and the reason is reported.
+// Instruments are listed during delivery. Until a shard owns a new instrument, the shards get neither its first record nor
+// later ones, and the reason is reported.
 func TestNewInstrumentWaitsForItsShard(t *testing.T) {
 	r := newRig(t)
 	r.publish("A", "X", "C", "X")
 	s, _ := r.start(1)
-	for _, l := range s.senders {
-		if err := l.cursor.wait(bounded(t), 1); err != nil {
-			t.Fatal(err)
-		}
+	r.until("no sender waits", func() bool { return s.Stats().State == StateRetrying && s.Stats().Cursor == 1 })
+	if err := s.Stats().LastError; !errors.Is(err, ErrUnowned) || !strings.Contains(err.Error(), "X seq 1") {
+		t.Errorf("got %v", err)
 	}
-	for ctx := bounded(t); s.Stats().State != StateRetrying; {
-		if ctx.Err() != nil {
-			t.Fatal("the state never becomes retrying")
-		}
-		time.Sleep(time.Millisecond)
-	}
-	if st := s.Stats(); st.Cursor != 1 || !errors.Is(st.LastError, ErrUnowned) || !strings.Contains(st.LastError.Error(), "X seq 1") {
-		t.Errorf("%+v", st)
-	}
-	r.giveXAShard()
+	must(t, r.dial().Reassign(bounded(t), "s2", []string{"C", "D", "X"}))
+	m := r.nodes.Map()
+	m.Shards[1].Instruments = []string{"C", "D", "X"}
+	s.config.Client.Extend(m)
 	r.drain(s)
-	r.compare()
-	if st := s.Stats(); st.Cursor != 4 || st.State != StateRunning {
-		t.Errorf("%+v", st)
+	if got := r.stored(s.config.Client, record.MustSymbol("X")); !slices.Equal(got, r.published[record.MustSymbol("X")]) {
+		t.Errorf("X has %d records", len(got))
 	}
-}
-
-// A sender that waits for an instrument's shard goes back to its cursor after an error. The records on the way there
-// must not wait too.
-func TestASessionEndsWhileANewInstrumentWaits(t *testing.T) {
-	r := newRig(t)
-	r.options.AckTimeout = 20 * time.Millisecond
-	r.fake.hang = true
-	r.publish("A", "C", "X")
-	s, _ := r.start(1)
-	r.until("a sender has not begun again", func() bool {
-		return !slices.ContainsFunc(s.senders, func(sd *sender) bool { return sd.snapshot(time.Now()).Errors < 3 })
-	})
-	r.fake.set(func() { r.fake.hang = false })
-	r.giveXAShard()
-	r.drain(s)
-	r.compare()
 }
 
 func TestVoidsArePassedOver(t *testing.T) {
 	r := newRig(t)
 	r.publish("A", "C")
+	s, stop := r.start(1)
+	r.drain(s)
+	must(t, stop())
 	r.openWriter(7)
 	r.publish("A", "C")
-	s, _ := r.start(1)
+	must(t, r.config(1).Seal(bounded(t)))
+	s, _ = r.start(2)
 	r.drain(s)
 	r.compare()
 	if st := s.Stats(); st.Cursor != 9 {
@@ -572,8 +419,8 @@ func TestVoidsArePassedOver(t *testing.T) {
 	}
 }
 
-// A record that was damaged in the outbox must not be shipped under a fresh checksum. The records before it
-// are delivered, and none after it.
+// A record that was damaged in the outbox must not be shipped under a fresh checksum. The transactions before
+// it become durable, and none after it.
 func TestDamagedRecordIsNotShipped(t *testing.T) {
 	const segmentHeader, damaged = 4096, 38
 	for _, c := range []struct {
@@ -592,27 +439,15 @@ func TestDamagedRecordIsNotShipped(t *testing.T) {
 			}
 			file := filepath.Join(r.dir, "segment-00000000000000000000")
 			flip(t, file, c.offset)
-			s, err := New(Config{OutboxDir: r.dir, Incarnation: 1, Shards: testMap(), Storage: r.fake, Options: r.options})
-			if err != nil {
-				t.Fatal(err)
-			}
-			err = s.Run(bounded(t)) // ends by itself: every sender reads every record
+			err := r.subscriber(1).Run(bounded(t))
 			for _, says := range []string{file, "offset " + c.says, fmt.Sprintf("record %d", damaged)} {
 				if !errors.Is(err, ErrOutbox) || !errors.Is(err, outbox.ErrDamaged) || !strings.Contains(err.Error(), says) {
 					t.Errorf("%q is not in: %v", says, err)
 				}
 			}
-			stored := 0
-			for sym, want := range r.published {
-				for i, got := range r.fake.records(sym) {
-					stored++
-					if got.GlobalSeq >= damaged || got != want[i] {
-						t.Errorf("stored: %v", &got)
-					}
-				}
-			}
-			if stored != damaged-1 || s.Stats().Cursor != damaged-1 {
-				t.Errorf("%d records are stored, and the cursor is at %d", stored, s.Stats().Cursor)
+			const whole = damaged - damaged%3 // the transactions before the damaged one
+			if state, err := r.dial().Journal(bounded(t)); err != nil || state.End != whole {
+				t.Errorf("the journal is %v: %v", state, err)
 			}
 		})
 	}
@@ -637,8 +472,6 @@ func flip(t *testing.T, file string, offset int64) {
 
 func TestDurableWatermark(t *testing.T) {
 	r := newRig(t)
-	r.fake.gate = make(chan struct{})
-	r.start(1)
 	f := r.follow(nil)
 	r.publish("A")
 	called := make(chan error, 1)
@@ -654,7 +487,7 @@ func TestDurableWatermark(t *testing.T) {
 	if n != 1 {
 		t.Fatalf("%d waiters left, a cancelled wait must go", n)
 	}
-	r.fake.gate <- struct{}{}
+	r.start(1)
 	if err := <-called; err != nil || f.Durable() != 1 {
 		t.Fatal(err)
 	}
@@ -664,46 +497,23 @@ func TestDurableWatermark(t *testing.T) {
 	}
 }
 
-// A record is durable when an exchange can be rebuilt with it, which needs all earlier records on the other shards too.
+// A record is durable when an exchange can be rebuilt with it. The journal has all earlier ones, so it needs no other shard.
 func TestDurableMeansAllBefore(t *testing.T) {
 	r := newRig(t)
-	c := r.fake.held[record.MustSymbol("C")]
-	shard := c.shard
-	r.fake.set(func() { c.shard = "s9" })
-	r.publish("A", "C", "A")
 	s, _ := r.start(1)
-	f := r.follow(nil)
-	if err := s.senders[0].cursor.wait(bounded(t), 3); err != nil {
-		t.Fatal(err)
-	}
-	called := make(chan error, 1)
-	f.OnDurable(3, func(err error) { called <- err })
-	if err := f.WaitDurable(bounded(t), 1); err != nil {
-		t.Fatal(err)
-	}
-	if len(called) > 0 || f.Durable() != 1 {
-		t.Fatalf("durable up to %d while record 2 is not stored", f.Durable())
-	}
-	r.fake.set(func() { c.shard = shard })
-	if err := <-called; err != nil || f.Durable() != 3 {
-		t.Fatalf("durable up to %d, %v", f.Durable(), err)
-	}
-}
-
-func TestRefusalsAreRetriedWithTheReasonShown(t *testing.T) {
-	r := newRig(t)
-	r.fake.held[record.MustSymbol("A")].shard = "s2" // s1 says that it is not the owner
-	s, _ := r.start(1)
-	r.publish("A")
-	for s.Stats().Errors < 3 {
-		time.Sleep(time.Millisecond)
-	}
-	if err := s.Stats().LastError; !errors.Is(err, rpcerr.ErrNotOwner) {
-		t.Errorf("got %v", err)
-	}
-	r.fake.set(func() { r.fake.held[record.MustSymbol("A")].shard = "s1" })
 	r.drain(s)
-	r.compare()
+	r.nodes.KillShard("s2")
+	f := r.follow(nil)
+	r.publish("A", "C", "A")
+	must(t, f.WaitDurable(bounded(t), 3))
+	var read int
+	_, err := r.dial().ReadJournal(bounded(t), client.JournalRange{}, func(rs []record.Record) error {
+		read += len(rs)
+		return nil
+	})
+	if err != nil || read != 3 {
+		t.Errorf("the journal has %d records: %v", read, err)
+	}
 }
 
 func TestMetrics(t *testing.T) {
@@ -733,17 +543,15 @@ func TestMetrics(t *testing.T) {
 }
 
 func TestBadConfig(t *testing.T) {
-	r := newRig(t)
-	good := Config{OutboxDir: r.dir, Incarnation: 1, Shards: testMap(), Storage: r.fake}
+	r := rigOn(t, nil)
+	good := Config{OutboxDir: r.dir, Incarnation: 1, Client: r.dial()}
 	for field, spoil := range map[string]func(*Config){
 		"Incarnation":  func(c *Config) { c.Incarnation = 1 << 32 },
 		"BatchRecords": func(c *Config) { c.Options.BatchRecords = record.MaxBatchRecords + 1 },
 		"Window":       func(c *Config) { c.Options.Window = -1 },
-		"Shards":       func(c *Config) { c.Shards = nil },
-		"cluster":      func(c *Config) { c.Shards.Cluster = "" },
+		"Client":       func(c *Config) { c.Client = nil },
 	} {
 		c := good
-		c.Shards = testMap()
 		spoil(&c)
 		if _, err := New(c); err == nil || !strings.Contains(err.Error(), field) {
 			t.Errorf("%s: got %v", field, err)
@@ -752,105 +560,5 @@ func TestBadConfig(t *testing.T) {
 	good.OutboxDir = t.TempDir()
 	if _, err := New(good); !errors.Is(err, outbox.ErrNotFound) {
 		t.Errorf("got %v", err)
-	}
-}
-
-// After a broken connection, the streams in use are opened together, not one commit after the other.
-func TestStreamsAreReopenedTogether(t *testing.T) {
-	r := newRig(t)
-	s, _ := r.start(1)
-	r.publish("B", "C", "D")
-	r.drain(s)
-	var broken []*fakeStream
-	r.fake.set(func() {
-		clear(r.fake.opens)
-		broken = slices.Collect(maps.Keys(r.fake.live))
-	})
-	for _, stream := range broken {
-		stream.kill(errDown)
-	}
-	r.publish("B", "C", "D")
-	r.drain(s)
-	r.compare()
-	r.fake.set(func() {
-		if n := r.fake.opens["s2"]; n != 1 {
-			t.Errorf("%d calls opened the three streams", n)
-		}
-	})
-}
-
-// slowOpens is a shard that is slow to open streams.
-type slowOpens struct{ *fakeStorage }
-
-func (s slowOpens) OpenStreams(ctx context.Context, syms []record.Symbol, epoch uint64) ([]client.OpenResult, error) {
-	select {
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-time.After(10 * time.Millisecond):
-		return s.fakeStorage.OpenStreams(ctx, syms, epoch)
-	}
-}
-
-// The timeout applies to each call separately, however many streams the shard has.
-func TestManyStreamsTakeLongToOpen(t *testing.T) {
-	m := &client.Map{Cluster: "test", Shards: []client.Shard{{Name: "s1", Members: []client.Member{{ID: "s1-0", Address: "127.0.0.1:1"}}}}}
-	for i := range 400 {
-		m.Shards[0].Instruments = append(m.Shards[0].Instruments, fmt.Sprintf("A%d", i))
-	}
-	dir := filepath.Join(t.TempDir(), "outbox")
-	w, err := outbox.Open(dir, outbox.Options{Cluster: "test", SegmentRecords: 256, QuotaBytes: 4 << 20, Cursors: CursorNames(m)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer w.Close()
-	synctest.Test(t, func(t *testing.T) { // on its clock, a busy machine makes no stream late
-		s, err := New(Config{OutboxDir: dir, Incarnation: 1, Shards: m, Storage: slowOpens{newFake(t, m)}, Options: Options{OpenTimeout: 200 * time.Millisecond}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		ctx, cancel := context.WithCancel(t.Context())
-		done := make(chan error, 1)
-		go func() { done <- s.Run(ctx) }()
-		for end := time.Now().Add(5 * time.Second); s.Stats().State != StateRunning && time.Now().Before(end); {
-			time.Sleep(time.Millisecond)
-		}
-		if s := s.Stats(); s.State != StateRunning || s.Errors > 0 {
-			t.Errorf("%+v", s)
-		}
-		cancel()
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
-	})
-}
-
-// A stream that a restore has opened counts as lost, even with all its records. So the sender opens it
-// again, which fences earlier exchanges.
-func TestRestoredStreamsAreOpenedAgain(t *testing.T) {
-	held, err := direct.HeldIn([]*storagepb.InstrumentStats{
-		{Instrument: "A", LastSeq: 3, Epoch: Epoch(2, firstSession(1))}, {Instrument: "B", LastSeq: 4, Epoch: RestoreEpoch(2)},
-	})
-	if err != nil || len(held) != 1 || held[record.MustSymbol("A")] != 3 {
-		t.Errorf("%v, %v", held, err)
-	}
-}
-
-// A subscriber keeps delivering for a moment while the next exchange starts. Records that it delivers after the shards were
-// queried must not count as lost.
-func TestWhatIsDeliveredSinceIsNotLost(t *testing.T) {
-	r := newRig(t)
-	r.publish("A", "A", "B", "A")
-	s, stop := r.start(1)
-	r.drain(s)
-	if err := stop(); err != nil {
-		t.Fatal(err)
-	}
-	stored := map[record.Symbol]uint64{record.MustSymbol("A"): 1}
-	known := NewKnown(4, map[record.Symbol]uint64{record.MustSymbol("A"): 3, record.MustSymbol("B"): 1})
-	for acked, want := range []uint64{0, 0, 4} { // the second record is lost, if it was acknowledged
-		again, err := RewindAll(t.Context(), r.dir, testMap(), map[string]uint64{"s1": uint64(acked)}, stored, known)
-		if err != nil || again != want {
-			t.Errorf("cursor %d: delivered again up to %d, %v", acked, again, err)
-		}
 	}
 }

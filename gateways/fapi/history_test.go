@@ -424,52 +424,6 @@ func TestARetryOverTheRateIsNoRejection(t *testing.T) {
 	}
 }
 
-// upgrading is an exchange that takes no reduce-only orders yet.
-type upgrading struct{ pb.OrderEntryClient }
-
-func (u upgrading) Submit(ctx context.Context, r *pb.SubmitRequest, o ...grpc.CallOption) (*pb.OrderResponse, error) {
-	if r.Offset == pb.Offset_OFFSET_REDUCE {
-		return &pb.OrderResponse{RejectReason: "not-upgraded"}, nil
-	}
-	return u.OrderEntryClient.Submit(ctx, r, o...)
-}
-
-func TestABotCanCloseDuringAnUpgrade(t *testing.T) {
-	f := start(t)
-	f.submit(2, pb.Side_SIDE_BUY, "3900", 1, "a")
-	f.submit(1, pb.Side_SIDE_SELL, "3900", 1, "b")
-	f.submit(2, pb.Side_SIDE_SELL, "3900", 2, "c")
-	s := f.server()
-	s.entry = upgrading{s.entry}
-	for i, c := range [][3]string{
-		{"GTC", "3890", "status:NEW"},
-		{"GTC", "3890", "-2022"},      // the first has reserved the lot
-		{"IOC", "3900", statusFilled}, // it cancels the first
-		{"FOK", "3900", "-2022"},
-	} {
-		got := fmt.Sprint(s.submit(limitOrder(t, map[string]string{"reduceOnly": "true", "timeInForce": c[0], "price": c[1], "newClientOrderId": fmt.Sprint("r", i)})))
-		if !strings.Contains(got, c[2]) {
-			t.Errorf("order %d: %s, want %s", i, got, c[2])
-		}
-	}
-}
-
-// With a long and a short lot the position is flat. Closing either lot would open it.
-func TestReduceOnlyOpensNothingDuringAnUpgrade(t *testing.T) {
-	f := start(t)
-	f.submit(2, pb.Side_SIDE_BUY, "3900", 1, "a")
-	f.submit(1, pb.Side_SIDE_SELL, "3900", 1, "b")
-	f.submit(2, pb.Side_SIDE_SELL, "3900", 2, "c")
-	f.submit(1, pb.Side_SIDE_BUY, "3900", 1, "d")
-	s := f.server()
-	s.entry = upgrading{s.entry}
-	for _, force := range []string{"GTC", "IOC"} {
-		if got := fmt.Sprint(s.submit(limitOrder(t, map[string]string{"reduceOnly": "true", "timeInForce": force}))); !strings.Contains(got, "-2022") {
-			t.Errorf("%s: %s", force, got)
-		}
-	}
-}
-
 // A bot that hears "does not exist" places the order again.
 func TestAnOrderThatOnlyTheExchangeKnows(t *testing.T) {
 	f := start(t)

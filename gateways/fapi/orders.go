@@ -17,7 +17,6 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/kinds"
-	"github.com/countinghouse/countinghouse/gateways/fapi/oneway"
 	"github.com/countinghouse/countinghouse/internal/calls/resend"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
@@ -37,9 +36,6 @@ func (s *Server) submit(r *request) (any, error) {
 		return nil, err
 	}
 	got, err := s.send(r, o)
-	if err == nil && closesInstead(o, got) {
-		got, err = s.sendAsClosing(r, o)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -63,35 +59,6 @@ func (s *Server) testOrder(r *request) (any, error) {
 		return nil, errcode.Fail(errcode.OffTick, "price: %v", err)
 	}
 	return object{}, nil
-}
-
-// closesInstead reports whether a reduce-only order must be sent again as a closing order. The exchange takes no
-// reduce-only orders until an upgrade is complete, and that of release f7594b1 does not know them.
-func closesInstead(o *pb.SubmitRequest, got *pb.OrderResponse) bool {
-	return o.Offset == pb.Offset_OFFSET_REDUCE && (got.RejectReason == "not-upgraded" || got.RejectReason == "malformed")
-}
-
-// sendAsClosing submits a reduce-only order as release f7594b1 did, which can therefore replay it. The net position must
-// cover the order: if the account holds both sides, a closing order can enlarge that position.
-func (s *Server) sendAsClosing(r *request, o *pb.SubmitRequest) (*pb.OrderResponse, error) {
-	var a *pb.AccountResponse
-	err := r.retry(func() (err error) {
-		a, err = s.holdings(r, o.Account)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	held := oneway.Of(a, o.Instrument)
-	free := held.Free(o.Side)
-	if o.CancelOwn {
-		free = held.Closable(o.Side)
-	}
-	if most := held.Reducible(o.Side, free); o.Volume > most {
-		return nil, errcode.Fail(errcode.ReduceOnly, "ReduceOnly Order is rejected: it can reduce the position by %d lots at most", most)
-	}
-	o.Offset = pb.Offset_OFFSET_CLOSE_ANY
-	return s.send(r, o)
 }
 
 // whichLimit gives a price below the daily limits its own error code.

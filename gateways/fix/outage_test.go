@@ -179,16 +179,16 @@ func TestAGatewayStartsWithoutTheInstrumentsShard(t *testing.T) {
 	b.next("35=8|150=F|39=2|11=during|")
 }
 
-// A running gateway changes from the shards to the journal, and neither drops nor repeats a report.
-func TestReportsGoOnWhenTheJournalBegins(t *testing.T) {
+// A gateway reports from the journal while an instrument's shard is away.
+func TestReportsGoOnWithoutAShard(t *testing.T) {
 	long.Scenario(t)
-	w := gatewaytest.StartSplit(t)
+	w := gatewaytest.StartApart(t)
 	f := fixtureOf(t, w)
 	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
-	for i, step := range []func(){func() {}, func() { w.BeginJournal(t) }, func() { w.Kill(t, "s2-0") }} {
+	for i, step := range []func(){func() {}, func() { w.Kill(t, "s2-0") }} {
 		step()
-		b.send(fmt.Sprintf("35=D|55=IH2501|54=1|40=2|44=2600|77=O|38=1|11=order %d|", i))
+		b.send(fmt.Sprintf("35=D|55=IF2501|54=1|40=2|44=3900|77=O|38=1|11=order %d|", i))
 		b.next(fmt.Sprintf("35=8|150=0|11=order %d|", i))
 	}
 }

@@ -23,9 +23,12 @@ func (f *fixture) sell(volume int64) {
 	}
 }
 
+// anotherHistory is the notice with which a session begins anew after an accepted loss.
+const anotherHistory = "35=j|380=0|"
+
 // A client that was told of orders, trades and cancels is told when they are voided, whether it is there at the time or not.
 // What it hears from then on agrees with the exchange.
-func TestVoidReportsAreRetracted(t *testing.T) {
+func TestAClientIsToldOfVoidReports(t *testing.T) {
 	long.Scenario(t)
 	for _, c := range []string{"at once", "by the next gateway"} {
 		t.Run(c, func(t *testing.T) {
@@ -41,29 +44,26 @@ func TestVoidReportsAreRetracted(t *testing.T) {
 			b.send("35=D|55=IF2501|54=1|40=2|44=3900|77=O|11=kept|38=2|")
 			b.next("35=8|150=0|11=kept|")
 
-			var ids []string
-			void := func(fields string) { ids = append(ids, field(b.next(fields), "17")) }
 			w.Void(t, func() {
 				f.sell(4)
-				void("35=8|150=F|39=2|11=traded|14=5|")
+				b.next("35=8|150=F|39=2|11=traded|14=5|")
 				b.send("35=G|55=IF2501|54=1|40=2|44=3901|11=replaced|41=kept|38=3|")
-				void("35=8|150=5|11=replaced|")
+				b.next("35=8|150=5|11=replaced|")
 				b.send("35=F|55=IF2501|54=1|11=cancelled|41=replaced|38=3|")
-				void("35=8|150=4|11=cancelled|")
+				b.next("35=8|150=4|11=cancelled|")
 				b.send("35=D|55=IF2501|54=1|40=2|44=3902|77=O|11=ghost|38=7|")
-				void("35=8|150=0|11=ghost|")
+				b.next("35=8|150=0|11=ghost|")
 				if c != "at once" {
 					stop()
 				}
 			})
 			if c != "at once" {
 				_, stop = f.serve(g.Addr().String())
-				b.awaitLogon(false)
 			}
-			b.next("35=8|150=4|39=4|11=ghost|151=0|378=8|19=" + ids[3] + "|")
-			b.next("35=8|150=D|39=0|11=replaced|41=cancelled|44=3901.0|151=3|19=" + ids[2] + "|")
-			b.next("35=8|150=D|39=0|11=kept|41=replaced|44=3900.0|151=2|19=" + ids[1] + "|")
-			b.next("35=8|150=H|39=1|11=traded|32=4|14=1|151=4|19=" + ids[0] + "|")
+			b.awaitLogon(true)
+			b.next(anotherHistory)
+			b.next("35=8|150=I|39=1|11=traded|14=1|151=4|")
+			b.next("35=8|150=I|39=0|11=kept|44=3900.0|151=2|")
 
 			agrees := func(filled string) {
 				t.Helper()
@@ -86,9 +86,12 @@ func TestVoidReportsAreRetracted(t *testing.T) {
 			agrees("3")
 			w.Void(t, func() {
 				f.sell(1)
-				void("35=8|150=F|39=1|11=traded|14=4|")
+				b.next("35=8|150=F|39=1|11=traded|14=4|")
 			})
-			b.next("35=8|150=H|39=1|11=traded|32=1|14=3|151=2|19=" + ids[4] + "|")
+			b.awaitLogon(true)
+			b.next(anotherHistory)
+			b.next("35=8|150=I|39=1|11=traded|14=3|151=2|")
+			b.next("35=8|150=I|39=0|11=kept|")
 			b.send("35=F|55=IF2501|54=1|11=cancelled|41=kept|38=2|")
 			b.next("35=8|150=4|39=4|11=cancelled|41=kept|38=2|44=3900.0|")
 		})
@@ -136,7 +139,7 @@ func TestVoidReportsOfATrimmedOrder(t *testing.T) {
 	}
 }
 
-// The cut comes after a final settlement that it voids, and the contract has expired again before the gateway looks.
+// The cut voids a final settlement, and the contract expires again.
 func TestAVoidExpiryHidesNoReports(t *testing.T) {
 	long.Scenario(t)
 	w := gatewaytest.StartSplit(t)
@@ -152,7 +155,9 @@ func TestAVoidExpiryHidesNoReports(t *testing.T) {
 		f.settle(20250102)
 		b.next("35=8|150=C|11=last|")
 	})
+	b.awaitLogon(true)
+	b.next(anotherHistory)
+	b.next("35=8|150=I|39=0|11=last|")
 	f.settle(20250102)
-	b.next("35=8|150=D|39=0|11=last|")
 	b.next("35=8|150=C|11=last|")
 }

@@ -2,7 +2,6 @@
 package gatewaytest
 
 import (
-	"errors"
 	"log/slog"
 	"net"
 	"path/filepath"
@@ -37,32 +36,31 @@ type World struct {
 	Exchange *grpc.ClientConn
 	Address  string // of the exchange
 
-	deferJournal bool
-	set          order.Set
-	x            *exchange.Exchange
-	stop         func() // stops x and its server
+	set  order.Set
+	x    *exchange.Exchange
+	stop func() // stops x and its server
 }
 
 // Start starts a world that ends with the test. members is the number of the shard's replicas.
 func Start(t *testing.T, members int) *World {
 	t.Helper()
-	return start(t, false, localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream}, Replicas: members})
+	return start(t, localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream}, Replicas: members})
 }
 
 // StartApart starts a world in which IF2501 is in a second shard, with the one member s2-0.
 func StartApart(t *testing.T) *World {
 	t.Helper()
-	return start(t, false,
+	return start(t,
 		localcluster.Shard{Name: "s1", Instruments: []string{"IH2501", "IC2501", record.AccountStream}, Replicas: 1},
 		localcluster.Shard{Name: "s2", Instruments: []string{"IF2501"}, Replicas: 1})
 }
 
-// StartSplit starts a world for Void: IH2501 is in a second shard, and the journal has not begun.
+// StartSplit starts a world for Void: IH2501, the accounts and the journal are in a second shard.
 func StartSplit(t *testing.T) *World {
 	t.Helper()
-	return start(t, true,
-		localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", record.AccountStream}, Replicas: 1},
-		localcluster.Shard{Name: "s2", Instruments: []string{"IH2501"}, Replicas: 1})
+	return start(t,
+		localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501"}, Replicas: 1},
+		localcluster.Shard{Name: "s2", Instruments: []string{"IH2501", record.AccountStream}, Replicas: 1})
 }
 
 func must(t *testing.T, err error) {
@@ -72,9 +70,9 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func start(t *testing.T, deferJournal bool, shards ...localcluster.Shard) *World {
+func start(t *testing.T, shards ...localcluster.Shard) *World {
 	t.Helper()
-	w := &World{Address: ports.For(t), deferJournal: deferJournal, Cluster: testcluster.Start(t, shards...).Cluster}
+	w := &World{Address: ports.For(t), Cluster: testcluster.Start(t, shards...).Cluster}
 	var err error
 	w.Storage, err = client.New(w.Cluster.Map(), client.Options{})
 	must(t, err)
@@ -99,7 +97,7 @@ func (w *World) open(t *testing.T, acceptLoss bool) {
 	t.Helper()
 	x, err := exchange.Open(t.Context(), exchange.Config{
 		Shards: w.Cluster.Map(), Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 16 << 20, CloseWait: time.Second,
-		AcceptLoss: acceptLoss, DeferJournal: w.deferJournal,
+		AcceptLoss: acceptLoss,
 	})
 	must(t, err)
 	s, err := server.New(server.Options{})
@@ -130,13 +128,13 @@ func (w *World) List(name record.Symbol, lastDay uint32) error {
 	return err
 }
 
-// Void has the records of IF2501 that trade causes stored, and then voided: the exchange is lost with an earlier record of
-// the second shard, and another one takes its place. trade must not wait for durability. The history cut is stored when
-// Void returns. It needs a world from StartSplit.
+// Void has the records of IF2501 that trade causes stored, and then voided: the second shard goes back to a copy that lacks
+// an earlier record, the exchange is lost, and the next one accepts that loss. The history cut is stored when Void returns.
+// It needs a world from StartSplit.
 func (w *World) Void(t *testing.T, trade func()) {
 	t.Helper()
-	w.awaitDurable(t)
-	must(t, w.Cluster.KillNode("s2-0"))
+	w.Drain(t)
+	goBack := testcluster.Copy(t, w.Cluster, "s2")
 	lost, err := pb.NewOrderEntryClient(w.Exchange).Submit(t.Context(), &pb.SubmitRequest{
 		Instrument: "IH2501", Account: 2, Side: pb.Side_SIDE_BUY, Offset: pb.Offset_OFFSET_OPEN, Price: "2600.0", Volume: 1,
 	})
@@ -144,13 +142,9 @@ func (w *World) Void(t *testing.T, trade func()) {
 		t.Fatal(lost, err)
 	}
 	trade()
-	symbol, stored := record.MustSymbol("IF2501"), errors.New("stored")
-	view, _ := w.x.Router().Instrument(symbol)
-	if err := w.Storage.Tail(t.Context(), symbol, view.Seq, client.Replica{}, func([]record.Record) error { return stored }); !errors.Is(err, stored) {
-		t.Fatal(err)
-	}
+	w.Drain(t)
 	w.stop()
-	must(t, w.Cluster.StartNode(t.Context(), "s2-0"))
+	goBack()
 	w.reopen(t, true)
 }
 
@@ -159,12 +153,6 @@ func (w *World) awaitDurable(t *testing.T) {
 	t.Helper()
 	_, err := pb.NewAccountsClient(w.Exchange).Deposit(t.Context(), &pb.CashRequest{Account: 2, Amount: 1, Durable: true}, grpc.WaitForReady(true))
 	must(t, err)
-}
-
-// BeginJournal begins the journal of a world from StartSplit.
-func (w *World) BeginJournal(t *testing.T) {
-	t.Helper()
-	must(t, w.x.BeginJournal(t.Context()))
 }
 
 // Kill kills a member of a shard, once all shards have the records so far.
@@ -209,7 +197,7 @@ func StartWithAll(t *testing.T, names []string) *World {
 		must(t, err)
 		owned = append(owned, symbol.String())
 	}
-	return start(t, false, localcluster.Shard{Name: "s1", Instruments: append(owned, record.AccountStream), Replicas: 1})
+	return start(t, localcluster.Shard{Name: "s1", Instruments: append(owned, record.AccountStream), Replicas: 1})
 }
 
 // Drain waits until all shards have the records so far.

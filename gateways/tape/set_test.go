@@ -13,6 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/gateways/tape"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -45,7 +46,7 @@ func TestATapeDoesNotWaitForLostRecords(t *testing.T) {
 	}
 }
 
-// Void trades leave the tape and its bars, whether it sees the cut happen or reads it later. The second cut is in the bar
+// A tape with void trades is replaced, and the next one has them neither in its trades nor in its bars. The second cut is in the bar
 // of the first, unless the test happens to cross into the next.
 func TestVoidTradesLeaveTheTape(t *testing.T) {
 	long.Scenario(t)
@@ -62,34 +63,31 @@ func TestVoidTradesLeaveTheTape(t *testing.T) {
 		}
 		return seq
 	}
-	follow := func() *tape.Tape {
-		trades := tape.New(w.Storage, "IF2501", 1, slog.New(slog.DiscardHandler))
-		var running sync.WaitGroup
-		running.Go(func() { trades.Run(t.Context()) })
-		t.Cleanup(running.Wait)
-		return trades
-	}
-	early := follow()
-	trade("3921.4", 1)
+	early, release := w.Tapes.Open("IF2501", 1)
+	early.Reach(t.Context(), trade("3921.4", 1))
 	w.Void(t, func() { trade("3930", 10) })
 	trade("3921.6", 2)
 	w.Void(t, func() { trade("3900", 20) })
 	last := trade("3921.8", 4)
-	for name, trades := range map[string]*tape.Tape{"early": early, "late": follow()} {
-		if !trades.Reach(t.Context(), last) {
-			t.Fatal("the tape has stopped")
-		}
-		var lots, inBars, low, high int64 = 0, 0, math.MaxInt64, 0
-		all, _ := trades.After(0, 10)
-		for i := range all {
-			lots += all[i].Volume
-		}
-		for _, b := range trades.Bars(tape.BarNanos, 0) {
-			inBars, low, high = inBars+b.Volume, min(low, b.Low), max(high, b.High)
-		}
-		if lots != 7 || inBars != 7 || high-low != 2 {
-			t.Errorf("the %s tape has %d lots, and %d in bars of a range of %d ticks; want 7, 7 and 2", name, lots, inBars, high-low)
-		}
+	var trades *tape.Tape
+	wait.Limit(time.Minute).Until(t, "the set has a tape with the last trade", func() bool {
+		release()
+		trades, release = w.Tapes.Open("IF2501", last)
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		return trades != early && trades.Reach(ctx, last)
+	})
+	defer release()
+	var lots, inBars, low, high int64 = 0, 0, math.MaxInt64, 0
+	all, _ := trades.After(0, 10)
+	for i := range all {
+		lots += all[i].Volume
+	}
+	for _, b := range trades.Bars(tape.BarNanos, 0) {
+		inBars, low, high = inBars+b.Volume, min(low, b.Low), max(high, b.High)
+	}
+	if lots != 7 || inBars != 7 || high-low != 2 {
+		t.Errorf("the tape has %d lots, and %d in bars of a range of %d ticks; want 7, 7 and 2", lots, inBars, high-low)
 	}
 }
 

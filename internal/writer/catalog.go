@@ -35,7 +35,7 @@ func (w *Writer) restate() {
 	}
 	size := uint64(len(w.described) + len(w.owners.list))
 	needed := len(w.described) > 0 || w.hasAssets || w.restated != 0 || w.formers.Len() > 0
-	if w.from == 0 && needed && w.accounts.seq-w.restated >= restateRecords+restateFactor*size && w.upgraded() {
+	if w.from == 0 && needed && w.accounts.seq-w.restated >= restateRecords+restateFactor*size {
 		w.from, w.termsDone, w.ownersDone = w.accounts.seq+1, 0, 0
 	}
 	if w.from == 0 || w.err != nil {

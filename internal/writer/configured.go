@@ -125,9 +125,6 @@ func byInstrument(pairs []Pair) (groups [][]Pair) {
 
 // vet returns an error if the listing of one instrument would fail, or wait long. asked keeps the answers of shards.
 func (w *Writer) vet(ctx context.Context, c *change, asked map[string]error) error {
-	if c.to.stated.Name != "" && !w.upgraded() {
-		return w.errTermsTooNew(c.to.name)
-	}
 	if !c.fresh {
 		return nil
 	}

@@ -65,8 +65,6 @@ type Encoder struct {
 	inAccounts bool // it has a record in the account stream
 	hasAssets  bool // some transaction had an AssetEntry, a rejection or an other event there
 
-	takesNotes func() bool // whether the cluster does
-
 	packs         bool // texts go into packer, and not into notes; see packing.go
 	packer        record.Packer
 	hasNotedTexts bool // some transaction had texts while packs was false

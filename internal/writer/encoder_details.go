@@ -152,7 +152,7 @@ func (e *Encoder) stagePieces(event int, topic record.Topic, text string) {
 // the event's texts.
 func (e *Encoder) noteStatedZero(event int, price Decimal) {
 	isStatedZero := isStated(price) && price.Units == 0
-	if !isStatedZero || !e.takesNotes() {
+	if !isStatedZero {
 		return
 	}
 	n := e.more(e.staged[event], record.TypeOrderNamed).Note()

@@ -89,10 +89,10 @@ func (w *Writer) takeEngineName(o *Options) error {
 	return nil
 }
 
-// stateEngineName writes the name to the catalog, unless it is there. Until the cluster has the feature level and the
-// backlog has room, only this writer knows the name. The caller holds mu.
+// stateEngineName writes the name to the catalog, unless it is there. Until the backlog has room,
+// only this writer knows the name. The caller holds mu.
 func (w *Writer) stateEngineName() {
-	if w.accounts.stated.Engine == w.engineName.Name || w.err != nil || !w.upgraded() {
+	if w.accounts.stated.Engine == w.engineName.Name || w.err != nil {
 		return
 	}
 	terms := catalog.Terms{Name: record.AccountStream, Engine: w.engineName.Name}

@@ -3,7 +3,6 @@
 package writer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,11 +41,7 @@ func (e *Encoder) stagedLevel() (level feature.Level) {
 // So does the first one after a refusal. asked says that the caller has got them.
 func (w *Writer) checkLevel(level feature.Level, asked bool) error {
 	switch {
-	case level <= feature.Journal: // no writer opens below it
-		return nil
-	case !w.upgraded():
-		return w.errNotUpgraded("quantities, fields, texts, data, assets, busts, settlements and delistings")
-	case level <= w.recorder.Level():
+	case level <= feature.Newest:
 		return nil
 	case level > w.confirmed && !asked:
 		return errAskMembers
@@ -106,12 +101,4 @@ func (w *Writer) askLevels(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.partner = level
-}
-
-// upgraded reports whether the cluster has reached feature.Named.
-func (w *Writer) upgraded() bool { return w.recorder.Level() >= feature.Named }
-
-func (w *Writer) errNotUpgraded(what string) error {
-	why := cmp.Or(w.levels.Check(feature.Named), errors.New("try again once all are upgraded, and answer"))
-	return fmt.Errorf("%s need storage nodes of v0.4 or later: %w", what, why)
 }

@@ -48,8 +48,8 @@ const (
 	// paddedScaleMax is the most decimals with which a tick keeps its trailing zeros. They make prices look as the
 	// engine writes them, but take some of their digits.
 	paddedScaleMax = 4
-	// A cluster whose last member was just upgraded reaches the newest level within levelWait.
-	levelWait, levelPoll = 5 * time.Second, 50 * time.Millisecond
+	// claimPause is the time between two attempts to claim a stream whose delisting is not delivered yet.
+	claimPause = 50 * time.Millisecond
 )
 
 // terms are what the listings of an instrument have stated.
@@ -327,15 +327,6 @@ func (w *Writer) checkSymbols(changes []*change) error {
 
 // admit returns an error unless the cluster is ready for the changes.
 func (w *Writer) admit(ctx context.Context, changes []*change) error {
-	if i := slices.IndexFunc(changes, func(c *change) bool { return c.to.stated.Name != "" }); i >= 0 {
-		waiting, cancel := context.WithTimeout(ctx, levelWait)
-		defer cancel()
-		for !w.upgraded() {
-			if !sleep.For(waiting, levelPoll) {
-				return w.errTermsTooNew(changes[i].name)
-			}
-		}
-	}
 	if slices.ContainsFunc(changes, (*change).isTagged) {
 		if err := w.confirm(ctx, feature.AsSent); err != nil {
 			return fmt.Errorf("%w: %w", ErrInvalid, err)
@@ -367,7 +358,7 @@ func (w *Writer) admit(ctx context.Context, changes []*change) error {
 			return err
 		case isDelivered:
 			return fmt.Errorf("%w: %w", ErrInvalid, err)
-		case !sleep.For(ctx, levelPoll):
+		case !sleep.For(ctx, claimPause):
 			return err
 		}
 	}
@@ -380,10 +371,6 @@ func (w *Writer) claim(ctx context.Context, symbols []record.Symbol, returning m
 		}
 	}
 	return w.recorder.Admit(symbols)
-}
-
-func (w *Writer) errTermsTooNew(name string) error {
-	return fmt.Errorf("%w: instrument %s: %w", ErrInvalid, name, w.errNotUpgraded("long names, assets, lots and changes of a tick"))
 }
 
 // shardFor returns the shard that is to take a new instrument.

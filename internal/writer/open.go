@@ -64,7 +64,7 @@ type Options struct {
 // Open becomes the cluster's only writer. ctx bounds only the opening.
 func Open(ctx context.Context, o Options) (*Writer, error) {
 	w := &Writer{shards: o.Shards, cache: engine.Cache{Path: filepath.Join(o.Dir, engine.CacheName)}, now: wallclock.Trusting(), stopped: make(chan struct{})}
-	w.Encoder = Encoder{streams: make(map[string]*stream), accounts: &stream{symbol: engine.Accounts}, takesNotes: w.upgraded}
+	w.Encoder = Encoder{streams: make(map[string]*stream), accounts: &stream{symbol: engine.Accounts}}
 	w.owners.of, w.longNames = make(map[uint64]record.Symbol), make(map[record.Symbol]string)
 	if err := w.open(ctx, &o); err != nil {
 		return nil, errors.Join(fmt.Errorf("open a writer: %w", err), w.release())

@@ -9,7 +9,6 @@ import (
 	"os"
 
 	"github.com/countinghouse/countinghouse/exchange"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
@@ -135,7 +134,6 @@ type active struct {
 
 func (a *active) Serve() error                       { return a.seat.Sit(a.Writer) }
 func (a *active) History() lineage.Name              { return a.recorder.Succession().Permit().History }
-func (a *active) Level() feature.Level               { return a.recorder.Level() }
 func (a *active) Published() uint64                  { return a.outbox.Published() }
 func (a *active) Durable() uint64                    { return a.recorder.Durable() }
 func (a *active) Answered() uint64                   { return a.answered.Load() }

@@ -160,9 +160,6 @@ spec:
             {{- if $other.replica }}
             - --replica
             {{- end }}
-            {{- if ne (toString $x.beginJournal) "false" }}
-            - --begin-journal
-            {{- end }}
             {{- if $x.init }}
             - --init
             {{- end }}

@@ -97,7 +97,7 @@ func (f *options) run(cmd *cobra.Command) error {
 	}
 	defer c.Close()
 	p, err := subscriber.NewProcess(subscriber.ProcessConfig{
-		OutboxDir: f.outbox, Shards: m, Storage: subscriber.FromClient(c), Log: log,
+		OutboxDir: f.outbox, Client: c, Log: log,
 		Options: settings, Detour: way,
 	})
 	if err != nil {

@@ -118,21 +118,20 @@ func (l *Log) admit(k Kind) bool {
 	return false
 }
 
-// write returns false if an entry must be written later. Below the feature level it drops the entry.
-func (l *Log) write(n *entry) (done bool) {
+// write returns false if an entry must be written later.
+func (l *Log) write(n *entry) bool {
 	if l.hold() {
 		return false
 	}
 	text, at := n.what.String(), uint64(0)
 	l.router.In(n.what.Instrument, func(now int64, e *core.Exchange) risk.Reason {
 		at = e.Note(now, n.what.Instrument, n.notes(e, text))
-		done = at != 0 || !e.Complete()
 		return risk.OK
 	})
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.last = max(l.last, at)
-	return done
+	return at != 0
 }
 
 // notes files a rejection under its account only if the sender may use that. Otherwise it names the sender.

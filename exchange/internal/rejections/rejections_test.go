@@ -123,13 +123,3 @@ func TestOnlyTheOwnersRejectionsAreFiledUnderAnAccount(t *testing.T) {
 		}
 	}
 }
-
-func TestNothingIsKeptBelowTheLevel(t *testing.T) {
-	v := open(gateway.Reject)
-	v.e.AwaitComplete(func() bool { return false })
-	v.reject(2*accountMax, "acme", 1)
-	v.Flush()
-	if v.expect(t, 0, 0); len(v.waiting)+len(v.counts) > 0 {
-		t.Error("rejections wait")
-	}
-}

@@ -39,7 +39,7 @@ var reasons = map[string]int{
 	"malformed": Invalid, "unknown-instrument": Symbol, "unknown-account": NoKey, "not-your-account": NoKey,
 	"trading-halted": Closed, "wrong-phase": Closed, "expired": Closed, "bad-volume": Volume, "off-tick": OffTick, "outside-limits": OutsideLimits,
 	"insufficient-funds": Margin, "would-trade": WouldTrade, "would-trigger": TriggersAtOnce, "position-limit": PositionLimit, "duplicate-id": DuplicateID,
-	"reduce-only": ReduceOnly, "insufficient-position": ReduceOnly, "order-lots": Volume, "too-many-requests": TooMany, "not-upgraded": NotSupported,
+	"reduce-only": ReduceOnly, "insufficient-position": ReduceOnly, "order-lots": Volume, "too-many-requests": TooMany,
 	"overloaded": Busy, "backlog-full": Busy, "book-full": Busy, "unavailable": Busy, "clock-in-doubt": Busy, "uncertain": Unknown, "too-old": Unknown,
 }
 

@@ -262,7 +262,7 @@ func subscriberProcessMetrics(t *testing.T, into map[string]metric) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	p, err := subscriber.NewProcess(subscriber.ProcessConfig{Shards: m, Storage: subscriber.FromClient(c)})
+	p, err := subscriber.NewProcess(subscriber.ProcessConfig{Client: c})
 	if err != nil {
 		t.Fatal(err)
 	}

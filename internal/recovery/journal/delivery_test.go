@@ -1,11 +1,13 @@
 package journal
 
 import (
+	"context"
 	"fmt"
-	"slices"
+	"math"
 	"testing"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // backlog is an outbox in which streams take turns.
@@ -31,31 +33,43 @@ func (b *backlog) At(g uint64) (*record.Record, bool) {
 
 // sink is an empty shard that counts records.
 type sink struct {
-	Streams
+	Storage
 	all, most int
 }
 
 func (*sink) Owner(record.Symbol) string { return "s" }
+func (*sink) Close()                     {}
 
-func (*sink) Add(record.Symbol) ([]record.Record, error) { return nil, nil }
+func (*sink) OpenStreams(_ context.Context, syms []record.Symbol, _ uint64) ([]client.OpenResult, error) {
+	return make([]client.OpenResult, len(syms)), nil
+}
 
-func (s *sink) Store(runs [][]record.Record) error {
-	n := len(slices.Concat(runs...))
+func (s *sink) Send(batches [][]byte) error {
+	n := 0
+	for _, batch := range batches {
+		b, err := record.ParseBatch(batch)
+		if err != nil {
+			return err
+		}
+		n += len(b.Records)
+	}
 	s.all, s.most = s.all+n, max(s.most, n)
 	return nil
 }
 
 func TestABacklogTakesBoundedMemory(t *testing.T) {
 	const records = 200_000
-	for _, streams := range []int{1, streamsBuffered, 1000} {
-		d, to := new(Config).newDelivery("s", nil), new(sink)
-		d.direct = to
-		err, kept := d.fill(newBacklog(streams), records), 0
+	for _, count := range []int{1, streamsBuffered, 1000} {
+		to := new(sink)
+		c := &Config{Storage: to, Window: math.MaxInt}
+		d := c.newDelivery("s", nil)
+		d.direct = &streams{Config: c, answered: func() {}, epoch: 1, opened: map[record.Symbol]bool{}, link: to}
+		err, kept := d.fill(newBacklog(count), records), 0
 		for _, s := range d.streams {
 			kept += cap(s.run)
 		}
 		if err != nil || to.all != records || to.most > record.MaxBatchRecords || kept > 2*record.MaxBatchRecords {
-			t.Errorf("%d streams: %+v, room for %d records is kept, %v", streams, to, kept, err)
+			t.Errorf("%d streams: %+v, room for %d records is kept, %v", count, to, kept, err)
 		}
 	}
 }

@@ -20,7 +20,7 @@ func (r Remote) EndOf(instrument record.Symbol) uint64 {
 
 // hasEnded reports whether r belongs to a stream that has left the shards. The journal may keep its records for longer.
 func (d *delivery) hasEnded(r *record.Record) bool {
-	if r.GlobalSeq <= d.passed || r.Seq <= d.known[r.Instrument] {
+	if r.Seq <= d.known[r.Instrument] {
 		return true
 	}
 	if storage, can := d.Storage.(endedStreams); can && r.Seq > d.ended[r.Instrument] {

@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
 	"github.com/countinghouse/countinghouse/record"
@@ -27,19 +25,19 @@ type Establishment struct {
 	// Ahead allows the shards to hold records after the outbox's last.
 	Ahead bool
 	// Settle is set by a start. It is called when the shards have all records that are left, and nobody else can add
-	// any. It makes the outbox continue after them, may publish a history cut, and returns the history's name.
-	Settle func(context.Context) (lineage.Name, error)
+	// any. It makes the outbox continue after them, may publish a history cut, and returns the history's name. found is the
+	// name so far, which is empty before the first.
+	Settle func(ctx context.Context, found lineage.Name) (lineage.Name, error)
 	// Progress, if set, is called whenever a shard has answered.
 	Progress func()
 }
 
 // Establish brings all shards to the end of the outbox, and opens the journal there. It is the one procedure for a first
-// start, an upgrade, a repair and a start after a restore. It makes one attempt, which may be repeated after any error.
-// It leaves an open journal with the history's name alone, unless e.Seal is set. At feature.Direct it only fills the
-// shards.
+// start, a migration, a repair and a start after a restore. It makes one attempt, which may be repeated after any error.
+// It leaves an open journal with the history's name alone, unless e.Seal is set.
 //
-// An exchange that takes over without a journal opens all streams, and then the journal. Establish opens the journal,
-// and then all streams. So either Establish fails, or that exchange finds the journal open.
+// An exchange that finds the journal not open fences all streams, and then the journal. Establish fences the
+// journal, and then all streams. So either Establish fails, or that exchange finds the journal open.
 func (c *Config) Establish(ctx context.Context, e Establishment) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -49,9 +47,6 @@ func (c *Config) Establish(ctx context.Context, e Establishment) error {
 			d.close()
 		}
 	}()
-	if c.Level == feature.Direct {
-		return inTurn(ctx, x.fenceStreams, x.fill, x.settle)
-	}
 	var err error
 	if x.link, err = c.Storage.Append(ctx); err != nil {
 		return err
@@ -215,7 +210,7 @@ func (x *establishing) writeTip() error {
 // admit names the unnamed shards that have passed the check, because they may refuse a named caller.
 func (x *establishing) admit(ctx context.Context) error {
 	return each(x.shards, func(d *delivery) error {
-		if x.Level < feature.Named || d.name != "" || !d.proven {
+		if d.name != "" || !d.proven {
 			return nil
 		}
 		return d.stamp(ctx, x.name, false)
@@ -268,7 +263,7 @@ func (x *establishing) fenceStreams(ctx context.Context) error {
 		above = max(above, d.position.Epoch)
 	}
 	for _, shard := range x.Shards {
-		d, err := x.openStreams(ctx, shard, x.direct().Streams(x.Config, shard, above, func(int, int) { x.moved(Progress{}) }), x.Known)
+		d, err := x.openStreams(x.newStreams(ctx, shard, above, func() { x.moved(Progress{}) }), x.Known)
 		if err != nil {
 			return err
 		}
@@ -282,7 +277,7 @@ func (x *establishing) fenceStreams(ctx context.Context) error {
 
 // isNew reports whether no record was ever stored. The journal then begins at 0, and has the whole history.
 func (x *establishing) isNew() bool {
-	return x.state != nil && x.state.Seq == 0 && x.Outbox.Oldest() == 0 &&
+	return x.state.Seq == 0 && x.Outbox.Oldest() == 0 &&
 		!slices.ContainsFunc(slices.Collect(maps.Values(x.Known)), func(seq uint64) bool { return seq > 0 }) &&
 		!slices.ContainsFunc(x.fills, func(d *delivery) bool { return d.records > 0 })
 }
@@ -302,11 +297,11 @@ func (x *establishing) settle(ctx context.Context) error {
 	if x.Settle == nil {
 		return nil
 	}
-	name, err := x.Settle(ctx)
+	name, err := x.Settle(ctx, x.name)
 	if err != nil {
 		return err
 	}
-	x.name = cmp.Or(name, x.name)
+	x.name = name
 	return x.fill(ctx)
 }
 
@@ -326,7 +321,7 @@ func (x *establishing) mark(context.Context) error {
 // stampAll names the shards. A history's first name goes to the journal's shard first, where only one name can win. A
 // branch goes there last, so that a client learns it only when all shards have it.
 func (x *establishing) stampAll(ctx context.Context) error {
-	if x.Level < feature.Named || x.name == "" {
+	if x.name == "" {
 		return nil
 	}
 	for i, d := range x.shards {

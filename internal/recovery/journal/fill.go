@@ -2,7 +2,6 @@ package journal
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,13 +12,13 @@ import (
 )
 
 // openStreams is connect for records that come from the outbox. known has seqs that streams have reached durably.
-func (c *Config) openStreams(ctx context.Context, shard string, to Streams, known map[record.Symbol]uint64) (*delivery, error) {
-	last, err := to.Open(ctx, slices.Collect(maps.Keys(known)))
+func (c *Config) openStreams(to *streams, known map[record.Symbol]uint64) (*delivery, error) {
+	last, err := to.openAll(slices.Collect(maps.Keys(known)))
 	if err != nil {
 		return nil, err
 	}
-	d := c.newDelivery(shard, last)
-	d.direct, d.known, d.close = to, known, to.Close
+	d := c.newDelivery(to.shard, last)
+	d.direct, d.known, d.close = to, known, to.close
 	return d, nil
 }
 
@@ -66,9 +65,9 @@ func (d *delivery) compare(last []record.Record, o Kept, ahead uint64) error {
 	return nil
 }
 
-// openLate returns the last record of r's stream, which the map may not have named when the session began.
+// openLate returns the last record of r's stream, which the map may not have named when the attempt began.
 func (d *delivery) openLate(r *record.Record) (record.Record, error) {
-	last, err := d.direct.Add(r.Instrument)
+	last, err := d.direct.add(r.Instrument)
 	if len(last) > 0 {
 		return last[0], d.compare(last, d.kept, d.ahead)
 	}
@@ -163,50 +162,4 @@ func notKept(shard string, gaps map[record.Symbol]Gap) error {
 	return fmt.Errorf("%w: shard %s has lost %d records that the outbox no longer has: %s: restore the shard's data, "+
 		"from its volume or with \"countinghouse restore --shard %[2]s\"; "+
 		"only if no volume or lake has them, give up what followed: "+AdviceStartEmpty, ErrMissing, shard, total, strings.Join(names, ", "))
-}
-
-// fromOutbox is session at feature.Direct. It commits in groups, as the Writer does.
-func (s *Sender) fromOutbox(ctx context.Context) error {
-	o := s.Outbox
-	d, err := s.openStreams(ctx, s.Shard, s.Streams, s.acked)
-	if err != nil {
-		s.passOthers()
-		return err
-	}
-	defer d.close()
-	if err := d.resume(o, min(s.ackedThrough, o.Durable()), s.Ahead); err != nil {
-		return err
-	}
-	for sym, held := range d.held {
-		s.acked[sym] = max(s.acked[sym], held.Seq)
-	}
-	d.acked, d.passed = s.acked, o.Durable()
-	d.moved = func(p Progress) {
-		s.ackedThrough, p.Through = p.Through, max(p.Through, o.Durable())
-		s.Moved(p)
-		o.SetDurable(p.Through)
-	}
-	for err = d.flush(); err == nil && ctx.Err() == nil; {
-		o.Await(ctx, d.read, s.CheckEvery)
-		_ = s.Retry(ctx, s.Report, func(context.Context) error { // a new session would reopen every stream
-			if err = d.fill(o, o.Published()); errors.Is(err, ErrUnowned) {
-				return err
-			}
-			return nil
-		})
-	}
-	return err
-}
-
-// passOthers moves the cursor past other shards' records while this shard is unreachable. A new shard that is still
-// bootstrapping must not make the outbox fill up.
-func (s *Sender) passOthers() {
-	o := s.Outbox
-	at := o.Durable()
-	for end := o.Published(); at < end; at++ {
-		if r, has := o.At(at + 1); o.Err() != nil || has && cmp.Or(s.Streams.Owner(r.Instrument), s.Shard) == s.Shard {
-			break
-		}
-	}
-	o.SetDurable(at)
 }

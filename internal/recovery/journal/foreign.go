@@ -33,7 +33,7 @@ func (c *Config) checkName(state *State) error {
 
 // witnesses are what tells whether a shard is this history's.
 type witnesses struct {
-	name    lineage.Name // empty below feature.Named
+	name    lineage.Name // empty before the history's first name
 	journal *State       // nil if it proves nothing
 	kept    Kept         // nil for none
 	known   map[record.Symbol]uint64
@@ -188,7 +188,7 @@ func (d *delivery) stamp(ctx context.Context, name lineage.Name, all bool) error
 	if d.name != name && d.name.Continues(name) {
 		return fmt.Errorf("%w: "+adviceForeign, &lineage.ForeignError{Part: "shard " + d.shard, Own: name, Found: d.name})
 	}
-	err := d.Storage.Name(ctx, d.shard, &storagepb.NameRequest{Was: string(d.name), History: string(name), Level: uint32(max(d.Level, feature.Named)), AllNamed: all})
+	err := d.Storage.Name(ctx, d.shard, &storagepb.NameRequest{Was: string(d.name), History: string(name), Level: uint32(feature.Newest), AllNamed: all})
 	if err == nil {
 		d.name = name
 	}

@@ -19,7 +19,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
 	"github.com/countinghouse/countinghouse/internal/recovery/task"
@@ -66,27 +65,16 @@ type Storage interface {
 	Name(ctx context.Context, shard string, r *storagepb.NameRequest) error
 	// RecordAt returns a record that an instrument's shard holds.
 	RecordAt(ctx context.Context, instrument record.Symbol, seq uint64) (record.Record, error)
-}
 
-// Direct reaches the shards while the journal is not open; see package direct.
-type Direct interface {
-	// Streams writes with epochs above the given one. It tells meter how many batches are unanswered, and how many more
-	// are stored.
-	Streams(c *Config, shard string, above uint64, meter func(batches, stored int)) Streams
-}
+	// Establish writes to the shards' streams with the rest.
 
-// Streams is one writer of a shard's streams.
-type Streams interface {
-	// Owner returns an instrument's shard, or "".
-	Owner(instrument record.Symbol) string
-	// Open begins a session, which lasts until Close. It fences all earlier writers of the shard's streams, and returns
-	// the last record of each that has one. known are streams of any shard that the map may not name.
-	Open(ctx context.Context, known []record.Symbol) ([]record.Record, error)
-	// Add is Open for one more stream. It returns nothing for a stream that is open.
-	Add(instrument record.Symbol) ([]record.Record, error)
-	// Store is Link.Send for runs of records, each of another stream.
-	Store(runs [][]record.Record) error
-	Close()
+	// Map and OpenStreams are client.Client's.
+	Map() *client.Map
+	OpenStreams(ctx context.Context, syms []record.Symbol, epoch uint64) ([]client.OpenResult, error)
+	// Streams asks a shard's leader for its streams.
+	Streams(ctx context.Context, shard string) ([]*storagepb.InstrumentStats, error)
+	// Fill connects to a shard's leader. A message is batches of open streams.
+	Fill(ctx context.Context, shard string) (Link[[][]byte], error)
 }
 
 // Link is a connection to one process. It breaks before a shard can lose records, which takes a restart. So what was
@@ -132,11 +120,9 @@ type Outbox interface {
 // Config is what the Writer and the Senders of one exchange share.
 type Config struct {
 	Storage     Storage
-	Direct      Direct // nil if Storage implements it
 	Host        task.Host
 	Log         *slog.Logger // nil for none
-	Level       feature.Level
-	History     lineage.Name // of the outbox
+	History     lineage.Name // of the outbox; empty until its first start has named it
 	Incarnation uint64
 	Follower    bool // the journal is a replica's, and the Outbox has the records of another site
 	// Adopt, if set, may find a shard for a stream that no map has any more. It returns "" if it does not.
@@ -155,21 +141,10 @@ type Config struct {
 	RetryMin, RetryMax time.Duration
 }
 
-func (c *Config) direct() Direct {
-	if c.Direct != nil {
-		return c.Direct
-	}
-	return c.Storage.(Direct)
-}
-
 func (c *Config) log() *slog.Logger { return cmp.Or(c.Log, slog.New(slog.DiscardHandler)) }
 
 // Retry calls attempt until it succeeds, fails for good, or ctx ends. It reports the other errors.
 func (c *Config) Retry(ctx context.Context, failed func(error), attempt func(context.Context) error) error {
-	return c.retry(ctx, failed, permanent, attempt)
-}
-
-func (c *Config) retry(ctx context.Context, failed func(error), permanent func(error) bool, attempt func(context.Context) error) error {
 	for pause := c.RetryMin; ; pause = min(2*pause, c.RetryMax) {
 		began := c.Host.Now()
 		err := attempt(ctx)
@@ -189,14 +164,11 @@ func permanent(err error) bool {
 		slices.ContainsFunc([]error{ErrFenced, ErrSuperseded, ErrDiverged, ErrOutbox, ErrSessions, ErrNotOpen, ErrShort}, func(target error) bool { return errors.Is(err, target) })
 }
 
-// isFinal is permanent at feature.Direct, where missing records stop the exchange.
-func isFinal(err error) bool { return permanent(err) || errors.Is(err, ErrMissing) }
-
 // errStale is for a journal from before the history got its present name. Establish decides whether it is this history's.
 var errStale = fmt.Errorf("%w: its shard lacks the history's name", ErrNotOpen)
 
 func (c *Config) isStale(state *State) bool {
-	return c.Level >= feature.Named && c.History != "" && c.History != state.GetIdentity().Name()
+	return c.History != "" && c.History != state.GetIdentity().Name()
 }
 
 // openState returns the journal's state if it is this history's, open, and not open to a later exchange.

@@ -27,8 +27,8 @@ var accountStream = record.MustSymbol(record.AccountStream)
 // before the map, which may be older or newer than a move. begun says that some shard should have records of the stream.
 func (d *delivery) owner(sym record.Symbol, begun bool) string {
 	switch {
-	case d.direct != nil: // no stream moves without a journal
-		return d.direct.Owner(sym)
+	case d.direct != nil: // no stream moves while the journal is not open
+		return d.Storage.Owner(sym)
 	case d.elsewhere[sym.String()]:
 		return anotherShard
 	case d.held[sym].Seq > 0, sym == accountStream && d.position.HasJournal:

@@ -3,9 +3,7 @@ package journal
 import (
 	"context"
 	"errors"
-	"fmt"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -31,10 +29,10 @@ type Observer interface {
 	Report(shard string, err error)
 	// Moved is called whenever a shard has confirmed a delivery.
 	Moved(shard string, p Progress)
-	// InFlight tells how many batches are unanswered, and how many more are stored that Moved will not count.
-	InFlight(shard string, batches, stored int)
-	// Stopped is called with an error that ends delivery to a shard, or to the journal and so to all.
-	Stopped(shard string, err error)
+	// InFlight tells how many batches are unanswered.
+	InFlight(shard string, batches int)
+	// Stopped is called with the error that ends all delivery.
+	Stopped(err error)
 }
 
 // Epochs keeps the first epoch of a Writer's last tenure.
@@ -43,15 +41,11 @@ type Epochs interface {
 	Store(uint64) error
 }
 
-// Pipeline delivers an outbox at one feature level. Set the exported fields, and call Run once.
+// Pipeline delivers an outbox. Set the exported fields, and call Run once.
 type Pipeline struct {
 	*Config
 	Shards []string
-	// Outbox has the one position behind the journal. At feature.Direct, Cursor returns that of each shard instead.
 	Outbox Outbox
-	Cursor func(shard string) Outbox
-	// Ahead is Sender.Ahead.
-	Ahead uint64
 	// Known returns the newest checkpoint's ends.
 	Known    func() Known
 	Observer Observer
@@ -64,15 +58,8 @@ type Pipeline struct {
 }
 
 // Run delivers until ctx ends, or an error is permanent. It establishes the journal whenever that is not open, or has
-// lost records. At feature.Direct, a sender that stops does not stop the others. The end of ctx is no error.
+// lost records. The end of ctx is no error.
 func (p *Pipeline) Run(ctx context.Context) (err error) {
-	if p.Level == feature.Direct {
-		errs := make([]error, len(p.Shards))
-		p.withSenders(ctx, func() {}, func(i int, err error) {
-			errs[i] = p.stopped(ctx, p.Shards[i], fmt.Errorf("subscriber: shard %s: %w", p.Shards[i], err))
-		})
-		return errors.Join(errs...)
-	}
 	if p.Epochs != nil {
 		if last := p.Epochs.Last(); IncarnationOf(last) == p.Incarnation {
 			p.epoch = last
@@ -83,14 +70,10 @@ func (p *Pipeline) Run(ctx context.Context) (err error) {
 			err = p.repair(ctx, err)
 		}
 	}
-	return p.stopped(ctx, "", err)
-}
-
-func (p *Pipeline) stopped(ctx context.Context, shard string, err error) error {
 	if ctx.Err() != nil {
 		return nil
 	}
-	p.Observer.Stopped(shard, err)
+	p.Observer.Stopped(err)
 	return err
 }
 
@@ -102,26 +85,22 @@ func (p *Pipeline) deliver(ctx context.Context) error {
 	defer stop(nil)
 	p.feed.older = older{} // a repair begins another journal
 	w := &Writer{Config: p.Config, Outbox: p.Outbox, Feed: &p.feed, Report: p.report, epoch: p.epoch, epochs: p.Epochs}
-	p.withSenders(ctx, func() { stop(w.Run(ctx)) }, func(_ int, err error) { stop(err) })
+	p.withSenders(ctx, func() { stop(w.Run(ctx)) }, stop)
 	p.epoch = w.epoch
 	return context.Cause(ctx)
 }
 
 // withSenders runs body beside a Sender for each shard, and waits for them all.
-func (p *Pipeline) withSenders(ctx context.Context, body func(), ended func(shard int, err error)) {
-	for i, shard := range p.Shards {
+func (p *Pipeline) withSenders(ctx context.Context, body func(), ended func(error)) {
+	for _, shard := range p.Shards {
 		s := &Sender{
-			Config: p.Config, Shard: shard, Feed: &p.feed, Ahead: p.Ahead, Known: p.known,
+			Config: p.Config, Shard: shard, Feed: &p.feed, Known: p.known,
 			Checkpoint: func() uint64 { return p.Known().GlobalSeq },
 			Report:     func(err error) { p.Observer.Report(shard, err) },
 			Moved:      func(at Progress) { p.Observer.Moved(shard, at) },
-			InFlight:   func(batches int) { p.Observer.InFlight(shard, batches, 0) },
+			InFlight:   func(batches int) { p.Observer.InFlight(shard, batches) },
 		}
-		if p.Level == feature.Direct {
-			s.Outbox = p.Cursor(shard)
-			s.Streams = p.direct().Streams(p.Config, shard, 0, func(batches, stored int) { p.Observer.InFlight(shard, batches, stored) })
-		}
-		defer p.Host.Join(p.Host.Go(func() { ended(i, s.Run(ctx)) }))
+		defer p.Host.Join(p.Host.Go(func() { ended(s.Run(ctx)) }))
 	}
 	body()
 }

@@ -7,7 +7,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/task"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -19,15 +18,6 @@ type Remote struct {
 	Client *client.Client
 	// SearchTimeout bounds a search for a leader, and AnswerTimeout the wait for its answer to a message.
 	SearchTimeout, AnswerTimeout time.Duration
-	// Appender, if set, carries the frames in place of Client.Append.
-	Appender func(ctx context.Context, shard string) (Appender, error)
-}
-
-// Appender is a stream of batches, as client.Appender.
-type Appender interface {
-	Send(batch []byte) error
-	Recv() (client.Ack, error)
-	Close()
 }
 
 // State implements Storage.
@@ -62,74 +52,85 @@ func (r Remote) Read(ctx context.Context, selected client.JournalRange, yield cl
 
 // Append implements Storage.
 func (r Remote) Append(ctx context.Context) (Frames, error) {
-	ctx, w := watch(ctx)
-	var to Appender
-	if err := w.within(r.SearchTimeout, func() (err error) {
+	return r.appendTo(ctx, "the journal", func(ctx context.Context) (*client.Appender, error) {
 		shard := r.Client.JournalShard()
 		if shard == nil {
-			return fmt.Errorf("%w: %s", ErrUnowned, record.AccountStream)
+			return nil, fmt.Errorf("%w: %s", ErrUnowned, record.AccountStream)
 		}
-		if err = r.Client.Writable(ctx, *shard); err != nil { // each attempt would write an Open to the full disk
-			return err
+		if err := r.Client.Writable(ctx, *shard); err != nil { // each attempt would write an Open to the full disk
+			return nil, err
 		}
-		if r.Appender == nil {
-			to, err = r.Client.Append(ctx, shard.Name)
-		} else if to, err = r.Appender(ctx, shard.Name); err == nil {
-			context.AfterFunc(ctx, to.Close)
-		}
+		return r.Client.Append(ctx, shard.Name)
+	})
+}
+
+// Fill implements Storage.
+func (r Remote) Fill(ctx context.Context, shard string) (Link[[][]byte], error) {
+	return r.appendTo(ctx, "shard "+shard, func(ctx context.Context) (*client.Appender, error) { return r.Client.Append(ctx, shard) })
+}
+
+func (r Remote) appendTo(ctx context.Context, target string, connect func(context.Context) (*client.Appender, error)) (Frames, error) {
+	ctx, w := watch(ctx)
+	var to *client.Appender
+	if err := w.within(r.SearchTimeout, func() (err error) {
+		to, err = connect(ctx)
 		return err
 	}); err != nil {
 		return nil, err
 	}
-	return &remoteFrames{watchdog: w, sending: newWatchdog(w.cancel), timeout: r.AnswerTimeout, to: to}, nil
+	return &remoteBatches{watchdog: w, sending: newWatchdog(w.cancel), timeout: r.AnswerTimeout, to: to, target: target}, nil
 }
 
-type remoteFrames struct {
+// remoteBatches is a stream of batches to a leader.
+type remoteBatches struct {
 	watchdog // of the answers
 	sending  watchdog
 	timeout  time.Duration
-	to       Appender
-	sent     <-chan struct{} // closed when a caller's stream has taken the last message; nil before the first
+	to       *client.Appender
+	target   string // for errors
 }
 
-func (l *remoteFrames) Send(frames [][]byte) error { return l.Post(frames)() }
+func (l *remoteBatches) Send(batches [][]byte) error { return l.Post(batches)() }
 
-func (l *remoteFrames) Post(frames [][]byte) func() error {
-	earlier := l.sent
-	send := func() {
-		if earlier != nil {
-			<-earlier
+func (l *remoteBatches) Post(batches [][]byte) func() error {
+	_ = l.sending.within(l.timeout, func() error {
+		for _, b := range batches {
+			_ = l.to.Send(b) // if this fails, Recv says why
 		}
-		_ = l.sending.within(l.timeout, func() error {
-			for _, f := range frames {
-				_ = l.to.Send(f) // if this fails, Recv says why
-			}
-			return nil
-		})
-	}
-	if _, buffers := l.to.(*client.Appender); buffers {
-		send()
-	} else { // the Send of a caller's stream may wait for its Recv
-		l.sent = task.Host{}.Go(send)
-	}
-	sent := l.sent
-	return func() error { return l.within(l.timeout, func() error { return l.receive(len(frames), sent) }) }
+		return nil
+	})
+	return func() error { return l.within(l.timeout, func() error { return l.receive(len(batches)) }) }
 }
 
-func (l *remoteFrames) receive(frames int, sent <-chan struct{}) error {
-	for range frames {
+func (l *remoteBatches) receive(batches int) error {
+	for range batches {
 		ack, err := l.to.Recv()
 		if err == nil && ack.Error != nil {
 			err = ack.Error
 		}
 		if err != nil {
-			return fmt.Errorf("append to the journal: %w", err)
+			return fmt.Errorf("append to %s: %w", l.target, err)
 		}
 	}
-	if sent != nil {
-		<-sent
-	}
 	return nil
+}
+
+// Map implements Storage.
+func (r Remote) Map() *client.Map { return r.Client.Map() }
+
+// OpenStreams implements Storage.
+func (r Remote) OpenStreams(ctx context.Context, syms []record.Symbol, epoch uint64) ([]client.OpenResult, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.SearchTimeout)
+	defer cancel()
+	return r.Client.OpenStreams(ctx, syms, epoch)
+}
+
+// Streams implements Storage.
+func (r Remote) Streams(ctx context.Context, shard string) ([]*storagepb.InstrumentStats, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.SearchTimeout)
+	defer cancel()
+	answer, err := r.Client.Instruments(ctx, shard, client.Replica{})
+	return answer.GetInstruments(), err
 }
 
 // Deliver implements Storage.

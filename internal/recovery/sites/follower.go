@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
@@ -67,7 +66,7 @@ func (f *follower) session(ctx context.Context) error {
 	s := &session{follower: f, storage: f.Storage(), name: own.GetIdentity().Name(), buffer: newBuffer(f.Host, own.End)}
 	s.shards = journal.ShardNames(s.storage.Shards.Map())
 	s.writer = succession.NewFollowing(ctx, *s.storage, succession.Permit{
-		Incarnation: f.incarnation, Label: succession.Label{History: s.name, Level: feature.Newest},
+		Incarnation: f.incarnation, Label: succession.Label{History: s.name},
 	}, func() uint64 { return s.buffer.Published() })
 	defer func() { s.writer.Close(ctx.Err() != nil) }()
 	begun, err := s.prepare(ctx, own)
@@ -173,7 +172,7 @@ func (s *session) warmEnds(warm Warm, stored uint64) journal.Known {
 
 func (s *session) journal() *journal.Config {
 	j := s.storage.Journal(answerWait)
-	j.Incarnation, j.Level, j.History, j.Follower = s.incarnation, feature.Newest, s.name, true
+	j.Incarnation, j.History, j.Follower = s.incarnation, s.name, true
 	j.Adopt = s.Adopt
 	return j
 }
@@ -244,5 +243,5 @@ func (s *session) countStreams(ctx context.Context) uint64 {
 // Report, Moved, InFlight and Stopped implement journal.Observer.
 func (s *session) Report(shard string, err error)         { s.report(shardProblem+shard, err) }
 func (s *session) Moved(shard string, _ journal.Progress) { s.Report(shard, nil) }
-func (*session) InFlight(string, int, int)                {}
-func (*session) Stopped(string, error)                    {}
+func (*session) InFlight(string, int)                     {}
+func (*session) Stopped(error)                            {}

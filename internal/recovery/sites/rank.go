@@ -59,9 +59,8 @@ func (d *Driver) rank(own *journal.State) rank {
 	if other.SiteStatus == nil {
 		return rankFacts{}.decide()
 	}
-	label := d.label()
-	name := cmp.Or(own.GetIdentity().Name(), label.History)
-	blank := name == "" && label.Level == 0 && !own.IsOpen()
+	name := cmp.Or(own.GetIdentity().Name(), d.label().History)
+	blank := name == "" && !own.IsOpen()
 	return rankFacts{
 		sameVenue:  fact.Of(blank || name.Root() == nameOf(other.SiteStatus).Root()),
 		otherLeads: fact.Of(!other.Replica),

@@ -6,8 +6,8 @@ import "github.com/countinghouse/countinghouse/internal/recovery/fact"
 
 // ownFiles says whether an exchange may trade while storage is silent.
 type ownFiles struct {
-	engine, init     bool
-	outboxHasRecords bool
+	engine, init                    bool
+	outboxHasRecords, outboxHasName bool
 
 	outboxIsWhole           fact.Truth // it has every record that its last writer published
 	hasStateFile            fact.Truth
@@ -24,6 +24,7 @@ const (
 	forEngine
 	forLostEnd
 	forEmptyOutbox
+	forName
 	forStateFile
 	forOlderRecords
 	forShortOutbox
@@ -38,6 +39,8 @@ func (c ownFiles) need() need {
 		return forLostEnd
 	case !c.outboxHasRecords && !c.init:
 		return forEmptyOutbox
+	case c.outboxHasRecords && !c.outboxHasName:
+		return forName
 	case c.outboxHasRecords && c.hasStateFile != fact.Yes:
 		return forStateFile
 	case c.outboxBeginsInTime != fact.Yes:
@@ -53,7 +56,6 @@ func (c ownFiles) need() need {
 // conditions decide a start once storage has answered, and is of the outbox's history.
 type conditions struct {
 	init, acceptLoss, takeover bool
-	hasJournal                 bool // by the feature level
 	isReplica, isPromoted      bool
 
 	storageHasRecords, storageHasName bool
@@ -74,6 +76,7 @@ const (
 	isReplica
 	isNoFirstStart
 	wasSucceeded
+	awaitsMigration
 	lacksFinalRecords
 )
 
@@ -87,17 +90,12 @@ func (c conditions) refusal() refusal {
 		return isNoFirstStart
 	case hasAllItsOwn && c.storageIsAhead:
 		return wasSucceeded
+	case c.takeover && c.storageHasRecords && !c.storageHasName:
+		return awaitsMigration
 	case c.hasFinalRecords != fact.Yes && !c.acceptLoss:
 		return lacksFinalRecords
 	}
 	return noRefusal
-}
-
-// mayCut says whether stored records after a gap may be voided. Without a journal, none of them was durable. With one,
-// all were final.
-func (c conditions) mayCut() bool {
-	neverDurable := c.takeover && !c.hasJournal
-	return c.acceptLoss || neverDurable
 }
 
 // mustBranch says whether final records may be left behind when the journal begins again. Only the last writer's whole

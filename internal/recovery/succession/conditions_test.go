@@ -12,7 +12,7 @@ func TestTradingWithoutStorageNeedsProof(t *testing.T) {
 		if c.need() != noNeed {
 			return 0
 		}
-		if c.engine || fact.All(c.outboxIsWhole, c.outboxBeginsInTime, c.outboxReachesCheckpoint, c.checkpointIsOwn) != fact.Yes {
+		if c.engine || c.outboxHasRecords && !c.outboxHasName || fact.All(c.outboxIsWhole, c.outboxBeginsInTime, c.outboxReachesCheckpoint, c.checkpointIsOwn) != fact.Yes {
 			t.Errorf("it starts with %+v", c)
 		}
 		return 1
@@ -27,15 +27,15 @@ func TestAStartGivesUpRecordsOnlyWhenToldTo(t *testing.T) {
 		if goesOn && (c.isReplica || c.storageIsAhead && c.outboxHasRecords && c.outboxIsWhole == fact.Yes) {
 			t.Errorf("it starts with %+v", c)
 		}
-		givesUpFinal := c.hasFinalRecords != fact.Yes || c.mayCut() && c.hasJournal
+		givesUpFinal := c.hasFinalRecords != fact.Yes
 		if goesOn && givesUpFinal && !c.acceptLoss {
 			t.Errorf("it gives up records with %+v", c)
 		}
-		if goesOn && !c.storageIsAhead && c.mayCut() {
+		if goesOn && !c.storageIsAhead {
 			return 1
 		}
 		return 0
-	}, "isPromoted", "storageHasName", "outboxHasName", "outboxIsWhole", "journalIsSound", "hasAllThatStorageKnew")
+	}, "isPromoted", "outboxHasName", "outboxIsWhole", "journalIsSound", "hasAllThatStorageKnew")
 }
 
 func TestAHistoryKeepsItsNameOnlyWithProof(t *testing.T) {
@@ -48,5 +48,5 @@ func TestAHistoryKeepsItsNameOnlyWithProof(t *testing.T) {
 			t.Errorf("no branch with %+v", c)
 		}
 		return 1
-	}, "init", "acceptLoss", "takeover", "hasJournal", "isReplica", "storageIsAhead", "journalIsSound", "hasFinalRecords")
+	}, "init", "acceptLoss", "takeover", "isReplica", "storageIsAhead", "journalIsSound", "hasFinalRecords")
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/internal/recovery/fact"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 )
@@ -31,14 +30,12 @@ type facts struct {
 
 // stored is what a survey has found.
 type stored struct {
-	sound     bool // the journal is open, and nothing casts doubt on it
-	history   lineage.Name
-	level     feature.Level
-	end       uint64 // the highest position stored
-	final     uint64 // the highest position that storage knows to have been durable
-	unwritten bool   // no exchange has written to the shards: they are empty, or restored
-	replica   bool
-	promoted  bool // by force, and the history has not branched since
+	sound    bool // the journal is open, and nothing casts doubt on it
+	history  lineage.Name
+	end      uint64 // the highest position stored
+	final    uint64 // the highest position that storage knows to have been durable
+	replica  bool
+	promoted bool // by force, and the history has not branched since
 }
 
 // route is the way from the facts to the first order.
@@ -53,10 +50,9 @@ const (
 // plan is a decision.
 type plan struct {
 	route    route
-	history  lineage.Name // empty if there is none yet
-	level    feature.Level
-	cuts     bool // stored records after a gap may be voided
-	branches bool // final records may be abandoned, so the history goes on under a new id
+	history  lineage.Name // empty if this start is to give the first name
+	cuts     bool         // stored records after a gap may be voided
+	branches bool         // final records may be abandoned, so the history goes on under a new id
 }
 
 // decide gathers the conditions of the start's decision tables, and puts their outcome into words.
@@ -66,19 +62,16 @@ func (f *facts) decide() (plan, error) {
 		if why := f.needsStorage(); why != "" {
 			return plan{}, errNeeded(why)
 		}
-		return plan{route: offline, history: f.label.History, level: f.label.Level}, nil
+		return plan{route: offline, history: f.label.History}, nil
 	}
 	name, err := f.history()
-	p := plan{route: establish, history: name, level: s.level}
-	if !f.label.Provisional {
-		p.level = max(p.level, f.label.Level)
-	}
+	p := plan{route: establish, history: name}
 	if err != nil {
 		return p, err
 	}
 	left, final := max(s.end, f.published), max(s.final, f.base)
 	c := conditions{
-		init: f.init, acceptLoss: f.acceptLoss, takeover: f.takeover, hasJournal: p.level >= feature.Journal,
+		init: f.init, acceptLoss: f.acceptLoss, takeover: f.takeover,
 		isReplica: s.replica, isPromoted: s.promoted, storageHasRecords: s.end > 0, storageHasName: s.history != "",
 		outboxHasRecords: f.published > 0, outboxHasName: f.label.History != "", storageIsAhead: s.end > f.published,
 		outboxIsWhole: f.isWhole(), journalIsSound: fact.Of(s.sound),
@@ -92,15 +85,17 @@ func (f *facts) decide() (plan, error) {
 	case wasSucceeded:
 		return p, refuse("the shards hold records up to global sequence number %d, the outbox %s ends with %d although the machine did not go down: "+
 			"%w; "+journal.AdviceMoveOutbox, s.end, f.dir, f.published, journal.ErrAnotherHasWritten)
+	case awaitsMigration:
+		return p, errAwaitsMigration
 	case lacksFinalRecords:
 		return p, refuse("%w: records %d to %d were durable, and are lost: bring back the outbox that has them, correct the shard map, or restore the shard's data "+
 			"from its volumes or the lake. Only if no copy is left, "+journal.AdviceAcceptLoss, rebuild.ErrGap, left+1, final)
 	}
-	if c.journalIsSound == fact.Yes {
+	if c.journalIsSound == fact.Yes && name != "" {
 		p.route = resume
 		return p, nil
 	}
-	p.cuts, p.branches = c.mayCut(), c.mustBranch()
+	p.cuts, p.branches = c.acceptLoss, c.mustBranch()
 	return p, nil
 }
 
@@ -140,7 +135,8 @@ const emptyOutbox = "the outbox is empty; if this is the cluster's first start a
 func (f *facts) needsStorage() string {
 	isUnnamedPart := f.baseHistory == "" && f.base <= f.label.History.NamedAfter()
 	c := ownFiles{
-		engine: f.engine, init: f.init, outboxHasRecords: f.published > 0, outboxIsWhole: f.isWhole(), hasStateFile: fact.Of(!f.noStateFile),
+		engine: f.engine, init: f.init, outboxHasRecords: f.published > 0, outboxHasName: f.label.History != "",
+		outboxIsWhole: f.isWhole(), hasStateFile: fact.Of(!f.noStateFile),
 		outboxBeginsInTime: fact.Of(f.oldest <= f.base), outboxReachesCheckpoint: fact.Of(f.published >= f.base),
 		checkpointIsOwn: fact.Of(isUnnamedPart || f.base <= f.label.History.Shared(f.baseHistory)),
 	}
@@ -151,6 +147,8 @@ func (f *facts) needsStorage() string {
 		return "the machine went down since the outbox was last checked, or its volume may have, and only the shards know what it lost"
 	case forEmptyOutbox:
 		return emptyOutbox
+	case forName:
+		return "the outbox does not name its history, and only a start with the shards can do that"
 	case forStateFile:
 		return "the state file is missing, which would say whether the machine went down"
 	case forOlderRecords:

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 )
@@ -16,6 +15,7 @@ func TestTheDecisionTable(t *testing.T) {
 	branch, _ := own.Branch(3, 50)
 	unsound := func(f *facts) { f.stored.sound = false }
 	empty := func(f *facts) { f.label, f.published, f.base = Label{}, 0, 0 }
+	unnamed := func(f *facts) { f.label, f.baseHistory, f.stored.history = Label{}, "", "" }
 	for name, c := range map[string]struct {
 		change func(*facts)
 		want   plan
@@ -25,6 +25,9 @@ func TestTheDecisionTable(t *testing.T) {
 		"no storage":                  {change: func(f *facts) { f.stored = nil }, want: plan{route: offline}},
 		"no storage after a crash":    {change: func(f *facts) { f.stored, f.crashed = nil, true }, err: ErrShards},
 		"no storage, two histories":   {change: func(f *facts) { f.stored, f.baseHistory = nil, other }, err: ErrShards},
+		"no storage, no name":         {change: func(f *facts) { unnamed(f); f.stored = nil }, err: ErrShards},
+		"a journal without a name":    {change: unnamed, want: plan{route: establish, branches: true}},
+		"a takeover without a name":   {change: func(f *facts) { unnamed(f); f.takeover, f.crashed = true, true }, err: errAwaitsMigration},
 		"foreign outbox":              {change: func(f *facts) { f.label.History, f.acceptLoss = other, true }, err: lineage.ErrForeign},
 		"outbox beyond the fork":      {change: func(f *facts) { f.stored.history = branch }, err: lineage.ErrForeign},
 		"outbox before the fork":      {change: func(f *facts) { f.stored.history, f.published, f.crashed = branch, 50, true }, want: plan{route: resume, history: branch}},
@@ -32,7 +35,7 @@ func TestTheDecisionTable(t *testing.T) {
 		"init over records":           {change: func(f *facts) { empty(f); f.init = true }, err: journal.ErrDiverged},
 		"overtaken":                   {change: func(f *facts) { f.published = 80 }, err: journal.ErrDiverged},
 		"outbox lost its end":         {change: func(f *facts) { f.published, f.crashed = 80, true }, want: plan{route: resume}},
-		"wiped storage inherits":      {change: func(f *facts) { f.stored = &stored{level: feature.Direct} }, want: plan{route: establish}},
+		"wiped storage inherits":      {change: func(f *facts) { f.stored = new(stored) }, want: plan{route: establish}},
 		"restore without the outbox":  {change: func(f *facts) { unsound(f); empty(f) }, want: plan{route: establish, branches: true}},
 		"final records are gone":      {change: func(f *facts) { unsound(f); f.stored.final = 120 }, err: rebuild.ErrGap},
 		"and a person accepts it":     {change: func(f *facts) { unsound(f); f.stored.final, f.acceptLoss = 120, true }, want: plan{route: establish, cuts: true, branches: true}},
@@ -40,11 +43,13 @@ func TestTheDecisionTable(t *testing.T) {
 		"a checkpoint beyond the end": {change: func(f *facts) { f.base = 120 }, err: rebuild.ErrGap},
 	} {
 		f := facts{
-			label: Label{History: own, Level: feature.Named}, published: 100, base: 40, baseHistory: own,
-			stored: &stored{sound: true, history: own, level: feature.Named, end: 90, final: 90},
+			label: Label{History: own}, published: 100, base: 40, baseHistory: own,
+			stored: &stored{sound: true, history: own, end: 90, final: 90},
 		}
 		c.change(&f)
-		c.want.history, c.want.level = cmp.Or(c.want.history, own), feature.Named
+		if f.label.History != "" || f.stored != nil && f.stored.history != "" {
+			c.want.history = cmp.Or(c.want.history, own)
+		}
 		if got, err := f.decide(); !errors.Is(err, c.err) || err == nil && got != c.want {
 			t.Errorf("%s: %+v, %v; want %+v, %v", name, got, err, c.want, c.err)
 		}

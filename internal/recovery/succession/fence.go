@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
@@ -54,24 +53,27 @@ func (s *start) fence(ctx context.Context) (err error) {
 			s.found = nil
 			continue
 		}
+		if err := s.checkMigration(ctx); err != nil {
+			return err
+		}
 		if err := s.checkVacant(ctx); err != nil {
 			return err
 		}
 		// A stream can be opened with an incarnation's first session only once, so two exchanges can never both fence
 		// with the same incarnation.
 		incarnation := max(s.last, s.found.incarnation(journal.LastIncarnation), s.found.journal.Site().GetIncarnation()) + 1
-		before, unwritten := s.found, s.stored.unwritten
+		before := s.found
 		if s.found, err = s.openStorage(ctx, incarnation); err == nil {
 			if s.announce(incarnation); !s.found.same(before) {
 				if err := s.consider(ctx); err != nil {
 					return err
 				}
 			}
-			err = s.register(ctx, unwritten)
+			err = s.register(ctx)
 		}
 		switch refused := rpcerr.FromError(err); {
-		case err == nil || errors.Is(err, ErrNotUpgraded):
-			return err
+		case err == nil:
+			return nil
 		case try == fenceTriesMax || !isAny(err, rpcerr.ErrFenced, rpcerr.ErrGap, rpcerr.ErrNotLeader, errJournalChanged):
 			return awayError{fmt.Errorf("%w: fence earlier exchanges: %w", ErrShards, err)}
 		case refused != nil:
@@ -150,31 +152,6 @@ func (s *start) openOwned(ctx context.Context, syms []record.Symbol, epoch uint6
 	return nil, refused
 }
 
-// register gives a cluster that no exchange has written to the level of its members. Then it puts the history's name on
-// a journal's shard that has none. Of two exchanges that try, one fails.
-func (s *start) register(ctx context.Context, unwritten bool) error {
-	p := &s.plan
-	if unwritten && !s.DeferJournal && p.level < feature.Newest {
-		level, _ := s.membersLevel(ctx, feature.Newest) // a new cluster does not wait for a silent member
-		if s.stored.end > 0 {                           // restored records are named once the senders have proven them
-			level = min(level, feature.Journal)
-		}
-		p.level = max(p.level, level)
-	}
-	switch {
-	case s.engine && p.level < feature.Journal:
-		return fmt.Errorf("%w: a foreign engine needs it: upgrade all storage nodes", ErrNotUpgraded)
-	case p.level < feature.Named:
-		p.history = ""
-	case s.found.journal.GetIdentity().Name() == "":
-		if p.history == "" {
-			p.history, p.branches = lineage.New(s.Host.Random(), s.published), false
-		}
-		return s.nameJournal(ctx, &storagepb.NameRequest{History: string(p.history), Level: uint32(p.level)})
-	}
-	return nil
-}
-
 // checkVacant returns an error if the last writer is alive, unless this exchange may displace it.
 func (s *start) checkVacant(ctx context.Context) error {
 	last := s.found.incarnation(func(epoch uint64) uint64 {
@@ -247,6 +224,6 @@ func (w *Writer) tryFence(ctx context.Context) error {
 		return err
 	}
 	return w.amend(func(p *Permit) {
-		p.Incarnation, p.Label = w.fenced, Label{History: s.plan.history, Level: s.plan.level}
+		p.Incarnation, p.Label = w.fenced, Label{History: s.plan.history}
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -38,10 +37,7 @@ func (w *Writer) JournalStart() uint64 {
 	return 0
 }
 
-// Journals reports whether records go through the journal, or will once the subscriber has begun it.
-func (p *Permit) Journals() bool { return p.Incarnation > 0 && (p.Begin || p.Level >= feature.Journal) }
-
-// Keeper raises the feature level, and keeps the journal within its bound. One task may use it.
+// Keeper keeps the journal within its bound. One task may use it.
 type Keeper struct {
 	*Writer
 	// HoldOrders refuses new orders or ends that, and returns the previous setting.
@@ -58,17 +54,14 @@ func (k *Keeper) Turn(ctx context.Context) {
 	ctx, cancel := k.Host.WithTimeout(ctx, callWait)
 	defer cancel()
 	var waits error
-	switch journals := k.Permit().Journals(); {
-	case !journals && k.BeginJournal:
-		waits = k.allowJournal(ctx)
-	case journals && k.due():
+	if k.Permit().Incarnation > 0 && k.due() {
 		if state := k.tend(ctx); state.IsOpen() {
-			waits = k.rise(ctx, state)
+			waits = k.noteAllNamed(ctx, state)
 		}
 	}
 	if waits != nil && waits.Error() != k.waitsFor && k.alive.Err() == nil {
 		k.waitsFor = waits.Error()
-		k.Log.Warn("the upgrade is not complete", "level", k.Permit().Level, "because", waits)
+		k.Log.Warn("the journal cannot note that all shards have the history's name", "because", waits)
 	}
 	if k.Permit().Known.GlobalSeq < k.JournalStart() {
 		_ = k.grantKnown() // the next trim reports an error
@@ -83,7 +76,7 @@ func (k *Keeper) grantKnown() error {
 func (k *Keeper) due() bool {
 	use := k.JournalUse()
 	return !use.State.IsOpen() || use.State.End != k.reached() || k.Retention.Tight(use.State) || k.Host.Since(use.at) >= journalIdleEvery ||
-		!use.State.GetIdentity().GetAllNamed() && !k.DeferJournal
+		!use.State.GetIdentity().GetAllNamed()
 }
 
 // tend returns the journal's state, or nil.

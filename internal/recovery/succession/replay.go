@@ -10,7 +10,6 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
@@ -164,21 +163,14 @@ func (o *outboxSource) Next() (*record.Record, error) {
 	return nil, cmp.Or(o.outbox.Err(), fmt.Errorf("%w: it lacks record %d", ErrIncomplete, o.after))
 }
 
-// checkMapped returns an error if the shard map lacks a stream with records, or if its shard has entered the map during
-// a start without a journal. Nobody would deliver there.
+// checkMapped returns an error if the shard map lacks a stream with records. Nobody would deliver there.
 func (s *start) checkMapped(b *rebuild.Rebuilder) error {
-	streams := b.LastSeqs
-	if s.plan.level >= feature.Journal {
-		streams = b.UndelistedSeqs // the others outnumber them within weeks
-	}
-	for sym, seq := range streams() {
+	for sym, seq := range b.UndelistedSeqs() { // the others outnumber them within weeks
 		switch shard := s.Shards.ShardOf(sym.String()); {
 		case seq == 0 || s.plan.route == offline || shard == nil && b.Delisted(sym):
 		case shard == nil:
 			err := fmt.Errorf("no shard has %s, which had %d records before: %w: the shard map lacks a shard, or this instrument: add it", sym, seq, rebuild.ErrGap)
 			return Diverged(s.Shards.Map().Explain(sym.String(), err))
-		case s.plan.level < feature.Journal && s.Map.Shard(shard.Name) == nil:
-			return fmt.Errorf("shard %s has entered the shard map during the start: start again", shard.Name) // not ErrShards, which is retried with the same map
 		}
 	}
 	return nil

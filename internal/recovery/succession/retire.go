@@ -48,9 +48,6 @@ func (c *Config) Judge(ctx context.Context, known *statefile.State) (v Verdict, 
 	}
 	name := found.facts().history
 	v.Foreign = name.Check("the outbox "+c.OutboxDir, label.History, 0)
-	if label.History == "" && label.Level > 0 && name != "" && name.NamedAfter() == 0 { // this history never lacked its name
-		v.Foreign = &lineage.ForeignError{Part: "the outbox " + c.OutboxDir, Own: name}
-	}
 	if v.Foreign != nil && !label.Provisional {
 		return v, c.checkUncontested(ctx, true)
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
@@ -177,8 +176,8 @@ func (s *start) offline(ctx context.Context, cause error) (err error) {
 		return fmt.Errorf("%w: %w", errNeeded("the lake goes further than the outbox"), cause)
 	}
 	s.Log.Warn("starting without the shards", "waited", s.OfflineAfter, "error", cause)
-	if s.published == 0 && !s.DeferJournal {
-		if err := s.relabel(Label{History: cmp.Or(s.label.History, lineage.New(s.Host.Random(), 0)), Level: feature.Newest, Provisional: true}); err != nil {
+	if s.published == 0 {
+		if err := s.relabel(Label{History: cmp.Or(s.label.History, lineage.New(s.Host.Random(), 0)), Provisional: true}); err != nil {
 			return err
 		}
 	}
@@ -208,7 +207,7 @@ func (s *start) online(ctx context.Context) error {
 	if err := s.replay(ctx); err != nil {
 		return err
 	}
-	return s.relabel(Label{History: s.plan.history, Level: s.plan.level})
+	return s.relabel(Label{History: s.plan.history})
 }
 
 // consider makes the plan for the last survey, and checks it against the records.
@@ -317,21 +316,23 @@ func (s *start) establish(ctx context.Context) error {
 		s.Log.Warn("the journal may lack records, so this start compares all shards", "journal", s.found.journal.End, "outbox", s.published)
 	}
 	j := s.Journal(s.StorageWait)
-	j.Incarnation, j.Level, j.History = s.fenced, s.plan.level, s.plan.history
+	j.Incarnation, j.History = s.fenced, s.plan.history
 	var verdict, last error
+	var name lineage.Name
 	var settling atomic.Bool
 	filled := sync.OnceFunc(s.doing(Filling))
 	defer filled()
 	e := journal.Establishment{
 		Shards: journal.ShardNames(s.Shards.Map()), Outbox: s.outbox, Known: s.from.LastSeqs(), KnownThrough: s.base, Seal: true, Ahead: s.stored.end > s.published,
 		Progress: func() { s.progress.Add(1) },
-		Settle: func(context.Context) (lineage.Name, error) {
+		Settle: func(_ context.Context, found lineage.Name) (lineage.Name, error) {
 			if filled(); !s.replayed {
 				settling.Store(true)
 				verdict = s.settle(ctx)
 				settling.Store(false)
 			}
-			return s.plan.history, verdict
+			name = s.settledName(found)
+			return name, verdict
 		},
 	}
 	advanced := func() uint64 {
@@ -357,7 +358,7 @@ func (s *start) establish(ctx context.Context) error {
 	case err != nil:
 		return unreachable(err)
 	}
-	return s.relabel(Label{History: s.plan.history, Level: s.plan.level})
+	return s.relabel(Label{History: name})
 }
 
 // attemptsMin is how many slow attempts may fail before persist gives up.
@@ -392,7 +393,7 @@ func (s *start) settle(ctx context.Context) error {
 		return err
 	}
 	fork := s.published
-	if err := s.replay(ctx); err != nil || s.plan.level < feature.Named {
+	if err := s.replay(ctx); err != nil || s.plan.history == "" {
 		return err
 	}
 	if s.label.Provisional && s.label.History.Continues(s.plan.history) { // an interrupted start has stamped some shards
@@ -407,7 +408,7 @@ func (s *start) settle(ctx context.Context) error {
 		return err
 	}
 	s.Log.Warn("the history branches: if the old one has later records, they no longer count", "after", fork, "history", s.plan.history)
-	return s.relabel(Label{History: s.plan.history, Level: s.plan.level, Provisional: true})
+	return s.relabel(Label{History: s.plan.history, Provisional: true})
 }
 
 func (s *start) relabel(l Label) error {

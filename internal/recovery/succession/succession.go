@@ -38,7 +38,6 @@ var (
 	ErrConfig       = errors.New("exchange configuration")
 	ErrDropped      = errors.New("records were dropped")
 	ErrNoCheckpoint = errors.New("a start needs a checkpoint")
-	ErrNotUpgraded  = errors.New("the journal cannot begin yet")
 	ErrOtherEngine  = errors.New("the cluster belongs to another engine")
 	ErrIncomplete   = errors.New("the outbox lost delivered records when the machine went down")
 	ErrReplica      = errors.New("this site is a replica, and takes records only from the other site")
@@ -54,7 +53,6 @@ type Shards interface {
 	JournalShard() *client.Shard
 	BriefStatus(ctx context.Context, shard, member string) (*storagepb.StatusResponse, error)
 	Position(ctx context.Context, shard string) (*storagepb.InstrumentsResponse, error)
-	Instrument(ctx context.Context, sym record.Symbol, from client.Replica) (*storagepb.InstrumentStats, error)
 	Writable(ctx context.Context, shards ...client.Shard) error
 	OpenStreams(ctx context.Context, syms []record.Symbol, epoch uint64) ([]client.OpenResult, error)
 	TrimJournal(ctx context.Context, r *storagepb.JournalTrimRequest) (*journal.State, error)
@@ -64,8 +62,7 @@ type Shards interface {
 
 // Label is what an outbox says of its records.
 type Label struct {
-	History lineage.Name  `json:"history"`
-	Level   feature.Level `json:"level"`
+	History lineage.Name `json:"history"`
 	// Provisional is set until storage has registered the name.
 	Provisional bool `json:"provisional,omitempty"`
 }
@@ -116,8 +113,6 @@ type Permit struct {
 	Incarnation uint64
 	Label
 	Known journal.Known // the streams' ends in a checkpoint
-	// Begin asks a subscriber at the level feature.Direct to begin the journal, if its release can.
-	Begin bool
 }
 
 // Phase is a part of a start that may take long.
@@ -135,7 +130,7 @@ const (
 type Config struct {
 	Host   task.Host
 	Shards Shards
-	// Journal returns what package journal needs, but for incarnation, level and history. wait bounds each call.
+	// Journal returns what package journal needs, but for incarnation and history. wait bounds each call.
 	Journal     func(wait time.Duration) *journal.Config
 	Disk        Disk
 	Checkpoints Checkpoints
@@ -144,15 +139,14 @@ type Config struct {
 	Archives    []Fetcher
 	Grant       func(Permit) error
 
-	Name      string      // see presence.Name
-	Map       *client.Map // the shards for which the outbox has cursors
-	OutboxDir string      // for messages
+	Name      string // see presence.Name
+	OutboxDir string // for messages
 	Log       *slog.Logger
 	Clock     func() int64
 
-	Init, AcceptLoss, BeginJournal, DeferJournal bool
-	StorageWait, OfflineAfter, CheckpointEvery   time.Duration
-	Retention                                    journal.Retention
+	Init, AcceptLoss                           bool
+	StorageWait, OfflineAfter, CheckpointEvery time.Duration
+	Retention                                  journal.Retention
 
 	// The rest is optional.
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
@@ -134,24 +133,16 @@ func (s *survey) incarnation(of func(epoch uint64) uint64) uint64 {
 // facts sums the survey up. The reader has refused shards that belong to different histories.
 func (s *survey) facts() *stored {
 	f := &stored{
-		sound: s.journal.IsOpen() && s.ends == nil, history: s.journal.GetIdentity().Name(), level: s.journal.Level(),
-		end: s.end(), final: s.journal.End, unwritten: !s.journal.IsOpen(),
+		sound: s.journal.IsOpen() && s.ends == nil, history: s.journal.GetIdentity().Name(),
+		end: s.end(), final: s.journal.End,
 		replica: s.journal.Site().GetReplica(), promoted: IsPromoted(s.journal),
 	}
 	var inherited lineage.Name
 	for _, end := range s.ends {
-		if end.DeliveryEpoch > 0 {
-			f.level = max(f.level, feature.Journal)
-		}
 		inherited = max(inherited, end.History) // a branch sorts after its parent
-		if end.Seq > 0 {
-			f.unwritten = f.unwritten && journal.Restored(end.Epoch)
-		}
 		f.final = max(f.final, end.CompleteThrough)
 	}
-	if f.history = cmp.Or(f.history, inherited); f.history != "" {
-		f.level = max(f.level, feature.Named)
-	}
+	f.history = cmp.Or(f.history, inherited)
 	return f
 }
 

@@ -9,11 +9,9 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/core"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // Writer is one exchange's time as the cluster's writer. After Start, its methods are safe for concurrent use.
@@ -51,7 +49,7 @@ func NewWriter(alive context.Context, c *Config) *Writer {
 // Fenced reports whether Start has fenced all earlier exchanges.
 func (w *Writer) Fenced() bool { return w.fenced > 0 }
 
-// Permit returns history and level. Its Incarnation is 0 until a subscriber may deliver.
+// Permit returns what the subscriber was granted. Its Incarnation is 0 until a subscriber may deliver.
 func (w *Writer) Permit() *Permit { return w.permit.Load() }
 
 // Admit lets a subscriber deliver.
@@ -72,7 +70,7 @@ func (w *Writer) amend(change func(*Permit)) error {
 		if err := w.Disk.SetLabel(p.Label); err != nil {
 			return err
 		}
-	case p.Incarnation == before.Incarnation && p.Begin == before.Begin && p.Known.GlobalSeq == before.Known.GlobalSeq:
+	case p.Incarnation == before.Incarnation && p.Known.GlobalSeq == before.Known.GlobalSeq:
 		return nil
 	}
 	if err := w.Grant(p); err != nil {
@@ -157,18 +155,12 @@ func (w *Writer) Writes(ctx context.Context) error {
 		return unreachable(err)
 	case state.IsOpen() || journal.IncarnationOf(state.Epoch) > own.Incarnation:
 		return writes(state.Epoch, own.Incarnation)
-	case own.Level >= feature.Journal: // a successor has opened the journal alone, and that may be forgotten
-		return fmt.Errorf("%w: the journal must begin again before it can say who writes", ErrShards)
 	}
-	st, err := w.Shards.Instrument(ctx, accountStream, client.Replica{})
-	if err != nil {
-		return unreachable(err)
-	}
-	return writes(st.Epoch, own.Incarnation)
+	// A successor may have opened the journal, and that may be forgotten.
+	return fmt.Errorf("%w: the journal must begin again before it can say who writes", ErrShards)
 }
 
-// writes checks the epoch of the journal, or else of the account stream. One stream is enough, because a successor opens
-// them all before it waits for the lease. A restored shard has forgotten its last writer, so it proves nothing until that
+// writes checks the journal's epoch. A restored shard has forgotten its last writer, so it proves nothing until that
 // writer has reopened it.
 func writes(epoch, own uint64) error {
 	switch other := journal.IncarnationOf(epoch); {

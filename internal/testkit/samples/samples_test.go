@@ -34,6 +34,9 @@ func TestSamples(t *testing.T) {
 		if got, want := v.statement(), string(v.read("statement")); got != want {
 			t.Fatalf("the exchange says\n%s\nits release said\n%s", got, want)
 		}
+		if st := must(v.shards.Journal(v.ctx))(t); !st.IsOpen() || st.GetIdentity().Name() == "" {
+			t.Fatal("no open, named journal before the first order")
+		}
 		v.awaitDelivery()
 		if want := v.read("records"); !bytes.Equal(v.stored(uint64(len(want)/record.Size)), want) {
 			t.Fatal("the shard has other records than its release had")

@@ -13,7 +13,6 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
@@ -24,45 +23,26 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// Two shards and a pair of exchanges of a release are upgraded one process at a time, while clients trade. First the
+// Two shards and a pair of exchanges of the last release are upgraded one process at a time, while clients trade. First the
 // exchanges, and then the nodes, run today's build beside the release and roll back. No accepted order may be lost.
 func TestUpgradeUnderLoad(t *testing.T) {
 	long.Needs(t, "an earlier release")
 	if testing.Short() {
-		t.Skip("it builds earlier releases")
+		t.Skip("it builds the last release")
 	}
-	for _, release := range []struct {
-		commit string
-		level  feature.Level // of its clusters
-		takes  feature.Level // of its members
-	}{
-		{"f7594b1", feature.Direct, feature.Direct},
-		{"155ac92", feature.Journal, feature.Journal},
-		{"c0d6e99", feature.Named, feature.Named},
-		{"88718c8", feature.Named, feature.Wide},
-		{"cf6c0aeb", feature.Named, feature.Lifecycle},
-		{"00eedfed", feature.Named, feature.Packed},
-		{"cc2682ce", feature.Named, feature.AsSent},
-	} {
-		t.Run(release.commit, func(t *testing.T) {
-			old := buildRelease(t, release.commit)
-			r := startRollout(t, old)
-			r.membersTake(release.takes)
-			r.exchanges(today)
-			r.exchanges(old)
-			r.nodes(today)
-			r.nodes(old)
-			r.nodes(today)
-			if level := must(r.shards.Journal(r.ctx))(t).Level(); level != release.level {
-				t.Fatalf("level %d while the release's exchanges run", level)
-			}
-			r.exchanges(today)
-			r.finish()
-			r.exchanges(today) // each starts once more, at the new level
-			r.prove()
-		})
-	}
+	old := buildRelease(t, lastRelease)
+	r := startRollout(t, old)
+	r.exchanges(today)
+	r.exchanges(old)
+	r.nodes(today)
+	r.nodes(old)
+	r.nodes(today)
+	r.exchanges(today)
+	r.prove()
 }
+
+// lastRelease is the only one from which a running cluster is upgraded.
+const lastRelease = "cc2682ce"
 
 // today stands for today's programs where a directory of programs is expected.
 const today = ""
@@ -148,15 +128,6 @@ func (r *rollout) await(what string, condition func(context.Context) error) {
 	wait.Limit(time.Minute).NoError(r.t, what, func() error { return condition(ctx) })
 }
 
-// membersTake checks what a writer learns of the members.
-func (r *rollout) membersTake(want feature.Level) {
-	for _, m := range r.Members() {
-		if got, _, err := r.shards.MemberLevel(r.ctx, m.Shard, m.ID); got != want {
-			r.t.Errorf("member %s takes level %d, not %d: %v", m.ID, got, want, err)
-		}
-	}
-}
-
 // trades waits for more answers. Every second order of a client is durable.
 func (r *rollout) trades() {
 	for range 20 {
@@ -193,7 +164,7 @@ func (r *rollout) nodes(from string) {
 	r.link("storagenode", from)
 	for _, m := range r.Members() {
 		if m == r.Of(m.Shard)[0] {
-			// A snapshot needs a new entry, and without a journal no order reaches the accounts' shard.
+			// A snapshot needs a new entry.
 			accounts := pb.NewAccountsClient(r.Conns[must(r.Active(r.ctx))(r.t)])
 			must(accounts.Deposit(r.ctx, &pb.CashRequest{Account: 1, Amount: 1}))(r.t)
 			r.await(m.ID+" takes a snapshot", func(ctx context.Context) error {
@@ -213,23 +184,6 @@ func (r *rollout) nodes(from string) {
 			return nil
 		})
 	}
-}
-
-// finish takes the upgrade's last step, and waits until the cluster is at today's level.
-func (r *rollout) finish() {
-	upgrade := pb.NewUpgradeClient(r.Conns[must(r.Active(r.ctx))(r.t)])
-	r.await("the journal begins", func(ctx context.Context) error {
-		_, err := upgrade.BeginJournal(ctx, new(pb.BeginJournalRequest))
-		return err
-	})
-	r.await("the level rises, and all shards are named", func(ctx context.Context) error {
-		state, err := r.shards.Journal(ctx)
-		if err == nil && (state.Level() != feature.Newest || !state.GetIdentity().GetAllNamed()) {
-			err = fmt.Errorf("the journal is %v", state)
-		}
-		return err
-	})
-	r.trades()
 }
 
 // prove looks up every accepted order, compares all replicas, and replays their records.

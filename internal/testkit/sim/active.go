@@ -8,7 +8,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
@@ -42,10 +41,8 @@ func (x *exchange) start(ctx context.Context, c *caller, yield pairing.Yield, fr
 	} else if x.disk.outbox != nil {
 		a.inherited = x.disk.outbox.Published()
 	}
-	if x.knows == feature.Newest { // an earlier release names none
-		x.epochs++
-		a.epoch = x.epochs
-	}
+	x.epochs++
+	a.epoch = x.epochs
 	a.Writer = succession.NewWriter(a.alive, config)
 	started, err := a.Start(ctx, a.known, from)
 	if a.outbox, x.blind = x.disk.outbox, false; err == nil {
@@ -91,7 +88,7 @@ func (a *active) enter(b *rebuild.Rebuilder) (err error) {
 }
 
 func (a *active) grant(p succession.Permit) error {
-	if before := a.Permit(); p.Label != before.Label || p.Begin != before.Begin {
+	if before := a.Permit(); p.Label != before.Label {
 		a.restartSubscriber()
 	}
 	a.x.require(a.outbox.last != nil, "foreign", "%s may deliver on top of another venue's state", a.x.name)
@@ -104,14 +101,11 @@ func (a *active) subscribe(ctx context.Context) (err error) {
 	x, o := a.x, a.outbox
 	for err == nil && x.await(ctx, forever, func() bool { return a.Permit().Incarnation > 0 }) && ctx.Err() == nil {
 		p, j := a.Permit(), x.journalConfig(a.client, checkEvery)
-		if j.Incarnation, j.Level, j.History = p.Incarnation, max(p.Level, feature.Direct), p.History; p.Journals() {
-			j.Level = max(j.Level, feature.Journal)
-		}
+		j.Incarnation, j.History = p.Incarnation, p.History
 		running, cancel := context.WithCancel(ctx)
 		a.restartSubscriber = cancel
 		err = (&journal.Pipeline{
-			Config: j, Shards: shardNames, Outbox: cursor{o, o.cursors[:]}, Known: func() journal.Known { return a.Permit().Known }, Observer: observer{a},
-			Cursor: func(shard string) journal.Outbox { return cursor{o, o.cursors[x.shardNamed(shard).index:][:1]} },
+			Config: j, Shards: shardNames, Outbox: cursor{o}, Known: func() journal.Known { return a.Permit().Known }, Observer: observer{a},
 		}).Run(running)
 		if cancel(); ctx.Err() == nil && err == nil {
 			x.forgotten = o.Durable()
@@ -123,7 +117,7 @@ func (a *active) subscribe(ctx context.Context) (err error) {
 type observer struct{ *active }
 
 func (observer) Moved(string, journal.Progress) {}
-func (observer) InFlight(string, int, int)      {}
+func (observer) InFlight(string, int)           {}
 
 func (o observer) Report(shard string, err error) {
 	if err != nil {
@@ -132,7 +126,7 @@ func (o observer) Report(shard string, err error) {
 	}
 }
 
-func (o observer) Stopped(_ string, err error) {
+func (o observer) Stopped(err error) {
 	o.x.checkAlarm(err)
 	o.stopped(err)
 }
@@ -180,7 +174,6 @@ func (a *active) noteState(s *core.Snapshot) {
 }
 
 func (a *active) History() lineage.Name { return a.Permit().History }
-func (a *active) Level() feature.Level  { return a.Permit().Level }
 func (a *active) Inherited() uint64     { return a.inherited }
 func (a *active) Published() uint64     { return a.outbox.Published() }
 func (a *active) Durable() uint64       { return a.outbox.Durable() }

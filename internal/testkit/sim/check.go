@@ -10,7 +10,6 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
@@ -49,10 +48,9 @@ type truth struct {
 	root               lineage.Name
 	newestName         lineage.Name
 	renamed            bool         // running programs may be pinned to a name that is lost
-	unbranched         bool         // records may be abandoned without a branch: there were no names, or storage has lost everything
+	unbranched         bool         // records may be abandoned without a branch: storage has lost everything
 	forgotten          uint64       // a restarted subscriber does not know where the streams ended here
 	begunAt            uint64       // the position of the journal's last begin
-	journaled          bool         // some shard shows that there was a journal
 	diskLost           bool         // an outbox has lost records
 	departed           run          // the stream that a move's source has last dropped
 	traded             *transaction // the last one of a request
@@ -155,9 +153,6 @@ func (w *world) moveTip(who string, t *transaction) {
 	slices.Reverse(path)
 	for _, abandoned := range w.final[t.depth+1:] {
 		w.require(abandoned.lost, "final", "%s abandons record %d", who, abandoned.end)
-		if len(path) > 0 && path[0].isCut() && !w.journaled { // without a journal, a takeover voids all that follows a gap
-			break
-		}
 	}
 	w.final, w.grownAt = append(w.final[:t.depth+1], path...), max(w.grownAt, w.now)
 }
@@ -167,7 +162,8 @@ func (s *shard) checkFrame(before *journal.State, source *outbox) {
 	switch state := s.state(); {
 	case !state.IsOpen():
 		s.note(s.name, "sealed", state.End)
-		s.require(s.damaged || s.diskLost || state.End == s.begunAt, "false alarm", "the journal is sealed") // a start repeats an unanswered begin
+		isMigrating := s.root == ""
+		s.require(s.damaged || s.diskLost || isMigrating || state.End == s.begunAt, "false alarm", "the journal is sealed") // a start repeats an unanswered begin
 	case state.Origin != before.Origin:
 		s.checkBegun(state.End)
 	case state.End < before.End || source != nil && state.End > source.Published():
@@ -202,7 +198,7 @@ func (s *shard) checkBegun(end uint64) {
 	s.require(t.end == end, "salvage", "the journal begins after record %d, with which no transaction in the shards ends", end)
 	s.moveTip("the journal's begin", t)
 	s.begunAt = end
-	s.frames.last, s.unnoted, s.rewoundFrom, s.journaled = t, s.lastTime, 0, true
+	s.frames.last, s.unnoted, s.rewoundFrom = t, s.lastTime, 0
 	for _, t := range s.final {
 		if t.lost = !s.inShards(t); t.lost {
 			s.checkCopy("the journal's begin", t)
@@ -388,8 +384,8 @@ func (w *world) lagging() string {
 		return "no exchange trades"
 	case x.trading.outbox.last != tip || x.trading.Durable() != tip.end || !state.IsOpen() || state.End != tip.end:
 		return "the journal is behind"
-	case state.Level() < w.release || w.release >= feature.Named && !state.GetIdentity().GetAllNamed():
-		return "the upgrade does not end"
+	case !state.GetIdentity().GetAllNamed():
+		return "not all shards are named"
 	case slices.ContainsFunc(w.shards[:], func(s *shard) bool { return s.completeThrough() != tip.end }):
 		return "a shard is behind"
 	case w.isMoving():

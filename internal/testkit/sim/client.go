@@ -12,9 +12,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
-	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -22,7 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// caller follows client.Client. It implements succession.Shards and direct.Storage.
+// caller follows client.Client. It implements succession.Shards.
 type caller struct {
 	*process
 	pin pin
@@ -105,7 +105,6 @@ func (c *caller) onJournal(ctx context.Context, what string, serve func(*shard) 
 
 func (c *caller) Map() *client.Map            { return c.routes }
 func (c *caller) CurrentMap() *client.Map     { return c.routes }
-func (c *caller) Shards() *client.Map         { return c.routes }
 func (c *caller) JournalShard() *client.Shard { return c.ShardOf(record.AccountStream) }
 
 func (c *caller) ShardOf(instrument string) *client.Shard {
@@ -136,18 +135,6 @@ func (c *caller) AwaitInstruments(ctx context.Context, name string, n client.New
 		c.Park(ctx, n.Wait, func() bool { return s.applied > n.AfterIndex })
 	}
 	return askShard(ctx, c, name, "instruments", func(s *shard) (*storagepb.InstrumentsResponse, error) { return s.instruments(n.FromGlobalSeq), nil })
-}
-
-func (c *caller) Instrument(ctx context.Context, sym record.Symbol, _ client.Replica) (*storagepb.InstrumentStats, error) {
-	return askOwner(ctx, c, streamOf(sym), "instrument", func(s *shard) (*storagepb.InstrumentStats, error) { return s.stats(streamOf(sym)), nil })
-}
-
-func (c *caller) Held(ctx context.Context, name string) (map[record.Symbol]uint64, error) {
-	answer, err := c.Instruments(ctx, name, client.Replica{})
-	if err != nil {
-		return nil, err
-	}
-	return direct.HeldIn(answer.Instruments)
 }
 
 // Scan takes from the journal what the shard has yet to get.
@@ -259,7 +246,7 @@ func (c *caller) Announce(ctx context.Context, a *storagepb.Announcement) (*stor
 
 func (c *caller) BriefStatus(ctx context.Context, name, _ string) (*storagepb.StatusResponse, error) {
 	return askShard(ctx, c.unpinned(), name, "status", func(s *shard) (*storagepb.StatusResponse, error) {
-		return &storagepb.StatusResponse{KnowsLevel: uint32(s.knows), IdentityBytes: s.identity.Bytes()}, nil
+		return &storagepb.StatusResponse{KnowsLevel: uint32(feature.Known), IdentityBytes: s.identity.Bytes()}, nil
 	})
 }
 
@@ -282,45 +269,39 @@ func (c *caller) OpenStreams(ctx context.Context, syms []record.Symbol, epoch ui
 	return askShard(ctx, c, c.owners[streamOf(syms[0])].name, "open streams", func(s *shard) ([]client.OpenResult, error) { return s.openStreams(syms, epoch) })
 }
 
-func (c *caller) Append(ctx context.Context, name string) (direct.Stream, error) {
-	return askShard(ctx, c, name, "connect", func(s *shard) (direct.Stream, error) {
-		return appender{connection{c.process, ctx, s, s.leader}, make(chan client.Ack, 1)}, nil
-	})
-}
-
-// storage follows direct.Remote.
+// storage follows journal.Remote.
 type storage struct {
-	direct.Adapter
 	*caller
-	disk *disk // the checks learn from its outbox what the frames stand for; a follower's has none
+	timeout time.Duration
+	disk    *disk // the checks learn from its outbox what the frames stand for; a follower's has none
 }
 
 func (st storage) State(ctx context.Context) (*journal.State, error) {
-	ctx, cancel := st.WithTimeout(ctx, st.OpenTimeout)
+	ctx, cancel := st.WithTimeout(ctx, st.timeout)
 	defer cancel()
 	return st.Journal(ctx)
 }
 
 func (st storage) Open(ctx context.Context, r *storagepb.JournalOpenRequest) (*journal.State, error) {
-	ctx, cancel := st.WithTimeout(ctx, st.OpenTimeout)
+	ctx, cancel := st.WithTimeout(ctx, st.timeout)
 	defer cancel()
 	return st.onJournal(ctx, "open", func(s *shard) error { return s.openJournal(r) })
 }
 
 func (st storage) Read(ctx context.Context, r client.JournalRange, yield client.Yield) (*journal.State, error) {
-	ctx, cancel := st.WithTimeout(ctx, 2*st.OpenTimeout)
+	ctx, cancel := st.WithTimeout(ctx, 2*st.timeout)
 	defer cancel()
 	return st.ReadJournal(ctx, r, yield)
 }
 
 func (st storage) Name(ctx context.Context, name string, r *storagepb.NameRequest) error {
-	ctx, cancel := st.WithTimeout(ctx, st.OpenTimeout)
+	ctx, cancel := st.WithTimeout(ctx, st.timeout)
 	defer cancel()
 	return st.NameShard(ctx, name, r)
 }
 
 func (st storage) RecordAt(ctx context.Context, sym record.Symbol, seq uint64) (found record.Record, err error) {
-	ctx, cancel := st.WithTimeout(ctx, st.OpenTimeout)
+	ctx, cancel := st.WithTimeout(ctx, st.timeout)
 	defer cancel()
 	err = st.proving().Scan(ctx, sym, client.Range{FromSeq: seq, ToSeq: seq}, client.Replica{}, func(rs []record.Record) error {
 		found = rs[0]
@@ -329,10 +310,32 @@ func (st storage) RecordAt(ctx context.Context, sym record.Symbol, seq uint64) (
 	return found, err
 }
 
+func (st storage) OpenStreams(ctx context.Context, syms []record.Symbol, epoch uint64) ([]client.OpenResult, error) {
+	ctx, cancel := st.WithTimeout(ctx, st.timeout)
+	defer cancel()
+	return st.caller.OpenStreams(ctx, syms, epoch)
+}
+
+func (st storage) Streams(ctx context.Context, name string) ([]*storagepb.InstrumentStats, error) {
+	ctx, cancel := st.WithTimeout(ctx, st.timeout)
+	defer cancel()
+	answer, err := st.Instruments(ctx, name, client.Replica{})
+	return answer.GetInstruments(), err
+}
+
+func (st storage) Fill(ctx context.Context, name string) (journal.Link[[][]byte], error) {
+	searching, cancel := st.WithTimeout(ctx, st.timeout)
+	defer cancel()
+	conn, err := askShard(searching, st.caller, name, "connect", func(s *shard) (connection, error) {
+		return connection{st.process, ctx, s, s.leader}, nil
+	})
+	return link[[][]byte]{conn, "append batches", (*shard).appendBatches}, err
+}
+
 func (st storage) Owner(sym record.Symbol) string { return st.owners[streamOf(sym)].name }
 
 func (st storage) Deliver(ctx context.Context, name string) (journal.Link[*storagepb.Delivery], *storagepb.ShardPosition, error) {
-	searching, cancel := st.WithTimeout(ctx, st.OpenTimeout)
+	searching, cancel := st.WithTimeout(ctx, st.timeout)
 	defer cancel()
 	type connected struct {
 		connection
@@ -345,7 +348,7 @@ func (st storage) Deliver(ctx context.Context, name string) (journal.Link[*stora
 }
 
 func (st storage) Append(ctx context.Context) (journal.Frames, error) {
-	searching, cancel := st.WithTimeout(ctx, st.OpenTimeout)
+	searching, cancel := st.WithTimeout(ctx, st.timeout)
 	defer cancel()
 	conn, err := askOwner(searching, st.caller, accounts, "connect", func(s *shard) (connection, error) {
 		return connection{st.process, ctx, s, s.leader}, s.writable()

@@ -211,20 +211,15 @@ func (o *outbox) crash(records uint64) {
 
 func endsTransaction(r *record.Record) bool { return r.Flags&record.FlagLast != 0 }
 
-// cursor is journal.Outbox: one shard's position, or that of all behind a journal.
-type cursor struct {
-	*outbox
-	at []uint64
-}
-
-func (c cursor) Durable() uint64 { return slices.Min(c.at) }
+// cursor is journal.Outbox.
+type cursor struct{ *outbox }
 
 func (c cursor) SetDurable(globalSeq uint64) {
-	before := c.outbox.Durable()
-	for i := range c.at {
-		c.at[i] = max(c.at[i], globalSeq)
+	before := c.Durable()
+	for i := range c.cursors {
+		c.cursors[i] = max(c.cursors[i], globalSeq)
 	}
-	durable := c.outbox.Durable()
+	durable := c.Durable()
 	if durable == before {
 		return
 	}
@@ -232,10 +227,7 @@ func (c cursor) SetDurable(globalSeq uint64) {
 	c.suspect = false
 	c.note(c.name, "durable", durable)
 	t := c.byTime[c.records[durable-1].Time]
-	if t != nil && t.end > durable {
-		c.require(len(c.at) == 1, "whole", "%s calls record %d durable, within a transaction", c.name, durable)
-		t = t.parent
-	}
+	c.require(t == nil || t.end == durable, "whole", "%s calls record %d durable, within a transaction", c.name, durable)
 	if c.noteFinal(c.name, t); !c.held {
 		c.oldest = max(c.oldest, durable-min(durable, c.outboxKeeps))
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
-	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
@@ -36,7 +35,6 @@ type exchange struct {
 	disk       *disk
 	copies     []*disk // from earlier times
 	index      int
-	knows      feature.Level
 	acceptLoss bool
 	blind      bool // it starts, and does not know its venue
 
@@ -55,13 +53,13 @@ type exchange struct {
 // launch starts a process after a delay, and again whenever it exits.
 func (m *machine) launch(index int, d *disk, delay time.Duration) *exchange {
 	ctx, terminate := context.WithCancel(context.Background())
-	x := &exchange{process: m.newProcess(), disk: d, index: index, knows: m.release, terminate: terminate, drained: func() {}}
+	x := &exchange{process: m.newProcess(), disk: d, index: index, terminate: terminate, drained: func() {}}
 	m.pair[index] = x
 	x.Go(func() {
 		x.sleep(ctx, delay)
-		x.note(x.name, "starts", uint64(x.knows))
+		x.note(x.name, "starts", 0)
 		x.driver = pairing.New(pairing.Config{
-			Cluster: cluster, Address: x.partner().name, TakeoverAfter: takeoverAfter, Knows: x.knows, Host: x.host, Log: x.log, Site: x, Partner: partnerLink{x}, Lease: x,
+			Cluster: cluster, Address: x.partner().name, TakeoverAfter: takeoverAfter, Knows: feature.Known, Host: x.host, Log: x.log, Site: x, Partner: partnerLink{x}, Lease: x,
 			Detour: x,
 		})
 		run := x.driver.Run
@@ -103,7 +101,7 @@ func (x *exchange) Set(via string) {
 
 func (x *exchange) journalConfig(c *caller, wait time.Duration) *journal.Config {
 	return &journal.Config{
-		Storage: storage{direct.Adapter{Storage: c, OpenTimeout: wait, AckTimeout: wait}, c, x.disk}, Host: x.host, Log: x.log,
+		Storage: storage{c, wait, x.disk}, Host: x.host, Log: x.log,
 		BatchRecords: 100, Linger: 10 * time.Millisecond, Window: x.window, Spacing: latencyMax / 32, CheckEvery: checkEvery, RetryMin: 10 * time.Millisecond, RetryMax: callTimeout,
 	}
 }
@@ -112,13 +110,9 @@ func (x *exchange) config(c *caller) *succession.Config {
 	config := &succession.Config{
 		Host: x.host, Shards: c, Journal: func(wait time.Duration) *journal.Config { return x.journalConfig(c, wait) },
 		Disk: files{x.disk, x.process}, Checkpoints: x.disk, Saved: new(checkpoint.Newest), Partner: []succession.Fetcher{x.fetchCheckpoint},
-		Name: x.name, Map: x.routes, OutboxDir: "outbox", Log: x.log, Clock: x.recordTime, AcceptLoss: x.acceptLoss, BeginJournal: true,
+		Name: x.name, OutboxDir: "outbox", Log: x.log, Clock: x.recordTime, AcceptLoss: x.acceptLoss,
 		StorageWait: storageWait, OfflineAfter: offlineAfter, CheckpointEvery: x.checkpointEvery, Retention: x.retention,
 		MayBegin: x.mayBegin, MayDisplace: x.driver.MayDisplace, OnFence: x.driver.OnFence,
-		PartnerLevel: func(ctx context.Context) (feature.Level, error) {
-			level, err := x.driver.PartnerLevel(ctx)
-			return min(level, x.knows), err // an earlier release raises the level no higher than its own
-		},
 	}
 	if x.publisher != nil {
 		forEngine(config)

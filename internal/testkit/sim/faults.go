@@ -167,12 +167,15 @@ type venue struct {
 	disk    *disk
 }
 
-// otherVenues have traded for a shorter or a longer time than a run, with this release or the one before names.
+// otherVenues have traded for a shorter or a longer time than a run, and every second one has no name.
 var otherVenues = sync.OnceValue(func() (all []venue) {
 	for i := range 4 {
 		w := newWorld(uint64(i)|1<<63, nil)
-		w.era, w.release, w.giantDue, w.checkpointEvery = w.era-int64(forever), feature.Named-feature.Level(i%2), false, checkEvery
+		w.era, w.giantDue, w.checkpointEvery = w.era-int64(forever), false, checkEvery
 		w.play(func(p *person, ctx context.Context) { p.sleep(ctx, time.Duration(i/2)*2*faultsFor) })
+		if i%2 == 1 {
+			w.forgetNames()
+		}
 		v := venue{disk: w.active().disk}
 		v.disk.outbox.foreign = true
 		if name := v.disk.outbox.label.History; name != "" {
@@ -232,7 +235,6 @@ func (s *shard) damage(with volume) {
 	}
 	s.mount(with)
 	s.damaged, s.damagedAt = true, s.now
-	s.journaled = slices.ContainsFunc(s.shards[:], func(s *shard) bool { return s.delivered.epoch > 0 || s.identity != nil })
 	s.unbranched = s.unbranched || s.journal().Seq == 0 && !slices.ContainsFunc(s.shards[:], func(s *shard) bool { return s.newest() > 0 })
 	s.reroute()
 	for _, t := range s.final {

@@ -8,7 +8,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/shards/move/pull"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -58,7 +57,7 @@ func (s *shard) stepMove(step *storagepb.MoveStep) {
 	if step == nil {
 		return
 	}
-	s.entry(feature.Journal)
+	s.entry()
 	s.note(s.name, step.Action.String(), 0)
 	m := proto.CloneOf(cmp.Or(s.moves, new(storagepb.MoveState)))
 	s.moves, m.Index = m, s.applied
@@ -229,7 +228,7 @@ func (m mover) Copy(ctx context.Context, pieces []*storagepb.StreamPiece) error 
 		}
 		i, p := streamNamed(pieces[0].Stream), s.pieces[pieces[0].Position]
 		if st := &s.streams[i]; p.after == st.records.end() {
-			s.entry(feature.Journal)
+			s.entry()
 			st.add(p.records)
 			if st.epoch = p.epoch; i == accounts {
 				s.frames, s.frames.records = p.frames, slices.Clip(p.frames.records)

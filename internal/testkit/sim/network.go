@@ -11,8 +11,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/recovery/task"
-	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 const (
@@ -173,27 +171,6 @@ func (l *frameLink) Post(frames [][]byte) func() error {
 		return err
 	}
 }
-
-// appender is direct.Stream.
-type appender struct {
-	connection
-	acks chan client.Ack
-}
-
-func (a appender) Send(batch []byte) error {
-	ack, err := call(a.connection, "append batch", func(s *shard) (client.Ack, error) { return s.appendBatch(batch) })
-	if err == nil {
-		task.Send(a.ctx, a.from.host, a.acks, ack)
-	}
-	return err
-}
-
-func (a appender) Recv() (client.Ack, error) {
-	ack, _ := task.Receive(a.ctx, a.from.host, task.Forever, a.acks)
-	return ack, a.ctx.Err()
-}
-
-func (appender) Close() {}
 
 // askPartner runs serve in the other exchange's process.
 func askPartner[T any](ctx context.Context, x *exchange, serve func(to *exchange) (T, error)) (none T, _ error) {

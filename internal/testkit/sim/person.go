@@ -8,7 +8,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -44,24 +43,6 @@ func (p *person) storm(ctx context.Context) {
 
 func (p *person) awaitTrading(ctx context.Context) {
 	p.Park(ctx, settleMax, func() bool { return p.tip().end > 0 })
-}
-
-// upgrade gives one program after the other the newest release, during a storm.
-func (p *person) upgrade(ctx context.Context) {
-	p.awaitTrading(ctx)
-	defer p.host.Join(p.host.Go(func() { p.storm(ctx) }))
-	p.sleep(ctx, p.upTo(faultsFor/2))
-	p.note(p.name, "upgrades from level", uint64(p.release))
-	p.release, p.unbranched = feature.Newest, true
-	for _, i := range p.rand.Perm(shardCount + len(p.pair)) {
-		if p.sleep(ctx, p.upTo(time.Second)); i < shardCount {
-			p.shards[i].knows = p.release
-			p.shards[i].restart()
-		} else {
-			p.note(p.name, "stops exchange", uint64(i-shardCount))
-			p.pair[i-shardCount].terminate()
-		}
-	}
 }
 
 // shuffle moves streams during a storm. It calls some moves off, and some targets lose their quorum after the takeover.

@@ -11,7 +11,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
 	"github.com/countinghouse/countinghouse/record"
@@ -49,7 +48,6 @@ type shard struct {
 	*machine
 	volume
 	index   int
-	knows   feature.Level
 	earlier []volume // before each of the last entries
 	copies  []volume // from further back
 	own     *volume  // set while it runs on a foreign one
@@ -163,13 +161,10 @@ func (v *volume) newest() (globalSeq uint64) {
 	return globalSeq
 }
 
-// entry must precede each change of the volume. It is given the level that the members need for it.
-func (s *shard) entry(needs feature.Level) {
+// entry must precede each change of the volume.
+func (s *shard) entry() {
 	if s.own != nil {
 		s.fail("foreign", "the foreign volume in shard %s is changed", s.name)
-	}
-	if needs > s.knows || needs > min(s.pair[0].knows, s.pair[1].knows) && !s.damaged { // restored shards are a new cluster, which asks only its members
-		s.fail("level", "shard %s gets an entry of level %d, which a program cannot follow", s.name, needs)
 	}
 	if s.earlier = append(s.earlier[max(0, len(s.earlier)+1-entriesLostMax):], s.volume); s.applied%entriesLostMax == 0 {
 		s.copies = append(s.copies, s.volume)
@@ -220,7 +215,7 @@ func (s *shard) rename(r *storagepb.NameRequest) (*storagepb.Identity, error) {
 	}
 	next := &storagepb.Identity{History: r.History, Level: max(r.Level, old.GetLevel()), AllNamed: r.AllNamed || old.GetAllNamed(), Site: cmp.Or(r.Site, old.GetSite())}
 	if !proto.Equal(old, next) {
-		if s.entry(feature.Named); r.Empty && old.GetHistory() != "" && old.GetHistory() != r.History {
+		if s.entry(); r.Empty && old.GetHistory() != "" && old.GetHistory() != r.History {
 			s.empty()
 		}
 		s.identity = next
@@ -276,7 +271,7 @@ func (s *shard) openJournal(r *storagepb.JournalOpenRequest) error {
 	case r.Conditional && (r.Seq != s.frames.records.end() || r.Chain != s.frames.chain):
 		return rpcerr.ErrGap
 	}
-	s.entry(feature.Journal)
+	s.entry()
 	return s.frames.open(r.Epoch)
 }
 
@@ -293,7 +288,7 @@ func (s *shard) appendFrame(batch []byte) error {
 	if err = cmp.Or(err, s.writable(), s.takes(accounts)); err != nil {
 		return err
 	}
-	s.entry(feature.Journal)
+	s.entry()
 	return s.frames.append(&b, false)
 }
 
@@ -303,7 +298,7 @@ func (s *shard) setMark(m *mark, to mark) error {
 	case to.epoch < m.epoch:
 		return errFenced(m.epoch)
 	default:
-		s.entry(feature.Journal)
+		s.entry()
 		*m = to
 	}
 	return nil
@@ -318,7 +313,7 @@ func (s *shard) trim(r *storagepb.JournalTrimRequest) error {
 		return frame.EndOf(c) > r.Through || r.KeepFromTime != 0 && c.Time >= r.KeepFromTime
 	})
 	if err == nil && kept != carriers.First {
-		s.entry(feature.Journal)
+		s.entry()
 		s.frames.trimmed = kept - 1
 		s.note(s.name, "trimmed", s.state().Start)
 		s.checkTrim(state.Start, r.KeepFromTime == 0)
@@ -386,7 +381,7 @@ func (s *shard) deliver(d *storagepb.Delivery, movesIndex uint64) (refused error
 	case len(d.Batches) > 0 && s.writable() != nil:
 		return s.writable()
 	case len(d.Batches) > 0 || d.Persist || d.Epoch != s.delivered.epoch:
-		s.entry(feature.Journal)
+		s.entry()
 		for _, packed := range d.Batches {
 			b, err := record.UnpackBatch(packed)
 			if s.must(err); err == nil {
@@ -414,17 +409,20 @@ func (s *shard) appendRun(b *record.Batch, opens bool) error {
 	return err
 }
 
-// appendBatch takes a batch from a writer that passes the journal by.
-func (s *shard) appendBatch(batch []byte) (client.Ack, error) {
-	b, err := record.ParseBatch(batch)
-	if s.must(err); err != nil {
-		return client.Ack{}, err
+// appendBatches takes batches from Establish, which passes the journal by.
+func (s *shard) appendBatches(batches [][]byte) error {
+	for _, batch := range batches {
+		b, err := record.ParseBatch(batch)
+		s.must(err)
+		if err = cmp.Or(err, s.writable()); err != nil {
+			return err
+		}
+		s.entry()
+		if err := s.appendRun(&b, false); err != nil {
+			return err
+		}
 	}
-	if err = s.writable(); err == nil {
-		s.entry(feature.Direct)
-		err = s.appendRun(&b, false)
-	}
-	return client.Ack{Instrument: b.Instrument, Epoch: b.Epoch, FirstSeq: b.FirstSeq, LastSeq: s.streams[streamOf(b.Instrument)].records.end(), Error: rpcerr.FromError(err)}, nil
+	return nil
 }
 
 func (s *shard) openStreams(syms []record.Symbol, epoch uint64) (opened []client.OpenResult, refused error) {
@@ -436,7 +434,7 @@ func (s *shard) openStreams(syms []record.Symbol, epoch uint64) (opened []client
 		if err := s.takes(streamOf(sym)); err != nil {
 			return nil, err
 		}
-		s.entry(feature.Direct)
+		s.entry()
 		refused = cmp.Or(refused, st.open(epoch))
 		res := client.OpenResult{Epoch: epoch, LastSeq: st.records.end()}
 		if res.LastSeq > 0 {

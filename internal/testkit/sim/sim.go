@@ -18,7 +18,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -71,8 +70,7 @@ type world struct {
 
 // settings differ from run to run.
 type settings struct {
-	era                         int64         // the records' time at the start
-	release                     feature.Level // of the programs that start from now on
+	era                         int64 // the records' time at the start
 	window                      int
 	segmentRecords, outboxKeeps uint64
 	checkpointEvery             time.Duration
@@ -92,7 +90,7 @@ func Run(seed uint64, trace io.Writer) Result {
 	case 1, 2:
 		faults, w.retention = (*person).blast, journal.Retention{Keep: time.Second, BytesMax: math.MaxInt64}
 	case 3, 4, 5:
-		faults, w.release = (*person).upgrade, feature.Direct+feature.Level(w.rand.IntN(2))
+		faults = (*person).inherit
 	case 6, 7, 8:
 		faults = (*person).shuffle
 	case 9, 10:
@@ -133,7 +131,7 @@ func newWorld(seed uint64, trace io.Writer) *world {
 		truth: truth{final: []*transaction{{wasFinal: true}}},
 	}
 	w.settings = settings{
-		era: 1e18, release: feature.Newest, window: 1 + w.rand.IntN(4), segmentRecords: 4 << w.rand.IntN(5), outboxKeeps: 16 << w.rand.IntN(8),
+		era: 1e18, window: 1 + w.rand.IntN(4), segmentRecords: 4 << w.rand.IntN(5), outboxKeeps: 16 << w.rand.IntN(8),
 		checkpointEvery: 300*time.Millisecond + w.upTo(2*time.Second),
 		retention:       journal.Retention{Keep: w.upTo(2 * time.Second), BytesMax: 8 << 10 << w.rand.IntN(6)},
 	}
@@ -146,7 +144,7 @@ func newWorld(seed uint64, trace io.Writer) *world {
 // build starts a cluster and its programs.
 func (w *world) build() {
 	for i := range w.shards {
-		w.shards[i] = &shard{machine: w.newMachine(shardNames[i]), index: i, knows: w.release}
+		w.shards[i] = &shard{machine: w.newMachine(shardNames[i]), index: i}
 	}
 	for i := range w.owners {
 		w.shards[i%shardCount].streams[i].listed = true

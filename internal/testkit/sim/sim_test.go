@@ -30,7 +30,7 @@ func TestInvariantsHold(t *testing.T) {
 		}
 	}
 	wanted := []string{
-		"taken over", "trimmed", "sealed", "unfinished transaction", "giant transaction", "kill in a blast", "stale journal", "upgrades from level",
+		"taken over", "trimmed", "sealed", "unfinished transaction", "giant transaction", "kill in a blast", "stale journal", "has data without a journal", "has a journal without a name",
 		"restores from the lake", "accepts the loss of stored records", "records are voided", "retracts", "starting without the shards",
 		"sets a foreign outbox aside", "a checkpoint is set aside", "streams have arrived", "calls the move off", "holds", "2 at once", "3 at once",
 		"stranded", "hollowed", "blackout", "marooned", "deposed", "has a final order", "sends again",

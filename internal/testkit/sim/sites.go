@@ -54,7 +54,7 @@ func (x *exchange) runSite(ctx context.Context) error {
 			config := x.config(c)
 			config.Journal = func(wait time.Duration) *journal.Config {
 				j := x.journalConfig(c, wait)
-				j.Storage = storage{j.Storage.(storage).Adapter, c, new(disk)}
+				j.Storage = storage{c, wait, new(disk)}
 				return j
 			}
 			return config

@@ -165,6 +165,9 @@ func tradeAndExport(t *testing.T, dir string, shards *laketest.Shards, mapFile s
 	check(t, err)
 	x, err := exchange.Open(t.Context(), exchange.Config{Shards: shards.Map(), Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox")})
 	check(t, err)
+	if journal, err := shards.Client.Journal(t.Context()); err != nil || !journal.IsOpen() || !journal.GetIdentity().GetAllNamed() {
+		t.Errorf("the first start has not begun a named journal: %v, %v", journal, err)
+	}
 	res := x.Router().Submit(&core.NewOrder{
 		Instrument: record.MustSymbol("IF2501"), Account: 7, Side: record.Buy, Offset: record.Open, Kind: record.Limit, TimeInForce: record.IOC, Price: 1010, Volume: 1,
 	})

@@ -5,16 +5,14 @@ import (
 	"context"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
-	"github.com/countinghouse/countinghouse/internal/recovery/journal/direct"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // Begin opens the journal after a position, up to which the shards have all records.
 func Begin(ctx context.Context, c *client.Client, after uint64, shards ...string) (*journal.Config, error) {
-	j := &journal.Config{Storage: direct.Remote(c, time.Minute, time.Minute), Level: feature.Journal, Incarnation: 1}
+	j := &journal.Config{Storage: journal.Remote{Client: c, SearchTimeout: time.Minute, AnswerTimeout: time.Minute}, Incarnation: 1}
 	return j, j.Establish(ctx, journal.Establishment{Shards: shards, Outbox: drained(after)})
 }
 

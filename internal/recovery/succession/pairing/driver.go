@@ -99,7 +99,6 @@ type Active interface {
 	Running
 	// Inherited is where the outbox of an earlier run ended.
 	Inherited() uint64
-	Level() feature.Level
 	Durable() uint64
 	// Answered is the last record that a client was told of without a durable answer.
 	Answered() uint64

@@ -74,8 +74,8 @@ func (d *Driver) Prepared(ctx context.Context) error {
 			return status.Errorf(codes.FailedPrecondition, "the other exchange does not answer: %v", err)
 		case answer.Role != pb.PairRole_PAIR_ROLE_STANDBY:
 			return status.Error(codes.FailedPrecondition, "the other exchange does not stand by yet")
-		case d.obstacleOf(answer) != "":
-			return status.Error(codes.FailedPrecondition, d.obstacleOf(answer))
+		case answer.GetObstacle() != "":
+			return status.Error(codes.FailedPrecondition, answer.GetObstacle())
 		case first:
 			if err := d.stored(ctx, x, published); err != nil {
 				return status.Errorf(codes.FailedPrecondition, "this exchange stays active, because the shards do not accept its records: %v", err)

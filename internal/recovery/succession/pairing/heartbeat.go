@@ -105,17 +105,6 @@ func levelOf(a *pb.HeartbeatResponse) feature.Level {
 	return feature.Direct
 }
 
-// obstacleOf returns why the partner that has given this answer could not take over, or "".
-func (d *Driver) obstacleOf(a *pb.HeartbeatResponse) string {
-	switch knows := levelOf(a); {
-	case locked(d, func() bool { return d.active == nil || d.active.Level() <= knows }):
-		return a.GetObstacle()
-	case knows < feature.Journal:
-		return "the other exchange runs a release without the journal: upgrade it"
-	}
-	return "the other exchange runs a release below the cluster's feature level: upgrade it"
-}
-
 // PartnerLevel returns the highest level that the partner can follow. A heartbeat without a role has no effect.
 func (d *Driver) PartnerLevel(ctx context.Context) (feature.Level, error) {
 	ctx, cancel := d.Host.WithTimeout(ctx, prepareMax)
@@ -167,7 +156,7 @@ func (d *Driver) sendHeartbeats(ctx context.Context) {
 				signal(d.stalled)
 			}
 		}
-		d.covered.Store(d.obstacleOf(answer) == "" && locked(d, func() bool { return d.rules.Covered(answerOf(answer)) }))
+		d.covered.Store(answer.GetObstacle() == "" && locked(d, func() bool { return d.rules.Covered(answerOf(answer)) }))
 		if d.Host.Wait(ctx, d.untilTick(every), traded) {
 			every = d.rules.Interval()
 			d.Host.Sleep(ctx, every-d.Host.Since(asked))

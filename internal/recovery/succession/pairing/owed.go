@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/pairrules"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
@@ -77,13 +76,13 @@ func (d *Driver) mustDeliver(ctx context.Context, x Active, cause error) bool {
 		return errors.Is(cause, errHandover)
 	}
 	answer, err := d.Ask(ctx, pb.PairRole_PAIR_ROLE_UNSPECIFIED)
-	if err != nil && x.Level() >= feature.Journal { // a takeover that has succeeded leaves the journal open
+	if err != nil { // a takeover that has succeeded leaves the journal open
 		ctx, cancel := d.Host.WithTimeout(ctx, d.TakeoverAfter)
 		defer cancel()
 		end, err := d.Site.ReadJournalEnd(ctx)
 		return err == nil && end.Writer == 0
 	}
-	return err == nil && answer.Role != pb.PairRole_PAIR_ROLE_ACTIVE && answer.BacklogThrough > 0
+	return answer.Role != pb.PairRole_PAIR_ROLE_ACTIVE && answer.BacklogThrough > 0
 }
 
 // AcceptLoss makes this standby take over without the records that it waits for.

@@ -37,7 +37,6 @@ var bugs = []bug{
 	{"a start insists on a state that was never durable", "recovery/succession/start.go", "!isCutOff || s.known.Durable", "!isCutOff || true"},
 	{"a start never branches", "recovery/succession/start.go", "!s.plan.branches", "true"},
 	{"an outbox is deleted with its lost records", "recovery/succession/retire.go", "Verdict{Lost: covered + 1}", "Verdict{}"},
-	{"an upgrade does not wait for the partner", "recovery/succession/level.go", "err == nil && level < wanted", "err == nil && level < 0"},
 	{"the reader does not advance in the journal", "recovery/history/journal.go", "f.advance(whole)", ""},
 	{"the reader overlooks a branch", "recovery/history/rewritten.go", "case position > own.Shared(found):", "case false:"},
 	{"the driver renews its lease unasked", "recovery/succession/pairing/roles.go", "err = x.Writes(asking)", "err = nil"},
