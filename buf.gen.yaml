@@ -5,6 +5,7 @@ inputs:
       - feedpb
       - sidecarpb
       - storagenode
+      - recorder
       - exchange
 plugins:
   - local: [go, tool, -modfile=tools/generate/go.mod, protoc-gen-go]

@@ -4,6 +4,7 @@ modules:
     includes:
       - storagenode/storagepb
       - exchange/exchangepb
+      - recorder/recorderpb
       - feedpb
       - sidecarpb
       - exchange/checkpoint/checkpointpb

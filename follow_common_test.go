@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/exchange/inquiry"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
@@ -36,7 +37,7 @@ func listOf(t *testing.T, entries ...entry) string {
 }
 
 func serveCommon(t *testing.T, file string) (grpcAt, httpAt string) {
-	common, err := feed.OpenCommon(clusters.List{Path: file}, quiet)
+	common, err := feed.OpenCommon(clusters.List{Path: file}, inquiry.Dial, quiet)
 	succeed(t, err)
 	t.Cleanup(common.Close)
 	var on [2]net.Listener

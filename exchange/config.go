@@ -14,9 +14,9 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/record"
@@ -94,8 +94,8 @@ type Config struct {
 	// members. ctx ends before the client is closed, and Follow must then return. Retire and Succeeded call it too.
 	Follow func(ctx context.Context, c *client.Client)
 
-	// Lease, if set, limits when requests are accepted; see router.Lease.
-	Lease *router.Lease
+	// Lease, if set, limits when requests are accepted; see lease.Lease.
+	Lease *lease.Lease
 	// Yield, if set, is called with the time at which all earlier exchanges were fenced. No request is accepted until
 	// it returns.
 	Yield func(ctx context.Context, fenced time.Time) error

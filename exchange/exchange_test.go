@@ -14,9 +14,9 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/risk"
-	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
@@ -259,7 +259,7 @@ func TestOrdersComeBackByThemselves(t *testing.T) {
 	}
 
 	config.QuotaBytes = 2 * small
-	config.Lease = new(router.Lease)
+	config.Lease = new(lease.Lease)
 	x = open(t, config)
 	if v, _ := x.Router().Instrument(symbols[0]); v.Waiting == 0 {
 		t.Fatal("they came back before requests are taken")

@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/shards/census"
 	"github.com/countinghouse/countinghouse/record"
@@ -77,7 +78,7 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 		return nil, errors.Join(err, c.Close())
 	}
 	s := &Standby{config: config, client: c, router: router.New(config.Clock), failed: make(chan struct{})}
-	s.router.Bind(new(router.Lease)) // so that it refuses everything but queries
+	s.router.Bind(new(lease.Lease)) // so that it refuses everything but queries
 	given, _ := config.succession(c)
 	view := &standbyView{Standby: s}
 	s.mirror, s.gateway = succession.NewMirror(given, view), gateway.New(view, gateway.Options{HeadroomRecords: -1})

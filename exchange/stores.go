@@ -9,6 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -42,7 +43,7 @@ func Rebuild(ctx context.Context, c *client.Client, o RebuildOptions) (*Rebuilt,
 	if err != nil {
 		return nil, err
 	}
-	var extra []rebuild.Source
+	var extra []ordered.Source
 	if o.From == nil {
 		rest, err := undelivered(ctx, c, ends)
 		if err != nil {

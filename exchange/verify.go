@@ -13,6 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 )
@@ -63,7 +64,7 @@ func (x *Exchange) verify(ctx context.Context, from uint64, to claim) error {
 	src := history.Source{Shards: x.client, Gentle: true}.FollowAfter(b.GlobalSeq(), b.LastSeqs()).Until(ctx, to.globalSeq)
 	defer src.Close()
 	err = succession.Replay(ctx, b, src, nil, func(uint64) { pacer.Pause() })
-	if errors.Is(err, rebuild.ErrGap) { // storage lacks records, and this checkpoint may be what shows that they were final
+	if errors.Is(err, ordered.ErrGap) { // storage lacks records, and this checkpoint may be what shows that they were final
 		return err
 	}
 	if err = cmp.Or(err, b.End()); err != nil {

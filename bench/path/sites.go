@@ -12,10 +12,10 @@ import (
 
 	"github.com/countinghouse/countinghouse/bench/measure"
 	"github.com/countinghouse/countinghouse/bench/results"
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lab/netfault"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

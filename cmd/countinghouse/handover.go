@@ -7,11 +7,11 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
 	"github.com/countinghouse/countinghouse/internal/cli/desk"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 func newHandover(s *settings) *cobra.Command {

@@ -13,6 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/participants"
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/processes"
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/subscribercmd"
+	"github.com/countinghouse/countinghouse/exchange/role"
 	"github.com/countinghouse/countinghouse/internal/cli/feedcmd"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
@@ -51,7 +52,7 @@ func newRoot() *cobra.Command {
 	root.AddCommand(newTorture(s), torture.Node())
 	root.AddCommand(newScan(s), newGet(s), newTail(s), newStats(s), newVerify(s), newRecover(s), newCluster(s), newDemo(s), newReplay(s), newRestore(), newHandover(s), newTakeover(s), newRestartCheck(s), newYear(s), newProbe(s), subscribercmd.Command(), newPlayground(s), instruments.Command(&s.format), participants.Command(&s.format))
 	root.AddCommand(newJournal(s), newAssign(s), newMove(s), newReplaceMember(s), newLake(), newRevoke(s))
-	root.AddCommand(sidecar.Command(&s.format), up.Command(&s.format), up.Forget(&s.format), up.Retire(&s.format), up.NewKey(&s.format), importer.Command(&s.format), feedcmd.Command(&s.format))
+	root.AddCommand(sidecar.Command(&s.format, role.Register), up.Command(&s.format), up.Forget(&s.format), up.Retire(&s.format), up.NewKey(&s.format), importer.Command(&s.format), feedcmd.Command(&s.format))
 	root.AddCommand(processes.Commands()...)
 	root.AddCommand(newDesk(s)...)
 	helpLayout.Apply(root)

@@ -26,6 +26,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/sidecarpb"
 )
 
@@ -99,11 +100,11 @@ func TestAnOperatorSwitchesPromotesAndReadsWhatWasLost(t *testing.T) {
 	}
 	var trailer metadata.MD
 	given(grpc_health_v1.NewHealthClient(r.First.Conns[0]).Check(ctx, &grpc_health_v1.HealthCheckRequest{Service: "active"}, grpc.Trailer(&trailer), grpc.WaitForReady(true)))
-	if stated, want := strings.Join(trailer.Get(pb.HistoryTrailer), ","), given(r.First.Sites.Status(ctx, &pb.SiteStatusRequest{})).History; stated != want {
+	if stated, want := strings.Join(trailer.Get(pb.HistoryTrailer), ","), given(r.First.Sites.Status(ctx, &recorderpb.SiteStatusRequest{})).History; stated != want {
 		t.Errorf("clients are told of history %q, not of the branch %q", stated, want)
 	}
 	says(r.Second, "account open 3", program.ExitUnavailable, "this site is a replica")
-	gave := given(r.Second.Await(ctx, "list", func(at *pb.SiteStatus) bool { return at.Abandoned != nil })).Abandoned
+	gave := given(r.Second.Await(ctx, "list", func(at *recorderpb.SiteStatus) bool { return at.Abandoned != nil })).Abandoned
 	_, dir, _ := strings.Cut(gave.Kept, ":")
 	if out, _, err := execute(t, "site", "abandoned", dir); err != nil || gave.Transfers != 1 || !strings.Contains(out, `"77"`) {
 		t.Errorf("%v: %v\n%s", gave, err, out)

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"github.com/countinghouse/countinghouse/exchange/inquiry"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/calls/keys"
@@ -78,7 +79,7 @@ func (f *feedTail) open(cmd *cobra.Command, t *target) (*feed.Client, error) {
 	case t.replica != "":
 		return nil, errors.New("--replica: the feed comes from the leaders: name an instrument, or leave the flag out")
 	case f.clusters != "":
-		return feed.OfClusters(f.clusters, log)
+		return feed.OfClusters(f.clusters, inquiry.Dial, log)
 	case len(f.servers) > 0 && source == nil && keys.FromEnvironment() != "":
 		return feed.OfServersWithKey(f.servers, keys.FromEnvironment(), log)
 	case len(f.servers) > 0:

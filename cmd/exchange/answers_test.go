@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 const patiently = wait.Limit(time.Minute)
@@ -96,7 +97,7 @@ func (p *tradingPair) loseActive() {
 	patiently.Until(p.t, "the takeover", func() bool {
 		role, _ := pb.NewControlClient(conn).Role(p.ctx, new(pb.RoleRequest))
 		if role.GetMissingRecords() > 0 {
-			_, _ = pb.NewTakeoverClient(conn).AcceptLoss(p.ctx, new(pb.AcceptLossRequest))
+			_, _ = recorderpb.NewTakeoverClient(conn).AcceptLoss(p.ctx, new(recorderpb.AcceptLossRequest))
 		}
 		return role.GetActive()
 	})

@@ -13,6 +13,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -20,12 +21,12 @@ import (
 
 // archive serves one checkpoint, as an exporter does.
 type archive struct {
-	pb.UnimplementedPairServer
+	recorderpb.UnimplementedPairServer
 	content []byte
 }
 
-func (a *archive) Checkpoint(_ *pb.CheckpointRequest, to grpc.ServerStreamingServer[pb.CheckpointPart]) error {
-	return to.Send(&pb.CheckpointPart{Content: a.content})
+func (a *archive) Checkpoint(_ *recorderpb.CheckpointRequest, to grpc.ServerStreamingServer[recorderpb.CheckpointPart]) error {
+	return to.Send(&recorderpb.CheckpointPart{Content: a.content})
 }
 
 // After all records were trimmed from the shards, and the exchange's machine is gone, another one goes on
@@ -58,7 +59,7 @@ func TestStartsFromAnArchive(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := grpc.NewServer()
-	pb.RegisterPairServer(s, a)
+	recorderpb.RegisterPairServer(s, a)
 	go func() { _ = s.Serve(l) }()
 	t.Cleanup(s.Stop)
 	elsewhere := filepath.Join(t.TempDir(), "outbox")

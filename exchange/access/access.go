@@ -8,6 +8,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -63,19 +64,19 @@ var Methods = identity.Access{
 	pb.Operations_AdjustCash_FullMethodName:        operators,
 	pb.Operations_PreviewSettlement_FullMethodName: operators,
 
-	pb.Pair_Heartbeat_FullMethodName:  {identity.Exchange},
-	pb.Pair_Heartbeats_FullMethodName: {identity.Exchange},
-	pb.Pair_Checkpoint_FullMethodName: {identity.Exchange},
-	pb.Pair_Handover_FullMethodName:   operators,
+	recorderpb.Pair_Heartbeat_FullMethodName:  {identity.Exchange},
+	recorderpb.Pair_Heartbeats_FullMethodName: {identity.Exchange},
+	recorderpb.Pair_Checkpoint_FullMethodName: {identity.Exchange},
+	recorderpb.Pair_Handover_FullMethodName:   operators,
 
 	storagepb.Relay_Tunnel_FullMethodName: {identity.Exchange},
 
-	pb.Takeover_AcceptLoss_FullMethodName: operators,
+	recorderpb.Takeover_AcceptLoss_FullMethodName: operators,
 
-	pb.Sites_Status_FullMethodName:  auditors,
-	pb.Sites_Read_FullMethodName:    auditors,
-	pb.Sites_Switch_FullMethodName:  operators,
-	pb.Sites_Promote_FullMethodName: {identity.Operator},
+	recorderpb.Sites_Status_FullMethodName:  auditors,
+	recorderpb.Sites_Read_FullMethodName:    auditors,
+	recorderpb.Sites_Switch_FullMethodName:  operators,
+	recorderpb.Sites_Promote_FullMethodName: {identity.Operator},
 
 	grpc_health_v1.Health_Check_FullMethodName: anyone,
 	grpc_health_v1.Health_List_FullMethodName:  anyone,

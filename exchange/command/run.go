@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/launch"
 	"github.com/countinghouse/countinghouse/exchange/pair"
 	"github.com/countinghouse/countinghouse/exchange/server"
+	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
@@ -85,7 +86,7 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.C
 	config.Follow = shards.Follow
 	v := &venue{flags: f, cmd: cmd, l: l}
 	v.rulebook.open(config.InstrumentFile, config.Instruments)
-	site, err := host.New(host.Options{Flags: f.site, Exporter: f.exporter, Init: f.init, Client: config.Client, Log: config.Log, Program: v, Rulebook: v.sums})
+	site, err := host.New(host.Options{Flags: f.site, Exporter: f.exporter, Init: f.init, Client: config.Client, Log: config.Log, Program: v, Rulebook: v.sums, WriteEvents: feed.WriteLines})
 	if err != nil {
 		return err
 	}

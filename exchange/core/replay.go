@@ -13,12 +13,9 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/recorded"
 	"github.com/countinghouse/countinghouse/exchange/request"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/record"
 )
-
-// ErrReplay means that a record contradicts the state that follows from the records
-// before it.
-var ErrReplay = errors.New("record contradicts the state before it")
 
 // Replayer rebuilds an exchange from its records. It applies results: it neither
 // matches nor checks risk again. It compares the amounts that a record states, such as
@@ -95,14 +92,14 @@ func (p *Replayer) snapshot() *Snapshot {
 // is next in its stream and in the global sequence. Errors wrap ErrReplay.
 func (p *Replayer) Apply(r *record.Record) error {
 	if err := p.apply(r); err != nil {
-		return fmt.Errorf("%w: %w", ErrReplay, err)
+		return fmt.Errorf("%w: %w", ordered.ErrReplay, err)
 	}
 	p.globalSeq, p.time = r.GlobalSeq, r.Time
 	if r.Flags&record.FlagLast == 0 {
 		return nil
 	}
 	if err := p.placeIncoming(); err != nil {
-		return fmt.Errorf("%w: %w", ErrReplay, err)
+		return fmt.Errorf("%w: %w", ordered.ErrReplay, err)
 	}
 	p.remember(r)
 	return nil
@@ -128,10 +125,10 @@ func (p *Replayer) Watch(gw *gateway.Gateway) *Exchange {
 // have published exactly the applied records. If the first release wrote them, Finish records the upgrade.
 func (p *Replayer) Finish(gw *gateway.Gateway) (*Exchange, error) {
 	if p.incoming != nil {
-		return nil, fmt.Errorf("%w: the transaction of order %d has no end", ErrReplay, p.incoming.ID)
+		return nil, fmt.Errorf("%w: the transaction of order %d has no end", ordered.ErrReplay, p.incoming.ID)
 	}
 	if at := gw.Published(); at != p.globalSeq {
-		return nil, fmt.Errorf("%w: the outbox continues after record %d, the replay ends with %d", ErrReplay, at, p.globalSeq)
+		return nil, fmt.Errorf("%w: the outbox continues after record %d, the replay ends with %d", ordered.ErrReplay, at, p.globalSeq)
 	}
 	p.e.gw, p.e.countdownsAt = gw, p.globalSeq
 	gw.KeepRoomForEnds(p.e.live)

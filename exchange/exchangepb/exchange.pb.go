@@ -729,63 +729,6 @@ func (PriceSource) EnumDescriptor() ([]byte, []int) {
 	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{10}
 }
 
-type PairRole int32
-
-const (
-	PairRole_PAIR_ROLE_UNSPECIFIED PairRole = 0
-	PairRole_PAIR_ROLE_STARTING    PairRole = 1
-	// Accepts requests, or is about to.
-	PairRole_PAIR_ROLE_ACTIVE  PairRole = 2
-	PairRole_PAIR_ROLE_STANDBY PairRole = 3
-	// Was active, and no longer accepts requests.
-	PairRole_PAIR_ROLE_LEAVING PairRole = 4
-)
-
-// Enum value maps for PairRole.
-var (
-	PairRole_name = map[int32]string{
-		0: "PAIR_ROLE_UNSPECIFIED",
-		1: "PAIR_ROLE_STARTING",
-		2: "PAIR_ROLE_ACTIVE",
-		3: "PAIR_ROLE_STANDBY",
-		4: "PAIR_ROLE_LEAVING",
-	}
-	PairRole_value = map[string]int32{
-		"PAIR_ROLE_UNSPECIFIED": 0,
-		"PAIR_ROLE_STARTING":    1,
-		"PAIR_ROLE_ACTIVE":      2,
-		"PAIR_ROLE_STANDBY":     3,
-		"PAIR_ROLE_LEAVING":     4,
-	}
-)
-
-func (x PairRole) Enum() *PairRole {
-	p := new(PairRole)
-	*p = x
-	return p
-}
-
-func (x PairRole) String() string {
-	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
-}
-
-func (PairRole) Descriptor() protoreflect.EnumDescriptor {
-	return file_exchange_exchangepb_exchange_proto_enumTypes[11].Descriptor()
-}
-
-func (PairRole) Type() protoreflect.EnumType {
-	return &file_exchange_exchangepb_exchange_proto_enumTypes[11]
-}
-
-func (x PairRole) Number() protoreflect.EnumNumber {
-	return protoreflect.EnumNumber(x)
-}
-
-// Deprecated: Use PairRole.Descriptor instead.
-func (PairRole) EnumDescriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{11}
-}
-
 type SubmitRequest struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Instrument string                 `protobuf:"bytes,1,opt,name=instrument,proto3" json:"instrument,omitempty"`
@@ -6331,554 +6274,6 @@ func (x *StateResponse) GetTrades() uint64 {
 	return 0
 }
 
-type AcceptLossRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in HaltRequest.
-	Reason        string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *AcceptLossRequest) Reset() {
-	*x = AcceptLossRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[61]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *AcceptLossRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*AcceptLossRequest) ProtoMessage() {}
-
-func (x *AcceptLossRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[61]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use AcceptLossRequest.ProtoReflect.Descriptor instead.
-func (*AcceptLossRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{61}
-}
-
-func (x *AcceptLossRequest) GetReason() string {
-	if x != nil {
-		return x.Reason
-	}
-	return ""
-}
-
-type AcceptLossResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// How many were known to be missing. The other exchange may have published more after its last heartbeat.
-	Records       uint64 `protobuf:"varint,1,opt,name=records,proto3" json:"records,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *AcceptLossResponse) Reset() {
-	*x = AcceptLossResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[62]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *AcceptLossResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*AcceptLossResponse) ProtoMessage() {}
-
-func (x *AcceptLossResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[62]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use AcceptLossResponse.ProtoReflect.Descriptor instead.
-func (*AcceptLossResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{62}
-}
-
-func (x *AcceptLossResponse) GetRecords() uint64 {
-	if x != nil {
-		return x.Records
-	}
-	return 0
-}
-
-type CheckpointRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Global sequence number of the caller's newest one; 0 for none.
-	After         uint64 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *CheckpointRequest) Reset() {
-	*x = CheckpointRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[63]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *CheckpointRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*CheckpointRequest) ProtoMessage() {}
-
-func (x *CheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[63]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use CheckpointRequest.ProtoReflect.Descriptor instead.
-func (*CheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{63}
-}
-
-func (x *CheckpointRequest) GetAfter() uint64 {
-	if x != nil {
-		return x.After
-	}
-	return 0
-}
-
-type CheckpointPart struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Content       []byte                 `protobuf:"bytes,1,opt,name=content,proto3" json:"content,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *CheckpointPart) Reset() {
-	*x = CheckpointPart{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[64]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *CheckpointPart) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*CheckpointPart) ProtoMessage() {}
-
-func (x *CheckpointPart) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[64]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use CheckpointPart.ProtoReflect.Descriptor instead.
-func (*CheckpointPart) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{64}
-}
-
-func (x *CheckpointPart) GetContent() []byte {
-	if x != nil {
-		return x.Content
-	}
-	return nil
-}
-
-type HandoverRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in HaltRequest.
-	Reason        string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *HandoverRequest) Reset() {
-	*x = HandoverRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[65]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *HandoverRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*HandoverRequest) ProtoMessage() {}
-
-func (x *HandoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[65]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use HandoverRequest.ProtoReflect.Descriptor instead.
-func (*HandoverRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{65}
-}
-
-func (x *HandoverRequest) GetReason() string {
-	if x != nil {
-		return x.Reason
-	}
-	return ""
-}
-
-type HandoverResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// How long neither exchange accepted requests. Requests waited meanwhile.
-	Milliseconds  float64 `protobuf:"fixed64,1,opt,name=milliseconds,proto3" json:"milliseconds,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *HandoverResponse) Reset() {
-	*x = HandoverResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[66]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *HandoverResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*HandoverResponse) ProtoMessage() {}
-
-func (x *HandoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[66]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use HandoverResponse.ProtoReflect.Descriptor instead.
-func (*HandoverResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{66}
-}
-
-func (x *HandoverResponse) GetMilliseconds() float64 {
-	if x != nil {
-		return x.Milliseconds
-	}
-	return 0
-}
-
-type HeartbeatRequest struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Cluster string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Role    PairRole               `protobuf:"varint,2,opt,name=role,proto3,enum=countinghouse.exchange.v1.PairRole" json:"role,omitempty"`
-	// The sender's last incarnation in the upper 32 bits, and random lower bits. If both exchanges are starting, the one
-	// with the higher priority becomes active.
-	Priority uint64 `protobuf:"varint,3,opt,name=priority,proto3" json:"priority,omitempty"`
-	// Nanoseconds; must be the same for both.
-	TakeoverAfter int64 `protobuf:"varint,4,opt,name=takeover_after,json=takeoverAfter,proto3" json:"takeover_after,omitempty"`
-	// The last record that the sender has answered for, if that is not durable, and a record has been undelivered for 1 s or
-	// the sender leaves; else 0. The standby does not take over by itself before storage has it.
-	BacklogThrough uint64 `protobuf:"varint,5,opt,name=backlog_through,json=backlogThrough,proto3" json:"backlog_through,omitempty"`
-	// The end of a transaction up to which the sender's records are durable; 0 if unknown. The standby does not take over
-	// unless it finds them.
-	DurableThrough uint64 `protobuf:"varint,6,opt,name=durable_through,json=durableThrough,proto3" json:"durable_through,omitempty"`
-	// The sender's last record; 0 if unknown.
-	PublishedThrough uint64 `protobuf:"varint,7,opt,name=published_through,json=publishedThrough,proto3" json:"published_through,omitempty"`
-	// The highest incarnation with which the sender knows either exchange to have fenced. A higher one is a stranger's.
-	PairIncarnation *uint64 `protobuf:"varint,8,opt,name=pair_incarnation,json=pairIncarnation,proto3,oneof" json:"pair_incarnation,omitempty"`
-	// A random number that names the sender's process. If another one answers at the callee's partner address, a request
-	// with a role fails with AlreadyExists.
-	Process uint64 `protobuf:"varint,9,opt,name=process,proto3" json:"process,omitempty"`
-	// The history in which the positions count; empty if it has no name.
-	History string `protobuf:"bytes,10,opt,name=history,proto3" json:"history,omitempty"`
-	// Asks a standby to try the journal's shard before it answers.
-	TriesStorage  bool `protobuf:"varint,11,opt,name=tries_storage,json=triesStorage,proto3" json:"tries_storage,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *HeartbeatRequest) Reset() {
-	*x = HeartbeatRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[67]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *HeartbeatRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*HeartbeatRequest) ProtoMessage() {}
-
-func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[67]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use HeartbeatRequest.ProtoReflect.Descriptor instead.
-func (*HeartbeatRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{67}
-}
-
-func (x *HeartbeatRequest) GetCluster() string {
-	if x != nil {
-		return x.Cluster
-	}
-	return ""
-}
-
-func (x *HeartbeatRequest) GetRole() PairRole {
-	if x != nil {
-		return x.Role
-	}
-	return PairRole_PAIR_ROLE_UNSPECIFIED
-}
-
-func (x *HeartbeatRequest) GetPriority() uint64 {
-	if x != nil {
-		return x.Priority
-	}
-	return 0
-}
-
-func (x *HeartbeatRequest) GetTakeoverAfter() int64 {
-	if x != nil {
-		return x.TakeoverAfter
-	}
-	return 0
-}
-
-func (x *HeartbeatRequest) GetBacklogThrough() uint64 {
-	if x != nil {
-		return x.BacklogThrough
-	}
-	return 0
-}
-
-func (x *HeartbeatRequest) GetDurableThrough() uint64 {
-	if x != nil {
-		return x.DurableThrough
-	}
-	return 0
-}
-
-func (x *HeartbeatRequest) GetPublishedThrough() uint64 {
-	if x != nil {
-		return x.PublishedThrough
-	}
-	return 0
-}
-
-func (x *HeartbeatRequest) GetPairIncarnation() uint64 {
-	if x != nil && x.PairIncarnation != nil {
-		return *x.PairIncarnation
-	}
-	return 0
-}
-
-func (x *HeartbeatRequest) GetProcess() uint64 {
-	if x != nil {
-		return x.Process
-	}
-	return 0
-}
-
-func (x *HeartbeatRequest) GetHistory() string {
-	if x != nil {
-		return x.History
-	}
-	return ""
-}
-
-func (x *HeartbeatRequest) GetTriesStorage() bool {
-	if x != nil {
-		return x.TriesStorage
-	}
-	return false
-}
-
-type HeartbeatResponse struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	Role     PairRole               `protobuf:"varint,1,opt,name=role,proto3,enum=countinghouse.exchange.v1.PairRole" json:"role,omitempty"`
-	Priority uint64                 `protobuf:"varint,2,opt,name=priority,proto3" json:"priority,omitempty"`
-	// Global sequence number of the last record that the standby has applied.
-	GlobalSeq uint64 `protobuf:"varint,3,opt,name=global_seq,json=globalSeq,proto3" json:"global_seq,omitempty"`
-	// The callee could take over a cluster with a journal.
-	KnowsJournal bool `protobuf:"varint,4,opt,name=knows_journal,json=knowsJournal,proto3" json:"knows_journal,omitempty"`
-	// The last backlog_through that the callee has heard of.
-	BacklogThrough uint64 `protobuf:"varint,5,opt,name=backlog_through,json=backlogThrough,proto3" json:"backlog_through,omitempty"`
-	// Why this standby could not take over even with all records; usually empty.
-	Obstacle string `protobuf:"bytes,6,opt,name=obstacle,proto3" json:"obstacle,omitempty"`
-	// As in the request.
-	PairIncarnation *uint64 `protobuf:"varint,7,opt,name=pair_incarnation,json=pairIncarnation,proto3,oneof" json:"pair_incarnation,omitempty"`
-	// As in the request.
-	Process uint64 `protobuf:"varint,8,opt,name=process,proto3" json:"process,omitempty"`
-	// The highest feature level that the callee can follow. If it is 0, knows_journal tells.
-	KnowsLevel uint32 `protobuf:"varint,9,opt,name=knows_level,json=knowsLevel,proto3" json:"knows_level,omitempty"`
-	// The history that the callee writes or follows, if any. A standby of another history grants no lease.
-	History string `protobuf:"bytes,10,opt,name=history,proto3" json:"history,omitempty"`
-	// The history in which backlog_through counts.
-	BacklogHistory string `protobuf:"bytes,11,opt,name=backlog_history,json=backlogHistory,proto3" json:"backlog_history,omitempty"`
-	// The request had tries_storage, the callee is the standby, and the journal's shard would accept its records.
-	ReachesStorage bool `protobuf:"varint,12,opt,name=reaches_storage,json=reachesStorage,proto3" json:"reaches_storage,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
-}
-
-func (x *HeartbeatResponse) Reset() {
-	*x = HeartbeatResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[68]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *HeartbeatResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*HeartbeatResponse) ProtoMessage() {}
-
-func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[68]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use HeartbeatResponse.ProtoReflect.Descriptor instead.
-func (*HeartbeatResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{68}
-}
-
-func (x *HeartbeatResponse) GetRole() PairRole {
-	if x != nil {
-		return x.Role
-	}
-	return PairRole_PAIR_ROLE_UNSPECIFIED
-}
-
-func (x *HeartbeatResponse) GetPriority() uint64 {
-	if x != nil {
-		return x.Priority
-	}
-	return 0
-}
-
-func (x *HeartbeatResponse) GetGlobalSeq() uint64 {
-	if x != nil {
-		return x.GlobalSeq
-	}
-	return 0
-}
-
-func (x *HeartbeatResponse) GetKnowsJournal() bool {
-	if x != nil {
-		return x.KnowsJournal
-	}
-	return false
-}
-
-func (x *HeartbeatResponse) GetBacklogThrough() uint64 {
-	if x != nil {
-		return x.BacklogThrough
-	}
-	return 0
-}
-
-func (x *HeartbeatResponse) GetObstacle() string {
-	if x != nil {
-		return x.Obstacle
-	}
-	return ""
-}
-
-func (x *HeartbeatResponse) GetPairIncarnation() uint64 {
-	if x != nil && x.PairIncarnation != nil {
-		return *x.PairIncarnation
-	}
-	return 0
-}
-
-func (x *HeartbeatResponse) GetProcess() uint64 {
-	if x != nil {
-		return x.Process
-	}
-	return 0
-}
-
-func (x *HeartbeatResponse) GetKnowsLevel() uint32 {
-	if x != nil {
-		return x.KnowsLevel
-	}
-	return 0
-}
-
-func (x *HeartbeatResponse) GetHistory() string {
-	if x != nil {
-		return x.History
-	}
-	return ""
-}
-
-func (x *HeartbeatResponse) GetBacklogHistory() string {
-	if x != nil {
-		return x.BacklogHistory
-	}
-	return ""
-}
-
-func (x *HeartbeatResponse) GetReachesStorage() bool {
-	if x != nil {
-		return x.ReachesStorage
-	}
-	return false
-}
-
 var File_exchange_exchangepb_exchange_proto protoreflect.FileDescriptor
 
 const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
@@ -7422,50 +6817,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\tpublished\x18\x03 \x01(\x04R\tpublished\x12\x18\n" +
 	"\adurable\x18\x04 \x01(\x04R\adurable\x12\x16\n" +
 	"\x06orders\x18\x05 \x01(\x04R\x06orders\x12\x16\n" +
-	"\x06trades\x18\x06 \x01(\x04R\x06trades\"+\n" +
-	"\x11AcceptLossRequest\x12\x16\n" +
-	"\x06reason\x18\x01 \x01(\tR\x06reason\".\n" +
-	"\x12AcceptLossResponse\x12\x18\n" +
-	"\arecords\x18\x01 \x01(\x04R\arecords\")\n" +
-	"\x11CheckpointRequest\x12\x14\n" +
-	"\x05after\x18\x01 \x01(\x04R\x05after\"*\n" +
-	"\x0eCheckpointPart\x12\x18\n" +
-	"\acontent\x18\x01 \x01(\fR\acontent\")\n" +
-	"\x0fHandoverRequest\x12\x16\n" +
-	"\x06reason\x18\x01 \x01(\tR\x06reason\"6\n" +
-	"\x10HandoverResponse\x12\"\n" +
-	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\xc5\x03\n" +
-	"\x10HeartbeatRequest\x12\x18\n" +
-	"\acluster\x18\x01 \x01(\tR\acluster\x127\n" +
-	"\x04role\x18\x02 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x1a\n" +
-	"\bpriority\x18\x03 \x01(\x04R\bpriority\x12%\n" +
-	"\x0etakeover_after\x18\x04 \x01(\x03R\rtakeoverAfter\x12'\n" +
-	"\x0fbacklog_through\x18\x05 \x01(\x04R\x0ebacklogThrough\x12'\n" +
-	"\x0fdurable_through\x18\x06 \x01(\x04R\x0edurableThrough\x12+\n" +
-	"\x11published_through\x18\a \x01(\x04R\x10publishedThrough\x12.\n" +
-	"\x10pair_incarnation\x18\b \x01(\x04H\x00R\x0fpairIncarnation\x88\x01\x01\x12\x18\n" +
-	"\aprocess\x18\t \x01(\x04R\aprocess\x12\x18\n" +
-	"\ahistory\x18\n" +
-	" \x01(\tR\ahistory\x12#\n" +
-	"\rtries_storage\x18\v \x01(\bR\ftriesStorageB\x13\n" +
-	"\x11_pair_incarnation\"\xdd\x03\n" +
-	"\x11HeartbeatResponse\x127\n" +
-	"\x04role\x18\x01 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x1a\n" +
-	"\bpriority\x18\x02 \x01(\x04R\bpriority\x12\x1d\n" +
-	"\n" +
-	"global_seq\x18\x03 \x01(\x04R\tglobalSeq\x12#\n" +
-	"\rknows_journal\x18\x04 \x01(\bR\fknowsJournal\x12'\n" +
-	"\x0fbacklog_through\x18\x05 \x01(\x04R\x0ebacklogThrough\x12\x1a\n" +
-	"\bobstacle\x18\x06 \x01(\tR\bobstacle\x12.\n" +
-	"\x10pair_incarnation\x18\a \x01(\x04H\x00R\x0fpairIncarnation\x88\x01\x01\x12\x18\n" +
-	"\aprocess\x18\b \x01(\x04R\aprocess\x12\x1f\n" +
-	"\vknows_level\x18\t \x01(\rR\n" +
-	"knowsLevel\x12\x18\n" +
-	"\ahistory\x18\n" +
-	" \x01(\tR\ahistory\x12'\n" +
-	"\x0fbacklog_history\x18\v \x01(\tR\x0ebacklogHistory\x12'\n" +
-	"\x0freaches_storage\x18\f \x01(\bR\x0ereachesStorageB\x13\n" +
-	"\x11_pair_incarnation*9\n" +
+	"\x06trades\x18\x06 \x01(\x04R\x06trades*9\n" +
 	"\x04Side\x12\x14\n" +
 	"\x10SIDE_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bSIDE_BUY\x10\x01\x12\r\n" +
@@ -7552,13 +6904,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x18PRICE_SOURCE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12PRICE_SOURCE_GIVEN\x10\x01\x12\x18\n" +
 	"\x14PRICE_SOURCE_AVERAGE\x10\x02\x12\x19\n" +
-	"\x15PRICE_SOURCE_PREVIOUS\x10\x03*\x81\x01\n" +
-	"\bPairRole\x12\x19\n" +
-	"\x15PAIR_ROLE_UNSPECIFIED\x10\x00\x12\x16\n" +
-	"\x12PAIR_ROLE_STARTING\x10\x01\x12\x14\n" +
-	"\x10PAIR_ROLE_ACTIVE\x10\x02\x12\x15\n" +
-	"\x11PAIR_ROLE_STANDBY\x10\x03\x12\x15\n" +
-	"\x11PAIR_ROLE_LEAVING\x10\x042\xcb\x05\n" +
+	"\x15PRICE_SOURCE_PREVIOUS\x10\x032\xcb\x05\n" +
 	"\n" +
 	"OrderEntry\x12\\\n" +
 	"\x06Submit\x12(.countinghouse.exchange.v1.SubmitRequest\x1a(.countinghouse.exchange.v1.OrderResponse\x12\\\n" +
@@ -7603,17 +6949,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x04Bust\x12&.countinghouse.exchange.v1.BustRequest\x1a'.countinghouse.exchange.v1.BustResponse\x12i\n" +
 	"\n" +
 	"AdjustCash\x12,.countinghouse.exchange.v1.AdjustCashRequest\x1a-.countinghouse.exchange.v1.AdjustCashResponse\x12k\n" +
-	"\x11PreviewSettlement\x12(.countinghouse.exchange.v1.SettleRequest\x1a,.countinghouse.exchange.v1.SettlementPreview2\xa9\x03\n" +
-	"\x04Pair\x12f\n" +
-	"\tHeartbeat\x12+.countinghouse.exchange.v1.HeartbeatRequest\x1a,.countinghouse.exchange.v1.HeartbeatResponse\x12k\n" +
-	"\n" +
-	"Heartbeats\x12+.countinghouse.exchange.v1.HeartbeatRequest\x1a,.countinghouse.exchange.v1.HeartbeatResponse(\x010\x01\x12c\n" +
-	"\bHandover\x12*.countinghouse.exchange.v1.HandoverRequest\x1a+.countinghouse.exchange.v1.HandoverResponse\x12g\n" +
-	"\n" +
-	"Checkpoint\x12,.countinghouse.exchange.v1.CheckpointRequest\x1a).countinghouse.exchange.v1.CheckpointPart0\x012u\n" +
-	"\bTakeover\x12i\n" +
-	"\n" +
-	"AcceptLoss\x12,.countinghouse.exchange.v1.AcceptLossRequest\x1a-.countinghouse.exchange.v1.AcceptLossResponseB<Z:github.com/countinghouse/countinghouse/exchange/exchangepbb\x06proto3"
+	"\x11PreviewSettlement\x12(.countinghouse.exchange.v1.SettleRequest\x1a,.countinghouse.exchange.v1.SettlementPreviewB<Z:github.com/countinghouse/countinghouse/exchange/exchangepbb\x06proto3"
 
 var (
 	file_exchange_exchangepb_exchange_proto_rawDescOnce sync.Once
@@ -7627,8 +6963,8 @@ func file_exchange_exchangepb_exchange_proto_rawDescGZIP() []byte {
 	return file_exchange_exchangepb_exchange_proto_rawDescData
 }
 
-var file_exchange_exchangepb_exchange_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_exchange_exchangepb_exchange_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
+var file_exchange_exchangepb_exchange_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
+var file_exchange_exchangepb_exchange_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_exchange_exchangepb_exchange_proto_goTypes = []any{
 	(Side)(0),                    // 0: countinghouse.exchange.v1.Side
 	(Offset)(0),                  // 1: countinghouse.exchange.v1.Offset
@@ -7641,77 +6977,68 @@ var file_exchange_exchangepb_exchange_proto_goTypes = []any{
 	(CancelReason)(0),            // 8: countinghouse.exchange.v1.CancelReason
 	(Trading)(0),                 // 9: countinghouse.exchange.v1.Trading
 	(PriceSource)(0),             // 10: countinghouse.exchange.v1.PriceSource
-	(PairRole)(0),                // 11: countinghouse.exchange.v1.PairRole
-	(*SubmitRequest)(nil),        // 12: countinghouse.exchange.v1.SubmitRequest
-	(*CancelRequest)(nil),        // 13: countinghouse.exchange.v1.CancelRequest
-	(*AmendRequest)(nil),         // 14: countinghouse.exchange.v1.AmendRequest
-	(*OrderResponse)(nil),        // 15: countinghouse.exchange.v1.OrderResponse
-	(*CancelAllRequest)(nil),     // 16: countinghouse.exchange.v1.CancelAllRequest
-	(*CancelAllResponse)(nil),    // 17: countinghouse.exchange.v1.CancelAllResponse
-	(*OrderStatusRequest)(nil),   // 18: countinghouse.exchange.v1.OrderStatusRequest
-	(*OrderStatusResponse)(nil),  // 19: countinghouse.exchange.v1.OrderStatusResponse
-	(*LiveOrdersRequest)(nil),    // 20: countinghouse.exchange.v1.LiveOrdersRequest
-	(*LiveOrder)(nil),            // 21: countinghouse.exchange.v1.LiveOrder
-	(*LiveOrdersResponse)(nil),   // 22: countinghouse.exchange.v1.LiveOrdersResponse
-	(*ErrorDetail)(nil),          // 23: countinghouse.exchange.v1.ErrorDetail
-	(*SessionRequest)(nil),       // 24: countinghouse.exchange.v1.SessionRequest
-	(*SessionResponse)(nil),      // 25: countinghouse.exchange.v1.SessionResponse
-	(*SessionBatch)(nil),         // 26: countinghouse.exchange.v1.SessionBatch
-	(*SessionAnswers)(nil),       // 27: countinghouse.exchange.v1.SessionAnswers
-	(*CancelAfterRequest)(nil),   // 28: countinghouse.exchange.v1.CancelAfterRequest
-	(*CancelAfterResponse)(nil),  // 29: countinghouse.exchange.v1.CancelAfterResponse
-	(*InstrumentsRequest)(nil),   // 30: countinghouse.exchange.v1.InstrumentsRequest
-	(*Instrument)(nil),           // 31: countinghouse.exchange.v1.Instrument
-	(*Costs)(nil),                // 32: countinghouse.exchange.v1.Costs
-	(*Fee)(nil),                  // 33: countinghouse.exchange.v1.Fee
-	(*InstrumentsResponse)(nil),  // 34: countinghouse.exchange.v1.InstrumentsResponse
-	(*BookRequest)(nil),          // 35: countinghouse.exchange.v1.BookRequest
-	(*Level)(nil),                // 36: countinghouse.exchange.v1.Level
-	(*Auction)(nil),              // 37: countinghouse.exchange.v1.Auction
-	(*BookSnapshot)(nil),         // 38: countinghouse.exchange.v1.BookSnapshot
-	(*BookUpdate)(nil),           // 39: countinghouse.exchange.v1.BookUpdate
-	(*ExecutionsRequest)(nil),    // 40: countinghouse.exchange.v1.ExecutionsRequest
-	(*Execution)(nil),            // 41: countinghouse.exchange.v1.Execution
-	(*OrderEvent)(nil),           // 42: countinghouse.exchange.v1.OrderEvent
-	(*OpenAccountRequest)(nil),   // 43: countinghouse.exchange.v1.OpenAccountRequest
-	(*CashRequest)(nil),          // 44: countinghouse.exchange.v1.CashRequest
-	(*AccountRequest)(nil),       // 45: countinghouse.exchange.v1.AccountRequest
-	(*Position)(nil),             // 46: countinghouse.exchange.v1.Position
-	(*AccountResponse)(nil),      // 47: countinghouse.exchange.v1.AccountResponse
-	(*AssetBalance)(nil),         // 48: countinghouse.exchange.v1.AssetBalance
-	(*SetTradingRequest)(nil),    // 49: countinghouse.exchange.v1.SetTradingRequest
-	(*SetTradingResponse)(nil),   // 50: countinghouse.exchange.v1.SetTradingResponse
-	(*SetLimitsRequest)(nil),     // 51: countinghouse.exchange.v1.SetLimitsRequest
-	(*SetLimitsResponse)(nil),    // 52: countinghouse.exchange.v1.SetLimitsResponse
-	(*Restriction)(nil),          // 53: countinghouse.exchange.v1.Restriction
-	(*RestrictionsRequest)(nil),  // 54: countinghouse.exchange.v1.RestrictionsRequest
-	(*RestrictionsResponse)(nil), // 55: countinghouse.exchange.v1.RestrictionsResponse
-	(*CloseOutsRequest)(nil),     // 56: countinghouse.exchange.v1.CloseOutsRequest
-	(*CloseOut)(nil),             // 57: countinghouse.exchange.v1.CloseOut
-	(*CloseOutsResponse)(nil),    // 58: countinghouse.exchange.v1.CloseOutsResponse
-	(*RoleRequest)(nil),          // 59: countinghouse.exchange.v1.RoleRequest
-	(*RoleResponse)(nil),         // 60: countinghouse.exchange.v1.RoleResponse
-	(*HaltRequest)(nil),          // 61: countinghouse.exchange.v1.HaltRequest
-	(*HaltResponse)(nil),         // 62: countinghouse.exchange.v1.HaltResponse
-	(*SettleRequest)(nil),        // 63: countinghouse.exchange.v1.SettleRequest
-	(*SettleResponse)(nil),       // 64: countinghouse.exchange.v1.SettleResponse
-	(*BustRequest)(nil),          // 65: countinghouse.exchange.v1.BustRequest
-	(*BustResponse)(nil),         // 66: countinghouse.exchange.v1.BustResponse
-	(*AdjustCashRequest)(nil),    // 67: countinghouse.exchange.v1.AdjustCashRequest
-	(*AdjustCashResponse)(nil),   // 68: countinghouse.exchange.v1.AdjustCashResponse
-	(*ProposedPrice)(nil),        // 69: countinghouse.exchange.v1.ProposedPrice
-	(*SettlementPreview)(nil),    // 70: countinghouse.exchange.v1.SettlementPreview
-	(*StateRequest)(nil),         // 71: countinghouse.exchange.v1.StateRequest
-	(*StateResponse)(nil),        // 72: countinghouse.exchange.v1.StateResponse
-	(*AcceptLossRequest)(nil),    // 73: countinghouse.exchange.v1.AcceptLossRequest
-	(*AcceptLossResponse)(nil),   // 74: countinghouse.exchange.v1.AcceptLossResponse
-	(*CheckpointRequest)(nil),    // 75: countinghouse.exchange.v1.CheckpointRequest
-	(*CheckpointPart)(nil),       // 76: countinghouse.exchange.v1.CheckpointPart
-	(*HandoverRequest)(nil),      // 77: countinghouse.exchange.v1.HandoverRequest
-	(*HandoverResponse)(nil),     // 78: countinghouse.exchange.v1.HandoverResponse
-	(*HeartbeatRequest)(nil),     // 79: countinghouse.exchange.v1.HeartbeatRequest
-	(*HeartbeatResponse)(nil),    // 80: countinghouse.exchange.v1.HeartbeatResponse
-	nil,                          // 81: countinghouse.exchange.v1.SettleRequest.PricesEntry
+	(*SubmitRequest)(nil),        // 11: countinghouse.exchange.v1.SubmitRequest
+	(*CancelRequest)(nil),        // 12: countinghouse.exchange.v1.CancelRequest
+	(*AmendRequest)(nil),         // 13: countinghouse.exchange.v1.AmendRequest
+	(*OrderResponse)(nil),        // 14: countinghouse.exchange.v1.OrderResponse
+	(*CancelAllRequest)(nil),     // 15: countinghouse.exchange.v1.CancelAllRequest
+	(*CancelAllResponse)(nil),    // 16: countinghouse.exchange.v1.CancelAllResponse
+	(*OrderStatusRequest)(nil),   // 17: countinghouse.exchange.v1.OrderStatusRequest
+	(*OrderStatusResponse)(nil),  // 18: countinghouse.exchange.v1.OrderStatusResponse
+	(*LiveOrdersRequest)(nil),    // 19: countinghouse.exchange.v1.LiveOrdersRequest
+	(*LiveOrder)(nil),            // 20: countinghouse.exchange.v1.LiveOrder
+	(*LiveOrdersResponse)(nil),   // 21: countinghouse.exchange.v1.LiveOrdersResponse
+	(*ErrorDetail)(nil),          // 22: countinghouse.exchange.v1.ErrorDetail
+	(*SessionRequest)(nil),       // 23: countinghouse.exchange.v1.SessionRequest
+	(*SessionResponse)(nil),      // 24: countinghouse.exchange.v1.SessionResponse
+	(*SessionBatch)(nil),         // 25: countinghouse.exchange.v1.SessionBatch
+	(*SessionAnswers)(nil),       // 26: countinghouse.exchange.v1.SessionAnswers
+	(*CancelAfterRequest)(nil),   // 27: countinghouse.exchange.v1.CancelAfterRequest
+	(*CancelAfterResponse)(nil),  // 28: countinghouse.exchange.v1.CancelAfterResponse
+	(*InstrumentsRequest)(nil),   // 29: countinghouse.exchange.v1.InstrumentsRequest
+	(*Instrument)(nil),           // 30: countinghouse.exchange.v1.Instrument
+	(*Costs)(nil),                // 31: countinghouse.exchange.v1.Costs
+	(*Fee)(nil),                  // 32: countinghouse.exchange.v1.Fee
+	(*InstrumentsResponse)(nil),  // 33: countinghouse.exchange.v1.InstrumentsResponse
+	(*BookRequest)(nil),          // 34: countinghouse.exchange.v1.BookRequest
+	(*Level)(nil),                // 35: countinghouse.exchange.v1.Level
+	(*Auction)(nil),              // 36: countinghouse.exchange.v1.Auction
+	(*BookSnapshot)(nil),         // 37: countinghouse.exchange.v1.BookSnapshot
+	(*BookUpdate)(nil),           // 38: countinghouse.exchange.v1.BookUpdate
+	(*ExecutionsRequest)(nil),    // 39: countinghouse.exchange.v1.ExecutionsRequest
+	(*Execution)(nil),            // 40: countinghouse.exchange.v1.Execution
+	(*OrderEvent)(nil),           // 41: countinghouse.exchange.v1.OrderEvent
+	(*OpenAccountRequest)(nil),   // 42: countinghouse.exchange.v1.OpenAccountRequest
+	(*CashRequest)(nil),          // 43: countinghouse.exchange.v1.CashRequest
+	(*AccountRequest)(nil),       // 44: countinghouse.exchange.v1.AccountRequest
+	(*Position)(nil),             // 45: countinghouse.exchange.v1.Position
+	(*AccountResponse)(nil),      // 46: countinghouse.exchange.v1.AccountResponse
+	(*AssetBalance)(nil),         // 47: countinghouse.exchange.v1.AssetBalance
+	(*SetTradingRequest)(nil),    // 48: countinghouse.exchange.v1.SetTradingRequest
+	(*SetTradingResponse)(nil),   // 49: countinghouse.exchange.v1.SetTradingResponse
+	(*SetLimitsRequest)(nil),     // 50: countinghouse.exchange.v1.SetLimitsRequest
+	(*SetLimitsResponse)(nil),    // 51: countinghouse.exchange.v1.SetLimitsResponse
+	(*Restriction)(nil),          // 52: countinghouse.exchange.v1.Restriction
+	(*RestrictionsRequest)(nil),  // 53: countinghouse.exchange.v1.RestrictionsRequest
+	(*RestrictionsResponse)(nil), // 54: countinghouse.exchange.v1.RestrictionsResponse
+	(*CloseOutsRequest)(nil),     // 55: countinghouse.exchange.v1.CloseOutsRequest
+	(*CloseOut)(nil),             // 56: countinghouse.exchange.v1.CloseOut
+	(*CloseOutsResponse)(nil),    // 57: countinghouse.exchange.v1.CloseOutsResponse
+	(*RoleRequest)(nil),          // 58: countinghouse.exchange.v1.RoleRequest
+	(*RoleResponse)(nil),         // 59: countinghouse.exchange.v1.RoleResponse
+	(*HaltRequest)(nil),          // 60: countinghouse.exchange.v1.HaltRequest
+	(*HaltResponse)(nil),         // 61: countinghouse.exchange.v1.HaltResponse
+	(*SettleRequest)(nil),        // 62: countinghouse.exchange.v1.SettleRequest
+	(*SettleResponse)(nil),       // 63: countinghouse.exchange.v1.SettleResponse
+	(*BustRequest)(nil),          // 64: countinghouse.exchange.v1.BustRequest
+	(*BustResponse)(nil),         // 65: countinghouse.exchange.v1.BustResponse
+	(*AdjustCashRequest)(nil),    // 66: countinghouse.exchange.v1.AdjustCashRequest
+	(*AdjustCashResponse)(nil),   // 67: countinghouse.exchange.v1.AdjustCashResponse
+	(*ProposedPrice)(nil),        // 68: countinghouse.exchange.v1.ProposedPrice
+	(*SettlementPreview)(nil),    // 69: countinghouse.exchange.v1.SettlementPreview
+	(*StateRequest)(nil),         // 70: countinghouse.exchange.v1.StateRequest
+	(*StateResponse)(nil),        // 71: countinghouse.exchange.v1.StateResponse
+	nil,                          // 72: countinghouse.exchange.v1.SettleRequest.PricesEntry
 }
 var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	0,  // 0: countinghouse.exchange.v1.SubmitRequest.side:type_name -> countinghouse.exchange.v1.Side
@@ -7720,36 +7047,36 @@ var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	3,  // 3: countinghouse.exchange.v1.SubmitRequest.time_in_force:type_name -> countinghouse.exchange.v1.TimeInForce
 	4,  // 4: countinghouse.exchange.v1.SubmitRequest.trigger:type_name -> countinghouse.exchange.v1.Trigger
 	5,  // 5: countinghouse.exchange.v1.OrderResponse.state:type_name -> countinghouse.exchange.v1.OrderState
-	15, // 6: countinghouse.exchange.v1.OrderStatusResponse.answer:type_name -> countinghouse.exchange.v1.OrderResponse
-	21, // 7: countinghouse.exchange.v1.OrderStatusResponse.live:type_name -> countinghouse.exchange.v1.LiveOrder
+	14, // 6: countinghouse.exchange.v1.OrderStatusResponse.answer:type_name -> countinghouse.exchange.v1.OrderResponse
+	20, // 7: countinghouse.exchange.v1.OrderStatusResponse.live:type_name -> countinghouse.exchange.v1.LiveOrder
 	0,  // 8: countinghouse.exchange.v1.LiveOrder.side:type_name -> countinghouse.exchange.v1.Side
 	1,  // 9: countinghouse.exchange.v1.LiveOrder.offset:type_name -> countinghouse.exchange.v1.Offset
 	2,  // 10: countinghouse.exchange.v1.LiveOrder.kind:type_name -> countinghouse.exchange.v1.Kind
 	3,  // 11: countinghouse.exchange.v1.LiveOrder.time_in_force:type_name -> countinghouse.exchange.v1.TimeInForce
 	4,  // 12: countinghouse.exchange.v1.LiveOrder.trigger:type_name -> countinghouse.exchange.v1.Trigger
-	21, // 13: countinghouse.exchange.v1.LiveOrdersResponse.orders:type_name -> countinghouse.exchange.v1.LiveOrder
-	12, // 14: countinghouse.exchange.v1.SessionRequest.submit:type_name -> countinghouse.exchange.v1.SubmitRequest
-	13, // 15: countinghouse.exchange.v1.SessionRequest.cancel:type_name -> countinghouse.exchange.v1.CancelRequest
-	14, // 16: countinghouse.exchange.v1.SessionRequest.amend:type_name -> countinghouse.exchange.v1.AmendRequest
-	15, // 17: countinghouse.exchange.v1.SessionResponse.response:type_name -> countinghouse.exchange.v1.OrderResponse
-	24, // 18: countinghouse.exchange.v1.SessionBatch.requests:type_name -> countinghouse.exchange.v1.SessionRequest
-	25, // 19: countinghouse.exchange.v1.SessionAnswers.answers:type_name -> countinghouse.exchange.v1.SessionResponse
+	20, // 13: countinghouse.exchange.v1.LiveOrdersResponse.orders:type_name -> countinghouse.exchange.v1.LiveOrder
+	11, // 14: countinghouse.exchange.v1.SessionRequest.submit:type_name -> countinghouse.exchange.v1.SubmitRequest
+	12, // 15: countinghouse.exchange.v1.SessionRequest.cancel:type_name -> countinghouse.exchange.v1.CancelRequest
+	13, // 16: countinghouse.exchange.v1.SessionRequest.amend:type_name -> countinghouse.exchange.v1.AmendRequest
+	14, // 17: countinghouse.exchange.v1.SessionResponse.response:type_name -> countinghouse.exchange.v1.OrderResponse
+	23, // 18: countinghouse.exchange.v1.SessionBatch.requests:type_name -> countinghouse.exchange.v1.SessionRequest
+	24, // 19: countinghouse.exchange.v1.SessionAnswers.answers:type_name -> countinghouse.exchange.v1.SessionResponse
 	6,  // 20: countinghouse.exchange.v1.Instrument.phase:type_name -> countinghouse.exchange.v1.Phase
 	6,  // 21: countinghouse.exchange.v1.Instrument.next_phase:type_name -> countinghouse.exchange.v1.Phase
-	32, // 22: countinghouse.exchange.v1.Instrument.costs:type_name -> countinghouse.exchange.v1.Costs
-	33, // 23: countinghouse.exchange.v1.Costs.open:type_name -> countinghouse.exchange.v1.Fee
-	33, // 24: countinghouse.exchange.v1.Costs.close:type_name -> countinghouse.exchange.v1.Fee
-	33, // 25: countinghouse.exchange.v1.Costs.close_today:type_name -> countinghouse.exchange.v1.Fee
-	33, // 26: countinghouse.exchange.v1.Costs.maker:type_name -> countinghouse.exchange.v1.Fee
-	33, // 27: countinghouse.exchange.v1.Costs.taker:type_name -> countinghouse.exchange.v1.Fee
-	31, // 28: countinghouse.exchange.v1.InstrumentsResponse.instruments:type_name -> countinghouse.exchange.v1.Instrument
-	36, // 29: countinghouse.exchange.v1.BookSnapshot.bids:type_name -> countinghouse.exchange.v1.Level
-	36, // 30: countinghouse.exchange.v1.BookSnapshot.asks:type_name -> countinghouse.exchange.v1.Level
-	37, // 31: countinghouse.exchange.v1.BookSnapshot.auction:type_name -> countinghouse.exchange.v1.Auction
-	38, // 32: countinghouse.exchange.v1.BookUpdate.book:type_name -> countinghouse.exchange.v1.BookSnapshot
+	31, // 22: countinghouse.exchange.v1.Instrument.costs:type_name -> countinghouse.exchange.v1.Costs
+	32, // 23: countinghouse.exchange.v1.Costs.open:type_name -> countinghouse.exchange.v1.Fee
+	32, // 24: countinghouse.exchange.v1.Costs.close:type_name -> countinghouse.exchange.v1.Fee
+	32, // 25: countinghouse.exchange.v1.Costs.close_today:type_name -> countinghouse.exchange.v1.Fee
+	32, // 26: countinghouse.exchange.v1.Costs.maker:type_name -> countinghouse.exchange.v1.Fee
+	32, // 27: countinghouse.exchange.v1.Costs.taker:type_name -> countinghouse.exchange.v1.Fee
+	30, // 28: countinghouse.exchange.v1.InstrumentsResponse.instruments:type_name -> countinghouse.exchange.v1.Instrument
+	35, // 29: countinghouse.exchange.v1.BookSnapshot.bids:type_name -> countinghouse.exchange.v1.Level
+	35, // 30: countinghouse.exchange.v1.BookSnapshot.asks:type_name -> countinghouse.exchange.v1.Level
+	36, // 31: countinghouse.exchange.v1.BookSnapshot.auction:type_name -> countinghouse.exchange.v1.Auction
+	37, // 32: countinghouse.exchange.v1.BookUpdate.book:type_name -> countinghouse.exchange.v1.BookSnapshot
 	0,  // 33: countinghouse.exchange.v1.Execution.taker_side:type_name -> countinghouse.exchange.v1.Side
 	7,  // 34: countinghouse.exchange.v1.Execution.kind:type_name -> countinghouse.exchange.v1.ExecutionKind
-	42, // 35: countinghouse.exchange.v1.Execution.order:type_name -> countinghouse.exchange.v1.OrderEvent
+	41, // 35: countinghouse.exchange.v1.Execution.order:type_name -> countinghouse.exchange.v1.OrderEvent
 	1,  // 36: countinghouse.exchange.v1.Execution.maker_offset:type_name -> countinghouse.exchange.v1.Offset
 	1,  // 37: countinghouse.exchange.v1.Execution.taker_offset:type_name -> countinghouse.exchange.v1.Offset
 	0,  // 38: countinghouse.exchange.v1.OrderEvent.side:type_name -> countinghouse.exchange.v1.Side
@@ -7758,95 +7085,83 @@ var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	3,  // 41: countinghouse.exchange.v1.OrderEvent.time_in_force:type_name -> countinghouse.exchange.v1.TimeInForce
 	8,  // 42: countinghouse.exchange.v1.OrderEvent.cancel_reason:type_name -> countinghouse.exchange.v1.CancelReason
 	4,  // 43: countinghouse.exchange.v1.OrderEvent.trigger:type_name -> countinghouse.exchange.v1.Trigger
-	46, // 44: countinghouse.exchange.v1.AccountResponse.positions:type_name -> countinghouse.exchange.v1.Position
+	45, // 44: countinghouse.exchange.v1.AccountResponse.positions:type_name -> countinghouse.exchange.v1.Position
 	9,  // 45: countinghouse.exchange.v1.AccountResponse.trading:type_name -> countinghouse.exchange.v1.Trading
-	48, // 46: countinghouse.exchange.v1.AccountResponse.assets:type_name -> countinghouse.exchange.v1.AssetBalance
+	47, // 46: countinghouse.exchange.v1.AccountResponse.assets:type_name -> countinghouse.exchange.v1.AssetBalance
 	9,  // 47: countinghouse.exchange.v1.SetTradingRequest.trading:type_name -> countinghouse.exchange.v1.Trading
-	53, // 48: countinghouse.exchange.v1.SetTradingResponse.restriction:type_name -> countinghouse.exchange.v1.Restriction
-	53, // 49: countinghouse.exchange.v1.SetLimitsResponse.restriction:type_name -> countinghouse.exchange.v1.Restriction
+	52, // 48: countinghouse.exchange.v1.SetTradingResponse.restriction:type_name -> countinghouse.exchange.v1.Restriction
+	52, // 49: countinghouse.exchange.v1.SetLimitsResponse.restriction:type_name -> countinghouse.exchange.v1.Restriction
 	9,  // 50: countinghouse.exchange.v1.Restriction.own:type_name -> countinghouse.exchange.v1.Trading
 	9,  // 51: countinghouse.exchange.v1.Restriction.operator:type_name -> countinghouse.exchange.v1.Trading
-	53, // 52: countinghouse.exchange.v1.RestrictionsResponse.restrictions:type_name -> countinghouse.exchange.v1.Restriction
-	57, // 53: countinghouse.exchange.v1.CloseOutsResponse.accounts:type_name -> countinghouse.exchange.v1.CloseOut
-	81, // 54: countinghouse.exchange.v1.SettleRequest.prices:type_name -> countinghouse.exchange.v1.SettleRequest.PricesEntry
-	41, // 55: countinghouse.exchange.v1.BustResponse.trade:type_name -> countinghouse.exchange.v1.Execution
-	47, // 56: countinghouse.exchange.v1.AdjustCashResponse.account:type_name -> countinghouse.exchange.v1.AccountResponse
+	52, // 52: countinghouse.exchange.v1.RestrictionsResponse.restrictions:type_name -> countinghouse.exchange.v1.Restriction
+	56, // 53: countinghouse.exchange.v1.CloseOutsResponse.accounts:type_name -> countinghouse.exchange.v1.CloseOut
+	72, // 54: countinghouse.exchange.v1.SettleRequest.prices:type_name -> countinghouse.exchange.v1.SettleRequest.PricesEntry
+	40, // 55: countinghouse.exchange.v1.BustResponse.trade:type_name -> countinghouse.exchange.v1.Execution
+	46, // 56: countinghouse.exchange.v1.AdjustCashResponse.account:type_name -> countinghouse.exchange.v1.AccountResponse
 	10, // 57: countinghouse.exchange.v1.ProposedPrice.source:type_name -> countinghouse.exchange.v1.PriceSource
-	69, // 58: countinghouse.exchange.v1.SettlementPreview.prices:type_name -> countinghouse.exchange.v1.ProposedPrice
-	57, // 59: countinghouse.exchange.v1.SettlementPreview.close_outs:type_name -> countinghouse.exchange.v1.CloseOut
-	11, // 60: countinghouse.exchange.v1.HeartbeatRequest.role:type_name -> countinghouse.exchange.v1.PairRole
-	11, // 61: countinghouse.exchange.v1.HeartbeatResponse.role:type_name -> countinghouse.exchange.v1.PairRole
-	12, // 62: countinghouse.exchange.v1.OrderEntry.Submit:input_type -> countinghouse.exchange.v1.SubmitRequest
-	13, // 63: countinghouse.exchange.v1.OrderEntry.Cancel:input_type -> countinghouse.exchange.v1.CancelRequest
-	14, // 64: countinghouse.exchange.v1.OrderEntry.Amend:input_type -> countinghouse.exchange.v1.AmendRequest
-	24, // 65: countinghouse.exchange.v1.OrderEntry.Session:input_type -> countinghouse.exchange.v1.SessionRequest
-	16, // 66: countinghouse.exchange.v1.OrderEntry.CancelAll:input_type -> countinghouse.exchange.v1.CancelAllRequest
-	20, // 67: countinghouse.exchange.v1.OrderEntry.LiveOrders:input_type -> countinghouse.exchange.v1.LiveOrdersRequest
-	18, // 68: countinghouse.exchange.v1.OrderEntry.OrderStatus:input_type -> countinghouse.exchange.v1.OrderStatusRequest
-	26, // 69: countinghouse.exchange.v1.BatchEntry.Batches:input_type -> countinghouse.exchange.v1.SessionBatch
-	28, // 70: countinghouse.exchange.v1.Countdowns.CancelAfter:input_type -> countinghouse.exchange.v1.CancelAfterRequest
-	30, // 71: countinghouse.exchange.v1.MarketData.Instruments:input_type -> countinghouse.exchange.v1.InstrumentsRequest
-	35, // 72: countinghouse.exchange.v1.MarketData.Book:input_type -> countinghouse.exchange.v1.BookRequest
-	35, // 73: countinghouse.exchange.v1.MarketData.Books:input_type -> countinghouse.exchange.v1.BookRequest
-	40, // 74: countinghouse.exchange.v1.MarketData.Executions:input_type -> countinghouse.exchange.v1.ExecutionsRequest
-	43, // 75: countinghouse.exchange.v1.Accounts.OpenAccount:input_type -> countinghouse.exchange.v1.OpenAccountRequest
-	44, // 76: countinghouse.exchange.v1.Accounts.Deposit:input_type -> countinghouse.exchange.v1.CashRequest
-	44, // 77: countinghouse.exchange.v1.Accounts.Withdraw:input_type -> countinghouse.exchange.v1.CashRequest
-	45, // 78: countinghouse.exchange.v1.Accounts.Account:input_type -> countinghouse.exchange.v1.AccountRequest
-	56, // 79: countinghouse.exchange.v1.Accounts.CloseOuts:input_type -> countinghouse.exchange.v1.CloseOutsRequest
-	49, // 80: countinghouse.exchange.v1.Participants.SetTrading:input_type -> countinghouse.exchange.v1.SetTradingRequest
-	51, // 81: countinghouse.exchange.v1.Participants.SetLimits:input_type -> countinghouse.exchange.v1.SetLimitsRequest
-	54, // 82: countinghouse.exchange.v1.Participants.Restrictions:input_type -> countinghouse.exchange.v1.RestrictionsRequest
-	61, // 83: countinghouse.exchange.v1.Control.Halt:input_type -> countinghouse.exchange.v1.HaltRequest
-	63, // 84: countinghouse.exchange.v1.Control.Settle:input_type -> countinghouse.exchange.v1.SettleRequest
-	71, // 85: countinghouse.exchange.v1.Control.State:input_type -> countinghouse.exchange.v1.StateRequest
-	59, // 86: countinghouse.exchange.v1.Control.Role:input_type -> countinghouse.exchange.v1.RoleRequest
-	65, // 87: countinghouse.exchange.v1.Operations.Bust:input_type -> countinghouse.exchange.v1.BustRequest
-	67, // 88: countinghouse.exchange.v1.Operations.AdjustCash:input_type -> countinghouse.exchange.v1.AdjustCashRequest
-	63, // 89: countinghouse.exchange.v1.Operations.PreviewSettlement:input_type -> countinghouse.exchange.v1.SettleRequest
-	79, // 90: countinghouse.exchange.v1.Pair.Heartbeat:input_type -> countinghouse.exchange.v1.HeartbeatRequest
-	79, // 91: countinghouse.exchange.v1.Pair.Heartbeats:input_type -> countinghouse.exchange.v1.HeartbeatRequest
-	77, // 92: countinghouse.exchange.v1.Pair.Handover:input_type -> countinghouse.exchange.v1.HandoverRequest
-	75, // 93: countinghouse.exchange.v1.Pair.Checkpoint:input_type -> countinghouse.exchange.v1.CheckpointRequest
-	73, // 94: countinghouse.exchange.v1.Takeover.AcceptLoss:input_type -> countinghouse.exchange.v1.AcceptLossRequest
-	15, // 95: countinghouse.exchange.v1.OrderEntry.Submit:output_type -> countinghouse.exchange.v1.OrderResponse
-	15, // 96: countinghouse.exchange.v1.OrderEntry.Cancel:output_type -> countinghouse.exchange.v1.OrderResponse
-	15, // 97: countinghouse.exchange.v1.OrderEntry.Amend:output_type -> countinghouse.exchange.v1.OrderResponse
-	25, // 98: countinghouse.exchange.v1.OrderEntry.Session:output_type -> countinghouse.exchange.v1.SessionResponse
-	17, // 99: countinghouse.exchange.v1.OrderEntry.CancelAll:output_type -> countinghouse.exchange.v1.CancelAllResponse
-	22, // 100: countinghouse.exchange.v1.OrderEntry.LiveOrders:output_type -> countinghouse.exchange.v1.LiveOrdersResponse
-	19, // 101: countinghouse.exchange.v1.OrderEntry.OrderStatus:output_type -> countinghouse.exchange.v1.OrderStatusResponse
-	27, // 102: countinghouse.exchange.v1.BatchEntry.Batches:output_type -> countinghouse.exchange.v1.SessionAnswers
-	29, // 103: countinghouse.exchange.v1.Countdowns.CancelAfter:output_type -> countinghouse.exchange.v1.CancelAfterResponse
-	34, // 104: countinghouse.exchange.v1.MarketData.Instruments:output_type -> countinghouse.exchange.v1.InstrumentsResponse
-	38, // 105: countinghouse.exchange.v1.MarketData.Book:output_type -> countinghouse.exchange.v1.BookSnapshot
-	39, // 106: countinghouse.exchange.v1.MarketData.Books:output_type -> countinghouse.exchange.v1.BookUpdate
-	41, // 107: countinghouse.exchange.v1.MarketData.Executions:output_type -> countinghouse.exchange.v1.Execution
-	47, // 108: countinghouse.exchange.v1.Accounts.OpenAccount:output_type -> countinghouse.exchange.v1.AccountResponse
-	47, // 109: countinghouse.exchange.v1.Accounts.Deposit:output_type -> countinghouse.exchange.v1.AccountResponse
-	47, // 110: countinghouse.exchange.v1.Accounts.Withdraw:output_type -> countinghouse.exchange.v1.AccountResponse
-	47, // 111: countinghouse.exchange.v1.Accounts.Account:output_type -> countinghouse.exchange.v1.AccountResponse
-	58, // 112: countinghouse.exchange.v1.Accounts.CloseOuts:output_type -> countinghouse.exchange.v1.CloseOutsResponse
-	50, // 113: countinghouse.exchange.v1.Participants.SetTrading:output_type -> countinghouse.exchange.v1.SetTradingResponse
-	52, // 114: countinghouse.exchange.v1.Participants.SetLimits:output_type -> countinghouse.exchange.v1.SetLimitsResponse
-	55, // 115: countinghouse.exchange.v1.Participants.Restrictions:output_type -> countinghouse.exchange.v1.RestrictionsResponse
-	62, // 116: countinghouse.exchange.v1.Control.Halt:output_type -> countinghouse.exchange.v1.HaltResponse
-	64, // 117: countinghouse.exchange.v1.Control.Settle:output_type -> countinghouse.exchange.v1.SettleResponse
-	72, // 118: countinghouse.exchange.v1.Control.State:output_type -> countinghouse.exchange.v1.StateResponse
-	60, // 119: countinghouse.exchange.v1.Control.Role:output_type -> countinghouse.exchange.v1.RoleResponse
-	66, // 120: countinghouse.exchange.v1.Operations.Bust:output_type -> countinghouse.exchange.v1.BustResponse
-	68, // 121: countinghouse.exchange.v1.Operations.AdjustCash:output_type -> countinghouse.exchange.v1.AdjustCashResponse
-	70, // 122: countinghouse.exchange.v1.Operations.PreviewSettlement:output_type -> countinghouse.exchange.v1.SettlementPreview
-	80, // 123: countinghouse.exchange.v1.Pair.Heartbeat:output_type -> countinghouse.exchange.v1.HeartbeatResponse
-	80, // 124: countinghouse.exchange.v1.Pair.Heartbeats:output_type -> countinghouse.exchange.v1.HeartbeatResponse
-	78, // 125: countinghouse.exchange.v1.Pair.Handover:output_type -> countinghouse.exchange.v1.HandoverResponse
-	76, // 126: countinghouse.exchange.v1.Pair.Checkpoint:output_type -> countinghouse.exchange.v1.CheckpointPart
-	74, // 127: countinghouse.exchange.v1.Takeover.AcceptLoss:output_type -> countinghouse.exchange.v1.AcceptLossResponse
-	95, // [95:128] is the sub-list for method output_type
-	62, // [62:95] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	68, // 58: countinghouse.exchange.v1.SettlementPreview.prices:type_name -> countinghouse.exchange.v1.ProposedPrice
+	56, // 59: countinghouse.exchange.v1.SettlementPreview.close_outs:type_name -> countinghouse.exchange.v1.CloseOut
+	11, // 60: countinghouse.exchange.v1.OrderEntry.Submit:input_type -> countinghouse.exchange.v1.SubmitRequest
+	12, // 61: countinghouse.exchange.v1.OrderEntry.Cancel:input_type -> countinghouse.exchange.v1.CancelRequest
+	13, // 62: countinghouse.exchange.v1.OrderEntry.Amend:input_type -> countinghouse.exchange.v1.AmendRequest
+	23, // 63: countinghouse.exchange.v1.OrderEntry.Session:input_type -> countinghouse.exchange.v1.SessionRequest
+	15, // 64: countinghouse.exchange.v1.OrderEntry.CancelAll:input_type -> countinghouse.exchange.v1.CancelAllRequest
+	19, // 65: countinghouse.exchange.v1.OrderEntry.LiveOrders:input_type -> countinghouse.exchange.v1.LiveOrdersRequest
+	17, // 66: countinghouse.exchange.v1.OrderEntry.OrderStatus:input_type -> countinghouse.exchange.v1.OrderStatusRequest
+	25, // 67: countinghouse.exchange.v1.BatchEntry.Batches:input_type -> countinghouse.exchange.v1.SessionBatch
+	27, // 68: countinghouse.exchange.v1.Countdowns.CancelAfter:input_type -> countinghouse.exchange.v1.CancelAfterRequest
+	29, // 69: countinghouse.exchange.v1.MarketData.Instruments:input_type -> countinghouse.exchange.v1.InstrumentsRequest
+	34, // 70: countinghouse.exchange.v1.MarketData.Book:input_type -> countinghouse.exchange.v1.BookRequest
+	34, // 71: countinghouse.exchange.v1.MarketData.Books:input_type -> countinghouse.exchange.v1.BookRequest
+	39, // 72: countinghouse.exchange.v1.MarketData.Executions:input_type -> countinghouse.exchange.v1.ExecutionsRequest
+	42, // 73: countinghouse.exchange.v1.Accounts.OpenAccount:input_type -> countinghouse.exchange.v1.OpenAccountRequest
+	43, // 74: countinghouse.exchange.v1.Accounts.Deposit:input_type -> countinghouse.exchange.v1.CashRequest
+	43, // 75: countinghouse.exchange.v1.Accounts.Withdraw:input_type -> countinghouse.exchange.v1.CashRequest
+	44, // 76: countinghouse.exchange.v1.Accounts.Account:input_type -> countinghouse.exchange.v1.AccountRequest
+	55, // 77: countinghouse.exchange.v1.Accounts.CloseOuts:input_type -> countinghouse.exchange.v1.CloseOutsRequest
+	48, // 78: countinghouse.exchange.v1.Participants.SetTrading:input_type -> countinghouse.exchange.v1.SetTradingRequest
+	50, // 79: countinghouse.exchange.v1.Participants.SetLimits:input_type -> countinghouse.exchange.v1.SetLimitsRequest
+	53, // 80: countinghouse.exchange.v1.Participants.Restrictions:input_type -> countinghouse.exchange.v1.RestrictionsRequest
+	60, // 81: countinghouse.exchange.v1.Control.Halt:input_type -> countinghouse.exchange.v1.HaltRequest
+	62, // 82: countinghouse.exchange.v1.Control.Settle:input_type -> countinghouse.exchange.v1.SettleRequest
+	70, // 83: countinghouse.exchange.v1.Control.State:input_type -> countinghouse.exchange.v1.StateRequest
+	58, // 84: countinghouse.exchange.v1.Control.Role:input_type -> countinghouse.exchange.v1.RoleRequest
+	64, // 85: countinghouse.exchange.v1.Operations.Bust:input_type -> countinghouse.exchange.v1.BustRequest
+	66, // 86: countinghouse.exchange.v1.Operations.AdjustCash:input_type -> countinghouse.exchange.v1.AdjustCashRequest
+	62, // 87: countinghouse.exchange.v1.Operations.PreviewSettlement:input_type -> countinghouse.exchange.v1.SettleRequest
+	14, // 88: countinghouse.exchange.v1.OrderEntry.Submit:output_type -> countinghouse.exchange.v1.OrderResponse
+	14, // 89: countinghouse.exchange.v1.OrderEntry.Cancel:output_type -> countinghouse.exchange.v1.OrderResponse
+	14, // 90: countinghouse.exchange.v1.OrderEntry.Amend:output_type -> countinghouse.exchange.v1.OrderResponse
+	24, // 91: countinghouse.exchange.v1.OrderEntry.Session:output_type -> countinghouse.exchange.v1.SessionResponse
+	16, // 92: countinghouse.exchange.v1.OrderEntry.CancelAll:output_type -> countinghouse.exchange.v1.CancelAllResponse
+	21, // 93: countinghouse.exchange.v1.OrderEntry.LiveOrders:output_type -> countinghouse.exchange.v1.LiveOrdersResponse
+	18, // 94: countinghouse.exchange.v1.OrderEntry.OrderStatus:output_type -> countinghouse.exchange.v1.OrderStatusResponse
+	26, // 95: countinghouse.exchange.v1.BatchEntry.Batches:output_type -> countinghouse.exchange.v1.SessionAnswers
+	28, // 96: countinghouse.exchange.v1.Countdowns.CancelAfter:output_type -> countinghouse.exchange.v1.CancelAfterResponse
+	33, // 97: countinghouse.exchange.v1.MarketData.Instruments:output_type -> countinghouse.exchange.v1.InstrumentsResponse
+	37, // 98: countinghouse.exchange.v1.MarketData.Book:output_type -> countinghouse.exchange.v1.BookSnapshot
+	38, // 99: countinghouse.exchange.v1.MarketData.Books:output_type -> countinghouse.exchange.v1.BookUpdate
+	40, // 100: countinghouse.exchange.v1.MarketData.Executions:output_type -> countinghouse.exchange.v1.Execution
+	46, // 101: countinghouse.exchange.v1.Accounts.OpenAccount:output_type -> countinghouse.exchange.v1.AccountResponse
+	46, // 102: countinghouse.exchange.v1.Accounts.Deposit:output_type -> countinghouse.exchange.v1.AccountResponse
+	46, // 103: countinghouse.exchange.v1.Accounts.Withdraw:output_type -> countinghouse.exchange.v1.AccountResponse
+	46, // 104: countinghouse.exchange.v1.Accounts.Account:output_type -> countinghouse.exchange.v1.AccountResponse
+	57, // 105: countinghouse.exchange.v1.Accounts.CloseOuts:output_type -> countinghouse.exchange.v1.CloseOutsResponse
+	49, // 106: countinghouse.exchange.v1.Participants.SetTrading:output_type -> countinghouse.exchange.v1.SetTradingResponse
+	51, // 107: countinghouse.exchange.v1.Participants.SetLimits:output_type -> countinghouse.exchange.v1.SetLimitsResponse
+	54, // 108: countinghouse.exchange.v1.Participants.Restrictions:output_type -> countinghouse.exchange.v1.RestrictionsResponse
+	61, // 109: countinghouse.exchange.v1.Control.Halt:output_type -> countinghouse.exchange.v1.HaltResponse
+	63, // 110: countinghouse.exchange.v1.Control.Settle:output_type -> countinghouse.exchange.v1.SettleResponse
+	71, // 111: countinghouse.exchange.v1.Control.State:output_type -> countinghouse.exchange.v1.StateResponse
+	59, // 112: countinghouse.exchange.v1.Control.Role:output_type -> countinghouse.exchange.v1.RoleResponse
+	65, // 113: countinghouse.exchange.v1.Operations.Bust:output_type -> countinghouse.exchange.v1.BustResponse
+	67, // 114: countinghouse.exchange.v1.Operations.AdjustCash:output_type -> countinghouse.exchange.v1.AdjustCashResponse
+	69, // 115: countinghouse.exchange.v1.Operations.PreviewSettlement:output_type -> countinghouse.exchange.v1.SettlementPreview
+	88, // [88:116] is the sub-list for method output_type
+	60, // [60:88] is the sub-list for method input_type
+	60, // [60:60] is the sub-list for extension type_name
+	60, // [60:60] is the sub-list for extension extendee
+	0,  // [0:60] is the sub-list for field type_name
 }
 
 func init() { file_exchange_exchangepb_exchange_proto_init() }
@@ -7860,17 +7175,15 @@ func file_exchange_exchangepb_exchange_proto_init() {
 		(*SessionRequest_Amend)(nil),
 	}
 	file_exchange_exchangepb_exchange_proto_msgTypes[39].OneofWrappers = []any{}
-	file_exchange_exchangepb_exchange_proto_msgTypes[67].OneofWrappers = []any{}
-	file_exchange_exchangepb_exchange_proto_msgTypes[68].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_exchange_exchangepb_exchange_proto_rawDesc), len(file_exchange_exchangepb_exchange_proto_rawDesc)),
-			NumEnums:      12,
-			NumMessages:   70,
+			NumEnums:      11,
+			NumMessages:   62,
 			NumExtensions: 0,
-			NumServices:   10,
+			NumServices:   8,
 		},
 		GoTypes:           file_exchange_exchangepb_exchange_proto_goTypes,
 		DependencyIndexes: file_exchange_exchangepb_exchange_proto_depIdxs,

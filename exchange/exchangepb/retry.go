@@ -17,3 +17,6 @@ func (r *OrderResponse) Inconclusive(retry bool) bool {
 // TooOld reports whether the exchange has forgotten what became of an earlier attempt. That is no rejection of the
 // request, and sending it again does not help: its outcome is in the account's records. r may be nil.
 func (r *OrderResponse) TooOld() bool { return r.GetRejectReason() == "too-old" }
+
+// HistoryTrailer is the trailer of an exchange's health check that has the name of its history.
+const HistoryTrailer = "countinghouse-history"

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -74,7 +74,7 @@ func (h *History) Oldest() map[string]int64 {
 }
 
 // Kept returns the records that the outbox still has, delivered or not.
-func (h *History) Kept() (rebuild.Source, error) {
+func (h *History) Kept() (ordered.Source, error) {
 	if err := h.Reader.Seek(h.Reader.Cursor()); err != nil {
 		return nil, err
 	}

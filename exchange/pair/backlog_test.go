@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/netfault"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -73,7 +74,7 @@ func TestOnlyAPersonGivesUpABacklog(t *testing.T) {
 	long.Scenario(t)
 	w, x := withBacklog(t)
 	active, conn, other := w.connect(x)
-	if _, err := pb.NewTakeoverClient(conn).AcceptLoss(t.Context(), &pb.AcceptLossRequest{}); status.Code(err) != codes.FailedPrecondition {
+	if _, err := recorderpb.NewTakeoverClient(conn).AcceptLoss(t.Context(), &recorderpb.AcceptLossRequest{}); status.Code(err) != codes.FailedPrecondition {
 		t.Errorf("the active exchange: %v", err)
 	}
 	w.net.Impose(netfault.Fault{Blackhole: true}, netfault.Both(names[0], names[1])...)
@@ -87,7 +88,7 @@ func TestOnlyAPersonGivesUpABacklog(t *testing.T) {
 	}
 
 	want := x.Published() - x.Durable()
-	if lost, err := pb.NewTakeoverClient(other).AcceptLoss(t.Context(), &pb.AcceptLossRequest{}); lost.GetRecords() != want {
+	if lost, err := recorderpb.NewTakeoverClient(other).AcceptLoss(t.Context(), &recorderpb.AcceptLossRequest{}); lost.GetRecords() != want {
 		t.Fatalf("%v, %v; want %d records", lost, err, want)
 	}
 	w.until("the old exchange counts its loss", func() bool { return w.nodes[active].driver.Status().Lost == want })

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // partBytes is the size of a part of a checkpoint.

@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // Busts, previews and adjustments work at either exchange, and a successor carries out none of them again.
@@ -95,7 +96,7 @@ func TestCorrectionsAcrossAHandover(t *testing.T) {
 			if e, err := aware.Recv(); e.GetKind() != pb.ExecutionKind_EXECUTION_KIND_BUSTED {
 				t.Errorf("a drop copy with corrections: %v, %v", e, err)
 			}
-			must(pb.NewPairClient(conn).Handover(ctx, &pb.HandoverRequest{}))
+			must(recorderpb.NewPairClient(conn).Handover(ctx, &recorderpb.HandoverRequest{}))
 		}
 	}
 	settle := &pb.SettleRequest{Day: preview.Day, Prices: map[string]string{"IF2501": "3906", "IC2501": preview.Prices[1].Price, "IH2501": preview.Prices[2].Price}}

@@ -12,12 +12,12 @@ import (
 
 	"google.golang.org/grpc"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/pairrules"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // Fewer heartbeats are sent only while they would have no news, and the shards still renew the lease in time.

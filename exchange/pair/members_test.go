@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

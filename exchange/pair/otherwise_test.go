@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/server"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // Two exchanges with different TakeoverAfter reject each other's heartbeats. The starting one must not interrupt the

@@ -26,6 +26,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -63,7 +64,7 @@ func TestNoHandoverWithoutStorage(t *testing.T) {
 	active, conn, other := w.connect(x)
 	awaitStandby(t, other)
 	for end := time.Now().Add(30 * time.Second); ; time.Sleep(time.Millisecond) {
-		if has, err := w.nodes[active].driver.Ask(ctx, pb.PairRole_PAIR_ROLE_ACTIVE); err == nil && has.GlobalSeq == x.Published() && x.Durable() == x.Published() {
+		if has, err := w.nodes[active].driver.Ask(ctx, recorderpb.PairRole_PAIR_ROLE_ACTIVE); err == nil && has.GlobalSeq == x.Published() && x.Durable() == x.Published() {
 			break
 		}
 		if time.Now().After(end) {
@@ -71,13 +72,13 @@ func TestNoHandoverWithoutStorage(t *testing.T) {
 		}
 	}
 	heal := w.net.Impose(netfault.Fault{Blackhole: true}, append(netfault.Both(names[0], store), netfault.Both(names[1], store)...)...)
-	if _, err := pb.NewPairClient(conn).Handover(ctx, &pb.HandoverRequest{}); status.Code(err) != codes.FailedPrecondition {
+	if _, err := recorderpb.NewPairClient(conn).Handover(ctx, &recorderpb.HandoverRequest{}); status.Code(err) != codes.FailedPrecondition {
 		t.Fatalf("an exchange without a backlog: %v", err)
 	}
 	if r := x.Router().Deposit(1, 5, 77); r.Reason != risk.OK {
 		t.Fatal(r.Reason)
 	}
-	if _, err := pb.NewPairClient(conn).Handover(ctx, &pb.HandoverRequest{}); status.Code(err) != codes.FailedPrecondition {
+	if _, err := recorderpb.NewPairClient(conn).Handover(ctx, &recorderpb.HandoverRequest{}); status.Code(err) != codes.FailedPrecondition {
 		t.Errorf("got %v", err)
 	}
 	if r := x.Router().Deposit(1, 6, 78); r.Reason != risk.OK {
@@ -87,7 +88,7 @@ func TestNoHandoverWithoutStorage(t *testing.T) {
 	if err := x.WaitDrained(ctx); err != nil {
 		t.Error(err)
 	}
-	if _, err := pb.NewPairClient(conn).Handover(ctx, &pb.HandoverRequest{}); err != nil {
+	if _, err := recorderpb.NewPairClient(conn).Handover(ctx, &recorderpb.HandoverRequest{}); err != nil {
 		t.Error(err)
 	}
 }
@@ -203,11 +204,11 @@ func TestLongRequestsAreNoSilence(t *testing.T) {
 	}
 	defer x.Close()
 	n := newNode(t, "127.0.0.1:1")
-	n.driver.Become(pb.PairRole_PAIR_ROLE_ACTIVE, nil)
+	n.driver.Become(recorderpb.PairRole_PAIR_ROLE_ACTIVE, nil)
 	n.driver.Use(trading{Exchange: x, node: n})
 	reported := make(chan uint64, 1)
 	x.Router().Exclusive(func() {
-		go func() { reported <- n.driver.Request(pb.PairRole_PAIR_ROLE_ACTIVE).PublishedThrough }()
+		go func() { reported <- n.driver.Request(recorderpb.PairRole_PAIR_ROLE_ACTIVE).PublishedThrough }()
 		select {
 		case got := <-reported:
 			if got != 6 {
@@ -246,7 +247,7 @@ func TestNoChangeOfRolesWhileAShardIsFull(t *testing.T) {
 	active, conn, other := w.connect(w.fund())
 	awaitStandby(t, other)
 	full.Store(true)
-	if _, err := pb.NewPairClient(conn).Handover(ctx, &pb.HandoverRequest{}); !strings.Contains(fmt.Sprint(err), "is full") {
+	if _, err := recorderpb.NewPairClient(conn).Handover(ctx, &recorderpb.HandoverRequest{}); !strings.Contains(fmt.Sprint(err), "is full") {
 		t.Fatalf("the handover: %v", err)
 	}
 
@@ -325,7 +326,7 @@ func TestRolesChangeWhileAnInstrumentShardIsDown(t *testing.T) {
 	}
 	submit(1)
 	w.until("the handover", func() bool {
-		_, err := pb.NewPairClient(conn).Handover(t.Context(), &pb.HandoverRequest{})
+		_, err := recorderpb.NewPairClient(conn).Handover(t.Context(), &recorderpb.HandoverRequest{})
 		return err == nil
 	})
 	submit(2)

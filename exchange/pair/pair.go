@@ -18,11 +18,11 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -64,8 +64,8 @@ type Config struct {
 
 // Node is one of the two exchanges.
 type Node struct {
-	pb.UnimplementedPairServer
-	pb.UnimplementedTakeoverServer
+	recorderpb.UnimplementedPairServer
+	recorderpb.UnimplementedTakeoverServer
 	storagepb.UnimplementedRelayServer
 	config      Config
 	member      *pairhost.Member
@@ -161,12 +161,12 @@ func (n *Node) takeWarm() (warm *exchange.Standby) {
 }
 
 // Handover makes the standby take over, if it is ready.
-func (n *Node) Handover(ctx context.Context, _ *pb.HandoverRequest) (*pb.HandoverResponse, error) {
+func (n *Node) Handover(ctx context.Context, _ *recorderpb.HandoverRequest) (*recorderpb.HandoverResponse, error) {
 	return n.driver.Handover(ctx)
 }
 
 // AcceptLoss makes this standby take over without the records that it waits for.
-func (n *Node) AcceptLoss(ctx context.Context, _ *pb.AcceptLossRequest) (*pb.AcceptLossResponse, error) {
+func (n *Node) AcceptLoss(ctx context.Context, _ *recorderpb.AcceptLossRequest) (*recorderpb.AcceptLossResponse, error) {
 	return n.driver.AcceptLoss(ctx)
 }
 
@@ -178,12 +178,14 @@ func (n *Node) Stoppable(ctx context.Context, alone bool) error {
 
 // Heartbeat answers the partner with this exchange's role. A standby that answers an active partner promises
 // not to take over for TakeoverAfter.
-func (n *Node) Heartbeat(ctx context.Context, r *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
+func (n *Node) Heartbeat(ctx context.Context, r *recorderpb.HeartbeatRequest) (*recorderpb.HeartbeatResponse, error) {
 	return n.member.Heartbeat(ctx, r)
 }
 
 // Heartbeats answers each request of the stream as Heartbeat does, until Run has returned.
-func (n *Node) Heartbeats(stream pb.Pair_HeartbeatsServer) error { return n.member.Heartbeats(stream) }
+func (n *Node) Heartbeats(stream recorderpb.Pair_HeartbeatsServer) error {
+	return n.member.Heartbeats(stream)
+}
 
 // Tunnel relays a connection to storage for an active partner that is cut off from it.
 func (n *Node) Tunnel(stream storagepb.Relay_TunnelServer) error { return n.member.Tunnel(stream) }
@@ -195,4 +197,4 @@ func (n *Node) Describe(ch chan<- *prometheus.Desc) { n.member.Describe(ch) }
 func (n *Node) Collect(ch chan<- prometheus.Metric) { n.member.Collect(ch) }
 
 // DescribeRole adds the pair's state to the answer of Control.Role.
-func (n *Node) DescribeRole(r *pb.RoleResponse) { n.member.DescribeRole(r) }
+func (n *Node) DescribeRole(r *pairhost.Role) { n.member.DescribeRole(r) }

@@ -33,6 +33,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -294,7 +295,7 @@ func handOver(t *testing.T, delay time.Duration) {
 	var clients sync.WaitGroup
 	var sent atomic.Uint64
 	var longest atomic.Int64
-	var nodes [2]pb.PairClient
+	var nodes [2]recorderpb.PairClient
 	var controls [2]pb.ControlClient
 	for i, address := range w.servers {
 		conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))
@@ -302,7 +303,7 @@ func handOver(t *testing.T, delay time.Duration) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		nodes[i], controls[i] = pb.NewPairClient(conn), pb.NewControlClient(conn)
+		nodes[i], controls[i] = recorderpb.NewPairClient(conn), pb.NewControlClient(conn)
 		clients.Go(func() {
 			for id := uint64(1); trading.Err() == nil; id++ {
 				began := time.Now()
@@ -323,7 +324,7 @@ func handOver(t *testing.T, delay time.Duration) {
 	}
 	for n := 0; n < 6 && !t.Failed(); {
 		for i := range nodes {
-			res, err := nodes[i].Handover(t.Context(), &pb.HandoverRequest{})
+			res, err := nodes[i].Handover(t.Context(), &recorderpb.HandoverRequest{})
 			if err == nil {
 				t.Logf("exchange %s has handed over; requests waited %.1f ms", names[i], res.Milliseconds)
 				n++

@@ -3,6 +3,7 @@ package rebuild
 import (
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -18,9 +19,9 @@ func BenchmarkRebuild(b *testing.B) {
 	b.ResetTimer()
 	for b.Loop() {
 		for _, s := range sources {
-			s.(*Slice).at = 0
+			*s.(*ordered.Slice) = ordered.Slice{Records: s.(*ordered.Slice).Records}
 		}
-		if _, err := Run(b.Context(), Merge(sources...)); err != nil {
+		if _, err := Run(b.Context(), ordered.Merge(sources...)); err != nil {
 			b.Fatal(err)
 		}
 	}

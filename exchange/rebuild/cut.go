@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -36,11 +37,11 @@ func (v *void) add(r *record.Record) {
 func gapBefore(r *record.Record, last uint64, place int) error {
 	switch {
 	case place > 0:
-		return fmt.Errorf("record %d begins a history cut that has no end: %w", r.GlobalSeq, ErrTorn)
+		return fmt.Errorf("record %d begins a history cut that has no end: %w", r.GlobalSeq, ordered.ErrTorn)
 	case r.Type == record.TypeHistoryCut:
-		return fmt.Errorf("%s seq %d: global_seq %d, of a history cut up to %d: %w", r.Instrument, r.Seq, r.GlobalSeq, r.HistoryCut().To, ErrGap)
+		return fmt.Errorf("%s seq %d: global_seq %d, of a history cut up to %d: %w", r.Instrument, r.Seq, r.GlobalSeq, r.HistoryCut().To, ordered.ErrGap)
 	}
-	return fmt.Errorf("%s seq %d: global_seq %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, last, ErrGap)
+	return fmt.Errorf("%s seq %d: global_seq %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, last, ordered.ErrGap)
 }
 
 // addVoid adds a record that follows a gap or belongs to a history cut. At the end of a cut, the records after the last

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/gateway"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -79,8 +80,8 @@ func TestCutHistory(t *testing.T) {
 			}
 			all = append(all, f.sink.Records()...)
 			stored := loseTails(rng, all, kept, 1+rng.IntN(60))
-			b, err := Run(t.Context(), Merge(streams(stored)...))
-			if err != nil && !errors.Is(err, ErrGap) && !errors.Is(err, ErrTorn) {
+			b, err := Run(t.Context(), ordered.Merge(streams(stored)...))
+			if err != nil && !errors.Is(err, ordered.ErrGap) && !errors.Is(err, ordered.ErrTorn) {
 				t.Fatalf("seed %d, round %d: %v", seed, round, err)
 			}
 			cut := b.Cut(f.now)
@@ -159,18 +160,18 @@ func TestCutStoredInPart(t *testing.T) {
 	var stored, cut []record.Record
 	for len(cut) < 2 {
 		stored = loseTails(rng, f.sink.Records(), 30, 50)
-		b, _ := Run(t.Context(), Merge(streams(stored)...))
+		b, _ := Run(t.Context(), ordered.Merge(streams(stored)...))
 		cut = b.Cut(1)
 	}
 	for n := 1; n < len(cut); n++ {
 		for _, part := range [][]record.Record{cut[:n], cut[n:]} {
 			broken := append(slices.Clone(stored), part...)
-			b, err := Run(t.Context(), Merge(streams(broken)...))
-			if !errors.Is(err, ErrGap) && !errors.Is(err, ErrTorn) {
+			b, err := Run(t.Context(), ordered.Merge(streams(broken)...))
+			if !errors.Is(err, ordered.ErrGap) && !errors.Is(err, ordered.ErrTorn) {
 				t.Fatalf("%d of %d records: %v", len(part), len(cut), err)
 			}
 			again := b.Cut(2)
-			if _, err := Run(t.Context(), Merge(streams(append(broken, again...))...)); err != nil {
+			if _, err := Run(t.Context(), ordered.Merge(streams(append(broken, again...))...)); err != nil {
 				t.Errorf("%d of %d records and then a cut: %v", len(part), len(cut), err)
 			}
 		}
@@ -183,10 +184,10 @@ func TestFalseCutIsRefused(t *testing.T) {
 		f.step()
 	}
 	stored := loseTails(rand.New(rand.NewPCG(5, 2)), f.sink.Records(), 30, 50)
-	b, _ := Run(t.Context(), Merge(streams(stored)...))
+	b, _ := Run(t.Context(), ordered.Merge(streams(stored)...))
 	cut := b.Cut(1)
 	cut[0].HistoryCut().From--
-	if _, err := Run(t.Context(), Merge(streams(append(stored, cut...))...)); err == nil {
+	if _, err := Run(t.Context(), ordered.Merge(streams(append(stored, cut...))...)); err == nil {
 		t.Error("a cut in the middle of what counts was believed")
 	}
 }

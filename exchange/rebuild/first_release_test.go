@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -87,7 +88,7 @@ func TestCheckpointsWithinTheFirstRelease(t *testing.T) {
 			b, err = After(s)
 			noError(t, err)
 		}
-		whole, err := Run(t.Context(), &Slice{Records: records})
+		whole, err := Run(t.Context(), &ordered.Slice{Records: records})
 		noError(t, err)
 		if diff := b.State().Diff(whole.State()); diff != nil {
 			t.Error(diff)
@@ -100,7 +101,7 @@ func TestUpgradeFromTheFirstRelease(t *testing.T) {
 	long.Scenario(t)
 	firstReleaseFlows(t, func(t *testing.T, records []record.Record, hashes map[uint64]string) {
 		for end := range hashes {
-			b, err := Run(t.Context(), &Slice{Records: records[:end]})
+			b, err := Run(t.Context(), &ordered.Slice{Records: records[:end]})
 			noError(t, err)
 			added := gateway.NewMemory(1024, end)
 			ex, err := b.Exchange(gateway.New(added, gateway.Options{HeadroomRecords: 8, Currency: "CNY", CurrencyDecimals: 2}))

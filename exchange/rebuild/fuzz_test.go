@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/exchange/core"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -27,11 +27,11 @@ func FuzzDamagedRecord(f *testing.F) {
 		rs := slices.Clone(clean)
 		r := &rs[int(at)%len(rs)]
 		binary.LittleEndian.PutUint64(r.Bytes()[int(word)%(record.Size/8)*8:], value)
-		_, err := Run(t.Context(), &Slice{Records: rs})
+		_, err := Run(t.Context(), &ordered.Slice{Records: rs})
 		if err == nil {
 			return
 		}
-		for _, known := range []error{core.ErrReplay, ErrGap, ErrDuplicate, ErrTorn, record.ErrCorrupt, record.ErrVersion} {
+		for _, known := range []error{ordered.ErrReplay, ordered.ErrGap, ordered.ErrDuplicate, ordered.ErrTorn, record.ErrCorrupt, record.ErrVersion} {
 			if errors.Is(err, known) {
 				return
 			}

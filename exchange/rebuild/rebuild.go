@@ -19,39 +19,9 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/whole"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/record"
 )
-
-// Errors of a rebuild; test with errors.Is.
-var (
-	// ErrGap means that a seq or a global sequence number is missing.
-	ErrGap = errors.New("records are missing")
-	// ErrDuplicate means that a sequence number comes twice or out of order.
-	ErrDuplicate = errors.New("records are duplicated or out of order")
-	// ErrTorn means that the last transaction is incomplete.
-	ErrTorn = errors.New("the last transaction is incomplete")
-)
-
-// Source yields records in ascending order of their global sequence numbers. Next
-// returns io.EOF after the last one. The record is valid until the next call.
-type Source interface {
-	Next() (*record.Record, error)
-}
-
-// Slice is a Source of records in memory.
-type Slice struct {
-	Records []record.Record
-	at      int
-}
-
-// Next returns the next record.
-func (s *Slice) Next() (*record.Record, error) {
-	if s.at == len(s.Records) {
-		return nil, io.EOF
-	}
-	s.at++
-	return &s.Records[s.at-1], nil
-}
 
 // Rebuilder applies records. It is not goroutine-safe.
 //
@@ -88,7 +58,7 @@ func After(s *core.Snapshot) (*Rebuilder, error) {
 
 // Run rebuilds an exchange from src. After ErrTorn, the rebuilder has the state after
 // the last complete transaction. After any other error its state is unusable.
-func Run(ctx context.Context, src Source) (*Rebuilder, error) {
+func Run(ctx context.Context, src ordered.Source) (*Rebuilder, error) {
 	b := New()
 	if err := b.AddAll(ctx, src, nil); err != nil {
 		return b, err
@@ -98,7 +68,7 @@ func Run(ctx context.Context, src Source) (*Rebuilder, error) {
 
 // AddAll adds the records of src. If added is not nil, it is called after each record. AddAll stops at the first error,
 // which leaves the rebuilder unusable. It does not call End.
-func (b *Rebuilder) AddAll(ctx context.Context, src Source, added func(*record.Record) error) error {
+func (b *Rebuilder) AddAll(ctx context.Context, src ordered.Source, added func(*record.Record) error) error {
 	for n := 0; ; n++ {
 		if n%4096 == 0 && ctx.Err() != nil {
 			return fmt.Errorf("rebuild after record %d: %w", b.order.Last, ctx.Err())
@@ -123,7 +93,7 @@ func (b *Rebuilder) AddAll(ctx context.Context, src Source, added func(*record.R
 }
 
 // Add adds the next record. Errors wrap ErrGap, ErrDuplicate, record.ErrVersion,
-// record.ErrCorrupt or core.ErrReplay, and name the record. A missing global sequence
+// record.ErrCorrupt or ordered.ErrReplay, and name the record. A missing global sequence
 // number is not an error yet, because a HistoryCut may follow. End reports it.
 func (b *Rebuilder) Add(r *record.Record) error {
 	seq, met := b.seqs[r.Instrument]
@@ -139,7 +109,7 @@ func (b *Rebuilder) Add(r *record.Record) error {
 	b.latest = max(b.latest, r.Time)
 	last := b.order.Last
 	if _, err := b.order.Add(r); err != nil {
-		return fmt.Errorf("rebuild: %s seq %d: %w: %w", r.Instrument, r.Seq, core.ErrReplay, err)
+		return fmt.Errorf("rebuild: %s seq %d: %w: %w", r.Instrument, r.Seq, ordered.ErrReplay, err)
 	}
 	if *seq = r.Seq; b.order.Broken || b.order.Cut > 0 {
 		return b.addVoid(r, last)
@@ -167,7 +137,7 @@ func (b *Rebuilder) check(r *record.Record, last uint64) error {
 	}
 	globalSeq, seq := follows(r.GlobalSeq, b.order.Last), follows(r.Seq, last)
 	switch {
-	case globalSeq != nil && (seq != nil || errors.Is(globalSeq, ErrDuplicate)):
+	case globalSeq != nil && (seq != nil || errors.Is(globalSeq, ordered.ErrDuplicate)):
 		return fmt.Errorf("%s seq %d: global_seq %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, b.order.Last, globalSeq)
 	case seq != nil:
 		return fmt.Errorf("%s: seq %d after %d (global_seq %d): %w", r.Instrument, r.Seq, last, r.GlobalSeq, seq)
@@ -178,9 +148,9 @@ func (b *Rebuilder) check(r *record.Record, last uint64) error {
 func follows(n, last uint64) error {
 	switch {
 	case n > last+1:
-		return ErrGap
+		return ordered.ErrGap
 	case n <= last:
-		return ErrDuplicate
+		return ordered.ErrDuplicate
 	}
 	return nil
 }
@@ -203,7 +173,7 @@ func (b *Rebuilder) End() error {
 	if n := len(b.pending); n > 0 {
 		first := &b.pending[0]
 		return fmt.Errorf("rebuild: %w: records %d to %d, of which the first is %s seq %d, lack the end; the last whole transaction ends with record %d",
-			ErrTorn, first.GlobalSeq, b.order.Last, first.Instrument, first.Seq, b.replay.GlobalSeq())
+			ordered.ErrTorn, first.GlobalSeq, b.order.Last, first.Instrument, first.Seq, b.replay.GlobalSeq())
 	}
 	return nil
 }

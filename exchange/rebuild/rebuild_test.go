@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -31,18 +32,18 @@ func seeds() []uint64 {
 }
 
 // streams splits records into one source for each stream.
-func streams(records []record.Record) []Source {
+func streams(records []record.Record) []ordered.Source {
 	var order []record.Symbol
-	split := make(map[record.Symbol]*Slice)
+	split := make(map[record.Symbol]*ordered.Slice)
 	for i := range records {
 		in := records[i].Instrument
 		if split[in] == nil {
-			split[in] = &Slice{}
+			split[in] = &ordered.Slice{}
 			order = append(order, in)
 		}
 		split[in].Records = append(split[in].Records, records[i])
 	}
-	var sources []Source
+	var sources []ordered.Source
 	for _, in := range order {
 		sources = append(sources, split[in])
 	}
@@ -52,7 +53,7 @@ func streams(records []record.Record) []Source {
 // rebuilt returns the exchange rebuilt from records, and its sink.
 func rebuilt(t *testing.T, records []record.Record) (*core.Exchange, *sink) {
 	t.Helper()
-	b, err := Run(t.Context(), Merge(streams(records)...))
+	b, err := Run(t.Context(), ordered.Merge(streams(records)...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -212,7 +213,7 @@ func TestDamageIsFound(t *testing.T) {
 	}{
 		"missing": {func(rs []record.Record) []record.Record {
 			return slices.Delete(rs, 500, 501)
-		}, ErrGap, "records are missing"},
+		}, ordered.ErrGap, "records are missing"},
 		"missing at the end of a stream": {func(rs []record.Record) []record.Record {
 			last := make(map[record.Symbol]int)
 			for i := range rs {
@@ -223,20 +224,20 @@ func TestDamageIsFound(t *testing.T) {
 				i = min(i, end)
 			}
 			return slices.Delete(rs, i, i+1)
-		}, ErrGap, "global"},
+		}, ordered.ErrGap, "global"},
 		"missing in one stream": {func(rs []record.Record) []record.Record {
 			i := find(record.TypeOrderInsert, 50)
 			rs[i].Seq++
 			return rs
-		}, ErrGap, ""},
+		}, ordered.ErrGap, ""},
 		"doubled": {func(rs []record.Record) []record.Record {
 			rs[600].GlobalSeq--
 			return rs
-		}, ErrDuplicate, ""},
+		}, ordered.ErrDuplicate, ""},
 		"torn": {func(rs []record.Record) []record.Record {
 			i := find(record.TypeTradeExecuted, 30)
 			return rs[:i+1]
-		}, ErrTorn, "lack the end"},
+		}, ordered.ErrTorn, "lack the end"},
 		"unknown type": {func(rs []record.Record) []record.Record {
 			rs[700].Type = 99
 			return rs
@@ -248,43 +249,43 @@ func TestDamageIsFound(t *testing.T) {
 		"balance": {func(rs []record.Record) []record.Record {
 			rs[find(record.TypeAccountUpdate, 40)].AccountUpdate().Balance++
 			return rs
-		}, core.ErrReplay, "balance is"},
+		}, ordered.ErrReplay, "balance is"},
 		"position": {func(rs []record.Record) []record.Record {
 			rs[find(record.TypeAccountUpdate, 41)].AccountUpdate().LongToday++
 			return rs
-		}, core.ErrReplay, "long_today is"},
+		}, ordered.ErrReplay, "long_today is"},
 		"trade volume": {func(rs []record.Record) []record.Record {
 			rs[find(record.TypeTradeExecuted, 20)].TradeExecuted().Volume++
 			return rs
-		}, core.ErrReplay, ""},
+		}, ordered.ErrReplay, ""},
 		"trade price": {func(rs []record.Record) []record.Record {
 			rs[find(record.TypeTradeExecuted, 20)].TradeExecuted().Price++
 			return rs
-		}, core.ErrReplay, "price"},
+		}, ordered.ErrReplay, "price"},
 		"fee": {func(rs []record.Record) []record.Record {
 			rs[find(record.TypeTradeExecuted, 20)].TradeExecuted().TakerFee++
 			return rs
-		}, core.ErrReplay, "stated as"},
+		}, ordered.ErrReplay, "stated as"},
 		"cancelled volume": {func(rs []record.Record) []record.Record {
 			rs[find(record.TypeOrderCancel, 20)].OrderCancel().Volume++
 			return rs
-		}, core.ErrReplay, "lots left is"},
+		}, ordered.ErrReplay, "lots left is"},
 		"amended from": {func(rs []record.Record) []record.Record {
 			rs[find(record.TypeOrderAmend, 20)].OrderAmend().OldVolume++
 			return rs
-		}, core.ErrReplay, "stated as"},
+		}, ordered.ErrReplay, "stated as"},
 		"settlement": {func(rs []record.Record) []record.Record {
 			rs[find(record.TypeSettlement, 3)].Settlement().Previous++
 			return rs
-		}, core.ErrReplay, "previous settlement price"},
+		}, ordered.ErrReplay, "previous settlement price"},
 		"deposit": {func(rs []record.Record) []record.Record {
 			rs[find(record.TypeDeposit, 3)].CashMove().Amount++
 			return rs
-		}, core.ErrReplay, "balance is"},
+		}, ordered.ErrReplay, "balance is"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			rs := c.damage(slices.Clone(clean))
-			_, err := Run(t.Context(), &Slice{Records: rs})
+			_, err := Run(t.Context(), &ordered.Slice{Records: rs})
 			if !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.says) {
 				t.Fatalf("error %v; want one that wraps %q and says %q", err, c.want, c.says)
 			}
@@ -303,26 +304,26 @@ func TestTornEndLeavesWholeState(t *testing.T) {
 	for records[last].Type != record.TypeTradeExecuted {
 		last--
 	}
-	b, err := Run(t.Context(), &Slice{Records: records[:last+1]})
-	if !errors.Is(err, ErrTorn) {
-		t.Fatalf("error %v, want ErrTorn", err)
+	b, err := Run(t.Context(), &ordered.Slice{Records: records[:last+1]})
+	if !errors.Is(err, ordered.ErrTorn) {
+		t.Fatalf("error %v, want ordered.ErrTorn", err)
 	}
 	whole := records[:b.GlobalSeq()]
 	if whole[len(whole)-1].Flags&record.FlagLast == 0 {
 		t.Fatalf("record %d does not end a transaction", b.GlobalSeq())
 	}
-	if _, err := b.Exchange(gateway.New(newSink(b.GlobalSeq()), gateway.Options{})); !errors.Is(err, ErrTorn) {
+	if _, err := b.Exchange(gateway.New(newSink(b.GlobalSeq()), gateway.Options{})); !errors.Is(err, ordered.ErrTorn) {
 		t.Fatalf("a torn rebuild was allowed to go on: %v", err)
 	}
 }
 
 func TestFinishRefusesAnotherOutbox(t *testing.T) {
 	f := newFlow(t, 6)
-	b, err := Run(t.Context(), &Slice{Records: f.sink.Records()})
+	b, err := Run(t.Context(), &ordered.Slice{Records: f.sink.Records()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.Exchange(gateway.New(newSink(b.GlobalSeq()+1), gateway.Options{})); !errors.Is(err, core.ErrReplay) {
+	if _, err := b.Exchange(gateway.New(newSink(b.GlobalSeq()+1), gateway.Options{})); !errors.Is(err, ordered.ErrReplay) {
 		t.Fatalf("error %v, want one that names the outbox's position", err)
 	}
 }
@@ -333,8 +334,8 @@ func TestMergeOverlap(t *testing.T) {
 		f.step()
 	}
 	records := f.sink.Records()
-	tail := &Slice{Records: records[len(records)/2:]}
-	b, err := Run(t.Context(), Merge(append(streams(records[:len(records)*3/4]), tail)...))
+	tail := &ordered.Slice{Records: records[len(records)/2:]}
+	b, err := Run(t.Context(), ordered.Merge(append(streams(records[:len(records)*3/4]), tail)...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -343,22 +344,22 @@ func TestMergeOverlap(t *testing.T) {
 	}
 	other := slices.Clone(records)
 	other[len(records)/2].Time++
-	if _, err := Run(t.Context(), Merge(&Slice{Records: records}, &Slice{Records: other})); !errors.Is(err, record.ErrCorrupt) {
+	if _, err := Run(t.Context(), ordered.Merge(&ordered.Slice{Records: records}, &ordered.Slice{Records: other})); !errors.Is(err, record.ErrCorrupt) {
 		t.Fatalf("two different records of one number: error %v", err)
 	}
 }
 
 func TestMergeOfNothing(t *testing.T) {
-	if _, err := Merge(&Slice{}, &Slice{}).Next(); !errors.Is(err, io.EOF) {
+	if _, err := ordered.Merge(&ordered.Slice{}, &ordered.Slice{}).Next(); !errors.Is(err, io.EOF) {
 		t.Fatalf("error %v, want EOF", err)
 	}
 	broken := errors.New("broken")
-	if _, err := Run(t.Context(), Merge(&Slice{}, failing{broken})); !errors.Is(err, broken) {
+	if _, err := Run(t.Context(), ordered.Merge(&ordered.Slice{}, failing{broken})); !errors.Is(err, broken) {
 		t.Fatalf("error %v, want the source's", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := Run(ctx, &Slice{}); !errors.Is(err, context.Canceled) {
+	if _, err := Run(ctx, &ordered.Slice{}); !errors.Is(err, context.Canceled) {
 		t.Fatalf("error %v, want the context's", err)
 	}
 }

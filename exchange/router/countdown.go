@@ -6,6 +6,9 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 )
 
+// origin is what monotonic times are relative to.
+var origin = time.Now()
+
 // CancelAfter is Exchange.CancelAfter.
 func (r *Router) CancelAfter(c *core.Countdown) (res core.Receipt, wasRunning bool) {
 	res = r.receipt(func(now int64, e *core.Exchange) (res core.Receipt) {

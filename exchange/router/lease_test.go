@@ -8,11 +8,12 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // leased returns a router that calls during in the middle of each request.
-func leased(t *testing.T, lease *Lease, during func()) (*Router, *core.Exchange) {
+func leased(t *testing.T, lease *lease.Lease, during func()) (*Router, *core.Exchange) {
 	e := core.New(gateway.New(gateway.NewMemory(1000, 0), gateway.Options{HeadroomRecords: -1}))
 	if _, err := e.ListInstrument(1, terms()); err != nil {
 		t.Fatal(err)
@@ -26,7 +27,7 @@ func leased(t *testing.T, lease *Lease, during func()) (*Router, *core.Exchange)
 // A router takes requests only while it holds its lease. If the lease ends during a request, the request is executed, and its
 // sender is told to check the outcome.
 func TestLease(t *testing.T) {
-	lease, during := &Lease{}, func() {}
+	lease, during := &lease.Lease{}, func() {}
 	r, e := leased(t, lease, func() { during() })
 	order := core.NewOrder{Instrument: record.MustSymbol("X"), Account: 1, Side: record.Buy, Offset: record.Open, Price: 1000, Volume: 1}
 	requests := map[string]func() risk.Reason{
@@ -61,24 +62,22 @@ func TestLease(t *testing.T) {
 }
 
 func TestAnAnswerWaitsForAnExpiredLease(t *testing.T) {
-	extend := func(l *Lease) { l.Extend(time.Now().Add(time.Second)) }
+	extend := func(l *lease.Lease) { l.Extend(time.Now().Add(time.Second)) }
 	for name, c := range map[string]struct {
-		then  func(*Lease, *Router)
+		then  func(*lease.Lease, *Router)
 		want  risk.Reason
 		after time.Duration
 	}{
-		"renewed":                   {func(l *Lease, _ *Router) { extend(l) }, risk.OK, 0},
-		"renewed, then handed over": {func(l *Lease, r *Router) { extend(l); r.Close(); l.End() }, risk.OK, 0},
-		"ended":                     {func(l *Lease, _ *Router) { l.End() }, risk.Uncertain, 0},
-		"ended, then active again":  {func(l *Lease, _ *Router) { l.End(); extend(l) }, risk.Uncertain, 0},
-		"renewed by a stale answer": {func(l *Lease, _ *Router) { l.Extend(time.Now()) }, risk.Uncertain, 3 * time.Second},
-		"never renewed":             {func(*Lease, *Router) {}, risk.Uncertain, 3 * time.Second},
+		"renewed":                   {func(l *lease.Lease, _ *Router) { extend(l) }, risk.OK, 0},
+		"renewed, then handed over": {func(l *lease.Lease, r *Router) { extend(l); r.Close(); l.End() }, risk.OK, 0},
+		"ended":                     {func(l *lease.Lease, _ *Router) { l.End() }, risk.Uncertain, 0},
+		"ended, then active again":  {func(l *lease.Lease, _ *Router) { l.End(); extend(l) }, risk.Uncertain, 0},
+		"renewed by a stale answer": {func(l *lease.Lease, _ *Router) { l.Extend(time.Now()) }, risk.Uncertain, 3 * time.Second},
+		"never renewed":             {func(*lease.Lease, *Router) {}, risk.Uncertain, 3 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			defer func(was time.Time) { origin = was }(origin)
 			synctest.Test(t, func(t *testing.T) {
-				origin = time.Now()
-				lease, stall := &Lease{}, time.Duration(0)
+				lease, stall := &lease.Lease{}, time.Duration(0)
 				r, e := leased(t, lease, func() { time.Sleep(stall); stall = 0 })
 				extend(lease)
 				r.OpenAccount(1)

@@ -13,6 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -27,7 +28,7 @@ type Router struct {
 	ex     *core.Exchange // nil until Start and after Close
 	clock  func() int64
 	last   int64        // time of the last request; times never go back
-	lease  *Lease       // nil without a standby
+	lease  *lease.Lease // nil without a standby
 	copier *core.Copier // nil unless Snapshot is fixing markets
 
 	// control is locked before mu by every change but an order, an amend or a cancel. Snapshot holds it until the
@@ -52,7 +53,7 @@ func New(clock func() int64) *Router {
 }
 
 // Bind makes the router accept requests only while the lease is valid. Call it before Start.
-func (r *Router) Bind(l *Lease) { r.lease = l }
+func (r *Router) Bind(l *lease.Lease) { r.lease = l }
 
 // Start begins to pass requests to ex. From then on, only the Router may use ex.
 func (r *Router) Start(ex *core.Exchange) {
@@ -218,7 +219,7 @@ const renewalWaitMax = 3 * time.Second
 
 // awaitRenewal reports whether the lease becomes valid again. An executed request is then as safe as a new one.
 func (r *Router) awaitRenewal() bool {
-	renewal := r.lease.renewal()
+	renewal := r.lease.Renewal()
 	r.mu.Unlock()
 	defer r.mu.Lock()
 	select {

@@ -11,6 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -221,7 +222,7 @@ func TestNames(t *testing.T) {
 	if fmt.Sprint(got) != want {
 		t.Errorf("%v, want %s", got, want)
 	}
-	b, err := rebuild.Run(t.Context(), &rebuild.Slice{Records: records})
+	b, err := rebuild.Run(t.Context(), &ordered.Slice{Records: records})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,9 +17,10 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/access"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/internal/recovery/lease"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // aged is the backend of a standby.
@@ -76,8 +77,8 @@ func TestEveryRoleGetsTheSameThroughBothExchanges(t *testing.T) {
 	}
 	serve := func(partner grpc.ClientConnInterface) (*Server, string) {
 		s, err := New(Options{TLS: identitytest.Source(t, ca, self), Partner: partner, Pair: struct {
-			pb.UnimplementedPairServer
-			pb.UnimplementedTakeoverServer
+			recorderpb.UnimplementedPairServer
+			recorderpb.UnimplementedTakeoverServer
 		}{}})
 		if err != nil {
 			t.Fatal(err)
@@ -94,7 +95,7 @@ func TestEveryRoleGetsTheSameThroughBothExchanges(t *testing.T) {
 	standby, standbyAt := serve(dial(direct, self))
 	stale, staleAt := serve(dial(direct, self))
 	_, startingAt := serve(dial(direct, self))
-	lease := new(router.Lease)
+	lease := new(lease.Lease)
 	lease.Extend(time.Now().Add(time.Hour))
 	mirror := startWith(t, Options{}, func(c *exchange.Config) { c.Lease = lease }).x
 	lease.End() // it answers only queries

@@ -20,6 +20,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -35,10 +36,10 @@ func (s *Server) methods() (all []string) {
 
 func TestEveryMethodStandsInTheTable(t *testing.T) {
 	s, err := New(Options{Pair: struct {
-		pb.UnimplementedPairServer
-		pb.UnimplementedTakeoverServer
+		recorderpb.UnimplementedPairServer
+		recorderpb.UnimplementedTakeoverServer
 		storagepb.UnimplementedRelayServer
-	}{}, Sites: pb.UnimplementedSitesServer{}})
+	}{}, Sites: recorderpb.UnimplementedSitesServer{}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,8 +12,10 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/exchange/role"
 	"github.com/countinghouse/countinghouse/exchange/server/metrics"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -332,16 +334,16 @@ func (c *control) Role(context.Context, *pb.RoleRequest) (*pb.RoleResponse, erro
 		return nil, statusOf(risk.Unavailable, "")
 	}
 	stats := now.backend.Stats()
-	out := &pb.RoleResponse{
-		Active: now.active, Stale: now.stale(), Refusal: c.refusal(), GlobalSeq: stats.Outbox.Published, LagRecords: stats.Subscriber.LagRecords,
-		UnsavedRecords: stats.Outbox.Published - min(stats.Outbox.Published, stats.Checkpoint.Newest), CheckpointSeconds: metrics.CheckpointAge(&stats),
-	}
+	own := pairhost.Role{Active: now.active, Stale: now.stale(), Refusal: c.refusal(), GlobalSeq: stats.Outbox.Published, LagRecords: stats.Subscriber.LagRecords}
 	if x, delivers := now.backend.(interface{ Stall() time.Duration }); delivers {
-		out.StalledSeconds = x.Stall().Seconds()
+		own.Stalled = x.Stall()
 	}
 	if c.options.Describe != nil {
-		c.options.Describe(out)
+		c.options.Describe(&own)
 	}
+	out := role.Response(own)
+	out.UnsavedRecords = stats.Outbox.Published - min(stats.Outbox.Published, stats.Checkpoint.Newest)
+	out.CheckpointSeconds = metrics.CheckpointAge(&stats)
 	return out, nil
 }
 

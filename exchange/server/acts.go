@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/calls/author"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // act is who makes an administrative call, and why. The zero value records nothing.
@@ -83,9 +84,9 @@ func (s *Server) final(ctx context.Context, globalSeq uint64) bool {
 
 // deeds are the administrative calls that write no record of their own.
 var deeds = map[string]string{
-	pb.Pair_Handover_FullMethodName:       "asked for a handover",
-	pb.Takeover_AcceptLoss_FullMethodName: "asked to accept a loss",
-	pb.Sites_Switch_FullMethodName:        "asked for a switch to the other site",
+	recorderpb.Pair_Handover_FullMethodName:       "asked for a handover",
+	recorderpb.Takeover_AcceptLoss_FullMethodName: "asked to accept a loss",
+	recorderpb.Sites_Switch_FullMethodName:        "asked for a switch to the other site",
 }
 
 // actUnary is an interceptor that records deeds. It also withholds an answer with not_durable if this exchange is no longer

@@ -15,6 +15,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // journaled is a backend whose journal is a function.
@@ -103,10 +104,10 @@ func TestATakeoverThatIsAnsweredEarlyIsStillRecorded(t *testing.T) {
 		t.Fatal(err)
 	}
 	before, started := active.x.Published(), make(chan error, 1)
-	info := &grpc.UnaryServerInfo{FullMethod: pb.Takeover_AcceptLoss_FullMethodName}
-	_, err := standby.server.actUnary(t.Context(), &pb.AcceptLossRequest{Reason: "gone"}, info, func(context.Context, any) (any, error) {
+	info := &grpc.UnaryServerInfo{FullMethod: recorderpb.Takeover_AcceptLoss_FullMethodName}
+	_, err := standby.server.actUnary(t.Context(), &recorderpb.AcceptLossRequest{Reason: "gone"}, info, func(context.Context, any) (any, error) {
 		go func() { started <- standby.server.Start(active.x) }()
-		return new(pb.AcceptLossResponse), nil
+		return new(recorderpb.AcceptLossResponse), nil
 	})
 	if err = errors.Join(err, <-started); err != nil || active.x.Published() == before {
 		t.Errorf("nothing is recorded: %v", err)

@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/server/metrics"
 	"github.com/countinghouse/countinghouse/exchange/server/quota"
+	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -39,7 +40,7 @@ var queries = map[string]bool{
 type backendState struct {
 	backend Backend
 	active  bool          // it accepts requests, not only queries
-	lease   *router.Lease // of an active exchange in a pair
+	lease   *lease.Lease  // of an active exchange in a pair
 	over    chan struct{} // closed when the backend is replaced
 	money   order.Set     // only the currency is used
 	epoch   uint32        // see pb.OrderResponse; 0 unless it is active

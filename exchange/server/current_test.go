@@ -17,8 +17,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 )
 
 // counting counts the calls that a connection carries.
@@ -62,7 +62,7 @@ func TestTheActiveExchangeAnswersWhatMustBeCurrent(t *testing.T) {
 	other := &counting{ClientConnInterface: f.conn}
 	conn := serveStandby(t, other, f.x)
 
-	var lease router.Lease
+	var lease lease.Lease
 	lease.Extend(time.Now().Add(time.Hour))
 	cutOff := startWith(t, Options{Partner: other}, func(c *exchange.Config) { c.Lease = &lease })
 	lease.End()

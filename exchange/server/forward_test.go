@@ -13,7 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/router"
+	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 )
 
 // slow is a peer exchange that answers orders slowly.
@@ -52,7 +52,7 @@ func (a address) String() string  { return string(a) }
 // An exchange that has handed over waits for the other one's answer, for example to a durable order. It gives up once
 // it is active again itself.
 func TestAnswersFromThePartnerAreWaitedFor(t *testing.T) {
-	lease := new(router.Lease)
+	lease := new(lease.Lease)
 	f := startEmpty(t, Options{Partner: slow{takes: 3 * answerMax}}, func(c *exchange.Config) { c.Lease = lease })
 	if out := f.submit(t, buy()); out.State != pb.OrderState_ORDER_STATE_RESTING {
 		t.Errorf("%v", out)
@@ -86,7 +86,7 @@ func (d *dying) Invoke(_ context.Context, _ string, _, _ any, options ...grpc.Ca
 // A query whose answer is lost with an exchange is asked again. Money must not be moved twice.
 func TestQueriesAreRepeatedOnThePartner(t *testing.T) {
 	other := new(dying)
-	f := startEmpty(t, Options{Partner: other}, func(c *exchange.Config) { c.Lease = new(router.Lease) })
+	f := startEmpty(t, Options{Partner: other}, func(c *exchange.Config) { c.Lease = new(lease.Lease) })
 	for what, call := range map[string]func() error{
 		"account": func() error {
 			_, err := f.money.Account(t.Context(), &pb.AccountRequest{Account: 1, Current: true})

@@ -12,7 +12,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/router"
+	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 )
 
 // losesSecondAnswer is a connection to the active exchange.
@@ -35,7 +35,7 @@ func (*losesSecondAnswer) NewStream(context.Context, *grpc.StreamDesc, string, .
 
 func TestNoRequestOvertakesAnUncertainOneInASessionInOrder(t *testing.T) {
 	partner := &losesSecondAnswer{ClientConnInterface: start(t, Options{}).conn}
-	standby := startEmpty(t, Options{Partner: partner}, func(c *exchange.Config) { c.Lease = new(router.Lease) })
+	standby := startEmpty(t, Options{Partner: partner}, func(c *exchange.Config) { c.Lease = new(lease.Lease) })
 	s, err := standby.entry.Session(metadata.AppendToOutgoingContext(t.Context(), pb.InOrderKey, "1"))
 	if err != nil {
 		t.Fatal(err)

@@ -18,9 +18,9 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
@@ -103,10 +103,10 @@ func (w *cable) hold(n int) (deliver func()) {
 type relayed struct {
 	cable
 	near, far           *fixture
-	nearLease, farLease router.Lease
+	nearLease, farLease lease.Lease
 }
 
-func grant(l *router.Lease) { l.Extend(time.Now().Add(time.Hour)) }
+func grant(l *lease.Lease) { l.Extend(time.Now().Add(time.Hour)) }
 
 func startRelayed(t *testing.T, near Options) *relayed {
 	p := &relayed{cable: cable{called: make(chan struct{})}}
@@ -341,7 +341,7 @@ func TestARelayActsForItsCallerOnly(t *testing.T) {
 		}
 	}
 	active := serve(start(t, Options{}).x, nil)
-	standby := serve(startEmpty(t, Options{}, func(c *exchange.Config) { c.Lease = new(router.Lease) }).x, active(self))
+	standby := serve(startEmpty(t, Options{}, func(c *exchange.Config) { c.Lease = new(lease.Lease) }).x, active(self))
 	for participant, want := range map[string]string{"": "", "stranger": "not-your-account"} {
 		entry := pb.NewOrderEntryClient(standby(identity.Identity{Cluster: "test", Role: identity.Trader, Participant: participant}))
 		if got, err := entry.Submit(t.Context(), buy()); err != nil || got.RejectReason != want {

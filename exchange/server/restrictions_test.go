@@ -12,8 +12,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 )
 
 // storeAtOnce makes records durable as soon as somebody waits for them.
@@ -246,7 +246,7 @@ func TestSetLimits(t *testing.T) {
 // During a takeover a request is retried until one exchange accepts it. The other must not count the retries against
 // the rate limit.
 func TestPaceDuringTakeover(t *testing.T) {
-	lease := new(router.Lease)
+	lease := new(lease.Lease)
 	lease.Extend(time.Now().Add(time.Hour))
 	f := startEmpty(t, Options{}, func(c *exchange.Config) { c.Lease = lease })
 	f.storeAtOnce()

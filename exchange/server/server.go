@@ -36,7 +36,9 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
 	"github.com/countinghouse/countinghouse/internal/calls/hangup"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -76,15 +78,15 @@ type Options struct {
 	// ReaderAge is how long a connection of ServeReaders lasts. Default 30 s.
 	ReaderAge time.Duration
 	// Pair, if set, serves the calls of the cluster's other exchange. It answers even before Start. It may also be a
-	// pb.TakeoverServer and a storagepb.RelayServer.
-	Pair pb.PairServer
+	// recorderpb.TakeoverServer and a storagepb.RelayServer.
+	Pair recorderpb.PairServer
 	// Describe, if set, adds the pair's state to the answer of Control.Role.
-	Describe func(*pb.RoleResponse)
+	Describe func(*pairhost.Role)
 	// Partner, if set, is the connection to the other exchange. Requests that this one cannot accept are forwarded
 	// there.
 	Partner grpc.ClientConnInterface
 	// Sites, if set, serves a second site. It answers even before Start, but Switch only at the active exchange.
-	Sites pb.SitesServer
+	Sites recorderpb.SitesServer
 	// Refusal, if set, returns why neither exchange of this site takes requests, or "".
 	Refusal func() string
 	// Metrics are served together with the server's own, even before Start.
@@ -218,16 +220,16 @@ func (s *Server) serving(age time.Duration) *grpc.Server {
 	pb.RegisterOperationsServer(g, &operations{Server: s})
 	pb.RegisterControlServer(g, &control{Server: s})
 	if s.options.Pair != nil {
-		pb.RegisterPairServer(g, s.options.Pair)
+		recorderpb.RegisterPairServer(g, s.options.Pair)
 	}
-	if takeover, is := s.options.Pair.(pb.TakeoverServer); is {
-		pb.RegisterTakeoverServer(g, takeover)
+	if takeover, is := s.options.Pair.(recorderpb.TakeoverServer); is {
+		recorderpb.RegisterTakeoverServer(g, takeover)
 	}
 	if relay, is := s.options.Pair.(storagepb.RelayServer); is {
 		storagepb.RegisterRelayServer(g, relay)
 	}
 	if s.options.Sites != nil {
-		pb.RegisterSitesServer(g, s.options.Sites)
+		recorderpb.RegisterSitesServer(g, s.options.Sites)
 	}
 	grpc_health_v1.RegisterHealthServer(g, leasedHealth{s.health, &s.x})
 	reflection.Register(g)
@@ -256,7 +258,7 @@ func (s *Server) setHealth(status grpc_health_v1.HealthCheckResponse_ServingStat
 // admit rejects calls to the exchange's own services that the current backend cannot answer.
 func (s *Server) admit(method string) error {
 	service := serviceOf(method)
-	if !slices.Contains(services, service) && method != pb.Sites_Switch_FullMethodName {
+	if !slices.Contains(services, service) && method != recorderpb.Sites_Switch_FullMethodName {
 		return nil
 	}
 	switch t := s.x.Load(); {

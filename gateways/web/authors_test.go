@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/calls/author"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -61,7 +62,7 @@ func TestAuthorsAndRejectionsAreStored(t *testing.T) {
 	as := func(id identity.Identity, address string, peer identity.Identity) *grpc.ClientConn {
 		return dial(t, address, identitytest.Source(t, s.ca, id).Client(peer))
 	}
-	active := w.Serve(t, server.Options{TLS: identitytest.Source(t, s.ca, exchangeID), Pair: pb.UnimplementedPairServer{}})
+	active := w.Serve(t, server.Options{TLS: identitytest.Source(t, s.ca, exchangeID), Pair: recorderpb.UnimplementedPairServer{}})
 	partner, err := server.New(server.Options{TLS: identitytest.Source(t, s.ca, exchangeID), Partner: as(exchangeID, active, exchangeID)})
 	ok(nil, err)
 	l := listen(t)
@@ -83,7 +84,7 @@ func TestAuthorsAndRejectionsAreStored(t *testing.T) {
 	ok(pb.NewAccountsClient(as(operator, active, exchangeID)).Withdraw(forged, &pb.CashRequest{Account: 3, Amount: 1}))
 	ok(pb.NewParticipantsClient(as(alice, s.exchange, exchangeID)).SetTrading(ctx, &pb.SetTradingRequest{Account: 3, Trading: pb.Trading_TRADING_STOPPED}))
 	ok(pb.NewParticipantsClient(as(operator, active, exchangeID)).SetLimits(ctx, &pb.SetLimitsRequest{Participant: "alice", OrderLots: new(int64(5))}))
-	pb.NewPairClient(as(operator, active, exchangeID)).Handover(ctx, &pb.HandoverRequest{Reason: "new disk"})
+	recorderpb.NewPairClient(as(operator, active, exchangeID)).Handover(ctx, &recorderpb.HandoverRequest{Reason: "new disk"})
 
 	owner := pb.NewOrderEntryClient(as(nobody, s.exchange, exchangeID))
 	ok(owner.Submit(ctx, &pb.SubmitRequest{Instrument: "no such", Account: 1, Side: 99, Price: "1 2", ClientOrderId: 6}))

@@ -31,6 +31,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/exchange/inquiry"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/gateways/fapi"
 	"github.com/countinghouse/countinghouse/gateways/fix"
@@ -125,7 +126,7 @@ func New(o Options) (*Server, error) {
 		grpc.ForceServerCodecV2(frames{}), grpc.MaxRecvMsgSize(messageBytesMax), grpc.StreamInterceptor(s.gate),
 		grpc.UnknownServiceHandler(s.forward),
 	)
-	s.feed = feed.NewServer(feed.Source{Storage: o.Storage, Exchange: o.Exchange}, s.viewer)
+	s.feed = feed.NewServer(feed.Source{Storage: o.Storage, Exchange: inquiry.Over(o.Exchange)}, s.viewer)
 	s.feed.Register(s.grpc)
 	s.metrics.registry.MustRegister(s.feed.Metrics())
 	paths, err := s.paths()

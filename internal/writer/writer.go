@@ -14,9 +14,9 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 	"github.com/countinghouse/countinghouse/internal/shards/census"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/record"
@@ -55,7 +55,7 @@ type Writer struct {
 	embedded *engine.Embedded // nil with Options.Shards
 	shards   string
 	levels   *census.Levels
-	lease    *router.Lease // nil for a lone writer
+	lease    *lease.Lease // nil for a lone writer
 
 	mu sync.Mutex // never held while waiting for storage
 	Encoder

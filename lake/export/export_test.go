@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/laketest"
@@ -654,8 +655,8 @@ func TestAHistoryCutOnALaterDay(t *testing.T) {
 	for records[len(records)-1].Flags&record.FlagLast != 0 { // tear a transaction
 		records = records[:len(records)-1]
 	}
-	b, err := rebuild.Run(t.Context(), &rebuild.Slice{Records: records})
-	if !errors.Is(err, rebuild.ErrTorn) {
+	b, err := rebuild.Run(t.Context(), &ordered.Slice{Records: records})
+	if !errors.Is(err, ordered.ErrTorn) {
 		t.Fatal(err)
 	}
 	records = append(records, b.Cut(records[len(records)-1].Time+int64(24*time.Hour))...)

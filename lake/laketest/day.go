@@ -12,6 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/router"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/lab/orderflow/player"
 	"github.com/countinghouse/countinghouse/lab/orderflow/synthetic"
 	"github.com/countinghouse/countinghouse/record"
@@ -139,7 +140,7 @@ func Parts(records []record.Record, n int) (parts [][]record.Record) {
 // Rebuild returns the exchange that results from the records.
 func Rebuild(t testing.TB, records []record.Record) *core.Exchange {
 	t.Helper()
-	b, err := rebuild.Run(t.Context(), &rebuild.Slice{Records: records})
+	b, err := rebuild.Run(t.Context(), &ordered.Slice{Records: records})
 	if err != nil {
 		t.Fatal(err)
 	}

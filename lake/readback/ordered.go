@@ -7,14 +7,14 @@ import (
 	"io"
 	"slices"
 
-	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // Ordered yields records in the order of their global sequence numbers. The caller must
 // close it.
 type Ordered struct {
-	rebuild.Source
+	ordered.Source
 	runs []*cursor
 }
 
@@ -47,11 +47,11 @@ func (c *Contents) Ordered(ctx context.Context, after, through uint64, check fun
 	if err != nil {
 		return nil, errors.Join(err, o.Close())
 	}
-	sources := make([]rebuild.Source, len(o.runs))
+	sources := make([]ordered.Source, len(o.runs))
 	for i, h := range o.runs {
 		sources[i] = source{h}
 	}
-	o.Source = rebuild.Merge(sources...)
+	o.Source = ordered.Merge(sources...)
 	return o, nil
 }
 
@@ -87,7 +87,7 @@ func (o *Ordered) Close() (err error) {
 
 type source struct{ *cursor }
 
-// Next implements rebuild.Source.
+// Next implements ordered.Source.
 func (s source) Next() (*record.Record, error) {
 	more, err := s.next()
 	if err != nil {

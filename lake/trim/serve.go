@@ -14,11 +14,11 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/access"
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // partBytes is the size of a part of a checkpoint.

@@ -17,7 +17,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
@@ -26,6 +25,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 func TestMain(m *testing.M) { laketest.Main(m) }

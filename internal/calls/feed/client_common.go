@@ -13,11 +13,12 @@ import (
 
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 )
 
 // OfClusters returns a client of the common feed that reads the shards of the clusters in a file.
-func OfClusters(path string, log *slog.Logger) (*Client, error) {
-	common, err := OpenCommon(clusters.List{Path: path}, log)
+func OfClusters(path string, dial catalog.DialExchange, log *slog.Logger) (*Client, error) {
+	common, err := OpenCommon(clusters.List{Path: path}, dial, log)
 	if err != nil {
 		return nil, err
 	}

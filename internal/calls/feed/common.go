@@ -11,12 +11,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/countinghouse/countinghouse/exchange/connect"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 )
@@ -43,11 +43,13 @@ type Common struct {
 	log     *slog.Logger
 	running sync.WaitGroup
 	lookups lookupCounts
+
+	dialExchange catalog.DialExchange
 }
 
 // OpenCommon fails only if the file is wrong. A cluster whose shard map or certificate is missing is absent until they come.
-func OpenCommon(list clusters.List, log *slog.Logger) (*Common, error) {
-	c := &Common{log: log, implied: list.Implied}
+func OpenCommon(list clusters.List, dial catalog.DialExchange, log *slog.Logger) (*Common, error) {
+	c := &Common{log: log, implied: list.Implied, dialExchange: dial}
 	follower, err := clusters.Follow(list, clusters.Members[*cluster]{Open: c.open, Close: func(cl *cluster) { cl.retire() }}, log)
 	if err != nil {
 		return nil, err
@@ -222,12 +224,9 @@ func (c *Common) dial(ctx context.Context, cl *cluster, certificates *identity.S
 	if len(cl.Exchanges()) == 0 {
 		return source, nil
 	}
-	conn, err := connect.Dial(ctx, cl.Exchanges(), certificates)
-	if err != nil {
+	if source.Exchange, err = c.dialExchange(ctx, cl.Exchanges(), certificates); err != nil {
 		return nil, err
 	}
-	context.AfterFunc(ctx, func() { _ = conn.Close() }) // it has only read
-	source.Exchange = conn
 	return source, nil
 }
 

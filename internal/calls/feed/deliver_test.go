@@ -21,7 +21,7 @@ func tradesFor(t testing.TB, to consumer, n int) (*delivery, []step) {
 		t.Fatal(err)
 	}
 	instrument, u := record.MustSymbol("BTCUSD"), sel.units
-	u.scales[instrument], u.currency, u.foreign = &scale{tick: 1, decimals: 2}, assetOf("USD", 2), newForeign(Source{}, 1)
+	u.scales[instrument], u.currency, u.foreign = &scale{tick: 1, decimals: 2}, catalog.NewAsset("USD", 2), newForeign(Source{}, 1)
 	u.foreign.terms[instrument] = catalog.Terms{Lot: "0.001"}
 	var run []step
 	for i := range uint64(n) {

@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/countinghouse/countinghouse/exchange/clientid"
-	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/calls/wire"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
@@ -53,8 +52,8 @@ type converter struct {
 
 	// The units of the present record.
 	*scale
-	money *order.Asset // of balances
-	quote *order.Asset // of margins and fees
+	money *catalog.Asset // of balances
+	quote *catalog.Asset // of margins and fees
 
 	// Of the present record, if a foreign engine has written it.
 	terms   catalog.Terms
@@ -79,7 +78,7 @@ func (c *converter) learn(r *record.Record) {
 
 func (c *converter) price(ticks int64) string { return c.decimal(ticks*c.tick, c.decimals) }
 
-func (c *converter) amount(of *order.Asset, minorUnits int64) string {
+func (c *converter) amount(of *catalog.Asset, minorUnits int64) string {
 	return c.decimal(minorUnits, of.Decimals)
 }
 
@@ -242,7 +241,7 @@ func (c *converter) trade(e *feedpb.Event, r *record.Record, shown parts) *feedp
 	case c.units.foreign != nil:
 		t.Price, t.Volume, t.Quantity = c.price(b.Price), b.Volume, c.quantity(b.Volume, c.terms.Lot)
 	case c.Paired():
-		t.Price, t.Volume, t.Quantity = c.price(b.Price), b.Volume, c.Base.Format(b.Volume*c.BaseLot)
+		t.Price, t.Volume, t.Quantity = c.price(b.Price), b.Volume, c.amount(&c.Base, b.Volume*c.BaseLot)
 	default:
 		t.Price, t.Volume = c.price(b.Price), b.Volume
 	}
@@ -308,8 +307,8 @@ func (c *converter) update(b *record.AccountUpdate) *feedpb.AccountUpdate {
 	return u
 }
 
-func assetBalance(a *order.Asset, balance, locked int64) *feedpb.AssetBalance {
-	return &feedpb.AssetBalance{Asset: a.Name.String(), Balance: a.Format(balance), Locked: a.Format(locked)}
+func assetBalance(a *catalog.Asset, balance, locked int64) *feedpb.AssetBalance {
+	return &feedpb.AssetBalance{Asset: a.Name.String(), Balance: decimal(balance, a.Decimals), Locked: decimal(locked, a.Decimals)}
 }
 
 func (c *converter) transfer(b *record.CashMove) *feedpb.Transfer {

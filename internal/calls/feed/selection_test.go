@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -82,7 +83,7 @@ func TestWhoGetsCorrectionsActsAndRejections(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.units.scales[abc], s.units.currency = &scale{tick: 1}, assetOf("CNY", 2)
+		s.units.scales[abc], s.units.currency = &scale{tick: 1}, catalog.NewAsset("CNY", 2)
 		s.sight.since = map[uint64]uint64{1: never, 2: never}
 		s.sight.since[c.sees] = 0
 		tx, err := s.transaction(t.Context(), c.rs)

@@ -8,9 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/calls/resend"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -157,7 +155,7 @@ func (s *sight) lookUp(ctx context.Context, account uint64) (since uint64, err e
 	case s.Exchange == nil:
 		return never, status.Error(codes.FailedPrecondition, "the owners of some accounts were trimmed from the shards: follow through a gateway of the exchange")
 	}
-	if own, err := s.askExchange(ctx, account); !own {
+	if own, err := s.Exchange.Owns(ctx, s.Participant, account); !own {
 		return never, err
 	}
 	return 0, nil
@@ -176,18 +174,4 @@ func (s *sight) fromCatalog(ctx context.Context, account uint64) (since uint64, 
 		return 0, nil
 	}
 	return r.GlobalSeq, nil
-}
-
-func (s *sight) askExchange(ctx context.Context, account uint64) (own bool, err error) {
-	limited := func(err error) bool { return status.Code(err) == codes.ResourceExhausted }
-	err = resend.Loop{Again: limited}.Do(ctx, func(ctx context.Context) error {
-		answer, err := pb.NewAccountsClient(s.Exchange).Account(ctx, &pb.AccountRequest{Account: account, Limit: 1})
-		own = err == nil && answer.Participant == s.Participant
-		return err
-	})
-	if err == nil || resend.Reason(err) == "not-your-account" || resend.Reason(err) == "unknown-account" {
-		return own, nil
-	}
-	// The exchange's message may name the account.
-	return false, status.Errorf(codes.Unavailable, "the exchange does not tell the owner of an account (%s)", status.Code(err))
 }

@@ -2,6 +2,7 @@ package feed
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,8 +12,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 	exact "github.com/countinghouse/countinghouse/internal/writer/decimal"
@@ -21,19 +20,15 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
-const (
-	// shardWait is how long a shard has to answer before the exchange is asked instead.
-	shardWait = 2 * time.Second
-	// pageInstruments is the size of a page of the exchange's list. Orders wait while the exchange copies one.
-	pageInstruments = 2000
-)
+// shardWait is how long a shard has to answer before the exchange is asked instead.
+const shardWait = 2 * time.Second
 
 // scale has the units of an instrument's records. They never change for a name, not even after a delisting. A foreign
 // engine that changes a tick says in each transaction what its prices count; see record.PriceUnit.
 type scale struct {
 	tick     int64
 	decimals uint8
-	order.Pair
+	catalog.Pair
 }
 
 func decimal(units int64, decimals uint8) string {
@@ -45,15 +40,15 @@ func decimal(units int64, decimals uint8) string {
 type units struct {
 	Source
 	scales   map[record.Symbol]*scale // of the listed instruments
-	assets   map[record.Symbol]*order.Asset
-	currency *order.Asset
+	assets   map[record.Symbol]*catalog.Asset
+	currency *catalog.Asset
 	names    record.Names
 	foreign  *foreign // nil for the exchange
 	slabs    slabs
 }
 
 func newUnits(s Source) *units {
-	return &units{Source: s, scales: make(map[record.Symbol]*scale), assets: make(map[record.Symbol]*order.Asset)}
+	return &units{Source: s, scales: make(map[record.Symbol]*scale), assets: make(map[record.Symbol]*catalog.Asset)}
 }
 
 // mayBePair reports whether the TradingState after a stream's first listing may name assets.
@@ -69,7 +64,7 @@ func (u *units) learn(r *record.Record) {
 			u.scales[r.Instrument] = &scale{tick: int64(b.TickSize), decimals: b.Decimals}
 		}
 	case record.TypeTradingState:
-		u.learnPair(r.Instrument, order.FromState(r.TradingState()).Pair)
+		u.learnPair(r.Instrument, catalog.PairOf(r.TradingState()))
 		if r.TradingState().Delisted != 0 {
 			delete(u.scales, r.Instrument)
 		}
@@ -81,34 +76,28 @@ func (u *units) learn(r *record.Record) {
 		u.names.Learn(r)
 	case record.TypeAccountOpened:
 		if b := r.AccountOpened(); u.currency == nil && b.Currency[0] != 0 {
-			u.currency = assetOf(string(bytes.TrimRight(b.Currency[:], "\x00")), b.Decimals)
+			u.currency = catalog.NewAsset(string(bytes.TrimRight(b.Currency[:], "\x00")), b.Decimals)
 		}
 	}
 }
 
-func (u *units) learnPair(instrument record.Symbol, p order.Pair) {
+func (u *units) learnPair(instrument record.Symbol, p catalog.Pair) {
 	if s := u.scales[instrument]; s != nil {
 		s.Pair = p
 	}
 	u.assets[p.Base.Name], u.assets[p.Quote.Name] = &p.Base, &p.Quote
 }
 
-func assetOf(name string, decimals uint8) *order.Asset {
-	a := &order.Asset{Decimals: decimals}
-	copy(a.Name[:], name)
-	return a
-}
-
 func (u *units) scale(ctx context.Context, instrument record.Symbol) (*scale, error) {
 	return find(ctx, u, instrument, func() *scale { return u.scales[instrument] }, u.readScale)
 }
 
-func (u *units) asset(ctx context.Context, name record.Symbol) (*order.Asset, error) {
-	return find(ctx, u, name, func() *order.Asset { return u.assets[name] }, u.readAsset)
+func (u *units) asset(ctx context.Context, name record.Symbol) (*catalog.Asset, error) {
+	return find(ctx, u, name, func() *catalog.Asset { return u.assets[name] }, u.readAsset)
 }
 
-func (u *units) money(ctx context.Context) (*order.Asset, error) {
-	return find(ctx, u, accountStream, func() *order.Asset { return u.currency }, u.readCurrency)
+func (u *units) money(ctx context.Context) (*catalog.Asset, error) {
+	return find(ctx, u, accountStream, func() *catalog.Asset { return u.currency }, u.readCurrency)
 }
 
 // name returns the name of an instrument.
@@ -197,7 +186,7 @@ func (u *units) readScale(ctx context.Context, instrument record.Symbol) error {
 	}
 	u.scales[instrument] = &scale{tick: int64(listed.TickSize), decimals: listed.Decimals}
 	if state.Type == record.TypeTradingState {
-		u.learnPair(instrument, order.FromState(state.TradingState()).Pair)
+		u.learnPair(instrument, catalog.PairOf(state.TradingState()))
 	}
 	return nil
 }
@@ -266,47 +255,16 @@ func (u *units) readCurrency(ctx context.Context, stream record.Symbol) error {
 func (u *units) askExchange(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
-	req := &pb.InstrumentsRequest{Limit: pageInstruments}
-	for more := true; more; {
-		page, err := pb.NewMarketDataClient(u.Exchange).Instruments(ctx, req)
+	return u.Exchange.EachListed(ctx, func(l catalog.Listed) error {
+		instrument, err := u.names.Add(l.Name)
 		if err != nil {
 			return err
 		}
-		for _, in := range page.Instruments {
-			if err := u.learnListed(in, page.Currency); err != nil {
-				return err
-			}
-			req.AfterInstrument = in.Name
-		}
-		more = page.More
-	}
-	return nil
-}
-
-func (u *units) learnListed(in *pb.Instrument, currency string) error {
-	instrument, err := u.names.Add(in.Name)
-	if err != nil {
-		return err
-	}
-	tick, err := order.ParseTick(in.Tick)
-	if err != nil {
-		return err
-	}
-	var p order.Pair
-	if in.Base != "" {
-		p.Base = *assetOf(in.Base, decimalsOf(in.Lot))
-		if p.BaseLot, err = p.Base.Parse(in.Lot); err != nil {
-			return err
-		}
-	}
-	if in.Quote != "" && in.Quote != currency {
-		p.Quote = *assetOf(in.Quote, decimalsOf(in.TickValueDecimal)) // a quote asset has the decimals of the currency
-	} else {
-		u.currency = assetOf(currency, decimalsOf(in.TickValueDecimal))
-	}
-	u.scales[instrument] = &scale{tick: int64(tick.TickSize), decimals: tick.Decimals}
-	u.learnPair(instrument, p)
-	return nil
+		u.currency = cmp.Or(l.Currency, u.currency)
+		u.scales[instrument] = &scale{tick: l.Tick, decimals: l.Decimals}
+		u.learnPair(instrument, l.Pair)
+		return nil
+	})
 }
 
 func decimalsOf(amount string) uint8 {

@@ -11,6 +11,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // Account returns the command that opens, funds, adjusts and shows accounts.
@@ -115,7 +116,7 @@ func (d *Desk) show() *cobra.Command {
 			return d.eachAccount(cmd, args, func(ctx context.Context, c pb.AccountsClient, account uint64) (*pb.AccountResponse, error) {
 				options := []grpc.CallOption{readOnly{}, grpc.MaxCallRecvMsgSize(pb.AnswerBytesMax)}
 				a, err := c.Account(ctx, &pb.AccountRequest{Account: account, Current: true}, options...)
-				if err == nil || !strings.Contains(err.Error(), pb.ReplicaRefusal) {
+				if err == nil || !strings.Contains(err.Error(), recorderpb.ReplicaRefusal) {
 					return a, err
 				}
 				fmt.Fprintf(cmd.ErrOrStderr(), "account %d: this site is a replica, and may be behind\n", account)

@@ -16,10 +16,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // Desk says how the commands reach an exchange. The pointers lead to the values of flags.

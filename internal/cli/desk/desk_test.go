@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // script answers calls by their method's name, in order, and keeps the requests. Without an answer, a call is unavailable.
@@ -120,7 +121,7 @@ func TestPricesOfAnotherDayAreNoticed(t *testing.T) {
 }
 
 func TestAnOldAnswerOfTheReplicaIsShownAsOld(t *testing.T) {
-	at := &pb.SiteStatus{Trades: true, End: 105, OtherAddress: "b", SilenceSeconds: 0.7, Other: &pb.SiteStatus{Replica: true, End: 100}}
+	at := &recorderpb.SiteStatus{Trades: true, End: 105, OtherAddress: "b", SilenceSeconds: 0.7, Other: &recorderpb.SiteStatus{Replica: true, End: 100}}
 	if got := describeSites(at); !strings.Contains(got, "when it last answered 0.7 s ago: replica, 0 records") {
 		t.Error(got)
 	}

@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 const (

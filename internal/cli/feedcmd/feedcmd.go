@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/countinghouse/countinghouse/exchange/inquiry"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
@@ -85,7 +86,7 @@ func (f *flags) run(ctx context.Context, log *slog.Logger, p *output.Printer) (e
 		registry.MustRegister(server.TLS)
 		go server.TLS.Run(ctx)
 	}
-	server.Clusters, err = feed.OpenCommon(clusters.List{Path: f.clusters}, log)
+	server.Clusters, err = feed.OpenCommon(clusters.List{Path: f.clusters}, inquiry.Dial, log)
 	if err != nil {
 		return fmt.Errorf("%w: --clusters: %w", program.ErrUsage, err)
 	}

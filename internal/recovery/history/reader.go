@@ -7,7 +7,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/internal/recovery/task"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -31,7 +31,7 @@ const (
 // Reader yields the records of several streams in the order of their global sequence numbers. Next is not goroutine-safe.
 // Records from the shards stay valid; records from extra sources are valid as long as their source says.
 type Reader struct {
-	rebuild.Source
+	ordered.Source
 	close func()
 }
 
@@ -39,7 +39,7 @@ type Reader struct {
 func (s *Reader) Close() { s.close() }
 
 // Open starts to read parts of streams, and merges in the extra sources. The caller must close the Reader.
-func (s Source) Open(ctx context.Context, parts []Part, extra ...rebuild.Source) *Reader {
+func (s Source) Open(ctx context.Context, parts []Part, extra ...ordered.Source) *Reader {
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p Part) bool { return p.First > p.Seq })
 	wanted := roundRecords
 	if !s.Gentle {
@@ -60,7 +60,7 @@ func (s Source) Open(ctx context.Context, parts []Part, extra ...rebuild.Source)
 	for range min(max(round/scanRecords, scansMin), scansMax, len(parts)) {
 		scans.Go(f.serve)
 	}
-	return &Reader{Source: rebuild.Merge(sources...), close: func() {
+	return &Reader{Source: ordered.Merge(sources...), close: func() {
 		cancel()
 		_ = scans.Wait() // the streams return the errors
 		release()
@@ -108,7 +108,7 @@ func (f *fetcher) scan(p *portion) error {
 	case err != nil:
 		return fmt.Errorf("read %s from seq %d: %w", end.Symbol, p.seqs.FromSeq, err)
 	case missing != 0:
-		return fmt.Errorf("read %s: %d records of seq %d to %d did not arrive: %w", end.Symbol, missing, p.seqs.FromSeq, p.seqs.ToSeq, rebuild.ErrGap)
+		return fmt.Errorf("read %s: %d records of seq %d to %d did not arrive: %w", end.Symbol, missing, p.seqs.FromSeq, p.seqs.ToSeq, ordered.ErrGap)
 	}
 	return nil
 }

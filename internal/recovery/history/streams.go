@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -230,7 +230,7 @@ func (e Ends) CheckTrimmed(last map[record.Symbol]uint64) error {
 // trimmed reports whether any record was trimmed.
 func (e Ends) trimmed() bool { return e.CheckTrimmed(nil) != nil }
 
-// After returns the records that follow the given last seq of each stream. It fails with rebuild.ErrGap if a stream
+// After returns the records that follow the given last seq of each stream. It fails with ordered.ErrGap if a stream
 // ends before that seq. Once the shards are trimmed, a stream may be absent, because delisted ones leave. If it has
 // later records after all, the reader finds a gap.
 func (e Ends) After(last map[record.Symbol]uint64) ([]Part, error) {
@@ -238,7 +238,7 @@ func (e Ends) After(last map[record.Symbol]uint64) ([]Part, error) {
 	for i := range parts {
 		p := &parts[i]
 		if p.First += last[p.Symbol]; p.First > p.Seq+1 {
-			return nil, fmt.Errorf("%s ends with seq %d, and had %d records before: %w: restore the shard's data", p.Symbol, p.Seq, p.First-1, rebuild.ErrGap)
+			return nil, fmt.Errorf("%s ends with seq %d, and had %d records before: %w: restore the shard's data", p.Symbol, p.Seq, p.First-1, ordered.ErrGap)
 		}
 	}
 	if e.trimmed() {
@@ -246,7 +246,7 @@ func (e Ends) After(last map[record.Symbol]uint64) ([]Part, error) {
 	}
 	for _, sym := range sorted(last) {
 		if _, ok := e[sym]; !ok && last[sym] > 0 {
-			return nil, fmt.Errorf("no shard has %s, which had %d records before: %w: correct the shard map, or restore the shard's data", sym, last[sym], rebuild.ErrGap)
+			return nil, fmt.Errorf("no shard has %s, which had %d records before: %w: correct the shard map, or restore the shard's data", sym, last[sym], ordered.ErrGap)
 		}
 	}
 	return parts, nil
@@ -292,7 +292,7 @@ func (e *End) seqFrom(ctx context.Context, c Shards, first uint64, answered func
 		case err != nil:
 			return 0, err
 		case globalSeq == 0:
-			return 0, fmt.Errorf("the shard of %s ends with seq %d and lacks seq %d: %w: restore the shard's data", e.Symbol, e.Seq, middle, rebuild.ErrGap)
+			return 0, fmt.Errorf("the shard of %s ends with seq %d and lacks seq %d: %w: restore the shard's data", e.Symbol, e.Seq, middle, ordered.ErrGap)
 		case globalSeq < first:
 			low = middle + 1
 		default:

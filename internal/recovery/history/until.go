@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/internal/recovery/task"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -17,8 +17,8 @@ import (
 const sourceRecords = 1024
 
 // Until returns the follower's records up to the end of a final transaction, merged with the extra sources. If some are
-// missing, the Reader fails with rebuild.ErrGap. The caller must close it, and not use the follower until then.
-func (f *Follower) Until(ctx context.Context, through uint64, extra ...rebuild.Source) *Reader {
+// missing, the Reader fails with ordered.ErrGap. The caller must close it, and not use the follower until then.
+func (f *Follower) Until(ctx context.Context, through uint64, extra ...ordered.Source) *Reader {
 	ctx, cancel := context.WithCancel(ctx)
 	host := f.source.Host
 	p := &pipe{host: host, chunks: make(chan []record.Record, 1), taken: make(chan struct{}, 1)}
@@ -26,7 +26,7 @@ func (f *Follower) Until(ctx context.Context, through uint64, extra ...rebuild.S
 		p.err = f.send(ctx, through, func(rs []record.Record) error { return p.put(ctx, rs) })
 		close(p.chunks)
 	})
-	return &Reader{Source: rebuild.Merge(append(extra, p)...), close: func() {
+	return &Reader{Source: ordered.Merge(append(extra, p)...), close: func() {
 		cancel()
 		host.Join(ended)
 	}}
@@ -58,7 +58,7 @@ func (f *Follower) send(ctx context.Context, through uint64, yield client.Yield)
 	if errors.Is(err, done) {
 		return nil
 	}
-	return cmp.Or(err, fmt.Errorf("the stored records end or have a gap after %d, before %d: %w: correct the shard map, or restore the shard's data", f.through, through, rebuild.ErrGap))
+	return cmp.Or(err, fmt.Errorf("the stored records end or have a gap after %d, before %d: %w: correct the shard map, or restore the shard's data", f.through, through, ordered.ErrGap))
 }
 
 // pipe takes records from a task to the merge. The task is at most one chunk ahead.

@@ -7,8 +7,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // MayBegin is succession.Config.MayBegin. It fails unless the lake and the other site are known to have no records: empty

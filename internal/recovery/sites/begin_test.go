@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 type failing struct {

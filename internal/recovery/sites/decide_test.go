@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/fact"
 	"github.com/countinghouse/countinghouse/internal/testkit/combinations"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 func TestASiteGivesWayOnlyWithProof(t *testing.T) {

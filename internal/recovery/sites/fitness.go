@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/record"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // stallMax is how long a shard may stay behind the journal at the same position.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 type warmed struct {

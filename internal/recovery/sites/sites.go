@@ -18,13 +18,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/fact"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/recovery/task"
 	"github.com/countinghouse/countinghouse/record"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 

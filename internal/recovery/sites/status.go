@@ -13,9 +13,9 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // The sources of problems, besides the shards. Status shows the first in the order of the alphabet.

@@ -3,10 +3,10 @@ package succession
 import (
 	"fmt"
 
-	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/internal/recovery/fact"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 )
 
 // facts is all that a start decides by.
@@ -89,7 +89,7 @@ func (f *facts) decide() (plan, error) {
 		return p, errAwaitsMigration
 	case lacksFinalRecords:
 		return p, refuse("%w: records %d to %d were durable, and are lost: bring back the outbox that has them, correct the shard map, or restore the shard's data "+
-			"from its volumes or the lake. Only if no copy is left, "+journal.AdviceAcceptLoss, rebuild.ErrGap, left+1, final)
+			"from its volumes or the lake. Only if no copy is left, "+journal.AdviceAcceptLoss, ordered.ErrGap, left+1, final)
 	}
 	if c.journalIsSound == fact.Yes && name != "" {
 		p.route = resume

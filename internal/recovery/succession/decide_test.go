@@ -5,9 +5,9 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 )
 
 func TestTheDecisionTable(t *testing.T) {
@@ -37,10 +37,10 @@ func TestTheDecisionTable(t *testing.T) {
 		"outbox lost its end":         {change: func(f *facts) { f.published, f.crashed = 80, true }, want: plan{route: resume}},
 		"wiped storage inherits":      {change: func(f *facts) { f.stored = new(stored) }, want: plan{route: establish}},
 		"restore without the outbox":  {change: func(f *facts) { unsound(f); empty(f) }, want: plan{route: establish, branches: true}},
-		"final records are gone":      {change: func(f *facts) { unsound(f); f.stored.final = 120 }, err: rebuild.ErrGap},
+		"final records are gone":      {change: func(f *facts) { unsound(f); f.stored.final = 120 }, err: ordered.ErrGap},
 		"and a person accepts it":     {change: func(f *facts) { unsound(f); f.stored.final, f.acceptLoss = 120, true }, want: plan{route: establish, cuts: true, branches: true}},
 		"a takeover cuts no journal":  {change: func(f *facts) { unsound(f); f.takeover, f.crashed = true, true }, want: plan{route: establish, branches: true}},
-		"a checkpoint beyond the end": {change: func(f *facts) { f.base = 120 }, err: rebuild.ErrGap},
+		"a checkpoint beyond the end": {change: func(f *facts) { f.base = 120 }, err: ordered.ErrGap},
 	} {
 		f := facts{
 			label: Label{History: own}, published: 100, base: 40, baseHistory: own,

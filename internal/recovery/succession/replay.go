@@ -12,6 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -21,9 +22,9 @@ const progressRecords = 1 << 10
 
 // Replay applies src to its end. It compares the state with known as it passes that, unless known is nil. The caller
 // checks b.End.
-func Replay(ctx context.Context, b *rebuild.Rebuilder, src rebuild.Source, known *statefile.State, progress func(done uint64)) error {
+func Replay(ctx context.Context, b *rebuild.Rebuilder, src ordered.Source, known *statefile.State, progress func(done uint64)) error {
 	passes := func(globalSeq uint64) error {
-		if known == nil || globalSeq == 0 || globalSeq != known.GlobalSeq || errors.Is(b.End(), rebuild.ErrGap) {
+		if known == nil || globalSeq == 0 || globalSeq != known.GlobalSeq || errors.Is(b.End(), ordered.ErrGap) {
 			return nil
 		}
 		return known.Compare(b)
@@ -169,7 +170,7 @@ func (s *start) checkMapped(b *rebuild.Rebuilder) error {
 		switch shard := s.Shards.ShardOf(sym.String()); {
 		case seq == 0 || s.plan.route == offline || shard == nil && b.Delisted(sym):
 		case shard == nil:
-			err := fmt.Errorf("no shard has %s, which had %d records before: %w: the shard map lacks a shard, or this instrument: add it", sym, seq, rebuild.ErrGap)
+			err := fmt.Errorf("no shard has %s, which had %d records before: %w: the shard map lacks a shard, or this instrument: add it", sym, seq, ordered.ErrGap)
 			return Diverged(s.Shards.Map().Explain(sym.String(), err))
 		}
 	}

@@ -19,12 +19,12 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
 	"github.com/countinghouse/countinghouse/internal/recovery/task"
 	"github.com/countinghouse/countinghouse/record"
@@ -192,7 +192,7 @@ func unreachable(err error) error {
 // Diverged wraps the errors that mean an inconsistent history in journal.ErrDiverged. A damaged outbox is not one of them.
 func Diverged(err error) error {
 	if isAny(err, outbox.ErrDamaged, journal.ErrDiverged) || !isAny(err,
-		rebuild.ErrGap, rebuild.ErrDuplicate, rebuild.ErrTorn, core.ErrReplay, record.ErrCorrupt, statefile.ErrDiffers, journal.ErrMissing) {
+		ordered.ErrGap, ordered.ErrDuplicate, ordered.ErrTorn, ordered.ErrReplay, record.ErrCorrupt, statefile.ErrDiffers, journal.ErrMissing) {
 		return err
 	}
 	return fmt.Errorf("%w: %w", journal.ErrDiverged, err)

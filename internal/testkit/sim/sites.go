@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/fact"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
@@ -20,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/sites"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/record"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 

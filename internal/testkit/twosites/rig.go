@@ -11,11 +11,11 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // RoundTrip is the time between the sites.

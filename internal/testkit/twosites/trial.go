@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // Report is the outcome of a trial. Orders count from the clients' ledger of answers.
@@ -138,12 +139,12 @@ func (*Rig) Switch(ctx context.Context, from, to *Site) (err error) {
 		if err := to.AwaitRecords(ctx, from); err != nil {
 			return err
 		}
-		_, err = from.Sites.Switch(ctx, &pb.SwitchRequest{Reason: "a trial"})
+		_, err = from.Sites.Switch(ctx, &recorderpb.SwitchRequest{Reason: "a trial"})
 		if status.Code(err) != codes.FailedPrecondition || time.Since(began) > awaitMax {
 			break
 		}
 	}
-	if _, waitErr := to.Await(ctx, "trade", func(at *pb.SiteStatus) bool { return at.Trades }); waitErr != nil {
+	if _, waitErr := to.Await(ctx, "trade", func(at *recorderpb.SiteStatus) bool { return at.Trades }); waitErr != nil {
 		return errors.Join(err, waitErr)
 	}
 	return nil
@@ -162,7 +163,7 @@ func (t *trial) awaitDurable(ctx context.Context) error {
 			published = role.GlobalSeq
 		}
 		for _, s := range []*Site{t.First, t.Second} {
-			if at, err := s.Sites.Status(ctx, &pb.SiteStatusRequest{}); err == nil && at.Trades && at.End >= published {
+			if at, err := s.Sites.Status(ctx, &recorderpb.SiteStatusRequest{}); err == nil && at.Trades && at.End >= published {
 				return nil
 			}
 		}
@@ -178,9 +179,9 @@ func (t *trial) loseSite(ctx context.Context) error {
 	sleep.For(ctx, RoundTrip)
 	t.Second.Kill()
 	lift()
-	_, err := t.First.Sites.Promote(ctx, &pb.PromoteRequest{Reason: "a trial"})
+	_, err := t.First.Sites.Promote(ctx, &recorderpb.PromoteRequest{Reason: "a trial"})
 	if err == nil {
-		_, err = t.First.Await(ctx, "trade", func(at *pb.SiteStatus) bool { return at.Trades })
+		_, err = t.First.Await(ctx, "trade", func(at *recorderpb.SiteStatus) bool { return at.Trades })
 	}
 	if err == nil {
 		err = t.goOn(ctx)
@@ -228,7 +229,7 @@ func (t *trial) count(ctx context.Context) error {
 // kept returns the orders that a site has given up.
 func (s *Site) kept(ctx context.Context) (stored, error) {
 	orders := make(stored)
-	at, err := s.Sites.Status(ctx, &pb.SiteStatusRequest{})
+	at, err := s.Sites.Status(ctx, &recorderpb.SiteStatusRequest{})
 	if err != nil || at.Abandoned == nil {
 		return orders, err
 	}

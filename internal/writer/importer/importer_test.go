@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/exchange/role"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
@@ -35,7 +36,7 @@ func startSidecar(t *testing.T) string {
 	ended := make(chan int)
 	go func() {
 		args := []string{"--dir", t.TempDir(), "--listen", "127.0.0.1:0", "--backlog-bytes", "35MiB", "--log-level", "error"}
-		code := program.Run(t.Context(), sidecar.Command(new(output.JSON)), args, out, os.Stderr)
+		code := program.Run(t.Context(), sidecar.Command(new(output.JSON), role.Register), args, out, os.Stderr)
 		out.Close()
 		ended <- code
 	}()

@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
+	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
@@ -33,11 +34,13 @@ type flags struct {
 	users  localuser.Users
 	log    program.Log
 	site   host.Flags
+
+	registerRole RegisterRole
 }
 
 // Command returns the command "sidecar".
-func Command(format *output.Format) *cobra.Command {
-	var f flags
+func Command(format *output.Format, registerRole RegisterRole) *cobra.Command {
+	f := flags{registerRole: registerRole}
 	cmd := &cobra.Command{
 		Use:   "sidecar [--dir DIR] [--shards FILE]",
 		Short: "Store the transactions of your own matching engine, and serve them as a feed",
@@ -209,7 +212,7 @@ func (f *flags) connectSite(s *server, m *client.Map) (err error) {
 		Shards: m, OutboxDir: filepath.Join(f.Dir, foreign.OutboxName), JournalKeep: f.JournalKeep, JournalBytes: f.JournalBytes,
 		Client: client.Options{TLS: s.tls}, Log: f.Log,
 	}.ForEngine()
-	if s.site, err = host.New(host.Options{Flags: f.site, Exporter: f.Exporter, Client: config.Client, Log: f.Log, Program: s.engine}); err != nil {
+	if s.site, err = host.New(host.Options{Flags: f.site, Exporter: f.Exporter, Client: config.Client, Log: f.Log, Program: s.engine, WriteEvents: feed.WriteLines}); err != nil {
 		return err
 	}
 	if s.engine != nil {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/writer"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // stoppableWait is how long storage may take to catch up before a stop counts as unsafe.
@@ -40,7 +40,7 @@ func (s *server) unready() string {
 
 // unready counts a sidecar between two roles as ready while it can relay.
 func (p *pair) unready() string {
-	hasRole := p.standsBy() || p.leased() != nil || p.seat.server.site.Refusal() == exchangepb.ReplicaRefusal
+	hasRole := p.standsBy() || p.leased() != nil || p.seat.server.site.Refusal() == recorderpb.ReplicaRefusal
 	if hasRole || p.partnerTakes(p.process) {
 		return ""
 	}

@@ -4,13 +4,15 @@ import (
 	"context"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
-	"github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
@@ -33,33 +35,30 @@ func (h pairHealth) Check(ctx context.Context, r *healthpb.HealthCheckRequest) (
 	return &healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_SERVING}, nil
 }
 
-// staleAfter is as in exchangepb.RoleResponse.
+// staleAfter is as in RoleResponse of exchange.proto.
 const staleAfter = 5 * time.Second
 
-// control serves the exchange's call Role, so that the same commands show both kinds of pair.
-type control struct {
-	exchangepb.UnimplementedControlServer
-	seat *seat
-}
+// RegisterRole serves pairhost.RoleMethod, whose messages are the exchange's.
+type RegisterRole func(on grpc.ServiceRegistrar, now func() pairhost.Role)
 
-func (c control) Role(context.Context, *exchangepb.RoleRequest) (*exchangepb.RoleResponse, error) {
-	r := &exchangepb.RoleResponse{Refusal: c.seat.server.site.Refusal()}
-	if w := c.seat.writer(); w != nil {
-		s := w.Stats()
-		r.Active, r.GlobalSeq, r.LagRecords = w.Err() == nil, s.Published, s.Published-min(s.Delivered, s.Published)
-		r.StalledSeconds = w.Stall().Seconds()
+func (s *seat) role() pairhost.Role {
+	r := pairhost.Role{Refusal: s.server.site.Refusal()}
+	if w := s.writer(); w != nil {
+		stats := w.Stats()
+		r.Active, r.GlobalSeq, r.LagRecords = w.Err() == nil, stats.Published, stats.Published-min(stats.Delivered, stats.Published)
+		r.Stalled = w.Stall()
 	}
-	p := c.seat.paired()
+	p := s.paired()
 	if p == nil {
-		return r, nil
+		return r
 	}
 	r.Active = p.leased() != nil
 	if lag, standsBy := p.Lag(); standsBy {
 		r.GlobalSeq, r.LagRecords = lag.Applied, max(lag.Stored, lag.Applied)-lag.Applied
 		r.Stale = time.Since(lag.UpToDate) > staleAfter
 	}
-	p.DescribeRole(r)
-	return r, nil
+	p.DescribeRole(&r)
+	return r
 }
 
 // pairSites lets either sidecar of a pair switch sites, because one address leads to both.
@@ -69,11 +68,11 @@ type pairSites struct {
 }
 
 // Switch makes the standby the active one first. It cannot relay the call, which needs an operator's certificate.
-func (s pairSites) Switch(ctx context.Context, r *exchangepb.SwitchRequest) (*exchangepb.SwitchResponse, error) {
+func (s pairSites) Switch(ctx context.Context, r *recorderpb.SwitchRequest) (*recorderpb.SwitchResponse, error) {
 	p := s.pair
 	tradesAsPair := p != nil && p.seat.flags.site.Other != "" && s.Refusal() == ""
 	if tradesAsPair && p.leased() == nil {
-		_, err := exchangepb.NewPairClient(p.Conn).Handover(ctx, &exchangepb.HandoverRequest{Reason: r.Reason})
+		_, err := recorderpb.NewPairClient(p.Conn).Handover(ctx, &recorderpb.HandoverRequest{Reason: r.Reason})
 		if err != nil {
 			return nil, status.Errorf(codes.FailedPrecondition, "this site goes on, because this sidecar is not active, and the one at %s does not hand over: %s",
 				p.Driver.Address, status.Convert(err).Message())

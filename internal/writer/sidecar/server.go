@@ -16,12 +16,13 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 
-	"github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/calls/hangup"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
+	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -51,16 +52,16 @@ var access = identity.Access{
 	feedpb.Lookups_Trades_FullMethodName:      everybody,
 	feedpb.Lookups_OrderEvents_FullMethodName: everybody,
 
-	exchangepb.Sites_Status_FullMethodName:  {identity.Exchange, identity.Operator, identity.Reader},
-	exchangepb.Sites_Read_FullMethodName:    {identity.Exchange, identity.Operator, identity.Reader},
-	exchangepb.Sites_Switch_FullMethodName:  {identity.Operator},
-	exchangepb.Sites_Promote_FullMethodName: {identity.Operator},
+	recorderpb.Sites_Status_FullMethodName:  {identity.Exchange, identity.Operator, identity.Reader},
+	recorderpb.Sites_Read_FullMethodName:    {identity.Exchange, identity.Operator, identity.Reader},
+	recorderpb.Sites_Switch_FullMethodName:  {identity.Operator},
+	recorderpb.Sites_Promote_FullMethodName: {identity.Operator},
 
-	exchangepb.Control_Role_FullMethodName:        {identity.Exchange, identity.Operator, identity.Reader},
-	exchangepb.Pair_Heartbeat_FullMethodName:      {identity.Exchange},
-	exchangepb.Pair_Heartbeats_FullMethodName:     {identity.Exchange},
-	exchangepb.Pair_Handover_FullMethodName:       {identity.Exchange, identity.Operator}, // see pairSites
-	exchangepb.Takeover_AcceptLoss_FullMethodName: {identity.Operator},
+	pairhost.RoleMethod:                           {identity.Exchange, identity.Operator, identity.Reader},
+	recorderpb.Pair_Heartbeat_FullMethodName:      {identity.Exchange},
+	recorderpb.Pair_Heartbeats_FullMethodName:     {identity.Exchange},
+	recorderpb.Pair_Handover_FullMethodName:       {identity.Exchange, identity.Operator}, // see pairSites
+	recorderpb.Takeover_AcceptLoss_FullMethodName: {identity.Operator},
 	storagepb.Relay_Tunnel_FullMethodName:         {identity.Exchange},
 
 	healthpb.Health_Check_FullMethodName: everybody,
@@ -113,7 +114,7 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run fun
 	events.Register(calls)
 	pair := s.engine.paired()
 	if s.site != nil {
-		exchangepb.RegisterSitesServer(calls, pairSites{s.site, pair})
+		recorderpb.RegisterSitesServer(calls, pairSites{s.site, pair})
 	}
 	healthpb.RegisterHealthServer(calls, pairHealth{s.healthy, pair}) // the whole server, under the empty name, is serving already
 	s.healthy.SetServingStatus(feedpb.Feed_ServiceDesc.ServiceName, healthpb.HealthCheckResponse_SERVING)
@@ -121,11 +122,11 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run fun
 		calls.RegisterService(withOwnLimit(pb.Sidecar_ServiceDesc), to)
 	}
 	if s.engine != nil {
-		exchangepb.RegisterControlServer(calls, control{seat: s.engine})
+		s.engine.flags.registerRole(calls, s.engine.role)
 	}
 	if pair != nil {
-		exchangepb.RegisterPairServer(calls, pair.Member)
-		exchangepb.RegisterTakeoverServer(calls, pair.Member)
+		recorderpb.RegisterPairServer(calls, pair.Member)
+		recorderpb.RegisterTakeoverServer(calls, pair.Member)
 		storagepb.RegisterRelayServer(calls, pair.Member)
 	}
 	g, serving := errgroup.WithContext(ctx)

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/countinghouse/countinghouse/exchange/inquiry"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
@@ -96,7 +97,7 @@ func (v *venue) serve(ctx context.Context, grpcOn, httpOn net.Listener) error {
 	if err != nil {
 		return err
 	}
-	common, err := feed.OpenCommon(u.clusterList(), u.Log)
+	common, err := feed.OpenCommon(u.clusterList(), inquiry.Dial, u.Log)
 	if err != nil {
 		return err
 	}

@@ -18,11 +18,11 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse"
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // writeTrades opens a writer, publishes n transactions, and closes it.

@@ -3,11 +3,11 @@ package main
 import (
 	"log/slog"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/lake/trim"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // serveCheckpoints serves the lake's checkpoints until the caller calls stop. Without

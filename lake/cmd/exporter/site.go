@@ -9,11 +9,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 const (

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"sync"
@@ -14,11 +15,11 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/exchange"
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 )
@@ -62,6 +63,8 @@ type Options struct {
 	Client   client.Options // for this site's shards and exporter
 	Log      *slog.Logger
 	Program  Program
+	// WriteEvents writes the content of EventsFile: the transactions after a global sequence number.
+	WriteEvents func(ctx context.Context, from *client.Client, after uint64, to io.Writer) error
 	// Rulebook, if set, returns the checksums of the instrument file; see pb.SiteRules.
 	Rulebook func() (terms, calendar uint64)
 }

@@ -16,10 +16,10 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/test/bufconn"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/recovery/fact"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 var (

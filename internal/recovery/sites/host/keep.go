@@ -8,12 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strconv"
 
-	"google.golang.org/protobuf/encoding/protojson"
-
-	"github.com/countinghouse/countinghouse/feedpb"
-	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
@@ -43,7 +38,7 @@ func (k keeping) Keep(ctx context.Context, a *storagepb.Abandonment) error {
 	if err := writeSynced(filepath.Join(dir, recordsFile), func(w io.Writer) error { return k.copyRecords(ctx, a, w) }); err != nil {
 		return err
 	}
-	if err := writeSynced(filepath.Join(dir, EventsFile), func(w io.Writer) error { return k.copyEvents(ctx, a, w) }); err != nil {
+	if err := writeSynced(filepath.Join(dir, EventsFile), func(w io.Writer) error { return k.site.options.WriteEvents(ctx, k.site.client, a.Fork, w) }); err != nil {
 		return err
 	}
 	a.Kept = presence.Name(dir)
@@ -73,20 +68,6 @@ func (k keeping) copyRecords(ctx context.Context, a *storagepb.Abandonment, to i
 			return err
 		}
 	}
-}
-
-func (k keeping) copyEvents(ctx context.Context, a *storagepb.Abandonment, to io.Writer) error {
-	request := &feedpb.FollowRequest{After: strconv.FormatUint(a.Fork, 10), UntilNow: true, Corrections: true}
-	return feed.Source{Storage: k.site.client}.Read(ctx, request, func(t *feedpb.Transaction) error {
-		if len(t.Events) == 0 {
-			return nil
-		}
-		line, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(t)
-		if err == nil {
-			_, err = to.Write(append(line, '\n'))
-		}
-		return err
-	})
 }
 
 func writeSynced(path string, write func(io.Writer) error) error {

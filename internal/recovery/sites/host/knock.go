@@ -11,8 +11,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/fact"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 var errKnocked = errors.New("this connection only looks for a sign of life")

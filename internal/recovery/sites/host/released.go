@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/record"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // adoptWait bounds the calls for one stream without an owner.

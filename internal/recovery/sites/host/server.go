@@ -8,10 +8,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/calls/author"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // readersMax bounds the calls of Read. Each takes one of the tail calls of the journal's leader.

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // Heartbeat answers the partner with this exchange's role. A standby that answers an active partner promises

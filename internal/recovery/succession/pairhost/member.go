@@ -21,12 +21,12 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/exchange"
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/detour"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
+	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -59,7 +59,7 @@ type Member struct {
 	storagepb.UnimplementedRelayServer
 	Driver *pairing.Driver
 	Detour detour.Switch // for the options of all storage clients of the Site
-	Lease  router.Lease
+	Lease  lease.Lease
 	Conn   *grpc.ClientConn // to the partner; the caller closes it
 
 	config Config

@@ -2,8 +2,6 @@ package pairhost
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 )
 
 func desc(name, help string) *prometheus.Desc {
@@ -41,15 +39,6 @@ func (m *Member) Collect(ch chan<- prometheus.Metric) {
 	} {
 		ch <- prometheus.MustNewConstMetric(metric.d, metric.t, metric.v)
 	}
-}
-
-// DescribeRole adds the pair's state to the answer of Control.Role. An exchange that has handed over no longer counts
-// as active, even if it is not a standby yet.
-func (m *Member) DescribeRole(r *pb.RoleResponse) {
-	s := m.Driver.Status()
-	r.Active, r.MissingRecords = r.Active && s.Active, s.Missing
-	r.Covered = r.Active && s.Covered
-	r.TakeoverSeconds, r.LostRecords = s.Takeover.Seconds(), s.Lost
 }
 
 func number(yes bool) float64 {

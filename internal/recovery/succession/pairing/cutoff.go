@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/pairrules"
 	"github.com/countinghouse/countinghouse/internal/recovery/task"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // An active exchange may reach its standby, but not the journal's shard. The standby keeps renewing its lease, and

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/loss"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
@@ -17,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/recovery/task"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // Config is what a Driver runs on. See package exchange/pair for the settings.

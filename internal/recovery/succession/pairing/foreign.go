@@ -5,11 +5,11 @@ import (
 	"errors"
 	"time"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
+	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/internal/recovery/pairrules"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // Owed is the position of pairrules.Remember, and the history in which it counts.
@@ -92,7 +92,7 @@ func (d *Driver) forgetForeign(stored lineage.Name) {
 // blamesFiles reports whether an error says that this exchange's files contradict storage. If they only show that
 // storage has lost records, a partner that knows less must not be invited to go on without them.
 func blamesFiles(err error) bool {
-	return errors.Is(err, journal.ErrDiverged) && !errors.Is(err, journal.ErrMissing) && !errors.Is(err, rebuild.ErrGap)
+	return errors.Is(err, journal.ErrDiverged) && !errors.Is(err, journal.ErrMissing) && !errors.Is(err, ordered.ErrGap)
 }
 
 // giveWay lets a live partner go first, because this exchange's files contradict storage. A process that exits and is

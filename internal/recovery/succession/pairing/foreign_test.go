@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 	"github.com/countinghouse/countinghouse/internal/recovery/pairrules"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // trader and follower are at record 10 of a history.
@@ -37,8 +37,8 @@ func TestAPartnerOfAnotherHistoryDoesNotCount(t *testing.T) {
 		writes, follows lineage.Name
 		counts          bool
 	}{{own, own, true}, {own, "", true}, {branch, own, true}, {own, branch, false}, {"", own, false}, {"", lineage.New(1, 10), true}, {lineage.New(3, 0), own, false}} {
-		active := New(Config{TakeoverAfter: time.Hour, Lease: new(router.Lease)})
-		standby := New(Config{TakeoverAfter: time.Hour, Lease: new(router.Lease)})
+		active := New(Config{TakeoverAfter: time.Hour, Lease: new(lease.Lease)})
+		standby := New(Config{TakeoverAfter: time.Hour, Lease: new(lease.Lease)})
 		standby.known.meet(active.process, time.Now())
 		standby.Become(pb.PairRole_PAIR_ROLE_STANDBY, follower{name: c.follows})
 		active.Become(pb.PairRole_PAIR_ROLE_ACTIVE, nil)

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/pairrules"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // overtaking is a way to a standby on which the first request arrives before an earlier heartbeat.

@@ -8,11 +8,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/pairrules"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/recovery/task"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // ErrOwed keeps an exchange from starting as the active one.

@@ -9,12 +9,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/pairrules"
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // errHandover stops the active exchange so that the standby takes over.

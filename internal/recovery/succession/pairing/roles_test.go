@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // mistyped is an address at which nobody listens.

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/loss"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
@@ -16,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/recovery/task"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // retire sets this exchange's old outbox aside, and reports the records that are lost with it.

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 
 // strangerSilence is how long a stranger must be gone before a pair that it has kept out starts. It outlasts the

@@ -1,12 +1,10 @@
-package exchangepb
+// Package recorderpb has the calls between the two writers of a pair, and between sites. Exchanges and sidecars serve them.
+package recorderpb
 
 import (
 	"bytes"
 	"hash/crc32"
 )
-
-// HistoryTrailer is the trailer of an exchange's health check that has the name of its history.
-const HistoryTrailer = "countinghouse-history"
 
 // ReplicaRefusal is in the message of each call that a replica site has refused.
 const ReplicaRefusal = "this site is a replica: send requests to the site that trades"

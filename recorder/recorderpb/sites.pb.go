@@ -2,9 +2,9 @@
 // versions:
 // 	protoc-gen-go v1.36.12-devel
 // 	protoc        (unknown)
-// source: exchange/exchangepb/sites.proto
+// source: recorder/recorderpb/sites.proto
 
-package exchangepb
+package recorderpb
 
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
@@ -31,7 +31,7 @@ type SiteStatusRequest struct {
 
 func (x *SiteStatusRequest) Reset() {
 	*x = SiteStatusRequest{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[0]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -43,7 +43,7 @@ func (x *SiteStatusRequest) String() string {
 func (*SiteStatusRequest) ProtoMessage() {}
 
 func (x *SiteStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[0]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -56,7 +56,7 @@ func (x *SiteStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteStatusRequest.ProtoReflect.Descriptor instead.
 func (*SiteStatusRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{0}
+	return file_recorder_recorderpb_sites_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *SiteStatusRequest) GetStream() string {
@@ -124,7 +124,7 @@ type SiteStatus struct {
 
 func (x *SiteStatus) Reset() {
 	*x = SiteStatus{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[1]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -136,7 +136,7 @@ func (x *SiteStatus) String() string {
 func (*SiteStatus) ProtoMessage() {}
 
 func (x *SiteStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[1]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -149,7 +149,7 @@ func (x *SiteStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteStatus.ProtoReflect.Descriptor instead.
 func (*SiteStatus) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{1}
+	return file_recorder_recorderpb_sites_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *SiteStatus) GetHistory() string {
@@ -384,7 +384,7 @@ type SiteRules struct {
 
 func (x *SiteRules) Reset() {
 	*x = SiteRules{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[2]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -396,7 +396,7 @@ func (x *SiteRules) String() string {
 func (*SiteRules) ProtoMessage() {}
 
 func (x *SiteRules) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[2]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -409,7 +409,7 @@ func (x *SiteRules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteRules.ProtoReflect.Descriptor instead.
 func (*SiteRules) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{2}
+	return file_recorder_recorderpb_sites_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *SiteRules) GetTerms() uint64 {
@@ -457,7 +457,7 @@ type AbandonedRecords struct {
 
 func (x *AbandonedRecords) Reset() {
 	*x = AbandonedRecords{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[3]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -469,7 +469,7 @@ func (x *AbandonedRecords) String() string {
 func (*AbandonedRecords) ProtoMessage() {}
 
 func (x *AbandonedRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[3]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -482,7 +482,7 @@ func (x *AbandonedRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbandonedRecords.ProtoReflect.Descriptor instead.
 func (*AbandonedRecords) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{3}
+	return file_recorder_recorderpb_sites_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *AbandonedRecords) GetFirst() uint64 {
@@ -538,7 +538,7 @@ type SiteReadRequest struct {
 
 func (x *SiteReadRequest) Reset() {
 	*x = SiteReadRequest{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[4]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -550,7 +550,7 @@ func (x *SiteReadRequest) String() string {
 func (*SiteReadRequest) ProtoMessage() {}
 
 func (x *SiteReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[4]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -563,7 +563,7 @@ func (x *SiteReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteReadRequest.ProtoReflect.Descriptor instead.
 func (*SiteReadRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{4}
+	return file_recorder_recorderpb_sites_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *SiteReadRequest) GetAfter() uint64 {
@@ -591,7 +591,7 @@ type SiteRecords struct {
 
 func (x *SiteRecords) Reset() {
 	*x = SiteRecords{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[5]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -603,7 +603,7 @@ func (x *SiteRecords) String() string {
 func (*SiteRecords) ProtoMessage() {}
 
 func (x *SiteRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[5]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -616,7 +616,7 @@ func (x *SiteRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteRecords.ProtoReflect.Descriptor instead.
 func (*SiteRecords) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{5}
+	return file_recorder_recorderpb_sites_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SiteRecords) GetData() []byte {
@@ -635,7 +635,7 @@ func (x *SiteRecords) GetCrc() uint32 {
 
 type SwitchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in HaltRequest.
+	// Why, in up to 256 bytes without control characters; optional. It is recorded with the name of the caller.
 	Reason        string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -643,7 +643,7 @@ type SwitchRequest struct {
 
 func (x *SwitchRequest) Reset() {
 	*x = SwitchRequest{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[6]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -655,7 +655,7 @@ func (x *SwitchRequest) String() string {
 func (*SwitchRequest) ProtoMessage() {}
 
 func (x *SwitchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[6]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -668,7 +668,7 @@ func (x *SwitchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SwitchRequest.ProtoReflect.Descriptor instead.
 func (*SwitchRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{6}
+	return file_recorder_recorderpb_sites_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SwitchRequest) GetReason() string {
@@ -690,7 +690,7 @@ type SwitchResponse struct {
 
 func (x *SwitchResponse) Reset() {
 	*x = SwitchResponse{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[7]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -702,7 +702,7 @@ func (x *SwitchResponse) String() string {
 func (*SwitchResponse) ProtoMessage() {}
 
 func (x *SwitchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[7]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -715,7 +715,7 @@ func (x *SwitchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SwitchResponse.ProtoReflect.Descriptor instead.
 func (*SwitchResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{7}
+	return file_recorder_recorderpb_sites_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SwitchResponse) GetEnd() uint64 {
@@ -734,7 +734,7 @@ func (x *SwitchResponse) GetTerm() uint64 {
 
 type PromoteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in HaltRequest.
+	// Why, in up to 256 bytes without control characters; optional. It is recorded with the name of the caller.
 	Reason string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The last record that counts. It is needed if the site has had more.
 	AtRecord      *uint64 `protobuf:"varint,2,opt,name=at_record,json=atRecord,proto3,oneof" json:"at_record,omitempty"`
@@ -744,7 +744,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[8]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -756,7 +756,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[8]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -769,7 +769,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{8}
+	return file_recorder_recorderpb_sites_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *PromoteRequest) GetReason() string {
@@ -795,7 +795,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[9]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -807,7 +807,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_sites_proto_msgTypes[9]
+	mi := &file_recorder_recorderpb_sites_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -820,7 +820,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_sites_proto_rawDescGZIP(), []int{9}
+	return file_recorder_recorderpb_sites_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PromoteResponse) GetTerm() uint64 {
@@ -830,11 +830,11 @@ func (x *PromoteResponse) GetTerm() uint64 {
 	return 0
 }
 
-var File_exchange_exchangepb_sites_proto protoreflect.FileDescriptor
+var File_recorder_recorderpb_sites_proto protoreflect.FileDescriptor
 
-const file_exchange_exchangepb_sites_proto_rawDesc = "" +
+const file_recorder_recorderpb_sites_proto_rawDesc = "" +
 	"\n" +
-	"\x1fexchange/exchangepb/sites.proto\x12\x19countinghouse.exchange.v1\"+\n" +
+	"\x1frecorder/recorderpb/sites.proto\x12\x19countinghouse.exchange.v1\"+\n" +
 	"\x11SiteStatusRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\"\xf8\a\n" +
 	"\n" +
@@ -912,22 +912,22 @@ const file_exchange_exchangepb_sites_proto_rawDesc = "" +
 	"\x06Status\x12,.countinghouse.exchange.v1.SiteStatusRequest\x1a%.countinghouse.exchange.v1.SiteStatus\x12\\\n" +
 	"\x04Read\x12*.countinghouse.exchange.v1.SiteReadRequest\x1a&.countinghouse.exchange.v1.SiteRecords0\x01\x12]\n" +
 	"\x06Switch\x12(.countinghouse.exchange.v1.SwitchRequest\x1a).countinghouse.exchange.v1.SwitchResponse\x12`\n" +
-	"\aPromote\x12).countinghouse.exchange.v1.PromoteRequest\x1a*.countinghouse.exchange.v1.PromoteResponseB<Z:github.com/countinghouse/countinghouse/exchange/exchangepbb\x06proto3"
+	"\aPromote\x12).countinghouse.exchange.v1.PromoteRequest\x1a*.countinghouse.exchange.v1.PromoteResponseB<Z:github.com/countinghouse/countinghouse/recorder/recorderpbb\x06proto3"
 
 var (
-	file_exchange_exchangepb_sites_proto_rawDescOnce sync.Once
-	file_exchange_exchangepb_sites_proto_rawDescData []byte
+	file_recorder_recorderpb_sites_proto_rawDescOnce sync.Once
+	file_recorder_recorderpb_sites_proto_rawDescData []byte
 )
 
-func file_exchange_exchangepb_sites_proto_rawDescGZIP() []byte {
-	file_exchange_exchangepb_sites_proto_rawDescOnce.Do(func() {
-		file_exchange_exchangepb_sites_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_exchange_exchangepb_sites_proto_rawDesc), len(file_exchange_exchangepb_sites_proto_rawDesc)))
+func file_recorder_recorderpb_sites_proto_rawDescGZIP() []byte {
+	file_recorder_recorderpb_sites_proto_rawDescOnce.Do(func() {
+		file_recorder_recorderpb_sites_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_recorder_recorderpb_sites_proto_rawDesc), len(file_recorder_recorderpb_sites_proto_rawDesc)))
 	})
-	return file_exchange_exchangepb_sites_proto_rawDescData
+	return file_recorder_recorderpb_sites_proto_rawDescData
 }
 
-var file_exchange_exchangepb_sites_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
-var file_exchange_exchangepb_sites_proto_goTypes = []any{
+var file_recorder_recorderpb_sites_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_recorder_recorderpb_sites_proto_goTypes = []any{
 	(*SiteStatusRequest)(nil), // 0: countinghouse.exchange.v1.SiteStatusRequest
 	(*SiteStatus)(nil),        // 1: countinghouse.exchange.v1.SiteStatus
 	(*SiteRules)(nil),         // 2: countinghouse.exchange.v1.SiteRules
@@ -939,7 +939,7 @@ var file_exchange_exchangepb_sites_proto_goTypes = []any{
 	(*PromoteRequest)(nil),    // 8: countinghouse.exchange.v1.PromoteRequest
 	(*PromoteResponse)(nil),   // 9: countinghouse.exchange.v1.PromoteResponse
 }
-var file_exchange_exchangepb_sites_proto_depIdxs = []int32{
+var file_recorder_recorderpb_sites_proto_depIdxs = []int32{
 	1, // 0: countinghouse.exchange.v1.SiteStatus.other:type_name -> countinghouse.exchange.v1.SiteStatus
 	3, // 1: countinghouse.exchange.v1.SiteStatus.abandoned:type_name -> countinghouse.exchange.v1.AbandonedRecords
 	2, // 2: countinghouse.exchange.v1.SiteStatus.rules:type_name -> countinghouse.exchange.v1.SiteRules
@@ -958,28 +958,28 @@ var file_exchange_exchangepb_sites_proto_depIdxs = []int32{
 	0, // [0:3] is the sub-list for field type_name
 }
 
-func init() { file_exchange_exchangepb_sites_proto_init() }
-func file_exchange_exchangepb_sites_proto_init() {
-	if File_exchange_exchangepb_sites_proto != nil {
+func init() { file_recorder_recorderpb_sites_proto_init() }
+func file_recorder_recorderpb_sites_proto_init() {
+	if File_recorder_recorderpb_sites_proto != nil {
 		return
 	}
-	file_exchange_exchangepb_sites_proto_msgTypes[1].OneofWrappers = []any{}
-	file_exchange_exchangepb_sites_proto_msgTypes[8].OneofWrappers = []any{}
+	file_recorder_recorderpb_sites_proto_msgTypes[1].OneofWrappers = []any{}
+	file_recorder_recorderpb_sites_proto_msgTypes[8].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_exchange_exchangepb_sites_proto_rawDesc), len(file_exchange_exchangepb_sites_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_recorder_recorderpb_sites_proto_rawDesc), len(file_recorder_recorderpb_sites_proto_rawDesc)),
 			NumEnums:      0,
 			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
-		GoTypes:           file_exchange_exchangepb_sites_proto_goTypes,
-		DependencyIndexes: file_exchange_exchangepb_sites_proto_depIdxs,
-		MessageInfos:      file_exchange_exchangepb_sites_proto_msgTypes,
+		GoTypes:           file_recorder_recorderpb_sites_proto_goTypes,
+		DependencyIndexes: file_recorder_recorderpb_sites_proto_depIdxs,
+		MessageInfos:      file_recorder_recorderpb_sites_proto_msgTypes,
 	}.Build()
-	File_exchange_exchangepb_sites_proto = out.File
-	file_exchange_exchangepb_sites_proto_goTypes = nil
-	file_exchange_exchangepb_sites_proto_depIdxs = nil
+	File_recorder_recorderpb_sites_proto = out.File
+	file_recorder_recorderpb_sites_proto_goTypes = nil
+	file_recorder_recorderpb_sites_proto_depIdxs = nil
 }

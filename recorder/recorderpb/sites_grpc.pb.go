@@ -2,9 +2,9 @@
 // versions:
 // - protoc-gen-go-grpc v1.6.2
 // - protoc             (unknown)
-// source: exchange/exchangepb/sites.proto
+// source: recorder/recorderpb/sites.proto
 
-package exchangepb
+package recorderpb
 
 import (
 	context "context"
@@ -253,5 +253,5 @@ var Sites_ServiceDesc = grpc.ServiceDesc{
 			ServerStreams: true,
 		},
 	},
-	Metadata: "exchange/exchangepb/sites.proto",
+	Metadata: "recorder/recorderpb/sites.proto",
 }
