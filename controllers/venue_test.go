@@ -27,6 +27,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
 )
@@ -64,8 +65,11 @@ func newVenue(t *testing.T, replicas int) *venue {
 	set, err := order.DefaultSet()
 	v.must(err)
 	v.exchange, err = exchange.Open(t.Context(), exchange.Config{
-		Shards: v.published(), Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"),
-		SegmentRecords: 4096, QuotaBytes: 64 << 20, StorageWait: time.Minute, CloseWait: time.Minute,
+		Config: recorder.Config{
+			Shards: v.published(), OutboxDir: filepath.Join(t.TempDir(), "outbox"),
+			SegmentRecords: 4096, QuotaBytes: 64 << 20, StorageWait: time.Minute, CloseWait: time.Minute,
+		},
+		Instruments: set,
 	})
 	v.must(err)
 	t.Cleanup(func() { v.exchange.Close() })

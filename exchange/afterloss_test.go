@@ -11,6 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -46,14 +47,14 @@ func TestNobodyHasTakenOver(t *testing.T) {
 	long.Scenario(t)
 	notSucceeded := func(t *testing.T, config Config) {
 		t.Helper()
-		if yes, err := Succeeded(t.Context(), config); yes || err != nil {
+		if yes, err := recorder.Succeeded(t.Context(), config.Config); yes || err != nil {
 			t.Errorf("succeeded: %t, %v", yes, err)
 		}
 	}
 	t.Run("a shard was restored", func(t *testing.T) {
 		config := testConfig(t, startStorage(t, 1).Map())
 		traded(t, config, 1)
-		own, err := LastIncarnation(config)
+		own, err := recorder.LastIncarnation(config.Config)
 		config.Shards = startStorage(t, 1).Map()
 		c, err2 := client.New(config.Shards, client.Options{})
 		if err := errors.Join(err, err2); err != nil {
@@ -145,7 +146,7 @@ func TestAStandbySplicesNoHistories(t *testing.T) {
 			return false
 		}
 	})
-	if !errors.Is(s.Err(), ErrDiverged) {
+	if !errors.Is(s.Err(), recorder.ErrDiverged) {
 		t.Error(s.Err())
 	}
 	again := follow(t, passive)

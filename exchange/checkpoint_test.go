@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // checkpointWait limits the wait for a periodic checkpoint or state file. After a slow write, the exchange pauses
@@ -161,7 +162,7 @@ func TestStartWithoutStorageAfterACheckpoint(t *testing.T) {
 	if err := os.RemoveAll(config.OutboxDir + ".checkpoints"); err != nil {
 		t.Fatal(err)
 	}
-	mustRefuse(t, config, ErrShards, "the outbox holds no records before")
+	mustRefuse(t, config, recorder.ErrShards, "the outbox holds no records before")
 }
 
 // An exchange does not start if a shard has lost records that the checkpoint includes.
@@ -174,7 +175,7 @@ func TestShardBehindTheCheckpoint(t *testing.T) {
 	forget(t, config)
 	empty := startStorage(t, 1)
 	config.Shards = empty.Map()
-	mustRefuse(t, config, ErrDiverged, "restore the shard's data")
+	mustRefuse(t, config, recorder.ErrDiverged, "restore the shard's data")
 }
 
 // A running exchange verifies its checkpoints against the stored records, and notices a mismatch.
@@ -211,7 +212,7 @@ func TestCheckpointsAreProved(t *testing.T) {
 	if err := x.checkpoints.Save(to); err != nil {
 		t.Fatal(err)
 	}
-	if err := x.verify(t.Context(), from, claimOf(to)); !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "account 4 balance") {
+	if err := x.verify(t.Context(), from, claimOf(to)); !errors.Is(err, recorder.ErrDiverged) || !strings.Contains(err.Error(), "account 4 balance") {
 		t.Errorf("a state with another balance: %v", err)
 	}
 }

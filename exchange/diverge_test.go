@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -33,7 +34,7 @@ func mustRefuse(t *testing.T, config Config, kind error, words ...string) {
 	if kind != nil && !errors.Is(err, kind) {
 		t.Errorf("got %v, want %v", err, kind)
 	}
-	if errors.Is(err, outbox.ErrDamaged) && errors.Is(err, ErrDiverged) {
+	if errors.Is(err, outbox.ErrDamaged) && errors.Is(err, recorder.ErrDiverged) {
 		t.Errorf("a damaged file is taken for another history: %v", err)
 	}
 	for _, word := range words {
@@ -68,7 +69,7 @@ func TestLostOutbox(t *testing.T) {
 	}
 	declared := config
 	declared.Init = true
-	mustRefuse(t, declared, ErrDiverged, "--init")
+	mustRefuse(t, declared, recorder.ErrDiverged, "--init")
 
 	x := open(t, config)
 	if r := x.Recovery(); !r.StateChecked || r.FromOutbox || r.GlobalSeq != last.State.GlobalSeq {
@@ -92,7 +93,7 @@ func TestAShardMapThatLacksAShard(t *testing.T) {
 	partial.Instruments.Instruments = slices.DeleteFunc(slices.Clone(config.Instruments.Instruments), func(i order.Instrument) bool {
 		return partial.Shards.ShardOf(i.Symbol.String()) == nil
 	})
-	mustRefuse(t, partial, ErrDiverged, "the shard map lacks")
+	mustRefuse(t, partial, recorder.ErrDiverged, "the shard map lacks")
 
 	config.OutboxDir = filepath.Join(t.TempDir(), "outbox")
 	mustEqual(t, "the state with the whole map", last.State, state(t, open(t, config)))
@@ -118,7 +119,7 @@ func TestLostOutboxWithUndeliveredRecords(t *testing.T) {
 	if err := os.RemoveAll(config.OutboxDir); err != nil {
 		t.Fatal(err)
 	}
-	mustRefuse(t, config, ErrDiverged, "lost", statefile.Path(config.OutboxDir))
+	mustRefuse(t, config, recorder.ErrDiverged, "lost", statefile.Path(config.OutboxDir))
 }
 
 // An exchange whose outbox diverges from the shards does not start. If the shards come up later, it stops then.
@@ -134,7 +135,7 @@ func TestOutboxOfAnotherHistory(t *testing.T) {
 		t.Log("both histories are equally long")
 	}
 	other.Shards = storage.Map()
-	mustRefuse(t, other, ErrDiverged, "is not what the outbox has", "move the outbox away")
+	mustRefuse(t, other, recorder.ErrDiverged, "is not what the outbox has", "move the outbox away")
 
 	x := open(t, first) // nothing was written
 	mustEqual(t, "the first history", last.State, state(t, x))
@@ -155,7 +156,7 @@ func TestOutboxOfAnotherHistory(t *testing.T) {
 	case <-time.After(20 * time.Second):
 		t.Fatalf("the exchange goes on: %+v", x.Stats().Senders)
 	}
-	if err := x.Err(); !errors.Is(err, ErrDiverged) {
+	if err := x.Err(); !errors.Is(err, recorder.ErrDiverged) {
 		t.Errorf("got %v", err)
 	}
 	if _, err := x.State(); !errors.Is(err, ErrClosed) {
@@ -176,7 +177,7 @@ func TestOutboxBehindTheStores(t *testing.T) {
 	}
 	traded(t, config, 2)
 	config.OutboxDir = behind
-	mustRefuse(t, config, ErrDiverged, "another exchange has written", behind)
+	mustRefuse(t, config, recorder.ErrDiverged, "another exchange has written", behind)
 }
 
 // An outbox that lost its tail in a machine crash continues after the shards' records, with or without a backlog.
@@ -245,7 +246,7 @@ func TestStoreThatLostItsData(t *testing.T) {
 	mustRebuild(t, storage.Map(), last.State)
 	lose()
 	forget(t, config)
-	mustRefuse(t, config, ErrDiverged, "missing")
+	mustRefuse(t, config, recorder.ErrDiverged, "missing")
 }
 
 // forget removes the records from an outbox, all of which are delivered.
@@ -266,7 +267,7 @@ func TestStoresThatAreNeededAreWaitedFor(t *testing.T) {
 	config := testConfig(t, noStorage())
 	config.StorageWait = 200 * time.Millisecond
 	config.OfflineAfter = 100 * time.Millisecond
-	mustRefuse(t, config, ErrShards, "first start", "--init", "shard s")
+	mustRefuse(t, config, recorder.ErrShards, "first start", "--init", "shard s")
 
 	// After a machine crash, a start needs the shards too.
 	traded(t, storageless(config), 1)
@@ -278,7 +279,7 @@ func TestStoresThatAreNeededAreWaitedFor(t *testing.T) {
 	if err := known.Store(); err != nil {
 		t.Fatal(err)
 	}
-	mustRefuse(t, storageless(config), ErrShards, "machine went down")
+	mustRefuse(t, storageless(config), recorder.ErrShards, "machine went down")
 }
 
 // rebooted returns the configuration of an exchange without storage whose machine went down after it had traded.
@@ -311,7 +312,7 @@ func TestMachineThatWentDownIsNotForgotten(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		mustRefuse(t, config, ErrShards, "machine went down")
+		mustRefuse(t, config, recorder.ErrShards, "machine went down")
 	}
 }
 
@@ -320,10 +321,10 @@ func TestRetireDoesNotHideThatTheMachineWentDown(t *testing.T) {
 	config := rebooted(t)
 	ctx, cancel := context.WithTimeout(t.Context(), config.StorageWait)
 	defer cancel()
-	if _, err := Retire(ctx, config); err == nil {
+	if _, err := recorder.Retire(ctx, config.Config); err == nil {
 		t.Fatal("retired without the shards")
 	}
-	mustRefuse(t, config, ErrShards, "machine went down")
+	mustRefuse(t, config, recorder.ErrShards, "machine went down")
 }
 
 // A start does not replay a damaged record.
@@ -363,7 +364,7 @@ func TestStateFile(t *testing.T) {
 	if err := known.Store(); err != nil {
 		t.Fatal(err)
 	}
-	mustRefuse(t, config, ErrDiverged, "0000000000000000", path)
+	mustRefuse(t, config, recorder.ErrDiverged, "0000000000000000", path)
 	for text, word := range map[string]string{
 		`{"format":2,"cluster":"test"}`: "format 2", `{"format":1,"cluster":"prod"}`: `"prod"`,
 	} {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 func TestNothingIsDurableAfterADrop(t *testing.T) {
@@ -23,7 +24,7 @@ func TestNothingIsDurableAfterADrop(t *testing.T) {
 	carry(t, config)
 	drained(t, x)
 	for _, err := range []error{<-early, resting(bounded(t), x, symbols[0])} {
-		if !errors.Is(err, ErrDropped) {
+		if !errors.Is(err, recorder.ErrDropped) {
 			t.Errorf("a wait for durability ended with %v", err)
 		}
 	}

@@ -44,7 +44,7 @@ func fillUp(t *testing.T, x *Exchange, live int) {
 		}
 		return x.Stats().Outbox.FreeRecords == 0 && x.Stats().Outbox.RefusedQuota > 0
 	})
-	if s := x.outbox.Stats(); s.FreeRecords != uint64(2*live) {
+	if s := x.Outbox().Stats(); s.FreeRecords != uint64(2*live) {
 		t.Fatalf("with %d ends to come: %+v", live, s)
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // A restarted exchange has the state it stopped with, and so has an independent replay of each replica.
@@ -363,7 +364,7 @@ func TestDropPolicy(t *testing.T) {
 	config.Policy = gateway.Reject
 	_, err := Open(t.Context(), config)
 	for _, word := range []string{fmt.Sprint(lost), config.OutboxDir, "empty outbox", "empty cluster"} {
-		if !errors.Is(err, ErrDropped) || !strings.Contains(err.Error(), word) {
+		if !errors.Is(err, recorder.ErrDropped) || !strings.Contains(err.Error(), word) {
 			t.Errorf("restart: %v, want ErrDropped with %q", err, word)
 		}
 	}
@@ -403,12 +404,12 @@ func TestProgress(t *testing.T) {
 	ctx, interrupt := context.WithCancel(bounded(t))
 	defer interrupt()
 	var mu sync.Mutex
-	reported := map[Phase]int{}
-	config.Progress = func(p Progress) {
+	reported := map[recorder.Phase]int{}
+	config.Progress = func(p recorder.Progress) {
 		mu.Lock()
 		defer mu.Unlock()
 		reported[p.Phase]++
-		if reported[PhaseShards] == 2 {
+		if reported[recorder.PhaseShards] == 2 {
 			interrupt()
 		}
 	}
@@ -420,7 +421,7 @@ func TestProgress(t *testing.T) {
 	if _, err := open(t, config).Close(); err != nil {
 		t.Fatal(err)
 	}
-	if reported[PhaseShards] < 2 || reported[PhaseDrain] < 1 {
+	if reported[recorder.PhaseShards] < 2 || reported[recorder.PhaseDrain] < 1 {
 		t.Errorf("reported: %v", reported)
 	}
 }

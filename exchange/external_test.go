@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -174,10 +175,10 @@ func TestExternalStartWithoutStoresThatDiverge(t *testing.T) {
 		}
 	}
 	<-x.Failed()
-	if err := x.Err(); !errors.Is(err, ErrDiverged) {
+	if err := x.Err(); !errors.Is(err, recorder.ErrDiverged) {
 		t.Errorf("it stopped with %v", err)
 	}
-	if err := x.WaitDrained(bounded(t)); !errors.Is(err, ErrDiverged) {
+	if err := x.WaitDrained(bounded(t)); !errors.Is(err, recorder.ErrDiverged) {
 		t.Errorf("who waits for durability is told %v", err)
 	}
 	mustRebuild(t, cluster.Map(), want)
@@ -281,7 +282,7 @@ func TestCompareWhileAnotherProcessDelivers(t *testing.T) {
 		t.Fatal(err)
 	}
 	trade(x, rand.New(rand.NewPCG(1, 1)), 500) // these wait for delivery
-	if err := succession.CompareShards(t.Context(), history.Of(x.Client()), &files{Writer: x.outbox, History: h}, before, time.Minute); err != nil {
+	if err := succession.CompareShards(t.Context(), history.Of(x.Client()), &files{Writer: x.Outbox(), History: h}, before, time.Minute); err != nil {
 		t.Error(err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // resume returns the rebuilt exchange. If the first release wrote its records, this records the upgrade, and with it
@@ -43,7 +44,7 @@ func checkFirstCharges(s *core.Snapshot, set *order.Set) error {
 			want.Closing, want.Stated = have.Closing, have.Stated // that release had no such terms
 			if have.Symbol == want.Symbol && !have.SameCharges(&want) {
 				return fmt.Errorf("%w: %s was traded with other margins or fees, and this start would record the currency %s for good: name the instrument file with --instruments",
-					ErrConfig, want.Symbol, set.Currency)
+					recorder.ErrConfig, want.Symbol, set.Currency)
 			}
 		}
 	}

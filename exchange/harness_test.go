@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -67,10 +68,13 @@ func testConfig(t *testing.T, m *client.Map) Config {
 		t.Fatal(err)
 	}
 	return Config{
-		Shards: m, Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"),
-		SegmentRecords: 4096, QuotaBytes: 24 << 20,
-		StorageWait: 10 * time.Second, OfflineAfter: 5 * time.Second, CloseWait: 10 * time.Second,
-		Client: client.Options{AttemptTimeout: 2 * time.Second},
+		Config: recorder.Config{
+			Shards: m, OutboxDir: filepath.Join(t.TempDir(), "outbox"),
+			SegmentRecords: 4096, QuotaBytes: 24 << 20,
+			StorageWait: 10 * time.Second, OfflineAfter: 5 * time.Second, CloseWait: 10 * time.Second,
+			Client: client.Options{AttemptTimeout: 2 * time.Second},
+		},
+		Instruments: set,
 	}
 }
 

@@ -60,9 +60,6 @@ func (c *Config) LoadInstruments() error {
 // readInstruments reloads the instrument file, because a takeover may come long after Instruments were read. If the file
 // has a fault, Instruments stay and must be usable.
 func (c *Config) readInstruments() error {
-	if c.isForeign() {
-		return nil
-	}
 	owned := ownedIn(c.Shards)
 	if c.InstrumentFile != "" {
 		c.parsed = cmp.Or(c.parsed, new(listing.Cache))
@@ -96,7 +93,7 @@ func (c *Config) fits(set *order.Set, owned func(stream string) bool) error {
 		return errors.New("Instruments: none: list at least one")
 	case n > c.readyRecords():
 		return fmt.Errorf("SegmentRecords: %d: a settlement writes a record for each of %d instruments at once, which must fit into %d files: use at least %d",
-			c.segmentRecords(), n, outbox.AheadMin, (n+outbox.AheadMin-1)/outbox.AheadMin)
+			c.NewSegmentRecords(), n, outbox.AheadMin, (n+outbox.AheadMin-1)/outbox.AheadMin)
 	case !owned(record.AccountStream):
 		return fmt.Errorf(unowned, record.AccountStream)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // takeoverInstrumentsMax is the longest list that a takeover compares with the instrument file before it trades.
@@ -92,7 +92,7 @@ func (x *Exchange) limit(c *listing.Changes, listed int, find func(record.Symbol
 // admitNames takes the new instruments whose long names the map would misplace out of c, and returns why.
 func (x *Exchange) admitNames(c *listing.Changes, find func(record.Symbol) (core.InstrumentView, bool)) error {
 	var why []error
-	shards := x.client.Map()
+	shards := x.Client().Map()
 	c.List = slices.DeleteFunc(c.List, func(t order.Instrument) bool {
 		if t.LongName == "" {
 			return false
@@ -112,79 +112,20 @@ func (x *Exchange) admitNames(c *listing.Changes, find func(record.Symbol) (core
 const (
 	// instrumentsEvery is the interval at which the instrument file is checked.
 	instrumentsEvery = time.Second
-	// askTimeout bounds one question to a shard.
-	askTimeout = 5 * time.Second
 )
 
-// errUnowned means that an instrument has no shard yet.
-var errUnowned = errors.New("no shard takes its records: add it to one")
-
-// readiness is a shard's answer to whether it takes the records of new instruments.
-type readiness struct {
-	owned map[string]uint64 // the last seq of each
-	err   error
-}
-
-// taken returns an error if no shard is ready for a new instrument's records. Listing it too soon would hold up durable
-// orders in all other instruments. asked remembers what each shard has said, so that it is asked once.
-func (x *Exchange) taken(instrument record.Symbol, asked map[string]readiness) error {
-	shard := x.client.ShardOf(instrument.String())
-	if shard == nil {
-		return errUnowned
-	}
-	ready, known := asked[shard.Name]
-	if !known {
-		ready.owned, ready.err = x.ownedBy(shard)
-		asked[shard.Name] = ready
-	}
-	err := ready.err
-	lastSeq, owned := ready.owned[instrument.String()]
-	if err == nil && !owned {
-		err = errors.New("it does not know the instrument yet")
-	}
-	if err == nil && lastSeq == 0 && x.wasListed(instrument) {
-		err = errors.New("the name was listed before, and its stream is not there: give it to the shard that had it")
-	}
-	if err == nil {
-		err = x.delivery.Add(shard.Name)
-	}
-	if err != nil {
-		return fmt.Errorf("%w: shard %s: %w", errUnowned, shard.Name, err)
-	}
-	return nil
-}
-
-// wasListed reports whether an instrument was delisted. A foreign engine's writer checks its own.
-func (x *Exchange) wasListed(instrument record.Symbol) (former bool) {
-	if !x.config.isForeign() {
-		_, former = x.router.FormerTick(instrument)
-	}
+// wasListed reports whether an instrument was delisted.
+func (x *Exchange) wasListed(instrument record.Symbol) bool {
+	_, former := x.router.FormerTick(instrument)
 	return former
-}
-
-// ownedBy returns the instruments of a shard, or an error if it accepts no writes.
-func (x *Exchange) ownedBy(shard *client.Shard) (map[string]uint64, error) {
-	ctx, cancel := context.WithTimeout(x.alive, askTimeout)
-	defer cancel()
-	if err := x.client.Writable(ctx, *shard); err != nil {
-		return nil, err
-	}
-	answer, err := x.client.Listed(ctx, shard.Name)
-	owned := make(map[string]uint64, len(answer.GetInstruments()))
-	for _, st := range answer.GetInstruments() {
-		if !st.Released {
-			owned[st.Instrument] = st.LastSeq
-		}
-	}
-	return owned, err
 }
 
 // keepInstruments applies changes of the instrument file, and retries postponed ones.
 func (x *Exchange) keepInstruments() {
-	file := newFileWatch(&x.config, x.client, x.router, &x.faultyFile)
+	file := newFileWatch(&x.config, x.Client(), x.router, &x.faultyFile)
 	wanted, waits := x.config.Instruments.Instruments, x.postpone(x.recovery.Postponed)
 	var took time.Duration // by the last comparison
-	for alive := true; alive; alive = sleep.Together(x.alive, instrumentsEvery) {
+	for alive := true; alive; alive = sleep.Together(x.Alive(), instrumentsEvery) {
 		if set := file.next(); set != nil {
 			wanted = set.Instruments
 			x.phases.Set(set)
@@ -240,17 +181,17 @@ func (x *Exchange) follow(wanted []order.Instrument, waits *postponed) error {
 	if err != nil || !x.router.Running() {
 		return err
 	}
-	homeless := slices.ContainsFunc(unlisted(c.List, x.router.Instrument), func(sym record.Symbol) bool { return x.client.ShardOf(sym.String()) == nil })
+	homeless := slices.ContainsFunc(unlisted(c.List, x.router.Instrument), func(sym record.Symbol) bool { return x.Client().ShardOf(sym.String()) == nil })
 	if err := x.admitNames(&c, x.router.Instrument); err != nil {
 		waits.why = append(waits.why, err)
 	}
-	asked := x.claim(unlisted(c.List, x.router.Instrument), askTimeout)
+	asked := x.Claim(unlisted(c.List, x.router.Instrument), recorder.AskTimeout)
 	var unowned []error
 	c.List = slices.DeleteFunc(c.List, func(t order.Instrument) bool {
 		if _, listed := x.router.Instrument(t.Symbol); listed {
 			return false
 		}
-		err := x.taken(t.Symbol, asked)
+		err := asked.Taken(t.Symbol, x.wasListed)
 		if err != nil {
 			unowned, waits.unowned = append(unowned, fmt.Errorf("instrument %s: %w", t.Name(), err)), append(waits.unowned, t.Symbol)
 		}
@@ -269,7 +210,7 @@ func (x *Exchange) follow(wanted []order.Instrument, waits *postponed) error {
 	// An exchange that has taken over has fenced the existing streams, but not one that begins now. So ask the shards
 	// first.
 	if c.Opens {
-		ctx, cancel := context.WithTimeout(x.alive, askTimeout)
+		ctx, cancel := context.WithTimeout(x.Alive(), recorder.AskTimeout)
 		defer cancel()
 		if err := x.Writes(ctx); err != nil {
 			return err

@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -192,7 +193,7 @@ func TestInstrumentsFollowTheirFile(t *testing.T) {
 	}
 	for was, now := range map[string]string{"CNY": "USD", `"0.01"`: `"0.001"`} {
 		file.write(strings.Replace(contracts("IF2503"), was, now, 1))
-		if _, err := Open(t.Context(), config); !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), "in place of CNY with 2:") {
+		if _, err := Open(t.Context(), config); !errors.Is(err, recorder.ErrConfig) || !strings.Contains(err.Error(), "in place of CNY with 2:") {
 			t.Errorf("%s for %s: %v", now, was, err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -18,14 +19,14 @@ func fullJournal(t *testing.T) (x *Exchange, placed uint64, up func()) {
 	t.Helper()
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
-	config.JournalBytes, config.CheckpointEvery = journalBytesMin, -1
+	config.JournalBytes, config.CheckpointEvery = recorder.JournalBytesMin, -1
 	x = open(t, config)
 	fund(t, x)
 	placed = restingID(t, x)
 	drained(t, x)
 	up = down(t, storage, "s2")
 	passing := core.NewOrder{Instrument: symbols[1], Account: 2, Side: record.Buy, Offset: record.Open, TimeInForce: record.IOC, Price: lowest(x, symbols[1]), Volume: 1}
-	for journalState(t, x).Bytes < journalBytesMin {
+	for journalState(t, x).Bytes < recorder.JournalBytesMin {
 		for range 2000 {
 			x.Router().Submit(&passing)
 		}
@@ -35,7 +36,7 @@ func fullJournal(t *testing.T) (x *Exchange, placed uint64, up func()) {
 	}
 	until(t, "orders are refused", func() bool {
 		refused, _ := errors.AsType[*risk.Error](resting(bounded(t), x, symbols[0]))
-		return refused != nil && refused.Reason == risk.BacklogFull && x.writer.JournalUse().State.Bytes >= journalBytesMin
+		return refused != nil && refused.Reason == risk.BacklogFull && x.Succession().JournalUse().State.Bytes >= recorder.JournalBytesMin
 	})
 	if start := journalState(t, x).Start; start != 0 {
 		t.Fatalf("trimmed up to %d, which the absent shard needs", start)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -67,7 +68,7 @@ func TestALostEndOfTheJournalIsNoticed(t *testing.T) {
 		until(t, "the exchange stops", func() bool { return y.Err() != nil })
 		err = y.Err()
 	}
-	if !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "--accept-loss") {
+	if !errors.Is(err, recorder.ErrDiverged) || !strings.Contains(err.Error(), "--accept-loss") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -133,11 +134,11 @@ func TestOnlyAPersonVoidsFinalRecords(t *testing.T) {
 	putBack()
 	loseQuorum(t, storage, storage.Of("s1")[0].ID)
 	config := testConfig(t, storage.Map())
-	if _, err := follow(t, config).TakeOver(bounded(t), config); !errors.Is(err, ErrDiverged) {
+	if _, err := follow(t, config).TakeOver(bounded(t), config); !errors.Is(err, recorder.ErrDiverged) {
 		t.Fatalf("a takeover: %v", err)
 	}
 	config = testConfig(t, storage.Map())
-	mustRefuse(t, config, ErrDiverged, "--accept-loss")
+	mustRefuse(t, config, recorder.ErrDiverged, "--accept-loss")
 	config.AcceptLoss = true
 	y := open(t, config)
 	if cut := y.Recovery().Cut; cut == nil || cut.From < kept {
@@ -178,7 +179,7 @@ func TestASealedJournalRenewsNoLease(t *testing.T) {
 		t.Fatal(err)
 	}
 	loseQuorum(t, storage, storage.Of("s1")[0].ID)
-	if sealed, err := journalState(t, x).IsSealed(), x.Writes(bounded(t)); !sealed || !errors.Is(err, ErrShards) {
+	if sealed, err := journalState(t, x).IsSealed(), x.Writes(bounded(t)); !sealed || !errors.Is(err, recorder.ErrShards) {
 		t.Errorf("sealed %t, %v", sealed, err)
 	}
 }

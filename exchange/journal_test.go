@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -88,7 +89,7 @@ func TestAnAbsentShardStopsNobody(t *testing.T) {
 	tradeDurably(t, y, 50)
 	want = state(t, y)
 	closeAtOnce(y)
-	if lost, err := Retire(bounded(t), active); err != nil || lost.Records != 0 {
+	if lost, err := recorder.Retire(bounded(t), active.Config); err != nil || lost.Records != 0 {
 		t.Errorf("%+v, %v", lost, err)
 	}
 	z := open(t, passive)
@@ -126,8 +127,8 @@ func TestShardsGetOnlyFinalRecords(t *testing.T) {
 	if err := needsShards(active.OutboxDir).Store(); err != nil {
 		t.Fatal(err)
 	}
-	mustRefuse(t, active, ErrDiverged, "another exchange", "move")
-	if lost, err := Retire(bounded(t), active); err != nil || lost.Records != unsent {
+	mustRefuse(t, active, recorder.ErrDiverged, "another exchange", "move")
+	if lost, err := recorder.Retire(bounded(t), active.Config); err != nil || lost.Records != unsent {
 		t.Errorf("%+v, %v; want %d records", lost, err, unsent)
 	}
 	tradeDurably(t, y, 10)
@@ -213,7 +214,7 @@ func TestAStaleStartFencesNoJournalWriter(t *testing.T) {
 			}
 			return invoke(ctx, method, req, reply, conn, options...)
 		})}
-	mustRefuse(t, config, ErrDiverged, "another exchange")
+	mustRefuse(t, config, recorder.ErrDiverged, "another exchange")
 	tradeDurably(t, other, 10)
 }
 
@@ -237,11 +238,15 @@ func TestAStaleOutboxDoesNotContinueAnEmptyJournal(t *testing.T) {
 	x := withYoungJournal(t, testConfig(t, storage.Map()))
 	stale := testConfig(t, noStorage())
 	traded(t, storageless(stale), 7)
-	if err := (&files{config: &stale}).SetLabel(succession.Label{History: x.History()}); err != nil {
+	given, err := stale.Succession(nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := given.Disk.SetLabel(succession.Label{History: x.History()}); err != nil {
 		t.Fatal(err)
 	}
 	stale.Shards = storage.Map()
-	mustRefuse(t, stale, ErrDiverged, "the journal begins after", "move the outbox away")
+	mustRefuse(t, stale, recorder.ErrDiverged, "the journal begins after", "move the outbox away")
 	tradeDurably(t, x, 10)
 }
 

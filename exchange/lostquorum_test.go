@@ -12,6 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 )
@@ -116,7 +117,7 @@ func TestASurvivorThatLacksRecordsIsNoticed(t *testing.T) {
 		t.Errorf("it has delivered after the gap: %+v", x.Stats().Subscriber)
 	}
 	closeAtOnce(x)
-	mustRefuse(t, config, ErrDiverged, "s1", "restore the shard's data")
+	mustRefuse(t, config, recorder.ErrDiverged, "s1", "restore the shard's data")
 }
 
 func drained(t *testing.T, x *Exchange) {

@@ -97,7 +97,7 @@ func TestShardsAreDrainedUnderDurableOrders(t *testing.T) {
 	storage.KillShard("s2")
 	until(t, "one sender is left", func() bool { return len(x.Stats().Senders) == 1 })
 	tradeDurably(t, x, 20)
-	if through := (&succession.Keeper{Writer: x.writer}).ShardsThrough(bounded(t), journalState(t, x)); through == 0 {
+	if through := (&succession.Keeper{Writer: x.Succession()}).ShardsThrough(bounded(t), journalState(t, x)); through == 0 {
 		t.Error("a deleted shard holds the journal")
 	}
 	want := closeDrained(t, x)

@@ -8,6 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -22,7 +23,7 @@ type postponed struct {
 }
 
 func (x *Exchange) postpone(why []error) postponed {
-	return postponed{why: why, day: x.router.Day(), shards: x.client.Map(), tried: time.Now()}
+	return postponed{why: why, day: x.router.Day(), shards: x.Client().Map(), tried: time.Now()}
 }
 
 // due reports whether postponed changes are worth another comparison of all instruments.
@@ -30,9 +31,9 @@ func (x *Exchange) due(p *postponed) bool {
 	if len(p.why) == 0 {
 		return false
 	}
-	asked := x.claim(p.unowned, askTimeout)
-	return x.router.Day() != p.day || x.client.Map() != p.shards || time.Since(p.tried) >= p.pause || slices.ContainsFunc(p.why, passesSoon) ||
-		slices.ContainsFunc(p.unowned, func(instrument record.Symbol) bool { return x.taken(instrument, asked) == nil })
+	asked := x.Claim(p.unowned, recorder.AskTimeout)
+	return x.router.Day() != p.day || x.Client().Map() != p.shards || time.Since(p.tried) >= p.pause || slices.ContainsFunc(p.why, passesSoon) ||
+		slices.ContainsFunc(p.unowned, func(instrument record.Symbol) bool { return asked.Taken(instrument, x.wasListed) == nil })
 }
 
 // postponedEveryMax is the longest interval at which a postponed change is retried.

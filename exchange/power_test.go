@@ -13,6 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // losePages returns random pages of an outbox's segments and cursors to what they were in an earlier copy, or to zeros.
@@ -97,7 +98,7 @@ func TestRetireAfterAMachineCrash(t *testing.T) {
 		t.Fatal(err)
 	}
 	reboot(t, config)
-	if lost, err := Retire(bounded(t), config); err != nil || lost.Records == 0 {
+	if lost, err := recorder.Retire(bounded(t), config.Config); err != nil || lost.Records == 0 {
 		t.Errorf("%+v, %v", lost, err)
 	}
 }
@@ -105,7 +106,7 @@ func TestRetireAfterAMachineCrash(t *testing.T) {
 // reboot makes the next start find that the machine went down.
 func reboot(t *testing.T, config Config) {
 	t.Helper()
-	o := config.outboxOptions()
+	o := config.OutboxOptions()
 	o.BootID = "another boot"
 	w, err := outbox.Open(config.OutboxDir, o)
 	if err == nil {
@@ -145,7 +146,7 @@ func TestDeliveredRecordsThatNeverReachedTheDisk(t *testing.T) {
 	}
 	down(t, storage, storage.Map().Shards[0].Name)
 	config.OfflineAfter = 50 * time.Millisecond
-	mustRefuse(t, config, ErrShards, "lacks record 1")
+	mustRefuse(t, config, recorder.ErrShards, "lacks record 1")
 }
 
 // One shard is down when the power fails. The other's cursor has passed records that are now lost.
@@ -200,11 +201,11 @@ func TestMachineCrashesWithABacklog(t *testing.T) {
 // Only the state file remembers that the machine went down.
 func TestWithoutAStateFileTheShardsAreNeeded(t *testing.T) {
 	config := rebooted(t)
-	mustRefuse(t, config, ErrShards, "machine went down")
+	mustRefuse(t, config, recorder.ErrShards, "machine went down")
 	if err := os.Remove(statefile.Path(config.OutboxDir)); err != nil {
 		t.Fatal(err)
 	}
-	mustRefuse(t, config, ErrShards, "state file is missing")
+	mustRefuse(t, config, recorder.ErrShards, "state file is missing")
 }
 
 // The start itself sees the machine crash, so the shards may be ahead even without a state file. The same holds in a

@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
-	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
@@ -116,9 +115,12 @@ func TestSlowCheckpointSource(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fromArchives := func() *core.Snapshot {
-		c, disk := config.succession(nil)
-		label, err := disk.Label()
+	fromArchives := func() succession.Checkpoint {
+		c, err := config.Succession(nil, config.books())
+		if err != nil {
+			t.Fatal(err)
+		}
+		label, err := c.Disk.Label()
 		if err != nil {
 			t.Fatal(err)
 		}

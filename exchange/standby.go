@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/countinghouse/countinghouse/exchange/books"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/listing"
@@ -18,10 +19,12 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/shards/census"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -48,9 +51,9 @@ type standbyView struct {
 	shown *rebuild.Rebuilder
 }
 
-func (v *standbyView) Show(b *rebuild.Rebuilder) {
-	v.shown = b
-	v.router.Start(b.Watch(v.gateway))
+func (v *standbyView) Show(b succession.Books) {
+	v.shown = books.RebuilderOf(b)
+	v.router.Start(v.shown.Watch(v.gateway))
 }
 
 func (v *standbyView) Exclusive(change func()) { v.router.Exclusive(change) }
@@ -67,7 +70,7 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 	}
 	// Check the outbox options now, so that a takeover does not fail on them.
 	if err := (outbox.Options{SegmentRecords: config.SegmentRecords, QuotaBytes: cmp.Or(config.QuotaBytes, 1<<30)}).CheckFresh(config.OutboxDir); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
+		return nil, fmt.Errorf("%w: %w", recorder.ErrConfig, err)
 	}
 	config.Client.LookAhead = true
 	c, err := client.New(config.Shards, config.Client)
@@ -79,13 +82,16 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 	}
 	s := &Standby{config: config, client: c, router: router.New(config.Clock), failed: make(chan struct{})}
 	s.router.Bind(new(lease.Lease)) // so that it refuses everything but queries
-	given, _ := config.succession(c)
+	given, err := config.Succession(c, config.books())
+	if err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
 	view := &standbyView{Standby: s}
 	s.mirror, s.gateway = succession.NewMirror(given, view), gateway.New(view, gateway.Options{HeadroomRecords: -1})
 	err = s.mirror.Begin(ctx)
 	if err == nil && config.Lease != nil {
 		var spare *outbox.Spare
-		spare, err = config.newSpare()
+		spare, err = config.NewSpare()
 		s.spare.Store(spare)
 	}
 	if err != nil {
@@ -226,3 +232,23 @@ func (s *Standby) Err() error {
 func (s *Standby) Collector() prometheus.Collector {
 	return succession.LagCollector(func() (succession.Lag, bool) { return s.mirror.Lag(), true })
 }
+
+// Writable is client.Client.Writable for the shards that a takeover needs.
+func (s *Standby) Writable(ctx context.Context) error {
+	_, err := s.mirror.Writable(ctx)
+	return err
+}
+
+// Probe returns the journal's end. It fails if Obstacle or Writable does.
+func (s *Standby) Probe(ctx context.Context) (recorder.JournalEnd, error) {
+	return s.mirror.Probe(ctx)
+}
+
+// Obstacle returns an error if the standby's shard map lacks a stream with records. A takeover would fence the other
+// exchange, and then fail. Obstacle does not block.
+func (s *Standby) Obstacle() error {
+	return s.mirror.Obstacle()
+}
+
+// Ends returns where the streams end in the standby's state.
+func (s *Standby) Ends() journal.Known { return s.mirror.Ends() }

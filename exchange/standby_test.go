@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 func follow(t *testing.T, c Config) *Standby {
@@ -187,7 +188,7 @@ func TestWhatIsGivenUpIsCountedAsLost(t *testing.T) {
 	}
 	defer y.Close()
 	active.SegmentRecords *= 2 // as after a restart with other settings
-	lost, err := Retire(t.Context(), active)
+	lost, err := recorder.Retire(t.Context(), active.Config)
 	if err != nil || lost.Records != 51 || lost.Orders != 50 || len(lost.Sample) != 50 || len(lost.Money) != 1 {
 		t.Errorf("%+v, %v", lost, err)
 	}
@@ -201,7 +202,7 @@ func TestAStandbyThatCouldNotTakeOver(t *testing.T) {
 	if err == nil {
 		s.Close()
 	}
-	if !errors.Is(err, ErrConfig) {
+	if !errors.Is(err, recorder.ErrConfig) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 func notedState(t *testing.T, config Config) *statefile.State {
@@ -42,7 +43,7 @@ func TestAStateFileAheadOfItsRecords(t *testing.T) {
 	if err := known.Store(); err != nil {
 		t.Fatal(err)
 	}
-	mustRefuse(t, final, ErrDiverged, "are lost")
+	mustRefuse(t, final, recorder.ErrDiverged, "are lost")
 
 	onDisk.CheckpointEvery = -1
 	x := open(t, onDisk)
@@ -70,8 +71,8 @@ func TestDamagedDerivedFilesStopNoStart(t *testing.T) {
 		}
 		offline := storageless(config)
 		offline.Shards = noStorage()
-		mustRefuse(t, offline, ErrShards, "only the shards know")
-		if _, err := LastIncarnation(config); err != nil {
+		mustRefuse(t, offline, recorder.ErrShards, "only the shards know")
+		if _, err := recorder.LastIncarnation(config.Config); err != nil {
 			t.Fatal(err)
 		}
 		mustEqual(t, "the state", want, closeDrained(t, open(t, config)))
@@ -93,7 +94,7 @@ func TestAFenceAfterTheStartOutlivesTheGrant(t *testing.T) {
 	}
 	closeDrained(t, x)
 	removeErr := os.Remove(filepath.Join(config.OutboxDir, "grant"))
-	succeeded, err := Succeeded(bounded(t), config)
+	succeeded, err := recorder.Succeeded(bounded(t), config.Config)
 	if err := errors.Join(removeErr, err); err != nil || succeeded {
 		t.Errorf("it takes its own fence for a successor's: %t, %v", succeeded, err)
 	}

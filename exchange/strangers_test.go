@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // installation is a cluster that has traded and stopped. All have the same names.
@@ -114,10 +115,10 @@ func TestAForeignOutboxIsNeverChanged(t *testing.T) {
 	for _, config.AcceptLoss = range []bool{true, false} {
 		mustRefuse(t, config, lineage.ErrForeign, own.name.ID(), other.name.ID())
 	}
-	if yes, err := Succeeded(bounded(t), config); yes || err != nil {
+	if yes, err := recorder.Succeeded(bounded(t), config.Config); yes || err != nil {
 		t.Errorf("succeeded: %t, %v", yes, err)
 	}
-	if _, err := Retire(bounded(t), config); err != nil {
+	if _, err := recorder.Retire(bounded(t), config.Config); err != nil {
 		t.Fatal(err)
 	}
 	aside, _ := filepath.Glob(config.OutboxDir + ".foreign-*[0-9]")
@@ -144,7 +145,7 @@ func TestAForeignCheckpointIsSetAside(t *testing.T) {
 		}
 		alone := storageless(own.config)
 		alone.Shards = noStorage()
-		mustRefuse(t, alone, ErrShards, "the checkpoint is of history")
+		mustRefuse(t, alone, recorder.ErrShards, "the checkpoint is of history")
 		mustEqual(t, "the state", own.last, closeDrained(t, open(t, own.config)))
 		if aside, _ := filepath.Glob(dir.Path + ".foreign-*"); len(aside) != 1 || os.Remove(aside[0]) != nil {
 			t.Errorf("set aside: %v", aside)
@@ -174,7 +175,7 @@ func TestAForeignJournalDisplacesNothing(t *testing.T) {
 	if _, err := Follow(bounded(t), passive); !errors.Is(err, lineage.ErrForeign) {
 		t.Errorf("a standby: %v", err)
 	}
-	if _, err := Retire(bounded(t), own.config); !errors.Is(err, lineage.ErrForeign) {
+	if _, err := recorder.Retire(bounded(t), own.config.Config); !errors.Is(err, lineage.ErrForeign) {
 		t.Errorf("retired: %v", err)
 	}
 	own.swapShard(t, other, "s1")
@@ -197,7 +198,7 @@ func TestAnAcknowledgedOutboxStaysUnlessStorageHasIt(t *testing.T) {
 	t.Parallel()
 	own := install(t, 100)
 	wipe(t, own.storage, "s1")
-	if lost, err := Retire(bounded(t), own.config); err != nil || !outbox.Is(lost.Kept) {
+	if lost, err := recorder.Retire(bounded(t), own.config.Config); err != nil || !outbox.Is(lost.Kept) {
 		t.Errorf("%+v, %v", lost, err)
 	}
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -202,7 +203,7 @@ func TestLostOutboxInFrontOfUnevenShards(t *testing.T) {
 		goBack()
 		rebuildFails(t, storage.Map())
 		config.AcceptLoss = false
-		mustRefuse(t, config, ErrDiverged, "--accept-loss")
+		mustRefuse(t, config, recorder.ErrDiverged, "--accept-loss")
 		config.AcceptLoss = true
 		x = open(t, config)
 		if cut := x.Recovery().Cut; cut == nil || cut.From < kept || cut.To <= cut.From || len(cut.Records) == 0 {
@@ -270,8 +271,8 @@ func mustHearRefusal(t *testing.T, config Config, words ...string) {
 			x.Close()
 			t.Fatal("the exchange started")
 		}
-		if !errors.Is(err, ErrShards) {
-			t.Fatalf("got %v, want %v", err, ErrShards)
+		if !errors.Is(err, recorder.ErrShards) {
+			t.Fatalf("got %v, want %v", err, recorder.ErrShards)
 		}
 		if !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(err.Error(), word) }) {
 			return
@@ -325,7 +326,7 @@ func TestShardLearnsItsInstrumentsDuringAStart(t *testing.T) {
 	var assigning sync.WaitGroup
 	config = testConfig(t, m)
 	asked := false
-	config.Progress = func(p Progress) { // acts on the first report, in the middle of the start
+	config.Progress = func(p recorder.Progress) { // acts on the first report, in the middle of the start
 		if !asked {
 			asked = true
 			assigning.Go(func() {
@@ -411,7 +412,7 @@ func TestTwoStartsWithoutStorage(t *testing.T) {
 	}
 	mustEqual(t, "the winner's state", states[winner], state(t, x))
 	mustRebuild(t, storage.Map(), closeDrained(t, x))
-	mustRefuse(t, configs[1-winner], ErrDiverged)
+	mustRefuse(t, configs[1-winner], recorder.ErrDiverged)
 }
 
 // An exchange that started without the shards, from a foreign outbox, stops when they come up. It does not fence the
@@ -447,7 +448,7 @@ func TestStaleExchangeDoesNotFence(t *testing.T) {
 			case <-bounded(t).Done():
 				t.Fatal("the stale one goes on")
 			}
-			if err := stale.Err(); !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "move the outbox away") {
+			if err := stale.Err(); !errors.Is(err, recorder.ErrDiverged) || !strings.Contains(err.Error(), "move the outbox away") {
 				t.Errorf("the stale one ended with %v", err)
 			}
 			for _, sym := range symbols {
@@ -517,7 +518,7 @@ func TestMachineThatComesBackLate(t *testing.T) {
 			if err := known.Store(); err != nil {
 				t.Fatal(err)
 			}
-			mustRefuse(t, config, ErrDiverged, "another exchange", "move")
+			mustRefuse(t, config, recorder.ErrDiverged, "another exchange", "move")
 			if c.running {
 				if err := resting(bounded(t), second, symbols[1]); err != nil {
 					t.Errorf("the other one was stopped: %v", err)
@@ -561,7 +562,7 @@ func TestAnotherWritesWhileAStartFences(t *testing.T) {
 				}
 				started, err := Open(t.Context(), config)
 				if err != nil {
-					if !errors.Is(err, ErrDiverged) {
+					if !errors.Is(err, recorder.ErrDiverged) {
 						t.Fatal(err)
 					}
 					return
@@ -620,12 +621,12 @@ func TestAnotherWritesWhileALateStartFences(t *testing.T) {
 	case <-bounded(t).Done():
 		t.Fatalf("it goes on: %+v", late.Stats().Subscriber)
 	}
-	if err := late.Err(); !errors.Is(err, ErrDiverged) {
+	if err := late.Err(); !errors.Is(err, recorder.ErrDiverged) {
 		t.Errorf("it stopped with %v", err)
 	}
 	select {
 	case err := <-waiting:
-		if !errors.Is(err, ErrDiverged) {
+		if !errors.Is(err, recorder.ErrDiverged) {
 			t.Errorf("the order's answer is %v", err)
 		}
 	case <-time.After(5 * time.Second):
@@ -662,7 +663,7 @@ func TestRetireFollowsTheShardMap(t *testing.T) {
 			}
 		}
 	}
-	if lost, err := Retire(bounded(t), config); err != nil || lost.Records == 0 {
+	if lost, err := recorder.Retire(bounded(t), config.Config); err != nil || lost.Records == 0 {
 		t.Errorf("%+v, %v", lost, err)
 	}
 }
@@ -687,7 +688,7 @@ func TestALateFenceYields(t *testing.T) {
 	case <-bounded(t).Done():
 		t.Fatal("it does not wait")
 	}
-	if err := x.Writes(bounded(t)); !errors.Is(err, ErrShards) {
+	if err := x.Writes(bounded(t)); !errors.Is(err, recorder.ErrShards) {
 		t.Errorf("it could get a lease meanwhile: %v", err)
 	}
 }

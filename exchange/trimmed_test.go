@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -94,8 +95,8 @@ func TestStartAfterRecordsHaveLeft(t *testing.T) {
 	if err := errors.Join(os.RemoveAll(without.OutboxDir+".checkpoints"), os.Remove(without.OutboxDir+".state")); err != nil {
 		t.Fatal(err)
 	}
-	mustRefuse(t, without, ErrNoCheckpoint, "the test's lake")
-	mustRefuse(t, without, ErrNoCheckpoint, "--checkpoints-from")
+	mustRefuse(t, without, recorder.ErrNoCheckpoint, "the test's lake")
+	mustRefuse(t, without, recorder.ErrNoCheckpoint, "--checkpoints-from")
 	without.Archives = archives
 	after("with an archive", without, old.GlobalSeq)
 	elsewhere := testConfig(t, storage.Map())
@@ -103,7 +104,7 @@ func TestStartAfterRecordsHaveLeft(t *testing.T) {
 	after("elsewhere, with an archive", elsewhere, old.GlobalSeq)
 
 	standby := testConfig(t, storage.Map())
-	if _, err := Follow(t.Context(), standby); !errors.Is(err, ErrNoCheckpoint) || !strings.Contains(err.Error(), "--checkpoints-from") {
+	if _, err := Follow(t.Context(), standby); !errors.Is(err, recorder.ErrNoCheckpoint) || !strings.Contains(err.Error(), "--checkpoints-from") {
 		t.Errorf("a standby without a checkpoint: %v", err)
 	}
 	standby.Archives = archives
@@ -170,20 +171,20 @@ func TestComesBackAfterItsLastRecordsHaveLeft(t *testing.T) {
 
 	// Now another exchange has continued. Nobody can tell whether the trimmed records were the same, so the outbox is
 	// kept.
-	if yes, err := Succeeded(t.Context(), retired); !yes || err != nil {
+	if yes, err := recorder.Succeeded(t.Context(), retired.Config); !yes || err != nil {
 		t.Fatal(yes, err)
 	}
 	earlier := filepath.Join(retired.OutboxDir+".lost-20260101T", "segment")
-	if err := errors.Join(os.Mkdir(filepath.Dir(earlier), 0o700), os.WriteFile(earlier, nil, 0o600), os.Truncate(earlier, lostBytesMax)); err != nil {
+	if err := errors.Join(os.Mkdir(filepath.Dir(earlier), 0o700), os.WriteFile(earlier, nil, 0o600), os.Truncate(earlier, recorder.LostBytesMax)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Retire(t.Context(), retired); err == nil || !outbox.Is(retired.OutboxDir) {
+	if _, err := recorder.Retire(t.Context(), retired.Config); err == nil || !outbox.Is(retired.OutboxDir) {
 		t.Errorf("at the bound of what is set aside: %v", err)
 	}
 	if err := os.Truncate(earlier, 1); err != nil {
 		t.Fatal(err)
 	}
-	lost, err := Retire(t.Context(), retired)
+	lost, err := recorder.Retire(t.Context(), retired.Config)
 	if err != nil || lost.Records == 0 || lost.Kept == "" {
 		t.Errorf("%+v, %v", lost, err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // claim is what a verification needs of a saved checkpoint. The snapshot itself would be one more copy of the state.
@@ -61,7 +62,7 @@ func (x *Exchange) verify(ctx context.Context, from uint64, to claim) error {
 		return err
 	}
 	to.collect()
-	src := history.Source{Shards: x.client, Gentle: true}.FollowAfter(b.GlobalSeq(), b.LastSeqs()).Until(ctx, to.globalSeq)
+	src := history.Source{Shards: x.Client(), Gentle: true}.FollowAfter(b.GlobalSeq(), b.LastSeqs()).Until(ctx, to.globalSeq)
 	defer src.Close()
 	err = succession.Replay(ctx, b, src, nil, func(uint64) { pacer.Pause() })
 	if errors.Is(err, ordered.ErrGap) { // storage lacks records, and this checkpoint may be what shows that they were final
@@ -80,7 +81,7 @@ func (x *Exchange) verify(ctx context.Context, from uint64, to claim) error {
 	if saved, err := x.checkpoints.Load(to.globalSeq); err == nil { // newer checkpoints may have replaced it
 		diff = got.State().Diff(saved.State())
 	}
-	return fmt.Errorf("%w: the records %d to %d do not lead from one checkpoint to the next: %q", ErrDiverged, from+1, to.globalSeq, diff)
+	return fmt.Errorf("%w: the records %d to %d do not lead from one checkpoint to the next: %q", recorder.ErrDiverged, from+1, to.globalSeq, diff)
 }
 
 // digest leaves out DaySeq, which is unknown after a checkpoint that a partner of release 155ac92 has sent. It also leaves
@@ -103,22 +104,22 @@ func (x *Exchange) verifyLater(from uint64, s *core.Snapshot) {
 	if from == 0 || !x.verifying.CompareAndSwap(false, true) {
 		return
 	}
-	x.background.Go(func() {
+	x.Go(func() {
 		defer x.verifying.Store(false)
-		s.Pause = sleep.NewPacer(x.alive).Pause
+		s.Pause = sleep.NewPacer(x.Alive()).Pause
 		to := claimOf(s)
 		s = nil // this closure would keep it in memory
-		err := x.verify(x.alive, from, to)
+		err := x.verify(x.Alive(), from, to)
 		switch {
 		case err == nil:
 			x.verified.Store(to.globalSeq)
-		case errors.Is(err, ErrDiverged):
+		case errors.Is(err, recorder.ErrDiverged):
 			x.mismatches.Add(1)
 			x.config.Log.Error("the exchange's state differs from a replay of its records; restart it at a quiet time to find out more", "checkpoint", to.globalSeq, "error", err)
 			if err := x.checkpoints.RemoveOne(to.globalSeq); err != nil {
 				x.config.Log.Error("removing the wrong checkpoint failed", "error", err)
 			}
-		case x.alive.Err() == nil:
+		case x.Alive().Err() == nil:
 			x.upkeepFailures.Add(1)
 			x.config.Log.Warn("a checkpoint could not be verified", "checkpoint", to.globalSeq, "error", err)
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -49,7 +50,7 @@ func TestLongNames(t *testing.T) {
 	start := func() (*exchange.Exchange, func()) {
 		m, err := client.LoadMap(shards)
 		must(err)
-		config := exchange.Config{Shards: m, InstrumentFile: file, OutboxDir: filepath.Join(dir, "outbox"), SegmentRecords: 4096, CheckpointEvery: 10 * time.Millisecond}
+		config := exchange.Config{Config: recorder.Config{Shards: m, OutboxDir: filepath.Join(dir, "outbox"), SegmentRecords: 4096}, InstrumentFile: file, CheckpointEvery: 10 * time.Millisecond}
 		must(config.LoadInstruments())
 		x, err := exchange.Open(t.Context(), config)
 		must(err)

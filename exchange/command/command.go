@@ -30,6 +30,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
 	"github.com/countinghouse/countinghouse/internal/system/localuser"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 	"github.com/countinghouse/countinghouse/version"
@@ -100,7 +101,7 @@ func flagError(err error) error {
 	if errors.Is(err, sleep.ErrStuck) {
 		return fmt.Errorf("%w; if the shards are only slow, raise --storage-wait", err)
 	}
-	if !errors.Is(err, exchange.ErrConfig) {
+	if !errors.Is(err, recorder.ErrConfig) {
 		return err
 	}
 	return program.FlagError(err,
@@ -125,8 +126,8 @@ func (f *flags) bind(cmd *cobra.Command) {
 	program.BindUsers(fs, &f.users)
 	fs.StringVar(&f.dialFrom, "dial-from", "", "IP address of this machine from which to connect to shards and to the second exchange (default: the system chooses)")
 	program.Sizes{FlagSet: fs}.BytesVar(&f.quota, "quota", 1<<30, "maximum size of the outbox's files, in bytes or with KiB, MiB, GiB or TiB")
-	program.Sizes{FlagSet: fs}.BytesVar(&f.journalBytes, "journal-bytes", exchange.DefaultJournalBytes, "size of the journal at which new orders are refused; it grows while a shard is away")
-	fs.DurationVar(&f.journalKeep, "journal-keep", exchange.DefaultJournalKeep, "how long the journal keeps records that all shards have")
+	program.Sizes{FlagSet: fs}.BytesVar(&f.journalBytes, "journal-bytes", recorder.DefaultJournalBytes, "size of the journal at which new orders are refused; it grows while a shard is away")
+	fs.DurationVar(&f.journalKeep, "journal-keep", recorder.DefaultJournalKeep, "how long the journal keeps records that all shards have")
 	fs.StringVar(&f.policy, "policy", gateway.Reject.String(), "when the quota is used up: reject orders, or drop their records; drop is for simulators, and rules out rebuild and restart")
 	fs.IntVar(&f.segmentRecords, "segment-records", 0, "records in one file of the outbox, a multiple of 32, fixed at its creation (default 65536)")
 	fs.IntVar(&f.liveOrdersMax, "live-orders-max", core.DefaultLiveOrdersMax, "orders that may rest in one book")
@@ -153,11 +154,14 @@ func (f *flags) bind(cmd *cobra.Command) {
 // config reads the files and checks the flags.
 func (f *flags) config(log *slog.Logger) (exchange.Config, error) {
 	c := exchange.Config{
-		OutboxDir: f.outbox, SegmentRecords: f.segmentRecords, HeadroomRecords: f.headroomRecords, LiveOrdersMax: f.liveOrdersMax, Init: f.init, AcceptLoss: f.acceptLoss,
-		StorageWait: f.storageWait, OfflineAfter: f.offlineAfter, CloseWait: f.closeWait, CheckpointEvery: f.checkpointEvery,
-		JournalBytes: f.journalBytes, JournalKeep: f.journalKeep,
-		InstrumentFile: f.instruments, Log: log, Progress: logProgress(log),
-		MayDisplace: func(uint64) bool { return f.displace },
+		Config: recorder.Config{
+			OutboxDir: f.outbox, SegmentRecords: f.segmentRecords, Init: f.init, AcceptLoss: f.acceptLoss,
+			StorageWait: f.storageWait, OfflineAfter: f.offlineAfter, CloseWait: f.closeWait,
+			JournalBytes: f.journalBytes, JournalKeep: f.journalKeep, Log: log, Progress: logProgress(log),
+			MayDisplace: func(uint64) bool { return f.displace },
+		},
+		HeadroomRecords: f.headroomRecords, LiveOrdersMax: f.liveOrdersMax, CheckpointEvery: f.checkpointEvery,
+		InstrumentFile: f.instruments,
 	}
 	var err error
 	for _, step := range []struct {

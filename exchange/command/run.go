@@ -21,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 )
@@ -28,9 +29,9 @@ import (
 const progressLogEvery = time.Second
 
 // logProgress returns a Progress that logs about once a second.
-func logProgress(log *slog.Logger) func(exchange.Progress) {
+func logProgress(log *slog.Logger) func(recorder.Progress) {
 	last := time.Now()
-	return func(p exchange.Progress) {
+	return func(p recorder.Progress) {
 		if time.Since(last) < progressLogEvery {
 			return
 		}
@@ -143,7 +144,7 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.C
 	config.Log.Info("recovering", "address", l.Addr().String())
 	config.Shards, err = f.awaitShards(running, config, shards)
 	if err == nil {
-		err = site.Connect(config, f.shards)
+		err = site.Connect(config.Config, f.shards)
 	}
 	switch {
 	case err != nil:

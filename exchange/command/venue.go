@@ -15,9 +15,9 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/sites"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // followPause is the pause before a replica's standby begins again.
@@ -67,7 +67,7 @@ func (v *venue) current() exchange.Config {
 }
 
 func (v *venue) tradeAlone(ctx context.Context, config exchange.Config, warm *exchange.Standby) error {
-	x, err := pairhost.OpenAlone(ctx, config, warm)
+	x, err := pair.OpenAlone(ctx, config, warm)
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (v *venue) StandBy(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case errors.Is(err, exchange.ErrConfig), errors.Is(err, exchange.ErrOtherEngine):
+		case errors.Is(err, recorder.ErrConfig), errors.Is(err, recorder.ErrOtherEngine):
 			return err
 		case err.Error() != logged:
 			logged = err.Error()
@@ -114,7 +114,7 @@ func (v *venue) StandBy(ctx context.Context) error {
 
 func (v *venue) standBy(ctx context.Context) error {
 	config, follow := v.current(), exchange.Follow
-	if err := host.Retire(ctx, config); err != nil {
+	if err := host.Retire(ctx, config.Config); err != nil {
 		return err
 	}
 	if v.pair != nil {

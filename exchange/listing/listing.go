@@ -8,11 +8,12 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // ErrTerms means that an instrument's tick size or tick value has changed since its listing.
-var ErrTerms = errors.New("instrument was listed with other terms")
+var ErrTerms = succession.ErrTerms
 
 // List is where instruments are listed. Its methods are those of core.Exchange, without the time.
 type List interface {

@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/netfault"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -81,7 +82,7 @@ func TestOnlyAPersonGivesUpABacklog(t *testing.T) {
 	w.awaitHold(1-active, other)
 
 	fresh := newNode(t, "127.0.0.1:1")
-	fresh.base.Store(&exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox")})
+	fresh.base.Store(&exchange.Config{Config: recorder.Config{Shards: w.direct, OutboxDir: filepath.Join(t.TempDir(), "outbox")}, Instruments: w.set})
 	w.until("the journal hears of the backlog", func() bool { return fresh.driver.CheckOwed(t.Context()) != nil })
 	if _, err := fresh.driver.Open(t.Context()); !errors.Is(err, pairing.ErrOwed) {
 		t.Fatalf("an exchange with an empty disk: %v", err)
@@ -110,7 +111,7 @@ func TestAChangeOfRolesThatLeavesABacklogIsUndone(t *testing.T) {
 	w.nodes[active].driver.Resign() // as if delivery had failed just after the checks
 	resumes()
 
-	config := exchange.Config{Shards: w.direct, Instruments: w.set, SegmentRecords: 4096, QuotaBytes: 64 << 20, ExternalSubscriber: true}
+	config := exchange.Config{Config: recorder.Config{Shards: w.direct, SegmentRecords: 4096, QuotaBytes: 64 << 20, ExternalSubscriber: true}, Instruments: w.set}
 	config.OnFence = w.nodes[1-active].driver.OnFence // it stands in for the partner; the pair would wait a minute for a stranger
 	failAfterFence := func(meanwhile func()) {
 		t.Helper()

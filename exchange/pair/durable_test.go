@@ -25,6 +25,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -107,7 +108,7 @@ func (p opening) Heartbeat(context.Context, *pb.HeartbeatRequest) (*pb.Heartbeat
 func TestTheOutboxStaysUntilThePartnerTrades(t *testing.T) {
 	long.Scenario(t)
 	w := newWorld(t, 1)
-	config := exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}
+	config := exchange.Config{Config: recorder.Config{Shards: w.direct, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}, Instruments: w.set}
 	x, err := exchange.Open(t.Context(), config)
 	if err == nil {
 		_, err = x.Close()
@@ -136,7 +137,7 @@ func TestTheOutboxStaysUntilThePartnerTrades(t *testing.T) {
 		for range 20 {
 			<-partner.asked
 		}
-		if last, err := exchange.LastIncarnation(config); last == 0 || len(stands) > 0 {
+		if last, err := recorder.LastIncarnation(config.Config); last == 0 || len(stands) > 0 {
 			t.Fatalf("the outbox is given up, though nobody has taken over: %v", err)
 		}
 	}
@@ -171,7 +172,7 @@ func (p booting) Heartbeat(context.Context, *pb.HeartbeatRequest) (*pb.Heartbeat
 // After a power failure of the whole site, the former standby may boot first.
 func TestAnExchangeWithoutAnOutboxGivesWay(t *testing.T) {
 	w := newWorld(t, 1)
-	config := exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}
+	config := exchange.Config{Config: recorder.Config{Shards: w.direct, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}, Instruments: w.set}
 	x, err := exchange.Open(t.Context(), config)
 	if err == nil {
 		x.Router().OpenAccount(1)
@@ -190,10 +191,10 @@ func TestAnExchangeWithoutAnOutboxGivesWay(t *testing.T) {
 	n.base.Load().OutboxDir = filepath.Join(t.TempDir(), "outbox")
 
 	n.base.Load().Instruments.Currency = "USD" // fails after the fence
-	if _, err := n.driver.Open(t.Context()); !errors.Is(err, exchange.ErrConfig) {
+	if _, err := n.driver.Open(t.Context()); !errors.Is(err, recorder.ErrConfig) {
 		t.Fatal(err)
 	}
-	if last, err := exchange.LastIncarnation(*n.base.Load()); last != 0 || err != nil {
+	if last, err := recorder.LastIncarnation(n.base.Load().Config); last != 0 || err != nil {
 		t.Errorf("a failed start has the rank %d: %v", last, err)
 	}
 
@@ -210,7 +211,7 @@ func TestAFirstStartThatFindsAGapDoesNotStandBy(t *testing.T) {
 	long.Scenario(t)
 	w := newWorldOf(t, 1, localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501"}, Replicas: 1},
 		localcluster.Shard{Name: "s2", Instruments: []string{record.AccountStream}, Replicas: 1})
-	config := exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}
+	config := exchange.Config{Config: recorder.Config{Shards: w.direct, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}, Instruments: w.set}
 	x, err := exchange.Open(t.Context(), config)
 	if err != nil {
 		t.Fatal(err)
@@ -231,7 +232,7 @@ func TestAFirstStartThatFindsAGapDoesNotStandBy(t *testing.T) {
 	n := newNode(t, "127.0.0.1:1")
 	n.base.Store(new(config))
 	n.base.Load().OutboxDir = filepath.Join(t.TempDir(), "outbox")
-	if _, err := n.driver.Open(t.Context()); !errors.Is(err, exchange.ErrDiverged) || errors.Is(err, pairing.ErrSuperseded) {
+	if _, err := n.driver.Open(t.Context()); !errors.Is(err, recorder.ErrDiverged) || errors.Is(err, pairing.ErrSuperseded) {
 		t.Errorf("%v", err)
 	}
 }

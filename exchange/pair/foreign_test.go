@@ -9,6 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // One exchange has the files of an earlier installation, which outrank its partner's empty disk, and note a backlog.
@@ -16,7 +17,7 @@ func TestAnExchangeWithForeignFilesStandsBy(t *testing.T) {
 	long.Scenario(t)
 	earlier, dir := newWorld(t, 1), filepath.Join(t.TempDir(), "outbox")
 	n := newNode(t, "127.0.0.1:1")
-	n.base.Store(&exchange.Config{Shards: earlier.direct, Instruments: earlier.set, OutboxDir: dir, SegmentRecords: 4096, QuotaBytes: 64 << 20})
+	n.base.Store(&exchange.Config{Config: recorder.Config{Shards: earlier.direct, OutboxDir: dir, SegmentRecords: 4096, QuotaBytes: 64 << 20}, Instruments: earlier.set})
 	trade := func(c exchange.Config, account uint64) lineage.Name {
 		x, err := exchange.Open(t.Context(), c)
 		if err != nil {

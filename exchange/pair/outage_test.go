@@ -26,6 +26,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -196,8 +197,11 @@ func TestLongRequestsAreNoSilence(t *testing.T) {
 		Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream}, Members: []client.Member{{ID: "s1-0", Address: "127.0.0.1:1"}},
 	}}}
 	x, err := exchange.Open(t.Context(), exchange.Config{
-		Shards: nowhere, Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20,
-		Init: true, OfflineAfter: time.Millisecond, StorageWait: 100 * time.Millisecond, CloseWait: time.Millisecond,
+		Config: recorder.Config{
+			Shards: nowhere, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20,
+			Init: true, OfflineAfter: time.Millisecond, StorageWait: 100 * time.Millisecond, CloseWait: time.Millisecond,
+		},
+		Instruments: set,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -84,7 +85,7 @@ func New(c Config) (*Node, error) {
 	member, err := pairhost.New(pairhost.Config{
 		Cluster: c.Cluster, Partner: c.Partner, TLS: c.TLS, Dial: append(windows, c.Dial...), TakeoverAfter: c.TakeoverAfter,
 		Displace: c.Displace, Log: c.Log, Services: []string{server.ActiveService},
-	}, site{n, n.base.Load})
+	}, site{n, func() *recorder.Config { return &n.base.Load().Config }})
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +121,7 @@ func (n *Node) RunFrom(ctx context.Context, c exchange.Config, host Host, warm *
 	if err := n.configure(c); err != nil {
 		return err
 	}
-	if err := pairhost.NotePaired(c.OutboxDir); err != nil {
+	if err := NotePaired(c.OutboxDir); err != nil {
 		return err
 	}
 	n.host = host

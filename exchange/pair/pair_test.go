@@ -33,6 +33,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -154,10 +155,13 @@ func (w *world) start(ctx context.Context, running *sync.WaitGroup) {
 			defer s.Stop(0)
 			defer n.Close()
 			err := n.Run(own, exchange.Config{
-				Shards: w.shards, Instruments: w.set, OutboxDir: cmp.Or(w.dirs[i], filepath.Join(t.TempDir(), "outbox")), SegmentRecords: 4096, QuotaBytes: 64 << 20,
-				ExternalSubscriber: w.external, Follow: w.follow,
-				StorageWait: 3 * time.Second, OfflineAfter: 100 * time.Millisecond, CloseWait: w.closeWait, CheckpointEvery: 100 * time.Millisecond,
-				Client: client.Options{AttemptTimeout: 300 * time.Millisecond, RetryPauseMax: 50 * time.Millisecond, MembersEvery: w.membersEvery, Dial: options}, Log: logger,
+				Config: recorder.Config{
+					Shards: w.shards, OutboxDir: cmp.Or(w.dirs[i], filepath.Join(t.TempDir(), "outbox")), SegmentRecords: 4096, QuotaBytes: 64 << 20,
+					ExternalSubscriber: w.external, Follow: w.follow,
+					StorageWait: 3 * time.Second, OfflineAfter: 100 * time.Millisecond, CloseWait: w.closeWait,
+					Client: client.Options{AttemptTimeout: 300 * time.Millisecond, RetryPauseMax: 50 * time.Millisecond, MembersEvery: w.membersEvery, Dial: options}, Log: logger,
+				},
+				Instruments: w.set, CheckpointEvery: 100 * time.Millisecond,
 			}, s)
 			if err != nil && !errors.Is(err, context.Canceled) {
 				t.Errorf("exchange %s: %v", name, err)
@@ -468,7 +472,7 @@ func (w *world) checkState(x *exchange.Exchange) {
 // start fails and the outbox is kept.
 func TestLostShardIsNoTakeover(t *testing.T) {
 	first, second := newWorld(t, 1), newWorld(t, 2)
-	config := exchange.Config{Shards: first.direct, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20, CheckpointEvery: -1}
+	config := exchange.Config{Config: recorder.Config{Shards: first.direct, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}, CheckpointEvery: -1}
 	var err error
 	if config.Instruments, err = order.DefaultSet(); err != nil {
 		t.Fatal(err)
@@ -502,7 +506,7 @@ func TestLostShardIsNoTakeover(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if err := n.Run(ctx, config, s); !errors.Is(err, exchange.ErrDiverged) {
+	if err := n.Run(ctx, config, s); !errors.Is(err, recorder.ErrDiverged) {
 		t.Errorf("got %v", err)
 	}
 	if _, err := os.Stat(config.OutboxDir); err != nil {

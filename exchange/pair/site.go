@@ -17,7 +17,9 @@ type site struct {
 
 // leased returns the configuration for an exchange that accepts requests only under its lease.
 func (n *Node) leased(yield pairing.Yield) exchange.Config {
-	return n.member.Leased(*n.base.Load(), yield)
+	c := *n.base.Load()
+	c.Config = n.member.Leased(c.Config, yield)
+	return c
 }
 
 func (s site) Open(ctx context.Context, yield pairing.Yield) (pairing.Active, error) {

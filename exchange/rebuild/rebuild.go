@@ -185,6 +185,9 @@ func (b *Rebuilder) GlobalSeq() uint64 { return b.replay.GlobalSeq() }
 // State returns the state after the last complete transaction.
 func (b *Rebuilder) State() core.State { return b.replay.State() }
 
+// Hash returns the hash of State.
+func (b *Rebuilder) Hash() string { return b.State().Hash() }
+
 // HasHash reports whether hash is that of State, as the release that wrote the records noted it.
 func (b *Rebuilder) HasHash(hash string) bool { return b.replay.HasHash(hash) }
 

@@ -15,6 +15,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -92,12 +93,14 @@ func startEmpty(t *testing.T, o Options, change func(*exchange.Config)) *fixture
 		t.Fatal(err)
 	}
 	config := exchange.Config{
-		Shards: &client.Map{Cluster: "test", Shards: []client.Shard{{
-			Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream},
-			Members: []client.Member{{ID: "a", Address: "127.0.0.1:1"}},
-		}}},
-		Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 8192, QuotaBytes: 16 << 20,
-		Init: true, OfflineAfter: 20 * time.Millisecond, CloseWait: time.Millisecond,
+		Config: recorder.Config{
+			Shards: &client.Map{Cluster: "test", Shards: []client.Shard{{
+				Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream},
+				Members: []client.Member{{ID: "a", Address: "127.0.0.1:1"}},
+			}}}, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 8192, QuotaBytes: 16 << 20,
+			Init: true, OfflineAfter: 20 * time.Millisecond, CloseWait: time.Millisecond,
+		},
+		Instruments: set,
 	}
 	if change != nil {
 		change(&config)

@@ -11,7 +11,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -126,14 +125,21 @@ func (s *State) Store() error {
 	return nil
 }
 
+// Replayed is the state that a replay has built.
+type Replayed interface {
+	GlobalSeq() uint64
+	Hash() string
+	HasHash(hash string) bool
+}
+
 // Compare checks a replay that has reached GlobalSeq against the known state.
-func (s *State) Compare(b *rebuild.Rebuilder) error {
+func (s *State) Compare(b Replayed) error {
 	if b.GlobalSeq() != s.GlobalSeq {
 		return fmt.Errorf("%w: %s notes a state after record %d, which does not end a transaction", ErrDiffers, s.path, s.GlobalSeq)
 	}
 	if !b.HasHash(s.Hash) {
 		return fmt.Errorf("%w: the replay of records 1 to %d leads to state %.16s…, but %s notes %.16s… of %s",
-			ErrDiffers, s.GlobalSeq, b.State().Hash(), s.path, s.Hash, s.Time.Format(time.RFC3339))
+			ErrDiffers, s.GlobalSeq, b.Hash(), s.path, s.Hash, s.Time.Format(time.RFC3339))
 	}
 	s.checked = true
 	return nil

@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -96,8 +97,11 @@ func start(t *testing.T, shards ...localcluster.Shard) *World {
 func (w *World) open(t *testing.T, acceptLoss bool) {
 	t.Helper()
 	x, err := exchange.Open(t.Context(), exchange.Config{
-		Shards: w.Cluster.Map(), Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 16 << 20, CloseWait: time.Second,
-		AcceptLoss: acceptLoss,
+		Config: recorder.Config{
+			Shards: w.Cluster.Map(), OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 16 << 20, CloseWait: time.Second,
+			AcceptLoss: acceptLoss,
+		},
+		Instruments: w.set,
 	})
 	must(t, err)
 	s, err := server.New(server.Options{})

@@ -24,6 +24,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -39,12 +40,14 @@ func startExchange(t *testing.T, source *identity.Source) string {
 		t.Fatal(err)
 	}
 	x, err := exchange.Open(t.Context(), exchange.Config{
-		Shards: &client.Map{Cluster: "test", Shards: []client.Shard{{
-			Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream},
-			Members: []client.Member{{ID: "a", Address: "127.0.0.1:1"}},
-		}}},
-		Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 8192, QuotaBytes: 16 << 20,
-		Init: true, OfflineAfter: 20 * time.Millisecond, CloseWait: time.Millisecond,
+		Config: recorder.Config{
+			Shards: &client.Map{Cluster: "test", Shards: []client.Shard{{
+				Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream},
+				Members: []client.Member{{ID: "a", Address: "127.0.0.1:1"}},
+			}}}, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 8192, QuotaBytes: 16 << 20,
+			Init: true, OfflineAfter: 20 * time.Millisecond, CloseWait: time.Millisecond,
+		},
+		Instruments: set,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -11,13 +11,13 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/internal/cli/shell"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -45,7 +45,7 @@ func (w *Writer) Backup(ctx context.Context) (Backup, error) {
 
 // heedLake makes the start fail beside a lake that holds more than storage. A start that may follow a restore waits
 // for a silent exporter. An unreadable lake in Dir stops only a writer without records. It returns the head of that lake.
-func (o *Options) heedLake(ctx context.Context, config *exchange.Config) (lake lakehead.Head) {
+func (o *Options) heedLake(ctx context.Context, config *recorder.Config) (lake lakehead.Head) {
 	var unknown error
 	switch {
 	case o.Exporter != "":

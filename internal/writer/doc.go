@@ -1,5 +1,5 @@
 // Package writer is the machinery of countinghouse.Writer, which Go programs and the sidecar publish through.
 //
 // An Encoder checks the entries of a transaction, and stages them as records. The Writer numbers these and commits them to
-// the outbox, or compares them with the stored ones if the transaction is repeated. An exchange.Recorder delivers them.
+// the outbox, or compares them with the stored ones if the transaction is repeated. A recorder.Foreign delivers them.
 package writer

@@ -10,10 +10,10 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -56,7 +56,7 @@ func (n engineName) ask(ctx context.Context, c *client.Client) (stored string, e
 	defer cancel()
 	terms, err := catalog.Find(ctx, c, engine.Accounts, 0)
 	if err != nil {
-		return "", fmt.Errorf("%w: ask for the engine's name: %w", exchange.ErrShards, err)
+		return "", fmt.Errorf("%w: ask for the engine's name: %w", recorder.ErrShards, err)
 	}
 	return terms.Engine, n.mayFollow(terms.Engine)
 }

@@ -7,10 +7,10 @@ import (
 	"reflect"
 	"sync"
 
-	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/internal/shards/census"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // The tests call the writer as users do, through package countinghouse. This file lets them look inside, and cause faults.
@@ -22,11 +22,11 @@ func Inside(public any) *Writer {
 	return (*Writer)(reflect.ValueOf(public).Elem().FieldByName("inner").UnsafePointer())
 }
 
-func (w *Writer) Recorder() *exchange.Recorder { return w.recorder }
-func (w *Writer) Outbox() *outbox.Writer       { return w.outbox }
-func (w *Writer) Cache() *engine.Cache         { return &w.cache }
-func (w *Writer) Mu() *sync.Mutex              { return &w.mu }
-func (w *Writer) Owners() []engine.Owner       { return w.owners.list }
+func (w *Writer) Recorder() *recorder.Foreign { return w.recorder }
+func (w *Writer) Outbox() *outbox.Writer      { return w.outbox }
+func (w *Writer) Cache() *engine.Cache        { return &w.cache }
+func (w *Writer) Mu() *sync.Mutex             { return &w.mu }
+func (w *Writer) Owners() []engine.Owner      { return w.owners.list }
 
 func (w *Writer) SetLevels(levels *census.Levels) { w.levels = levels }
 func (w *Writer) ForgetOwners()                   { clear(w.owners.of) }
@@ -55,5 +55,5 @@ func (w *Writer) Halt() {
 
 // RetireOutbox is the step of a start after storage has shown another writer's records.
 func RetireOutbox(ctx context.Context, dir, shards string) error {
-	return (&Options{Dir: dir}).retireOutbox(ctx, shards, exchange.ErrDiverged)
+	return (&Options{Dir: dir}).retireOutbox(ctx, shards, recorder.ErrDiverged)
 }

@@ -16,7 +16,6 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
@@ -27,6 +26,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 )
@@ -110,7 +110,7 @@ func (w *Writer) open(ctx context.Context, o *Options) (err error) {
 	}
 	w.outbox, w.levels = w.recorder.Outbox(), w.recorder.Levels()
 	if hasDiverged(ctx, w.recorder.Client(), lake) {
-		reason := fmt.Errorf("%w: the lake and the store beside it differ in record %d", exchange.ErrDiverged, lake.End)
+		reason := fmt.Errorf("%w: the lake and the store beside it differ in record %d", recorder.ErrDiverged, lake.End)
 		return o.refuseLake(reason, w.outbox.Published())
 	}
 	if err := w.resume(ctx, o); err != nil {
@@ -142,7 +142,7 @@ func (w *Writer) openRecorder(ctx context.Context, o *Options) (lakehead.Head, e
 	}
 	config.MayRecord = func(ctx context.Context, c *client.Client) error { return w.askEngineName(ctx, c, o) }
 	w.lease = config.Lease
-	w.recorder, err = exchange.OpenRecorder(ctx, config, func(first *record.AccountOpened) error { return w.adoptMoney(o, first) })
+	w.recorder, err = recorder.OpenForeign(ctx, config, func(first *record.AccountOpened) error { return w.adoptMoney(o, first) })
 	return lake, err
 }
 
@@ -151,7 +151,7 @@ func (o *Options) money() (money, error) {
 }
 
 // prepare returns the recorder's configuration, and the lake's head if that is known.
-func (o *Options) prepare(ctx context.Context, shards string) (config exchange.Config, lake lakehead.Head, err error) {
+func (o *Options) prepare(ctx context.Context, shards string) (config recorder.Config, lake lakehead.Head, err error) {
 	if o.turn != nil {
 		return o.turn.config, o.turn.lake, nil
 	}
@@ -194,17 +194,17 @@ func (o *Options) certificates(cluster string, log *slog.Logger) (*identity.Sour
 	return s, nil
 }
 
-func (o *Options) exchangeConfig(shards string) (exchange.Config, error) {
+func (o *Options) exchangeConfig(shards string) (recorder.Config, error) {
 	file := &mapfile.File{Path: shards, Log: cmp.Or(o.Log, slog.New(slog.DiscardHandler))}
 	m, err := file.Read()
 	if err != nil {
-		return exchange.Config{}, fmt.Errorf("%w: %w", ErrInvalid, err)
+		return recorder.Config{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	if file.Cluster = m.Cluster; m.ShardOf(record.AccountStream) == nil {
-		return exchange.Config{}, fmt.Errorf("%w: %s: no shard owns %s: add it to one shard's instruments", ErrInvalid, shards, record.AccountStream)
+		return recorder.Config{}, fmt.Errorf("%w: %s: no shard owns %s: add it to one shard's instruments", ErrInvalid, shards, record.AccountStream)
 	}
 	tls, err := o.certificates(m.Cluster, file.Log)
-	return exchange.Config{
+	return recorder.Config{
 		Shards: m, OutboxDir: filepath.Join(o.Dir, engine.OutboxName), QuotaBytes: o.backlogBytes(file.Log), JournalKeep: o.JournalKeep, JournalBytes: o.JournalBytes,
 		Client: client.Options{TLS: tls, Dial: []grpc.DialOption{connlimit.Reserved()}}, Log: o.Log,
 		MayDisplace: func(uint64) bool { return o.Displace },

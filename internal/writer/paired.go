@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // Seat is told of a Paired's roles.
@@ -29,7 +29,7 @@ type Seat interface {
 type Paired struct {
 	*pairhost.Member
 	options Options
-	first   exchange.Config // see config
+	first   recorder.Config // see config
 	seat    Seat
 	drained func() // set by Run
 }
@@ -59,7 +59,7 @@ func NewPaired(o Options, c pairhost.Config, seat Seat) (*Paired, error) {
 	return p, nil
 }
 
-// Run takes one role after the other until ctx ends or a fatal error. drained is exchange.Config.Drained.
+// Run takes one role after the other until ctx ends or a fatal error. drained is recorder.Config.Drained.
 func (p *Paired) Run(ctx context.Context, drained func()) error {
 	p.drained = drained
 	err := p.Member.Run(ctx)
@@ -67,7 +67,7 @@ func (p *Paired) Run(ctx context.Context, drained func()) error {
 }
 
 // config reads shard map and certificates again. If they have become unreadable, it returns those of the start.
-func (p *Paired) config() *exchange.Config {
+func (p *Paired) config() *recorder.Config {
 	c, err := p.options.exchangeConfig(p.options.Shards)
 	if err != nil || c.Shards.Cluster != p.first.Shards.Cluster {
 		return new(p.first)
@@ -78,7 +78,7 @@ func (p *Paired) config() *exchange.Config {
 
 // turn is what a Paired has prepared for one opening of a writer.
 type turn struct {
-	config exchange.Config
+	config recorder.Config
 	lake   lakehead.Head
 	state  *engine.State // the standby's; nil if it has none
 
@@ -103,7 +103,7 @@ func (p *Paired) open(ctx context.Context, t turn, yield pairing.Yield) (pairing
 // settingError tells the driver that another attempt would fail too.
 type settingError struct{ error }
 
-func (e settingError) Unwrap() []error { return []error{e.error, exchange.ErrConfig} }
+func (e settingError) Unwrap() []error { return []error{e.error, recorder.ErrConfig} }
 
 // site is pairing.Site.
 type site struct {
@@ -167,7 +167,7 @@ func (a *active) Stop() (globalSeq uint64, drained bool, err error) {
 	if !drained {
 		a.undelivered = err
 	}
-	if errors.Is(err, exchange.ErrUndelivered) {
+	if errors.Is(err, recorder.ErrUndelivered) {
 		err = nil
 	}
 	return a.Published(), drained, err

@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // retireOutbox makes way for a new outbox, after a start has found that storage has another writer's records. It deletes the
@@ -32,14 +32,14 @@ func (o *Options) retireOutbox(ctx context.Context, shards string, refusal error
 		return err
 	}
 	defer lock.Close()
-	wasReplaced, err := exchange.Succeeded(ctx, config)
+	wasReplaced, err := recorder.Succeeded(ctx, config)
 	if err != nil {
-		return fmt.Errorf("ask whether another writer has taken over: %w: %w", exchange.ErrShards, err)
+		return fmt.Errorf("ask whether another writer has taken over: %w: %w", recorder.ErrShards, err)
 	}
 	if !wasReplaced {
 		return refusal
 	}
-	lost, err := exchange.Retire(ctx, config)
+	lost, err := recorder.Retire(ctx, config)
 	if lost.Records > 0 && o.Log != nil {
 		o.Log.Error("records were lost when another writer took over: publish them again", "records", lost.Records, "kept", lost.Kept)
 	}

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	. "github.com/countinghouse/countinghouse"
-	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 func setAside(t *testing.T, o WriterOptions) []string {
@@ -188,7 +188,7 @@ func TestAReplacedWritersOutboxStaysWithoutProof(t *testing.T) {
 	noError(t, node.Close())
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if err := writer.RetireOutbox(ctx, o.Dir, o.Shards); !errors.Is(err, exchange.ErrShards) || publishedIn(t, own) != published {
+	if err := writer.RetireOutbox(ctx, o.Dir, o.Shards); !errors.Is(err, recorder.ErrShards) || publishedIn(t, own) != published {
 		t.Errorf("when storage falls silent after the start's first look: %v", err)
 	}
 }

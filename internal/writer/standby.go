@@ -11,13 +11,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange"
-	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -29,9 +28,9 @@ const loadWait = 5 * time.Second
 type standby struct {
 	*succession.Mirror
 	paired *Paired
-	config exchange.Config
+	config recorder.Config
 	client *client.Client
-	ready  *exchange.Successor // owns client
+	ready  *recorder.Successor // owns client
 
 	end     context.CancelFunc
 	running sync.WaitGroup
@@ -55,7 +54,7 @@ func (p *Paired) follow(ctx context.Context) (_ *standby, err error) {
 	}
 	s.running.Go(func() {
 		if err := s.Run(alive); err != nil {
-			s.failure = fmt.Errorf("%w: %w", exchange.ErrShards, err) // so the driver follows again, from a new state
+			s.failure = fmt.Errorf("%w: %w", recorder.ErrShards, err) // so the driver follows again, from a new state
 			close(s.failed)
 		}
 	})
@@ -64,7 +63,7 @@ func (p *Paired) follow(ctx context.Context) (_ *standby, err error) {
 
 // begin catches up, and refuses options with which a takeover would fail.
 func (s *standby) begin(ctx context.Context) error {
-	given, err := s.config.Succession(s.client)
+	given, err := s.config.Succession(s.client, nil)
 	if err != nil {
 		return err
 	}
@@ -76,7 +75,7 @@ func (s *standby) begin(ctx context.Context) error {
 	if err := s.paired.options.checkAgainst(s.state()); err != nil {
 		return err
 	}
-	s.ready, err = exchange.NewSuccessor(s.config, s.client, s.Mirror)
+	s.ready, err = recorder.NewSuccessor(s.config, s.client, s.Mirror)
 	return err
 }
 
@@ -114,7 +113,7 @@ func (s *standby) state() *engine.State {
 }
 
 // Show and Exclusive implement succession.View. Nobody queries a standby's state.
-func (*standby) Show(*rebuild.Rebuilder) {}
+func (*standby) Show(succession.Books)   {}
 func (*standby) Exclusive(change func()) { change() }
 
 func (s *standby) Client() *client.Client  { return s.client }

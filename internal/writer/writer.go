@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
@@ -20,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/shards/census"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
@@ -30,8 +30,8 @@ var (
 	ErrSequence    = errors.New("the sequence number is too old")
 	ErrFull        = errors.New("countinghouse: the backlog is full: publish this transaction again later")
 	ErrFenced      = subscriber.ErrFenced
-	ErrOccupied    = exchange.ErrOccupied
-	ErrOtherEngine = exchange.ErrOtherEngine
+	ErrOccupied    = recorder.ErrOccupied
+	ErrOtherEngine = recorder.ErrOtherEngine
 	ErrClosed      = errors.New("countinghouse: the writer is closed")
 )
 
@@ -50,7 +50,7 @@ const (
 
 // Writer does the work of a countinghouse.Writer, whose methods state what callers can rely on.
 type Writer struct {
-	recorder *exchange.Recorder
+	recorder *recorder.Foreign
 	outbox   *outbox.Writer
 	embedded *engine.Embedded // nil with Options.Shards
 	shards   string

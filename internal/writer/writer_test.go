@@ -34,6 +34,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -250,7 +251,7 @@ func TestTheJournalTakesNoUsedSeq(t *testing.T) {
 	writer.Inside(w).ForgetLastSeq("ABC")
 	writer.Inside(w).Mu().Unlock()
 	publishTrades(t, w, 2)
-	wantError(t, w.WaitDurable(t.Context()), exchange.ErrDiverged, "ABC seq 2")
+	wantError(t, w.WaitDurable(t.Context()), recorder.ErrDiverged, "ABC seq 2")
 	<-w.Done()
 }
 
@@ -336,7 +337,7 @@ func TestWriterAndExchangeLeaveEachOtherAlone(t *testing.T) {
 	openExchange := func(shards string) (*exchange.Exchange, error) {
 		m, err := client.LoadMap(shards)
 		noError(t, err)
-		return exchange.Open(t.Context(), exchange.Config{Shards: m, Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 4 << 20})
+		return exchange.Open(t.Context(), exchange.Config{Config: recorder.Config{Shards: m, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 4 << 20}, Instruments: set})
 	}
 	w := openWriter(t, writerOptions(t, ""))
 	_, err = openExchange(w.Shards())

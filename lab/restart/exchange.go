@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/orderflow/player"
 	"github.com/countinghouse/countinghouse/lab/orderflow/synthetic"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -40,7 +41,7 @@ func open(ctx context.Context, dir string, first bool) (*exchange.Exchange, erro
 	if err != nil {
 		return nil, err
 	}
-	return exchange.Open(ctx, exchange.Config{Shards: m, Instruments: set, OutboxDir: filepath.Join(dir, "outbox"), Delivery: delivery, Init: first})
+	return exchange.Open(ctx, exchange.Config{Config: recorder.Config{Shards: m, OutboxDir: filepath.Join(dir, "outbox"), Delivery: delivery, Init: first}, Instruments: set})
 }
 
 // Fill trades until the exchange has written the given number of records and all are durable. It writes the final state

@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -87,7 +88,7 @@ func (s *OnShard) WriteMap() error {
 }
 
 func (s *OnShard) openAccounts(ctx context.Context, set order.Set, outbox string) error {
-	x, err := exchange.Open(ctx, exchange.Config{Shards: s.shards(), Instruments: set, OutboxDir: outbox, Init: true})
+	x, err := exchange.Open(ctx, exchange.Config{Config: recorder.Config{Shards: s.shards(), OutboxDir: outbox, Init: true}, Instruments: set})
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/takeover"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -163,8 +164,11 @@ func (t *trial) start(ctx context.Context) error {
 		return err
 	}
 	t.ex, err = exchange.Open(ctx, exchange.Config{
-		Shards: t.shards, Instruments: t.Instruments, OutboxDir: t.cluster.Outboxes[0],
-		Delivery: t.Delivery, QuotaBytes: t.QuotaBytes, Clock: t.Clock, CloseWait: stopWait, CheckpointEvery: -1, Init: true,
+		Config: recorder.Config{
+			Shards: t.shards, OutboxDir: t.cluster.Outboxes[0],
+			Delivery: t.Delivery, QuotaBytes: t.QuotaBytes, Clock: t.Clock, CloseWait: stopWait, Init: true,
+		},
+		Instruments: t.Instruments, CheckpointEvery: -1,
 	})
 	if err != nil {
 		return fmt.Errorf("start the exchange: %w", err)

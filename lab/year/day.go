@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/orderflow/player"
 	"github.com/countinghouse/countinghouse/lab/orderflow/synthetic"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -108,8 +109,11 @@ func open(ctx context.Context, dir string) (*exchange.Exchange, error) {
 		return nil, err
 	}
 	return exchange.Open(ctx, exchange.Config{
-		Shards: m, Instruments: set, InstrumentFile: file, OutboxDir: filepath.Join(dir, outbox), Delivery: delivery,
-		JournalKeep: journalKeep,
+		Config: recorder.Config{
+			Shards: m, OutboxDir: filepath.Join(dir, outbox), Delivery: delivery,
+			JournalKeep: journalKeep,
+		},
+		Instruments: set, InstrumentFile: file,
 	})
 }
 

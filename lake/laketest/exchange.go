@@ -9,6 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // StartExchange starts an exchange on the shards, in this process, with money in the accounts 1 and 2. Unlike Store, it
@@ -20,7 +21,8 @@ func (s *Shards) StartExchange(t testing.TB) *exchange.Exchange {
 		t.Fatal(err)
 	}
 	x, err := exchange.Open(t.Context(), exchange.Config{
-		Shards: s.Map(), Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, CloseWait: time.Second,
+		Config:      recorder.Config{Shards: s.Map(), OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, CloseWait: time.Second},
+		Instruments: set,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -139,7 +140,7 @@ func checkStart(t *testing.T, shards *client.Map, before, all []record.Record) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x, err := exchange.Open(t.Context(), exchange.Config{Shards: shards, Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096})
+	x, err := exchange.Open(t.Context(), exchange.Config{Config: recorder.Config{Shards: shards, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096}, Instruments: set})
 	if err != nil {
 		t.Fatal(err)
 	}

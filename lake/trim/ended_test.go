@@ -25,6 +25,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/restore"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -83,8 +84,11 @@ func (v *venue) config(c *client.Client) exchange.Config {
 	set.Instruments = slices.DeleteFunc(set.Instruments, func(in order.Instrument) bool { return slices.Contains(delisted, in.Symbol.String()) })
 	content := served(v.T, v.lake, 0)
 	return exchange.Config{
-		Shards: c.Map(), Instruments: set, OutboxDir: filepath.Join(v.TempDir(), "outbox"), SegmentRecords: 4096,
-		QuotaBytes: 8 << 20, OfflineAfter: time.Minute,
+		Config: recorder.Config{
+			Shards: c.Map(), OutboxDir: filepath.Join(v.TempDir(), "outbox"), SegmentRecords: 4096,
+			QuotaBytes: 8 << 20, OfflineAfter: time.Minute,
+		},
+		Instruments: set,
 		Archives: []checkpoint.Source{func(context.Context, uint64) (io.ReadCloser, error) {
 			return io.NopCloser(bytes.NewReader(content)), nil
 		}},

@@ -39,6 +39,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
@@ -361,12 +362,14 @@ func exchangeConfig(t *testing.T, outboxDir string) exchange.Config {
 		t.Fatal(err)
 	}
 	return exchange.Config{
-		Shards: &client.Map{Cluster: "demo", Shards: []client.Shard{{
-			Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream},
-			Members: []client.Member{{ID: "s1-0", Address: "127.0.0.1:1"}},
-		}}},
-		Instruments: set, OutboxDir: outboxDir, SegmentRecords: 8192,
-		Init: true, OfflineAfter: 20 * time.Millisecond, CloseWait: time.Millisecond,
+		Config: recorder.Config{
+			Shards: &client.Map{Cluster: "demo", Shards: []client.Shard{{
+				Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream},
+				Members: []client.Member{{ID: "s1-0", Address: "127.0.0.1:1"}},
+			}}}, OutboxDir: outboxDir, SegmentRecords: 8192,
+			Init: true, OfflineAfter: 20 * time.Millisecond, CloseWait: time.Millisecond,
+		},
+		Instruments: set,
 	}
 }
 

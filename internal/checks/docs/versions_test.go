@@ -21,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/sstable"
@@ -146,7 +147,7 @@ func TestRetireKeepsALaterStateFile(t *testing.T) {
 	box := filepath.Join(t.TempDir(), "outbox")
 	writeOutbox(t, box)
 	write(t, box+".state", []byte(`{"format":2,"cluster":"demo"}`))
-	_, err := exchange.Retire(t.Context(), exchangeConfig(t, box))
+	_, err := recorder.Retire(t.Context(), exchangeConfig(t, box).Config)
 	refused(t, err, record.ErrVersion, box+".state", "format 2")
 	if !outbox.Is(box) || len(file(t, box+".state")) == 0 {
 		t.Error("the outbox or its state file is gone")

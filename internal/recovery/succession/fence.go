@@ -215,7 +215,7 @@ func (w *Writer) tryFence(ctx context.Context) error {
 	if err := w.outbox.Hold(); err != nil {
 		return err
 	}
-	s := &start{Writer: w, from: noBase(), facts: facts{dir: w.OutboxDir, label: w.Permit().Label, init: true}}
+	s := &start{Writer: w, from: w.emptyBase(""), facts: facts{dir: w.OutboxDir, label: w.Permit().Label, init: true}}
 	s.noteFiles()
 	if err := errors.Join(s.fence(ctx), w.outbox.Release()); err != nil {
 		return err

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/core"
-	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
@@ -18,14 +16,6 @@ import (
 
 // archivePause is the time between two rounds of asking the archives.
 const archivePause = 500 * time.Millisecond
-
-// base is a state that records are applied to.
-type base struct {
-	*rebuild.Rebuilder
-	history lineage.Name
-}
-
-func noBase() base { return base{Rebuilder: rebuild.New()} }
 
 // follow returns the reader of the records that b lacks.
 func (c *Config) follow(b base, lastSeqs map[record.Symbol]uint64) *history.Follower {
@@ -38,8 +28,8 @@ func (c *Config) follow(b base, lastSeqs map[record.Symbol]uint64) *history.Foll
 type Wanted struct {
 	Vetted  bool // storage has answered, and the checkpoint must be of its history
 	History lineage.Name
-	Fits    func(*core.Snapshot) bool // nil for any
-	Sources []Fetcher                 // asked for a newer one
+	Fits    func(Checkpoint) bool // nil for any
+	Sources []Fetcher             // asked for a newer one
 	// Patient waits for sources that fail, because they may be starting too.
 	Patient bool
 }
@@ -47,6 +37,9 @@ type Wanted struct {
 // load is the one way to a first state: the newest checkpoint that is wanted, or else an empty exchange. It keeps a
 // fetched one, and sets foreign ones aside.
 func (c *Config) load(ctx context.Context, w Wanted) (base, error) {
+	if c.Checkpoints == nil {
+		return c.emptyBase(""), nil
+	}
 	s, err := c.loadOwn(ctx, w)
 	if err != nil {
 		return base{}, err
@@ -54,20 +47,21 @@ func (c *Config) load(ctx context.Context, w Wanted) (base, error) {
 	if s != nil && w.Fits != nil && !w.Fits(s) {
 		s = nil
 	}
-	if fetched := c.Fetch(ctx, w, cmp.Or(s, new(core.Snapshot)).GlobalSeq); fetched != nil {
-		s, fetched.History = fetched, cmp.Or(fetched.History, string(w.History))
-		if err := errors.Join(c.Checkpoints.RemoveAfter(s.GlobalSeq), c.Checkpoints.Save(s)); err != nil {
+	if fetched := c.Fetch(ctx, w, headOf(s).GlobalSeq); fetched != nil {
+		s = fetched
+		s.SetHistory(cmp.Or(s.Head().History, w.History))
+		if err := errors.Join(c.Checkpoints.RemoveAfter(s.Head().GlobalSeq), c.Checkpoints.Save(s)); err != nil {
 			c.Log.Warn("saving the fetched checkpoint failed", "error", err)
 		}
 	}
-	if c.Saved.Note(cmp.Or(s, new(core.Snapshot))); s == nil {
-		return noBase(), nil
+	if c.Saved.Note(headOf(s)); s == nil {
+		return c.emptyBase(""), nil
 	}
-	b, err := rebuild.After(s)
-	return base{b, cmp.Or(w.History, lineage.Name(s.History))}, err
+	books, err := s.Books()
+	return base{books, books, cmp.Or(w.History, s.Head().History)}, err
 }
 
-func (c *Config) loadOwn(ctx context.Context, w Wanted) (*core.Snapshot, error) {
+func (c *Config) loadOwn(ctx context.Context, w Wanted) (Checkpoint, error) {
 	for {
 		s, damaged, err := c.Checkpoints.Newest()
 		for _, err := range damaged {
@@ -93,8 +87,9 @@ func (c *Config) loadOwn(ctx context.Context, w Wanted) (*core.Snapshot, error) 
 
 // vet returns why a checkpoint is not of the stored history. If only one of the two has a name, a stored record is the
 // evidence: the checkpoint's last one, or else its last one of the accounts.
-func (c *Config) vet(ctx context.Context, name lineage.Name, s *core.Snapshot) (foreign, err error) {
-	part, found := fmt.Sprint("the checkpoint of record ", s.GlobalSeq), lineage.Name(s.History)
+func (c *Config) vet(ctx context.Context, name lineage.Name, checkpoint Checkpoint) (foreign, err error) {
+	s := checkpoint.Head()
+	part, found := fmt.Sprint("the checkpoint of record ", s.GlobalSeq), s.History
 	if (name == "") == (found == "") || s.GlobalSeq == 0 {
 		return name.Check(part, found, s.GlobalSeq), nil
 	}
@@ -110,7 +105,7 @@ func (c *Config) vet(ctx context.Context, name lineage.Name, s *core.Snapshot) (
 	switch {
 	case err != nil && !isAny(err, enough, rpcerr.ErrTrimmed):
 		return nil, unreachable(err)
-	case r.Seq > 0 && r.GlobalSeq <= s.GlobalSeq && r.Time <= s.Time && r.Seq == s.LastSeqs()[r.Instrument]:
+	case r.Seq > 0 && r.GlobalSeq <= s.GlobalSeq && r.Time <= s.Time && r.Seq == checkpoint.LastSeqs()[r.Instrument]:
 		return nil, nil
 	case r.Seq == 0 && (name == "" || err != nil || s.GlobalSeq <= name.NamedAfter()): // lost or trimmed: the replay decides
 		return nil, nil
@@ -119,7 +114,7 @@ func (c *Config) vet(ctx context.Context, name lineage.Name, s *core.Snapshot) (
 }
 
 // Fetch returns the newest wanted checkpoint of all sources that is later than after, or nil.
-func (c *Config) Fetch(ctx context.Context, w Wanted, after uint64) (newest *core.Snapshot) {
+func (c *Config) Fetch(ctx context.Context, w Wanted, after uint64) (newest Checkpoint) {
 	for began := c.Host.Now(); ; {
 		failed := false
 		for _, from := range w.Sources {
@@ -131,8 +126,8 @@ func (c *Config) Fetch(ctx context.Context, w Wanted, after uint64) (newest *cor
 				c.Log.Warn("fetching a checkpoint failed", "error", err)
 				failed = true
 			} else if s != nil && (w.Fits == nil || w.Fits(s)) {
-				c.Log.Info("fetched a checkpoint", "global_seq", s.GlobalSeq)
-				newest, after = s, s.GlobalSeq
+				c.Log.Info("fetched a checkpoint", "global_seq", s.Head().GlobalSeq)
+				newest, after = s, s.Head().GlobalSeq
 			}
 		}
 		if newest != nil || !failed || !w.Patient || c.Host.Since(began) >= c.StorageWait || !c.Host.Sleep(ctx, archivePause) {
@@ -175,7 +170,7 @@ func (s *start) reachPastTrim(ctx context.Context) (err error) {
 	if trimmed == nil {
 		return nil
 	}
-	w := Wanted{Vetted: true, History: s.plan.history, Fits: func(c *core.Snapshot) bool {
+	w := Wanted{Vetted: true, History: s.plan.history, Fits: func(c Checkpoint) bool {
 		_, lost := ends.After(c.LastSeqs())
 		return ends.CheckTrimmed(c.LastSeqs()) == nil && (lost == nil || !s.acceptLoss)
 	}}

@@ -8,7 +8,6 @@ import (
 	"io"
 	"maps"
 
-	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
@@ -22,7 +21,7 @@ const progressRecords = 1 << 10
 
 // Replay applies src to its end. It compares the state with known as it passes that, unless known is nil. The caller
 // checks b.End.
-func Replay(ctx context.Context, b *rebuild.Rebuilder, src ordered.Source, known *statefile.State, progress func(done uint64)) error {
+func Replay(ctx context.Context, b Replayer, src ordered.Source, known *statefile.State, progress func(done uint64)) error {
 	passes := func(globalSeq uint64) error {
 		if known == nil || globalSeq == 0 || globalSeq != known.GlobalSeq || errors.Is(b.End(), ordered.ErrGap) {
 			return nil
@@ -59,7 +58,7 @@ func (s *start) replay(ctx context.Context) (err error) {
 		}
 		return nil
 	}
-	b, began, known := s.from.Rebuilder, s.Host.Now(), s.known
+	b, began, known := s.from.books, s.Host.Now(), s.known
 	if s.takeover || s.acceptLoss {
 		known = nil // its state may include lost records
 	}
@@ -107,7 +106,7 @@ func (s *start) replay(ctx context.Context) (err error) {
 
 // noteDelivered notes where the streams end in the delivered records. The outbox need not reach back to the checkpoint,
 // and a repair must notice if a shard loses records in between.
-func (s *start) noteDelivered(b *rebuild.Rebuilder) {
+func (s *start) noteDelivered(b Books) {
 	delivered, _ := s.outbox.Acknowledged()
 	if delivered <= s.base {
 		return
@@ -165,7 +164,7 @@ func (o *outboxSource) Next() (*record.Record, error) {
 }
 
 // checkMapped returns an error if the shard map lacks a stream with records. Nobody would deliver there.
-func (s *start) checkMapped(b *rebuild.Rebuilder) error {
+func (s *start) checkMapped(b Books) error {
 	for sym, seq := range b.UndelistedSeqs() { // the others outnumber them within weeks
 		switch shard := s.Shards.ShardOf(sym.String()); {
 		case seq == 0 || s.plan.route == offline || shard == nil && b.Delisted(sym):
@@ -194,7 +193,7 @@ func (c *Cut) String() string {
 }
 
 // cut voids the stored records after the first missing one, if the plan allows it.
-func (s *start) cut(b *rebuild.Rebuilder) error {
+func (s *start) cut(b Books) error {
 	cause := b.End()
 	if s.plan.route != establish || b.Taken() != s.outbox.Published() {
 		return cause // the outbox itself has records that do not fit

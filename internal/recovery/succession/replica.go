@@ -3,8 +3,6 @@ package succession
 import (
 	"context"
 
-	"github.com/countinghouse/countinghouse/exchange/checkpoint"
-	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
 )
@@ -18,7 +16,7 @@ func IsPromoted(state *journal.State) bool {
 // NewFollowing returns the Writer of a replica's follower, which has fenced with the permit's incarnation. It has no
 // files and is not started: it announces itself, and serves a Keeper. reached returns how far the follower has copied.
 func NewFollowing(alive context.Context, c Config, p Permit, reached func() uint64) *Writer {
-	c.Saved, c.Grant, c.OnFence, c.Displaced = new(checkpoint.Newest), func(Permit) error { return nil }, nil, nil
+	c.Saved, c.Grant, c.OnFence, c.Displaced = new(Saved), func(Permit) error { return nil }, nil, nil
 	w := NewWriter(alive, &c)
 	w.self, w.reached = presence.Writer{Name: c.Name}, reached
 	w.permit.Store(&p)
@@ -30,5 +28,5 @@ func NewFollowing(alive context.Context, c Config, p Permit, reached func() uint
 // NoteKnown is NoteCheckpoint for a follower. known reaches at least as far as the checkpoint.
 func (w *Writer) NoteKnown(known journal.Known, checkpoint uint64) {
 	w.checkpointed.Store(&known)
-	w.Saved.Note(&core.Snapshot{GlobalSeq: checkpoint})
+	w.Saved.Note(Head{GlobalSeq: checkpoint})
 }

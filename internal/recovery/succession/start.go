@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
@@ -20,9 +19,9 @@ import (
 
 // Started is the outcome of a start.
 type Started struct {
-	Rebuilt      *rebuild.Rebuilder // the state at the outbox's end; nil with Config.Engine
-	Checkpoint   uint64             // the position of the one that was loaded, 0 for none
-	Records      uint64             // replayed
+	Rebuilt      Books  // the state at the outbox's end; nil with Config.Engine
+	Checkpoint   uint64 // the position of the one that was loaded, 0 for none
+	Records      uint64 // replayed
 	ReplayTook   time.Duration
 	FromOutbox   bool // no stored record was replayed
 	StateChecked bool // the replay passed the state file's state
@@ -105,7 +104,7 @@ func (s *start) open(ctx context.Context, standby *Mirror) (silence, err error) 
 		}
 		fallthrough
 	default:
-		if s.from = noBase(); !s.acceptLoss && !s.engine { // after a loss, a checkpoint may include lost records
+		if s.from = s.emptyBase(""); !s.acceptLoss && !s.engine { // after a loss, a checkpoint may include lost records
 			if s.from, err = s.load(ctx, Wanted{}); err != nil {
 				return nil, err
 			}
@@ -425,7 +424,7 @@ func (s *start) finish(ctx context.Context) error {
 	s.known.Incarnation, s.known.NeedsShards = max(s.last, s.fenced), false
 	if s.acceptLoss && !s.takeover { // otherwise the next ordinary start would miss the lost records
 		s.known.Forget()
-		if err := s.Checkpoints.RemoveAfter(s.outbox.Published()); err != nil {
+		if err := s.removeCheckpointsAfter(s.outbox.Published()); err != nil {
 			return err
 		}
 	}

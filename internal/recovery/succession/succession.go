@@ -15,9 +15,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/checkpoint"
-	"github.com/countinghouse/countinghouse/exchange/core"
-	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
@@ -32,7 +29,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// Errors of a start; package exchange documents them.
+// Errors of a start; package recorder documents them.
 var (
 	ErrShards       = errors.New("the shards cannot be read")
 	ErrConfig       = errors.New("exchange configuration")
@@ -41,6 +38,8 @@ var (
 	ErrOtherEngine  = errors.New("the cluster belongs to another engine")
 	ErrIncomplete   = errors.New("the outbox lost delivered records when the machine went down")
 	ErrReplica      = errors.New("this site is a replica, and takes records only from the other site")
+	// ErrTerms means that an instrument's tick size or tick value has changed since its listing.
+	ErrTerms = errors.New("instrument was listed with other terms")
 	// ErrUnbegun is what the errors of Config.MayBegin wrap.
 	ErrUnbegun = errors.New("no new venue begins on these empty shards")
 )
@@ -80,7 +79,10 @@ type Disk interface {
 
 // Outbox is an open outbox.
 type Outbox interface {
-	gateway.Sink
+	// Reserve, Next and Commit publish a transaction, as in outbox.Writer.
+	Reserve(n int) bool
+	Next() *record.Record
+	Commit()
 	OpenCount() uint64
 	// Hold keeps the records from being recycled until Release. The methods below may be called only in between.
 	Hold() error
@@ -96,17 +98,6 @@ type Records interface {
 	// Acknowledged returns the lowest and the highest of the senders' cursors, from before storage was asked.
 	Acknowledged() (lowest, highest uint64)
 }
-
-// Checkpoints is a checkpoint.Dir.
-type Checkpoints interface {
-	Newest() (s *core.Snapshot, damaged []error, err error)
-	Save(*core.Snapshot) error
-	SetAside(*core.Snapshot) (string, error)
-	RemoveAfter(globalSeq uint64) error
-}
-
-// Fetcher returns another program's newest checkpoint, or nil unless that is later than after.
-type Fetcher func(ctx context.Context, after uint64) (*core.Snapshot, error)
 
 // Permit lets a subscriber deliver.
 type Permit struct {
@@ -126,16 +117,16 @@ const (
 	Filling
 )
 
-// Config is what one exchange process is given. Fields without a comment are those of exchange.Config.
+// Config is what one exchange process is given. Fields without a comment are those of recorder.Config.
 type Config struct {
 	Host   task.Host
 	Shards Shards
 	// Journal returns what package journal needs, but for incarnation and history. wait bounds each call.
 	Journal     func(wait time.Duration) *journal.Config
 	Disk        Disk
-	Checkpoints Checkpoints
-	Saved       *checkpoint.Newest // is told of each checkpoint that is loaded or saved
-	Partner     []Fetcher          // the other exchange, if there is one
+	Checkpoints Checkpoints // nil with Engine
+	Saved       *Saved      // is told of each checkpoint that is loaded or saved
+	Partner     []Fetcher   // the other exchange, if there is one
 	Archives    []Fetcher
 	Grant       func(Permit) error
 

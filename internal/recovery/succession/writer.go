@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
 	"github.com/countinghouse/countinghouse/record"
@@ -91,17 +90,17 @@ func (w *Writer) Regrant() error {
 }
 
 // SaveCheckpoint saves a state whose records are durable.
-func (w *Writer) SaveCheckpoint(s *core.Snapshot) error {
-	s.History = string(w.Permit().History)
+func (w *Writer) SaveCheckpoint(s Checkpoint) error {
+	s.SetHistory(w.Permit().History)
 	err := w.Checkpoints.Save(s)
 	if err == nil {
-		w.NoteCheckpoint(s, s.LastSeqs())
+		w.NoteCheckpoint(s.Head(), s.LastSeqs())
 	}
 	return err
 }
 
 // NoteCheckpoint notes where the streams end at a saved state. The journal is trimmed no further than that.
-func (w *Writer) NoteCheckpoint(s *core.Snapshot, lastSeqs map[record.Symbol]uint64) {
+func (w *Writer) NoteCheckpoint(s Head, lastSeqs map[record.Symbol]uint64) {
 	w.checkpointed.Store(new(journal.NewKnown(s.GlobalSeq, lastSeqs)))
 	w.Saved.Note(s)
 }
@@ -172,7 +171,7 @@ func writes(epoch, own uint64) error {
 	return nil
 }
 
-// NoteOverdue is exchange.Exchange.NoteOverdue.
+// NoteOverdue is recorder.Recorder.NoteOverdue.
 func (w *Writer) NoteOverdue(ctx context.Context, published uint64) error {
 	state, err := w.Shards.Journal(ctx)
 	if err == nil && state.IsOpen() && journal.IncarnationOf(state.Epoch) == w.Permit().Incarnation && state.Published != published {

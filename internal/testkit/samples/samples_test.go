@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/verify"
 )
@@ -75,13 +76,13 @@ func TestUpgradeWithOtherInstrumentsIsRefused(t *testing.T) {
 	v := newVenue(t, Unpack(t, "715613b"), "")
 	v.startNode()
 	for want, change := range map[error]func(*order.Instrument){
-		exchange.ErrConfig: func(in *order.Instrument) { in.FeeOpen++ },
+		recorder.ErrConfig: func(in *order.Instrument) { in.FeeOpen++ },
 		listing.ErrTerms:   func(in *order.Instrument) { in.TickValue++ },
 	} {
 		set := must(order.LoadSet(v.path("instruments.yaml")))(t)
 		set.Currency = "USD"
 		change(&set.Instruments[0])
-		_, err := exchange.Open(v.ctx, exchange.Config{Shards: v.shards.Map(), Instruments: set, OutboxDir: v.path("outbox"), SegmentRecords: 4096})
+		_, err := exchange.Open(v.ctx, exchange.Config{Config: recorder.Config{Shards: v.shards.Map(), OutboxDir: v.path("outbox"), SegmentRecords: 4096}, Instruments: set})
 		if !errors.Is(err, want) {
 			t.Fatalf("got %v, want %v", err, want)
 		}

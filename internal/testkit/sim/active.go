@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/countinghouse/countinghouse/exchange/books"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
@@ -46,7 +47,7 @@ func (x *exchange) start(ctx context.Context, c *caller, yield pairing.Yield, fr
 	a.Writer = succession.NewWriter(a.alive, config)
 	started, err := a.Start(ctx, a.known, from)
 	if a.outbox, x.blind = x.disk.outbox, false; err == nil {
-		err = a.enter(started.Rebuilt)
+		err = a.enter(books.RebuilderOf(started.Rebuilt))
 	}
 	if err != nil {
 		a.end()
@@ -154,7 +155,7 @@ func (a *active) keepState(ctx context.Context) (err error) {
 		}
 		if a.WaitDurable(ctx, s.GlobalSeq) == nil {
 			a.noteState(s)
-			err = a.SaveCheckpoint(s)
+			err = a.SaveCheckpoint(books.Checkpoint{Snapshot: s})
 		}
 	}
 	return err
@@ -220,7 +221,7 @@ func (a *active) Stop() (globalSeq uint64, drained bool, err error) {
 		s := a.snapshot()
 		a.noteState(s)
 		if a.undelivered == nil {
-			err = a.SaveCheckpoint(s)
+			err = a.SaveCheckpoint(books.Checkpoint{Snapshot: s})
 		}
 	}
 	a.Close(false)

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/checkpoint"
+	"github.com/countinghouse/countinghouse/exchange/books"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/loss"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
@@ -109,8 +109,9 @@ func (x *exchange) journalConfig(c *caller, wait time.Duration) *journal.Config 
 func (x *exchange) config(c *caller) *succession.Config {
 	config := &succession.Config{
 		Host: x.host, Shards: c, Journal: func(wait time.Duration) *journal.Config { return x.journalConfig(c, wait) },
-		Disk: files{x.disk, x.process}, Checkpoints: x.disk, Saved: new(checkpoint.Newest), Partner: []succession.Fetcher{x.fetchCheckpoint},
-		Name: x.name, OutboxDir: "outbox", Log: x.log, Clock: x.recordTime, AcceptLoss: x.acceptLoss,
+		Disk: files{x.disk, x.process}, Checkpoints: books.Checkpoints{Snapshots: x.disk}, Saved: new(succession.Saved),
+		Partner: []succession.Fetcher{books.Fetcher(x.fetchCheckpoint)},
+		Name:    x.name, OutboxDir: "outbox", Log: x.log, Clock: x.recordTime, AcceptLoss: x.acceptLoss,
 		StorageWait: storageWait, OfflineAfter: offlineAfter, CheckpointEvery: x.checkpointEvery, Retention: x.retention,
 		MayBegin: x.mayBegin, MayDisplace: x.driver.MayDisplace, OnFence: x.driver.OnFence,
 	}
@@ -249,10 +250,15 @@ func (x *exchange) Follow(ctx context.Context) (pairing.Standby, error) {
 	return s, nil
 }
 
-func (s *standby) Show(b *rebuild.Rebuilder) { s.shown = b }
-func (s *standby) Exclusive(change func())   { change() }
-func (s *standby) History() lineage.Name     { return s.Lag().History }
-func (s *standby) Published() uint64         { return s.Lag().Applied }
+func (s *standby) Show(b succession.Books) {
+	if b != nil {
+		s.shown = books.RebuilderOf(b)
+	}
+}
+
+func (s *standby) Exclusive(change func()) { change() }
+func (s *standby) History() lineage.Name   { return s.Lag().History }
+func (s *standby) Published() uint64       { return s.Lag().Applied }
 
 func (s *standby) Need(globalSeq uint64) {
 	s.x.note(s.x.name, "holds", globalSeq)

@@ -15,6 +15,7 @@ import (
 
 func forEngine(c *succession.Config) {
 	c.Engine = func(*record.AccountOpened) error { return nil }
+	c.Checkpoints, c.Partner = nil, nil
 	c.Track = func(context.Context) (succession.Tracked, error) { return engine.NewTracker(), nil }
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/health"
 
-	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
 	"github.com/countinghouse/countinghouse/internal/calls/feed"
@@ -23,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/system/localuser"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/internal/writer/updir"
+	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 )
@@ -71,8 +71,8 @@ func Command(format *output.Format, registerRole RegisterRole) *cobra.Command {
 	f.BindTerms(fs)
 	fs.BoolVar(&f.Displace, "displace", false, "take over from another writer that is alive, and lose what it has not made durable")
 	sizes.BytesVar(&f.BacklogBytes, "backlog-bytes", 1<<30, "bound of the records in --dir")
-	sizes.BytesVar(&f.JournalBytes, "journal-bytes", exchange.DefaultJournalBytes, "bound of the journal, which grows while a shard is down")
-	fs.DurationVar(&f.JournalKeep, "journal-keep", exchange.DefaultJournalKeep, "how long the journal keeps records that all shards have")
+	sizes.BytesVar(&f.JournalBytes, "journal-bytes", recorder.DefaultJournalBytes, "bound of the journal, which grows while a shard is down")
+	fs.DurationVar(&f.JournalKeep, "journal-keep", recorder.DefaultJournalKeep, "how long the journal keeps records that all shards have")
 	fs.StringVar(&f.Exporter, "exporter", "", "host:port of the --checkpoint-listen of this cluster's exporter: the writer does not start if its lake has more than the shards; it also serves trimmed records for a replica (default: none)")
 	f.bindDefaults(fs)
 	f.bindPair(fs)
@@ -208,7 +208,7 @@ func (f *flags) connect(ctx context.Context, s *server) (disconnect func(), err 
 }
 
 func (f *flags) connectSite(s *server, m *client.Map) (err error) {
-	config := exchange.Config{
+	config := recorder.Config{
 		Shards: m, OutboxDir: filepath.Join(f.Dir, foreign.OutboxName), JournalKeep: f.JournalKeep, JournalBytes: f.JournalBytes,
 		Client: client.Options{TLS: s.tls}, Log: f.Log,
 	}.ForEngine()

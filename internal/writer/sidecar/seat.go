@@ -15,11 +15,11 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
-	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites/host"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/writer"
 	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/recorder"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
@@ -30,7 +30,7 @@ type seat struct {
 	server   *server
 	registry prometheus.Registerer
 	announce func() error
-	files    exchange.Config // of the writer's outbox
+	files    recorder.Config // of the writer's outbox
 	taken    atomic.Pointer[publisher]
 	pair     atomic.Pointer[pair] // see paired
 

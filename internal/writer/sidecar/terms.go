@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/decimal"
+	"github.com/countinghouse/countinghouse/recorder"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
 
@@ -53,7 +53,7 @@ func exitOf(err error) error {
 	switch {
 	case errors.Is(err, writer.ErrInvalid), errors.Is(err, writer.ErrConflict), errors.Is(err, writer.ErrOtherEngine):
 		err = program.Exit(program.ExitUsage, inTermsOfFlags(err))
-	case errors.Is(err, exchange.ErrShards):
+	case errors.Is(err, recorder.ErrShards):
 		err = program.Exit(program.ExitUnavailable, err)
 	case err != nil:
 		err = renamedError{err}

@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // build builds all programs as they are installed, and returns their directory. That stays, so they are linked only once.
@@ -79,7 +80,7 @@ func TestDemo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x, err := exchange.Open(t.Context(), exchange.Config{Shards: nodes.Map(), Instruments: set, OutboxDir: filepath.Join(dir, "outbox")})
+	x, err := exchange.Open(t.Context(), exchange.Config{Config: recorder.Config{Shards: nodes.Map(), OutboxDir: filepath.Join(dir, "outbox")}, Instruments: set})
 	if err != nil {
 		t.Fatal(err)
 	}

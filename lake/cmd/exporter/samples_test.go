@@ -25,6 +25,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse/s3test"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 var (
@@ -163,7 +164,7 @@ func restored(t *testing.T, lake string, want core.State) (shards *laketest.Shar
 func tradeAndExport(t *testing.T, dir string, shards *laketest.Shards, mapFile string) {
 	set, err := order.LoadSet(filepath.Join(dir, "instruments.yaml"))
 	check(t, err)
-	x, err := exchange.Open(t.Context(), exchange.Config{Shards: shards.Map(), Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox")})
+	x, err := exchange.Open(t.Context(), exchange.Config{Config: recorder.Config{Shards: shards.Map(), OutboxDir: filepath.Join(t.TempDir(), "outbox")}, Instruments: set})
 	check(t, err)
 	if journal, err := shards.Client.Journal(t.Context()); err != nil || !journal.IsOpen() || !journal.GetIdentity().GetAllNamed() {
 		t.Errorf("the first start has not begun a named journal: %v, %v", journal, err)

@@ -14,11 +14,11 @@ import (
 	"github.com/spf13/pflag"
 	"google.golang.org/grpc"
 
-	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/sites"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	"github.com/countinghouse/countinghouse/recorder"
 	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
@@ -137,11 +137,11 @@ func (s *Site) rules() *pb.SiteRules {
 }
 
 // Connect gives the site its storage. It follows the file of the shard map from the first use on.
-func (s *Site) Connect(config exchange.Config, mapPath string) (err error) {
+func (s *Site) Connect(config recorder.Config, mapPath string) (err error) {
 	if s.client, err = client.New(config.Shards, config.Client); err != nil {
 		return err
 	}
-	storage, err := config.Succession(s.client)
+	storage, err := config.Succession(s.client, nil)
 	if err != nil {
 		return err
 	}
@@ -180,9 +180,9 @@ func (s *Site) Close() (err error) {
 	return err
 }
 
-// Retire is exchange.Retire, and logs what is lost.
-func Retire(ctx context.Context, config exchange.Config) error {
-	lost, err := exchange.Retire(ctx, config)
+// Retire is recorder.Retire, and logs what is lost.
+func Retire(ctx context.Context, config recorder.Config) error {
+	lost, err := recorder.Retire(ctx, config)
 	if lost.Records > 0 {
 		config.Log.Error("records were lost when the other site took over", "records", lost.Records, "orders", lost.Orders,
 			"client_order_ids", lost.Sample, "money", lost.Money, "kept", lost.Kept)

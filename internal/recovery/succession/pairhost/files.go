@@ -5,41 +5,41 @@ import (
 	"context"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/loss"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // Files is pairing.Site without Open and Follow. The function returns the present configuration.
-type Files func() *exchange.Config
+type Files func() *recorder.Config
 
 // Options implements pairing.Site.
 func (f Files) Options() pairing.Options {
 	c := f()
-	return pairing.Options{Init: c.Init, AcceptLoss: c.AcceptLoss, CloseWait: cmp.Or(c.CloseWait, exchange.DefaultCloseWait)}
+	return pairing.Options{Init: c.Init, AcceptLoss: c.AcceptLoss, CloseWait: cmp.Or(c.CloseWait, recorder.DefaultCloseWait)}
 }
 
-// Unused is exchange.Unused.
-func (f Files) Unused() bool { return exchange.Unused(*f()) }
+// Unused is recorder.Unused.
+func (f Files) Unused() bool { return recorder.Unused(*f()) }
 
-// LastIncarnation is exchange.LastIncarnation.
-func (f Files) LastIncarnation() (uint64, error) { return exchange.LastIncarnation(*f()) }
+// LastIncarnation is recorder.LastIncarnation.
+func (f Files) LastIncarnation() (uint64, error) { return recorder.LastIncarnation(*f()) }
 
-// Succeeded is exchange.Succeeded.
-func (f Files) Succeeded(ctx context.Context) (bool, error) { return exchange.Succeeded(ctx, *f()) }
+// Succeeded is recorder.Succeeded.
+func (f Files) Succeeded(ctx context.Context) (bool, error) { return recorder.Succeeded(ctx, *f()) }
 
-// Retire is exchange.Retire.
-func (f Files) Retire(ctx context.Context) (loss.Loss, error) { return exchange.Retire(ctx, *f()) }
+// Retire is recorder.Retire.
+func (f Files) Retire(ctx context.Context) (loss.Loss, error) { return recorder.Retire(ctx, *f()) }
 
-// ReachShards is exchange.ReachShards.
-func (f Files) ReachShards(ctx context.Context) error { return exchange.ReachShards(ctx, *f()) }
+// ReachShards is recorder.ReachShards.
+func (f Files) ReachShards(ctx context.Context) error { return recorder.ReachShards(ctx, *f()) }
 
-// ReadJournalEnd is exchange.ReadJournalEnd.
-func (f Files) ReadJournalEnd(ctx context.Context) (exchange.JournalEnd, error) {
-	return exchange.ReadJournalEnd(ctx, *f())
+// ReadJournalEnd is recorder.ReadJournalEnd.
+func (f Files) ReadJournalEnd(ctx context.Context) (recorder.JournalEnd, error) {
+	return recorder.ReadJournalEnd(ctx, *f())
 }
 
-// AwaitVacancy is exchange.AwaitVacancy.
+// AwaitVacancy is recorder.AwaitVacancy.
 func (f Files) AwaitVacancy(ctx context.Context, incarnation uint64, silence time.Duration) error {
-	return exchange.AwaitVacancy(ctx, *f(), incarnation, silence)
+	return recorder.AwaitVacancy(ctx, *f(), incarnation, silence)
 }

@@ -20,12 +20,12 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
-	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/calls/detour"
 	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/lease"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
+	"github.com/countinghouse/countinghouse/recorder"
 	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
@@ -72,12 +72,12 @@ type Member struct {
 func New(c Config, site pairing.Site) (_ *Member, err error) {
 	c.TakeoverAfter = cmp.Or(c.TakeoverAfter, TakeoverDefault)
 	if c.TakeoverAfter < TakeoverMin || c.TakeoverAfter > TakeoverMax {
-		return nil, fmt.Errorf("%w: TakeoverAfter: %v: use %v to %v", exchange.ErrConfig, c.TakeoverAfter, TakeoverMin, TakeoverMax)
+		return nil, fmt.Errorf("%w: TakeoverAfter: %v: use %v to %v", recorder.ErrConfig, c.TakeoverAfter, TakeoverMin, TakeoverMax)
 	}
 	m := &Member{config: c, names: hosts.New(nil, nil), ended: make(chan struct{})}
 	m.names.Watch([]string{c.Partner})
 	if m.Conn, err = m.Dial(); err != nil {
-		return nil, fmt.Errorf("%w: Partner: %w", exchange.ErrConfig, err)
+		return nil, fmt.Errorf("%w: Partner: %w", recorder.ErrConfig, err)
 	}
 	m.Driver = pairing.New(pairing.Config{
 		Cluster: c.Cluster, Address: c.Partner, TakeoverAfter: c.TakeoverAfter, Displace: c.Displace, Knows: feature.Known,
@@ -113,7 +113,7 @@ func (m *Member) Run(ctx context.Context) error {
 }
 
 // Leased returns c for a writer that follows the pair's rules.
-func (m *Member) Leased(c exchange.Config, yield pairing.Yield) exchange.Config {
+func (m *Member) Leased(c recorder.Config, yield pairing.Yield) recorder.Config {
 	c.MayDisplace, c.OnFence, c.PartnerLevel = m.Driver.MayDisplace, m.Driver.OnFence, m.Driver.PartnerLevel
 	c.Lease, c.Yield, c.Leave = &m.Lease, yield, func(uint64) { m.Driver.Leave() }
 	return c

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/loss"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/pairrules"
@@ -165,7 +164,7 @@ func (d *Driver) takeOver(ctx context.Context, s Standby, t pairrules.TakeOver) 
 }
 
 // verdicts are the errors of a takeover that another attempt would meet again.
-var verdicts = []error{presence.ErrOccupied, journal.ErrDiverged, succession.ErrConfig, succession.ErrReplica, succession.ErrUnbegun, listing.ErrTerms}
+var verdicts = []error{presence.ErrOccupied, journal.ErrDiverged, succession.ErrConfig, succession.ErrReplica, succession.ErrUnbegun, succession.ErrTerms}
 
 // takeoverGrace is how long a takeover may go on after the node was told to stop. One that ends halfway can leave
 // streams that end unevenly, and a later start would refuse to cut them.

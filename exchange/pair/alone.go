@@ -1,4 +1,4 @@
-package pairhost
+package pair
 
 import (
 	"context"
@@ -10,8 +10,10 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 // pairedPath names an empty file. It is there from an exchange's start in a pair until it has started alone.
@@ -63,20 +65,20 @@ func OpenAlone(ctx context.Context, c exchange.Config, warm *exchange.Standby) (
 
 // openAfterPair continues from storage if the partner has taken over, and otherwise from the outbox.
 func openAfterPair(ctx context.Context, c exchange.Config) (*exchange.Exchange, error) {
-	if err := checkPartnerDelivered(ctx, c); err != nil {
+	if err := checkPartnerDelivered(ctx, c.Config); err != nil {
 		return nil, err
 	}
 	x, refusal := exchange.Open(ctx, c)
-	mayBeOutdated := errors.Is(refusal, exchange.ErrDiverged) && !errors.Is(refusal, lineage.ErrForeign)
-	if !mayBeOutdated || CheckMovable(c.OutboxDir) != nil {
+	mayBeOutdated := errors.Is(refusal, recorder.ErrDiverged) && !errors.Is(refusal, lineage.ErrForeign)
+	if !mayBeOutdated || pairhost.CheckMovable(c.OutboxDir) != nil {
 		return x, refusal
 	}
-	isOutdated, err := exchange.Succeeded(ctx, c)
+	isOutdated, err := recorder.Succeeded(ctx, c.Config)
 	if err != nil || !isOutdated {
 		return nil, errors.Join(refusal, err)
 	}
 	c.Log.Warn("the former partner has taken over since, so this exchange continues from the shards")
-	lost, err := exchange.Retire(ctx, c)
+	lost, err := recorder.Retire(ctx, c.Config)
 	pairing.LogLoss(c.Log, lost)
 	if err != nil {
 		return nil, err
@@ -86,22 +88,22 @@ func openAfterPair(ctx context.Context, c exchange.Config) (*exchange.Exchange, 
 }
 
 // checkPartnerDelivered fails if storage is silent, or lacks records that the partner has answered.
-func checkPartnerDelivered(ctx context.Context, c exchange.Config) error {
+func checkPartnerDelivered(ctx context.Context, c recorder.Config) error {
 	if c.AcceptLoss {
 		return nil
 	}
-	end, err := exchange.ReadJournalEnd(ctx, c)
+	end, err := recorder.ReadJournalEnd(ctx, c)
 	if err != nil {
 		return fmt.Errorf("only the shards know whether the former partner has taken over; if you know that it has not, remove %s: %w", pairedPath(c.OutboxDir), err)
 	}
-	own, err := exchange.LastIncarnation(c)
+	own, err := recorder.LastIncarnation(c)
 	if err != nil {
 		return err
 	}
 	if wroteLast := own > 0 && end.Writer <= own; wroteLast {
 		return nil
 	}
-	owed, err := Files(func() *exchange.Config { return &c }).ReadOwed()
+	owed, err := pairhost.Files(func() *recorder.Config { return &c }).ReadOwed()
 	if err != nil {
 		return err
 	}

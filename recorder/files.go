@@ -1,4 +1,4 @@
-package exchange
+package recorder
 
 import (
 	"errors"
@@ -34,7 +34,8 @@ type files struct {
 	reading sync.Mutex
 }
 
-func (c *Config) outboxOptions() outbox.Options {
+// OutboxOptions returns the options with which the outbox is opened.
+func (c *Config) OutboxOptions() outbox.Options {
 	return outbox.Options{
 		Cluster: c.Shards.Cluster, SegmentRecords: c.SegmentRecords, QuotaBytes: c.QuotaBytes, Keep: true, Cursors: subscriber.CursorNames(c.Shards),
 		TemporaryCursors: []string{recoveryCursor, fenceCursor}, Lean: c.isForeign(),

@@ -1,4 +1,4 @@
-package exchange
+package recorder
 
 import (
 	"context"
@@ -52,7 +52,7 @@ func Succeeded(ctx context.Context, config Config) (yes bool, err error) {
 // Retire removes the outbox and the state file of a stopped exchange after another has taken over. It keeps the
 // checkpoints. An outbox is renamed instead if it is of another history, or has records that the shards lack.
 func Retire(ctx context.Context, config Config) (lost loss.Loss, err error) {
-	if err := config.complete(); err != nil {
+	if err := config.Complete(); err != nil {
 		return lost, err
 	}
 	dir := config.OutboxDir
@@ -83,12 +83,12 @@ func Retire(ctx context.Context, config Config) (lost loss.Loss, err error) {
 	return lost, err
 }
 
-// lostBytesMax bounds the outboxes with lost records together. Each keeps only the files that have such records.
-const lostBytesMax = 2 << 30
+// LostBytesMax bounds the outboxes with lost records together. Each keeps only the files that have such records.
+const LostBytesMax = 2 << 30
 
 // keepLost sets an outbox aside. At the bound it fails: an older one may have the only copy of its records.
 func keepLost(dir string, lost *loss.Loss) error {
-	if used := bytesOfLost(dir); used >= lostBytesMax {
+	if used := bytesOfLost(dir); used >= LostBytesMax {
 		*lost = loss.Loss{}
 		return fmt.Errorf("the outbox has records that storage lacks, and the directories %s.lost-* with earlier ones take %d MiB: "+
 			"move those away, or delete the ones that you have dealt with", dir, used>>20)

@@ -1,32 +1,33 @@
-package exchange
+package recorder
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/checkpoint"
-	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/presence"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 var phaseNames = [...]Phase{succession.Asking: PhaseShards, succession.Comparing: PhaseCompare, succession.Watching: PhaseWatch, succession.Filling: PhaseDrain}
 
 // succession gives the recovery engine the real machine, storage and files. c must be complete.
-func (c *Config) succession(shards *client.Client) (*succession.Config, *files) {
-	disk, reportedAt := &files{config: c, options: c.outboxOptions()}, time.Now()
+func (c *Config) succession(shards *client.Client, books *Books) (*succession.Config, *files) {
+	disk, reportedAt := &files{config: c, options: c.OutboxOptions()}, time.Now()
+	books = cmp.Or(books, new(Books))
 	return &succession.Config{
-		Shards: shards, Disk: disk, Checkpoints: sparseCheckpoints(*c), Saved: new(checkpoint.Newest),
-		Partner: c.fetchers(c.FetchCheckpoint), Archives: c.fetchers(c.Archives...),
+		Shards: shards, Disk: disk, Checkpoints: books.Checkpoints, Saved: new(succession.Saved),
+		Partner: books.Partner, Archives: books.Archives,
 		Name: presence.Name(c.OutboxDir), OutboxDir: c.OutboxDir, Log: c.Log, Clock: c.Clock,
 		Init: c.Init, AcceptLoss: c.AcceptLoss,
-		StorageWait: c.StorageWait, OfflineAfter: c.OfflineAfter, CheckpointEvery: c.CheckpointEvery,
+		StorageWait: c.StorageWait, OfflineAfter: c.OfflineAfter, CheckpointEvery: books.CheckpointEvery,
 		Retention: journal.Retention{Keep: c.JournalKeep, BytesMax: uint64(c.JournalBytes)},
 		Yield:     c.Yield, MayDisplace: c.MayDisplace, OnFence: c.OnFence, PartnerLevel: c.PartnerLevel, Engine: c.acceptForeign, MayBegin: c.MayBegin,
 		MayContinue: c.MayContinue, AskLake: c.AskLake,
@@ -50,25 +51,13 @@ func (c *Config) succession(shards *client.Client) (*succession.Config, *files) 
 	}, disk
 }
 
-func (c *Config) fetchers(sources ...checkpoint.Source) (all []succession.Fetcher) {
-	dir := sparseCheckpoints(*c)
-	for _, from := range sources {
-		if from != nil {
-			all = append(all, func(ctx context.Context, after uint64) (*core.Snapshot, error) {
-				return dir.Fetch(ctx, from, after, c.StorageWait)
-			})
-		}
-	}
-	return all
-}
-
 // ask puts a question to storage for an exchange that is not running. The client follows changes of the shard map.
 func ask[T any](ctx context.Context, config Config, question func(*succession.Config, *files) (T, error)) (answer T, err error) {
-	if err := config.complete(); err != nil {
+	if err := config.Complete(); err != nil {
 		return answer, err
 	}
 	err = config.connected(ctx, func(c *client.Client) (err error) {
-		given, disk := config.succession(c)
+		given, disk := config.succession(c, nil)
 		answer, err = question(given, disk)
 		return errors.Join(err, disk.Close())
 	})
@@ -89,4 +78,47 @@ func (c *Config) connected(ctx context.Context, use func(*client.Client) error) 
 	stop()
 	following.Wait()
 	return errors.Join(err, storage.Close())
+}
+
+// Succession returns the configuration of the recovery engine on a client, for a standby or the follower of a replica. books may be nil.
+func (c Config) Succession(shards *client.Client, books *Books) (*succession.Config, error) {
+	if err := c.Complete(); err != nil {
+		return nil, err
+	}
+	given, _ := c.succession(shards, books)
+	return given, nil
+}
+
+// ForEngine returns c for the files and the cluster of a Foreign.
+func (c Config) ForEngine() Config {
+	c.acceptForeign = func(*record.AccountOpened) error { return nil }
+	if c.Log != nil {
+		c.Log = slog.New(recorderLog{c.Log.Handler(), c.OutboxDir})
+	}
+	return c
+}
+
+const progressEvery = 100 * time.Millisecond
+
+// report periodically passes now() to Config.Progress, until stop is called or ctx ends.
+func (c *Config) report(ctx context.Context, now func() Progress) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		tick := time.NewTicker(progressEvery)
+		defer tick.Stop()
+		for {
+			c.Progress(now())
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick.C:
+			}
+		}
+	}()
+	return func() {
+		cancel()
+		<-done
+	}
 }

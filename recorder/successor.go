@@ -1,4 +1,4 @@
-package exchange
+package recorder
 
 import (
 	"errors"
@@ -9,29 +9,29 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// Successor is what the standby of a Recorder keeps ready for its takeover.
+// Successor is what the standby of a Foreign keeps ready for its takeover.
 type Successor struct {
-	client *client.Client // nil once a Recorder has it
+	client *client.Client // nil once a Foreign has it
 	mirror *succession.Mirror
 	spare  *outbox.Spare
 }
 
 // NewSuccessor prepares an outbox. Unless it fails, it takes ownership of c.
 func NewSuccessor(config Config, c *client.Client, mirror *succession.Mirror) (*Successor, error) {
-	spare, err := config.newSpare()
+	spare, err := config.NewSpare()
 	if err != nil {
 		return nil, err
 	}
 	return &Successor{c, mirror, spare}, nil
 }
 
-// TakingOver returns the configuration with which OpenRecorder takes over. The mirror must have stopped.
+// TakingOver returns the configuration with which OpenForeign takes over. The mirror must have stopped.
 func (s *Successor) TakingOver(config Config) Config {
 	config.Shards, config.successor = s.client.CurrentMap(), s
 	return config
 }
 
-// Close releases what OpenRecorder has not taken.
+// Close releases what OpenForeign has not taken.
 func (s *Successor) Close() (err error) {
 	if s.spare != nil {
 		err = s.spare.Discard()
@@ -42,7 +42,7 @@ func (s *Successor) Close() (err error) {
 	return err
 }
 
-// takeSuccessor returns what a Recorder starts with. Without a takeover, that is only a new client.
+// takeSuccessor returns what a Foreign starts with. Without a takeover, that is only a new client.
 func (c *Config) takeSuccessor() (s Successor, err error) {
 	if c.successor == nil {
 		s.client, err = client.New(c.Shards, c.Client)
@@ -52,9 +52,9 @@ func (c *Config) takeSuccessor() (s Successor, err error) {
 	return s, nil
 }
 
-// newSpare returns nil if the disk is full.
-func (c *Config) newSpare() (*outbox.Spare, error) {
-	o := c.outboxOptions()
+// NewSpare prepares the outbox of a takeover. It returns nil if the disk is full.
+func (c *Config) NewSpare() (*outbox.Spare, error) {
+	o := c.OutboxOptions()
 	o.Cursors = append(o.Cursors, recoveryCursor)
 	spare, err := outbox.NewSpare(c.OutboxDir, o)
 	if outboxfiles.IsFull(err) {

@@ -1,6 +1,9 @@
-package exchange
+package recorder
 
 import (
+	"sync/atomic"
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
@@ -9,16 +12,19 @@ import (
 )
 
 // History returns the name of the exchange's history.
-func (x *Exchange) History() lineage.Name { return x.writer.Permit().History }
+func (r *Recorder) History() lineage.Name { return r.writer.Permit().History }
 
-// keepJournal runs the succession.Keeper.
-func (x *Exchange) keepJournal() {
-	k := &succession.Keeper{Writer: x.writer, HoldOrders: x.gateway.Load().HoldOrders, Failures: &x.upkeepFailures}
-	for ; x.alive.Err() == nil; sleep.Together(x.alive, pollEvery) {
-		for _, shard := range x.client.Map().Shards { // a move lists nothing in its target, whose cursor counts while the journal is repaired
-			_ = x.delivery.Add(shard.Name) // it fails until the shard's sender runs
+// pollEvery is the interval of the journal's upkeep.
+const pollEvery = time.Second
+
+// KeepJournal runs a succession.Keeper until Alive ends. failures may be nil.
+func (r *Recorder) KeepJournal(holdOrders func(bool) bool, failures *atomic.Uint64) {
+	k := &succession.Keeper{Writer: r.writer, HoldOrders: holdOrders, Failures: failures}
+	for ; r.alive.Err() == nil; sleep.Together(r.alive, pollEvery) {
+		for _, shard := range r.client.Map().Shards { // a move lists nothing in its target, whose cursor counts while the journal is repaired
+			_ = r.delivery.Add(shard.Name) // it fails until the shard's sender runs
 		}
-		k.Turn(x.alive)
+		k.Turn(r.alive)
 	}
 }
 
@@ -32,7 +38,7 @@ var (
 // journalCollector adds the journal's metrics to the subscriber's.
 type journalCollector struct {
 	prometheus.Collector
-	x *Exchange
+	r *Recorder
 }
 
 func (c journalCollector) Describe(ch chan<- *prometheus.Desc) {
@@ -47,12 +53,12 @@ func (c journalCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v uint64) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(v))
 	}
-	use, open, durable := c.x.writer.JournalUse(), uint64(0), c.x.Durable()
+	use, open, durable := c.r.writer.JournalUse(), uint64(0), c.r.Durable()
 	if use.State.IsOpen() {
 		open = 1
 	}
 	gauge(journalOpenDesc, open)
 	gauge(journalBytesDesc, use.State.GetBytes())
 	gauge(journalLimitDesc, use.Limit)
-	gauge(journalLagDesc, c.x.Published()-durable)
+	gauge(journalLagDesc, c.r.Published()-durable)
 }

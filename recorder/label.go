@@ -1,4 +1,4 @@
-package exchange
+package recorder
 
 import (
 	"encoding/json"

@@ -1,4 +1,4 @@
-package pairhost
+package pair
 
 import (
 	"errors"
@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange"
+	"github.com/countinghouse/countinghouse/recorder"
 )
 
 func TestAnExchangeThatCannotTellWhetherItHadAPartnerDoesNotStart(t *testing.T) {
@@ -16,7 +17,7 @@ func TestAnExchangeThatCannotTellWhetherItHadAPartnerDoesNotStart(t *testing.T) 
 	if err := os.Symlink(pairedPath(outbox), pairedPath(outbox)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := OpenAlone(t.Context(), exchange.Config{OutboxDir: outbox}, nil); !errors.Is(err, syscall.ELOOP) {
+	if _, err := OpenAlone(t.Context(), exchange.Config{Config: recorder.Config{OutboxDir: outbox}}, nil); !errors.Is(err, syscall.ELOOP) {
 		t.Errorf("got %v, want the error of the file", err)
 	}
 }

@@ -1,4 +1,4 @@
-package exchange
+package recorder
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 )
 
-// recorderLog words the log of a Recorder like its errors; see journal.ForWriter.
+// recorderLog words the log of a Foreign like its errors; see journal.ForWriter.
 type recorderLog struct {
 	slog.Handler
 	outboxDir string
