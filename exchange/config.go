@@ -105,13 +105,13 @@ func (c *Config) check() error {
 // books returns what a recorder needs to replay this exchange's records. c must be complete.
 func (c *Config) books() *recorder.Books {
 	return &recorder.Books{
-		Checkpoints: books.Checkpoints{Snapshots: sparseCheckpoints(*c)}, CheckpointEvery: c.CheckpointEvery,
+		Checkpoints: books.Checkpoints{Snapshots: CheckpointDir(*c)}, CheckpointEvery: c.CheckpointEvery,
 		Partner: c.fetchers(c.FetchCheckpoint), Archives: c.fetchers(c.Archives...),
 	}
 }
 
 func (c *Config) fetchers(sources ...checkpoint.Source) (all []succession.Fetcher) {
-	dir := sparseCheckpoints(*c)
+	dir := CheckpointDir(*c)
 	for _, from := range sources {
 		if from != nil {
 			all = append(all, books.Fetcher(func(ctx context.Context, after uint64) (*core.Snapshot, error) {

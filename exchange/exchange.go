@@ -180,7 +180,7 @@ func (x *Exchange) close() (out Closed, err error) {
 	out.Drained, x.undelivered = x.Stop()
 	switch {
 	case ex != nil:
-		s := ex.SparseSnapshot()
+		s := ex.Snapshot()
 		s.Time = ex.Gateway().Latest()
 		s.AnswersHash = s.HashAnswers()
 		out.State = s.StateWith(s.AnswersHash)

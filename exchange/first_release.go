@@ -20,7 +20,7 @@ func (r *recovery) resume(b *rebuild.Rebuilder, gw *gateway.Gateway) (*core.Exch
 			return nil, err
 		}
 		if r.config.InstrumentFile == "" { // perhaps it was forgotten
-			if err := checkFirstCharges(b.SparseSnapshot(), set); err != nil {
+			if err := checkFirstCharges(b.Snapshot(), set); err != nil {
 				return nil, err
 			}
 		}

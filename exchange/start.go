@@ -47,7 +47,7 @@ type recovery struct {
 // start starts an exchange from the state of the stopped standby from or, if that is nil, from the newest checkpoint.
 // The exchange takes ownership of c.
 func start(ctx context.Context, config Config, c *client.Client, from *Standby) (*Exchange, error) {
-	x := &Exchange{config: config, checkpoints: sparseCheckpoints(config)}
+	x := &Exchange{config: config, checkpoints: CheckpointDir(config)}
 	replayed := config.books()
 	if config.Policy == gateway.Drop {
 		replayed.Dropped = x.lost

@@ -31,7 +31,7 @@ type claim struct {
 func claimOf(s *core.Snapshot) claim {
 	c := claim{globalSeq: s.GlobalSeq, time: s.Time, history: s.History, digest: digest(s), rows: len(s.Accounts)}
 	for i := range s.Markets {
-		c.rows += len(s.Markets[i].Sparse)
+		c.rows += len(s.Markets[i].Positions)
 	}
 	return c
 }
@@ -72,7 +72,7 @@ func (x *Exchange) verify(ctx context.Context, from uint64, to claim) error {
 		return succession.Diverged(err)
 	}
 	to.collect()
-	got := b.SparseSnapshot()
+	got := b.Snapshot()
 	to.collect()
 	if got.Time, got.History = to.time, to.history; digest(got) == to.digest {
 		return nil

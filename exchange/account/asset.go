@@ -30,9 +30,8 @@ func (a Amount) Free() int64 { return a.Balance - a.Locked }
 // Invariant: between two transactions, the sum of all balances is at most order.MaxAmount.
 type Asset struct {
 	order.Asset
-	// A copy has its amounts in one of these two lists. Read them with Of or All.
-	Amounts []Amount      // by account index; accounts past the end own nothing
-	Sparse  []Row[Amount] // ascending by account
+	// Amounts are those of a copy, ascending by account.
+	Amounts []Row[Amount]
 
 	// A ledger's own asset has them here. Row 0 stays zero.
 	amounts cow.Array[Row[Amount]]
@@ -45,18 +44,15 @@ func (x *Asset) Of(i uint32) (a Amount) {
 	if row := x.rows.get(i); row != 0 {
 		return x.amounts.Get(row).Value
 	}
-	if int(i) < len(x.Amounts) {
-		return x.Amounts[i]
-	}
-	if n, ok := slices.BinarySearchFunc(x.Sparse, i, func(r Row[Amount], i uint32) int { return cmp.Compare(r.Account, i) }); ok {
-		a = x.Sparse[n].Value
+	if n, ok := slices.BinarySearchFunc(x.Amounts, i, func(r Row[Amount], i uint32) int { return cmp.Compare(r.Account, i) }); ok {
+		a = x.Amounts[n].Value
 	}
 	return a
 }
 
 // All yields the amounts of a copy, ascending by account index. It may leave out accounts that own nothing.
 func (x *Asset) All() iter.Seq2[uint32, *Amount] {
-	return Rows(x.Amounts, x.Sparse)
+	return Rows(x.Amounts)
 }
 
 // Room returns how much can still be deposited.
@@ -82,9 +78,6 @@ func (x *Asset) Move(typ record.Type, i uint32, amount int64) int64 {
 func (x *Asset) lock(i uint32, amount int64) { x.at(i).Locked += amount }
 
 func (x *Asset) at(i uint32) *Amount {
-	if int(i) < len(x.Amounts) {
-		return &x.Amounts[i]
-	}
 	row := x.rows.get(i)
 	if row == 0 {
 		x.amounts.Extend(1)

@@ -56,16 +56,21 @@ func compareRows(t *testing.T, l *Ledger, terms *order.Instrument, lots func(n i
 	losses := make([]int64, l.Len())
 	for n := range copied {
 		prices[n] = 1000 - 1<<n
-		for i, p := range Rows(Dense(copied[n], l.Len()), nil) {
+		byAccount := make([]Position, l.Len())
+		for i, p := range Rows(copied[n]) {
+			byAccount[i] = *p
+		}
+		for at := range byAccount {
+			i, p := uint32(at), &byAccount[at]
 			if p.Long.Volume() != lots(n, i) || *l.Peek(n, i) != *p || !p.Empty() && !slices.Contains(l.Instruments(i), n) {
 				t.Fatalf("account %d has %+v in instrument %d, want %d lots", i, *p, n, lots(n, i))
 			}
 			losses[i] += terms.Turnover(lots(n, i) << n)
 		}
 	}
-	for i, want := range Rows(losses, nil) {
-		if got := l.Account(i).Available() - l.Free(i, prices); got != *want {
-			t.Fatalf("account %d has a floating loss of %d, want %d", i, got, *want)
+	for i, want := range losses {
+		if got := l.Account(uint32(i)).Available() - l.Free(uint32(i), prices); got != want {
+			t.Fatalf("account %d has a floating loss of %d, want %d", i, got, want)
 		}
 	}
 }
@@ -80,7 +85,7 @@ func TestAssetsAreSparse(t *testing.T) {
 	x.Move(record.TypeWithdraw, 999, 1)
 	copied := v.Assets()[0]
 	l.Unshare(&v)
-	if x.amounts.Len() != 3 || x.Of(999).Balance != 4 || len(copied.Sparse) != 2 || copied.Of(999).Balance != 5 || copied.Of(3).Balance != 7 {
-		t.Errorf("%d rows, copied as %+v", x.amounts.Len(), copied.Sparse)
+	if x.amounts.Len() != 3 || x.Of(999).Balance != 4 || len(copied.Amounts) != 2 || copied.Of(999).Balance != 5 || copied.Of(3).Balance != 7 {
+		t.Errorf("%d rows, copied as %+v", x.amounts.Len(), copied.Amounts)
 	}
 }

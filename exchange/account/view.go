@@ -15,29 +15,15 @@ type Row[T any] struct {
 	Value   T
 }
 
-// Rows yields the values of dense, which is by account index, and those of sparse, with their accounts.
-func Rows[T any](dense []T, sparse []Row[T]) iter.Seq2[uint32, *T] {
+// Rows yields the values of rows with their accounts.
+func Rows[T any](rows []Row[T]) iter.Seq2[uint32, *T] {
 	return func(yield func(uint32, *T) bool) {
-		for i := range dense {
-			if !yield(uint32(i), &dense[i]) {
-				return
-			}
-		}
-		for n := range sparse {
-			if !yield(sparse[n].Account, &sparse[n].Value) {
+		for n := range rows {
+			if !yield(rows[n].Account, &rows[n].Value) {
 				return
 			}
 		}
 	}
-}
-
-// Dense returns the values of rows by account index.
-func Dense[T any](rows []Row[T], accounts int) []T {
-	all := make([]T, accounts)
-	for n := range rows {
-		all[rows[n].Account] = rows[n].Value
-	}
-	return all
 }
 
 // View reads the accounts, positions and assets of a ledger, to copy them.
@@ -114,13 +100,13 @@ func (v *View) each(visit func(instrument int, e entry)) {
 	}
 }
 
-// Assets returns a copy of all assets, with their amounts in Sparse.
+// Assets returns a copy of all assets.
 func (v *View) Assets() []Asset {
 	all := make([]Asset, len(v.assets))
 	for n := range v.assets {
 		rows := slices.DeleteFunc(v.assets[n].amounts.Slice(), func(r Row[Amount]) bool { return r.Value == Amount{} })
 		slices.SortFunc(rows, func(a, b Row[Amount]) int { return cmp.Compare(a.Account, b.Account) })
-		all[n] = Asset{Asset: v.assets[n].Asset, Sparse: rows}
+		all[n] = Asset{Asset: v.assets[n].Asset, Amounts: rows}
 	}
 	return all
 }

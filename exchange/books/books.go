@@ -18,7 +18,7 @@ type Books struct{ *rebuild.Rebuilder }
 func RebuilderOf(b succession.Books) *rebuild.Rebuilder { return b.(Books).Rebuilder }
 
 // Checkpoint implements succession.Books.
-func (b Books) Checkpoint() succession.Checkpoint { return Checkpoint{b.SparseSnapshot()} }
+func (b Books) Checkpoint() succession.Checkpoint { return Checkpoint{b.Snapshot()} }
 
 // Checkpoint is a snapshot as a succession.Checkpoint.
 type Checkpoint struct{ Snapshot *core.Snapshot }
@@ -61,7 +61,7 @@ func itemsOf(s *core.Snapshot) int {
 	n := len(s.Accounts) + len(s.Markets) + len(s.Former)
 	for i := range s.Markets {
 		m := &s.Markets[i]
-		n += len(m.Bids) + len(m.Asks) + len(m.Stops) + len(m.Sparse)
+		n += len(m.Bids) + len(m.Asks) + len(m.Stops) + len(m.Positions)
 	}
 	for _, chunk := range s.Answers {
 		n += len(chunk)

@@ -26,15 +26,6 @@ const suffix = ".checkpoint"
 type Dir struct {
 	Path    string // made by Save
 	Cluster string // which the exchange belongs to
-	Sparse  bool   // read with ReadSparse
-}
-
-func (d Dir) read(from io.Reader, pause func()) (string, *core.Snapshot, error) {
-	cluster, s, err := readPaced(from, pause)
-	if !d.Sparse {
-		s = s.Spread()
-	}
-	return cluster, s, err
 }
 
 // Save writes a checkpoint atomically, and removes old ones.
@@ -144,7 +135,7 @@ func (d Dir) load(globalSeq uint64, pause func()) (string, *core.Snapshot, error
 		return "", nil, err
 	}
 	defer f.Close()
-	return d.read(f, pause)
+	return readPaced(f, pause)
 }
 
 // RemoveOne removes the checkpoint of a global sequence number.

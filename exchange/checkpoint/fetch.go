@@ -27,7 +27,7 @@ func (d Dir) Fetch(ctx context.Context, from Source, after uint64, wait time.Dur
 			return err
 		}
 		defer r.Close()
-		cluster, newer, err = d.read(io.TeeReader(r, &received), nil)
+		cluster, newer, err = readPaced(io.TeeReader(r, &received), nil)
 		return err
 	})
 	switch {

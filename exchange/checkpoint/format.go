@@ -305,16 +305,10 @@ func (w *writer) stop(market uint32, s *order.Stop) {
 
 // Read reads a checkpoint. Errors wrap record.ErrCorrupt or record.ErrVersion, or come from the io.Reader.
 func Read(from io.Reader) (cluster string, s *core.Snapshot, err error) {
-	cluster, s, err = ReadSparse(from)
-	return cluster, s.Spread(), err
-}
-
-// ReadSparse is Read without Spread, so the snapshot's size follows the positions held.
-func ReadSparse(from io.Reader) (cluster string, s *core.Snapshot, err error) {
 	return readPaced(from, nil)
 }
 
-// readPaced is ReadSparse for a snapshot with a Pause, which it calls after each part.
+// readPaced is Read for a snapshot with a Pause, which it calls after each part.
 func readPaced(from io.Reader, pause func()) (cluster string, s *core.Snapshot, err error) {
 	r := &reader{r: bufio.NewReaderSize(from, 1<<18)}
 	if err := r.begin(); err != nil {
@@ -494,14 +488,14 @@ func (r *reader) positions(all []*pb.Position) error {
 			return fmt.Errorf("%w: a position in market %d of account %d", record.ErrCorrupt, p.Market, p.Account)
 		}
 		m := &r.s.Markets[p.Market]
-		if len(m.Sparse) == cap(m.Sparse) { // grow once for all that follow in this market
+		if len(m.Positions) == cap(m.Positions) { // grow once for all that follow in this market
 			end := n
 			for end < len(all) && all[end].Market == p.Market {
 				end++
 			}
-			m.Sparse = slices.Grow(m.Sparse, end-n)
+			m.Positions = slices.Grow(m.Positions, end-n)
 		}
-		m.Sparse = append(m.Sparse, account.Row[account.Position]{Account: p.Account, Value: account.Position{
+		m.Positions = append(m.Positions, account.Row[account.Position]{Account: p.Account, Value: account.Position{
 			Realised: p.Realised, Fees: p.Fees,
 			Long:  account.Holding{Today: decodeLeg(p.LongToday), History: decodeLeg(p.LongHistory)},
 			Short: account.Holding{Today: decodeLeg(p.ShortToday), History: decodeLeg(p.ShortHistory)},
@@ -544,10 +538,10 @@ func (r *reader) asset(from *pb.Asset) error {
 		return fmt.Errorf("lists of %d and %d entries", len(from.Account), len(from.Balance))
 	}
 	for n, i := range from.Account {
-		if int(i) >= len(r.s.Accounts) || len(to.Sparse) > 0 && i <= to.Sparse[len(to.Sparse)-1].Account {
+		if int(i) >= len(r.s.Accounts) || len(to.Amounts) > 0 && i <= to.Amounts[len(to.Amounts)-1].Account {
 			return fmt.Errorf("account %d of %d is out of order", i, len(r.s.Accounts))
 		}
-		to.Sparse = append(to.Sparse, account.Row[account.Amount]{Account: i, Value: account.Amount{Balance: from.Balance[n]}})
+		to.Amounts = append(to.Amounts, account.Row[account.Amount]{Account: i, Value: account.Amount{Balance: from.Balance[n]}})
 	}
 	return nil
 }

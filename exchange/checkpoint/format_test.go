@@ -142,7 +142,7 @@ func TestLargeContentIsReadBackOrRefused(t *testing.T) {
 	m.Opened = account.Opened{}
 	for i := uint32(1); i <= 60; i++ {
 		s.Accounts = append(s.Accounts, account.Account{ID: 100 + uint64(i)})
-		m.Positions = append(m.Positions, account.Position{Long: account.Holding{Today: account.Leg{Volume: 1 << 13, Cost: 1 << 53}}})
+		m.Positions = append(m.Positions, account.Row[account.Position]{Account: i, Value: account.Position{Long: account.Holding{Today: account.Leg{Volume: 1 << 13, Cost: 1 << 53}}}})
 		m.Opened[account.Holder{Account: i, Side: record.Buy}] = lots
 	}
 	var out bytes.Buffer

@@ -21,7 +21,7 @@ import (
 // aged returns a state with many answers, delisted names and resting orders, and its checkpoint.
 func aged(t testing.TB, requests, names, orders int) (*core.Snapshot, []byte) {
 	t.Helper()
-	_, s, err := ReadSparse(bytes.NewReader(small(t)))
+	_, s, err := Read(bytes.NewReader(small(t)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func TestAnswersComeBackWhole(t *testing.T) {
 	if err := Write(&out, "test", s); err != nil {
 		t.Fatal(err)
 	}
-	if _, back, err := ReadSparse(&out); err != nil || !reflect.DeepEqual(back, s) {
+	if _, back, err := Read(&out); err != nil || !reflect.DeepEqual(back, s) {
 		t.Errorf("the state does not come back: %v", err)
 	}
 }
@@ -141,7 +141,7 @@ func BenchmarkLoad(b *testing.B) {
 			_, file := aged(b, c.requests, c.names, c.orders)
 			b.ReportAllocs()
 			for b.Loop() {
-				_, s, err := ReadSparse(bytes.NewReader(file))
+				_, s, err := Read(bytes.NewReader(file))
 				if err == nil {
 					_, err = core.Restore(s)
 				}

@@ -99,7 +99,7 @@ func (c *Copier) fix(m *market.Market) {
 	c.readings = append(c.readings, r)
 }
 
-// Snapshot completes the sparse snapshot, which is most of the work.
+// Snapshot completes the snapshot, which is most of the work.
 func (c *Copier) Snapshot() *Snapshot {
 	c.s.Pause = c.Pause
 	for _, r := range c.readings {

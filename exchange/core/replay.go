@@ -61,14 +61,11 @@ func (p *Replayer) Money() order.Asset { return p.e.money }
 
 // State returns the state after the applied records. If the last of them ended a
 // transaction, the exchange was once in this state.
-func (p *Replayer) State() State { return p.SparseSnapshot().State() }
+func (p *Replayer) State() State { return p.Snapshot().State() }
 
 // Snapshot returns a copy of the exchange after the applied records. The last of them must
 // have ended a transaction.
-func (p *Replayer) Snapshot() *Snapshot { return p.SparseSnapshot().Spread() }
-
-// SparseSnapshot is Snapshot without Spread, so its size follows the positions held.
-func (p *Replayer) SparseSnapshot() *Snapshot {
+func (p *Replayer) Snapshot() *Snapshot {
 	s := p.snapshot()
 	s.FirstRelease = p.firstRelease
 	return s

@@ -79,7 +79,7 @@ func (p *Replayer) readListing(b *record.InstrumentListed) (order.Instrument, er
 
 // HasHash reports whether hash is that of the state, as the release that wrote the records noted it.
 func (p *Replayer) HasHash(hash string) bool {
-	s := p.SparseSnapshot()
+	s := p.Snapshot()
 	if p.answersHash != "" && p.globalSeq == p.restoredAt && s.HashWith(p.answersHash) == hash {
 		return true
 	}

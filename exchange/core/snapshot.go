@@ -25,10 +25,7 @@ type (
 )
 
 // Snapshot copies the exchange.
-func (e *Exchange) Snapshot() *Snapshot { return e.SparseSnapshot().Spread() }
-
-// SparseSnapshot is Snapshot with Market.Sparse in place of Market.Positions, so its size follows the positions held.
-func (e *Exchange) SparseSnapshot() *Snapshot { return e.snapshot(e.published()) }
+func (e *Exchange) Snapshot() *Snapshot { return e.snapshot(e.published()) }
 
 // snapshot copies the exchange at once. Unlike a Copier it only reads, so queries may run beside it.
 func (e *Exchange) snapshot(globalSeq uint64) *Snapshot {
@@ -66,7 +63,7 @@ func (e *Exchange) copyCounters(s *Snapshot, globalSeq uint64) {
 
 // copyMarket copies a market without its positions.
 func (e *Exchange) copyMarket(s *Snapshot, m *market.Market) {
-	copied := m.Snapshot(e.marks[m.Index], e.ledger.LotWorth(m.Index), nil, e.ledger.Opened(m.Index))
+	copied := m.Snapshot(e.marks[m.Index], e.ledger.LotWorth(m.Index), e.ledger.Opened(m.Index))
 	copied.Late = s.Markets[m.Index].Late
 	s.Markets[m.Index] = copied
 }
@@ -76,7 +73,7 @@ func copyLedger(s *Snapshot, v *account.View) {
 	s.Accounts, s.Assets = v.Accounts(), v.Assets()
 	v.Positions(func(n int) *[]account.Row[account.Position] {
 		s.Pace()
-		return &s.Markets[n].Sparse
+		return &s.Markets[n].Positions
 	})
 }
 
@@ -143,9 +140,6 @@ func (e *Exchange) restore(s *Market, pace func()) error {
 	}
 	if err := e.ledger.CheckPair(&s.Terms.Pair); err != nil {
 		return err
-	}
-	if s.Positions != nil && len(s.Positions) != e.ledger.Len() {
-		return fmt.Errorf("%d positions of %d accounts", len(s.Positions), e.ledger.Len())
 	}
 	m := e.list(s.Terms)
 	e.enter(m, s.Phase)
@@ -217,7 +211,7 @@ func (e *Exchange) restoreOrder(m *market.Market, o order.Stop) error {
 // State returns the state in canonical form. It takes time and memory in proportion to accounts and live orders, so it
 // is meant for comparisons, not for the trading path. Most of the time goes into formatting. To format without blocking
 // the exchange, take a Snapshot and call its State.
-func (e *Exchange) State() State { return e.SparseSnapshot().State() }
+func (e *Exchange) State() State { return e.Snapshot().State() }
 
 // StateHash returns the hash of the exchange's state.
-func (e *Exchange) StateHash() string { return e.SparseSnapshot().Hash() }
+func (e *Exchange) StateHash() string { return e.Snapshot().Hash() }

@@ -9,10 +9,10 @@ import (
 )
 
 // Snapshot copies the market. last is its last price in ticks. The other arguments come from the ledger and are
-// not copied: a lot's value in minor units, and all accounts' positions and opened lots.
-func (m *Market) Snapshot(last, lotWorth int64, positions []account.Position, opened account.Opened) snapshot.Market {
+// not copied: a lot's value in minor units, and all accounts' opened lots. The caller adds the positions.
+func (m *Market) Snapshot(last, lotWorth int64, opened account.Opened) snapshot.Market {
 	s := m.Summary(last, lotWorth)
-	s.Positions, s.Opened = positions, opened
+	s.Opened = opened
 	s.Bids, s.Asks, s.Stops = m.Book.Copy(record.Buy), m.Book.Copy(record.Sell), m.Stops.Copy()
 	s.Until, s.Names, s.Icebergs = maps.Clone(m.Until), maps.Clone(m.Names), m.Book.Icebergs()
 	return s

@@ -25,7 +25,7 @@ func encoded(t *testing.T, s *core.Snapshot) []byte {
 // after returns a rebuilder that resumes from a checkpoint file.
 func after(t *testing.T, file []byte) *Rebuilder {
 	t.Helper()
-	_, s, err := checkpoint.ReadSparse(bytes.NewReader(file))
+	_, s, err := checkpoint.Read(bytes.NewReader(file))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +33,7 @@ func after(t *testing.T, file []byte) *Rebuilder {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if again := encoded(t, b.SparseSnapshot()); !bytes.Equal(again, file) {
+	if again := encoded(t, b.Snapshot()); !bytes.Equal(again, file) {
 		t.Fatal("the checkpoint of what was read differs from what was read")
 	}
 	return b

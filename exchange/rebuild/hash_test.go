@@ -13,7 +13,7 @@ func TestTheNotedHashOfTheAnswersExpires(t *testing.T) {
 	for range 300 {
 		f.step()
 	}
-	s, at := f.ex.SparseSnapshot(), len(f.sink.Records())
+	s, at := f.ex.Snapshot(), len(f.sink.Records())
 	s.AnswersHash = "noted"
 	b := resumed(t, encoded(t, s))
 	if !b.HasHash(s.HashWith("noted")) || !b.HasHash(s.Hash()) || b.HasHash(s.HashWith("other")) {
@@ -27,14 +27,14 @@ func TestTheNotedHashOfTheAnswersExpires(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if s = f.ex.SparseSnapshot(); b.HasHash(s.HashWith("noted")) || !b.HasHash(s.Hash()) {
+	if s = f.ex.Snapshot(); b.HasHash(s.HashWith("noted")) || !b.HasHash(s.Hash()) {
 		t.Error("the noted hash counts after further records")
 	}
 }
 
 func resumed(t *testing.T, file []byte) *Rebuilder {
 	t.Helper()
-	_, s, err := checkpoint.ReadSparse(bytes.NewReader(file))
+	_, s, err := checkpoint.Read(bytes.NewReader(file))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -30,7 +30,7 @@ func TestAnswersAreNotCopiedOnTheirWayThroughACheckpoint(t *testing.T) {
 		s.Answers = answers.Append(s.Answers, answers.Answer{Account: 1, ID: id + 1, OrderID: id})
 	}
 	writing := allocatedBy(func() { noError(t, checkpoint.Write(io.Discard, "test", s)) })
-	_, s, err := checkpoint.ReadSparse(bytes.NewReader(encoded(t, s)))
+	_, s, err := checkpoint.Read(bytes.NewReader(encoded(t, s)))
 	noError(t, err)
 	var b *Rebuilder
 	restoring := allocatedBy(func() { b, err = After(s) })

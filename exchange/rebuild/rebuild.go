@@ -192,11 +192,8 @@ func (b *Rebuilder) Hash() string { return b.State().Hash() }
 func (b *Rebuilder) HasHash(hash string) bool { return b.replay.HasHash(hash) }
 
 // Snapshot returns a copy of the exchange after the last complete transaction.
-func (b *Rebuilder) Snapshot() *core.Snapshot { return b.SparseSnapshot().Spread() }
-
-// SparseSnapshot is Snapshot without Spread, so its size follows the positions held.
-func (b *Rebuilder) SparseSnapshot() *core.Snapshot {
-	s := b.replay.SparseSnapshot()
+func (b *Rebuilder) Snapshot() *core.Snapshot {
+	s := b.replay.Snapshot()
 	s.Time = b.latest
 	return s
 }

@@ -7,7 +7,6 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/risk"
@@ -41,9 +40,6 @@ func TestACopyInStepsShowsOneMoment(t *testing.T) {
 				noError(t, b.Add(&f.sink.Records()[at]))
 			}
 			s := f.copyWhileTrading()
-			if len(s.Markets) > 3 && s.Markets[0].Positions != nil { // some expire
-				t.Fatal("the snapshot is not sparse")
-			}
 			if s.Hash() != want.Hash() {
 				t.Fatalf("seed %d, round %d: %q", seed, round, want.Diff(s.State()))
 			}
@@ -131,27 +127,11 @@ func TestMemoryFollowsPositions(t *testing.T) {
 	if res := e.Settle(2, 20250102, prices); res.Reason != risk.OK || e.Totals().Trades != accounts/2 {
 		t.Fatalf("%+v after %+v", res, e.Totals())
 	}
-	if s := e.SparseSnapshot(); !after(t, encoded(t, s)).HasHash(s.Hash()) {
+	if s := e.Snapshot(); !after(t, encoded(t, s)).HasHash(s.Hash()) {
 		t.Error("the restored state differs")
 	}
 	if runtime.ReadMemStats(&end); end.TotalAlloc-before.TotalAlloc > bytesMax {
 		t.Errorf("%d bytes were allocated", end.TotalAlloc-before.TotalAlloc)
 	}
 	t.Logf("%d MiB", (end.TotalAlloc-before.TotalAlloc)>>20)
-}
-
-// Programs of release f7594b1 index positions by account, whatever the snapshot's size.
-func TestReleasedSnapshotsHaveAPositionForEachAccount(t *testing.T) {
-	f := sparseFlow(t, 1)
-	for range 200 {
-		f.step()
-	}
-	file := encoded(t, f.ex.SparseSnapshot())
-	_, read, err := checkpoint.Read(bytes.NewReader(file))
-	noError(t, err)
-	for name, s := range map[string]*core.Snapshot{"exchange": f.ex.Snapshot(), "checkpoint": read, "replay": after(t, file).Snapshot()} {
-		if n := len(s.Markets[0].Positions); n != len(s.Accounts) || !bytes.Equal(encoded(t, s), file) {
-			t.Errorf("%s: %d positions for %d accounts, or not the same content", name, n, len(s.Accounts))
-		}
-	}
 }

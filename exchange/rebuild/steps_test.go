@@ -30,7 +30,7 @@ func TestAnyRequestMayRunBesideACopyOfLargeMarkets(t *testing.T) {
 				f.submit()
 			}
 			follow()
-			want := f.ex.SparseSnapshot()
+			want := f.ex.Snapshot()
 			copiers := []*core.Copier{core.NewCopier(f.ex), core.NewCopier(standby.Watch(gateway.New(gateway.NewMemory(1, 0), gateway.Options{})))}
 			for _, c := range copiers {
 				for c.Begin(); !c.Fixed(); {

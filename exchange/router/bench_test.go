@@ -42,7 +42,7 @@ func BenchmarkMillionAccounts(b *testing.B) {
 	b.Run("snapshot", func(b *testing.B) {
 		var blocked time.Duration
 		for b.Loop() {
-			_, took := r.SparseSnapshot()
+			_, took := r.Snapshot()
 			blocked += took
 		}
 		b.ReportMetric(blocked.Seconds()*1000/float64(b.N), "blocked-ms/op")

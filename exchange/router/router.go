@@ -475,7 +475,7 @@ func (r *Router) Owners() (owners []record.Symbol) {
 
 // State is Exchange.State. Other callers wait only as they do for Snapshot.
 func (r *Router) State() (s core.State, ok bool) {
-	copied, _ := r.SparseSnapshot()
+	copied, _ := r.Snapshot()
 	if copied == nil {
 		return core.State{}, false
 	}
@@ -484,15 +484,9 @@ func (r *Router) State() (s core.State, ok bool) {
 
 // Snapshot is Exchange.Snapshot; nil without an exchange. It blocks orders and queries only for short steps; took is
 // their sum.
-func (r *Router) Snapshot() (s *core.Snapshot, took time.Duration) {
-	s, took = r.SparseSnapshot()
-	return s.Spread(), took
-}
+func (r *Router) Snapshot() (s *core.Snapshot, took time.Duration) { return r.PacedSnapshot(nil) }
 
-// SparseSnapshot is Snapshot without Spread, so its size follows the positions held.
-func (r *Router) SparseSnapshot() (s *core.Snapshot, took time.Duration) { return r.PacedSnapshot(nil) }
-
-// PacedSnapshot is SparseSnapshot for work in the background. It calls pause, unless that is nil, between steps for
+// PacedSnapshot is Snapshot for work in the background. It calls pause, unless that is nil, between steps for
 // which nobody waits. pause also becomes the snapshot's Pause.
 func (r *Router) PacedSnapshot(pause func()) (s *core.Snapshot, took time.Duration) {
 	r.snapshots.RLock()

@@ -97,7 +97,7 @@ func TestLongQueriesBesideEachOther(t *testing.T) {
 		wg.Go(func() {
 			trade(t, r, record.Buy)
 			orders, _ := r.LiveOrders(1, deep)
-			s, _ := r.SparseSnapshot()
+			s, _ := r.Snapshot()
 			_, _, ok := r.CloseOuts(0, 1)
 			if len(orders) <= crowd || len(s.Markets[0].Bids) <= crowd || len(r.Instruments()) != crowd || len(r.AccountIDs()) != crowd || !ok {
 				t.Error("a list is incomplete")

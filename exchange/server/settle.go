@@ -225,7 +225,7 @@ func (o *operations) propose(ctx context.Context, x Backend, r *pb.SettleRequest
 func scratchCopy(x Backend) (*core.Snapshot, *core.Exchange, error) {
 	newDay := core.NewDay(nil)
 	x.Router().Query(func(_ int64, e *core.Exchange) { newDay = e.NewDay() })
-	s, _ := x.Router().SparseSnapshot()
+	s, _ := x.Router().Snapshot()
 	if s == nil {
 		return nil, nil, statusOf(risk.Unavailable, "")
 	}

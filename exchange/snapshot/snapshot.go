@@ -72,8 +72,7 @@ type Market struct {
 	Volume     int64                           // lots traded since the last settlement
 	Turnover   int64                           // ticks × lots traded since the last settlement
 	LotWorth   int64                           // minor units, see account.Ledger
-	Positions  []account.Position              // by account index; nil in a sparse snapshot. AllPositions reads either
-	Sparse     []account.Row[account.Position] // ascending by account, in place of Positions
+	Positions  []account.Row[account.Position] // ascending by account
 	Opened     account.Opened                  // since the last settlement, nil if it is not kept
 	Late       []uint32                        // account indexes, ascending, of those whose settlement has no AccountUpdate yet
 	Bids, Asks []order.Order                   // by priority
@@ -85,24 +84,7 @@ type Market struct {
 
 // AllPositions yields the positions, ascending by account index. It may leave out unused ones.
 func (m *Market) AllPositions() iter.Seq2[uint32, *account.Position] {
-	return account.Rows(m.Positions, m.Sparse)
-}
-
-// Spread moves a sparse snapshot's positions and amounts to the lists by account index, and returns s. Those take memory
-// for each account in each instrument.
-func (s *Snapshot) Spread() *Snapshot {
-	if s == nil {
-		return nil
-	}
-	for n := range s.Markets {
-		m := &s.Markets[n]
-		m.Positions, m.Sparse = account.Dense(m.Sparse, len(s.Accounts)), nil
-	}
-	for n := range s.Assets {
-		x := &s.Assets[n]
-		x.Amounts, x.Sparse = account.Dense(x.Sparse, len(s.Accounts)), nil
-	}
-	return s
+	return account.Rows(m.Positions)
 }
 
 // Stated returns a copy of an order from Bids or Asks, together with its last day, name and iceberg state.

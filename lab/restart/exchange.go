@@ -87,7 +87,7 @@ func Fill(ctx context.Context, dir string, records uint64, out io.Writer) error 
 	if err := x.WaitDrained(ctx); err != nil {
 		return err
 	}
-	state, _ := x.Router().SparseSnapshot()
+	state, _ := x.Router().Snapshot()
 	return end(ctx, enc, state, statusLine{})
 }
 
@@ -98,7 +98,7 @@ func Start(ctx context.Context, dir string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	before, _ := x.Router().SparseSnapshot()
+	before, _ := x.Router().Snapshot()
 	terms := x.Config().Instruments.Instruments[0]
 	n := core.NewOrder{Instrument: terms.Symbol, Account: 1, Side: record.Buy, Offset: record.Open, Price: terms.LowerLimit, Volume: 1}
 	if res := x.Router().Submit(&n); res.Reason != risk.OK {

@@ -65,7 +65,7 @@ func (r *run) readEnded(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		_, s, err := checkpoint.ReadSparse(bytes.NewReader(content))
+		_, s, err := checkpoint.Read(bytes.NewReader(content))
 		if errors.Is(err, record.ErrCorrupt) || err == nil && r.history.Check("", lineage.Name(s.History), globalSeq) != nil {
 			continue
 		}

@@ -55,7 +55,7 @@ func (c Checkpoints) find(ctx context.Context) (found findings, err error) {
 		if err != nil {
 			return found, err
 		}
-		if _, _, err := checkpoint.ReadSparse(bytes.NewReader(content)); err != nil { // also for its version, which no checksum covers
+		if _, _, err := checkpoint.Read(bytes.NewReader(content)); err != nil { // also for its version, which no checksum covers
 			found.damaged = append(found.damaged, globalSeq)
 		} else {
 			found.sound = append(found.sound, globalSeq)
@@ -168,7 +168,7 @@ func (t *Trimmer) rewrite(ctx context.Context, wanted uint64, earlier []uint64) 
 	if err := t.replay(ctx, contents, b, cut.GlobalSeq, held); err != nil {
 		return 0, fmt.Errorf("replay the lake's records up to %d: %w", cut.GlobalSeq, err)
 	}
-	state := b.SparseSnapshot()
+	state := b.Snapshot()
 	state.History = string(t.history)
 	if err := t.Lake.Remove(ctx, t.Lake.CheckpointPath(cut.GlobalSeq)); err != nil {
 		return 0, err

@@ -80,7 +80,7 @@ func (c *checkpoints) Checkpoint(r *pb.CheckpointRequest, to grpc.ServerStreamin
 }
 
 func checkCheckpoint(content []byte, name lineage.Name) error {
-	_, s, err := checkpoint.ReadSparse(bytes.NewReader(content))
+	_, s, err := checkpoint.Read(bytes.NewReader(content))
 	if err != nil {
 		return err
 	}

@@ -162,7 +162,7 @@ func (a *active) keepState(ctx context.Context) (err error) {
 }
 
 func (a *active) snapshot() *core.Snapshot {
-	s := a.engine.SparseSnapshot()
+	s := a.engine.Snapshot()
 	s.Time = a.engine.Gateway().Latest()
 	return s
 }

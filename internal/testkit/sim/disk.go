@@ -63,7 +63,7 @@ func (d *disk) Newest() (*core.Snapshot, []error, error) {
 	b := buffers.Get().(*bufio.ReadWriter)
 	defer buffers.Put(b)
 	b.Reader.Reset(bytes.NewReader(d.checkpoints[len(d.checkpoints)-1].file))
-	_, s, err := checkpoint.ReadSparse(b.Reader)
+	_, s, err := checkpoint.Read(b.Reader)
 	return s, nil, err
 }
 

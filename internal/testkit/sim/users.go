@@ -42,7 +42,7 @@ func (a *active) trade(ctx context.Context) error {
 			a.prepare()
 			a.request()
 			x.traded = a.outbox.last
-			x.traded.state, x.traded.incarnation = a.engine.SparseSnapshot(), a.known.IDs
+			x.traded.state, x.traded.incarnation = a.engine.Snapshot(), a.known.IDs
 			if !x.allWait {
 				a.noteAnswer(a.Published())
 			}

@@ -135,7 +135,7 @@ func (r *report) readCheckpoints(ctx context.Context, l *warehouse.Lake) error {
 		if err != nil {
 			return err
 		}
-		cluster, s, err := checkpoint.ReadSparse(bytes.NewReader(content))
+		cluster, s, err := checkpoint.Read(bytes.NewReader(content))
 		if r.Cluster = cluster; err == nil {
 			err = r.History.Check("it", lineage.Name(s.History), s.GlobalSeq)
 		}
