@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/exchange/held"
+	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
@@ -282,7 +283,11 @@ func TestCompareWhileAnotherProcessDelivers(t *testing.T) {
 		t.Fatal(err)
 	}
 	trade(x, rand.New(rand.NewPCG(1, 1)), 500) // these wait for delivery
-	if err := succession.CompareShards(t.Context(), history.Of(x.Client()), &files{Writer: x.Outbox(), History: h}, before, time.Minute); err != nil {
+	own := struct {
+		*outbox.Writer
+		*held.History
+	}{x.Outbox(), h}
+	if err := succession.CompareShards(t.Context(), history.Of(x.Client()), own, before, time.Minute); err != nil {
 		t.Error(err)
 	}
 }

@@ -3,7 +3,6 @@ package recorder
 import (
 	"errors"
 	"fmt"
-	"sync"
 
 	"github.com/countinghouse/countinghouse/exchange/held"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
@@ -11,7 +10,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
-	"github.com/countinghouse/countinghouse/record"
 )
 
 // Cursors that keep the outbox from recycling records while a start reads them. Only earlier releases make the second.
@@ -30,8 +28,7 @@ type files struct {
 	locks   bool                  // the subscriber runs in this process
 	hold    *subscriber.Hold      // nil unless locks is set
 	report  outbox.RecoveryReport // of an outbox that was there before
-	waiting map[string]int64      // held.History.Oldest at the last Release
-	reading sync.Mutex
+	waiting map[string]int64      // held.History.WaitingSince at the last Release
 }
 
 // OutboxOptions returns the options with which the outbox is opened.
@@ -85,23 +82,8 @@ func (f *files) Release() error {
 	if h == nil {
 		return nil
 	}
-	f.History, f.waiting = nil, h.Oldest()
+	f.History, f.waiting = nil, h.WaitingSince()
 	return h.Close()
-}
-
-func (f *files) Oldest() uint64 { return f.Reader.Cursor() }
-
-func (f *files) At(globalSeq uint64) (*record.Record, bool) {
-	f.reading.Lock()
-	defer f.reading.Unlock()
-	r, has := f.Reader.At(globalSeq)
-	return r, has && !outbox.Void(r)
-}
-
-func (f *files) Err() error {
-	f.reading.Lock()
-	defer f.reading.Unlock()
-	return f.Reader.Err()
 }
 
 func (f *files) ContinueAfter(globalSeq uint64) error {

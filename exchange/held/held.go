@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
@@ -22,6 +23,7 @@ type History struct {
 	// CursorsAtOpen has each shard's cursor from when the history was opened. Comparisons use it, because an external
 	// subscriber may since have delivered more than the shards held when they were asked.
 	CursorsAtOpen map[string]uint64
+	reading       sync.Mutex
 }
 
 // Open creates a cursor that keeps the outbox's records until Close. The name must be among the outbox's
@@ -62,8 +64,8 @@ func (h *History) Delivered(m *client.Map) (map[string]uint64, error) {
 	return cursors, nil
 }
 
-// Oldest returns, for each shard that lags, the time of the first record after its cursor in CursorsAtOpen.
-func (h *History) Oldest() map[string]int64 {
+// WaitingSince returns, for each shard that lags, the time of the first record after its cursor in CursorsAtOpen.
+func (h *History) WaitingSince() map[string]int64 {
 	times := make(map[string]int64, len(h.CursorsAtOpen))
 	for shard, globalSeq := range h.CursorsAtOpen {
 		if r, ok := h.Reader.At(globalSeq + 1); ok {
@@ -115,4 +117,22 @@ func (s *outboxSource) Next() (*record.Record, error) {
 func (h *History) Acknowledged() (lowest, highest uint64) {
 	cursors := slices.Collect(maps.Values(h.CursorsAtOpen))
 	return slices.Min(cursors), slices.Max(cursors)
+}
+
+// Oldest implements journal.Kept.
+func (h *History) Oldest() uint64 { return h.Reader.Cursor() }
+
+// At implements journal.Kept.
+func (h *History) At(globalSeq uint64) (*record.Record, bool) {
+	h.reading.Lock()
+	defer h.reading.Unlock()
+	r, has := h.Reader.At(globalSeq)
+	return r, has && !outbox.Void(r)
+}
+
+// Err implements journal.Kept.
+func (h *History) Err() error {
+	h.reading.Lock()
+	defer h.reading.Unlock()
+	return h.Reader.Err()
 }
