@@ -6,12 +6,14 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 )
 
 func TestParseDecimal(t *testing.T) {
-	for s, want := range map[string]decimal{
-		"0": {0, 0}, "12": {12, 0}, "12.5": {125, 1}, "12.50": {125, 1}, "-0.2": {-2, 1}, "000.0010": {1, 3},
-		"0.0000000001": {1, 10}, "999999999999999999": {999999999999999999, 0}, "1.000000000000000000000000": {1, 0},
+	for s, want := range map[string]decimal.Decimal{
+		"0": {Units: 0}, "12": {Units: 12}, "12.5": {Units: 125, Scale: 1}, "12.50": {Units: 125, Scale: 1}, "-0.2": {Units: -2, Scale: 1}, "000.0010": {Units: 1, Scale: 3},
+		"0.0000000001": {Units: 1, Scale: 10}, "999999999999999999": {Units: 999999999999999999}, "1.000000000000000000000000": {Units: 1},
 	} {
 		if got, err := parseDecimal(s); err != nil || got != want {
 			t.Errorf("%q: %+v, %v; want %+v", s, got, err, want)
@@ -29,19 +31,19 @@ func TestParseDecimal(t *testing.T) {
 
 func TestScaled(t *testing.T) {
 	for _, c := range []struct {
-		d        decimal
+		d        decimal.Decimal
 		decimals int
 		want     int64
 		ok       bool
 	}{
-		{decimal{125, 1}, 2, 1250, true},
-		{decimal{125, 1}, 1, 125, true},
-		{decimal{125, 1}, 0, 0, false},
-		{decimal{-5, 0}, 3, -5000, true},
-		{decimal{999_999_999_999_999_999, 0}, 2, 0, false},
-		{decimal{-999_999_999_999_999_999, 0}, 2, 0, false},
+		{decimal.Decimal{Units: 125, Scale: 1}, 2, 1250, true},
+		{decimal.Decimal{Units: 125, Scale: 1}, 1, 125, true},
+		{decimal.Decimal{Units: 125, Scale: 1}, 0, 0, false},
+		{decimal.Decimal{Units: -5}, 3, -5000, true},
+		{decimal.Decimal{Units: 999_999_999_999_999_999}, 2, 0, false},
+		{decimal.Decimal{Units: -999_999_999_999_999_999}, 2, 0, false},
 	} {
-		if got, ok := c.d.scaled(c.decimals); ok != c.ok || ok && got != c.want {
+		if got, ok := scaled(c.d, c.decimals); ok != c.ok || ok && got != c.want {
 			t.Errorf("%+v to %d decimals: %d, %t", c.d, c.decimals, got, ok)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/calendar"
 	"github.com/countinghouse/countinghouse/internal/cli/yamlfile"
+	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -97,14 +98,14 @@ func plain(s string) string {
 	return yamlfile.PlainNumber(s)
 }
 
-func (x text) decimal(field string) (decimal, error) {
+func (x text) decimal(field string) (decimal.Decimal, error) {
 	s, err := x.read(field)
 	if err != nil {
-		return decimal{}, err
+		return decimal.Decimal{}, err
 	}
 	d, err := parseDecimal(plain(s))
 	if err != nil {
-		return decimal{}, fmt.Errorf("%s: %w", field, err)
+		return decimal.Decimal{}, fmt.Errorf("%s: %w", field, err)
 	}
 	return d, nil
 }
@@ -199,7 +200,7 @@ func (f *fileSet) set() (Set, error) {
 	if err != nil {
 		return Set{}, err
 	}
-	if minor.coef != 1 {
+	if minor.Units != 1 {
 		return Set{}, errors.New("minor_unit: must be 1 or a negative power of ten, such as \"0.01\"")
 	}
 	if n := len(f.Instruments); n == 0 || n > maxInstruments {
@@ -212,7 +213,7 @@ func (f *fileSet) set() (Set, error) {
 	if err != nil {
 		return Set{}, err
 	}
-	set := Set{Currency: currency, Decimals: minor.scale, Calendars: make(map[record.Symbol]*calendar.Calendar)}
+	set := Set{Currency: currency, Decimals: int(minor.Scale), Calendars: make(map[record.Symbol]*calendar.Calendar)}
 	seen := make(distinct)
 	for i := range f.Instruments {
 		first := len(set.Instruments)
@@ -264,7 +265,7 @@ func (f *fileSet) calendars() (map[string]*calendar.Calendar, error) {
 	return all, nil
 }
 
-func (f *fileInstrument) terms(minor decimal) (Instrument, error) {
+func (f *fileInstrument) terms(minor decimal.Decimal) (Instrument, error) {
 	name, err := f.Name.read("name")
 	if err != nil {
 		return Instrument{}, err
@@ -273,7 +274,7 @@ func (f *fileInstrument) terms(minor decimal) (Instrument, error) {
 	if err := t.SetName(name); err != nil {
 		return Instrument{}, fmt.Errorf("name: %w", err)
 	}
-	for _, step := range []func(*Instrument, decimal) error{f.tick, f.margins, f.closing, f.fees, f.prices, f.lastDay, f.pooled, f.cost, f.floating} {
+	for _, step := range []func(*Instrument, decimal.Decimal) error{f.tick, f.margins, f.closing, f.fees, f.prices, f.lastDay, f.pooled, f.cost, f.floating} {
 		if err := step(&t, minor); err != nil {
 			return Instrument{}, fmt.Errorf("%s: %w", name, err)
 		}
@@ -281,28 +282,28 @@ func (f *fileInstrument) terms(minor decimal) (Instrument, error) {
 	return t, t.Check()
 }
 
-func (f *fileInstrument) tick(t *Instrument, minor decimal) error {
+func (f *fileInstrument) tick(t *Instrument, minor decimal.Decimal) error {
 	tick, err := f.Tick.decimal("tick")
 	if err != nil {
 		return err
 	}
-	if tick.coef <= 0 || tick.coef > 1<<32-1 || tick.scale > maxDecimals {
+	if tick.Units <= 0 || tick.Units > 1<<32-1 || tick.Scale > maxDecimals {
 		return fmt.Errorf("tick: must be above zero with at most %d decimals and 9 significant digits", maxDecimals)
 	}
 	multiplier, err := f.Multiplier.decimal("multiplier")
 	if err != nil {
 		return err
 	}
-	value := new(big.Rat).Mul(tick.rat(), multiplier.rat())
-	v, ok := wholeNumber(value.Quo(value, minor.rat()))
+	value := new(big.Rat).Mul(tick.Rat(), multiplier.Rat())
+	v, ok := wholeNumber(value.Quo(value, minor.Rat()))
 	if !ok || v <= 0 {
 		return errors.New("multiplier: tick × multiplier must be a whole number of minor units above zero; choose a smaller minor_unit")
 	}
-	t.TickSize, t.Decimals, t.TickValue = uint32(tick.coef), uint8(tick.scale), v
+	t.TickSize, t.Decimals, t.TickValue = uint32(tick.Units), tick.Scale, v
 	return nil
 }
 
-func (f *fileInstrument) margins(t *Instrument, minor decimal) error {
+func (f *fileInstrument) margins(t *Instrument, minor decimal.Decimal) error {
 	if given(f.Spot) || f.exchanges() {
 		if f.LongMargin.raw != nil || f.ShortMargin.raw != nil || f.MarginPerLot != nil || f.MarginGroup.raw != nil {
 			return errors.New("spot: buyers pay in full, and there is no short selling; leave out long_margin, short_margin, margin_per_lot and margin_group")
@@ -338,11 +339,11 @@ func (f *fileInstrument) margins(t *Instrument, minor decimal) error {
 }
 
 // lotMargins reads margins that are amounts for each lot.
-func (f *fileInstrument) lotMargins(t *Instrument, minor decimal) error {
+func (f *fileInstrument) lotMargins(t *Instrument, minor decimal.Decimal) error {
 	if f.LongMargin.raw != nil || f.ShortMargin.raw != nil {
 		return errors.New("margin_per_lot: long_margin and short_margin are shares of the turnover; give either them or amounts for each lot")
 	}
-	parts, _ := (decimal{coef: 1}).scaled(minor.scale)
+	parts, _ := scaled(decimal.Decimal{Units: 1}, int(minor.Scale))
 	for _, m := range []struct {
 		name string
 		from text
@@ -367,14 +368,14 @@ func (x text) rate(field string, parts int64) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	v, ok := wholeNumber(new(big.Rat).Mul(d.rat(), big.NewRat(parts, 1)))
+	v, ok := wholeNumber(new(big.Rat).Mul(d.Rat(), big.NewRat(parts, 1)))
 	if !ok || v < 0 {
 		return 0, fmt.Errorf("%s: must be a whole number of 1/%d and not negative", field, parts)
 	}
 	return v, nil
 }
 
-func (f *fileInstrument) closing(t *Instrument, _ decimal) error {
+func (f *fileInstrument) closing(t *Instrument, _ decimal.Decimal) error {
 	if f.Closing.raw == nil {
 		return nil
 	}
@@ -400,7 +401,7 @@ func (f *fileInstrument) closing(t *Instrument, _ decimal) error {
 	return fmt.Errorf("closing: %q is neither \"as-asked\", \"today-first\" nor \"history-first\"", rule)
 }
 
-func (f *fileInstrument) lastDay(t *Instrument, _ decimal) error {
+func (f *fileInstrument) lastDay(t *Instrument, _ decimal.Decimal) error {
 	if f.LastTradingDay.raw == nil {
 		if f.LastDayLimit.raw != nil {
 			return errors.New("last_day_price_limit: say when the last day is: last_trading_day")
@@ -428,7 +429,7 @@ func (f *fileInstrument) lastDay(t *Instrument, _ decimal) error {
 }
 
 // cost reads how closed lots are costed: FIFO or at the average.
-func (f *fileInstrument) cost(t *Instrument, _ decimal) error {
+func (f *fileInstrument) cost(t *Instrument, _ decimal.Decimal) error {
 	if f.Cost.raw == nil {
 		return nil
 	}
@@ -446,7 +447,7 @@ func (f *fileInstrument) cost(t *Instrument, _ decimal) error {
 }
 
 // floating reads which unrealised profits and losses count towards available funds.
-func (f *fileInstrument) floating(t *Instrument, _ decimal) error {
+func (f *fileInstrument) floating(t *Instrument, _ decimal.Decimal) error {
 	if f.Floating.raw == nil {
 		return nil
 	}
@@ -469,7 +470,7 @@ func (f *fileInstrument) floating(t *Instrument, _ decimal) error {
 }
 
 // pooled reads whether the position limit applies per account or per participant.
-func (f *fileInstrument) pooled(t *Instrument, _ decimal) error {
+func (f *fileInstrument) pooled(t *Instrument, _ decimal.Decimal) error {
 	if f.LimitFor.raw == nil {
 		return nil
 	}
@@ -487,7 +488,7 @@ func (f *fileInstrument) pooled(t *Instrument, _ decimal) error {
 	return nil
 }
 
-func (f *fileInstrument) fees(t *Instrument, minor decimal) error {
+func (f *fileInstrument) fees(t *Instrument, minor decimal.Decimal) error {
 	per, err := f.Fees.Per.read("fees.per")
 	if err != nil {
 		return err
@@ -509,7 +510,7 @@ func (f *fileInstrument) fees(t *Instrument, minor decimal) error {
 	case per == "lot":
 		err = feeParts(&lots, "fees", names, whole, minor)
 	default:
-		if err = feeParts(&shares, "fees", names, whole, decimal{coef: 1, scale: 9}); err == nil && f.Fees.PerLot != nil {
+		if err = feeParts(&shares, "fees", names, whole, decimal.Decimal{Units: 1, Scale: 9}); err == nil && f.Fees.PerLot != nil {
 			l := f.Fees.PerLot
 			err = feeParts(&lots, "fees.per_lot", names, [3]text{l.Open, l.Close, l.CloseToday}, minor)
 		}
@@ -529,9 +530,9 @@ func (f *fileInstrument) fees(t *Instrument, minor decimal) error {
 	return nil
 }
 
-// feeParts reads three fees in units of 10^-unit.scale.
-func feeParts(to *[3]int64, field string, names [3]string, from [3]text, unit decimal) error {
-	parts, ok := (decimal{coef: 1}).scaled(unit.scale)
+// feeParts reads three fees in units of 10^-unit.Scale.
+func feeParts(to *[3]int64, field string, names [3]string, from [3]text, unit decimal.Decimal) error {
+	parts, ok := scaled(decimal.Decimal{Units: 1}, int(unit.Scale))
 	if !ok {
 		return errors.New("minor_unit: too small")
 	}
@@ -544,7 +545,7 @@ func feeParts(to *[3]int64, field string, names [3]string, from [3]text, unit de
 	return nil
 }
 
-func (f *fileInstrument) prices(t *Instrument, _ decimal) error {
+func (f *fileInstrument) prices(t *Instrument, _ decimal.Decimal) error {
 	if err := f.priceLimit(t); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -89,7 +90,7 @@ func (f *fileInstrument) contracts(most int) (all []contract, err error) {
 }
 
 // expand appends the instruments of an entry, at least one.
-func (f *fileSet) expand(to []Instrument, entry *fileInstrument, minor decimal) ([]Instrument, error) {
+func (f *fileSet) expand(to []Instrument, entry *fileInstrument, minor decimal.Decimal) ([]Instrument, error) {
 	if err := f.inherit(entry); err != nil {
 		return nil, err
 	}

@@ -26,13 +26,13 @@ func (f *fileSet) pair(t *Instrument, from *fileInstrument) error {
 		return fmt.Errorf("%s: %w", t.Name(), err)
 	}
 	money, _ := f.MinorUnit.decimal("minor_unit")
-	if !t.InCurrency() && int(t.Quote.Decimals) != money.scale {
+	if !t.InCurrency() && t.Quote.Decimals != money.Scale {
 		return fmt.Errorf("%s: quote: prices, fees and frozen amounts count in minor_unit; take %s out of assets, or choose another minor_unit", t.Name(), t.Quote.Name)
 	}
 	multiplier, _ := from.Multiplier.decimal("multiplier") // tick has read it
 	parts := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(t.Base.Decimals)), nil)
 	var ok bool
-	if t.BaseLot, ok = wholeNumber(new(big.Rat).Mul(multiplier.rat(), new(big.Rat).SetInt(parts))); !ok {
+	if t.BaseLot, ok = wholeNumber(new(big.Rat).Mul(multiplier.Rat(), new(big.Rat).SetInt(parts))); !ok {
 		return fmt.Errorf("%s: multiplier: a lot must be a whole number of minor units of %s, which has %d decimals; give it a smaller one in assets", t.Name(), t.Base.Name, t.Base.Decimals)
 	}
 	return t.Check()
@@ -65,9 +65,9 @@ func (f *fileSet) asset(field string, from text) (a Asset, err error) {
 		unit, field = own, "assets: "+name
 	}
 	minor, err := unit.decimal(field)
-	if err == nil && (minor.coef != 1 || minor.scale > maxDecimals) {
+	if err == nil && (minor.Units != 1 || minor.Scale > maxDecimals) {
 		err = fmt.Errorf("%s: must be a power of ten from 1 down to 12 decimals, such as \"0.00000001\"", field)
 	}
-	a.Decimals = uint8(minor.scale)
+	a.Decimals = minor.Scale
 	return a, err
 }

@@ -24,8 +24,8 @@ func (t *Instrument) ParseFinalPrice(s string) (FinalPrice, error) {
 	if err != nil {
 		return FinalPrice{}, fmt.Errorf("final price %w", err)
 	}
-	decimals := max(d.scale, int(t.Decimals))
-	units, ok := d.scaled(decimals)
+	decimals := max(int(d.Scale), int(t.Decimals))
+	units, ok := scaled(d, decimals)
 	if !ok || decimals > int(t.Decimals)+FinalDecimalsMore {
 		return FinalPrice{}, fmt.Errorf("final price %s of %s: %w with at most %d decimals", s, t.Name(), ErrDecimal, t.Decimals+FinalDecimalsMore)
 	}

@@ -386,7 +386,7 @@ func (t *Instrument) ParsePrice(s string) (ticks int64, err error) {
 	if err != nil {
 		return 0, fmt.Errorf("price %w", err)
 	}
-	units, ok := d.scaled(int(t.Decimals))
+	units, ok := scaled(d, int(t.Decimals))
 	if !ok || units%int64(t.TickSize) != 0 {
 		return 0, fmt.Errorf("price %s of %s: %w, which is %s", s, t.Name(), ErrOffTick, t.FormatPrice(1))
 	}

@@ -38,9 +38,9 @@ func parseAmount(amount, of string, decimals int) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	v, ok := d.scaled(decimals)
+	v, ok := scaled(d, decimals)
 	switch {
-	case d.scale > decimals:
+	case int(d.Scale) > decimals:
 		return 0, fmt.Errorf("%s %s: %w with at most %d decimals", amount, of, ErrDecimal, decimals)
 	case !ok:
 		return 0, fmt.Errorf("%s %s: %w that can be kept exactly", amount, of, ErrDecimal)

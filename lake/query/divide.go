@@ -77,8 +77,8 @@ func (o *operand) parse(text string) error {
 	if !isNumber {
 		return fmt.Errorf("divide takes numbers, not %.40q", text)
 	}
-	o.units.SetString("0"+n.whole+n.fraction, 10) // they are digits
-	o.scale, o.isNegative = len(n.fraction), n.sign == "-"
+	o.units.SetString("0"+n.Whole+n.Fraction, 10) // they are digits
+	o.scale, o.isNegative = len(n.Fraction), n.Negative
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/lake/tables"
 )
 
@@ -21,8 +22,8 @@ const (
 	digitsMin = 19
 )
 
-// number is a decimal without an exponent.
-type number struct{ sign, whole, fraction string }
+// number is a decimal without an exponent. No zero begins its whole part.
+type number decimal.Digits
 
 var numberPattern = regexp.MustCompile(`^\s*([+-]?)(?:(\d+)\.?(\d*)|\.(\d+))(?:[eE]([+-]?\d+))?\s*$`)
 
@@ -34,30 +35,33 @@ func parseNumber(text string) (n number, ok bool) {
 	}
 	// The exponent stops at 511, where the number fits no type any more.
 	exponent, _ := strconv.ParseInt(cmp.Or(m[5], "0"), 10, 10)
-	digits, point := m[2]+m[3]+m[4], len(m[2])+int(exponent)
-	digits = strings.Repeat("0", max(-point, 0)) + digits + strings.Repeat("0", max(point-len(digits), 0))
-	point = max(point, 0)
-	n = number{sign: strings.TrimPrefix(m[1], "+"), whole: strings.TrimLeft(digits[:point], "0"), fraction: digits[point:]}
+	mantissa := decimal.Digits{Negative: m[1] == "-", Whole: m[2], Fraction: m[3] + m[4]}
+	digits, err := decimal.Split(string(mantissa.AppendShifted(nil, int(exponent))))
+	if err != nil {
+		return n, false
+	}
+	n = number(digits)
+	n.Whole = strings.TrimLeft(n.Whole, "0")
 	// Zeros at the end stay, unless they would take the room that a product needs.
-	kept := min(len(n.fraction), tables.PriceDecimals, digitsMax-len(n.whole))
-	n.fraction = n.fraction[:max(kept, n.decimals())]
+	kept := min(len(n.Fraction), tables.PriceDecimals, digitsMax-len(n.Whole))
+	n.Fraction = n.Fraction[:max(kept, n.decimals())]
 	return n, true
 }
 
 // decimals returns how many decimals the value needs.
-func (n number) decimals() int { return len(strings.TrimRight(n.fraction, "0")) }
+func (n number) decimals() int { return len(strings.TrimRight(n.Fraction, "0")) }
 
-func (n number) fits() bool { return len(n.whole)+len(n.fraction) <= digitsMax }
+func (n number) fits() bool { return len(n.Whole)+len(n.Fraction) <= digitsMax }
 
 func (n number) String() string {
-	return strings.TrimSuffix(n.sign+cmp.Or(n.whole, "0")+"."+n.fraction, ".")
+	return string((*decimal.Digits)(&n).AppendShifted(nil, 0))
 }
 
 // ofFloat returns 0.1 for the 55 decimals that the float 0.1 has, which drivers send if a program passes a float for a
 // numeric. It returns all other numbers unchanged.
 func (n number) ofFloat() number {
 	const floatDigitsMax = 1100
-	if len(n.whole)+len(n.fraction) > floatDigitsMax {
+	if len(n.Whole)+len(n.Fraction) > floatDigitsMax {
 		return n
 	}
 	r, _ := new(big.Rat).SetString(n.String())
@@ -100,7 +104,7 @@ func fit(text string, list bool) (fitted, error) {
 		if !n.fits() {
 			n = n.ofFloat()
 		}
-		if digits, scale = max(digits, len(n.whole)), max(scale, len(n.fraction)); digits+scale > digitsMax {
+		if digits, scale = max(digits, len(n.Whole)), max(scale, len(n.Fraction)); digits+scale > digitsMax {
 			return f, newError(fmt.Sprintf("Out of Range Error: %.80s needs more than the %d digits of a decimal\nRound it, or send it as a float.", text, digitsMax))
 		}
 		texts[i], f.whole = n.String(), f.whole && n.decimals() == 0

@@ -22,6 +22,11 @@ func AppendExpanded(to []byte, text string) ([]byte, bool) {
 	if err != nil || exponent < -exponentMax || exponent > exponentMax {
 		return to, false
 	}
+	return d.AppendShifted(to, exponent), true
+}
+
+// AppendShifted adds d × 10^exponent as the digits that Split takes. d.Whole may be empty.
+func (d *Digits) AppendShifted(to []byte, exponent int) []byte {
 	if d.Negative {
 		to = append(to, '-')
 	}
@@ -32,7 +37,7 @@ func AppendExpanded(to []byte, text string) ([]byte, bool) {
 		}
 		to = append(to, d.digitAt(i))
 	}
-	return to, true
+	return to
 }
 
 // digitAt counts through the whole part and the fraction, which zeros surround.

@@ -59,7 +59,7 @@ func readTradeTable(lines *table.Lines, first []byte, opts TradeOptions) (trades
 	rounded := func(column, decimals int) int64 {
 		v, ok := t.Number(column).Round(decimals)
 		if !ok || v == 0 {
-			t.Fail(column, "%.40q: %w with %d decimals", t.Text(column), orderflow.ErrNumber, decimals)
+			t.Fail(column, "%.40q: %w with %d decimals", t.Text(column), table.ErrNumber, decimals)
 		}
 		return v
 	}
@@ -91,7 +91,7 @@ func parseTrade(line []byte, opts TradeOptions) (t orderflow.Trade, err error) {
 	number, isNumber := table.Parse(string(received))
 	at, isTime := number.UnixNano()
 	if !isNumber || !isTime {
-		return t, fmt.Errorf("receive time: %w: %.40q", orderflow.ErrNumber, received)
+		return t, fmt.Errorf("receive time: %w: %.40q", table.ErrNumber, received)
 	}
 	word, object, _ := bytes.Cut(rest, []byte(" "))
 	if string(word) != "trade" {
@@ -108,7 +108,7 @@ func parseTrade(line []byte, opts TradeOptions) (t orderflow.Trade, err error) {
 		return t, fmt.Errorf("amount %w", err)
 	}
 	if t.Volume == 0 {
-		return t, fmt.Errorf("amount %w: %s is less than a lot", orderflow.ErrNumber, j.Amount)
+		return t, fmt.Errorf("amount %w: %s is less than a lot", table.ErrNumber, j.Amount)
 	}
 	t.Time, t.ID = at, j.ID
 	return t, nil
@@ -119,5 +119,5 @@ func parseNumber(text json.Number, decimals int) (int64, error) {
 	if v, fits := n.Round(decimals); isNumber && fits {
 		return v, nil
 	}
-	return 0, fmt.Errorf("%.40q: %w", text, orderflow.ErrNumber)
+	return 0, fmt.Errorf("%.40q: %w", text, table.ErrNumber)
 }
