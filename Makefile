@@ -187,7 +187,7 @@ fuzz: ## every fuzz target for FUZZTIME each
 
 build: ## the programs, in bin/
 	@mkdir -p $(BIN)
-	$(BUILD) $(LDFLAGS) -o $(BIN)/ ./cmd/...
+	$(BUILD) $(LDFLAGS) -o $(BIN)/ ./cmd/... ./lab/cmd/...
 
 lake: ## exporter and countinghouse-sql, in bin/: records in columns, and SQL over them (downloads DuckDB)
 	@mkdir -p $(BIN)

@@ -13,32 +13,8 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
-	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
-
-// ownCommand returns the command line that runs a command of this program.
-func ownCommand(name string) ([]string, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("find the program's own file to start processes: %w", err)
-	}
-	return []string{self, name}, nil
-}
-
-// spread distributes the instruments over n shards. The account stream goes to the first one.
-func spread(instruments []string, n, replicas int) []localcluster.Shard {
-	shards := make([]localcluster.Shard, n)
-	for i := range shards {
-		shards[i] = localcluster.Shard{Name: fmt.Sprintf("s%d", i+1), Replicas: replicas}
-	}
-	for i, name := range instruments {
-		s := &shards[i%n]
-		s.Instruments = append(s.Instruments, name)
-	}
-	shards[0].Instruments = append(shards[0].Instruments, record.AccountStream)
-	return shards
-}
 
 func newCluster(s *settings) *cobra.Command {
 	cmd := &cobra.Command{
@@ -74,7 +50,7 @@ func newClusterUp(s *settings) *cobra.Command {
 					return err
 				}
 			}
-			layout := spread(instruments, shards, replicas)
+			layout := localcluster.Spread(instruments, shards, replicas)
 			if !slices.ContainsFunc([]string{"cluster", "shards-count", "replicas", "instruments"}, cmd.Flags().Changed) {
 				kept, as, err := localcluster.Layout(dir)
 				if err == nil {
@@ -98,7 +74,7 @@ func newClusterUp(s *settings) *cobra.Command {
 }
 
 func (s *settings) clusterUp(cmd *cobra.Command, dir, name string, layout []localcluster.Shard) error {
-	command, err := ownCommand("node")
+	command, err := localcluster.OwnCommand("node")
 	if err != nil {
 		return err
 	}

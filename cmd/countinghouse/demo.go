@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -96,25 +95,6 @@ func (f *demoFlags) check() error {
 	return nil
 }
 
-// trialDir returns an empty directory for a trial's data, and a function that removes it if it is temporary.
-func trialDir(keep string) (dir string, remove func(), err error) {
-	if keep == "" {
-		dir, err = os.MkdirTemp("", "countinghouse-")
-		return dir, func() { _ = os.RemoveAll(dir) }, err
-	}
-	if dir, err = filepath.Abs(keep); err != nil {
-		return "", nil, err
-	}
-	entries, err := os.ReadDir(dir)
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return "", nil, err
-	}
-	if len(entries) > 0 {
-		return "", nil, fmt.Errorf("--data-dir %s is not empty: name another directory", keep)
-	}
-	return dir, func() {}, os.MkdirAll(dir, 0o755)
-}
-
 func (s *settings) demo(cmd *cobra.Command, f demoFlags) error {
 	set, err := order.DefaultSet()
 	if err != nil {
@@ -127,21 +107,21 @@ func (s *settings) demo(cmd *cobra.Command, f demoFlags) error {
 	p := s.printer(cmd)
 	config := trial.Config{
 		Seed: f.seed, Cluster: "demo", Instruments: set, Flow: flow,
-		Shards: spread(namesOf(set), f.shards, f.replicas), KillLeader: !f.noKill, FlipBit: !f.noKill,
+		Shards: localcluster.Spread(set.Names(), f.shards, f.replicas), KillLeader: !f.noKill, FlipBit: !f.noKill,
 	}
 	if f.watch {
-		dir, remove, err := trialDir(f.keep)
+		dir, remove, err := localcluster.EmptyDir(f.keep)
 		if err != nil {
 			return program.Exit(program.ExitUsage, err)
 		}
 		defer remove()
 		f.keep = dir
 	}
-	if config.Gateway, err = ownCommand("gateway"); err != nil {
+	if config.Gateway, err = localcluster.OwnCommand("gateway"); err != nil {
 		return err
 	}
 	if !f.noKill {
-		if config.Exchange, err = ownCommand("exchange"); err != nil {
+		if config.Exchange, err = localcluster.OwnCommand("exchange"); err != nil {
 			return err
 		}
 	}
@@ -166,10 +146,10 @@ func (s *settings) demo(cmd *cobra.Command, f demoFlags) error {
 func runTrial(ctx context.Context, p *output.Printer, c trial.Config, keep string) (trial.Report, error) {
 	p.Note("seed %d", c.Seed)
 	var err error
-	if c.NodeCommand, err = ownCommand("node"); err != nil {
+	if c.NodeCommand, err = localcluster.OwnCommand("node"); err != nil {
 		return trial.Report{}, err
 	}
-	dir, remove, err := trialDir(keep)
+	dir, remove, err := localcluster.EmptyDir(keep)
 	if err != nil {
 		return trial.Report{}, program.Exit(program.ExitUsage, err)
 	}
@@ -204,8 +184,8 @@ func printReport(p *output.Printer, r *trial.Report) {
 		{"notifications", fmt.Sprintf("%s received, %s persisted in %s batches", output.Count(n.Received), output.Count(n.Persisted), output.Count(r.Batches))},
 		{"lost", verdictCount(p, n.Lost)},
 		{"duplicated", verdictCount(p, n.Duplicated)},
-		{"replicas", verdictWord(p, r.Identical, fmt.Sprintf("identical (%s of %d nodes compared byte by byte)", output.Bytes(r.BytesCompared), r.Replicas), "DIFFER")},
-		{"rebuilt exchange", verdictWord(p, r.Rebuilt, fmt.Sprintf("identical to the one that ran (books, accounts, positions; %.0f ms)", r.RebuildMS), "DIFFERS")},
+		{"replicas", p.Verdict(r.Identical, fmt.Sprintf("identical (%s of %d nodes compared byte by byte)", output.Bytes(r.BytesCompared), r.Replicas), "DIFFER")},
+		{"rebuilt exchange", p.Verdict(r.Rebuilt, fmt.Sprintf("identical to the one that ran (books, accounts, positions; %.0f ms)", r.RebuildMS), "DIFFERS")},
 		{"greatest lag", output.Count(r.LagMax) + " records behind the exchange"},
 	})
 	if r.Killed != "" {
@@ -230,7 +210,7 @@ func printReport(p *output.Printer, r *trial.Report) {
 	for _, f := range r.Findings {
 		p.Line("%s %s", p.Bad("found:"), f)
 	}
-	p.Line("\n%s  seed %d, %.1f s", verdictWord(p, r.OK, "OK: nothing lost, nothing doubled", "FAILED"), r.Seed, r.Seconds)
+	p.Line("\n%s  seed %d, %.1f s", p.Verdict(r.OK, "OK: nothing lost, nothing doubled", "FAILED"), r.Seed, r.Seconds)
 }
 
 func latencyRow(name string, l trial.Latency) []string {
@@ -238,12 +218,5 @@ func latencyRow(name string, l trial.Latency) []string {
 }
 
 func verdictCount(p *output.Printer, n uint64) string {
-	return verdictWord(p, n == 0, "0", output.Count(n))
-}
-
-func verdictWord(p *output.Printer, ok bool, good, bad string) string {
-	if ok {
-		return p.Good(good)
-	}
-	return p.Bad(bad)
+	return p.Verdict(n == 0, "0", output.Count(n))
 }

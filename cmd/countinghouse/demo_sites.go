@@ -21,16 +21,16 @@ func (s *settings) demoSites(cmd *cobra.Command, f demoFlags) error {
 	if err != nil {
 		return err
 	}
-	dir, remove, err := trialDir(f.keep)
+	dir, remove, err := localcluster.EmptyDir(f.keep)
 	if err != nil {
 		return program.Exit(program.ExitUsage, err)
 	}
 	defer remove()
-	o := twosites.Options{Options: localcluster.Options{Cluster: "demo", Dir: dir, Args: trialNodeArgs, Shards: spread(namesOf(set), f.shards, f.replicas)}}
-	if o.Command, err = ownCommand("node"); err != nil {
+	o := twosites.Options{Options: localcluster.Options{Cluster: "demo", Dir: dir, Args: trialNodeArgs, Shards: localcluster.Spread(set.Names(), f.shards, f.replicas)}}
+	if o.Command, err = localcluster.OwnCommand("node"); err != nil {
 		return err
 	}
-	if o.Exchange, err = ownCommand("exchange"); err != nil {
+	if o.Exchange, err = localcluster.OwnCommand("exchange"); err != nil {
 		return err
 	}
 	p := s.printer(cmd)
@@ -62,6 +62,6 @@ func printSites(p *output.Printer, r *twosites.Report) {
 	p.Line("the killed site took %s with it, %s of them answered as durable; orders paused for %.1f s",
 		output.Count(r.LostWithSite), output.Count(r.DurableLost), r.PromotionPauseMS/1000)
 	p.Line("when it came back, it listed and kept %s of those, and became a replica with %s books and accounts",
-		verdictWord(p, r.DurableKept == r.DurableLost, "all", "only "+output.Count(r.DurableKept)), verdictWord(p, r.InStep, "the same", "OTHER"))
-	p.Line("\n%s", verdictWord(p, r.OK(), "OK", "FAILED"))
+		p.Verdict(r.DurableKept == r.DurableLost, "all", "only "+output.Count(r.DurableKept)), p.Verdict(r.InStep, "the same", "OTHER"))
+	p.Line("\n%s", p.Verdict(r.OK(), "OK", "FAILED"))
 }

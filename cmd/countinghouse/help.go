@@ -11,7 +11,7 @@ var helpLayout = help.Layout{
 		{Title: "Run a market on our exchange", Names: []string{"account", "order", "participant", "halt", "settle", "close-outs", "bust", "instruments"}},
 		{Title: "Change a cluster", Names: []string{"move", "assign", "handover", "retire", "forget", "new-key", "revoke"}},
 		{Title: "Repair and restore", Names: []string{"replace-member", "recover", "takeover", "site", "lake", "restore"}},
-		{Title: "Test and measure", Names: []string{"demo", "torture", "replay", "restart-check", "year"}},
+		{Title: "Test and measure", Names: []string{"demo", "replay"}},
 	},
 	Examples: map[string]string{
 		"up":             "--dir data",

@@ -8,6 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -19,7 +20,7 @@ func TestCommandsReportAForeignShard(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	cluster := testcluster.Start(t, spread([]string{"A", "B"}, 2, 1)...)
+	cluster := testcluster.Start(t, localcluster.Spread([]string{"A", "B"}, 2, 1)...)
 	file := cluster.MapPath
 	c, err := client.New(cluster.Map(), client.Options{})
 	must(err)

@@ -20,7 +20,6 @@ import (
 	"github.com/countinghouse/countinghouse/internal/writer/importer"
 	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 	"github.com/countinghouse/countinghouse/internal/writer/up"
-	"github.com/countinghouse/countinghouse/lab/torture"
 	"github.com/countinghouse/countinghouse/version"
 )
 
@@ -49,8 +48,7 @@ func newRoot() *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	root.PersistentFlags().VarP(&s.format, "output", "o", `"table" for people, "json" for machines`)
-	root.AddCommand(newTorture(s), torture.Node())
-	root.AddCommand(newScan(s), newGet(s), newTail(s), newStats(s), newVerify(s), newRecover(s), newCluster(s), newDemo(s), newReplay(s), newRestore(), newHandover(s), newTakeover(s), newRestartCheck(s), newYear(s), newProbe(s), subscribercmd.Command(), newPlayground(s), instruments.Command(&s.format), participants.Command(&s.format))
+	root.AddCommand(newScan(s), newGet(s), newTail(s), newStats(s), newVerify(s), newRecover(s), newCluster(s), newDemo(s), newReplay(s), newRestore(), newHandover(s), newTakeover(s), newProbe(s), subscribercmd.Command(), newPlayground(s), instruments.Command(&s.format), participants.Command(&s.format))
 	root.AddCommand(newJournal(s), newAssign(s), newMove(s), newReplaceMember(s), newLake(), newRevoke(s))
 	root.AddCommand(sidecar.Command(&s.format, role.Register), up.Command(&s.format), up.Forget(&s.format), up.Retire(&s.format), up.NewKey(&s.format), importer.Command(&s.format), feedcmd.Command(&s.format))
 	root.AddCommand(processes.Commands()...)

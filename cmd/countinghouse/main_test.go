@@ -39,10 +39,10 @@ func TestBadWordsAreUsageErrors(t *testing.T) {
 		{"scan", "IF2501", "--shards", "x", "--from", "10", "--to", "5"},
 		{"scan", "IF2501", "--shards", "x", "--since", "20", "--until", "10"},
 		{"cluster", "up", "--data-dir", "x", "--replicas", "2"}, {"cluster", "up", "--data-dir", "x", "extra"},
-		{"cluster", "up", "--data-dir", "x", "--shards-count", "0"}, {"torture", "--seconds", "0"}, {"torture", "--replicas", "2"},
-		{"torture", "--data-dir", "."}, {"torture", "--rate", "-1"}, {"playground", "--rate", "0"}, {"playground", "--replicas", "2"}, {"playground", "--instruments", "/nonexistent"}, {"playground", "--data-dir", "."},
+		{"cluster", "up", "--data-dir", "x", "--shards-count", "0"},
+		{"playground", "--rate", "0"}, {"playground", "--replicas", "2"}, {"playground", "--instruments", "/nonexistent"}, {"playground", "--data-dir", "."},
 		{"instruments", "nowhere"}, {"gateway"}, {"gateway", "--exchange", "nowhere"}, {"gateway", "--exchange", "127.0.0.1:1", "--listen", "0.0.0.0:0"}, {"gateway", "--exchange", "127.0.0.1:1", "--shards", "/nonexistent", "--listen", "127.0.0.1:0"},
-		{"restart-check", "--records", "0"}, {"restart-check", "--data-dir", "."}, {"handover"}, {"handover", "127.0.0.1:1", "--tls-dir", "/nonexistent"}} {
+		{"handover"}, {"handover", "127.0.0.1:1", "--tls-dir", "/nonexistent"}} {
 		_, _, err := execute(t, args...)
 		if program.ExitCode(err) != program.ExitUsage {
 			t.Errorf("%v: %v gives exit code %d, want %d", args, err, program.ExitCode(err), program.ExitUsage)
@@ -63,23 +63,6 @@ func TestAnInterruptHasItsOwnExitCode(t *testing.T) {
 	_, _, err := executeIn(ctx, "demo", "--seconds", "30", "--accounts", "20", "--rate", "500")
 	if program.ExitCode(err) != program.ExitInterrupted || err.Error() != "interrupted" {
 		t.Errorf("got %v, exit code %d", err, program.ExitCode(err))
-	}
-}
-
-// The command times a restart after a kill, and reports whether the exchange recovered its state.
-func TestRestartCheck(t *testing.T) {
-	long.Scenario(t)
-	out, _, err := execute(t, "restart-check", "--records", "20000", "-o", "json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var r struct {
-		Records   uint64  `json:"records"`
-		RestartMS float64 `json:"restart_ms"`
-		Identical bool    `json:"state_identical"`
-	}
-	if err := json.Unmarshal([]byte(out), &r); err != nil || r.Records < 20_000 || r.RestartMS <= 0 || !r.Identical {
-		t.Errorf("%v: %s", err, out)
 	}
 }
 
@@ -105,7 +88,7 @@ func TestInstrumentsOfVenues(t *testing.T) {
 	for _, venue := range list {
 		text, _, err := execute(t, "instruments", venue.Name)
 		set, parsed := order.ParseSet([]byte(text))
-		if err != nil || parsed != nil || !slices.Equal(namesOf(set), venue.Instruments) {
+		if err != nil || parsed != nil || !slices.Equal(set.Names(), venue.Instruments) {
 			t.Errorf("%s: %v, %v, %v", venue.Name, err, parsed, venue.Instruments)
 		}
 	}

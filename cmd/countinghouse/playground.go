@@ -10,6 +10,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/orderflow/recorded"
 	"github.com/countinghouse/countinghouse/lab/playground"
 )
@@ -44,7 +45,7 @@ func newPlayground(s *settings) *cobra.Command {
 			case replicas != 1 && replicas != 3 && replicas != 5:
 				return program.Exit(program.ExitUsage, fmt.Errorf("--replicas %d: use 1, 3 or 5", replicas))
 			}
-			dir, remove, err := trialDir(keep)
+			dir, remove, err := localcluster.EmptyDir(keep)
 			if err != nil {
 				return program.Exit(program.ExitUsage, err)
 			}
@@ -66,7 +67,7 @@ func newPlayground(s *settings) *cobra.Command {
 			if err != nil {
 				return program.Exit(program.ExitUsage, err)
 			}
-			c.Shards = spread(namesOf(c.Instruments), 2, replicas)
+			c.Shards = localcluster.Spread(c.Instruments.Names(), 2, replicas)
 			return s.play(cmd, c)
 		},
 	}
@@ -94,14 +95,6 @@ func (s *settings) readRecording(cmd *cobra.Command, c *playground.Config, f *re
 	}
 	c.Speed, c.File = f.speed, filepath.Join(c.Dir, "instruments.yaml")
 	return os.WriteFile(c.File, []byte(c.Recording.File()), 0o644)
-}
-
-// namesOf returns the names of a set's instruments.
-func namesOf(set order.Set) (names []string) {
-	for i := range set.Instruments {
-		names = append(names, set.Instruments[i].Name())
-	}
-	return names
 }
 
 // play runs a playground with this program until the command is interrupted.

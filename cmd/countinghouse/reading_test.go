@@ -25,13 +25,13 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// The test binary runs itself as a storage node, an exchange or a part of restart-check.
+// The test binary runs itself as a storage node, an exchange, a gateway or a sidecar.
 func TestMain(m *testing.M) {
 	testcluster.RunIfNode()
 	if len(os.Args) > 1 && os.Args[1] == "node" {
 		os.Exit(node.Execute(context.Background(), os.Args[2:]))
 	}
-	if len(os.Args) > 1 && slices.Contains([]string{"restart-check", "exchange", "gateway", "sidecar"}, os.Args[1]) {
+	if len(os.Args) > 1 && slices.Contains([]string{"exchange", "gateway", "sidecar"}, os.Args[1]) {
 		os.Exit(program.Run(context.Background(), newRoot(), os.Args[1:], os.Stdout, os.Stderr))
 	}
 	os.Exit(m.Run())

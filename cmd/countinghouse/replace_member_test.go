@@ -9,6 +9,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/system/ports"
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -40,7 +41,7 @@ func TestReplaceMember(t *testing.T) {
 	}
 	start := func(id, address string, more ...string) string {
 		t.Helper()
-		command, _ := ownCommand("node")
+		command, _ := localcluster.OwnCommand("node")
 		command = append(command, "--cluster", "test", "--shard", "s1", "--id", id, "--data-dir", t.TempDir(), "--segment-bytes", "4194304", "--heartbeat-timeout", "500ms")
 		node, err := cluster.StartProgram(t.Context(), id, address, append(command, more...)...)
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/orderflow"
 	"github.com/countinghouse/countinghouse/lab/orderflow/recorded"
 	"github.com/countinghouse/countinghouse/lab/orderflow/reproduce"
@@ -101,11 +102,11 @@ func (s *settings) replay(cmd *cobra.Command, f replayFlags, files []string) err
 	defer flow.Close()
 	flow.Follow, flow.Speed = f.follow, f.speed
 	set := recording.Set()
-	names := namesOf(set)
+	names := set.Names()
 	r := replayReport{Missing: []string{}, Refused: map[string]uint64{}}
 	r.Report, err = runTrial(cmd.Context(), p, trial.Config{
 		Cluster: "replay", Instruments: set, Flow: replayFlow{flow, recording.Events}, Clock: flow.Clock,
-		Shards: spread(names, min(2, len(names)), 3), KillLeader: !f.noKill,
+		Shards: localcluster.Spread(names, min(2, len(names)), 3), KillLeader: !f.noKill,
 		Inspect: func(ctx context.Context, c *client.Client) error { return r.compare(ctx, c, recording, f.window) },
 	}, f.keep)
 	if err != nil {

@@ -52,7 +52,7 @@ func newSidecars(t *testing.T) *sidecars {
 }
 
 func (s *sidecars) startAlone(i int, args ...string) {
-	command := slices.Concat(given(ownCommand("sidecar")), args, []string{
+	command := slices.Concat(given(localcluster.OwnCommand("sidecar")), args, []string{
 		"--dir", s.dirs[i], "--shards", s.MapPath, "--backlog-bytes", "35MiB", "--instrument", "ABC=0.01", "--http-listen", s.http[i], "--metrics-listen", s.probes[i],
 	})
 	p := given(s.StartProgram(s.t.Context(), fmt.Sprint("sidecar-", i), s.grpc[i], command...))

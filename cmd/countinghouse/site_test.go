@@ -54,7 +54,7 @@ func given[T any](v T, err error) T {
 
 func siteOptions(t *testing.T) localcluster.Options {
 	return localcluster.Options{
-		Cluster: "test", Dir: t.TempDir(), Command: given(ownCommand("node")), Args: trialNodeArgs,
+		Cluster: "test", Dir: t.TempDir(), Command: given(localcluster.OwnCommand("node")), Args: trialNodeArgs,
 		Shards: []localcluster.Shard{{Name: "s1", Instruments: []string{record.AccountStream}, Patterns: []string{"*"}, Replicas: 1}},
 	}
 }
@@ -62,7 +62,7 @@ func siteOptions(t *testing.T) localcluster.Options {
 func TestAnOperatorSwitchesPromotesAndReadsWhatWasLost(t *testing.T) {
 	long.Scenario(t)
 	ctx := t.Context()
-	r := given(twosites.Start(ctx, twosites.Options{Options: siteOptions(t), Exchange: append(given(ownCommand("exchange")), "--quota=64MiB"), Alone: true}))
+	r := given(twosites.Start(ctx, twosites.Options{Options: siteOptions(t), Exchange: append(given(localcluster.OwnCommand("exchange")), "--quota=64MiB"), Alone: true}))
 	defer r.Close()
 	says := func(at *twosites.Site, line string, exit int, want string) string {
 		t.Helper()
@@ -132,7 +132,7 @@ func TestAnotherEnginesRecordsSwitchSites(t *testing.T) {
 	for i, role := range [][]string{{"--engine", "spot"}, {"--replica"}} {
 		o := siteOptions(t)
 		v := testcluster.StartWith(t, o)
-		command := append(given(ownCommand("sidecar")), "--dir", filepath.Join(o.Dir, "engine"), "--shards", v.MapPath, "--backlog-bytes", "35MiB",
+		command := append(given(localcluster.OwnCommand("sidecar")), "--dir", filepath.Join(o.Dir, "engine"), "--shards", v.MapPath, "--backlog-bytes", "35MiB",
 			"--instrument", "ABC=0.01", "--other-site", addresses[1-i])
 		if i == 1 {
 			misnamed := given(v.StartProgram(ctx, "misnamed", addresses[i], append(command, "--replica", "--engine", "futures")...))

@@ -9,12 +9,13 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 func TestStatusFailsWhileTheBackupIsStuck(t *testing.T) {
-	cluster := testcluster.Start(t, spread([]string{"A"}, 1, 1)...)
+	cluster := testcluster.Start(t, localcluster.Spread([]string{"A"}, 1, 1)...)
 	w, err := countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{Dir: t.TempDir(), Shards: cluster.MapPath, BacklogBytes: 35 << 20})
 	if err != nil {
 		t.Fatal(err)

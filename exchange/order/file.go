@@ -662,6 +662,14 @@ func (s *Set) Money() (a Asset) {
 	return a
 }
 
+// Names returns the names of the instruments.
+func (s *Set) Names() (names []string) {
+	for i := range s.Instruments {
+		names = append(names, s.Instruments[i].Name())
+	}
+	return names
+}
+
 // FormatMoney writes an amount in minor units as a decimal of the currency.
 func (s *Set) FormatMoney(minorUnits int64) string { return formatScaled(minorUnits, s.Decimals) }
 

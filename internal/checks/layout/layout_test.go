@@ -392,7 +392,7 @@ var allowed = map[string][]string{
 		"lake/internal/selfcheck", "lake/internal/space", "lake/internal/backup", "lake/internal/venue", "lake/reach", "lake/restcatalog", "lake/restore/command", "lake/tables", "lake/trim", "lake/warehouse", "storagenode/client", "version",
 	},
 
-	// Test tools. Only cmd/countinghouse imports them, for commands such as demo, torture and verify, and the lake's
+	// Test tools. Only lab/cmd and cmd/countinghouse import them, for commands such as demo and verify, and the lake's
 	// programs import localcluster for the flag --data-dir.
 	"lake/laketest": {"exchange", "exchange/", "lab/", "record", "storagenode/client", "internal/testkit/testcluster"},
 
@@ -400,8 +400,9 @@ var allowed = map[string][]string{
 
 	"lab/":                   {"lab/", "internal/system/atomicfile", "internal/cli/output", "internal/cli/program", "record", "exchange", "exchange/", "storagenode/", "version"},
 	"lab/diskfault":          {},
+	"lab/cmd/":               {"exchange/command", "exchange/order", "internal/cli/output", "internal/cli/program", "lab/", "storagenode/node", "version"},
 	"lab/netfault":           {},
-	"lab/localcluster":       {"internal/shards/placement", "exchange/exchangepb", "internal/system/atomicfile", "internal/system/ports", "storagenode/client", "storagenode/node"},
+	"lab/localcluster":       {"record", "internal/shards/placement", "exchange/exchangepb", "internal/system/atomicfile", "internal/system/ports", "storagenode/client", "storagenode/node"},
 	"lab/takeover":           {"internal/calls/batch", "internal/calls/resend", "internal/system/atomicfile", "lab/localcluster", "record", "exchange", "exchange/exchangepb", "exchange/order", "exchange/risk", "exchange/server", "storagenode/client"},
 	"lab/playground":         {"internal/calls/resend", "lab/", "internal/cli/output", "record", "exchange/", "gateways/web"},
 	"lab/orderflow":          {"internal/cli/table", "record"},

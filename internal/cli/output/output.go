@@ -161,6 +161,14 @@ func (p *Printer) Good(s string) string { return p.paint("32", s) }
 // Bad colours s as a failure where colours are on.
 func (p *Printer) Bad(s string) string { return p.paint("31", s) }
 
+// Verdict returns good as Good does if ok, and else bad as Bad does.
+func (p *Printer) Verdict(ok bool, good, bad string) string {
+	if ok {
+		return p.Good(good)
+	}
+	return p.Bad(bad)
+}
+
 func (p *Printer) paint(code, s string) string {
 	if !p.colour {
 		return s

@@ -30,7 +30,7 @@ var buildOnce = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for from, programs := range map[string][]string{"..": {"./exporter", "./countinghouse-sql"}, "../../..": {"./cmd/countinghouse", "./cmd/storagenode"}} {
+	for from, programs := range map[string][]string{"..": {"./exporter", "./countinghouse-sql"}, "../../..": {"./cmd/countinghouse", "./cmd/storagenode", "./lab/cmd/countinghouse-lab"}} {
 		cmd := exec.Command("go", append([]string{"build", "-ldflags=-s", "-o", dir + "/"}, programs...)...)
 		cmd.Dir, cmd.Stdout, cmd.Stderr = from, os.Stderr, os.Stderr
 		if err := cmd.Run(); err != nil {

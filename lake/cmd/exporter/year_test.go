@@ -10,11 +10,11 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testkit/long"
 )
 
-// This runs "countinghouse year" for 25 days, with all programs installed side by side.
+// This runs "countinghouse-lab year" for 25 days, with all programs installed side by side.
 func TestYear(t *testing.T) {
 	long.Needs(t, "all programs")
 	dir := t.TempDir()
-	cmd := exec.CommandContext(t.Context(), filepath.Join(build(t), "countinghouse"), "year", "--days", "25", "--records-per-day", "2000",
+	cmd := exec.CommandContext(t.Context(), filepath.Join(build(t), "countinghouse-lab"), "year", "--days", "25", "--records-per-day", "2000",
 		"--contracts-per-day", "15", "--keep-hot", "4s", "--data-dir", filepath.Join(dir, "data"), "-o", "json")
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/year"
 )
 
@@ -65,7 +66,7 @@ func newYear(s *settings) *cobra.Command {
 }
 
 func (s *settings) year(cmd *cobra.Command, c year.Config, keep string) (err error) {
-	if c.NodeCommand, err = ownCommand("node"); err != nil {
+	if c.NodeCommand, err = localcluster.OwnCommand("node"); err != nil {
 		return err
 	}
 	c.DayCommand = []string{c.NodeCommand[0], "year", "day"}
@@ -75,7 +76,7 @@ func (s *settings) year(cmd *cobra.Command, c year.Config, keep string) (err err
 	if err != nil {
 		return program.Exit(program.ExitUsage, err)
 	}
-	dir, remove, err := trialDir(keep)
+	dir, remove, err := localcluster.EmptyDir(keep)
 	if err != nil {
 		return program.Exit(program.ExitUsage, err)
 	}
@@ -95,8 +96,8 @@ func (s *settings) year(cmd *cobra.Command, c year.Config, keep string) (err err
 	} else {
 		rows := [][]string{
 			{"lived", fmt.Sprintf("%d trading days, %s records, in %.0f s", r.Days, output.Count(r.Records), r.Seconds)},
-			{"accounts", verdictWord(p, r.AccountsMatch, "SQL over the lake's trades gives what the exchange says", "DIFFER between the lake's trades and the exchange")},
-			{"restored", verdictWord(p, r.RestoredIdentical, "new shards and an exchange are identical to the old ones", "DIFFERS from what it was")},
+			{"accounts", p.Verdict(r.AccountsMatch, "SQL over the lake's trades gives what the exchange says", "DIFFER between the lake's trades and the exchange")},
+			{"restored", p.Verdict(r.RestoredIdentical, "new shards and an exchange are identical to the old ones", "DIFFERS from what it was")},
 		}
 		for _, f := range r.Faults {
 			rows = append(rows, []string{"FAILED", f})

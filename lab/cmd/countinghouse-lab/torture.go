@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/torture"
 )
 
@@ -47,7 +47,7 @@ func newTorture(s *settings) *cobra.Command {
 			"Ctrl-C ends the faults and checks what was written so far; a second Ctrl-C ends the check, too.\n" +
 			"The exit code is 1 when anything is found. Then, and with --data-dir, the data is kept.\n" +
 			"Linux only: it uses addresses of 127.0.0.0/8.",
-		Example: "  countinghouse torture --seconds 60\n  countinghouse torture --seconds 3600 --seed 7 -o json",
+		Example: "  countinghouse-lab torture --seconds 60\n  countinghouse-lab torture --seconds 3600 --seed 7 -o json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := f.check(); err != nil {
@@ -90,15 +90,15 @@ type tortureResult struct {
 }
 
 func (s *settings) torture(cmd *cobra.Command, f *tortureFlags) error {
-	dir, err := tortureDir(f.dir)
+	dir, remove, err := localcluster.EmptyDir(f.dir)
+	if err != nil {
+		return program.Exit(program.ExitUsage, err)
+	}
+	command, err := localcluster.OwnCommand(torture.Node().Name())
 	if err != nil {
 		return err
 	}
-	command, err := ownCommand(torture.Node().Name())
-	if err != nil {
-		return err
-	}
-	exchange, err := ownCommand("exchange")
+	exchange, err := localcluster.OwnCommand("exchange")
 	if err != nil {
 		return err
 	}
@@ -116,9 +116,7 @@ func (s *settings) torture(cmd *cobra.Command, f *tortureFlags) error {
 	}
 	if f.dir == "" && len(report.Findings) == 0 {
 		result.DataDir = ""
-		if err := os.RemoveAll(dir); err != nil {
-			p.Note("%v", err)
-		}
+		remove()
 	}
 	if err := printTorture(p, &result); err != nil {
 		return err
@@ -130,24 +128,6 @@ func (s *settings) torture(cmd *cobra.Command, f *tortureFlags) error {
 		return fmt.Errorf("seed %d: the run is not complete: %w", report.Seed, err)
 	}
 	return nil
-}
-
-// tortureDir makes the directory for the data, which must be empty.
-func tortureDir(dir string) (string, error) {
-	if dir == "" {
-		return os.MkdirTemp("", "countinghouse-torture-")
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", program.Exit(program.ExitUsage, fmt.Errorf("--data-dir: %w", err))
-	}
-	names, err := os.ReadDir(dir)
-	if err == nil && len(names) > 0 {
-		err = fmt.Errorf("%s is not empty (%s): name an empty directory", dir, names[0].Name())
-	}
-	if err != nil {
-		return "", program.Exit(program.ExitUsage, fmt.Errorf("--data-dir: %w", err))
-	}
-	return filepath.Abs(dir)
 }
 
 // untilSecondSignal returns a context that survives the first signal, which cancels parent, and ends with the second.

@@ -11,6 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/restart"
 )
 
@@ -55,11 +56,11 @@ func (s *settings) restartCheck(cmd *cobra.Command, records uint64, keep string)
 	if err != nil {
 		return err
 	}
-	node, err := ownCommand("node")
+	node, err := localcluster.OwnCommand("node")
 	if err != nil {
 		return err
 	}
-	dir, remove, err := trialDir(keep)
+	dir, remove, err := localcluster.EmptyDir(keep)
 	if err != nil {
 		return program.Exit(program.ExitUsage, err)
 	}
@@ -67,7 +68,7 @@ func (s *settings) restartCheck(cmd *cobra.Command, records uint64, keep string)
 	p := s.printer(cmd)
 	self := slices.Clone(node[:1])
 	r, err := restart.Run(cmd.Context(), restart.Config{
-		Records: records, Dir: dir, Shards: spread(namesOf(set), 2, 1), NodeCommand: node,
+		Records: records, Dir: dir, Shards: localcluster.Spread(set.Names(), 2, 1), NodeCommand: node,
 		Fill: append(slices.Clone(self), "restart-check", "fill"), Start: append(slices.Clone(self), "restart-check", "start"),
 		Progress: p.Progress,
 	})
@@ -80,7 +81,7 @@ func (s *settings) restartCheck(cmd *cobra.Command, records uint64, keep string)
 		p.Table([]string{"", ""}, [][]string{
 			{"records", output.Count(r.Records) + ", " + output.Bytes(r.StoredBytes) + " on one replica of each shard"},
 			{"first order after", fmt.Sprintf("%.0f ms from the start of the process; %s records were replayed", r.RestartMS, output.Count(r.Replayed))},
-			{"state", verdictWord(p, r.StateIdentical, "identical to the one before the kill (books, accounts, positions)", "DIFFERS")},
+			{"state", p.Verdict(r.StateIdentical, "identical to the one before the kill (books, accounts, positions)", "DIFFERS")},
 		})
 	}
 	if err == nil && !r.StateIdentical {
