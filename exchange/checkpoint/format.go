@@ -308,6 +308,16 @@ func Read(from io.Reader) (cluster string, s *core.Snapshot, err error) {
 	return readPaced(from, nil)
 }
 
+// Parse is Read for a file that is named after a global sequence number. If it has another checkpoint, the error wraps
+// record.ErrCorrupt.
+func Parse(content []byte, globalSeq uint64) (cluster string, s *core.Snapshot, err error) {
+	cluster, s, err = Read(bytes.NewReader(content))
+	if err == nil && s.GlobalSeq != globalSeq {
+		return "", nil, fmt.Errorf("%w: it is the checkpoint of record %d", record.ErrCorrupt, s.GlobalSeq)
+	}
+	return cluster, s, err
+}
+
 // readPaced is Read for a snapshot with a Pause, which it calls after each part.
 func readPaced(from io.Reader, pause func()) (cluster string, s *core.Snapshot, err error) {
 	r := &reader{r: bufio.NewReaderSize(from, 1<<18)}

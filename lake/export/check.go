@@ -118,6 +118,10 @@ func (x *Exporter) examine(ctx context.Context, t *tables.Table, pause func()) (
 		if err != nil {
 			return err
 		}
+		lacksLast := t == tables.TermsTable && loaded == nil
+		if lacksLast && x.Client == nil { // with shards, the next export makes it
+			return x.Lake.CheckEnd(ctx, nil)
+		}
 		return x.Lake.EachDamaged(ctx, loaded, pause, func(f warehouse.File, d warehouse.Damage) {
 			found.named = addFailure(found.named, found.count, d)
 			found.count++

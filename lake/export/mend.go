@@ -181,8 +181,14 @@ var errRemade = errors.New("the table was created again: try again")
 // remake creates a table that has no version. The next export does that for the last table.
 func (x *Exporter) remake(ctx context.Context, t *tables.Table) error {
 	last, err := x.loadNow(ctx, tables.TermsTable)
-	if last == nil || err != nil {
+	if err != nil {
 		return err
+	}
+	if last == nil && x.Client == nil {
+		return errNoShards
+	}
+	if last == nil {
+		return nil
 	}
 	if warehouse.CheckComplete(last, t, nil) != nil {
 		if _, err := x.followFrom(ctx, last, 0, 0); err != nil {

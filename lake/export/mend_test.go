@@ -25,17 +25,18 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// harms return a file's new content, or nil to remove it.
+// harms return a file's new content, or nil to remove it. They get its content, and that of a similar file.
 var harms = []struct {
 	name string
-	do   func(dice *rand.Rand, content []byte) []byte
+	do   func(dice *rand.Rand, content, other []byte) []byte
 }{
-	{"flip", func(dice *rand.Rand, content []byte) []byte {
+	{"flip", func(dice *rand.Rand, content, _ []byte) []byte {
 		content[len(content)/8+dice.IntN(len(content)-len(content)/8)] ^= 1 << dice.IntN(8) // a flip in a version's first key changes nothing
 		return content
 	}},
-	{"cut", func(dice *rand.Rand, content []byte) []byte { return content[:dice.IntN(len(content))] }},
-	{"remove", func(*rand.Rand, []byte) []byte { return nil }},
+	{"cut", func(dice *rand.Rand, content, _ []byte) []byte { return content[:dice.IntN(len(content))] }},
+	{"remove", func(*rand.Rand, []byte, []byte) []byte { return nil }},
+	{"mix up", func(_ *rand.Rand, _, other []byte) []byte { return other }},
 }
 
 // overwrite replaces a file in a directory or in the bucket of s3test, or removes it.
@@ -77,7 +78,8 @@ var kinds = []struct {
 func harm(t *testing.T, dice *rand.Rand, l *warehouse.Lake, of *tables.Table, kind, how int) (name string) {
 	loaded := must(l.Table(t.Context(), of))
 	name = kinds[kind].find(t.Context(), dice, loaded, must(new(warehouse.Lister).Index(t.Context(), loaded)))
-	overwrite(t, l, name, harms[how].do(dice, must(l.Get(t.Context(), name))))
+	other := laketest.Mistaken(t, dice, must(loaded.FS(t.Context())), name)
+	overwrite(t, l, name, harms[how].do(dice, must(l.Get(t.Context(), name)), other))
 	return name
 }
 
@@ -119,13 +121,15 @@ func TestEachKindOfDamageIsMended(t *testing.T) {
 		t.Run(storage, func(t *testing.T) {
 			dice, s, l := rand.New(rand.NewPCG(uint64(seed), 1)), laketest.StartShards(t, 1), newLake(t, storage)()
 			records, stored := laketest.Day(t, 7, 600), 0
-			parts := laketest.Parts(records, len(kinds)*len(harms)+1)
+			parts := laketest.Parts(records, len(kinds)*(len(harms)+2))
 			grow := func() {
 				s.Store(t, parts[0])
 				stored, parts = stored+len(parts[0]), parts[1:]
 				must(newExporter(s, l).Export(t.Context()))
 			}
-			grow()
+			for len(parts) > len(kinds)*len(harms) { // the first parts have no orders
+				grow()
+			}
 			for how := range harms {
 				for kind := range kinds {
 					if storage == "bucket" && kind%len(harms) != how { // its requests are slow
@@ -291,5 +295,26 @@ func TestNoSweepWhileAFileIsDamaged(t *testing.T) {
 		return errors.Is(err, fs.ErrNotExist)
 	}) {
 		t.Error("the inputs of a damaged file were removed")
+	}
+}
+
+func TestTheLastTableIsMadeAgainForTheSameLake(t *testing.T) {
+	long.Scenario(t)
+	s, dir := laketest.StartShards(t, 1), t.TempDir()
+	l, records := openLake(t, dir), laketest.Day(t, 7, 300)
+	running := newExporter(s, l)
+	exportEach(t, s, running, laketest.Parts(records, 2)...)
+	id := must(l.Head(t.Context())).ID
+	for _, x := range []*Exporter{running, newExporter(s, l)} {
+		must(0, os.RemoveAll(dir+"/exchange/terms"))
+		if err := New(Config{Lake: l}).Scrub(t.Context()); !strings.Contains(fmt.Sprint(err), "terms/metadata") {
+			t.Errorf("without shards, the scrub says %v", err)
+		}
+		must(0, x.Scrub(t.Context()))
+		must(x.Export(t.Context()))
+		checkWhole(t, l, records)
+		if now := must(l.Head(t.Context())).ID; now != id {
+			t.Errorf("the lake %s has become %s", id, now)
+		}
 	}
 }

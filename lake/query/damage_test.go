@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	iceio "github.com/apache/iceberg-go/io"
 	"github.com/parquet-go/parquet-go"
 
 	ch "github.com/countinghouse/countinghouse"
@@ -26,17 +27,18 @@ import (
 	"github.com/countinghouse/countinghouse/lake/warehouse/s3test"
 )
 
-// harms return a file's new content, or nil to remove it.
+// harms return a file's new content, or nil to remove it. They get its content, and that of a similar file.
 var harms = []struct {
 	name string
-	do   func(*rand.Rand, []byte) []byte
+	do   func(dice *rand.Rand, own, other []byte) []byte
 }{
-	{"a flipped bit", func(dice *rand.Rand, b []byte) []byte {
+	{"a flipped bit", func(dice *rand.Rand, b, _ []byte) []byte {
 		b[dice.IntN(len(b))] ^= 1 << dice.IntN(8)
 		return b
 	}},
-	{"a cut", func(dice *rand.Rand, b []byte) []byte { return b[:dice.IntN(len(b))] }},
-	{"a removal", func(*rand.Rand, []byte) []byte { return nil }},
+	{"a cut", func(dice *rand.Rand, b, _ []byte) []byte { return b[:dice.IntN(len(b))] }},
+	{"a removal", func(*rand.Rand, []byte, []byte) []byte { return nil }},
+	{"a mix-up", func(_ *rand.Rand, _, other []byte) []byte { return other }},
 }
 
 // replace changes a file in place, and keeps its time, as a disk's fault would. It removes the file if content is nil.
@@ -118,6 +120,10 @@ func checkHarms(t *testing.T, c *Conn, ways int, queries ...string) {
 	for _, query := range queries {
 		right[query] = must(outcome(t, c, query))
 	}
+	storage := iceio.IO(iceio.LocalFS{})
+	if _, isLocal := warehouse.LocalPath(l.Root()); !isLocal { // the tables of a copy cannot list, and only directories are copied
+		storage = must(must(l.Table(t.Context(), tables.Trades)).FS(t.Context()))
+	}
 	ask := func(after, name string) (refused int) {
 		asked := queries
 		if !strings.HasSuffix(name, ".parquet") { // all queries need the same metadata
@@ -142,9 +148,10 @@ func checkHarms(t *testing.T, c *Conn, ways int, queries ...string) {
 	}
 	for i, name := range filesOfEachKind(t, dice, l) {
 		whole, isOfTrades := must(l.Get(t.Context(), name)), strings.Contains(name, "/trades/")
+		other := laketest.Mistaken(t, dice, storage, name)
 		for k := range ways {
 			harm := harms[(i+k)%len(harms)]
-			replace(t, name, harm.do(dice, slices.Clone(whole)))
+			replace(t, name, harm.do(dice, slices.Clone(whole), other))
 			ask(harm.name, name)
 			forgetLake(t, c)
 			isNeeded := isOfTrades && (strings.HasSuffix(name, ".parquet") || strings.HasSuffix(name, ".avro"))
@@ -252,10 +259,10 @@ func TestDamagedTemporaryFilesAreWrittenAgain(t *testing.T) {
 	m.publish(0, tradeOf(1, 1))
 	c := connectTo(t, Config{Lake: m.lake, Client: m.shards})
 	const query = "select count(*)::text from trades where instrument = 'A'"
-	for _, harm := range harms[1:] {
+	for _, harm := range harms[1:3] {
 		expect(t, c, map[string]string{query: "1"})
 		name := must(filepath.Glob(c.engine.dir + "/*-trades-*.parquet"))[0]
-		replace(t, name, harm.do(rand.New(rand.NewPCG(1, 1)), must(os.ReadFile(name))))
+		replace(t, name, harm.do(rand.New(rand.NewPCG(1, 1)), must(os.ReadFile(name)), nil))
 		if got := firstText(t.Context(), c, nil, query); got != "1" && !strings.Contains(got, name) {
 			t.Errorf("after %s: %s", harm.name, got)
 		}

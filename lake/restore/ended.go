@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -65,7 +64,7 @@ func (r *run) readEnded(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		_, s, err := checkpoint.Read(bytes.NewReader(content))
+		_, s, err := checkpoint.Parse(content, globalSeq)
 		if errors.Is(err, record.ErrCorrupt) || err == nil && r.history.Check("", lineage.Name(s.History), globalSeq) != nil {
 			continue
 		}

@@ -1,7 +1,6 @@
 package trim
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -55,7 +54,7 @@ func (c Checkpoints) find(ctx context.Context) (found findings, err error) {
 		if err != nil {
 			return found, err
 		}
-		if _, _, err := checkpoint.Read(bytes.NewReader(content)); err != nil { // also for its version, which no checksum covers
+		if _, _, err := checkpoint.Parse(content, globalSeq); err != nil { // also for its version, which no checksum covers
 			found.damaged = append(found.damaged, globalSeq)
 		} else {
 			found.sound = append(found.sound, globalSeq)

@@ -41,14 +41,19 @@ func TestADamagedCheckpointIsWrittenAgain(t *testing.T) {
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	records, x := laketest.Day(t, 1, 500), trimmer(t, s, l)
 	bring(t, s, l, records)
+	early, err := trimPast(t, x, records[:len(records)/2])
+	noError(t, err)
+	earlier, err := l.Get(t.Context(), l.CheckpointPath(early))
+	noError(t, err)
 	through, err := trimPast(t, x, records)
 	noError(t, err)
 	location := l.CheckpointPath(through)
 	path, _ := warehouse.LocalPath(location)
 	for name, harm := range map[string]func(){
-		"flipped": func() { flipIn(t, location) },
-		"cut":     func() { noError(t, os.Truncate(path, 40)) },
-		"removed": func() { noError(t, os.Remove(path)) },
+		"flipped":  func() { flipIn(t, location) },
+		"mixed up": func() { noError(t, os.WriteFile(path, earlier, 0o600)) },
+		"cut":      func() { noError(t, os.Truncate(path, 40)) },
+		"removed":  func() { noError(t, os.Remove(path)) },
 	} {
 		harm()
 		exporter := export.New(export.Config{Client: s.Client, Lake: l, Checkpoints: Checkpoints(x.Config)})

@@ -1,7 +1,6 @@
 package trim
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io/fs"
@@ -61,7 +60,7 @@ func (c *checkpoints) Checkpoint(r *pb.CheckpointRequest, to grpc.ServerStreamin
 		}
 		content, err := c.lake.Get(to.Context(), c.lake.CheckpointPath(globalSeq))
 		if err == nil {
-			err = checkCheckpoint(content, head.History)
+			err = checkCheckpoint(content, globalSeq, head.History)
 		}
 		if errors.Is(err, record.ErrCorrupt) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, lineage.ErrForeign) {
 			continue
@@ -79,8 +78,8 @@ func (c *checkpoints) Checkpoint(r *pb.CheckpointRequest, to grpc.ServerStreamin
 	return nil
 }
 
-func checkCheckpoint(content []byte, name lineage.Name) error {
-	_, s, err := checkpoint.Read(bytes.NewReader(content))
+func checkCheckpoint(content []byte, globalSeq uint64, name lineage.Name) error {
+	_, s, err := checkpoint.Parse(content, globalSeq)
 	if err != nil {
 		return err
 	}

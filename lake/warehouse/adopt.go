@@ -165,7 +165,7 @@ func (s *Survey) adoptFiles(ctx context.Context, t *tables.Table, next *nextSnap
 	var manifests []iceberg.ManifestFile
 	from := copyFS{from: l.open(ctx), root: l.root, table: t.Name, original: s.chosen[t.Name].Location()}
 	if current := surveyed.CurrentSnapshot(); current != nil {
-		if manifests, err = current.Manifests(from); err != nil {
+		if manifests, err = manifestsOf(current, from); err != nil {
 			return nil, err
 		}
 	}
@@ -248,7 +248,7 @@ func (s *Survey) publish(ctx context.Context, t *tables.Table, metadata table.Me
 	v := s.versions[t.Name]
 	next := versionFile{number: v.files[0].number + 1}
 	next.path = s.catalog.versionPath(ID(t), next.number)
-	text, err := versionText(metadata)
+	text, err := versionText(metadata, next.path)
 	if err != nil {
 		return err
 	}

@@ -49,10 +49,10 @@ func withVersions(t *testing.T, l *Lake, versions ...int) (*ownCatalog, *table.T
 	made, err := l.Make(t.Context(), tables.Trades, 2)
 	must(t, err)
 	c := l.Catalog.(*ownCatalog)
-	text, err := l.Get(t.Context(), made.MetadataLocation())
-	must(t, err)
 	for _, v := range versions {
-		must(t, c.createVersion(l.open(t.Context()), c.versionPath(made.Identifier(), v), text))
+		location := c.versionPath(made.Identifier(), v)
+		text, err := versionText(made.Metadata(), location)
+		must(t, err, c.createVersion(l.open(t.Context()), location, text))
 	}
 	must(t, l.Remove(t.Context(), made.MetadataLocation()))
 	return c, made

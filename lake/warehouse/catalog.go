@@ -42,6 +42,7 @@ type ownCatalog struct {
 // parsedVersion is the version of a table that was loaded last. Parsing costs far more than reading, and grows with the
 // number of snapshots.
 type parsedVersion struct {
+	location string
 	text     []byte
 	metadata table.Metadata
 }
@@ -165,7 +166,7 @@ func (c *ownCatalog) load(ctx context.Context, id table.Identifier) (*table.Tabl
 		return nil, 0, fmt.Errorf("table %s: %w", c.tableRoot(id), err)
 	}
 	location := c.versionPath(id, version)
-	metadata, err := c.parse(id, text, location)
+	metadata, err := c.parse(io, id, text, location)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -198,14 +199,14 @@ func (c *ownCatalog) checkOwn(t *table.Table) error {
 }
 
 // parse is parseMetadata, but does not parse a table's text again while it stays the same.
-func (c *ownCatalog) parse(id table.Identifier, text []byte, location string) (table.Metadata, error) {
+func (c *ownCatalog) parse(io fullIO, id table.Identifier, text []byte, location string) (table.Metadata, error) {
 	known, _ := c.parsed.Load(c.tableRoot(id))
-	if v, ok := known.(*parsedVersion); ok && bytes.Equal(v.text, text) && !isAhead(v.metadata) {
+	if v, ok := known.(*parsedVersion); ok && v.location == location && bytes.Equal(v.text, text) && !isAhead(v.metadata) {
 		return v.metadata, nil
 	}
-	metadata, err := parseMetadata(text, location)
+	metadata, err := parseMetadata(io, text, location)
 	if err == nil {
-		c.parsed.Store(c.tableRoot(id), &parsedVersion{text, metadata})
+		c.parsed.Store(c.tableRoot(id), &parsedVersion{location, text, metadata})
 	}
 	return metadata, err
 }
@@ -215,15 +216,15 @@ func readMetadata(io fullIO, location string) (table.Metadata, error) {
 	if err != nil {
 		return nil, err
 	}
-	return parseMetadata(text, location)
+	return parseMetadata(io, text, location)
 }
 
 func isAhead(m table.Metadata) bool {
 	return time.Until(time.UnixMilli(m.LastUpdatedMillis())) > aheadMax
 }
 
-func parseMetadata(text []byte, location string) (table.Metadata, error) {
-	if err := lakehead.CheckSeal(text); err != nil {
+func parseMetadata(io fullIO, text []byte, location string) (table.Metadata, error) {
+	if err := lakehead.CheckVersion(text, location); err != nil {
 		return nil, unreadable(location, err)
 	}
 	metadata, err := table.ParseMetadataBytes(text)
@@ -233,7 +234,10 @@ func parseMetadata(text []byte, location string) (table.Metadata, error) {
 	if err != nil {
 		return nil, unreadable(location, err)
 	}
-	return metadata, nil
+	if lakehead.HasSeal(text) {
+		return metadata, nil
+	}
+	return metadata, checkPlace(io, location, metadata)
 }
 
 // aheadMax is how far a table's last change may lie in the future. Beyond that, Iceberg rejects every commit.
@@ -369,9 +373,9 @@ func keepsThrough(before, after *table.Table) error {
 func (c *ownCatalog) write(ctx context.Context, id table.Identifier, metadata table.Metadata, version int) (stored table.Metadata, location string, err error) {
 	io := c.open(ctx)
 	location = c.versionPath(id, version)
-	text, err := versionText(metadata)
+	text, err := versionText(metadata, location)
 	if err == nil {
-		stored, err = c.parse(id, text, location)
+		stored, err = c.parse(io, id, text, location)
 	}
 	if err == nil {
 		err = c.createVersion(io, location, text)

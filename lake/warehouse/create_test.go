@@ -2,7 +2,6 @@ package warehouse
 
 import (
 	"errors"
-	"os"
 	"testing"
 
 	"github.com/apache/iceberg-go/catalog"
@@ -16,11 +15,9 @@ func TestAPausedWriterDoesNotCreateATableAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first, _ := LocalPath(made.MetadataLocation())
-	later, _ := LocalPath(l.Catalog.(*ownCatalog).versionPath(id, 2*versionsKept))
-	if err := os.Rename(first, later); err != nil {
-		t.Fatal(err)
-	}
+	later := l.Catalog.(*ownCatalog).versionPath(id, 2*versionsKept)
+	text, err := versionText(made.Metadata(), later)
+	must(t, err, l.open(t.Context()).createNew(later, text), l.Remove(t.Context(), made.MetadataLocation()))
 	if _, err := l.CreateTable(t.Context(), id, tables.Trades.Schema(2)); !errors.Is(err, catalog.ErrTableAlreadyExists) {
 		t.Errorf("the second creation: %v", err)
 	}

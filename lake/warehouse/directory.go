@@ -29,9 +29,9 @@ func pathOf(name string) (string, error) {
 	return path, nil
 }
 
-// Open checks a manifest or a manifest list that has a checksum.
+// Open checks a manifest or a manifest list that has a checksum, which may be that of another file.
 func (s syncedFS) Open(name string) (iceio.File, error) {
-	if !hasSum(name) {
+	if !strings.HasSuffix(name, ".avro") {
 		return s.LocalFS.Open(name)
 	}
 	return openChecked(s, name)

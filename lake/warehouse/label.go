@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
+	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 	"github.com/google/uuid"
 
@@ -17,7 +19,7 @@ import (
 const (
 	// historyProperty is the name of the history that a table's records belong to.
 	historyProperty = "countinghouse.history"
-	// idProperty keeps the lake's id through an adoption in place, which gives the tables new UUIDs.
+	// idProperty keeps the lake's id through an adoption in place, which gives the tables new UUIDs, and through the loss of the last table.
 	idProperty = "countinghouse.id"
 	// idsDir has one file, named after the lake's id. A lake that is copied over another overwrites metadata of the same
 	// names, but leaves a second file here.
@@ -62,13 +64,36 @@ func TableState(t *table.Table) (s State, err error) {
 	return s, nil
 }
 
-func (l *Lake) checkUnmixed(ctx context.Context, id string) error {
+// labels returns the ids in idsDir.
+func (l *Lake) labels(ctx context.Context) ([]string, error) {
 	names, err := l.open(ctx).list(l.root+idsDir, "")
 	if _, remote := l.Catalog.(remoteCatalog); remote && isForbidden(err) {
-		return nil
+		return nil, nil
 	}
+	return slices.DeleteFunc(names, func(name string) bool { return uuid.Validate(name) != nil }), err
+}
+
+// formerIdentity returns the properties by which a lake that has lost its last table stays the same lake. A new lake has none.
+func (l *Lake) formerIdentity(ctx context.Context) (iceberg.Properties, error) {
+	properties := iceberg.Properties{}
+	ids, err := l.labels(ctx)
+	if len(ids) == 0 || err != nil {
+		return properties, err
+	}
+	properties[idProperty] = ids[0] // checkUnmixed reports any other
+	others, err := l.otherTables(ctx)
+	for _, t := range others {
+		if t != nil && Adoption(t) != "" {
+			properties[adoptionProperty] = Adoption(t)
+		}
+	}
+	return properties, err
+}
+
+func (l *Lake) checkUnmixed(ctx context.Context, id string) error {
+	names, err := l.labels(ctx)
 	for _, name := range names {
-		if name != id && uuid.Validate(name) == nil {
+		if name != id {
 			return fmt.Errorf("%w: %s has files of the lakes %s and %s: copy the right one into an empty place", ErrMixed, l.root, id, name)
 		}
 	}

@@ -238,7 +238,12 @@ func (l *Lake) Make(ctx context.Context, t *tables.Table, money int) (*table.Tab
 
 // Begin creates the last table with s.Last and s.History, unless it exists. It returns the lake's Head.
 func (l *Lake) Begin(ctx context.Context, s State, money int) (State, error) {
-	last, err := l.make(ctx, tables.TermsTable, money, s.names())
+	properties, err := l.formerIdentity(ctx)
+	if err != nil {
+		return State{}, err
+	}
+	maps.Copy(properties, s.names())
+	last, err := l.make(ctx, tables.TermsTable, money, properties)
 	if err != nil {
 		return State{}, err
 	}

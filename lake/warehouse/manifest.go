@@ -46,8 +46,9 @@ func (f *File) Overlaps(first, last uint64) bool { return f.Last >= first && f.F
 
 // entry has the fields of a manifest's entry that a File needs. The names are those of Iceberg's specification.
 type entry struct {
-	Status iceberg.ManifestEntryStatus `avro:"status"`
-	File   struct {
+	Status     iceberg.ManifestEntryStatus `avro:"status"`
+	SnapshotID *int64                      `avro:"snapshot_id"`
+	File       struct {
 		Path      string         `avro:"file_path"`
 		Partition map[string]any `avro:"partition"`
 		Rows      int64          `avro:"record_count"`
@@ -182,7 +183,7 @@ func decodeManifest(in io.Reader, m iceberg.ManifestFile, c *columns, yield func
 	}
 	defer entries.Close()
 	var e entry
-	extents, count := make([]extent, len(c.all)), 0
+	extents, found := make([]extent, len(c.all)), tally{of: m}
 	for {
 		clear(e.File.Partition)
 		e.File.Nulls, e.File.Lower, e.File.Upper = e.File.Nulls[:0], e.File.Lower[:0], e.File.Upper[:0]
@@ -196,20 +197,14 @@ func decodeManifest(in io.Reader, m iceberg.ManifestFile, c *columns, yield func
 		if e.Status == iceberg.EntryStatusDELETED {
 			continue
 		}
-		count++
+		if err := found.add(e.Status, orZero(e.SnapshotID), e.File.Rows); err != nil {
+			return err
+		}
 		if err := yield(e.file(c, extents)); err != nil {
 			return err
 		}
 	}
-	return checkCount(m, count)
-}
-
-// checkCount finds a manifest that ends after a block, which Avro cannot tell from a whole one.
-func checkCount(m iceberg.ManifestFile, files int) error {
-	if files < liveFiles(m) {
-		return unreadable(m.FilePath(), fmt.Errorf("it has %d files instead of %d", files, liveFiles(m)))
-	}
-	return nil
+	return found.check()
 }
 
 // liveFiles returns how many files a manifest has, by the manifest list.

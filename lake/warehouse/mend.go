@@ -63,7 +63,7 @@ func mendedSnapshot(ctx context.Context, t *table.Table, dir string) ([]table.Up
 		return nil, err
 	}
 	was := t.CurrentSnapshot()
-	old, err := was.Manifests(s.to)
+	old, err := manifestsOf(was, s.to)
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +142,7 @@ func strayOrphans(ctx context.Context, t *table.Table, older time.Duration) (orp
 	}
 	used := make(map[string]bool)
 	for _, s := range t.Metadata().Snapshots() {
-		manifests, err := s.Manifests(from)
+		manifests, err := manifestsOf(&s, from)
 		if err != nil {
 			return nil, err
 		}

@@ -136,7 +136,7 @@ func usedNames(ctx context.Context, from tableIO, t *table.Table, pause func()) 
 	read := make(map[string]bool) // most snapshots share most manifests
 	for _, s := range metadata.Snapshots() {
 		used.add(s.ManifestList)
-		manifests, err := s.Manifests(from)
+		manifests, err := manifestsOf(&s, from)
 		if err != nil {
 			return nil, err
 		}

@@ -2,6 +2,7 @@ package warehouse
 
 import (
 	"bufio"
+	"encoding/binary"
 	"errors"
 	"hash/crc32"
 	"io"
@@ -67,6 +68,26 @@ func (f *File) readPages(from io.ReaderAt) error {
 	isMiscounted := f.Rows != unknownRows && rows != f.Rows
 	if isMiscounted || rows != file.NumRows() {
 		return errPage
+	}
+	return f.checkRange(file)
+}
+
+// checkRange fails if the footer states records outside those that the manifest gives the file.
+func (f *File) checkRange(file *parquet.File) error {
+	column, has := file.Schema().Lookup("global_seq")
+	if !has || f.Rows == unknownRows {
+		return nil
+	}
+	for _, group := range file.Metadata().RowGroups {
+		stated := group.Columns[column.ColumnIndex].MetaData.Statistics
+		for _, bound := range [][]byte{stated.MinValue, stated.MaxValue} {
+			if len(bound) != 8 { // they are optional
+				continue
+			}
+			if globalSeq := binary.LittleEndian.Uint64(bound); !f.Overlaps(globalSeq, globalSeq) {
+				return errPage
+			}
+		}
 	}
 	return nil
 }

@@ -86,8 +86,10 @@ func (c *ownCatalog) lastReadable(ctx context.Context, id table.Identifier) (*ta
 		if err != nil {
 			return nil, nil, err
 		}
-		metadata, err := parseMetadata(text, location)
-		if err != nil && lakehead.IsSealed(text) { // it is as it was written, perhaps by a later release
+		metadata, err := parseMetadata(io, text, location)
+		isAsWritten := lakehead.HasSeal(text) && lakehead.CheckVersion(text, location) == nil // perhaps by a later release
+		isDamaged := isTear(err) && !isAsWritten
+		if err != nil && !isDamaged {
 			return nil, nil, err
 		}
 		if err == nil {

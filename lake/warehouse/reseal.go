@@ -32,7 +32,6 @@ type Sealing struct {
 // BeginSealing reads all files of a manifest. It calls checked after each, with its Damage or nil.
 func (l *Lake) BeginSealing(ctx context.Context, t *table.Table, m *Manifest, checked func(File, error)) (*Sealing, error) {
 	s := &Sealing{lake: l, manifest: m.Path, corrected: make(map[string]iceberg.DataFile)}
-	listAgrees := m.Rows == m.entry.AddedRows()+m.entry.ExistingRows()
 	for f, err := range m.Files(ctx) {
 		if err != nil {
 			return nil, err
@@ -50,9 +49,8 @@ func (l *Lake) BeginSealing(ctx context.Context, t *table.Table, m *Manifest, ch
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		isMiscounted := own.Rows != f.Rows && !listAgrees // where the list agrees, no bit has flipped, and "lake verify" must tell
-		isMisdescribed := own.Rows == f.Rows && own.stats != f.stats
-		if own.data != nil && (isMiscounted || isMisdescribed) {
+		isMisdescribed := own.Rows == f.Rows && own.stats != f.stats // the list confirms f.Rows, so "lake verify" must tell of other rows
+		if own.data != nil && isMisdescribed {
 			s.corrected[f.Path] = own.data
 		}
 	}

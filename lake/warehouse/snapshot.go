@@ -167,9 +167,9 @@ func (s *nextSnapshot) remove(specID int32, e iceberg.ManifestEntry) error {
 	return m.Delete(e)
 }
 
-// eachEntry yields the entries of a manifest that have not been deleted. It fails if the manifest has lost some.
+// eachEntry yields the entries of a manifest that have not been deleted. It fails if they do not fit the manifest list.
 func eachEntry(ctx context.Context, from iceio.IO, m iceberg.ManifestFile, yield func(iceberg.ManifestEntry) error) error {
-	count, progress := 0, progressOf(ctx)
+	found, progress := tally{of: m}, progressOf(ctx)
 	for e, err := range m.Entries(from, true) {
 		if err == nil {
 			err = cmp.Or(context.Cause(ctx), yield(e))
@@ -177,10 +177,12 @@ func eachEntry(ctx context.Context, from iceio.IO, m iceberg.ManifestFile, yield
 		if err != nil {
 			return fmt.Errorf("%s: %w", m.FilePath(), err)
 		}
-		count++
+		if err := found.add(e.Status(), e.SnapshotID(), e.DataFile().Count()); err != nil {
+			return err
+		}
 		progress()
 	}
-	return checkCount(m, count)
+	return found.check()
 }
 
 // rewrite writes the entries of some manifests again, and marks some files as deleted.

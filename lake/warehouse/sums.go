@@ -2,17 +2,16 @@ package warehouse
 
 // Iceberg's metadata has no checksums, and one wrong bound in a manifest hides a file from queries. So the lake adds them where
 // other engines do not look: in the sync marker of manifests and manifest lists, and in the first field of a table's version.
-// Files of other engines, and of releases up to v0.8, have none.
+// Each covers the file's name too. Files of other engines, and of releases up to v0.8, have none.
 
 import (
 	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"hash/crc32"
 	"io"
-	"strconv"
+	"path"
 	"strings"
 
 	"github.com/apache/iceberg-go"
@@ -25,9 +24,10 @@ import (
 
 const (
 	// Avro puts a marker of markerBytes after a file's header and after each block, and lets the writer choose it. Ours is
-	// markerStart, and the CRC32C of the file with zeros for its markers. So a tool that writes the file anew drops the checksum.
+	// markerStart, and the CRC32C of the file's base name and of its content with zeros for its markers. So a tool that writes
+	// the file anew drops the checksum.
 	markerBytes = 16
-	markerStart = "\x00ch-crc32c\x00\x01"
+	markerStart = "\x00ch-crc32c\x00\x02"
 	// summedSuffix ends the names of those files.
 	summedSuffix = "-summed.avro"
 )
@@ -36,9 +36,10 @@ const (
 func hasSum(name string) bool { return strings.HasSuffix(name, summedSuffix) }
 
 // markerFor returns our marker for an Avro file that has any marker.
-func markerFor(content, present []byte) []byte {
+func markerFor(name string, content, present []byte) []byte {
 	blank := bytes.ReplaceAll(content, present, make([]byte, markerBytes))
-	return binary.BigEndian.AppendUint32([]byte(markerStart), crc32.Checksum(blank, record.Castagnoli))
+	sum := crc32.Checksum([]byte(path.Base(name)), record.Castagnoli)
+	return binary.BigEndian.AppendUint32([]byte(markerStart), crc32.Update(sum, record.Castagnoli, blank))
 }
 
 // writeAvro stores a manifest or a manifest list, and returns its name, which begins with stem.
@@ -50,7 +51,7 @@ func (s *nextSnapshot) writeAvro(stem string, content []byte) (name string, err 
 		return "", err
 	}
 	random := content[len(content)-markerBytes:]
-	_, err = file.Write(bytes.ReplaceAll(content, random, markerFor(content, random)))
+	_, err = file.Write(bytes.ReplaceAll(content, random, markerFor(name, content, random)))
 	return name, errors.Join(err, file.Close())
 }
 
@@ -65,7 +66,7 @@ func markerIn(content []byte) []byte {
 
 // checkAvro returns a Damage if a file has a checksum, and does not fit it.
 func checkAvro(name string, content []byte) error {
-	if marker := markerIn(content); marker != nil && !bytes.Equal(marker, markerFor(content, marker)) {
+	if marker := markerIn(content); marker != nil && !bytes.Equal(marker, markerFor(name, content, marker)) {
 		return Damage{Path: name, Changed: true}
 	}
 	return nil
@@ -83,26 +84,10 @@ func openChecked(from iceio.ReadFileIO, name string) (iceio.File, error) {
 	return download{bytes.NewReader(content), name}, nil
 }
 
-// versionText returns a version of a table as it is stored.
-func versionText(metadata table.Metadata) ([]byte, error) {
+// versionText returns a version of a table as it is stored at a location.
+func versionText(metadata table.Metadata, location string) ([]byte, error) {
 	text, err := json.Marshal(metadata)
-	return lakehead.Sealed(text), err
-}
-
-// checkListed finds a manifest list without a checksum that ends after a block, which Avro cannot tell from a whole one.
-func checkListed(s *table.Snapshot, manifests []iceberg.ManifestFile) error {
-	stated, err := strconv.Atoi(orZero(s.Summary).Properties["total-data-files"])
-	if err != nil {
-		return nil
-	}
-	listed := 0
-	for _, m := range manifests {
-		listed += liveFiles(m)
-	}
-	if listed < stated {
-		return unreadable(s.ManifestList, fmt.Errorf("it has %d files instead of %d", listed, stated))
-	}
-	return nil
+	return lakehead.SealedVersion(text, location), err
 }
 
 // manifestsOf reads a snapshot's manifest list. Its errors name the file.
@@ -117,11 +102,11 @@ func manifestsOf(s *table.Snapshot, from iceio.IO) ([]iceberg.ManifestFile, erro
 		return nil, err
 	}
 	manifests, err := iceberg.ReadManifestList(bytes.NewReader(content))
+	if err == nil && markerIn(content) == nil {
+		err = checkListed(s, content, manifests)
+	}
 	if err != nil {
 		return nil, unreadable(s.ManifestList, err)
 	}
-	if markerIn(content) != nil {
-		return manifests, nil
-	}
-	return manifests, checkListed(s, manifests)
+	return manifests, nil
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"math"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
+	"github.com/countinghouse/countinghouse/lake/tables"
 )
 
 func TestEveryByteOfTheMetadataIsChecked(t *testing.T) {
@@ -66,10 +68,15 @@ func TestAManifestListMayBeWrittenAnewButNotCut(t *testing.T) {
 
 func TestThePagesOfAnotherEnginesFileAreChecked(t *testing.T) {
 	content, path := tradeFile(t), t.TempDir()+"/00000-0-compacted.parquet"
-	l, f := open(t, t.TempDir()), File{Path: "file://" + path, Bytes: int64(len(content)), Rows: 1}
+	l, f := open(t, t.TempDir()), File{Path: "file://" + path, Bytes: int64(len(content)), Rows: 1, Last: math.MaxUint64}
 	must(t, os.WriteFile(path, content, 0o600), l.CheckFile(t.Context(), f))
 	parsed, err := parquet.OpenFile(bytes.NewReader(content), f.Bytes)
 	must(t, err)
+	elsewhere := f
+	elsewhere.First, elsewhere.Last = 1000, 1000
+	if err := l.CheckFile(t.Context(), elsewhere); !errors.As(err, new(Damage)) {
+		t.Errorf("in place of a file of the same size with other records: %v", err)
+	}
 	places := []int64{f.Bytes - 1}
 	for _, column := range parsed.Metadata().RowGroups[0].Columns {
 		chunk := column.MetaData
@@ -82,5 +89,40 @@ func TestThePagesOfAnotherEnginesFileAreChecked(t *testing.T) {
 		if err := l.CheckFile(t.Context(), f); !errors.As(err, new(Damage)) {
 			t.Errorf("with a flip in byte %d: %v", at, err)
 		}
+	}
+}
+
+// unsum makes a file look as if v0.8 or another engine had written it.
+func unsum(content []byte) []byte {
+	if _, fields, isVersion := bytes.Cut(content, []byte(`.metadata.json",`)); isVersion && lakehead.IsSealed(content) {
+		return append([]byte("{"), fields...)
+	}
+	return bytes.ReplaceAll(content, content[len(content)-markerBytes:], []byte("any other marker"))
+}
+
+func TestAFileWithoutAChecksumIsNotTakenForAnother(t *testing.T) {
+	l := open(t, t.TempDir())
+	first := appendTrade(t, l, 1)
+	second := appendTrade(t, l, 2)
+	manifests, err := manifestsOf(second.CurrentSnapshot(), l.open(t.Context()))
+	must(t, err)
+	terms, err := l.Make(t.Context(), tables.TermsTable, 2)
+	must(t, err)
+	for _, c := range []struct{ name, other string }{
+		{manifests[0].FilePath(), manifests[1].FilePath()},
+		{second.CurrentSnapshot().ManifestList, first.CurrentSnapshot().ManifestList},
+		{second.MetadataLocation(), first.MetadataLocation()},
+		{second.MetadataLocation(), metadataDir(first.Location()) + "v1.metadata.json"},
+		{second.MetadataLocation(), terms.MetadataLocation()},
+	} {
+		own, ownErr := l.Get(t.Context(), c.name)
+		other, err := l.Get(t.Context(), c.other)
+		must(t, ownErr, err, l.open(t.Context()).WriteFile(c.name, unsum(other)))
+		if _, err := l.Files(t.Context(), tables.Trades); !isTear(err) || !strings.Contains(err.Error(), c.name) {
+			t.Errorf("with %s in place of %s: %v", c.other, c.name, err)
+		}
+		must(t, l.open(t.Context()).WriteFile(c.name, unsum(own)))
+		_, err = l.Files(t.Context(), tables.Trades)
+		must(t, err, l.open(t.Context()).WriteFile(c.name, own))
 	}
 }

@@ -118,13 +118,9 @@ func (v *tableVersions) checkSnapshot(s *table.Snapshot) error {
 	if s == nil {
 		return nil
 	}
-	name, content, err := v.fetch(s.ManifestList)
+	manifests, err := manifestsOf(s, v.copyFS)
 	if err != nil {
 		return err
-	}
-	manifests, err := iceberg.ReadManifestList(content)
-	if err != nil {
-		return unreadable(name, err)
 	}
 	for _, m := range manifests {
 		if _, known := v.manifests[m.FilePath()]; !known {

@@ -76,7 +76,7 @@ func readVersion(path string) (Head, error) {
 			Through uint64 `json:"countinghouse.through,string"`
 		} `json:"properties"`
 	}
-	if err := cmp.Or(CheckSeal(text), json.Unmarshal(text, &metadata)); err != nil {
+	if err := cmp.Or(CheckVersion(text, path), json.Unmarshal(text, &metadata)); err != nil {
 		return Head{}, fmt.Errorf("%s: %w", path, err)
 	}
 	head, err := parse(metadata.Properties.History, metadata.Properties.Through)

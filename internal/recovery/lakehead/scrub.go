@@ -40,4 +40,4 @@ func ReadScrub(dir string) Scrub {
 }
 
 // IsSealed reports whether a text has a checksum, and fits it.
-func IsSealed(text []byte) bool { return seal.Match(text) && CheckSeal(text) == nil }
+func IsSealed(text []byte) bool { return HasSeal(text) && CheckSeal(text) == nil }

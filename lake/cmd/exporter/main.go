@@ -208,7 +208,7 @@ func (f *flags) newExporter(c *client.Client, lake *warehouse.Lake, log *slog.Lo
 }
 
 func (f *flags) scrubOnce(ctx context.Context, lake *warehouse.Lake, log *slog.Logger) error {
-	if head, err := lake.Head(ctx); err == nil && head.ID == "" {
+	if state, err := lake.State(ctx); err == nil && state.ID == "" && len(state.Ahead) == 0 {
 		return fmt.Errorf("%w: --lake: %s has no lake", program.ErrUsage, lake.Root())
 	}
 	if !f.shards.Given() {

@@ -2,7 +2,6 @@
 package backup
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -135,7 +134,7 @@ func (r *report) readCheckpoints(ctx context.Context, l *warehouse.Lake) error {
 		if err != nil {
 			return err
 		}
-		cluster, s, err := checkpoint.Read(bytes.NewReader(content))
+		cluster, s, err := checkpoint.Parse(content, globalSeq)
 		if r.Cluster = cluster; err == nil {
 			err = r.History.Check("it", lineage.Name(s.History), s.GlobalSeq)
 		}
