@@ -68,7 +68,7 @@ func (m *mender) round(ctx context.Context) (unmended error) {
 			last.at = time.Now().Add(max(last.pause, time.Since(began)))
 			if last.cause != nil && ctx.Err() == nil {
 				x.metrics.upkeepFailures.Inc()
-				x.Log.Error("damage of the lake is not mended", "in", key, "error", last.cause)
+				x.Log.Error("damage of the lake is not mended", "in", x.Lake.WithOwnPaths(key), "error", last.cause)
 			}
 		}
 		if last.cause != nil {
@@ -171,6 +171,7 @@ func (x *Exporter) repairOnce(ctx context.Context, t *tables.Table, damaged []wa
 		return err
 	}
 	x.metrics.repairs.Inc()
+	x.unfinishable.Store(nil) // the damage may have been the cause, and the next try tells
 	x.Log.Warn("mended damage of the lake: check its storage", "table", t.Name, "data_files", len(damaged), "from_shards", len(f.made.files))
 	_ = x.retried(ctx, tables.TermsTable, x.Lake.NoteRepair) // or else a reader fails once more, and then looks again
 	return nil

@@ -39,11 +39,12 @@ const (
 
 // scrubber is not goroutine-safe.
 type scrubber struct {
-	x      *Exporter
-	next   lakehead.Place
-	cost   time.Duration // of this pass
-	stored lakehead.Scrub
-	rest   func(context.Context, time.Duration) bool // sleep.For, except in tests
+	x           *Exporter
+	next        lakehead.Place
+	cost        time.Duration // of this pass
+	stored      lakehead.Scrub
+	rest        func(context.Context, time.Duration) bool
+	isTransient bool // it stores nothing
 }
 
 // resumeScrub takes up the place and the findings of an earlier exporter.
@@ -145,7 +146,8 @@ func (s *scrubber) step(ctx context.Context, t *tables.Table) (isDone bool, err 
 	if loaded == nil || err != nil {
 		return true, err
 	}
-	if m := index.Unsealed(); m != nil && warehouse.CheckLive(ctx, loaded) == nil {
+	isLive := warehouse.CheckLive(ctx, loaded) == nil && !s.x.Lake.IsRedirected()
+	if m := index.Unsealed(); m != nil && isLive {
 		err := s.seal(ctx, t, loaded, m)
 		if err == nil || errors.Is(err, warehouse.ErrReplaced) {
 			return false, nil
@@ -198,7 +200,7 @@ func (s *scrubber) note(ctx context.Context, f warehouse.File, err error) {
 	if s.x.stillHas(ctx, f.Table(), []warehouse.File{f}) {
 		s.x.obstacles.noteDamage(f, err)
 		s.x.showObstacles()
-		s.x.Log.Error("a file of the lake is damaged", "error", err)
+		s.x.Log.Error("a file of the lake is damaged", "error", s.x.Lake.WithOwnPaths(err.Error()))
 	}
 }
 
@@ -214,7 +216,7 @@ func (s *scrubber) pace(ctx context.Context, f warehouse.File) bool {
 
 // store writes the scrub's place and findings to the lake, if they have changed.
 func (s *scrubber) store(ctx context.Context) {
-	now := lakehead.Scrub{Next: s.next, Problem: s.x.obstacles.damage()}
+	now := lakehead.Scrub{Next: s.next, Problem: s.x.Lake.WithOwnPaths(s.x.obstacles.damage())}
 	for _, f := range s.x.obstacles.damagedFiles() {
 		now.Damaged = append(now.Damaged, lakehead.Place{Table: f.Table().Name, First: f.First})
 	}
@@ -222,7 +224,7 @@ func (s *scrubber) store(ctx context.Context) {
 	if !isRechecked {
 		now.Damaged = s.stored.Damaged
 	}
-	if reflect.DeepEqual(now, s.stored) || s.x.IsStandby() {
+	if reflect.DeepEqual(now, s.stored) || s.x.IsStandby() || s.isTransient {
 		return
 	}
 	err := s.x.bounded(ctx, func(ctx context.Context) error {
@@ -248,14 +250,27 @@ func (x *Exporter) checkFile(ctx context.Context, f warehouse.File) error {
 }
 
 // Scrub reads the lake to the end of a pass, at the scrub's rate, and mends what it can. Its error names the damage that is
-// left. It must not be called concurrently with Run or Once.
-func (x *Exporter) Scrub(ctx context.Context) error {
-	s := x.resumeScrub(ctx)
+// left. It must not be called concurrently with Run or Once. For a copy, see warehouse.Lake.Repairable.
+func (x *Exporter) Scrub(ctx context.Context) error { return x.resumeScrub(ctx).scrub(ctx) }
+
+// Salvage is Scrub for the whole lake, at full speed. It leaves no findings in the lake.
+func (x *Exporter) Salvage(ctx context.Context) error {
+	s := &scrubber{x: x, isTransient: true, rest: func(ctx context.Context, _ time.Duration) bool { return ctx.Err() == nil }}
+	return s.scrub(ctx)
+}
+
+func (s *scrubber) scrub(ctx context.Context) error {
 	if err := s.mendKnown(ctx); ctx.Err() != nil {
 		return err
 	}
 	passErr := s.pass(ctx)
-	return cmp.Or(s.mend(ctx), passErr)
+	if err := cmp.Or(s.mend(ctx), passErr); err != nil {
+		return err
+	}
+	if torn := s.x.Lake.TornCopy(); torn != nil { // it was read only as far as it is whole
+		return fmt.Errorf("%w: the copy is torn, and cannot be mended: %w", record.ErrCorrupt, torn.Torn)
+	}
+	return nil
 }
 
 // Mend is Scrub for what is known to be damaged, and for what can be found without reading a data file.
@@ -278,7 +293,7 @@ func (s *scrubber) mend(ctx context.Context) error {
 			return nil
 		}
 		if damage == before || ctx.Err() != nil {
-			return fmt.Errorf("%w: %s", record.ErrCorrupt, damage)
+			return fmt.Errorf("%w: %s", record.ErrCorrupt, s.x.Lake.WithOwnPaths(damage))
 		}
 		before = damage
 		_ = (&mender{x: s.x}).round(ctx) // damage has the cause

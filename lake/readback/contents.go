@@ -434,10 +434,7 @@ func (e *DamagedError) Error() string {
 		damage += fmt.Sprintf("; %d more files are damaged", e.More)
 		remedy = "put them back from a copy of the lake"
 	}
-	if e.Before > 0 {
-		remedy += fmt.Sprintf(", or restore what is whole, with --at %d", e.Before)
-	}
-	return damage + ": " + remedy
+	return damage + `: unless "exporter --scrub" mends that, ` + remedy
 }
 
 // Unwrap returns the damage and warehouse.ErrDamaged.

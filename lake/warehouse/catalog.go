@@ -192,7 +192,8 @@ func whyAbsent(names []string) error {
 // checkOwn returns ErrMoved unless this catalog may continue a version of a table.
 func (c *ownCatalog) checkOwn(t *table.Table) error {
 	here := c.tableRoot(t.Identifier())
-	if !samePlace(t.Location(), here) || t.Properties()[adoptingProperty] != "" || !versionName.MatchString(path.Base(t.MetadataLocation())) {
+	isHere := c.original != "" || samePlace(t.Location(), here)
+	if !isHere || t.Properties()[adoptingProperty] != "" || !versionName.MatchString(path.Base(t.MetadataLocation())) {
 		return fmt.Errorf("table %s: %w", here, ErrMoved)
 	}
 	return nil

@@ -87,7 +87,7 @@ func (c *ownCatalog) surveyed(ctx context.Context) (*Survey, error) {
 	if s := c.recent.Load(); s != nil && time.Since(s.made) < surveyFor {
 		return s, nil
 	}
-	s, err := c.survey(ctx)
+	s, err := c.survey(ctx, nil)
 	if err != nil {
 		return nil, err
 	}

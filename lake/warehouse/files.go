@@ -20,6 +20,8 @@ type files struct {
 	props map[string]string // for Iceberg's package io
 	aws   *aws.Config       // nil for a directory
 	keys  *vendedKeys
+	// original is the root that the metadata names, in a copy from Lake.Repairable.
+	original string
 }
 
 // checkDir returns an error if the location of a lake names something other than a directory
@@ -64,6 +66,13 @@ func (l *Lake) MakeRoot() error {
 }
 
 func (f *files) open(ctx context.Context) fullIO {
+	if f.original != "" {
+		return redirectedFS{f.storage(ctx), f.root}
+	}
+	return f.storage(ctx)
+}
+
+func (f *files) storage(ctx context.Context) fullIO {
 	if f.aws == nil {
 		return syncedFS{}
 	}

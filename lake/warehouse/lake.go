@@ -17,6 +17,7 @@ import (
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/countinghouse/countinghouse/internal/cli/shell"
 	"github.com/countinghouse/countinghouse/lake/tables"
 )
 
@@ -112,6 +113,9 @@ func Open(ctx context.Context, location string, o Options) (*Lake, error) {
 
 // Root returns the location of the lake; see Location.
 func (l *Lake) Root() string { return l.root }
+
+// Command completes a command line with the lake's location, for a message.
+func (l *Lake) Command(before string) string { return before + " " + shell.Quote(pathOrURL(l.root)) }
 
 // Namespace returns the namespace of the tables in a REST catalog.
 func (l *Lake) Namespace() string { return l.namespace }

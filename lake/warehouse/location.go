@@ -86,3 +86,11 @@ func placeOf(location string) string {
 	}
 	return strings.TrimRight(location, "/")
 }
+
+// pathOrURL returns the path of a location in a directory, and any other location as it is.
+func pathOrURL(location string) string {
+	if path, local := LocalPath(location); local {
+		return path
+	}
+	return location
+}

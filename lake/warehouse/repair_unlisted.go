@@ -170,10 +170,7 @@ func (r *Repair) unlisted(ctx context.Context) (files []File, err error) {
 	}
 	slices.Sort(listed)
 	dir := respelled(r.Table.Location()) + "/data"
-	walked := dir
-	if local, isLocal := LocalPath(dir); isLocal {
-		walked = local
-	}
+	walked := pathOrURL(dir)
 	err = r.lake.open(ctx).WalkDir(dir, func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || !isDataFile(name) || listed.has(path.Base(name)) {
 			return err

@@ -62,7 +62,7 @@ const (
 )
 
 // ErrIncomplete means that a table of the lake has lost rows.
-var ErrIncomplete = errors.New("the lake is damaged: a table lacks rows that it had; restore it, run \"countinghouse lake adopt\" if it is a copy, or, unless the shards were trimmed, export to a new lake")
+var ErrIncomplete = errors.New("the lake is damaged: a table lacks rows that it had, which a running exporter mends by itself while the shards have the records")
 
 // State returns how far the lake is complete. If a table has lost rows since then, the
 // error wraps ErrIncomplete. It may also wrap ErrMixed.

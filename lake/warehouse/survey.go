@@ -43,22 +43,23 @@ type Survey struct {
 
 // Survey examines the lake's metadata, and the sizes of its data files. It also suits a live lake, and a copy that was put in
 // its original's place. A lake that a REST catalog manages is live and never torn, and its survey only leads to that lake.
-func (l *Lake) Survey(ctx context.Context) (*Survey, error) {
+// The data files in damaged count as missing.
+func (l *Lake) Survey(ctx context.Context, damaged ...Damage) (*Survey, error) {
 	c, ok := l.Catalog.(*ownCatalog)
 	if !ok {
 		through, err := l.Complete(ctx)
 		return &Survey{Through: through, Claimed: through, managed: l}, err
 	}
-	return c.survey(ctx)
+	return c.survey(ctx, damaged)
 }
 
 func anyVersion(*table.Table) bool { return true }
 
-func (c *ownCatalog) survey(ctx context.Context) (*Survey, error) {
+func (c *ownCatalog) survey(ctx context.Context, damaged []Damage) (*Survey, error) {
 	s := &Survey{catalog: c, versions: make(map[string]*tableVersions), chosen: make(map[string]*table.Table)}
 	var since time.Time
 	for _, t := range slices.Backward(tables.All) { // in a live lake, no table is then behind the last one
-		v, err := listVersions(copyFS{from: c.open(ctx), root: c.root, table: t.Name})
+		v, err := listVersions(copyFS{from: c.open(ctx), root: c.root, table: t.Name}, damaged)
 		if err != nil {
 			return nil, err
 		}
@@ -66,7 +67,7 @@ func (c *ownCatalog) survey(ctx context.Context) (*Survey, error) {
 			continue
 		}
 		if t == tables.TermsTable {
-			since = time.UnixMilli(v.newest.Metadata().LastUpdatedMillis()).Add(-copyingMax)
+			since = v.lastChange().Add(-copyingMax)
 		}
 		whole, err := v.whole(since, anyVersion)
 		if err != nil {

@@ -42,13 +42,14 @@ type tableVersions struct {
 	files     []versionFile // the newest first
 	newest    *table.Table  // the newest readable version
 	present   inventory
+	damaged   []Damage
 	manifests map[string]error // what checkManifest has found; most versions share most manifests
 	tear      error            // the first reason for which a version was passed over
 }
 
 // listVersions returns nil if the table has no version.
-func listVersions(from copyFS) (*tableVersions, error) {
-	v := &tableVersions{copyFS: from, manifests: make(map[string]error)}
+func listVersions(from copyFS, damaged []Damage) (*tableVersions, error) {
+	v := &tableVersions{copyFS: from, damaged: damaged, manifests: make(map[string]error)}
 	hinted := hintIn(v.from, v.location()) // before the versions, which are written first
 	names, err := v.from.list(v.location()+"/metadata", "")
 	for _, name := range names {
@@ -87,6 +88,25 @@ func (v *tableVersions) read(f versionFile) (*table.Table, error) {
 		return nil, err
 	}
 	return table.New(v.id(), metadata, f.path, nil, nil), nil
+}
+
+// lastChange returns when the table has last changed, except by repairs. A copy may get those long after it was taken.
+func (v *tableVersions) lastChange() time.Time {
+	t := v.newest
+	for _, f := range v.files {
+		if LastRepair(t) == "" {
+			break
+		}
+		earlier, err := v.read(f)
+		if err != nil || f.path == t.MetadataLocation() {
+			continue
+		}
+		if LastRepair(earlier) == LastRepair(t) {
+			break
+		}
+		t = earlier
+	}
+	return time.UnixMilli(t.Metadata().LastUpdatedMillis())
 }
 
 // whole returns the newest version that suits and has all its files, or nil. It does not search beyond a version from before
@@ -142,6 +162,11 @@ func (v *tableVersions) checkManifest(m iceberg.ManifestFile) error {
 		path, err := v.rebase(f.Path)
 		if err != nil {
 			return err
+		}
+		for _, d := range v.damaged {
+			if d.Path == path {
+				return d
+			}
 		}
 		return v.present.check(path, f.Bytes)
 	})

@@ -38,8 +38,8 @@ func (l *Lake) CheckEnd(ctx context.Context, last *table.Table) error {
 	}
 	if copied, isCopy := from.(copyFS); isCopy && copied.torn != nil {
 		c.expireSurvey()
-		return fmt.Errorf(`the copy is torn: %w: copy it again, or give up the records after number %d with "countinghouse lake adopt --allow-torn"`,
-			copied.torn, copied.through)
+		return fmt.Errorf("the copy is torn after record %d: %w: copy it again, or keep only what is whole or can be mended: %s",
+			copied.through, copied.torn, l.Command("countinghouse lake adopt --allow-torn --lake"))
 	}
 	return c.checkHint(c.open(ctx), last)
 }

@@ -25,7 +25,7 @@ func LacksStore(dir string) bool {
 // RestoreStore gives dir the embedded node that fill makes in another directory. dir lacks a store until that is whole, and
 // after an interruption fill finds what it had made.
 func RestoreStore(dir string, fill func(staging string) error) error {
-	staging, store := filepath.Join(dir, "restoring"), filepath.Join(dir, embeddedName)
+	staging, store := filepath.Join(dir, stagingName), filepath.Join(dir, embeddedName)
 	if err := os.MkdirAll(staging, 0o750); err != nil {
 		return err
 	}
@@ -60,3 +60,9 @@ func copyMap(from, to string) error {
 	}
 	return atomicfile.Write(filepath.Join(to, mapFile), text)
 }
+
+// stagingName is the subdirectory in which RestoreStore makes the store.
+const stagingName = "restoring"
+
+// DiscardRestore removes what an unfinished RestoreStore has left, so that the next one begins anew.
+func DiscardRestore(dir string) error { return os.RemoveAll(filepath.Join(dir, stagingName)) }

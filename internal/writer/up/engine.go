@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"sync"
 	"time"
 
@@ -99,10 +101,15 @@ func (e *localEngine) startExporter(ctx context.Context, running *sync.WaitGroup
 
 // runExporter runs a command of the exporter to its end, and decodes what it prints. Its progress and errors go to the user.
 func (e *localEngine) runExporter(ctx context.Context, result any, args ...string) error {
+	return e.runExporterTo(ctx, e.stderr, result, args...)
+}
+
+func (e *localEngine) runExporterTo(ctx context.Context, stderr io.Writer, result any, args ...string) error {
 	exporter, err := e.child("exporter", append(args, "--output", "json")...)
 	if err != nil {
 		return err
 	}
+	exporter.stderr = stderr
 	var printed bytes.Buffer
 	if err := exporter.run(ctx, &printed); err != nil {
 		return cmp.Or(ctx.Err(), err)
@@ -126,19 +133,61 @@ func (e *localEngine) restore(ctx context.Context, p *output.Printer) error {
 		return lakehead.CheckMisplaced(e.lake()) // the writer checks too, but leaves an empty store behind
 	}
 	p.Note("%s has a lake and no store: restoring %s records.", e.Dir, output.Count(head.End))
-	var reach struct {
-		Sequence uint64    `json:"sequence"`
-		Time     time.Time `json:"time"`
+	reach, err := e.restoreStore(ctx, &withoutFailure{to: e.stderr})
+	if _, hasFailed := errors.AsType[*exec.ExitError](err); hasFailed {
+		p.Note("%sThe restore has failed: checking and mending the lake.", e.label)
+		reach, err = e.restoreMended(ctx)
 	}
-	err = foreign.RestoreStore(e.Dir, func(staging string) error {
-		return e.runExporter(ctx, &reach, "restore", "--from", e.lake(), "--data-dir", staging)
-	})
 	if err != nil {
-		return fmt.Errorf("restore from the lake: %w. If it is a torn copy and you have no better one, keep what is whole, and start again: "+
-			"countinghouse lake adopt --allow-torn --lake %s", err, shell.Quote(e.lake()))
+		return fmt.Errorf("restore from the lake: %w", err)
 	}
 	p.Note("%sRestored up to transaction %d, of %s.", e.label, reach.Sequence, reach.Time.Format(time.RFC3339))
 	return nil
+}
+
+// restored is the last transaction that a restore has brought back.
+type restored struct {
+	Sequence uint64    `json:"sequence"`
+	Time     time.Time `json:"time"`
+}
+
+func (e *localEngine) restoreStore(ctx context.Context, stderr io.Writer) (reach restored, err error) {
+	err = foreign.RestoreStore(e.Dir, func(staging string) error {
+		return e.runExporterTo(ctx, stderr, &reach, "restore", "--from", e.lake(), "--data-dir", staging)
+	})
+	return reach, err
+}
+
+// restoreMended begins the restore anew after an adoption. That gives up no record, and its error says how to go on.
+func (e *localEngine) restoreMended(ctx context.Context) (restored, error) {
+	if err := foreign.DiscardRestore(e.Dir); err != nil {
+		return restored{}, err
+	}
+	if err := e.runExporter(ctx, new(struct{}), "lake", "adopt", "--lake", e.lake()); err != nil {
+		return restored{}, fmt.Errorf("%w: follow the advice above, and start again", err)
+	}
+	return e.restoreStore(ctx, e.stderr)
+}
+
+// failureLine matches the beginning of the error with which the exporter ends.
+var failureLine = regexp.MustCompile(`(?m)^exporter: `)
+
+// withoutFailure passes on a restore's messages, except its error, which advises flags that up does not have.
+type withoutFailure struct {
+	to        io.Writer
+	hasFailed bool
+}
+
+func (w *withoutFailure) Write(text []byte) (int, error) {
+	if w.hasFailed {
+		return len(text), nil
+	}
+	progress := text
+	if at := failureLine.FindIndex(text); at != nil {
+		progress, w.hasFailed = text[:at[0]], true
+	}
+	_, err := w.to.Write(progress)
+	return len(text), err
 }
 
 // exportRest completes the lake once the writer has closed. The exporter that ran beside the writer cannot do that: it may have

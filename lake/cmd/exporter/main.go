@@ -211,12 +211,19 @@ func (f *flags) scrubOnce(ctx context.Context, lake *warehouse.Lake, log *slog.L
 	if state, err := lake.State(ctx); err == nil && state.ID == "" && len(state.Ahead) == 0 {
 		return fmt.Errorf("%w: --lake: %s has no lake", program.ErrUsage, lake.Root())
 	}
+	lake, err := lake.Repairable(ctx)
+	if err != nil {
+		return err
+	}
 	if !f.shards.Given() {
 		return f.newExporter(nil, lake, log).Scrub(ctx)
 	}
 	return f.shards.Follow(ctx, log, func(ctx context.Context, c *client.Client) error {
 		x := f.newExporter(c, lake, log)
 		damage := x.Scrub(ctx)
+		if lake.IsRedirected() { // a copy takes no records
+			return damage
+		}
 		_, err := x.Once(ctx) // a repair may have set the lake back by a commit, and leaves its rows unfinished
 		return cmp.Or(damage, err)
 	})

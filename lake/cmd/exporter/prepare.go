@@ -24,7 +24,7 @@ func (f *flags) prepare(ctx context.Context, lake *warehouse.Lake, log *slog.Log
 	err := checkWritable(ctx, lake)
 	if errors.Is(err, warehouse.ErrMoved) && f.shards.Contains(lake) {
 		log.Warn("the lake has moved with its store: it is verified, and then continued here", "lake", lake.Root())
-		err = f.shards.Follow(ctx, log, func(ctx context.Context, c *client.Client) error { return backup.Relocate(ctx, lake, c) })
+		err = f.shards.Follow(ctx, log, func(ctx context.Context, c *client.Client) error { return backup.Relocate(ctx, lake, c, log) })
 	}
 	return err
 }

@@ -194,6 +194,8 @@ func TestCopies(t *testing.T) {
 	must(t, os.RemoveAll(s.dir))
 	t.Run("torn", s.torn)
 	t.Run("damaged", s.damaged)
+	t.Run("mended", s.mended)
+	t.Run("with a flipped bit in recent rows", s.flipped)
 	t.Run("of a REST catalog", s.ofACatalog)
 	t.Run("interrupted adoption", s.interrupted)
 	_, err := os.Stat(s.dir)
@@ -236,10 +238,9 @@ func (s *site) besideTheOriginal(t *testing.T) {
 func (s *site) torn(t *testing.T) {
 	newest := fmt.Sprintf("exchange/terms/metadata/v%s.metadata.json", s.late["exchange/terms/metadata/version-hint.text"])
 	for name, files := range map[string]tree{
-		"data before metadata":  s.late.with("/data/", s.early),
-		"manifests are missing": s.late.with(".avro", s.early),
-		"one table is older":    s.late.with("/order_events/", s.early),
-		"half a version":        s.late.with(newest, tree{newest: s.late[newest][:99]}),
+		"data before metadata": s.late.with("/data/", s.early),
+		"one table is older":   s.late.with("/order_events/", s.early),
+		"half a version":       s.late.with(newest, tree{newest: s.late[newest][:99]}),
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := files.write(t)
@@ -261,6 +262,59 @@ func (s *site) torn(t *testing.T) {
 			t.Errorf("restore %s: %v\n%s", consent, err, out)
 		}
 	}
+}
+
+// The data files are whole, so no command may give up a record.
+func (s *site) mended(t *testing.T) {
+	files := s.late.with(".avro", s.early)
+	for _, mend := range []func(dir string) error{
+		func(dir string) error {
+			_, err := run(t, "adopt", dir, "--allow-torn")
+			return err
+		},
+		func(dir string) error {
+			l, err := open(t, dir).Repairable(t.Context())
+			must(t, err, export.New(export.Config{Lake: l}).Scrub(t.Context()))
+			r, err := run(t, "verify", dir)
+			if !r.Copy {
+				t.Error("the scrub has adopted the copy")
+			}
+			return err
+		},
+	} {
+		dir := files.write(t)
+		_, verifyErr := run(t, "verify", dir)
+		_, restoreErr := restoreFrom(t, dir, s.shardsFlag, "--allow-torn")
+		for _, err := range []error{verifyErr, restoreErr} {
+			if !strings.HasSuffix(fmt.Sprint(err), "exporter --scrub --lake '"+dir+"'") {
+				t.Errorf("the advice is: %v", err)
+			}
+		}
+		if !maps.Equal(readTree(t, dir), files) {
+			t.Error("a reader has changed the copy")
+		}
+		must(t, mend(dir))
+		s.holds(t, dir, s.lateEnd)
+	}
+}
+
+func (s *site) flipped(t *testing.T) {
+	files := maps.Clone(s.late)
+	for name, content := range s.late {
+		if s.early[name] == "" && strings.Contains(name, "/order_events/data/") {
+			files[name] = "!" + content[1:]
+		}
+	}
+	dir := files.write(t)
+	l, err := open(t, dir).Repairable(t.Context())
+	must(t, err)
+	if err := export.New(export.Config{Lake: l}).Scrub(t.Context()); !strings.Contains(fmt.Sprint(err), dir+"/exchange/order_events/data/") {
+		t.Errorf("the scrub says: %v", err)
+	}
+	if _, err := run(t, "adopt", dir); !strings.HasSuffix(fmt.Sprint(err), "countinghouse lake adopt --allow-torn --lake '"+dir+"'") {
+		t.Errorf("the advice is: %v", err)
+	}
+	s.goesOn(t, dir, s.earlyEnd)
 }
 
 func restoreFrom(t *testing.T, dir string, args ...string) (string, error) {

@@ -48,10 +48,10 @@ func Command() *cobra.Command {
 	}), (&flags{adopt: true}).bind(&cobra.Command{
 		Use:   "adopt --lake DIR|URL [--shards FILE]",
 		Short: "Make a copy of a lake the live lake",
-		Long: "Verifies a copy, and rewrites its metadata so that an exporter can continue it where it is now. The original is not\n" +
-			"touched. Stop whatever writes to the copy first. If the shards still exist, name them: a copy that lacks records\n" +
-			"which they have trimmed is then refused, and any other lake that is adopted becomes their backup: the only one that\n" +
-			"holds or releases trims. After an interruption, run it again.",
+		Long: "Verifies a copy, mends what it can, and rewrites its metadata so that an exporter can continue it where it is now. The\n" +
+			"original is not touched. Stop whatever writes to the copy first. If the shards still exist, name them: a copy that\n" +
+			"lacks records which they have trimmed is then refused, and any other lake that is adopted becomes their backup: the\n" +
+			"only one that holds or releases trims. After an interruption, run it again.",
 		Example: "  countinghouse lake adopt --lake s3://second-site/exchange",
 	}))
 	return cmd
@@ -96,28 +96,27 @@ func (f *flags) reach(ctx context.Context, p *output.Printer, log *slog.Logger, 
 		return err
 	}
 	if !f.shards.Given() {
-		return f.examine(ctx, p, lake, nil, show)
+		return f.examine(ctx, p, lake, nil, log, show)
 	}
-	return f.shards.Follow(ctx, log, func(ctx context.Context, c *client.Client) error { return f.examine(ctx, p, lake, c, show) })
+	return f.shards.Follow(ctx, log, func(ctx context.Context, c *client.Client) error { return f.examine(ctx, p, lake, c, log, show) })
 }
 
-func (f *flags) examine(ctx context.Context, p *output.Printer, lake *warehouse.Lake, c *client.Client, show func(*report) error) error {
-	p.Progress("looking for the files of the tables")
-	s, err := lake.Survey(ctx)
-	if err != nil {
-		return err
+func (f *flags) examine(ctx context.Context, p *output.Printer, lake *warehouse.Lake, c *client.Client, log *slog.Logger, show func(*report) error) (err error) {
+	var v verified
+	if f.adopt {
+		v, err = verifyMended(ctx, p, lake, c, log)
+	} else {
+		v, err = verifyWhole(ctx, p, lake, c)
 	}
-	if s.Torn != nil && !f.allowTorn {
-		return fmt.Errorf("%w: %w: it has all files up to record %d of %d: copy it again, or accept that with --allow-torn", errTorn, s.Torn, s.Through, s.Claimed)
-	}
-	r, err := verify(ctx, s.Lake(), c, func(done, all uint64) {
-		p.Progress("%s of %s records are verified", output.Count(done), output.Count(all))
-	})
 	if errors.Is(err, readback.ErrEmpty) {
 		return fmt.Errorf("%w: --lake: %w", program.ErrUsage, err)
 	}
 	if err != nil {
-		return err
+		return withLastResort(err, lake)
+	}
+	s, r := v.Survey, v.report
+	if s.Torn != nil && !f.allowTorn {
+		return refuseTorn(ctx, lake, s)
 	}
 	if !f.adopt { // the records are whole, and an adoption must not wait for more
 		if err := r.checkDerived(ctx, s.Lake(), p); err != nil {

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"fmt"
+	"log/slog"
 
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -10,7 +11,18 @@ import (
 
 // Relocate verifies a lake that has moved together with its shards, and makes it live where it is. It drops the end of a torn
 // copy, but only records that the shards have.
-func Relocate(ctx context.Context, lake *warehouse.Lake, c *client.Client) error {
+func Relocate(ctx context.Context, lake *warehouse.Lake, c *client.Client, log *slog.Logger) error {
+	err := relocate(ctx, lake, c)
+	if !isDamage(err) {
+		return err
+	}
+	if err := salvage(ctx, lake, c, log); err != nil {
+		return err
+	}
+	return relocate(ctx, lake, c)
+}
+
+func relocate(ctx context.Context, lake *warehouse.Lake, c *client.Client) error {
 	s, err := lake.Survey(ctx)
 	if err != nil {
 		return err

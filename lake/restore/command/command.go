@@ -49,7 +49,7 @@ func New() *cobra.Command {
 		Example: "  countinghouse restore --from /data/lake --data-dir /data/restored\n" +
 			"  countinghouse restore --from s3://lakes/exchange --shards shards.yaml --at 2026-12-14T10:30:00Z",
 		Args: program.FlagsOnly,
-		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return withEarlierPoint(f.run(cmd)) },
 	}
 	f.shards.Bind(cmd)
 	f.log.Bind(cmd.Flags())
@@ -111,7 +111,7 @@ func (f *flags) run(cmd *cobra.Command) (err error) {
 			return err
 		}
 	}
-	torn, err := f.checkTorn(ctx, lake.TornCopy(), contents, stop)
+	torn, err := f.checkTorn(ctx, lake, contents, stop)
 	if err != nil {
 		return err
 	}
@@ -142,9 +142,18 @@ func (f *flags) run(cmd *cobra.Command) (err error) {
 	})
 }
 
+// withEarlierPoint adds to the error of a damaged data file how to restore the records before it.
+func withEarlierPoint(err error) error {
+	if d, is := errors.AsType[*readback.DamagedError](err); is && d.Before > 0 {
+		return fmt.Errorf("%w, or restore what is whole, with --at %d", err, d.Before)
+	}
+	return err
+}
+
 // checkTorn refuses a torn copy, unless the user accepts the loss or asks for a point before it. It returns what the summary
-// says of the tear. s is nil if there is none.
-func (f *flags) checkTorn(ctx context.Context, s *warehouse.Survey, contents *readback.Contents, stop readback.Stop) (string, error) {
+// says of the tear. No loss is accepted that a repair would avoid.
+func (f *flags) checkTorn(ctx context.Context, lake *warehouse.Lake, contents *readback.Contents, stop readback.Stop) (string, error) {
+	s := lake.TornCopy()
 	if s == nil {
 		return "", nil
 	}
@@ -157,7 +166,17 @@ func (f *flags) checkTorn(ctx context.Context, s *warehouse.Survey, contents *re
 		torn += fmt.Sprintf(", at least %d", s.Claimed-end.GlobalSeq)
 	}
 	// Cut has refused a number beyond the end.
-	if f.allowTorn || f.at.GlobalSeq != 0 || stop.GlobalSeq != 0 {
+	if f.at.GlobalSeq != 0 || stop.GlobalSeq != 0 {
+		return torn, nil
+	}
+	canMend, err := lake.CanMend(ctx)
+	if err != nil {
+		return "", err
+	}
+	if canMend && s.Through < s.Claimed {
+		return "", fmt.Errorf("%s: it can mend itself: %s", torn, lake.Command("exporter --scrub --lake"))
+	}
+	if f.allowTorn {
 		return torn, nil
 	}
 	return "", fmt.Errorf("%s: copy it again, or accept that with --allow-torn or --at %d (on Kubernetes, spec.restore.at)", torn, end.GlobalSeq)
