@@ -4,8 +4,14 @@ package up
 // its findings in the lake, where each status reads them.
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"hash/fnv"
+	"io/fs"
+	"os"
+	"path"
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
@@ -21,16 +27,59 @@ const (
 	scrubRestMin, scrubRestMax = time.Minute, 24 * time.Hour
 	// scrubPoll is how often up looks for lakes that are due.
 	scrubPoll = 10 * time.Second
+	// The files of a resting lake are listed again after listPausePerFile for each, and at least every listPauseMax.
+	listPausePerFile, listPauseMax = 100 * time.Millisecond, 10 * time.Minute
 )
+
+// watch says when to scrub an ended lake. Nothing writes to such a lake, so any change of its files ends its rest.
+type watch struct {
+	due, listAt time.Time
+	listing     uint64
+}
+
+func (w *watch) isDue(lake string, now time.Time) bool {
+	if now.Before(w.listAt) {
+		return !now.Before(w.due)
+	}
+	listing, dataFiles := hashOfFiles(lake)
+	if listing != w.listing {
+		w.due = now
+	}
+	w.listing, w.listAt = listing, now.Add(min(time.Duration(dataFiles)*listPausePerFile, listPauseMax))
+	return !now.Before(w.due)
+}
+
+// hashOfFiles hashes the names, sizes and times of a lake's files. One that cannot be examined counts as missing.
+func hashOfFiles(lake string) (hash uint64, dataFiles int) {
+	sum := fnv.New64a()
+	_ = fs.WalkDir(os.DirFS(lake), ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() || name == lakehead.ScrubName {
+			return nil
+		}
+		if info, err := d.Info(); err == nil {
+			fmt.Fprintln(sum, name, info.Size(), info.ModTime().UnixNano())
+		}
+		if path.Ext(name) == ".parquet" {
+			dataFiles++
+		}
+		return nil
+	})
+	return sum.Sum64(), dataFiles
+}
 
 // keepEndedWhole scrubs and mends the lakes of the directory's ended clusters, from when begin is closed until ctx ends.
 func (u *up) keepEndedWhole(ctx context.Context, begin <-chan struct{}) {
 	<-begin
-	due := make(map[string]time.Time) // by lake
+	watches := make(map[string]*watch) // by lake
 	for ; ctx.Err() == nil; sleep.Together(ctx, scrubPoll) {
 		listed, _ := u.loadFile() // the overview reports the error
 		for _, c := range listed {
-			if !u.isScrubbed(c) || time.Now().Before(due[c.Lake]) {
+			if !u.isScrubbed(c) {
+				continue
+			}
+			w := cmp.Or(watches[c.Lake], new(watch))
+			watches[c.Lake] = w
+			if !w.isDue(c.Lake, time.Now()) {
 				continue
 			}
 			began := time.Now()
@@ -41,7 +90,7 @@ func (u *up) keepEndedWhole(ctx context.Context, begin <-chan struct{}) {
 			if err != nil {
 				u.Log.Error("the lake of an ended cluster has failed its scrub", "cluster", c.Name, "error", err)
 			}
-			due[c.Lake] = time.Now().Add(min(max(scrubRestFactor*time.Since(began), scrubRestMin), scrubRestMax))
+			w.due = time.Now().Add(min(max(scrubRestFactor*time.Since(began), scrubRestMin), scrubRestMax))
 		}
 	}
 }
