@@ -7,12 +7,15 @@ import (
 	"net"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
 )
 
-// Only returns a listener that hangs up on every other user. It is for a server without keys, which has nothing to ask them.
+// Only returns a listener that turns away every other user. It is for a server without keys, which has nothing to ask them.
 func (u Users) Only(l net.Listener, log *slog.Logger) net.Listener {
-	return &onlyListener{Listener: l, users: u, log: log, warnings: rate.Sometimes{Interval: 10 * time.Second}}
+	only := &onlyListener{Listener: l, users: u, log: log, warnings: rate.Sometimes{Interval: 10 * time.Second}}
+	only.refusing.SetLimit(refusalsMax)
+	return only
 }
 
 type onlyListener struct {
@@ -20,6 +23,7 @@ type onlyListener struct {
 	users    Users
 	log      *slog.Logger
 	warnings rate.Sometimes
+	refusing errgroup.Group
 }
 
 // Accept implements net.Listener.
@@ -37,15 +41,25 @@ func (l *onlyListener) Accept() (net.Conn, error) {
 	}
 }
 
-// turnAway gives the reason in HTTP/1, which a browser or curl shows. That does not block, because the socket's buffer is empty.
+// turnAway gives the reason, and does not block.
 func (l *onlyListener) turnAway(conn net.Conn, refusal error) {
-	defer conn.Close()
 	if errors.Is(refusal, errGone) { // such as a probe of the port
+		_ = conn.Close()
 		return
 	}
-	reason := fmt.Sprintf("%v: its owner can let you in with --%s\n", refusal, Flag)
-	fmt.Fprintf(conn, "HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Type: text/plain\r\nContent-Length: %d\r\n\r\n%s", len(reason), reason)
 	l.warnings.Do(func() {
 		l.log.Warn("a connection is refused: to let its user in, give --"+Flag, "address", l.Addr().String(), "reason", refusal)
 	})
+	reason := fmt.Sprintf("%v: its owner can let you in with --%s", refusal, Flag)
+	if errors.Is(refusal, ErrUnknown) { // it may be the owner, whose client tries again after a broken connection
+		refuseAtOnce(conn, reason)
+		return
+	}
+	isAnswered := l.refusing.TryGo(func() error {
+		refuse(conn, reason)
+		return nil
+	})
+	if !isAnswered {
+		refuseAtOnce(conn, reason)
+	}
 }
