@@ -49,9 +49,6 @@ type Writer struct {
 // entries, and ErrConflict if not. It finds a recent transaction in Dir, and waits for storage only for an older one.
 //
 // An entry that lists its instrument waits for that instrument's shard, for up to 30 seconds.
-//
-// An entry that a storage node of an earlier release cannot take is refused with ErrInvalid. Before its first entry that needs a recent
-// release, such as one with a Quantity or Fields, a writer asks the nodes. That takes 2 seconds if one is down.
 func (w *Writer) Publish(sequence uint64, entries ...Entry) error {
 	return w.inner.Publish(sequence, writer.Entries{Len: len(entries), Stage: entryList(entries).stage})
 }

@@ -35,7 +35,7 @@ func (c *Config) checkClock(ctx context.Context, shards *client.Client) error {
 		for _, m := range shard.Members {
 			asking.Go(func() {
 				st, err := shards.BriefStatus(ctx, shard.Name, m.ID)
-				if err != nil || st.ClockUnixNanos == 0 { // a node of an earlier release tells no time
+				if err != nil {
 					return
 				}
 				lead := time.Duration(now - st.ClockUnixNanos)

@@ -12,7 +12,6 @@ import (
 	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal"
 	"github.com/countinghouse/countinghouse/internal/recovery/succession"
-	"github.com/countinghouse/countinghouse/internal/shards/census"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/record"
@@ -22,7 +21,6 @@ import (
 // Writer of package countinghouse, which does. Its errors and its log speak of a writer, not of an exchange.
 type Foreign struct {
 	*Recorder
-	levels        *census.Levels
 	isJournalFull atomic.Bool
 }
 
@@ -54,9 +52,8 @@ func OpenForeign(ctx context.Context, config Config, accept func(first *record.A
 	if err := r.startForeign(ctx, Takeover{from.mirror, from.spare}); err != nil {
 		return nil, errors.Join(fmt.Errorf("cluster %s: %w", config.Shards.Cluster, journal.ForWriter(err, config.OutboxDir)), r.Release())
 	}
-	f := &Foreign{Recorder: r, levels: census.NewLevels(c)}
+	f := &Foreign{Recorder: r}
 	r.Go(func() { r.KeepJournal(f.isJournalFull.Swap, nil) })
-	r.Go(func() { f.levels.Watch(r.alive) })
 	r.Go(func() { wallclock.Watch(r.alive, config.Log) })
 	return f, nil
 }
@@ -115,9 +112,6 @@ func (f *Foreign) Admit(instruments []record.Symbol) error {
 func (f *Foreign) Checkpoint(globalSeq uint64, lastSeqs map[record.Symbol]uint64) {
 	f.writer.NoteCheckpoint(succession.Head{GlobalSeq: globalSeq, Time: time.Now().UnixNano()}, lastSeqs)
 }
-
-// Levels returns what the members have said of their feature levels.
-func (f *Foreign) Levels() *census.Levels { return f.levels }
 
 // WaitDurable blocks until all records that are published now are durable.
 func (f *Foreign) WaitDurable(ctx context.Context) error {

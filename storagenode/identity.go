@@ -3,7 +3,6 @@ package storagenode
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -61,13 +60,10 @@ func (g identityGuard) check(ctx context.Context, method string) (recheck func()
 	return recheck, g.checkTimeline(md)
 }
 
-// metadataGeneration is the key under which clients of release 715613b send the timeline.
-const metadataGeneration = "countinghouse-generation"
-
 // checkTimeline refuses callers that know a later timeline of the shard: a recovery
 // has abandoned this member.
 func (g identityGuard) checkTimeline(md metadata.MD) error {
-	for _, v := range slices.Concat(md.Get(transport.MetadataTimeline), md.Get(metadataGeneration)) {
+	for _, v := range md.Get(transport.MetadataTimeline) {
 		theirs, err := strconv.ParseUint(v, 10, 64)
 		if err != nil {
 			return rpcerr.New(storagepb.Code_CODE_INVALID, "metadata %q: %q is not a number", transport.MetadataTimeline, v)

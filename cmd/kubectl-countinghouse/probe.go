@@ -41,13 +41,12 @@ func (s *session) probe(ctx context.Context, kind serverKind, pod *corev1.Pod) s
 		r.Problem = err.Error()
 		return r
 	}
+	if kind.state == nil {
+		return r
+	}
 	metrics, err := s.get(ctx, pod.Name, port, "/metrics")
 	if err != nil {
 		r.Problem = err.Error()
-		return r
-	}
-	if kind.container == sqlContainer {
-		r.Problem = s.sqlProblem(ctx, pod, gauges(metrics))
 		return r
 	}
 	r.Role, r.Problem = kind.state(gauges(metrics))

@@ -22,14 +22,14 @@ type serverKind struct {
 	container string
 	port      string // name of the port with its probes and metrics
 	ready     string // path of the probe
-	// state judges the metrics of a server that is ready. An SQL server has sqlProblem instead.
+	// state judges the metrics of a server that is ready. It is nil for an SQL server, whose probe runs a query.
 	state func(gauges map[string]float64) (role, problem string)
 }
 
 var serverKinds = []serverKind{
 	{resource.ComponentWriter, resource.ComponentWriter, "metrics", "/readyz", writerState},
 	{"history", "exporter", "metrics", "/readyz", exporterState},
-	{"history", sqlContainer, "sql-metrics", "/readyz?service=clusters", nil},
+	{"history", "sql", "sql-metrics", "/readyz?service=clusters", nil},
 	{"feed", "feed", "metrics", "/readyz", feedState},
 }
 

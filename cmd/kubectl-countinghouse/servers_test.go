@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5/pgproto3"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -81,9 +80,6 @@ func TestStatusCoversTheServers(t *testing.T) {
 		{"exporter h cannot export", false, func(w *world) {
 			w.answers(serverPod("h", "history"), http.StatusOK, "countinghouse_exporter_failing 1")
 		}},
-		{"sql old - - healthy", true, oldSQLServer(&pgproto3.CommandComplete{})},
-		{"sql old fails queries: Ambiguous reference", false, oldSQLServer(&pgproto3.ErrorResponse{Message: "Ambiguous reference"})},
-		{"could not be sent a query", false, func(w *world) { w.answers(serverPod("old", "history"), http.StatusOK, "") }},
 		{"feed f cannot read spot:", false, func(w *world) {
 			w.answers(serverPod("f", "feed"), http.StatusOK, `countinghouse_feed_cluster_up{name="futures"} 1
 countinghouse_feed_cluster_up{name="spot"} 0`)

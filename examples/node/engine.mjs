@@ -43,7 +43,6 @@ function dropDurable({ durableSequence }) {
 
 async function publishTheRest() {
   const stored = await call('publish', { after: '0', durable: true })
-  if (!stored.takes.includes('quantity')) throw new Error('the sidecar takes no quantities: upgrade it')
   console.log('continuing after', stored.sequence)
   let after = BigInt(stored.sequence)
   for (; after < BigInt(last); after++) {

@@ -21,7 +21,7 @@ const (
 	controlName     = "control"
 	controlMagic    = "CHOUTBX1"
 	formatVersion   = 1
-	asSentVersion   = 2 // of the control file; see Writer.AnnounceAsSent
+	controlVersion  = 2 // version 1 has the same layout, and no records of a type after 25
 	headerBytes     = 256
 	headerCopyB     = 512
 	publishedOffset = 1024
@@ -37,16 +37,12 @@ type header struct {
 	base           uint64
 	bootID         string
 	cluster        string
-	hasAsSent      bool
 }
 
 func (h *header) encode() []byte {
 	b := make([]byte, headerBytes)
 	copy(b, controlMagic)
-	binary.LittleEndian.PutUint32(b[8:], formatVersion)
-	if h.hasAsSent {
-		binary.LittleEndian.PutUint32(b[8:], asSentVersion)
-	}
+	binary.LittleEndian.PutUint32(b[8:], controlVersion)
 	binary.LittleEndian.PutUint32(b[12:], uint32(h.segmentRecords))
 	binary.LittleEndian.PutUint64(b[16:], h.generation)
 	binary.LittleEndian.PutUint64(b[24:], h.openCount)
@@ -64,8 +60,8 @@ func decodeHeader(b []byte) (header, error) {
 	if binary.LittleEndian.Uint32(b[252:]) != crc32.Checksum(b[:252], record.Castagnoli) {
 		return header{}, errors.New("checksum differs")
 	}
-	if v := binary.LittleEndian.Uint32(b[8:]); v > asSentVersion {
-		return header{}, fmt.Errorf("%w %d (this build reads version %d)", ErrVersion, v, asSentVersion)
+	if v := binary.LittleEndian.Uint32(b[8:]); v > controlVersion {
+		return header{}, fmt.Errorf("%w %d (this build reads version %d)", ErrVersion, v, controlVersion)
 	}
 	h := header{
 		segmentRecords: uint64(binary.LittleEndian.Uint32(b[12:])),
@@ -74,7 +70,6 @@ func decodeHeader(b []byte) (header, error) {
 		base:           binary.LittleEndian.Uint64(b[32:]),
 		bootID:         unpad(b[40 : 40+bootIDBytes]),
 		cluster:        unpad(b[80 : 80+clusterBytes]),
-		hasAsSent:      binary.LittleEndian.Uint32(b[8:]) >= asSentVersion,
 	}
 	return h, checkSegmentRecords(h.segmentRecords)
 }

@@ -41,7 +41,7 @@
 //
 //	offset size  field
 //	     0    8  magic "CHOUTBX1"
-//	     8    4  version: 1, or 2 after Writer.AnnounceAsSent
+//	     8    4  version: 2; 1 is read too
 //	    12    4  records per segment
 //	    16    8  generation of this copy, from 1
 //	    24    8  open count: how many times a writer opened the outbox

@@ -39,7 +39,6 @@ type Writer struct {
 	dir          string
 	options      Options
 	control      *control
-	hasAnnounced bool // see AnnounceAsSent
 	preallocator *preallocator
 	lock         *os.File
 	report       RecoveryReport
@@ -281,22 +280,6 @@ func (w *Writer) sealEarlier() (n int) {
 
 // Published returns the global sequence number of the last published record.
 func (w *Writer) Published() uint64 { return w.published.Load() }
-
-// AnnounceAsSent must precede the commit of a record with a type after 25. After a crash of the machine, v0.7 would cut off such a record as torn.
-// So the control file gets a version at which v0.7 stops. Only the outbox's first call waits for the disk.
-func (w *Writer) AnnounceAsSent() error {
-	if w.hasAnnounced || w.control.header.hasAsSent {
-		return nil
-	}
-	h := w.control.header // a copy, because other goroutines read it
-	h.generation, h.hasAsSent = h.generation+1, true
-	if err := w.control.putHeader(&h); err != nil {
-		return err
-	}
-	err := w.control.sync()
-	w.hasAnnounced = err == nil
-	return err
-}
 
 // OpenCount returns how many times the outbox was opened, including this time. It is higher than at any earlier Open,
 // even after a machine crash.

@@ -159,21 +159,18 @@ func TestAnInOrderBatchStopsInItsMiddle(t *testing.T) {
 }
 
 func TestABatchIsRelayedInOrder(t *testing.T) {
-	for _, singly := range []bool{false, true} {
-		p := startRelayed(t, Options{})
-		p.singly.Store(singly)
-		s := p.near.batches(t)
-		_ = s.Send(buys(50, func(id uint64, r *pb.SubmitRequest) { r.ClientOrderId = id }))
-		p.hold(50)()
-		got, err := receiveAnswers(s, 50)
-		for i, a := range got {
-			if id := uint64(i + 1); a.RequestId != id || a.Response.ClientOrderId != id || a.Response.State != resting || i > 0 && a.Response.GlobalSeq <= got[i-1].Response.GlobalSeq {
-				t.Fatalf("answer %d: %v", id, a)
-			}
+	p := startRelayed(t, Options{})
+	s := p.near.batches(t)
+	_ = s.Send(buys(50, func(id uint64, r *pb.SubmitRequest) { r.ClientOrderId = id }))
+	p.hold(50)()
+	got, err := receiveAnswers(s, 50)
+	for i, a := range got {
+		if id := uint64(i + 1); a.RequestId != id || a.Response.ClientOrderId != id || a.Response.State != resting || i > 0 && a.Response.GlobalSeq <= got[i-1].Response.GlobalSeq {
+			t.Fatalf("answer %d: %v", id, a)
 		}
-		if err != nil || p.calls.Load() != 0 || p.streams.Load() != 1 {
-			t.Errorf("%d single calls, %d streams: %v", p.calls.Load(), p.streams.Load(), err)
-		}
+	}
+	if err != nil || p.calls.Load() != 0 || p.streams.Load() != 1 {
+		t.Errorf("%d single calls, %d streams: %v", p.calls.Load(), p.streams.Load(), err)
 	}
 }
 

@@ -6,9 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -19,7 +17,7 @@ import (
 const (
 	// relayIdleMax is how long a relay stays open without requests.
 	relayIdleMax = 30 * time.Second
-	// relayRetryPause is how long no relay is opened after a partner of an earlier release has refused one.
+	// relayRetryPause is how long no relay is opened after the partner has refused one.
 	relayRetryPause = time.Second
 	// sharedBytesMax bounds a request on a shared relay. A request that the partner finds too large would end the relay.
 	sharedBytesMax = 512
@@ -29,8 +27,7 @@ const (
 // a session with pb.InOrderKey, so the partner executes a prefix of the requests. When the partner stops accepting
 // them, the relay halts and returns the rest. A request that may have been executed is never returned.
 //
-// A relay begins with an empty request. Earlier releases reject that, and get no relay: they may end a session without
-// answering a request that they have executed.
+// A relay begins with an empty request, whose answer shows that the partner has taken the stream.
 type relay struct {
 	server *Server
 	close  context.CancelFunc
@@ -144,10 +141,7 @@ func (l *relay) open(ctx context.Context) error {
 	defer done()
 	go l.server.cancelOnTakeover(opening, l.close)
 	defer time.AfterFunc(forwardWaitMax, l.close).Stop()
-	stream, err := l.begin(ctx, false)
-	if status.Code(err) == codes.Unimplemented {
-		stream, err = l.begin(ctx, true)
-	}
+	stream, err := l.begin(ctx)
 	if err != nil {
 		return err
 	}
@@ -156,8 +150,8 @@ func (l *relay) open(ctx context.Context) error {
 	return nil
 }
 
-func (l *relay) begin(ctx context.Context, singly bool) (*batch.Stream, error) {
-	stream, err := batch.Open(ctx, l.server.options.Partner, singly)
+func (l *relay) begin(ctx context.Context) (*batch.Stream, error) {
+	stream, err := batch.Open(ctx, l.server.options.Partner)
 	if err != nil {
 		return nil, err
 	}

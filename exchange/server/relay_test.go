@@ -30,8 +30,6 @@ type cable struct {
 	held           chan func()
 	called         chan struct{}                      // closed by the first single call
 	cut            atomic.Pointer[context.CancelFunc] // breaks the newest relay
-	singly         atomic.Bool                        // the partner takes no batches
-	old            atomic.Bool                        // the partner rejects an empty request, as earlier releases do
 	calls, streams atomic.Int64
 }
 
@@ -43,41 +41,25 @@ func (w *cable) Invoke(ctx context.Context, method string, in, out any, options 
 }
 
 func (w *cable) NewStream(ctx context.Context, d *grpc.StreamDesc, method string, options ...grpc.CallOption) (grpc.ClientStream, error) {
-	isBatches := method == pb.BatchEntry_Batches_FullMethodName
-	if isBatches && w.singly.Load() {
-		return w.ClientConnInterface.NewStream(ctx, d, method+"Unknown", options...)
-	}
 	w.streams.Add(1)
-	if w.old.Load() {
-		ctx = metadata.NewOutgoingContext(ctx, nil)
-	}
 	ctx, cancel := context.WithCancel(ctx)
 	w.cut.Store(&cancel)
 	stream, err := w.ClientConnInterface.NewStream(ctx, d, method, options...)
-	return heldStream{stream, w, isBatches}, err
+	return heldStream{stream, w}, err
 }
 
 type heldStream struct {
 	grpc.ClientStream
-	w         *cable
-	isBatches bool
+	w *cable
 }
 
 func (s heldStream) SendMsg(m any) error {
-	sent := &pb.SessionBatch{Requests: []*pb.SessionRequest{{}}}
-	encoded, into := m.(proto.Message).ProtoReflect().GetUnknown(), proto.Message(sent.Requests[0])
-	if s.isBatches {
-		into = sent
-	}
-	if err := proto.Unmarshal(encoded, into); err != nil || sent.Requests[0].Request == nil {
+	sent := new(pb.SessionBatch)
+	if err := proto.Unmarshal(m.(proto.Message).ProtoReflect().GetUnknown(), sent); err != nil || sent.Requests[0].Request == nil {
 		return errors.Join(err, s.ClientStream.SendMsg(m))
 	}
 	for _, r := range sent.Requests {
-		if s.isBatches {
-			s.w.held <- func() { s.ClientStream.SendMsg(&pb.SessionBatch{Requests: []*pb.SessionRequest{r}}) }
-		} else {
-			s.w.held <- func() { s.ClientStream.SendMsg(r) }
-		}
+		s.w.held <- func() { s.ClientStream.SendMsg(&pb.SessionBatch{Requests: []*pb.SessionRequest{r}}) }
 	}
 	return nil
 }
@@ -296,18 +278,13 @@ func TestSingleCallsShareARelayThatOutlastsAnOverdueOne(t *testing.T) {
 }
 
 func TestWithoutARelayRequestsAreForwardedOneByOne(t *testing.T) {
-	for name, streamsMax := range map[string]int{"an earlier release": 0, "no stream to spare": 1} {
-		t.Run(name, func(t *testing.T) {
-			p := startRelayed(t, Options{ConnectionStreamsMax: streamsMax})
-			p.old.Store(streamsMax == 0)
-			p.near.submit(t, buy())
-			s := p.session(t)
-			sendBuys(s, 1, 5, false)
-			s.CloseSend()
-			expectRun(t, s, 1, 5)
-			p.expectResting(t, 0, 6)
-		})
-	}
+	p := startRelayed(t, Options{ConnectionStreamsMax: 1})
+	p.near.submit(t, buy())
+	s := p.session(t)
+	sendBuys(s, 1, 5, false)
+	s.CloseSend()
+	expectRun(t, s, 1, 5)
+	p.expectResting(t, 0, 6)
 }
 
 func TestAnExchangeWithoutALeaseIsNotActive(t *testing.T) {

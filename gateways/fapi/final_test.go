@@ -1,14 +1,11 @@
 package fapi
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
-
-	"google.golang.org/grpc"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
@@ -104,28 +101,6 @@ func TestAnOrderThatIsNotFinalCanBeCancelled(t *testing.T) {
 		live, err := f.entry.LiveOrders(t.Context(), &pb.LiveOrdersRequest{Account: 1})
 		return err == nil && len(live.Orders) == 0
 	})
-}
-
-// overloadedEntry answers cancels like an exchange of v0.5 at which too many requests wait for the journal.
-type overloadedEntry struct{ pb.OrderEntryClient }
-
-func (e overloadedEntry) Cancel(ctx context.Context, c *pb.CancelRequest, options ...grpc.CallOption) (*pb.OrderResponse, error) {
-	if c.Durable {
-		return &pb.OrderResponse{RejectReason: "overloaded"}, nil
-	}
-	return e.OrderEntryClient.Cancel(ctx, c, options...)
-}
-
-func TestAnOverloadedOlderExchangeStillCancels(t *testing.T) {
-	f := start(t)
-	f.submit(1, pb.Side_SIDE_BUY, "3900", 1, "a")
-	s := f.server()
-	s.entry = overloadedEntry{s.entry}
-	expect(t, s, step{(*Server).cancel, "origClientOrderId=a", "-1007"})
-	live, err := f.entry.LiveOrders(t.Context(), &pb.LiveOrdersRequest{Account: 1})
-	if err != nil || len(live.Orders) != 0 {
-		t.Errorf("after the cancel: %v, %v", live, err)
-	}
 }
 
 // After a takeover, another record can have the number of an event.

@@ -184,7 +184,7 @@ func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, c
 			id = t.idOf(client)
 		case err != nil:
 			return nil, err
-		case cmp.Or(got.Instrument, in.Name) == in.Name: // an older exchange does not say
+		case got.Instrument == in.Name:
 			id, confirmed = got.Answer.OrderId, true
 		}
 		if id == 0 {
@@ -274,13 +274,7 @@ func (s *Server) cancel(r *request) (any, error) {
 	var got *pb.OrderResponse
 	err = r.retry(func() error {
 		got, err = s.durably(r, func(ctx context.Context, durable bool) (*pb.OrderResponse, error) {
-			c := &pb.CancelRequest{Instrument: o.In.Name, Account: r.holder.Account, OrderId: o.ID, Durable: durable}
-			got, err := s.entry.Cancel(ctx, c)
-			if !durable || got.GetRejectReason() != "overloaded" {
-				return got, err
-			}
-			c.Durable = false // up to v0.5, an exchange refuses a durable cancel while too many requests wait for the journal
-			return s.entry.Cancel(ctx, c)
+			return s.entry.Cancel(ctx, &pb.CancelRequest{Instrument: o.In.Name, Account: r.holder.Account, OrderId: o.ID, Durable: durable})
 		})
 		return err
 	})

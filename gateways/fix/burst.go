@@ -4,9 +4,7 @@ import (
 	"context"
 	"time"
 
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fix/sent"
@@ -79,30 +77,27 @@ func (t *trader) sendTogether(burst []*placement) {
 	for i, p := range burst {
 		orders.Requests = append(orders.Requests, &pb.SessionRequest{RequestId: uint64(i), Request: &pb.SessionRequest_Submit{Submit: p.order}})
 	}
-	_ = stream.Send(orders)                                                            // Recv has the error
-	if err := receiveInOrder(stream, burst); status.Code(err) == codes.Unimplemented { // an earlier exchange has executed none
-		return
-	}
+	_ = stream.Send(orders) // Recv has the error
+	receiveInOrder(stream, burst)
 	for _, p := range burst {
 		p.sent = true
 	}
 }
 
 // receiveInOrder takes the answers to a burst, up to the first that leaves its order undecided.
-func receiveInOrder(stream pb.BatchEntry_BatchesClient, burst []*placement) error {
+func receiveInOrder(stream pb.BatchEntry_BatchesClient, burst []*placement) {
 	for i := 0; i < len(burst); {
 		message, err := stream.Recv()
 		if err != nil {
-			return err
+			return
 		}
 		for _, answer := range message.Answers {
 			if i == len(burst) || answer.RequestId != uint64(i) || answer.Response.Inconclusive(false) {
-				return nil
+				return
 			}
 			burst[i].got, i = answer.Response, i+1
 		}
 	}
-	return nil
 }
 
 func (p *placement) sendAlone() (*pb.OrderResponse, error) {

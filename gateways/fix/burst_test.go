@@ -91,7 +91,6 @@ func bids(ids string) (all []string) {
 type brittle struct {
 	grpc.ClientConnInterface
 	breaks         atomic.Bool
-	isEarlier      atomic.Bool // it knows no batches
 	bursts, single atomic.Int64
 }
 
@@ -103,9 +102,6 @@ func (x *brittle) Invoke(ctx context.Context, method string, in, out any, option
 }
 
 func (x *brittle) NewStream(ctx context.Context, d *grpc.StreamDesc, method string, options ...grpc.CallOption) (grpc.ClientStream, error) {
-	if method == pb.BatchEntry_Batches_FullMethodName && x.isEarlier.Load() {
-		method += "Unknown"
-	}
 	stream, err := x.ClientConnInterface.NewStream(ctx, d, method, options...)
 	if md, _ := metadata.FromOutgoingContext(ctx); len(md[pb.InOrderKey]) > 0 {
 		if x.bursts.Add(1); x.breaks.Load() {
@@ -163,16 +159,11 @@ func TestOrdersThatArriveTogetherAreExecutedOnceAndInOrder(t *testing.T) {
 	h.expect("i j k l m", "")
 	x.breaks.Store(false)
 
-	x.isEarlier.Store(true)
-	h.Write(h.frames(bids("p q p")...))
-	h.expect("p q", "p")
-	x.isEarlier.Store(false)
-
 	h.Write(h.frames(append(bids("n o"), "35=5|")...))
 	for h.next().Get(tags.MsgType) != "5" {
 	}
 	live, err := f.entry.LiveOrders(t.Context(), &pb.LiveOrdersRequest{Account: 1})
-	if !slices.EqualFunc(live.GetOrders(), strings.Fields("alone a b c torn d e f h i j k l m p q n o"), func(o *pb.LiveOrder, name string) bool {
+	if !slices.EqualFunc(live.GetOrders(), strings.Fields("alone a b c torn d e f h i j k l m n o"), func(o *pb.LiveOrder, name string) bool {
 		number, _ := clientid.Of(name)
 		return o.ClientOrderId == number
 	}) {

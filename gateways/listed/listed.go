@@ -162,7 +162,7 @@ func (l *List) update(ctx context.Context, base *Known, current bool) (*Known, e
 		case status.Code(err) == codes.Aborted:
 		case err != nil:
 			return nil, err
-		case base.version == 0 || changes.Version == 0: // an exchange of an earlier release always sends all
+		case base.version == 0:
 			return l.merge(empty, changes), nil
 		case changes.Version == base.version:
 			return base, nil

@@ -9,9 +9,6 @@ import (
 	"testing"
 
 	. "github.com/countinghouse/countinghouse"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
-	"github.com/countinghouse/countinghouse/internal/shards/census"
-	"github.com/countinghouse/countinghouse/internal/writer"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -114,25 +111,4 @@ func TestADelistedInstrumentIsNotListedByAnEvent(t *testing.T) {
 	noError(t, w.List(t.Context(), Listing{Instrument: "X"}))
 	noError(t, w.Publish(2, trade, Delisting{Instrument: "ABC"}))
 	wantError(t, w.List(t.Context(), Listing{Instrument: "ABC"}), ErrInvalid, "had a tick")
-}
-
-func TestEntriesAsSentWaitForEveryMember(t *testing.T) {
-	t.Parallel()
-	w := openWriter(t, writerOptions(t, ""))
-	members := &statedLevel{Client: writer.Inside(w).Recorder().Client()}
-	writer.Inside(w).SetLevels(census.NewLevels(members))
-	members.level.Store(uint32(feature.Packed))
-	withFields := tradeOf(1)
-	withFields.Fields = tier
-	for _, entry := range slices.Concat(asSent("ABC"), []Entry{withFields, TradingState{Instrument: "NEW"}}) {
-		wantError(t, w.Publish(1, entry), ErrInvalid, "newer than v0.7")
-	}
-	for _, p := range []Pair{{Instrument: "NEW"}, {Instrument: "ABC", Fields: tier}} {
-		wantError(t, w.ListPairs(t.Context(), p), ErrInvalid, "newer than v0.7")
-	}
-	stop := Order{Instrument: "ABC", ID: 1, Side: Buy, Price: dec("1"), Volume: 2, Trigger: Rise, TriggerPrice: dec("2"), Display: 1}
-	noError(t, w.Publish(1, stop, Triggered(stop), TradingState{Instrument: "ABC", Halted: true})) // v0.7 has their records
-
-	members.level.Store(uint32(feature.AsSent))
-	noError(t, w.Publish(2, asSent("NEW")...))
 }

@@ -55,7 +55,6 @@ type Encoder struct {
 	slots   []record.Record // the staged records, without numbers and times, and then zeros
 	staged  []*stream       // of each staged record
 	ended   int             // staged records at the last EndEntry
-	types   uint64          // a bit for the type of each staged record
 	planned int             // the transaction's records as far as they are known; slots has room for them and a mark
 	turn    uint64          // counts the transactions
 	fault   error           // the first one in the transaction
@@ -65,9 +64,7 @@ type Encoder struct {
 	inAccounts bool // it has a record in the account stream
 	hasAssets  bool // some transaction had an AssetEntry, a rejection or an other event there
 
-	packs         bool // texts go into packer, and not into notes; see packing.go
-	packer        record.Packer
-	hasNotedTexts bool // some transaction had texts while packs was false
+	packer record.Packer
 }
 
 // begin starts a transaction of n entries and perhaps a mark. It stages them in the outbox's upcoming slots if they fit,
@@ -77,7 +74,7 @@ func (e *Encoder) begin(upcoming []record.Record, n int) {
 		upcoming = make([]record.Record, n+1)
 	}
 	e.slots, e.staged, e.planned, e.turn, e.fault = upcoming, e.staged[:0], n, e.turn+1, nil
-	e.ended, e.types, e.inAccounts = 0, 0, false
+	e.ended, e.inAccounts = 0, false
 	if e.recalled != nil {
 		e.recalled, e.unlisted, e.current = nil, nil, nil
 	}
@@ -107,7 +104,6 @@ func (e *Encoder) refuse(format string, args ...any) {
 func (e *Encoder) stage(s *stream, t record.Type) *record.Record {
 	r := &e.slots[len(e.staged)]
 	r.Begin(t)
-	e.types |= 1 << t
 	r.Instrument = s.symbol
 	e.staged = append(e.staged, s)
 	return r

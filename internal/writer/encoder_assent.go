@@ -199,7 +199,7 @@ func (e Stager[D]) Rejection(j *Rejection[D]) {
 		Quantity: e.number("Quantity", Decimal(j.Quantity)), Lot: e.streams[j.Instrument].statedLot(),
 	})
 	e.stageTagged(record.TopicRequest, "Request", j.Request)
-	e.stageText(event, record.TopicCause, "Cause", j.Cause)
+	e.stageText(record.TopicCause, "Cause", j.Cause)
 	e.finishInAccounts(event, j.Instrument, j.OrderText, j.AccountText, j.Data, j.Fields)
 }
 
@@ -222,9 +222,9 @@ func (e Stager[D]) Other(o *Other) {
 // finishInAccounts stages the texts that a rejection and an other event have in common.
 func (e *Encoder) finishInAccounts(event int, instrument, orderText, accountText, data string, fields record.OwnFields) {
 	e.inAccounts, e.hasAssets = true, true
-	e.stageText(event, record.TopicInstrument, "Instrument", instrument)
-	e.stageText(event, record.TopicOrderText, "OrderText", orderText)
-	e.stageText(event, record.TopicAccountText, "AccountText", accountText)
-	e.stageData(event, data)
+	e.stageText(record.TopicInstrument, "Instrument", instrument)
+	e.stageText(record.TopicOrderText, "OrderText", orderText)
+	e.stageText(record.TopicAccountText, "AccountText", accountText)
+	e.stageData(data)
 	e.stagePacked(event, fields)
 }

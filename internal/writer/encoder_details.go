@@ -5,11 +5,9 @@ package writer
 import (
 	"bytes"
 	"cmp"
-	"encoding/base64"
 	"strings"
 	"unicode"
 	"unicode/utf8"
-	"unsafe"
 
 	"github.com/countinghouse/countinghouse/exchange/clientid"
 	"github.com/countinghouse/countinghouse/record"
@@ -63,15 +61,10 @@ func idOf(number uint64, text string) uint64 {
 	return record.TextID(text)
 }
 
-// stageText adds a textual id to the staged event with the given index.
-func (e *Encoder) stageText(event int, topic record.Topic, field, text string) {
-	switch {
-	case text == "", !e.checkText(field, text, TextBytesMax):
-	case e.packs:
+// stageText adds a textual id to the event that is being staged.
+func (e *Encoder) stageText(topic record.Topic, field, text string) {
+	if text != "" && e.checkText(field, text, TextBytesMax) {
 		e.packer.Add(topic, text)
-	default:
-		e.hasNotedTexts = true
-		e.stagePieces(event, topic, text)
 	}
 }
 
@@ -125,18 +118,13 @@ func isPrintable(text string) bool {
 	return true
 }
 
-func (e *Encoder) stageData(event int, data string) {
+func (e *Encoder) stageData(data string) {
 	switch {
 	case data == "":
 	case len(data) > DataBytesMax:
 		e.refuse("Data has %d bytes: use at most %d", len(data), DataBytesMax)
-	case e.packs, e.packer.IsTagged():
-		e.packer.Add(record.TopicData, data)
 	default:
-		var plain [DataBytesMax]byte
-		var room [2 * DataBytesMax]byte
-		text := base64.StdEncoding.AppendEncode(room[:0], append(plain[:0], data...))
-		e.stagePieces(event, record.TopicData, unsafe.String(&text[0], len(text))) // a conversion would allocate
+		e.packer.Add(record.TopicData, data)
 	}
 }
 
@@ -185,9 +173,9 @@ func (e *Encoder) stageOrderName(ids orderIDs, orderText, clientText, accountTex
 // stageTexts directly follows the record of an event that has no more details than these.
 func (e *Encoder) stageTexts(field, orderText, accountText, data string, fields record.OwnFields) {
 	event := len(e.staged) - 1
-	e.stageText(event, record.TopicOrderText, field, orderText)
-	e.stageText(event, record.TopicAccountText, "AccountText", accountText)
-	e.stageData(event, data)
+	e.stageText(record.TopicOrderText, field, orderText)
+	e.stageText(record.TopicAccountText, "AccountText", accountText)
+	e.stageData(data)
 	e.stagePacked(event, fields)
 }
 
@@ -205,12 +193,12 @@ func (e Stager[D]) stageDetails(t *Trade[D]) {
 	e.checkIDs(e.requiredTradeID(b.TradeID), b.MakerOrderID|b.TakerOrderID|b.MakerAccount|b.TakerAccount)
 	e.stageFee(event, record.AssetMakerFee, t.MakerFeeAsset, Decimal(t.MakerFee), t.WideMakerFee)
 	e.stageFee(event, record.AssetTakerFee, t.TakerFeeAsset, Decimal(t.TakerFee), t.WideTakerFee)
-	e.stageText(event, record.TopicTradeText, "IDText", t.IDText)
-	e.stageText(event, record.TopicMakerOrderText, "MakerOrderText", t.MakerOrderText)
-	e.stageText(event, record.TopicTakerOrderText, "TakerOrderText", t.TakerOrderText)
-	e.stageText(event, record.TopicMakerAccountText, "MakerAccountText", t.MakerAccountText)
-	e.stageText(event, record.TopicTakerAccountText, "TakerAccountText", t.TakerAccountText)
-	e.stageData(event, t.Data)
+	e.stageText(record.TopicTradeText, "IDText", t.IDText)
+	e.stageText(record.TopicMakerOrderText, "MakerOrderText", t.MakerOrderText)
+	e.stageText(record.TopicTakerOrderText, "TakerOrderText", t.TakerOrderText)
+	e.stageText(record.TopicMakerAccountText, "MakerAccountText", t.MakerAccountText)
+	e.stageText(record.TopicTakerAccountText, "TakerAccountText", t.TakerAccountText)
+	e.stageData(t.Data)
 	e.stagePacked(event, t.Fields)
 }
 
@@ -256,7 +244,7 @@ func (e Stager[D]) Transfer(t *Transfer[D], kind record.AssetKind) {
 		e.refuse("Amount %s: use a positive number", cmp.Or(strings.Clone(t.WideAmount), Decimal(t.Amount).String()))
 	}
 	e.finishAssetEntry(event, t.Asset, t.AccountText, t.Data)
-	e.stageText(event, record.TopicReferenceText, "ReferenceText", t.ReferenceText)
+	e.stageText(record.TopicReferenceText, "ReferenceText", t.ReferenceText)
 	e.stagePacked(event, t.Fields)
 }
 
@@ -289,8 +277,8 @@ func (e *Encoder) finishAssetEntry(event int, asset, accountText, data string) {
 	} else {
 		e.nameAsset(event, record.TopicAsset, "Asset", asset)
 	}
-	e.stageText(event, record.TopicAccountText, "AccountText", accountText)
-	e.stageData(event, data)
+	e.stageText(record.TopicAccountText, "AccountText", accountText)
+	e.stageData(data)
 }
 
 // nameAsset sets the asset of the AssetEntry that was staged last, which has its amounts. It may move the staged records.

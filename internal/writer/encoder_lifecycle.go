@@ -28,9 +28,9 @@ func (e Stager[D]) Adjustment(a *Adjustment[D]) {
 	amount := e.assetAmount("Amount", Decimal(a.Amount), a.WideAmount)
 	b.Amount, b.AmountHigh, b.Decimals = amount.low, amount.high, amount.decimals
 	e.finishAssetEntry(event, a.Asset, a.AccountText, a.Data)
-	e.stageText(event, record.TopicReferenceText, "ReferenceText", a.ReferenceText)
-	e.stageText(event, record.TopicCause, "Reason", a.Reason)
-	e.stageText(event, record.TopicInstrument, "Instrument", a.Instrument)
+	e.stageText(record.TopicReferenceText, "ReferenceText", a.ReferenceText)
+	e.stageText(record.TopicCause, "Reason", a.Reason)
+	e.stageText(record.TopicInstrument, "Instrument", a.Instrument)
 	e.stagePacked(event, a.Fields)
 }
 

@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/internal/shards/census"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder"
 )
 
@@ -28,16 +28,11 @@ func (w *Writer) Cache() *engine.Cache        { return &w.cache }
 func (w *Writer) Mu() *sync.Mutex             { return &w.mu }
 func (w *Writer) Owners() []engine.Owner      { return w.owners.list }
 
-func (w *Writer) SetLevels(levels *census.Levels) { w.levels = levels }
 func (w *Writer) ForgetOwners()                   { clear(w.owners.of) }
 func (w *Writer) ForgetLastSeq(instrument string) { w.streams[instrument].seq-- }
 
-// SetPacking makes the writer pack texts, or use notes as v0.6 did, whatever the members say.
-func (w *Writer) SetPacking(packs bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.packs, w.hasPacked = packs, true
-}
+// StageNote gives the transaction's first event a text in notes, as v0.6 stored it.
+func (e *Encoder) StageNote(topic record.Topic, text string) { e.stagePieces(0, topic, text) }
 
 // Kept returns the number of entries that the writer has for listed instruments.
 func (w *Writer) Kept() int {

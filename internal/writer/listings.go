@@ -15,7 +15,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/writer/catalog"
@@ -265,7 +264,7 @@ type change struct {
 	own   record.OwnFields // and its fields
 }
 
-// isTagged reports whether tagged texts follow the listing. Without a tick they do even if they are empty, so that v0.7 stops there.
+// isTagged reports whether tagged texts follow the listing. Without a tick they do even if they are empty.
 func (c *change) isTagged() bool { return c.own != "" || c.to.tick.Units == 0 }
 
 // isOnlyOrigin reports whether the instrument stays as readers know it.
@@ -327,11 +326,6 @@ func (w *Writer) checkSymbols(changes []*change) error {
 
 // admit returns an error unless the cluster is ready for the changes.
 func (w *Writer) admit(ctx context.Context, changes []*change) error {
-	if slices.ContainsFunc(changes, (*change).isTagged) {
-		if err := w.confirm(ctx, feature.AsSent); err != nil {
-			return fmt.Errorf("%w: %w", ErrInvalid, err)
-		}
-	}
 	var symbols []record.Symbol
 	returning := make(map[string][]string) // by shard
 	for _, c := range changes {

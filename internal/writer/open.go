@@ -71,7 +71,6 @@ func Open(ctx context.Context, o Options) (*Writer, error) {
 	}
 	w.keeping.Go(w.keep)
 	w.keeping.Go(w.relist)
-	w.keeping.Go(w.watchPacking)
 	return w, nil
 }
 
@@ -108,7 +107,7 @@ func (w *Writer) open(ctx context.Context, o *Options) (err error) {
 	if err != nil {
 		return err
 	}
-	w.outbox, w.levels = w.recorder.Outbox(), w.recorder.Levels()
+	w.outbox = w.recorder.Outbox()
 	if hasDiverged(ctx, w.recorder.Client(), lake) {
 		reason := fmt.Errorf("%w: the lake and the store beside it differ in record %d", recorder.ErrDiverged, lake.End)
 		return o.refuseLake(reason, w.outbox.Published())
@@ -125,9 +124,6 @@ func (w *Writer) open(ctx context.Context, o *Options) (err error) {
 	defer cancel()
 	if err := w.listAtStart(ctx, o); err != nil {
 		return err
-	}
-	if takesOver := o.turn != nil && o.turn.takesOver; !takesOver { // a takeover must not wait for a silent machine
-		w.reviewPacking(ctx)
 	}
 	w.note()
 	w.checkpoint()
@@ -259,7 +255,6 @@ func (w *Writer) resume(ctx context.Context, o *Options) error {
 	}
 	w.adoptEngineName(state.Terms[engine.Accounts])
 	w.restated, w.formers = state.Restated, state.Formers
-	w.hasPacked, w.packs = state.HasPacked, state.HasPacked
 	for _, owner := range state.Owners {
 		w.owners.add(owner)
 	}

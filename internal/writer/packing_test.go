@@ -3,6 +3,7 @@
 package writer_test
 
 import (
+	"encoding/base64"
 	"fmt"
 	"reflect"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	. "github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/internal/writer"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // realTrade has what a spot venue states: three UUIDs, two named accounts, and fees in a token.
@@ -40,33 +42,31 @@ func TestTextsTakeOneRecord(t *testing.T) {
 	}
 }
 
-// The upgrade from v0.6 lies between the two ways to store texts.
+// Earlier releases have stored texts as notes. An engine may send such a transaction again.
 func TestNotesAndPackedTextsSayTheSame(t *testing.T) {
 	t.Parallel()
 	w := openWriter(t, writerOptions(t, ""))
-	entries := append(everyField("ABC", dec("100.05")), realTrade(1),
-		Adjustment{AccountText: uuid, Asset: "以太", Amount: dec("-1"), Reason: "funding", Instrument: "ABC", ReferenceText: "r", Data: "j"},
-		Settlement{Instrument: "ABC", Day: 20261218, Price: dec("100.05"), Data: "k"},
-	)
-	other := realTrade(1)
-	other.ID, other.IDText = TextID(other.IDText), strings.ToUpper(other.IDText)
-	differing := append(entries[:len(entries)-3:len(entries)-3], other, entries[len(entries)-2], entries[len(entries)-1])
-	for i, packs := range []bool{false, true} {
-		sequence := uint64(i + 1)
-		writer.Inside(w).SetPacking(packs)
-		noError(t, w.Publish(sequence, entries...))
-		writer.Inside(w).SetPacking(!packs)
-		noError(t, w.Publish(sequence, entries...))
-		wantError(t, w.Publish(sequence, differing...), ErrConflict, other.IDText)
-	}
-	all := followed(t, w, FollowOptions{})
-	noted, packed := all[len(all)-2], all[len(all)-1]
-	if len(noted.Events) != len(entries) || len(packed.Events) != len(entries) {
-		t.Fatalf("%d and %d events of %d", len(noted.Events), len(packed.Events), len(entries))
-	}
-	for i := range entries {
-		if a, b := entryOf(noted.Events[i]), entryOf(packed.Events[i]); !reflect.DeepEqual(a, b) {
-			t.Errorf("from notes %+v, and packed %+v", a, b)
+	const data = "\x00\xffj"
+	trade := Trade{Instrument: "ABC", ID: TextID(uuid), Price: dec("100.05"), Volume: 3, TakerSide: Buy}
+	noError(t, writer.Inside(w).Publish(1, writer.Entries{Len: 1, Stage: func(e *writer.Encoder) error {
+		writer.Stager[Decimal]{Encoder: e}.Trade((*writer.Trade[Decimal])(&trade), record.TypeTradeExecuted)
+		e.StageNote(record.TopicTradeText, uuid)
+		e.StageNote(record.TopicData, base64.StdEncoding.EncodeToString([]byte(data)))
+		if !e.EndEntry() {
+			return e.Refusal(0)
 		}
+		return nil
+	}}))
+	trade.IDText, trade.Data = uuid, data
+	noError(t, w.Publish(1, trade))
+	other := trade
+	other.IDText = strings.ToUpper(uuid)
+	wantError(t, w.Publish(1, other), ErrConflict, other.IDText)
+
+	noError(t, w.Publish(2, trade))
+	all := followed(t, w, FollowOptions{})
+	noted, packed := entryOf(all[len(all)-2].Events[0]), entryOf(all[len(all)-1].Events[0])
+	if !reflect.DeepEqual(noted, packed) {
+		t.Errorf("from notes %+v, and packed %+v", noted, packed)
 	}
 }

@@ -14,9 +14,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/recovery/lease"
-	"github.com/countinghouse/countinghouse/internal/shards/census"
 	"github.com/countinghouse/countinghouse/internal/writer/engine"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder"
@@ -54,7 +52,6 @@ type Writer struct {
 	outbox   *outbox.Writer
 	embedded *engine.Embedded // nil with Options.Shards
 	shards   string
-	levels   *census.Levels
 	lease    *lease.Lease // nil for a lone writer
 
 	mu sync.Mutex // never held while waiting for storage
@@ -70,13 +67,8 @@ type Writer struct {
 	endings  endings
 	answered atomic.Uint64 // see NoteAnswer; written with mu held
 
-	confirmed feature.Level // by the members; see checkLevel
-	partner   feature.Level // of the other writer of a pair, when it was last asked; 0 for no answer
 	longNames map[record.Symbol]string
 	restatement
-
-	hasPacked        bool // the cluster has packed texts
-	hasNamedObstacle bool // see reviewPacking
 
 	engineName engineName
 	skipped    []InstrumentError // see relist
@@ -111,13 +103,7 @@ func (w *Writer) PublishAt(sequence uint64, at time.Time, entries Entries) error
 // publish takes a time in Unix nanoseconds, 0 for the present.
 func (w *Writer) publish(sequence uint64, at int64, entries Entries) error {
 	w.mu.Lock()
-	stamp, err := w.prepare(sequence, at, entries, false)
-	if err != nil && errors.Is(err, errAskMembers) {
-		w.mu.Unlock()
-		w.askLevels(context.Background())
-		w.mu.Lock()
-		stamp, err = w.prepare(sequence, at, entries, true)
-	}
+	stamp, err := w.prepare(sequence, at, entries)
 	if err == nil && len(w.unlisted) > 0 && !w.repeats {
 		unlisted := w.unlisted
 		w.discard()
@@ -141,8 +127,8 @@ func (w *Writer) publish(sequence uint64, at int64, entries Entries) error {
 	return err
 }
 
-// prepare checks and stages a transaction, and returns its time. asked is for checkLevel.
-func (w *Writer) prepare(sequence uint64, at int64, entries Entries, asked bool) (int64, error) {
+// prepare checks and stages a transaction, and returns its time.
+func (w *Writer) prepare(sequence uint64, at int64, entries Entries) (int64, error) {
 	if w.err != nil {
 		return 0, w.err
 	}
@@ -161,9 +147,6 @@ func (w *Writer) prepare(sequence uint64, at int64, entries Entries, asked bool)
 		w.begin(w.outbox.Upcoming(), entries.Len)
 		w.repeats, w.imports = sequence <= w.sequence, engine.IsForImports(w.engineName.Name)
 		err = entries.Stage(&w.Encoder)
-		if err == nil && !w.repeats && !w.isBasic() {
-			err = w.checkLevel(w.stagedLevel(), asked)
-		}
 		if err != nil {
 			w.discard()
 		}
@@ -189,12 +172,6 @@ func (w *Writer) commit(sequence uint64, at int64, marked bool) error {
 		w.discard()
 		return ErrFull
 	}
-	if w.hasStagedAsSent() {
-		if err := w.outbox.AnnounceAsSent(); err != nil {
-			w.discard()
-			return fmt.Errorf("countinghouse: %w", err)
-		}
-	}
 	var r *record.Record
 	for i, s := range w.staged {
 		r = w.outbox.Next()
@@ -208,7 +185,6 @@ func (w *Writer) commit(sequence uint64, at int64, marked bool) error {
 			w.retire(s, r.Delisting())
 		}
 	}
-	w.hasPacked = w.hasPacked || w.hasStagedPacked()
 	if sequence > w.sequence {
 		w.noteEnding(r.GlobalSeq, sequence)
 	}

@@ -12,11 +12,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/storagenode/internal/nearby"
-	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -26,9 +23,6 @@ const (
 	// followersRest is how long only leaders search after a follower has failed, or has been too far behind.
 	followersRest = 5 * time.Second
 )
-
-// ErrCannotFind is wrapped by the error of Find if a shard's leader is of a release without lookups.
-var ErrCannotFind = errors.New("its leader is of a release without lookups: upgrade the storage nodes")
 
 var (
 	errBehind    = errors.New("it is too far behind the journal: it is catching up, or being filled again")
@@ -212,7 +206,7 @@ func (f *finding) runAll(ctx context.Context, errands []errand) error {
 func (f *finding) run(ctx context.Context, e *errand) error {
 	req := &storagepb.FindRequest{Query: f.query, Streams: true, Stale: e.follower != ""}
 	call := func(ctx context.Context, conn *grpc.ClientConn) (err error) {
-		e.answer, err = f.call(ctx, e.shard, conn, req)
+		e.answer, err = f.call(ctx, conn, req)
 		return err
 	}
 	if e.follower == "" {
@@ -241,7 +235,7 @@ func (f *finding) askJournal(ctx context.Context, req *storagepb.FindRequest) (a
 	var asked *shard
 	err = f.onOwner(ctx, accountStream, func(ctx context.Context, s *shard, conn *grpc.ClientConn) (err error) {
 		asked = s
-		answer, err = f.call(ctx, s, conn, req)
+		answer, err = f.call(ctx, conn, req)
 		return err
 	})
 	if err != nil {
@@ -251,20 +245,13 @@ func (f *finding) askJournal(ctx context.Context, req *storagepb.FindRequest) (a
 	return answer, f.noteMoves(ctx, asked.def.Name, answer.MovesIndex)
 }
 
-func (f *finding) call(ctx context.Context, s *shard, conn *grpc.ClientConn, req *storagepb.FindRequest) (*storagepb.FindResponse, error) {
+func (f *finding) call(ctx context.Context, conn *grpc.ClientConn, req *storagepb.FindRequest) (*storagepb.FindResponse, error) {
 	asking, cancel := f.Client.attempt(ctx)
 	defer cancel()
 	if find := nearby.At(addressOf(conn)); find != nil {
 		return find(asking, req)
 	}
-	answer, err := storagepb.NewFinderClient(conn).Find(asking, req)
-	if status.Code(err) != codes.Unimplemented || rpcerr.FromError(err) != nil {
-		return answer, err
-	}
-	if err := f.askForLeader(ctx, s, conn); err != nil { // a follower of an earlier release proves nothing
-		return nil, err
-	}
-	return nil, ErrCannotFind
+	return storagepb.NewFinderClient(conn).Find(asking, req)
 }
 
 // follower returns the address of a member other than the leader, or "" if there is none or no leader is known.

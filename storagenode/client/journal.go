@@ -3,19 +3,15 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/internal/calls/patience"
 	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -28,18 +24,13 @@ var ErrRewritten = frame.ErrRewritten
 // JournalShard returns the shard that holds the journal and the accounts, or nil.
 func (c *Client) JournalShard() *Shard { return c.ShardOf(record.AccountStream) }
 
-// onJournal runs call on the leader of the journal's shard. It succeeds without effect if the map has no such shard, or
-// if its leader knows no journals.
+// onJournal runs call on the leader of the journal's shard. It succeeds without effect if the map has no such shard.
 func (c *Client) onJournal(ctx context.Context, call func(context.Context, storagepb.JournalClient) error) error {
 	if c.JournalShard() == nil {
 		return nil
 	}
-	return c.readIn(ctx, accountStream, Replica{}, func(ctx context.Context, s *shard, conn *grpc.ClientConn) error {
-		err := call(ctx, storagepb.NewJournalClient(conn))
-		if status.Code(err) == codes.Unimplemented && rpcerr.FromError(err) == nil && !errors.As(err, new(errYield)) {
-			return c.askForLeader(ctx, s, conn) // a follower of an earlier release proves nothing
-		}
-		return err
+	return c.readIn(ctx, accountStream, Replica{}, func(ctx context.Context, _ *shard, conn *grpc.ClientConn) error {
+		return call(ctx, storagepb.NewJournalClient(conn))
 	})
 }
 

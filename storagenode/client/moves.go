@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -27,18 +25,7 @@ func CallMoves[Req, Resp any](ctx context.Context, c *Client, shardName string,
 
 // Holdings says which streams a shard has, and where others went.
 func (c *Client) Holdings(ctx context.Context, shardName string) (*storagepb.ShardHoldings, error) {
-	h, err := CallMoves(ctx, c, shardName, storagepb.MovesClient.Holdings, new(storagepb.HoldingsRequest))
-	if status.Code(err) != codes.Unimplemented {
-		return h, err
-	}
-	listed, err := c.Instruments(ctx, shardName, Replica{}) // a release without moves
-	h = new(storagepb.ShardHoldings)
-	for _, st := range listed.GetInstruments() {
-		if st.LastSeq > 0 {
-			h.Held = append(h.Held, st.Instrument)
-		}
-	}
-	return h, err
+	return CallMoves(ctx, c, shardName, storagepb.MovesClient.Holdings, new(storagepb.HoldingsRequest))
 }
 
 // ShardOfPeer returns the shard that another one has named, without instruments.

@@ -5,15 +5,13 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // Announce tells the leader of the journal's shard who writes, and returns what the leader knows. An empty announcement
-// only asks. The answer is nil if the leader runs a release without announcements.
+// only asks.
 //
 // The client adds its round trips to the members, so that leadership can move near the writer.
 func (c *Client) Announce(ctx context.Context, a *storagepb.Announcement) (kept *storagepb.Announcement, err error) {
@@ -24,9 +22,7 @@ func (c *Client) Announce(ctx context.Context, a *storagepb.Announcement) (kept 
 		if writes {
 			sent.RoundTripNanos = s.distances.report()
 		}
-		if kept, err = storagepb.NewPresenceClient(conn).Announce(ctx, sent); status.Code(err) == codes.Unimplemented {
-			return c.askForLeader(ctx, s, conn)
-		}
+		kept, err = storagepb.NewPresenceClient(conn).Announce(ctx, sent)
 		if err == nil && writes {
 			s.measure(addressOf(conn), time.Since(began))
 		}

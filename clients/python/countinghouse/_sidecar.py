@@ -7,11 +7,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from ._errors import Conflict, Unavailable, Unsupported, WentBack
+from ._errors import Conflict, Unavailable, WentBack
 from ._http import Outage, OutOfPlace, Servers, Silent
-
-# What the events of this package may have, in the words of Status.takes.
-NEEDS = frozenset({"quantity", "fields", "order_life", "other"})
 
 # A silent server is left after ANSWER_SECONDS_MIN. That time doubles with each silence, in case the work is only slow.
 ANSWER_SECONDS_MIN, ANSWER_SECONDS_MAX = 3.0, 48.0
@@ -79,9 +76,6 @@ class Sidecar:
     def open(self, seconds: float) -> int:
         """Returns the last stored sequence number, once that is durable."""
         status = self.call("/v1/publish", self.body(0, '"durable":true'), seconds)
-        lacks = NEEDS.difference(status.takes)
-        if lacks:
-            raise Unsupported(f"the sidecar does not take {', '.join(sorted(lacks))}: upgrade it to a release after v0.7")
         return status.sequence
 
     def status(self, seconds: float) -> Status:

@@ -8,7 +8,6 @@ import pytest
 import countinghouse as ch
 from programs import answer, scripted, trade
 
-TAKES = ["quantity", "fields", "order_life", "other"]
 
 
 def stream(*messages: tuple[str, object], is_cut: bool = False) -> bytes:
@@ -61,14 +60,9 @@ def test_a_lookup_skips_only_the_pages_that_say_nothing() -> None:
     assert asked[1] == "/v1/fills?account=7&limit=50&before=p"
 
 
-def test_an_old_sidecar_is_refused() -> None:
-    with scripted(answer({"sequence": "0"})) as (url, _), pytest.raises(ch.Unsupported, match="upgrade"):
-        ch.Writer(url)
-
-
 def test_the_writer_waits_out_a_full_backlog_and_a_proxy_but_not_a_replaced_key() -> None:
     answers = [
-        answer({"sequence": "0", "takes": TAKES}),
+        answer({"sequence": "0"}),
         answer({"code": 8, "message": "full"}, 429),
         answer("a proxy's page", 502),
         answer({"sequence": "1"}),

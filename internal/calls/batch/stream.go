@@ -13,11 +13,10 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 )
 
-// Stream is the client of a call of Batches, or of Session. It sends the requests that are waiting together, and waits for
+// Stream is the client of a call of Batches. It sends the requests that are waiting together, and waits for
 // no more. Any goroutines may call Send, and one Receive. It ends with the context of Open.
 type Stream struct {
 	grpc.ClientStream
-	singly bool
 
 	mu      sync.Mutex
 	changed sync.Cond
@@ -29,17 +28,13 @@ type Stream struct {
 	taken    int // of received
 }
 
-// Open calls Batches, or Session if singly is set. The first Receive tells whether the exchange knows that method.
-func Open(ctx context.Context, conn grpc.ClientConnInterface, singly bool) (*Stream, error) {
-	method := pb.BatchEntry_Batches_FullMethodName
-	if singly {
-		method = pb.OrderEntry_Session_FullMethodName
-	}
-	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
+// Open calls Batches. The first Receive tells whether the exchange knows that method.
+func Open(ctx context.Context, conn grpc.ClientConnInterface) (*Stream, error) {
+	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, pb.BatchEntry_Batches_FullMethodName)
 	if err != nil {
 		return nil, err
 	}
-	s := &Stream{ClientStream: stream, singly: singly}
+	s := &Stream{ClientStream: stream}
 	s.changed.L = &s.mu
 	context.AfterFunc(ctx, s.end)
 	go s.write()
@@ -82,7 +77,7 @@ func (s *Stream) offer(firstID uint64, calls []Call) {
 func (s *Stream) write() {
 	defer s.end()
 	var out Carrier
-	for list := s.take(nil); list != nil && out.Send(s.ClientStream, list, s.singly) == nil; {
+	for list := s.take(nil); list != nil && out.Send(s.ClientStream, list, false) == nil; {
 		list = s.take(list[:0])
 	}
 }
@@ -112,9 +107,8 @@ func (s *Stream) Receive() (Element, error) {
 		if err != nil {
 			return Element{}, err
 		}
-		if s.taken = 0; s.singly {
-			s.received = append(s.received[:0], message)
-		} else if s.received, err = Split(message, s.received[:0]); err != nil || len(s.received) > ElementsMax {
+		s.taken = 0
+		if s.received, err = Split(message, s.received[:0]); err != nil || len(s.received) > ElementsMax {
 			return Element{}, status.Error(codes.Internal, "the exchange has sent a malformed list of answers")
 		}
 	}

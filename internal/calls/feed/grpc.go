@@ -1,8 +1,6 @@
 package feed
 
 import (
-	"strings"
-
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
@@ -22,14 +20,7 @@ func (s *Server) Follow(req *feedpb.FollowRequest, to grpc.ServerStreamingServer
 	if req.Batches {
 		return s.serve(to.Context(), req, &batches{send: to.Send})
 	}
-	// The tail command of v0.3 to v0.5 sends just this request, and takes the first position for a number.
-	wantsNumber := proto.Equal(req, &feedpb.FollowRequest{After: Now})
 	return s.serve(to.Context(), req, Yield(func(t *feedpb.Transaction) error {
-		if wantsNumber && !isCommon(t.Position) {
-			wantsNumber = false
-			number, _, _ := strings.Cut(t.Position, "-")
-			_ = to.Send(&feedpb.Transaction{Position: number}) // if it fails, so does the next
-		}
 		return sendInParts(t, to.Send)
 	}))
 }

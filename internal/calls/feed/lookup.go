@@ -3,7 +3,6 @@ package feed
 import (
 	"cmp"
 	"context"
-	"errors"
 	"math"
 	"slices"
 	"strconv"
@@ -224,9 +223,6 @@ func (s Source) sheet(ctx context.Context, v Viewer, q *Question, before rank) (
 
 // lookupStatus gives an error the status that tells a caller whether to call again.
 func lookupStatus(err error) error {
-	if errors.Is(err, client.ErrCannotFind) {
-		return status.Error(codes.FailedPrecondition, err.Error())
-	}
 	if refusal := asStatus(context.Background(), err); status.Code(refusal) != codes.Unavailable {
 		return refusal
 	}

@@ -1,5 +1,5 @@
-// Package feature says what may be written in a cluster. The level rises once all programs can follow, and never falls.
-// Until it rises, the release before can still take over.
+// Package feature numbers what programs can read. A new type of record gets a new level, and is written only once all
+// members and the partner know that level: see succession.Config.CheckFollowed. Every running program knows those below.
 package feature
 
 // Level is a cluster's feature level, or the highest that a program can follow. Zero is unknown.
@@ -14,18 +14,16 @@ const (
 	// Named adds the history's name, and the Raft commands that store it. It also adds the records of authors,
 	// rejections and corrections.
 	Named Level = 3
-	// Wide adds a foreign engine's amounts beyond 64 bits, and its assets with any name. No cluster stores this level, because
-	// v0.5 takes these records but would refuse the number. The writer asks the members instead.
+	// Wide adds a foreign engine's amounts beyond 64 bits, and its assets with any name.
 	Wide Level = 4
-	// Lifecycle adds a foreign engine's adjustments, settlements and delistings. As for Wide, the writer asks the members.
+	// Lifecycle adds a foreign engine's adjustments, settlements and delistings.
 	Lifecycle Level = 5
-	// Packed adds a foreign engine's packed texts. No cluster stores it either. The writer uses notes until all programs follow.
+	// Packed adds a foreign engine's packed texts.
 	Packed Level = 6
-	// AsSent adds a foreign engine's events with quantities, its rejections and other events, and tagged texts. As for Wide, the
-	// writer asks the members.
+	// AsSent adds a foreign engine's events with quantities, its rejections and other events, and tagged texts.
 	AsSent Level = 7
 
-	// Newest is the highest level that a cluster stores, and the level of a cluster that this build begins.
+	// Newest is the level that every cluster stores. Members of v0.8 refuse a higher number.
 	Newest = Named
 	// Known is the highest level that this build can follow.
 	Known = AsSent

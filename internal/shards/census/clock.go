@@ -1,3 +1,4 @@
+// Package census asks the members of a cluster what time it is.
 package census
 
 import (
@@ -51,7 +52,7 @@ func verdictOfMost(ctx context.Context, c Clocks, now time.Time) wallclock.Verdi
 
 func verdictOf(st *storagepb.StatusResponse, err error, now time.Time) wallclock.Verdict {
 	switch {
-	case err != nil, st.ClockUnixNanos == 0: // the first release tells no time
+	case err != nil:
 		return wallclock.Silent
 	case now.Sub(time.Unix(0, st.ClockUnixNanos)).Abs() >= wallclock.StepMax/2:
 		return wallclock.Denied

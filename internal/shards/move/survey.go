@@ -8,9 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -68,11 +65,7 @@ func takeSurvey(ctx context.Context, c *client.Client, r Request) (s *survey, er
 }
 
 func statusOf(ctx context.Context, c *client.Client, shard string) (*storagepb.MoveStatus, error) {
-	st, err := client.CallMoves(ctx, c, shard, storagepb.MovesClient.Status, new(storagepb.MoveStatusRequest))
-	if status.Code(err) == codes.Unimplemented { // a release without moves
-		return new(storagepb.MoveStatus), nil
-	}
-	return st, err
+	return client.CallMoves(ctx, c, shard, storagepb.MovesClient.Status, new(storagepb.MoveStatusRequest))
 }
 
 // with returns m if its other end is that shard, or else nil.

@@ -84,7 +84,7 @@ func named(name string) func(test) bool { return func(t test) bool { return t.na
 
 // buildsRelease reports whether the test builds an earlier release from the git history.
 func (t test) buildsRelease() bool {
-	return t.name == "TestUpgradeUnderLoad" || t.name == "TestTextsArePackedOnceNoMemberOfV06IsLeft" || t.name == "TestV07TakesOverUntilAnEventIsStoredAsSent"
+	return t.name == "TestUpgradeUnderLoad"
 }
 
 // underFire has elections in real time. Under the race detector and beside other tests, hardly one succeeds.

@@ -26,8 +26,6 @@ type State struct {
 	Owners   []Owner                         // an account may have several, and the first counts
 	Terms    map[record.Symbol]catalog.Terms // of the instruments whose first listing does not say all
 	Restated uint64                          // see catalog.Restated; 0 for never
-	// HasPacked says that packed texts were among the records that it has read. The cache does not keep that.
-	HasPacked bool
 
 	pieces catalog.Reader
 }
@@ -204,7 +202,6 @@ func (s *State) readCatalog(ctx context.Context, c *client.Client, progress func
 
 // apply takes the next record of any stream.
 func (s *State) apply(r *record.Record) {
-	s.HasPacked = s.HasPacked || r.Type == record.TypePackedTexts
 	switch {
 	case r.IsSequenceMark():
 		s.Mark = *r

@@ -143,11 +143,6 @@ func TestOnlyAQuantityThatFitsTheLotHasAVolume(t *testing.T) {
 
 	const later = "2,4,2, 3,4,0.000000005,"
 	j, to = prepare(t, server, "A", later)
-	j.needsLots = true // as with a sidecar of v0.7
-	if err := j.load(t.Context(), to); !strings.Contains(fmt.Sprint(err), "line 3: the quantity 0.000000005") {
-		t.Error(err)
-	}
-	j, to = prepare(t, server, "A", later)
 	must(0, j.load(t.Context(), to))
 	var got []any
 	for _, e := range standing(t, to, 0, "A") {

@@ -46,7 +46,6 @@ type job struct {
 	bad         badRows
 
 	// What the store has:
-	needsLots  bool // it is a sidecar that takes no quantity
 	isCompared bool
 	comparedAt uint64 // its sequence number then
 	ledger     ledger
@@ -200,7 +199,7 @@ func (j *job) count(in *instant) error {
 		in.market.bustedDigits = max(in.market.bustedDigits, wholeDigits(r.Price))
 	}
 	for _, r := range in.added() {
-		if err := in.market.count(r.Trade, j.needsLots); err != nil {
+		if err := in.market.count(r.Trade); err != nil {
 			return fmt.Errorf("%s: %w", j.placeOf(r), err)
 		}
 	}

@@ -121,16 +121,13 @@ func (m *market) chooseTerms(tick, lot decimal.Decimal) error {
 	return nil
 }
 
-// count adds a new trade, if it fits the terms. With needsLots, those include the lot.
-func (m *market) count(t tradefile.Trade, needsLots bool) error {
+// count adds a new trade, if it fits the terms.
+func (m *market) count(t tradefile.Trade) error {
 	if _, fits := steps(t.Price, m.tick); !fits {
 		m.tick = m.finestTick
 	}
 	if _, fits := steps(t.Price, m.finestTick); !fits {
 		return fmt.Errorf("the price %s is no multiple of the tick %s, or has over %d digits with its decimals: give another --tick", t.Price, m.finestTick, decimal.DigitsMax)
-	}
-	if _, fits := steps(t.Quantity, m.lot); !fits && needsLots {
-		return fmt.Errorf("the quantity %s does not fit the lot %s, and the sidecar takes only lots: upgrade it", t.Quantity, m.lot)
 	}
 	m.added++
 	m.quantity.add(t.Quantity, decimal.Decimal{Units: 1})

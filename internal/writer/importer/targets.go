@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"syscall"
 
 	"google.golang.org/grpc"
@@ -25,7 +24,6 @@ import (
 	"github.com/countinghouse/countinghouse/internal/calls/wire/sidecarwire"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
-	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
 	"github.com/countinghouse/countinghouse/internal/writer/up"
 	"github.com/countinghouse/countinghouse/internal/writer/updir"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
@@ -187,6 +185,5 @@ func (j *job) connect(ctx context.Context, log *slog.Logger) (_ *store, err erro
 	if err != nil {
 		return nil, errOtherOwner(j.server, status.Convert(err).Message())
 	}
-	j.needsLots = !slices.Contains(state.Takes, sidecar.TakesQuantity)
 	return &store{sidecarCalls: remote{client}, feed: events}, j.checkOwner(state, j.server, j.namesEngine)
 }

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 )
@@ -77,9 +76,6 @@ func (p *pair) answerHere(ctx context.Context, c call) (*pb.Status, error) {
 
 // askPartner gives up when the partner stops saying that it is active, so a frozen one holds no request.
 func (p *pair) askPartner(ctx context.Context, c call) (*pb.Status, error) {
-	if err := p.checkPartnerTakes(ctx, c.request); err != nil {
-		return nil, err
-	}
 	ctx, cancel := while(metadata.AppendToOutgoingContext(ctx, relayedKey, "1"), p.partnerTakes)
 	defer cancel()
 	answer := new(pb.Status)
@@ -92,24 +88,6 @@ func (p *pair) askPartner(ctx context.Context, c call) (*pb.Status, error) {
 		err = status.Errorf(codes.Unavailable, "the active sidecar at %s does not answer: %v", p.Driver.Address, err)
 	}
 	return nil, err
-}
-
-// checkPartnerTakes refuses a request of which the partner would drop a field without a word. It asks each time, because the partner
-// may have been rolled back.
-func (p *pair) checkPartnerTakes(ctx context.Context, request any) error {
-	if !isBeyondV07(request) {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, p.Driver.TakeoverAfter)
-	defer cancel()
-	level, err := p.Driver.PartnerLevel(ctx)
-	switch {
-	case err != nil:
-		return status.Errorf(codes.Unavailable, "the active sidecar at %s does not answer: %v", p.Driver.Address, err)
-	case level < feature.AsSent:
-		return status.Errorf(codes.InvalidArgument, "the active sidecar at %s takes no quantities, fields, stops, icebergs or dates: upgrade it", p.Driver.Address)
-	}
-	return nil
 }
 
 // awaitActive returns nil once this sidecar or its partner takes requests.
