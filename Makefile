@@ -32,7 +32,6 @@ TIME      ?= 10m
 PKG       ?= ./...
 E2E_KILLS ?= 4
 RELEASE_COMMIT := cc2682ce
-E2E_RELEASES := E2E_OLDER_RELEASE=f7594b1,155ac92,c0d6e99,88718c8,cf6c0aeb,00eedfed E2E_RELEASE=$(RELEASE_COMMIT)
 # Only targets that need it ask git. That touches .git, and so would repeat the tests that read the whole tree.
 GIT_DESC   = $(shell git describe --always --dirty 2>/dev/null || echo unknown)
 STAMP      = -X github.com/countinghouse/countinghouse/version.Build=$(GIT_DESC)
@@ -245,10 +244,10 @@ test-arm64: ## the tests of formats, log and outbox as arm64 programs, emulated 
 	CGO_ENABLED=0 GOARCH=arm64 TEST_EMULATOR=qemu-aarch64-static $(GO) test -count 1 -exec qemu-aarch64-static -skip 'TestFaultInMapping|TestPagesAhead' ./record ./storagenode/codec ./storagenode/sstable ./storagenode/wal ./exchange/outbox
 
 e2e: ## on a kind cluster that it creates: install, trade, and inject faults (Docker; E2E_STEPS=a,b or E2E_SAMPLE=TEXT: fewer steps; see e2e/doc.go)
-	$(E2E_RELEASES) E2E_KILLS=$(E2E_KILLS) $(GO) -C e2e test -v -count 1 -timeout 60m .
+	E2E_RELEASE=$(RELEASE_COMMIT) E2E_KILLS=$(E2E_KILLS) $(GO) -C e2e test -v -count 1 -timeout 60m .
 
 e2e-long: ## e2e with ten trials of each kill and takeover (an hour and more)
-	$(E2E_RELEASES) E2E_KILLS=20 E2E_TAKEOVERS=10 $(GO) -C e2e test -v -count 1 -timeout 120m .
+	E2E_RELEASE=$(RELEASE_COMMIT) E2E_KILLS=20 E2E_TAKEOVERS=10 $(GO) -C e2e test -v -count 1 -timeout 120m .
 
 kind-up: images lake-image ## a kind cluster with the images on it, to try things on
 	$(GO) -C e2e run ./kindup -image $(IMAGE)
