@@ -1,7 +1,6 @@
 package storagenode_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -223,16 +222,6 @@ func TestASourceThatHasLostItsDataIsNotDrained(t *testing.T) {
 
 func TestWhoMayTakePartInAMove(t *testing.T) {
 	w := newTwoShards(t, 1)
-	old := grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, next grpc.UnaryInvoker, o ...grpc.CallOption) error {
-		err := next(ctx, method, req, reply, cc, o...)
-		if st, is := reply.(*storagepb.StatusResponse); is {
-			st.KnowsMoves = false
-		}
-		return err
-	})
-	if p, err := move.Step(t.Context(), w.as(identity.Operator, "", old), moveJournal); err != nil || p.Phase != move.Waiting || !strings.Contains(p.Reason, "member s1-0") {
-		t.Errorf("with an old member: %+v, %v", p, err)
-	}
 	eventually(t, "the move begins", func() bool { return w.step(moveJournal).Phase == move.Copying })
 	st, err := client.CallMoves(t.Context(), w.operator, "s1", storagepb.MovesClient.Status, nil)
 	w.must(err)

@@ -229,7 +229,7 @@ func (s *survey) obstacle(ctx context.Context, c *client.Client, from content) (
 		return s.awaitTarget(), nil
 	}
 	for _, shard := range []string{s.From, s.To} {
-		if why, err := checkMembers(ctx, c, shard); why != "" || err != nil {
+		if why, err := checkTakesPart(ctx, c, shard); why != "" || err != nil {
 			return why, err
 		}
 	}
@@ -265,26 +265,14 @@ func (s *survey) checkRoom(ctx context.Context, c *client.Client, from content) 
 // memberWait is how long a member may take to answer, if the caller can do without it.
 const memberWait = 2 * time.Second
 
-// checkMembers returns why a shard can take part in no move. A member of an earlier release would stop at its log entries.
-func checkMembers(ctx context.Context, c *client.Client, shard string) (string, error) {
+// checkTakesPart returns why a shard can take part in no move, or "".
+func checkTakesPart(ctx context.Context, c *client.Client, shard string) (string, error) {
 	leader, err := c.Leader(ctx, shard)
 	switch {
 	case err != nil:
 		return "", err
 	case slices.Contains(leader.Instruments, record.RestoreStream):
 		return fmt.Sprintf("shard %s is being restored", shard), nil
-	case leader.MovesIndex != 0: // its log has such entries already
-		return "", nil
-	}
-	for _, m := range leader.Members {
-		asking, cancel := context.WithTimeout(ctx, memberWait)
-		st, err := c.BriefStatus(asking, shard, m.Id)
-		if cancel(); err != nil {
-			return fmt.Sprintf("member %s of shard %s does not answer, and may be too old for moves: bring it back, or replace it", m.Id, shard), ctx.Err()
-		}
-		if !st.KnowsMoves {
-			return fmt.Sprintf("member %s of shard %s runs release %s: upgrade it", m.Id, shard, st.Version), nil
-		}
 	}
 	return "", nil
 }
