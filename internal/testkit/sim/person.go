@@ -109,6 +109,19 @@ func (p *person) strand(ctx context.Context) {
 	p.healedAt = p.now + t.lasts
 }
 
+// forfeit destroys the last copy of some final records, so that a person must accept their loss.
+func (p *person) forfeit(ctx context.Context) {
+	p.awaitTrading(ctx)
+	p.lake.frozenUntil = p.now + faultsFor
+	p.sleep(ctx, 2*time.Second)
+	for _, s := range p.shards[:2] {
+		s.goBack(s.copies, 1)
+	}
+	for _, x := range p.pair {
+		target{p.world, x, p.shards[0], time.Second}.replaceDisk(new(disk))
+	}
+}
+
 // depose kills the active exchange while its last answers are not durable, again and again.
 func (p *person) depose(ctx context.Context) {
 	for p.awaitTrading(ctx); p.sleep(ctx, time.Second+p.upTo(time.Second)) && p.now < faultsFor; {

@@ -89,8 +89,10 @@ func Run(seed uint64, trace io.Writer) Result {
 		faults = (*person).rewind
 	case 1, 2:
 		faults, w.retention = (*person).blast, journal.Retention{Keep: time.Second, BytesMax: math.MaxInt64}
-	case 3, 4, 5:
+	case 3, 4:
 		faults = (*person).inherit
+	case 5:
+		faults, w.retention.Keep = (*person).forfeit, time.Millisecond
 	case 6, 7, 8:
 		faults = (*person).shuffle
 	case 9, 10:

@@ -114,15 +114,7 @@ func TestAReplicaCopiesAHistoryCut(t *testing.T) {
 		w := newWorld(seed, nil)
 		w.retention.Keep = time.Millisecond
 		w.play(func(p *person, ctx context.Context) {
-			p.awaitTrading(ctx)
-			p.lake.frozenUntil = p.now + faultsFor
-			p.sleep(ctx, 2*time.Second)
-			for _, s := range p.shards[:2] {
-				s.goBack(s.copies, 1)
-			}
-			for _, x := range p.pair {
-				p.aim(x, 0, time.Second).replaceDisk(new(disk))
-			}
+			p.forfeit(ctx)
 			p.seedLate(ctx)
 		})
 		if cuts += w.result.Counts["seeds a replica with a history cut"]; w.result.Err != nil {
