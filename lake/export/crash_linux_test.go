@@ -87,6 +87,11 @@ func TestKilledAtEveryFile(t *testing.T) {
 		t.Fatalf("an export removes %s", removed)
 	}
 	contents := readFiles(t, names)
+	for i, name := range names {
+		if filepath.Base(name) == "version-hint.text" { // it was created after the first version, and overwritten later
+			contents[i] = []byte("1")
+		}
+	}
 	t.Logf("an export makes %d files", len(names))
 	for killed := range sweep.OneIn(t, 8).Below(len(names) + 1) {
 		for _, torn := range []bool{false, true} {
