@@ -186,7 +186,7 @@ fuzz: ## every fuzz target for FUZZTIME each
 
 build: ## the programs, in bin/
 	@mkdir -p $(BIN)
-	$(BUILD) $(LDFLAGS) -o $(BIN)/ ./cmd/... ./lab/cmd/...
+	$(BUILD) $(LDFLAGS) -o $(BIN)/ ./cmd/...
 
 lake: ## exporter and countinghouse-sql, in bin/: records in columns, and SQL over them (downloads DuckDB)
 	@mkdir -p $(BIN)
