@@ -56,16 +56,16 @@ playground: build ## an exchange with a market that moves, and a page to watch i
 	@$(BIN)/countinghouse playground
 
 test: ## the quick tests of the packages that have changed since they passed, with fault sweeps as samples (TEST_ARGS=-fresh: all; SWEEP_SEED=TEXT: other samples)
-	@$(GO) run ./internal/testkit/testrun $(TEST_ARGS)
+	@$(GO) run ./lab/testkit/testrun $(TEST_ARGS)
 
 test-all: ## what test leaves out: test-ci and test-rest
-	@$(GO) run ./internal/testkit/testrun -all -shards $(SHARDS) $(TEST_ARGS)
+	@$(GO) run ./lab/testkit/testrun -all -shards $(SHARDS) $(TEST_ARGS)
 
 test-ci: ## the long scenarios, the race detector on the concurrent packages, a real API server with SHARDS shards, chart and alerts
-	@$(GO) run ./internal/testkit/testrun -ci -shards $(SHARDS) $(TEST_ARGS)
+	@$(GO) run ./lab/testkit/testrun -ci -shards $(SHARDS) $(TEST_ARGS)
 
 test-rest: ## what CI leaves out: full sweeps, the rest of the race run, upgrades of running releases, S3 server, benchmarks' tests
-	@$(GO) run ./internal/testkit/testrun -rest $(TEST_ARGS)
+	@$(GO) run ./lab/testkit/testrun -rest $(TEST_ARGS)
 
 browser: build lake ## the pages of the playground and of up in a real browser (needs node, npm and chromium; pictures in bin/page)
 	cd gateways/web/browser && npm ci --no-audit --no-fund && node --test --test-concurrency=1 page.test.mjs up.test.mjs
@@ -108,10 +108,10 @@ gateways/fix/jspurefix/node_modules/.package-lock.json: gateways/fix/jspurefix/p
 	cd gateways/fix/jspurefix && npm ci --ignore-scripts --no-audit --no-fund
 
 test-hard: ## repeat tests for TIME with the race detector, under load: run it after changing concurrent code (PKG="./storagenode/wal ./lake/export" TEST_ARGS=-stall=250ms)
-	@$(GO) run ./internal/testkit/testrun -hard $(TIME) $(TEST_ARGS) $(PKG)
+	@$(GO) run ./lab/testkit/testrun -hard $(TIME) $(TEST_ARGS) $(PKG)
 
 kube: ## the Kubernetes API server and etcd that tests run against, from Go modules (minutes the first time)
-	$(GO) run ./internal/testkit/apiserver/build
+	$(GO) run ./lab/testkit/apiserver/build
 
 check: chart compat test-import ## formatting, lint (which vets), the chart, compatibility, the import in a new module, stale generated code
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt-ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
@@ -123,19 +123,19 @@ check: chart compat test-import ## formatting, lint (which vets), the chart, com
 	$(GO) -C charts/alerts vet ./...
 	cd bench && $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
 	$(MAKE) --no-print-directory generate
-	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml internal/writer/sidecar/openapi.yaml gateways/fix/internal/standard/fix44.txt api config $(CHART)/files $(CHART)/crds docs/reference/metrics.md docs/reference/flags.md docs/reference/instrumentshard.md docs/reference/performance.md README.md README.zh.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
+	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml writer/sidecar/openapi.yaml gateways/fix/internal/standard/fix44.txt api config $(CHART)/files $(CHART)/crds docs/reference/metrics.md docs/reference/flags.md docs/reference/instrumentshard.md docs/reference/performance.md README.md README.zh.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
 
 .PHONY: compat compat-add
 compat: ## check Go API, protobuf, HTTP routes, flags, CRD and chart values against the last release (needs the git history)
-	$(GO) run ./internal/checks/compat -release $(RELEASE_COMMIT)
+	$(GO) run ./lab/checks/compat -release $(RELEASE_COMMIT)
 
 compat-add: ## make RELEASE_COMMIT the release that compat checks
-	$(GO) run ./internal/checks/compat -release $(RELEASE_COMMIT) -add
+	$(GO) run ./lab/checks/compat -release $(RELEASE_COMMIT) -add
 
 generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC from controllers/, metrics, flags and benchmark tables for the docs
 	$(TOOL) buf lint
 	$(TOOL) buf generate
-	$(GO) run ./internal/calls/wire/generate
+	$(GO) run ./lab/wiregen
 	$(TOOL) buf generate --template buf.gen.openapi.yaml
 	$(TOOL) buf generate --template buf.gen.sidecar.yaml
 	$(TOOL) controller-gen object crd paths=./api/... output:crd:dir=config/crd
@@ -143,7 +143,7 @@ generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC
 	cp config/crd/countinghouse.io_instrumentshards.yaml $(CHART)/crds/instrumentshards.yaml
 	cp config/rbac/role.yaml config/rbac/users.yaml config/admission/*policy.yaml config/admission/*binding.yaml $(CHART)/files/
 	$(GO) test ./gateways/fix/internal/standard -run TestTheTableIsThatOfTheStandard -rewrite
-	$(GO) test ./internal/checks/docs -run 'Page$$' -rewrite
+	$(GO) test ./lab/checks/docs -run 'Page$$' -rewrite
 	$(GO) -C lake test ./internal/dictionary -rewrite
 	$(GO) -C bench run ./results/generate
 
@@ -171,10 +171,10 @@ bench-quick: ## one run of short cases, which shows that the benchmarks work: be
 
 .PHONY: simulate plant-bugs
 simulate: ## the journal and the pair under faults, for a range of SEEDS; one seed prints its trace
-	$(GO) run ./internal/testkit/sim/simulate -seeds $(SEEDS)
+	$(GO) run ./lab/testkit/sim/simulate -seeds $(SEEDS)
 
 plant-bugs: ## check that the simulator finds bugs that are planted in the real code
-	$(GO) run ./internal/testkit/sim/simulate -plant
+	$(GO) run ./lab/testkit/sim/simulate -plant
 
 fuzz: ## every fuzz target for FUZZTIME each
 	@for pkg in $$($(GO) list ./...); do \
@@ -241,7 +241,7 @@ test-import: ## in a new module, go get HEAD from a git URL, tidy, and build the
 
 # Two tests need the page faults and madvise of a real kernel.
 test-arm64: ## the tests of formats, log and outbox as arm64 programs, emulated (qemu-aarch64-static)
-	CGO_ENABLED=0 GOARCH=arm64 TEST_EMULATOR=qemu-aarch64-static $(GO) test -count 1 -exec qemu-aarch64-static -skip 'TestFaultInMapping|TestPagesAhead' ./record ./storagenode/codec ./storagenode/sstable ./storagenode/wal ./exchange/outbox
+	CGO_ENABLED=0 GOARCH=arm64 TEST_EMULATOR=qemu-aarch64-static $(GO) test -count 1 -exec qemu-aarch64-static -skip 'TestFaultInMapping|TestPagesAhead' ./record ./storagenode/codec ./storagenode/sstable ./storagenode/wal ./recorder/outbox
 
 e2e: ## on a kind cluster that it creates: install, trade, and inject faults (Docker; E2E_STEPS=a,b or E2E_SAMPLE=TEXT: fewer steps; see e2e/doc.go)
 	E2E_RELEASE=$(RELEASE_COMMIT) E2E_KILLS=$(E2E_KILLS) $(GO) -C e2e test -v -count 1 -timeout 60m .

@@ -5,8 +5,8 @@ inputs:
       - sidecarpb
       - feedpb
 plugins:
-  - local: [go, run, ./gateways/internal/rest/openapi, -patch, internal/writer/sidecar/openapi.patch.yaml, go, tool, -modfile=tools/generate/go.mod, protoc-gen-openapi]
-    out: internal/writer/sidecar
+  - local: [go, run, ./gateways/internal/rest/openapi, -patch, writer/sidecar/openapi.patch.yaml, go, tool, -modfile=tools/generate/go.mod, protoc-gen-openapi]
+    out: writer/sidecar
     strategy: all
     opt:
       - title=Countinghouse storage

@@ -15,9 +15,9 @@ import (
 	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/exchange/access"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/gateways/web"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/lab/testkit/gatewaytest"
 )
 
 func TestMain(m *testing.M) { gatewaytest.Main(m) }

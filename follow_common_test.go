@@ -18,12 +18,12 @@ import (
 
 	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/exchange/inquiry"
-	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
-	"github.com/countinghouse/countinghouse/internal/calls/feed"
-	"github.com/countinghouse/countinghouse/internal/shards/clusters"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
-	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
+	"github.com/countinghouse/countinghouse/feed"
+	"github.com/countinghouse/countinghouse/lab/testkit/gatewaytest"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
+	"github.com/countinghouse/countinghouse/writer/sidecar"
 )
 
 type entry = clusters.Cluster

@@ -11,7 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
+	"github.com/countinghouse/countinghouse/lab/testkit/gatewaytest"
 )
 
 func TestNoConsumerSkipsABust(t *testing.T) {

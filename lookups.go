@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/countinghouse/countinghouse/feed"
 	"github.com/countinghouse/countinghouse/feedpb"
-	"github.com/countinghouse/countinghouse/internal/calls/feed"
 )
 
 // LookupOptions say where Lookups search. They mean the same as in FollowOptions. Set one of Shards, Clusters and Servers.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/countinghouse/countinghouse"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
+	"github.com/countinghouse/countinghouse/lab/testkit/gatewaytest"
 )
 
 // unreliable starts a proxy of the exchange. It executes each request, and lets spoil change the answer.

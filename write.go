@@ -4,11 +4,13 @@ package countinghouse
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/countinghouse/countinghouse/internal/writer"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/writer"
 )
 
 // Errors of a Writer; test with errors.Is. A Publish that fails has stored nothing.
@@ -114,4 +116,264 @@ type Backup struct {
 func (w *Writer) Backup(ctx context.Context) (Backup, error) {
 	b, err := w.inner.Backup(ctx)
 	return Backup(b), err
+}
+
+// WriterOptions configure a Writer. Only Dir is required.
+type WriterOptions struct {
+	// Dir is a local directory for the records that are not durable yet. It is created if it is missing.
+	Dir string
+	// Shards is the file with the cluster's shard map, which may change at any time. If it is empty, one storage node
+	// runs in this process and keeps its data in Dir. Writer.Shards then names its map.
+	Shards string
+	// TLSDir has tls.crt, tls.key and ca.crt, with the role exchange, for shards that ask for a certificate.
+	TLSDir string
+	// Exporter is the host:port of the --checkpoint-listen of the cluster's exporter. OpenWriter then fails if the lake
+	// has records that storage has lost, and waits for the exporter if storage may have been restored.
+	// Without it, a writer with an embedded node looks at the lake in Dir/lake.
+	Exporter string
+	// Displace takes over from another Writer that is alive. What that one has not made durable is lost.
+	Displace bool
+
+	// Engine names your engine, in up to 128 letters, digits and the signs . _ - /. A cluster keeps the first name that it gets.
+	// With another one, OpenWriter fails with ErrOtherEngine before it fences anybody. A writer without a name is not checked.
+	Engine string
+	// FormerEngine renames an engine: a cluster that has this name gets the name Engine.
+	FormerEngine string
+
+	// Currency names the money of the amounts that name no asset, in at most 8 characters, and MinorUnit is its smallest amount,
+	// such as 0.01. A cluster's first writer fixes both. Default: what the cluster has, or else USD and 0.01.
+	Currency  string
+	MinorUnit Decimal
+	// Instruments and Pairs are passed to Writer.List and ListPairs. But once those have changed a tick, only a tick that
+	// the options have not had before changes it here, so that a restart does not undo the change. Nor does it undo a Delisting.
+	Instruments []Listing
+	Pairs       []Pair
+	// SkipFaultyInstruments lets OpenWriter succeed although some of them cannot be listed, unless the cluster has no instruments
+	// or transactions yet. The writer keeps trying them, and Writer.InstrumentFaults reports them.
+	SkipFaultyInstruments bool
+
+	// BacklogBytes bounds the files of records in Dir. Default 1 GiB, about 7.6 million records; at least 35 MiB.
+	// The writer uses at most 90 % of the size that the volume has at its start.
+	BacklogBytes int64
+	// JournalKeep is how long the journal keeps records that all shards have. Default 1 hour.
+	JournalKeep time.Duration
+	// JournalBytes bounds the journal, which grows while a shard is down. Default 4 GiB.
+	JournalBytes int64
+	// Log receives messages for operators. Default: nothing is logged.
+	Log *slog.Logger
+}
+
+// OpenWriter becomes the cluster's only writer. It first stores what an earlier run has left in Dir, and so needs
+// the journal's shard; with a new Dir it needs all shards.
+// The engine then continues after Writer.Sequence. ctx bounds only the opening.
+//
+// If another writer has taken over and written since, that one's records count. What only Dir has is then kept in
+// Dir/engine-outbox.lost-TIME, and reported to Log.
+func OpenWriter(ctx context.Context, o WriterOptions) (*Writer, error) {
+	inner, err := writer.Open(ctx, o.inner())
+	if err != nil {
+		return nil, err
+	}
+	return &Writer{inner}, nil
+}
+
+// Close waits until all that was published is durable, and stops. If storage makes no progress for 5 seconds, Close
+// returns an error, and the next writer on the same Dir delivers the rest.
+func (w *Writer) Close() error { return w.inner.Close() }
+
+func (o WriterOptions) inner() writer.Options {
+	return writer.Options{
+		Dir:          o.Dir,
+		Shards:       o.Shards,
+		TLSDir:       o.TLSDir,
+		Exporter:     o.Exporter,
+		Displace:     o.Displace,
+		Currency:     o.Currency,
+		MinorUnit:    writer.Decimal(o.MinorUnit),
+		Pairs:        innerPairs(append(pairsOf(o.Instruments), o.Pairs...)),
+		BacklogBytes: o.BacklogBytes,
+		JournalKeep:  o.JournalKeep,
+		JournalBytes: o.JournalBytes,
+		Log:          o.Log,
+
+		Engine:                o.Engine,
+		FormerEngine:          o.FormerEngine,
+		SkipFaultyInstruments: o.SkipFaultyInstruments,
+	}
+}
+
+// Listing describes an instrument.
+type Listing struct {
+	Instrument string  // 1 to 64 bytes of printable UTF-8
+	Tick       Decimal // the prices of new orders with a Volume are multiples of it; only WriterOptions require it
+}
+
+// Pair is a Listing that also says what is traded. Base, Quote and Lot are optional. Once stated they never change, and
+// describe the instrument's earlier events too.
+type Pair struct {
+	Instrument string
+	Tick       Decimal
+	Base       string  // the asset that is bought and sold, named like an instrument
+	Quote      string  // the asset of prices
+	Lot        Decimal // how much of Base a volume of 1 is, such as 0.00000001
+	Fields     Fields  // such as a strike; they replace all earlier ones
+}
+
+// List adds instruments or changes their ticks, and waits until that is durable. The shard map must give each to a shard,
+// by name or by a pattern. Listing an instrument again with the same tick does nothing.
+//
+// Orders outlive a change of the tick. So trades, cancels and busts may still have prices on any earlier tick.
+//
+// List also brings back an instrument after its Delisting. It then needs the base, quote and lot that it had; see ListPairs.
+func (w *Writer) List(ctx context.Context, listings ...Listing) error {
+	return w.ListPairs(ctx, pairsOf(listings)...)
+}
+
+// ListPairs is List with assets, lots and fields. What a Pair leaves out stays as it is. Another base, quote or lot than the
+// stored one is refused with ErrConflict.
+func (w *Writer) ListPairs(ctx context.Context, pairs ...Pair) error {
+	return w.inner.ListPairs(ctx, innerPairs(pairs)...)
+}
+
+// InstrumentFaults returns an error for each instrument that is skipped now; see WriterOptions.SkipFaultyInstruments.
+func (w *Writer) InstrumentFaults() []error { return w.inner.InstrumentFaults() }
+
+func pairsOf(listings []Listing) []Pair {
+	pairs := make([]Pair, len(listings))
+	for i, l := range listings {
+		pairs[i] = Pair{Instrument: l.Instrument, Tick: l.Tick}
+	}
+	return pairs
+}
+
+func innerPairs(pairs []Pair) []writer.Pair {
+	inner := make([]writer.Pair, len(pairs))
+	for i, p := range pairs {
+		inner[i] = writer.Pair{Instrument: p.Instrument, Tick: writer.Decimal(p.Tick), Base: p.Base, Quote: p.Quote, Lot: writer.Decimal(p.Lot), Fields: p.Fields}
+	}
+	return inner
+}
+
+// EntriesMax is the most entries of one transaction.
+const EntriesMax = 1 << 16
+
+const (
+	// TextBytesMax is the maximum length of a textual id. With a Volume, a client's order id has at most record.OrderNameMax bytes.
+	TextBytesMax = 100
+	// DataBytesMax is the maximum length of an entry's Data.
+	DataBytesMax = 256
+)
+
+// Entry is a part of a transaction: a [Trade], [Bust], [Order], [Triggered], [Cancel], [Amend], [Rejection], [AccountUpdate], [Deposit],
+// [Withdrawal], [Balance], [Adjustment], [TradingState], [Settlement], [Delisting], [Account] or [Other], or a pointer to one.
+// Ids go up to 2^63-1, and 0 means none.
+type Entry interface{ entry() }
+
+func (Trade) entry()         {}
+func (Order) entry()         {}
+func (Cancel) entry()        {}
+func (Amend) entry()         {}
+func (AccountUpdate) entry() {}
+func (Account) entry()       {}
+func (Bust) entry()          {}
+func (Deposit) entry()       {}
+func (Withdrawal) entry()    {}
+func (Balance) entry()       {}
+func (Adjustment) entry()    {}
+func (Settlement) entry()    {}
+func (Delisting) entry()     {}
+func (Triggered) entry()     {}
+func (Rejection) entry()     {}
+func (TradingState) entry()  {}
+func (Other) entry()         {}
+
+// Account gives a new account to a participant, whose followers see its events from this transaction on. The owner
+// never changes: another one is refused with ErrConflict. Other accounts need no entry.
+type Account struct {
+	ID          uint64 // TextID gives that of a textual account
+	Participant string
+	Fields      Fields `json:",omitempty"` // as in Trade
+}
+
+type entryList []Entry
+
+// stage hands the entries to the encoder. It calls no method of them, which would move them to the heap.
+func (list entryList) stage(encoder *writer.Encoder) error {
+	e := writer.Stager[Decimal]{Encoder: encoder}
+	for i, entry := range list {
+		switch v := entry.(type) {
+		case Trade:
+			e.Trade((*writer.Trade[Decimal])(&v), record.TypeTradeExecuted)
+		case *Trade:
+			e.Trade((*writer.Trade[Decimal])(v), record.TypeTradeExecuted)
+		case Order:
+			e.Order((*writer.Order[Decimal])(&v), record.TypeOrderInsert)
+		case *Order:
+			e.Order((*writer.Order[Decimal])(v), record.TypeOrderInsert)
+		case Triggered:
+			e.Order((*writer.Order[Decimal])(&v), record.TypeOrderTriggered)
+		case *Triggered:
+			e.Order((*writer.Order[Decimal])(v), record.TypeOrderTriggered)
+		case Rejection:
+			e.Rejection((*writer.Rejection[Decimal])(&v))
+		case *Rejection:
+			e.Rejection((*writer.Rejection[Decimal])(v))
+		case TradingState:
+			e.TradingState((*writer.TradingState)(&v))
+		case *TradingState:
+			e.TradingState((*writer.TradingState)(v))
+		case Other:
+			e.Other((*writer.Other)(&v))
+		case *Other:
+			e.Other((*writer.Other)(v))
+		case Cancel:
+			e.Cancel((*writer.Cancel[Decimal])(&v))
+		case *Cancel:
+			e.Cancel((*writer.Cancel[Decimal])(v))
+		case Amend:
+			e.Amend((*writer.Amend[Decimal])(&v))
+		case *Amend:
+			e.Amend((*writer.Amend[Decimal])(v))
+		case AccountUpdate:
+			e.AccountUpdate((*writer.AccountUpdate[Decimal])(&v))
+		case *AccountUpdate:
+			e.AccountUpdate((*writer.AccountUpdate[Decimal])(v))
+		case Account:
+			e.Account((*writer.Account)(&v))
+		case *Account:
+			e.Account((*writer.Account)(v))
+		case Bust:
+			e.Trade((*writer.Trade[Decimal])(&v), record.TypeTradeBusted)
+		case *Bust:
+			e.Trade((*writer.Trade[Decimal])(v), record.TypeTradeBusted)
+		case Deposit:
+			e.Transfer((*writer.Transfer[Decimal])(&v), record.AssetDeposit)
+		case *Deposit:
+			e.Transfer((*writer.Transfer[Decimal])(v), record.AssetDeposit)
+		case Withdrawal:
+			e.Transfer((*writer.Transfer[Decimal])(&v), record.AssetWithdrawal)
+		case *Withdrawal:
+			e.Transfer((*writer.Transfer[Decimal])(v), record.AssetWithdrawal)
+		case Balance:
+			e.Balance((*writer.Balance[Decimal])(&v))
+		case *Balance:
+			e.Balance((*writer.Balance[Decimal])(v))
+		case Adjustment:
+			e.Adjustment((*writer.Adjustment[Decimal])(&v))
+		case *Adjustment:
+			e.Adjustment((*writer.Adjustment[Decimal])(v))
+		case Settlement:
+			e.Settlement((*writer.Settlement[Decimal])(&v))
+		case *Settlement:
+			e.Settlement((*writer.Settlement[Decimal])(v))
+		case Delisting:
+			e.Delisting((*writer.Delisting)(&v))
+		case *Delisting:
+			e.Delisting((*writer.Delisting)(v))
+		}
+		if !e.EndEntry() {
+			return e.Refusal(i)
+		}
+	}
+	return nil
 }

@@ -21,7 +21,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd/api"
 
 	"github.com/countinghouse/countinghouse/controllers/hold"
-	"github.com/countinghouse/countinghouse/internal/testkit/apiserver"
+	"github.com/countinghouse/countinghouse/lab/testkit/apiserver"
 )
 
 func TestMain(m *testing.M) { os.Exit(apiserver.Main(m)) }

@@ -346,10 +346,10 @@ var flagOf = regexp.MustCompile(`^--([a-z-]+)`)
 func TestArgumentsAreFlags(t *testing.T) {
 	sources := map[string]string{}
 	for program, dirs := range map[string][]string{
-		"operator": {"../cmd/operator"}, "exchange": {"../exchange/command"}, "countinghouse": {"../cmd/countinghouse", "../internal/writer/sidecar", "../internal/cli/feedcmd", "../internal/recovery/sites/host"}, "gateway": {"../gateways/command"},
+		"operator": {"../cmd/operator"}, "exchange": {"../cmd/exchange/command"}, "countinghouse": {"../cmd/countinghouse", "../writer/sidecar", "../cmd/countinghouse/feedcmd", "../recorder/sites/host"}, "gateway": {"../gateways/command"},
 		"exporter": {"../lake/cmd/exporter", "../lake/reach"}, "countinghouse-sql": {"../lake/cmd/countinghouse-sql", "../lake/reach"},
 	} {
-		for _, dir := range append(dirs, "../exchange/launch", "../internal/cli/program") {
+		for _, dir := range append(dirs, "../recorder/launch", "../internal/cli/program") {
 			err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 				if err == nil && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
 					sources[program] += string(read(t, path))

@@ -20,7 +20,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
 
 const (

@@ -21,9 +21,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
-	"github.com/countinghouse/countinghouse/internal/testkit/apiserver"
-	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+	"github.com/countinghouse/countinghouse/lab/testkit/apiserver"
+	"github.com/countinghouse/countinghouse/lab/testkit/testcluster"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 )
 
 // The test binary stands in for the storage nodes of a venue.

@@ -22,7 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/podstate"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/retry"
-	"github.com/countinghouse/countinghouse/internal/shards/placement"
+	"github.com/countinghouse/countinghouse/storagenode/placement"
 )
 
 // checkedEvery is how often Checked is refreshed if nothing else changes. Each refresh is a write to the API server.

@@ -11,7 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/calls/revocation"
+	"github.com/countinghouse/countinghouse/identity/revocation"
 )
 
 // expiredKept is how long a list keeps an expired certificate, for servers whose clocks are behind.

@@ -7,8 +7,8 @@ import (
 
 	built "github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/calls/revocation"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/identity/revocation"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
 
 func TestARevokedCertificateIsReplacedAndListedUntilItExpires(t *testing.T) {

@@ -19,8 +19,8 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/internal/note"
 	"github.com/countinghouse/countinghouse/controllers/retry"
+	"github.com/countinghouse/countinghouse/controllers/roster"
 	"github.com/countinghouse/countinghouse/controllers/survey"
-	"github.com/countinghouse/countinghouse/internal/shards/roster"
 )
 
 // watchGapMax is the longest time between two turns of an operator that has not been frozen.

@@ -11,8 +11,8 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/roster"
 	"github.com/countinghouse/countinghouse/controllers/survey"
-	"github.com/countinghouse/countinghouse/internal/shards/roster"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 

@@ -26,7 +26,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/retry"
 	"github.com/countinghouse/countinghouse/controllers/survey"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
 // A view is an SQL server and a feed that read several clusters. Their Services ask the operator for two things:

@@ -12,7 +12,7 @@ import (
 
 	"sigs.k8s.io/kind/pkg/cluster/nodeutils"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/manual"
+	"github.com/countinghouse/countinghouse/lab/testkit/manual"
 )
 
 // reader follows the manual in a directory of its own.

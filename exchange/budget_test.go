@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
 
 func TestAStandbyKeepsItsAllocationBudget(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/core"
-	"github.com/countinghouse/countinghouse/exchange/statefile"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/recorder"
+	"github.com/countinghouse/countinghouse/recorder/statefile"
 )
 
 // checkpointWait limits the wait for a periodic checkpoint or state file. After a slow write, the exchange pauses

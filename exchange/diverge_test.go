@@ -14,12 +14,12 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/exchange/statefile"
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder"
+	"github.com/countinghouse/countinghouse/recorder/outbox"
+	"github.com/countinghouse/countinghouse/recorder/statefile"
+	"github.com/countinghouse/countinghouse/recorder/subscriber"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/gateway"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/recorder"
 )
 

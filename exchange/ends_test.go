@@ -5,11 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/clientid"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/risk"
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/clientid"
 )
 
 // openSmall returns a funded exchange whose outbox holds 2,048 records, of which 512 are prepared.

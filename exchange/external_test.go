@@ -11,14 +11,14 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/countinghouse/countinghouse/exchange/held"
-	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/risk"
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/internal/recovery/history"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/recorder"
+	"github.com/countinghouse/countinghouse/recorder/held"
+	"github.com/countinghouse/countinghouse/recorder/history"
+	"github.com/countinghouse/countinghouse/recorder/outbox"
+	"github.com/countinghouse/countinghouse/recorder/subscriber"
+	"github.com/countinghouse/countinghouse/recorder/succession"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

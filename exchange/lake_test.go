@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/journal"
-	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/recorder/journal"
+	"github.com/countinghouse/countinghouse/recorder/lakehead"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 func TestALakeThatIsAheadStopsAStartUntilTheLossIsAccepted(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/shards/placement"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/placement"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // A long name waits if a pattern misleads. A standby learns the name from the records.

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/exchange/statefile"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder"
+	"github.com/countinghouse/countinghouse/recorder/outbox"
+	"github.com/countinghouse/countinghouse/recorder/statefile"
 )
 
 // losePages returns random pages of an outbox's segments and cursors to what they were in an earlier copy, or to zeros.

@@ -12,11 +12,11 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
-	"github.com/countinghouse/countinghouse/internal/recovery/history"
-	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/recorder"
+	"github.com/countinghouse/countinghouse/recorder/history"
+	"github.com/countinghouse/countinghouse/recorder/ordered"
+	"github.com/countinghouse/countinghouse/recorder/succession"
 )
 
 // claim is what a verification needs of a saved checkpoint. The snapshot itself would be one more copy of the state.

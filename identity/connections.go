@@ -8,7 +8,7 @@ import (
 	"time"
 	"weak"
 
-	"github.com/countinghouse/countinghouse/internal/calls/revocation"
+	"github.com/countinghouse/countinghouse/identity/revocation"
 )
 
 // drainTime is how long calls under way may go on after their peer's certificate has expired or lost its authority.

@@ -23,7 +23,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
 )
 
 // clock is a clock that the test can advance.

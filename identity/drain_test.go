@@ -15,8 +15,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/identity/identitytest"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
 
 // rotation is a client and a server that are connected under an authority that is being replaced.

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/calls/revocation"
+	"github.com/countinghouse/countinghouse/identity/revocation"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 )
 

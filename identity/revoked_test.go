@@ -16,8 +16,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/identity/identitytest"
-	"github.com/countinghouse/countinghouse/internal/calls/revocation"
+	"github.com/countinghouse/countinghouse/identity/revocation"
+	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
 )
 
 // party is a process with a certificate directory.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
 )
 
 var (

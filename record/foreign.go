@@ -168,7 +168,7 @@ const TopicStatedZero Topic = 'z'
 // OfEvent reports whether notes of the topic are about one event.
 func (t Topic) OfEvent() bool { return t >= 'a' && t <= 'z' }
 
-// The topics of the catalog in AccountStream; see package internal/writer/catalog. Note.Before and After count the other pieces
+// The topics of the catalog in AccountStream; see package recorder/catalog. Note.Before and After count the other pieces
 // of the same text.
 const (
 	TopicTerms    Topic = 'L' // "NAME TICK UNIT BASE QUOTE LOT"; the last three may be empty; U+001F stands for a space in a name

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/countinghouse/countinghouse/exchange/held"
-	"github.com/countinghouse/countinghouse/exchange/outbox"
-	outboxfiles "github.com/countinghouse/countinghouse/exchange/outbox/files"
-	"github.com/countinghouse/countinghouse/exchange/statefile"
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	"github.com/countinghouse/countinghouse/recorder/held"
+	"github.com/countinghouse/countinghouse/recorder/outbox"
+	outboxfiles "github.com/countinghouse/countinghouse/recorder/outbox/files"
+	"github.com/countinghouse/countinghouse/recorder/statefile"
+	"github.com/countinghouse/countinghouse/recorder/subscriber"
+	"github.com/countinghouse/countinghouse/recorder/succession"
 )
 
 // Cursors that keep the outbox from recycling records while a start reads them. Only earlier releases make the second.

@@ -8,13 +8,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/internal/recovery/history"
-	"github.com/countinghouse/countinghouse/internal/recovery/journal"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/internal/system/wallclock"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/history"
+	"github.com/countinghouse/countinghouse/recorder/journal"
+	"github.com/countinghouse/countinghouse/recorder/subscriber"
+	"github.com/countinghouse/countinghouse/recorder/succession"
 )
 
 // Foreign is the Recorder of a foreign engine, whose records no start replays. It does not check or number them: engines use the

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"strings"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/journal"
+	"github.com/countinghouse/countinghouse/recorder/journal"
 )
 
 // recorderLog words the log of a Foreign like its errors; see journal.ForWriter.

@@ -9,12 +9,12 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/countinghouse/countinghouse/exchange/outbox"
-	outboxfiles "github.com/countinghouse/countinghouse/exchange/outbox/files"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/feature"
+	"github.com/countinghouse/countinghouse/recorder/outbox"
+	outboxfiles "github.com/countinghouse/countinghouse/recorder/outbox/files"
+	"github.com/countinghouse/countinghouse/recorder/succession"
 )
 
 const (

@@ -9,11 +9,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/exchange/statefile"
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/internal/recovery/presence"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	"github.com/countinghouse/countinghouse/recorder/outbox"
+	"github.com/countinghouse/countinghouse/recorder/presence"
+	"github.com/countinghouse/countinghouse/recorder/statefile"
+	"github.com/countinghouse/countinghouse/recorder/subscriber"
+	"github.com/countinghouse/countinghouse/recorder/succession"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )

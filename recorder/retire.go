@@ -11,13 +11,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/held"
-	"github.com/countinghouse/countinghouse/exchange/loss"
-	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/exchange/statefile"
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/held"
+	"github.com/countinghouse/countinghouse/recorder/loss"
+	"github.com/countinghouse/countinghouse/recorder/outbox"
+	"github.com/countinghouse/countinghouse/recorder/statefile"
+	"github.com/countinghouse/countinghouse/recorder/subscriber"
+	"github.com/countinghouse/countinghouse/recorder/succession"
 )
 
 // LastIncarnation returns the incarnation of the exchange that last used Config.OutboxDir, 0 if

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession"
-	"github.com/countinghouse/countinghouse/internal/shards/census"
+	"github.com/countinghouse/countinghouse/recorder/outbox"
+	"github.com/countinghouse/countinghouse/recorder/succession"
+	"github.com/countinghouse/countinghouse/storagenode/census"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/statefile"
 )
 
 // loadState reads the state file. A start can do without a damaged one, but then only the shards know whether the outbox

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/recorder/subscriber"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 

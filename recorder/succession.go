@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/presence"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession"
-	"github.com/countinghouse/countinghouse/internal/recovery/task"
+	"github.com/countinghouse/countinghouse/internal/task"
+	"github.com/countinghouse/countinghouse/recorder/presence"
+	"github.com/countinghouse/countinghouse/recorder/succession"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

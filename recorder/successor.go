@@ -3,9 +3,9 @@ package recorder
 import (
 	"errors"
 
-	"github.com/countinghouse/countinghouse/exchange/outbox"
-	outboxfiles "github.com/countinghouse/countinghouse/exchange/outbox/files"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession"
+	"github.com/countinghouse/countinghouse/recorder/outbox"
+	outboxfiles "github.com/countinghouse/countinghouse/recorder/outbox/files"
+	"github.com/countinghouse/countinghouse/recorder/succession"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

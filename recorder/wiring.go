@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/internal/recovery/journal"
-	"github.com/countinghouse/countinghouse/internal/recovery/presence"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/journal"
+	"github.com/countinghouse/countinghouse/recorder/presence"
+	"github.com/countinghouse/countinghouse/recorder/subscriber"
+	"github.com/countinghouse/countinghouse/recorder/succession"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

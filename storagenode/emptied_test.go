@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
 
 // The leader and one follower have acknowledged records that the third member lacks. The follower loses its directory

@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
+	"github.com/countinghouse/countinghouse/record/frame"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store"
 )

@@ -20,7 +20,7 @@ import (
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/apiserver"
+	"github.com/countinghouse/countinghouse/lab/testkit/apiserver"
 )
 
 func TestMain(m *testing.M) { os.Exit(apiserver.Main(m)) }

@@ -12,7 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/bench/child"
 	"github.com/countinghouse/countinghouse/bench/measure"
 	"github.com/countinghouse/countinghouse/bench/results"
-	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
+	"github.com/countinghouse/countinghouse/recorder/lakehead"
 )
 
 // memberBytesPerSecond is so low that eight clusters leave two cores partly idle.

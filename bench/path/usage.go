@@ -13,8 +13,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/bench/measure"
 	"github.com/countinghouse/countinghouse/bench/results"
-	"github.com/countinghouse/countinghouse/internal/calls/resend"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/exchange/resend"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // usage is what a system has used so far, by the name of a further figure.

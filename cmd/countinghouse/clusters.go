@@ -12,10 +12,10 @@ import (
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/cli/shell"
-	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
-	"github.com/countinghouse/countinghouse/internal/shards/clusters"
-	"github.com/countinghouse/countinghouse/internal/writer/importer"
-	"github.com/countinghouse/countinghouse/internal/writer/updir"
+	"github.com/countinghouse/countinghouse/recorder/lakehead"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
+	"github.com/countinghouse/countinghouse/up/importer"
+	"github.com/countinghouse/countinghouse/writer/updir"
 )
 
 // bindClusters adds --clusters to a command that has a target.

@@ -10,11 +10,11 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse"
-	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/shards/clusters"
-	"github.com/countinghouse/countinghouse/internal/writer/updir"
+	"github.com/countinghouse/countinghouse/recorder/outbox"
+	"github.com/countinghouse/countinghouse/recorder/outbox/files"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
+	"github.com/countinghouse/countinghouse/writer/updir"
 )
 
 func TestStatusAndVerifyNameUnlistedRecordsUntilTheyAreForgotten(t *testing.T) {

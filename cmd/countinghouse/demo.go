@@ -10,12 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/playground"
 	"github.com/countinghouse/countinghouse/lab/trial"
+	"github.com/countinghouse/countinghouse/recorder/subscriber"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // trialNodeArgs suit storage nodes that share a small machine: a short heartbeat timeout, and small log segments.

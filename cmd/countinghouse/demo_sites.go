@@ -9,8 +9,8 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/testkit/twosites"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/testkit/twosites"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // sitePhases is how many times the demo of two sites trades undisturbed.

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/exchange/connect"
+	"github.com/countinghouse/countinghouse/exchange/desk"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/cli/desk"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 

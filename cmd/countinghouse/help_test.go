@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/helptest"
+	"github.com/countinghouse/countinghouse/lab/testkit/helptest"
 )
 
 func TestHelpIsGroupedAndItsExamplesParse(t *testing.T) {

@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
-	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/testkit/testcluster"
+	"github.com/countinghouse/countinghouse/record/lineage"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 func TestCommandsReportAForeignShard(t *testing.T) {

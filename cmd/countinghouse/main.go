@@ -9,18 +9,18 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/countinghouse/countinghouse/cmd/countinghouse/feedcmd"
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/instruments"
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/participants"
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/processes"
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/subscribercmd"
 	"github.com/countinghouse/countinghouse/exchange/role"
-	"github.com/countinghouse/countinghouse/internal/cli/feedcmd"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/writer/importer"
-	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
-	"github.com/countinghouse/countinghouse/internal/writer/up"
+	"github.com/countinghouse/countinghouse/up"
+	"github.com/countinghouse/countinghouse/up/importer"
 	"github.com/countinghouse/countinghouse/version"
+	"github.com/countinghouse/countinghouse/writer/sidecar"
 )
 
 func main() { os.Exit(program.Run(context.Background(), newRoot(), os.Args[1:], os.Stdout, os.Stderr)) }

@@ -13,12 +13,12 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/shards/mapedit"
-	"github.com/countinghouse/countinghouse/internal/shards/move"
-	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/mapedit"
+	"github.com/countinghouse/countinghouse/storagenode/move"
+	"github.com/countinghouse/countinghouse/storagenode/placement"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 

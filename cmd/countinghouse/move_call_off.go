@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/shards/move"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/storagenode/move"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 

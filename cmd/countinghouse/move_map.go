@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/shards/mapedit"
-	"github.com/countinghouse/countinghouse/internal/shards/move"
-	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/mapedit"
+	"github.com/countinghouse/countinghouse/storagenode/move"
+	"github.com/countinghouse/countinghouse/storagenode/placement"
 )
 
 // holdingsWait is how long each shard may take to say what it has. For one that is down, the map answers.

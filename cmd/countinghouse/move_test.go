@@ -9,13 +9,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/journal/journaltest"
-	"github.com/countinghouse/countinghouse/internal/shards/mapedit"
-	"github.com/countinghouse/countinghouse/internal/shards/move"
-	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/journal/journaltest"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/mapedit"
+	"github.com/countinghouse/countinghouse/storagenode/move"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 func TestMove(t *testing.T) {

@@ -14,14 +14,14 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/connect"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/server"
-	"github.com/countinghouse/countinghouse/internal/shards/mapedit"
-	"github.com/countinghouse/countinghouse/internal/shards/placement"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/mapedit"
+	"github.com/countinghouse/countinghouse/storagenode/placement"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // An exchange trades long names, restarts from a checkpoint, and no command ever shows a symbol.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/orderflow/recorded"
 	"github.com/countinghouse/countinghouse/lab/playground"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // playgroundRate is how many requests a second the traders send.

@@ -11,13 +11,13 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/orderflow"
 	"github.com/countinghouse/countinghouse/lab/orderflow/recorded"
 	"github.com/countinghouse/countinghouse/lab/orderflow/reproduce"
 	"github.com/countinghouse/countinghouse/lab/trial"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // replayFlags are the flags of replay.

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/identity/identitytest"
-	"github.com/countinghouse/countinghouse/internal/calls/revocation"
+	"github.com/countinghouse/countinghouse/identity/revocation"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
 )
 
 func TestRevoke(t *testing.T) {

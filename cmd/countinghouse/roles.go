@@ -12,10 +12,10 @@ import (
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/roles"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
+	"github.com/countinghouse/countinghouse/identity/connlimit"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/shards/health"
+	"github.com/countinghouse/countinghouse/storagenode/health"
 )
 
 // exchangeRole is an exchange's role, or the error that the call returned.

@@ -16,10 +16,10 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/countinghouse/countinghouse/exchange/inquiry"
+	"github.com/countinghouse/countinghouse/feed"
+	"github.com/countinghouse/countinghouse/feed/bookmark"
 	"github.com/countinghouse/countinghouse/feedpb"
-	"github.com/countinghouse/countinghouse/internal/calls/feed"
-	"github.com/countinghouse/countinghouse/internal/calls/keys"
-	"github.com/countinghouse/countinghouse/internal/cli/bookmark"
+	"github.com/countinghouse/countinghouse/identity/keys"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 )

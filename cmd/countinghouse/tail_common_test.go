@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse"
-	"github.com/countinghouse/countinghouse/internal/shards/clusters"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
 func TestTailBeginsWithTheLastEventsOfEachCluster(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse"
-	"github.com/countinghouse/countinghouse/internal/shards/clusters"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
 func TestTailBeginsAtATimeAndKeepsItsPosition(t *testing.T) {

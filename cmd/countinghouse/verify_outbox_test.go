@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/outbox"
 )
 
 // writtenOutbox returns an outbox with 80 records in three segments, and its writer, which is still open.

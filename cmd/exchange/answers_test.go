@@ -15,11 +15,11 @@ import (
 
 	ch "github.com/countinghouse/countinghouse"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/testcluster"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 	"github.com/countinghouse/countinghouse/recorder/recorderpb"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 const patiently = wait.Limit(time.Minute)

@@ -17,10 +17,10 @@ import (
 
 	"google.golang.org/grpc/health/grpc_health_v1"
 
-	"github.com/countinghouse/countinghouse/exchange/command"
+	"github.com/countinghouse/countinghouse/cmd/exchange/command"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 )
 
 // A bad command line gives an error that names the flag, and creates nothing.

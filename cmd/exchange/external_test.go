@@ -15,10 +15,10 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // twoProcesses are an exchange and a subscriber that share an outbox.

@@ -3,8 +3,8 @@ package main
 import (
 	"testing"
 
-	"github.com/countinghouse/countinghouse/exchange/command"
-	"github.com/countinghouse/countinghouse/internal/testkit/helptest"
+	"github.com/countinghouse/countinghouse/cmd/exchange/command"
+	"github.com/countinghouse/countinghouse/lab/testkit/helptest"
 )
 
 func TestHelpIsGroupedAndItsExamplesParse(t *testing.T) {

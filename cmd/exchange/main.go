@@ -6,7 +6,7 @@ import (
 	"context"
 	"os"
 
-	"github.com/countinghouse/countinghouse/exchange/command"
+	"github.com/countinghouse/countinghouse/cmd/exchange/command"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 )
 

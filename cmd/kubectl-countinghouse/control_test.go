@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
 
 func TestTheCommandsOfATradingDay(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	kube "sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/apiserver"
+	"github.com/countinghouse/countinghouse/lab/testkit/apiserver"
 )
 
 func TestAPIServerPlanSeesANameLeaveWhoeverSetIt(t *testing.T) {

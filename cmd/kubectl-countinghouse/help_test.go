@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/helptest"
+	"github.com/countinghouse/countinghouse/lab/testkit/helptest"
 )
 
 func TestHelpIsGroupedAndItsExamplesParse(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
-	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/lineage"
 )
 
 func TestStatusReportsAForeignShard(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	kube "sigs.k8s.io/controller-runtime/pkg/client"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
-	"github.com/countinghouse/countinghouse/internal/cli/ownership"
-	"github.com/countinghouse/countinghouse/internal/testkit/apiserver"
+	"github.com/countinghouse/countinghouse/controllers/ownership"
+	"github.com/countinghouse/countinghouse/lab/testkit/apiserver"
 )
 
 func TestAPIServerCommandsDoNotBreakAServerSideApply(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/roster"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/shards/clusters"
-	"github.com/countinghouse/countinghouse/internal/shards/roster"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
 // commandStep is a command, with a part of its output and its exit code.

@@ -12,8 +12,8 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/identity/identitytest"
-	"github.com/countinghouse/countinghouse/internal/calls/revocation"
+	"github.com/countinghouse/countinghouse/identity/revocation"
+	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
 )
 
 func TestRevoke(t *testing.T) {

@@ -16,10 +16,10 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
-	"github.com/countinghouse/countinghouse/internal/shards/health"
-	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/lineage"
+	"github.com/countinghouse/countinghouse/storagenode/health"
+	"github.com/countinghouse/countinghouse/storagenode/placement"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 

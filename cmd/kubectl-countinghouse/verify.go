@@ -12,8 +12,8 @@ import (
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/replicas"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/placement"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 

@@ -32,12 +32,12 @@ import (
 	"github.com/countinghouse/countinghouse/controllers"
 	"github.com/countinghouse/countinghouse/controllers/departure"
 	"github.com/countinghouse/countinghouse/controllers/hold"
+	"github.com/countinghouse/countinghouse/controllers/ownership"
 	"github.com/countinghouse/countinghouse/controllers/readers"
 	"github.com/countinghouse/countinghouse/controllers/reclaim"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/shardmap"
 	"github.com/countinghouse/countinghouse/controllers/shardmetrics"
-	"github.com/countinghouse/countinghouse/internal/cli/ownership"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/pod"
 )

@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
-	"github.com/countinghouse/countinghouse/internal/shards/placement"
+	"github.com/countinghouse/countinghouse/storagenode/placement"
 )
 
 // Helm neither deletes nor changes a shard that a rollback or an upgrade takes out of a release. Its spec then names

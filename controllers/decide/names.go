@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
-	"github.com/countinghouse/countinghouse/internal/shards/placement"
+	"github.com/countinghouse/countinghouse/storagenode/placement"
 )
 
 // Streams returns the instruments of a spec as shards, statuses and shard maps know them: long names as their symbols,

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
-	"github.com/countinghouse/countinghouse/internal/shards/placement"
+	"github.com/countinghouse/countinghouse/storagenode/placement"
 )
 
 // Specs have long names, and statuses their symbols.

@@ -19,8 +19,8 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/exchange/resend"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/calls/resend"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/record/lineage"
 )
 
 // newestBranch keeps a client from an exchange whose history has been given up. It is safe for concurrent use.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/market"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/recorded"
 	"github.com/countinghouse/countinghouse/exchange/request"
 	"github.com/countinghouse/countinghouse/exchange/risk"
-	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/ordered"
 )
 
 // Replayer rebuilds an exchange from its records. It applies results: it neither

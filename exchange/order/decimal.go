@@ -7,7 +7,7 @@ import (
 	"math/big"
 	"strings"
 
-	"github.com/countinghouse/countinghouse/internal/writer/decimal"
+	"github.com/countinghouse/countinghouse/record/decimal"
 )
 
 // ErrDecimal means that a text is not a plain decimal number such as "3921.4".

@@ -14,8 +14,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/calendar"
 	"github.com/countinghouse/countinghouse/internal/cli/yamlfile"
-	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/decimal"
 )
 
 // ErrFile means that an instrument file cannot be used.

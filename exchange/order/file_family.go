@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/decimal"
 )
 
 // given returns the value of an optional field. Such fields are pointers, so that 0 and false override a family's terms.

@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 
 	"github.com/countinghouse/countinghouse/exchange"
-	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
+	"github.com/countinghouse/countinghouse/record/lineage"
 	"github.com/countinghouse/countinghouse/recorder"
+	"github.com/countinghouse/countinghouse/recorder/succession/pairhost"
+	"github.com/countinghouse/countinghouse/recorder/succession/pairing"
 )
 
 // pairedPath names an empty file. It is there from an exchange's start in a pair until it has started alone.

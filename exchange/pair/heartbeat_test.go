@@ -13,10 +13,10 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/exchange/risk"
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
-	"github.com/countinghouse/countinghouse/internal/recovery/pairrules"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/record/feature"
+	"github.com/countinghouse/countinghouse/recorder/pairrules"
 	pb "github.com/countinghouse/countinghouse/recorder/recorderpb"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/risk"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/netfault"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
 
 // While the standby is away, as after a handover, storage renews the lease, and a short stall lets it expire.

@@ -2,7 +2,7 @@
 // it, and takes over when it falls silent.
 //
 // Both are never active at once, and a standby does not give up answered records that were undelivered for more than a second
-// unless a person says so. Package internal/recovery/pairrules has these rules and the reasons. Package internal/recovery/succession/pairing
+// unless a person says so. Package recorder/pairrules has these rules and the reasons. Package recorder/succession/pairing
 // drives them, and a Node connects that driver to gRPC and to package exchange.
 package pair
 
@@ -20,10 +20,10 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
 	"github.com/countinghouse/countinghouse/recorder"
 	"github.com/countinghouse/countinghouse/recorder/recorderpb"
+	"github.com/countinghouse/countinghouse/recorder/succession/pairhost"
+	"github.com/countinghouse/countinghouse/recorder/succession/pairing"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/countinghouse/countinghouse/exchange"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairing"
+	"github.com/countinghouse/countinghouse/recorder/succession/pairhost"
+	"github.com/countinghouse/countinghouse/recorder/succession/pairing"
 )
 
 // site is pairing.Site on package exchange.

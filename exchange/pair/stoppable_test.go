@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
 
 func TestAStopIsUnsafeWithoutStorageOrStandby(t *testing.T) {

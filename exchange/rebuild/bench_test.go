@@ -3,8 +3,8 @@ package rebuild
 import (
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/ordered"
 )
 
 // BenchmarkRebuild measures merging four streams and applying their records.

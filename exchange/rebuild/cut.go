@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/ordered"
 )
 
 // void collects the records after the first missing number. The rebuild fails unless a

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/ordered"
 )
 
 // Whatever a record says, the rebuild either accepts it or returns a documented error.

@@ -18,9 +18,9 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/internal/recovery/history/whole"
-	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/history/whole"
+	"github.com/countinghouse/countinghouse/recorder/ordered"
 )
 
 // Rebuilder applies records. It is not goroutine-safe.

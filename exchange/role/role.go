@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
+	"github.com/countinghouse/countinghouse/recorder/succession/pairhost"
 )
 
 // Response returns a role as it is sent.

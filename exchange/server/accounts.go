@@ -15,8 +15,8 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/role"
 	"github.com/countinghouse/countinghouse/exchange/server/metrics"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/succession/pairhost"
 )
 
 type accounts struct {

@@ -13,9 +13,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder/recorderpb"
+	"github.com/countinghouse/countinghouse/recorder/subscriber"
 )
 
 // journaled is a backend whose journal is a function.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/exchange/batch"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/calls/batch"
 )
 
 func TestABatchKeepsItsAllocationBudget(t *testing.T) {

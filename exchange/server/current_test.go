@@ -17,8 +17,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/internal/recovery/lease"
+	"github.com/countinghouse/countinghouse/recorder/lease"
+	"github.com/countinghouse/countinghouse/recorder/subscriber"
 )
 
 // counting counts the calls that a connection carries.

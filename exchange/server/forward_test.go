@@ -13,7 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/recovery/lease"
+	"github.com/countinghouse/countinghouse/recorder/lease"
 )
 
 // slow is a peer exchange that answers orders slowly.

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
+	"github.com/countinghouse/countinghouse/record/lineage"
 )
 
 // leasedHealth denies ActiveService without a lease. So clients leave an exchange when it has handed over, which may be long

@@ -12,7 +12,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/internal/recovery/lease"
+	"github.com/countinghouse/countinghouse/recorder/lease"
 )
 
 // losesSecondAnswer is a connection to the active exchange.

@@ -12,7 +12,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
 )
 
 // A trader's certificate acts for the accounts of its own participant, and sees nothing of others.

@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/calendar"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/phases"
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/risk"
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/recorder/subscriber"
 )
 
 // grpcCodes maps reasons to status codes for generic clients. All other reasons map to

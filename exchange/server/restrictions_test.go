@@ -13,7 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/recovery/lease"
+	"github.com/countinghouse/countinghouse/recorder/lease"
 )
 
 // storeAtOnce makes records durable as soon as somebody waits for them.

@@ -34,11 +34,11 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/server/quota"
 	_ "github.com/countinghouse/countinghouse/feedpb" // gateways serve the feed, and forward reflection to the exchange
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
+	"github.com/countinghouse/countinghouse/identity/connlimit"
 	"github.com/countinghouse/countinghouse/internal/calls/hangup"
-	"github.com/countinghouse/countinghouse/internal/recovery/succession/pairhost"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/recorder/recorderpb"
+	"github.com/countinghouse/countinghouse/recorder/succession/pairhost"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 

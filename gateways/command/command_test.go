@@ -18,8 +18,8 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
 )
 
 // With certificates, a client reaches the gateway and the gateway reaches its exchange. Here the exchange

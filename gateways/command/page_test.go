@@ -11,8 +11,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/gateways/web"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
 )
 
 // One gateway serves traders, and shows the page to readers and to those traders. It says what a key of the wrong kind is for.

@@ -5,7 +5,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/span"
-	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
+	"github.com/countinghouse/countinghouse/lab/testkit/gatewaytest"
 )
 
 func TestANewGatewayLeavesOutBustedTrades(t *testing.T) {

@@ -21,16 +21,16 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/countinghouse/countinghouse/exchange/clientid"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/params"
 	"github.com/countinghouse/countinghouse/gateways/fapi/signature"
 	"github.com/countinghouse/countinghouse/gateways/fapi/span"
-	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/gateways/internal/orders"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/lab/testkit/gatewaytest"
+	"github.com/countinghouse/countinghouse/record/clientid"
 )
 
 func TestMain(m *testing.M) { gatewaytest.Main(m) }

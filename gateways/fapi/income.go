@@ -15,8 +15,8 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/internal/former"
 	"github.com/countinghouse/countinghouse/gateways/internal/search"
 	"github.com/countinghouse/countinghouse/gateways/listed"
-	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/placement"
 )
 
 // The types of income that exist here. The list of any other type, such as FUNDING_FEE, is empty.

@@ -12,14 +12,14 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/countinghouse/countinghouse/exchange/batch"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/signature"
 	"github.com/countinghouse/countinghouse/gateways/internal/final"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/tape"
-	"github.com/countinghouse/countinghouse/internal/calls/author"
-	"github.com/countinghouse/countinghouse/internal/calls/batch"
+	"github.com/countinghouse/countinghouse/identity/author"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

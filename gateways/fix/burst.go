@@ -9,7 +9,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fix/sent"
 	"github.com/countinghouse/countinghouse/gateways/fix/terms"
-	"github.com/countinghouse/countinghouse/internal/calls/author"
+	"github.com/countinghouse/countinghouse/identity/author"
 )
 
 // New orders that have arrived together go to the exchange together, as a burst. So a busy client pays one round trip

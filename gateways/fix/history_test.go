@@ -7,9 +7,9 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fix/session"
-	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/gatewaytest"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
 
 // list sends a mass status request until it is not put off, and returns the first answer.

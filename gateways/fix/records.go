@@ -14,11 +14,11 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/internal/final"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/names"
-	"github.com/countinghouse/countinghouse/internal/recovery/history"
-	streams "github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/history"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	streams "github.com/countinghouse/countinghouse/storagenode/placement"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 

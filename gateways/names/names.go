@@ -2,8 +2,8 @@
 package names
 
 import (
-	"github.com/countinghouse/countinghouse/exchange/clientid"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/clientid"
 )
 
 // Name is the client order id of an order, an amend or a cancel.

@@ -7,8 +7,8 @@ import (
 	"sort"
 
 	"github.com/countinghouse/countinghouse/internal/calls/patience"
-	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/history"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/history"
 )
 
 // ForgetTrades drops the trades, as if newer ones had taken their room.

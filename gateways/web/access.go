@@ -18,7 +18,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/calls/keys"
+	"github.com/countinghouse/countinghouse/identity/keys"
 )
 
 // public are the methods whose answers are the same for everybody.

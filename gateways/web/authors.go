@@ -5,8 +5,8 @@ import (
 	"crypto/tls"
 
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/calls/author"
-	"github.com/countinghouse/countinghouse/internal/calls/keys"
+	"github.com/countinghouse/countinghouse/identity/author"
+	"github.com/countinghouse/countinghouse/identity/keys"
 	"github.com/countinghouse/countinghouse/record"
 )
 

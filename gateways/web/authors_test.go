@@ -11,10 +11,10 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/server"
-	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/identity/identitytest"
-	"github.com/countinghouse/countinghouse/internal/calls/author"
+	"github.com/countinghouse/countinghouse/identity/author"
+	"github.com/countinghouse/countinghouse/lab/testkit/gatewaytest"
+	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder/recorderpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"

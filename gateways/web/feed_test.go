@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/feed"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/identity/identitytest"
-	"github.com/countinghouse/countinghouse/internal/calls/feed"
+	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

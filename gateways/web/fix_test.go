@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/access"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
 )
 
 // A FIX client has the rights of its certificate or key, as over HTTP.

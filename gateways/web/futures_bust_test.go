@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/gateways/internal/final"
+	"github.com/countinghouse/countinghouse/lab/testkit/gatewaytest"
 )
 
 func TestABotSeesWhatAnOperatorDoes(t *testing.T) {

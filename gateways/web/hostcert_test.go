@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/controllers/certificates"
-	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/system/followed"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
 
 // Browsers that ask for a host name get a certificate that they trust, and a replaced one without a restart. Others get

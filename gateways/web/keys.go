@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/calls/keys"
+	"github.com/countinghouse/countinghouse/identity/keys"
 )
 
 // Keys authenticate people and bots without a certificate. The file has one line per key: a name, a role such as reader

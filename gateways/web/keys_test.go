@@ -16,8 +16,8 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/identity/identitytest"
-	keyfile "github.com/countinghouse/countinghouse/internal/calls/keys"
+	keyfile "github.com/countinghouse/countinghouse/identity/keys"
+	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
 )
 
 // keyed is a gateway with a file of keys.

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/countinghouse/countinghouse/gateways/fapi"
-	"github.com/countinghouse/countinghouse/internal/calls/keys"
+	"github.com/countinghouse/countinghouse/identity/keys"
 )
 
 // Limits bound what clients can make a gateway do. A field that is zero has its default.

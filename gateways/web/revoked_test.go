@@ -10,8 +10,8 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/identity/identitytest"
-	"github.com/countinghouse/countinghouse/internal/calls/revocation"
+	"github.com/countinghouse/countinghouse/identity/revocation"
+	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
 )
 
 func TestARevokedCertificateLosesItsSession(t *testing.T) {

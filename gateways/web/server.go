@@ -32,16 +32,16 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/inquiry"
+	"github.com/countinghouse/countinghouse/feed"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/gateways/fapi"
 	"github.com/countinghouse/countinghouse/gateways/fix"
 	"github.com/countinghouse/countinghouse/gateways/internal/rest"
 	"github.com/countinghouse/countinghouse/gateways/tape"
-	"github.com/countinghouse/countinghouse/gateways/web/page"
 	"github.com/countinghouse/countinghouse/gateways/web/watch"
-	"github.com/countinghouse/countinghouse/internal/calls/feed"
 	"github.com/countinghouse/countinghouse/internal/calls/hangup"
 	"github.com/countinghouse/countinghouse/internal/calls/httpapi"
+	"github.com/countinghouse/countinghouse/internal/page"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

@@ -18,8 +18,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
-	"github.com/countinghouse/countinghouse/internal/testkit/testlog"
 	"github.com/countinghouse/countinghouse/lab/oracle"
+	"github.com/countinghouse/countinghouse/lab/testkit/testlog"
 	"github.com/countinghouse/countinghouse/lab/workload"
 	"github.com/countinghouse/countinghouse/record"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"

@@ -19,13 +19,13 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/connect"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/exchange/resend"
 	"github.com/countinghouse/countinghouse/gateways/web"
-	"github.com/countinghouse/countinghouse/internal/calls/resend"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/system/localuser"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/orderflow/recorded"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // Config describes a playground.

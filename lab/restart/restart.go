@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // Config describes a measurement.

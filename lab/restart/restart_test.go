@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/node"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // The test binary stands in for storage nodes and exchanges.

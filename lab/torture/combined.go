@@ -12,9 +12,9 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lab/diskfault"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // spoilEvery is the longest pause between two answers that spoilAnswers hits.

@@ -6,10 +6,10 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/lab/takeover"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 const (

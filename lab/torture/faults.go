@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/oracle"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/command"
+	"github.com/countinghouse/countinghouse/cmd/exchange/command"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
 
 // The test binary also serves as a storage node and as an exchange.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/countinghouse/countinghouse/exchange/server"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // page is the gateway that shows the trial. The zero value means no gateway.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/recorder/subscriber"
 )
 
 const (

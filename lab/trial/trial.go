@@ -14,12 +14,12 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/takeover"
 	"github.com/countinghouse/countinghouse/recorder"
+	"github.com/countinghouse/countinghouse/recorder/subscriber"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // Flow drives an exchange.

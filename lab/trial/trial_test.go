@@ -11,15 +11,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/command"
+	"github.com/countinghouse/countinghouse/cmd/exchange/command"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/node"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // The test binary also serves as a storage node and as an exchange.

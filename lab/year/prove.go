@@ -12,8 +12,8 @@ import (
 	"slices"
 
 	"github.com/countinghouse/countinghouse/exchange"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // ownedByTrades computes each account's balance and positions from only cash movements, trades and settlements:

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // Config describes a year.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 )
 

@@ -9,12 +9,12 @@ import (
 
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/lineage"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 

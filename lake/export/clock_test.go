@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/lakehead"
 )
 
 // redate makes a lake look as if it had been written by a clock that was ahead by a duration, which may be negative.

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/internal/system/localuser"
-	"github.com/countinghouse/countinghouse/internal/testkit/otheruser"
+	"github.com/countinghouse/countinghouse/lab/testkit/otheruser"
 	"github.com/countinghouse/countinghouse/lake/pgserver/access"
 	"github.com/countinghouse/countinghouse/lake/query"
 )

@@ -6,16 +6,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/clientid"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/router"
-	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/lab/orderflow/player"
 	"github.com/countinghouse/countinghouse/lab/orderflow/synthetic"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/clientid"
+	"github.com/countinghouse/countinghouse/recorder/ordered"
 )
 
 // Start is the time at which the day begins.

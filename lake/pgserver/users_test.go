@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/countinghouse/countinghouse/internal/system/localuser"
-	"github.com/countinghouse/countinghouse/internal/testkit/otheruser"
+	"github.com/countinghouse/countinghouse/lab/testkit/otheruser"
 	"github.com/countinghouse/countinghouse/lake/pgserver/access"
 	"github.com/countinghouse/countinghouse/lake/query"
 )

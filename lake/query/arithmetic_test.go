@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
 
 // The costs in arithmetic.go rest on DuckDB's. With others, a division would be ambiguous, inexact, or of another type.

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/exchange/clientid"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/clientid"
 )
 
 func exported(t testing.TB, shards *laketest.Shards, location string) *warehouse.Lake {

@@ -14,15 +14,15 @@ import (
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
 	ch "github.com/countinghouse/countinghouse"
-	"github.com/countinghouse/countinghouse/internal/shards/clusters"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
-	foreign "github.com/countinghouse/countinghouse/internal/writer/engine"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/internal/venue"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
+	foreign "github.com/countinghouse/countinghouse/writer/engine"
 )
 
 // tradingCluster starts a writer whose trades 1 and 2 are in its lake, and whose trade 3 is only in its shards.

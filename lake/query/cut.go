@@ -17,12 +17,12 @@ import (
 	"github.com/parquet-go/parquet-go"
 	"golang.org/x/sync/errgroup"
 
-	shardhistory "github.com/countinghouse/countinghouse/internal/recovery/history"
-	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/lineage"
+	shardhistory "github.com/countinghouse/countinghouse/recorder/history"
 )
 
 const (

@@ -14,13 +14,13 @@ import (
 
 	"github.com/countinghouse/countinghouse"
 	"github.com/countinghouse/countinghouse/feedpb"
-	moves "github.com/countinghouse/countinghouse/internal/shards/move"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	moves "github.com/countinghouse/countinghouse/storagenode/move"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // Each lookup finds what SQL finds, and its events are the feed's. The memtables are tiny, so flushes and compactions go on

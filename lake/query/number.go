@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/record/decimal"
 )
 
 // PostgreSQL's numeric has any number of decimals, but each DECIMAL of DuckDB has a fixed number, and rounds to it. So

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/history"
+	"github.com/countinghouse/countinghouse/recorder/history"
 )
 
 // Pinned is one state of all tables, which several statements can read; see Conn.RunAt. With Config.Clusters it has the

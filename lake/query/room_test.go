@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/internal/space"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/query/internal/exact"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )

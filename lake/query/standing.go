@@ -16,9 +16,9 @@ import (
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
-	"github.com/countinghouse/countinghouse/internal/calls/busts"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/record/busts"
 )
 
 // undoing has the global_seq of a trade, and that of a bust which undoes it.

@@ -16,11 +16,11 @@ import (
 
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/recovery/history"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/recorder/history"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 	"github.com/countinghouse/countinghouse/storagenode/node"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // Shards are the flags that say where the shards are.

@@ -7,8 +7,8 @@ import (
 	"io"
 	"slices"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/ordered"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/ordered"
 )
 
 // Ordered yields records in the order of their global sequence numbers. The caller must

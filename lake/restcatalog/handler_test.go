@@ -22,7 +22,7 @@ import (
 	"github.com/apache/iceberg-go/table/compaction"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"

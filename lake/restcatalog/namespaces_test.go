@@ -10,10 +10,10 @@ import (
 
 	"github.com/apache/iceberg-go/catalog/rest"
 
-	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/lake/internal/venue"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
 func TestEachClusterIsANamespace(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/countinghouse/countinghouse/internal/writer/catalog"
-	stated "github.com/countinghouse/countinghouse/internal/writer/decimal"
 	"github.com/countinghouse/countinghouse/record"
+	stated "github.com/countinghouse/countinghouse/record/decimal"
+	"github.com/countinghouse/countinghouse/recorder/catalog"
 )
 
 // Lot is what a user's engine has stated of an instrument. Each of Base, Quote and Size may be empty.

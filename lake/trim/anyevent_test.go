@@ -5,15 +5,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/anyevent"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
-	"github.com/countinghouse/countinghouse/internal/writer"
-	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
+	"github.com/countinghouse/countinghouse/lab/testkit/anyevent"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+	"github.com/countinghouse/countinghouse/writer"
+	"github.com/countinghouse/countinghouse/writer/sidecar"
 )
 
 // A shard drops records only if those from the lake have its chain hash. The second writer starts on trimmed shards.

@@ -21,7 +21,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 	"github.com/google/uuid"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
+	"github.com/countinghouse/countinghouse/recorder/lakehead"
 )
 
 // versionsKept is how many versions of a table's metadata are kept.

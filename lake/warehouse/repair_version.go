@@ -12,8 +12,8 @@ import (
 
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/recorder/lakehead"
 )
 
 // ErrNoVersion means that a table has no version that can be read.

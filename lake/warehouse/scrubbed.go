@@ -6,7 +6,7 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
+	"github.com/countinghouse/countinghouse/recorder/lakehead"
 )
 
 // Scrub returns what PutScrub has stored last, or the zero value.

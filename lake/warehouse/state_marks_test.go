@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/recorder/lakehead"
 )
 
 func TestTheHeadCountsOnlyMarksThatEndTheLake(t *testing.T) {

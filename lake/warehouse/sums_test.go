@@ -14,8 +14,8 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/parquet-go/parquet-go"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/lakehead"
 	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/recorder/lakehead"
 )
 
 func TestEveryByteOfTheMetadataIsChecked(t *testing.T) {

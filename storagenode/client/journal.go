@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/internal/calls/patience"
-	"github.com/countinghouse/countinghouse/internal/recovery/journal/frame"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/frame"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/countinghouse/countinghouse/internal/cli/yamlfile"
-	"github.com/countinghouse/countinghouse/internal/shards/placement"
 	"github.com/countinghouse/countinghouse/internal/system/socket"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/placement"
 )
 
 // Map says which shard owns which instruments and where its members are. It is

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/shards/placement"
+	"github.com/countinghouse/countinghouse/storagenode/placement"
 )
 
 const option = "BTC-27DEC24-100000-C"

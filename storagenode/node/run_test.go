@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/testkit/otheruser"
+	"github.com/countinghouse/countinghouse/lab/testkit/otheruser"
 )
 
 func TestANodeWithoutTLSStaysOnLoopback(t *testing.T) {

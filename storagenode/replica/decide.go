@@ -1,6 +1,6 @@
 package replica
 
-import "github.com/countinghouse/countinghouse/internal/recovery/fact"
+import "github.com/countinghouse/countinghouse/internal/fact"
 
 // This file has the two decisions by which a member can give up acknowledged entries. DESIGN.md has the arguments.
 

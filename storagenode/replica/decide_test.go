@@ -3,8 +3,8 @@ package replica
 import (
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/fact"
-	"github.com/countinghouse/countinghouse/internal/testkit/combinations"
+	"github.com/countinghouse/countinghouse/internal/fact"
+	"github.com/countinghouse/countinghouse/lab/testkit/combinations"
 )
 
 func TestAVoteInDoubtNeedsProof(t *testing.T) {

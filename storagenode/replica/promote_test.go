@@ -8,7 +8,7 @@ import (
 
 	gometrics "github.com/hashicorp/go-metrics/compat"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
 )

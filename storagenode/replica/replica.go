@@ -18,7 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/disk"
-	"github.com/countinghouse/countinghouse/storagenode/internal/boltlog"
+	"github.com/countinghouse/countinghouse/storagenode/migrate/boltlog"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/snapshots"

@@ -19,7 +19,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/internal/system/ports"
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/durable"

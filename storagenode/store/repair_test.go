@@ -12,8 +12,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	released "github.com/countinghouse/countinghouse/internal/testkit/samples"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	released "github.com/countinghouse/countinghouse/lab/testkit/samples"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
 	"github.com/countinghouse/countinghouse/storagenode/internal/scrub"

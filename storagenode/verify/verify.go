@@ -12,7 +12,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
-	"github.com/countinghouse/countinghouse/storagenode/internal/boltlog"
+	"github.com/countinghouse/countinghouse/storagenode/migrate/boltlog"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/snapshots"
 	"github.com/countinghouse/countinghouse/storagenode/stablestore"

@@ -11,8 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/diskfault"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
 
 // crashRecorder records crash points: before every operation that changes the file

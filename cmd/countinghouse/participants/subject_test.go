@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/lab/testkit/gatewaytest"
 )
 
 func TestMain(m *testing.M) { gatewaytest.Main(m) }

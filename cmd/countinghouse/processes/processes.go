@@ -5,7 +5,7 @@ package processes
 import (
 	"github.com/spf13/cobra"
 
-	exchange "github.com/countinghouse/countinghouse/exchange/command"
+	exchange "github.com/countinghouse/countinghouse/cmd/exchange/command"
 	gateway "github.com/countinghouse/countinghouse/gateways/command"
 	"github.com/countinghouse/countinghouse/storagenode/node"
 )

@@ -12,13 +12,13 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
-	"github.com/countinghouse/countinghouse/exchange/launch"
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/internal/calls/connlimit"
-	"github.com/countinghouse/countinghouse/internal/calls/detour"
+	"github.com/countinghouse/countinghouse/identity/connlimit"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
+	"github.com/countinghouse/countinghouse/recorder/launch"
+	"github.com/countinghouse/countinghouse/recorder/subscriber"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
+	"github.com/countinghouse/countinghouse/storagenode/detour"
 )
 
 // options holds the flags of the command subscriber.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
-	"github.com/countinghouse/countinghouse/internal/testkit/testlog"
+	"github.com/countinghouse/countinghouse/lab/testkit/testlog"
 )
 
 const oneShard = "cluster: test\nshards:\n- name: s1\n  instruments: [IF2501]\n  members:\n  - {id: a, address: \"127.0.0.1:1\"}\n"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/gateways/fix/session"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
-	"github.com/countinghouse/countinghouse/internal/shards/placement"
+	"github.com/countinghouse/countinghouse/storagenode/placement"
 )
 
 // heldMax bounds the reports that are held back during a replay.

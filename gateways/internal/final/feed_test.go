@@ -3,8 +3,8 @@ package final
 import (
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/history"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/history"
 )
 
 // A reader whose records have left the feed is sent to the shard, unless it can spare them.

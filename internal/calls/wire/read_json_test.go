@@ -13,8 +13,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/internal/calls/wire"
-	"github.com/countinghouse/countinghouse/internal/calls/wire/sidecarwire"
 	"github.com/countinghouse/countinghouse/sidecarpb"
+	"github.com/countinghouse/countinghouse/writer/sidecarwire"
 )
 
 // beyondTheLibrary matches its refusals of the kinds of values in TestValuesAsProgramsWriteThem.

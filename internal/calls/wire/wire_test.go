@@ -12,12 +12,12 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/exchange/orderwire"
+	"github.com/countinghouse/countinghouse/feed/feedwire"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/calls/wire"
-	"github.com/countinghouse/countinghouse/internal/calls/wire/feedwire"
-	"github.com/countinghouse/countinghouse/internal/calls/wire/orderwire"
-	"github.com/countinghouse/countinghouse/internal/calls/wire/sidecarwire"
 	"github.com/countinghouse/countinghouse/sidecarpb"
+	"github.com/countinghouse/countinghouse/writer/sidecarwire"
 )
 
 // fill sets random fields of a message, and of those within it.

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/internal/cli/help"
-	"github.com/countinghouse/countinghouse/internal/testkit/helptest"
+	"github.com/countinghouse/countinghouse/lab/testkit/helptest"
 )
 
 // newTool returns a program with one of each fault that helptest finds.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/otheruser"
+	"github.com/countinghouse/countinghouse/lab/testkit/otheruser"
 )
 
 func must[T any](v T, err error) T {

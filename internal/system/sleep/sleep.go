@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/task"
+	"github.com/countinghouse/countinghouse/internal/task"
 )
 
 // For waits for d. It returns false as soon as ctx ends.

@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/lake/query"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
 // checkSource returns an error unless the flags name one cluster, a list, or a list and shards.

@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse"
-	"github.com/countinghouse/countinghouse/exchange/command"
+	"github.com/countinghouse/countinghouse/cmd/exchange/command"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/writer/up"
+	"github.com/countinghouse/countinghouse/up"
 )
 
 // install puts the programs of a venue on the PATH. All but the exporter are links to the test binary, which saves linking them.

@@ -7,15 +7,15 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/anyevent"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/internal/writer"
-	"github.com/countinghouse/countinghouse/internal/writer/sidecar"
+	"github.com/countinghouse/countinghouse/lab/testkit/anyevent"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
+	"github.com/countinghouse/countinghouse/writer"
+	"github.com/countinghouse/countinghouse/writer/sidecar"
 )
 
 // A lake with events of every kind is verified, adopted and restored. v0.7 finds its marks from the first such event on.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/internal/testkit/testcluster"
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/testcluster"
 	"github.com/countinghouse/countinghouse/recorder"
+	"github.com/countinghouse/countinghouse/up/localcluster"
 )
 
 // build builds all programs as they are installed, and returns their directory. That stays, so they are linked only once.
@@ -30,7 +30,7 @@ var buildOnce = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for from, programs := range map[string][]string{"..": {"./exporter", "./countinghouse-sql"}, "../../..": {"./cmd/countinghouse", "./cmd/storagenode", "./lab/cmd/countinghouse-lab"}} {
+	for from, programs := range map[string][]string{"..": {"./exporter", "./countinghouse-sql"}, "../../..": {"./cmd/countinghouse", "./cmd/storagenode", "./cmd/countinghouse-lab"}} {
 		cmd := exec.Command("go", append([]string{"build", "-ldflags=-s", "-o", dir + "/"}, programs...)...)
 		cmd.Dir, cmd.Stdout, cmd.Stderr = from, os.Stderr, os.Stderr
 		if err := cmd.Run(); err != nil {

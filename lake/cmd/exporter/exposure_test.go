@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/internal/system/ports"
-	"github.com/countinghouse/countinghouse/internal/testkit/otheruser"
+	"github.com/countinghouse/countinghouse/lab/testkit/otheruser"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 

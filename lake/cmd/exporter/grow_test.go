@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/system/ports"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/internal/testkit/manual"
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/manual"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 )
 
 const growPage = "../../../docs/operating/grow.md"

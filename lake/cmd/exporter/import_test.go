@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )

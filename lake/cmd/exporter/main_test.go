@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/exchange/command"
+	"github.com/countinghouse/countinghouse/cmd/exchange/command"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 )
 

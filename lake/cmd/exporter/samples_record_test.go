@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/samples"
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+	"github.com/countinghouse/countinghouse/lab/testkit/samples"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 )
 
 // object is a JSON object of the sidecar's routes.
@@ -273,5 +273,5 @@ func recordUp(t *testing.T) {
 		}
 		return err
 	}))
-	samples.Pack(t, filepath.Join("../../../internal/testkit/samples/testdata/up", *recordAs+".zip"), os.DirFS(sample))
+	samples.Pack(t, filepath.Join("../../../lab/testkit/samples/testdata/up", *recordAs+".zip"), os.DirFS(sample))
 }

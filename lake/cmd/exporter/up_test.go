@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
-	"github.com/countinghouse/countinghouse/internal/testkit/manual"
-	"github.com/countinghouse/countinghouse/internal/testkit/samples"
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/manual"
+	"github.com/countinghouse/countinghouse/lab/testkit/samples"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 )
 
 // The README's commands lead to the trade that it shows. A second start goes on from the first, and offers no sample trade.

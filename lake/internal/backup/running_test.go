@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/long"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
 
 // On Kubernetes, a new lake is adopted in the exporter's own container, so the survey may fall into an export.

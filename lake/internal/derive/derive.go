@@ -10,10 +10,10 @@ import (
 
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/feature"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/feature"
 )
 
 // View is a lake as of its last Refresh. It is not goroutine-safe. The caller must close it.

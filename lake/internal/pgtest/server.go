@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/wait"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 )
 
 // start returns a connection to a new PostgreSQL, which listens on a socket in its own directory.

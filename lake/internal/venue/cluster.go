@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
 // Cluster is one entry of the file. What cannot be opened yet is tried again at the next call.

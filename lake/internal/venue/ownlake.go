@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/recovery/history/lineage"
-	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/lineage"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 

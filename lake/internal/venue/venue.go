@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/shards/clusters"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
 // Venue is the clusters of a list. It is safe for concurrent use.

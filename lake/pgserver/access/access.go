@@ -13,7 +13,7 @@ import (
 	"slices"
 
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/calls/keys"
+	"github.com/countinghouse/countinghouse/identity/keys"
 	"github.com/countinghouse/countinghouse/internal/system/localuser"
 )
 

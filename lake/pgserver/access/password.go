@@ -11,7 +11,7 @@ import (
 
 	sasl "github.com/xdg-go/scram"
 
-	"github.com/countinghouse/countinghouse/internal/calls/scram"
+	"github.com/countinghouse/countinghouse/identity/scram"
 )
 
 // Verifier returns the verifier of a password for the password file, in PostgreSQL's

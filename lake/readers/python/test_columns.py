@@ -63,7 +63,7 @@ def files(lake: Path, name: str) -> list[str]:
 
 
 def test_a_lake_of_the_release_gets_columns(tmp_path: Path) -> None:
-    with zipfile.ZipFile(ROOT / "internal/testkit/samples/testdata/up/00eedfed.zip") as sample:
+    with zipfile.ZipFile(ROOT / "lab/testkit/samples/testdata/up/00eedfed.zip") as sample:
         sample.extractall(tmp_path, [name for name in sample.namelist() if name.startswith("venue/spot/lake/")])
     lake, later = tmp_path / "venue/spot/lake", build_later(tmp_path)
     assert run(BIN / "exporter", "lake", "adopt", "--lake", lake).returncode == 0

@@ -13,7 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/countinghouse/countinghouse/internal/testkit/testlog"
+	"github.com/countinghouse/countinghouse/lab/testkit/testlog"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 

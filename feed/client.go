@@ -1,0 +1,225 @@
+package feed
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/countinghouse/countinghouse/feed/feedwire"
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/identity/keys"
+	"github.com/countinghouse/countinghouse/internal/calls/wire"
+	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
+)
+
+const (
+	// The pause after a failure doubles from resumePauseMin to resumePauseMax, until the position moves.
+	resumePauseMin = 50 * time.Millisecond
+	resumePauseMax = 2 * time.Second
+	// silenceMax is how long a client waits for a message. A live server sends one, or gives up on storage, before that.
+	silenceMax = answerWait + 2*reportEvery
+)
+
+// Client follows the feed through failures. One goroutine may follow.
+type Client struct {
+	// StuckMax, if set, ends a request with UntilNow whose attempts have failed at one position for that long.
+	StuckMax time.Duration
+
+	read   func(context.Context, *feedpb.FollowRequest, Yield) error
+	lookUp func(context.Context, *Question) (*feedpb.Page, error)
+	close  func()
+	log    *slog.Logger
+}
+
+// OfShards returns a client that reads the shards of a map, and follows changes of that file. source may be nil.
+func OfShards(path string, source *identity.Source, log *slog.Logger) (*Client, error) {
+	file := &mapfile.File{Path: path, Log: log}
+	m, err := file.Read()
+	if err != nil {
+		return nil, err
+	}
+	storage, err := client.New(m, client.Options{TLS: source})
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	go file.Follow(ctx, storage)
+	shards := Source{Storage: storage, known: new(knowledge)}
+	lookUp := func(ctx context.Context, q *Question) (*feedpb.Page, error) {
+		return shards.lookUp(ctx, Viewer{All: true}, q)
+	}
+	return &Client{read: shards.Read, lookUp: lookUp, log: log, close: func() {
+		cancel()
+		_ = storage.Close() // it has only read
+	}}, nil
+}
+
+// OfServers returns a client that asks gateways or sidecars, the next one after each failure. source may be nil.
+func OfServers(addresses []string, source *identity.Source, log *slog.Logger) (*Client, error) {
+	return ofServers(addresses, grpc.WithTransportCredentials(transportOf(source)), log)
+}
+
+// OfServersWithKey is OfServers for servers that ask for a key.
+func OfServersWithKey(addresses []string, key string, log *slog.Logger) (*Client, error) {
+	return ofServers(addresses, keys.DialOption(key), log)
+}
+
+func ofServers(addresses []string, transport grpc.DialOption, log *slog.Logger) (*Client, error) {
+	for _, address := range addresses {
+		if _, _, err := net.SplitHostPort(address); err != nil {
+			return nil, err
+		}
+	}
+	s := &servers{addresses: addresses, transport: transport, log: log}
+	a, err := dialAll(addresses, transport)
+	if err != nil {
+		return nil, err
+	}
+	return &Client{log: log, close: a.close, read: s.read, lookUp: a.lookUp}, nil
+}
+
+// transportOf accepts the identities that gateways and sidecars have, except those of other traders.
+func transportOf(source *identity.Source) credentials.TransportCredentials {
+	if source == nil {
+		return insecure.NewCredentials()
+	}
+	self := source.Self()
+	config := source.ClientConfig(self)
+	config.ServerName = "countinghouse.invalid" // for its host names, a gateway shows a certificate without an identity
+	isSelf := config.VerifyConnection
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		for _, role := range []identity.Role{identity.Reader, identity.Operator, identity.Exchange} {
+			if source.ClientConfig(identity.Identity{Cluster: self.Cluster, Role: role}).VerifyConnection(state) == nil {
+				return nil
+			}
+		}
+		return isSelf(state)
+	}
+	return source.Credentials(config)
+}
+
+// receive makes one call, and joins the parts of large transactions.
+func receive(ctx context.Context, conn *grpc.ClientConn, req *feedpb.FollowRequest, yield Yield) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	silence := time.AfterFunc(silenceMax, cancel)
+	defer silence.Stop()
+	stream, err := feedpb.NewFeedClient(conn).Follow(ctx, req, grpc.ForceCodecV2(decoding{encoding.GetCodecV2("proto")}))
+	var events []*feedpb.Event
+	for err == nil {
+		silence.Reset(silenceMax)
+		message, failed := stream.Recv()
+		silence.Stop()
+		switch {
+		case errors.Is(failed, io.EOF) && req.UntilNow:
+			return nil
+		case errors.Is(failed, io.EOF), ctx.Err() != nil:
+			return status.Error(codes.Unavailable, "the server has stopped sending")
+		case failed != nil:
+			return fromStatus(failed)
+		}
+		parts := []*feedpb.Transaction{message}
+		if message.Batch != nil {
+			parts = message.Batch.Transactions
+		}
+		for i := 0; i < len(parts) && err == nil && ctx.Err() == nil; i++ {
+			t := parts[i]
+			if events != nil {
+				t.Events, events = append(events, t.Events...), nil
+			}
+			if t.More {
+				events = t.Events
+			} else {
+				err = yield(t)
+			}
+		}
+		if err == nil {
+			err = asStatus(ctx, ctx.Err()) // the end of the stream must not hide the rest of a batch
+		}
+	}
+	return err
+}
+
+// decoding is gRPC's codec with the feed's own decoder.
+type decoding struct{ encoding.CodecV2 }
+
+func (decoding) Unmarshal(data mem.BufferSlice, to any) error {
+	whole := data.MaterializeToBuffer(mem.DefaultBufferPool())
+	defer whole.Free()
+	var d feedwire.Decoder
+	if page, is := to.(*feedpb.Page); is {
+		return d.Page(wire.Read(whole.ReadOnlyData()), page)
+	}
+	return d.Transaction(wire.Read(whole.ReadOnlyData()), to.(*feedpb.Transaction))
+}
+
+// Close ends the client's connections.
+func (c *Client) Close() { c.close() }
+
+// Follow is Source.Read, but resumes after temporary failures, without gaps or duplicates.
+func (c *Client) Follow(ctx context.Context, req *feedpb.FollowRequest, yield Yield) error {
+	req = proto.CloneOf(req)
+	req.Batches, req.OwnPositions = true, true
+	positions := joiner{selects: len(req.Clusters) > 0, log: c.log}
+	after, answered, logged, moved := req.After, false, "", time.Now()
+	for pause := resumePauseMin; ; pause = min(2*pause, resumePauseMax) {
+		var refused error
+		err := c.read(ctx, req, func(t *feedpb.Transaction) error {
+			if err := positions.join(t); err != nil {
+				return err
+			}
+			if t.Position != after {
+				logged = ""
+			}
+			after, answered = t.Position, true
+			refused = yield(t)
+			return refused
+		})
+		switch {
+		case err == nil, refused != nil:
+			return refused
+		case ctx.Err() != nil && !answered:
+			return fmt.Errorf("%w before the feed began: %s", ctx.Err(), status.Convert(err).Message())
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case !temporary(err), IsIncomplete(err):
+			return err
+		case after != req.After:
+			req.After, pause, moved = after, resumePauseMin, time.Now()
+		case req.UntilNow && c.StuckMax > 0 && time.Since(moved) > c.StuckMax:
+			return err
+		}
+		if why := status.Convert(err).Message(); why != logged {
+			c.log.Warn("the feed is interrupted, and will resume", "after", after, "error", why)
+			logged = why
+		}
+		if !sleep.For(ctx, pause) {
+			return ctx.Err()
+		}
+	}
+}
+
+func temporary(err error) bool {
+	switch status.Code(err) {
+	case codes.Unavailable, codes.ResourceExhausted, codes.Canceled, codes.DeadlineExceeded, codes.Internal: // Internal: a proxy has reset the stream
+		return true
+	}
+	return false
+}

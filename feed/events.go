@@ -1,0 +1,349 @@
+package feed
+
+import (
+	"bytes"
+	"context"
+	"strconv"
+
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/calls/wire"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/clientid"
+	exact "github.com/countinghouse/countinghouse/record/decimal"
+	"github.com/countinghouse/countinghouse/recorder/catalog"
+)
+
+// slabs allocate what most transactions need.
+type slabs struct {
+	transactions wire.Slab[feedpb.Transaction]
+	lists        wire.Slab[*feedpb.Event]
+	events       wire.Slab[feedpb.Event]
+	tradeBodies  wire.Slab[feedpb.Event_Trade]
+	trades       wire.Slab[feedpb.Trade]
+	texts        wire.Texts
+	assets       [2]assetName // the last two; a trade has a currency, and mostly one asset for both fees
+}
+
+type assetName struct {
+	symbol record.Symbol
+	text   string
+}
+
+func (s *slabs) symbol(name record.Symbol) string {
+	return s.texts.String(bytes.TrimRight(name[:], "\x00"))
+}
+
+func (s *slabs) asset(name record.Symbol) string {
+	for i := range s.assets {
+		if s.assets[i].symbol == name {
+			return s.assets[i].text
+		}
+	}
+	s.assets[0], s.assets[1] = assetName{name, s.symbol(name)}, s.assets[0]
+	return s.assets[0].text
+}
+
+// converter turns the records of one transaction into events.
+type converter struct {
+	units *units
+	names map[uint64]*record.OrderNamed // by order
+	named bool                          // the last record was such a name
+	finer map[record.Symbol]*scale      // by the transaction's PriceUnit records
+
+	// The units of the present record.
+	*scale
+	money *catalog.Asset // of balances
+	quote *catalog.Asset // of margins and fees
+
+	// Of the present record, if a foreign engine has written it.
+	terms   catalog.Terms
+	details *record.Details
+}
+
+// learn must see each record of the transaction before it is converted.
+func (c *converter) learn(r *record.Record) {
+	if c.units.foreign != nil && !c.named { // its name is for the next record only, because ids may count per instrument
+		clear(c.names)
+	}
+	switch c.named = r.Type == record.TypeOrderNamed && !r.IsNote(); {
+	case c.named:
+		c.name(r.OrderNamed())
+	case r.Type == record.TypePriceUnit:
+		if c.finer == nil {
+			c.finer = make(map[record.Symbol]*scale)
+		}
+		c.finer[r.Instrument] = &scale{tick: int64(r.PriceUnit().Size), decimals: r.PriceUnit().Decimals}
+	}
+}
+
+func (c *converter) price(ticks int64) string { return c.decimal(ticks*c.tick, c.decimals) }
+
+func (c *converter) amount(of *catalog.Asset, minorUnits int64) string {
+	return c.decimal(minorUnits, of.Decimals)
+}
+
+// zeros begins with the text of 0 for each number of decimals.
+const zeros = "0.000000000000000000"
+
+func (c *converter) decimal(units int64, decimals uint8) string {
+	if length := len("0.") + int(decimals); units == 0 && decimals > 0 && length <= len(zeros) {
+		return zeros[:length]
+	}
+	var room [32]byte
+	return c.units.slabs.texts.String(exact.Decimal{Units: units, Scale: decimals}.AppendTo(room[:0]))
+}
+
+func (c *converter) symbol(s record.Symbol) string { return c.units.slabs.asset(s) }
+
+func (c *converter) name(b *record.OrderNamed) {
+	if c.names == nil {
+		c.names = make(map[uint64]*record.OrderNamed)
+	}
+	c.names[b.OrderID] = b
+}
+
+// text returns the text of a client order id, or "" if the client gave a number or the transaction does not state it.
+func (c *converter) text(orderID, id uint64) string {
+	if b := c.names[orderID]; b != nil && b.ClientOrderID == id {
+		return valid(b.Text())
+	}
+	return encodedText(id)
+}
+
+// encodedText returns the text that a client order id itself encodes, or "".
+func encodedText(id uint64) string {
+	if text, _ := clientid.Text(id); text != strconv.FormatUint(id, 10) {
+		return text
+	}
+	return ""
+}
+
+// findUnits looks up only what r needs: listings and settlements can precede the first record with a currency.
+func (c *converter) findUnits(ctx context.Context, r *record.Record) (err error) {
+	if f := c.units.foreign; f != nil && r.Instrument != accountStream {
+		if c.terms, err = f.termsOf(ctx, r.Instrument); err != nil {
+			return err
+		}
+	}
+	switch r.Type {
+	case record.TypeInstrumentListed, record.TypeTradingState, record.TypeAssetEntry, record.TypeWideAssetEntry:
+	case record.TypeAssetAdjusted, record.TypeEngineSettlement, record.TypeDelisting:
+	case record.TypeOtherEvent, record.TypeRejection:
+	case record.TypeDecimalTrade, record.TypeDecimalBust, record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel:
+		c.money, err = c.units.money(ctx)
+		c.quote = c.money
+	case record.TypeSettlement:
+		c.scale, err = c.units.scale(ctx, r.Instrument)
+	case record.TypeAccountOpened, record.TypeParticipantState:
+		c.money, err = c.units.money(ctx)
+	case record.TypeDeposit, record.TypeWithdraw, record.TypeCashAdjusted:
+		if name := r.CashMove().Asset; name != (record.Symbol{}) {
+			c.money, err = c.units.asset(ctx, name)
+		} else {
+			c.money, err = c.units.money(ctx)
+		}
+	default:
+		if c.scale = c.finer[r.Instrument]; c.scale == nil {
+			if c.scale, err = c.units.scale(ctx, r.Instrument); err != nil {
+				return err
+			}
+		}
+		c.money, err = c.units.money(ctx)
+		if c.quote = &c.Quote; c.InCurrency() {
+			c.quote = c.money
+		}
+	}
+	return err
+}
+
+// event converts the first record. The others are the rest of its transaction.
+func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts) (e *feedpb.Event, err error) {
+	r := rs[0]
+	if err := c.findUnits(ctx, r); err != nil {
+		return nil, err
+	}
+	if err := c.details.Read(r.GlobalSeq, rs[1:]); err != nil {
+		return nil, err
+	}
+	e = c.units.slabs.events.New()
+	e.Type, e.GlobalSeq, e.Time, e.Seq = typeOf(r), r.GlobalSeq, r.Time, r.Seq
+	if r.Instrument != accountStream {
+		if e.Instrument, err = c.units.name(ctx, r.Instrument); err != nil {
+			return nil, err
+		}
+	}
+	switch r.Type {
+	case record.TypeTradeExecuted, record.TypeDecimalTrade:
+		e.Body = c.units.slabs.tradeBodies.Put(feedpb.Event_Trade{Trade: c.trade(e, r, shown)})
+	case record.TypeTradeBusted, record.TypeDecimalBust:
+		e.Body = &feedpb.Event_Bust{Bust: c.trade(e, r, shown)}
+	case record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel, record.TypeRejection:
+		c.decimalOrder(e, r.DecimalOrder())
+	case record.TypeOtherEvent:
+		c.other(e, r.OtherEvent())
+	case record.TypeCashAdjusted:
+		e.Body = &feedpb.Event_Adjustment{Adjustment: c.adjustment(r, shown)}
+	case record.TypeOrderInsert:
+		e.Body = &feedpb.Event_Order{Order: c.order(r.OrderInsert())}
+	case record.TypeOrderTriggered:
+		e.Body = &feedpb.Event_Trigger{Trigger: c.order(r.OrderInsert())}
+	case record.TypeOrderAmend:
+		e.Body = &feedpb.Event_Amend{Amend: c.amend(r.OrderAmend())}
+	case record.TypeOrderCancel:
+		e.Body = &feedpb.Event_Cancel{Cancel: c.cancel(r.OrderCancel())}
+	case record.TypeAccountUpdate:
+		e.Body = &feedpb.Event_AccountUpdate{AccountUpdate: c.update(r.AccountUpdate())}
+	case record.TypeAccountOpened:
+		b := r.AccountOpened()
+		e.Body = &feedpb.Event_AccountOpened{AccountOpened: &feedpb.AccountOpened{Account: b.Account, Participant: b.Participant.String(), Currency: c.money.Name.String()}}
+	case record.TypeDeposit:
+		e.Body = &feedpb.Event_Deposit{Deposit: c.transfer(r.CashMove())}
+	case record.TypeWithdraw:
+		e.Body = &feedpb.Event_Withdrawal{Withdrawal: c.transfer(r.CashMove())}
+	case record.TypeAssetEntry, record.TypeWideAssetEntry, record.TypeAssetAdjusted:
+		c.assetEntry(e, r.AssetEntry())
+	case record.TypeParticipantState:
+		if b := r.Countdown(); r.IsCountdown() {
+			var scope string
+			scope, err = c.units.name(ctx, b.Scope)
+			e.Body = &feedpb.Event_Countdown{Countdown: &feedpb.Countdown{Account: b.Account, Scope: scope, Key: b.Key, TimeoutMillis: b.Millis}}
+		} else {
+			e.Body = &feedpb.Event_Restriction{Restriction: c.restriction(r.ParticipantState())}
+		}
+	case record.TypeInstrumentListed:
+		b := r.InstrumentListed()
+		listing := &feedpb.Listing{TickValueMinorUnits: b.TickValue, Base: c.terms.Base, Quote: c.terms.Quote, Lot: c.terms.Lot}
+		if b.TickSize != 0 {
+			listing.Tick = decimal(int64(b.TickSize), b.Decimals)
+		}
+		e.Body = &feedpb.Event_Listing{Listing: listing}
+	case record.TypeTradingState:
+		e.Body = &feedpb.Event_TradingState{TradingState: tradingState(r.TradingState())}
+	case record.TypeDelisting:
+		e.Body = &feedpb.Event_TradingState{TradingState: &feedpb.TradingState{Delisted: true, Phase: feedpb.Phase_PHASE_CLOSED}}
+	case record.TypeSettlement, record.TypeEngineSettlement:
+		e.Body = &feedpb.Event_Settlement{Settlement: c.settlement(r.Settlement())}
+	}
+	return e, err
+}
+
+func (c *converter) trade(e *feedpb.Event, r *record.Record, shown parts) *feedpb.Trade {
+	t, b := c.units.slabs.trades.New(), r.TradeExecuted()
+	t.TradeId, t.TradeText, t.Currency = b.TradeID, c.said(record.TopicTradeText), c.symbol(c.quote.Name)
+	t.TakerSide, e.AsSent = feedpb.Side(b.TakerSide), r.Type.IsDecimalTrade()
+	if c.units.foreign != nil {
+		t.Currency = priceAsset(e.Instrument, c.terms.Quote, t.Currency)
+	}
+	switch sent := r.DecimalTrade(); {
+	case e.AsSent:
+		t.Price, t.Quantity = c.number(sent.Price()), c.number(sent.Quantity())
+		t.Volume, _ = sent.Quantity().Lots(sent.Lot())
+	case c.units.foreign != nil:
+		t.Price, t.Volume, t.Quantity = c.price(b.Price), b.Volume, c.quantity(b.Volume, c.terms.Lot)
+	case c.Paired():
+		t.Price, t.Volume, t.Quantity = c.price(b.Price), b.Volume, c.amount(&c.Base, b.Volume*c.BaseLot)
+	default:
+		t.Price, t.Volume = c.price(b.Price), b.Volume
+	}
+	if shown.maker {
+		t.MakerOrderId, t.MakerAccount, t.MakerOffset = b.MakerOrderID, b.MakerAccount, feedpb.Offset(b.MakerOffset)
+		t.MakerOrderText, t.MakerAccountText = c.said(record.TopicMakerOrderText), c.said(record.TopicMakerAccountText)
+		t.MakerFee, t.MakerFeeAsset = c.fee(b.MakerFee, c.details.MakerFee, record.TopicAsset, t.Currency)
+	}
+	if shown.taker {
+		t.TakerOrderId, t.TakerAccount, t.TakerOffset = b.TakerOrderID, b.TakerAccount, feedpb.Offset(b.TakerOffset)
+		t.TakerOrderText, t.TakerAccountText = c.said(record.TopicTakerOrderText), c.said(record.TopicTakerAccountText)
+		t.TakerFee, t.TakerFeeAsset = c.fee(b.TakerFee, c.details.TakerFee, record.TopicTakerAsset, t.Currency)
+	}
+	return t
+}
+
+func (c *converter) order(b *record.OrderInsert) *feedpb.Order {
+	o := &feedpb.Order{
+		OrderId: b.OrderID, ClientOrderId: b.ClientOrderID, ClientOrderText: c.text(b.OrderID, b.ClientOrderID), Account: b.Account,
+		OrderText: c.said(record.TopicOrderText), AccountText: c.said(record.TopicAccountText),
+		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.price(b.Price), Volume: b.Volume,
+		Kind: feedpb.Kind(b.Kind), TimeInForce: feedpb.TimeInForce(b.TimeInForce), ValidUntil: b.ValidUntil, Display: b.Iceberg(), Forced: b.Forced(),
+		FrozenMargin: c.amount(c.quote, b.FrozenMargin), FrozenFee: c.amount(c.quote, b.FrozenFee),
+	}
+	if b.Trigger != 0 {
+		o.Trigger, o.TriggerPrice = feedpb.Trigger(b.Trigger), c.price(b.TriggerPrice)
+	}
+	return o
+}
+
+func (c *converter) amend(b *record.OrderAmend) *feedpb.Amend {
+	return &feedpb.Amend{
+		OrderId: b.OrderID, ClientOrderId: b.ClientOrderID, ClientOrderText: c.text(b.OrderID, b.ClientOrderID), Account: b.Account,
+		OrderText: c.said(record.TopicOrderText), AccountText: c.said(record.TopicAccountText),
+		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.price(b.Price), Volume: b.Volume,
+		OldPrice: c.price(b.OldPrice), OldVolume: b.OldVolume, KeptPriority: b.KeptPriority != 0,
+		FrozenMargin: c.amount(c.quote, b.FrozenMargin), FrozenFee: c.amount(c.quote, b.FrozenFee),
+	}
+}
+
+func (c *converter) cancel(b *record.OrderCancel) *feedpb.Cancel {
+	return &feedpb.Cancel{
+		OrderId: b.OrderID, ClientOrderId: b.ClientOrderID, ClientOrderText: c.text(b.OrderID, b.ClientOrderID), Account: b.Account,
+		OrderText: c.said(record.TopicOrderText), AccountText: c.said(record.TopicAccountText),
+		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.price(b.Price), Volume: b.Volume, Reason: feedpb.CancelReason(b.Reason),
+		ReleasedMargin: c.amount(c.quote, b.ReleasedMargin), ReleasedFee: c.amount(c.quote, b.ReleasedFee),
+	}
+}
+
+func (c *converter) update(b *record.AccountUpdate) *feedpb.AccountUpdate {
+	u := &feedpb.AccountUpdate{
+		Account: b.Account, Balance: c.amount(c.money, b.Balance), Frozen: c.amount(c.money, b.Frozen), Margin: c.amount(c.money, b.Margin),
+		Realised: c.amount(c.money, b.Realised), Fees: c.amount(c.money, b.Fees), AccountText: c.said(record.TopicAccountText),
+	}
+	if !c.Paired() {
+		u.Long, u.Short, u.LongToday, u.ShortToday = b.LongToday+b.LongHistory, b.ShortToday+b.ShortHistory, b.LongToday, b.ShortToday
+		return u
+	}
+	u.Assets = append(u.Assets, assetBalance(&c.Base, b.LongToday, b.LongHistory))
+	if !c.InCurrency() {
+		u.Assets = append(u.Assets, assetBalance(&c.Quote, b.ShortToday, b.ShortHistory))
+	}
+	return u
+}
+
+func assetBalance(a *catalog.Asset, balance, locked int64) *feedpb.AssetBalance {
+	return &feedpb.AssetBalance{Asset: a.Name.String(), Balance: decimal(balance, a.Decimals), Locked: decimal(locked, a.Decimals)}
+}
+
+func (c *converter) transfer(b *record.CashMove) *feedpb.Transfer {
+	amount, balance, lots := b.Amount, b.Balance, b.Volume
+	if b.Asset != (record.Symbol{}) {
+		amount, balance, lots = b.Volume, b.AssetBalance, 0
+	}
+	return &feedpb.Transfer{
+		Account: b.Account, Reference: b.Reference, Asset: c.money.Name.String(), Amount: c.amount(c.money, amount), Balance: c.amount(c.money, balance), Volume: lots,
+	}
+}
+
+func (c *converter) adjustment(r *record.Record, shown parts) *feedpb.Adjustment {
+	t := c.transfer(r.CashMove())
+	a := &feedpb.Adjustment{Account: t.Account, Reference: t.Reference, Asset: t.Asset, Amount: t.Amount, Balance: t.Balance, TradeId: r.CashAdjusted().TradeID}
+	if shown == everything {
+		a.Counterparty = r.CashAdjusted().Counterparty
+	}
+	return a
+}
+
+func (c *converter) restriction(b *record.ParticipantState) *feedpb.Restriction {
+	return &feedpb.Restriction{
+		Participant: b.Participant.String(), Account: b.Account, Own: feedpb.Trading(b.Own + 1), Operator: feedpb.Trading(b.Operator + 1),
+		Requests: b.Requests, OrderLots: b.OrderLots, OrderValue: c.amount(c.money, b.OrderValue), Margin: c.amount(c.money, b.Margin),
+	}
+}
+
+func tradingState(b *record.TradingState) *feedpb.TradingState {
+	return &feedpb.TradingState{Halted: b.Halted != 0, Delisted: b.Delisted != 0, Phase: feedpb.Phase(b.Phase + 1), PhaseEnds: b.PhaseEnds, LastTradingDay: b.LastDay}
+}
+
+func (c *converter) settlement(b *record.Settlement) *feedpb.Settlement {
+	if b.Final != 0 || b.Type == record.TypeEngineSettlement {
+		return &feedpb.Settlement{Day: b.Day, Price: decimal(b.FinalPrice, b.FinalDecimals), Final: b.Final != 0}
+	}
+	return &feedpb.Settlement{Day: b.Day, Price: c.price(b.Price), UpperLimit: c.price(b.UpperLimit), LowerLimit: c.price(b.LowerLimit)}
+}

@@ -1,0 +1,187 @@
+package feed
+
+// This file finds the bust of each trade on a page, by the rule of package busts.
+// The bust of an import has no id, and states its trade's global sequence number in place of the maker's order.
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/big"
+	"slices"
+	"strconv"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/busts"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+)
+
+// namesakesMax bounds the trades and busts with one id, in one instrument, among which a bust's trade is sought.
+const namesakesMax = 16 * pageEventsMax
+
+func isBust(r *record.Record) bool { return likeExchange(r.Type) == record.TypeTradeBusted }
+
+// undoing is the bust of a trade.
+type undoing struct {
+	bust       []record.Record
+	isDoubtful bool // see feedpb.Found
+}
+
+// addBusts completes the trades on the sheet from an index on.
+func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
+	suspects := slices.Clone(h.busts)
+	for _, rs := range h.events {
+		if isBust(&rs[0]) {
+			suspects = append(suspects, rs)
+		}
+	}
+	if len(suspects) == 0 {
+		return nil
+	}
+	undone, settled := map[uint64]undoing{}, map[tradeKey]bool{} // the first is by the trade's global sequence number
+	trimmed := map[uint64]bool{}                                 // the trades that have left the shards since the first search
+	for _, rs := range suspects {
+		b := rs[0].TradeExecuted()
+		key := keyOf(&rs[0])
+		if b.TradeID == 0 {
+			undone[b.MakerOrderID] = undoing{bust: rs}
+		} else if !settled[key] {
+			settled[key] = true
+			n, err := l.findNamesakes(ctx, key)
+			if err == nil {
+				err = l.noteLost(n, h, trimmed)
+			}
+			if err == nil {
+				err = l.pairNamesakes(ctx, n, undone)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	l.drop(first, trimmed)
+	for i := first; i < len(l.found); i++ {
+		f := l.found[i]
+		bust := undone[f.Event.GlobalSeq].bust
+		if bust == nil || f.Event.GetTrade() == nil {
+			continue
+		}
+		events, err := l.convertAll(ctx, [][]record.Record{bust}, l.Viewer)
+		if err != nil {
+			return err
+		}
+		f.Bust, f.BustIsDoubtful, l.sizes[i] = events[0], undone[f.Event.GlobalSeq].isDoubtful, l.sizes[i]+len(bust)
+	}
+	return nil
+}
+
+type tradeKey struct {
+	instrument record.Symbol
+	id         uint64
+}
+
+func keyOf(r *record.Record) tradeKey { return tradeKey{r.Instrument, r.TradeExecuted().TradeID} }
+
+// namesakes are the trades and busts with one key that the shards have.
+type namesakes struct {
+	key    tradeKey
+	events [][]record.Record   // the newest first
+	trim   *storagepb.Findings // the part whose trimmed records may have the key and go furthest, or nil
+}
+
+func (l *looking) findNamesakes(ctx context.Context, key tradeKey) (*namesakes, error) {
+	n := &namesakes{key: key}
+	query := &storagepb.FindQuery{Sought: storagepb.Sought_SOUGHT_TRADES, Id: key.id, Instrument: key.instrument.String(), Limit: pageEventsMax}
+	for query.Before != 1 {
+		h, err := l.find(ctx, query)
+		if err != nil {
+			return nil, err
+		}
+		n.events, query.Before = append(n.events, h.events...), h.floor+1
+		for _, part := range l.answer.Parts {
+			if part.TrimmedGlobalSeq > n.trim.GetTrimmedGlobalSeq() {
+				n.trim = part
+			}
+		}
+		if len(n.events) > namesakesMax {
+			return nil, status.Errorf(codes.FailedPrecondition, "over %d trades and busts of %s have the id %d: ask SQL which of them stand", namesakesMax, key.instrument, key.id)
+		}
+	}
+	return n, nil
+}
+
+func (n *namesakes) has(globalSeq uint64) bool {
+	_, found := slices.BinarySearchFunc(n.events, globalSeq, func(rs []record.Record, sought uint64) int { return cmp.Compare(sought, rs[0].GlobalSeq) })
+	return found
+}
+
+// noteLost adds to a set the trades that an earlier search has found, and that are not among their namesakes any more.
+// Nobody can tell now whether they stand, so the page counts them as trimmed.
+func (l *looking) noteLost(n *namesakes, earlier *hits, trimmed map[uint64]bool) error {
+	for _, rs := range earlier.events {
+		r := &rs[0]
+		isTrade := likeExchange(r.Type) == record.TypeTradeExecuted
+		if !isTrade || keyOf(r) != n.key || n.has(r.GlobalSeq) {
+			continue
+		}
+		if r.GlobalSeq > n.trim.GetTrimmedGlobalSeq() {
+			return fmt.Errorf("record %d has left the history during the search", r.GlobalSeq)
+		}
+		trimmed[r.GlobalSeq] = true
+		l.noteTrim(n.trim)
+	}
+	return nil
+}
+
+// pairNamesakes notes the first bust of each trade.
+func (l *looking) pairNamesakes(ctx context.Context, n *namesakes, undone map[uint64]undoing) error {
+	all, mayLackTrades := n.events, n.trim != nil
+	events, err := l.convert(ctx, all, Viewer{All: true})
+	if err != nil {
+		return err
+	}
+	latest, bySize, isDoubtful := uint64(0), map[string][]*feedpb.Event{}, false
+	for i, e := range slices.Backward(events) {
+		if t := e.GetTrade(); t != nil {
+			latest, bySize[sizeOf(t)] = e.GlobalSeq, append(bySize[sizeOf(t)], e)
+			continue
+		}
+		best := busts.Candidate{GlobalSeq: latest}
+		for _, trade := range bySize[sizeOf(e.GetBust())] {
+			best = busts.Better(best, busts.Candidate{
+				GlobalSeq: trade.GlobalSeq, Likeness: likenessOfEqualSizes(trade.GetTrade(), e.GetBust()), IsUndone: undone[trade.GlobalSeq].bust != nil,
+			})
+		}
+		if best.GlobalSeq == 0 || undone[best.GlobalSeq].bust != nil {
+			continue
+		}
+		mayMeanTrimmed := mayLackTrades && !best.IsBest()
+		isDoubtful = isDoubtful || mayMeanTrimmed // later busts choose among what this one leaves
+		undone[best.GlobalSeq] = undoing{all[i], isDoubtful}
+	}
+	return nil
+}
+
+func likenessOfEqualSizes(trade, bust *feedpb.Trade) busts.Likeness {
+	fitsMaker := bust.MakerAccount == 0 || bust.MakerAccount == trade.MakerAccount
+	fitsTaker := bust.TakerAccount == 0 || bust.TakerAccount == trade.TakerAccount
+	if fitsMaker && fitsTaker {
+		return busts.SameAccounts
+	}
+	return busts.SameSize
+}
+
+// sizeOf returns a text that is the same for equal prices and quantities.
+func sizeOf(t *feedpb.Trade) string {
+	exactly := func(decimal string) string {
+		if n, isNumber := new(big.Rat).SetString(decimal); isNumber {
+			return n.String()
+		}
+		return decimal
+	}
+	return exactly(t.Price) + " " + exactly(cmp.Or(t.Quantity, strconv.FormatInt(t.Volume, 10)))
+}

@@ -1,0 +1,248 @@
+// Package importer is the command "import". It sorts the trades of files together with the stored trades of their time,
+// checks them all, and then publishes those that the store lacks. So an interrupted import is just run again.
+//
+// job.load and job.compare have the steps. An instant, which is all rows of one instrument and one time, is the unit of each comparison.
+package importer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/up/tradefile"
+	"github.com/countinghouse/countinghouse/writer"
+)
+
+const (
+	// marketsMax is the most instruments in the files of one import.
+	marketsMax = 1 << 14
+	// progressRows is the number of rows between two looks at the context and the progress line.
+	progressRows = 1 << 14
+)
+
+// job is one run of the command.
+type job struct {
+	*flags
+	print  *output.Printer
+	stdin  io.Reader
+	sorter sorter
+
+	madeDirs     []string // --dir and its parents, if they were missing
+	extendsLocal bool     // its cluster is in --dir, and was there before
+
+	// What the files have:
+	files       []*file
+	series      []*series
+	markets     []*market // then those that only the undone imports have
+	named       map[string]*market
+	namedByFile map[uint64][]*series // by claim.Opener
+	earlyTrades map[uint64]bool      // the repeatDigest of each series' first rows
+	rows        int64
+	bad         badRows
+
+	// What the store has:
+	isCompared bool
+	comparedAt uint64 // its sequence number then
+	ledger     ledger
+	terms      map[string]terms
+	undone     []*entry // the imports that this run takes back
+
+	// What check finds:
+	twins          twins
+	seams          seams
+	firstInstants  [][]row // their new trades, for the summary
+	added          int64
+	busted, shared int64 // trades of the undone imports that go, and that other imports keep
+	entries        []*entry
+}
+
+func newJob(f *flags, p *output.Printer) *job {
+	j := &job{
+		flags: f, print: p, sorter: sorter{dir: f.dir, rowsMax: runRows}, bad: badRows{dir: f.dir},
+		named: make(map[string]*market), namedByFile: make(map[uint64][]*series), earlyTrades: make(map[uint64]bool), terms: make(map[string]terms),
+		twins: twins{ends: make(map[twinKey][]*end)}, seams: seams{inDoubt: make(map[filePair]bool)},
+	}
+	if f.skipsBadRows {
+		j.Skip = j.bad.add
+	}
+	return j
+}
+
+// load compares the files with the store, and publishes what it lacks. The transactions continue after the sequence number
+// that was compared, so of two imports at once, one is refused.
+func (j *job) load(ctx context.Context, to *store) error {
+	before, err := j.lastSequence(ctx, to)
+	if err != nil {
+		return err
+	}
+	if !j.isCompared {
+		if err := j.compare(ctx, to, before); err != nil || j.lists {
+			return err
+		}
+	}
+	now, err := j.lastSequence(ctx, to)
+	if err != nil {
+		return err
+	}
+	if now != j.comparedAt {
+		return errOvertaken
+	}
+	if err := j.checkRoom(); err != nil {
+		return fmt.Errorf("%w. Nothing was stored", err)
+	}
+	j.showSummary()
+	if err := j.listMarkets(ctx, to); err != nil {
+		return err
+	}
+	j.entries = j.newEntries()
+	if len(j.entries)+len(j.undone) == 0 {
+		return nil
+	}
+	return j.publish(ctx, to, before)
+}
+
+// compare finds what a store with this sequence number lacks, or refuses the files. It stores nothing.
+func (j *job) compare(ctx context.Context, with *store, sequence uint64) error {
+	j.isCompared, j.comparedAt = true, sequence
+	if err := j.readLedger(ctx, with, sequence); err != nil || j.lists {
+		return err
+	}
+	j.adoptStoredNames()
+	if err := j.chooseUndone(); err != nil {
+		return j.refusal(ctx, err)
+	}
+	j.plan()
+	if err := j.readTrades(ctx, with); err != nil {
+		return err
+	}
+	if err := j.check(ctx); err != nil {
+		return j.refusal(ctx, err)
+	}
+	return nil
+}
+
+// market adds the instrument if it is new.
+func (j *job) market(name string) *market {
+	m := j.named[name]
+	if m == nil {
+		m = &market{name: strings.Clone(name), index: int32(len(j.markets)), first: math.MaxInt64, from: math.MaxInt64}
+		j.named[m.name], j.markets = m, append(j.markets, m)
+	}
+	return m
+}
+
+// marketsOfFiles leaves out those that only the undone imports have.
+func (j *job) marketsOfFiles() []*market {
+	return slices.DeleteFunc(slices.Clone(j.markets), func(m *market) bool { return m.rows == 0 })
+}
+
+// bare returns what every file states of a trade.
+func bare(t tradefile.Trade) tradefile.Trade {
+	t.ID, t.Side = "", 0
+	return t
+}
+
+// check chooses the terms, counts the new trades, and returns an error unless all of them can be stored.
+func (j *job) check(ctx context.Context) error {
+	for _, m := range j.marketsOfFiles() {
+		if err := m.chooseTerms(j.tick, j.lot); err != nil {
+			return err
+		}
+	}
+	if j.equalRows == equalAreDistinct {
+		j.print.Progress("looking where the files were cut")
+		if err := j.eachInstant(ctx, func(*instant) error { return nil }); err != nil {
+			return err
+		}
+		j.seams.areCuts = true
+	}
+	var checked int64
+	err := j.eachInstant(ctx, func(in *instant) error {
+		checked++
+		if checked%progressRows == 0 {
+			j.print.Progress("checked up to %s", timeText(in.time))
+		}
+		in.market.compareSeries(in)
+		return j.count(in)
+	})
+	if err == nil && !j.merge {
+		err = j.checkZones()
+	}
+	for _, s := range j.series {
+		err = cmp.Or(err, j.checkOverlap(s))
+	}
+	for _, m := range j.markets {
+		err = cmp.Or(err, j.checkOrder(&m.ids), j.checkOvertaker(&m.ids), m.checkBusts())
+	}
+	return cmp.Or(err, j.checkSeams(), j.checkRereading(), j.checkListings())
+}
+
+// checkListings refuses what any store would refuse in listMarkets.
+func (j *job) checkListings() (err error) {
+	for _, m := range j.marketsOfFiles() {
+		err = cmp.Or(err, writer.CheckPair(writer.Pair{Instrument: m.name, Tick: m.tick, Lot: m.lot, Base: j.base, Quote: j.quote}))
+	}
+	return err
+}
+
+func (j *job) count(in *instant) error {
+	in.market.ids.note(in)
+	for _, r := range in.trades {
+		j.twins.note(r)
+	}
+	for _, r := range in.busts {
+		in.market.bustedDigits = max(in.market.bustedDigits, wholeDigits(r.Price))
+	}
+	for _, r := range in.added() {
+		if err := in.market.count(r.Trade); err != nil {
+			return fmt.Errorf("%s: %w", j.placeOf(r), err)
+		}
+	}
+	if j.added < rowsShown && len(in.added()) > 0 {
+		j.firstInstants = append(j.firstInstants, slices.Clone(in.added()))
+	}
+	j.added += int64(len(in.added()))
+	j.busted += int64(len(in.busts))
+	j.shared += int64(in.shared)
+	return nil
+}
+
+// importsOf returns the imports that keep a stored trade.
+func (j *job) importsOf(r row) (imports []*entry) {
+	if r.series != inStore {
+		return nil
+	}
+	for _, o := range j.markets[r.market].ownersAmong(j.ledger.entries) {
+		if o.stands() && o.has(r) != no && !slices.Contains(j.undone, o.entry) {
+			imports = append(imports, o.entry)
+		}
+	}
+	return imports
+}
+
+func (j *job) placeOf(r row) string {
+	imports := j.importsOf(r)
+	switch {
+	case len(imports) > 0:
+		return fmt.Sprintf("import %d of %s", imports[0].number, imports[0].label())
+	case r.series == inStore:
+		return "the store"
+	case r.line == 0:
+		return j.series[r.series].file
+	}
+	return fmt.Sprintf("%s: line %d", j.series[r.series].file, r.line)
+}
+
+// undoAdvice returns a sentence on how to get rid of a stored trade, or "" for a file's.
+func (j *job) undoAdvice(r row, fault string) string {
+	imports := j.importsOf(r)
+	if len(imports) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("If that import %s, and all its %s rows are to go, give --undo %s. ", fault, output.Count(imports[0].Rows), numbersOf(imports))
+}

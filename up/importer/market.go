@@ -1,0 +1,154 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"math/big"
+
+	"github.com/countinghouse/countinghouse/internal/cli/table"
+	"github.com/countinghouse/countinghouse/record/decimal"
+	"github.com/countinghouse/countinghouse/up/tradefile"
+)
+
+const (
+	// lotDecimals is how fine a lot is made, even for whole numbers. A lot never changes, and later files may be finer.
+	lotDecimals = 8
+	// A volume has 18 digits. If a unit costs less than cheap, later quantities are likelier to be huge than tiny, and the lot
+	// leaves them spareDigits. If it has traded only in whole units, the lot has at most cheapDecimals.
+	cheap         = 0.001
+	spareDigits   = 4
+	cheapDecimals = 5
+)
+
+// market is an instrument of the files, or of an import that is taken back.
+type market struct {
+	name          string
+	index         int32
+	rows          int64
+	first, last   int64 // times
+	low, high     decimal.Decimal
+	ids           idTrend
+	waiting, open []*series // those that begin after the present instant, by their first times, and those that cover it
+
+	from, to         int64   // the window: the times of the stored trades that matter
+	mayBeShifted     bool    // a file in it names no zone
+	leaving, staying []owner // the imports in it, if some are taken back
+	bustedDigits     int     // the most before the point of a price that is taken back
+
+	priceDecimals, quantityDecimals uint8
+	quantityDigits                  int // before the point
+
+	storedTick, storedLot decimal.Decimal // zero if the store has none
+	tick, lot             decimal.Decimal
+	finestTick            decimal.Decimal // replaces the stored tick if a price needs it
+
+	added           int64
+	quantity, value sum // of the new trades
+}
+
+// sum adds products of decimals exactly.
+type sum struct {
+	byDecimals    [2*table.DecimalsMax + 1]big.Int
+	a, b, product big.Int // scratch
+}
+
+func (s *sum) add(a, b decimal.Decimal) {
+	total := &s.byDecimals[a.Scale+b.Scale]
+	total.Add(total, s.product.Mul(s.a.SetInt64(a.Units), s.b.SetInt64(b.Units)))
+}
+
+func (s *sum) rat() *big.Rat {
+	total := new(big.Rat)
+	for i := len(s.byDecimals) - 1; i >= 0; i-- {
+		total.Add(total.Quo(total, big.NewRat(10, 1)), new(big.Rat).SetInt(&s.byDecimals[i]))
+	}
+	return total
+}
+
+// isBelow mostly spares the exact comparison, which is slow.
+func isBelow(a, b decimal.Decimal) bool {
+	if a.Float() != b.Float() || a == b {
+		return a.Float() < b.Float()
+	}
+	return a.Cmp(b) < 0
+}
+
+func (m *market) cover(from, to int64) { m.from, m.to = min(m.from, from), max(m.to, to) }
+
+func (m *market) note(t tradefile.Trade) {
+	m.rows++
+	m.first, m.last = min(m.first, t.Time), max(m.last, t.Time)
+	m.priceDecimals, m.quantityDecimals = max(m.priceDecimals, t.Price.Scale), max(m.quantityDecimals, t.Quantity.Scale)
+	m.quantityDigits = max(m.quantityDigits, wholeDigits(t.Quantity))
+	if m.rows == 1 || isBelow(t.Price, m.low) {
+		m.low = t.Price
+	}
+	if m.rows == 1 || isBelow(m.high, t.Price) {
+		m.high = t.Price
+	}
+}
+
+// wholeDigits returns the number of digits before the point.
+func wholeDigits(d decimal.Decimal) int {
+	digits := 0
+	for n := d.Units; n != 0; n /= 10 {
+		digits++
+	}
+	return digits - int(d.Scale)
+}
+
+// usualLot is the lot of a new instrument.
+func (m *market) usualLot() decimal.Decimal {
+	room := decimal.DigitsMax - m.quantityDigits
+	isCheap := max(m.high.Float(), -m.low.Float()) < cheap
+	if isCheap || room < lotDecimals {
+		room -= spareDigits
+	}
+	if isCheap && m.quantityDecimals == 0 {
+		room = min(room, cheapDecimals)
+	}
+	return decimal.Decimal{Units: 1, Scale: uint8(max(int(m.quantityDecimals), min(lotDecimals, room)))}
+}
+
+// chooseTerms takes the values of the flags, which may be zero.
+func (m *market) chooseTerms(tick, lot decimal.Decimal) error {
+	m.lot = cmp.Or(m.storedLot, lot, m.usualLot())
+	if lot.Units != 0 && lot != m.lot {
+		return fmt.Errorf("--lot %s: %s is stored with the lot %s, which cannot change", lot, m.name, m.lot)
+	}
+	m.finestTick = cmp.Or(tick, decimal.Decimal{Units: 1, Scale: max(m.priceDecimals, m.storedTick.Scale)})
+	m.tick = cmp.Or(tick, m.storedTick, m.finestTick)
+	return nil
+}
+
+// count adds a new trade, if it fits the terms.
+func (m *market) count(t tradefile.Trade) error {
+	if _, fits := steps(t.Price, m.tick); !fits {
+		m.tick = m.finestTick
+	}
+	if _, fits := steps(t.Price, m.finestTick); !fits {
+		return fmt.Errorf("the price %s is no multiple of the tick %s, or has over %d digits with its decimals: give another --tick", t.Price, m.finestTick, decimal.DigitsMax)
+	}
+	m.added++
+	m.quantity.add(t.Quantity, decimal.Decimal{Units: 1})
+	m.value.add(t.Quantity, t.Price)
+	return nil
+}
+
+// checkBusts refuses a tick on which the prices that are taken back could not be written.
+func (m *market) checkBusts() error {
+	if m.bustedDigits+int(m.tick.Scale) > decimal.DigitsMax {
+		return fmt.Errorf("the old prices of %s are too large for the tick %s: first take them back with --undo alone", m.name, m.tick)
+	}
+	return nil
+}
+
+// steps returns amount / step, and whether that is whole and can be stored. amount has no trailing zeros.
+func steps(amount, step decimal.Decimal) (int64, bool) {
+	const limit = 1e17 // from here on, one more digit is too many
+	for amount.Scale < step.Scale && -limit < amount.Units && amount.Units < limit {
+		amount.Units *= 10
+		amount.Scale++
+	}
+	return amount.Units / step.Units, amount.Scale == step.Scale && amount.Units%step.Units == 0
+}

@@ -1,0 +1,113 @@
+package importer
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/countinghouse/countinghouse/up/tradefile"
+)
+
+// join adds the rows of one series that are not among the instant's trades yet. Two rows with ids are one trade if the ids are
+// equal. Otherwise each row stands for one earlier trade with its price and quantity, so equal rows of one file stay apart.
+func (j *job) join(in *instant, rows []row) error {
+	s := share{series: rows[0].series, from: len(in.trades), has: make([]bool, len(in.trades))}
+	if err := j.addByID(in, &s, rows); err != nil {
+		return err
+	}
+	if len(in.trades) > s.from && slices.Contains(s.has, false) {
+		j.dropAlike(in, &s)
+	}
+	s.to = len(in.trades)
+	in.shares = append(in.shares, s)
+	return nil
+}
+
+// addByID adds all rows but those whose id the instant has.
+func (j *job) addByID(in *instant, s *share, rows []row) error {
+	withID := make(map[string]int)
+	for i, t := range in.trades {
+		withID[t.ID] = i
+	}
+	for _, r := range rows {
+		i, isKnown := withID[r.ID]
+		if !isKnown || r.ID == "" {
+			withID[r.ID], in.trades = len(in.trades), append(in.trades, r)
+			continue
+		}
+		t := in.trades[i]
+		if !agree(r.Trade, t.Trade) {
+			return j.errOtherTrade(r, t)
+		}
+		onlyIDTells := i >= s.from || s.has[i] || r.relationTo(t.origin) == touching
+		if reuse := j.series[r.series].reusesID; reuse > 0 && onlyIDTells && j.equalRows != equalAreSame {
+			return fmt.Errorf("%s repeats a trade and its id, but line %d shows that different trades share an id in this file. "+
+				"If it is a further trade, give --columns id=. If not, give --equal-rows same", j.placeOf(r), reuse)
+		}
+		if i < s.from {
+			s.has[i] = true
+		}
+	}
+	return nil
+}
+
+// errOtherTrade is for two rows with the same time and id that disagree.
+func (j *job) errOtherTrade(r, earlier row) error {
+	difference := fmt.Sprintf("the side %s here, and %s", r.Side, earlier.Side)
+	if r.Price != earlier.Price {
+		difference = fmt.Sprintf("the price %s here, and %s", r.Price, earlier.Price)
+	} else if r.Quantity != earlier.Quantity {
+		difference = fmt.Sprintf("the quantity %s here, and %s", r.Quantity, earlier.Quantity)
+	}
+	advice := "If the ids are not those of trades, give --columns id="
+	if r.series != earlier.series {
+		advice = j.undoAdvice(earlier, "was wrong") + "Only one of the two files can be right"
+	}
+	return fmt.Errorf("%s: the id %s has %s in %s. %s", j.placeOf(r), r.ID, difference, j.placeOf(earlier), advice)
+}
+
+// dropAlike takes back each added row for which there is an equal earlier trade. It pairs the surest first.
+func (j *job) dropAlike(in *instant, s *share) {
+	own := in.trades[s.from].origin
+	for how := sameFile; how <= touching && len(in.trades) > s.from; how++ {
+		alike := make(map[tradefile.Trade][]int)
+		for i, t := range in.trades[:s.from] {
+			if !s.has[i] && own.relationTo(t.origin) == how {
+				alike[bare(t.Trade)] = append(alike[bare(t.Trade)], i)
+			}
+		}
+		kept := in.trades[:s.from]
+		for _, r := range in.trades[s.from:] {
+			candidates := alike[bare(r.Trade)]
+			at := slices.IndexFunc(candidates, func(i int) bool { return j.pair(r, in.trades[i], how) })
+			if at < 0 {
+				kept = append(kept, r)
+				continue
+			}
+			s.has[candidates[at]] = true
+			candidates[at] = candidates[0]
+			alike[bare(r.Trade)] = candidates[1:]
+		}
+		in.trades = kept
+	}
+}
+
+// pair reports whether a row is taken for an earlier trade. If that is a guess, it notes it for the checks.
+func (j *job) pair(r, trade row, how relation) bool {
+	if !agree(r.Trade, trade.Trade) {
+		return false
+	}
+	if how == sameFile {
+		return true
+	}
+	if s := j.series[r.series]; how == overlapping && s.guessed == nil {
+		s.guessed = &guess{r, trade}
+	}
+	return j.seams.admit(guess{r, trade}, how)
+}
+
+// agree reports whether two rows differ in nothing that both state.
+func agree(a, b tradefile.Trade) bool {
+	idsAgree := a.ID == b.ID || a.ID == "" || b.ID == ""
+	sidesAgree := a.Side == b.Side || a.Side == 0 || b.Side == 0
+	return idsAgree && sidesAgree && bare(a) == bare(b)
+}

@@ -1,0 +1,153 @@
+package importer
+
+import (
+	"fmt"
+	"hash/fnv"
+
+	"github.com/countinghouse/countinghouse/up/tradefile"
+)
+
+// One file may end at the time at which another begins. Without ids, an equal row in both is one trade if the files overlap, and
+// two if a longer file was cut there. Only the user knows which. To tell this from a second run of the same file, the trades of a
+// file's first and last instant are stored with their origin.
+
+// The values of --equal-rows.
+const equalAreSame, equalAreDistinct = "same", "distinct"
+
+// origin says where a trade comes from. It is zero for a trade that was stored without it.
+type origin struct {
+	file  uint64 // the sum of digestOf over the file's trades, so their order and spelling do not count
+	edges uint8
+}
+
+// A trade's edges say that it has the first or the last time of its series.
+const atFirst, atLast = 1, 2
+
+// digestOf must never change, because its sums are stored.
+func digestOf(t tradefile.Trade) uint64 {
+	b := append(make([]byte, 0, 32), t.Price.Scale, t.Quantity.Scale)
+	for _, n := range [...]int64{t.Time, t.Price.Units, t.Quantity.Units} {
+		b = order.AppendUint64(b, uint64(n))
+	}
+	h := fnv.New64a()
+	h.Write(b)
+	return h.Sum64()
+}
+
+func amountsDigest(t tradefile.Trade) uint64 {
+	t.Time = 0
+	return digestOf(t)
+}
+
+// originFormat is an origin as a trade's data.
+const originFormat = "import %016x %d"
+
+func parseOrigin(data string) origin {
+	if data == "" {
+		return origin{}
+	}
+	var o origin
+	if _, err := fmt.Sscanf(data, originFormat, &o.file, &o.edges); err != nil {
+		return origin{}
+	}
+	return o
+}
+
+func (s *series) originAt(time int64) origin {
+	o := origin{file: s.digest}
+	if time == s.opener.Time {
+		o.edges |= atFirst
+	}
+	if time == s.closer.Time {
+		o.edges |= atLast
+	}
+	return o
+}
+
+// storedOrigin returns the origin of a new trade if a later import may need it, or zero.
+func (s *series) storedOrigin(r row) origin {
+	if r.edges == 0 && s.lacks == nil {
+		return origin{}
+	}
+	return r.origin
+}
+
+func (o origin) data() []byte {
+	if o == (origin{}) {
+		return nil
+	}
+	return fmt.Appendf(nil, originFormat, o.file, o.edges)
+}
+
+// touches reports whether one of two series ends at the instant at which the other begins.
+func (o origin) touches(other origin) bool {
+	follows := o.edges&atFirst != 0 && other.edges&atLast != 0
+	precedes := o.edges&atLast != 0 && other.edges&atFirst != 0
+	return follows || precedes
+}
+
+// relation is what two files are to each other at an instant. The lower it is, the surer are their equal rows one trade.
+type relation int
+
+const (
+	sameFile relation = iota
+	overlapping
+	touching
+)
+
+func (o origin) relationTo(other origin) relation {
+	switch {
+	case o.file == other.file:
+		return sameFile
+	case o.touches(other):
+		return touching
+	}
+	return overlapping
+}
+
+// guess is a row that is taken for another file's trade, although no id says so.
+type guess struct{ row, trade row }
+
+type filePair struct{ low, high uint64 }
+
+func (g guess) files() filePair {
+	return filePair{min(g.row.file, g.trade.file), max(g.row.file, g.trade.file)}
+}
+
+// seams collects the guesses between files that touch.
+type seams struct {
+	guesses []guess // the first of each pair of files
+	// inDoubt is false for files that overlap in any instrument, and so were not cut from one.
+	inDoubt map[filePair]bool
+	areCuts bool // all seams are known, and the equal rows of those in doubt stay apart
+}
+
+// admit notes a guess, and reports whether it stands.
+func (s *seams) admit(g guess, how relation) bool {
+	inDoubt, isKnown := s.inDoubt[g.files()]
+	switch {
+	case s.areCuts:
+		overlaps := isKnown && !inDoubt
+		return how == overlapping || overlaps
+	case how == overlapping:
+		s.inDoubt[g.files()] = false
+	case !isKnown:
+		s.inDoubt[g.files()], s.guesses = true, append(s.guesses, g)
+	}
+	return true
+}
+
+func (j *job) checkSeams() error {
+	for _, g := range j.seams.guesses {
+		if j.equalRows == "" && j.seams.inDoubt[g.files()] {
+			return j.errGuess(g, "One file ends at that time, and the other begins. If they are consecutive pieces of one file, give --equal-rows distinct")
+		}
+	}
+	return nil
+}
+
+func (j *job) errGuess(g guess, ifDistinct string) error {
+	return fmt.Errorf("%s equals a trade of another file, and no id says whether it is the same one: %s at %s on %s, in %s. %s. "+
+		"If both files list the same trade, give --equal-rows same",
+		j.placeOf(g.row), g.row.Quantity, g.row.Price, timeText(g.row.Time), j.placeOf(g.trade), ifDistinct)
+}

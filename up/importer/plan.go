@@ -1,0 +1,130 @@
+package importer
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/countinghouse/countinghouse/up/tradefile"
+)
+
+// adoptStoredNames keeps a name with a no-break space, as v0.6 has stored it. Under the plain name its trades would count twice.
+func (j *job) adoptStoredNames() {
+	for _, stored := range slices.Sorted(maps.Keys(j.terms)) {
+		plain := tradefile.PlainName(stored)
+		_, isStoredPlain := j.terms[plain]
+		if m := j.named[plain]; m != nil && !isStoredPlain {
+			delete(j.named, plain)
+			m.name, j.named[stored] = stored, m
+		}
+	}
+	for _, s := range j.series {
+		s.claim.Instrument = s.market.name
+	}
+}
+
+// plan decides which stored trades matter: it sets each market's window and owners.
+func (j *job) plan() {
+	for _, s := range j.series {
+		s.market.cover(s.opener.Time-s.slack, s.closer.Time+s.slack)
+	}
+	for _, e := range j.undone {
+		j.coverUndone(e)
+	}
+	staying := those(j.ledger.entries, func(e *entry) bool { return e.stands() && !slices.Contains(j.undone, e) })
+	for _, e := range staying {
+		j.coverLookalikes(e)
+	}
+	for _, m := range j.markets {
+		m.storedTick, m.storedLot = j.terms[m.name].tick, j.terms[m.name].lot
+		m.leaving = m.ownersAmong(j.undone)
+		if len(m.leaving) > 0 {
+			m.staying = m.ownersAmong(staying)
+		}
+	}
+}
+
+func (j *job) coverUndone(e *entry) {
+	for _, c := range e.Claims {
+		j.market(c.Instrument).cover(c.First, c.Last)
+	}
+	if e.run.isUnlisted {
+		for name := range j.terms {
+			j.market(name).cover(0, math.MaxInt64/2)
+		}
+	}
+}
+
+// coverLookalikes widens the windows to where an earlier import may have the files' trades at other times. It also notes the
+// files that it has under another instrument.
+func (j *job) coverLookalikes(e *entry) {
+	for _, c := range e.Claims {
+		j.noteOtherName(c.Instrument, c.Opener)
+		m := j.named[c.Instrument]
+		if m == nil || m.rows == 0 {
+			continue
+		}
+		if e.LacksZone && c.meets(m.first-zoneMax, m.last+zoneMax) {
+			m.cover(m.first-zoneMax, m.last+zoneMax)
+			m.mayBeShifted = true
+		}
+		if j.earlyTrades[c.Closer] {
+			m.cover(m.first-repeatWithin, m.last)
+		}
+	}
+}
+
+func (m *market) ownersAmong(entries []*entry) (owners []owner) {
+	for _, e := range entries {
+		c := e.claimOn(m.name)
+		isNear := c != nil && c.meets(m.from, m.to)
+		if isNear || e.run.isUnlisted {
+			owners = append(owners, owner{e, c})
+		}
+	}
+	return owners
+}
+
+// neededRuns returns the runs that may have trades or busts within the markets' windows.
+func (j *job) neededRuns() (needed []*run) {
+	isNear := func(e *entry) bool {
+		return e.run.isUnlisted || slices.ContainsFunc(e.Claims, func(c claim) bool {
+			m := j.named[c.Instrument]
+			return m != nil && c.meets(m.from, m.to)
+		})
+	}
+	for _, r := range j.ledger.runs {
+		// Without its last note, a run may go on with what v0.6 has imported after a rollback.
+		if !r.isFinished || slices.ContainsFunc(r.stores, isNear) || slices.ContainsFunc(r.undoes, isNear) {
+			needed = append(needed, r)
+		}
+	}
+	return needed
+}
+
+// newEntries returns the files that the ledger lacks, or has only as interrupted.
+func (j *job) newEntries() (entries []*entry) {
+	last := len(j.ledger.entries)
+	for _, f := range j.files {
+		e := f.entry()
+		same := those(j.ledger.entries, func(old *entry) bool {
+			return old.stands() && old.hasSameTrades(e) && !slices.Contains(j.undone, old)
+		})
+		interrupted := those(same, func(old *entry) bool { return !old.run.isFinished })
+		isCopy := slices.ContainsFunc(entries, e.hasSameTrades)
+		isListed := isCopy || len(same) > len(interrupted)
+		if len(interrupted) > 0 && !isCopy {
+			e.Continues = interrupted[0].number
+		}
+		isNews := f.addsTrades() || !isListed || e.Continues != 0
+		if e.Rows == 0 || !isNews {
+			continue
+		}
+		if e.Continues == 0 {
+			last++
+		}
+		e.number, entries = cmp.Or(e.Continues, last), append(entries, e)
+	}
+	return entries
+}

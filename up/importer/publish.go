@@ -1,0 +1,207 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/countinghouse/countinghouse/exchange/resend"
+	"github.com/countinghouse/countinghouse/feed"
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/internal/cli/program"
+	pb "github.com/countinghouse/countinghouse/sidecarpb"
+	"github.com/countinghouse/countinghouse/up"
+)
+
+const (
+	// requestTrades is the most trades of one request. Each is a transaction.
+	requestTrades = 1 << 13
+	// A call gets callWait for each attempt, and is repeated for outageWait.
+	callWait, outageWait = 20 * time.Second, time.Minute
+)
+
+var errOvertaken = errors.New("another import has written meanwhile: run this one again when that has ended")
+
+// sidecarCalls are served by a writer in this process, or by a sidecar.
+type sidecarCalls interface {
+	Publish(context.Context, *pb.PublishRequest) (*pb.Status, error)
+	List(context.Context, *pb.ListRequest) (*pb.Status, error)
+}
+
+// store is a cluster for imports.
+type store struct {
+	sidecarCalls
+	feed    *feed.Client // nil if the lake has all
+	lake    string       // known to have the records up to lakeEnd
+	lakeEnd uint64
+}
+
+// lastSequence waits until all that is published is durable.
+func (j *job) lastSequence(ctx context.Context, to *store) (uint64, error) {
+	state, err := call(ctx, to.Publish, &pb.PublishRequest{Engine: j.engine, After: new(uint64(0)), Durable: true})
+	return state.GetSequence(), err
+}
+
+func (j *job) listMarkets(ctx context.Context, to *store) error {
+	req := &pb.ListRequest{Engine: j.engine}
+	for _, m := range j.marketsOfFiles() {
+		req.Listings = append(req.Listings, &pb.Listing{Instrument: m.name, Tick: m.tick.String(), Lot: m.lot.String(), Base: j.base, Quote: j.quote})
+	}
+	if len(req.Listings) == 0 {
+		return nil
+	}
+	_, err := call(ctx, to.List, req)
+	if code := status.Code(err); code == codes.InvalidArgument || code == codes.AlreadyExists { // it takes all listings or none
+		return j.refusal(ctx, errors.New(status.Convert(err).Message()))
+	}
+	return err
+}
+
+// publish stores a run; see ledger.go.
+func (j *job) publish(ctx context.Context, to *store, after uint64) error {
+	p := &publisher{job: j, to: to, sequence: after}
+	err := p.publishRun(ctx)
+	lastErr := p.sending.Wait()
+	err = cmp.Or(err, lastErr)
+	if status.Code(err) == codes.AlreadyExists {
+		return errOvertaken
+	}
+	if err != nil && !up.HasGivenWay(ctx) {
+		j.print.Note("A part may be stored. The same command does the rest.")
+	}
+	return err
+}
+
+// publisher fills one request while the store takes the other.
+type publisher struct {
+	*job
+	to       *store
+	sequence uint64 // of the last transaction
+	next     []*pb.Transaction
+	events   int // in next
+	sending  errgroup.Group
+	done     int64 // trades and busts
+}
+
+func (p *publisher) publishRun(ctx context.Context) error {
+	begins := &beginning{At: time.Now()}
+	for _, e := range p.undone {
+		begins.Undoes = append(begins.Undoes, e.number)
+	}
+	notes := []note{{Begins: begins}}
+	for _, e := range p.entries {
+		notes = append(notes, note{File: e})
+	}
+	for _, n := range notes {
+		if err := p.addNote(ctx, n); err != nil {
+			return err
+		}
+	}
+	if err := p.eachInstant(ctx, func(in *instant) error { return p.addInstant(ctx, in) }); err != nil {
+		return err
+	}
+	if err := p.addNote(ctx, note{Ends: true}); err != nil {
+		return err
+	}
+	return p.flush(ctx)
+}
+
+// addNote dates a note back to the trades. With today's time it would hold up trimming, and mislead a consumer that begins at a time.
+func (p *publisher) addNote(ctx context.Context, n note) error {
+	n.Sequence = p.sequence + 1
+	events, err := n.events()
+	if err != nil {
+		return err
+	}
+	first, _ := slices.Concat(p.entries, p.undone)[0].span()
+	return p.add(ctx, first, events...)
+}
+
+func (p *publisher) addInstant(ctx context.Context, in *instant) error {
+	added := in.added()
+	p.putInOrder(added)
+	p.done += int64(len(added) + len(in.busts))
+	isStoredAs := func(stored, r row) bool {
+		return stored.Trade == r.Trade && stored.origin == p.series[r.series].storedOrigin(r)
+	}
+	if slices.EqualFunc(in.busts, added, isStoredAs) { // a corrected file changes few instants
+		return nil
+	}
+	for _, r := range in.busts {
+		bust := in.market.tradeOf(r)
+		bust.MakerOrderId = uint64(r.line) // a bust without an id names its trade so
+		if err := p.add(ctx, r.Time, &pb.Event{Instrument: in.market.name, Body: &pb.Event_Bust{Bust: bust}}); err != nil {
+			return err
+		}
+	}
+	for _, r := range added {
+		trade, data := in.market.tradeOf(r), p.series[r.series].storedOrigin(r).data()
+		trade.TradeId = numberOf(r.ID)
+		if trade.TradeId == 0 {
+			trade.TradeText = r.ID
+		}
+		if err := p.add(ctx, r.Time, &pb.Event{Instrument: in.market.name, Data: data, Body: &pb.Event_Trade{Trade: trade}}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// tradeOf returns what a trade and its bust have in common.
+func (m *market) tradeOf(r row) *pb.Trade {
+	if lots, fits := steps(r.Quantity, cmp.Or(m.storedLot, m.lot)); fits {
+		return &pb.Trade{Price: r.Price.String(), TakerSide: pb.Side(r.Side), Volume: lots}
+	}
+	return &pb.Trade{Price: r.Price.String(), TakerSide: pb.Side(r.Side), Quantity: r.Quantity.String()}
+}
+
+func (p *publisher) add(ctx context.Context, at int64, events ...*pb.Event) error {
+	p.sequence++
+	p.next = append(p.next, &pb.Transaction{Sequence: p.sequence, Time: at, Events: events})
+	p.events += len(events)
+	if p.events < requestTrades {
+		return nil
+	}
+	return p.flush(ctx)
+}
+
+// flush waits for the request that was sent, and sends the next.
+func (p *publisher) flush(ctx context.Context) error {
+	if err := p.sending.Wait(); err != nil || p.events == 0 {
+		return err
+	}
+	req, done := &pb.PublishRequest{Engine: p.engine, Durable: true, Transactions: p.next}, p.done
+	p.next, p.events = nil, 0
+	p.sending.Go(func() error {
+		_, err := call(ctx, p.to.Publish, req)
+		if err == nil {
+			p.print.Progress("done with %s of %s trades", output.Count(done), output.Count(p.added+p.busted))
+		}
+		return err
+	})
+	return nil
+}
+
+// call repeats an idempotent call while the store is away or its backlog is full.
+func call[R any](ctx context.Context, method func(context.Context, R) (*pb.Status, error), req R) (answer *pb.Status, err error) {
+	mayPass := func(err error) bool { return resend.Unanswered(err) || status.Code(err) == codes.ResourceExhausted }
+	loop := resend.Loop{Until: time.Now().Add(outageWait), Timeout: callWait, Again: mayPass}
+	err = loop.Do(ctx, func(ctx context.Context) (err error) {
+		answer, err = method(ctx, req)
+		return err
+	})
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	if mayPass(err) {
+		return nil, program.Exit(program.ExitUnavailable, fmt.Errorf("the store has taken nothing for %v: %w", outageWait, err))
+	}
+	return answer, err
+}

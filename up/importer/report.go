@@ -1,0 +1,172 @@
+package importer
+
+import (
+	"strings"
+	"time"
+
+	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/up/tradefile"
+)
+
+// result is what -o json prints.
+type result struct {
+	Cluster     string            `json:"cluster"`
+	DryRun      bool              `json:"dryRun,omitempty"`
+	Rows        int64             `json:"rows"`
+	New         int64             `json:"new"`
+	Files       []tradefile.Found `json:"files"`
+	Instruments []summary         `json:"instruments"`
+	FirstRows   []shownRow        `json:"firstRows"`
+	Imports     []int             `json:"imports,omitempty"` // the numbers that the files have got
+	Undone      []int             `json:"undone,omitempty"`
+	TakenBack   int64             `json:"takenBack,omitempty"`
+	Bad         int64             `json:"bad,omitempty"`
+	BadRowsFile string            `json:"badRowsFile,omitempty"`
+}
+
+type summary struct {
+	Name        string `json:"name"`
+	Tick        string `json:"tick"`
+	Lot         string `json:"lot"`
+	First       string `json:"first"`
+	Last        string `json:"last"`
+	Rows        int64  `json:"rows"`
+	New         int64  `json:"new"`
+	NewQuantity string `json:"newQuantity"`
+	Low         string `json:"low"`
+	High        string `json:"high"`
+	NewValue    string `json:"newValue"` // the sum of price × quantity
+}
+
+// rowsShown is how many of the first new trades the summary has.
+const rowsShown = 5
+
+type shownRow struct {
+	Time       string `json:"time"`
+	Instrument string `json:"instrument"`
+	Price      string `json:"price"`
+	Quantity   string `json:"quantity"`
+	TakerSide  string `json:"takerSide"`
+	ID         string `json:"id"`
+}
+
+func timeText(at int64) string { return time.Unix(0, at).UTC().Format(time.RFC3339Nano) }
+
+func (m *market) summary() summary {
+	quantity, value := m.quantity.rat(), m.value.rat()
+	quantityDecimals, _ := quantity.FloatPrec()
+	valueDecimals, _ := value.FloatPrec() // it is exact
+	return summary{
+		Name: m.name, Tick: m.tick.String(), Lot: m.lot.String(), First: timeText(m.first), Last: timeText(m.last), Low: m.low.String(), High: m.high.String(),
+		Rows: m.rows, New: m.added, NewQuantity: quantity.FloatString(max(int(m.lot.Scale), quantityDecimals)), NewValue: value.FloatString(valueDecimals),
+	}
+}
+
+func (j *job) firstRows() []shownRow {
+	shown := []shownRow{}
+	for _, trades := range j.firstInstants {
+		j.putInOrder(trades)
+		for _, r := range trades[:min(len(trades), rowsShown-len(shown))] {
+			side := [...]string{"none", "buy", "sell"}[r.Side]
+			shown = append(shown, shownRow{timeText(r.Time), j.markets[r.market].name, r.Price.String(), r.Quantity.String(), side, r.ID})
+		}
+	}
+	return shown
+}
+
+func (j *job) showFile(f tradefile.Found) {
+	if j.print.Format == output.JSON {
+		return
+	}
+	var columns []string
+	for _, role := range tradefile.Roles() {
+		if column, has := f.Columns[role]; has {
+			columns = append(columns, role+"="+column)
+		}
+	}
+	j.print.Line("%s: %s rows", f.Name, output.Count(f.Rows))
+	for _, fact := range [][2]string{{"layout", f.Dump}, {"columns", strings.Join(columns, ",")}, {"ignored", strings.Join(f.Ignored, ",")}, {"times", f.Times}, {"assumed", f.Assumed}} {
+		if fact[1] != "" {
+			j.print.Line("  %-8s %s", fact[0], fact[1])
+		}
+	}
+	for _, cause := range f.Causes() {
+		j.print.Line("  left out %s", cause)
+	}
+	if j.Round {
+		j.print.Line("  rounded  %s prices and quantities", output.Count(f.Rounded))
+	}
+}
+
+// showSummary precedes the first write, so that a person can stop a long import that looks wrong.
+func (j *job) showSummary() {
+	if j.print.Format == output.JSON {
+		return
+	}
+	var first, markets [][]string
+	for _, r := range j.firstRows() {
+		first = append(first, []string{r.Time, r.Instrument, r.Price, r.Quantity, r.TakerSide, r.ID})
+	}
+	if len(first) > 0 {
+		j.print.Line("")
+		j.print.Table([]string{"FIRST TRADES (UTC)", "INSTRUMENT", "PRICE", "QUANTITY", "TAKER", "ID"}, first)
+		j.print.Line("")
+	}
+	for _, m := range j.marketsOfFiles() {
+		s := m.summary()
+		markets = append(markets, []string{s.Name, s.Tick, s.Lot, s.First, s.Last, s.Low, s.High, output.Count(s.New), s.NewQuantity, s.NewValue})
+	}
+	if len(markets) > 0 {
+		j.print.Table([]string{"INSTRUMENT", "TICK", "LOT", "FIRST", "LAST", "LOW", "HIGH", "NEW", "NEW QUANTITY", "NEW VALUE"}, markets)
+	}
+	for _, e := range j.undone {
+		j.print.Line("Taking back import %d of %s.", e.number, e.label())
+	}
+}
+
+func (j *job) result() result {
+	r := result{Cluster: j.engine, DryRun: j.dryRun, Rows: j.rows, New: j.added, FirstRows: j.firstRows(), TakenBack: j.busted, Bad: j.bad.count, BadRowsFile: j.bad.path}
+	for _, f := range j.files {
+		r.Files = append(r.Files, f.Found)
+	}
+	for _, m := range j.marketsOfFiles() {
+		r.Instruments = append(r.Instruments, m.summary())
+	}
+	for _, e := range j.entries {
+		r.Imports = append(r.Imports, e.number)
+	}
+	for _, e := range j.undone {
+		r.Undone = append(r.Undone, e.number)
+	}
+	return r
+}
+
+func (j *job) showResult() error {
+	if j.lists {
+		return j.showList()
+	}
+	if j.print.Format == output.JSON {
+		return j.print.JSON(j.result())
+	}
+	if len(j.undo)+len(j.undone) > 0 {
+		j.print.Line("Took back %s trades. Bars and standing_trades leave them out; the table trades keeps every trade that was ever stored.", output.Count(j.busted))
+	}
+	if j.shared > 0 {
+		j.print.Line("Kept %s trades that other imports have too.", output.Count(j.shared))
+	}
+	if j.dryRun {
+		j.print.Line("The files have %s trades. Nothing was stored.", output.Count(j.added))
+	} else if j.rows > 0 {
+		j.print.Line("Stored %s trades in the cluster %s.", output.Count(j.added), j.engine)
+	}
+	if j.added < j.rows {
+		j.print.Line("Skipped %s rows that repeat a stored trade or another row.", output.Count(j.rows-j.added))
+	}
+	if j.bad.count > 0 {
+		j.print.Line("Left out %s bad rows, which are in %s.", output.Count(j.bad.count), j.bad.path)
+	}
+	if len(j.entries) > 0 {
+		j.print.Line("To take this import back, give --undo %s.", numbersOf(j.entries))
+	}
+	return nil
+}

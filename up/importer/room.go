@@ -1,0 +1,29 @@
+package importer
+
+import "github.com/countinghouse/countinghouse/up"
+
+// An import takes room in the outbox and the node's log, which reuse their files, and for good in the journal, the tables and
+// the lake. These figures are about one and a half times the measured ones.
+const (
+	reusedBytesMin, reusedBytesMax = 64 << 20, 256 << 20
+	reusedBytesOfARow              = 400
+	keptBytesOfARow                = 100
+	copiesOfAnID                   = 6
+)
+
+// neededBytes estimates what storing some rows takes, whose ids have idBytes on average.
+func neededBytes(rows, idBytes int64) int64 {
+	if rows == 0 {
+		return 0
+	}
+	reused := min(reusedBytesMin+rows*reusedBytesOfARow, reusedBytesMax)
+	return reused + rows*(keptBytesOfARow+copiesOfAnID*idBytes)
+}
+
+// checkRoom refuses a run that may not fit. What it adds to an existing cluster could not be removed again.
+func (j *job) checkRoom() error {
+	if !j.extendsLocal {
+		return nil
+	}
+	return up.CheckRoom(j.dir, neededBytes(j.added+j.busted, j.sorter.meanIDBytes()))
+}
