@@ -55,7 +55,10 @@ func TestAnotherUserNeedsAKey(t *testing.T) {
 		request := must(http.NewRequestWithContext(t.Context(), c.method, "http://"+c.target, strings.NewReader("{}")))
 		request.Header.Set("Content-Type", "application/json")
 		request.Header.Set("Authorization", "Bearer "+c.key)
-		answer := must(web.RoundTrip(request))
+		answer, err := web.RoundTrip(request)
+		if err != nil {
+			t.Fatal(err)
+		}
 		text := must(io.ReadAll(answer.Body))
 		answer.Body.Close()
 		if answer.StatusCode != c.want {
@@ -119,7 +122,10 @@ func TestThePageWorksBehindAProxy(t *testing.T) {
 		request := must(http.NewRequestWithContext(t.Context(), "GET", "http://"+u.HTTP+sidecar.StatusPath, nil))
 		request.Host = c.host
 		request.Header.Set("Origin", c.origin)
-		answer := must(http.DefaultClient.Do(request))
+		answer, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
 		defer answer.Body.Close()
 		if got := string(must(io.ReadAll(answer.Body))); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: %s", c, got)

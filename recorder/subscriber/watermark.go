@@ -102,11 +102,7 @@ func (m *watermark) waiters() int {
 	return len(m.waiting)
 }
 
-func (m *watermark) wait(ctx context.Context, at uint64) error {
-	return m.waitAnd(ctx, at, func() {})
-}
-
-// waitAnd is like wait, but calls waiting before it blocks.
+// waitAnd waits until the mark has reached at. It calls waiting before it blocks.
 func (m *watermark) waitAnd(ctx context.Context, at uint64, waiting func()) error {
 	if at <= m.load() {
 		return nil

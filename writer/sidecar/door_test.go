@@ -28,7 +28,10 @@ func TestWithoutKeysOnlySomeUsersMayCall(t *testing.T) {
 		s.Listener, s.Config.Handler = d.listen(s.Listener), d.guard(http.NotFoundHandler())
 		s.Start()
 		defer s.Close()
-		answer := must(web.Get(s.URL))
+		answer, err := web.Get(s.URL)
+		if err != nil {
+			t.Fatal(err)
+		}
 		answer.Body.Close()
 		if answer.StatusCode != want {
 			t.Errorf("users %v: %s", e.Users, answer.Status)

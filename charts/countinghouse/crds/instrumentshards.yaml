@@ -2549,7 +2549,7 @@ spec:
                     format: date-time
                     type: string
                   givenUp:
-                    description: GivenUp repeats abandoned under its first name.
+                    description: GivenUp is what v0.1 stored in place of abandoned.
                     items:
                       type: string
                     type: array
