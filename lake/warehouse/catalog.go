@@ -329,9 +329,6 @@ func (c *ownCatalog) commit(ctx context.Context, id table.Identifier, requiremen
 	if err == nil {
 		next, err = keepLog(current.Metadata(), next, updates)
 	}
-	if err == nil {
-		next, err = keepGuard(current.Metadata(), next)
-	}
 	if err != nil {
 		return nil, "", fmt.Errorf("%w: %w", ErrInvalidCommit, err)
 	}
@@ -347,6 +344,9 @@ func (c *ownCatalog) commit(ctx context.Context, id table.Identifier, requiremen
 	}
 	if err := check(current, after); err != nil {
 		return nil, "", err
+	}
+	if next, err = keepGuard(current.Metadata(), next); err != nil {
+		return nil, "", fmt.Errorf("%w: %w", ErrInvalidCommit, err)
 	}
 	next, location, err := c.write(ctx, id, next, version+1)
 	if errors.Is(err, fs.ErrExist) {
