@@ -49,7 +49,10 @@ func overwrite(t *testing.T, l *warehouse.Lake, name string, content []byte) {
 		must(0, os.WriteFile(local, content, 0o600))
 	default:
 		url := l.StorageProperties()["s3.endpoint"] + strings.TrimPrefix(name, "s3:/")
-		answer := must(http.DefaultClient.Do(must(http.NewRequestWithContext(t.Context(), http.MethodPut, url, strings.NewReader(string(content))))))
+		answer, err := http.DefaultClient.Do(must(http.NewRequestWithContext(t.Context(), http.MethodPut, url, strings.NewReader(string(content)))))
+		if err != nil {
+			t.Fatal(err)
+		}
 		must(0, answer.Body.Close())
 	}
 }

@@ -47,7 +47,10 @@ func replace(t *testing.T, location string, content []byte) {
 	if !local {
 		method := map[bool]string{true: http.MethodDelete, false: http.MethodPut}[content == nil]
 		url := os.Getenv("AWS_ENDPOINT_URL_S3") + strings.TrimPrefix(location, "s3:/")
-		answer := must(http.DefaultClient.Do(must(http.NewRequestWithContext(t.Context(), method, url, bytes.NewReader(content)))))
+		answer, err := http.DefaultClient.Do(must(http.NewRequestWithContext(t.Context(), method, url, bytes.NewReader(content))))
+		if err != nil {
+			t.Fatal(err)
+		}
 		answer.Body.Close()
 		if answer.StatusCode >= http.StatusMultipleChoices {
 			t.Fatalf("%s %s: %s", method, url, answer.Status)
