@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/countinghouse/countinghouse/exchange/inquiry"
+	"github.com/countinghouse/countinghouse/exchange/role"
 	"github.com/countinghouse/countinghouse/feed"
 	"github.com/countinghouse/countinghouse/internal/cli/output"
 	"github.com/countinghouse/countinghouse/internal/cli/program"
@@ -103,7 +104,7 @@ func (v *venue) serve(ctx context.Context, grpcOn, httpOn net.Listener) error {
 	}
 	defer common.Close()
 	common.HomeLake = foreign.LakeIn(u.Dir)
-	server.Clusters, server.Home = common, home
+	server.Clusters, server.Home, server.RegisterRole = common, home, role.Register
 	u.monitor.watch(func() []part { return []part{feedPart(common)} })
 	return server.Serve(ctx, grpcOn, httpOn, func(ctx context.Context) error {
 		g, ctx := errgroup.WithContext(ctx)

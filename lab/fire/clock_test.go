@@ -25,6 +25,9 @@ var wallTime = map[string]string{
 	"replica/recovery.go recoveryProto":        "the same",
 	"replica/scrub.go Replica.scrubOnce":       "a date for people",
 	"replica/status.go Replica.status":         "an exchange starts if any one node agrees with its clock",
+	"census/clock.go verdictOf":                "a writer compares its clock with the members'; no node runs this",
+	"clusters/end.go End.UnmarshalText":        "a date for people",
+	"clusters/follow.go Follower[T].noteFile":  "only asks whether a file has changed",
 	"snapshots/snapshots.go Store.id":          "never falls: it is at least one more than the one before",
 }
 

@@ -176,11 +176,12 @@ func (s *start) checkMapped(b Books) error {
 	return nil
 }
 
-// Cut describes the records that a history cut voids; see exchange.Cut.
+// Cut describes the records that a history cut voids.
 type Cut struct {
-	From, To uint64
-	Records  map[record.Symbol]uint64
-	Cause    error
+	From    uint64 // global sequence number of the last record that counts
+	To      uint64 // and of the last voided one
+	Records map[record.Symbol]uint64
+	Cause   error // what was missing
 }
 
 // String says how many records of how many streams are voided.

@@ -43,6 +43,7 @@ func TestANodeWithoutTLSRefusesOtherUsers(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+	io.WriteString(conn, "GET / HTTP/1.0\r\n\r\n")
 	if said, _ := io.ReadAll(conn); !strings.Contains(string(said), "--allow-user") {
 		t.Errorf("another user reads %q", said)
 	}

@@ -124,7 +124,7 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 		defer listeners[flag].Close()
 	}
 	registry := program.Registry()
-	s := &server{log: f.Log, healthy: health.NewServer(), registry: registry, hasNode: f.Dir != "" && f.Shards == ""}
+	s := &server{log: f.Log, healthy: health.NewServer(), registry: registry, hasNode: f.Dir != "" && f.Shards == "", registerRole: f.registerRole}
 	s.exposure.Users = f.users
 	announce := func() error {
 		s.announced.Store(true)

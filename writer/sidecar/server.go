@@ -81,10 +81,11 @@ type server struct {
 	tls     *identity.Source // nil for none
 	log     *slog.Logger
 
-	registry  prometheus.Registerer // nil with common
-	hasNode   bool                  // its writer's storage node runs in this process
-	exposure  Exposure
-	announced atomic.Bool // it has said that it is ready
+	registry     prometheus.Registerer // nil with common
+	hasNode      bool                  // its writer's storage node runs in this process
+	registerRole RegisterRole          // needed with engine
+	exposure     Exposure
+	announced    atomic.Bool // it has said that it is ready
 }
 
 // publishing returns nil if the server has only a feed.
@@ -122,7 +123,7 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener, run fun
 		calls.RegisterService(withOwnLimit(pb.Sidecar_ServiceDesc), to)
 	}
 	if s.engine != nil {
-		s.engine.flags.registerRole(calls, s.engine.role)
+		s.registerRole(calls, s.engine.role)
 	}
 	if pair != nil {
 		recorderpb.RegisterPairServer(calls, pair.Member)

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/countinghouse/countinghouse/exchange/role"
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
@@ -56,7 +57,7 @@ func newRig(t *testing.T) *rig {
 	}}
 	w := must(writer.Open(t.Context(), writer.Options{Dir: t.TempDir(), BacklogBytes: 35 << 20}))
 	s := &server{healthy: health.NewServer(), storage: must(client.New(must(client.LoadMap(w.Shards())), client.Options{})), log: slog.New(slog.DiscardHandler)}
-	s.engine, s.registry = &seat{server: s}, prometheus.NewRegistry()
+	s.engine, s.registry, s.registerRole = &seat{server: s}, prometheus.NewRegistry(), role.Register
 	s.engine.sit(w)
 	if err := (&flags{WriterFlags: WriterFlags{Options: writer.Options{Shards: w.Shards(), Log: s.log}}}).connectSite(s, s.storage.Map()); err != nil {
 		t.Fatal(err)

@@ -25,8 +25,9 @@ type Venue struct {
 	Log      *slog.Logger
 
 	// Home, if set, is the writer in HomeDir. It answers the calls that name no engine: those for its role and its site.
-	Home    *writer.Writer
-	HomeDir string
+	Home         *writer.Writer
+	HomeDir      string
+	RegisterRole RegisterRole
 }
 
 // Front is what a venue serves over HTTP beyond the sidecar's own routes.
@@ -51,7 +52,7 @@ func (f Front) around(api http.Handler) http.Handler {
 
 // Serve answers until ctx is done or run returns.
 func (v Venue) Serve(ctx context.Context, grpcOn, httpOn net.Listener, run func(context.Context) error) error {
-	s := &server{venue: v.Engines, front: v.Front, exposure: v.Exposure, log: v.Log, healthy: health.NewServer()}
+	s := &server{venue: v.Engines, front: v.Front, exposure: v.Exposure, log: v.Log, healthy: health.NewServer(), registerRole: v.RegisterRole}
 	s.common = feed.NewCommonServer(v.Clusters, s.viewer, feed.Everybody)
 	s.common.ShareProcess()
 	s.healthy.SetServingStatus(pb.Sidecar_ServiceDesc.ServiceName, healthpb.HealthCheckResponse_SERVING)

@@ -117,8 +117,7 @@ func TestLaterOutbox(t *testing.T) {
 			writeOutbox(t, dir)
 			patch(t, filepath.Join(dir, c.file), 8, c.crcAt)
 			later, known := "version 2", "version 1"
-			if name == "control" { // its version 2 announces records that v0.7 lacks
-				patch(t, filepath.Join(dir, c.file), 8, c.crcAt)
+			if name == "control" {
 				later, known = "version 3", "version 2"
 			}
 			_, err := outbox.Open(dir, outboxOptions())

@@ -38,6 +38,7 @@ func TestAnotherUserGetsNeitherCheckpointsNorTheCatalog(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
+		io.WriteString(conn, "GET / HTTP/1.0\r\n\r\n")
 		if got, _ := io.ReadAll(conn); !strings.Contains(string(got), "--allow-user") {
 			t.Errorf("%s answers %q", address, got)
 		}

@@ -45,7 +45,7 @@ type Partner interface {
 	Takes(context.Context) bool
 }
 
-// Lease is the right to accept requests; *router.Lease is one.
+// Lease is the right to accept requests; *lease.Lease is one.
 type Lease interface {
 	Extend(until time.Time)
 	End()
@@ -74,13 +74,13 @@ type Site interface {
 	Follow(context.Context) (Standby, error)
 }
 
-// Options are the settings of exchange.Config that the driver needs.
+// Options are the settings of recorder.Config that the driver needs.
 type Options struct {
 	Init, AcceptLoss bool
 	CloseWait        time.Duration
 }
 
-// Yield is exchange.Config.Yield.
+// Yield is recorder.Config.Yield.
 type Yield = func(ctx context.Context, fenced time.Time) error
 
 // Running is an exchange in either role. The driver holds a lock while it asks for positions and names.

@@ -24,7 +24,7 @@ type writers struct {
 	stranger uint64 // the incarnation that includes has last denied
 }
 
-// OnFence is exchange.Config.OnFence.
+// OnFence is recorder.Config.OnFence.
 func (d *Driver) OnFence(incarnation uint64) {
 	l := &d.writers
 	l.mu.Lock()
@@ -49,7 +49,7 @@ func (l *writers) hear(highest *uint64) {
 	}
 }
 
-// includes is exchange.Config.MayDisplace.
+// includes is recorder.Config.MayDisplace.
 func (l *writers) includes(incarnation uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -66,7 +66,7 @@ func (l *writers) lastStranger() uint64 {
 	return l.stranger
 }
 
-// MayDisplace is exchange.Config.MayDisplace. Config.Displace ends with the pair's first fence, or two pairs that were
+// MayDisplace is recorder.Config.MayDisplace. Config.Displace ends with the pair's first fence, or two pairs that were
 // both told to displace would take turns for ever.
 func (d *Driver) MayDisplace(incarnation uint64) bool {
 	return d.Displace && *d.writers.tell() == 0 || d.writers.includes(incarnation)
