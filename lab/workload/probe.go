@@ -86,7 +86,9 @@ func (s *appending) refused(e expectation, ack client.Ack) error {
 		s.w.work.Findings.Add(oracle.Broken, 1, "%s was acknowledged up to seq %d", what, ack.LastSeq)
 		return nil
 	}
+	mayBeTrimmed := e.probe == probeOlder && e.first <= e.ledger.Trimmed()
 	switch {
+	case mayBeTrimmed && r.Code == storagepb.Code_CODE_TRIMMED: // the shard has nothing left to compare it with
 	case r.Code != want:
 		return fmt.Errorf("%s: %w", what, r)
 	case e.probe != probeCorrupt && (r.Epoch != s.epoch || r.LastSeq != e.after),
