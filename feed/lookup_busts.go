@@ -144,19 +144,19 @@ func (l *looking) pairNamesakes(ctx context.Context, n *namesakes, undone map[ui
 	if err != nil {
 		return err
 	}
-	latest, bySize, isDoubtful := uint64(0), map[string][]*feedpb.Event{}, false
+	bySize, isDoubtful := map[string][]*feedpb.Event{}, false
 	for i, e := range slices.Backward(events) {
 		if t := e.GetTrade(); t != nil {
-			latest, bySize[sizeOf(t)] = e.GlobalSeq, append(bySize[sizeOf(t)], e)
+			bySize[sizeOf(t)] = append(bySize[sizeOf(t)], e)
 			continue
 		}
-		best := busts.Candidate{GlobalSeq: latest}
+		var best busts.Candidate
 		for _, trade := range bySize[sizeOf(e.GetBust())] {
 			best = busts.Better(best, busts.Candidate{
-				GlobalSeq: trade.GlobalSeq, Likeness: likenessOfEqualSizes(trade.GetTrade(), e.GetBust()), IsUndone: undone[trade.GlobalSeq].bust != nil,
+				GlobalSeq: trade.GlobalSeq, HasAccounts: hasAccounts(trade.GetTrade(), e.GetBust()), IsUndone: undone[trade.GlobalSeq].bust != nil,
 			})
 		}
-		if best.GlobalSeq == 0 || undone[best.GlobalSeq].bust != nil {
+		if best.GlobalSeq == 0 {
 			continue
 		}
 		mayMeanTrimmed := mayLackTrades && !best.IsBest()
@@ -166,13 +166,10 @@ func (l *looking) pairNamesakes(ctx context.Context, n *namesakes, undone map[ui
 	return nil
 }
 
-func likenessOfEqualSizes(trade, bust *feedpb.Trade) busts.Likeness {
+func hasAccounts(trade, bust *feedpb.Trade) bool {
 	fitsMaker := bust.MakerAccount == 0 || bust.MakerAccount == trade.MakerAccount
 	fitsTaker := bust.TakerAccount == 0 || bust.TakerAccount == trade.TakerAccount
-	if fitsMaker && fitsTaker {
-		return busts.SameAccounts
-	}
-	return busts.SameSize
+	return fitsMaker && fitsTaker
 }
 
 // sizeOf returns a text that is the same for equal prices and quantities.

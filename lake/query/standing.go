@@ -147,18 +147,14 @@ func (c *cut) findBusted(ctx context.Context, known *undoings) ([]undoing, error
 	if err == nil {
 		err = c.of.noteDamage(search.findBeginnings(ctx, c.lake[tables.Trades].Manifests))
 	}
-	likeness := fmt.Sprintf(`CASE WHEN (t.price = b.price AND %s) IS NOT TRUE THEN %d
-		WHEN b.maker_account IN (0, t.maker_account) AND b.taker_account IN (0, t.taker_account) THEN %d ELSE %d END`,
-		a.isSameSize(), busts.SameID, busts.SameAccounts, busts.SameSize)
 	for ; err == nil && len(search.open) > 0; search.taken *= filesGrowth {
-		query := fmt.Sprintf(`SELECT bust, max(trade), likeness FROM (
-			SELECT b.global_seq AS bust, t.global_seq AS trade, CAST(%s AS UTINYINT) AS likeness
+		query := fmt.Sprintf(`SELECT b.global_seq, t.global_seq, b.maker_account IN (0, t.maker_account) AND b.taker_account IN (0, t.taker_account)
 			FROM (%s) t JOIN %s b ON t.instrument = b.instrument AND t.trade_id = b.trade_id AND b.trade_id <> 0 AND t.global_seq < b.global_seq
-			) GROUP BY bust, likeness, if(likeness = %d, 0, trade)`, likeness, a.rows(tables.Trades, search.needed()), rows, busts.SameID)
+			WHERE t.price = b.price AND %s`, a.rows(tables.Trades, search.needed()), rows, a.isSameSize())
 		candidates := make(map[int64][]busts.Candidate)
 		err = a.eachRow(query, func(v []Vector, row int) {
 			bust := At[int64](&v[0], row)
-			candidates[bust] = append(candidates[bust], busts.Candidate{GlobalSeq: At[uint64](&v[1], row), Likeness: At[busts.Likeness](&v[2], row)})
+			candidates[bust] = append(candidates[bust], busts.Candidate{GlobalSeq: At[uint64](&v[1], row), HasAccounts: At[bool](&v[2], row)})
 		})
 		search.settle(candidates)
 	}

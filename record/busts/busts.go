@@ -1,40 +1,28 @@
-// Package busts decides which trade a bust undoes. An engine may use a trade's id again, and lookups and SQL must agree.
+// Package busts decides which trade a bust undoes, so that the feed, lookups and SQL agree.
+//
+// A bust undoes the latest earlier standing trade of its instrument that has its id, price and quantity, and rather one
+// with the accounts that it names. A bust that fits no standing trade changes nothing.
 package busts
 
-import "cmp"
-
-// Likeness says how much an earlier trade has in common with a bust. Each includes those before it.
-type Likeness uint8
-
-// The likenesses.
-const (
-	SameID       Likeness = iota // in the same instrument
-	SameSize                     // price and quantity
-	SameAccounts                 // as far as the bust names them
-)
-
-// Candidate is an earlier trade with a bust's id. The zero value is none.
+// Candidate is an earlier trade with a bust's instrument, id, price and quantity. The zero value is none.
 type Candidate struct {
-	GlobalSeq uint64
-	Likeness  Likeness
-	IsUndone  bool // by an earlier bust
+	GlobalSeq   uint64
+	HasAccounts bool // as far as the bust names them
+	IsUndone    bool // by an earlier bust
 }
 
-// Better returns the trade that a bust rather means: the more alike, then one that stands, then the later.
-func Better(a, b Candidate) Candidate {
-	if cmp.Or(cmp.Compare(a.Likeness, b.Likeness), cmp.Compare(a.freshness(), b.freshness()), cmp.Compare(a.GlobalSeq, b.GlobalSeq)) < 0 {
-		return b
+// Better returns the trade that a bust rather means. best is the zero value, or an earlier result.
+func Better(best, other Candidate) Candidate {
+	switch {
+	case other.IsUndone:
+		return best
+	case other.HasAccounts && !best.HasAccounts:
+		return other
+	case other.HasAccounts == best.HasAccounts && other.GlobalSeq > best.GlobalSeq:
+		return other
 	}
-	return a
+	return best
 }
 
-// freshness does not count for an id alone, or a repeated bust would undo a trade that it does not describe.
-func (c Candidate) freshness() int {
-	if c.Likeness == SameID || c.IsUndone {
-		return 0
-	}
-	return 1
-}
-
-// IsBest reports whether no earlier trade can be better.
-func (c Candidate) IsBest() bool { return c.Likeness == SameAccounts && !c.IsUndone }
+// IsBest reports whether no earlier trade can be better than this result of Better.
+func (c Candidate) IsBest() bool { return c.HasAccounts }
