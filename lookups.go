@@ -29,7 +29,7 @@ type Lookups struct {
 	takesWide bool
 }
 
-// Lookup says what to find. Set either ID or Text. If your own engine has given both, only ID finds it.
+// Lookup says what to find. Set either ID or Text. If your own engine has given both, either finds it, or Text is refused.
 type Lookup struct {
 	ID   uint64 // of an account, a trade or an order
 	Text string
@@ -55,7 +55,7 @@ type Page struct {
 type Found struct {
 	Event
 	// For a trade that was found by an account or an order: whether the taker's or the maker's fields are theirs, and whether
-	// they bought or sold. Side is 0 otherwise.
+	// they bought or sold. Side is 0 otherwise, and if that is unknown.
 	IsTaker bool
 	Side    Side
 	// UndoneBy is the bust of a trade, or nil if the trade stands.

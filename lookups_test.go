@@ -222,10 +222,10 @@ func TestLookupsFollowTheTermsOfAnOwnEngine(t *testing.T) {
 	expectFound(t, l.Fills, lookup{Text: "alice"})
 	const name = "a name that is no symbol/BTC"
 	succeed(t, w.Publish(1, &countinghouse.Trade{
-		Instrument: name, IDText: "t-1", Price: countinghouse.MustDecimal("0.05"), Quantity: countinghouse.MustDecimal("2"), MakerAccountText: "alice", TakerAccountText: "alice",
+		Instrument: name, IDText: "t-1", Price: countinghouse.MustDecimal("0.05"), Quantity: countinghouse.MustDecimal("2"), MakerAccountText: "alice", TakerAccountText: "alice", NoTaker: true,
 	}))
 	succeed(t, w.WaitDurable(t.Context()))
-	first := expectFound(t, l.Fills, lookup{Text: "alice", Instrument: name, Limit: 1}, `price=0.05 .*taker_offset=net quantity=2 trade_text="t-1"`)
+	first := expectFound(t, l.Fills, lookup{Text: "alice", Instrument: name, Limit: 1}, `price=0.05 .*quantity=2 trade_text="t-1"`)
 	succeed(t, w.ListPairs(t.Context(), countinghouse.Pair{Instrument: name, Tick: countinghouse.MustDecimal("0.01"), Quote: "BTC"}))
 	second := expectFound(t, l.Fills, lookup{Text: "alice", Before: first.Next}, "currency=BTC")
 	if a, b := first.Found[0], second.Found[0]; a.Side != countinghouse.Sell || b.Side != countinghouse.Buy || b.Instrument != name {
@@ -233,7 +233,7 @@ func TestLookupsFollowTheTermsOfAnOwnEngine(t *testing.T) {
 	}
 }
 
-func TestALookupSaysWhyATextBesideANumberIsNotFound(t *testing.T) {
+func TestALookupSaysWhyATextMayNotBeFound(t *testing.T) {
 	w, err := countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20})
 	succeed(t, err)
 	defer w.Close()
@@ -258,8 +258,9 @@ func TestALookupSaysWhyATextBesideANumberIsNotFound(t *testing.T) {
 	expectOmission(expectFound(t, l.Fills, lookup{Text: "alice"}), none)
 
 	publish(3, countinghouse.Trade{ID: 2, IDText: "t-2", MakerAccount: 7, MakerAccountText: "alice", MakerOrderText: "o-1"})
-	expectOmission(expectFound(t, l.Fills, lookup{Text: "alice"}), "only by account:")
-	expectOmission(expectFound(t, l.Trades, lookup{Text: "t-2"}), "only by tradeId:")
+	expectOmission(expectFound(t, l.Fills, lookup{Text: "alice"}, "alice"), none)
+	expectOmission(expectFound(t, l.Fills, lookup{Text: "carol"}), "only by account:") // v0.8 may have stored her
+	expectOmission(expectFound(t, l.Trades, lookup{Text: "t-3"}), "only by tradeId:")
 	expectOmission(expectFound(t, l.OrderEvents, lookup{Text: "o-2"}), none)
 	expectOmission(expectFound(t, l.Fills, lookup{ID: 7}, "alice"), none)
 	expectOmission(expectFound(t, l.Fills, lookup{ID: 8}), none)
@@ -270,6 +271,6 @@ func TestALookupSaysWhyATextBesideANumberIsNotFound(t *testing.T) {
 	}
 	succeed(t, w.WaitDurable(t.Context()))
 	later := openLookups(t, countinghouse.LookupOptions{Shards: w.Shards()})
-	expectOmission(expectFound(t, later.Fills, lookup{Text: "alice"}), "only by account:")
+	expectOmission(expectFound(t, later.Fills, lookup{Text: "carol"}), "only by account:")
 	expectOmission(expectFound(t, later.OrderEvents, lookup{Text: "absent"}), none)
 }

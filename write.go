@@ -29,7 +29,7 @@ var (
 	ErrFenced = writer.ErrFenced
 	// ErrOccupied means that the cluster has a writer that is alive; see WriterOptions.Displace.
 	ErrOccupied = writer.ErrOccupied
-	// ErrOtherEngine means that the cluster belongs to an engine of another name, or to the exchange of Countinghouse.
+	// ErrOtherEngine means that the cluster belongs to an engine whose name the writer does not give, or to the exchange of Countinghouse.
 	ErrOtherEngine = writer.ErrOtherEngine
 	// ErrClosed means that Close was called.
 	ErrClosed = writer.ErrClosed
@@ -50,7 +50,8 @@ type Writer struct {
 // If the number is not above Sequence, Publish stores nothing. It returns nil if the stored transaction has the same
 // entries, and ErrConflict if not. It finds a recent transaction in Dir, and waits for storage only for an older one.
 //
-// An entry that lists its instrument waits for that instrument's shard, for up to 30 seconds.
+// An entry that lists its instrument waits for that instrument's shard, for up to 30 seconds. So does a bust or a later event of an
+// order, if it is the first to give that id both as a number and as a text.
 func (w *Writer) Publish(sequence uint64, entries ...Entry) error {
 	return w.inner.Publish(sequence, writer.Entries{Len: len(entries), Stage: entryList(entries).stage})
 }
@@ -135,13 +136,13 @@ type WriterOptions struct {
 	Displace bool
 
 	// Engine names your engine, in up to 128 letters, digits and the signs . _ - /. A cluster keeps the first name that it gets.
-	// With another one, OpenWriter fails with ErrOtherEngine before it fences anybody. A writer without a name is not checked.
+	// With another one, or with none, OpenWriter then fails with ErrOtherEngine before it fences anybody.
 	Engine string
 	// FormerEngine renames an engine: a cluster that has this name gets the name Engine.
 	FormerEngine string
 
 	// Currency names the money of the amounts that name no asset, in at most 8 characters, and MinorUnit is its smallest amount,
-	// such as 0.01. A cluster's first writer fixes both. Default: what the cluster has, or else USD and 0.01.
+	// such as 0.01. A cluster's first writer fixes both. Default: what the cluster has, or else no currency and 0.01.
 	Currency  string
 	MinorUnit Decimal
 	// Instruments and Pairs are passed to Writer.List and ListPairs. But once those have changed a tick, only a tick that
@@ -196,6 +197,7 @@ func (o WriterOptions) inner() writer.Options {
 		JournalBytes: o.JournalBytes,
 		Log:          o.Log,
 
+		IsInEngine:            true,
 		Engine:                o.Engine,
 		FormerEngine:          o.FormerEngine,
 		SkipFaultyInstruments: o.SkipFaultyInstruments,
@@ -290,9 +292,10 @@ func (Other) entry()         {}
 // Account gives a new account to a participant, whose followers see its events from this transaction on. The owner
 // never changes: another one is refused with ErrConflict. Other accounts need no entry.
 type Account struct {
-	ID          uint64 // TextID gives that of a textual account
+	ID          uint64
 	Participant string
 	Fields      Fields `json:",omitempty"` // as in Trade
+	IDText      string `json:",omitempty"` // see TextID
 }
 
 type entryList []Entry

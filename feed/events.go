@@ -78,6 +78,22 @@ func (c *converter) learn(r *record.Record) {
 
 func (c *converter) price(ticks int64) string { return c.decimal(ticks*c.tick, c.decimals) }
 
+// optionalPrice is price for one that a foreign engine may leave out. A record in ticks has 0 for that.
+func (c *converter) optionalPrice(ticks int64) string {
+	if ticks == 0 && c.units.foreign != nil && !c.details.StatesZero {
+		return ""
+	}
+	return c.price(ticks)
+}
+
+// held returns a margin or a fee that is held for an order. Only the exchange states those.
+func (c *converter) held(minorUnits int64) string {
+	if c.units.foreign != nil {
+		return ""
+	}
+	return c.amount(c.quote, minorUnits)
+}
+
 func (c *converter) amount(of *catalog.Asset, minorUnits int64) string {
 	return c.decimal(minorUnits, of.Decimals)
 }
@@ -126,15 +142,14 @@ func (c *converter) findUnits(ctx context.Context, r *record.Record) (err error)
 		}
 	}
 	switch r.Type {
-	case record.TypeInstrumentListed, record.TypeTradingState, record.TypeAssetEntry, record.TypeWideAssetEntry:
-	case record.TypeAssetAdjusted, record.TypeEngineSettlement, record.TypeDelisting:
+	case record.TypeInstrumentListed, record.TypeTradingState, record.TypeEngineSettlement, record.TypeDelisting:
 	case record.TypeOtherEvent, record.TypeRejection:
 	case record.TypeDecimalTrade, record.TypeDecimalBust, record.TypeDecimalOrder, record.TypeDecimalTrigger, record.TypeDecimalAmend, record.TypeDecimalCancel:
 		c.money, err = c.units.money(ctx)
 		c.quote = c.money
 	case record.TypeSettlement:
 		c.scale, err = c.units.scale(ctx, r.Instrument)
-	case record.TypeAccountOpened, record.TypeParticipantState:
+	case record.TypeAccountOpened, record.TypeParticipantState, record.TypeAssetEntry, record.TypeWideAssetEntry, record.TypeAssetAdjusted:
 		c.money, err = c.units.money(ctx)
 	case record.TypeDeposit, record.TypeWithdraw, record.TypeCashAdjusted:
 		if name := r.CashMove().Asset; name != (record.Symbol{}) {
@@ -195,7 +210,9 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 		e.Body = &feedpb.Event_AccountUpdate{AccountUpdate: c.update(r.AccountUpdate())}
 	case record.TypeAccountOpened:
 		b := r.AccountOpened()
-		e.Body = &feedpb.Event_AccountOpened{AccountOpened: &feedpb.AccountOpened{Account: b.Account, Participant: b.Participant.String(), Currency: c.money.Name.String()}}
+		e.Body = &feedpb.Event_AccountOpened{AccountOpened: &feedpb.AccountOpened{
+			Account: b.Account, AccountText: c.said(record.TopicAccountText), Participant: b.Participant.String(), Currency: c.assetName(c.money.Name),
+		}}
 	case record.TypeDeposit:
 		e.Body = &feedpb.Event_Deposit{Deposit: c.transfer(r.CashMove())}
 	case record.TypeWithdraw:
@@ -218,9 +235,9 @@ func (c *converter) event(ctx context.Context, rs []*record.Record, shown parts)
 		}
 		e.Body = &feedpb.Event_Listing{Listing: listing}
 	case record.TypeTradingState:
-		e.Body = &feedpb.Event_TradingState{TradingState: tradingState(r.TradingState())}
+		e.Body = &feedpb.Event_TradingState{TradingState: c.tradingState(r.TradingState())}
 	case record.TypeDelisting:
-		e.Body = &feedpb.Event_TradingState{TradingState: &feedpb.TradingState{Delisted: true, Phase: feedpb.Phase_PHASE_CLOSED}}
+		e.Body = &feedpb.Event_TradingState{TradingState: &feedpb.TradingState{Delisted: true}}
 	case record.TypeSettlement, record.TypeEngineSettlement:
 		e.Body = &feedpb.Event_Settlement{Settlement: c.settlement(r.Settlement())}
 	}
@@ -232,7 +249,11 @@ func (c *converter) trade(e *feedpb.Event, r *record.Record, shown parts) *feedp
 	t.TradeId, t.TradeText, t.Currency = b.TradeID, c.said(record.TopicTradeText), c.symbol(c.quote.Name)
 	t.TakerSide, e.AsSent = feedpb.Side(b.TakerSide), r.Type.IsDecimalTrade()
 	if c.units.foreign != nil {
-		t.Currency = priceAsset(e.Instrument, c.terms.Quote, t.Currency)
+		t.Currency = c.terms.Quote
+	}
+	marks := c.details.Marks()
+	if b.TakerSide == 0 && c.units.foreign != nil {
+		t.NoTaker, t.TakerSideUnknown = b.HasNoTaker(marks), marks.Has(record.UnknownSide)
 	}
 	switch sent := r.DecimalTrade(); {
 	case e.AsSent:
@@ -248,12 +269,12 @@ func (c *converter) trade(e *feedpb.Event, r *record.Record, shown parts) *feedp
 	if shown.maker {
 		t.MakerOrderId, t.MakerAccount, t.MakerOffset = b.MakerOrderID, b.MakerAccount, feedpb.Offset(b.MakerOffset)
 		t.MakerOrderText, t.MakerAccountText = c.said(record.TopicMakerOrderText), c.said(record.TopicMakerAccountText)
-		t.MakerFee, t.MakerFeeAsset = c.fee(b.MakerFee, c.details.MakerFee, record.TopicAsset, t.Currency)
+		t.MakerFee, t.MakerFeeAsset = c.fee(b.MakerFee, c.details.MakerFee, record.TopicAsset, marks.Has(record.ZeroMakerFee))
 	}
 	if shown.taker {
 		t.TakerOrderId, t.TakerAccount, t.TakerOffset = b.TakerOrderID, b.TakerAccount, feedpb.Offset(b.TakerOffset)
 		t.TakerOrderText, t.TakerAccountText = c.said(record.TopicTakerOrderText), c.said(record.TopicTakerAccountText)
-		t.TakerFee, t.TakerFeeAsset = c.fee(b.TakerFee, c.details.TakerFee, record.TopicTakerAsset, t.Currency)
+		t.TakerFee, t.TakerFeeAsset = c.fee(b.TakerFee, c.details.TakerFee, record.TopicTakerAsset, marks.Has(record.ZeroTakerFee))
 	}
 	return t
 }
@@ -264,7 +285,10 @@ func (c *converter) order(b *record.OrderInsert) *feedpb.Order {
 		OrderText: c.said(record.TopicOrderText), AccountText: c.said(record.TopicAccountText),
 		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.price(b.Price), Volume: b.Volume,
 		Kind: feedpb.Kind(b.Kind), TimeInForce: feedpb.TimeInForce(b.TimeInForce), ValidUntil: b.ValidUntil, Display: b.Iceberg(), Forced: b.Forced(),
-		FrozenMargin: c.amount(c.quote, b.FrozenMargin), FrozenFee: c.amount(c.quote, b.FrozenFee),
+		FrozenMargin: c.held(b.FrozenMargin), FrozenFee: c.held(b.FrozenFee),
+	}
+	if b.Kind == record.Market {
+		o.Price = c.optionalPrice(b.Price)
 	}
 	if b.Trigger != 0 {
 		o.Trigger, o.TriggerPrice = feedpb.Trigger(b.Trigger), c.price(b.TriggerPrice)
@@ -277,8 +301,8 @@ func (c *converter) amend(b *record.OrderAmend) *feedpb.Amend {
 		OrderId: b.OrderID, ClientOrderId: b.ClientOrderID, ClientOrderText: c.text(b.OrderID, b.ClientOrderID), Account: b.Account,
 		OrderText: c.said(record.TopicOrderText), AccountText: c.said(record.TopicAccountText),
 		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.price(b.Price), Volume: b.Volume,
-		OldPrice: c.price(b.OldPrice), OldVolume: b.OldVolume, KeptPriority: b.KeptPriority != 0,
-		FrozenMargin: c.amount(c.quote, b.FrozenMargin), FrozenFee: c.amount(c.quote, b.FrozenFee),
+		OldPrice: c.optionalPrice(b.OldPrice), OldVolume: b.OldVolume, KeptPriority: b.KeptPriority != 0,
+		FrozenMargin: c.held(b.FrozenMargin), FrozenFee: c.held(b.FrozenFee),
 	}
 }
 
@@ -286,8 +310,8 @@ func (c *converter) cancel(b *record.OrderCancel) *feedpb.Cancel {
 	return &feedpb.Cancel{
 		OrderId: b.OrderID, ClientOrderId: b.ClientOrderID, ClientOrderText: c.text(b.OrderID, b.ClientOrderID), Account: b.Account,
 		OrderText: c.said(record.TopicOrderText), AccountText: c.said(record.TopicAccountText),
-		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.price(b.Price), Volume: b.Volume, Reason: feedpb.CancelReason(b.Reason),
-		ReleasedMargin: c.amount(c.quote, b.ReleasedMargin), ReleasedFee: c.amount(c.quote, b.ReleasedFee),
+		Side: feedpb.Side(b.Side), Offset: feedpb.Offset(b.Offset), Price: c.optionalPrice(b.Price), Volume: b.Volume, Reason: feedpb.CancelReason(b.Reason),
+		ReleasedMargin: c.held(b.ReleasedMargin), ReleasedFee: c.held(b.ReleasedFee),
 	}
 }
 
@@ -295,6 +319,9 @@ func (c *converter) update(b *record.AccountUpdate) *feedpb.AccountUpdate {
 	u := &feedpb.AccountUpdate{
 		Account: b.Account, Balance: c.amount(c.money, b.Balance), Frozen: c.amount(c.money, b.Frozen), Margin: c.amount(c.money, b.Margin),
 		Realised: c.amount(c.money, b.Realised), Fees: c.amount(c.money, b.Fees), AccountText: c.said(record.TopicAccountText),
+	}
+	if c.units.foreign != nil {
+		return withOnlyStated(u, b, c.details.Marks())
 	}
 	if !c.Paired() {
 		u.Long, u.Short, u.LongToday, u.ShortToday = b.LongToday+b.LongHistory, b.ShortToday+b.ShortHistory, b.LongToday, b.ShortToday
@@ -337,8 +364,12 @@ func (c *converter) restriction(b *record.ParticipantState) *feedpb.Restriction 
 	}
 }
 
-func tradingState(b *record.TradingState) *feedpb.TradingState {
-	return &feedpb.TradingState{Halted: b.Halted != 0, Delisted: b.Delisted != 0, Phase: feedpb.Phase(b.Phase + 1), PhaseEnds: b.PhaseEnds, LastTradingDay: b.LastDay}
+func (c *converter) tradingState(b *record.TradingState) *feedpb.TradingState {
+	s := &feedpb.TradingState{Halted: b.Halted != 0, Delisted: b.Delisted != 0, Phase: feedpb.Phase(b.Phase + 1), PhaseEnds: b.PhaseEnds, LastTradingDay: b.LastDay}
+	if c.details.Marks().Has(record.LacksPhase) {
+		s.Phase = feedpb.Phase_PHASE_UNSPECIFIED
+	}
+	return s
 }
 
 func (c *converter) settlement(b *record.Settlement) *feedpb.Settlement {

@@ -9,7 +9,6 @@ import (
 	"math/big"
 	"math/bits"
 	"slices"
-	"strings"
 
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/record"
@@ -202,24 +201,43 @@ func (c *converter) data() []byte {
 	return nil
 }
 
-// priceAsset returns the asset of a foreign instrument's prices. If the engine has stated none, that is the currency,
-// unless the name suggests another.
-func priceAsset(name, quote, currency string) string {
-	if quote != "" || strings.Contains(name, "/") && !strings.HasSuffix(name, "/"+currency) {
-		return quote
+// fee returns the amount of a trade's fee, and for a foreign engine its asset. isZero says that a 0 in the trade was stated.
+func (c *converter) fee(inTrade int64, named *record.AssetEntry, topic record.Topic, isZero bool) (amount, asset string) {
+	switch {
+	case named != nil:
+		return c.wideDecimal(named.Amount, named.AmountHigh, named.Decimals), c.assetOf(named, topic)
+	case c.units.foreign == nil:
+		return c.amount(c.quote, inTrade), ""
+	case inTrade == 0 && !isZero:
+		return "", ""
 	}
-	return currency
+	return c.amount(c.quote, inTrade), c.assetName(c.quote.Name)
 }
 
-// fee returns the amount of a trade's fee, and its asset unless that is the one of the price.
-func (c *converter) fee(inTrade int64, named *record.AssetEntry, topic record.Topic, priceAsset string) (amount, asset string) {
-	if named != nil {
-		return c.wideDecimal(named.Amount, named.AmountHigh, named.Decimals), c.assetOf(named, topic)
+var noCurrency = record.MustSymbol(record.NoCurrency)
+
+// assetName returns "" for the currency of a foreign engine that has named none.
+func (c *converter) assetName(asset record.Symbol) string {
+	currency := c.units.currency
+	if asset == noCurrency && c.units.foreign != nil && currency != nil && currency.Name == noCurrency {
+		return ""
 	}
-	if inTrade != 0 && c.symbol(c.quote.Name) != priceAsset {
-		asset = c.symbol(c.quote.Name)
+	return c.symbol(asset)
+}
+
+// withOnlyStated completes a foreign engine's update, and empties what that has left out.
+func withOnlyStated(u *feedpb.AccountUpdate, b *record.AccountUpdate, marks record.Marks) *feedpb.AccountUpdate {
+	u.Long, u.Short = b.LongToday, b.ShortToday
+	u.LacksLong, u.LacksShort, u.LacksToday = marks.Has(record.LacksLong), marks.Has(record.LacksShort), true
+	unless := func(lacks record.Marks, amount string) string {
+		if marks.Has(lacks) {
+			return ""
+		}
+		return amount
 	}
-	return c.amount(c.quote, inTrade), asset
+	u.Balance, u.Frozen, u.Margin = unless(record.LacksBalance, u.Balance), unless(record.LacksFrozen, u.Frozen), unless(record.LacksMargin, u.Margin)
+	u.Realised, u.Fees = unless(record.LacksRealised, u.Realised), unless(record.LacksFees, u.Fees)
+	return u
 }
 
 // assetOf returns the name of an entry's asset.
@@ -227,10 +245,14 @@ func (c *converter) assetOf(b *record.AssetEntry, topic record.Topic) string {
 	if name := c.said(topic); name != "" {
 		return name
 	}
-	return c.symbol(b.Asset)
+	return c.assetName(b.Asset)
 }
 
+// wideDecimal returns "" for an amount that was left out.
 func (c *converter) wideDecimal(low, high int64, decimals uint8) string {
+	if decimals == record.UnstatedDecimals {
+		return ""
+	}
 	if high == 0 {
 		return c.decimal(low, decimals)
 	}

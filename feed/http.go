@@ -146,7 +146,10 @@ func requestOf(r *http.Request) (*feedpb.FollowRequest, error) {
 		switch name {
 		case "after":
 			req.After = text
-		case "instruments", "instrument":
+		case "instrument":
+			values = given
+			req.Instruments = append(req.Instruments, given...)
+		case "instruments":
 			req.Instruments = append(req.Instruments, values...)
 		case "clusters", "cluster":
 			req.Clusters = append(req.Clusters, values...)
@@ -156,6 +159,9 @@ func requestOf(r *http.Request) (*feedpb.FollowRequest, error) {
 			req.Accounts, err = appendNumbers(req.Accounts, values)
 		case "accountTexts", "account_texts":
 			req.AccountTexts = append(req.AccountTexts, values...)
+		case "accountText", "account_text":
+			values = given
+			req.AccountTexts = append(req.AccountTexts, given...)
 		case "untilNow", "until_now":
 			req.UntilNow, err = strconv.ParseBool(text)
 		case "corrections":

@@ -13,6 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/internal/calls/wire"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/catalog"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -40,11 +41,12 @@ const (
 var lookups = [...]struct {
 	name, method, pattern string
 	id, text              string // the names of its parameters
+	kind                  catalog.IDKind
 	sought                storagepb.Sought
 }{
-	Fills:       {"fills", feedpb.Lookups_Fills_FullMethodName, "GET /v1/fills", "account", "accountText", storagepb.Sought_SOUGHT_FILLS},
-	Trades:      {"trades", feedpb.Lookups_Trades_FullMethodName, "GET /v1/trades", "tradeId", "tradeText", storagepb.Sought_SOUGHT_TRADES},
-	OrderEvents: {"order_events", feedpb.Lookups_OrderEvents_FullMethodName, "GET /v1/order-events", "orderId", "orderText", storagepb.Sought_SOUGHT_ORDER},
+	Fills:       {"fills", feedpb.Lookups_Fills_FullMethodName, "GET /v1/fills", "account", "accountText", catalog.AccountID, storagepb.Sought_SOUGHT_FILLS},
+	Trades:      {"trades", feedpb.Lookups_Trades_FullMethodName, "GET /v1/trades", "tradeId", "tradeText", catalog.TradeID, storagepb.Sought_SOUGHT_TRADES},
+	OrderEvents: {"order_events", feedpb.Lookups_OrderEvents_FullMethodName, "GET /v1/order-events", "orderId", "orderText", catalog.OrderID, storagepb.Sought_SOUGHT_ORDER},
 }
 
 // Question is the request of any lookup; see feedpb.FillsRequest.
@@ -212,10 +214,8 @@ func (s Source) sheet(ctx context.Context, v Viewer, q *Question, before rank) (
 			break
 		}
 	}
-	if len(l.found) == 0 && before == newest {
-		if err := l.explainEmptyAnswer(ctx); err != nil {
-			return nil, lookupStatus(err)
-		}
+	if err := l.explainText(ctx, before); err != nil {
+		return nil, lookupStatus(err)
 	}
 	l.cut(l.fitting(q.limit()))
 	return &l.sheet, nil
@@ -237,6 +237,7 @@ type looking struct {
 	q      *Question
 	stream string // of the question's instrument
 	slab   wire.Slab[feedpb.Found]
+	label  *label // of the question's text; nil before the first search
 
 	// Of the last search.
 	answer *client.Found
@@ -257,8 +258,11 @@ func (l *looking) searchOn(ctx context.Context) error {
 		query.Before = uint64(l.next+1) / 2
 	}
 	h, err := l.find(ctx, query)
+	if err == nil {
+		err = l.addNumbered(ctx, h, query)
+	}
 	if err == nil && l.q.Lookup == Fills {
-		err = l.checkOwner(ctx, query.Id)
+		err = l.checkOwner(ctx, cmp.Or(l.label.number, query.Id))
 	}
 	if err == nil && l.q.Lookup == OrderEvents {
 		err = l.addRejections(ctx, h, query)
@@ -355,18 +359,21 @@ func (l *looking) add(e *feedpb.Event, records int) {
 	}
 	t := cmp.Or(e.GetTrade(), e.GetBust())
 	if t == nil || l.q.Lookup == Trades {
-		if l.q.names(idOf(e)) {
+		if l.names(idOf(e)) {
 			put(0, 0)
 		}
 		return
 	}
-	isMaker, isTaker := l.q.names(t.MakerAccount, t.MakerAccountText), l.q.names(t.TakerAccount, t.TakerAccountText)
+	isMaker, isTaker := l.names(t.MakerAccount, t.MakerAccountText), l.names(t.TakerAccount, t.TakerAccountText)
 	if l.q.Lookup == OrderEvents {
-		isMaker, isTaker = l.q.names(t.MakerOrderId, t.MakerOrderText), l.q.names(t.TakerOrderId, t.TakerOrderText)
+		isMaker, isTaker = l.names(t.MakerOrderId, t.MakerOrderText), l.names(t.TakerOrderId, t.TakerOrderText)
 	}
-	makerSide, takerSide := feedpb.Side_SIDE_BUY, feedpb.Side_SIDE_SELL // also without a taker
-	if t.TakerSide == feedpb.Side_SIDE_BUY {
-		makerSide, takerSide = takerSide, makerSide
+	var makerSide, takerSide feedpb.Side
+	switch {
+	case t.TakerSide == feedpb.Side_SIDE_BUY:
+		makerSide, takerSide = feedpb.Side_SIDE_SELL, feedpb.Side_SIDE_BUY
+	case t.TakerSide == feedpb.Side_SIDE_SELL, t.NoTaker:
+		makerSide, takerSide = feedpb.Side_SIDE_BUY, feedpb.Side_SIDE_SELL
 	}
 	if isTaker {
 		put(feedpb.Found_ROLE_TAKER, takerSide)

@@ -31,7 +31,15 @@ type undoing struct {
 	isDoubtful bool // see feedpb.Found
 }
 
-// addBusts completes the trades on the sheet from an index on.
+// pairing says which busts undo which trades.
+type pairing struct {
+	undone    map[uint64]undoing  // by the trade's global sequence number
+	referents map[uint64]referent // by the bust's
+}
+
+func newPairing() pairing { return pairing{make(map[uint64]undoing), make(map[uint64]referent)} }
+
+// addBusts completes the trades and busts on the sheet from an index on.
 func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
 	suspects := slices.Clone(h.busts)
 	for _, rs := range h.events {
@@ -42,21 +50,21 @@ func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
 	if len(suspects) == 0 {
 		return nil
 	}
-	undone, settled := map[uint64]undoing{}, map[tradeKey]bool{} // the first is by the trade's global sequence number
-	trimmed := map[uint64]bool{}                                 // the trades that have left the shards since the first search
+	p, settled := newPairing(), map[tradeKey]bool{}
+	trimmed := map[uint64]bool{} // the trades that have left the shards since the first search
 	for _, rs := range suspects {
 		b := rs[0].TradeExecuted()
 		key := keyOf(&rs[0])
 		if b.TradeID == 0 {
-			undone[b.MakerOrderID] = undoing{bust: rs}
+			p.undone[b.MakerOrderID], p.referents[b.GlobalSeq] = undoing{bust: rs}, referent{undoes: b.MakerOrderID}
 		} else if !settled[key] {
 			settled[key] = true
-			n, err := l.findNamesakes(ctx, key)
+			n, err := l.findNamesakes(ctx, key, 0)
 			if err == nil {
 				err = l.noteLost(n, h, trimmed)
 			}
 			if err == nil {
-				err = l.pairNamesakes(ctx, n, undone)
+				err = l.pairNamesakes(ctx, n, p)
 			}
 			if err != nil {
 				return err
@@ -66,7 +74,8 @@ func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
 	l.drop(first, trimmed)
 	for i := first; i < len(l.found); i++ {
 		f := l.found[i]
-		bust := undone[f.Event.GlobalSeq].bust
+		l.describe(f.Event, p)
+		bust := p.undone[f.Event.GlobalSeq].bust
 		if bust == nil || f.Event.GetTrade() == nil {
 			continue
 		}
@@ -74,9 +83,17 @@ func (l *looking) addBusts(ctx context.Context, h *hits, first int) error {
 		if err != nil {
 			return err
 		}
-		f.Bust, f.BustIsDoubtful, l.sizes[i] = events[0], undone[f.Event.GlobalSeq].isDoubtful, l.sizes[i]+len(bust)
+		f.Bust, f.BustIsDoubtful, l.sizes[i] = events[0], p.undone[f.Event.GlobalSeq].isDoubtful, l.sizes[i]+len(bust)
+		l.describe(f.Bust, p)
 	}
 	return nil
+}
+
+// describe says of a foreign engine's bust what it undoes.
+func (l *looking) describe(e *feedpb.Event, p pairing) {
+	if !l.known.isExchange() {
+		p.referents[e.GlobalSeq].describe(e)
+	}
 }
 
 type tradeKey struct {
@@ -93,9 +110,20 @@ type namesakes struct {
 	trim   *storagepb.Findings // the part whose trimmed records may have the key and go furthest, or nil
 }
 
-func (l *looking) findNamesakes(ctx context.Context, key tradeKey) (*namesakes, error) {
+// tooManyNamesakes is an error with a gRPC status.
+type tooManyNamesakes tradeKey
+
+func (key tooManyNamesakes) Error() string { return key.GRPCStatus().Err().Error() }
+
+// GRPCStatus serves package status.
+func (key tooManyNamesakes) GRPCStatus() *status.Status {
+	return status.Newf(codes.FailedPrecondition, "over %d trades and busts of %s have the id %d: ask SQL which of them stand", namesakesMax, key.instrument, key.id)
+}
+
+// findNamesakes searches below a global sequence number, or everywhere if that is 0.
+func (l *looking) findNamesakes(ctx context.Context, key tradeKey, before uint64) (*namesakes, error) {
 	n := &namesakes{key: key}
-	query := &storagepb.FindQuery{Sought: storagepb.Sought_SOUGHT_TRADES, Id: key.id, Instrument: key.instrument.String(), Limit: pageEventsMax}
+	query := &storagepb.FindQuery{Sought: storagepb.Sought_SOUGHT_TRADES, Id: key.id, Instrument: key.instrument.String(), Before: before, Limit: pageEventsMax}
 	for query.Before != 1 {
 		h, err := l.find(ctx, query)
 		if err != nil {
@@ -108,15 +136,19 @@ func (l *looking) findNamesakes(ctx context.Context, key tradeKey) (*namesakes, 
 			}
 		}
 		if len(n.events) > namesakesMax {
-			return nil, status.Errorf(codes.FailedPrecondition, "over %d trades and busts of %s have the id %d: ask SQL which of them stand", namesakesMax, key.instrument, key.id)
+			return nil, tooManyNamesakes(key)
 		}
 	}
 	return n, nil
 }
 
-func (n *namesakes) has(globalSeq uint64) bool {
-	_, found := slices.BinarySearchFunc(n.events, globalSeq, func(rs []record.Record, sought uint64) int { return cmp.Compare(sought, rs[0].GlobalSeq) })
-	return found
+// index returns the place of an event, or -1.
+func (n *namesakes) index(globalSeq uint64) int {
+	i, found := slices.BinarySearchFunc(n.events, globalSeq, func(rs []record.Record, sought uint64) int { return cmp.Compare(sought, rs[0].GlobalSeq) })
+	if !found {
+		return -1
+	}
+	return i
 }
 
 // noteLost adds to a set the trades that an earlier search has found, and that are not among their namesakes any more.
@@ -125,7 +157,7 @@ func (l *looking) noteLost(n *namesakes, earlier *hits, trimmed map[uint64]bool)
 	for _, rs := range earlier.events {
 		r := &rs[0]
 		isTrade := likeExchange(r.Type) == record.TypeTradeExecuted
-		if !isTrade || keyOf(r) != n.key || n.has(r.GlobalSeq) {
+		if !isTrade || keyOf(r) != n.key || n.index(r.GlobalSeq) >= 0 {
 			continue
 		}
 		if r.GlobalSeq > n.trim.GetTrimmedGlobalSeq() {
@@ -137,8 +169,8 @@ func (l *looking) noteLost(n *namesakes, earlier *hits, trimmed map[uint64]bool)
 	return nil
 }
 
-// pairNamesakes notes the first bust of each trade.
-func (l *looking) pairNamesakes(ctx context.Context, n *namesakes, undone map[uint64]undoing) error {
+// pairNamesakes notes the trade of each bust.
+func (l *looking) pairNamesakes(ctx context.Context, n *namesakes, p pairing) error {
 	all, mayLackTrades := n.events, n.trim != nil
 	events, err := l.convert(ctx, all, Viewer{All: true})
 	if err != nil {
@@ -153,15 +185,21 @@ func (l *looking) pairNamesakes(ctx context.Context, n *namesakes, undone map[ui
 		var best busts.Candidate
 		for _, trade := range bySize[sizeOf(e.GetBust())] {
 			best = busts.Better(best, busts.Candidate{
-				GlobalSeq: trade.GlobalSeq, HasAccounts: hasAccounts(trade.GetTrade(), e.GetBust()), IsUndone: undone[trade.GlobalSeq].bust != nil,
+				GlobalSeq: trade.GlobalSeq, HasAccounts: hasAccounts(trade.GetTrade(), e.GetBust()), IsUndone: p.undone[trade.GlobalSeq].bust != nil,
 			})
 		}
+		mayMeanTrimmed := mayLackTrades && !best.IsBest()
 		if best.GlobalSeq == 0 {
+			p.referents[e.GlobalSeq] = referent{isUnknown: mayMeanTrimmed, undoesNothing: !mayMeanTrimmed}
 			continue
 		}
-		mayMeanTrimmed := mayLackTrades && !best.IsBest()
 		isDoubtful = isDoubtful || mayMeanTrimmed // later busts choose among what this one leaves
-		undone[best.GlobalSeq] = undoing{all[i], isDoubtful}
+		trade := all[n.index(best.GlobalSeq)][0].TradeExecuted()
+		f := referent{maker: trade.MakerAccount, taker: trade.TakerAccount, isUnknown: isDoubtful}
+		if !isDoubtful {
+			f.undoes = best.GlobalSeq
+		}
+		p.undone[best.GlobalSeq], p.referents[e.GlobalSeq] = undoing{all[i], isDoubtful}, f
 	}
 	return nil
 }

@@ -176,13 +176,18 @@ func (l *looking) checkOwner(ctx context.Context, account uint64) error {
 	return err
 }
 
-// shown returns how much a viewer sees of each event.
-func (l *looking) shown(ctx context.Context, events [][]record.Record, v Viewer) (all []parts, err error) {
+// view says how much a viewer sees of an event.
+type view struct {
+	parts
+	isShown bool
+}
+
+func (l *looking) shown(ctx context.Context, events [][]record.Record, v Viewer) (all []view, err error) {
 	if v.All {
-		return slices.Repeat([]parts{everything}, len(events)), nil
+		return slices.Repeat([]view{{everything, true}}, len(events)), nil
 	}
 	s := newSight(l.Source, v)
-	all = make([]parts, len(events))
+	all = make([]view, len(events))
 	for i, rs := range events {
 		r := &rs[0]
 		if r.IsNote() {
@@ -198,7 +203,15 @@ func (l *looking) shown(ctx context.Context, events [][]record.Record, v Viewer)
 				return nil, err
 			}
 		}
-		if all[i], err = s.show(ctx, r); err != nil {
+		var earlier referent
+		if refersBack := isBust(r) || lacksAccount(r); refersBack && !l.known.isExchange() {
+			earlier, err = l.findReferent(ctx, r)
+		}
+		if err != nil {
+			return nil, err
+		}
+		all[i].parts, all[i].isShown, err = s.showWith(ctx, r, earlier)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -249,7 +262,7 @@ func (l *looking) convertWith(ctx context.Context, events [][]record.Record, v V
 	out, details := make([]*feedpb.Event, len(events)), new(record.Details)
 	var own []*record.Record
 	for i, rs := range events {
-		if shown[i] == nothing && !keepsHidden {
+		if !shown[i].isShown && !keepsHidden {
 			continue
 		}
 		own = own[:0]
@@ -257,7 +270,7 @@ func (l *looking) convertWith(ctx context.Context, events [][]record.Record, v V
 			own = append(own, &rs[k])
 		}
 		c := converter{units: u, details: details}
-		if out[i], err = c.found(ctx, own, shown[i], v); err != nil {
+		if out[i], err = c.found(ctx, own, shown[i].parts, v); err != nil {
 			return nil, err
 		}
 	}

@@ -30,7 +30,7 @@ var typeNames = [math.MaxUint8 + 1]string{
 // corrected has, for each type of correction, the types whose consumers would go wrong without it.
 var corrected = map[string][]string{"bust": {"trade"}, "adjustment": {"deposit", "withdrawal"}}
 
-const countdownName, rejectionName, actName, balanceName = "countdown", "rejection", "act", "balance"
+const countdownName, rejectionName, actName, balanceName, delistingName = "countdown", "rejection", "act", "balance", "delisting"
 
 // assetNames has the kinds of asset entries that become events. A fee is part of its trade.
 var assetNames = map[record.AssetKind]string{record.AssetDeposit: "deposit", record.AssetWithdrawal: "withdrawal", record.AssetBalance: balanceName, record.AssetAdjustment: "adjustment"}
@@ -38,6 +38,7 @@ var assetNames = map[record.AssetKind]string{record.AssetDeposit: "deposit", rec
 // borrowed has the types of events that are stored under the record type of something else.
 var borrowed = map[string]record.Type{
 	countdownName: record.TypeParticipantState, rejectionName: record.TypeOrderNamed, actName: record.TypeOrderNamed, balanceName: record.TypeAssetEntry,
+	delistingName: record.TypeDelisting,
 }
 
 // typeOf returns the type of a record's event, empty if it has none.
@@ -47,6 +48,9 @@ func typeOf(r *record.Record) string {
 	}
 	if r.Type == record.TypeRejection {
 		return rejectionName
+	}
+	if r.Type == record.TypeDelisting {
+		return delistingName
 	}
 	if r.Type.IsAssetEntry() {
 		return assetNames[r.AssetEntry().Kind]
@@ -105,6 +109,8 @@ func (f filter[T]) passes(v T) bool { return len(f) == 0 || f[v] }
 type selection struct {
 	instruments filter[record.Symbol]
 	accounts    filter[uint64]
+	texts       accountTexts
+	orders      recentOrders
 	types       filter[string]
 	unhandled   []string // the types of corrections at which the stream must end
 	sight       *sight
@@ -128,6 +134,9 @@ func (s Source) selection(ctx context.Context, v Viewer, req *feedpb.FollowReque
 		}
 		sel.types[name] = true
 	}
+	if sel.types[typeNames[record.TypeTradingState]] { // the exchange delists with one
+		sel.types[delistingName] = true
+	}
 	for name, of := range corrected {
 		if !req.Corrections && !sel.types[name] {
 			sel.unhandled = append(sel.unhandled, name)
@@ -143,12 +152,22 @@ func (s Source) selection(ctx context.Context, v Viewer, req *feedpb.FollowReque
 		}
 		sel.instruments[sym] = true
 	}
+	for name := range withCommas(req.Instruments) {
+		sym, err := record.PublishedSymbol(name)
+		if err == nil {
+			sel.instruments[sym] = true
+		}
+	}
+	for text := range withCommas(req.AccountTexts) {
+		sel.addText(record.TextID(text))
+	}
 	accounts := slices.Clone(req.Accounts)
 	for _, text := range req.AccountTexts {
 		accounts = append(accounts, record.TextID(text))
 	}
-	for _, account := range accounts {
-		switch visible, err := sel.sight.account(ctx, account); {
+	for i, account := range accounts {
+		isText := i >= len(req.Accounts) || record.IsHash(account)
+		switch visible, err := sel.sight.accountOrText(ctx, account, isText); {
 		case err != nil:
 			return nil, err
 		case account == 0:
@@ -157,6 +176,9 @@ func (s Source) selection(ctx context.Context, v Viewer, req *feedpb.FollowReque
 			return nil, status.Errorf(codes.PermissionDenied, "accounts: %d is not an account of your participant", account)
 		}
 		sel.accounts[account] = true
+		if isText {
+			sel.addText(account)
+		}
 	}
 	return sel, nil
 }
@@ -185,7 +207,10 @@ func (s Source) lacks(ctx context.Context, instrument string) bool {
 // begin prepares for the consumer's first record.
 func (s *selection) begin(ctx context.Context, first *record.Record) (err error) {
 	s.units.foreign, s.head, err = s.units.beginForeign(ctx, first)
-	return err
+	if err != nil || s.units.foreign == nil {
+		return err
+	}
+	return s.findNumbers(ctx)
 }
 
 // transaction returns the selected part of a transaction, without a position.
@@ -196,27 +221,23 @@ func (s *selection) transaction(ctx context.Context, rs []*record.Record) (*feed
 	}
 	for _, r := range rs {
 		s.units.learn(r)
+		s.learnNumber(r)
 	}
 	if s.sight.learn(rs); s.units.foreign != nil {
 		t.Sequence = s.units.foreign.learn(rs)
 	}
 	for i, r := range rs {
-		if c.learn(r); i < skipped || !s.wants(rs[i:]) {
+		c.learn(r)
+		s.orders.learn(r)
+		if i < skipped || !s.selects(rs[i:]) {
 			continue
 		}
-		shown, err := s.sight.show(ctx, r)
+		e, err := s.event(ctx, &c, rs[i:])
 		if err != nil {
 			return nil, err
 		}
-		if shown == nothing {
+		if e == nil {
 			continue
-		}
-		e, err := c.event(ctx, rs[i:], shown)
-		if err == nil && s.sight.All {
-			e.Data, e.Fields = c.data(), c.fields()
-		}
-		if err != nil {
-			return nil, err
 		}
 		if slices.Contains(s.unhandled, e.Type) {
 			return nil, status.Errorf(codes.FailedPrecondition, "record %d is a correction of the type %q, which you must not skip: "+
@@ -228,8 +249,36 @@ func (s *selection) transaction(ctx context.Context, rs []*record.Record) (*feed
 	return t, s.addNotes(ctx, t, rs)
 }
 
-// wants judges the first record. The others are the rest of its transaction.
-func (s *selection) wants(rs []*record.Record) bool {
+// event converts the first record. It returns nil if that concerns none of the consumer's accounts.
+func (s *selection) event(ctx context.Context, c *converter, rs []*record.Record) (*feedpb.Event, error) {
+	r := rs[0]
+	earlier, err := s.referentOf(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	if !s.namesAccount(rs) && !earlier.concerns(r, s.accounts) {
+		return nil, nil
+	}
+	shown, isShown, err := s.sight.showWith(ctx, r, earlier)
+	if err != nil || !isShown {
+		return nil, err
+	}
+	e, err := c.event(ctx, rs, shown)
+	if err != nil {
+		return nil, err
+	}
+	earlier.describe(e)
+	if s.sight.All {
+		e.Data, e.Fields = c.data(), c.fields()
+	}
+	return e, nil
+}
+
+// wants judges the first record by what it says itself. The others are the rest of its transaction.
+func (s *selection) wants(rs []*record.Record) bool { return s.selects(rs) && s.namesAccount(rs) }
+
+// selects is wants for the filters of instruments and types.
+func (s *selection) selects(rs []*record.Record) bool {
 	r := rs[0]
 	if len(s.instruments) > 0 {
 		if instrument, isKnown := instrumentOf(rs); isKnown && !s.instruments[instrument] { // the conversion reports damage
@@ -237,16 +286,19 @@ func (s *selection) wants(rs []*record.Record) bool {
 		}
 	}
 	statesCurrency := r.Type == record.TypeAccountOpened && r.AccountOpened().Account == 0
-	if name := typeOf(r); name == "" || statesCurrency || !s.types.passes(name) {
-		return false
-	}
-	if r.Type.IsTradeOrBust() {
-		return s.accounts.passes(r.TradeExecuted().MakerAccount) || s.accounts.passes(r.TradeExecuted().TakerAccount)
-	}
-	return s.accounts.passes(accountOf(r))
+	name := typeOf(r)
+	return name != "" && !statesCurrency && s.types.passes(name)
 }
 
-// accountOf returns the account of a record that is no trade, or 0.
+// namesAccount is wants for the filter of accounts.
+func (s *selection) namesAccount(rs []*record.Record) bool {
+	if r := rs[0]; r.Type.IsTradeOrBust() {
+		return s.accounts.passes(r.TradeExecuted().MakerAccount) || s.accounts.passes(r.TradeExecuted().TakerAccount) || s.namesText(rs)
+	}
+	return s.accounts.passes(accountOf(rs[0])) || s.namesText(rs)
+}
+
+// accountOf returns the first account that a record names, or 0.
 func accountOf(r *record.Record) uint64 {
 	var ids [record.MaxIDs]record.ID
 	for _, id := range ids[:r.IDs(&ids)] {

@@ -1,29 +1,19 @@
 package feed
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/countinghouse/countinghouse/feed/feedwire"
 	"github.com/countinghouse/countinghouse/feedpb"
 )
 
-// JSON returns a transaction without the blanks that protojson adds in some builds.
-func JSON(o protojson.MarshalOptions, t *feedpb.Transaction) ([]byte, error) {
-	text, err := o.Marshal(t)
-	if err != nil {
-		return nil, err
-	}
-	var b bytes.Buffer
-	err = json.Compact(&b, text)
-	return b.Bytes(), err
-}
+// JSON returns a transaction with the names that its fields have in feed.proto.
+func JSON(t *feedpb.Transaction) []byte { return feedwire.AppendTransactionProtoJSON(nil, t) }
 
 // Fields returns the body of an event for people, as " name=value" for each field that is set.
 func Fields(e *feedpb.Event) string {

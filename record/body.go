@@ -207,7 +207,7 @@ func (b *OrderNamed) SetText(text string) {
 }
 
 // TradeExecuted is one fill between a taker and a maker, at the maker's price or at the price of an auction.
-// A foreign engine's trade without a taker has TakerSide 0. Its maker fields are the buyer's, and its taker fields the seller's.
+// A foreign engine's trade may have TakerSide 0. If it HasNoTaker, its maker fields are the buyer's, and its taker fields the seller's.
 type TradeExecuted struct {
 	Header
 	TradeID      uint64 // 48

@@ -172,7 +172,7 @@ func (t Topic) OfEvent() bool { return t >= 'a' && t <= 'z' }
 // of the same text.
 const (
 	TopicTerms    Topic = 'L' // "NAME TICK UNIT BASE QUOTE LOT"; the last three may be empty; U+001F stands for a space in a name
-	TopicOwner    Topic = 'O' // the participant of Note.Account, which was opened earlier
+	TopicOwner    Topic = 'O' // the participant of Note.Account, which was opened earlier; or a catalog.Label
 	TopicRestated Topic = 'E' // the seq from which on the stream states all terms and owners
 )
 
@@ -187,6 +187,9 @@ func TextID(text string) uint64 {
 	sum := sha256.Sum256(b)
 	return max(binary.BigEndian.Uint64(sum[:])>>1, 1)
 }
+
+// IsHash reports whether an id is large enough to be the TextID of a text that is no number. One text in eight million has a smaller one.
+func IsHash(id uint64) bool { return id >= 1<<40 }
 
 func plainNumber(text []byte) (n uint64, ok bool) {
 	if len(text) == 0 || len(text) > len("9223372036854775807") || text[0] == '0' {

@@ -37,9 +37,10 @@ const (
 	TopicKind            Topic = 'e' // of an OtherEvent
 	TopicRequest         Topic = 'u' // what a rejection has refused, such as "submit"; its cause has TopicCause
 	TopicClientOrderText Topic = 'l' // of a DecimalOrder
+	TopicMarks           Topic = 's' // see Marks
 )
 
-var taggedTopics = [...]Topic{TopicFields, TopicKind, TopicRequest, TopicClientOrderText}
+var taggedTopics = [...]Topic{TopicFields, TopicKind, TopicRequest, TopicClientOrderText, TopicMarks}
 
 // TaggedTexts views r, whose Type is TypeTaggedTexts.
 func (r *Record) TaggedTexts() *TaggedTexts { return (*TaggedTexts)(unsafe.Pointer(r)) }

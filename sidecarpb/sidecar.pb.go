@@ -1,12 +1,14 @@
 // The publish call of "countinghouse sidecar", for matching engines in any language.
-// Prices, quantities and amounts are decimals such as "3921.4". An empty amount is zero. Ids go up to 2^63-1.
+// Prices, quantities and amounts are decimals such as "3921.4". Ids go up to 2^63-1.
+// What an event leaves out stays absent: no field has a default.
 //
 // An event without a volume is taken as sent: its prices and quantities may have 18 digits, 12 of them decimals, and an empty one
 // was not stated. It lists its instrument if need be. A volume counts lots, takes the place of the quantity, and asks for checks:
 // the instrument must be listed, and prices must be on its tick.
 //
 // A field that ends in _text is a textual id, such as a UUID, of up to 100 bytes; with a volume, client_order_text has up to 56. It can
-// stand in for the number of the same id, which is then derived from it.
+// stand in for the number of the same id, which is then derived from it. Once a text was given beside a number, a later event
+// with only that text gets the number if it is an account's, and is refused otherwise.
 //
 // A request with an unknown field is refused. A sidecar of v0.7 or earlier drops such a field over gRPC: see Status.takes.
 
@@ -471,7 +473,7 @@ type PublishRequest struct {
 	// each other, a takeover, or a sidecar that has lost its disk, from leaving a hole.
 	After *uint64 `protobuf:"varint,3,opt,name=after,proto3,oneof" json:"after,omitempty"`
 	// The engine's name: up to 128 letters, digits and the signs . _ - /. A cluster keeps the first name that it gets, and refuses
-	// others. A request without a name is not checked.
+	// others. From then on it refuses a request without a name too.
 	Engine        string `protobuf:"bytes,4,opt,name=engine,proto3" json:"engine,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -871,7 +873,7 @@ type Event_AccountOpened struct {
 }
 
 type Event_Bust struct {
-	// Undoes the trade that it repeats, and refunds its fees.
+	// Undoes the latest standing trade with its id, price and quantity, and refunds that trade's fees. If there is none, it changes nothing.
 	Bust *Trade `protobuf:"bytes,8,opt,name=bust,proto3,oneof"`
 }
 
@@ -950,8 +952,8 @@ func (*Event_TradingState) isEvent_Body() {}
 
 func (*Event_Other) isEvent_Body() {}
 
-// Id, price, and quantity or volume are required. A trade without a taker, as in an auction, has no taker_side. Its maker fields are
-// the buyer's, and its taker fields the seller's.
+// Id, price, and quantity or volume are required. A trade that names both accounts also needs one of taker_side, no_taker and
+// taker_side_unknown.
 type Trade struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	TradeId      uint64                 `protobuf:"varint,1,opt,name=trade_id,json=tradeId,proto3" json:"trade_id,omitempty"`
@@ -975,9 +977,12 @@ type Trade struct {
 	MakerAccountText string `protobuf:"bytes,18,opt,name=maker_account_text,json=makerAccountText,proto3" json:"maker_account_text,omitempty"`
 	TakerAccountText string `protobuf:"bytes,19,opt,name=taker_account_text,json=takerAccountText,proto3" json:"taker_account_text,omitempty"`
 	// Of the base asset; above 0.
-	Quantity      string `protobuf:"bytes,20,opt,name=quantity,proto3" json:"quantity,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Quantity string `protobuf:"bytes,20,opt,name=quantity,proto3" json:"quantity,omitempty"`
+	// As in an auction. The maker fields are the buyer's, and the taker fields the seller's.
+	NoTaker          bool `protobuf:"varint,21,opt,name=no_taker,json=noTaker,proto3" json:"no_taker,omitempty"`
+	TakerSideUnknown bool `protobuf:"varint,22,opt,name=taker_side_unknown,json=takerSideUnknown,proto3" json:"taker_side_unknown,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Trade) Reset() {
@@ -1148,6 +1153,20 @@ func (x *Trade) GetQuantity() string {
 		return x.Quantity
 	}
 	return ""
+}
+
+func (x *Trade) GetNoTaker() bool {
+	if x != nil {
+		return x.NoTaker
+	}
+	return false
+}
+
+func (x *Trade) GetTakerSideUnknown() bool {
+	if x != nil {
+		return x.TakerSideUnknown
+	}
+	return false
 }
 
 // Id and side are required. With a volume, so is the price, except in a market order.
@@ -1948,16 +1967,19 @@ func (x *Other) GetOrderText() string {
 // AccountUpdate is the state of an account after the transaction. The fields from realised on cover only the event's
 // instrument.
 type AccountUpdate struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Account       uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
-	Balance       string                 `protobuf:"bytes,2,opt,name=balance,proto3" json:"balance,omitempty"`
-	Frozen        string                 `protobuf:"bytes,3,opt,name=frozen,proto3" json:"frozen,omitempty"`
-	Margin        string                 `protobuf:"bytes,4,opt,name=margin,proto3" json:"margin,omitempty"`
-	Realised      string                 `protobuf:"bytes,5,opt,name=realised,proto3" json:"realised,omitempty"`
-	Fees          string                 `protobuf:"bytes,6,opt,name=fees,proto3" json:"fees,omitempty"`
-	Long          int64                  `protobuf:"varint,7,opt,name=long,proto3" json:"long,omitempty"`
-	Short         int64                  `protobuf:"varint,8,opt,name=short,proto3" json:"short,omitempty"`
-	AccountText   string                 `protobuf:"bytes,9,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Account     uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	Balance     string                 `protobuf:"bytes,2,opt,name=balance,proto3" json:"balance,omitempty"`
+	Frozen      string                 `protobuf:"bytes,3,opt,name=frozen,proto3" json:"frozen,omitempty"`
+	Margin      string                 `protobuf:"bytes,4,opt,name=margin,proto3" json:"margin,omitempty"`
+	Realised    string                 `protobuf:"bytes,5,opt,name=realised,proto3" json:"realised,omitempty"`
+	Fees        string                 `protobuf:"bytes,6,opt,name=fees,proto3" json:"fees,omitempty"`
+	Long        int64                  `protobuf:"varint,7,opt,name=long,proto3" json:"long,omitempty"`
+	Short       int64                  `protobuf:"varint,8,opt,name=short,proto3" json:"short,omitempty"`
+	AccountText string                 `protobuf:"bytes,9,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
+	// Protobuf does not send a 0, so these state it. In JSON, "long": 0 does the same.
+	LongIsZero    bool `protobuf:"varint,10,opt,name=long_is_zero,json=longIsZero,proto3" json:"long_is_zero,omitempty"`
+	ShortIsZero   bool `protobuf:"varint,11,opt,name=short_is_zero,json=shortIsZero,proto3" json:"short_is_zero,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2055,14 +2077,27 @@ func (x *AccountUpdate) GetAccountText() string {
 	return ""
 }
 
+func (x *AccountUpdate) GetLongIsZero() bool {
+	if x != nil {
+		return x.LongIsZero
+	}
+	return false
+}
+
+func (x *AccountUpdate) GetShortIsZero() bool {
+	if x != nil {
+		return x.ShortIsZero
+	}
+	return false
+}
+
 // AccountOpened gives a new account to a participant, whose followers then see its events. Other accounts need none.
 // The owner never changes.
 type AccountOpened struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Account     uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
-	Participant string                 `protobuf:"bytes,2,opt,name=participant,proto3" json:"participant,omitempty"`
-	// It only gives the account's number, and is not stored.
-	AccountText   string `protobuf:"bytes,3,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Account       uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	Participant   string                 `protobuf:"bytes,2,opt,name=participant,proto3" json:"participant,omitempty"`
+	AccountText   string                 `protobuf:"bytes,3,opt,name=account_text,json=accountText,proto3" json:"account_text,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2710,7 +2745,7 @@ type Status struct {
 	// In a pair, GetStatus says whether the sidecar that was called is "active" or "standby", and whether the standby could take over.
 	Role         string `protobuf:"bytes,14,opt,name=role,proto3" json:"role,omitempty"`
 	StandbyReady bool   `protobuf:"varint,15,opt,name=standby_ready,json=standbyReady,proto3" json:"standby_ready,omitempty"`
-	// What the sidecar takes beyond v0.7: "quantity", "fields", "order_life" and "other". Check it before you send those over gRPC.
+	// What the sidecar takes beyond v0.7: "quantity", "fields", "order_life", "other" and "unstated". Check it before you send those over gRPC.
 	Takes         []string `protobuf:"bytes,17,rep,name=takes,proto3" json:"takes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2959,7 +2994,7 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\vFieldsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x06\n" +
-	"\x04body\"\xa4\x06\n" +
+	"\x04body\"\xed\x06\n" +
 	"\x05Trade\x12\x19\n" +
 	"\btrade_id\x18\x01 \x01(\x04R\atradeId\x12\x14\n" +
 	"\x05price\x18\x02 \x01(\tR\x05price\x12\x16\n" +
@@ -2983,7 +3018,9 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\x10taker_order_text\x18\x11 \x01(\tR\x0etakerOrderText\x12,\n" +
 	"\x12maker_account_text\x18\x12 \x01(\tR\x10makerAccountText\x12,\n" +
 	"\x12taker_account_text\x18\x13 \x01(\tR\x10takerAccountText\x12\x1a\n" +
-	"\bquantity\x18\x14 \x01(\tR\bquantity\"\xd1\x05\n" +
+	"\bquantity\x18\x14 \x01(\tR\bquantity\x12\x19\n" +
+	"\bno_taker\x18\x15 \x01(\bR\anoTaker\x12,\n" +
+	"\x12taker_side_unknown\x18\x16 \x01(\bR\x10takerSideUnknown\"\xd1\x05\n" +
 	"\x05Order\x12\x19\n" +
 	"\border_id\x18\x01 \x01(\x04R\aorderId\x12\x14\n" +
 	"\x05price\x18\x02 \x01(\tR\x05price\x12\x16\n" +
@@ -3071,7 +3108,7 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\border_id\x18\x03 \x01(\x04R\aorderId\x12!\n" +
 	"\faccount_text\x18\x04 \x01(\tR\vaccountText\x12\x1d\n" +
 	"\n" +
-	"order_text\x18\x05 \x01(\tR\torderText\"\xf0\x01\n" +
+	"order_text\x18\x05 \x01(\tR\torderText\"\xb6\x02\n" +
 	"\rAccountUpdate\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x18\n" +
 	"\abalance\x18\x02 \x01(\tR\abalance\x12\x16\n" +
@@ -3081,7 +3118,11 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\x04fees\x18\x06 \x01(\tR\x04fees\x12\x12\n" +
 	"\x04long\x18\a \x01(\x03R\x04long\x12\x14\n" +
 	"\x05short\x18\b \x01(\x03R\x05short\x12!\n" +
-	"\faccount_text\x18\t \x01(\tR\vaccountText\"n\n" +
+	"\faccount_text\x18\t \x01(\tR\vaccountText\x12 \n" +
+	"\flong_is_zero\x18\n" +
+	" \x01(\bR\n" +
+	"longIsZero\x12\"\n" +
+	"\rshort_is_zero\x18\v \x01(\bR\vshortIsZero\"n\n" +
 	"\rAccountOpened\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12 \n" +
 	"\vparticipant\x18\x02 \x01(\tR\vparticipant\x12!\n" +

@@ -1,12 +1,14 @@
 // The publish call of "countinghouse sidecar", for matching engines in any language.
-// Prices, quantities and amounts are decimals such as "3921.4". An empty amount is zero. Ids go up to 2^63-1.
+// Prices, quantities and amounts are decimals such as "3921.4". Ids go up to 2^63-1.
+// What an event leaves out stays absent: no field has a default.
 //
 // An event without a volume is taken as sent: its prices and quantities may have 18 digits, 12 of them decimals, and an empty one
 // was not stated. It lists its instrument if need be. A volume counts lots, takes the place of the quantity, and asks for checks:
 // the instrument must be listed, and prices must be on its tick.
 //
 // A field that ends in _text is a textual id, such as a UUID, of up to 100 bytes; with a volume, client_order_text has up to 56. It can
-// stand in for the number of the same id, which is then derived from it.
+// stand in for the number of the same id, which is then derived from it. Once a text was given beside a number, a later event
+// with only that text gets the number if it is an account's, and is refused otherwise.
 //
 // A request with an unknown field is refused. A sidecar of v0.7 or earlier drops such a field over gRPC: see Status.takes.
 

@@ -131,7 +131,7 @@ func TestAnEventSourceStopsAtAnErrorThatLasts(t *testing.T) {
 	for _, flags := range []string{"", "--engine spot"} {
 		u := startUp(t, t.TempDir(), "--instrument A=1 "+flags)
 		u.trade("spot", 1, "A", stored)
-		answer := u.call("POST", sidecar.PublishPath, `{"durable": true, "transactions": [{"sequence": 2, "events": [{"accountOpened": {"account": 7, "participant": "p"}}]},
+		answer := u.call("POST", sidecar.PublishPath, `{"engine": "spot", "durable": true, "transactions": [{"sequence": 2, "events": [{"accountOpened": {"account": 7, "participant": "p"}}]},
 			{"sequence": 3, "events": [{"instrument": "A", "bust": {"tradeId": 1, "price": "1", "volume": 1}}]}]}`)
 		if !strings.Contains(answer, stored) {
 			t.Fatal(answer)

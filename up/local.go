@@ -29,12 +29,8 @@ type Local struct {
 	Stderr io.Writer
 }
 
-const (
-	// localBacklogBytes is enough for a caller that waits for each request to be durable.
-	localBacklogBytes = 35 << 20
-	// noCurrency is ISO 4217's code for none. It keeps readers from taking imported prices for dollars.
-	noCurrency = "XXX"
-)
+// localBacklogBytes is enough for a caller that waits for each request to be durable.
+const localBacklogBytes = 35 << 20
 
 // Run restores the store if only its lake is left, and calls work with the open writer. Then it completes the lake, and lists it.
 // If it gives way on a full disk, it removes a cluster that it has made itself.
@@ -95,7 +91,7 @@ func (l Local) list(p *output.Printer) error {
 }
 
 func (e *localEngine) setImportTerms() {
-	e.DefaultCurrency, e.BacklogBytes = noCurrency, localBacklogBytes
+	e.BacklogBytes = localBacklogBytes
 }
 
 // lockImports keeps other imports out of a cluster's directory, and waits while up completes its lake.

@@ -16,13 +16,14 @@ import (
 
 // repeated is a transaction that was published again.
 type repeated struct {
-	records []record.Record
-	first   map[record.Symbol]Decimal // the first ticks of its instruments that have a finer unit now
+	records  []record.Record
+	first    map[record.Symbol]Decimal // the first ticks of its instruments that have a finer unit now
+	resolved map[uint64]uint64         // see labelling
 }
 
 // takeRepeated discards the staged transaction, and returns a copy.
 func (e *Encoder) takeRepeated() repeated {
-	again := repeated{slices.Clone(e.slots[:len(e.staged)]), make(map[record.Symbol]Decimal)}
+	again := repeated{slices.Clone(e.slots[:len(e.staged)]), make(map[record.Symbol]Decimal), e.labelling.resolved}
 	for _, s := range e.staged {
 		if s.finer {
 			again.first[s.symbol] = s.first
@@ -49,6 +50,9 @@ func (t repeated) difference(stored []record.Record, at int64) string {
 			}
 			r, again := old, &want[i].records[j]
 			r.Type, r.Instrument, r.Body, r.Time = again.Type, again.Instrument, again.Body, cmp.Or(at, r.Time)
+			t.resolveAccounts(&old)
+			t.resolveAccounts(&r)
+			takeDefaults(&r, &old)
 			if r != old {
 				return fmt.Sprintf("entry %d has %s", i, strings.Join(old.Diff(&r), ", "))
 			}
@@ -58,6 +62,56 @@ func (t repeated) difference(stored []record.Record, at int64) string {
 		}
 	}
 	return ""
+}
+
+// resolveAccounts gives a record's accounts the numbers that their texts have now, and may have lacked when it was stored.
+func (t repeated) resolveAccounts(r *record.Record) {
+	var accounts []*uint64
+	switch r.Type {
+	case record.TypeTradeExecuted, record.TypeTradeBusted, record.TypeDecimalTrade, record.TypeDecimalBust:
+		accounts = []*uint64{&r.TradeExecuted().MakerAccount, &r.TradeExecuted().TakerAccount}
+	case record.TypeAccountUpdate, record.TypeAccountOpened, record.TypeAssetEntry, record.TypeWideAssetEntry, record.TypeAssetAdjusted:
+		accounts = []*uint64{&r.AccountOpened().Account}
+	case record.TypeTradingState, record.TypeEngineSettlement, record.TypeDelisting:
+	default: // it is about an order
+		accounts = []*uint64{&r.OrderInsert().Account}
+	}
+	for _, account := range accounts {
+		*account = cmp.Or(t.resolved[*account], *account)
+	}
+}
+
+// takeDefaults gives a resent record the defaults that the stored one has. Up to v0.8, a writer stored them for what was left out.
+func takeDefaults(sent, stored *record.Record) {
+	switch t := sent.Type; {
+	case t != stored.Type:
+	case t.IsTradeOrBust():
+		takeDefault(&sent.TradeExecuted().MakerOffset, stored.TradeExecuted().MakerOffset, record.Net)
+		takeDefault(&sent.TradeExecuted().TakerOffset, stored.TradeExecuted().TakerOffset, record.Net)
+	case t == record.TypeOrderInsert, t == record.TypeOrderTriggered:
+		b, old := sent.OrderInsert(), stored.OrderInsert()
+		takeDefault(&b.Offset, old.Offset, record.Net)
+		takeDefault(&b.Kind, old.Kind, record.Limit)
+		takeDefault(&b.TimeInForce, old.TimeInForce, record.GTC)
+	case t == record.TypeOrderAmend:
+		takeDefault(&sent.OrderAmend().Offset, stored.OrderAmend().Offset, record.Net)
+	case t == record.TypeOrderCancel:
+		takeDefault(&sent.OrderCancel().Offset, stored.OrderCancel().Offset, record.Net)
+		takeDefault(&sent.OrderCancel().Reason, stored.OrderCancel().Reason, record.CancelByUser)
+	case t == record.TypeDecimalOrder:
+		b, old := sent.DecimalOrder(), stored.DecimalOrder()
+		takeDefault(&b.Offset, old.Offset, record.Net)
+		takeDefault(&b.Kind, old.Kind, record.Limit)
+		takeDefault(&b.TimeInForce, old.TimeInForce, record.GTC)
+	case t == record.TypeDecimalCancel:
+		takeDefault(&sent.DecimalOrder().Reason, stored.DecimalOrder().Reason, record.CancelByUser)
+	}
+}
+
+func takeDefault[E ~uint8](sent *E, stored, former E) {
+	if *sent == 0 && stored == former {
+		*sent = former
+	}
 }
 
 // entry holds copies of the records of one entry.
@@ -75,6 +129,9 @@ func (e *entry) differenceOfTexts(again *entry) string {
 	for topic := record.Topic('a'); topic.OfEvent(); topic++ {
 		switch stored, sent := old.Text(topic), now.Text(topic); {
 		case bytes.Equal(stored, sent):
+		case len(stored) == 0 && e.mayLack(topic):
+		case topic == record.TopicMarks:
+			return "other values that are left out or zero"
 		case topic == record.TopicFields:
 			return fmt.Sprintf("the fields %.200s, not %.200s", old.Fields(), now.Fields())
 		case len(stored) == 0, len(sent) == 0:
@@ -86,11 +143,23 @@ func (e *entry) differenceOfTexts(again *entry) string {
 	return ""
 }
 
+// mayLack reports whether v0.8 stored nothing of a topic for such an entry.
+func (e *entry) mayLack(topic record.Topic) bool {
+	isOpening := e.records[0].Type == record.TypeAccountOpened
+	if topic == record.TopicAccountText {
+		return isOpening
+	}
+	return topic == record.TopicMarks
+}
+
 // entriesIn returns the entries, in which equal amounts have equal bytes, and the units of prices.
 func entriesIn(transaction []record.Record) (entries []entry, units map[record.Symbol]Decimal) {
 	units = make(map[record.Symbol]Decimal)
 	named := false // the last record was the name of the next one
 	for _, r := range transaction {
+		if isLabel := r.IsNote() && r.Note().Topic == record.TopicOwner; isLabel {
+			continue
+		}
 		if isText := r.Back() > 0 && !r.Type.IsAssetEntry(); isText && entries != nil {
 			last := &entries[len(entries)-1]
 			r.GlobalSeq = uint64(r.Back())

@@ -3,6 +3,7 @@
 package writer
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"math"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/decimal"
+	"github.com/countinghouse/countinghouse/recorder/catalog"
 	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
@@ -38,8 +40,14 @@ func moneyOf(currency string, minorUnit Decimal) (m money, err error) {
 }
 
 func (m money) String() string {
-	return Decimal{Units: 1, Scale: m.decimals}.String() + " " + strings.TrimRight(string(m.currency[:]), "\x00")
+	unit := Decimal{Units: 1, Scale: m.decimals}.String()
+	if m.is(record.NoCurrency) {
+		return unit
+	}
+	return unit + " " + strings.TrimRight(string(m.currency[:]), "\x00")
 }
+
+func (m money) is(asset string) bool { return asset == string(bytes.TrimRight(m.currency[:], "\x00")) }
 
 // Encoder turns entries into records. It stages a whole transaction, so that one bad entry leaves no trace of the others.
 type Encoder struct {
@@ -64,7 +72,9 @@ type Encoder struct {
 	inAccounts bool // it has a record in the account stream
 	hasAssets  bool // some transaction had an AssetEntry, a rejection or an other event there
 
-	packer record.Packer
+	packer    record.Packer
+	owners    owners
+	labelling labelling
 }
 
 // begin starts a transaction of n entries and perhaps a mark. It stages them in the outbox's upcoming slots if they fit,
@@ -75,6 +85,9 @@ func (e *Encoder) begin(upcoming []record.Record, n int) {
 	}
 	e.slots, e.staged, e.planned, e.turn, e.fault = upcoming, e.staged[:0], n, e.turn+1, nil
 	e.ended, e.inAccounts = 0, false
+	if e.labelling.values != nil || e.labelling.resolved != nil {
+		e.labelling = labelling{}
+	}
 	if e.recalled != nil {
 		e.recalled, e.unlisted, e.current = nil, nil, nil
 	}
@@ -170,8 +183,9 @@ func (e Stager[D]) Trade(t *Trade[D], kind record.Type) {
 	}
 	e.requirePrice(Decimal(t.Price))
 	b.TakerSide, b.MakerOffset, b.TakerOffset = e.optionalSide(t.TakerSide), e.offset(t.MakerOffset), e.offset(t.TakerOffset)
-	if t.hasDetails() {
-		e.stageDetails(t)
+	marks := e.sideMarks(t, kind)
+	if t.hasDetails() || marks != 0 {
+		e.stageDetails(t, kind, marks)
 		return
 	}
 	e.checkIDs(e.requiredTradeID(t.ID), t.MakerOrderID|t.TakerOrderID|t.MakerAccount|t.TakerAccount)
@@ -181,6 +195,27 @@ func (e Stager[D]) Trade(t *Trade[D], kind record.Type) {
 	if !e.minor(makerFee) || !e.minor(takerFee) {
 		b.MakerFee, b.TakerFee = e.fee("MakerFee", makerFee), e.fee("TakerFee", takerFee)
 	}
+}
+
+// sideMarks checks what a trade or a bust says in place of its taker's side; see record.TradeExecuted.HasNoTaker.
+func (e Stager[D]) sideMarks(t *Trade[D], kind record.Type) record.Marks {
+	saysOther := t.NoTaker || t.TakerSideUnknown
+	if t.TakerSide != 0 && !saysOther {
+		return 0
+	}
+	namesMaker, namesTaker := t.MakerAccount != 0 || t.MakerAccountText != "", t.TakerAccount != 0 || t.TakerAccountText != ""
+	namesBoth := namesMaker && namesTaker
+	switch {
+	case t.TakerSide != 0, t.NoTaker && t.TakerSideUnknown:
+		e.refuse("it has more than one of TakerSide, NoTaker and TakerSideUnknown: give one")
+	case t.NoTaker:
+		return record.NoTaker.If(!namesBoth)
+	case t.TakerSideUnknown, namesBoth && kind == record.TypeTradeBusted:
+		return record.UnknownSide
+	case namesBoth && !e.repeats:
+		e.refuse("TakerSide is missing, so nobody can tell which of its two accounts has bought: give it, or set NoTaker or TakerSideUnknown")
+	}
+	return 0
 }
 
 // requiredTradeID returns what checkIDs gets for a trade's id. Only imports may have none.
@@ -207,16 +242,17 @@ func (e Stager[D]) Order(o *Order[D], kind record.Type) {
 func (e Stager[D]) stageOrderInLots(o *Order[D], kind record.Type) {
 	ids, hasTexts := orderIDs{o.ID, o.ClientOrderID, o.Account}, len(o.IDText)|len(o.ClientOrderText)|len(o.AccountText)|len(o.Data)|len(o.Fields) != 0
 	if hasTexts {
-		ids = e.stageOrderName(ids, o.IDText, o.ClientOrderText, o.AccountText)
+		ids = e.stageOrderName(kind, ids, o.IDText, o.ClientOrderText, o.AccountText)
 	} else {
 		e.checkIDs(o.ID, o.ClientOrderID|o.Account)
 	}
 	event := len(e.staged)
 	b := e.stage(e.current, kind).OrderInsert()
 	b.OrderID, b.ClientOrderID, b.Account = ids.order, ids.client, ids.account
-	b.Side, b.Offset, b.Kind, b.TimeInForce = e.side(o.Side), e.offset(o.Offset), cmp.Or(o.Kind, record.Limit), cmp.Or(o.TimeInForce, record.GTC)
+	b.Side, b.Offset, b.Kind, b.TimeInForce = e.side(o.Side), e.offset(o.Offset), o.Kind, o.TimeInForce
 	b.Price, b.Volume = e.ticks("Price", Decimal(o.Price)), e.lots("Volume", o.Volume, 1)
-	if b.Price == 0 && b.Kind.Priced() {
+	mayLackPrice := !cmp.Or(b.Kind, record.Limit).Priced()
+	if b.Price == 0 && !mayLackPrice {
 		e.requirePrice(Decimal(o.Price))
 	}
 	if e.current.perTick > 1 {
@@ -234,7 +270,6 @@ func (e Stager[D]) stageOrderInLots(o *Order[D], kind record.Type) {
 		e.refuse("Display %d: use 0 to %d lots", o.Display, int64(record.DisplayMax-1))
 	}
 	b.SetDisplay(o.Display)
-	mayLackPrice := !b.Kind.Priced()
 	if hasTexts {
 		e.stageTexts("IDText", o.IDText, o.AccountText, o.Data, o.Fields)
 	}
@@ -259,7 +294,7 @@ func (e Stager[D]) Cancel(c *Cancel[D]) {
 func (e Stager[D]) stageCancelInLots(c *Cancel[D]) {
 	ids, hasTexts := orderIDs{c.OrderID, c.ClientOrderID, c.Account}, len(c.OrderText)|len(c.ClientOrderText)|len(c.AccountText)|len(c.Data)|len(c.Fields) != 0
 	if hasTexts {
-		ids = e.stageOrderName(ids, c.OrderText, c.ClientOrderText, c.AccountText)
+		ids = e.stageOrderName(record.TypeOrderCancel, ids, c.OrderText, c.ClientOrderText, c.AccountText)
 	} else {
 		e.checkIDs(c.OrderID, c.ClientOrderID|c.Account)
 	}
@@ -290,7 +325,7 @@ func (e Stager[D]) Amend(a *Amend[D]) {
 func (e Stager[D]) stageAmendInLots(a *Amend[D]) {
 	ids, hasTexts := orderIDs{a.OrderID, a.ClientOrderID, a.Account}, len(a.OrderText)|len(a.ClientOrderText)|len(a.AccountText)|len(a.Data)|len(a.Fields) != 0
 	if hasTexts {
-		ids = e.stageOrderName(ids, a.OrderText, a.ClientOrderText, a.AccountText)
+		ids = e.stageOrderName(record.TypeOrderAmend, ids, a.OrderText, a.ClientOrderText, a.AccountText)
 	} else {
 		e.checkIDs(a.OrderID, a.ClientOrderID|a.Account)
 	}
@@ -326,13 +361,27 @@ func (e Stager[D]) AccountUpdate(u *AccountUpdate[D]) {
 		b.Balance, b.Frozen, b.Margin = e.amount("Balance", balance), e.amount("Frozen", frozen), e.amount("Margin", margin)
 		b.Realised, b.Fees = e.amount("Realised", realised), e.amount("Fees", fees)
 	}
-	if len(u.AccountText)|len(u.Data)|len(u.Fields) == 0 {
+	if u.LongIsZero && u.Long != 0 {
+		e.refuse("Long %d is also said to be zero", u.Long)
+	}
+	if u.ShortIsZero && u.Short != 0 {
+		e.refuse("Short %d is also said to be zero", u.Short)
+	}
+	marks := u.marks()
+	if len(u.AccountText)|len(u.Data)|len(u.Fields) == 0 && marks == 0 {
 		e.checkIDs(u.Account, 0)
 		return
 	}
-	b.Account = idOf(u.Account, u.AccountText)
+	b.Account = e.idOf(catalog.AccountID, u.Account, u.AccountText)
 	e.checkIDs(b.Account, 0)
+	e.packer.AddMarks(marks)
 	e.stageTexts("", "", u.AccountText, u.Data, u.Fields)
+}
+
+func (u *AccountUpdate[D]) marks() record.Marks {
+	return record.LacksBalance.If(!isStated(u.Balance)) | record.LacksFrozen.If(!isStated(u.Frozen)) | record.LacksMargin.If(!isStated(u.Margin)) |
+		record.LacksRealised.If(!isStated(u.Realised)) | record.LacksFees.If(!isStated(u.Fees)) |
+		record.LacksLong.If(u.Long == 0 && !u.LongIsZero) | record.LacksShort.If(u.Short == 0 && !u.ShortIsZero)
 }
 
 // Account stages the opening of an account.
@@ -346,10 +395,13 @@ func (e Stager[D]) Account(a *Account) {
 		e.refuse("Participant %.40q: use 1 to 16 letters, digits, '.', '-', '_' or '/'", strings.Clone(a.Participant))
 	}
 	b := e.stage(e.accounts, record.TypeAccountOpened).AccountOpened()
-	e.checkIDs(a.ID, 0)
-	b.Account, b.Participant, b.Currency, b.Decimals = a.ID, owner, e.money.currency, e.money.decimals
+	b.Account, b.Participant, b.Currency, b.Decimals = e.idOf(catalog.AccountID, a.ID, a.IDText), owner, e.money.currency, e.money.decimals
+	e.checkIDs(b.Account, 0)
 	e.inAccounts = true
-	e.stageTexts("", "", "", "", a.Fields)
+	if a.IDText != "" {
+		e.packer.Tag() // SQL reads the texts of openings only in a history with tagged ones
+	}
+	e.stageTexts("", "", a.IDText, "", a.Fields)
 }
 
 func (e *Encoder) stageMark(sequence uint64) {
@@ -411,24 +463,14 @@ func (e *Encoder) reason(r record.CancelReason) record.CancelReason {
 	if r != 0 && !r.Known() {
 		e.refuse("Reason %s is unknown", r)
 	}
-	return cmp.Or(r, record.CancelByUser)
+	return r
 }
 
 func (e *Encoder) offset(o record.Offset) record.Offset {
-	if o == 0 {
-		return record.Net
-	}
-	if !o.Known() {
+	if o != 0 && !o.Known() {
 		e.refuse("its offset is unknown")
 	}
 	return o
-}
-
-func (e *Encoder) optionalOffset(o record.Offset) record.Offset {
-	if o == 0 {
-		return 0
-	}
-	return e.offset(o)
 }
 
 func (e *Encoder) lots(field string, lots, least int64) int64 {

@@ -3,17 +3,18 @@
 package writer
 
 import (
-	"cmp"
 	"strings"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/record/clientid"
+	"github.com/countinghouse/countinghouse/recorder/catalog"
 )
 
 // This file stages the events that are taken as sent: no listing, tick or lot limits them.
 
 // isStated reports whether a number was given. A zero that is meant has a scale; see package decimal.
 func isStated[D Number](d D) bool { return Decimal(d) != Decimal{} }
+
+func isStatedZero[D Number](d D) bool { return isStated(d) && Decimal(d).Units == 0 }
 
 // findOrList is find for an event that needs no listing. An unknown instrument gets a stand-in, so that the rest of the transaction can
 // be checked before the writer lists it.
@@ -95,20 +96,14 @@ func (e Stager[D]) stageTradeAsSent(t *Trade[D], kind record.Type) *record.Trade
 // stageDecimalOrder stages a record with its ids. It adds the text of the client's id to the packer.
 func (e *Encoder) stageDecimalOrder(s *stream, t record.Type, ids orderIDs, orderText, clientText, accountText string) *record.DecimalOrder {
 	b := e.stage(s, t).DecimalOrder()
-	b.OrderID, b.ClientOrderID, b.Account = idOf(ids.order, orderText), ids.client, idOf(ids.account, accountText)
 	e.stageTagged(record.TopicClientOrderText, "ClientOrderText", clientText)
-	if clientText != "" && e.fault == nil {
-		number, _ := clientid.Of(clientText)
-		b.ClientOrderID = cmp.Or(ids.client, number)
-		if b.ClientOrderID == number { // the number of a text may be above 2^63-1
-			ids.client = 0
-		}
-	}
+	b.OrderID, b.Account = e.orderID(t, ids.order, orderText), e.idOf(catalog.AccountID, ids.account, accountText)
+	b.ClientOrderID = e.clientID(ids.client, clientText)
 	required := b.OrderID
 	if t == record.TypeRejection {
 		required = max(required, 1)
 	}
-	e.checkIDs(required, ids.client|b.Account)
+	e.checkIDs(required, b.Account)
 	return b
 }
 
@@ -124,9 +119,9 @@ func (e Stager[D]) stageOrderAsSent(o *Order[D], kind record.Type) {
 		asSent = record.TypeDecimalTrigger
 	}
 	b := e.stageDecimalOrder(e.current, asSent, orderIDs{o.ID, o.ClientOrderID, o.Account}, o.IDText, o.ClientOrderText, o.AccountText)
-	b.Side, b.Offset, b.Kind, b.TimeInForce = e.optionalSide(o.Side), e.optionalOffset(o.Offset), o.Kind, o.TimeInForce
+	b.Side, b.Offset, b.Kind, b.TimeInForce = e.optionalSide(o.Side), e.offset(o.Offset), o.Kind, o.TimeInForce
 	if asSent == record.TypeDecimalOrder {
-		b.Side, b.Offset, b.Kind, b.TimeInForce = e.side(o.Side), e.offset(o.Offset), cmp.Or(o.Kind, record.Limit), cmp.Or(o.TimeInForce, record.GTC)
+		b.Side = e.side(o.Side)
 	}
 	e.checkKind(b.Kind, b.TimeInForce)
 	b.Trigger, b.ValidUntil = e.trigger(o.Trigger, isStated(o.TriggerPrice)), e.optionalDate("ValidUntil", o.ValidUntil)
@@ -145,7 +140,7 @@ func (e Stager[D]) stageAmendAsSent(a *Amend[D]) {
 		e.refuse("Volume 0: use 1 or more lots, or give the old volume as a quantity")
 	}
 	b := e.stageDecimalOrder(e.current, record.TypeDecimalAmend, orderIDs{a.OrderID, a.ClientOrderID, a.Account}, a.OrderText, a.ClientOrderText, a.AccountText)
-	b.Side, b.Offset = e.optionalSide(a.Side), e.optionalOffset(a.Offset)
+	b.Side, b.Offset = e.optionalSide(a.Side), e.offset(a.Offset)
 	if a.KeptPriority {
 		b.KeptPriority = 1
 	}
@@ -167,7 +162,7 @@ func (e Stager[D]) stageCancelAsSent(c *Cancel[D]) {
 		return
 	}
 	b := e.stageDecimalOrder(e.current, record.TypeDecimalCancel, orderIDs{c.OrderID, c.ClientOrderID, c.Account}, c.OrderText, c.ClientOrderText, c.AccountText)
-	b.Side, b.Offset, b.Reason = e.optionalSide(c.Side), e.optionalOffset(c.Offset), e.reason(c.Reason)
+	b.Side, b.Offset, b.Reason = e.optionalSide(c.Side), e.offset(c.Offset), e.reason(c.Reason)
 	e.setNumbers(b, c.Volume, record.OrderNumbers{
 		Price: e.number("Price", Decimal(c.Price)), Quantity: e.quantity("Quantity", Decimal(c.Quantity)), Lot: e.current.statedLot(),
 	})
@@ -192,7 +187,7 @@ func (e Stager[D]) Rejection(j *Rejection[D]) {
 	}
 	event := len(e.staged)
 	b := e.stageDecimalOrder(e.accounts, record.TypeRejection, orderIDs{j.OrderID, j.ClientOrderID, j.Account}, j.OrderText, j.ClientOrderText, j.AccountText)
-	b.Side, b.Offset, b.Kind, b.TimeInForce = e.optionalSide(j.Side), e.optionalOffset(j.Offset), j.Kind, j.TimeInForce
+	b.Side, b.Offset, b.Kind, b.TimeInForce = e.optionalSide(j.Side), e.offset(j.Offset), j.Kind, j.TimeInForce
 	e.checkKind(j.Kind, j.TimeInForce)
 	e.setNumbers(b, j.Volume, record.OrderNumbers{
 		Price: e.number("Price", Decimal(j.Price)), TriggerPrice: e.number("TriggerPrice", Decimal(j.TriggerPrice)),
@@ -213,7 +208,7 @@ func (e Stager[D]) Other(o *Other) {
 	}
 	event := len(e.staged)
 	b := e.stage(e.accounts, record.TypeOtherEvent).OtherEvent()
-	b.OrderID, b.Account = idOf(o.OrderID, o.OrderText), idOf(o.Account, o.AccountText)
+	b.OrderID, b.Account = e.idOf(catalog.OrderID, o.OrderID, o.OrderText), e.idOf(catalog.AccountID, o.Account, o.AccountText)
 	e.checkIDs(1, b.OrderID|b.Account)
 	e.stageTagged(record.TopicKind, "Kind", o.Kind)
 	e.finishInAccounts(event, o.Instrument, o.OrderText, o.AccountText, o.Data, o.Fields)

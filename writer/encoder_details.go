@@ -3,7 +3,6 @@
 package writer
 
 import (
-	"bytes"
 	"cmp"
 	"strings"
 	"unicode"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/clientid"
+	"github.com/countinghouse/countinghouse/recorder/catalog"
 )
 
 // This file stages what does not fit into an event's own record: texts, data and amounts of assets.
@@ -51,14 +51,6 @@ func (e *Encoder) stageUnit(s *stream, unit Decimal) {
 		b := e.more(s, record.TypePriceUnit).PriceUnit()
 		b.Size, b.Decimals, s.unitIn = uint32(unit.Units), unit.Scale, e.turn
 	}
-}
-
-// idOf returns the number of an id, of which the engine gives the number, the text or both.
-func idOf(number uint64, text string) uint64 {
-	if number != 0 || text == "" {
-		return number
-	}
-	return record.TextID(text)
 }
 
 // stageText adds a textual id to the event that is being staged.
@@ -139,8 +131,7 @@ func (e *Encoder) stagePieces(event int, topic record.Topic, text string) {
 // noteStatedZero tells an optional price of 0 from one that was left out, because a record in ticks has 0 for both. It must follow
 // the event's texts.
 func (e *Encoder) noteStatedZero(event int, price Decimal) {
-	isStatedZero := isStated(price) && price.Units == 0
-	if !isStatedZero {
+	if !isStatedZero(price) {
 		return
 	}
 	n := e.more(e.staged[event], record.TypeOrderNamed).Note()
@@ -152,18 +143,38 @@ type orderIDs struct {
 	order, client, account uint64
 }
 
+// orderID is idOf for the order of an event that has a record of the type t.
+func (e *Encoder) orderID(t record.Type, number uint64, text string) uint64 {
+	if t == record.TypeOrderInsert || t == record.TypeDecimalOrder || t == record.TypeRejection {
+		return e.idOf(catalog.OrderID, number, text)
+	}
+	return e.earlierID(catalog.OrderID, number, text)
+}
+
+// clientID is idOf for a client's order id, and checks it. The number of a text may be above 2^63-1.
+func (e *Encoder) clientID(number uint64, text string) uint64 {
+	if text == "" {
+		e.checkIDs(1, number)
+		return number
+	}
+	derived, _ := clientid.Of(text)
+	if number != 0 && number != derived {
+		e.checkIDs(1, number)
+		return e.idOf(catalog.ClientOrderID, number, text)
+	}
+	if e.hasLabels(catalog.ClientOrderID) {
+		e.numberOfText(catalog.ClientOrderID, text) // it may refuse
+	}
+	return derived
+}
+
 // stageOrderName completes the ids from their texts, and stages the text of the client's id.
-func (e *Encoder) stageOrderName(ids orderIDs, orderText, clientText, accountText string) orderIDs {
-	ids.order, ids.account = idOf(ids.order, orderText), idOf(ids.account, accountText)
+func (e *Encoder) stageOrderName(t record.Type, ids orderIDs, orderText, clientText, accountText string) orderIDs {
+	ids = orderIDs{e.orderID(t, ids.order, orderText), e.clientID(ids.client, clientText), e.idOf(catalog.AccountID, ids.account, accountText)}
+	e.checkIDs(ids.order, ids.account)
 	if clientText == "" || !e.checkText("ClientOrderText", clientText, record.OrderNameMax) {
-		e.checkIDs(ids.order, ids.client|ids.account)
 		return ids
 	}
-	number, _ := clientid.Of(clientText)
-	if ids.client = cmp.Or(ids.client, number); ids.client != number { // the number of a text may be above 2^63-1
-		e.checkIDs(ids.order, ids.client)
-	}
-	e.checkIDs(ids.order, ids.account)
 	b := e.more(e.current, record.TypeOrderNamed).OrderNamed()
 	b.OrderID, b.ClientOrderID, b.Account = ids.order, ids.client, ids.account
 	b.SetText(clientText)
@@ -180,19 +191,26 @@ func (e *Encoder) stageTexts(field, orderText, accountText, data string, fields 
 }
 
 func (t *Trade[D]) hasDetails() bool {
-	return len(t.IDText)|len(t.MakerOrderText)|len(t.TakerOrderText)|len(t.MakerAccountText)|len(t.TakerAccountText)|
+	hasTexts := len(t.IDText)|len(t.MakerOrderText)|len(t.TakerOrderText)|len(t.MakerAccountText)|len(t.TakerAccountText)|
 		len(t.MakerFeeAsset)|len(t.TakerFeeAsset)|len(t.WideMakerFee)|len(t.WideTakerFee)|len(t.Data)|len(t.Fields) != 0
+	return hasTexts || isStatedZero(t.MakerFee) || isStatedZero(t.TakerFee)
 }
 
-// stageDetails completes the trade that was staged last.
-func (e Stager[D]) stageDetails(t *Trade[D]) {
+// stageDetails completes the trade or bust that was staged last.
+func (e Stager[D]) stageDetails(t *Trade[D], kind record.Type, marks record.Marks) {
 	event := len(e.staged) - 1
 	b := e.slots[event].TradeExecuted()
-	b.TradeID, b.MakerOrderID, b.TakerOrderID = idOf(t.ID, t.IDText), idOf(t.MakerOrderID, t.MakerOrderText), idOf(t.TakerOrderID, t.TakerOrderText)
-	b.MakerAccount, b.TakerAccount = idOf(t.MakerAccount, t.MakerAccountText), idOf(t.TakerAccount, t.TakerAccountText)
+	if kind == record.TypeTradeBusted {
+		b.TradeID = e.earlierID(catalog.TradeID, t.ID, t.IDText)
+	} else {
+		b.TradeID = e.idOf(catalog.TradeID, t.ID, t.IDText)
+	}
+	b.MakerOrderID, b.TakerOrderID = e.idOf(catalog.OrderID, t.MakerOrderID, t.MakerOrderText), e.idOf(catalog.OrderID, t.TakerOrderID, t.TakerOrderText)
+	b.MakerAccount, b.TakerAccount = e.idOf(catalog.AccountID, t.MakerAccount, t.MakerAccountText), e.idOf(catalog.AccountID, t.TakerAccount, t.TakerAccountText)
 	e.checkIDs(e.requiredTradeID(b.TradeID), b.MakerOrderID|b.TakerOrderID|b.MakerAccount|b.TakerAccount)
-	e.stageFee(event, record.AssetMakerFee, t.MakerFeeAsset, Decimal(t.MakerFee), t.WideMakerFee)
-	e.stageFee(event, record.AssetTakerFee, t.TakerFeeAsset, Decimal(t.TakerFee), t.WideTakerFee)
+	marks |= e.stageFee(event, record.AssetMakerFee, t.MakerFeeAsset, Decimal(t.MakerFee), t.WideMakerFee)
+	marks |= e.stageFee(event, record.AssetTakerFee, t.TakerFeeAsset, Decimal(t.TakerFee), t.WideTakerFee)
+	e.packer.AddMarks(marks)
 	e.stageText(record.TopicTradeText, "IDText", t.IDText)
 	e.stageText(record.TopicMakerOrderText, "MakerOrderText", t.MakerOrderText)
 	e.stageText(record.TopicTakerOrderText, "TakerOrderText", t.TakerOrderText)
@@ -203,24 +221,27 @@ func (e Stager[D]) stageDetails(t *Trade[D]) {
 }
 
 // stageFee puts a fee into its trade if it is in minor units of the currency. If it names its asset, it gets a record too.
-func (e *Encoder) stageFee(event int, kind record.AssetKind, asset string, fee Decimal, wide string) {
+func (e *Encoder) stageFee(event int, kind record.AssetKind, asset string, fee Decimal, wide string) record.Marks {
 	trade := e.slots[event].TradeExecuted()
 	field, assetField, topic, account, inCurrency := "MakerFee", "MakerFeeAsset", record.TopicAsset, trade.MakerAccount, &trade.MakerFee
+	zero, lacks := record.ZeroMakerFee, record.LacksMakerFee
 	if kind == record.AssetTakerFee {
+		zero, lacks = record.ZeroTakerFee, record.LacksTakerFee
 		field, assetField, topic, account, inCurrency = "TakerFee", "TakerFeeAsset", record.TopicTakerAsset, trade.TakerAccount, &trade.TakerFee
 	}
 	if asset == "" && wide == "" {
 		*inCurrency = e.fee(field, fee)
-		return
+		return zero.If(isStatedZero(fee))
 	}
 	amount := e.assetAmount(field, fee, wide)
+	isZero := amount.low == 0 && amount.high == 0
 	if fee = (Decimal{Units: amount.low, Scale: amount.decimals}); asset == "" {
 		if *inCurrency = e.fee(field, fee); amount.high != 0 {
 			e.refuse("%s %s: a fee of over %d digits must name its asset", field, strings.Clone(wide), digitsMax)
 		}
-		return
+		return zero.If(isZero)
 	}
-	if units, exact := rescale(fee, e.money.decimals); exact && amount.high == 0 && asset == string(bytes.TrimRight(e.money.currency[:], "\x00")) {
+	if units, exact := rescale(fee, e.money.decimals); exact && amount.high == 0 && e.money.is(asset) {
 		*inCurrency = units
 	}
 	id := trade.TradeID
@@ -228,6 +249,10 @@ func (e *Encoder) stageFee(event int, kind record.AssetKind, asset string, fee D
 	b.Kind, b.Account, b.Reference, b.Back = kind, account, id, uint32(len(e.staged)-1-event)
 	b.Amount, b.AmountHigh, b.Decimals = amount.low, amount.high, amount.decimals
 	e.nameAsset(event, topic, assetField, asset)
+	if amount.decimals == record.UnstatedDecimals {
+		return lacks
+	}
+	return zero.If(isZero && e.money.is(asset))
 }
 
 // Transfer stages a deposit or a withdrawal.
@@ -236,8 +261,8 @@ func (e Stager[D]) Transfer(t *Transfer[D], kind record.AssetKind) {
 		return
 	}
 	event := len(e.staged)
-	b := e.stageAssetEntry(kind, idOf(t.Account, t.AccountText))
-	b.Reference = idOf(t.Reference, t.ReferenceText)
+	b := e.stageAssetEntry(kind, e.idOf(catalog.AccountID, t.Account, t.AccountText))
+	b.Reference = e.idOf(catalog.ReferenceID, t.Reference, t.ReferenceText)
 	e.checkIDs(b.Account, b.Reference)
 	amount := e.assetAmount("Amount", Decimal(t.Amount), t.WideAmount)
 	if b.Amount, b.AmountHigh, b.Decimals = amount.low, amount.high, amount.decimals; !amount.isPositive() {
@@ -254,7 +279,7 @@ func (e Stager[D]) Balance(u *Balance[D]) {
 		return
 	}
 	event := len(e.staged)
-	b := e.stageAssetEntry(record.AssetBalance, idOf(u.Account, u.AccountText))
+	b := e.stageAssetEntry(record.AssetBalance, e.idOf(catalog.AccountID, u.Account, u.AccountText))
 	e.checkIDs(b.Account, 0)
 	total, locked := e.assetAmount("Total", Decimal(u.Total), u.WideTotal), e.assetAmount("Locked", Decimal(u.Locked), u.WideLocked)
 	b.Amount, b.AmountHigh, b.Decimals = total.low, total.high, total.decimals
@@ -283,6 +308,9 @@ func (e *Encoder) finishAssetEntry(event int, asset, accountText, data string) {
 
 // nameAsset sets the asset of the AssetEntry that was staged last, which has its amounts. It may move the staged records.
 func (e *Encoder) nameAsset(event int, topic record.Topic, field, name string) {
+	if name == record.NoCurrency && e.money.is(name) && !e.repeats {
+		e.refuse("%s %s stands for no asset in a cluster without a currency: leave it out, or choose another name", field, record.NoCurrency)
+	}
 	symbol, isName := record.AssetSymbol(name)
 	b := e.slots[len(e.staged)-1].AssetEntry()
 	b.Asset = symbol
@@ -298,6 +326,9 @@ func (e *Encoder) nameAsset(event int, topic record.Topic, field, name string) {
 
 // assetAmount keeps an amount's decimals, as far as they fit.
 func (e *Encoder) assetAmount(field string, amount Decimal, wide string) assetUnits {
+	if wide == "" && !isStated(amount) {
+		return assetUnits{decimals: record.UnstatedDecimals}
+	}
 	d := amount.Plain()
 	if wide == "" && d.Scale <= record.AssetDecimalsMax {
 		return assetUnits{low: d.Units, decimals: d.Scale}

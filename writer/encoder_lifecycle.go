@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/catalog"
 )
 
 // Adjustment stages a change of an account's money.
@@ -22,8 +23,8 @@ func (e Stager[D]) Adjustment(a *Adjustment[D]) {
 		e.refuseUnlisted(a.Instrument)
 	}
 	event := len(e.staged)
-	b := e.stageAssetEntry(record.AssetAdjustment, idOf(a.Account, a.AccountText))
-	b.Reference = idOf(a.Reference, a.ReferenceText)
+	b := e.stageAssetEntry(record.AssetAdjustment, e.idOf(catalog.AccountID, a.Account, a.AccountText))
+	b.Reference = e.idOf(catalog.ReferenceID, a.Reference, a.ReferenceText)
 	e.checkIDs(b.Account, b.Reference)
 	amount := e.assetAmount("Amount", Decimal(a.Amount), a.WideAmount)
 	b.Amount, b.AmountHigh, b.Decimals = amount.low, amount.high, amount.decimals
@@ -65,6 +66,10 @@ func (e Stager[D]) TradingState(s *TradingState) {
 	if s.PhaseEnds < 0 {
 		e.refuse("PhaseEnds %d: use Unix nanoseconds, or 0 for no end", s.PhaseEnds)
 	}
+	if s.IsContinuous && s.Phase != record.Continuous {
+		e.refuse("Phase %s is also said to be continuous", s.Phase)
+	}
+	e.packer.AddMarks(record.LacksPhase.If(s.Phase == record.Continuous && !s.IsContinuous))
 	if s.Data != "" {
 		e.packer.Tag() // an exporter of v0.7 would leave the data out of the event's row
 	}

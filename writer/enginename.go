@@ -75,13 +75,21 @@ func (o *Options) CheckEngine(ctx context.Context, c *client.Client) error {
 // askEngineName runs before anybody is fenced. It keeps the answer, because a state file that v0.5 wrote lacks the name.
 func (w *Writer) askEngineName(ctx context.Context, c *client.Client, o *Options) (err error) {
 	w.engineName.Name, err = o.engineName().ask(ctx, c)
-	return err
+	return cmp.Or(err, o.checkNamed(w.engineName.Name))
+}
+
+// checkNamed refuses a writer without a name for the cluster of a named engine.
+func (o *Options) checkNamed(stored string) error {
+	if o.Engine != "" || !o.IsInEngine || stored == "" {
+		return nil
+	}
+	return fmt.Errorf("%w: it has the records of %q, and this writer has no name: if it is that engine, set the option Engine to %[2]q", ErrOtherEngine, stored)
 }
 
 // takeEngineName checks the name again, since the last run may have left it only in the outbox, and stores a new one.
 func (w *Writer) takeEngineName(o *Options) error {
 	stored := cmp.Or(w.accounts.stated.Engine, w.engineName.Name)
-	if err := o.engineName().mayFollow(stored); err != nil {
+	if err := cmp.Or(o.engineName().mayFollow(stored), o.checkNamed(stored)); err != nil {
 		return err
 	}
 	w.engineName = engineName{cmp.Or(o.Engine, stored), o.FormerEngine}
@@ -121,12 +129,15 @@ func (w *Writer) Engine() string {
 	return w.engineName.Name
 }
 
-// Claim gives a cluster without a name to an engine. It fails if the cluster belongs to another one.
+// Claim gives a cluster without a name to an engine. It fails if the cluster belongs to another one, or has a name and gets none.
 func (w *Writer) Claim(name string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if name == "" && engine.IsForImports(w.engineName.Name) {
 		return fmt.Errorf("%w: %q is for imported trades: give your engine a cluster of its own", ErrOtherEngine, w.engineName.Name)
+	}
+	if name == "" && w.engineName.Name != "" {
+		return fmt.Errorf("%w: it has the records of %q, and the request names no engine: if it is from that one, set the field engine to %[2]q", ErrOtherEngine, w.engineName.Name)
 	}
 	if name == "" {
 		return nil

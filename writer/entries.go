@@ -59,6 +59,9 @@ type Trade[D Number] struct {
 	Data             string
 	Fields           record.OwnFields
 	Quantity         D
+
+	NoTaker          bool
+	TakerSideUnknown bool
 }
 
 // Order is a countinghouse.Order or Triggered.
@@ -165,6 +168,8 @@ type TradingState struct {
 
 	Data   string
 	Fields record.OwnFields
+
+	IsContinuous bool
 }
 
 // Other is a countinghouse.Other.
@@ -195,6 +200,9 @@ type AccountUpdate[D Number] struct {
 	AccountText string
 	Data        string
 	Fields      record.OwnFields
+
+	LongIsZero  bool
+	ShortIsZero bool
 }
 
 // Transfer is a countinghouse.Deposit or Withdrawal.
@@ -230,6 +238,7 @@ type Account struct {
 	ID          uint64
 	Participant string
 	Fields      record.OwnFields
+	IDText      string
 }
 
 // Adjustment is a countinghouse.Adjustment.

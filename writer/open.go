@@ -57,6 +57,8 @@ type Options struct {
 
 	// IsOfUp is set by the command up, which alone may write to its directory while it runs.
 	IsOfUp bool
+	// IsInEngine is set for an engine's own writer, which must have the cluster's name. A sidecar asks each request for that.
+	IsInEngine bool
 
 	turn *turn // nil for a lone writer
 }
@@ -143,7 +145,7 @@ func (w *Writer) openRecorder(ctx context.Context, o *Options) (lakehead.Head, e
 }
 
 func (o *Options) money() (money, error) {
-	return moneyOf(cmp.Or(o.Currency, o.DefaultCurrency, "USD"), cmp.Or(o.MinorUnit, o.DefaultMinorUnit, Decimal{Units: 1, Scale: 2}))
+	return moneyOf(cmp.Or(o.Currency, o.DefaultCurrency, record.NoCurrency), cmp.Or(o.MinorUnit, o.DefaultMinorUnit, Decimal{Units: 1, Scale: 2}))
 }
 
 // prepare returns the recorder's configuration, and the lake's head if that is known.
@@ -218,6 +220,9 @@ func (o *Options) exchangeConfig(shards string) (recorder.Config, error) {
 // adoptMoney takes the cluster's currency, unless the options name another.
 func (w *Writer) adoptMoney(o *Options, first *record.AccountOpened) error {
 	stored := money{first.Currency, first.Decimals}
+	if stored.is(record.NoCurrency) && !w.money.is(record.NoCurrency) && o.Currency != "" {
+		return fmt.Errorf("%w: the cluster was begun without a currency, which cannot change: leave it out, and name the asset in each event", ErrConflict)
+	}
 	if o.Currency != "" && stored.currency != w.money.currency || o.MinorUnit != (Decimal{}) && stored.decimals != w.money.decimals {
 		return fmt.Errorf("%w: the cluster counts money in %s, which cannot change", ErrConflict, stored)
 	}

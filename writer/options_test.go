@@ -3,6 +3,7 @@
 package writer_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,13 +36,15 @@ func TestAClusterKeepsItsEngine(t *testing.T) {
 	longest := strings.Repeat("x", 128)
 	var numbers []uint64
 	for _, c := range []struct{ name, former, want string }{
-		{"spot", "", "spot"}, {"", "", "spot"}, {longest, "spot", longest}, {longest, "spot", longest},
+		{"spot", "", "spot"}, {"spot", "", "spot"}, {longest, "spot", longest}, {longest, "spot", longest},
 	} {
 		o.Engine, o.FormerEngine = c.name, c.former
 		w := openWriter(t, o)
 		refuses(t.TempDir(), "futures", "options", c.want)
+		refuses(t.TempDir(), "", "", c.want)
+		wantError(t, writer.Inside(w).Claim(""), ErrOtherEngine, c.want)
 		wantError(t, writer.Inside(w).Claim("futures"), ErrOtherEngine, c.want)
-		noError(t, errors.Join(writer.Inside(w).Claim(""), writer.Inside(w).Claim(c.want), writer.Inside(w).Claim(c.former)))
+		noError(t, errors.Join(writer.Inside(w).Claim(c.want), writer.Inside(w).Claim(cmp.Or(c.former, c.want))))
 		numbers = append(numbers, w.Sequence()+1)
 		publishTrades(t, w, numbers...)
 		wantTrades(t, w, numbers...) // it was not fenced

@@ -6,16 +6,19 @@ import (
 	"fmt"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/recorder/catalog"
 	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
 // accountsMax bounds the accounts that have an owner. A writer keeps them in memory.
 const accountsMax = 1 << 24
 
-// owners has the participant of each opened account.
+// owners has the participant of each opened account, and the value of each catalog.Label.
 type owners struct {
 	of   map[uint64]record.Symbol
 	list []engine.Owner // the same, oldest first; committed elements never change, so a noted state shares them
+
+	labels labelCounts
 }
 
 // add keeps an account's first owner, and returns it.
@@ -24,7 +27,15 @@ func (o *owners) add(owner engine.Owner) record.Symbol {
 		return first
 	}
 	o.of[owner.Account], o.list = owner.Participant, append(o.list, owner)
+	o.count(owner, 1)
 	return owner.Participant
+}
+
+func (o *owners) count(owner engine.Owner, change int) {
+	kind, isLabel := catalog.LabelKind(owner.Participant)
+	if isLabel && int(kind) < len(o.labels) {
+		o.labels[kind] += change
+	}
 }
 
 // admit adds the owners of a transaction, up to the first that it refuses.
@@ -48,6 +59,7 @@ func (o *owners) admit(staged []record.Record) error {
 func (o *owners) truncate(n int) {
 	for _, owner := range o.list[n:] {
 		delete(o.of, owner.Account)
+		o.count(owner, -1)
 	}
 	o.list = o.list[:n]
 }

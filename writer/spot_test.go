@@ -78,7 +78,7 @@ func entryOf(e Event) Entry {
 func everyField(instrument string, price Decimal) []Entry {
 	long, data, cents := strings.Repeat("é", TextBytesMax/2), strings.Repeat("\x00\xff", DataBytesMax/2), dec("0.00")
 	trade := Trade{
-		Instrument: instrument, ID: TextID(uuid), IDText: uuid, Price: price, Volume: 999_999_999_999_999_999, MakerOffset: record.Net, TakerOffset: record.Net,
+		Instrument: instrument, ID: TextID(uuid), IDText: uuid, Price: price, Volume: 999_999_999_999_999_999, NoTaker: true, MakerOffset: record.Net, TakerOffset: record.Net,
 		MakerOrderID: 1, MakerOrderText: long, MakerAccount: 2, MakerAccountText: "b", MakerFee: dec("-0.000000000000000001"), MakerFeeAsset: "BNB",
 		TakerOrderID: 3, TakerOrderText: "k", TakerAccount: 4, TakerAccountText: "c", TakerFee: dec("1.50"), TakerFeeAsset: "ETH", Data: data,
 	}
@@ -159,9 +159,11 @@ func TestTheFeedCountsFromAMarkFarBack(t *testing.T) {
 
 func TestTheFeedNamesNoWrongCurrency(t *testing.T) {
 	t.Parallel()
-	w := openWriter(t, writerOptions(t, ""))
+	o := writerOptions(t, "")
+	o.Currency = "USD"
+	w := openWriter(t, o)
 	for i, c := range []struct{ name, quote, want string }{
-		{"XYZ", "", "USD "}, {"BTC/USD", "", "USD "}, {"ETH/BTC", "", " USD"}, {"ETH/BTC", "BTC", "BTC USD"},
+		{"ETHBTC", "", " USD"}, {"BTC/USD", "USD", "USD USD"}, {"ETH/BTC", "", " USD"}, {"ETH/BTC", "BTC", "BTC USD"},
 	} {
 		noError(t, w.ListPairs(t.Context(), Pair{Instrument: c.name, Tick: dec("0.05"), Quote: c.quote}))
 		trade, after := tradeOf(1), strconv.FormatUint(w.Stats().Published, 10)
@@ -184,7 +186,7 @@ func TestTextsStandInForNumbers(t *testing.T) {
 	))
 	events := followed(t, w, FollowOptions{Accounts: []uint64{TextID("desk")}})[0].Events
 	if len(events) != 3 || events[0].Order.ID != TextID(uuid) || events[1].Trade.MakerOrderID != TextID(uuid) || events[1].Trade.TakerOrderID != 7 ||
-		events[2].Deposit.Reference != TextID("r") || events[2].Deposit.Asset != "USD" {
+		events[2].Deposit.Reference != TextID("r") || events[2].Deposit.Asset != "" {
 		text, _ := json.Marshal(events)
 		t.Fatalf("%s", text)
 	}

@@ -63,7 +63,6 @@ type Writer struct {
 	refused  uint64
 	now      func() int64
 	err      error // why stopped is closed
-	owners   owners
 	endings  endings
 	answered atomic.Uint64 // see NoteAnswer; written with mu held
 
@@ -89,7 +88,7 @@ type Writer struct {
 
 // Publish stores a new transaction, or compares a repeated one.
 func (w *Writer) Publish(sequence uint64, entries Entries) error {
-	return w.publish(sequence, 0, entries)
+	return w.publish(sequence, 0, entries, false)
 }
 
 // PublishAt is Publish with the engine's own time for the transaction, instead of the present.
@@ -97,11 +96,11 @@ func (w *Writer) PublishAt(sequence uint64, at time.Time, entries Entries) error
 	if err := checkTime(at); err != nil {
 		return fmt.Errorf("countinghouse: sequence %d: %w", sequence, err)
 	}
-	return w.publish(sequence, at.UnixNano(), entries)
+	return w.publish(sequence, at.UnixNano(), entries, false)
 }
 
-// publish takes a time in Unix nanoseconds, 0 for the present.
-func (w *Writer) publish(sequence uint64, at int64, entries Entries) error {
+// publish takes a time in Unix nanoseconds, 0 for the present. isSettled says that settle has passed its doubts.
+func (w *Writer) publish(sequence uint64, at int64, entries Entries, isSettled bool) error {
 	w.mu.Lock()
 	stamp, err := w.prepare(sequence, at, entries)
 	if err == nil && len(w.unlisted) > 0 && !w.repeats {
@@ -111,7 +110,15 @@ func (w *Writer) publish(sequence uint64, at int64, entries Entries) error {
 		if err := w.listForEvents(unlisted); err != nil {
 			return fmt.Errorf("countinghouse: sequence %d: %w", sequence, err)
 		}
-		return w.publish(sequence, at, entries) // now each is listed or delisted
+		return w.publish(sequence, at, entries, isSettled) // now each is listed or delisted
+	}
+	if doubts := w.labelling.doubts; err == nil && len(doubts) > 0 && !isSettled {
+		w.discard()
+		w.mu.Unlock()
+		if err := w.settle(doubts); err != nil {
+			return fmt.Errorf("countinghouse: sequence %d: %w", sequence, err)
+		}
+		return w.publish(sequence, at, entries, true)
 	}
 	if err == nil && sequence <= w.sequence {
 		again := w.takeRepeated()
@@ -147,6 +154,9 @@ func (w *Writer) prepare(sequence uint64, at int64, entries Entries) (int64, err
 		w.begin(w.outbox.Upcoming(), entries.Len)
 		w.repeats, w.imports = sequence <= w.sequence, engine.IsForImports(w.engineName.Name)
 		err = entries.Stage(&w.Encoder)
+		if err == nil {
+			err = w.stageLabels()
+		}
 		if err != nil {
 			w.discard()
 		}

@@ -314,7 +314,7 @@ func TestOneWriterAtATime(t *testing.T) {
 	wantError(t, err, ErrOccupied, "Displace")
 	o.Displace, o.Currency = true, "EUR"
 	_, err = OpenWriter(t.Context(), o)
-	wantError(t, err, ErrConflict, "0.01 USD")
+	wantError(t, err, ErrConflict, "without a currency")
 	publishTrades(t, first, 1)
 	wantTrades(t, first, 1)
 

@@ -206,7 +206,7 @@ engine:
   # Instruments to list at the start, each as NAME=TICK or NAME=TICK:BASE:QUOTE:LOT. The engine can list more.
   instruments: []
   # Currency of the amounts that name no asset, and its smallest amount in quotes. The first start fixes both.
-  # USD and "0.01" when empty.
+  # No currency and "0.01" when empty.
   currency: ""
   minorUnit: ""
   # Bound of the records that wait for storage. The writer takes at most 90 % of the volume that it starts with.

@@ -41,7 +41,7 @@ def by_hand(address: str, numbers: range) -> None:
             }
             for n in numbers[start : start + BATCH]
         ]
-        body = json.dumps({"transactions": transactions, "durable": start + BATCH >= len(numbers)}).encode()
+        body = json.dumps({"engine": "example", "transactions": transactions, "durable": start + BATCH >= len(numbers)}).encode()
         connection.request("POST", "/v1/publish", body, {"Content-Type": "application/json"})
         response = connection.getresponse()
         answer = response.read()
@@ -51,7 +51,7 @@ def by_hand(address: str, numbers: range) -> None:
 
 
 def by_writer(address: str, numbers: range) -> None:
-    with ch.Writer(address) as w:
+    with ch.Writer(address, engine="example") as w:
         for n in numbers:
             w.publish(
                 n, ch.Trade("BTC-USD", id=f"t-{n}", price="64000.5", quantity="0.25", taker_side="buy", fields={"tier": "vip"})

@@ -73,7 +73,7 @@ func TestASidecarsStandbyWaitsForNoUnansweredTransaction(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	const listing = `{"after":%d,"listings":[{"instrument":"ABC","tick":"%s"}]}`
+	const listing = `{"engine":"spot","after":%d,"listings":[{"instrument":"ABC","tick":"%s"}]}`
 	s.expect("POST", s.http[standby]+"/v1/list", fmt.Sprintf(listing, s.sequence+10, "0.1"), http.StatusBadRequest, "publish from there first")
 	s.publish(standby)
 	s.expect("POST", s.http[standby]+"/v1/list", fmt.Sprintf(listing, s.sequence-10, "0.1"), http.StatusBadRequest, "would undo")

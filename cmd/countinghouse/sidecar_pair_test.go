@@ -110,7 +110,7 @@ func (s *sidecars) roles() (active, standby int) {
 
 func tradeAfter(last uint64, durable bool) *sidecarpb.PublishRequest {
 	trade := &sidecarpb.Trade{TradeId: last + 10, Price: "1.25", Volume: 1, TakerSide: sidecarpb.Side_SIDE_BUY}
-	return &sidecarpb.PublishRequest{After: &last, Durable: durable, Transactions: []*sidecarpb.Transaction{
+	return &sidecarpb.PublishRequest{Engine: "spot", After: &last, Durable: durable, Transactions: []*sidecarpb.Transaction{
 		{Sequence: last + 10, Events: []*sidecarpb.Event{{Instrument: "ABC", Body: &sidecarpb.Event_Trade{Trade: trade}}}},
 	}}
 }
@@ -156,7 +156,7 @@ func (s *sidecars) expect(method, url, body string, code int, text string) {
 // expire publishes the last trade of ABC.
 func (s *sidecars) expire(i int) {
 	s.t.Helper()
-	const request = `{"after":%d,"durable":true,"transactions":[{"sequence":%d,"events":[
+	const request = `{"engine":"spot","after":%d,"durable":true,"transactions":[{"sequence":%d,"events":[
 		{"instrument":"ABC","trade":{"tradeId":%[2]d,"price":"1.253","quantity":0.5},"fields":{"last":true}},
 		{"instrument":"ABC","settlement":{"day":20261218,"price":1.253}},
 		{"instrument":"ABC","adjustment":{"accountText":"alice","amount":"-1E-8","reason":"funding"}},
@@ -169,7 +169,7 @@ func (s *sidecars) expire(i int) {
 func (s *sidecars) listAgain(i int) {
 	s.t.Helper()
 	s.send(i, tradeAfter(s.sequence, true), codes.InvalidArgument)
-	s.expect("POST", s.http[i]+"/v1/list", `{"listings":[{"instrument":"ABC","tick":"0.01"}]}`, http.StatusOK, "")
+	s.expect("POST", s.http[i]+"/v1/list", `{"engine":"spot","listings":[{"instrument":"ABC","tick":"0.01"}]}`, http.StatusOK, "")
 }
 
 func (s *sidecars) expectEachTradeOnce() {

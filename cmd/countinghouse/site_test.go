@@ -147,7 +147,7 @@ func TestAnotherEnginesRecordsSwitchSites(t *testing.T) {
 	for sequence := uint64(1); sequence <= 3; sequence++ {
 		here, there := (sequence+1)%2, sequence%2
 		request := new(sidecarpb.PublishRequest)
-		if err := protojson.Unmarshal(fmt.Appendf(nil, `{"transactions": [{"sequence": %d, "events": [{"instrument": "ABC", "trade":
+		if err := protojson.Unmarshal(fmt.Appendf(nil, `{"engine": "spot", "transactions": [{"sequence": %d, "events": [{"instrument": "ABC", "trade":
 			{"trade_id": %[1]d, "price": "1.25", "volume": 1, "taker_side": "SIDE_BUY"}},
 			{"instrument": "ABC", "order": {"order_id": %[1]d, "side": "SIDE_BUY", "quantity": "0.5"}, "fields": {"source": "web"}},
 			{"other": {"kind": "recall-request"}}]}]}`, sequence), request); err != nil {

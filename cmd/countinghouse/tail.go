@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/countinghouse/countinghouse/exchange/inquiry"
 	"github.com/countinghouse/countinghouse/feed"
@@ -197,10 +196,7 @@ func printTransaction(out io.Writer, tx *feedpb.Transaction, format output.Forma
 		return nil
 	}
 	if format == output.JSON {
-		text, err := feed.JSON(protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true}, tx)
-		if err == nil {
-			_, err = fmt.Fprintln(out, output.Visible(string(text)))
-		}
+		_, err := fmt.Fprintln(out, output.Visible(string(feed.JSON(tx))))
 		return err
 	}
 	const line = "%s%10d  %-30s  %-10s %-14s%s\n"

@@ -22,7 +22,8 @@ for (;; await pause(100)) {
     })
     let trades = []
     for await (const { position, events, more } of stream) {
-      for (const { instrument, trade, bust } of events) {
+      for (const { instrument, trade, bust, undoesNothing } of events) {
+        if (undoesNothing) continue
         trades.push(bust ? { id: bust.tradeId, instrument, price: bust.price, busted: true } : { id: trade.tradeId, instrument, price: trade.price })
       }
       if (more) continue

@@ -305,6 +305,10 @@ func (d *Decoder) Event(r wire.Reader, m *feedpb.Event) error {
 			m.Fields = r.Entry(&d.Texts, m.Fields, d.KeysMax, "fields")
 		case 28<<3 | wire.Varint:
 			m.AsSent = r.Value != 0
+		case 29<<3 | wire.Varint:
+			m.Undoes = uint64(r.Value)
+		case 30<<3 | wire.Varint:
+			m.UndoesNothing = r.Value != 0
 		default:
 			d.Unknown = r.KeepUnknown(m)
 		}
@@ -358,6 +362,10 @@ func (d *Decoder) Trade(r wire.Reader, m *feedpb.Trade) error {
 			m.MakerAccountText = r.Text(&d.Texts, "maker_account_text")
 		case 21<<3 | wire.Delimited:
 			m.TakerAccountText = r.Text(&d.Texts, "taker_account_text")
+		case 22<<3 | wire.Varint:
+			m.NoTaker = r.Value != 0
+		case 23<<3 | wire.Varint:
+			m.TakerSideUnknown = r.Value != 0
 		default:
 			d.Unknown = r.KeepUnknown(m)
 		}
@@ -532,6 +540,12 @@ func (d *Decoder) AccountUpdate(r wire.Reader, m *feedpb.AccountUpdate) error {
 			r.Err = d.AssetBalance(r.Inner(), next)
 		case 12<<3 | wire.Delimited:
 			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 13<<3 | wire.Varint:
+			m.LacksLong = r.Value != 0
+		case 14<<3 | wire.Varint:
+			m.LacksShort = r.Value != 0
+		case 15<<3 | wire.Varint:
+			m.LacksToday = r.Value != 0
 		default:
 			d.Unknown = r.KeepUnknown(m)
 		}
@@ -566,6 +580,8 @@ func (d *Decoder) AccountOpened(r wire.Reader, m *feedpb.AccountOpened) error {
 			m.Participant = r.Text(&d.Texts, "participant")
 		case 3<<3 | wire.Delimited:
 			m.Currency = r.Text(&d.Texts, "currency")
+		case 4<<3 | wire.Delimited:
+			m.AccountText = r.Text(&d.Texts, "account_text")
 		default:
 			d.Unknown = r.KeepUnknown(m)
 		}
@@ -1100,6 +1116,12 @@ func AppendEvent(b []byte, m *feedpb.Event) []byte {
 	if m.AsSent {
 		b = wire.AppendVarint(b, 28, 1)
 	}
+	if m.Undoes != 0 {
+		b = wire.AppendVarint(b, 29, uint64(m.Undoes))
+	}
+	if m.UndoesNothing {
+		b = wire.AppendVarint(b, 30, 1)
+	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
@@ -1167,6 +1189,12 @@ func AppendTrade(b []byte, m *feedpb.Trade) []byte {
 	}
 	if len(m.TakerAccountText) > 0 {
 		b = wire.AppendText(b, 21, m.TakerAccountText)
+	}
+	if m.NoTaker {
+		b = wire.AppendVarint(b, 22, 1)
+	}
+	if m.TakerSideUnknown {
+		b = wire.AppendVarint(b, 23, 1)
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
@@ -1381,6 +1409,15 @@ func AppendAccountUpdate(b []byte, m *feedpb.AccountUpdate) []byte {
 	if len(m.AccountText) > 0 {
 		b = wire.AppendText(b, 12, m.AccountText)
 	}
+	if m.LacksLong {
+		b = wire.AppendVarint(b, 13, 1)
+	}
+	if m.LacksShort {
+		b = wire.AppendVarint(b, 14, 1)
+	}
+	if m.LacksToday {
+		b = wire.AppendVarint(b, 15, 1)
+	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
@@ -1408,6 +1445,9 @@ func AppendAccountOpened(b []byte, m *feedpb.AccountOpened) []byte {
 	}
 	if len(m.Currency) > 0 {
 		b = wire.AppendText(b, 3, m.Currency)
+	}
+	if len(m.AccountText) > 0 {
+		b = wire.AppendText(b, 4, m.AccountText)
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
@@ -1918,6 +1958,14 @@ func AppendEventJSON(b []byte, m *feedpb.Event) []byte {
 	b = append(wire.JSONMap(b, m.Fields), ',')
 	b = append(b, `"asSent":`...)
 	b = append(strconv.AppendBool(b, m.AsSent), ',')
+	if m.Undoes != 0 {
+		b = append(b, `"undoes":`...)
+		b = append(wire.JSONUint(b, m.Undoes), ',')
+	}
+	if m.UndoesNothing {
+		b = append(b, `"undoesNothing":`...)
+		b = append(strconv.AppendBool(b, m.UndoesNothing), ',')
+	}
 	return wire.JSONClose(b, '}')
 }
 
@@ -1928,8 +1976,10 @@ func AppendTradeJSON(b []byte, m *feedpb.Trade) []byte {
 	b = append(wire.JSONUint(b, m.TradeId), ',')
 	b = append(b, `"price":`...)
 	b = append(wire.JSONText(b, m.Price), ',')
-	b = append(b, `"volume":`...)
-	b = append(wire.JSONInt(b, m.Volume), ',')
+	if m.Volume != 0 {
+		b = append(b, `"volume":`...)
+		b = append(wire.JSONInt(b, m.Volume), ',')
+	}
 	b = append(b, `"takerSide":`...)
 	b = append(wire.JSONEnum(b, int32(m.TakerSide), feedpb.Side_name), ',')
 	b = append(b, `"makerOrderId":`...)
@@ -1966,6 +2016,14 @@ func AppendTradeJSON(b []byte, m *feedpb.Trade) []byte {
 	b = append(wire.JSONText(b, m.MakerAccountText), ',')
 	b = append(b, `"takerAccountText":`...)
 	b = append(wire.JSONText(b, m.TakerAccountText), ',')
+	if m.NoTaker {
+		b = append(b, `"noTaker":`...)
+		b = append(strconv.AppendBool(b, m.NoTaker), ',')
+	}
+	if m.TakerSideUnknown {
+		b = append(b, `"takerSideUnknown":`...)
+		b = append(strconv.AppendBool(b, m.TakerSideUnknown), ',')
+	}
 	return wire.JSONClose(b, '}')
 }
 
@@ -1986,8 +2044,10 @@ func AppendOrderJSON(b []byte, m *feedpb.Order) []byte {
 	b = append(wire.JSONEnum(b, int32(m.Offset), feedpb.Offset_name), ',')
 	b = append(b, `"price":`...)
 	b = append(wire.JSONText(b, m.Price), ',')
-	b = append(b, `"volume":`...)
-	b = append(wire.JSONInt(b, m.Volume), ',')
+	if m.Volume != 0 {
+		b = append(b, `"volume":`...)
+		b = append(wire.JSONInt(b, m.Volume), ',')
+	}
 	b = append(b, `"kind":`...)
 	b = append(wire.JSONEnum(b, int32(m.Kind), feedpb.Kind_name), ',')
 	b = append(b, `"timeInForce":`...)
@@ -1998,8 +2058,10 @@ func AppendOrderJSON(b []byte, m *feedpb.Order) []byte {
 	b = append(wire.JSONText(b, m.TriggerPrice), ',')
 	b = append(b, `"validUntil":`...)
 	b = append(strconv.AppendUint(b, uint64(m.ValidUntil), 10), ',')
-	b = append(b, `"display":`...)
-	b = append(wire.JSONInt(b, m.Display), ',')
+	if m.Display != 0 || m.FrozenMargin != "" {
+		b = append(b, `"display":`...)
+		b = append(wire.JSONInt(b, m.Display), ',')
+	}
 	b = append(b, `"frozenMargin":`...)
 	b = append(wire.JSONText(b, m.FrozenMargin), ',')
 	b = append(b, `"frozenFee":`...)
@@ -2034,12 +2096,16 @@ func AppendAmendJSON(b []byte, m *feedpb.Amend) []byte {
 	b = append(wire.JSONEnum(b, int32(m.Offset), feedpb.Offset_name), ',')
 	b = append(b, `"price":`...)
 	b = append(wire.JSONText(b, m.Price), ',')
-	b = append(b, `"volume":`...)
-	b = append(wire.JSONInt(b, m.Volume), ',')
+	if m.Volume != 0 {
+		b = append(b, `"volume":`...)
+		b = append(wire.JSONInt(b, m.Volume), ',')
+	}
 	b = append(b, `"oldPrice":`...)
 	b = append(wire.JSONText(b, m.OldPrice), ',')
-	b = append(b, `"oldVolume":`...)
-	b = append(wire.JSONInt(b, m.OldVolume), ',')
+	if m.OldVolume != 0 {
+		b = append(b, `"oldVolume":`...)
+		b = append(wire.JSONInt(b, m.OldVolume), ',')
+	}
 	b = append(b, `"keptPriority":`...)
 	b = append(strconv.AppendBool(b, m.KeptPriority), ',')
 	b = append(b, `"frozenMargin":`...)
@@ -2074,8 +2140,10 @@ func AppendCancelJSON(b []byte, m *feedpb.Cancel) []byte {
 	b = append(wire.JSONEnum(b, int32(m.Offset), feedpb.Offset_name), ',')
 	b = append(b, `"price":`...)
 	b = append(wire.JSONText(b, m.Price), ',')
-	b = append(b, `"volume":`...)
-	b = append(wire.JSONInt(b, m.Volume), ',')
+	if m.Volume != 0 {
+		b = append(b, `"volume":`...)
+		b = append(wire.JSONInt(b, m.Volume), ',')
+	}
 	b = append(b, `"reason":`...)
 	b = append(wire.JSONEnum(b, int32(m.Reason), feedpb.CancelReason_name), ',')
 	b = append(b, `"releasedMargin":`...)
@@ -2106,14 +2174,22 @@ func AppendAccountUpdateJSON(b []byte, m *feedpb.AccountUpdate) []byte {
 	b = append(wire.JSONText(b, m.Realised), ',')
 	b = append(b, `"fees":`...)
 	b = append(wire.JSONText(b, m.Fees), ',')
-	b = append(b, `"long":`...)
-	b = append(wire.JSONInt(b, m.Long), ',')
-	b = append(b, `"short":`...)
-	b = append(wire.JSONInt(b, m.Short), ',')
-	b = append(b, `"longToday":`...)
-	b = append(wire.JSONInt(b, m.LongToday), ',')
-	b = append(b, `"shortToday":`...)
-	b = append(wire.JSONInt(b, m.ShortToday), ',')
+	if m.Long != 0 || !m.LacksLong {
+		b = append(b, `"long":`...)
+		b = append(wire.JSONInt(b, m.Long), ',')
+	}
+	if m.Short != 0 || !m.LacksShort {
+		b = append(b, `"short":`...)
+		b = append(wire.JSONInt(b, m.Short), ',')
+	}
+	if m.LongToday != 0 || !m.LacksToday {
+		b = append(b, `"longToday":`...)
+		b = append(wire.JSONInt(b, m.LongToday), ',')
+	}
+	if m.ShortToday != 0 || !m.LacksToday {
+		b = append(b, `"shortToday":`...)
+		b = append(wire.JSONInt(b, m.ShortToday), ',')
+	}
 	b = append(b, `"assets":[`...)
 	for _, v := range m.Assets {
 		b = append(AppendAssetBalanceJSON(b, v), ',')
@@ -2121,6 +2197,18 @@ func AppendAccountUpdateJSON(b []byte, m *feedpb.AccountUpdate) []byte {
 	b = append(wire.JSONClose(b, ']'), ',')
 	b = append(b, `"accountText":`...)
 	b = append(wire.JSONText(b, m.AccountText), ',')
+	if m.LacksLong {
+		b = append(b, `"lacksLong":`...)
+		b = append(strconv.AppendBool(b, m.LacksLong), ',')
+	}
+	if m.LacksShort {
+		b = append(b, `"lacksShort":`...)
+		b = append(strconv.AppendBool(b, m.LacksShort), ',')
+	}
+	if m.LacksToday {
+		b = append(b, `"lacksToday":`...)
+		b = append(strconv.AppendBool(b, m.LacksToday), ',')
+	}
 	return wire.JSONClose(b, '}')
 }
 
@@ -2145,6 +2233,8 @@ func AppendAccountOpenedJSON(b []byte, m *feedpb.AccountOpened) []byte {
 	b = append(wire.JSONText(b, m.Participant), ',')
 	b = append(b, `"currency":`...)
 	b = append(wire.JSONText(b, m.Currency), ',')
+	b = append(b, `"accountText":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
 	return wire.JSONClose(b, '}')
 }
 
@@ -2161,8 +2251,10 @@ func AppendTransferJSON(b []byte, m *feedpb.Transfer) []byte {
 	b = append(wire.JSONText(b, m.Amount), ',')
 	b = append(b, `"balance":`...)
 	b = append(wire.JSONText(b, m.Balance), ',')
-	b = append(b, `"volume":`...)
-	b = append(wire.JSONInt(b, m.Volume), ',')
+	if m.Volume != 0 || m.Balance != "" {
+		b = append(b, `"volume":`...)
+		b = append(wire.JSONInt(b, m.Volume), ',')
+	}
 	b = append(b, `"accountText":`...)
 	b = append(wire.JSONText(b, m.AccountText), ',')
 	b = append(b, `"referenceText":`...)
@@ -2303,8 +2395,10 @@ func AppendRejectionJSON(b []byte, m *feedpb.Rejection) []byte {
 	b = append(wire.JSONEnum(b, int32(m.Offset), feedpb.Offset_name), ',')
 	b = append(b, `"price":`...)
 	b = append(wire.JSONText(b, m.Price), ',')
-	b = append(b, `"volume":`...)
-	b = append(wire.JSONInt(b, m.Volume), ',')
+	if m.Volume != 0 {
+		b = append(b, `"volume":`...)
+		b = append(wire.JSONInt(b, m.Volume), ',')
+	}
 	b = append(b, `"kind":`...)
 	b = append(wire.JSONEnum(b, int32(m.Kind), feedpb.Kind_name), ',')
 	b = append(b, `"timeInForce":`...)
@@ -2439,6 +2533,730 @@ func AppendAbsentJSON(b []byte, m *feedpb.Absent) []byte {
 
 // AppendAbsenceJSON adds m as JSON, with its default values.
 func AppendAbsenceJSON(b []byte, m *feedpb.Absence) []byte {
+	b = append(b, '{')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	b = append(b, `"reason":`...)
+	b = append(wire.JSONText(b, m.Reason), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendPageProtoJSON adds m as JSON, with its default values.
+func AppendPageProtoJSON(b []byte, m *feedpb.Page) []byte {
+	b = append(b, '{')
+	b = append(b, `"found":[`...)
+	for _, v := range m.Found {
+		b = append(AppendFoundProtoJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"next":`...)
+	b = append(wire.JSONText(b, m.Next), ',')
+	b = append(b, `"trimmed":[`...)
+	for _, v := range m.Trimmed {
+		b = append(AppendTrimmedProtoJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"omission":`...)
+	b = append(wire.JSONText(b, m.Omission), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendFoundProtoJSON adds m as JSON, with its default values.
+func AppendFoundProtoJSON(b []byte, m *feedpb.Found) []byte {
+	b = append(b, '{')
+	if v := m.GetEvent(); v != nil {
+		b = append(b, `"event":`...)
+		b = append(AppendEventProtoJSON(b, v), ',')
+	}
+	b = append(b, `"role":`...)
+	b = append(wire.JSONEnum(b, int32(m.Role), feedpb.Found_Role_name), ',')
+	b = append(b, `"side":`...)
+	b = append(wire.JSONEnum(b, int32(m.Side), feedpb.Side_name), ',')
+	if v := m.GetBust(); v != nil {
+		b = append(b, `"bust":`...)
+		b = append(AppendEventProtoJSON(b, v), ',')
+	}
+	b = append(b, `"bust_is_doubtful":`...)
+	b = append(strconv.AppendBool(b, m.BustIsDoubtful), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendEventProtoJSON adds m as JSON, with its default values.
+func AppendEventProtoJSON(b []byte, m *feedpb.Event) []byte {
+	b = append(b, '{')
+	b = append(b, `"type":`...)
+	b = append(wire.JSONText(b, m.Type), ',')
+	b = append(b, `"global_seq":`...)
+	b = append(wire.JSONUint(b, m.GlobalSeq), ',')
+	b = append(b, `"time":`...)
+	b = append(wire.JSONInt(b, m.Time), ',')
+	b = append(b, `"instrument":`...)
+	b = append(wire.JSONText(b, m.Instrument), ',')
+	b = append(b, `"seq":`...)
+	b = append(wire.JSONUint(b, m.Seq), ',')
+	if v := m.GetTrade(); v != nil {
+		b = append(b, `"trade":`...)
+		b = append(AppendTradeProtoJSON(b, v), ',')
+	}
+	if v := m.GetOrder(); v != nil {
+		b = append(b, `"order":`...)
+		b = append(AppendOrderProtoJSON(b, v), ',')
+	}
+	if v := m.GetTrigger(); v != nil {
+		b = append(b, `"trigger":`...)
+		b = append(AppendOrderProtoJSON(b, v), ',')
+	}
+	if v := m.GetAmend(); v != nil {
+		b = append(b, `"amend":`...)
+		b = append(AppendAmendProtoJSON(b, v), ',')
+	}
+	if v := m.GetCancel(); v != nil {
+		b = append(b, `"cancel":`...)
+		b = append(AppendCancelProtoJSON(b, v), ',')
+	}
+	if v := m.GetAccountUpdate(); v != nil {
+		b = append(b, `"account_update":`...)
+		b = append(AppendAccountUpdateProtoJSON(b, v), ',')
+	}
+	if v := m.GetAccountOpened(); v != nil {
+		b = append(b, `"account_opened":`...)
+		b = append(AppendAccountOpenedProtoJSON(b, v), ',')
+	}
+	if v := m.GetDeposit(); v != nil {
+		b = append(b, `"deposit":`...)
+		b = append(AppendTransferProtoJSON(b, v), ',')
+	}
+	if v := m.GetWithdrawal(); v != nil {
+		b = append(b, `"withdrawal":`...)
+		b = append(AppendTransferProtoJSON(b, v), ',')
+	}
+	if v := m.GetRestriction(); v != nil {
+		b = append(b, `"restriction":`...)
+		b = append(AppendRestrictionProtoJSON(b, v), ',')
+	}
+	if v := m.GetListing(); v != nil {
+		b = append(b, `"listing":`...)
+		b = append(AppendListingProtoJSON(b, v), ',')
+	}
+	if v := m.GetTradingState(); v != nil {
+		b = append(b, `"trading_state":`...)
+		b = append(AppendTradingStateProtoJSON(b, v), ',')
+	}
+	if v := m.GetSettlement(); v != nil {
+		b = append(b, `"settlement":`...)
+		b = append(AppendSettlementProtoJSON(b, v), ',')
+	}
+	if v := m.GetCountdown(); v != nil {
+		b = append(b, `"countdown":`...)
+		b = append(AppendCountdownProtoJSON(b, v), ',')
+	}
+	if v := m.GetBust(); v != nil {
+		b = append(b, `"bust":`...)
+		b = append(AppendTradeProtoJSON(b, v), ',')
+	}
+	if v := m.GetAdjustment(); v != nil {
+		b = append(b, `"adjustment":`...)
+		b = append(AppendAdjustmentProtoJSON(b, v), ',')
+	}
+	if v := m.GetRejection(); v != nil {
+		b = append(b, `"rejection":`...)
+		b = append(AppendRejectionProtoJSON(b, v), ',')
+	}
+	if v := m.GetAct(); v != nil {
+		b = append(b, `"act":`...)
+		b = append(AppendActProtoJSON(b, v), ',')
+	}
+	if v := m.GetBalance(); v != nil {
+		b = append(b, `"balance":`...)
+		b = append(AppendBalanceProtoJSON(b, v), ',')
+	}
+	if v := m.GetOther(); v != nil {
+		b = append(b, `"other":`...)
+		b = append(AppendOtherProtoJSON(b, v), ',')
+	}
+	b = append(b, `"data":`...)
+	b = append(wire.JSONBytes(b, m.Data), ',')
+	b = append(b, `"fields":`...)
+	b = append(wire.JSONMap(b, m.Fields), ',')
+	b = append(b, `"as_sent":`...)
+	b = append(strconv.AppendBool(b, m.AsSent), ',')
+	if m.Undoes != 0 {
+		b = append(b, `"undoes":`...)
+		b = append(wire.JSONUint(b, m.Undoes), ',')
+	}
+	if m.UndoesNothing {
+		b = append(b, `"undoes_nothing":`...)
+		b = append(strconv.AppendBool(b, m.UndoesNothing), ',')
+	}
+	return wire.JSONClose(b, '}')
+}
+
+// AppendTradeProtoJSON adds m as JSON, with its default values.
+func AppendTradeProtoJSON(b []byte, m *feedpb.Trade) []byte {
+	b = append(b, '{')
+	b = append(b, `"trade_id":`...)
+	b = append(wire.JSONUint(b, m.TradeId), ',')
+	b = append(b, `"price":`...)
+	b = append(wire.JSONText(b, m.Price), ',')
+	if m.Volume != 0 {
+		b = append(b, `"volume":`...)
+		b = append(wire.JSONInt(b, m.Volume), ',')
+	}
+	b = append(b, `"taker_side":`...)
+	b = append(wire.JSONEnum(b, int32(m.TakerSide), feedpb.Side_name), ',')
+	b = append(b, `"maker_order_id":`...)
+	b = append(wire.JSONUint(b, m.MakerOrderId), ',')
+	b = append(b, `"maker_account":`...)
+	b = append(wire.JSONUint(b, m.MakerAccount), ',')
+	b = append(b, `"maker_fee":`...)
+	b = append(wire.JSONText(b, m.MakerFee), ',')
+	b = append(b, `"maker_offset":`...)
+	b = append(wire.JSONEnum(b, int32(m.MakerOffset), feedpb.Offset_name), ',')
+	b = append(b, `"taker_order_id":`...)
+	b = append(wire.JSONUint(b, m.TakerOrderId), ',')
+	b = append(b, `"taker_account":`...)
+	b = append(wire.JSONUint(b, m.TakerAccount), ',')
+	b = append(b, `"taker_fee":`...)
+	b = append(wire.JSONText(b, m.TakerFee), ',')
+	b = append(b, `"taker_offset":`...)
+	b = append(wire.JSONEnum(b, int32(m.TakerOffset), feedpb.Offset_name), ',')
+	b = append(b, `"currency":`...)
+	b = append(wire.JSONText(b, m.Currency), ',')
+	b = append(b, `"quantity":`...)
+	b = append(wire.JSONText(b, m.Quantity), ',')
+	b = append(b, `"maker_fee_asset":`...)
+	b = append(wire.JSONText(b, m.MakerFeeAsset), ',')
+	b = append(b, `"taker_fee_asset":`...)
+	b = append(wire.JSONText(b, m.TakerFeeAsset), ',')
+	b = append(b, `"trade_text":`...)
+	b = append(wire.JSONText(b, m.TradeText), ',')
+	b = append(b, `"maker_order_text":`...)
+	b = append(wire.JSONText(b, m.MakerOrderText), ',')
+	b = append(b, `"taker_order_text":`...)
+	b = append(wire.JSONText(b, m.TakerOrderText), ',')
+	b = append(b, `"maker_account_text":`...)
+	b = append(wire.JSONText(b, m.MakerAccountText), ',')
+	b = append(b, `"taker_account_text":`...)
+	b = append(wire.JSONText(b, m.TakerAccountText), ',')
+	if m.NoTaker {
+		b = append(b, `"no_taker":`...)
+		b = append(strconv.AppendBool(b, m.NoTaker), ',')
+	}
+	if m.TakerSideUnknown {
+		b = append(b, `"taker_side_unknown":`...)
+		b = append(strconv.AppendBool(b, m.TakerSideUnknown), ',')
+	}
+	return wire.JSONClose(b, '}')
+}
+
+// AppendOrderProtoJSON adds m as JSON, with its default values.
+func AppendOrderProtoJSON(b []byte, m *feedpb.Order) []byte {
+	b = append(b, '{')
+	b = append(b, `"order_id":`...)
+	b = append(wire.JSONUint(b, m.OrderId), ',')
+	b = append(b, `"client_order_id":`...)
+	b = append(wire.JSONUint(b, m.ClientOrderId), ',')
+	b = append(b, `"client_order_text":`...)
+	b = append(wire.JSONText(b, m.ClientOrderText), ',')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONUint(b, m.Account), ',')
+	b = append(b, `"side":`...)
+	b = append(wire.JSONEnum(b, int32(m.Side), feedpb.Side_name), ',')
+	b = append(b, `"offset":`...)
+	b = append(wire.JSONEnum(b, int32(m.Offset), feedpb.Offset_name), ',')
+	b = append(b, `"price":`...)
+	b = append(wire.JSONText(b, m.Price), ',')
+	if m.Volume != 0 {
+		b = append(b, `"volume":`...)
+		b = append(wire.JSONInt(b, m.Volume), ',')
+	}
+	b = append(b, `"kind":`...)
+	b = append(wire.JSONEnum(b, int32(m.Kind), feedpb.Kind_name), ',')
+	b = append(b, `"time_in_force":`...)
+	b = append(wire.JSONEnum(b, int32(m.TimeInForce), feedpb.TimeInForce_name), ',')
+	b = append(b, `"trigger":`...)
+	b = append(wire.JSONEnum(b, int32(m.Trigger), feedpb.Trigger_name), ',')
+	b = append(b, `"trigger_price":`...)
+	b = append(wire.JSONText(b, m.TriggerPrice), ',')
+	b = append(b, `"valid_until":`...)
+	b = append(strconv.AppendUint(b, uint64(m.ValidUntil), 10), ',')
+	if m.Display != 0 || m.FrozenMargin != "" {
+		b = append(b, `"display":`...)
+		b = append(wire.JSONInt(b, m.Display), ',')
+	}
+	b = append(b, `"frozen_margin":`...)
+	b = append(wire.JSONText(b, m.FrozenMargin), ',')
+	b = append(b, `"frozen_fee":`...)
+	b = append(wire.JSONText(b, m.FrozenFee), ',')
+	b = append(b, `"forced":`...)
+	b = append(strconv.AppendBool(b, m.Forced), ',')
+	b = append(b, `"order_text":`...)
+	b = append(wire.JSONText(b, m.OrderText), ',')
+	b = append(b, `"account_text":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"quantity":`...)
+	b = append(wire.JSONText(b, m.Quantity), ',')
+	b = append(b, `"display_quantity":`...)
+	b = append(wire.JSONText(b, m.DisplayQuantity), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendAmendProtoJSON adds m as JSON, with its default values.
+func AppendAmendProtoJSON(b []byte, m *feedpb.Amend) []byte {
+	b = append(b, '{')
+	b = append(b, `"order_id":`...)
+	b = append(wire.JSONUint(b, m.OrderId), ',')
+	b = append(b, `"client_order_id":`...)
+	b = append(wire.JSONUint(b, m.ClientOrderId), ',')
+	b = append(b, `"client_order_text":`...)
+	b = append(wire.JSONText(b, m.ClientOrderText), ',')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONUint(b, m.Account), ',')
+	b = append(b, `"side":`...)
+	b = append(wire.JSONEnum(b, int32(m.Side), feedpb.Side_name), ',')
+	b = append(b, `"offset":`...)
+	b = append(wire.JSONEnum(b, int32(m.Offset), feedpb.Offset_name), ',')
+	b = append(b, `"price":`...)
+	b = append(wire.JSONText(b, m.Price), ',')
+	if m.Volume != 0 {
+		b = append(b, `"volume":`...)
+		b = append(wire.JSONInt(b, m.Volume), ',')
+	}
+	b = append(b, `"old_price":`...)
+	b = append(wire.JSONText(b, m.OldPrice), ',')
+	if m.OldVolume != 0 {
+		b = append(b, `"old_volume":`...)
+		b = append(wire.JSONInt(b, m.OldVolume), ',')
+	}
+	b = append(b, `"kept_priority":`...)
+	b = append(strconv.AppendBool(b, m.KeptPriority), ',')
+	b = append(b, `"frozen_margin":`...)
+	b = append(wire.JSONText(b, m.FrozenMargin), ',')
+	b = append(b, `"frozen_fee":`...)
+	b = append(wire.JSONText(b, m.FrozenFee), ',')
+	b = append(b, `"order_text":`...)
+	b = append(wire.JSONText(b, m.OrderText), ',')
+	b = append(b, `"account_text":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"quantity":`...)
+	b = append(wire.JSONText(b, m.Quantity), ',')
+	b = append(b, `"old_quantity":`...)
+	b = append(wire.JSONText(b, m.OldQuantity), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendCancelProtoJSON adds m as JSON, with its default values.
+func AppendCancelProtoJSON(b []byte, m *feedpb.Cancel) []byte {
+	b = append(b, '{')
+	b = append(b, `"order_id":`...)
+	b = append(wire.JSONUint(b, m.OrderId), ',')
+	b = append(b, `"client_order_id":`...)
+	b = append(wire.JSONUint(b, m.ClientOrderId), ',')
+	b = append(b, `"client_order_text":`...)
+	b = append(wire.JSONText(b, m.ClientOrderText), ',')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONUint(b, m.Account), ',')
+	b = append(b, `"side":`...)
+	b = append(wire.JSONEnum(b, int32(m.Side), feedpb.Side_name), ',')
+	b = append(b, `"offset":`...)
+	b = append(wire.JSONEnum(b, int32(m.Offset), feedpb.Offset_name), ',')
+	b = append(b, `"price":`...)
+	b = append(wire.JSONText(b, m.Price), ',')
+	if m.Volume != 0 {
+		b = append(b, `"volume":`...)
+		b = append(wire.JSONInt(b, m.Volume), ',')
+	}
+	b = append(b, `"reason":`...)
+	b = append(wire.JSONEnum(b, int32(m.Reason), feedpb.CancelReason_name), ',')
+	b = append(b, `"released_margin":`...)
+	b = append(wire.JSONText(b, m.ReleasedMargin), ',')
+	b = append(b, `"released_fee":`...)
+	b = append(wire.JSONText(b, m.ReleasedFee), ',')
+	b = append(b, `"order_text":`...)
+	b = append(wire.JSONText(b, m.OrderText), ',')
+	b = append(b, `"account_text":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"quantity":`...)
+	b = append(wire.JSONText(b, m.Quantity), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendAccountUpdateProtoJSON adds m as JSON, with its default values.
+func AppendAccountUpdateProtoJSON(b []byte, m *feedpb.AccountUpdate) []byte {
+	b = append(b, '{')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONUint(b, m.Account), ',')
+	b = append(b, `"balance":`...)
+	b = append(wire.JSONText(b, m.Balance), ',')
+	b = append(b, `"frozen":`...)
+	b = append(wire.JSONText(b, m.Frozen), ',')
+	b = append(b, `"margin":`...)
+	b = append(wire.JSONText(b, m.Margin), ',')
+	b = append(b, `"realised":`...)
+	b = append(wire.JSONText(b, m.Realised), ',')
+	b = append(b, `"fees":`...)
+	b = append(wire.JSONText(b, m.Fees), ',')
+	if m.Long != 0 || !m.LacksLong {
+		b = append(b, `"long":`...)
+		b = append(wire.JSONInt(b, m.Long), ',')
+	}
+	if m.Short != 0 || !m.LacksShort {
+		b = append(b, `"short":`...)
+		b = append(wire.JSONInt(b, m.Short), ',')
+	}
+	if m.LongToday != 0 || !m.LacksToday {
+		b = append(b, `"long_today":`...)
+		b = append(wire.JSONInt(b, m.LongToday), ',')
+	}
+	if m.ShortToday != 0 || !m.LacksToday {
+		b = append(b, `"short_today":`...)
+		b = append(wire.JSONInt(b, m.ShortToday), ',')
+	}
+	b = append(b, `"assets":[`...)
+	for _, v := range m.Assets {
+		b = append(AppendAssetBalanceProtoJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"account_text":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	if m.LacksLong {
+		b = append(b, `"lacks_long":`...)
+		b = append(strconv.AppendBool(b, m.LacksLong), ',')
+	}
+	if m.LacksShort {
+		b = append(b, `"lacks_short":`...)
+		b = append(strconv.AppendBool(b, m.LacksShort), ',')
+	}
+	if m.LacksToday {
+		b = append(b, `"lacks_today":`...)
+		b = append(strconv.AppendBool(b, m.LacksToday), ',')
+	}
+	return wire.JSONClose(b, '}')
+}
+
+// AppendAssetBalanceProtoJSON adds m as JSON, with its default values.
+func AppendAssetBalanceProtoJSON(b []byte, m *feedpb.AssetBalance) []byte {
+	b = append(b, '{')
+	b = append(b, `"asset":`...)
+	b = append(wire.JSONText(b, m.Asset), ',')
+	b = append(b, `"balance":`...)
+	b = append(wire.JSONText(b, m.Balance), ',')
+	b = append(b, `"locked":`...)
+	b = append(wire.JSONText(b, m.Locked), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendAccountOpenedProtoJSON adds m as JSON, with its default values.
+func AppendAccountOpenedProtoJSON(b []byte, m *feedpb.AccountOpened) []byte {
+	b = append(b, '{')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONUint(b, m.Account), ',')
+	b = append(b, `"participant":`...)
+	b = append(wire.JSONText(b, m.Participant), ',')
+	b = append(b, `"currency":`...)
+	b = append(wire.JSONText(b, m.Currency), ',')
+	b = append(b, `"account_text":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendTransferProtoJSON adds m as JSON, with its default values.
+func AppendTransferProtoJSON(b []byte, m *feedpb.Transfer) []byte {
+	b = append(b, '{')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONUint(b, m.Account), ',')
+	b = append(b, `"reference":`...)
+	b = append(wire.JSONUint(b, m.Reference), ',')
+	b = append(b, `"asset":`...)
+	b = append(wire.JSONText(b, m.Asset), ',')
+	b = append(b, `"amount":`...)
+	b = append(wire.JSONText(b, m.Amount), ',')
+	b = append(b, `"balance":`...)
+	b = append(wire.JSONText(b, m.Balance), ',')
+	if m.Volume != 0 || m.Balance != "" {
+		b = append(b, `"volume":`...)
+		b = append(wire.JSONInt(b, m.Volume), ',')
+	}
+	b = append(b, `"account_text":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"reference_text":`...)
+	b = append(wire.JSONText(b, m.ReferenceText), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendRestrictionProtoJSON adds m as JSON, with its default values.
+func AppendRestrictionProtoJSON(b []byte, m *feedpb.Restriction) []byte {
+	b = append(b, '{')
+	b = append(b, `"participant":`...)
+	b = append(wire.JSONText(b, m.Participant), ',')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONUint(b, m.Account), ',')
+	b = append(b, `"own":`...)
+	b = append(wire.JSONEnum(b, int32(m.Own), feedpb.Trading_name), ',')
+	b = append(b, `"operator":`...)
+	b = append(wire.JSONEnum(b, int32(m.Operator), feedpb.Trading_name), ',')
+	b = append(b, `"requests":`...)
+	b = append(strconv.AppendUint(b, uint64(m.Requests), 10), ',')
+	b = append(b, `"order_lots":`...)
+	b = append(wire.JSONInt(b, m.OrderLots), ',')
+	b = append(b, `"order_value":`...)
+	b = append(wire.JSONText(b, m.OrderValue), ',')
+	b = append(b, `"margin":`...)
+	b = append(wire.JSONText(b, m.Margin), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendListingProtoJSON adds m as JSON, with its default values.
+func AppendListingProtoJSON(b []byte, m *feedpb.Listing) []byte {
+	b = append(b, '{')
+	b = append(b, `"tick":`...)
+	b = append(wire.JSONText(b, m.Tick), ',')
+	b = append(b, `"tick_value_minor_units":`...)
+	b = append(wire.JSONInt(b, m.TickValueMinorUnits), ',')
+	b = append(b, `"base":`...)
+	b = append(wire.JSONText(b, m.Base), ',')
+	b = append(b, `"quote":`...)
+	b = append(wire.JSONText(b, m.Quote), ',')
+	b = append(b, `"lot":`...)
+	b = append(wire.JSONText(b, m.Lot), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendTradingStateProtoJSON adds m as JSON, with its default values.
+func AppendTradingStateProtoJSON(b []byte, m *feedpb.TradingState) []byte {
+	b = append(b, '{')
+	b = append(b, `"halted":`...)
+	b = append(strconv.AppendBool(b, m.Halted), ',')
+	b = append(b, `"delisted":`...)
+	b = append(strconv.AppendBool(b, m.Delisted), ',')
+	b = append(b, `"phase":`...)
+	b = append(wire.JSONEnum(b, int32(m.Phase), feedpb.Phase_name), ',')
+	b = append(b, `"phase_ends":`...)
+	b = append(wire.JSONInt(b, m.PhaseEnds), ',')
+	b = append(b, `"last_trading_day":`...)
+	b = append(strconv.AppendUint(b, uint64(m.LastTradingDay), 10), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendSettlementProtoJSON adds m as JSON, with its default values.
+func AppendSettlementProtoJSON(b []byte, m *feedpb.Settlement) []byte {
+	b = append(b, '{')
+	b = append(b, `"day":`...)
+	b = append(strconv.AppendUint(b, uint64(m.Day), 10), ',')
+	b = append(b, `"price":`...)
+	b = append(wire.JSONText(b, m.Price), ',')
+	b = append(b, `"final":`...)
+	b = append(strconv.AppendBool(b, m.Final), ',')
+	b = append(b, `"upper_limit":`...)
+	b = append(wire.JSONText(b, m.UpperLimit), ',')
+	b = append(b, `"lower_limit":`...)
+	b = append(wire.JSONText(b, m.LowerLimit), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendCountdownProtoJSON adds m as JSON, with its default values.
+func AppendCountdownProtoJSON(b []byte, m *feedpb.Countdown) []byte {
+	b = append(b, '{')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONUint(b, m.Account), ',')
+	b = append(b, `"scope":`...)
+	b = append(wire.JSONText(b, m.Scope), ',')
+	b = append(b, `"key":`...)
+	b = append(wire.JSONInt(b, m.Key), ',')
+	b = append(b, `"timeout_millis":`...)
+	b = append(strconv.AppendUint(b, uint64(m.TimeoutMillis), 10), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendAdjustmentProtoJSON adds m as JSON, with its default values.
+func AppendAdjustmentProtoJSON(b []byte, m *feedpb.Adjustment) []byte {
+	b = append(b, '{')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONUint(b, m.Account), ',')
+	b = append(b, `"reference":`...)
+	b = append(wire.JSONUint(b, m.Reference), ',')
+	b = append(b, `"asset":`...)
+	b = append(wire.JSONText(b, m.Asset), ',')
+	b = append(b, `"amount":`...)
+	b = append(wire.JSONText(b, m.Amount), ',')
+	b = append(b, `"balance":`...)
+	b = append(wire.JSONText(b, m.Balance), ',')
+	b = append(b, `"counterparty":`...)
+	b = append(wire.JSONUint(b, m.Counterparty), ',')
+	b = append(b, `"trade_id":`...)
+	b = append(wire.JSONUint(b, m.TradeId), ',')
+	b = append(b, `"reason":`...)
+	b = append(wire.JSONText(b, m.Reason), ',')
+	b = append(b, `"account_text":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"reference_text":`...)
+	b = append(wire.JSONText(b, m.ReferenceText), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendRejectionProtoJSON adds m as JSON, with its default values.
+func AppendRejectionProtoJSON(b []byte, m *feedpb.Rejection) []byte {
+	b = append(b, '{')
+	b = append(b, `"request":`...)
+	b = append(wire.JSONText(b, m.Request), ',')
+	b = append(b, `"cause":`...)
+	b = append(wire.JSONText(b, m.Cause), ',')
+	b = append(b, `"count":`...)
+	b = append(wire.JSONUint(b, m.Count), ',')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONUint(b, m.Account), ',')
+	b = append(b, `"order_id":`...)
+	b = append(wire.JSONUint(b, m.OrderId), ',')
+	b = append(b, `"client_order_id":`...)
+	b = append(wire.JSONUint(b, m.ClientOrderId), ',')
+	b = append(b, `"client_order_text":`...)
+	b = append(wire.JSONText(b, m.ClientOrderText), ',')
+	b = append(b, `"side":`...)
+	b = append(wire.JSONEnum(b, int32(m.Side), feedpb.Side_name), ',')
+	b = append(b, `"offset":`...)
+	b = append(wire.JSONEnum(b, int32(m.Offset), feedpb.Offset_name), ',')
+	b = append(b, `"price":`...)
+	b = append(wire.JSONText(b, m.Price), ',')
+	if m.Volume != 0 {
+		b = append(b, `"volume":`...)
+		b = append(wire.JSONInt(b, m.Volume), ',')
+	}
+	b = append(b, `"kind":`...)
+	b = append(wire.JSONEnum(b, int32(m.Kind), feedpb.Kind_name), ',')
+	b = append(b, `"time_in_force":`...)
+	b = append(wire.JSONEnum(b, int32(m.TimeInForce), feedpb.TimeInForce_name), ',')
+	b = append(b, `"trigger_price":`...)
+	b = append(wire.JSONText(b, m.TriggerPrice), ',')
+	b = append(b, `"quantity":`...)
+	b = append(wire.JSONText(b, m.Quantity), ',')
+	b = append(b, `"order_text":`...)
+	b = append(wire.JSONText(b, m.OrderText), ',')
+	b = append(b, `"account_text":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendActProtoJSON adds m as JSON, with its default values.
+func AppendActProtoJSON(b []byte, m *feedpb.Act) []byte {
+	b = append(b, '{')
+	b = append(b, `"author":`...)
+	b = append(wire.JSONText(b, m.Author), ',')
+	b = append(b, `"credential":`...)
+	b = append(wire.JSONText(b, m.Credential), ',')
+	b = append(b, `"via":`...)
+	b = append(wire.JSONText(b, m.Via), ',')
+	b = append(b, `"reason":`...)
+	b = append(wire.JSONText(b, m.Reason), ',')
+	b = append(b, `"global_seq":`...)
+	b = append(wire.JSONUint(b, m.GlobalSeq), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendBalanceProtoJSON adds m as JSON, with its default values.
+func AppendBalanceProtoJSON(b []byte, m *feedpb.Balance) []byte {
+	b = append(b, '{')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONUint(b, m.Account), ',')
+	b = append(b, `"asset":`...)
+	b = append(wire.JSONText(b, m.Asset), ',')
+	b = append(b, `"total":`...)
+	b = append(wire.JSONText(b, m.Total), ',')
+	b = append(b, `"locked":`...)
+	b = append(wire.JSONText(b, m.Locked), ',')
+	b = append(b, `"account_text":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendOtherProtoJSON adds m as JSON, with its default values.
+func AppendOtherProtoJSON(b []byte, m *feedpb.Other) []byte {
+	b = append(b, '{')
+	b = append(b, `"kind":`...)
+	b = append(wire.JSONText(b, m.Kind), ',')
+	b = append(b, `"account":`...)
+	b = append(wire.JSONUint(b, m.Account), ',')
+	b = append(b, `"order_id":`...)
+	b = append(wire.JSONUint(b, m.OrderId), ',')
+	b = append(b, `"account_text":`...)
+	b = append(wire.JSONText(b, m.AccountText), ',')
+	b = append(b, `"order_text":`...)
+	b = append(wire.JSONText(b, m.OrderText), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendTrimmedProtoJSON adds m as JSON, with its default values.
+func AppendTrimmedProtoJSON(b []byte, m *feedpb.Trimmed) []byte {
+	b = append(b, '{')
+	b = append(b, `"global_seq":`...)
+	b = append(wire.JSONUint(b, m.GlobalSeq), ',')
+	b = append(b, `"time":`...)
+	b = append(wire.JSONInt(b, m.Time), ',')
+	b = append(b, `"lake":`...)
+	b = append(wire.JSONText(b, m.Lake), ',')
+	b = append(b, `"cluster":`...)
+	b = append(wire.JSONText(b, m.Cluster), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendTransactionProtoJSON adds m as JSON, with its default values.
+func AppendTransactionProtoJSON(b []byte, m *feedpb.Transaction) []byte {
+	b = append(b, '{')
+	b = append(b, `"position":`...)
+	b = append(wire.JSONText(b, m.Position), ',')
+	b = append(b, `"events":[`...)
+	for _, v := range m.Events {
+		b = append(AppendEventProtoJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	b = append(b, `"more":`...)
+	b = append(strconv.AppendBool(b, m.More), ',')
+	if v := m.GetAct(); v != nil {
+		b = append(b, `"act":`...)
+		b = append(AppendActProtoJSON(b, v), ',')
+	}
+	b = append(b, `"sequence":`...)
+	b = append(wire.JSONUint(b, m.Sequence), ',')
+	if v := m.GetBatch(); v != nil {
+		b = append(b, `"batch":`...)
+		b = append(AppendBatchProtoJSON(b, v), ',')
+	}
+	if m.Cluster != nil {
+		b = append(b, `"cluster":`...)
+		b = append(wire.JSONText(b, *m.Cluster), ',')
+	}
+	if v := m.GetAbsent(); v != nil {
+		b = append(b, `"absent":`...)
+		b = append(AppendAbsentProtoJSON(b, v), ',')
+	}
+	return wire.JSONClose(b, '}')
+}
+
+// AppendBatchProtoJSON adds m as JSON, with its default values.
+func AppendBatchProtoJSON(b []byte, m *feedpb.Batch) []byte {
+	b = append(b, '{')
+	b = append(b, `"transactions":[`...)
+	for _, v := range m.Transactions {
+		b = append(AppendTransactionProtoJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendAbsentProtoJSON adds m as JSON, with its default values.
+func AppendAbsentProtoJSON(b []byte, m *feedpb.Absent) []byte {
+	b = append(b, '{')
+	b = append(b, `"clusters":[`...)
+	for _, v := range m.Clusters {
+		b = append(AppendAbsenceProtoJSON(b, v), ',')
+	}
+	b = append(wire.JSONClose(b, ']'), ',')
+	return wire.JSONClose(b, '}')
+}
+
+// AppendAbsenceProtoJSON adds m as JSON, with its default values.
+func AppendAbsenceProtoJSON(b []byte, m *feedpb.Absence) []byte {
 	b = append(b, '{')
 	b = append(b, `"cluster":`...)
 	b = append(wire.JSONText(b, m.Cluster), ',')

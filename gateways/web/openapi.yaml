@@ -487,7 +487,7 @@ paths:
                     type: boolean
                 - name: accountTexts
                   in: query
-                  description: More accounts, by their textual ids, if the engine gives them no numbers of its own.
+                  description: More accounts, by their textual ids.
                   schema:
                     type: array
                     items:
@@ -1575,6 +1575,8 @@ components:
                     type: string
                 currency:
                     type: string
+                accountText:
+                    type: string
         FeedAccountUpdate:
             type: object
             properties:
@@ -1606,6 +1608,13 @@ components:
                     description: In place of lots, if the instrument exchanges assets.
                 accountText:
                     type: string
+                lacksLong:
+                    type: boolean
+                    description: Your own engine has not stated long, or short. It never states long_today and short_today.
+                lacksShort:
+                    type: boolean
+                lacksToday:
+                    type: boolean
             description: |-
                 AccountUpdate is the state of an account after the transaction. The fields from realised on cover only the event's
                  instrument.
@@ -1833,7 +1842,9 @@ components:
             properties:
                 type:
                     type: string
-                    description: The name of the body's field, such as "trade". Skip types that you do not know.
+                    description: |-
+                        The name of the body's field, such as "trade". Skip types that you do not know. A "delisting" by your own engine has the
+                         body trading_state, and a filter for that type selects it too.
                 globalSeq:
                     type: string
                 time:
@@ -1877,7 +1888,7 @@ components:
                 bust:
                     allOf:
                         - $ref: '#/components/schemas/FeedTrade'
-                    description: The trade with this id is undone, and its fees are refunded. Its orders do not get their volume back.
+                    description: A trade with this id is undone, and its fees are refunded, unless undoes_nothing is set. Its orders do not get their volume back.
                 adjustment:
                     $ref: '#/components/schemas/FeedAdjustment'
                 rejection:
@@ -1904,6 +1915,13 @@ components:
                     description: |-
                         Your own engine has given no volume. A price or a quantity is then empty unless it was stated, and has no trailing zeros. A
                          volume is 0 unless the quantity is a whole number of the instrument's lots.
+                undoes:
+                    type: string
+                    description: |-
+                        For a bust by your own engine: the global_seq of its trade, or that it fits no standing trade and changes nothing. Neither is
+                         set if only the lake can tell.
+                undoesNothing:
+                    type: boolean
         FeedFound:
             type: object
             properties:
@@ -1917,7 +1935,7 @@ components:
                         - ROLE_MAKER
                         - ROLE_TAKER
                     type: string
-                    description: 'For a trade that was found by an account or an order: which of its fields are theirs, and whether they bought or sold.'
+                    description: 'For a trade that was found by an account or an order: which of its fields are theirs, and whether they bought or sold, if that is known.'
                     format: enum
                 side:
                     enum:
@@ -2249,12 +2267,13 @@ components:
                     format: enum
                 currency:
                     type: string
-                    description: Of the price, and of fees that name no asset. Empty for a name such as ETH/BTC that was listed without a quote.
+                    description: 'Of the price: for your own engine, the quote that it has listed. With the exchange, also of the fees.'
                 quantity:
                     type: string
                     description: The amount of the base asset, if the event is as_sent or the instrument has a lot size.
                 makerFeeAsset:
                     type: string
+                    description: 'For your own engine: the asset that the fee names, or else the cluster''s currency if it has one.'
                 takerFeeAsset:
                     type: string
                 tradeText:
@@ -2267,9 +2286,16 @@ components:
                     type: string
                 takerAccountText:
                     type: string
+                noTaker:
+                    type: boolean
+                    description: |-
+                        As in an auction. The maker fields are the buyer's, and the taker fields the seller's. Without this or a taker_side, nobody
+                         knows who has bought.
+                takerSideUnknown:
+                    type: boolean
+                    description: Your own engine has said so, or has named both accounts in a bust without a side.
             description: |-
                 For a trader, the order id, account, fee and offset of another participant's side are unset.
-                 A trade without a taker has no taker_side. Its maker fields are the buyer's, and its taker fields the seller's.
                  Here and below, a field that ends in _text has the textual id that your own engine gave, if it gave one.
         FeedTradingState:
             type: object
@@ -3273,7 +3299,7 @@ tags:
          would give it. An answer has all that was durable when the call began. If a part cannot be searched, the call fails:
          call again after UNAVAILABLE and RESOURCE_EXHAUSTED.
 
-         Give an id as a number or as a text. If your own engine has given both, only the number finds it.
+         Give an id as a number or as a text. If your own engine has given both, either finds it, or the text is refused.
     - name: MarketData
       description: MarketData publishes order books and the drop copy.
     - name: Operations

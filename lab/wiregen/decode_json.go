@@ -31,8 +31,18 @@ func jsonDecoders(o out, messages []*protogen.Message) {
 		if m.Desc.Name() == "Amend" {
 			refuseAmendToNoLots(o, m.Desc.Fields())
 		}
+		if m.Desc.Name() == "AccountUpdate" {
+			noteZeroPositions(o, m.Desc.Fields())
+		}
 		o.line("}")
 	}
+}
+
+// noteZeroPositions keeps a stated position of 0 from counting as none.
+func noteZeroPositions(o out, fields protoreflect.FieldDescriptors) {
+	const note = "if m.%s == 0 && object.HasValue(%d) {\nm.%[1]sIsZero = true\n}"
+	o.line(note, "Long", fields.ByName("long").Index())
+	o.line(note, "Short", fields.ByName("short").Index())
 }
 
 // refuseAmendToNoLots keeps a stated volume of 0 from counting as none, which would leave the order in the book. A program that

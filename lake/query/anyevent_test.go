@@ -121,13 +121,8 @@ func rowFor(e *pb.Event, table *tables.Table) anyevent.Values {
 	if event := eventOf[kind]; event != "" {
 		want["event"] = event
 	}
-	if kind == "cancel" { // its word is not its name
+	if kind == "cancel" && want["reason"] != "" { // its word is not its name
 		want["reason"] = record.CancelReason(pb.CancelReason_value[want["reason"]]).String()
-	}
-	for _, name := range []string{"asset", "maker_fee_asset", "taker_fee_asset"} {
-		if asset, has := want[name]; has {
-			want[name] = cmp.Or(asset, "USD")
-		}
 	}
 	switch table {
 	case tables.AssetEntries:
@@ -194,7 +189,22 @@ func (s *sentEvents) checkFiles(t *testing.T, source string, lake *warehouse.Lak
 		switch h.table {
 		case tables.OrderEvents:
 			columns = `* replace (if(lacks_price or stated_in is null and states_zero is null and price = 0 and (event = 'cancel' or kind = 'market'), null, price) as price,
-				if(stated_in is null and states_zero is null, nullif(old_price, 0), old_price) as old_price), stated_old_quantity as old_quantity, stated_display as display_quantity`
+				if(stated_in is null and states_zero is null, nullif(old_price, 0), old_price) as old_price,
+				nullif(side, 'none') as side, nullif(position_effect, 'none') as position_effect), stated_old_quantity as old_quantity, stated_display as display_quantity`
+		case tables.Trades, tables.Busts:
+			columns = "* replace (" + feeInFiles("maker", record.ZeroMakerFee, record.LacksMakerFee) + ", " + feeInFiles("taker", record.ZeroTakerFee, record.LacksTakerFee) +
+				fmt.Sprintf(`, case when taker_side <> 'none' then taker_side when marks & %d <> 0 then null when marks & %d <> 0 or maker_account <> 0 and taker_account <> 0 then 'none' end as taker_side,
+				nullif(maker_position_effect, 'none') as maker_position_effect, nullif(taker_position_effect, 'none') as taker_position_effect)`, record.UnknownSide, record.NoTaker)
+		case tables.AccountUpdates:
+			var stated []string
+			for name, mark := range lacking {
+				stated = append(stated, fmt.Sprintf("if(marks & %d <> 0, null, %s) as %[2]s", mark, name))
+			}
+			columns = "* replace (" + strings.Join(stated, ", ") + ")"
+		case tables.TradingStates:
+			columns = fmt.Sprintf("* replace (if(marks & %d <> 0, null, phase) as phase)", record.LacksPhase)
+		case tables.AssetEntries:
+			columns = "* replace (nullif(asset, 'XXX') as asset, if(amount_decimals = 19, null, amount) as amount, if(locked_decimals = 19, null, locked) as locked)"
 		case tables.RejectedRequests, tables.OtherEvents:
 			columns = "* replace (for_instrument as instrument)"
 		}
@@ -207,6 +217,11 @@ func (s *sentEvents) checkFiles(t *testing.T, source string, lake *warehouse.Lak
 			}
 		})
 	}
+}
+
+func feeInFiles(side string, zero, lacks record.Marks) string {
+	return fmt.Sprintf(`if(marks & %[3]d <> 0 or %[1]s_fee_amount = 0 and %[1]s_fee_asset = 'XXX' and coalesce(marks, 0) & %[2]d = 0, null, %[1]s_fee_amount) as %[1]s_fee_amount,
+		nullif(%[1]s_fee_asset, 'XXX') as %[1]s_fee_asset`, side, zero, lacks)
 }
 
 // compare checks the rows of one table. adjust changes what is expected of a row.
@@ -254,13 +269,13 @@ func valueText(column string, v any) string {
 	case time.Time:
 		return v.Format("20060102")
 	case string:
-		if v == "none" && (strings.HasSuffix(column, "side") || column == "position_effect") {
-			return ""
-		}
 		return v
 	case int64:
 		if column == "client_order_id" && v != 0 { // the files have no unsigned integers
 			return fmt.Sprint(uint64(v))
+		}
+		if strings.HasSuffix(column, "_today") {
+			return fmt.Sprint(v)
 		}
 	}
 	if text := fmt.Sprint(v); !slices.Contains([]string{"<nil>", "0", "false"}, text) {

@@ -29,13 +29,14 @@ var columnsOf = func() map[*tables.Table][]string {
 // asSentColumns holds the columns that are null without records of feature.AsSent, apart from the derived fields. SQL reads
 // them only in a history that has such records.
 var asSentColumns = map[*tables.Table][]string{
-	tables.Trades:        {"stated_quantity", "stated_lot"},
-	tables.Busts:         {"stated_quantity", "stated_lot"},
-	tables.OrderEvents:   {"stated_in", "lacks_price", "stated_quantity", "stated_display", "stated_old_price", "stated_old_quantity", "stated_lot"},
-	tables.PackedTexts:   {"tagged"},
-	tables.TermsTable:    {"fields"},
-	tables.TradingStates: {"data", "fields"},
-	tables.CashMovements: {"data", "fields"},
+	tables.Trades:         {"stated_quantity", "stated_lot", "marks"},
+	tables.Busts:          {"stated_quantity", "stated_lot", "marks"},
+	tables.OrderEvents:    {"stated_in", "lacks_price", "stated_quantity", "stated_display", "stated_old_price", "stated_old_quantity", "stated_lot"},
+	tables.PackedTexts:    {"tagged"},
+	tables.TermsTable:     {"fields"},
+	tables.AccountUpdates: {"marks"},
+	tables.TradingStates:  {"data", "fields", "marks"},
+	tables.CashMovements:  {"account_text", "data", "fields"},
 }
 
 // underived returns the columns that are read of a table's files, whether or not they are finished.

@@ -112,7 +112,7 @@ func (t *Trade) set(r *record.Record, s Scale) {
 	t.TakerSide = takers.of(uint8(b.TakerSide))
 	t.MakerOrderID, t.TakerOrderID = int64(b.MakerOrderID), int64(b.TakerOrderID)
 	t.MakerAccount, t.TakerAccount = int64(b.MakerAccount), int64(b.TakerAccount)
-	t.MakerPositionEffect, t.TakerPositionEffect = effects.of(uint8(b.MakerOffset)), effects.of(uint8(b.TakerOffset))
+	t.MakerPositionEffect, t.TakerPositionEffect = statedEffects.of(uint8(b.MakerOffset)), statedEffects.of(uint8(b.TakerOffset))
 	t.MakerFee, t.TakerFee = b.MakerFee, b.TakerFee
 }
 
@@ -123,7 +123,7 @@ func (t *Trade) restore(r *record.Record) error {
 	b.TakerSide = record.Side(w.read(takers, t.TakerSide))
 	b.MakerOrderID, b.TakerOrderID = uint64(t.MakerOrderID), uint64(t.TakerOrderID)
 	b.MakerAccount, b.TakerAccount = uint64(t.MakerAccount), uint64(t.TakerAccount)
-	b.MakerOffset, b.TakerOffset = record.Offset(w.read(effects, t.MakerPositionEffect)), record.Offset(w.read(effects, t.TakerPositionEffect))
+	b.MakerOffset, b.TakerOffset = record.Offset(w.read(statedEffects, t.MakerPositionEffect)), record.Offset(w.read(statedEffects, t.TakerPositionEffect))
 	b.MakerFee, b.TakerFee = t.MakerFee, t.TakerFee
 	return w.err
 }
@@ -140,8 +140,8 @@ func (e *orderEvent) set(r *record.Record, s Scale) {
 	case record.TypeOrderInsert, record.TypeOrderTriggered:
 		b := r.OrderInsert()
 		e.OrderID, e.ClientOrderID, e.Account, e.PriceTicks, e.Volume = int64(b.OrderID), int64(b.ClientOrderID), int64(b.Account), b.Price, b.Volume
-		e.FrozenMargin, e.FrozenFee, e.Side, e.PositionEffect = b.FrozenMargin, b.FrozenFee, sides.of(uint8(b.Side)), effects.of(uint8(b.Offset))
-		e.Kind, e.TimeInForce = kinds.of(uint8(b.Kind)), validity.of(uint8(b.TimeInForce))
+		e.FrozenMargin, e.FrozenFee, e.Side, e.PositionEffect = b.FrozenMargin, b.FrozenFee, sides.of(uint8(b.Side)), statedEffects.of(uint8(b.Offset))
+		e.Kind, e.TimeInForce = kinds.orNull(uint8(b.Kind)), validity.orNull(uint8(b.TimeInForce))
 		if b.Trigger != 0 {
 			e.Trigger, e.TriggerPrice, e.TriggerTicks, e.CancelOwn = triggers.of(uint8(b.Trigger)), new(s.price(b.TriggerPrice)), new(b.TriggerPrice), new(b.CancelOwn != 0)
 		}
@@ -152,12 +152,12 @@ func (e *orderEvent) set(r *record.Record, s Scale) {
 	case record.TypeOrderCancel:
 		b := r.OrderCancel()
 		e.OrderID, e.ClientOrderID, e.Account, e.PriceTicks, e.Volume = int64(b.OrderID), int64(b.ClientOrderID), int64(b.Account), b.Price, b.Volume
-		e.FrozenMargin, e.FrozenFee, e.Side, e.PositionEffect = b.ReleasedMargin, b.ReleasedFee, sides.of(uint8(b.Side)), effects.of(uint8(b.Offset))
-		e.Reason = reasons.of(uint8(b.Reason))
+		e.FrozenMargin, e.FrozenFee, e.Side, e.PositionEffect = b.ReleasedMargin, b.ReleasedFee, sides.of(uint8(b.Side)), statedEffects.of(uint8(b.Offset))
+		e.Reason = reasons.orNull(uint8(b.Reason))
 	default:
 		b := r.OrderAmend()
 		e.OrderID, e.ClientOrderID, e.Account, e.PriceTicks, e.Volume = int64(b.OrderID), int64(b.ClientOrderID), int64(b.Account), b.Price, b.Volume
-		e.FrozenMargin, e.FrozenFee, e.Side, e.PositionEffect = b.FrozenMargin, b.FrozenFee, sides.of(uint8(b.Side)), effects.of(uint8(b.Offset))
+		e.FrozenMargin, e.FrozenFee, e.Side, e.PositionEffect = b.FrozenMargin, b.FrozenFee, sides.of(uint8(b.Side)), statedEffects.of(uint8(b.Offset))
 		e.OldPriceTicks, e.OldVolume, e.KeptPriority = new(b.OldPrice), new(b.OldVolume), new(b.KeptPriority != 0)
 	}
 	e.Price = s.price(e.PriceTicks)
@@ -197,7 +197,7 @@ func (e *orderEvent) restore(r *record.Record) error {
 		return e.restoreDecimal(r.DecimalOrder())
 	}
 	var w words
-	side, effect := record.Side(w.read(sides, e.Side)), record.Offset(w.read(effects, e.PositionEffect))
+	side, effect := record.Side(w.read(sides, e.Side)), record.Offset(w.read(statedEffects, e.PositionEffect))
 	switch r.Type {
 	case record.TypeOrderInsert, record.TypeOrderTriggered:
 		b := r.OrderInsert()

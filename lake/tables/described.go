@@ -17,6 +17,30 @@ type ownValues struct {
 
 func (c *cursor) ownValues() ownValues { return ownValues{c.data(), c.fields()} }
 
+// marked has the record.Marks of an event.
+type marked struct {
+	Marks int32 `parquet:"marks,optional"`
+}
+
+func (t *trade) describe(c *cursor) {
+	t.Marks = 0
+	if mayHaveMarks := t.MakerFee == 0 || t.TakerFee == 0 || t.TakerSide == takers[0]; mayHaveMarks {
+		t.Marks = c.marks(t.GlobalSeq)
+	}
+}
+
+func (u *AccountUpdate) describe(c *cursor) { u.Marks = c.marks(u.GlobalSeq) }
+
+// marks reads an event's texts only if they are tagged, which few are. The events must come in order.
+func (c *cursor) marks(globalSeq int64) int32 {
+	c.ahead.packed = from(c.ahead.packed, uint64(globalSeq))
+	if len(c.ahead.packed) == 0 || c.ahead.packed[0].Type != record.TypeTaggedTexts {
+		return 0
+	}
+	c.moveTo(globalSeq)
+	return int32(c.said.Marks())
+}
+
 func (t *terms) describe(c *cursor) {
 	c.moveTo(t.GlobalSeq)
 	t.Fields = c.fields()
@@ -24,7 +48,7 @@ func (t *terms) describe(c *cursor) {
 
 func (c *cashMovement) describe(texts *cursor) {
 	texts.moveTo(c.GlobalSeq)
-	c.ownValues = texts.ownValues()
+	c.AccountText, c.ownValues = texts.text(record.TopicAccountText), texts.ownValues()
 }
 
 func (s *tradingState) describe(c *cursor) {
@@ -33,7 +57,7 @@ func (s *tradingState) describe(c *cursor) {
 	} else {
 		c.moveTo(s.GlobalSeq)
 	}
-	s.ownValues = c.ownValues()
+	s.ownValues, s.Marks = c.ownValues(), int32(c.said.Marks())
 }
 
 func (e *orderEvent) describe(c *cursor) {

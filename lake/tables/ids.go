@@ -19,7 +19,7 @@ var fieldIDs = map[string]map[string]int{
 	"trading_states": {
 		"halted": 7, "delisted": 8, "last_trading_day": 9, "limit_rounding": 10, "margin_group": 11, "last_day_limit": 12,
 		"base": 13, "base_decimals": 14, "base_lot_units": 15, "quote": 16, "quote_decimals": 17, "phase": 18, "next_phase": 19,
-		"phase_ends": 20, "cost_by_lot": 21, "floating": 22, "data": 101, "fields": 102,
+		"phase_ends": 20, "cost_by_lot": 21, "floating": 22, "data": 101, "fields": 102, "marks": 201,
 	},
 	"participant_states": {
 		"account": 7, "participant": 8, "own": 9, "operator": 10, "requests": 11, "order_lots": 12, "order_value": 13, "margin": 14,
@@ -29,7 +29,7 @@ var fieldIDs = map[string]map[string]int{
 	},
 	"cash_movements": {
 		"event": 7, "account": 8, "amount": 9, "balance": 10, "reference": 11, "volume": 12, "asset": 13, "asset_balance_units": 14,
-		"currency": 15, "currency_decimals": 16, "participant": 17, "data": 101, "fields": 102,
+		"currency": 15, "currency_decimals": 16, "participant": 17, "data": 101, "fields": 102, "account_text": 201,
 	},
 	"adjustments": {
 		"account": 7, "amount": 8, "balance": 9, "reference": 10, "volume": 11, "asset": 12, "asset_balance_units": 13,
@@ -56,7 +56,7 @@ var fieldIDs = map[string]map[string]int{
 		"taker_fee": 19,
 		"base":      20, "quote": 21, "quantity": 22, "maker_fee_asset": 23, "maker_fee_amount": 24, "taker_fee_asset": 25,
 		"taker_fee_amount": 26, "trade_text": 27, "maker_order_text": 28, "taker_order_text": 29, "maker_account_text": 30,
-		"taker_account_text": 31, "data": 32, "finished_through": 33, "stated_quantity": 101, "stated_lot": 102, "fields": 103,
+		"taker_account_text": 31, "data": 32, "finished_through": 33, "stated_quantity": 101, "stated_lot": 102, "fields": 103, "marks": 201,
 	},
 	"trades": {
 		"trade_id": 7, "price": 8, "price_ticks": 9, "volume": 10, "taker_side": 11, "maker_order_id": 12, "taker_order_id": 13,
@@ -64,12 +64,12 @@ var fieldIDs = map[string]map[string]int{
 		"taker_fee": 19,
 		"base":      20, "quote": 21, "quantity": 22, "maker_fee_asset": 23, "maker_fee_amount": 24, "taker_fee_asset": 25,
 		"taker_fee_amount": 26, "trade_text": 27, "maker_order_text": 28, "taker_order_text": 29, "maker_account_text": 30,
-		"taker_account_text": 31, "data": 32, "finished_through": 33, "stated_quantity": 101, "stated_lot": 102, "fields": 103,
+		"taker_account_text": 31, "data": 32, "finished_through": 33, "stated_quantity": 101, "stated_lot": 102, "fields": 103, "marks": 201,
 	},
 	"account_updates": {
 		"account": 7, "balance": 8, "frozen": 9, "margin": 10, "long_today": 11, "long_history": 12, "short_today": 13,
 		"short_history": 14, "realised": 15, "fees": 16,
-		"account_text": 17, "data": 18, "finished_through": 19, "fields": 101,
+		"account_text": 17, "data": 18, "finished_through": 19, "fields": 101, "marks": 201,
 	},
 	"order_names": {
 		"order_id": 7, "client_order_id": 8, "account": 9, "client_order_text": 10,

@@ -99,6 +99,7 @@ type AccountUpdate struct {
 	ShortHistory int64 `parquet:"short_history,dict"`
 	Realised     int64 `parquet:"realised,delta" money:"yes"`
 	Fees         int64 `parquet:"fees,delta" money:"yes"`
+	marked
 }
 
 // cashMovement is a row of the table cash_movements: an account is opened with a balance
@@ -117,6 +118,7 @@ type cashMovement struct {
 	Currency     string `parquet:"currency,dict,optional"`
 	Decimals     *int32 `parquet:"currency_decimals,dict,optional"`
 	Participant  string `parquet:"participant,dict,optional"` // the owner of a newly opened account
+	AccountText  string `parquet:"account_text,optional"`
 	ownValues
 }
 
@@ -197,6 +199,7 @@ type tradingState struct {
 	CostByLot *bool  `parquet:"cost_by_lot,optional"`   // closed lots cost what they were opened at, not the average
 	Floating  string `parquet:"floating,dict,optional"` // which unrealised P&L counts; empty for losses only
 	ownValues
+	marked
 }
 
 // ParticipantState is a row of the table participant_states: the restrictions of a participant or an account change.

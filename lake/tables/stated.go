@@ -63,6 +63,7 @@ type trade struct {
 	Trade
 	StatedQuantity derivedAmount `parquet:"stated_quantity,decimal(12:38),optional"` // null if the engine gave a volume
 	StatedLot      derivedAmount `parquet:"stated_lot,dict,decimal(12:38),optional"`
+	marked
 }
 
 func (t *trade) set(r *record.Record, s Scale) {

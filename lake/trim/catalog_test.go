@@ -67,7 +67,7 @@ func TestTermsAndOwnersOutliveTheirRecords(t *testing.T) {
 	if err := w.Publish(4, ch.Account{ID: 7, Participant: "bob"}); !errors.Is(err, ch.ErrConflict) {
 		t.Errorf("a second owner: %v", err)
 	}
-	must(0, w.Publish(4, ch.Trade{Instrument: "IF2501", ID: 4, Price: dec("10.21"), Volume: 3, MakerAccount: 7, TakerAccount: 8}))
+	must(0, w.Publish(4, ch.Trade{Instrument: "IF2501", ID: 4, Price: dec("10.21"), Volume: 3, MakerAccount: 7, TakerAccount: 8, NoTaker: true}))
 	must(0, w.WaitDurable(t.Context()))
 	got := feedOf(t, s.Client, feed.Viewer{Participant: "alice"})
 	for _, want := range []string{`"price":"10.21"`, `"currency":"BTC"`, `"quantity":"1.5"`, `"takerAccount":"0"`, `"sequence":"4"`} {

@@ -93,7 +93,7 @@ func TestATraderGetsNoFieldsAndOnlyItsOwnEvents(t *testing.T) {
 	r := newRig(t)
 	r.publish(engine, `{"transactions": [{"sequence": 1, "events": [
 		{"accountOpened": {"account": 7, "participant": "desk"}, "fields": {"a": "1"}},
-		{"instrument": "X", "trade": {"tradeId": 1, "price": "1", "quantity": "1", "makerAccount": 7, "takerAccount": 8}, "fields": {"a": "1"}},
+		{"instrument": "X", "trade": {"tradeId": 1, "price": "1", "quantity": "1", "takerSide": 1, "makerAccount": 7, "takerAccount": 8}, "fields": {"a": "1"}},
 		{"instrument": "X", "trade": {"tradeId": 2, "price": "1", "quantity": "1", "makerAccount": 8}},
 		{"instrument": "X", "cancel": {"orderId": 1, "account": 8}},
 		{"instrument": "X", "rejection": {"account": 7}, "fields": {"a": "1"}},
@@ -164,7 +164,7 @@ func TestRefusalsOfEventsAsSentNameTheirCause(t *testing.T) {
 
 func TestAnUnknownFieldIsRefusedOverGRPC(t *testing.T) {
 	client := pb.NewSidecarClient(newRig(t).dial(engine))
-	if got := must(client.GetStatus(t.Context(), new(pb.StatusRequest))).Takes; !slices.Equal(got, []string{"quantity", "fields", "order_life", "other"}) {
+	if got := must(client.GetStatus(t.Context(), new(pb.StatusRequest))).Takes; !slices.Equal(got, []string{"quantity", "fields", "order_life", "other", "unstated"}) {
 		t.Errorf("it takes %v", got)
 	}
 	later := protowire.AppendVarint(protowire.AppendTag(nil, 99, protowire.VarintType), 1)

@@ -23,11 +23,12 @@ import (
 func everyEvent() (events []string) {
 	const (
 		trade      = `"tradeId":1234567,"price":"100.05","volume":3,"takerSide":"SIDE_BUY","makerAccount":1,"takerAccount":2,"takerFee":"1.25"`
-		tradeTexts = `"tradeText":TEXT,"makerOrderText":TEXT,"takerOrderText":TEXT,"makerAccountText":TEXT,"takerAccountText":TEXT,"makerFee":WIDE,"makerFeeAsset":"币","takerFeeAsset":"USD"`
+		tradeTexts = `"tradeText":TEXT,"makerOrderText":LONE,"takerOrderText":LONE,"makerAccountText":TEXT,"takerAccountText":"second","makerFee":WIDE,"makerFeeAsset":"币","takerFeeAsset":"USD"`
 		order      = `"orderId":1,"price":"100.05","volume":3,"side":"SIDE_BUY"`
 		orderTexts = `"orderText":TEXT,"accountText":TEXT,"clientOrderText":`
 	)
-	fill := strings.NewReplacer("TEXT", `"\"é`+strings.Repeat("x", countinghouse.TextBytesMax-3)+`"`, "WIDE", `"12345678901234567890.123456789012345678"`)
+	lone := `"` + strings.Repeat("y", countinghouse.TextBytesMax) + `"` // never beside a number
+	fill := strings.NewReplacer("TEXT", `"\"é`+strings.Repeat("x", countinghouse.TextBytesMax-3)+`"`, "LONE", lone, "WIDE", `"12345678901234567890.123456789012345678"`)
 	data := base64.StdEncoding.EncodeToString(make([]byte, countinghouse.DataBytesMax))
 	for _, e := range []struct{ kind, plain, texts string }{
 		{"trade", trade, tradeTexts},
@@ -46,7 +47,7 @@ func everyEvent() (events []string) {
 			fill.Replace(fmt.Sprintf(`{"instrument":"ABC",%q:{%s,%s},"data":%q}`, e.kind, e.plain, e.texts, data)))
 	}
 	events = append(events, `{"instrument":"ABC","trade":{"tradeId":1,"price":1.0005e2,"volume":3,"takerSide":"buy","takerFee":"0E-8"}}`)
-	return append(events, `{"accountOpened":{"account":1,"participant":"alice"}}`, fill.Replace(`{"accountOpened":{"accountText":TEXT,"participant":"alice"}}`))
+	return append(events, `{"accountOpened":{"account":1,"participant":"alice"}}`, fill.Replace(`{"accountOpened":{"accountText":LONE,"participant":"alice"}}`))
 }
 
 // requestOf returns a request with n transactions of one event each.

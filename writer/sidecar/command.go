@@ -67,7 +67,7 @@ func Command(format *output.Format, registerRole RegisterRole) *cobra.Command {
 	fs.StringVar(&f.Dir, "dir", "", "local `directory` for the records that are not durable yet")
 	fs.StringVar(&f.Shards, "shards", "", "shard map `file` (YAML), which may change at any time")
 	fs.StringVar(&f.TLSDir, "tls-dir", "", "`directory` with tls.crt, tls.key and ca.crt of the role exchange; all callers then need a certificate")
-	fs.StringVar(&f.Engine, "engine", "", "`name` of your engine: the cluster keeps it, and refuses writers and requests that give another (default: the cluster's)")
+	fs.StringVar(&f.Engine, "engine", "", "`name` of your engine: the cluster keeps it, and refuses requests that do not give it (default: the cluster's)")
 	f.BindTerms(fs)
 	fs.BoolVar(&f.Displace, "displace", false, "take over from another writer that is alive, and lose what it has not made durable")
 	sizes.BytesVar(&f.BacklogBytes, "backlog-bytes", 1<<30, "bound of the records in --dir")

@@ -51,6 +51,7 @@ func (p *parser) trade(e *pb.Event, t *pb.Trade) *tradeEntry {
 		TakerOrderID: t.TakerOrderId, TakerAccount: t.TakerAccount, TakerOffset: enum[record.Offset](t.TakerOffset),
 		MakerFeeAsset: t.MakerFeeAsset, MakerOrderText: t.MakerOrderText, MakerAccountText: t.MakerAccountText, IDText: t.TradeText,
 		TakerFeeAsset: t.TakerFeeAsset, TakerOrderText: t.TakerOrderText, TakerAccountText: t.TakerAccountText, Data: p.data.String(e.Data), Fields: p.fields(e.Fields),
+		NoTaker: t.NoTaker, TakerSideUnknown: t.TakerSideUnknown,
 	}
 	out.MakerFee, out.WideMakerFee = p.wide(t.MakerFee)
 	out.TakerFee, out.WideTakerFee = p.wide(t.TakerFee)
@@ -133,8 +134,11 @@ func (p *parser) adjustment(e *pb.Event, a *pb.Adjustment) *adjustmentEntry {
 
 // wide reads an optional amount of an asset. It leaves to the writer a text that is no Decimal.
 func (p *parser) wide(text string) (writer.Decimal, string) {
+	if text == "" {
+		return writer.Decimal{}, ""
+	}
 	text = p.plain(text)
-	digits, err := decimal.Split(cmp.Or(text, "0"))
+	digits, err := decimal.Split(text)
 	d, fits := digits.Decimal()
 	if err != nil || !fits {
 		return writer.Decimal{}, text
@@ -172,14 +176,15 @@ func (p *parser) entry(e *pb.Event) entry {
 	}
 	if s := e.GetTradingState(); s != nil {
 		return p.states.Put(writer.TradingState{
-			Instrument: e.Instrument, Halted: s.Halted, Phase: max(enum[record.Phase](s.Phase), 1) - 1, PhaseEnds: s.PhaseEnds,
+			Instrument: e.Instrument, Halted: s.Halted, Phase: max(enum[record.Phase](s.Phase), 1) - 1, IsContinuous: s.Phase == pb.Phase_PHASE_CONTINUOUS, PhaseEnds: s.PhaseEnds,
 			LastTradingDay: p.date("last_trading_day", s.LastTradingDay), Data: p.data.String(e.Data), Fields: p.fields(e.Fields),
 		})
 	}
 	if u := e.GetAccountUpdate(); u != nil {
 		return p.updates.Put(accountUpdateEntry{
-			Instrument: e.Instrument, Account: u.Account, Balance: p.optional("balance", u.Balance), Frozen: p.optional("frozen", u.Frozen), Margin: p.optional("margin", u.Margin),
-			Long: u.Long, Short: u.Short, Realised: p.optional("realised", u.Realised), Fees: p.optional("fees", u.Fees), AccountText: u.AccountText, Data: p.data.String(e.Data), Fields: p.fields(e.Fields),
+			Instrument: e.Instrument, Account: u.Account, Balance: p.stated("balance", u.Balance), Frozen: p.stated("frozen", u.Frozen), Margin: p.stated("margin", u.Margin),
+			Long: u.Long, Short: u.Short, LongIsZero: u.LongIsZero, ShortIsZero: u.ShortIsZero,
+			Realised: p.stated("realised", u.Realised), Fees: p.stated("fees", u.Fees), AccountText: u.AccountText, Data: p.data.String(e.Data), Fields: p.fields(e.Fields),
 		})
 	}
 	if s := e.GetSettlement(); s != nil {
@@ -226,10 +231,8 @@ func (p *parser) accountEntry(e *pb.Event) entry {
 			"balance, adjustment, trading_state, settlement, delisting or other")
 	case len(e.Data) > 0:
 		p.err = errors.New("account_opened takes no data")
-	case a.Account == 0 && a.AccountText != "":
-		return p.accounts.Put(writer.Account{ID: record.TextID(a.AccountText), Participant: a.Participant, Fields: p.fields(e.Fields)})
 	default:
-		return p.accounts.Put(writer.Account{ID: a.Account, Participant: a.Participant, Fields: p.fields(e.Fields)})
+		return p.accounts.Put(writer.Account{ID: a.Account, IDText: a.AccountText, Participant: a.Participant, Fields: p.fields(e.Fields)})
 	}
 	return nil
 }
@@ -240,10 +243,6 @@ func (p *parser) required(field, text string) writer.Decimal {
 		p.err = cmp.Or(p.err, fmt.Errorf("%s: %w", field, err))
 	}
 	return d
-}
-
-func (p *parser) optional(field, text string) writer.Decimal {
-	return p.required(field, cmp.Or(text, "0"))
 }
 
 // stated returns the zero value for a number that was left out.

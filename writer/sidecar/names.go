@@ -16,6 +16,7 @@ var (
 		"invalid: BacklogBytes ", "--backlog-bytes ", "invalid: TLSDir needs Shards", "--tls-dir needs --shards", "invalid: TLSDir: ", "--tls-dir: ",
 		"invalid: Currency ", "--currency ", "invalid: MinorUnit ", "--minor-unit ",
 		"invalid: FormerEngine needs Engine", "--former-engine needs --engine", "invalid: FormerEngine ", "--former-engine ", "invalid: Engine ", "--engine ",
+		"one of TakerSide, NoTaker and TakerSideUnknown", "one of taker_side, no_taker and taker_side_unknown", "set NoTaker or TakerSideUnknown", "set no_taker or taker_side_unknown",
 		"the option FormerEngine (--former-engine)", "--former-engine",
 		"JournalKeep: ", "--journal-keep: ", "JournalBytes: ", "--journal-bytes: ", "the option Displace (--displace)", "--displace",
 	)

@@ -60,7 +60,7 @@ paths:
                     type: boolean
                 - name: accountTexts
                   in: query
-                  description: More accounts, by their textual ids, if the engine gives them no numbers of its own.
+                  description: More accounts, by their textual ids.
                   schema:
                     type: array
                     items:
@@ -409,6 +409,8 @@ components:
                     type: string
                 currency:
                     type: string
+                accountText:
+                    type: string
         FeedAccountUpdate:
             type: object
             properties:
@@ -440,6 +442,13 @@ components:
                     description: In place of lots, if the instrument exchanges assets.
                 accountText:
                     type: string
+                lacksLong:
+                    type: boolean
+                    description: Your own engine has not stated long, or short. It never states long_today and short_today.
+                lacksShort:
+                    type: boolean
+                lacksToday:
+                    type: boolean
             description: |-
                 AccountUpdate is the state of an account after the transaction. The fields from realised on cover only the event's
                  instrument.
@@ -667,7 +676,9 @@ components:
             properties:
                 type:
                     type: string
-                    description: The name of the body's field, such as "trade". Skip types that you do not know.
+                    description: |-
+                        The name of the body's field, such as "trade". Skip types that you do not know. A "delisting" by your own engine has the
+                         body trading_state, and a filter for that type selects it too.
                 globalSeq:
                     type: string
                 time:
@@ -711,7 +722,7 @@ components:
                 bust:
                     allOf:
                         - $ref: '#/components/schemas/FeedTrade'
-                    description: The trade with this id is undone, and its fees are refunded. Its orders do not get their volume back.
+                    description: A trade with this id is undone, and its fees are refunded, unless undoes_nothing is set. Its orders do not get their volume back.
                 adjustment:
                     $ref: '#/components/schemas/FeedAdjustment'
                 rejection:
@@ -738,6 +749,13 @@ components:
                     description: |-
                         Your own engine has given no volume. A price or a quantity is then empty unless it was stated, and has no trailing zeros. A
                          volume is 0 unless the quantity is a whole number of the instrument's lots.
+                undoes:
+                    type: string
+                    description: |-
+                        For a bust by your own engine: the global_seq of its trade, or that it fits no standing trade and changes nothing. Neither is
+                         set if only the lake can tell.
+                undoesNothing:
+                    type: boolean
         FeedFound:
             type: object
             properties:
@@ -751,7 +769,7 @@ components:
                         - ROLE_MAKER
                         - ROLE_TAKER
                     type: string
-                    description: 'For a trade that was found by an account or an order: which of its fields are theirs, and whether they bought or sold.'
+                    description: 'For a trade that was found by an account or an order: which of its fields are theirs, and whether they bought or sold, if that is known.'
                     format: enum
                 side:
                     enum:
@@ -1083,12 +1101,13 @@ components:
                     format: enum
                 currency:
                     type: string
-                    description: Of the price, and of fees that name no asset. Empty for a name such as ETH/BTC that was listed without a quote.
+                    description: 'Of the price: for your own engine, the quote that it has listed. With the exchange, also of the fees.'
                 quantity:
                     type: string
                     description: The amount of the base asset, if the event is as_sent or the instrument has a lot size.
                 makerFeeAsset:
                     type: string
+                    description: 'For your own engine: the asset that the fee names, or else the cluster''s currency if it has one.'
                 takerFeeAsset:
                     type: string
                 tradeText:
@@ -1101,9 +1120,16 @@ components:
                     type: string
                 takerAccountText:
                     type: string
+                noTaker:
+                    type: boolean
+                    description: |-
+                        As in an auction. The maker fields are the buyer's, and the taker fields the seller's. Without this or a taker_side, nobody
+                         knows who has bought.
+                takerSideUnknown:
+                    type: boolean
+                    description: Your own engine has said so, or has named both accounts in a bust without a side.
             description: |-
                 For a trader, the order id, account, fee and offset of another participant's side are unset.
-                 A trade without a taker has no taker_side. Its maker fields are the buyer's, and its taker fields the seller's.
                  Here and below, a field that ends in _text has the textual id that your own engine gave, if it gave one.
         FeedTradingState:
             type: object
@@ -1217,7 +1243,6 @@ components:
                     type: string
                 accountText:
                     type: string
-                    description: It only gives the account's number, and is not stored.
             description: |-
                 AccountOpened gives a new account to a participant, whose followers then see its events. Other accounts need none.
                  The owner never changes.
@@ -1242,6 +1267,11 @@ components:
                     type: string
                 accountText:
                     type: string
+                longIsZero:
+                    type: boolean
+                    description: 'Protobuf does not send a 0, so these state it. In JSON, "long": 0 does the same.'
+                shortIsZero:
+                    type: boolean
             description: |-
                 AccountUpdate is the state of an account after the transaction. The fields from realised on cover only the event's
                  instrument.
@@ -1444,7 +1474,7 @@ components:
                 bust:
                     allOf:
                         - $ref: '#/components/schemas/SidecarTrade'
-                    description: Undoes the trade that it repeats, and refunds its fees.
+                    description: Undoes the latest standing trade with its id, price and quantity, and refunds that trade's fees. If there is none, it changes nothing.
                 deposit:
                     $ref: '#/components/schemas/SidecarTransfer'
                 withdrawal:
@@ -1632,7 +1662,7 @@ components:
                     type: string
                     description: |-
                         The engine's name: up to 128 letters, digits and the signs . _ - /. A cluster keeps the first name that it gets, and refuses
-                         others. A request without a name is not checked.
+                         others. From then on it refuses a request without a name too.
         SidecarRejection:
             type: object
             properties:
@@ -1764,7 +1794,7 @@ components:
                     type: array
                     items:
                         type: string
-                    description: 'What the sidecar takes beyond v0.7: "quantity", "fields", "order_life" and "other". Check it before you send those over gRPC.'
+                    description: 'What the sidecar takes beyond v0.7: "quantity", "fields", "order_life", "other" and "unstated". Check it before you send those over gRPC.'
             description: A position counts records, like global_seq in the feed and in SQL.
         SidecarTrade:
             type: object
@@ -1836,9 +1866,14 @@ components:
                 quantity:
                     type: string
                     description: Of the base asset; above 0.
+                noTaker:
+                    type: boolean
+                    description: As in an auction. The maker fields are the buyer's, and the taker fields the seller's.
+                takerSideUnknown:
+                    type: boolean
             description: |-
-                Id, price, and quantity or volume are required. A trade without a taker, as in an auction, has no taker_side. Its maker fields are
-                 the buyer's, and its taker fields the seller's.
+                Id, price, and quantity or volume are required. A trade that names both accounts also needs one of taker_side, no_taker and
+                 taker_side_unknown.
         SidecarTradingState:
             type: object
             properties:
@@ -1986,7 +2021,7 @@ tags:
          would give it. An answer has all that was durable when the call began. If a part cannot be searched, the call fails:
          call again after UNAVAILABLE and RESOURCE_EXHAUSTED.
 
-         Give an id as a number or as a text. If your own engine has given both, only the number finds it.
+         Give an id as a number or as a text. If your own engine has given both, either finds it, or the text is refused.
     - name: Sidecar
 servers:
     - url: /

@@ -93,9 +93,9 @@ func (p *publisher) publishAll(ctx context.Context, after uint64, all []*pb.Tran
 	return nil
 }
 
-// checkEngine refuses the request of another engine. Unlike Claim, it leaves a cluster without a name as it is.
+// checkEngine refuses a request that lacks the cluster's name. Unlike Claim, it leaves a cluster without a name as it is.
 func (p *publisher) checkEngine(name string) error {
-	if name == "" || p.writer.Engine() == "" {
+	if p.writer.Engine() == "" {
 		return nil
 	}
 	return statusOf(p.writer.Claim(name))
@@ -176,8 +176,10 @@ func (p *publisher) GetStatus(ctx context.Context, req *pb.StatusRequest) (*pb.S
 	if err := p.writer.Err(); err != nil { // its sequence number may not count
 		return nil, statusOf(err)
 	}
-	if err := p.checkEngine(req.Engine); err != nil {
-		return nil, err
+	if req.Engine != "" { // anybody may ask for the name
+		if err := p.checkEngine(req.Engine); err != nil {
+			return nil, err
+		}
 	}
 	backup := p.backup(ctx)
 	out := p.status()

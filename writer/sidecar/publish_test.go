@@ -53,7 +53,7 @@ func TestTwoEnginesDoNotShareASidecar(t *testing.T) {
 	}{
 		{"a b", 1, codes.InvalidArgument}, {"astray", 7, codes.FailedPrecondition}, {"spot", 1, codes.OK},
 		{"futures", 1, codes.PermissionDenied}, {"futures", 2, codes.PermissionDenied}, {"futures", 7, codes.PermissionDenied},
-		{"", 2, codes.OK}, {"spot", 3, codes.OK},
+		{"", 2, codes.PermissionDenied}, {"spot", 2, codes.OK},
 	} {
 		r.publish(engine, fmt.Sprintf(`{"engine": %q, "transactions": [%s]}`, c.name, numbered(c.number)), c.want)
 	}

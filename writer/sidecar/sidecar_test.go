@@ -177,7 +177,7 @@ func TestTheFeedHasEveryFieldForThoseWhoMaySeeIt(t *testing.T) {
 			"makerFee": "-0.06", "makerOffset": 2, "takerOrderId": 7, "takerAccount": 8, "takerFee": "9.99", "takerOffset": 3}},
 		{"instrument": "ABC", "accountUpdate": {"account": 4, "balance": "1.00", "frozen": "2.00", "margin": "3.00", "realised": "4.00", "fees": "5.00", "long": 6, "short": 7, "accountText": "a"}},
 		{"instrument": "ABC", "data": "c2VjcmV0", "bust": {"tradeText": "t", "price": "2.00", "volume": 3, "makerAccount": 4, "makerFee": "0.001", "makerFeeAsset": "BNB",
-			"makerOrderText": "m", "makerAccountText": "a", "takerFee": "9.991", "takerFeeAsset": "9.99", "takerOrderText": "9.99", "takerAccountText": "9.99"}},
+			"makerOrderText": "m", "makerAccountText": "a", "takerFee": "9.991", "takerFeeAsset": "9.99", "takerOrderText": "9.99", "takerAccountText": "9.99", "noTaker": true}},
 		{"deposit": {"account": 4, "asset": "BTC", "amount": "0.5", "reference": 1, "accountText": "a", "referenceText": "r"}},
 		{"withdrawal": {"account": 4, "asset": "BTC", "amount": "0.25"}},
 		{"data": "c2VjcmV0", "balance": {"account": 4, "asset": "BTC", "total": "0.25", "locked": "0.1", "accountText": "a"}}

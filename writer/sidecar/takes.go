@@ -1,4 +1,4 @@
 package sidecar
 
-// takes is Status.takes. Clients of v0.8 refuse a sidecar without these words.
-var takes = []string{"quantity", "fields", "order_life", "other"}
+// takes is Status.takes. Clients of v0.8 refuse a sidecar without the first four.
+var takes = []string{"quantity", "fields", "order_life", "other", "unstated"}

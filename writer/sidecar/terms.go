@@ -27,7 +27,7 @@ type WriterFlags struct {
 func (f *WriterFlags) BindTerms(fs *pflag.FlagSet) {
 	fs.StringVar(&f.FormerEngine, "former-engine", "", "rename the engine that has this `name` to --engine; requests may give either")
 	fs.StringSliceVar(&f.Listings, "instrument", nil, "an instrument to list, as `NAME=TICK` or NAME=TICK:BASE:QUOTE:LOT; may be repeated")
-	fs.StringVar(&f.Currency, "currency", "", "currency of the amounts that name no asset (default: the cluster's, or USD)")
+	fs.StringVar(&f.Currency, "currency", "", "currency of the amounts that name no asset (default: the cluster's, or none)")
 	fs.StringVar(&f.MinorUnitText, "minor-unit", "", "its smallest `amount` (default: the cluster's, or 0.01)")
 }
 

@@ -292,6 +292,10 @@ func (d *Decoder) Trade(r wire.Reader, m *sidecarpb.Trade) error {
 			m.TakerAccountText = r.Text(&d.Texts, "taker_account_text")
 		case 20<<3 | wire.Delimited:
 			m.Quantity = r.Text(&d.Texts, "quantity")
+		case 21<<3 | wire.Varint:
+			m.NoTaker = r.Value != 0
+		case 22<<3 | wire.Varint:
+			m.TakerSideUnknown = r.Value != 0
 		default:
 			d.Unknown = r.KeepUnknown(m)
 		}
@@ -444,6 +448,10 @@ func (d *Decoder) AccountUpdate(r wire.Reader, m *sidecarpb.AccountUpdate) error
 			m.Short = int64(r.Value)
 		case 9<<3 | wire.Delimited:
 			m.AccountText = r.Text(&d.Texts, "account_text")
+		case 10<<3 | wire.Varint:
+			m.LongIsZero = r.Value != 0
+		case 11<<3 | wire.Varint:
+			m.ShortIsZero = r.Value != 0
 		default:
 			d.Unknown = r.KeepUnknown(m)
 		}
@@ -880,6 +888,12 @@ func AppendTrade(b []byte, m *sidecarpb.Trade) []byte {
 	if len(m.Quantity) > 0 {
 		b = wire.AppendText(b, 20, m.Quantity)
 	}
+	if m.NoTaker {
+		b = wire.AppendVarint(b, 21, 1)
+	}
+	if m.TakerSideUnknown {
+		b = wire.AppendVarint(b, 22, 1)
+	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
@@ -1061,6 +1075,12 @@ func AppendAccountUpdate(b []byte, m *sidecarpb.AccountUpdate) []byte {
 	}
 	if len(m.AccountText) > 0 {
 		b = wire.AppendText(b, 9, m.AccountText)
+	}
+	if m.LongIsZero {
+		b = wire.AppendVarint(b, 10, 1)
+	}
+	if m.ShortIsZero {
+		b = wire.AppendVarint(b, 11, 1)
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
@@ -1641,6 +1661,14 @@ func (d *Decoder) TradeJSON(r *wire.JSONReader, m *sidecarpb.Trade) {
 			if object.Take(19) {
 				m.Quantity = r.Decimal(&d.Texts)
 			}
+		case "noTaker", "no_taker":
+			if object.Take(20) {
+				m.NoTaker = r.Bool()
+			}
+		case "takerSideUnknown", "taker_side_unknown":
+			if object.Take(21) {
+				m.TakerSideUnknown = r.Bool()
+			}
 		default:
 			object.Unknown()
 		}
@@ -1904,9 +1932,23 @@ func (d *Decoder) AccountUpdateJSON(r *wire.JSONReader, m *sidecarpb.AccountUpda
 			if object.Take(8) {
 				m.AccountText = r.Text(&d.Texts)
 			}
+		case "longIsZero", "long_is_zero":
+			if object.Take(9) {
+				m.LongIsZero = r.Bool()
+			}
+		case "shortIsZero", "short_is_zero":
+			if object.Take(10) {
+				m.ShortIsZero = r.Bool()
+			}
 		default:
 			object.Unknown()
 		}
+	}
+	if m.Long == 0 && object.HasValue(6) {
+		m.LongIsZero = true
+	}
+	if m.Short == 0 && object.HasValue(7) {
+		m.ShortIsZero = true
 	}
 }
 

@@ -39,13 +39,18 @@ class Event:
     seq: int = field(default=0, init=False)
     time: int = field(default=0, init=False)  # Unix nanoseconds
     as_sent: bool = field(default=False, init=False)
+    undoes: int = field(default=0, init=False)  # of a bust: the global_seq of its trade, if that is known
+    undoes_nothing: bool = field(default=False, init=False)  # a bust fits no standing trade: skip it
 
     _layout: ClassVar[Layout]
     _json: ClassVar[str] = ""  # the constructor sets it for each event: all its JSON members except fields
 
     def __repr__(self) -> str:
         stated = ((name, getattr(self, name)) for name in self._layout.proto_names if name != "type")
-        return f"{type(self).__name__}({', '.join(f'{n}={v!r}' for n, v in stated if v or isinstance(v, Decimal))})"
+        return f"{type(self).__name__}({', '.join(f'{n}={v!r}' for n, v in stated if v or self._is_stated_zero(n, v))})"
+
+    def _is_stated_zero(self, name: str, value: object) -> bool:
+        return isinstance(value, Decimal) or (value == 0 and name in ("long", "short"))
 
 
 def construct(self: Event, instrument: str = "", **stated: Any) -> None:

@@ -31,6 +31,8 @@ class _Trade(Event):
     quantity: Amount = NOT_STATED
     volume: int = 0
     taker_side: Side | None = None
+    no_taker: bool = False  # as in an auction; the maker's fields are the buyer's
+    taker_side_unknown: bool = False
     maker_order_id: Id = 0
     maker_account: Id = 0
     maker_fee: Amount = NOT_STATED
@@ -51,12 +53,15 @@ class _Trade(Event):
 
 @event("trade", id_prefix="trade")
 class Trade(_Trade):
-    """Needs an id, a price, and a quantity or a volume in lots. Without a taker_side, the maker's fields are the buyer's."""
+    """Needs an id, a price, and a quantity or a volume in lots.
+
+    With both accounts it also needs taker_side, no_taker or taker_side_unknown.
+    """
 
 
 @event("bust", id_prefix="trade")
 class Bust(_Trade):
-    """Undoes the trade that it repeats, and refunds its fees."""
+    """Undoes the latest standing trade with its id, price and quantity, and refunds that trade's fees."""
 
 
 @event()
@@ -157,16 +162,16 @@ class AccountUpdate(_OfAccount):
     margin: Amount = NOT_STATED
     realised: Amount = NOT_STATED
     fees: Amount = NOT_STATED
-    long: int = 0
-    short: int = 0
-    long_today: int = field(default=0, init=False)
-    short_today: int = field(default=0, init=False)
+    long: int | None = None
+    short: int | None = None
+    long_today: int | None = field(default=None, init=False)
+    short_today: int | None = field(default=None, init=False)
     assets: tuple[AssetBalance, ...] = field(default=(), init=False)
 
 
 @event("account_opened")
 class AccountOpened(_OfAccount):
-    """Gives an account to a participant. A follower gets only the account's number."""
+    """Gives an account to a participant."""
 
     participant: str = ""
     instrument: str = field(default="", init=False)
@@ -250,7 +255,7 @@ class TradingState(Event):
 
 @event("delisting")
 class Delisting(Event):
-    """Ends an instrument. A follower gets a TradingState with delisted."""
+    """Ends an instrument."""
 
 
 @event("listing")

@@ -49,7 +49,8 @@ class Lookups:
     """Any thread may use it. Keep it for all calls. address, key and tls_dir are as in Writer.
 
     An answer has all that was durable when the call began. A call asks each server at most once, and then raises Unavailable.
-    Where the engine has given both a number and a text for an id, only the number finds it. limit goes up to 1,000.
+    Where the engine has given both a number and a text for an id, either finds it, or the text is refused.
+    limit goes up to 1,000.
     """
 
     def __init__(self, address: Addresses, *, key: str | None = None, tls_dir: Directory | None = None) -> None:

@@ -160,11 +160,13 @@ ENUMERATIONS: dict[str, tuple[str, object]] = {
 WRITERS: dict[str, Callable[[Any], str]] = {
     "str": quote,
     "int": write_integer,
+    "int | None": write_integer,
     "bool": write_bool,
 }
 READERS: dict[str, Callable[[Any], Any]] = {
     "str": str,
     "int": int,
+    "int | None": int,
     "Id": int,
     "bool": bool,
     "bytes": base64.b64decode,

@@ -32,7 +32,7 @@ EVENTS: list[ch.Event] = [
     ch.Bust("A", **TRADE),
     ch.Cancel("A", order_id="o-1", quantity="1", reason="self_trade", **ORDER),
     ch.Rejection("Z", request="submit", cause="funds", order_id=8, kind="market", time_in_force="fok", trigger_price=1, **ORDER),
-    ch.AccountUpdate("A", account=7, balance="001.25", frozen="2.", margin=".5", realised=-4, fees="1_0", long=6, short=7),
+    ch.AccountUpdate("A", account=7, balance="001.25", frozen="2.", margin=".5", realised=-4, fees="1_0", long=6, short=0),
     ch.Deposit(account="alice", asset="ETH", amount=WIDE, reference="0xabc"),
     ch.Withdrawal(account=7, account_text="seven", amount="1", reference=5),
     ch.Balance(account=7, asset="ETH", total=WIDE, locked="0.000000000000000001"),
@@ -60,7 +60,8 @@ def test_every_event_comes_back(site: Site) -> None:
         assert type(got) is type(sent)
         stated = {f.name: value for f in dataclasses.fields(sent) if (value := getattr(sent, f.name)) not in (f.default, {})}
         assert {name: getattr(got, name) for name in stated} == stated
-    assert isinstance(delisting, ch.TradingState) and delisting.delisted
+    assert isinstance(delisting, ch.Delisting)
+    assert isinstance(followed[1], ch.Order) and (followed[1].kind, followed[1].time_in_force) == (None, None)
     triggered = followed[3]
     assert isinstance(triggered, ch.Triggered)
     assert (triggered.price, triggered.side, triggered.trigger, triggered.id_text) == (None, None, None, "o-1")

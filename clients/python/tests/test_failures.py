@@ -43,11 +43,12 @@ def test_up_is_killed(site: Site) -> None:
 
 def test_the_engine_is_killed(site: Site) -> None:
     url = site.up().url
-    script = "w = ch.Writer(url)\npublish(w, w.sequence + 500)\nw.flush()\npublish(w, w.sequence + 2000)\nos.kill(os.getpid(), 9)"
+    script = "w = ch.Writer(url, engine='spot')\npublish(w, w.sequence + 500)\nw.flush()\n"
+    script += "publish(w, w.sequence + 2000)\nos.kill(os.getpid(), 9)"
     for _ in range(3):
         with engine(url, script) as process:
             assert process.wait(PATIENCE_SECONDS) == -9, process.communicate()
-    with ch.Writer(url) as w:
+    with ch.Writer(url, engine="spot") as w:
         assert w.sequence == w.durable_sequence >= 1500
         for n in range(1, 8001):  # this engine replays all its input
             w.publish(n, trade(n))
@@ -58,7 +59,7 @@ def test_a_standby_takes_over(site: Site) -> None:
     site.storage()
     grpc = free_addresses(2)
     pair = [site.sidecar(f"--shards shards.yaml --dir {i} --partner {grpc[1 - i]}", grpc[i]) for i in (0, 1)]
-    with ch.Writer(pair[0].url) as probe:
+    with ch.Writer(pair[0].url, engine="spot") as probe:
         until(lambda: probe.status().standby_ready)
         active, standby = pair if probe.status().role == "active" else reversed(pair)
     urls = [active.url, standby.url]
@@ -96,7 +97,7 @@ def test_the_common_feed_resumes_all_clusters(site: Site) -> None:
 
 def test_threads_share_a_writer(site: Site) -> None:
     url = site.up().url
-    with ch.Writer(url, buffer_bytes=2000) as w, ThreadPoolExecutor() as pool:
+    with ch.Writer(url, engine="spot", buffer_bytes=2000) as w, ThreadPoolExecutor() as pool:
         publishing = pool.submit(publish, w, 300)
         for tick in range(1, 6):
             w.list(ch.Listing("ETH-USD", tick=tick))
@@ -113,7 +114,7 @@ def test_threads_share_a_writer(site: Site) -> None:
 )
 def test_a_refused_transaction_stops_the_writer_just_before_it(site: Site, faulty: ch.Trade, cause: str) -> None:
     up = site.up()
-    w = ch.Writer(up.url)
+    w = ch.Writer(up.url, engine="spot")
     up.freeze()
     publish(w, 76)
     w.publish(77, faulty)
@@ -142,18 +143,18 @@ def test_other_refusals(site: Site) -> None:
         publish(w, 3)
     with pytest.raises(ch.Error, match="closed"):
         w.publish(4, trade(4))
-    with pytest.raises(ch.Conflict) as conflict, ch.Writer(url) as w:
+    with pytest.raises(ch.Conflict) as conflict, ch.Writer(url, engine="spot") as w:
         w.publish(1, trade(1))
         w.publish(2, trade(9))
     assert conflict.value.sequence == 2
-    with pytest.raises(ch.Conflict, match="somebody else"), ch.Writer(url) as w:
-        with ch.Writer(url) as second:
+    with pytest.raises(ch.Conflict, match="somebody else"), ch.Writer(url, engine="spot") as w:
+        with ch.Writer(url, engine="spot") as second:
             publish(second, 4)
         w.publish(10, trade(10))
     with pytest.raises(ch.Denied, match="futures"):
         ch.Writer(url, engine="futures")
-    with ch.Writer(url) as w:
-        with ch.Writer(url) as killed:  # its request arrives after its successor has started
+    with ch.Writer(url, engine="spot") as w:
+        with ch.Writer(url, engine="spot") as killed:  # its request arrives after its successor has started
             publish(killed, 6)
         publish(w, 8)
     assert stored(url) == each_once(8)
@@ -161,7 +162,7 @@ def test_other_refusals(site: Site) -> None:
 
 def test_a_full_buffer_and_an_outage_are_reported(site: Site, caplog: pytest.LogCaptureFixture) -> None:
     up = site.up()
-    w = ch.Writer(up.url, buffer_bytes=10_000)
+    w = ch.Writer(up.url, engine="spot", buffer_bytes=10_000)
     up.kill()
     with pytest.raises(ch.BufferFull):
         for n in range(1, 100):
@@ -174,7 +175,7 @@ def test_a_full_buffer_and_an_outage_are_reported(site: Site, caplog: pytest.Log
     with pytest.raises(ch.Unavailable, match="the last durable transaction is 0"):
         w.flush()
     with pytest.raises(ch.Unavailable, match=up.url):
-        ch.Writer(up.url, timeout=0.1)
+        ch.Writer(up.url, engine="spot", timeout=0.1)
     with pytest.raises(ch.Unavailable, match=up.url):
         list(ch.follow(up.url, timeout=0.1))
     with pytest.raises(ch.Unavailable, match=up.url):
@@ -190,7 +191,7 @@ def test_a_full_buffer_and_an_outage_are_reported(site: Site, caplog: pytest.Log
 
 def test_the_store_goes_back(site: Site) -> None:
     sidecar = site.sidecar("--dir data")
-    w = ch.Writer(sidecar.url)
+    w = ch.Writer(sidecar.url, engine="spot")
     publish(w, 3)
     w.flush()
     *_, last = ch.follow(sidecar.url, until_now=True)
@@ -206,7 +207,7 @@ def test_the_store_goes_back(site: Site) -> None:
 
     other = site.sidecar("--dir other")
     for url in sidecar.url, other.url:
-        with ch.Writer(url) as w:
+        with ch.Writer(url, engine="spot") as w:
             publish(w, 1)
     with pytest.raises(ch.Refused, match="different clusters"):
         next(ch.follow([sidecar.url, other.url]))
@@ -214,11 +215,11 @@ def test_the_store_goes_back(site: Site) -> None:
 
 def test_a_displaced_sidecar_fences_its_writer(site: Site) -> None:
     site.storage()
-    w = ch.Writer(site.sidecar("--shards shards.yaml --dir first").url)
+    w = ch.Writer(site.sidecar("--shards shards.yaml --dir first").url, engine="spot")
     publish(w, 1)
     w.flush()
     url = site.sidecar("--shards shards.yaml --dir second --displace").url
-    ch.Writer(url).close()
+    ch.Writer(url, engine="spot").close()
     with pytest.raises(ch.Fenced), w:
         publish(w, 2)
     assert stored(url) == each_once(1)
@@ -226,9 +227,9 @@ def test_a_displaced_sidecar_fences_its_writer(site: Site) -> None:
 
 def test_a_program_that_forgets_to_close_loses_nothing_in_silence(site: Site) -> None:
     url = site.up().url
-    forks = "w = ch.Writer(url)\npublish(w, 500)\nif os.fork() == 0:\n    publish(w, 501)\nos.wait()"
+    forks = "w = ch.Writer(url, engine='spot')\npublish(w, 500)\nif os.fork() == 0:\n    publish(w, 501)\nos.wait()"
     with engine(url, forks) as process:
         assert "open one after the fork" in process.communicate(timeout=PATIENCE_SECONDS)[1]
     assert stored(url) == each_once(500)
-    with engine(url, "ch.Writer(url).publish(1, trade(2))") as process:
+    with engine(url, "ch.Writer(url, engine="spot").publish(1, trade(2))") as process:
         assert "may be lost: transaction 1 is refused" in process.communicate(timeout=PATIENCE_SECONDS)[1]

@@ -36,6 +36,7 @@ def test_the_constructors_take_exactly_the_fields_of_the_sidecar() -> None:
     wanted = bodies(SIDECAR)
     for name in "account_opened", "deposit", "withdrawal", "balance":  # the sidecar would drop it
         wanted[name].remove("instrument")
+    wanted["account_update"] -= {"long_is_zero", "short_is_zero"}  # JSON can state a 0
     assert {cls.type: taken(cls) for cls in PUBLISHED} == wanted
     assert taken(ch.Listing) - {"data"} == set(messages(SIDECAR)["Listing"])
 
@@ -43,7 +44,8 @@ def test_the_constructors_take_exactly_the_fields_of_the_sidecar() -> None:
 def test_followed_events_have_all_fields_of_the_feed() -> None:
     assert len(bodies(FEED)) >= 20
     for name, fields in bodies(FEED).items():
-        assert fields <= set(CLASSES[name]._layout.proto_names.values()), name
+        is_none = {"lacks_long", "lacks_short", "lacks_today"}
+        assert fields - is_none <= set(CLASSES[name]._layout.proto_names.values()), name
 
 
 @pytest.mark.parametrize(

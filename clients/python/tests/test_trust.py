@@ -79,7 +79,7 @@ def test_a_sidecar_with_certificates(site: Site) -> None:
     certify(directory, "node", "own/node/s1", "ca")
     site.storage("--tls-dir node")
     url = site.sidecar("--shards shards.yaml --dir data --tls-dir exchange").url.replace("http:", "https:")
-    with ch.Writer(url, tls_dir=engine) as w:
+    with ch.Writer(url, engine="spot", tls_dir=engine) as w:
         publish(w, 3)
     assert list(trades_in(ch.follow(url, tls_dir=reader, until_now=True))) == each_once(3)
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"math/rand/v2"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -135,8 +136,15 @@ func FuzzFeed(f *testing.F) {
 		var want bytes.Buffer
 		spaced, _ := protojson.MarshalOptions{EmitDefaultValues: true}.Marshal(m)
 		json.Compact(&want, spaced)
-		if got := feedwire.AppendTransactionJSON(nil, m); !bytes.Equal(got, want.Bytes()) {
+		if got := feedwire.AppendTransactionJSON(nil, m); !bytes.Equal(withoutOptionalZeros(got), withoutOptionalZeros(want.Bytes())) {
 			t.Fatalf("got  %s\nwant %s", got, &want)
 		}
 	})
+}
+
+// optionalZero matches the members that the feed may leave out.
+var optionalZero = regexp.MustCompile(`"(volume|oldVolume|display|(long|short)(Today)?|lacks\w+|noTaker|takerSideUnknown|undoes(Nothing)?)":("0"|false),?`)
+
+func withoutOptionalZeros(text []byte) []byte {
+	return bytes.ReplaceAll(optionalZero.ReplaceAll(text, nil), []byte(",}"), []byte("}"))
 }

@@ -22,7 +22,7 @@ const (
 	Lot = "0.001" // of WithLot
 )
 
-// Source makes events for a cluster whose currency is USD with two decimals. The same seed gives the same events.
+// Source makes events for a cluster without a currency, whose amounts have two decimals. The same seed gives the same events.
 type Source struct {
 	rng    *rand.Rand
 	serial int // makes names and accounts unique
@@ -108,7 +108,7 @@ func (s *Source) setAccountEvent(e *pb.Event) {
 	case 1:
 		e.Body = &pb.Event_Withdrawal{Withdrawal: s.transfer()}
 	case 2:
-		e.Body = &pb.Event_Balance{Balance: &pb.Balance{Account: account, AccountText: text, Asset: s.asset(), Total: maybe(s, s.amount(true)), Locked: maybe(s, s.amount(false))}}
+		e.Body = &pb.Event_Balance{Balance: &pb.Balance{Account: account, AccountText: text, Asset: s.asset(), Total: s.orNothing(s.amount(true)), Locked: s.orNothing(s.amount(false))}}
 	case 3:
 		a := &pb.Adjustment{Account: account, AccountText: text, Asset: s.asset(), Amount: s.amount(true), Reason: s.text(100)}
 		a.Reference, a.ReferenceText = s.id(false)
@@ -117,7 +117,7 @@ func (s *Source) setAccountEvent(e *pb.Event) {
 		s.serial++
 		opened := &pb.AccountOpened{Participant: pick(s, "desk-1", "desk-2"), AccountText: fmt.Sprint("account-", s.serial)}
 		if s.oneIn(2) {
-			opened.Account, opened.AccountText = uint64(s.serial), ""
+			opened.Account, opened.AccountText = uint64(s.serial), maybe(s, opened.AccountText)
 		}
 		e.Data, e.Body = nil, &pb.Event_AccountOpened{AccountOpened: opened}
 	}
@@ -135,6 +135,11 @@ func (s *Source) trade(inLots bool) *pb.Trade {
 	t.TakerAccount, t.TakerAccountText = s.id(false)
 	t.MakerFee, t.MakerFeeAsset = s.fee()
 	t.TakerFee, t.TakerFeeAsset = s.fee()
+	mayKeepSilent := t.TakerAccount == 0 && t.TakerAccountText == "" && s.oneIn(2)
+	if t.TakerSide == 0 && !mayKeepSilent {
+		t.NoTaker = s.oneIn(2)
+		t.TakerSideUnknown = !t.NoTaker
+	}
 	return t
 }
 
@@ -213,6 +218,7 @@ func (s *Source) update() *pb.AccountUpdate {
 		Balance: s.money(), Frozen: s.money(), Margin: s.money(), Realised: s.money(), Fees: s.money(),
 		Long: maybe(s, s.rng.Int64N(1e9)), Short: maybe(s, s.rng.Int64N(1e9)),
 	}
+	u.LongIsZero, u.ShortIsZero = u.Long == 0 && s.oneIn(2), u.Short == 0 && s.oneIn(2)
 	u.Account, u.AccountText = s.id(true)
 	return u
 }
@@ -306,7 +312,10 @@ func (s *Source) optionalQuantity(quantity string) string {
 	return pick(s, quantity, quantity, "", "0")
 }
 
-func (s *Source) money() string { return maybe(s, s.decimal(12, 2, true)) }
+// orNothing returns an amount, a stated 0, or none.
+func (s *Source) orNothing(amount string) string { return pick(s, amount, amount, "", "0") }
+
+func (s *Source) money() string { return s.orNothing(s.decimal(12, 2, true)) }
 
 // amount is of an asset, and may be wide.
 func (s *Source) amount(mayBeNegative bool) string {
@@ -319,7 +328,7 @@ func (s *Source) fee() (amount, asset string) {
 	if asset = s.asset(); asset == "" {
 		return s.money(), ""
 	}
-	return s.amount(true), asset
+	return s.orNothing(s.amount(true)), asset
 }
 
 func (s *Source) date() uint64 {
@@ -328,7 +337,7 @@ func (s *Source) date() uint64 {
 
 // id returns a number, a text, both or, unless it is required, neither.
 func (s *Source) id(isRequired bool) (uint64, string) {
-	number, text := maybe(s, 1+s.rng.Uint64N(1<<63-1)), maybe(s, s.text(100))
+	number, text := maybe(s, 1+s.rng.Uint64N(1<<63-1)), maybe(s, s.idText(100))
 	if isRequired && text == "" {
 		number = max(number, 1<<40)
 	}
@@ -340,15 +349,31 @@ func (s *Source) clientID(inLots bool) (uint64, string) {
 	if inLots {
 		bytesMax = record.OrderNameMax
 	}
-	return maybe(s, 1+s.rng.Uint64N(1<<40)), maybe(s, s.text(bytesMax))
+	return maybe(s, 1+s.rng.Uint64N(1<<40)), maybe(s, s.idText(bytesMax))
+}
+
+// idText returns a text that no other id has.
+func (s *Source) idText(bytesMax int) string {
+	s.serial++
+	serial := fmt.Sprint("~", s.serial)
+	if s.oneIn(3) {
+		return s.uuid()
+	}
+	return s.characters(pick(s, 4, 12, bytesMax-len(serial)), textAlphabet) + serial
+}
+
+const textAlphabet = `abcXYZ -_"\'%é沪`
+
+func (s *Source) uuid() string {
+	return fmt.Sprintf("%08x-%04x-%04x-%04x-%012x", s.rng.Uint32(), s.rng.IntN(1<<16), s.rng.IntN(1<<16), s.rng.IntN(1<<16), s.rng.Uint64()>>16)
 }
 
 // text returns a UUID, or other printable characters.
 func (s *Source) text(bytesMax int) string {
 	if s.oneIn(3) {
-		return fmt.Sprintf("%08x-%04x-%04x-%04x-%012x", s.rng.Uint32(), s.rng.IntN(1<<16), s.rng.IntN(1<<16), s.rng.IntN(1<<16), s.rng.Uint64()>>16)
+		return s.uuid()
 	}
-	return s.characters(pick(s, 4, 12, bytesMax), `abcXYZ -_"\'%é沪`)
+	return s.characters(pick(s, 4, 12, bytesMax), textAlphabet)
 }
 
 // characters returns a text of about bytesMax bytes, and never more. It is not empty if bytesMax is 3 or more.

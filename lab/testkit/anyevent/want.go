@@ -19,12 +19,12 @@ import (
 
 // Values are an event's fields and those of its body, by their names in the .proto files. "type" has the name of the body.
 //
-// A value is "" if it is absent, 0 or false. A decimal is as Plain returns it, so its 0 is "0". An enumeration has its name, such as
+// A value is "" if it is absent, 0 or false, but a stated position of 0 is "0". A trade without a taker has the taker_side "none".
+// A decimal is as Plain returns it, so its 0 is "0". An enumeration has its name, such as
 // "SIDE_BUY". The data is in hexadecimal, and the fields are the JSON that the lake has.
 type Values map[string]string
 
 var (
-	// amounts are decimals that count as 0 if they are absent.
 	amounts = []string{"maker_fee", "taker_fee", "balance", "frozen", "margin", "realised", "fees", "amount", "total", "locked"}
 	prices  = []string{"price", "old_price", "trigger_price"}
 	// volumeOf has the field in lots for each quantity.
@@ -83,11 +83,10 @@ func (v Values) fill(name, value string) {
 	}
 }
 
-// Want returns what an event of a Source says: what was sent, the defaults, the numbers of textual ids, and the volumes of whole lots.
+// Want returns what an event of a Source says: what was sent, the numbers of textual ids, and the volumes of whole lots.
 // It has no quantity for a volume, and no asset where none was named.
 func Want(sent *pb.Event) Values {
 	v := Values{}.add(sent.ProtoReflect())
-	kind, isAsSent := v["type"], v["volume"] == ""
 	for text, number := range numberOf {
 		if v[text] != "" {
 			v.fill(number, fmt.Sprint(record.TextID(v[text])))
@@ -97,34 +96,34 @@ func Want(sent *pb.Event) Values {
 		number, _ := clientid.Of(text)
 		v.fill("client_order_id", fmt.Sprint(number))
 	}
-	for _, name := range amounts {
-		v.fill(name, "0")
-	}
 	for quantity, volume := range volumeOf {
 		if sent.Instrument == WithLot {
 			v.fill(volume, wholeLots(v[quantity]))
 		}
 	}
-	isSidelessCancel := kind == "cancel" && v["side"] == ""
-	followsOrder := kind == "trigger" || kind == "amend" || kind == "cancel"
-	mayLackOffset := kind == "rejection" || isSidelessCancel || followsOrder && isAsSent
-	if !mayLackOffset {
-		for _, name := range []string{"offset", "maker_offset", "taker_offset"} {
-			v.fill(name, "OFFSET_NET")
+	for _, position := range positions {
+		if v.take(position + "_is_zero") {
+			v[position] = "0"
 		}
 	}
-	switch {
-	case kind == "order", kind == "trigger" && !isAsSent:
-		v.fill("kind", "KIND_LIMIT")
-		v.fill("time_in_force", "TIME_IN_FORCE_GTC")
-	case kind == "cancel":
-		v.fill("reason", "CANCEL_REASON_USER")
-	case kind == "trading_state":
-		v.fill("phase", "PHASE_CONTINUOUS")
-	case kind == "account_opened":
-		delete(v, "account_text")
-	}
+	v.joinSide()
 	return v
+}
+
+var positions = []string{"long", "short"}
+
+// take removes a flag, and reports whether it was set.
+func (v Values) take(flag string) bool {
+	isSet := v[flag] != ""
+	delete(v, flag)
+	return isSet
+}
+
+func (v Values) joinSide() {
+	v.take("taker_side_unknown")
+	if v.take("no_taker") {
+		v["taker_side"] = "none"
+	}
 }
 
 func wholeLots(quantity string) string {
@@ -140,30 +139,37 @@ func wholeLots(quantity string) string {
 	return text
 }
 
-// CheckFeed returns an error unless the feed's event has each field of the one that was sent.
+// ofTheFeed are the fields that say where an event is and how to read it.
+var ofTheFeed = []string{"global_seq", "time", "seq", "as_sent", "undoes", "undoes_nothing", "lacks_today"}
+
+// CheckFeed returns an error unless the feed's event has each value of the one that was sent, and no other.
 func CheckFeed(sent *pb.Event, event *feedpb.Event) error {
 	want, got := Want(sent), Values{}.add(event.ProtoReflect())
-	kind, hasVolume := want["type"], Values{}.add(sent.ProtoReflect())["volume"] != ""
-	isSidelessCancel := kind == "cancel" && want["side"] == ""
-	if hasVolume && kind != "rejection" && !isSidelessCancel { // its record cannot leave a price out
-		want.fill("price", "0")
-		want.fill("old_price", "0")
+	kind := want["type"]
+	got["type"] = event.Type
+	got.joinSide()
+	for _, position := range positions {
+		if !got.take("lacks_" + position) {
+			got.fill(position, "0")
+		}
 	}
-	if isTrade := kind == "trade" || kind == "bust"; isTrade && hasVolume {
-		delete(want, "quantity") // the feed multiplies
+	if trade := cmp.Or(sent.GetTrade(), sent.GetBust()); trade != nil && sent.Instrument == WithLot { // by its listing
+		lot, _ := new(big.Rat).SetString(Lot)
+		want.fill("quantity", Plain(lot.Mul(lot, big.NewRat(trade.Volume, 1)).FloatString(len(Lot))))
+		want["currency"] = "USD"
 	}
-	want.fill("asset", "USD")
 	if kind == "delisting" {
-		want["type"], want["delisted"] = "trading_state", "true"
+		want["delisted"] = "true"
 	}
 	var faults []error
-	if event.Type != want["type"] {
-		faults = append(faults, fmt.Errorf("the type is %q", event.Type))
-	}
 	for _, name := range slices.Sorted(maps.Keys(want)) {
-		value, has := got[name]
-		if !has || value != want[name] {
-			faults = append(faults, fmt.Errorf("%s %s is %.200q, not %.200q", kind, name, value, cmp.Or(want[name], "absent")))
+		if _, has := got[name]; !has {
+			faults = append(faults, fmt.Errorf("the feed's %s has no field %s", kind, name))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(got)) {
+		if got[name] != want[name] && !slices.Contains(ofTheFeed, name) {
+			faults = append(faults, fmt.Errorf("%s %s is %.200q, not %.200q", kind, name, got[name], cmp.Or(want[name], "absent")))
 		}
 	}
 	return errors.Join(faults...)

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -240,13 +241,41 @@ func compareFeeds(t *testing.T, got, want map[string][]json.RawMessage) {
 	}
 }
 
+// invented has what releases up to v0.8 showed in place of a value that nobody had sent, by field or column.
+var invented = map[*regexp.Regexp]*regexp.Regexp{
+	regexp.MustCompile(`(?i)fee(_amount)?$|^(frozen|released)_?margin$|^(old)?(price|volume)$|^(display|amount|balance|locked)$`): regexp.MustCompile(`^0(\.0*)?$`),
+	regexp.MustCompile(`^(long|short)Today$|^currency$|fee_asset$`):                                                               regexp.MustCompile(``),
+	regexp.MustCompile(`^(taker_side|phase)$`):                                                                                    regexp.MustCompile(`^(none|PHASE_CLOSED)$`),
+}
+
+func wasInvented(name, then string) bool {
+	for names, values := range invented {
+		if names.MatchString(name) && values.MatchString(then) {
+			return true
+		}
+	}
+	return false
+}
+
+// isLeftOutNow reports whether a field of the feed differs only as the changelog says.
+func isLeftOutNow(name string, now, then any) bool {
+	text, isText := then.(string)
+	switch now {
+	case nil, "", "PHASE_UNSPECIFIED":
+		return isText && wasInvented(name, text)
+	case "delisting":
+		return then == "trading_state"
+	}
+	return strings.HasSuffix(name, "FeeAsset") && then == "" // the cluster's currency
+}
+
 // extends reports whether a JSON value equals an earlier one, except that its objects may have further fields.
 func extends(now, then any) bool {
 	switch then := then.(type) {
 	case object:
 		fields, _ := now.(object)
 		for name, value := range then {
-			if !extends(fields[name], value) {
+			if !extends(fields[name], value) && !isLeftOutNow(name, fields[name], value) {
 				return false
 			}
 		}
@@ -408,6 +437,11 @@ func (c sqlClient) compare(name string, want samples.Table) {
 		return
 	}
 	for i, row := range want.Rows {
+		for k, then := range row {
+			if got.Rows[i][k] == nil && then != nil && wasInvented(want.Columns[k], *then) {
+				got.Rows[i][k] = then
+			}
+		}
 		if !reflect.DeepEqual(got.Rows[i], row) {
 			c.t.Errorf("%s %v has\n%s\nand had\n%s", name, want.Columns, rowText(got.Rows[i]), rowText(row))
 			return

@@ -151,6 +151,9 @@ func (l *Landmarks) Note(r *record.Record) {
 		if r.IsNote() && r.Note().Topic == record.TopicTerms {
 			l.Terms = max(l.Terms, r.GlobalSeq)
 		}
+		if r.IsNote() && r.Note().Topic == record.TopicOwner { // it may be a new catalog.Label
+			l.Opening = max(l.Opening, r.GlobalSeq)
+		}
 	case record.TypeAccountOpened:
 		if r.AccountOpened().Account != 0 {
 			l.Opening = max(l.Opening, r.GlobalSeq)

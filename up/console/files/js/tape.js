@@ -109,14 +109,15 @@ function fromFeed(cluster, e) {
   const t = e.trade ?? e.bust
   return {
     cluster, seq: Number(e.globalSeq), time: Number(BigInt(e.time) / 1_000_000n), instrument: e.instrument, isBust: e.type === 'bust',
+    undoesNothing: e.undoesNothing, hasNoTaker: t.noTaker,
     side: { SIDE_BUY: 'buy', SIDE_SELL: 'sell' }[t.takerSide] ?? '', price: t.price, quantity: t.quantity || t.volume,
     taker: accountOf(t.takerAccountText, t.takerAccount), maker: accountOf(t.makerAccountText, t.makerAccount), fields: e.fields ?? {},
   }
 }
 
 const fromSQL = t => ({
-  cluster: t.cluster, seq: Number(t.global_seq), time: millisOf(t.time), instrument: t.instrument, isBust: false,
-  side: t.taker_side === 'none' ? '' : t.taker_side, price: t.price, quantity: t.quantity ?? t.volume,
+  cluster: t.cluster, seq: Number(t.global_seq), time: millisOf(t.time), instrument: t.instrument, isBust: false, hasNoTaker: t.taker_side === 'none',
+  side: t.taker_side === 'none' ? '' : t.taker_side ?? '', price: t.price, quantity: t.quantity ?? t.volume,
   taker: accountOf(t.taker_account_text, t.taker_account), maker: accountOf(t.maker_account_text, t.maker_account), fields: JSON.parse(t.fields ?? '{}'),
 })
 
@@ -137,8 +138,9 @@ function newest() {
 
 function details(t) {
   const [buyer, seller] = t.side === 'buy' ? [t.taker, t.maker] : [t.maker, t.taker]
-  const accounts = buyer || seller ? [`${buyer || '–'} ← ${seller || '–'}`] : []
-  const remark = t.isBust ? ['undoes an earlier trade'] : []
+  const between = t.side || t.hasNoTaker ? '←' : '↔' // who has bought may be unknown
+  const accounts = buyer || seller ? [`${buyer || '–'} ${between} ${seller || '–'}`] : []
+  const remark = t.isBust ? [t.undoesNothing ? 'fits no trade' : 'undoes an earlier trade'] : []
   return [...remark, ...accounts, ...Object.entries(t.fields).map(([name, value]) => `${name}: ${value}`)].join(' · ')
 }
 

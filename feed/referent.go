@@ -1,0 +1,189 @@
+package feed
+
+// A foreign engine's bust, trigger, amend or cancel need not name an account. This file finds the trade or the order that such an
+// event refers to, so that the event reaches the followers of its accounts.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+)
+
+// referent is the earlier trade or order of an event. The zero value says nothing.
+type referent struct {
+	maker, taker uint64 // its accounts; those of an order are the same
+	isUnknown    bool   // it may be trimmed
+
+	undoes        uint64 // see feedpb.Event
+	undoesNothing bool
+}
+
+func (f referent) describe(bust *feedpb.Event) {
+	bust.Undoes, bust.UndoesNothing = f.undoes, f.undoesNothing
+}
+
+// concerns reports whether a follower of some accounts needs an event for the sake of its referent. If the event may be anybody's, all do.
+func (f referent) concerns(r *record.Record, accounts filter[uint64]) bool {
+	mayBeAnybodys := f.isUnknown && accountOf(r) == 0
+	return accounts[f.maker] || accounts[f.taker] || mayBeAnybodys
+}
+
+// lacksAccount reports whether r is a later event of an order, and names no account.
+func lacksAccount(r *record.Record) bool {
+	t := likeExchange(r.Type)
+	followsOrder := t == record.TypeOrderCancel || t == record.TypeOrderAmend || t == record.TypeOrderTriggered
+	return followsOrder && r.OrderInsert().Account == 0
+}
+
+// findReferent takes a bust of a foreign engine, or a record for which lacksAccount is true.
+func (s Source) findReferent(ctx context.Context, r *record.Record) (f referent, err error) {
+	if isImport := isBust(r) && r.TradeExecuted().TradeID == 0; isImport {
+		return referent{undoes: r.TradeExecuted().MakerOrderID}, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	journal, err := s.Storage.Journal(ctx)
+	if err != nil || !journal.IsOpen() { // nobody can search a restored cluster until it has a writer
+		return referent{isUnknown: true}, err
+	}
+	s.known = cmp.Or(s.known, new(knowledge))
+	l := &looking{Source: s, Viewer: Viewer{All: true}, q: &Question{Lookup: Trades}}
+	if isBust(r) {
+		return l.tradeOf(ctx, r)
+	}
+	return l.orderOf(ctx, r)
+}
+
+func (l *looking) tradeOf(ctx context.Context, bust *record.Record) (referent, error) {
+	n, err := l.findNamesakes(ctx, keyOf(bust), bust.GlobalSeq+1)
+	if errors.As(err, new(tooManyNamesakes)) {
+		return referent{isUnknown: true}, nil
+	}
+	if err != nil {
+		return referent{}, err
+	}
+	p := newPairing()
+	err = l.pairNamesakes(ctx, n, p)
+	f, isFound := p.referents[bust.GlobalSeq]
+	f.isUnknown = f.isUnknown || !isFound
+	return f, err
+}
+
+// orderEventsAtOnce is how many of an order's events one search asks for. Mostly the newest names its account.
+const orderEventsAtOnce = 16
+
+// orderOf reads an order's events backwards, until one names its account or is its entry.
+func (l *looking) orderOf(ctx context.Context, later *record.Record) (f referent, err error) {
+	order := later.OrderInsert().OrderID
+	query := &storagepb.FindQuery{Sought: storagepb.Sought_SOUGHT_ORDER, Id: order, Instrument: later.Instrument.String(), Before: later.GlobalSeq, Limit: orderEventsAtOnce}
+	for read := 0; query.Before != 1; query.Limit = pageEventsMax {
+		h, err := l.find(ctx, query)
+		if err != nil {
+			return f, err
+		}
+		for _, rs := range h.events {
+			for _, stated := range ordersIn(&rs[0]) {
+				if stated.order == order {
+					return referent{maker: stated.account, taker: stated.account}, nil
+				}
+			}
+		}
+		read, query.Before = read+len(h.events), h.floor+1
+		if read > namesakesMax {
+			return referent{isUnknown: true}, nil
+		}
+		for _, part := range l.answer.Parts {
+			f.isUnknown = f.isUnknown || part.TrimmedGlobalSeq != 0
+		}
+	}
+	return f, nil
+}
+
+// orderAccount says whose an order is. The order 0 is none.
+type orderAccount struct{ order, account uint64 }
+
+// ordersIn returns what a record says about the accounts of orders. An entry without an account says that the order has none.
+func ordersIn(r *record.Record) (stated [2]orderAccount) {
+	switch trade, order := r.TradeExecuted(), r.OrderInsert(); likeExchange(r.Type) {
+	case record.TypeOrderInsert:
+		stated[0] = orderAccount{order.OrderID, order.Account}
+	case record.TypeOrderTriggered, record.TypeOrderAmend, record.TypeOrderCancel:
+		if order.Account != 0 {
+			stated[0] = orderAccount{order.OrderID, order.Account}
+		}
+	case record.TypeTradeExecuted:
+		if trade.MakerAccount != 0 {
+			stated[0] = orderAccount{trade.MakerOrderID, trade.MakerAccount}
+		}
+		if trade.TakerAccount != 0 {
+			stated[1] = orderAccount{trade.TakerOrderID, trade.TakerAccount}
+		}
+	}
+	return stated
+}
+
+// recentOrdersMax bounds the orders that a consumer remembers. At the bound it forgets them all.
+const recentOrdersMax = 1 << 14
+
+// recentOrders has the accounts of the orders that have passed a consumer. It is nil until the consumer needs one.
+type recentOrders map[tradeKey]uint64
+
+func (known recentOrders) learn(r *record.Record) {
+	if known == nil {
+		return
+	}
+	if len(known) >= recentOrdersMax {
+		clear(known)
+	}
+	for _, stated := range ordersIn(r) {
+		if stated.order != 0 {
+			known[tradeKey{r.Instrument, stated.order}] = stated.account
+		}
+	}
+}
+
+// referentOf looks only for what the consumer needs.
+func (s *selection) referentOf(ctx context.Context, r *record.Record) (referent, error) {
+	getsAllAccounts := s.sight.All && len(s.accounts) == 0
+	switch {
+	case s.units.foreign == nil:
+		return referent{}, nil
+	case isBust(r):
+		return s.units.findReferent(ctx, r)
+	case getsAllAccounts || !lacksAccount(r):
+		return referent{}, nil
+	}
+	if s.orders == nil {
+		s.orders = make(recentOrders)
+	}
+	account, isKnown := s.orders[tradeKey{r.Instrument, r.OrderInsert().OrderID}]
+	if isKnown {
+		return referent{maker: account, taker: account}, nil
+	}
+	return s.units.findReferent(ctx, r)
+}
+
+// showWith is show for an event with a referent. The owner of a busted trade gets the bust even if it sees neither of its sides.
+func (s *sight) showWith(ctx context.Context, r *record.Record, f referent) (p parts, isShown bool, err error) {
+	p, err = s.show(ctx, r)
+	if err != nil || p == everything || f.maker|f.taker == 0 {
+		return p, p != nothing, err
+	}
+	ownsMaker, makerErr := s.account(ctx, f.maker)
+	ownsTaker, takerErr := s.account(ctx, f.taker)
+	lacks := everything
+	if isBust(r) {
+		lacks = parts{r.TradeExecuted().MakerAccount == 0, r.TradeExecuted().TakerAccount == 0}
+	}
+	if ownsMaker && lacks.maker {
+		p.maker = true
+	}
+	if ownsTaker && lacks.taker {
+		p.taker = true
+	}
+	return p, p != nothing || ownsMaker || ownsTaker, cmp.Or(makerErr, takerErr)
+}
