@@ -44,18 +44,16 @@ func (s *Server) klines(r *request) (any, error) {
 	if q.Limit, err = r.Integer("limit", 1, barsMax, 500); err != nil {
 		return nil, err
 	}
-	in, err := s.now(r, r.Values["symbol"])
+	in, found, err := s.series(r, r.Values["symbol"], q, time.Now())
 	if err != nil {
 		return nil, err
 	}
-	t, done, err := s.tape(r, in.Instrument)
-	if err != nil {
-		return nil, err
+	wantsLatest := q.Newest && r.Values["endTime"] == "" // as many as there are, up to the limit
+	if found.KeptFrom != 0 && !wantsLatest {
+		return nil, tooOld(found.KeptFrom)
 	}
-	defer done()
-	quietUntil(r, in, t, &q, time.Now())
 	out := [][]any{}
-	for _, b := range t.Series(q) {
+	for _, b := range found.Bars {
 		price := in.Ticks.FormatPrice
 		out = append(out, []any{
 			b.Time / 1e6, price(b.Open), price(b.High), price(b.Low), price(b.Close), decimalInt(b.Volume), (b.Time+int64(length))/1e6 - 1, in.Worth(in.Tick, b.Cost), b.Trades,
@@ -65,28 +63,26 @@ func (s *Server) klines(r *request) (any, error) {
 	return out, nil
 }
 
-// quietUntil extends a series to a time, if the tape has all of the instrument's records. A tape that lags must not pass
-// for a quiet market.
-func quietUntil(ctx context.Context, in *instrument, t *tape.Tape, q *tape.Periods, until time.Time) {
-	ctx, cancel := context.WithTimeout(ctx, lagMax)
-	defer cancel()
-	if !t.Reach(ctx, in.LastSeq) {
-		return
+// series returns an instrument's bars up to a time that has passed.
+func (s *Server) series(ctx context.Context, name string, q tape.Periods, until time.Time) (*instrument, tape.Series, error) {
+	in, err := s.now(ctx, name)
+	if err != nil {
+		return nil, tape.Series{}, err
 	}
-	if q.Until = until.UnixNano(); in.Expired { // one flat bar closes that of its last trade
-		q.Until = min(q.Until, lastTrade(t)+q.Length)
+	if s.options.Storage == nil {
+		return nil, tape.Series{}, errNoStorage
 	}
+	q.Until, q.Expired = until.UnixNano(), in.Expired
 	if price, err := in.Ticks.ParsePrice(in.LastPrice); err == nil {
 		q.Price = &price
 	}
-}
-
-// lastTrade returns the time of a tape's last trade, 0 if it has none.
-func lastTrade(t *tape.Tape) int64 {
-	if last, _ := t.After(0, 1); len(last) > 0 {
-		return last[0].Time
+	ctx, cancel := context.WithTimeout(ctx, s.finalWait)
+	defer cancel()
+	found, err := s.digests().Series(ctx, in.Instrument, q)
+	if err != nil {
+		err = notRead(err)
 	}
-	return 0
+	return in, found, err
 }
 
 // barSource returns the source of a stream of bars. contractType is empty unless the stream is that of a pair.
@@ -95,12 +91,15 @@ func (s *Server) barSource(in *instrument, interval, contractType string) (sourc
 	if err != nil {
 		return nil, err
 	}
-	return s.tapeSource(in, func(ctx context.Context, from *tape.Tape, t *topic) error {
-		s.followBars(ctx, in, length, from, func(b *tape.Bar, closed bool) {
+	return func(ctx context.Context, t *topic) error {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(s.feed().Era(), cancel)()
+		s.followBars(ctx, in, length, func(b *tape.Bar, closed bool) {
 			t.publish(barEvent(in, interval, contractType, length, b, closed))
 		})
 		return ctx.Err()
-	}), s.needsTapes()
+	}, s.needsTapes()
 }
 
 // cutContractType splits a name like btcusdt_perpetual. contractType is empty if it has none.
@@ -135,18 +134,17 @@ const (
 )
 
 // followBars publishes the current bar as it changes, and a last time when its time is over.
-func (s *Server) followBars(ctx context.Context, in *instrument, length time.Duration, from *tape.Tape, publish func(b *tape.Bar, closed bool)) {
+func (s *Server) followBars(ctx context.Context, in *instrument, length time.Duration, publish func(b *tape.Bar, closed bool)) {
 	q := tape.Periods{Length: int64(length), To: math.MaxInt64, Limit: barsMax}
 	q.From = time.Now().Add(-clockSkewMax).UnixNano() / q.Length * q.Length // earlier bars are closed
 	var open tape.Bar                                                       // as it was published last
 	for more := true; more; more = sleep.For(ctx, barPause) {
-		if past := time.Now().Add(-clockSkewMax); past.UnixNano()/q.Length > q.Until/q.Length {
-			if now, err := s.now(ctx, in.Name); err == nil {
-				quietUntil(ctx, now, from, &q, past)
-			}
+		_, found, err := s.series(ctx, in.Name, q, time.Now().Add(-clockSkewMax))
+		if err != nil { // the bars of this time follow later
+			continue
 		}
-		bars := from.Series(q)
-		if len(bars) == 0 && open.Trades > 0 { // the instrument's only trades were busted
+		bars := found.Bars
+		if len(bars) == 0 && open.Trades > 0 && found.KeptFrom == 0 { // the instrument's only trades were busted
 			bars = []tape.Bar{tape.Flat(open.Time, open.Open)}
 		}
 		for i, b := range bars {

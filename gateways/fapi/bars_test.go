@@ -22,14 +22,9 @@ func TestAQuietMarketHasBars(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	from, done, err := s.tape(ctx, in.Instrument)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer done()
 	const length = 100 * time.Millisecond
 	var flat []tape.Bar
-	s.followBars(ctx, in, length, from, func(b *tape.Bar, closed bool) {
+	s.followBars(ctx, in, length, func(b *tape.Bar, closed bool) {
 		if closed && b.Trades == 0 {
 			flat = append(flat, *b)
 		}
@@ -43,9 +38,9 @@ func TestAQuietMarketHasBars(t *testing.T) {
 
 	q := tape.Periods{Length: int64(time.Minute), To: 1 << 62, Limit: 2, Newest: true}
 	later := time.Now().Add(time.Hour)
-	quietUntil(t.Context(), in, from, &q, later)
-	if got := from.Series(q); len(got) != 2 || got[1] != tape.Flat(later.Truncate(time.Minute).UnixNano(), 19500) {
-		t.Errorf("an hour later: %+v", got)
+	_, found, err := s.series(t.Context(), in.Name, q, later)
+	if got := found.Bars; len(got) != 2 || got[1] != tape.Flat(later.Truncate(time.Minute).UnixNano(), 19500) {
+		t.Errorf("an hour later: %+v, %v", got, err)
 	}
 	for query, want := range map[string]string{
 		"pair=IF2501&contractType=PERPETUAL&startTime=0&limit=1": `"3900.0","1"`, "pair=IF2501&contractType=SOON": "NEXT_QUARTER", "contractType=PERPETUAL": "pair: is required",

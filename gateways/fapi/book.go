@@ -146,7 +146,7 @@ func (s *Server) followAllTops(ctx context.Context, t *topic) error {
 		if err != nil {
 			return err
 		}
-		for _, in := range all.All {
+		for _, in := range all.Distinct {
 			if seq, has := seen[in.Name]; has && seq == in.LastSeq {
 				continue
 			}

@@ -13,7 +13,6 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/kinds"
 	"github.com/countinghouse/countinghouse/gateways/listed"
-	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // To clients, a stop order is a conditional order with its own id, which creates a second order when it triggers. Here
@@ -57,13 +56,18 @@ func (o *state) phase() string {
 
 // writeConditional is write for a conditional order.
 func (o *state) writeConditional() object {
-	return object{
+	out := object{
 		"algoId": o.ID, "clientAlgoId": o.clientID(), "algoType": "CONDITIONAL", "orderType": kinds.Type(o.kind(), o.side(), o.trigger), "symbol": o.In.Name,
 		"side": kinds.Side(o.side()), "positionSide": "BOTH", "timeInForce": kinds.Force(o.kind(), o.force()), "quantity": o.conditionalLots(), "algoStatus": o.phase(),
 		"triggerPrice": o.In.Ticks.FormatPrice(o.triggerPrice), "price": o.limit(), "workingType": "CONTRACT_PRICE", "closePosition": o.closesPosition(), "triggerTime": o.triggerTime(),
 		"reduceOnly": o.reduceOnly(), "priceProtect": false, "priceMatch": "NONE", "selfTradePreventionMode": o.selfTradeMode(), "icebergQuantity": nil, "goodTillDate": o.goodTill(),
-		"actualOrderId": o.actualID(), "actualPrice": o.average(), "createTime": o.created / 1e6, "updateTime": o.Last / 1e6,
+		"actualOrderId": o.actualID(),
 	}
+	if o.priced() {
+		out["actualPrice"] = o.average()
+	}
+	o.writeTimes(out, "createTime")
+	return out
 }
 
 // triggerTime returns when the trigger price was reached, in Unix milliseconds, or 0.
@@ -96,7 +100,7 @@ const searchedMax = 200
 var errWhichSymbol = errcode.Fail(errcode.Missing, "symbol: is required here, because more than %d instruments would have to be searched", searchedMax)
 
 // symbolOf returns the instrument of an order, by its id or by its client order id if that is not 0.
-func (s *Server) symbolOf(r *request, id, client uint64) (string, error) {
+func (s *Server) symbolOf(r *request, id, client uint64, why purpose) (string, error) {
 	t, err := s.trader(r, r.holder.Account)
 	if err != nil {
 		return "", err
@@ -109,8 +113,15 @@ func (s *Server) symbolOf(r *request, id, client uint64) (string, error) {
 		if status.Code(err) != codes.NotFound {
 			return got.GetInstrument(), err
 		}
-		if id = t.idOf(client); id == 0 {
-			return "", errcode.Fail(errcode.NoOrder, "Order does not exist.")
+		id = t.idOf(client)
+		if id == 0 && why == toShow && isForgotten(err) {
+			return s.storedSymbol(r, func(in *instrument) (bool, error) {
+				id, err := s.storedID(r, t.account, in, client)
+				return id != 0, err
+			})
+		}
+		if id == 0 {
+			return "", errNoOrder
 		}
 	}
 	live, err := s.entry.LiveOrders(r, &pb.LiveOrdersRequest{Account: t.account, AfterOrderId: id - 1, Limit: 1, Current: true})
@@ -120,11 +131,17 @@ func (s *Server) symbolOf(r *request, id, client uint64) (string, error) {
 	if len(live.Orders) > 0 && live.Orders[0].OrderId == id { // its event is on the way
 		return live.Orders[0].Instrument, nil
 	}
-	return s.storedSymbol(r, id)
+	if why == toChange {
+		return "", errNoOrder
+	}
+	return s.storedSymbol(r, func(in *instrument) (bool, error) {
+		o, err := s.stored(r, t.account, in, id, math.MaxUint64)
+		return o != nil, err
+	})
 }
 
 // storedSymbol searches the shards for the instrument of a finished order.
-func (s *Server) storedSymbol(r *request, id uint64) (string, error) {
+func (s *Server) storedSymbol(r *request, has func(*instrument) (bool, error)) (string, error) {
 	all, err := s.listed.Known(r, listed.UnknownAgeMax)
 	if err != nil {
 		return "", err
@@ -132,29 +149,32 @@ func (s *Server) storedSymbol(r *request, id uint64) (string, error) {
 	if len(all.All) > searchedMax {
 		return "", errWhichSymbol
 	}
+	missing := error(errNoOrder)
 	for _, in := range all.All {
-		if o, err := s.stored(r, r.holder.Account, in, id, math.MaxUint64); o != nil || err != nil && !errors.Is(err, rpcerr.ErrTrimmed) {
+		switch found, err := has(in); {
+		case errors.Is(err, errOrderTrimmed), errors.Is(err, errNameTooOld):
+			missing = err
+		case found, err != nil:
 			return in.Name, err
 		}
 	}
-	return "", errcode.Fail(errcode.NoOrder, "Order does not exist.")
+	return "", missing
 }
 
 func (s *Server) conditionalOrder(r *request) (any, error) {
-	o, in, err := s.named(r)
-	if err == nil && o.trigger == 0 { // a triggered order is in the list of live orders without its trigger
-		o, err = s.stored(r, r.holder.Account, in, o.ID, math.MaxUint64)
+	o, _, err := s.named(r)
+	if err == nil {
+		o, err = s.told(r, o) // a triggered order is in the list of live orders without its trigger
 	}
-	if err == nil && (o == nil || o.trigger == 0) {
-		err = errcode.Fail(errcode.NoOrder, "Order does not exist.")
-	}
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, err
+	case o.trigger != 0:
+		return o.writeConditional(), nil
+	case o.created == 0 && s.options.Storage != nil:
+		return nil, errOrderTrimmed
 	}
-	if o, err = s.told(r, o); err != nil {
-		return nil, err
-	}
-	return o.writeConditional(), nil
+	return nil, errNoOrder
 }
 
 func (s *Server) cancelConditional(r *request) (any, error) {

@@ -12,4 +12,7 @@
 //
 // The package has no persistent state. A request for a feature that the exchange lacks is rejected. In answers, such a
 // feature has a neutral value; docs/reference/futures-api.md lists them.
+//
+// No value stands in for one that cannot be read. A query fails instead. The field is left out if the value is gone for
+// good, and in events and answers to changes, which must not fail.
 package fapi

@@ -47,34 +47,47 @@ func (s *Server) reach(ctx context.Context, stream string, seq uint64) error {
 	return nil
 }
 
-// told returns an order for an answer: final, and with its history.
+// told returns an order for the answer to a query: final, and with its history.
 func (s *Server) told(r *request, o *state) (*state, error) {
 	if err := s.reach(r, o.In.Name, o.Seq); err != nil {
 		return nil, err
 	}
-	return s.recall(r, r.holder.Account, o), nil
+	ctx, cancel := context.WithTimeout(r, s.finalWait)
+	defer cancel()
+	return o, s.recall(ctx, r.holder.Account, o)
+}
+
+// toldChanged is told for the answer to a change. The change stands, so the answer does without a history that is late.
+func (s *Server) toldChanged(r *request, o *state) error {
+	if err := s.reach(r, o.In.Name, o.Seq); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r, recallMax)
+	defer cancel()
+	_ = s.recall(ctx, r.holder.Account, o)
+	return nil
 }
 
 var errLost = errors.New("an event was never stored")
 
-// confirm waits until the record of an event is final, and returns its global sequence number: 0 without storage.
-func (s *Server) confirm(ctx context.Context, e *pb.Execution) (uint64, error) {
+// confirm waits until the record of an event is final, and returns it: nil without storage.
+func (s *Server) confirm(ctx context.Context, e *pb.Execution) (*record.Record, error) {
 	symbol, err := record.InstrumentSymbol(e.Instrument)
 	if err != nil || s.options.Storage == nil {
-		return 0, err
+		return nil, err
 	}
 	if e.Seq == 0 { // dropped from a full outbox
-		return 0, errLost
+		return nil, errLost
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.finalWait)
 	defer cancel()
 	switch r, err := s.feed().Await(ctx, symbol, e.Seq); {
 	case err != nil:
-		return 0, fmt.Errorf("an event is not stored after %v", s.finalWait)
+		return nil, fmt.Errorf("an event is not stored after %v", s.finalWait)
 	case r.Time != e.Time: // the next exchange has used the number again
-		return 0, errLost
+		return nil, errLost
 	default:
-		return r.GlobalSeq, nil
+		return &r, nil
 	}
 }
 
@@ -118,4 +131,9 @@ func (t *trader) reachNow(ctx context.Context, name string) error {
 		}
 	}
 	return nil
+}
+
+// notRead returns the failure of a query whose records could not be read in time.
+func notRead(why error) error {
+	return errcode.FailWith(http.StatusServiceUnavailable, errcode.Busy, "try again: %v", why)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -49,14 +50,16 @@ func explained(err error) error {
 // part is the records of a stream that a call searches.
 type part struct {
 	*search.Stream
+	name        string
 	filter      search.Filter
 	first, last uint64 // seqs, inclusive
 	newest      bool   // the call wants the newest records, not the oldest
+	anchored    bool   // the shard has a record at or before the id with which the call begins
 }
 
 // partOf returns the records of an account in the time of a call.
 func (s *Server) partOf(r *request, name string, p *span.Trades, kind search.Kind) (_ *part, err error) {
-	out := &part{filter: search.Filter{Account: p.Account, Kind: kind}, last: search.End, newest: !p.BeginsFirst}
+	out := &part{name: name, filter: search.Filter{Account: p.Account, Kind: kind}, last: search.End, newest: !p.BeginsFirst}
 	if out.Stream, err = s.history(r, name); err != nil {
 		return nil, err
 	}
@@ -73,9 +76,52 @@ func (p *part) seek(ctx context.Context, least int64, id func(*record.Record) ui
 	if least == 0 {
 		return nil
 	}
-	seq, err := p.Seek(ctx, p.filter, func(r *record.Record) (bool, bool) { return id(r) >= uint64(least), id(r) != 0 })
+	seq, err := p.Seek(ctx, p.filter, func(r *record.Record) (bool, bool) {
+		hasID := id(r) != 0
+		if hasID && id(r) <= uint64(least) {
+			p.anchored = true
+		}
+		return id(r) >= uint64(least), hasID
+	})
 	p.first = max(p.first, seq)
 	return err
+}
+
+// defaultSpan is how far back a call without a beginning must look, as in the imitated API.
+const defaultSpan = 7 * 24 * time.Hour
+
+// defaultFrom returns the beginning of such a call, in Unix nanoseconds.
+func (s *Server) defaultFrom(call *span.Trades) int64 {
+	return min(call.To, time.Now().UnixNano()) - int64(s.defaultSpan)
+}
+
+// checkKept returns an error if trimmed records may belong to the answer to a call, for which the search has found some rows.
+func (s *Server) checkKept(ctx context.Context, p *part, call *span.Trades, found int) error {
+	isFull := p.newest && int64(found) >= call.Limit
+	switch {
+	case isFull, p.anchored:
+		return nil
+	case p.newest && p.filter.Order == 0:
+		return s.checkKeptFrom(ctx, p, s.defaultFrom(call))
+	}
+	return s.checkKeptFrom(ctx, p, call.From)
+}
+
+// checkKeptFrom returns an error if some of the records from a time on may have been trimmed.
+func (s *Server) checkKeptFrom(ctx context.Context, p *part, from int64) error {
+	kept, err := search.KeptFrom(ctx, s.options.Storage, p.name, p.filter, from)
+	switch {
+	case err != nil:
+		return notRead(err)
+	case kept != 0:
+		return tooOld(kept)
+	}
+	return nil
+}
+
+// tooOld refuses a call that needs records from before a time, in Unix nanoseconds.
+func tooOld(kept int64) error {
+	return errcode.Fail(errcode.Invalid, "startTime: give %d or later: the lake has the earlier records", (kept+999_999)/1e6)
 }
 
 // collect returns up to limit results, oldest first. It hands the wanted records to results in batches, each oldest first,

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/order"
@@ -16,7 +15,6 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/internal/search"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/placement"
 )
 
 // The types of income that exist here. The list of any other type, such as FUNDING_FEE, is empty.
@@ -27,18 +25,14 @@ const (
 	incomeAdjusted = "ADJUSTMENT"
 )
 
-const (
-	// incomeDefault is how far back a call without startTime looks.
-	incomeDefault = 7 * 24 * time.Hour
-	// flowsMax bounds the rows of a page and of the pages before it, which must all be read.
-	flowsMax = 100_000
-)
+// flowsMax bounds the rows of a page and of the pages before it, which must all be read.
+const flowsMax = 100_000
 
 // flow is one change of a balance.
 type flow struct {
 	Symbol string `json:"symbol"`
 	Type   string `json:"incomeType"`
-	Amount string `json:"income"`
+	Amount string `json:"income,omitempty"` // empty if it depends on trimmed records
 	Asset  string `json:"asset"`
 	Info   string `json:"info"`
 	Time   int64  `json:"time"`
@@ -66,7 +60,7 @@ func (s *Server) income(r *request) (any, error) {
 		return nil, err
 	}
 	if p.BeginsFirst = r.Values["startTime"] != ""; !p.BeginsFirst {
-		p.From = min(p.To, time.Now().UnixNano()) - int64(incomeDefault)
+		p.From = s.defaultFrom(p)
 	}
 	kind := r.Values["incomeType"]
 	if !slices.Contains([]string{"", incomeTransfer, incomeProfit, incomeFee, incomeAdjusted}, kind) {
@@ -114,11 +108,13 @@ func (s *Server) flows(r *request, p *span.Trades, only, kind string, rows int) 
 			return nil, err
 		}
 	}
+	var parts []*part
 	add := func(name string, wanted func(*record.Record) bool, flowsOf func(*search.Stream, []record.Record) ([]flow, error)) error {
 		own, err := s.partOf(r, name, p, search.Money)
 		if err != nil {
 			return err
 		}
+		parts = append(parts, own)
 		more, err := collect(r, own, rows, wanted, func(rs []record.Record) ([]flow, error) {
 			some, err := flowsOf(own.Stream, rs)
 			return slices.DeleteFunc(some, func(f flow) bool { return kind != "" && f.Type != kind || f.Time > p.To/1e6 }), err
@@ -143,6 +139,13 @@ func (s *Server) flows(r *request, p *span.Trades, only, kind string, rows int) 
 			return tradingFlows(traded[i], entries), err
 		})
 	}
+	needed := p.From
+	if !p.BeginsFirst && len(found) == rows {
+		needed = max(needed, found[0].Time*1e6)
+	}
+	for i := 0; i < len(parts) && err == nil; i++ {
+		err = s.checkKeptFrom(r, parts[i], needed)
+	}
 	return found, err
 }
 
@@ -155,19 +158,23 @@ func (s *Server) earnedIn(r *request, p *span.Trades, only string, a *pb.Account
 	if in := all.Find(only); in != nil {
 		return []*instrument{in}, nil
 	}
+	if only != "" { // it was delisted
+		in, err := former.Read(r, s.options.Storage, all, only)
+		if in == nil {
+			return nil, err
+		}
+		return []*instrument{in}, nil
+	}
 	traded, held := slices.Clone(all.All), heldBy(a)
 	if len(traded) > searchedMax { // pairs of assets leave no position
 		traded = slices.DeleteFunc(traded, func(in *instrument) bool { return in.Base == "" && held[in.Name].Position == nil })
 	}
-	if only == "" && len(traded) > searchedMax {
+	if len(traded) > searchedMax {
 		return nil, errWhichSymbol
 	}
 	visited, err := s.options.Storage.StreamsOf(r, p.Account, p.From)
 	if err != nil {
 		return nil, err
-	}
-	if only != "" {
-		traded, visited = nil, slices.DeleteFunc(visited, func(stream string) bool { return stream != placement.Stream(only) })
 	}
 	if len(visited) > visitedMax {
 		return nil, errWhichSymbol
@@ -210,7 +217,11 @@ func tradingFlows(in *instrument, entries []earned.Entry) (found []flow) {
 		if e.Bust {
 			f.Info = "BUST"
 		}
-		if f.Type, f.Amount = incomeProfit, in.Money.FormatMoney(e.Profit); e.Profit != 0 {
+		f.Type = incomeProfit
+		if e.Known {
+			f.Amount = in.Money.FormatMoney(e.Profit)
+		}
+		if e.Profit != 0 || !e.Known {
 			found = append(found, f)
 		}
 		if f.Type, f.Amount = incomeFee, in.Money.FormatMoney(-e.Fee); e.Fee != 0 {

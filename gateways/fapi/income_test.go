@@ -50,4 +50,6 @@ func TestIncomeThatWasListedStaysListed(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect("after the delisting")
+	w.Trim(t)
+	has(t, get(t, f.server(), (*Server).income, "symbol=IF2501"), "-1130")
 }

@@ -11,7 +11,7 @@ import (
 // instrument is a listed instrument.
 type instrument = listed.Instrument
 
-// instrument looks up an instrument by name, ignoring case.
+// instrument looks up an instrument by name. It ignores case, unless an instrument has just this name.
 func (s *Server) instrument(ctx context.Context, name string) (*instrument, error) {
 	if name == "" {
 		return nil, errcode.Fail(errcode.Missing, "symbol: is required")
@@ -19,9 +19,6 @@ func (s *Server) instrument(ctx context.Context, name string) (*instrument, erro
 	in, err := s.listed.Find(ctx, name)
 	if err != nil || in != nil {
 		return in, err
-	}
-	if twin, _ := s.listed.Folded(ctx, name); twin != nil { // it only words the refusal
-		return nil, errcode.Fail(errcode.Symbol, "Invalid symbol: %.64q differs from %q only in case, and this API serves only the latter", name, twin.Name)
 	}
 	return nil, errcode.Fail(errcode.Symbol, "Invalid symbol: %.64q is not listed", name)
 }

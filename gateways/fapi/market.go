@@ -16,7 +16,7 @@ func (s *Server) exchangeInfo(r *request) (any, error) {
 		return nil, err
 	}
 	symbols := []object{}
-	for _, in := range all.All {
+	for _, in := range all.Distinct {
 		symbols = append(symbols, prices.Terms(in))
 	}
 	return object{
@@ -65,11 +65,15 @@ func (s *Server) each(r *request, write func(*instrument) object) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := make([]object, 0, len(all.All))
-	for _, in := range slices.SortedFunc(slices.Values(all.All), func(a, b *instrument) int { return cmp.Compare(a.Name, b.Name) }) {
+	out := make([]object, 0, len(all.Distinct))
+	for _, in := range byName(all.Distinct) {
 		out = append(out, write(in))
 	}
 	return out, nil
+}
+
+func byName(all []*instrument) []*instrument {
+	return slices.SortedFunc(slices.Values(all), func(a, b *instrument) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 func (s *Server) price(r *request) (any, error) {

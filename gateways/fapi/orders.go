@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -108,7 +109,7 @@ func submitted(r *request, t *trader, in *instrument, o *pb.SubmitRequest, got *
 		uncut := o.Offset == record.Reduce && !o.waits() && o.changed == 0 && o.Volume-o.Filled > got.Remaining // its amend is on the way
 		return o.Filled >= got.Filled && (rests && !uncut || o.Done())
 	})
-	if st == nil || t.reach(r, in.Name, st.Seq) != nil {
+	if st == nil || t.toldChanged(r, st) != nil {
 		return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Unknown, "the order was taken, and has the orderId %d: ask for it", got.OrderId)
 	}
 	out := st.write(in)
@@ -120,6 +121,8 @@ func submitted(r *request, t *trader, in *instrument, o *pb.SubmitRequest, got *
 	}
 	return out, nil
 }
+
+var errNoOrder = errcode.Fail(errcode.NoOrder, "Order does not exist.")
 
 // named returns the order that a request names, and its instrument.
 func (s *Server) named(r *request) (*state, *instrument, error) { return s.namedFor(r, toShow) }
@@ -151,7 +154,7 @@ func (s *Server) namedFor(r *request, why purpose) (*state, *instrument, error) 
 	}
 	symbol := r.Values["symbol"]
 	if symbol == "" && r.conditional {
-		if symbol, err = s.symbolOf(r, uint64(id), client); err != nil {
+		if symbol, err = s.symbolOf(r, uint64(id), client, why); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -161,7 +164,7 @@ func (s *Server) namedFor(r *request, why purpose) (*state, *instrument, error) 
 	}
 	o, err := s.find(r, r.holder.Account, in, uint64(id), client, why)
 	if err == nil && (o == nil || o.In.Name != in.Name) {
-		err = errcode.Fail(errcode.NoOrder, "Order does not exist.")
+		err = errNoOrder
 	}
 	return o, in, err
 }
@@ -177,18 +180,21 @@ func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, c
 	if o != nil {
 		return o, nil
 	}
-	confirmed := false
+	confirmed, forgotten := false, false
 	if client != 0 {
 		switch got, err := s.entry.OrderStatus(ctx, &pb.OrderStatusRequest{Account: account, ClientOrderId: client}); {
 		case status.Code(err) == codes.NotFound: // the exchange remembers only recent requests
-			id = t.idOf(client)
+			id, forgotten = t.idOf(client), isForgotten(err)
 		case err != nil:
 			return nil, err
 		case got.Instrument == in.Name:
 			id, confirmed = got.Answer.OrderId, true
 		}
+		if id == 0 && why == toShow && forgotten {
+			id, err = s.storedID(ctx, account, in, client)
+		}
 		if id == 0 {
-			return nil, nil
+			return nil, err
 		}
 	}
 	if why == toChange {
@@ -205,7 +211,10 @@ func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, c
 		if o, _ := t.find(id, 0); o != nil {
 			return o, nil
 		}
-		if o, err := s.stored(ctx, account, in, id, math.MaxUint64); o != nil || err != nil {
+		switch o, err := s.stored(ctx, account, in, id, math.MaxUint64); {
+		case why == toChange && errors.Is(err, errOrderTrimmed): // whatever became of it, it is not live
+			return nil, nil
+		case o != nil, err != nil:
 			return o, err
 		}
 		if confirmed {
@@ -296,7 +305,7 @@ func (s *Server) changed(r *request, o *state, in *instrument, holds func(*state
 	if o = t.await(r, in, o.ID, holds); o == nil {
 		return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Unknown, "the order was changed: ask for it")
 	}
-	if o, err = s.told(r, o); err != nil {
+	if s.toldChanged(r, o) != nil {
 		return nil, errChangeNotFinal
 	}
 	return o.write(in), nil
@@ -386,12 +395,11 @@ func (s *Server) listOrders(ctx context.Context, account uint64, instrument stri
 			return nil, errNotFinal
 		}
 		for _, l := range got.Orders {
-			if in, err := s.instrument(ctx, l.Instrument); err == nil {
-				all = append(all, resting(l, account, in))
-			} else if !s.listed.Excludes(l.Instrument) {
+			in, err := s.instrument(ctx, l.Instrument)
+			if err != nil {
 				return nil, err
 			}
-			after = l.OrderId
+			all, after = append(all, resting(l, account, in)), l.OrderId
 		}
 		if !got.More {
 			return all, nil
@@ -418,29 +426,21 @@ func (s *Server) openOrders(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(r, recallMax) // one timeout for all orders
-	defer cancel()
-	out := make([]object, 0, len(live))
-	for _, o := range live {
-		if id := r.Values["algoId"]; o.waits() != r.conditional || id != "" && id != strconv.FormatUint(o.ID, 10) {
-			continue
+	live = slices.DeleteFunc(live, func(o *state) bool {
+		id := r.Values["algoId"]
+		isOther := id != "" && id != strconv.FormatUint(o.ID, 10)
+		return isOther || o.waits() != r.conditional
+	})
+	if err := t.recallAll(r, live); err != nil {
+		return nil, err
+	}
+	out := make([]object, len(live))
+	for i, o := range live {
+		if r.conditional {
+			out[i] = o.writeConditional()
+		} else {
+			out[i] = o.write(o.In)
 		}
-		if known, _ := t.find(o.ID, 0); known != nil { // it has the times and the fill prices
-			known = t.recall(ctx, t.account, known)
-			o.created, o.Last, o.Busted, o.BustedCost = known.created, known.Last, known.Busted, known.BustedCost
-			if known.Priced == o.Filled {
-				o.Cost, o.Priced = known.Cost, known.Priced
-			}
-		}
-		if o.waits() {
-			out = append(out, o.writeConditional())
-			continue
-		}
-		in, err := s.instrument(r, o.In.Name)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, o.write(in))
 	}
 	return out, nil
 }

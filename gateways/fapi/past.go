@@ -4,19 +4,20 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
+	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/span"
-	"github.com/countinghouse/countinghouse/gateways/internal/orders"
 	"github.com/countinghouse/countinghouse/gateways/internal/search"
 	"github.com/countinghouse/countinghouse/gateways/names"
-	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
+var errOrderTrimmed = errcode.Fail(errcode.Invalid, "orderId: the records of orders of this age were trimmed: the lake has them")
+
 // stored rebuilds an account's order from its shard's records up to sequence number last. It returns nil if there are
-// none, and rpcerr.ErrTrimmed if they may have been trimmed.
+// none, and errOrderTrimmed if they may have been trimmed.
 func (s *Server) stored(ctx context.Context, account uint64, in *instrument, id, last uint64) (*state, error) {
 	if s.options.Storage == nil {
 		return nil, nil
@@ -26,10 +27,37 @@ func (s *Server) stored(ctx context.Context, account uint64, in *instrument, id,
 		return nil, err
 	}
 	o, err := readOrder(ctx, from, in, account, id, 1, last)
-	if o == nil && err == nil {
-		err = from.Trimmed()
+	if o == nil && err == nil && from.Trimmed() != nil {
+		return nil, errOrderTrimmed
 	}
 	return o, explained(err)
+}
+
+// namedRecordsMax bounds the records of an account in an instrument that are searched for a client order id.
+const namedRecordsMax = 100_000
+
+// errNameTooOld has the code of an order that does not exist. A bot needs that answer for an order that never arrived, and
+// the imitated API gives it for old orders too.
+var errNameTooOld = errcode.Fail(errcode.NoOrder, "Order does not exist among the account's latest ones: ask for an older one by its orderId")
+
+// isForgotten reports whether the exchange has answered that it may have forgotten a client order id.
+func isForgotten(err error) bool { return errcode.Reason(err) == risk.TooOld.String() }
+
+// storedID searches the shard for the order that has had a client order id. It returns 0 if there is none.
+func (s *Server) storedID(ctx context.Context, account uint64, in *instrument, client uint64) (id uint64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, s.finalWait)
+	defer cancel()
+	from, err := s.history(ctx, in.Name)
+	if err == nil {
+		id, err = from.Named(ctx, account, client, namedRecordsMax)
+	}
+	switch {
+	case errors.Is(err, errNoStorage), errors.Is(err, search.ErrTooMany), errors.Is(err, rpcerr.ErrTrimmed):
+		return 0, errNameTooOld
+	case err != nil:
+		return 0, notRead(err)
+	}
+	return id, nil
 }
 
 // readOrder rebuilds an account's order from a range of seqs. It returns nil unless the order's first record is there.
@@ -49,63 +77,6 @@ func readOrder(ctx context.Context, from *search.Stream, in *instrument, account
 		return nil, err
 	}
 	return o, nil
-}
-
-// recallMax bounds how long a response waits for the history of its orders.
-const recallMax = time.Second
-
-// recall returns an order with its times and fill prices. The exchange's list of live orders has neither, so they are
-// read from the shard. What is not stored within recallMax stays unknown.
-func (s *Server) recall(ctx context.Context, account uint64, o *state) *state {
-	if o.listed == 0 || s.options.Storage == nil {
-		return o
-	}
-	ctx, cancel := context.WithTimeout(ctx, recallMax)
-	defer cancel()
-	for {
-		was, err := s.stored(ctx, account, o.In, o.ID, o.listed)
-		if errors.Is(err, rpcerr.ErrTrimmed) {
-			was = &state{Order: orders.Order{Filled: o.Filled - o.Priced}} // the earlier fill prices are gone
-		}
-		if was != nil && was.Filled == o.Filled-o.Priced {
-			return s.traders.learn(account, o, was)
-		}
-		if !sleep.For(ctx, retryPause) {
-			return o
-		}
-	}
-}
-
-// learn merges an order's stored history into its cached state.
-func (a *traders) learn(account uint64, o, was *state) *state {
-	a.mu.Lock()
-	t := a.known[account]
-	a.mu.Unlock()
-	if t != nil {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		if now := t.orders[o.ID]; now != nil && now.listed == o.listed {
-			now.began(was)
-		}
-	}
-	o.began(was)
-	return o
-}
-
-// recallTraded reads the fill prices of live orders, so that the account's streams can report average prices.
-func (t *trader) recallTraded(ctx context.Context) {
-	t.mu.Lock()
-	var traded []*state
-	for _, o := range t.orders {
-		if o.Priced != o.Filled {
-			cp := *o
-			traded = append(traded, &cp)
-		}
-	}
-	t.mu.Unlock()
-	for _, o := range traded {
-		t.recall(ctx, t.account, o)
-	}
 }
 
 // allOrders returns an account's orders in an instrument, including finished ones.
@@ -138,6 +109,9 @@ func (s *Server) allOrders(r *request) (any, error) {
 		all, err := readOrders(r, own.Stream, in, p.Account, inserts)
 		return slices.DeleteFunc(all, func(o *state) bool { return o == nil || !r.conditional && o.waits() }), err
 	})
+	if err == nil {
+		err = s.checkKept(r, own, p, len(found))
+	}
 	out := make([]object, len(found))
 	for i, o := range found {
 		if r.conditional {

@@ -76,7 +76,8 @@ func (s *Server) positions(r *request, only string) (*pb.AccountResponse, []obje
 		return nil, nil, err
 	}
 	var live []*state
-	if r.holder.May(pb.OrderEntry_LiveOrders_FullMethodName) == nil { // a reader sees positions, but no orders
+	seesOrders := r.holder.May(pb.OrderEntry_LiveOrders_FullMethodName) == nil // a reader sees only positions
+	if seesOrders {
 		if live, err = s.liveOrders(r, a.Account, only); err != nil {
 			return nil, nil, err
 		}
@@ -90,10 +91,16 @@ func (s *Server) positions(r *request, only string) (*pb.AccountResponse, []obje
 	}
 	out := []object{}
 	for _, in := range all.All {
-		if cmp.Or(only, in.Name) != in.Name || !r.v2 && held[in.Name].Empty() {
+		isKnown := only != "" || all.Folded(in.Name) == in // to the client, by its own call or from exchangeInfo
+		showsEmpty := r.v2 && isKnown
+		isShown := showsEmpty || !held[in.Name].Empty()
+		if !isShown || cmp.Or(only, in.Name) != in.Name {
 			continue
 		}
-		p := position(in, held[in.Name], open[in.Name], spare)
+		p := position(in, held[in.Name], spare)
+		if seesOrders {
+			maps.Copy(p, ordered(in, held[in.Name], open[in.Name]))
+		}
 		if r.v2 {
 			maps.Copy(p, object{
 				"leverage": strconv.Itoa(leverage(in)), "marginType": "cross", "isolated": false, "isAutoAddMargin": "false", "maxNotional": noNotionalMax, "maxNotionalValue": noNotionalMax,
@@ -105,18 +112,26 @@ func (s *Server) positions(r *request, only string) (*pb.AccountResponse, []obje
 }
 
 // position formats a position. spare is the account's margin balance less its margin, in minor units.
-func position(in *instrument, h oneway.Held, open offered, spare int64) object {
+func position(in *instrument, h oneway.Held, spare int64) object {
 	money, mark := in.Money.FormatMoney, prices.Mark(in)
 	floating, margin := money(h.GetFloating()), money(h.GetMargin())
-	ordered := new(big.Rat).Mul(decimal.Read(money(open.opening)), prices.MarginRate(in))
 	return object{
 		"symbol": in.Name, "positionSide": "BOTH", "positionAmt": decimalInt(h.Net()), "entryPrice": h.Entry(), "breakEvenPrice": breakEven(in, h), "markPrice": mark,
 		"unRealizedProfit": floating, "unrealizedProfit": floating, "notional": in.Worth(mark, h.Net()), "liquidationPrice": closeOutPrice(in, h, spare),
-		"positionInitialMargin": margin, "maintMargin": margin, "openOrderInitialMargin": ordered.FloatString(in.Money.Decimals),
-		"initialMargin": new(big.Rat).Add(ordered, decimal.Read(margin)).FloatString(in.Money.Decimals), "marginAsset": in.Currency,
+		"positionInitialMargin": margin, "maintMargin": margin, "marginAsset": in.Currency,
 		"longAmt": decimalInt(h.Closable(pb.Side_SIDE_SELL)), "longEntryPrice": cmp.Or(h.GetLongPrice(), "0"),
 		"shortAmt": decimalInt(h.Closable(pb.Side_SIDE_BUY)), "shortEntryPrice": cmp.Or(h.GetShortPrice(), "0"),
-		"bidNotional": money(open.bids), "askNotional": money(open.asks), "isolatedMargin": "0", "isolatedWallet": "0", "adl": 0, "updateTime": time.Now().UnixMilli(),
+		"isolatedMargin": "0", "isolatedWallet": "0", "adl": 0, "updateTime": time.Now().UnixMilli(),
+	}
+}
+
+// ordered formats the values of a position that depend on the account's orders.
+func ordered(in *instrument, h oneway.Held, open offered) object {
+	money := in.Money.FormatMoney
+	frozen := new(big.Rat).Mul(decimal.Read(money(open.opening)), prices.MarginRate(in))
+	return object{
+		"bidNotional": money(open.bids), "askNotional": money(open.asks), "openOrderInitialMargin": frozen.FloatString(in.Money.Decimals),
+		"initialMargin": new(big.Rat).Add(frozen, decimal.Read(money(h.GetMargin()))).FloatString(in.Money.Decimals),
 	}
 }
 

@@ -20,9 +20,10 @@ func isTotals(r *record.Record) bool { return r.Type == record.TypeAccountUpdate
 // earnings reads an account's trades and settlements in an instrument from its shard: from the seq first up to the totals
 // that complete the seq last.
 func earnings(ctx context.Context, from *search.Stream, in *instrument, account, first, last uint64) (found []earned.Entry, err error) {
-	own, start := search.Filter{Account: account, Kind: search.Money}, uint64(0)
+	own, start, hasTotals := search.Filter{Account: account, Kind: search.Money}, uint64(0), false
 	err = from.Backward(ctx, own, 1, first-1, func(r *record.Record) error {
-		if start = r.Seq; isTotals(r) {
+		start, hasTotals = r.Seq, isTotals(r)
+		if hasTotals {
 			return search.ErrEnough
 		}
 		return nil
@@ -34,6 +35,9 @@ func earnings(ctx context.Context, from *search.Stream, in *instrument, account,
 		start = first
 	}
 	b := bookOf(in, account)
+	if !hasTotals && from.Trimmed() == nil { // the account begins here
+		b.Before = new(earned.Totals)
+	}
 	err = from.Forward(ctx, own, start, search.End, func(r *record.Record) error {
 		if found = append(found, b.Take(r)...); r.Seq >= last && isTotals(r) {
 			return search.ErrEnough
@@ -59,10 +63,10 @@ func recentEarnings(recent []record.Record, in *instrument, account, first, last
 }
 
 // profits returns what an account's trades have realised, in minor units by trade id. It asks the shard only for trades
-// that the journal's recent records do not explain, and leaves those out if the shard does not answer in time.
-func (s *Server) profits(r *request, in *instrument, trades []record.TradeExecuted) map[uint64]int64 {
+// that the journal's recent records do not explain. It leaves out a profit that depends on trimmed records.
+func (s *Server) profits(ctx context.Context, account uint64, in *instrument, trades []record.TradeExecuted) (map[uint64]int64, error) {
 	if len(trades) == 0 {
-		return nil
+		return nil, nil
 	}
 	found := map[uint64]int64{}
 	note := func(entries []earned.Entry) {
@@ -73,16 +77,34 @@ func (s *Server) profits(r *request, in *instrument, trades []record.TradeExecut
 		}
 	}
 	recent, _ := s.feed().Recent(trades[0].Instrument)
-	note(recentEarnings(recent, in, r.holder.Account, trades[0].Seq, trades[len(trades)-1].Seq))
+	note(recentEarnings(recent, in, account, trades[0].Seq, trades[len(trades)-1].Seq))
 	open := slices.DeleteFunc(slices.Clone(trades), func(e record.TradeExecuted) bool { _, has := found[e.TradeID]; return has })
 	if len(open) == 0 {
-		return found
+		return found, nil
 	}
-	ctx, cancel := context.WithTimeout(r, s.finalWait/2)
+	ctx, cancel := context.WithTimeout(ctx, s.finalWait)
 	defer cancel()
-	if from, err := s.history(ctx, in.Name); err == nil {
-		entries, _ := earnings(ctx, from, in, r.holder.Account, open[0].Seq, open[len(open)-1].Seq) // the trades matter more
-		note(entries)
+	from, err := s.history(ctx, in.Name)
+	if err != nil {
+		return nil, err
 	}
-	return found
+	entries, err := earnings(ctx, from, in, account, open[0].Seq, open[len(open)-1].Seq)
+	note(entries)
+	return found, err
+}
+
+// profit returns what a final trade has realised, for its event: a decimal, or "" if that is unknown.
+func (t *trader) profit(ctx context.Context, in *instrument, trade *record.TradeExecuted) (string, error) {
+	amount, known, err := t.statement.profit(ctx, trade.GlobalSeq)
+	if !known && err == nil {
+		t.briefly(ctx, func(ctx context.Context) error {
+			found, err := t.profits(ctx, t.account, in, []record.TradeExecuted{*trade})
+			amount, known = found[trade.TradeID]
+			return err
+		})
+	}
+	if !known {
+		return "", err
+	}
+	return in.Money.FormatMoney(amount), nil
 }

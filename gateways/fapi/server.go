@@ -58,9 +58,11 @@ type Server struct {
 	traders traders
 	gaps    gaps
 
-	feed      func() *final.Feed // needs Storage
-	durable   atomic.Uint64      // global sequence number of a recent durable answer
-	finalWait time.Duration      // finalMax, except in tests
+	feed        func() *final.Feed // needs Storage, like digests
+	digests     func() *tape.Digests
+	durable     atomic.Uint64 // global sequence number of a recent durable answer
+	finalWait   time.Duration // finalMax, except in tests
+	defaultSpan time.Duration // likewise defaultSpan
 
 	sockets atomic.Int64
 	running context.Context // ends all streams
@@ -74,7 +76,8 @@ func New(o Options) *Server {
 	}
 	s.listed = listed.New(s.market, o.Log, strings.ToLower) // streams have names in lower case only
 	s.running, s.stop = context.WithCancel(context.Background())
-	s.feed, s.finalWait = sync.OnceValue(s.openFeed), finalMax
+	s.feed, s.finalWait, s.defaultSpan = sync.OnceValue(s.openFeed), finalMax, defaultSpan
+	s.digests = sync.OnceValue(func() *tape.Digests { return tape.NewDigests(s.running, o.Storage, s.feed()) })
 	s.topics.server, s.traders.server = s, s
 	s.traders.loads, s.traders.updates = make(chan struct{}, loadsMax), make(chan struct{}, loadsMax)
 	return s

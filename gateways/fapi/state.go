@@ -142,6 +142,9 @@ func (o *state) apply(r *record.Record, name names.Name) {
 		o.created, o.trigger, o.triggerPrice = r.Time, pb.Trigger(o.Trigger), o.Stop
 	case record.TypeOrderTriggered:
 		o.triggered, o.Force = r.Time, force
+		if b := r.OrderInsert(); o.trigger == 0 { // the order's first record was trimmed
+			o.trigger, o.triggerPrice = pb.Trigger(b.Trigger), b.TriggerPrice
+		}
 	case record.TypeOrderAmend:
 		o.changed = r.Seq
 	case record.TypeOrderCancel:
@@ -177,20 +180,18 @@ func recordOf(e *pb.Execution) *record.Record {
 	return r
 }
 
-// cost returns the ticks × lots of the fills that stand, 0 unless all their prices are known.
-func (o *state) cost() int64 {
-	if o.Priced != o.Filled {
-		return 0
-	}
-	return o.Cost - o.BustedCost
-}
+// priced reports whether the prices of all fills are known.
+func (o *state) priced() bool { return o.Priced == o.Filled }
 
-// average returns the average fill price: "0" if there are no fills, or if it is not known.
+// turnover returns the value of the fills that stand. REQUIRES: priced.
+func (o *state) turnover(in *instrument) string { return in.Worth(in.Tick, o.Cost-o.BustedCost) }
+
+// average returns the average fill price, "0" if there are no fills. REQUIRES: priced.
 func (o *state) average() string {
-	if o.cost() == 0 {
+	if o.Traded() == 0 {
 		return "0"
 	}
-	return o.In.Ticks.FormatAverage(o.cost(), o.Traded())
+	return o.In.Ticks.FormatAverage(o.Cost-o.BustedCost, o.Traded())
 }
 
 // limit returns the limit price, "0" for a market order.
@@ -203,11 +204,26 @@ func (o *state) limit() string {
 
 // write formats the order for a response.
 func (o *state) write(in *instrument) object {
-	return object{
+	out := object{
 		"orderId": o.ID, "clientOrderId": o.clientID(), "symbol": o.In.Name, "status": o.status(), "side": kinds.Side(o.side()), "positionSide": "BOTH",
 		"type": kinds.Type(o.kind(), o.side(), 0), "origType": kinds.Type(o.kind(), o.side(), o.trigger), "timeInForce": kinds.Force(o.kind(), o.force()), "price": o.limit(),
 		"origQty": decimalInt(o.Volume), "executedQty": decimalInt(o.Traded()), "reduceOnly": o.reduceOnly(), "closePosition": o.closesPosition(),
-		"cumQty": decimalInt(o.Traded()), "avgPrice": o.average(), "cumQuote": in.Worth(in.Tick, o.cost()), "time": o.created / 1e6, "updateTime": o.Last / 1e6, "pair": o.In.Name,
+		"cumQty": decimalInt(o.Traded()), "pair": o.In.Name,
 		"stopPrice": o.stop(), "workingType": "CONTRACT_PRICE", "priceProtect": false, "priceMatch": "NONE", "selfTradePreventionMode": o.selfTradeMode(), "goodTillDate": o.goodTill(),
+	}
+	if o.priced() {
+		out["avgPrice"], out["cumQuote"] = o.average(), o.turnover(in)
+	}
+	o.writeTimes(out, "time")
+	return out
+}
+
+// writeTimes adds those of the order's times that are known. created is the key of the first.
+func (o *state) writeTimes(out object, created string) {
+	if o.created != 0 {
+		out[created] = o.created / 1e6
+	}
+	if o.Last != 0 {
+		out["updateTime"] = o.Last / 1e6
 	}
 }

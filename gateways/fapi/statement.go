@@ -123,23 +123,23 @@ func (s *statement) notify(reason, instrument string, cash *record.Record) {
 	s.trader.notify(reason, instrument, cash)
 }
 
-// profit returns what the final trade with a global sequence number has realised, in minor units; 0 if it is unknown.
-// Trades must be asked for in order.
-func (s *statement) profit(ctx context.Context, globalSeq uint64) (int64, error) {
+// profit returns what the final trade with a global sequence number has realised, in minor units. Trades must be asked
+// for in order.
+func (s *statement) profit(ctx context.Context, globalSeq uint64) (_ int64, known bool, _ error) {
 	for feed, late := s.trader.feed(), time.Now().Add(s.trader.finalWait); feed.Live() && feed.Through() < globalSeq; { // the trade's shard was faster
 		if time.Now().After(late) || !sleep.For(ctx, time.Millisecond) {
-			return 0, errNotFinal
+			return 0, false, errNotFinal
 		}
 	}
 	if err := s.read(ctx); err != nil {
-		return 0, err
+		return 0, false, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for ; len(s.trades) > 0 && s.trades[0].GlobalSeq <= globalSeq; s.trades = s.trades[1:] {
 		if s.trades[0].GlobalSeq == globalSeq {
-			return s.trades[0].Profit, nil
+			return s.trades[0].Profit, s.trades[0].Known, nil
 		}
 	}
-	return 0, nil
+	return 0, false, nil
 }

@@ -3,7 +3,6 @@ package fapi
 import (
 	"cmp"
 	"context"
-	"math/big"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/prices"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/tape"
@@ -23,71 +23,82 @@ const tickerEvery = time.Second
 // tickerEvents maps ticker streams to their event names.
 var tickerEvents = map[string]string{"ticker": "24hrTicker", "miniTicker": "24hrMiniTicker"}
 
-const (
-	// dayTapesMax bounds the tapes that the tickers of all instruments open. dayWaitMax bounds the wait for them.
-	dayTapesMax = 64
-	dayWaitMax  = 2 * time.Second
-)
-
-// day is the part of a ticker that comes from the tape.
-type day struct {
-	tape.Bar
-	lastLots int64
-}
-
-// days returns the trading day of the most traded among some instruments, by name. It leaves out tapes that are late.
-func (s *Server) days(ctx context.Context, of ...*instrument) map[string]day {
-	of = slices.DeleteFunc(slices.Clone(of), func(in *instrument) bool { return in.Volume == 0 || s.options.Tapes == nil })
-	slices.SortStableFunc(of, func(a, b *instrument) int { return cmp.Compare(b.Volume, a.Volume) })
-	tapes := map[*instrument]*tape.Tape{}
-	for _, in := range of[:min(len(of), dayTapesMax)] {
-		if t, done := s.options.Tapes.Open(in.Name, in.LastSeq); t != nil {
-			defer done()
-			tapes[in] = t
+// days returns the trading days of instruments, by name. After an error it has those that it could read in time.
+func (s *Server) days(ctx context.Context, wait time.Duration, of ...*instrument) (map[string]tape.Day, error) {
+	if s.options.Storage == nil {
+		days := make(map[string]tape.Day, len(of))
+		for _, in := range of {
+			days[in.Name] = tape.Day{Whole: in.Volume == 0}
 		}
+		return days, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, dayWaitMax)
+	asked := make([]*pb.Instrument, len(of))
+	for i, in := range of {
+		asked[i] = in.Instrument
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	out := map[string]day{}
-	for in, t := range tapes {
-		if !t.Reach(ctx, in.LastSeq) {
-			continue
-		}
-		if last, _ := t.After(0, 1); len(last) > 0 {
-			out[in.Name] = day{t.Day(), last[0].Volume}
-		}
-	}
-	return out
+	return s.digests().Days(ctx, asked)
 }
 
-// statistics formats an instrument's trading day.
-func statistics(in *instrument, d day) object {
-	price, now := in.Ticks.FormatPrice, time.Now().UnixMilli()
-	out := object{
-		"symbol": in.Name, "volume": decimalInt(in.Volume), "quoteVolume": "0", "weightedAvgPrice": "0", "lastPrice": "0", "priceChange": "0", "priceChangePercent": "0",
-		"openPrice": price(d.Open), "highPrice": price(d.High), "lowPrice": price(d.Low), "lastQty": decimalInt(d.lastLots),
-		"openTime": cmp.Or(d.Time/1e6, now), "closeTime": now, "firstId": d.FirstID, "lastId": d.LastID, "count": d.Trades,
+// statistics formats an instrument's trading day. It leaves out what needs trades that the day lacks.
+func statistics(in *instrument, d tape.Day) object {
+	price, last, now := in.Ticks.FormatPrice, cmp.Or(in.LastPrice, "0"), time.Now().UnixMilli()
+	out := object{"symbol": in.Name, "volume": decimalInt(in.Volume), "lastPrice": last, "closeTime": now}
+	prices.Turnover(in, out)
+	if d.Whole || d.Trades > 0 {
+		out["lastQty"], out["lastId"] = decimalInt(d.LastLots), d.LastID
 	}
-	if last, err := in.Ticks.ParsePrice(in.LastPrice); err == nil && d.Open > 0 { // Day replaces it if there was a settlement
-		out["priceChange"], out["priceChangePercent"] = price(last-d.Open), big.NewRat(100*(last-d.Open), d.Open).FloatString(3)
+	if d.Whole {
+		out["firstId"], out["count"] = d.FirstID, d.Trades
 	}
-	prices.Day(in, out, "lastPrice", "prevClosePrice", "priceChange", "priceChangePercent", "quoteVolume", "weightedAvgPrice")
-	if in.Volume == 0 && in.LastPrice != "" { // the price has stood still all day
-		out["openPrice"], out["highPrice"], out["lowPrice"] = in.LastPrice, in.LastPrice, in.LastPrice
+	switch {
+	case in.Volume == 0: // the price has stood still all day
+		out["openPrice"], out["highPrice"], out["lowPrice"], out["openTime"] = last, last, last, now
+	case d.Whole:
+		out["openPrice"], out["highPrice"], out["lowPrice"], out["openTime"] = price(d.Open), price(d.High), price(d.Low), d.Time/1e6
+	}
+	switch {
+	case in.SettlementPrice != "":
+		out["prevClosePrice"] = in.SettlementPrice
+		prices.Change(in, out, in.SettlementPrice)
+	case in.Volume == 0:
+		out["priceChange"], out["priceChangePercent"] = "0", "0"
+	case d.Whole:
+		prices.Change(in, out, price(d.Open))
 	}
 	return out
 }
 
 func (s *Server) ticker(r *request) (any, error) {
-	if r.Values["symbol"] != "" {
-		return s.each(r, func(in *instrument) object { return statistics(in, s.days(r, in)[in.Name]) })
+	if r.Values["symbol"] == "" {
+		all, err := s.listed.Known(r, listed.Fresh)
+		if err != nil {
+			return nil, err
+		}
+		return s.tickersOf(r, byName(all.Distinct)...)
 	}
-	all, err := s.listed.Known(r, listed.Fresh)
+	in, err := s.now(r, r.Values["symbol"])
 	if err != nil {
 		return nil, err
 	}
-	days := s.days(r, all.All...)
-	return s.each(r, func(in *instrument) object { return statistics(in, days[in.Name]) })
+	one, err := s.tickersOf(r, in)
+	if err != nil {
+		return nil, err
+	}
+	return one[0], nil
+}
+
+func (s *Server) tickersOf(ctx context.Context, of ...*instrument) ([]object, error) {
+	days, err := s.days(ctx, s.finalWait, of...)
+	if err != nil {
+		return nil, notRead(err)
+	}
+	out := make([]object, len(of))
+	for i, in := range of {
+		out[i] = statistics(in, days[in.Name])
+	}
+	return out, nil
 }
 
 // tickerKeys has the names of the statistics in a stream.
@@ -97,7 +108,7 @@ var tickerKeys = map[string]string{
 }
 
 // tickerOf formats an instrument's daily statistics for a stream.
-func tickerOf(in *instrument, d day, event string) object {
+func tickerOf(in *instrument, d tape.Day, event string) object {
 	out := object{"e": event, "E": time.Now().UnixMilli()}
 	for name, value := range statistics(in, d) {
 		// Go's decoders would take these for the mini ticker's q, o, c and l.
@@ -116,6 +127,22 @@ type figures struct {
 
 func figuresOf(in *instrument) figures { return figures{in.Volume, in.LastPrice, in.SettlementPrice} }
 
+// changedTickers returns the events of the instruments whose figures differ from before, and notes the new figures there. An
+// instrument whose day is not read yet is left for the next call.
+func (s *Server) changedTickers(ctx context.Context, event string, before map[string]figures, of ...*instrument) (changed []object) {
+	of = slices.DeleteFunc(slices.Clone(of), func(in *instrument) bool {
+		was, has := before[in.Name]
+		return has && was == figuresOf(in)
+	})
+	days, _ := s.days(ctx, tickerEvery, of...)
+	for _, in := range of {
+		if d, isRead := days[in.Name]; isRead {
+			changed, before[in.Name] = append(changed, tickerOf(in, d, event)), figuresOf(in)
+		}
+	}
+	return changed
+}
+
 // tickers publishes the instruments whose figures have changed.
 func (s *Server) tickers(ctx context.Context, event string, publish func(any)) error {
 	before := map[string]figures{}
@@ -127,15 +154,7 @@ func (s *Server) tickers(ctx context.Context, event string, publish func(any)) e
 		if err != nil {
 			return err
 		}
-		var changed []object
-		days := s.days(ctx, all.All...)
-		for _, in := range all.All {
-			if v, has := before[in.Name]; !has || v != figuresOf(in) {
-				changed = append(changed, tickerOf(in, days[in.Name], event))
-				before[in.Name] = figuresOf(in)
-			}
-		}
-		if len(changed) > 0 {
+		if changed := s.changedTickers(ctx, event, before, all.Distinct...); len(changed) > 0 {
 			publish(changed)
 		}
 		if !sleep.For(ctx, tickerEvery) {
@@ -145,14 +164,15 @@ func (s *Server) tickers(ctx context.Context, event string, publish func(any)) e
 }
 
 func (s *Server) followTicker(ctx context.Context, name, event string, publish func(any)) error {
-	for before := (figures{volume: -1}); ; {
+	for before := map[string]figures{}; ; {
 		in, err := s.now(ctx, name)
 		if err != nil && status.Code(err) != codes.Unavailable {
 			return err
 		}
-		if err == nil && figuresOf(in) != before {
-			publish(tickerOf(in, s.days(ctx, in)[in.Name], event))
-			before = figuresOf(in)
+		if err == nil {
+			for _, changed := range s.changedTickers(ctx, event, before, in) {
+				publish(changed)
+			}
 		}
 		if !sleep.For(ctx, tickerEvery) {
 			return ctx.Err()

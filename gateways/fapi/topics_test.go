@@ -95,12 +95,7 @@ func TestABarClosesWithoutAnotherTrade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	from, done, err := s.tape(ctx, in.Instrument)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer done()
-	s.followBars(ctx, in, time.Millisecond, from, func(_ *tape.Bar, closed bool) {
+	s.followBars(ctx, in, time.Millisecond, func(_ *tape.Bar, closed bool) {
 		if closed {
 			cancel()
 		}

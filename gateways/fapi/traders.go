@@ -49,11 +49,12 @@ type traders struct {
 // final.
 type trader struct {
 	*Server
-	account   uint64
-	end       func()          // stops following the account
-	noticed   chan struct{}   // has one element when there are notices
-	statement *statement      // nil without Storage; only follow and take use it
-	era       context.Context // of the finished orders; likewise
+	account    uint64
+	end        func()          // stops following the account
+	noticed    chan struct{}   // has one element when there are notices
+	statement  *statement      // nil without Storage; only follow and take use it
+	era        context.Context // of the finished orders; likewise
+	unanswered time.Time       // when a shard last failed to answer for an event; likewise
 
 	mu       sync.Mutex
 	used     time.Time                 // guarded by mu, like what follows
@@ -198,7 +199,6 @@ func (t *trader) follow(ctx context.Context, events *dropCopy) error {
 	if err := t.begin(ctx, cancel); err != nil {
 		return err
 	}
-	go t.recallTraded(ctx)
 	for {
 		e, err := own.next(ctx)
 		if err != nil {
@@ -343,13 +343,18 @@ func (t *trader) await(ctx context.Context, in *instrument, id uint64, holds fun
 	if o := t.awaitEvent(ctx, id, lagMax, holds); o != nil {
 		return o
 	}
-	// After a failover, earlier events are not replayed: read the shard.
-	asking, cancel := context.WithTimeout(ctx, awaitMax)
+	// After a failover, earlier events are not replayed: read the shard too. The event ends the wait for a shard that is down.
+	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
+	fromEvent := make(chan *state, 1)
+	go func() {
+		defer cancel()
+		fromEvent <- t.awaitEvent(asking, id, awaitMax, holds)
+	}()
 	if o, err := t.stored(asking, t.account, in, id, math.MaxUint64); err == nil && o != nil && o.Done() {
 		return o
 	}
-	return t.awaitEvent(ctx, id, awaitMax-lagMax, holds)
+	return <-fromEvent
 }
 
 func (t *trader) awaitEvent(ctx context.Context, id uint64, timeout time.Duration, holds func(*state) bool) *state {
@@ -376,19 +381,20 @@ func (t *trader) take(ctx context.Context, e *pb.Execution) error {
 		return nil
 	}
 	in, err := t.instrument(ctx, e.Instrument)
-	if err != nil && !t.listed.Excludes(e.Instrument) {
+	if err != nil {
 		return err
 	}
-	globalSeq, err := t.confirm(ctx, e)
-	if err != nil || in == nil {
+	stored, err := t.confirm(ctx, e)
+	if err != nil {
 		return err
 	}
-	var profit int64
+	profit := ""
 	if e.Kind == pb.ExecutionKind_EXECUTION_KIND_TRADE && t.statement != nil {
-		if profit, err = t.statement.profit(ctx, globalSeq); err != nil {
+		if profit, err = t.profit(ctx, in, stored.TradeExecuted()); err != nil {
 			return err
 		}
 	}
+	t.recallFills(ctx, e)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	defer t.change()
@@ -431,7 +437,7 @@ func (t *trader) take(ctx context.Context, e *pb.Execution) error {
 }
 
 // fill applies a trade to one of the account's orders. REQUIRES: mu held.
-func (t *trader) fill(in *instrument, e *pb.Execution, id uint64, fee string, profit int64, maker bool) {
+func (t *trader) fill(in *instrument, e *pb.Execution, id uint64, fee, profit string, maker bool) {
 	t.notify("ORDER", e.Instrument, nil)
 	o := t.orders[id]
 	if o == nil || e.Seq <= o.Seq {
@@ -439,7 +445,7 @@ func (t *trader) fill(in *instrument, e *pb.Execution, id uint64, fee string, pr
 	}
 	t.apply(o, recordOf(e), names.Name{})
 	t.publishOrder(in, e, o, "TRADE", &fillUpdate{
-		LastFilled: e.Volume, Price: e.PriceDecimal, Worth: in.Worth(e.PriceDecimal, e.Volume), Trade: e.TradeId, Maker: maker, Fee: fee, FeeAsset: in.Currency, Profit: in.Money.FormatMoney(profit),
+		LastFilled: e.Volume, Price: e.PriceDecimal, Worth: in.Worth(e.PriceDecimal, e.Volume), Trade: e.TradeId, Maker: maker, Fee: fee, FeeAsset: in.Currency, Profit: profit,
 	})
 }
 

@@ -3,6 +3,7 @@ package fapi
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
@@ -31,8 +32,10 @@ func (s *Server) fromTape(r *request, in *instrument, p *span.Trades) (complete 
 	since = t.TradesFrom()
 	p.Found = t.Select(int(p.Limit), !p.BeginsFirst, p.Has)
 	oldest := t.Select(1, false, func(*record.TradeExecuted) bool { return true })
-	complete = since <= 1 || p.From >= since || p.First != 0 && len(oldest) > 0 && p.First >= int64(oldest[0].TradeID) || !p.BeginsFirst && int64(len(p.Found)) >= p.Limit
-	return complete, since, nil
+	hasTime := since == 1 || since > 0 && p.From >= since
+	hasID := p.First != 0 && len(oldest) > 0 && p.First >= int64(oldest[0].TradeID)
+	isFull := !p.BeginsFirst && int64(len(p.Found)) >= p.Limit
+	return hasTime || hasID || isFull, since, nil
 }
 
 // public returns the trades that a call asks for.
@@ -45,10 +48,20 @@ func (s *Server) public(r *request) (in *instrument, found []record.TradeExecute
 		return nil, nil, err
 	}
 	complete, since, err := s.fromTape(r, in, p)
-	if err == nil && !complete && p.BeginsFirst {
-		err = errcode.Fail(errcode.Invalid, "startTime, fromId: trades are kept here from %d on, in milliseconds; the lake has the earlier ones", (since+999_999)/1e6)
+	switch {
+	case err != nil, complete:
+		return in, p.Cut(), err
+	case since == 0:
+		return nil, nil, notRead(fmt.Errorf("the trades of %s are not read yet", in.Name))
+	case p.BeginsFirst, r.Values["endTime"] != "":
+		return nil, nil, errcode.Fail(errcode.Invalid, "startTime, fromId: trades are kept here from %d on, in milliseconds; the lake has the earlier ones", (since+999_999)/1e6)
 	}
-	return in, p.Cut(), err
+	ctx, cancel := context.WithTimeout(r, s.finalWait)
+	defer cancel()
+	if found, err = s.digests().Latest(ctx, in.Instrument, int(p.Limit)); err != nil {
+		return nil, nil, notRead(err)
+	}
+	return in, found, nil
 }
 
 func (s *Server) aggTrades(r *request) (any, error) {
@@ -109,7 +122,11 @@ func (s *Server) userTrades(r *request) (any, error) {
 	if err != nil {
 		return nil, explained(err)
 	}
-	out, profits := []object{}, s.profits(r, in, p.Cut())
+	profits, err := s.profits(r, p.Account, in, p.Cut())
+	if err != nil {
+		return nil, notRead(fmt.Errorf("the profits of the trades are not read yet: %w", err))
+	}
+	out := []object{}
 	for _, e := range p.Cut() {
 		trade := s.ownTrade(in, &e, p.Account)
 		if profit, known := profits[e.TradeID]; known {
@@ -120,8 +137,7 @@ func (s *Server) userTrades(r *request) (any, error) {
 	return out, nil
 }
 
-// fromShard looks for an account's trades in the shard. If the search for the latest ones is too long, it keeps those of
-// the tape.
+// fromShard looks for an account's trades in the shard.
 func (s *Server) fromShard(r *request, in *instrument, p *span.Trades) error {
 	own, err := s.partOf(r, in.Name, p, search.Money)
 	if err != nil {
@@ -137,11 +153,14 @@ func (s *Server) fromShard(r *request, in *instrument, p *span.Trades) error {
 	found, err := collect(r, own, int(p.Limit), wanted, func(trades []record.Record) ([]record.TradeExecuted, error) {
 		return standing(r, own.Stream, p.Account, trades)
 	})
-	if errors.Is(err, search.ErrTooMany) && !p.BeginsFirst && len(p.Found) > 0 {
-		return nil
+	switch {
+	case errors.Is(err, search.ErrTooMany): // the next search skips the orders that this one has passed
+		return notRead(err)
+	case err != nil:
+		return err
 	}
 	p.Found = found
-	return err
+	return s.checkKept(r, own, p, len(found))
 }
 
 // tradeID returns the id of a trade, and 0 for other records.

@@ -36,8 +36,8 @@ type orderUpdate struct {
 	Time         int64  `json:"T"`
 	PositionSide string `json:"ps"`
 	ReduceOnly   bool   `json:"R"`
-	Average      string `json:"ap"`
-	Turnover     string `json:"Z"`
+	Average      string `json:"ap,omitempty"` // empty if it is unknown, like Turnover
+	Turnover     string `json:"Z,omitempty"`
 	Stop         string `json:"sp"`
 	Bids         string `json:"b"`
 	Asks         string `json:"a"`
@@ -61,7 +61,7 @@ type fillUpdate struct {
 	Maker      bool   `json:"m"`
 	Fee        string `json:"n"`
 	FeeAsset   string `json:"N"`
-	Profit     string `json:"rp"`
+	Profit     string `json:"rp,omitempty"` // empty if it is unknown
 }
 
 // event returns the order's ORDER_TRADE_UPDATE. fill is nil unless the order has traded.
@@ -69,13 +69,17 @@ func (o *state) event(in *instrument, what string, fill *fillUpdate, open offere
 	if fill == nil {
 		fill = &fillUpdate{Price: "0", Worth: "0", Fee: "0", FeeAsset: in.Currency, Profit: "0"}
 	}
-	return &orderEvent{Kind: "ORDER_TRADE_UPDATE", Sent: time.Now().UnixMilli(), Time: o.Last / 1e6, Order: orderUpdate{
+	e := &orderEvent{Kind: "ORDER_TRADE_UPDATE", Sent: time.Now().UnixMilli(), Time: o.Last / 1e6, Order: orderUpdate{
 		Symbol: o.In.Name, Client: o.clientID(), Side: kinds.Side(o.side()), Type: kinds.Type(o.kind(), o.side(), 0), OriginalType: kinds.Type(o.kind(), o.side(), o.trigger),
 		Force: kinds.Force(o.kind(), o.force()), Volume: o.Volume, Limit: o.limit(), What: what, Status: o.status(), ID: o.ID, Filled: o.Traded(), Time: o.Last / 1e6,
-		PositionSide: "BOTH", ReduceOnly: o.reduceOnly(), Average: o.average(), Turnover: in.Worth(in.Tick, o.cost()), Stop: o.stop(),
+		PositionSide: "BOTH", ReduceOnly: o.reduceOnly(), Stop: o.stop(),
 		Bids: in.Money.FormatMoney(open.bids), Asks: in.Money.FormatMoney(open.asks), WorkingType: "CONTRACT_PRICE", ClosesAll: o.closesPosition(),
 		SelfTrade: o.selfTradeMode(), PriceMatch: "NONE", GoodTill: o.goodTill(), fillUpdate: *fill,
 	}}
+	if o.priced() {
+		e.Order.Average, e.Order.Turnover = o.average(), o.turnover(in)
+	}
+	return e
 }
 
 // conditionalEvent returns the order's ALGO_UPDATE.
@@ -89,7 +93,10 @@ func (o *state) conditionalEvent() object {
 		body["rm"] = o.failure
 	}
 	if !o.waits() {
-		body["ap"], body["aq"], body["act"] = o.average(), decimalInt(o.Traded()), kinds.Type(o.kind(), o.side(), 0)
+		body["aq"], body["act"] = decimalInt(o.Traded()), kinds.Type(o.kind(), o.side(), 0)
+	}
+	if !o.waits() && o.priced() {
+		body["ap"] = o.average()
 	}
 	return object{"e": "ALGO_UPDATE", "E": time.Now().UnixMilli(), "T": o.Last / 1e6, "o": body}
 }

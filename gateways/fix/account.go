@@ -514,9 +514,9 @@ func (a *account) rename(before, now []*state) {
 // statusMax bounds the orders in one mass status response.
 const statusMax = 10_000
 
-// eachLive calls visit for each resting order of an instrument, or of all if it is empty, in id order. n is their
-// number. No other report of the account is interleaved.
-func (a *account) eachLive(ctx context.Context, instrument string, visit func(i, n int, o *state)) error {
+// showLive calls visit with the resting orders of an instrument, or of all if it is empty, in id order. No other report of
+// the account is interleaved.
+func (a *account) showLive(ctx context.Context, instrument string, visit func([]*state) error) error {
 	ctx, cancel := context.WithTimeout(ctx, recordMax)
 	defer cancel()
 	for a.pending.Load() {
@@ -549,12 +549,13 @@ func (a *account) eachLive(ctx context.Context, instrument string, visit func(i,
 	if slices.ContainsFunc(all, a.provisional) {
 		return errNotFinal
 	}
-	for i, o := range all {
+	for _, o := range all {
 		o.Ahead = false
-		visit(i, len(all), o)
 	}
-	return nil
+	return visit(all)
 }
+
+var errOwed = unsure("the prices of an order's earlier trades are not read yet, because its shard does not answer: ask again later")
 
 var errNotFinal = unsure("an order's last changes are not known to be stored yet: ask for its status later")
 
@@ -590,6 +591,9 @@ func (a *account) show(ctx context.Context, id uint64, visit func(*state)) (bool
 	}
 	if a.provisional(o) {
 		return true, errNotFinal
+	}
+	if o.Owed {
+		return true, errOwed
 	}
 	visit(o)
 	return true, nil

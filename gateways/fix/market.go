@@ -92,10 +92,10 @@ func (r *request) subscription() (sub *subscription, all []*instrument, err erro
 	}
 	depth, ok := wire.Number(r.Get(tags.MarketDepth))
 	if !ok || depth > books.LevelsMax {
-		return nil, nil, marketFault("5", tags.MarketDepth, "MarketDepth (264): %.10q: use 1 to %d levels, or 0 for %d", r.Get(tags.MarketDepth), books.LevelsMax, books.LevelsMax)
+		return nil, nil, marketFault("5", tags.MarketDepth, "MarketDepth (264): %.10q: use 1 to %d levels, or 0 for the full book", r.Get(tags.MarketDepth), books.LevelsMax)
 	}
 	if sub.Depth = int(depth); depth == 0 {
-		sub.Depth = books.LevelsMax
+		sub.Depth = books.FullLevels
 	}
 	if r.Get(tags.AggregatedBook) == "N" {
 		return nil, nil, marketFault("7", tags.AggregatedBook, "AggregatedBook (266): N: the book is published by price level only")
@@ -165,7 +165,7 @@ func (t *trader) feed(ctx context.Context, sub *subscription, in *instrument) (f
 		}
 	}
 	if sub.Entries["0"] || sub.Entries["1"] {
-		b, end, err := t.server.books.Open(in.Name)
+		b, end, err := t.server.books.Open(in.Name, sub.Depth)
 		if err != nil {
 			return nil, err
 		}

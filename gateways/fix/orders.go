@@ -23,6 +23,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/terms"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
+	"github.com/countinghouse/countinghouse/gateways/internal/search"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/clientid"
@@ -630,9 +631,24 @@ func (r *request) status() error {
 	case handled || err != nil:
 		return err
 	case id != 0:
-		return unknownOrder(tags.OrderID, "OrderID", r.Get(tags.OrderID))
+		return r.notStored(id)
 	}
 	return unknownOrder(tags.ClOrdID, "ClOrdID", r.Get(tags.ClOrdID))
+}
+
+// notStored returns why the shard has no order with an id: there is none, or it may have been trimmed.
+func (r *request) notStored(id uint64) error {
+	in, err := r.instrument()
+	if err != nil {
+		return err
+	}
+	switch kept, err := search.KeptFrom(r, r.trader.server.options.Storage, in.Name, search.Filter{Order: id}, 0); {
+	case err != nil:
+		return unsure("the order's shard does not answer: ask for its status later")
+	case kept != 0:
+		return &faults.Fault{Unsure: true, Text: "OrderID (37): the records of orders of this age were trimmed: the lake has them"}
+	}
+	return unknownOrder(tags.OrderID, "OrderID", r.Get(tags.OrderID))
 }
 
 // massStatus answers with the states of all orders that rest.
@@ -653,13 +669,19 @@ func (r *request) massStatus() error {
 		return err
 	}
 	found := false
-	err = a.eachLive(r, only, func(i, n int, o *state) {
-		found = true
-		b := o.Report(&execution{Kind: reports.Asked, ID: "0"})
-		b.Add(tags.MassStatusReqID, id)
-		b.Int(tags.TotNumReports, int64(n))
-		b.Add(tags.LastRptRequested, map[bool]string{true: "Y", false: "N"}[i == n-1])
-		r.report("8", b)
+	err = a.showLive(r, only, func(all []*state) error {
+		if slices.ContainsFunc(all, func(o *state) bool { return o.Owed }) {
+			return errOwed
+		}
+		found = len(all) > 0
+		for i, o := range all {
+			b := o.Report(&execution{Kind: reports.Asked, ID: "0"})
+			b.Add(tags.MassStatusReqID, id)
+			b.Int(tags.TotNumReports, int64(len(all)))
+			b.Add(tags.LastRptRequested, map[bool]string{true: "Y", false: "N"}[i == len(all)-1])
+			r.report("8", b)
+		}
+		return nil
 	})
 	if err == nil && !found {
 		b := r.noOrder(reports.Asked, &faults.Fault{Reason: "unknown-order", Text: "no order rests or waits"})

@@ -16,7 +16,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fix/faults"
-	"github.com/countinghouse/countinghouse/gateways/fix/past"
+	"github.com/countinghouse/countinghouse/gateways/internal/slots"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
 	"github.com/countinghouse/countinghouse/lab/testkit/gatewaytest"
@@ -105,7 +105,7 @@ func TestAShardThatIsDownTakesNoSlotsOfOthers(t *testing.T) {
 	f, b, address := interrupted(t, "one")
 	x := &listing{ClientConnInterface: f.options.Exchange}
 	down := client.Shard{Name: "s2", Members: []client.Member{{ID: "s2-0", Address: "127.0.0.1:1"}}}
-	for i := range 16 * past.SearchesMax { // enough to fill the slots first, in whatever order the searches start
+	for i := range 16 * slots.SearchesMax { // enough to fill the slots first, in whatever order the searches start
 		name := fmt.Sprint("DOWN", i)
 		down.Instruments, x.further = append(down.Instruments, name), append(x.further, &pb.Instrument{Name: name, Tick: "1"})
 	}

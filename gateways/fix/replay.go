@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/received"
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
+	"github.com/countinghouse/countinghouse/gateways/internal/slots"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
@@ -79,7 +80,7 @@ func (t *trader) catchUp(has map[uint64]received.Reports, hold int) {
 		}
 	}
 	var all errgroup.Group
-	slots := past.Slots{Storage: t.server.options.Storage}
+	searches := slots.Set{Storage: t.server.options.Storage}
 	replay := func(in *instrument) {
 		all.Go(func() error {
 			if err := t.server.awaitStart(ctx, in); err != nil {
@@ -90,7 +91,7 @@ func (t *trader) catchUp(has map[uint64]received.Reports, hold int) {
 					return err
 				}
 			}
-			defer slots.Take(in.Name)()
+			defer searches.Take(in.Name)()
 			return t.repeat(ctx, in, has, hold)
 		})
 	}

@@ -116,13 +116,16 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 			t.out.End(hold)
 		case in.received.Until.IsZero():
 			t.out.End(hold)
-			tell := func(_, _ int, o *state) {
-				if a != first || o.Announced.Before(joined) { // otherwise the client has just heard of it
-					t.session.Report("8", t.routed(o, o.Report(&execution{Kind: reports.Asked, ID: "0"})))
+			tell := func(all []*state) error {
+				for _, o := range all {
+					if a != first || o.Announced.Before(joined) { // otherwise the client has just heard of it
+						t.session.Report("8", t.routed(o, o.Report(&execution{Kind: reports.Asked, ID: "0"})))
+					}
 				}
+				return nil
 			}
 			for again := true; again; { // any other error means that there are too many orders
-				again = errors.Is(a.eachLive(t.server.running, "", tell), errNotFinal) && sleep.For(t.server.running, repeatEvery) && t.out.Holds(hold) && t.server.follower(a.id) == a
+				again = errors.Is(a.showLive(t.server.running, "", tell), errNotFinal) && sleep.For(t.server.running, repeatEvery) && t.out.Holds(hold) && t.server.follower(a.id) == a
 			}
 		default:
 			t.catchUp(map[uint64]received.Reports{a.id: in.received}, hold)

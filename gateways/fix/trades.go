@@ -1,6 +1,7 @@
 package fix
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,13 +9,14 @@ import (
 
 	"github.com/countinghouse/countinghouse/gateways/fix/faults"
 	"github.com/countinghouse/countinghouse/gateways/fix/past"
-	"github.com/countinghouse/countinghouse/gateways/fix/received"
 	"github.com/countinghouse/countinghouse/gateways/fix/reports"
+	"github.com/countinghouse/countinghouse/gateways/fix/session"
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/terms"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
+	"github.com/countinghouse/countinghouse/gateways/internal/search"
 	"github.com/countinghouse/countinghouse/record"
-	streams "github.com/countinghouse/countinghouse/storagenode/placement"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 const (
@@ -44,10 +46,9 @@ func (r *request) trades() error {
 		return err
 	}
 	found, err := r.stored(a.id, in, from, to)
-	if err != nil {
-		return err
+	if err == nil || errors.Is(err, rpcerr.ErrTrimmed) {
+		err = cmp.Or(r.checkKept(a.id, in, from), err)
 	}
-	trimmed, err := r.trader.server.trimmed(r, record.MustSymbol(streams.Stream(in.Name)), a.id, &received.Reports{Until: from})
 	if err != nil {
 		return err
 	}
@@ -56,9 +57,6 @@ func (r *request) trades() error {
 	b.Int(tags.TradeRequestResult, 0)
 	b.Int(tags.TradeRequestStatus, 0)
 	b.Add(tags.Symbol, in.Name)
-	if trimmed != nil {
-		b.Add(tags.Text, "trades may be missing: "+trimmedText(trimmed))
-	}
 	r.send("AQ", b)
 	for i, body := range found {
 		var head wire.Body
@@ -68,6 +66,20 @@ func (r *request) trades() error {
 		r.send("AE", append(head, body...))
 	}
 	return nil
+}
+
+// checkKept returns an error if some of an account's trades from a time on may have been trimmed. A zero time means all.
+func (r *request) checkKept(account uint64, in *instrument, from time.Time) error {
+	nanos := int64(0)
+	if from.Unix() > 0 {
+		nanos = from.UnixNano()
+	}
+	kept, err := search.KeptFrom(r, r.trader.server.options.Storage, in.Name, search.Filter{Account: account}, nanos)
+	if kept == 0 {
+		return err
+	}
+	earliest := session.Time(time.Unix(0, kept).Add(time.Millisecond - 1))
+	return &faults.Fault{Tag: tags.TransactTime, Text: "TransactTime (60): give " + earliest + " or later: the lake has the earlier trades"}
 }
 
 func (r *request) tradesHead() wire.Body {

@@ -195,9 +195,9 @@ func TestOldOrdersAreKnown(t *testing.T) {
 	f.trade(pb.Side_SIDE_BUY, 1)
 	last := b.next("35=8|150=F|39=1|14=3|151=1|6=3900.0|" + lacks)
 	b.send("35=AD|568=t|569=1|55=IF2501|")
-	if got := b.next("35=AQ|748=2|"); !strings.Contains(got, "trades may be missing") {
-		t.Errorf("no word of the trimmed trade: %s", got)
-	}
+	refusal := strings.Fields(field(b.next("35=AQ|749=99|750=2|"), "58"))
+	b.send("35=AD|568=t|569=1|55=IF2501|580=1|60=" + refusal[3] + "|")
+	b.next("35=AQ|748=2|")
 	b.next("35=AE|54=2|11=" + name + "|32=1|")
 	b.next("35=AE|54=2|11=" + name + "|32=1|912=Y|17=" + field(last, "17") + "|")
 
@@ -261,6 +261,8 @@ func TestOldOrdersThatAreDoneAreReported(t *testing.T) {
 	b.next(one + "150=F|39=2|32=2|38=3|151=0|14=3|" + lacks)
 	b.next(two + "150=F|39=1|32=1|54=2|38=2|151=1|14=1|" + lacks)
 	b.next(two + "150=4|39=4|38=2|151=0|14=1|" + lacks)
+	b.send(fmt.Sprintf("35=H|55=IF2501|54=2|11=old|37=%d|", filled.OrderId))
+	b.next("35=j|379=old|380=0|58=OrderID (37): the records of orders of this age were trimmed: the lake has them|")
 }
 
 // Reports are the same wherever the gateway starts reading. So a client can state exactly which ones it has.

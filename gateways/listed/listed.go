@@ -73,16 +73,22 @@ type List struct {
 // Known is a snapshot of the list. It never changes, and shares unchanged instruments with earlier snapshots.
 type Known struct {
 	All      []*Instrument
+	Distinct []*Instrument            // All, without those whose name folds like an earlier one's
 	Currency string                   // the exchange's currency, empty until it has answered
 	byName   map[string]int           // index in All
+	byFold   map[string]int           // likewise, of those in Distinct
 	long     map[record.Symbol]string // the names of derived symbols
 	unusable map[string]bool          // listed, but not in All
 	version  uint64
 	fold     func(string) string
 }
 
-// Find returns the instrument of a name, nil if it is not listed. The exact name of one that cannot be used finds no other.
+// Find returns the instrument of just this name, or else of one that folds alike; nil if none is listed. The exact name of
+// one that cannot be used finds no other.
 func (k *Known) Find(name string) *Instrument {
+	if i, listed := k.byName[name]; listed {
+		return k.All[i]
+	}
 	if k.unusable[name] {
 		return nil
 	}
@@ -91,7 +97,7 @@ func (k *Known) Find(name string) *Instrument {
 
 // Folded is Find for a name that has lost its case.
 func (k *Known) Folded(name string) *Instrument {
-	if i, listed := k.byName[k.fold(name)]; listed {
+	if i, listed := k.byFold[k.fold(name)]; listed {
 		return k.All[i]
 	}
 	return nil
@@ -204,10 +210,12 @@ func (l *List) merge(base *Known, changes *pb.InstrumentsResponse) *Known {
 	if k.Currency, k.version = changes.Currency, changes.Version; len(changes.Instruments) > 0 {
 		k.All = slices.Clone(k.All)
 	}
-	isNew := func(in *pb.Instrument) bool { return base.Folded(in.Name) == nil }
+	isNew := func(in *pb.Instrument) bool { _, known := base.byName[in.Name]; return !known }
 	if base.byName == nil || slices.ContainsFunc(changes.Instruments, isNew) {
 		k.byName = make(map[string]int, changes.Listed)
 		maps.Copy(k.byName, base.byName)
+		k.byFold = make(map[string]int, changes.Listed)
+		maps.Copy(k.byFold, base.byFold)
 		k.long = make(map[record.Symbol]string, len(base.long))
 		maps.Copy(k.long, base.long)
 	}
@@ -215,26 +223,35 @@ func (l *List) merge(base *Known, changes *pb.InstrumentsResponse) *Known {
 	maps.Copy(k.unusable, base.unusable)
 	for _, in := range changes.Instruments {
 		one, err := Read(in, changes.Currency)
-		i, known := k.byName[l.fold(in.Name)]
+		i, known := k.byName[in.Name]
 		switch {
 		case k.unusable[in.Name]:
 		case err != nil:
 			k.unusable[in.Name] = true
 			l.log.Warn("an instrument can not be traded here", "instrument", in.Name, "error", err)
 		case !known:
-			k.byName[l.fold(in.Name)] = len(k.All)
-			k.All = append(k.All, one)
-			if symbol, _ := record.InstrumentSymbol(in.Name); symbol.Derived() {
-				k.long[symbol] = in.Name
-			}
-		case k.All[i].Name == in.Name:
-			k.All[i] = one
+			k.add(one)
 		default:
-			k.unusable[in.Name] = true
-			l.log.Warn("an instrument can not be traded here: another one's name differs in the case of its letters only", "instrument", in.Name)
+			k.All[i] = one
 		}
 	}
+	k.Distinct = k.All
+	if len(k.byFold) < len(k.All) {
+		k.Distinct = slices.DeleteFunc(slices.Clone(k.All), func(in *Instrument) bool { return k.Folded(in.Name) != in })
+	}
 	return &k
+}
+
+// add adds a new instrument to a snapshot that is being made.
+func (k *Known) add(in *Instrument) {
+	k.byName[in.Name] = len(k.All)
+	if k.Folded(in.Name) == nil {
+		k.byFold[k.fold(in.Name)] = len(k.All)
+	}
+	k.All = append(k.All, in)
+	if symbol, _ := record.InstrumentSymbol(in.Name); symbol.Derived() {
+		k.long[symbol] = in.Name
+	}
 }
 
 // Read converts an instrument of the exchange. currency applies unless the instrument has its own quote asset.
@@ -263,13 +280,6 @@ func (l *List) Find(ctx context.Context, name string) (*Instrument, error) {
 		return nil, err
 	}
 	return k.Find(name), nil
-}
-
-// Excludes reports whether an instrument is known to be listed, but cannot be used here.
-func (l *List) Excludes(name string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.known.unusable[name]
 }
 
 // Folded is Find for a name that has lost its case.

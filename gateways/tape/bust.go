@@ -56,21 +56,37 @@ func (t *Tape) bust(ctx context.Context, r *record.Record) error {
 		return nil
 	}
 	e := r.TradeExecuted()
-	bar := &t.early
-	if i := slices.IndexFunc(t.bars, func(b Bar) bool { return b.has(e) }); i >= 0 {
-		bar = &t.bars[i]
+	if err := t.mendBar(ctx, e); err != nil {
+		return err
 	}
-	mended, err := t.without(ctx, *bar, e)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.trades = slices.DeleteFunc(t.trades, func(had record.TradeExecuted) bool { return had.TradeID == e.TradeID })
+	t.busts = append(t.busts[max(0, len(t.busts)+1-tradesMax):], *e)
+	t.wake()
+	return nil
+}
+
+// mendBar takes a trade out of its bar. If that bar's prices cannot be found, the tape's bars begin after it.
+func (t *Tape) mendBar(ctx context.Context, e *record.TradeExecuted) error {
+	i := slices.IndexFunc(t.bars, func(b Bar) bool { return b.has(e) })
+	if i < 0 { // the trade is older than the bars
+		return nil
+	}
+	mended, known, err := t.without(ctx, t.bars[i], e)
 	if err != nil {
 		return err
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	*bar = mended
-	t.bars = slices.DeleteFunc(t.bars, func(b Bar) bool { return b.Trades == 0 })
-	t.trades = slices.DeleteFunc(t.trades, func(had record.TradeExecuted) bool { return had.TradeID == e.TradeID })
-	t.busts = append(t.busts[max(0, len(t.busts)+1-tradesMax):], *e)
-	t.redrawDay()
+	switch {
+	case !known:
+		t.forgetBars(i + 1)
+	case mended.Trades == 0:
+		t.bars = slices.Delete(t.bars, i, i+1)
+	default:
+		t.bars[i] = mended
+	}
 	return nil
 }
 
@@ -78,16 +94,13 @@ func (b *Bar) has(e *record.TradeExecuted) bool {
 	return b.Trades > 0 && b.FirstID <= e.TradeID && e.TradeID <= b.LastID
 }
 
-// without returns a bar without a trade. If the bar's other trades cannot be found, its prices stay.
-func (t *Tape) without(ctx context.Context, b Bar, e *record.TradeExecuted) (Bar, error) {
-	if !b.has(e) { // the trade is older than the tape
-		return b, nil
-	}
+// without returns a bar without one of its trades. known is false if that needs other trades, which cannot be found.
+func (t *Tape) without(ctx context.Context, b Bar, e *record.TradeExecuted) (_ Bar, known bool, _ error) {
 	rest, one := b, barOf(e, b.Time)
 	rest.Trades, rest.Volume, rest.Cost = b.Trades-1, b.Volume-one.Volume, b.Cost-one.Cost
 	rest.BuyVolume, rest.BuyCost = b.BuyVolume-one.BuyVolume, b.BuyCost-one.BuyCost
 	if b.Low < e.Price && e.Price < b.High && b.FirstID < e.TradeID && e.TradeID < b.LastID {
-		return rest, nil
+		return rest, true, nil
 	}
 	drawn, busted := Bar{}, t.busted()
 	draw := func(other *record.TradeExecuted) {
@@ -106,13 +119,10 @@ func (t *Tape) without(ctx context.Context, b Bar, e *record.TradeExecuted) (Bar
 			}
 		}))
 		if err != nil && !errors.Is(err, rpcerr.ErrTrimmed) && !errors.Is(err, patience.ErrOver) {
-			return b, err
+			return b, false, err
 		}
 	}
-	if drawn.Trades != rest.Trades {
-		return rest, nil
-	}
-	return drawn, nil
+	return drawn, drawn.Trades == rest.Trades, nil
 }
 
 // busted returns the ids of the busted trades.
@@ -122,20 +132,4 @@ func (t *Tape) busted() map[uint64]bool {
 		ids[t.busts[i].TradeID] = true
 	}
 	return ids
-}
-
-// redrawDay adds the day up again after trades have left its bars, and wakes the readers. REQUIRES: mu held.
-func (t *Tape) redrawDay() {
-	was := t.day
-	t.day = t.early
-	for i := range t.bars {
-		if was.Trades > 0 && t.bars[i].LastID >= was.FirstID {
-			t.day.add(&t.bars[i])
-		}
-	}
-	if t.day.Trades > 0 {
-		t.day.Time = max(t.day.Time, was.Time)
-	}
-	close(t.changed)
-	t.changed = make(chan struct{})
 }

@@ -29,7 +29,7 @@ type used struct {
 	end   context.CancelFunc
 }
 
-// lingering is how long an unused tape is kept, unless its room is needed. A bot may ask for bars once a day, and a new tape
+// lingering is how long an unused tape is kept, unless its room is needed. A bot may ask for trades once a day, and a new tape
 // must read lookBack records.
 const lingering = 25 * time.Hour
 

@@ -170,27 +170,40 @@ func TestATapeThatBeganWithoutItsShardIsCompleted(t *testing.T) {
 	}
 }
 
+// A bar that has lost its highest trade is drawn again from the shard. If that has been trimmed, the bar goes.
 func TestABarIsReadAgainForTheBustOfAForgottenTrade(t *testing.T) {
-	w := gatewaytest.Start(t, 1)
-	trades, done := w.Tapes.Open("IF2501", 1)
-	defer done()
-	for _, price := range []string{"4100", "3900", "4000", "3910"} {
-		for account, side := range []pb.Side{pb.Side_SIDE_BUY, pb.Side_SIDE_SELL} {
-			o, err := pb.NewOrderEntryClient(w.Exchange).Submit(t.Context(), &pb.SubmitRequest{
-				Instrument: "IF2501", Account: uint64(account + 1), Side: side, Offset: pb.Offset_OFFSET_OPEN, Price: price, Volume: 1,
-			})
-			if err != nil || o.RejectReason != "" || !trades.Reach(t.Context(), o.Seq) {
-				t.Fatal(o, err)
+	for _, trimmed := range []bool{false, true} {
+		w := gatewaytest.Start(t, 1)
+		trades, done := w.Tapes.Open("IF2501", 1)
+		defer done()
+		trade := func(price string) {
+			for account, side := range []pb.Side{pb.Side_SIDE_BUY, pb.Side_SIDE_SELL} {
+				o, err := pb.NewOrderEntryClient(w.Exchange).Submit(t.Context(), &pb.SubmitRequest{
+					Instrument: "IF2501", Account: uint64(account + 1), Side: side, Offset: pb.Offset_OFFSET_OPEN, Price: price, Volume: 1,
+				})
+				if err != nil || o.RejectReason != "" || !trades.Reach(t.Context(), o.Seq) {
+					t.Fatal(o, err)
+				}
 			}
 		}
-	}
-	trades.ForgetTrades()
-	for _, nth := range []int{2, 0} {
-		_, changed := trades.After(0, 0)
-		w.Bust(t, nth)
+		trade("3900")
+		if trimmed {
+			w.Trim(t)
+		}
+		trade("4100")
+		trade("3910")
+		all, changed := trades.After(0, 3)
+		trades.ForgetTrades()
+		if _, err := pb.NewOperationsClient(w.Exchange).Bust(t.Context(), &pb.BustRequest{Instrument: "IF2501", TradeId: all[1].TradeID, Reason: "a typing error"}); err != nil {
+			t.Fatal(err)
+		}
 		<-changed
-	}
-	if day := trades.Day(); day.Trades != 2 || day.Open != 3900*5 || day.High != 3910*5 {
-		t.Errorf("%+v", day)
+		var lots, high int64
+		for _, b := range trades.Bars(tape.BarNanos, 0) {
+			lots, high = lots+b.Volume, max(high, b.High)
+		}
+		if high > 3910*5 || lots != 2 && !trimmed {
+			t.Errorf("trimmed: %v: %d lots up to %d ticks", trimmed, lots, high)
+		}
 	}
 }

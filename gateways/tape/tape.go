@@ -1,5 +1,7 @@
 // Package tape follows the trades of instruments and aggregates them into bars. It shows only final trades, so no
 // failure of an exchange or a leader drops or repeats one. Busted and void trades are taken out again.
+//
+// A Tape follows an instrument's newest trades as they come. Digests read back as far as a question needs.
 package tape
 
 import (
@@ -34,7 +36,7 @@ const (
 	repeatEvery = time.Second
 )
 
-// Bar is what was traded in BarNanos. Prices are in ticks.
+// Bar is what was traded in a period. Prices are in ticks.
 type Bar struct {
 	Time                   int64 // start, in Unix nanoseconds
 	Open, High, Low, Close int64
@@ -58,13 +60,10 @@ type Tape struct {
 	mu      sync.Mutex
 	trades  []record.TradeExecuted // guarded by mu, like what follows
 	busts   []record.TradeExecuted // at most tradesMax
-	bars    []Bar                  // a settlement splits its bar in two, so each belongs to one day
-	settled uint64                 // id of the last trade before the last settlement
-	early   Bar                    // the part of day whose bars were dropped for room
-	day     Bar                    // see Day
-	read    uint64                 // seq of the last record read
-	forgot  uint64                 // seq of the last trade that was dropped for room
-	changed chan struct{}          // closed by the next trade
+	bars    []Bar
+	read    uint64        // seq of the last record read
+	forgot  uint64        // seq of the last trade that was dropped for room
+	changed chan struct{} // closed by the next trade
 	// trades and bars are complete from these times on, in Unix nanoseconds. Both are 0 before the first record.
 	tradesFrom, barsFrom int64
 }
@@ -92,7 +91,7 @@ func (t *Tape) abandoned() bool {
 func (t *Tape) abandon() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.trades, t.bars, t.day = nil, nil, Bar{}
+	t.trades, t.bars = nil, nil
 	close(t.ended)
 }
 
@@ -142,10 +141,9 @@ func (t *Tape) reload(ctx context.Context, feed *final.Feed, symbol record.Symbo
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.day, t.early, t.settled, t.busts, t.cuts = whole.day, whole.early, whole.settled, whole.busts, whole.cuts
+	t.busts, t.cuts = whole.busts, whole.cuts
 	t.trades, t.bars, t.read, t.forgot, t.tradesFrom, t.barsFrom = whole.trades, whole.bars, whole.read, whole.forgot, whole.tradesFrom, whole.barsFrom
-	close(t.changed)
-	t.changed = make(chan struct{})
+	t.wake()
 	return true
 }
 
@@ -173,11 +171,28 @@ func (t *Tape) follow(ctx context.Context, feed *final.Feed, p final.Position, l
 		switch {
 		case ctx.Err() != nil:
 		case errors.As(err, &refused) && refused.FirstSeq > next: // the earlier records were trimmed
+			if refused.FirstSeq > refused.LastSeq {
+				t.takeLast(ctx, p.Symbol, refused.LastSeq)
+			}
 			advance(refused.FirstSeq)
 		default:
 			t.log.Warn("trades are not read", "instrument", t.name, "error", err)
 			sleep.For(ctx, repeatEvery)
 		}
+	}
+}
+
+// takeLast reads the last record of a stream whose records are all trimmed, so that the tape knows since when it is quiet.
+func (t *Tape) takeLast(ctx context.Context, symbol record.Symbol, seq uint64) {
+	for ctx.Err() == nil {
+		err := t.storage.Scan(ctx, symbol, client.Range{FromSeq: seq, ToSeq: seq}, client.Replica{}, func(rs []record.Record) error {
+			t.take(rs)
+			return nil
+		})
+		if err == nil || errors.Is(err, rpcerr.ErrTrimmed) { // newer records have come, and serve as well
+			return
+		}
+		sleep.For(ctx, repeatEvery)
 	}
 }
 
@@ -223,14 +238,10 @@ func (t *Tape) take(rs []record.Record) {
 	t.read = rs[len(rs)-1].Seq
 	before := len(t.trades)
 	for i := range rs {
-		switch rs[i].Type {
-		case record.TypeTradeExecuted:
+		if rs[i].Type == record.TypeTradeExecuted {
 			e := rs[i].TradeExecuted()
 			t.trades = append(t.trades, *e)
 			t.draw(e)
-			t.day.add(barOf(e, e.Time))
-		case record.TypeSettlement:
-			t.day, t.early, t.settled = Bar{}, Bar{}, cmp.Or(t.day.LastID, t.settled)
 		}
 	}
 	if len(t.trades) == before {
@@ -241,14 +252,19 @@ func (t *Tape) take(rs []record.Record) {
 		t.trades = slices.Delete(t.trades, 0, over)
 	}
 	if over := len(t.bars) - barsMax; over > 0 {
-		for i := range t.bars[:over] {
-			if t.day.Trades > 0 && t.bars[i].LastID >= t.day.FirstID {
-				t.early.add(&t.bars[i])
-			}
-		}
-		t.barsFrom = max(t.bars[over].Time, t.bars[over-1].Time+BarNanos)
-		t.bars = slices.Delete(t.bars, 0, over)
+		t.forgetBars(over)
 	}
+	t.wake()
+}
+
+// forgetBars drops the oldest n bars. REQUIRES: mu held.
+func (t *Tape) forgetBars(n int) {
+	t.barsFrom = t.bars[n-1].Time + BarNanos
+	t.bars = slices.Delete(t.bars, 0, n)
+}
+
+// wake wakes the readers. REQUIRES: mu held.
+func (t *Tape) wake() {
 	close(t.changed)
 	t.changed = make(chan struct{})
 }
@@ -280,11 +296,11 @@ func (t *Tape) void(ctx context.Context, symbol record.Symbol, first uint64) err
 	defer t.mu.Unlock()
 	t.trades = slices.DeleteFunc(t.trades, func(e record.TradeExecuted) bool { return e.Seq >= first })
 	if n := len(t.bars); trimmed && n > 0 { // the bars can not be mended
-		t.barsFrom, t.bars = t.bars[n-1].Time+BarNanos, nil
+		t.forgetBars(n)
 	} else {
 		t.bars = append(slices.DeleteFunc(t.bars, func(b Bar) bool { return b.Time >= began }), valid.bars...)
 	}
-	t.redrawDay()
+	t.wake()
 	return nil
 }
 
@@ -293,8 +309,6 @@ func (t *Tape) draw(e *record.TradeExecuted) {
 	began := e.Time / BarNanos * BarNanos
 	if n := len(t.bars); n == 0 || t.bars[n-1].Time < began {
 		t.bars = append(t.bars, Bar{})
-	} else if t.settled != 0 && t.bars[n-1].LastID == t.settled {
-		began, t.bars = t.bars[n-1].Time, append(t.bars, Bar{})
 	}
 	t.bars[len(t.bars)-1].add(barOf(e, began))
 }
@@ -353,7 +367,8 @@ func (t *Tape) Reach(ctx context.Context, seq uint64) bool {
 	}
 }
 
-// TradesFrom returns the time from which the tape has all trades, in Unix nanoseconds; 1 if it has every trade.
+// TradesFrom returns the time from which the tape has all trades, in Unix nanoseconds: 1 if it has every trade, and 0 before
+// its first record.
 func (t *Tape) TradesFrom() int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -383,9 +398,22 @@ func (t *Tape) Bars(length, from int64) []Bar {
 	return out
 }
 
-// Day returns one bar of the trades that the tape has read since the last settlement. It begins with the first of them.
-func (t *Tape) Day() Bar {
+// Select returns up to limit trades for which wanted holds, oldest first: the newest of them, or else the oldest. wanted
+// must not call the tape.
+func (t *Tape) Select(limit int, newest bool, wanted func(*record.TradeExecuted) bool) (found []record.TradeExecuted) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.day
+	for n := 0; n < len(t.trades) && len(found) < limit; n++ {
+		e := &t.trades[n]
+		if newest {
+			e = &t.trades[len(t.trades)-1-n]
+		}
+		if wanted(e) {
+			found = append(found, *e)
+		}
+	}
+	if newest {
+		slices.Reverse(found)
+	}
+	return found
 }

@@ -74,14 +74,3 @@ func TestATapeIsBounded(t *testing.T) {
 		t.Errorf("%d bars, the first %+v", len(bars), bars[0])
 	}
 }
-
-func TestTheDayBeginsAtTheSettlement(t *testing.T) {
-	rs := traded(1, minute, 5)
-	rs[2].Type, rs[4].TradeExecuted().TakerSide = record.TypeSettlement, record.Buy
-	whole := newTape()
-	whole.take(rs)
-	want := Bar{Time: rs[3].Time, Open: 4, High: 5, Low: 4, Close: 5, Volume: 4, Cost: 18, Trades: 2, BuyVolume: 2, BuyCost: 10, FirstID: 4, LastID: 5}
-	if got := whole.Day(); got != want {
-		t.Errorf("%+v, want %+v", got, want)
-	}
-}

@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/lab/testkit/gatewaytest"
 	"github.com/countinghouse/countinghouse/lab/testkit/identitytest"
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
 )
 
 // newsUntil returns a page's news until they have had all the texts.
@@ -100,5 +101,33 @@ func TestThePageShowsATraderOnlyTheMarketAndOwnOrders(t *testing.T) {
 		if code, text := as(alice).call("POST", "/v1/orders", order1, header); code == http.StatusOK {
 			t.Errorf("an order with %s: %s", header, text)
 		}
+	}
+}
+
+func TestALongLifeSaysThatItIsCut(t *testing.T) {
+	long.Scenario(t)
+	w := gatewaytest.Start(t, 1)
+	entry := pb.NewOrderEntryClient(w.Exchange)
+	o, err := entry.Submit(t.Context(), buy(1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range 1000 {
+		got, err := entry.Amend(t.Context(), &pb.AmendRequest{Instrument: "IF2501", Account: 1, OrderId: o.OrderId, Price: fmt.Sprint(3800 + i%2), Volume: 1})
+		if err != nil || got.RejectReason != "" {
+			t.Fatal(got, err)
+		}
+	}
+	w.Drain(t)
+	hub := watch.New(watch.Config{Exchange: w.Exchange, Storage: w.Storage, Tapes: w.Tapes, Log: discard})
+	if err := hub.Check(t.Context(), "IF2501"); err != nil {
+		t.Fatal(err)
+	}
+	life, err := hub.Life(t.Context(), "IF2501", o.OrderId)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if account, own := watch.ForOwner(life); account != 1 || !strings.Contains(own[len(own)-1].More, "only the first 1000") {
+		t.Errorf("account %d, and the last step is %+v", account, own[len(own)-1])
 	}
 }

@@ -115,31 +115,27 @@ func TestOddNamesReachNoOtherInstrument(t *testing.T) {
 	if code, text := b.call("GET", "/v1/instruments/book/../USD/book", ""); code != 400 {
 		t.Errorf("a path with dots: %d %s", code, text)
 	}
-	for _, twin := range []string{"ag2712", "AG2712"} { // an order in the one that is not served holds up no other
+	for _, twin := range []string{"ag2712", "AG2712"} {
 		if _, text := b.call("POST", "/v1/orders", `{"instrument": "`+twin+`", "account": 1, "side": "SIDE_BUY", "offset": "OFFSET_OPEN", "price": "3899", "volume": 1}`); !strings.Contains(text, "orderId") {
 			t.Errorf("an order in %s: %s", twin, text)
 		}
 	}
-	served := 0
 	for _, name := range names {
 		shown, path := `"`+name+`"`, "/v1/instruments/"+url.PathEscape(name)
 		if _, text := b.call("GET", path+"/book", ""); !strings.Contains(text, shown) {
 			t.Errorf("the book of %s: %s", name, text)
 		}
 		_, text := b.ask("POST", "/fapi/v1/order", "symbol="+url.QueryEscape(name)+"&side=BUY&type=LIMIT&timeInForce=GTC&quantity=1&price=3900")
-		switch {
-		case strings.EqualFold(name, "ag2712") && strings.Contains(text, "only in case"):
-			continue
-		case !strings.Contains(text, shown):
+		if !strings.Contains(text, shown) {
 			t.Errorf("an order for %s: %s", name, text)
 		}
-		served++
-		until(t, b.listen("/stream?streams="+strings.ToLower(name)+"@depth5"), shown)
-		until(t, b.listen("/ws/"+url.PathEscape(strings.ToLower(name))+"@depth10"), shown)
+		stream := strings.ToLower(name)
+		if name == "AG2712" { // in lower case it names the one that was listed first
+			stream = name
+		}
+		until(t, b.listen("/stream?streams="+stream+"@depth5"), shown)
+		until(t, b.listen("/ws/"+url.PathEscape(stream)+"@depth10"), shown)
 		b.wants("DELETE", "v1/allOpenOrders", "symbol="+url.QueryEscape(name), `"code":200`)
-	}
-	if served != len(names)-1 {
-		t.Errorf("%d of %d names are served", served, len(names))
 	}
 	until(t, b.listen("/ws/eth/usd@depth20"), `"ETH/USD"`)
 	until(t, b.listen("/stream?streams=/usd@depth20//"), `"stream":"usd@depth20"`)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -80,8 +79,7 @@ func Of(err error) *Failure {
 		return own
 	}
 	st := status.Convert(err)
-	if i := slices.IndexFunc(st.Details(), func(d any) bool { _, is := d.(*pb.ErrorDetail); return is }); i >= 0 {
-		r := st.Details()[i].(*pb.ErrorDetail)
+	if r := detail(st); r != nil {
 		return Refused(r.Reason, r.Message)
 	}
 	switch st.Code() {
@@ -97,4 +95,16 @@ func Of(err error) *Failure {
 		return FailWith(http.StatusServiceUnavailable, Busy, "the exchange or a shard does not answer: try again: %s", st.Message())
 	}
 	return FailWith(http.StatusServiceUnavailable, Unknown, "the exchange has not answered: ask what became of the request: %s", st.Message())
+}
+
+// Reason returns the exchange's reason in the error of a call, or "".
+func Reason(err error) string { return detail(status.Convert(err)).GetReason() }
+
+func detail(st *status.Status) *pb.ErrorDetail {
+	for _, d := range st.Details() {
+		if r, is := d.(*pb.ErrorDetail); is {
+			return r
+		}
+	}
+	return nil
 }

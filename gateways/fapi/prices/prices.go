@@ -120,28 +120,27 @@ func Levels(in *listed.Instrument, from []*pb.Level, limit int64) [][2]string {
 	return out
 }
 
-// Day adds the statistics since the last settlement to out, under the given keys.
-func Day(in *listed.Instrument, out object, last, settled, change, percent, turnover, average string) {
-	if in.Turnover != "" {
-		out[turnover] = in.Turnover
-		if in.Volume > 0 {
-			lots := new(big.Rat).SetInt64(in.Volume)
-			out[average] = new(big.Rat).Quo(decimal.Read(in.Turnover), lots.Mul(lots, in.Size)).FloatString(int(in.Ticks.Decimals) + order.FinalDecimalsMore)
-		}
+// Turnover adds the day's turnover and average price to a ticker, unless the exchange cannot count that far.
+func Turnover(in *listed.Instrument, ticker object) {
+	switch {
+	case in.Volume == 0:
+		ticker["quoteVolume"], ticker["weightedAvgPrice"] = cmp.Or(in.Turnover, "0"), "0"
+	case in.Turnover != "":
+		lots := new(big.Rat).SetInt64(in.Volume)
+		average := new(big.Rat).Quo(decimal.Read(in.Turnover), lots.Mul(lots, in.Size))
+		ticker["quoteVolume"], ticker["weightedAvgPrice"] = in.Turnover, average.FloatString(int(in.Ticks.Decimals)+order.FinalDecimalsMore)
 	}
-	if in.SettlementPrice != "" {
-		out[settled] = in.SettlementPrice
-	}
-	if in.LastPrice == "" {
-		return
-	}
-	out[last] = in.LastPrice
-	if before := decimal.Read(in.SettlementPrice); before.Sign() > 0 {
-		moved := decimal.Read(in.LastPrice)
-		moved.Sub(moved, before)
-		out[change] = decimal.Write(moved)
-		share := moved.Quo(moved, before)
-		out[percent] = share.Mul(share, decimal.Read("100")).FloatString(3)
+}
+
+// Change adds to a ticker how far the last price has moved from another one. A move from 0 has no percentage.
+func Change(in *listed.Instrument, ticker object, from string) {
+	before, moved := decimal.Read(from), decimal.Read(in.LastPrice)
+	moved.Sub(moved, before)
+	exact, _ := moved.FloatPrec()
+	ticker["priceChange"] = moved.FloatString(max(exact, int(in.Ticks.Decimals)))
+	if before.Sign() != 0 {
+		share := moved.Quo(moved, before.Abs(before))
+		ticker["priceChangePercent"] = share.Mul(share, big.NewRat(100, 1)).FloatString(3)
 	}
 }
 

@@ -14,8 +14,10 @@ import (
 )
 
 const (
-	// LevelsMax is how many price levels of each side are followed.
+	// LevelsMax is how many price levels of each side are followed for a reader that names a depth.
 	LevelsMax = 100
+	// FullLevels is how many are followed for a reader of the full book. The exchange shows no more.
+	FullLevels = 1000
 	// booksMax bounds the books that are followed. Each costs one stream from the exchange.
 	booksMax = 128
 	// repeatEvery is the pause before a stream that has ended is opened again.
@@ -27,11 +29,16 @@ type Set struct {
 	market pb.MarketDataClient
 
 	mu    sync.Mutex
-	known map[string]*Book // guarded by mu
+	known map[key]*Book // guarded by mu
 }
 
 // New returns a set that asks market.
-func New(market pb.MarketDataClient) *Set { return &Set{market: market, known: map[string]*Book{}} }
+func New(market pb.MarketDataClient) *Set { return &Set{market: market, known: map[key]*Book{}} }
+
+type key struct {
+	instrument string
+	levels     uint32
+}
 
 // Book is an instrument's book.
 type Book struct {
@@ -44,19 +51,23 @@ type Book struct {
 	changed chan struct{}    // closed by the next change; guarded by mu
 }
 
-// Open returns an instrument's book, and a function that releases it.
-func (s *Set) Open(instrument string) (*Book, func(), error) {
+// Open returns an instrument's book with at least depth levels, and a function that releases it.
+func (s *Set) Open(instrument string, depth int) (*Book, func(), error) {
+	k := key{instrument, LevelsMax}
+	if depth > LevelsMax {
+		k.levels = FullLevels
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	b := s.known[instrument]
+	b := s.known[k]
 	if b == nil {
 		if len(s.known) >= booksMax {
 			return nil, nil, fmt.Errorf("%d books are followed already: try again later, or use another gateway", booksMax)
 		}
 		ctx, cancel := context.WithCancel(context.Background())
 		b = &Book{end: cancel, changed: make(chan struct{})}
-		s.known[instrument] = b
-		go s.follow(ctx, instrument, b)
+		s.known[k] = b
+		go s.follow(ctx, k, b)
 	}
 	b.readers++
 	return b, sync.OnceFunc(func() {
@@ -64,7 +75,7 @@ func (s *Set) Open(instrument string) (*Book, func(), error) {
 		defer s.mu.Unlock()
 		if b.readers--; b.readers == 0 {
 			b.end()
-			delete(s.known, instrument)
+			delete(s.known, k)
 		}
 	}), nil
 }
@@ -77,9 +88,9 @@ func (s *Set) Len() int {
 }
 
 // follow keeps a book up to date until ctx ends, also when another exchange takes over.
-func (s *Set) follow(ctx context.Context, instrument string, b *Book) {
+func (s *Set) follow(ctx context.Context, k key, b *Book) {
 	for ctx.Err() == nil {
-		updates, err := s.market.Books(ctx, &pb.BookRequest{Instrument: instrument, Depth: LevelsMax, NumbersOnly: true})
+		updates, err := s.market.Books(ctx, &pb.BookRequest{Instrument: k.instrument, Depth: k.levels, NumbersOnly: true})
 		for err == nil {
 			var u *pb.BookUpdate
 			if u, err = updates.Recv(); err == nil {

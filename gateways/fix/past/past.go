@@ -11,6 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/received"
 	"github.com/countinghouse/countinghouse/gateways/fix/reports"
 	"github.com/countinghouse/countinghouse/gateways/internal/former"
+	"github.com/countinghouse/countinghouse/gateways/internal/orders"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
@@ -69,7 +70,7 @@ func (r *Reader) recordsOf(ctx context.Context, in *listed.Instrument, id, befor
 	if err != nil {
 		return err
 	}
-	if r.Recent != nil && before != 0 && among(r.Recent(symbol), id, before, yield) {
+	if r.Recent != nil && before != 0 && orders.Among(r.Recent(symbol), id, before, yield) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, historyMax)
@@ -82,26 +83,6 @@ func (r *Reader) recordsOf(ctx context.Context, in *listed.Instrument, id, befor
 		return err
 	}
 	return r.Storage.Get(ctx, symbol, client.ByID{Order: id}, client.Replica{}, cuts.Before(before).Valid(yield))
-}
-
-// among yields an order's records before a sequence number, if all are among some consecutive records.
-func among(rs []record.Record, id, before uint64, yield func(*record.Record)) bool {
-	if len(rs) == 0 || before <= rs[0].Seq || before > rs[len(rs)-1].Seq+1 {
-		return false
-	}
-	rs = rs[:before-rs[0].Seq]
-	for first := len(rs) - 1; first > 0; first-- {
-		if rs[first].Type != record.TypeOrderInsert || rs[first].OrderInsert().OrderID != id {
-			continue
-		}
-		for i := first - 1; i < len(rs); i++ { // the record before may hold the name
-			if rs[i].HasID(record.ID{Kind: record.OrderID, Value: id}) {
-				yield(&rs[i])
-			}
-		}
-		return true
-	}
-	return false
 }
 
 // Has reports whether an instrument's shard has a record, or had it.

@@ -4,6 +4,7 @@ package quotes
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -69,7 +70,11 @@ func (v *View) Run(ctx context.Context) {
 		var trades, busts []record.TradeExecuted
 		if v.Book != nil {
 			if now, moved = v.Book.Latest(); v.Book.Gone() {
-				v.reject()
+				v.reject(unknownSymbol, "is not listed any more")
+				return
+			}
+			if v.lacksLevels(now) {
+				v.reject(unsupportedDepth, fmt.Sprintf("has too many levels for a full book: give a MarketDepth (264) of up to %d", books.LevelsMax))
 				return
 			}
 		}
@@ -77,6 +82,10 @@ func (v *View) Run(ctx context.Context) {
 			_, traded = v.Tape.After(v.trade, 0)
 			busts = v.Tape.Busts(v.bust) // first, so that trades has none of theirs
 			trades, _ = v.Tape.After(v.trade, math.MaxInt)
+			if v.begun && v.Tape.Forgot(v.trade) {
+				v.reject(insufficientBandwidth, "has more trades than you have read in time: subscribe again")
+				return
+			}
 		}
 		if v.Session.Waiting() > waitingMax { // a later message covers the skipped changes
 			sleep.For(ctx, updatePause)
@@ -100,12 +109,24 @@ func (v *View) Run(ctx context.Context) {
 	}
 }
 
-// reject tells the client that the instrument has gone.
-func (v *View) reject() {
+// lacksLevels reports whether the client wants the full book, and a snapshot may be cut. now may be nil.
+func (v *View) lacksLevels(now *pb.BookSnapshot) bool {
+	return v.Depth == books.FullLevels && max(len(now.GetBids()), len(now.GetAsks())) >= books.FullLevels
+}
+
+// Values of MDReqRejReason.
+const (
+	unknownSymbol         = "0"
+	insufficientBandwidth = "2"
+	unsupportedDepth      = "5"
+)
+
+// reject tells the client that it gets no more data of the instrument.
+func (v *View) reject(reason, why string) {
 	var b wire.Body
 	b.Add(tags.MDReqID, v.ID)
-	b.Add(tags.MDReqRejReason, "0") // unknown symbol
-	b.Add(tags.Text, "Symbol (55): "+v.In.Name+" is not listed any more; other symbols of the request go on")
+	b.Add(tags.MDReqRejReason, reason)
+	b.Add(tags.Text, "Symbol (55): "+v.In.Name+" "+why+"; other symbols of the request go on")
 	v.Session.Report("Y", slices.Concat(v.Route, b))
 }
 

@@ -288,6 +288,9 @@ func (o *Order) Report(e *Execution) wire.Body {
 	}
 	b.Add(tags.PositionEffect, terms.PositionEffect(o.Offset))
 	text := cmp.Or(e.Text, o.Lacks())
+	if e.Text != "" && o.Lacks() != "" {
+		text += "; " + o.Lacks()
+	}
 	if o.Forced {
 		text = "forced close: " + cmp.Or(text, "an operator of the exchange has placed the order, and only an operator can cancel it")
 	}

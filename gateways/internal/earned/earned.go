@@ -6,6 +6,7 @@ package earned
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/record"
@@ -97,13 +98,19 @@ func (b *Book) update(u *record.AccountUpdate) []Entry {
 	default:
 		return []Entry{{Header: u.Header, Profit: after.Realised - before.Realised, Known: true}}
 	}
-	known := b.Paired || b.split(fills, cmp.Or(before, &Totals{}), after) // these may be the account's first trades
+	known := b.Paired || onlyOpen(fills, before) || b.split(fills, cmp.Or(before, &Totals{}), after) // these may be the account's first trades
 	out := make([]Entry, len(fills))
 	for i := range fills {
 		out[i] = fills[i].Entry
 		out[i].Known = known
 	}
 	return out
+}
+
+// onlyOpen reports whether the fills cannot have closed a lot, and so have realised nothing. before may be nil.
+func onlyOpen(fills []fill, before *Totals) bool {
+	wasFlat := before != nil && before.Long+before.Short == 0
+	return wasFlat || !slices.ContainsFunc(fills, func(f fill) bool { return f.offset != record.Open })
 }
 
 // split sets the profit of each fill. It returns false if the fills do not lead from before to after. They are all on

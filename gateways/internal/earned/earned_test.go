@@ -19,6 +19,7 @@ func TestProfitsOfOneTransaction(t *testing.T) {
 		"turns around":   {&Totals{Long: 3}, Totals{Short: 1, Realised: 500, Fees: 2}, record.Net, []int64{400, 100}},
 		"opens first":    {&Totals{Long: 2}, Totals{Short: 2, Realised: 200, Fees: 2}, record.Open, []int64{0, 200}},
 		"first trades":   {nil, Totals{Short: 4, Fees: 2}, record.Net, []int64{0, 0}},
+		"flat again":     {&Totals{Realised: 7, Fees: 5}, Totals{Short: 4, Fees: 2}, record.Net, []int64{0, 0}},
 		"unknown past":   {nil, Totals{Realised: 600, Fees: 9}, record.Net, nil},
 		"missed records": {&Totals{Long: 4}, Totals{Realised: 600, Fees: 9}, record.Net, nil},
 	} {

@@ -164,3 +164,23 @@ func (o *Order) rename(name names.Name) {
 		o.Name = name
 	}
 }
+
+// Among yields an order's records before a sequence number, if all are among some consecutive records.
+func Among(rs []record.Record, id, before uint64, yield func(*record.Record)) bool {
+	if len(rs) == 0 || before <= rs[0].Seq || before > rs[len(rs)-1].Seq+1 {
+		return false
+	}
+	rs = rs[:before-rs[0].Seq]
+	for first := len(rs) - 1; first > 0; first-- {
+		if rs[first].Type != record.TypeOrderInsert || rs[first].OrderInsert().OrderID != id {
+			continue
+		}
+		for i := first - 1; i < len(rs); i++ { // the record before may hold the name
+			if rs[i].HasID(record.ID{Kind: record.OrderID, Value: id}) {
+				yield(&rs[i])
+			}
+		}
+		return true
+	}
+	return false
+}

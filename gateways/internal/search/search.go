@@ -105,7 +105,8 @@ func (s *Stream) Trimmed() error {
 	return nil
 }
 
-// At returns the seq of the first record from a time on, in Unix nanoseconds. It returns End if there is none.
+// At returns the seq of the first record from a time on, in Unix nanoseconds. It returns End if there is none, and the
+// oldest record's if the time is in the trimmed ones.
 func (s *Stream) At(ctx context.Context, from int64) (uint64, error) {
 	if from <= 0 {
 		return 1, nil

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/countinghouse/countinghouse/gateways/internal/search"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/record"
@@ -35,12 +37,12 @@ func ForOwner(life []Step) (account uint64, own []Step) {
 		if s.trade != 0 {
 			s.More = fmt.Sprintf("trade %d", s.trade)
 		}
-		account, own = s.account, append(own, s)
+		account, own = cmp.Or(s.account, account), append(own, s)
 	}
 	return account, own
 }
 
-// stepsMax bounds the records that Life returns.
+// stepsMax bounds the records that Life shows.
 const stepsMax = 1000
 
 // Knows reports whether the hub has seen an instrument in the exchange's list.
@@ -89,9 +91,14 @@ func (h *Hub) Life(ctx context.Context, instrument string, id uint64) ([]Step, e
 	}
 	var steps []Step
 	var named names.Reader
-	market := false
-	err = h.config.Storage.Get(ctx, symbol, client.ByID{Order: id, Limit: stepsMax}, client.Replica{}, func(rs []record.Record) error {
+	market, read := false, 0
+	err = h.config.Storage.Get(ctx, symbol, client.ByID{Order: id, Limit: stepsMax + 1}, client.Replica{}, func(rs []record.Record) error {
 		for i := range rs {
+			if read++; read > stepsMax {
+				more := fmt.Sprintf("only the first %d are shown: query the lake for the others", stepsMax)
+				steps = append(steps, Step{Time: rs[i].Time, Seq: rs[i].Seq, What: "further records follow", More: more})
+				break
+			}
 			name := named.Read(&rs[i]).String()
 			if rs[i].Type == record.TypeOrderInsert {
 				market = !rs[i].OrderInsert().Kind.Priced()
@@ -120,7 +127,7 @@ func step(r *record.Record, id uint64, t *terms, market bool) (Step, bool) {
 	if market {
 		limit = func(int64) string { return "market" }
 	}
-	s := Step{Time: r.Time, Seq: r.Seq, account: requestOf(r).account}
+	s := Step{Time: r.Time, Seq: r.Seq, account: search.RequestOf(r).Account}
 	switch r.Type {
 	case record.TypeOrderInsert:
 		o := r.OrderInsert()

@@ -57,6 +57,8 @@ function after(ns) {
 
 let shown = null // the account that is shown
 
+const ordersMax = 50
+
 // account shows what an account holds.
 export async function account(now, id) {
   $('#account .holdings').replaceChildren()
@@ -64,9 +66,10 @@ export async function account(now, id) {
   shown = null
   try {
     const a = await call(`v1/accounts/${id}`)
-    const orders = now.may.orders ? await call(`v1/accounts/${id}/orders?limit=50`) : { orders: [] }
+    const orders = now.may.orders ? await call(`v1/accounts/${id}/orders?limit=${ordersMax}`) : { orders: [] }
+    const note = orders.more ? ` Only the first ${ordersMax} orders are shown.` : ''
     shown = id
-    answer('#account', `${a.participant ? `Of ${a.participant}. ` : ''}${grouped(a.availableDecimal)} available of ${grouped(a.balanceDecimal)}; margin ${grouped(a.marginDecimal)}, held for orders ${grouped(a.frozenDecimal)}.`)
+    answer('#account', `${a.participant ? `Of ${a.participant}. ` : ''}${grouped(a.availableDecimal)} available of ${grouped(a.balanceDecimal)}; margin ${grouped(a.marginDecimal)}, held for orders ${grouped(a.frozenDecimal)}.${note}`)
     const held = a.positions.filter(p => [p.longToday, p.longHistory, p.shortToday, p.shortHistory].some(n => n !== '0'))
     table(['position', 'long', 'short', 'floating', 'realised'], held, p => [
       p.instrument, count(BigInt(p.longToday) + BigInt(p.longHistory)), count(BigInt(p.shortToday) + BigInt(p.shortHistory)), grouped(p.floatingDecimal), grouped(p.realisedDecimal),

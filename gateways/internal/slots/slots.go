@@ -1,4 +1,5 @@
-package past
+// Package slots bounds the concurrent searches of each shard.
+package slots
 
 import (
 	"sync"
@@ -6,18 +7,18 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// SearchesMax bounds the instruments of one shard that are replayed to a client concurrently.
+// SearchesMax bounds the instruments of one shard that the users of a Set search concurrently.
 const SearchesMax = 4
 
-// Slots bounds a replay's concurrent searches. A search keeps its slot while its shard is down, so each shard has slots
-// of its own. It is safe for concurrent use.
-type Slots struct {
+// Set has the slots of all shards. A search keeps its slot while its shard is down, so each shard has slots of its own. It
+// is safe for concurrent use.
+type Set struct {
 	Storage *client.Client
 	byShard sync.Map // a semaphore for each shard name
 }
 
 // Take waits for a slot of the instrument's shard.
-func (s *Slots) Take(instrument string) (release func()) {
+func (s *Set) Take(instrument string) (release func()) {
 	name := ""
 	if shard := s.Storage.ShardOf(instrument); shard != nil {
 		name = shard.Name

@@ -1,0 +1,39 @@
+package gatewaytest
+
+import (
+	"hash/crc32"
+	"log/slog"
+	"math"
+	"testing"
+
+	"github.com/countinghouse/countinghouse/gateways/tape"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+)
+
+// Trim removes the records of IF2501 so far from the shard s1. It works once.
+func (w *World) Trim(t *testing.T) {
+	t.Helper()
+	w.Drain(t)
+	trim := &storagepb.StreamTrim{Instrument: "IF2501", Where: "the test's lake"}
+	must(t, w.Storage.Scan(t.Context(), record.MustSymbol("IF2501"), client.Range{}, client.Replica{}, func(rs []record.Record) error {
+		trim.ThroughSeq, trim.Chain = rs[len(rs)-1].Seq, crc32.Update(trim.Chain, record.Castagnoli, record.SliceBytes(rs))
+		return nil
+	}))
+	must(t, w.Storage.Trim(t.Context(), "s1", []*storagepb.StreamTrim{trim}))
+}
+
+// Later returns the storage and the tapes of a gateway that starts when the records so far have left the journal.
+func (w *World) Later(t *testing.T) (*client.Client, *tape.Set) {
+	t.Helper()
+	w.Drain(t)
+	_, err := w.Storage.TrimJournal(t.Context(), &storagepb.JournalTrimRequest{Through: math.MaxUint64})
+	must(t, err)
+	storage, err := client.New(w.Storage.Map(), client.Options{})
+	must(t, err)
+	t.Cleanup(func() { storage.Close() })
+	tapes := tape.NewSet(storage, slog.New(slog.DiscardHandler))
+	t.Cleanup(tapes.Close)
+	return storage, tapes
+}
