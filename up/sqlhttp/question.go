@@ -29,7 +29,8 @@ type question struct {
 	parameters [][]byte // as text; nil for null
 	settings   map[string]string
 	wantsCSV   bool
-	maxRows    int // if it is not 0, the caller takes a result that is cut
+	isRaw      bool // CSV has no marks for spreadsheets
+	maxRows    int  // if it is not 0, the caller takes a result that is cut
 }
 
 func invalid(format string, args ...any) error {
@@ -91,6 +92,9 @@ func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	return bom.Strip(body), nil
 }
 
+// westward matches the offsets that PostgreSQL counts westwards, such as +08:00 and UTC+8. A + in a URL arrives as a space.
+var westward = regexp.MustCompile(`(?i)^(([ +-]?\d\d?:|(utc|gmt)[ +-]?)[0:]*[1-9]|[ +-]?0?[1-9]\d?:)`)
+
 // readOptions refuses unknown, empty and repeated ones, so that a misspelled one does not change the answer.
 func (q *question) readOptions(rawQuery string) error {
 	options, err := url.ParseQuery(rawQuery)
@@ -113,13 +117,24 @@ func (q *question) readOptions(rawQuery string) error {
 			if err != nil || q.maxRows < 1 || q.maxRows > rowsMax {
 				return invalid("maxRows %.40q: use 1 to %d", value, rowsMax)
 			}
+		case "raw":
+			if value != "true" && value != "false" {
+				return invalid("raw %.40q: use true or false", value)
+			}
+			q.isRaw = value == "true"
 		case "timeZone":
+			if westward.MatchString(value) {
+				return invalid("timeZone %.40q may be ahead of UTC or behind it: use a name such as Asia/Singapore, or the hours ahead, such as 8 or -5", value)
+			}
 			q.settings["timezone"] = value
 		case "skipClusters":
 			q.settings["skip_clusters"] = value
 		default:
-			return invalid("%.40q is no parameter: use format, maxRows, timeZone or skipClusters, and send the statement as the body", name)
+			return invalid("%.40q is no parameter: use format, raw, maxRows, timeZone or skipClusters, and send the statement as the body", name)
 		}
+	}
+	if q.isRaw && !q.wantsCSV {
+		return invalid("raw is for CSV: add format=csv")
 	}
 	if q.wantsCSV && q.maxRows != 0 {
 		return invalid("CSV cannot say that rows are missing: in place of maxRows, write LIMIT in the statement")

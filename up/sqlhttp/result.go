@@ -3,7 +3,6 @@ package sqlhttp
 import (
 	"bytes"
 	"cmp"
-	"encoding/csv"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -28,8 +27,8 @@ var numberTypes = []uint32{pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID, pgtyp
 // result gathers the body of an answer. In JSON each value is a string or null, because many parsers round numbers.
 type result struct {
 	text          bytes.Buffer
-	csv           *csv.Writer // nil for JSON
-	json          *json.Encoder
+	json          *json.Encoder // nil for CSV
+	isRaw         bool          // CSV has no marks for spreadsheets
 	types         []uint32
 	rows, rowsMax int
 }
@@ -39,17 +38,16 @@ func newResult(q *question, fields []pgconn.FieldDescription) *result {
 		Name string `json:"name"`
 		Type string `json:"type"`
 	}
-	r := &result{rowsMax: cmp.Or(q.maxRows, rowsMax)}
+	r := &result{rowsMax: cmp.Or(q.maxRows, rowsMax), isRaw: q.isRaw}
 	var columns []column
 	var names []string
 	known := pgtype.NewMap()
 	for _, f := range fields {
 		r.types = append(r.types, f.DataTypeOID)
 		columns = append(columns, column{f.Name, typeName(known, f.DataTypeOID)})
-		names = append(names, spreadsheet.Text(f.Name))
+		names = append(names, r.textCell(f.Name))
 	}
 	if q.wantsCSV {
-		r.csv = csv.NewWriter(&r.text)
 		r.writeCSV(names)
 		return r
 	}
@@ -77,7 +75,7 @@ func (r *result) add(values [][]byte) error {
 		return errTooMany
 	}
 	before := r.text.Len()
-	if r.csv != nil {
+	if r.json == nil {
 		r.addCSV(values)
 	} else {
 		r.addJSON(values)
@@ -100,12 +98,22 @@ func (r *result) textOf(column int, value []byte) string {
 func (r *result) addCSV(values [][]byte) {
 	cells := make([]string, len(values))
 	for i, value := range values {
-		cells[i] = r.textOf(i, value)
-		if !slices.Contains(numberTypes, r.types[i]) {
-			cells[i] = spreadsheet.Text(cells[i])
+		switch {
+		case value == nil:
+		case slices.Contains(numberTypes, r.types[i]):
+			cells[i] = string(value)
+		default:
+			cells[i] = r.textCell(r.textOf(i, value))
 		}
 	}
 	r.writeCSV(cells)
+}
+
+func (r *result) textCell(text string) string {
+	if !r.isRaw {
+		text = spreadsheet.Text(text)
+	}
+	return spreadsheet.Cell(text)
 }
 
 func (r *result) addJSON(values [][]byte) {
@@ -122,8 +130,7 @@ func (r *result) addJSON(values [][]byte) {
 }
 
 func (r *result) writeCSV(cells []string) {
-	_ = r.csv.Write(cells) // a buffer does not fail
-	r.csv.Flush()
+	r.text.WriteString(strings.Join(cells, ",") + "\n")
 }
 
 func (r *result) writeJSON(prefix string, value any) {
@@ -133,7 +140,7 @@ func (r *result) writeJSON(prefix string, value any) {
 }
 
 func (r *result) end(isCut bool) []byte {
-	if r.csv == nil {
+	if r.json != nil {
 		fmt.Fprintf(&r.text, "\n],\"truncated\":%t}\n", isCut)
 	}
 	return r.text.Bytes()

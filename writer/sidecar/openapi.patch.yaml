@@ -35,7 +35,7 @@ paths:
     post:
       tags: [Sql]
       description: >-
-        Query runs one read-only statement in DuckDB's dialect. A body that is not JSON is the statement itself.
+        Query runs one read-only statement in PostgreSQL's dialect. A body that is not JSON is the statement itself.
         The statement is cancelled after a minute, or when the caller hangs up. A result of more than 100,000 rows or 16 MiB is refused.
       operationId: Sql_Query
       parameters:
@@ -43,13 +43,17 @@ paths:
           in: query
           description: In CSV, an apostrophe marks each text that a spreadsheet would compute or change.
           schema: {type: string, enum: [json, csv]}
+        - name: raw
+          in: query
+          description: Only for CSV. It leaves out those apostrophes.
+          schema: {type: boolean}
         - name: maxRows
           in: query
           description: Only for JSON. A longer or too large result is then cut, and has truncated set.
           schema: {type: integer, minimum: 1, maximum: 100000}
         - name: timeZone
           in: query
-          description: Such as Asia/Shanghai. Times are read and shown in it.
+          description: Such as Asia/Shanghai, or 8 for the hours ahead of UTC. Times are read and shown in it.
           schema: {type: string}
         - name: skipClusters
           in: query
