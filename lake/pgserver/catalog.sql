@@ -235,22 +235,10 @@ CREATE OR REPLACE MACRO postgres.pg_backend_pid(id) AS id::INTEGER;
 CREATE OR REPLACE MACRO postgres.current_database() AS 'countinghouse';
 CREATE OR REPLACE MACRO postgres.current_schema() AS 'public';
 CREATE OR REPLACE MACRO postgres.current_schemas(implicit) AS CASE WHEN implicit THEN ['pg_catalog', 'public'] ELSE ['public'] END;
--- PostgreSQL's sum of bigints is a numeric, which / does not truncate.
-CREATE OR REPLACE MACRO postgres.summand(x) AS replace_type(x, NULL::BIGINT, NULL::DECIMAL(19, 0));
-CREATE OR REPLACE MACRO postgres.not_integer(x) AS postgres.summand(replace_type(replace_type(replace_type(replace_type(x,
-  NULL::TINYINT, NULL::BIGINT), NULL::SMALLINT, NULL::BIGINT), NULL::INTEGER, NULL::BIGINT), NULL::HUGEINT, NULL::DECIMAL(38, 0)));
-CREATE OR REPLACE MACRO postgres.to_hex(x) AS lower(hex(x));
-CREATE OR REPLACE MACRO postgres.continuous(x INTERVAL) AS x, (x TIMESTAMPTZ) AS x, (x) AS x::DOUBLE;
-CREATE OR REPLACE MACRO postgres.series_rows(a, b) AS unnest(generate_series(a, b)), (a, b, step) AS unnest(generate_series(a, b, step));
-CREATE OR REPLACE MACRO postgres.btrim(x) AS trim(x), (x, letters) AS trim(x, letters);
-CREATE OR REPLACE MACRO postgres.date_bin(width, x, origin) AS time_bucket(width::INTERVAL, x, cast_to_type(origin, x));
-CREATE OR REPLACE MACRO postgres.wall_clock(x) AS replace_type(x, NULL::TIMESTAMPTZ, NULL::TIMESTAMP);
 CREATE OR REPLACE MACRO postgres.ident_pattern() AS '"(?:[^"]|"")+"|[\pL_][\pL\d_$]*';
 CREATE OR REPLACE MACRO postgres.parse_ident(name) AS
   CASE WHEN NOT regexp_full_match(name, replace('\s*(I)\s*(\.\s*(I)\s*)*', 'I', postgres.ident_pattern())) THEN error('"' || name || '" is no identifier')
   ELSE [if(#part[1] = '"', replace(#part[2:-2], '""', '"'), lower(#part)) for #part in regexp_extract_all(name, postgres.ident_pattern())] END;
-CREATE OR REPLACE MACRO postgres.quote_ident(name) AS
-  CASE WHEN regexp_full_match(name, '[a-z_][a-z0-9_]*') THEN name ELSE '"' || replace(name, '"', '""') || '"' END;
 CREATE OR REPLACE MACRO postgres.quote_literal(x) AS '''' || replace(x::VARCHAR, '''', '''''') || '''';
 CREATE OR REPLACE MACRO postgres.array_lower(list, dimension) AS CASE WHEN len(list) > 0 THEN 1 END;
 CREATE OR REPLACE MACRO postgres.array_upper(list, dimension) AS CASE WHEN len(list) > 0 THEN len(list) END;

@@ -105,12 +105,8 @@ func textEncoder(t *query.Type) encoder {
 			}
 			return append(b, 'f')
 		}
-	case bindings.TypeFloat:
-		return func(b []byte, v *query.Vector, row int) []byte {
-			return appendFloat(b, float64(query.At[float32](v, row)), 32)
-		}
-	case bindings.TypeDouble:
-		return func(b []byte, v *query.Vector, row int) []byte { return appendFloat(b, query.At[float64](v, row), 64) }
+	case bindings.TypeFloat, bindings.TypeDouble, bindings.TypeInterval:
+		return query.AppendText
 	case bindings.TypeDecimal, bindings.TypeUBigInt, bindings.TypeHugeInt, bindings.TypeUHugeInt:
 		return appendDecimal
 	case bindings.TypeVarchar:
@@ -134,8 +130,6 @@ func textEncoder(t *query.Type) encoder {
 		return func(b []byte, v *query.Vector, row int) []byte {
 			return time.UnixMicro(query.At[int64](v, row)).UTC().AppendFormat(b, "15:04:05.999999")
 		}
-	case bindings.TypeInterval:
-		return appendInterval
 	case bindings.TypeList:
 		if _, simple := pgTypes[t.Children[0].ID]; simple {
 			return arrayText(textEncoder(t.Children[0]))
@@ -166,24 +160,6 @@ func appendTime(b []byte, micros int64, t *query.Type) []byte {
 	return local.AppendFormat(b, layout+"-07:00:00")
 }
 
-func appendFloat(b []byte, f float64, bits int) []byte {
-	switch {
-	case math.IsInf(f, 1):
-		return append(b, "Infinity"...)
-	case math.IsInf(f, -1):
-		return append(b, "-Infinity"...)
-	}
-	// PostgreSQL switches to an exponent once a number has more digits than the type's precision.
-	format, abs, digits := byte('f'), math.Abs(f), 1e15
-	if bits == 32 {
-		digits = 1e6
-	}
-	if f != 0 && abs < 1e-4 || abs >= digits {
-		format = 'e'
-	}
-	return strconv.AppendFloat(b, f, format, -1, bits)
-}
-
 func appendDecimal(b []byte, v *query.Vector, row int) []byte {
 	if v.Type.ID == bindings.TypeDecimal {
 		if i := v.Decimal(row); i.High == int64(i.Low)>>63 && int64(i.Low) != math.MinInt64 {
@@ -212,40 +188,6 @@ func appendScaled(b []byte, negative bool, digits string, scale int) []byte {
 type interval struct {
 	months, days int32
 	micros       int64
-}
-
-func appendInterval(b []byte, v *query.Vector, row int) []byte {
-	i := query.At[interval](v, row)
-	begin := len(b)
-	for _, part := range []struct {
-		n    int32
-		unit string
-	}{{i.months / 12, "year"}, {i.months % 12, "mon"}, {i.days, "day"}} {
-		if part.n == 0 {
-			continue
-		}
-		if len(b) > begin {
-			b = append(b, ' ')
-		}
-		b = append(strconv.AppendInt(b, int64(part.n), 10), ' ')
-		if b = append(b, part.unit...); part.n != 1 {
-			b = append(b, 's')
-		}
-	}
-	if i.micros == 0 && len(b) > begin {
-		return b
-	}
-	if len(b) > begin {
-		b = append(b, ' ')
-	}
-	if i.micros < 0 {
-		b, i.micros = append(b, '-'), -i.micros
-	}
-	hours := i.micros / 3600e6
-	if hours < 10 {
-		b = append(b, '0')
-	}
-	return time.UnixMicro(i.micros).UTC().AppendFormat(strconv.AppendInt(b, hours, 10), ":04:05.999999")
 }
 
 // uuid returns a UUID. DuckDB stores it with its highest bit inverted.

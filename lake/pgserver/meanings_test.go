@@ -27,7 +27,7 @@ func testMeanings(t *testing.T, e *query.Engine) {
 		`(timestamptz '2027-07-01 20:00 BST')::text`:                                                "2027-07-01 19:00:00+00",
 		`time < '2027-07-01 20:00 BST' FROM (SELECT timestamptz '2027-07-01 18:00Z' AS time)`:       true,
 		`concat('2027-07-01 20:00 BST', 'BST')`:                                                     "2027-07-01 20:00 BSTBST",
-		`format('{} %s', 1)`:                                                                        "1 %s",
+		`format('{} %s', 1)`:                                                                        "{} 1",
 		`count(*) > 0 FROM pg_type WHERE typreceive != 0 AND typreceive::TEXT = 'timestamptz_recv'`: true,
 		`count(*) > 0 FROM pg_type WHERE typmodin <> 0`:                                             false,
 	} {
@@ -43,6 +43,7 @@ func testMeanings(t *testing.T, e *query.Engine) {
 	if got, err := one(t, conn, "SELECT 'a_' LIKE $1", `a\_`); err != nil || got != true {
 		t.Errorf("a pattern in a parameter: %v, %v", got, err)
 	}
+	testNow(t, conn)
 	const both = `SELECT concat_ws(' ', 7 / 2, sum(x) / 2, 'ab' SIMILAR TO 'a%', array_agg(x ORDER BY x DESC)[1] IS NULL) FROM (VALUES (7::bigint), (NULL)) v(x)`
 	chosen, err := pgx.Connect(t.Context(), url(address)+"&options=-c%20dialect%3Dpostgresql")
 	if err != nil {
@@ -52,7 +53,7 @@ func testMeanings(t *testing.T, e *query.Engine) {
 	if _, err := chosen.Exec(t.Context(), "DISCARD ALL"); err != nil { // as a pool does
 		t.Fatal(err)
 	}
-	for c, want := range map[*pgx.Conn]string{conn: "3.5 3.5 false false", chosen: "3 3.5 true true"} {
+	for c, want := range map[*pgx.Conn]string{conn: "3.5 3.5 t t", chosen: "3 3.5 t t"} {
 		if got, err := one(t, c, both); err != nil || got != want {
 			t.Errorf("%v, %v; want %s", got, err, want)
 		}
@@ -71,9 +72,39 @@ func testMeanings(t *testing.T, e *query.Engine) {
 	}
 }
 
+func testNow(t *testing.T, conn *pgx.Conn) {
+	ask := func(text string) any {
+		t.Helper()
+		got, err := one(t, conn, "SELECT "+text)
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		return got
+	}
+	const present = "concat_ws(' ', now(), current_timestamp, localtimestamp, localtime, current_date)"
+	var earlier any
+	for range 2 {
+		tx, err := conn.Begin(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		first, second := ask(present), ask(present)
+		if first != second || first == earlier || ask("statement_timestamp() > now()") != true {
+			t.Errorf("now() is %v, then %v, and was %v in the transaction before", first, second, earlier)
+		}
+		earlier = first
+		if err := tx.Commit(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if first, second := ask(present), ask(present); first == second {
+		t.Errorf("now() stays %v without a transaction", first)
+	}
+}
+
 func TestOptionsOfAConnection(t *testing.T) {
 	got := startupSettings(map[string]string{"options": `-c default_transaction_isolation=repeatable\ read  -cdialect=postgresql --application-name=a\\-c`})
-	if want := map[string]string{defaultIsolation: "repeatable read", dialect: postgresDialect, "application_name": `a\-c`}; !maps.Equal(got, want) {
+	if want := map[string]string{defaultIsolation: "repeatable read", dialectSetting: postgresDialect, "application_name": `a\-c`}; !maps.Equal(got, want) {
 		t.Errorf("%q", got)
 	}
 	if err := new(settings).set(defaultIsolation, "repeatable"); err == nil {

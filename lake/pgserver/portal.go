@@ -232,6 +232,9 @@ func (p *portal) start() (err error) {
 	if err != nil {
 		return err
 	}
+	if began := p.session.began; !began.IsZero() {
+		current = current.At(began)
+	}
 	p.result, err = p.conn.RunAt(p.session.skipping(p.ctx), at, current, p.values)
 	if err == nil {
 		p.session.server.metrics.running.Inc()

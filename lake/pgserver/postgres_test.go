@@ -61,8 +61,6 @@ func TestRecordedAnswersAreThoseOfPostgreSQL(t *testing.T) {
 	compareAnswers(t, pgtest.Live(t, recording, *rewrite))
 }
 
-// Each line of testdata/postgres.sql is a query, or the select list of one. After the line "-- fail", both refuse it. After
-// "-- differ", the answers differ: docs/reference/sql.md lists those forms. After "-- refused", only PostgreSQL answers.
 func compareAnswers(t *testing.T, postgres *pgtest.Answers) {
 	_, address := serve(t, openEngine(t), Config{})
 	ours, err := pgconn.Connect(t.Context(), url(address)+"&dialect=postgresql")
@@ -73,40 +71,76 @@ func compareAnswers(t *testing.T, postgres *pgtest.Answers) {
 	compareSessions(t, connect(t, address).PgConn(), postgres)
 	compareTimes(t, ours, postgres)
 	postgres.Prepare(func(theirs *pgconn.PgConn) { copyTables(t, ours, theirs) })
-	text, err := os.ReadFile("testdata/postgres.sql")
+	compareLines(t, "testdata/postgres.sql", postgres, map[string]*pgconn.PgConn{postgresDialect: ours})
+}
+
+const dialectRecording = "testdata/dialect.answers"
+
+func TestFormsHaveTheirRecordedMeanings(t *testing.T) {
+	long.Scenario(t)
+	compareForms(t, pgtest.Replay(t, dialectRecording))
+}
+
+func TestFormsRecordedAnswersAreThoseOfPostgreSQL(t *testing.T) {
+	long.Needs(t, "PostgreSQL")
+	compareForms(t, pgtest.Live(t, dialectRecording, *rewrite))
+}
+
+func compareForms(t *testing.T, postgres *pgtest.Answers) {
+	_, address := serve(t, openEngine(t), Config{})
+	conns := map[string]*pgconn.PgConn{ownDialect: connect(t, address).PgConn(), postgresDialect: connect(t, address).PgConn()}
+	if _, err := conns[postgresDialect].Exec(t.Context(), "SET dialect = postgresql").ReadAll(); err != nil {
+		t.Fatal(err)
+	}
+	compareLines(t, "testdata/dialect.sql", postgres, conns)
+}
+
+// compareLines asks each line of a file, which is a query or the select list of one. The answers are alike, up to a heading.
+// After "-- fail", both refuse. After "-- refused", only PostgreSQL answers. After "-- ambiguous", so does the dialect postgresql.
+// A refusal must have the text that follows " -- " in its line.
+func compareLines(t *testing.T, path string, postgres *pgtest.Answers, byDialect map[string]*pgconn.PgConn) {
+	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	part := "alike"
 	for line := range strings.Lines(string(text)) {
-		line = strings.TrimSpace(line)
-		if name, isHeading := strings.CutPrefix(line, "-- "); isHeading || line == "" {
-			if isHeading {
-				part = name
-			}
+		line, remedy, _ := strings.Cut(strings.TrimSpace(line), " -- ")
+		if heading, isHeading := strings.CutPrefix(line, "-- "); isHeading {
+			part = heading
 			continue
 		}
 		if !strings.HasPrefix(line, "with ") {
 			line = "select " + line
 		}
-		got, gotErr := cells(t, ours, line)
 		want := pgtest.Ask(t, postgres, line, func(theirs *pgconn.PgConn) []string {
 			values, _ := cells(t, theirs, line) // they show a failure
 			return values
 		})
-		outcome := "differ"
-		switch {
-		case gotErr != nil && slices.Equal(got, want):
-			outcome = "fail"
-		case slices.EqualFunc(got, want, alike):
-			outcome = "alike"
-		case gotErr != nil:
-			outcome = "refused"
-		}
-		if outcome != part {
-			t.Errorf("%s: %s\n here %.40q %.150v\nthere %.40q", outcome, line, got[:min(len(got), 8)], gotErr, want[:min(len(want), 8)])
+		for name, ours := range byDialect {
+			expected := part
+			if part == "ambiguous" {
+				expected = map[string]string{ownDialect: "refused", postgresDialect: "alike"}[name]
+			}
+			got, err := cells(t, ours, line)
+			lacksRemedy := err != nil && !strings.Contains(fmt.Sprintf("%#v", err), remedy)
+			if outcome := outcomeOf(got, want, err); outcome != expected || lacksRemedy {
+				t.Errorf("%s as %s: %s\n here %.40q %.200v\nthere %.40q", outcome, name, line, got[:min(len(got), 12)], err, want[:min(len(want), 12)])
+			}
 		}
 	}
+}
+
+func outcomeOf(got, want []string, err error) string {
+	switch {
+	case err != nil && slices.Equal(got, want):
+		return "fail"
+	case slices.EqualFunc(got, want, alike):
+		return "alike"
+	case err != nil:
+		return "refused"
+	}
+	return "differ"
 }
 
 func copyTables(t *testing.T, ours, theirs *pgconn.PgConn) {

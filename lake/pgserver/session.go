@@ -45,6 +45,7 @@ type session struct {
 
 	settings   *settings
 	state      byte
+	began      time.Time     // set in a transaction that may have several statements
 	isReady    bool          // the client has sent nothing since ReadyForQuery
 	pinned     *query.Pinned // what the transaction reads, if it reads one state
 	savepoints []savepoint
@@ -294,7 +295,10 @@ func (c *session) prepareQuery(tokens []sqltext.Token, parameters []uint32) (*st
 	defer cancel(nil)
 	s := &statement{}
 	err = c.timed(ctx, cancel, func() (err error) {
-		text := c.translate(tokens)
+		text, err := c.translate(tokens)
+		if err != nil {
+			return err
+		}
 		if strings.Contains(text, misplacedSet) {
 			return errMisplacedSet
 		}
@@ -340,6 +344,9 @@ func (c *session) simpleQuery(text string) error {
 	}
 	if len(all) == 0 {
 		c.backend.Send(&pgproto3.EmptyQueryResponse{})
+	}
+	if len(all) > 1 {
+		c.noteBegin()
 	}
 	for _, tokens := range all {
 		c.server.metrics.statements.Inc()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/countinghouse/countinghouse/lake/internal/sqlshape"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
@@ -149,4 +150,14 @@ func (c *session) reportSettings() {
 		}
 	}
 	s.reported = s.snapshot
+}
+
+func splitArguments(tokens []sqltext.Token) (each [][]sqltext.Token) {
+	groups, begin := sqlshape.Groups(tokens), 0
+	for i := 0; i < len(tokens); i = max(i, groups[i]) + 1 {
+		if tokens[i].Is(",") {
+			each, begin = append(each, tokens[begin:i]), i+1
+		}
+	}
+	return append(each, tokens[begin:])
 }

@@ -84,7 +84,7 @@ var defaultSettings = map[string]string{
 	"integer_datetimes": "on", "intervalstyle": "postgres", "is_superuser": "off", "jit": "off", "lc_collate": "C", "lc_ctype": "C", "max_identifier_length": "63",
 	"max_index_keys": "32", "row_security": "on", "search_path": `"$user", public`, "server_encoding": "UTF8", "server_version": serverVersion,
 	"server_version_num": serverVersionNum, "session_authorization": "", "standard_conforming_strings": "on", "timezone": "UTC",
-	"transaction_isolation": "read committed", "transaction_read_only": "on", dialect: ownDialect, query.SkipSetting: "",
+	"transaction_isolation": "read committed", "transaction_read_only": "on", dialectSetting: ownDialect, query.SkipSetting: "",
 	lockTimeout: "0", idleTimeout: "0", idleTransactionTimeout: "0", "transaction_timeout": "0", "temp_file_limit": "-1",
 }
 
@@ -251,7 +251,7 @@ func (s *settings) set(name, value string) error {
 		if err := s.checkSkipped(value); err != nil {
 			return &failure{code: invalidValue, message: err.Error()}
 		}
-	case dialect:
+	case dialectSetting:
 		if value = strings.ToLower(value); value != ownDialect && value != postgresDialect {
 			return &failure{code: invalidValue, message: "there is no dialect " + quoteName(value), hint: "Use postgresql or duckdb."}
 		}

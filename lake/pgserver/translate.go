@@ -9,21 +9,27 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/countinghouse/countinghouse/lake/internal/dialect"
 	"github.com/countinghouse/countinghouse/lake/internal/sqlshape"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
-// translate returns a statement in DuckDB's dialect. It changes only references to
-// PostgreSQL's catalogs, types and settings, the aliases of functions in FROM, numbers with an exponent, and the forms of meanings.go, times.go and dialect.go.
-func (c *session) translate(tokens []sqltext.Token) string {
-	if c.settings.get(dialect) == postgresDialect {
-		tokens = inPostgresDialect(tokens)
+// The setting dialect says whether a session's statements pass through dialect.Strict.
+const dialectSetting, ownDialect, postgresDialect = "dialect", "duckdb", "postgresql"
+
+// translate returns a statement for the engine. It changes only references to PostgreSQL's catalogs, types and
+// settings, and the aliases of functions in FROM.
+func (c *session) translate(tokens []sqltext.Token) (_ string, err error) {
+	if c.settings.get(dialectSetting) == postgresDialect {
+		if tokens, err = dialect.Strict(tokens); err != nil {
+			return "", &failure{code: limitExceeded, message: err.Error()}
+		}
 	}
-	t := translator{session: c, catalog: c.server.catalog, in: withEscapes(withWallClocks(tokens)), clauses: []string{""}}
+	t := translator{session: c, catalog: c.server.catalog, in: tokens, clauses: []string{""}}
 	for t.at < len(t.in) {
 		t.step()
 	}
-	return sqltext.Join(t.out)
+	return sqltext.Join(t.out), nil
 }
 
 type translator struct {
@@ -33,7 +39,6 @@ type translator struct {
 	at      int // next token of in
 	// clauses holds the keyword of the current clause for each level of brackets.
 	clauses []string
-	formats int  // directives translated so far
 	sets    bool // a set_config has been translated
 }
 
@@ -82,20 +87,16 @@ func (t *translator) step() {
 		t.put(6, t.peek(4).Text) // such as OPERATOR(pg_catalog.~)
 		t.out[len(t.out)-1].Kind = sqltext.Symbol
 		return
-	case next.Is("float") && t.floatType():
-		return
 	case next.Is("collate"):
 		if t.collation() {
 			return
 		}
-	case next.Kind == sqltext.String && (t.hexBytes() || t.zoneAbbreviation() || t.offsetAfterSpace()):
-		return
 	case next.Kind == sqltext.String && t.last().Is("("):
 		if t.array() {
 			return
 		}
 	case next.Kind == sqltext.Number:
-		if t.exponent() || t.noFunction() {
+		if t.noFunction() {
 			return
 		}
 	case next.Is("::") && len(t.out) > 0:
@@ -204,8 +205,6 @@ func (t *translator) function(name string) bool {
 		t.put(2, catalogSchema+"."+name+"("+key+", ")
 		t.clauses = append(t.clauses, "")
 		return true
-	case name == "format" && t.format():
-		return true
 	case name == "cast":
 		return t.castCall()
 	case name == "json_build_object":
@@ -217,9 +216,6 @@ func (t *translator) function(name string) bool {
 	}
 	inFrom := t.clauses[len(t.clauses)-1] == "from" || t.clauses[len(t.clauses)-1] == "join"
 	if begins := t.last().Is("from") || t.last().Is(",") || t.last().Is("join") || t.last().Is("lateral"); inFrom && begins && t.functionInFrom(name) {
-		return true
-	}
-	if name == "generate_series" && t.seriesAsRows() {
 		return true
 	}
 	if at, ok := t.catalog.names[name]; ok && !t.catalog.views[name] {
@@ -411,20 +407,16 @@ func (t *translator) castCall() bool {
 	return true
 }
 
-var exponentNumber = regexp.MustCompile(`^([\d.]+)[eE][+-]?(\d{1,2})$`)
+// functionColumns are the columns of pg_type that name a function.
+var functionColumns = []string{"typinput", "typoutput", "typreceive", "typsend", "typmodin", "typmodout", "typanalyze", "typsubscript"}
 
-// exponent translates a number such as 1E-8, which is how Python writes a small decimal. It is a numeric in PostgreSQL,
-// and a float in DuckDB. It stays a float if no decimal holds it.
-func (t *translator) exponent() bool {
-	const digitsMax = 38
-	m := exponentNumber.FindStringSubmatch(t.peek(0).Text)
-	if m == nil || t.last().Is("sample") {
+// noFunction translates the 0 with which such a column is compared.
+func (t *translator) noFunction() bool {
+	isCompared := len(t.out) > 1 && (t.last().Is("=") || t.last().Is("!=") || t.last().Is("<>"))
+	if t.peek(0).Text != "0" || !isCompared || !slices.Contains(functionColumns, t.out[len(t.out)-2].Name()) {
 		return false
 	}
-	if shift, _ := strconv.Atoi(m[2]); len(m[1])+shift > digitsMax {
-		return false
-	}
-	t.put(1, "CAST("+m[0]+" AS numeric)")
+	t.put(1, "'-'")
 	return true
 }
 
@@ -433,7 +425,6 @@ var catalogCall = regexp.MustCompile(`^(?:` + catalogSchema + `\.)?"?(\w+)"?\(`)
 // columnName names columns without an alias as PostgreSQL does: a function call gets the
 // name of its function.
 func columnName(name string) string {
-	name = wallClockCast.ReplaceAllString(name, "CAST($1 AS $2)")
 	m := catalogCall.FindStringSubmatch(name)
 	if m == nil {
 		return name
@@ -442,7 +433,7 @@ func columnName(name string) string {
 	if t.call() != len(t.in) {
 		return name
 	}
-	if m[1] == "to_numeric" || m[1] == "not_integer" { // a cast has the name of its operand
+	if m[1] == "to_numeric" { // a cast has the name of its operand
 		return columnName(name[len(m[0]) : len(name)-1])
 	}
 	if m[1] == "count_star" {

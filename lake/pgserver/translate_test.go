@@ -52,7 +52,7 @@ func TestTranslate(t *testing.T) {
 		"SELECT s[i] FROM generate_series(1, 2) AS i, lower(public.f()) s":               "SELECT s[i] FROM generate_series(1, 2) AS i(i), (SELECT lower(f())) AS s(s)",
 		"SELECT * FROM generate_series(1, 2) AS s(r) JOIN lower('A') ON true":            `SELECT * FROM generate_series(1, 2) AS s(r) JOIN (SELECT lower('A')) AS "lower"("lower") ON true`,
 	} {
-		if got := c.translate(sqltext.Tokens(in)); got != want {
+		if got, _ := c.translate(sqltext.Tokens(in)); got != want {
 			t.Errorf("%s\n got %s\nwant %s", in, got, want)
 		}
 	}
@@ -80,7 +80,7 @@ func TestFragments(t *testing.T) {
 					_, _ = c.commandOf(part)
 					_, _, _ = parseCopy(part)
 					columnName(sqltext.Join(part))
-					c.translate(part)
+					_, _ = c.translate(part)
 				}
 			}
 		}

@@ -148,9 +148,6 @@ func parameterText(types *pgtype.Map, oid uint32, format int16, b []byte) (*stri
 	}
 	if format == pgtype.TextFormatCode && oid != pgtype.ByteaOID {
 		text = zonedDay.ReplaceAllString(text, "$1 00:00:00$2")
-		if oid == pgtype.TimestamptzOID {
-			text = spacedOffset.ReplaceAllString(text, "$1$2")
-		}
 		return &text, nil
 	}
 	v, err := t.Codec.DecodeDatabaseSQLValue(types, oid, format, b)

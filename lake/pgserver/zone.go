@@ -63,6 +63,9 @@ func zoneText(value []sqltext.Token) string {
 func (c *session) enter(state byte, commit bool) {
 	if state == idle {
 		c.settings.endTransaction(commit)
+		c.began = time.Time{}
+	} else {
+		c.noteBegin()
 	}
 	if c.state == idle || state == idle {
 		c.unpin()
@@ -72,6 +75,13 @@ func (c *session) enter(state byte, commit bool) {
 		c.savepoints = nil
 	}
 	c.state = state
+}
+
+// noteBegin fixes now() until the transaction ends.
+func (c *session) noteBegin() {
+	if c.began.IsZero() {
+		c.began = time.Now()
+	}
 }
 
 // warnOfZone tells the client if its time zone may not be what it meant.

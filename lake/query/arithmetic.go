@@ -54,10 +54,11 @@ func (e *Engine) defineArithmetic() error {
 	operands, withDecimals := []*Type{operandType, operandType}, []*Type{floatType, {ID: bindings.TypeInteger}}
 	errs := []error{
 		scalar{"/", operands, floatType, quotients}.register(conn),
-		scalar{"//", operands, floatType, finiteQuotients}.register(conn),
+		scalar{"//", operands, floatType, quotients}.register(conn),
 		scalar{"round", withDecimals, floatType, shortened(floats.Round)}.register(conn),
 		scalar{"trunc", withDecimals, floatType, shortened(floats.Trunc)}.register(conn),
 		e.defineDivide(conn),
+		registerCasts(conn),
 		registerCast(conn, &Type{ID: bindings.TypeStringLiteral}, operandType, onlyIfWritten),
 	}
 	for name, toWhole := range wholeNumbers {
@@ -76,6 +77,8 @@ func (e *Engine) defineArithmetic() error {
 	return errors.Join(errs...)
 }
 
+const zeroHint = "To get null instead, write a / nullif(b, 0)."
+
 func quotients(arguments []Vector, rows int, out bindings.Vector) error {
 	dividends, divisors, results := &arguments[0], &arguments[1], writable(out)
 	for row := range rows {
@@ -83,19 +86,13 @@ func quotients(arguments []Vector, rows int, out bindings.Vector) error {
 			results.setNull(row)
 			continue
 		}
-		Slice[float64](results, rows)[row] = unsignedIfZero(At[floats.Number](dividends, row).Over(At[floats.Number](divisors, row)).Float())
+		divisor := At[floats.Number](divisors, row)
+		if divisor.IsZero() {
+			return errors.New("division by zero\n" + zeroHint)
+		}
+		Slice[float64](results, rows)[row] = unsignedIfZero(At[floats.Number](dividends, row).Over(divisor).Float())
 	}
 	return nil
-}
-
-func finiteQuotients(arguments []Vector, rows int, out bindings.Vector) error {
-	dividends, divisors := &arguments[0], &arguments[1]
-	for row := range rows {
-		if !dividends.Null(row) && !divisors.Null(row) && At[floats.Number](divisors, row).IsZero() {
-			return errors.New("division by zero")
-		}
-	}
-	return quotients(arguments, rows, out)
 }
 
 // wholeNumbers has the functions that drop all decimals of a float.
@@ -159,7 +156,7 @@ func registerCast(conn bindings.Connection, from, to *Type, cost int64) error {
 func typeIn(v bindings.Vector) *Type {
 	l := bindings.VectorGetColumnType(v)
 	defer bindings.DestroyLogicalType(&l)
-	t, _ := typeOf(l) // it knows all numbers
+	t, _ := typeOf(l) // it knows all numbers and texts
 	return t
 }
 
@@ -168,23 +165,20 @@ func countinghouse_cast(info unsafe.Pointer, count C.uint64_t, input, output uns
 	in, out, rows := bindings.Vector{Ptr: input}, bindings.Vector{Ptr: output}, int(count)
 	values, results := newVector(typeIn(in), in), writable(out)
 	results.Type, succeeded = typeIn(out), true
+	if castQuickly(&values, results, rows) {
+		return true
+	}
+	cast := caster(&values, results, out, rows)
 	for row := range rows {
-		switch {
-		case values.Null(row):
+		if values.Null(row) {
 			results.setNull(row)
-		case results.Type.ID == floatType.ID:
-			Slice[float64](results, rows)[row] = values.exactNumber(row).Float()
-		case results.Type.ID == operandType.ID:
-			Slice[floats.Number](results, rows)[row] = values.exactNumber(row)
-		default:
-			high, low, err := floats.Decimal(At[float64](&values, row), int(results.Type.Width), int(results.Type.Scale))
-			results.store(row, Int128{Low: low, High: high})
-			if err != nil {
-				message := C.CString(err.Error())
-				C.duckdb_cast_function_set_row_error(info, message, C.uint64_t(row), output)
-				C.free(unsafe.Pointer(message))
-				succeeded = false
-			}
+			continue
+		}
+		if err := cast(row); err != nil {
+			message := C.CString(err.Error())
+			C.duckdb_cast_function_set_row_error(info, message, C.uint64_t(row), output)
+			C.free(unsafe.Pointer(message))
+			succeeded = false
 		}
 	}
 	return succeeded
@@ -196,7 +190,7 @@ func (v *Vector) exactNumber(row int) floats.Number {
 	return floats.Integer(units.High, units.Low).Scaled(v.Type.Scale)
 }
 
-// store sets a decimal.
+// store sets a decimal, or an integer whose type says how it is stored.
 func (v *Vector) store(row int, units Int128) {
 	switch v.Type.stored {
 	case bindings.TypeSmallInt:

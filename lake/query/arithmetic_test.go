@@ -50,7 +50,7 @@ func TestAValueDoesNotDependOnItsNeighbours(t *testing.T) {
 	// The parameter of a neighbour has the value 1.
 	neighbours := []string{"0", "greatest(price, fee), round(price / 3, 2), price % fee", "$2", "price + $2", "(select count(*) from range($2))"}
 	for _, tt := range []struct{ expression, parameter, want string }{
-		{"floor(1.15 / 0.01) + $1", "0", "115.0"}, {"price / 0.01 >= $1", "115", "true"}, {"floor(lots / $1)", "0.07", "100.0"}, {"floor($1 / 0.01)", "1.15", "115.0"},
+		{"floor(1.15 / 0.01) + $1", "0", "115"}, {"price / 0.01 >= $1", "115", "true"}, {"floor(lots / $1)", "0.07", "100"}, {"floor($1 / 0.01)", "1.15", "115"},
 		{"round(1.005::float8, $1)", "2", "1.01"}, {"($1 / 2)::numeric(9, 2)", "2.01", "1.01"}, {"coalesce(price, $1)", "1.5", "1.15"},
 		{"price = $1", "1.154", "false"}, {"$1 is null or price = $1", "1.154", "false"}, {"price = any($1)", "[1.154]", "false"},
 		{"price = '1.154' or name = $1", "b", "false"}, {"$1", "007", "007"}, {"$1 = price + 0.0", "1.154", "false"},
@@ -70,9 +70,9 @@ func TestAFurtherStepAfterAQuotientIsRoundedRightly(t *testing.T) {
 	t.Parallel()
 	c := connect(t)
 	for expression, want := range map[string]string{
-		"round(1.90 * (1 + 5 / 100.0), 2)": "2.0", "(1.15::float8 * 1.5)::numeric(18, 2)": "1.73", "round(1.13 / 2 * 3, 2)": "1.7", "round(1.005 / 1 * 100)": "101.0",
-		"floor(avg(1.13) / 0.01)": "113.0", "floor(1.15 / (1 / 100.0))": "115.0", "ceil(1.1 / 1 * 100)": "110.0", "trunc(1.13 / 1 * 100)": "113.0",
-		"floor(-0.5::float8)": "-1.0", "typeof(floor(1.5))": "DECIMAL(2,0)", "floor(null::float8) is null": "true",
+		"round(1.90 * (1 + 5 / 100.0), 2)": "2", "(1.15::float8 * 1.5)::numeric(18, 2)": "1.73", "round(1.13 / 2 * 3, 2)": "1.7", "round(1.005 / 1 * 100)": "101",
+		"floor(avg(1.13) / 0.01)": "113", "floor(1.15 / (1 / 100.0))": "115", "ceil(1.1 / 1 * 100)": "110", "trunc(1.13 / 1 * 100)": "113",
+		"floor(-0.5::float8)": "-1", "typeof(floor(1.5))": "DECIMAL(2,0)", "floor(null::float8) is null": "true",
 	} {
 		if got := firstText(t.Context(), c, nil, "select ("+expression+")::text"); got != want {
 			t.Errorf("%s: %.200q, want %s", expression, got, want)

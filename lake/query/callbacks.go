@@ -57,6 +57,9 @@ func withType(t *Type, use func(bindings.LogicalType)) {
 // anyType is that of a parameter whose argument keeps its own type.
 var anyType = &Type{ID: bindings.TypeAny}
 
+// moreTexts, as the last parameter, takes any number of texts.
+var moreTexts = &Type{ID: bindings.TypeVarchar}
+
 // scalar is an SQL function that computes a vector of results at a time.
 type scalar struct {
 	name       string
@@ -70,7 +73,11 @@ func (s scalar) register(conn bindings.Connection) error {
 	defer bindings.DestroyScalarFunction(&f)
 	bindings.ScalarFunctionSetName(f, s.name)
 	for _, t := range s.parameters {
-		withType(t, func(l bindings.LogicalType) { bindings.ScalarFunctionAddParameter(f, l) })
+		add := bindings.ScalarFunctionAddParameter
+		if t == moreTexts {
+			add = bindings.ScalarFunctionSetVarargs
+		}
+		withType(t, func(l bindings.LogicalType) { add(f, l) })
 	}
 	withType(s.result, func(l bindings.LogicalType) { bindings.ScalarFunctionSetReturnType(f, l) })
 	bindings.ScalarFunctionSetSpecialHandling(f) // the result may be null although no argument is
@@ -86,8 +93,9 @@ func (s scalar) register(conn bindings.Connection) error {
 func countinghouse_scalar(p, input, output unsafe.Pointer) {
 	info, chunk, out := bindings.FunctionInfo{Ptr: p}, bindings.DataChunk{Ptr: input}, bindings.Vector{Ptr: output}
 	s := lent[scalar](bindings.ScalarFunctionGetExtraInfo(info))
-	arguments := make([]Vector, len(s.parameters))
-	for i, t := range s.parameters {
+	arguments := make([]Vector, bindings.DataChunkGetColumnCount(chunk))
+	for i := range arguments {
+		t := s.parameters[min(i, len(s.parameters)-1)]
 		v := bindings.DataChunkGetVector(chunk, bindings.IdxT(i))
 		if t == anyType {
 			t = cmp.Or(typeIn(v), t)

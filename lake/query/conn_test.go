@@ -168,11 +168,14 @@ func TestPrepare(t *testing.T) {
 		"explain analyze (format json) drop view trades": ErrReadOnly, "explain drop view trades": ErrReadOnly,
 		// A part of a query may write files.
 		"with a as (copy (select 1) to '" + c.engine.dir + "/x.csv') select 1":                                        ErrReadOnly,
-		"with a as (/* /* */ COPY (select 1) to '" + c.engine.dir + "/x.csv') select 1 -- */ */":                      ErrReadOnly,
+		"with a as (/* /* */ ' */ COPY (select 1) to '" + c.engine.dir + "/x.csv') select 1 -- */ '":                  ErrReadOnly,
 		"from json_execute_serialized_sql(json_serialize_sql('with a as (co' || 'py (select 1) to ''x'') select 1'))": ErrReadOnly,
 		"from query\u00a0('select 1')": ErrReadOnly, "from query\v('select 1')": ErrReadOnly, // DuckDB takes both for spaces
 		"call register_external_resource_type('a')": ErrReadOnly, "select 1" + strings.Repeat(" ", TextBytesMax): ErrLong,
-		"from `query`('select 1')": ErrReadOnly, "select 1 as query, (2)": nil,
+		`select 'copy trade', 'query(' as "copy", '"function_name":"query"' -- dbgen`: nil, "explain select 'copy'": nil,
+		"describe with a as (copy (select 1) to 'x') select 1": ErrReadOnly, "explain analyze with a as (copy (select 1) to 'x') select 1": ErrReadOnly,
+		"from system.main.QUERY('select 1')": ErrReadOnly,
+		"from `query`('select 1')":           ErrReadOnly, "select 1 as query, (2)": nil,
 		"EXPLAIN (ANALYZE --\r) CREATE TABLE t AS WITH a AS (SELECT 1\n) SELECT 1": ErrReadOnly, "-- why\n/* so */ explain select 1": nil,
 		"from enable_profiling(save_location = 'x.txt')": ErrReadOnly,
 		`from "query" ('select 1')`:                      ErrReadOnly, "call dbgen(sf = 1)": ErrReadOnly, "select 1 as query": nil,

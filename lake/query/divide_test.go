@@ -42,7 +42,7 @@ func TestQuotientsKeepTheirDigitsOrAreRefused(t *testing.T) {
 	}
 	expect(t, c, map[string]string{
 		"select divide(7, 2), divide(-5, 2, 0), divide(1250, 1, -2), divide(null, 2, 2), divide(0.1::float8, '4', 3)": "3 -3 1300 0.025",
-		"select round(-0.001 / 1.0, 2), trunc(-0.1 / 3), ceil(-0.5::float8), 0 / -1.0":                                "0.0 0.0 0.0 0.0",
+		"select round(-0.001 / 1.0, 2), trunc(-0.1 / 3), ceil(-0.5::float8), 0 / -1.0":                                "0 0 0 0",
 		steps("64", "b / 2"):                                  "8",
 		steps("100.00", "round(b * 105 / 100, 2)"):            "115.76",
 		steps("100::numeric(38, 2)", "divide(b, 3, 2)"):       "3.70",

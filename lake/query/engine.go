@@ -210,6 +210,7 @@ func (e *Engine) start() error {
 		"SET autoinstall_known_extensions = false", "SET autoload_known_extensions = false",
 		"SET GLOBAL TimeZone = " + quote(e.zone.String()), "SET allowed_configs = ['TimeZone', '" + freshTypes + "', '" + spillSetting + "']", // users cannot run SET
 		"SET enable_external_file_cache = false",                                  // it would keep a damaged file's bytes if the mended one has the same time
+		"SET GLOBAL ieee_floating_point_ops = false",                              // 1 / 0 and sqrt(-1) fail, as in PostgreSQL
 		"SET enable_progress_bar = true", "SET enable_progress_bar_print = false", // for Conn.Progress
 		fmt.Sprint("SET GLOBAL late_materialization_max_rows = ", lateRowsMax), fmt.Sprint("SET GLOBAL dynamic_or_filter_threshold = ", listedKeysMax),
 		fmt.Sprintf("SET memory_limit = '%dB'", int64(poolShare*float64(e.MemoryBytes))),

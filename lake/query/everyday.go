@@ -30,14 +30,14 @@ type interval struct {
 
 func (e *Engine) defineEveryday(conn bindings.Connection) error {
 	boolean, integer := &Type{ID: bindings.TypeBoolean}, &Type{ID: bindings.TypeInteger}
-	for _, s := range append(e.patternFunctions(), []scalar{
+	for _, s := range slices.Concat(e.patternFunctions(), dialectFunctions(), []scalar{
 		{"internal_is_unit", []*Type{textType}, boolean, unitTest(func(clock.Period) bool { return true })},
 		{"internal_is_hour", []*Type{textType}, boolean, unitTest(func(p clock.Period) bool { return p == clock.Hour })},
 		{prune.Truncated, []*Type{momentType, textType, textType}, momentType, e.truncated},
 		{"-", []*Type{momentType, momentType}, &Type{ID: bindings.TypeInterval}, elapsed},
 		{"initcap", []*Type{textType}, textType, initcap},
 		{"internal_width_bucket", []*Type{textType, textType, textType, integer}, integer, widthBuckets},
-	}...) {
+	}) {
 		if err := s.register(conn); err != nil {
 			return err
 		}

@@ -81,6 +81,8 @@ func translated(err error) error {
 		return ErrSpill
 	case strings.HasPrefix(m, "Out of Memory Error"), strings.Contains(m, "std::bad_alloc"), strings.Contains(m, ErrMemory.Error()):
 		return ErrMemory
+	case strings.HasPrefix(m, "Invalid Input Error: Division by zero"): // DuckDB suggests a setting
+		return &duckdb.Error{Type: database.Type, Msg: "Invalid Input Error: division by zero\n" + zeroHint}
 	case tooManyDigits.MatchString(m):
 		first, rest, _ := strings.Cut(m, "\n")
 		return &duckdb.Error{Type: database.Type, Msg: first + "\n" + digitsHint + "\n" + rest}

@@ -29,7 +29,7 @@ func TestMemoryIsBounded(t *testing.T) {
 		var done sync.WaitGroup
 		for _, text := range []string{
 			"SELECT repeat('x', 1000000000)",
-			"SELECT format('{:>1000000000}', 'x')",
+			"SELECT printf('%1000000000s', 'x')",
 			"SELECT repeat('x', 1000000) FROM range(3000)",
 			"SELECT unnest(range(1000000000)) LIMIT 3",
 			"SELECT list(range) FROM range(100000000)",

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/countinghouse/countinghouse/lake/internal/dialect"
 	"github.com/countinghouse/countinghouse/lake/internal/sqlshape"
 	"github.com/countinghouse/countinghouse/lake/query/internal/exact"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
@@ -34,7 +35,7 @@ var numericMacros = func() string {
 			cast = fmt.Sprintf("replace_type(%s, NULL::%s, NULL::%s)", cast, from, step.to)
 		}
 	}
-	return exact.Macros + strings.NewReplacer("{cast}", cast, "{decimals}", strconv.Itoa(textDecimals)).Replace(exact.WithOwnNames(`
+	return exact.Macros + exact.WithOwnNames(dialect.Macros) + strings.NewReplacer("{cast}", cast, "{decimals}", strconv.Itoa(textDecimals)).Replace(exact.WithOwnNames(`
 CREATE OR REPLACE TEMP MACRO internal_constant(value, parameter) AS value;
 CREATE OR REPLACE TEMP MACRO internal_as_decimal(x) AS +{cast};
 CREATE OR REPLACE TEMP MACRO internal_too_fine(x) AS typeof(x) IN ('VARCHAR', 'JSON') AND list_transform([CAST(x AS VARCHAR)], lambda #s:

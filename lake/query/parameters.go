@@ -117,7 +117,11 @@ func (s *Statement) withNumbers(args []*string) (string, []*string, error) {
 	if len(args) != len(s.Parameters) {
 		return "", nil, fmt.Errorf("%d values for %d parameters", len(args), len(s.Parameters))
 	}
-	types, args, integers := slices.Clone(s.types), slices.Clone(args), make(map[int]bool)
+	args, err := s.withTimes(args)
+	if err != nil {
+		return "", nil, err
+	}
+	types, integers := slices.Clone(s.types), make(map[int]bool)
 	for i, value := range args {
 		element, list := strings.CutSuffix(types[i], "[]")
 		if value == nil || element != numeric && (!isInteger(element) || !strings.ContainsAny(*value, ".eE")) {

@@ -23,7 +23,10 @@ func (e *Engine) WriteParquet(ctx context.Context, query, path string) (rows int
 	if err := s.open(ctx, query); err != nil {
 		return 0, err
 	}
-	tokens, err := exactCasts(sqltext.Tokens(query), nil)
+	tokens, err := e.rewritten(ctx, query)
+	if err == nil {
+		tokens, err = exactCasts(tokens, nil)
+	}
 	if err != nil {
 		return 0, err
 	}
@@ -48,6 +51,9 @@ func (e *Engine) WriteParquet(ctx context.Context, query, path string) (rows int
 	made := filepath.Join(e.dir, "answer.parquet")
 	defer os.Remove(made) //nolint:errcheck // it is gone if all went well
 	query = strings.TrimRight(strings.TrimSpace(query), ";")
+	if query, err = s.withColumnNames(ctx, query); err != nil {
+		return 0, err
+	}
 	result, err := s.conn.ExecContext(ctx, fmt.Sprintf("COPY (%s\n) TO %s (FORMAT parquet, COMPRESSION zstd)", query, quote(made)))
 	if err != nil {
 		return 0, translated(err)

@@ -145,7 +145,7 @@ func TestTheCommonViewUnitesQuantitiesAndVolumes(t *testing.T) {
 	c, _ := commonView(t, inLots, stated)
 	expect(t, c, map[string]string{
 		"select cluster, min(price), sum(quantity), count(volume) from trades group by 1 order by 1": "lots 0.01000 3.000000000000 3; stated 0.00005 3.250000000000 3",
-		"select cluster, sum(quantity)::float8 from daily_bars() group by 1 order by 1":              "lots 3.0; stated 3.25",
+		"select cluster, sum(quantity)::float8 from daily_bars() group by 1 order by 1":              "lots 3; stated 3.25",
 		"select cluster, price, quantity::float8, volume from book_at('A', now())":                   "stated 0.00005 0.25",
 		"select cluster, remaining_quantity::float8 from order_life(1)":                              "stated 0.25",
 		"select cluster, kind, instrument from other_events":                                         "stated recall A",
@@ -186,9 +186,9 @@ func TestEachAssetHasAStatement(t *testing.T) {
 	m.publish(3, 9, buy("ETH-USDT", 3, "USDT"), buy("ETH-USDT", 4, "ETH"), ch.Bust(buy("ETH-USDT", 4, "ETH")), ch.Balance{AccountText: "desk-1", Asset: "ETH", Total: d("0.4")})
 	c := connectTo(t, Config{Client: m.shards})
 	const days = "select day(day), columns('opening|deposits|exchanged|fees|closing|unexplained')::float8, busted_trades from "
-	const inETH = "1 0.0 0.0 0.2 0.01 0.19 0.0 0; 3 0.19 0.0 0.2 0.0 0.4 0.01 1"
+	const inETH = "1 0 0 0.2 0.01 0.19 0 0; 3 0.19 0 0.2 0 0.4 0.01 1"
 	expect(t, c, map[string]string{
-		days + "statement('desk-1', 'USDT')": "1 0.0 1000.0 -500.0 0.0 500.0 0.0 0; 3 500.0 0.0 -500.0 0.01 -0.01 0.0 1",
+		days + "statement('desk-1', 'USDT')": "1 0 1000 -500 0 500 0 0; 3 500 0 -500 0.01 -0.01 0 1",
 		days + "statement('desk-1', 'SOL')":  "",
 		days + "(select s.* from (select distinct account, fee_asset from fills) f, statement(account, fee_asset) s where fee_asset = 'ETH') order by 1": inETH,
 	})

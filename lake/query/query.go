@@ -3,9 +3,11 @@ package query
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/duckdb/duckdb-go/v2"
 
@@ -15,19 +17,42 @@ import (
 // ErrReadOnly means that a statement is not a query.
 var ErrReadOnly = errors.New("only queries are answered: SELECT, WITH, FROM, VALUES, DESCRIBE, SHOW, SUMMARIZE or EXPLAIN")
 
-// writing matches parts of a query that can write files or tables. These are COPY, as in
-// WITH a AS (COPY … TO …), functions that create tables, and functions that run a string
-// as SQL or keep it for later, which may assemble any of this from pieces. It also searches strings and
-// comments, so that it does not depend on where DuckDB sees them end. DuckDB has many kinds of quotes and spaces, so
-// the pattern allows any characters except word characters and commas between a function's name and its arguments.
-var writing = regexp.MustCompile(`(?i)\b(copy|json_execute_serialized_sql|dbgen|dsdgen|enable_profiling|force_checkpoint|\w+_external_resource(_type)?)\b|\bquery[^\w,]*(\(|/\*|--)`)
+// writingFunctions create tables, write files, or run a string as SQL or keep it for later. That string may be assembled from pieces.
+const writingFunctions = `json_execute_serialized_sql|dbgen|dsdgen|enable_profiling|force_checkpoint|\w+_external_resource(_type)?`
+
+var (
+	// mayWrite matches these functions, the function query, and COPY, as in WITH a AS (COPY … TO …). It also searches
+	// strings and comments, so that it does not depend on where DuckDB sees them end. DuckDB has many kinds of quotes and spaces, so
+	// the pattern allows any characters except word characters and commas between a function's name and its arguments.
+	mayWrite = regexp.MustCompile(`(?i)\b(copy|` + writingFunctions + `)\b|\bquery[^\w,]*(\(|/\*|--)`)
+	// writes matches them in DuckDB's parse tree, as JSON. Within a string there, each quote follows a backslash.
+	writes = regexp.MustCompile(`(?i)"type":"\w*copy|"function_name":"(query|` + writingFunctions + `)"`)
+)
 
 // refuseWriting returns an error for a text that may write.
-func refuseWriting(text string) error {
-	if word := writing.FindString(text); word != "" {
-		return fmt.Errorf("%w; leave out %q, also in strings and comments", ErrReadOnly, word)
+func (w *window) refuseWriting(ctx context.Context, text string) error {
+	if !mayWrite.MatchString(text) {
+		return nil
 	}
-	return nil
+	if inner, isExplain := explained(text); isExplain {
+		text = inner
+	}
+	tree, err := w.text(ctx, "SELECT json_serialize_sql($1::VARCHAR)::VARCHAR", text)
+	if err != nil {
+		return err
+	}
+	if strings.HasPrefix(tree, `{"error":false`) && !writes.MatchString(tree) {
+		return nil
+	}
+	var failure struct {
+		Type    string `json:"error_type"`
+		Message string `json:"error_message"`
+	}
+	_ = json.Unmarshal([]byte(tree), &failure) // the text is refused either way
+	if failure.Type == "parser" && !changes(text) {
+		return newError("Parser Error: " + failure.Message)
+	}
+	return ErrReadOnly
 }
 
 // Query runs one query over the newest cut. The caller closes the rows.
@@ -62,7 +87,7 @@ func (s *Session) open(ctx context.Context, query string) error {
 	if len(query) > TextBytesMax {
 		return ErrLong
 	}
-	if err := refuseWriting(query); err != nil {
+	if err := s.refuseWriting(ctx, query); err != nil {
 		return err
 	}
 	return s.moveTo(ctx, nil, query)
@@ -73,7 +98,7 @@ func (s *Session) check(ctx context.Context, query string) error {
 	if len(query) > TextBytesMax {
 		return ErrLong
 	}
-	if err := refuseWriting(query); err != nil {
+	if err := s.refuseWriting(ctx, query); err != nil {
 		return err
 	}
 	// The parser writes out only SELECT statements, and is much quicker than the binder.

@@ -188,10 +188,11 @@ type Vector struct {
 	children []Vector
 	data     unsafe.Pointer
 	valid    unsafe.Pointer // one bit for each value, nil if no value is null
+	native   bindings.Vector
 }
 
 func newVector(t *Type, v bindings.Vector) Vector {
-	out := Vector{Type: t, data: bindings.VectorGetData(v), valid: bindings.VectorGetValidity(v)}
+	out := Vector{Type: t, native: v, data: bindings.VectorGetData(v), valid: bindings.VectorGetValidity(v)}
 	switch t.ID {
 	case bindings.TypeList:
 		out.children = []Vector{newVector(t.Children[0], bindings.ListVectorGetChild(v))}

@@ -56,12 +56,12 @@ var unroundedAnswers = map[string]string{
 	"select list_median(list(price)) from t":                                                            floatHint,
 	"select fill(price) over (order by trade_id) from t":                                                floatHint,
 
-	"select ((price + 2400079236665532) / 1)::numeric(38, 2) from t":                                        "Multiply instead",
-	"select (sum(price) / 4)::numeric(9, 2) + '1'::numeric(3, 2) + (select 1)::numeric(3, 2) from t":        "2.58",
-	"select floor(price / 0.01) from t":                                                                     "230",
-	"select (price + fee + 65000.001) // 0.001 from t limit 1":                                              "65001155",
-	"select round(sum(price - 0.145) / sum(volume), 2) from t":                                              "1.01",
-	"select trunc(max(price) / 1, 2) + 7 // 2 + hour(interval 4 hour / 2) from t having max(price) / 0 > 1": "6.15",
+	"select ((price + 2400079236665532) / 1)::numeric(38, 2) from t":                                          "Multiply instead",
+	"select (sum(price) / 4)::numeric(9, 2) + '1'::numeric(3, 2) + (select 1)::numeric(3, 2) from t":          "2.58",
+	"select floor(price / 0.01) from t":                                                                       "230",
+	"select (price + fee + 65000.001) // 0.001 from t limit 1":                                                "65001155",
+	"select round(sum(price - 0.145) / sum(volume), 2) from t":                                                "1.01",
+	"select trunc(max(price) / 1, 2) + 7 // 2 + hour(interval 4 hour / 2) from t having max(price) / 0.5 > 1": "6.15",
 
 	"select price from t full join (select fee as price from t) using (price)":                           "2.308",
 	"select value from (unpivot t on price, fee)":                                                        "2.308",
@@ -110,7 +110,7 @@ func TestAnAnswerDoesNotDependOnAnAlias(t *testing.T) {
 	const rows = " from (values (1, 1.13), (2, 1.15), (2, 1.18)) t(lots, price) group by NAME order by 1"
 	for query, want := range map[string]string{
 		"select lots as NAME, round(avg(price), 2), trunc(avg(price), 2)" + rows:                                  "1 1.13 1.13; 2 1.17 1.16",
-		"select lots as NAME, floor(sum(price) / 0.01), sum(price) * 1000000000000000 // 1000000000000000" + rows: "1 113.0 1.13; 2 233.0 2.33",
+		"select lots as NAME, floor(sum(price) / 0.01), sum(price) * 1000000000000000 // 1000000000000000" + rows: "1 113 1.13; 2 233 2.33",
 		"select lots as NAME, mad(price), quantile_cont(price, [0.5])[1]::float8" + rows:                          "1 0.0000 1.13; 2 0.0150 1.165",
 		"select lots as NAME, try_cast(max(price) as numeric), max(price)::text::numeric::float8" + rows:          "1 1.13 1.13; 2 1.18 1.18",
 		"select lots as NAME, ([max(price)]::numeric[])[1], try_cast([max(price)] as numeric[])[1]" + rows:        "1 1.13 1.13; 2 1.18 1.18",

@@ -204,10 +204,10 @@ func TestALotThatIsStatedLateCountsForAllTrades(t *testing.T) {
 	m.publish(0, stored)
 	m.export()
 	m.publish(1, tradeOf(2, 2))
-	expect(t, c, map[string]string{quantities: "1.0 first; 2.0"})
+	expect(t, c, map[string]string{quantities: "1 first; 2"})
 	must(0, m.w.ListPairs(t.Context(), ch.Pair{Instrument: "A", Tick: ch.MustDecimal("5"), Base: "B", Quote: currency, Lot: ch.MustDecimal("0.5")}))
 	m.publish(2, tradeOf(3, 3))
-	want := map[string]string{quantities: "B 0.5 first; B 1.0; B 1.5", "select quantity::float8 from bars('1d')": "3.0"}
+	want := map[string]string{quantities: "B 0.5 first; B 1; B 1.5", "select quantity::float8 from bars('1d')": "3"}
 	expect(t, c, want)
 	m.export()
 	expect(t, c, want)

@@ -11,6 +11,7 @@ import (
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
+	"github.com/countinghouse/countinghouse/lake/internal/dialect"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
@@ -102,7 +103,10 @@ func (c *Conn) prepare(ctx context.Context, text string, types []string) (*State
 	if len(types) > count {
 		types = types[:count]
 	}
-	tokens, err := exactCasts(tokens, types)
+	tokens, err := c.asInPostgreSQL(ctx, tokens, types)
+	if err == nil {
+		tokens, err = exactCasts(tokens, types)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -218,7 +222,7 @@ func castParameters(tokens []sqltext.Token, types []string) string {
 // prepared prepares a text, which must be one query, and calls f with the prepared
 // statement.
 func (c *Conn) prepared(ctx context.Context, text string, f func(bindings.PreparedStatement) error) error {
-	if err := refuseWriting(text); err != nil {
+	if err := c.refuseWriting(ctx, text); err != nil {
 		return err
 	}
 	return c.interruptible(ctx, func() error {
@@ -329,7 +333,7 @@ func (c *Conn) columns(ctx context.Context, text string) (columns []Column, err 
 				resolved = bindings.NParams(p) == 0
 				return fmt.Errorf("column %s: %w", name, err)
 			}
-			columns = append(columns, Column{Name: name, Type: t})
+			columns = append(columns, Column{Name: dialect.ColumnName(name), Type: t})
 		}
 		return nil
 	}
@@ -397,7 +401,7 @@ func (r *Result) run(text string, args []*string) error {
 	if !isSelect(text) {
 		return r.conn.prepared(r.ctx, text, func(p bindings.PreparedStatement) error { return r.start(p, args) })
 	}
-	if err := refuseWriting(text); err != nil {
+	if err := r.conn.refuseWriting(r.ctx, text); err != nil {
 		return err
 	}
 	var outer strings.Builder

@@ -77,7 +77,7 @@ CREATE OR REPLACE TEMP MACRO trading_day_of(moment, time_zone, day_starts, weeke
   internal_clock_day(CAST(moment AS TIMESTAMPTZ), concat_ws(' ', epoch_us(as_time_of_day(day_starts)), CAST(weekends AS BOOLEAN), as_zone(time_zone)));
 
 -- The average price weighted by volume, with four more decimals than the instrument's prices, and at least six.
-CREATE OR REPLACE TEMP MACRO vwap_of(turnover, volume, tick, decimals) AS round(turnover::DOUBLE / volume * tick::DOUBLE, greatest(6, decimals + 4));
+CREATE OR REPLACE TEMP MACRO vwap_of(turnover, volume, tick, decimals) AS round(turnover::DOUBLE / nullif(volume, 0) * tick::DOUBLE, greatest(6, decimals + 4));
 
 -- A sum of lots. It stays a BIGINT while that is certain to hold it.
 CREATE OR REPLACE TEMP MACRO internal_volume(lots) AS CAST(lots AS {{if .WideLots}}DECIMAL(38, 0){{else}}BIGINT{{end}});

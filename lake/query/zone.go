@@ -2,10 +2,10 @@ package query
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"time"
 
+	"github.com/countinghouse/countinghouse/lake/internal/dialect"
 	"github.com/countinghouse/countinghouse/lake/query/internal/clock"
 )
 
@@ -36,10 +36,7 @@ func (e *Engine) listZones() map[string]string {
 
 // OffsetZone returns the time zone that is always so many minutes ahead of UTC.
 func OffsetZone(minutes int) (*time.Location, error) {
-	if minutes%60 != 0 {
-		return clock.Zone(time.Time{}.In(time.FixedZone("", 60*minutes)).Format("GMT-07:00"))
-	}
-	return clock.Zone(fmt.Sprintf("Etc/GMT%+d", -minutes/60)) // these names count westwards
+	return clock.Zone(dialect.OffsetZone(minutes))
 }
 
 // SetZone sets the time zone in which the connection reads and shows times, and begins days. No result may be open.

@@ -51,7 +51,7 @@ const contents = "Tables: trades, busts, bust_bases, order_events, order_names, 
 	"Views: audit_trail, acts, rejections, standing_trades, orders, countdowns, for another engine instruments and transactions,\n" +
 	"find_order(ID), order_life(ID), bars('1m'), bars('1d', ZONE), daily_bars(), daily_bars(ZONE, '21:00'),\n" +
 	"book_at(INSTRUMENT, TIME), positions_at(TIME), balances_at(TIME), assets_at(TIME),\n" +
-	"statement(ACCOUNT), as in \"from bars('1m') where instrument = 'IF2501';\". The dialect is DuckDB's."
+	"statement(ACCOUNT), as in \"from bars('1m') where instrument = 'IF2501';\". The dialect is PostgreSQL's, with DuckDB's additions."
 
 const (
 	// With less memory, ordinary queries fail.

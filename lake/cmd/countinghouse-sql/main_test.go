@@ -158,7 +158,10 @@ func TestFormats(t *testing.T) {
 	if out, err := execute(t, "", "--lake", lake, "-o", "csv", "-c", "select 7 as n -- one", "-c", "select 8 as m"); err != nil || out != "n\n7\nm\n8\n" {
 		t.Errorf("two queries: %q, %v", out, err)
 	}
-	const numbers = "select 513751820.25::double, 1e15::double, 0.00001::double, 1234567::float, make_timestamp_ns(1797956977297296999)"
+	if out, err := execute(t, "", "--lake", lake, "-o", "csv", "-c", "select '' as e, null as n, 'a,b' as t"); err != nil || out != "e,n,t\n\"\",,\"a,b\"\n" {
+		t.Errorf("an empty text and null: %q, %v", out, err)
+	}
+	const numbers = "select 513751820.25::double, 1e15::double, 0.00001::double, 1234567::real, make_timestamp_ns(1797956977297296999)"
 	if out, err := execute(t, "", "--lake", lake, "-o", "csv", "-c", numbers); err != nil || !strings.HasSuffix(out, "\n513751820.25,1e+15,1e-05,1.234567e+06,2026-12-22 16:29:37.297296\n") {
 		t.Errorf("numbers: %q, %v", out, err)
 	}

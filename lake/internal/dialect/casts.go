@@ -1,0 +1,141 @@
+package dialect
+
+import (
+	"regexp"
+	"strconv"
+
+	"github.com/countinghouse/countinghouse/lake/query/sqltext"
+)
+
+// cast rewrites x::type or CAST(x AS type), whose :: or AS is at i.
+func (s *statement) cast(i int) {
+	open := s.parents[i]
+	isCall := s.is(i, "as")
+	if isCall && !s.is(open-1, "cast", "try_cast") || i == 0 {
+		return
+	}
+	typeEnd := s.typeEnd(i + 1)
+	if s.is(typeEnd+1, "[") {
+		return
+	}
+	value := func() span {
+		if isCall {
+			return span{open + 1, i - 1}
+		}
+		return s.valueBefore(i)
+	}
+	switch s.word(i + 1) {
+	case "time":
+		if v := value(); !s.isConstant(v) && !s.is(i+2, "with") {
+			s.wrap(v, "wall_clock")
+		}
+	case "date", "timestamp", "timestamptz":
+		s.timeOfText(value())
+	case "int", "integer", "smallint", "bigint", "int2", "int4", "int8":
+		s.wholeNumber(value())
+	case "text", "varchar", "character", "char":
+		v := value()
+		if s.hasLists && !s.isConstant(v) {
+			s.wrap(v, "list_text")
+		}
+		whole := span{v.first, typeEnd}
+		if isCall {
+			whole = span{open - 1, s.ends[open]}
+		}
+		s.shorten(whole, span{i + 1, typeEnd})
+	}
+}
+
+// typeEnd returns the last token of a type, without the brackets of a list.
+func (s *statement) typeEnd(first int) int {
+	last := first
+	if s.is(last+1, "varying", "precision") {
+		last++
+	}
+	if s.is(last+1, "(") {
+		last = max(last, s.ends[last+1])
+	}
+	if s.endsZonedType(last + 3) {
+		last += 3
+	}
+	return last
+}
+
+// shorten applies the length of a type of text, which DuckDB ignores.
+func (s *statement) shorten(cast, sqlType span) {
+	isPadded := s.is(sqlType.first, "char", "character") && !s.is(sqlType.first+1, "varying")
+	length := ""
+	switch {
+	case s.is(sqlType.last, ")"):
+		length = s.at(sqlType.last - 1).Text
+	case isPadded:
+		length = "1"
+	default:
+		return
+	}
+	if isPadded && length != "1" {
+		s.refuse(RefusalError("char(n) is not supported\nWrite x::varchar(n) to shorten a text, rpad(x, n, ' ') to pad it too, or x::text."))
+	}
+	s.enclose(cast, " left(", ", "+length+")")
+}
+
+// floatType rewrites the type float, which has 4 bytes in DuckDB and 8 in PostgreSQL. Both read a precision alike.
+func (s *statement) floatType(i int) {
+	isInCast := s.is(i-1, "as") && s.is(s.parents[i]-1, "cast", "try_cast")
+	isType := isInCast || s.is(i-1, "::")
+	if isType && s.is(i, "float") && !s.is(i+1, "(") {
+		s.texts[i] = "float8"
+	}
+}
+
+func (s *statement) round(call int) {
+	if each := s.arguments(call); len(each) == 1 {
+		s.wholeNumber(each[0])
+	}
+}
+
+// wholeNumber decides on the halves of a value that is rounded. PostgreSQL rounds a float to the even number, and a
+// numeric away from zero. A quotient or an average is a numeric there, but a float here. So our floats are rounded away
+// from zero, unless the statement shows that they are floats in PostgreSQL too.
+func (s *statement) wholeNumber(value span) {
+	isFloat := s.has(value, func(i int) bool { return s.makesFloat(s.at(i)) })
+	isWhole := s.is(value.first, "round", "floor", "ceil", "trunc", "count") && s.valueEnd(value.first) == value.last
+	switch {
+	case isWhole:
+	case isFloat && !s.hasWord(value, "numeric", "decimal"):
+		s.wrap(value, "even")
+	case isFloat, s.passesFloats && !s.isConstant(value):
+		s.wrap(value, "no_half")
+	}
+}
+
+var exponentNumber = regexp.MustCompile(`^([\d.]+)[eE][+-]?(\d{1,2})$`)
+
+// exponent rewrites a number such as 1E-8, which is how Python writes a small decimal. It is a numeric in PostgreSQL,
+// and a float in DuckDB. It stays a float if no decimal holds it.
+func (s *statement) exponent(i int) {
+	const digitsMax = 38
+	m := exponentNumber.FindStringSubmatch(s.at(i).Text)
+	if m == nil || s.is(i-1, "sample") {
+		return
+	}
+	shift, _ := strconv.Atoi(m[2]) // they are digits
+	if len(m[1])+shift <= digitsMax {
+		s.texts[i] = "CAST(" + m[0] + " AS numeric)"
+	}
+}
+
+var hexLiteral = regexp.MustCompile(`^'\\x((?:[[:xdigit:]]{2})*)'$`)
+
+// hexBytes rewrites bytes as PostgreSQL writes them, if they are cast or compared with the column data. DuckDB would
+// read one byte, and then text.
+func (s *statement) hexBytes(i int) {
+	isCast := s.is(i+1, "::", "as") && s.is(i+2, "bytea")
+	isCompared := s.at(i-1).Kind == sqltext.Symbol && s.at(i-2).Name() == "data"
+	if !isCast && !isCompared {
+		return
+	}
+	if m := hexLiteral.FindStringSubmatch(s.at(i).Text); m != nil {
+		s.texts[i] = "from_hex('" + m[1] + "')"
+	}
+}

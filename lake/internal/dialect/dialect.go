@@ -1,0 +1,159 @@
+// Package dialect finds the forms that PostgreSQL and DuckDB both accept, but answer differently. It gives each
+// PostgreSQL's meaning, or refuses it and says what to write.
+//
+// It changes only users' statements, so our own views keep DuckDB's meanings. What may hold for them too is mended in
+// the database itself: see arithmetic.go and casts.go in package query.
+package dialect
+
+import (
+	_ "embed"
+	"regexp"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/lake/query/sqltext"
+)
+
+// Macros defines what rewritten statements call. Each statement ends with a semicolon at the end of a line.
+//
+//go:embed macros.sql
+var Macros string
+
+// A rewritten statement calls two kinds of functions. A wrapper takes one value as it was written. A stand-in takes
+// the place of the function whose name follows its prefix.
+const (
+	wrapperPrefix = "internal_as_"
+	standInPrefix = "internal_for_"
+)
+
+// Converters are the wrappers that are written in Go. Each takes a text and returns one.
+var Converters = map[string]func(string) (string, error){
+	wrapperPrefix + "moment": TimeText, wrapperPrefix + "zone": zoneText, wrapperPrefix + "unit": unitText, wrapperPrefix + "similar": similarPattern,
+}
+
+// StartFunction is the wrapper of integers that refuses a negative one as the start of a substring.
+const StartFunction = wrapperPrefix + "start"
+
+// RefusalError is about a form that is not answered. Its second line says what to write.
+type RefusalError string
+
+// Error implements error.
+func (e RefusalError) Error() string { return string(e) }
+
+// Rewrite returns a statement that means to DuckDB what the given one means to PostgreSQL. Its parameters must be
+// numbered. types are their SQL types, or empty where these are unknown.
+func Rewrite(tokens []sqltext.Token, types []string) ([]sqltext.Token, error) {
+	tokens, err := withoutRowComparisons(tokens)
+	if err != nil {
+		return nil, err
+	}
+	s := newStatement(tokens)
+	s.facts = s.findFacts(types)
+	s.checkNames()
+	return s.apply((*statement).rewriteAt)
+}
+
+func (s *statement) rewriteAt(i int) {
+	switch t := s.at(i); {
+	case t.Kind == sqltext.String:
+		s.unicodeEscapes(i)
+		s.hexBytes(i)
+		s.timeLiteral(i, TimeText)
+	case t.Kind == sqltext.Number:
+		s.exponent(i)
+	case t.Kind == sqltext.Symbol:
+		s.rewriteSymbol(i)
+	case s.at(i - 1).Is("."):
+	case t.Is("as"):
+		s.cast(i)
+	case s.at(i - 1).Is("as"):
+		s.floatType(i)
+	default:
+		s.rewriteKeyword(i)
+		s.rewriteCall(i)
+		s.wholeRow(i)
+	}
+}
+
+func (s *statement) rewriteSymbol(i int) {
+	switch s.at(i).Text {
+	case "::":
+		s.cast(i)
+	case "[":
+		s.subscript(i)
+	case "||":
+		s.joinedLists(i)
+	case "~~", "!~~", "~~*", "!~~*":
+		s.like(i)
+	case "~", "!~", "~*", "!~*":
+		s.regexpOperator(i)
+	}
+}
+
+func (s *statement) rewriteKeyword(i int) {
+	switch s.word(i) {
+	case "desc":
+		s.descending(i)
+	case "like", "ilike":
+		s.like(i)
+	case "similar":
+		s.similar(i)
+	case "float":
+		s.floatType(i)
+	}
+	if zone, isFound := s.zoneAt(i); isFound {
+		s.zone(zone)
+	}
+}
+
+func (s *statement) rewriteCall(i int) {
+	if !s.isCall(i) {
+		return
+	}
+	switch s.at(i).Name() {
+	case "extract", "date_part", "datepart":
+		s.seconds(i)
+	case "format":
+		s.format(i)
+	case "concat", "concat_ws":
+		s.concat(i)
+	case "date_trunc":
+		s.truncation(i)
+	case "array_length", "string_to_array", "to_hex":
+		s.texts[i] = standInPrefix + s.at(i).Name()
+	case "substring", "substr":
+		s.substring(i)
+	case "regexp_matches":
+		s.regexpMatches(i)
+	case "regexp_replace", "regexp_split_to_array", "regexp_split_to_table":
+		s.regexpFunction(i)
+	case "generate_series":
+		s.series(i)
+	case "round":
+		s.round(i)
+	case "corr", "regr_slope":
+		s.wrap(span{i, s.valueEnd(i)}, "number")
+	}
+}
+
+var ownName = regexp.MustCompile(wrapperPrefix + "|" + standInPrefix)
+
+// IsRewritten reports whether a statement, or the name of a column, may have a call that Rewrite has added.
+func IsRewritten(text string) bool { return ownName.MatchString(text) }
+
+// ColumnName returns the name that DuckDB gives a column without an alias, less the calls that Rewrite has added.
+func ColumnName(name string) string {
+	if !IsRewritten(name) {
+		return name
+	}
+	s := newStatement(sqltext.Tokens(name))
+	for i := range s.tokens {
+		switch word := s.word(i); {
+		case !s.isCall(i):
+		case strings.HasPrefix(word, wrapperPrefix):
+			s.texts[i], s.texts[i+1], s.texts[s.ends[i+1]] = "", "", ""
+		default:
+			s.texts[i] = strings.TrimPrefix(s.texts[i], standInPrefix)
+		}
+	}
+	return s.String()
+}

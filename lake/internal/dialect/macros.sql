@@ -1,0 +1,50 @@
+-- A macro cannot choose by the type of an aggregate, so these ask typeof, of which nothing is left in the plan.
+-- cast_to_type refuses a null without a type, which coalesce turns into a text.
+CREATE OR REPLACE TEMP MACRO internal_as_wall_clock(x) AS replace_type(x, NULL::TIMESTAMPTZ, NULL::TIMESTAMP);
+CREATE OR REPLACE TEMP MACRO internal_as_zoned(x) AS replace_type(x, NULL::DATE, NULL::TIMESTAMPTZ);
+CREATE OR REPLACE TEMP MACRO internal_as_time(x) AS CASE WHEN typeof(x) = 'VARCHAR' THEN cast_to_type(internal_as_moment(CAST(x AS VARCHAR)), coalesce(x, '')) ELSE x END;
+CREATE OR REPLACE TEMP MACRO internal_for_date_part(part, x, unit) AS date_part('microseconds', x) * unit,
+  (part, x) AS CASE WHEN regexp_full_match(part, '(?i)s(ec(ond)?s?)?') THEN date_part('microseconds', x) / 1000000
+  WHEN regexp_full_match(part, '(?i)(m|milli)s(ec(ond)?s?)?') THEN date_part('microseconds', x) / 1000 ELSE date_part(part, x) END;
+
+CREATE OR REPLACE TEMP MACRO internal_as_number(x) AS nullif(x, 'NaN'::DOUBLE);
+CREATE OR REPLACE TEMP MACRO internal_as_even(x) AS CASE WHEN typeof(x) IN ('DOUBLE', 'FLOAT') THEN cast_to_type(internal_even(TRY_CAST(x AS DOUBLE)), coalesce(x, '')) ELSE x END;
+CREATE OR REPLACE TEMP MACRO internal_as_no_half(x) AS CASE WHEN typeof(x) IN ('DOUBLE', 'FLOAT') AND abs(TRY_CAST(x AS DOUBLE)) % 2 = 0.5
+  THEN error('a half is rounded, which goes away from zero for a numeric, and to the even number for a float' || chr(10) ||
+             'Say which it is: write round(x::numeric), or round(x::float8).') ELSE x END;
+
+CREATE OR REPLACE TEMP MACRO internal_as_regexp(x) AS '(?s)' || x;
+CREATE OR REPLACE TEMP MACRO internal_as_varchar(x) AS CAST(x AS VARCHAR);
+CREATE OR REPLACE TEMP MACRO internal_array_text(texts) AS '{' || array_to_string(list_transform(texts, lambda #text: CASE WHEN #text IS NULL THEN 'NULL'
+  WHEN regexp_matches(#text, '(?i)^(null)?$|[{}",\\\s]') THEN '"' || regexp_replace(#text, '["\\]', '\\\0', 'g') || '"' ELSE #text END), ',') || '}';
+CREATE OR REPLACE TEMP MACRO internal_as_list_text(x) AS
+  CASE WHEN regexp_matches(typeof(x), '[^\]]\[\]$') THEN internal_array_text(TRY_CAST(x AS VARCHAR[])) ELSE CAST(x AS VARCHAR) END;
+CREATE OR REPLACE TEMP MACRO internal_as_text(x) AS CASE WHEN typeof(x) = 'BOOLEAN' THEN left(CAST(x AS VARCHAR), 1) ELSE CAST(x AS VARCHAR) END;
+CREATE OR REPLACE TEMP MACRO internal_as_any_text(x) AS CASE WHEN typeof(x) = 'BOOLEAN' THEN left(CAST(x AS VARCHAR), 1) ELSE internal_as_list_text(x) END;
+
+CREATE OR REPLACE TEMP MACRO internal_as_rows(x) AS unnest(x);
+CREATE OR REPLACE TEMP MACRO internal_as_place(x) AS CASE WHEN contains(typeof(x), 'INT') AND TRY_CAST(x AS BIGINT) < 0
+  THEN error('a subscript is negative' || chr(10) || 'To count from the end, write list_extract(x, -1) or list_slice(x, -2, -1).') ELSE x END;
+CREATE OR REPLACE TEMP MACRO internal_as_joined(x) AS CASE WHEN suffix(typeof(x), '[]') AND x IS NULL
+  THEN error('|| has met a list that is null' || chr(10) || 'Write list_concat(a, b), which skips it.') ELSE x END;
+CREATE OR REPLACE TEMP MACRO internal_as_column(x) AS CASE WHEN suffix(typeof(x), ')') AND prefix(typeof(x), 'STRUCT')
+  THEN error('a table''s whole row is never null here' || chr(10) || 'Name one of its columns, as in count(t.time) or t.time IS NULL.') ELSE x END;
+
+CREATE OR REPLACE TEMP MACRO internal_for_array_length(list) AS array_length(list), (list, dimension) AS nullif(array_length(list, dimension), 0);
+CREATE OR REPLACE TEMP MACRO internal_for_string_to_array(string, separator) AS
+  CASE WHEN string = '' THEN [] WHEN separator = '' AND string IS NOT NULL THEN [string] ELSE string_split(string, coalesce(separator, '')) END;
+CREATE OR REPLACE TEMP MACRO internal_for_to_hex(number) AS lower(CASE WHEN typeof(number) = 'INTEGER' THEN right(hex(number), 8) ELSE hex(number) END);
+
+-- Functions that DuckDB lacks.
+CREATE OR REPLACE TEMP MACRO btrim(string) AS trim(string), (string, letters) AS trim(string, letters);
+CREATE OR REPLACE TEMP MACRO date_bin(width, moment, origin) AS time_bucket(width::INTERVAL, moment, cast_to_type(origin, moment));
+CREATE OR REPLACE TEMP MACRO statement_timestamp() AS now();
+CREATE OR REPLACE TEMP MACRO internal_utf8(encoding) AS CASE WHEN regexp_full_match(encoding, '(?i)utf-?8|unicode') THEN true ELSE error('the only encoding is UTF8') END;
+CREATE OR REPLACE TEMP MACRO convert_from(bytes, encoding) AS CASE WHEN internal_utf8(encoding) THEN decode(bytes) END;
+CREATE OR REPLACE TEMP MACRO convert_to(string, encoding) AS CASE WHEN internal_utf8(encoding) THEN encode(string) END;
+
+-- For Strict. PostgreSQL's sum of bigints is a numeric.
+CREATE OR REPLACE TEMP MACRO internal_as_summand(x) AS replace_type(x, NULL::BIGINT, NULL::DECIMAL(19, 0));
+CREATE OR REPLACE TEMP MACRO internal_as_no_integer(x) AS internal_as_summand(replace_type(replace_type(replace_type(replace_type(x,
+  NULL::TINYINT, NULL::BIGINT), NULL::SMALLINT, NULL::BIGINT), NULL::INTEGER, NULL::BIGINT), NULL::HUGEINT, NULL::DECIMAL(38, 0)));
+CREATE OR REPLACE TEMP MACRO internal_as_continuous(x INTERVAL) AS x, (x TIMESTAMPTZ) AS x, (x) AS x::DOUBLE;

@@ -1,0 +1,128 @@
+x from (values (1), (null), (2)) v(x) order by x desc
+x, rank() over (order by x desc), array_agg(x) over (order by x desc) from (values (1), (null), (2)) v(x) order by 1 desc nulls last
+string_agg(coalesce(x, '-'), '' order by x desc), percentile_disc(0.5) within group (order by x desc) from (values ('a'), (null), ('b')) v(x)
+time from (values (1), (null)) v(time) order by time desc
+nullif(n, 1) as time from generate_series(1, 2) n order by time desc
+time from (select nullif(n, 1) from generate_series(1, 2) n) t(time) order by t.time desc
+with t(global_seq) as (select nullif(n, 1) from generate_series(1, 2) n) select * from t order by global_seq desc
+'desc', 'order by x desc' as "desc", 'a similar to b', 'x / 0', 'copy trade' as "copy", 'query(' || 'x)' /* copy */
+'BTC-USD' similar to 'BTC%', 'abc' similar to '%(b|d)_', 'abc' not similar to 'b%', 'a.c' similar to 'a.%', 'abc' similar to 'a.%', 'a1' similar to 'a\d'
+x similar to p, x similar to p || '%' from (values ('ab', 'a_'), ('ab', 'a'), ('ab', null)) v(x, p)
+'BTC_USD' like 'BTC\_%', 'BTCUSD' ilike 'btc\_%', 'a_' like lower('A') || '\_', 'ab' not like 'a\_', 'ab' !~~ 'a\_'
+extract(second from t), extract(milliseconds from t), extract('second' from t), date_part('second', t), date_part('ms', t), extract(minute from t) from (values (timestamp '2026-12-14 10:30:05.25')) v(t)
+date_part(unit, interval '90.5 seconds') from (values ('second'), ('minute'), ('milliseconds'), (null)) v(unit)
+percentile_cont(0.37) within group (order by x) from (values (1.0), (2.1), (4.3)) v(x)
+format(p, 'a', 1) from (values ('%s-%s'), ('%2$s %1$L'), ('[%4s|%-4s]'), (null)) v(p)
+format('%I %I %I %L %L %s', 'select', 'a', 'A"', 'a\b', null, true), format('{"a": %s}', 1.50), format('{}'), format('%s', format('%s!', 1)), quote_ident('time')
+generate_series(1, 3)
+generate_series(1, 2) + 1, abs(generate_series(-3, -1)) as n
+n from (select generate_series(1, 5, 2) as n) t where n in (select generate_series(1, 3))
+(generate_series(timestamp '2026-12-14', timestamp '2026-12-15', interval '1 day'))::date
+substr('abcdef', 0, 3), substring('abcdef' from 2 for 3), substring('abcdef' for 2), substr('abcdef', '3'), substr('abc', null)
+(array[1, 2, 3])[n], (array[1, 2, 3])[n:n + 1], (array[1, 2, 3])[:n] from generate_series(0, 4) n
+'abcdef'::varchar(3), cast('abcdef' as character varying(2)), 12345::varchar(2), 'abc'::char, 'ab'::varchar(5), null::varchar(1), date '2026-12-14'::varchar(4)
+x::varchar(2), count(*) from (values ('abc'), ('abd')) v(x) group by x::varchar(2)
+t at time zone z, timezone(z, t), date_trunc('day', t, z) from (values ('BST'), ('nst'), ('Asia/Tokyo'), ('UTC'), (null)) v(z), (values (timestamptz '2026-07-14 10:30Z')) w(t)
+x::timestamptz, cast(x as date) from (values ('2026-07-14 10:30 BST'), ('2026-07-14 10:30:00 +02:00'), ('2026-07-14 10:30:00+02'), ('2026-07-14'), (null)) v(x)
+t = '2026-07-14 10:30 BST', t in ('2026-07-14 10:30 BST'), coalesce(nullif(t, t), '2026-07-14 10:30 EDT') from (values (timestamptz '2026-07-14 09:30Z')) v(t)
+x = '2026-07-14 10:30 BST', x <> '01-02-03', '01-02-03', concat('2026-07-14 10:30 CET', 'CET') from (values ('2026-07-14 10:30 BST')) v(x)
+count(t), count(t.n) from generate_series(1, 2) a left join (select 1 as n, 2 as t) t on n = a
+count(h), bool_or(h is null) from generate_series(1, 2) a left join generate_series(1, 1) h on h = a
+count(t) from (values (1), (null)) t(n)
+-x as "X" from (values (1), (2)) v(x) order by x
+-x as "X" from (values (1), (2)) v(x) order by "X"
+-x as "X", count(*) from (values (1), (2)) v(x) group by x order by x desc
+x as "X", x from (values (1), (2)) v(x)
+"X" from (select x as "X" from (values (1), (2)) v(x)) t order by "X" desc
+array[1] || null, null || array[1], array[1] || null::int[], x || array[2] || x, 'a' || null from (values (null::int[]), (array[3])) v(x)
+x || x, y || y from (values (array[3], null::text)) v(x, y)
+corr(1, 1), regr_slope(x, 1), corr(x, x) filter (where x > 0), regr_intercept(1, 1) from (values (1), (2)) v(x)
+corr(x, x) over (order by x) from (values (1), (2)) v(x)
+date_trunc('month', date '2026-12-14'), date_trunc('decade', date '2026-12-14'), date_trunc('day', max(date '2026-12-14')), date_trunc('month', null::date)
+round(2.5::float8), round(3.5::float8), round(-2.5::real), round(cast(5 as double precision) / 2), 2.5::float8::int, cast(0.5::float as bigint)
+round(5 / 2.0), (5 / 2.0)::int, cast(-5 / 2.0 as bigint), (7 / 2.0)::smallint, round(2.5), round(2.5::float8::numeric), round(2.5::float8)::int
+avg(x)::int, round(avg(x)), round(percentile_cont(0.5) within group (order by x)) from (values (2), (3)) v(x)
+round(x), x::int from (values (1.5::float8), (2.4), (null)) v(x)
+' 12 '::int, '-007'::smallint, '+9223372036854775807'::bigint, x::int from (values ('5'), (null)) v(x)
+(a, b) = (1, null), (a, b) <> (1, 2), (a, b) < (1, 3), (a, b) >= (1, 2), (a, b) is null, (a, b) is not null, row(a) is null from (values (1, 2), (1, null), (null, null), (0, null), (2, null)) v(a, b)
+(a, b) in ((1, 2), (3, 4)), (a, b) not in ((1, 2), (3, null)), (a, b) in (select 1, 2), (a, b) is distinct from (1, null) from (values (1, 2), (1, null), (3, 3), (0, null)) v(a, b)
+(a, b) in ((1, 1), (1, 2), (1, 3), (1, 4), (1, 5), (1, 6), (1, 7), (1, 8), (1, 9)) from (values (1, 2), (1, null), (3, 3), (0, null)) v(a, b)
+(1 + 1, (1, null) = (1, 1), 3) <= (2, true, 3), 1 in (1, 2) is null, coalesce(1, 2) = (1), not (1, 2) = (1, 3)
+array_length(array[]::int[], 1), array_length(array[1], 1), string_to_array('', ','), string_to_array('ab', ''), string_to_array('ab', null), string_to_array(null, ''), string_to_array('a,,b', ',')
+concat(true, false, null, 1 > 2), concat_ws('-', x, not x), x::text, concat(concat(x, 1), x) from (values (true), (null)) v(x)
+'x' || 1.0::float8::text, 'x' || 1e15::float8, concat('x', 0.00001::float8), 'x' || 1.0::real, 'x' || 'infinity'::float8, 'x' || interval '14 months 1 day 2 hours'
+array[1, 2]::text, cast(array['a b', '', null, 'null', 'q"'] as text), concat(array[1], 'x'), array[]::int[]::text, (array[1])[1]::text
+E'\u0041\U0001F600\uD83D\uDE00\u0027\u005C', E'\\u0041', '\u0041'
+E'a\nb' ~ 'a.b', E'a\nb' !~* 'A.B', E'a\nb' ~ p, regexp_replace(E'a\nb', 'a.', '', 'g'), regexp_replace(E'a\nb', 'a.', '', 'n'), regexp_split_to_array(E'a-\nb', '-.'), ~ 5 from (values ('a.b')) v(p)
+to_hex(255), to_hex(-1), to_hex(-1::bigint), btrim('xax', 'x'), convert_from('\x4142'::bytea, 'UTF8'), convert_to('é', 'utf-8'), 16777217::float, 1e3
+case when x <> 0 then 1.0 / x end, 1.0 / nullif(x, 0), null::int / x from (values (0), (2)) v(x)
+x::date, cast(null as timestamp), (x)::timestamptz, concat(x), format('%s', x), (array[1])[null] from (select null as x) t
+sum((n / 2.0)::int), sum((n / -4.0)::bigint), sum((n * 1.005 / 1 * 100)::int), sum((nullif(n, 3) / 2.0)::int) from generate_series(1, 3000) n
+max(('2026-07-14 10:30:00.' || n)::timestamp), count((nullif('2026-07-' || n, '2026-07-11'))::date) from generate_series(10, 20) n
+-- ambiguous
+'abc' similar to 'a.c' -- regexp_full_match
+timestamptz '2026-07-14 10:30Z' at time zone 'CET' -- Europe/Brussels
+timezone('ist', timestamp '2026-07-14 10:30') -- Asia/Kolkata
+'2026-07-14 10:30 PST'::timestamptz -- America/Los_Angeles
+-- refused
+format('{} of {}', 1, 2) -- format('%s', x)
+substr('abcdef', -2) -- right(x, 2)
+substring('abcdef' from n for 4) from (values (-1)) v(n) -- greatest
+(array[1, 2, 3])[-1] -- list_extract
+(array[1, 2, 3])[n - 2:2] from (values (1)) v(n) -- list_slice
+substring('IF2501', '25') -- regexp_extract
+substring('IF2501' from '[0-9]+') -- regexp_extract
+regexp_matches('a1b22', '(\d)(b)') -- regexp_extract
+* from regexp_matches('a1b22', '(\d)(b)') -- regexp_extract
+cast('a' as char(2)) -- varchar(n)
+timestamptz '2026-12-14 10:30Z' at time zone 'UTC+8' -- Etc/GMT-8
+timestamptz '2026-12-14 10:30Z' at time zone '+08' -- Etc/GMT-8
+date_trunc('day', timestamptz '2026-12-14 10:30Z', z) from (values ('GMT+08:00')) v(z) -- Etc/GMT-8
+timestamptz '2026-12-14 10:30 UTC+8' -- Etc/GMT-8
+t > '2026-07-14 10:30 CET' from (values (timestamptz '2026-07-14 09:00Z')) v(t) -- Europe/Brussels
+count(t) from (select 1) a left join (select 1 as n) t on false -- count(t.time)
+t is null from (select 1) a left join (select 1 as n) t on false -- t.time IS NULL
+t is not null from (select null::int as n) t -- t.time IS NULL
+t from (select 1) a left join (select 1 as n) t on false -- t.time IS NULL
+'01-02-03'::date -- four digits
+x::timestamp from (values ('1/2/03 10:00')) v(x) -- four digits
+d > '01-02-03' from (values (date '2002-01-01')) v(d) -- four digits
+"A" from (select 1 as "a", 2 as "A") t -- another name
+"A" from (values (1, 2)) v(a, "A") -- another name
+"A" from (select *, 2 as "A" from (select 1 as a) u) t -- another name
+x || y from (values (array[1], null::int[])) v(x, y) -- list_concat
+date_trunc('century', timestamp '2026-12-14 10:30') -- make_date
+date_trunc(unit, timestamptz '2026-12-14 10:30Z', 'UTC') from (values ('millennium')) v(unit) -- make_date
+round(x) from (values (2.5::float8)) v(x) -- round(x::numeric)
+3 between symmetric 5 and 1
+'abc' like any(array['x%', 'a%'])
+regexp_match('a1b22', '\d+')
+'{"a": [5, 6]}'::jsonb #>> '{a,1}'
+json_agg(x) ->> 1 from (values (1), (2)) v(x)
+encode('ab'::bytea, 'hex')
+to_char(12, 'RN')
+to_date('2461389', 'J')
+-- fail
+1 / 0 -- nullif
+1.0 / 0 -- nullif
+1::float8 / 0 -- nullif
+sum(x / (x - 1)) from (values (1.00), (2)) v(x) -- nullif
+1 % 0
+sqrt(-1)
+ln(0)
+'1.5'::int -- x::numeric::bigint
+x::bigint from (values ('1.5')) v(x) -- x::numeric::bigint
+'x'::int
+'40000'::smallint
+3e9::float8::int
+2147483647 + 1
+format('%s %s', 1)
+format('%d', 1)
+format('%I', null)
+to_date('2026-02-30', 'YYYY-MM-DD')
+to_timestamp('13', 'HH12')
+to_char('1'::text, '9')
+width_bucket(1, 2, 2, 3)
+date_trunc('day', now(), 'Nowhere')
+parse_ident('a..b')
+(select x from (values (1), (2)) v(x))

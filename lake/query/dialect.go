@@ -1,0 +1,204 @@
+package query
+
+// This file applies package dialect, and defines the functions in Go that its statements call.
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	bindings "github.com/duckdb/duckdb-go-bindings"
+
+	"github.com/countinghouse/countinghouse/lake/internal/dialect"
+	"github.com/countinghouse/countinghouse/lake/query/sqltext"
+)
+
+// asInPostgreSQL returns a statement that gives PostgreSQL's answer, or an error that says what to write.
+func (c *Conn) asInPostgreSQL(ctx context.Context, tokens []sqltext.Token, types []string) ([]sqltext.Token, error) {
+	tokens, err := dialect.Rewrite(tokens, types)
+	if err == nil {
+		err = c.convertTimes(ctx, tokens, types)
+	}
+	return tokens, asRefusal(err)
+}
+
+// rewritten is Conn.asInPostgreSQL for a query without parameters.
+func (e *Engine) rewritten(ctx context.Context, query string) ([]sqltext.Token, error) {
+	c, err := e.Connect()
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return c.asInPostgreSQL(ctx, sqltext.Tokens(query), nil)
+}
+
+// withColumnNames returns a query whose columns have the names of dialect.ColumnName.
+func (w *window) withColumnNames(ctx context.Context, query string) (string, error) {
+	if !dialect.IsRewritten(query) {
+		return query, nil
+	}
+	all, err := w.text(ctx, "SELECT string_agg(column_name, chr(0)) FROM query($1)", "DESCRIBE ("+query+"\n)")
+	var names []string
+	for name := range strings.SplitSeq(all, "\x00") {
+		names = append(names, `"`+strings.ReplaceAll(dialect.ColumnName(name), `"`, `""`)+`"`)
+	}
+	return "FROM (" + query + "\n) t(" + strings.Join(names, ", ") + ")", err
+}
+
+// asRefusal gives a refusal of package dialect the form of DuckDB's errors.
+func asRefusal(err error) error {
+	if errors.As(err, new(dialect.RefusalError)) {
+		return newError("Not implemented Error: " + err.Error())
+	}
+	return err
+}
+
+func isTime(sqlType string) bool { return sqlType == "DATE" || strings.HasPrefix(sqlType, "TIMESTAMP") }
+
+// convertTimes applies dialect.TimeText to the texts of which only DuckDB knows that they stand for times.
+func (c *Conn) convertTimes(ctx context.Context, tokens []sqltext.Token, types []string) error {
+	var asked []int
+	for at, t := range tokens {
+		text, _ := dialect.PlainText(t)
+		if converted, err := dialect.TimeText(text); err != nil || converted != text {
+			asked = append(asked, at)
+		}
+	}
+	if len(asked) == 0 {
+		return nil
+	}
+	d, err := c.describer(ctx, sqltext.Join(tokens))
+	if err != nil {
+		return err
+	}
+	found := typesAsArguments(tokens, len(types), asked)
+	untyped := slices.DeleteFunc(slices.Clone(asked), func(at int) bool { return found[at] != "" })
+	(&inference{Conn: d, tokens: tokens, types: types}).typesAt(ctx, untyped, found)
+	for _, at := range asked {
+		if !isTime(found[at]) {
+			continue
+		}
+		text, _ := dialect.PlainText(tokens[at])
+		converted, err := dialect.TimeText(text)
+		if err != nil {
+			return err
+		}
+		tokens[at].Text = quote(converted)
+	}
+	return nil
+}
+
+// typesAsArguments returns the types of the tokens at some places that are arguments of views.
+func typesAsArguments(tokens []sqltext.Token, parameters int, places []int) map[int]string {
+	tokens, types := slices.Clone(tokens), make([]string, parameters+len(places))
+	for i, at := range places {
+		tokens[at].Kind, tokens[at].Text = sqltext.Parameter, "$"+strconv.Itoa(parameters+i+1)
+	}
+	typeArguments(tokens, types)
+	found := make(map[int]string)
+	for i, at := range places {
+		found[at] = types[parameters+i]
+	}
+	return found
+}
+
+// withTimes returns the arguments of a statement, with dialect.TimeText applied to those that are times.
+func (s *Statement) withTimes(args []*string) ([]*string, error) {
+	args = slices.Clone(args)
+	for i, value := range args {
+		if value == nil || !isTime(s.types[i]) {
+			continue
+		}
+		converted, err := dialect.TimeText(*value)
+		if err != nil {
+			return nil, asRefusal(err)
+		}
+		args[i] = &converted
+	}
+	return args, nil
+}
+
+// At returns the statement for a transaction that has begun at some time, which is what now() means there.
+func (s *Statement) At(began time.Time) *Statement {
+	at := s.clone()
+	at.text = dialect.At(s.text, began)
+	if at.text != s.text {
+		at.uncast = dialect.At(s.uncast, began)
+	}
+	return at
+}
+
+func dialectFunctions() []scalar {
+	all := []scalar{
+		{"quote_ident", []*Type{textType}, textType, eachText(func(name string) (string, error) { return dialect.QuoteName(name), nil })},
+		{dialect.FormatFunction, []*Type{textType, moreTexts}, textType, formats},
+		{"internal_even", []*Type{floatType}, floatType, eachFloat(math.RoundToEven)},
+		{dialect.StartFunction, []*Type{bigintType}, bigintType, starts},
+	}
+	for name, convert := range dialect.Converters {
+		all = append(all, scalar{name, []*Type{textType}, textType, eachText(convert)})
+	}
+	return all
+}
+
+// eachText returns the SQL function of one text.
+func eachText(of func(string) (string, error)) func([]Vector, int, bindings.Vector) error {
+	return func(arguments []Vector, rows int, out bindings.Vector) error {
+		if staysAsItIs(&arguments[0], rows, of) {
+			bindings.VectorReferenceVector(out, arguments[0].native)
+			return nil
+		}
+		textAt := parsed(&arguments[0], of)
+		return eachRow(arguments, rows, writable(out), func(row int) error {
+			text, err := textAt(row)
+			bindings.VectorAssignStringElementLen(out, bindings.IdxT(row), []byte(text))
+			return err
+		})
+	}
+}
+
+// staysAsItIs reports whether a function changes no text of a vector. To copy them would take much longer than to ask.
+func staysAsItIs(texts *Vector, rows int, of func(string) (string, error)) bool {
+	for row := range rows {
+		if texts.Null(row) {
+			continue
+		}
+		text := texts.lentText(row)
+		if result, err := of(text); err != nil || result != text {
+			return false
+		}
+	}
+	return true
+}
+
+func formats(arguments []Vector, rows int, out bindings.Vector) error {
+	values := make([]*string, len(arguments)-1)
+	return eachRow(arguments[:1], rows, writable(out), func(row int) error {
+		for i := range values {
+			values[i] = nil
+			if v := &arguments[i+1]; !v.Null(row) {
+				values[i] = new(string(v.Bytes(row)))
+			}
+		}
+		text, err := dialect.Format(string(arguments[0].Bytes(row)), values)
+		bindings.VectorAssignStringElementLen(out, bindings.IdxT(row), []byte(text))
+		return err
+	})
+}
+
+// starts refuses a substring that begins at a negative place. That is before the text in PostgreSQL, and counts from its end in DuckDB.
+func starts(arguments []Vector, rows int, out bindings.Vector) error {
+	results := writable(out)
+	return eachRow(arguments, rows, results, func(row int) error {
+		start := At[int64](&arguments[0], row)
+		if start < 0 {
+			return errors.New("a substring begins at a negative place\nWrite right(x, 2) to count from the end, or greatest(place, 1) to begin no earlier than the text")
+		}
+		Slice[int64](results, rows)[row] = start
+		return nil
+	})
+}

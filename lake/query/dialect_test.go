@@ -1,0 +1,68 @@
+package query
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/countinghouse/countinghouse/lab/testkit/long"
+)
+
+// firstCell returns the name and the first value of a statement's first column, which is a text.
+func firstCell(t *testing.T, c *Conn, text string, args ...*string) (name, value string, err error) {
+	s, err := c.Prepare(t.Context(), text, nil)
+	if err != nil {
+		return "", "", err
+	}
+	r, err := c.Run(t.Context(), s, args)
+	if err != nil {
+		return "", "", err
+	}
+	defer r.Close()
+	vectors, rows, err := r.Next()
+	if err != nil || rows == 0 {
+		return "", "", err
+	}
+	return r.Columns[0].Name, string(vectors[0].Bytes(0)), nil
+}
+
+// Package pgserver compares literals with PostgreSQL. These are parameters, our own functions, and the other ways to ask.
+func TestEveryInterfaceHasPostgreSQLsMeanings(t *testing.T) {
+	long.Scenario(t)
+	c := connect(t)
+	for _, k := range []struct{ text, argument, want string }{
+		{"select ($1::timestamptz)::text", "2026-07-14 10:30 BST", "2026-07-14 09:30:00+00"},
+		{"select (timestamptz '2026-07-14 10:30Z' at time zone $1)::text", "BST", "2026-07-14 11:30:00"},
+		{"select (timestamptz '2026-07-14 10:30Z' at time zone $1)::text", "UTC+8", "Etc/GMT-8"},
+		{"select count(*)::text from trades where time > $1", "01-02-03", "four digits"},
+		{"select count(*)::text from book_at($1, '2026-07-14 10:30 CET')", "A", "Europe/Brussels"},
+		{"select count(*)::text from book_at('01-02-03', $1)", "2026-07-14 10:30 BST", `no instrument "01-02-03"`},
+		{"select ('BTC-USD' similar to $1)::text", "BTC%", "true"},
+		{"select ('BTC-USD' similar to $1)::text", "BTC.*", "regexp_full_match"},
+		{"select ('BTCUSD' like $1)::text", `BTC\_%`, "false"},
+		{"select (chr(10) ~ $1)::text", ".", "true"},
+		{"select (['a', 'b'])[$1]", "2", "b"},
+		{"select (['a', 'b'])[$1]", "-1", "list_extract"},
+		{"select substr('abc', $1)", "-1", "right(x, 2)"},
+		{"select format($1, 1, 2)", "%s of %s", "1 of 2"},
+		{"select date_part($1, time '10:30:05.25')::text", "second", "5.25"},
+		{"select (((1, null) = ($1, 2)) is null)::text", "1", "true"},
+		{"select count(*)::text from trades where instrument = 'copy trade' or instrument = $1 -- query(", "A", "0"},
+	} {
+		_, got, err := firstCell(t, c, k.text, &k.argument)
+		if got != k.want && (len(k.want) < 5 || !strings.Contains(fmt.Sprint(err), k.want)) {
+			t.Errorf("%s with %s: %q, %v; want %s", k.text, k.argument, got, err, k.want)
+		}
+	}
+	const text, wantedName = "select concat(x, '!') from (values (true), (null)) v(x) order by x desc", "concat(x, '!')"
+	path := filepath.Join(c.engine.dir, "out.parquet")
+	if _, err := c.engine.WriteParquet(t.Context(), text, path); err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range []string{text, "from " + quote(path)} {
+		if name, got, err := firstCell(t, c, text); name != wantedName || got != "!" {
+			t.Errorf("%s: %s is %q, %v", text, name, got, err)
+		}
+	}
+}
