@@ -14,11 +14,8 @@ import (
 	"github.com/countinghouse/countinghouse/lake/query"
 )
 
-// Every connection to the engine has its tables in this catalog and schema of DuckDB.
-// Statements can therefore use the names that clients get from the server.
 const (
-	catalogName = "temp"
-	schemaName  = "main"
+	catalogName = "temp" // DuckDB's name for the tables of a connection
 	tableType   = "TABLE"
 )
 
@@ -54,11 +51,14 @@ func (h *handler) GetFlightInfoSchemas(_ context.Context, _ flightsql.GetDBSchem
 	return h.info(d, d.Cmd, schema_ref.DBSchemas), nil
 }
 
+const schemasSQL = `SELECT $1 AS catalog_name, db_schema_name FROM (VALUES ('` + query.PublicSchema + `'), ('` + query.StoredSchema + `')) s(db_schema_name)
+  WHERE $1 = coalesce($2, $1) AND db_schema_name LIKE coalesce($3, '%') ORDER BY db_schema_name`
+
 // DoGetDBSchemas implements flightsql.Server.
 func (h *handler) DoGetDBSchemas(ctx context.Context, r flightsql.GetDBSchemas) (*arrow.Schema, <-chan flight.StreamChunk, error) {
 	return h.run(ctx, statement{
-		Text:   "SELECT $1 AS catalog_name, $2 AS db_schema_name WHERE $1 = coalesce($3, $1) AND $2 LIKE coalesce($4, '%')",
-		Values: []*string{new(catalogName), new(schemaName), r.GetCatalog(), r.GetDBSchemaFilterPattern()},
+		Text:   schemasSQL,
+		Values: []*string{new(catalogName), r.GetCatalog(), r.GetDBSchemaFilterPattern()},
 	})
 }
 
@@ -94,8 +94,11 @@ func (h *handler) GetFlightInfoTables(_ context.Context, r flightsql.GetTables, 
 	return h.info(d, d.Cmd, tablesSchema(r)), nil
 }
 
-const tablesSQL = `SELECT view_name FROM duckdb_views() WHERE database_name = $1 AND schema_name = $2 AND NOT internal
-  AND $1 = coalesce($3, $1) AND $2 LIKE coalesce($4, '%') AND view_name LIKE coalesce($5, '%') ORDER BY view_name`
+const tablesSQL = `SELECT schema_name, name FROM (` + query.RelationsSQL + `)
+  WHERE $1 = coalesce($2, $1) AND schema_name LIKE coalesce($3, '%') AND name LIKE coalesce($4, '%') ORDER BY schema_name, name`
+
+// tableName is the name of a table, and that of its schema.
+type tableName struct{ schema, table string }
 
 // DoGetTables implements flightsql.Server.
 func (h *handler) DoGetTables(ctx context.Context, r flightsql.GetTables) (*arrow.Schema, <-chan flight.StreamChunk, error) {
@@ -112,13 +115,13 @@ func (h *handler) DoGetTables(ctx context.Context, r flightsql.GetTables) (*arro
 		return nil, nil, h.fail(err)
 	}
 	for _, name := range names {
-		for i, text := range []string{catalogName, schemaName, name, tableType} {
+		for i, text := range []string{catalogName, name.schema, name.table, tableType} {
 			b.Field(i).(*array.StringBuilder).Append(text)
 		}
 		if !r.GetIncludeSchema() {
 			continue
 		}
-		s, err := c.Prepare(ctx, `FROM "`+name+`"`, nil)
+		s, err := c.Prepare(ctx, `FROM `+name.schema+`."`+name.table+`"`, nil)
 		if err != nil {
 			return nil, nil, h.fail(err)
 		}
@@ -126,7 +129,7 @@ func (h *handler) DoGetTables(ctx context.Context, r flightsql.GetTables) (*arro
 		if err != nil {
 			return nil, nil, h.fail(err)
 		}
-		b.Field(len(schema.Fields()) - 1).(*array.BinaryBuilder).Append(flight.SerializeSchema(withRemarks(columns, dictionary.Of(name)), h.Alloc))
+		b.Field(len(schema.Fields()) - 1).(*array.BinaryBuilder).Append(flight.SerializeSchema(withRemarks(columns, dictionary.In(name.schema, name.table)), h.Alloc))
 	}
 	chunks := make(chan flight.StreamChunk, 1)
 	chunks <- flight.StreamChunk{Data: b.NewRecordBatch()}
@@ -143,7 +146,7 @@ func withRemarks(schema *arrow.Schema, table dictionary.Entry) *arrow.Schema {
 	return arrow.NewSchema(fields, nil)
 }
 
-func tableNames(ctx context.Context, c *query.Conn, r flightsql.GetTables) (names []string, err error) {
+func tableNames(ctx context.Context, c *query.Conn, r flightsql.GetTables) (names []tableName, err error) {
 	if types := r.GetTableTypes(); len(types) > 0 {
 		wanted := false
 		for _, t := range types {
@@ -154,7 +157,7 @@ func tableNames(ctx context.Context, c *query.Conn, r flightsql.GetTables) (name
 		}
 	}
 	result, _, err := start(ctx, c, statement{Text: tablesSQL, Values: []*string{
-		new(catalogName), new(schemaName), r.GetCatalog(), r.GetDBSchemaFilterPattern(), r.GetTableNameFilterPattern(),
+		new(catalogName), r.GetCatalog(), r.GetDBSchemaFilterPattern(), r.GetTableNameFilterPattern(),
 	}})
 	if err != nil {
 		return nil, err
@@ -166,7 +169,7 @@ func tableNames(ctx context.Context, c *query.Conn, r flightsql.GetTables) (name
 			return names, err
 		}
 		for i := range rows {
-			names = append(names, string(v[0].Bytes(i)))
+			names = append(names, tableName{string(v[0].Bytes(i)), string(v[1].Bytes(i))})
 		}
 	}
 }

@@ -78,13 +78,13 @@ func isTypeLookup(tokens []sqltext.Token) bool {
 func filled() string {
 	var names, settings []string
 	for _, t := range tables.All {
-		names = append(names, literal(t.Name))
+		names = append(names, literal(query.ViewOf(query.StoredSchema+"."+t.Name)))
 	}
 	for _, name := range slices.Sorted(maps.Keys(defaultSettings)) {
 		settings = append(settings, "("+literal(name)+", "+literal(defaultSettings[name])+")")
 	}
 	return strings.NewReplacer(
-		"{tables}", "["+strings.Join(names, ", ")+"]", "{settings}", strings.Join(settings, ", "), "{version}", serverVersion,
+		"{relations}", query.RelationsSQL, "{stored}", "["+strings.Join(names, ", ")+"]", "{settings}", strings.Join(settings, ", "), "{version}", serverVersion,
 		"{dictionary}", literal(dictionaryRows()), "#", "own_"+rand.Text()+"_",
 	).Replace(catalogSQL)
 }
@@ -93,7 +93,7 @@ func filled() string {
 func dictionaryRows() string {
 	var lines []string
 	for _, e := range dictionary.All() {
-		name := e.Name
+		name := query.ViewOf(e.Name)
 		if e.IsFunction {
 			name += "()"
 		}

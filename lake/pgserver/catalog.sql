@@ -1,5 +1,5 @@
--- PostgreSQL's system catalogs as far as clients ask them. They describe one schema,
--- public, with the tables and views that every connection to the engine has. Names that
+-- PostgreSQL's system catalogs as far as clients ask them. They describe the schemas
+-- public and stored, with the tables and views that every connection to the engine has. Names that
 -- begin with information_ stand for those of information_schema. Catalogs of what this
 -- server does not have are in empty.txt.
 --
@@ -32,19 +32,17 @@ CREATE OR REPLACE MACRO postgres.type_number(type) AS CASE WHEN type NOT LIKE '%
   ELSE coalesce((SELECT MAP(list(oid), list(array_oid)) FROM postgres.types WHERE oid <> 114)[postgres.simple_type_number(type[:-3])], 114) END;
 
 CREATE OR REPLACE VIEW postgres.relations AS
-SELECT postgres.number_of(view_name) AS oid, view_name AS name, columns, replace(sql, ' WITH (DEFER_BINDING)', '') AS sql,
-       CASE WHEN list_contains({tables}, view_name) THEN 'r' ELSE 'v' END AS kind
-FROM duckdb_views() LEFT JOIN (SELECT table_oid, count(*) AS columns FROM duckdb_columns() GROUP BY table_oid) ON table_oid = view_oid
-WHERE database_name = 'temp' AND NOT internal;
+SELECT postgres.number_of(view_name) AS oid, schema_name, name, view_name, columns, replace(sql, ' WITH (DEFER_BINDING)', '') AS sql
+FROM ({relations}) LEFT JOIN (SELECT table_oid, count(*) AS columns FROM duckdb_columns() GROUP BY table_oid) ON table_oid = view_oid;
 
 CREATE OR REPLACE VIEW postgres.pg_namespace AS
-SELECT * FROM (VALUES (11::BIGINT, 'pg_catalog', 10::BIGINT, NULL::VARCHAR[]), (2200, 'public', 10, NULL), (13000, 'information_schema', 10, NULL))
+SELECT * FROM (VALUES (11::BIGINT, 'pg_catalog', 10::BIGINT, NULL::VARCHAR[]), (2200, 'public', 10, NULL), (2201, 'stored', 10, NULL), (13000, 'information_schema', 10, NULL))
   AS n(oid, nspname, nspowner, nspacl);
 
 CREATE OR REPLACE VIEW postgres.pg_class AS
-SELECT oid, name AS relname, 2200::BIGINT AS relnamespace, 0::BIGINT AS reltype, 0::BIGINT AS reloftype, 10::BIGINT AS relowner,
-       CASE kind WHEN 'r' THEN 2 ELSE 0 END::BIGINT AS relam, oid AS relfilenode, 0::BIGINT AS reltablespace, 0 AS relpages, -1::FLOAT AS reltuples, 0 AS relallvisible,
-       0::BIGINT AS reltoastrelid, false AS relhasindex, false AS relisshared, 'p' AS relpersistence, kind AS relkind, columns::SMALLINT AS relnatts,
+SELECT oid, name AS relname, if(schema_name = 'public', 2200, 2201)::BIGINT AS relnamespace, 0::BIGINT AS reltype, 0::BIGINT AS reloftype, 10::BIGINT AS relowner,
+       2::BIGINT AS relam, oid AS relfilenode, 0::BIGINT AS reltablespace, 0 AS relpages, -1::FLOAT AS reltuples, 0 AS relallvisible,
+       0::BIGINT AS reltoastrelid, false AS relhasindex, false AS relisshared, 'p' AS relpersistence, 'r' AS relkind, columns::SMALLINT AS relnatts,
        0::SMALLINT AS relchecks, false AS relhasrules, false AS relhastriggers, false AS relhassubclass, false AS relrowsecurity, false AS relforcerowsecurity,
        true AS relispopulated, 'd' AS relreplident, false AS relispartition, 0::BIGINT AS relrewrite, NULL::VARCHAR[] AS relacl, NULL::VARCHAR[] AS reloptions,
        NULL::VARCHAR AS relpartbound
@@ -58,7 +56,7 @@ SELECT postgres.number_of(table_name) AS attrelid, column_name AS attname, postg
        '' AS attgenerated, false AS attisdropped, true AS attislocal, 0 AS attinhcount, 0::BIGINT AS attcollation, NULL::VARCHAR[] AS attacl,
        NULL::VARCHAR[] AS attoptions, NULL::VARCHAR[] AS attfdwoptions, NULL::VARCHAR AS attmissingval
 FROM duckdb_columns() JOIN postgres.types t ON t.oid = postgres.type_number(data_type) WHERE database_name = 'temp' AND NOT internal
-  AND table_name IN (SELECT name FROM postgres.relations) ORDER BY attrelid, attnum;
+  AND table_name IN (SELECT view_name FROM postgres.relations) ORDER BY attrelid, attnum;
 
 CREATE OR REPLACE VIEW postgres.pg_type AS
 SELECT oid::BIGINT AS oid, typname, 11::BIGINT AS typnamespace, 10::BIGINT AS typowner, size::SMALLINT AS typlen, size IN (1, 2, 4, 8) AS typbyval,
@@ -111,7 +109,7 @@ CREATE OR REPLACE VIEW postgres.pg_collation AS
 SELECT 950::BIGINT AS oid, 'C' AS collname, 11::BIGINT AS collnamespace, 10::BIGINT AS collowner, 'c' AS collprovider, true AS collisdeterministic, -1 AS collencoding,
        'C' AS collcollate, 'C' AS collctype, NULL::VARCHAR AS collversion;
 
--- The texts of package dictionary. They are one string, which costs a start nothing. A row without a column is of the object itself.
+-- The texts of package dictionary, by the names of DuckDB's views. They are one string, which costs a start nothing. A row without a column is of the object itself.
 -- The name of a function ends with brackets.
 CREATE OR REPLACE VIEW postgres.dictionary AS
 SELECT part[1] AS name, part[2] AS column_name, part[3] AS description FROM (SELECT string_split(unnest(string_split({dictionary}, chr(10))), chr(9)) AS part);
@@ -129,14 +127,14 @@ SELECT oid AS objoid, postgres.number_of(catalog) AS classoid, 0 AS objsubid, de
 UNION ALL SELECT oid, postgres.number_of('pg_class'), ordinal, description FROM postgres.column_descriptions;
 
 CREATE OR REPLACE VIEW postgres.pg_tables AS
-SELECT 'public' AS schemaname, name AS tablename, 'countinghouse' AS tableowner, NULL::VARCHAR AS tablespace, false AS hasindexes, false AS hasrules,
-       false AS hastriggers, false AS rowsecurity FROM postgres.relations WHERE kind = 'r';
+SELECT schema_name AS schemaname, name AS tablename, 'countinghouse' AS tableowner, NULL::VARCHAR AS tablespace, false AS hasindexes, false AS hasrules,
+       false AS hastriggers, false AS rowsecurity FROM postgres.relations;
 
 CREATE OR REPLACE VIEW postgres.pg_stat_user_tables AS
-SELECT oid AS relid, 'public' AS schemaname, name AS relname, NULL::BIGINT AS n_live_tup FROM postgres.relations WHERE kind = 'r';
+SELECT oid AS relid, schema_name AS schemaname, name AS relname, NULL::BIGINT AS n_live_tup FROM postgres.relations;
 
 CREATE OR REPLACE VIEW postgres.pg_views AS
-SELECT 'public' AS schemaname, name AS viewname, 'countinghouse' AS viewowner, sql AS definition FROM postgres.relations WHERE kind = 'v';
+SELECT 'public' AS schemaname, name AS viewname, 'countinghouse' AS viewowner, sql AS definition FROM postgres.relations WHERE false;
 
 CREATE OR REPLACE VIEW postgres.pg_settings AS
 SELECT name, setting, NULL::VARCHAR AS unit, '' AS category, '' AS short_desc, NULL::VARCHAR AS extra_desc, 'user' AS context, 'string' AS vartype, 'default' AS source,
@@ -148,31 +146,31 @@ SELECT 'countinghouse' AS catalog_name, nspname AS schema_name, 'countinghouse' 
        NULL::VARCHAR AS default_character_set_schema, NULL::VARCHAR AS default_character_set_name, NULL::VARCHAR AS sql_path FROM postgres.pg_namespace;
 
 CREATE OR REPLACE VIEW postgres.information_tables AS
-SELECT 'countinghouse' AS table_catalog, 'public' AS table_schema, name AS table_name, CASE kind WHEN 'r' THEN 'BASE TABLE' ELSE 'VIEW' END AS table_type,
+SELECT 'countinghouse' AS table_catalog, schema_name AS table_schema, name AS table_name, 'BASE TABLE' AS table_type,
        NULL::VARCHAR AS self_referencing_column_name, NULL::VARCHAR AS reference_generation, NULL::VARCHAR AS user_defined_type_catalog,
        NULL::VARCHAR AS user_defined_type_schema, NULL::VARCHAR AS user_defined_type_name, 'NO' AS is_insertable_into, 'NO' AS is_typed, NULL::VARCHAR AS commit_action
 FROM postgres.relations;
 
 CREATE OR REPLACE VIEW postgres.information_views AS
 SELECT 'countinghouse' AS table_catalog, 'public' AS table_schema, name AS table_name, sql AS view_definition, 'NONE' AS check_option, 'NO' AS is_updatable,
-       'NO' AS is_insertable_into FROM postgres.relations WHERE kind = 'v';
+       'NO' AS is_insertable_into FROM postgres.relations WHERE false;
 
 CREATE OR REPLACE VIEW postgres.information_columns AS
-SELECT 'countinghouse' AS table_catalog, 'public' AS table_schema, r.name AS table_name, a.attname AS column_name, a.attnum::INTEGER AS ordinal_position,
+SELECT 'countinghouse' AS table_catalog, r.schema_name AS table_schema, r.name AS table_name, a.attname AS column_name, a.attnum::INTEGER AS ordinal_position,
        NULL::VARCHAR AS column_default, 'YES' AS is_nullable, t.title AS data_type, NULL::INTEGER AS character_maximum_length, NULL::INTEGER AS character_octet_length,
        CASE WHEN a.atttypmod > 0 THEN (a.atttypmod - 4) >> 16 WHEN t.category = 'N' THEN t.size * 8 END::INTEGER AS numeric_precision,
        CASE WHEN t.category = 'N' THEN CASE WHEN a.atttypmod > 0 THEN 10 ELSE 2 END END::INTEGER AS numeric_precision_radix,
        CASE WHEN a.atttypmod > 0 THEN (a.atttypmod - 4) & 65535 WHEN t.category = 'N' THEN 0 END::INTEGER AS numeric_scale,
        CASE WHEN t.category = 'D' THEN 6 END::INTEGER AS datetime_precision, 'countinghouse' AS udt_catalog, 'pg_catalog' AS udt_schema, t.name AS udt_name,
        a.attnum::VARCHAR AS dtd_identifier, 'NO' AS is_identity, 'NEVER' AS is_generated, 'NO' AS is_updatable
-FROM postgres.relations r JOIN postgres.pg_attribute a ON a.attrelid = r.oid JOIN postgres.types t ON t.oid = a.atttypid ORDER BY table_name, ordinal_position;
+FROM postgres.relations r JOIN postgres.pg_attribute a ON a.attrelid = r.oid JOIN postgres.types t ON t.oid = a.atttypid ORDER BY table_schema, table_name, ordinal_position;
 
 CREATE OR REPLACE VIEW postgres.information_routines AS
 SELECT 'countinghouse' AS specific_catalog, 'public' AS specific_schema, name AS specific_name, 'countinghouse' AS routine_catalog, 'public' AS routine_schema,
        name AS routine_name, 'FUNCTION' AS routine_type, 'record' AS data_type, 'SQL' AS routine_body FROM postgres.functions;
 
 -- The objects that macros look up.
-CREATE OR REPLACE VIEW postgres.own_relations AS SELECT oid AS #oid, name AS #name, sql AS #sql FROM postgres.relations;
+CREATE OR REPLACE VIEW postgres.own_relations AS SELECT oid AS #oid, if(schema_name = 'public', name, schema_name || '.' || name) AS #name, sql AS #sql FROM postgres.relations;
 CREATE OR REPLACE VIEW postgres.own_types AS SELECT oid AS #oid, name AS #name, title AS #title, array_oid AS #array_oid FROM postgres.types;
 CREATE OR REPLACE VIEW postgres.own_namespaces AS SELECT oid AS #oid, nspname AS #name FROM postgres.pg_namespace;
 CREATE OR REPLACE VIEW postgres.own_functions AS SELECT oid AS #oid, parameters AS #parameters, definition AS #definition FROM postgres.functions;
@@ -185,7 +183,7 @@ CREATE OR REPLACE MACRO postgres.information__pg_expandarray(list) AS unnest([{'
 -- Casts to regclass and the like: _of makes a number of a name, and _name the other way.
 -- Functions are known by their names where no number is asked for.
 CREATE OR REPLACE MACRO postgres.regclass_of(x) AS
-  CASE WHEN regexp_full_match(x::VARCHAR, '[0-9]+') THEN x::BIGINT ELSE postgres.number_of(replace(regexp_replace(x::VARCHAR, '^(public|pg_catalog)\.', ''), '"', '')) END;
+  CASE WHEN regexp_full_match(x::VARCHAR, '[0-9]+') THEN x::BIGINT ELSE postgres.number_of(replace(regexp_replace(replace(x::VARCHAR, '"', ''), '^(public|pg_catalog)\.', ''), 'stored.', 'stored_')) END;
 CREATE OR REPLACE MACRO postgres.regclass_name(x) AS coalesce((SELECT any_value(#name) FROM postgres.own_relations #t WHERE #oid = x), CASE x WHEN 0 THEN '-' ELSE x::VARCHAR END);
 CREATE OR REPLACE MACRO postgres.regtype_of(x) AS
   CASE x::VARCHAR WHEN 'trigger' THEN 2279 ELSE (SELECT any_value(#oid)::BIGINT FROM postgres.own_types #t WHERE x::VARCHAR IN (#name, #title, #oid::VARCHAR)) END;
@@ -251,7 +249,7 @@ CREATE OR REPLACE MACRO postgres.pg_collation_is_visible(x) AS true;
 CREATE OR REPLACE MACRO postgres.pg_get_userbyid(role) AS 'countinghouse';
 CREATE OR REPLACE MACRO postgres.pg_encoding_to_char(encoding) AS 'UTF8';
 CREATE OR REPLACE MACRO postgres.pg_is_in_recovery() AS false;
-CREATE OR REPLACE MACRO postgres.pg_table_is_visible(x) AS true;
+CREATE OR REPLACE MACRO postgres.pg_table_is_visible(x) AS NOT list_contains(list_transform({stored}, lambda #view: postgres.number_of(#view)), x);
 CREATE OR REPLACE MACRO postgres.pg_type_is_visible(x) AS true;
 CREATE OR REPLACE MACRO postgres.pg_function_is_visible(x) AS true;
 CREATE OR REPLACE MACRO postgres.pg_relation_is_publishable(x) AS false;

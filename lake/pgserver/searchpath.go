@@ -3,6 +3,8 @@ package pgserver
 import (
 	"slices"
 	"strings"
+
+	"github.com/countinghouse/countinghouse/lake/query"
 )
 
 const searchPath = "search_path"
@@ -11,9 +13,8 @@ const searchPath = "search_path"
 // The session keeps its path, and warns.
 const catalogPath = "pg_catalog"
 
-// checkPath accepts a path that finds what the default one finds. As in PostgreSQL, schemas that do not exist are ignored.
-func checkPath(path string) error {
-	var schemas []string
+// schemasOf returns the names in a search path.
+func schemasOf(path string) (schemas []string) {
 	for schema := range strings.SplitSeq(path, ",") {
 		schema = strings.TrimSpace(schema)
 		if !strings.HasPrefix(schema, `"`) {
@@ -21,11 +22,18 @@ func checkPath(path string) error {
 		}
 		schemas = append(schemas, strings.Trim(schema, `"`))
 	}
-	if slices.Contains(schemas, "public") && !slices.Contains(schemas, "information_schema") {
+	return schemas
+}
+
+// checkPath accepts a path with one of our schemas. As in PostgreSQL, schemas that do not exist are ignored.
+func checkPath(path string) error {
+	schemas := schemasOf(path)
+	hasTables := slices.Contains(schemas, query.PublicSchema) || slices.Contains(schemas, query.StoredSchema)
+	if hasTables && !slices.Contains(schemas, "information_schema") {
 		return nil
 	}
 	return &failure{
 		code: featureNotSupported, message: "search_path cannot be " + quoteName(path),
-		hint: "It must have public, which holds all tables, and cannot have information_schema.",
+		hint: "It must have public or stored, which hold all tables, and cannot have information_schema.",
 	}
 }

@@ -226,8 +226,9 @@ func (c *session) engine() (*query.Conn, error) {
 	return c.server.engine.Connect()
 }
 
-// skipping returns a context that leaves out the clusters that the session has named.
+// skipping returns a context that leaves out the clusters that the session has named, and has its search path.
 func (c *session) skipping(ctx context.Context) context.Context {
+	ctx = query.Searching(ctx, schemasOf(c.settings.get(searchPath)))
 	return query.Skipping(ctx, c.settings.get(query.SkipSetting))
 }
 

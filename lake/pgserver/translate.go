@@ -140,9 +140,11 @@ func (t *translator) name() bool {
 	name, dot := t.peek(0).Name(), t.peek(1).Is(".")
 	callsBack := name == "pg_settings" || liveViews[name] != nil
 	switch {
-	case dot && name == databaseName && (isSchema(t.peek(2).Name()) || t.peek(2).Name() == "information_schema") && t.peek(3).Is("."):
+	case dot && name == databaseName && (isSchema(t.peek(2).Name()) || t.peek(2).Name() == "stored" || t.peek(2).Name() == "information_schema") && t.peek(3).Is("."):
 		t.drop(2)
 		return true
+	case dot && name == "public" && !t.peek(3).Is("("): // the engine finds the table, whatever the search path
+		return false
 	case dot && isSchema(name):
 		t.drop(2)
 		return true

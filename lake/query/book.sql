@@ -13,9 +13,10 @@ book_at gets its instrument as a condition of each scan. A condition on the resu
 {{- if $isBook}}{{$read = print $read " AND instrument = symbol"}}{{end}}
 {{- if not .Foreign}}{{$read = print $read " AND global_seq >= if(" $waiting ", 0, last_settled(as_moment(moment)))"}}{{end -}}
 emptied AS (
-  SELECT instrument, max(global_seq) AS began FROM {{if .Foreign}}trading_states WHERE delisted{{else}}settlements WHERE NOT {{$waiting}}{{end}} AND {{$read}} GROUP BY instrument
+  SELECT instrument, max(global_seq) AS began FROM {{if .Foreign}}temp.main.stored_trading_states WHERE delisted{{else}}temp.main.stored_settlements WHERE NOT {{$waiting}}{{end}} AND {{$read}} GROUP BY instrument
 ), orders AS NOT MATERIALIZED (
   SELECT instrument, order_id, coalesce(max(global_seq) FILTER (begins), min(global_seq)) AS first_seq,
+         coalesce(max(global_seq) FILTER (begins OR event = 'trigger' OR event = 'amend' AND kept_priority IS NOT true), first_seq) AS queued, max(display) AS slice,
 {{- if .Foreign}}
          arg_max_null(side, global_seq) FILTER (begins OR side IS NOT NULL) AS last_side,
          arg_max_null(price, global_seq) FILTER (begins OR price IS NOT NULL) AS last_price,
@@ -31,45 +32,61 @@ emptied AS (
          max(global_seq) AS since, arg_max(event = 'cancel' OR begins AND trigger IS NOT NULL, global_seq) FILTER (event <> 'amend') AS waits,
          arg_max(NOT begins OR kind <> 'market' AND time_in_force NOT IN ('IOC', 'FOK'), global_seq) FILTER (event <> 'amend') AS may_rest
 {{- end}}
-  FROM (SELECT *, event = 'insert' AS begins, {{$size}} AS size FROM order_events WHERE {{$read}}) LEFT JOIN emptied USING (instrument)
+  FROM (SELECT *, event = 'insert' AS begins, {{$size}} AS size FROM temp.main.stored_order_events WHERE {{$read}}) LEFT JOIN emptied USING (instrument)
   WHERE global_seq > coalesce(began, 0) AND (event <> 'cancel'{{if not .Foreign}} OR reason = 'carried-over'{{end}})
   GROUP BY instrument, order_id
 ), taken AS (
-  SELECT instrument, order_id, volume, {{$size}} AS size, {{if .Foreign}}internal_ends_order(event, {{$size}}){{else}}false{{end}} AS ends, global_seq FROM order_events WHERE event = 'cancel' AND {{$read}}
-  UNION ALL SELECT instrument, maker_order_id, volume, {{$size}}, false, global_seq FROM trades WHERE {{$read}}
-  UNION ALL SELECT instrument, taker_order_id, volume, {{$size}}, false, global_seq FROM trades WHERE {{$read}}
+  SELECT instrument, order_id, volume, {{$size}} AS size, {{if .Foreign}}internal_ends_order(event, {{$size}}){{else}}false{{end}} AS ends, global_seq FROM temp.main.stored_order_events WHERE event = 'cancel' AND {{$read}}
+  UNION ALL SELECT instrument, maker_order_id, volume, {{$size}}, false, global_seq FROM temp.main.stored_trades WHERE {{$read}}
+  UNION ALL SELECT instrument, taker_order_id, volume, {{$size}}, false, global_seq FROM temp.main.stored_trades WHERE {{$read}}
 ), open_orders AS (
-  SELECT o.instrument, o.order_id, first_seq, waits, last_side AS side, last_price AS price, last_size - coalesce(sum(size), 0) AS left_size,
+  SELECT o.instrument, o.order_id, first_seq, queued, slice, waits, last_side AS side, last_price AS price, last_size - coalesce(sum(size), 0) AS left_size,
          if(count(volume) < count(global_seq), NULL, last_volume - coalesce(sum(volume), 0)) AS left_volume
   FROM orders o LEFT JOIN taken t ON t.instrument = o.instrument AND t.order_id = o.order_id AND global_seq > since
   WHERE if(waits, {{$waiting}}, may_rest)
-  GROUP BY o.instrument, o.order_id, first_seq, waits, last_side, last_price, last_size, last_volume
+  GROUP BY o.instrument, o.order_id, first_seq, queued, slice, waits, last_side, last_price, last_size, last_volume
   HAVING bool_or(ends) IS NOT true AND if(waits, coalesce(left_size > 0, true), left_size > 0 AND last_side IS NOT NULL AND last_price IS NOT NULL)
 )
 {{- end}}
 
 -- The orders that rested in the books at a time, and on request those that waited to enter them. Who sent an order, and on which terms,
--- comes from its insert, or else from its first event.
-CREATE OR REPLACE TEMP MACRO orders_at(moment, waiting := false) AS TABLE
+-- comes from its insert, or else from its first event. On our exchange, each new slice of an iceberg joins the back of the queue.
+CREATE OR REPLACE TEMP MACRO orders_at(moment := 'infinity', waiting := false) AS TABLE
+{{- $read := "time <= as_moment(moment)"}}{{if not .Foreign}}{{$read = print $read " AND global_seq >= if(waiting, 0, last_settled(as_moment(moment)))"}}{{end}}
 WITH {{template "open orders" .For "orders_at"}}
-SELECT time, o.instrument, o.order_id, account, client_order_id, o.side, o.price, CAST(left_volume AS BIGINT) AS remaining,
-       {{if .AsSent}}internal_shown_quantity(left_size){{else if .Foreign}}internal_quantity(left_volume, internal_lot(o.instrument)){{else}}internal_own_quantity(left_volume, pair_lot){{end}} AS remaining_quantity,
-       position_effect, kind, time_in_force, trigger, trigger_price, waits, global_seq{{if .Foreign}}, order_text, account_text, client_order_text, fields{{end}}
-FROM open_orders o JOIN (
-  FROM order_events WHERE time <= as_moment(moment){{if not .Foreign}} AND global_seq >= if(waiting, 0, last_settled(as_moment(moment))){{end}}
-) e ON e.instrument = o.instrument AND global_seq = first_seq
-{{- if not .Foreign}} LEFT JOIN internal_pair_lots() p ON p.instrument = o.instrument{{end}} ORDER BY o.instrument, global_seq;
+{{- if not .Foreign}}, refills AS (
+  SELECT order_id, max(global_seq) AS refilled FROM (
+    SELECT order_id, global_seq, volume, slice, sum(volume) OVER (PARTITION BY order_id ORDER BY global_seq) AS traded
+    FROM temp.main.stored_trades JOIN open_orders ON maker_order_id = order_id AND global_seq > queued WHERE slice IS NOT NULL AND taker_side <> 'none' AND {{$read}}
+  ) WHERE traded % slice < volume GROUP BY order_id
+)
+{{- end}}
+{{- if .LongClients}}, names AS (
+  SELECT order_id, client_order_id, any_value(client_order_text) AS long_text FROM temp.main.stored_order_names SEMI JOIN open_orders USING (order_id) GROUP BY ALL
+)
+{{- end}}, described AS (
+  SELECT e.* REPLACE (o.side AS side, o.price AS price), waits, queued, CAST(left_volume AS BIGINT) AS left_volume,
+         {{if .AsSent}}internal_shown_quantity(left_size){{else if .Foreign}}internal_quantity(left_volume, internal_lot(o.instrument)){{else}}internal_own_quantity(left_volume, o.instrument){{end}} AS remaining_quantity
+  FROM open_orders o JOIN (FROM temp.main.stored_order_events WHERE {{$read}}) e ON e.instrument = o.instrument AND global_seq = first_seq
+)
+SELECT time, instrument, {{.ID "" "order_id"}}, {{.ID "" "account"}}, {{.ID "" "client_order_id"}}, side, price, {{.InLots "left_volume" "remaining_quantity"}} AS remaining,
+       remaining_quantity, position_effect, kind, time_in_force, trigger, trigger_price, waits, global_seq,
+       if(waits, NULL, {{if .Foreign}}queued{{else}}coalesce(refilled, queued){{end}}) AS queue_seq, {{template "fields" .}}
+FROM {{if .Foreign}}described{{else}}(
+  SELECT *, {{if .LongClients}}coalesce(long_text, internal_client_text(client_order_id)){{else}}internal_client_text(client_order_id){{end}} AS client_order_text
+  FROM described LEFT JOIN refills USING (order_id){{if .LongClients}} LEFT JOIN names USING (order_id, client_order_id){{end}}
+){{end}} ORDER BY instrument, global_seq;
 
 -- The same orders of one instrument, by price, with the lots that icebergs hid. The common view has instrumentCheck.
-CREATE OR REPLACE TEMP MACRO book_at(symbol, moment) AS TABLE
+CREATE OR REPLACE TEMP MACRO book_at(symbol, moment := 'infinity') AS TABLE
 WITH {{template "open orders" .For "book_at"}}, levels AS (
   SELECT instrument, side, price, sum(left_size) AS size, if(count(left_volume) = count(*), sum(left_volume), NULL) AS lots, count(*) AS orders
   FROM open_orders GROUP BY instrument, side, price
 {{- if not .Common}}
   UNION ALL BY NAME
-  SELECT error('there is no instrument "' || symbol || '": the table terms has all') AS orders WHERE (SELECT count(*) FROM terms WHERE instrument = symbol) = 0
+  SELECT error('there is no instrument "' || symbol || '": the table terms has all') AS orders WHERE (SELECT count(*) FROM temp.main.stored_terms WHERE instrument = symbol) = 0
 {{- end}}
 )
-SELECT side, price, internal_volume(lots) AS volume, orders
-       {{- if .AsSent}}, size AS quantity{{else if .Foreign}}, internal_quantity(lots, internal_lot(instrument)) AS quantity{{end}}
+SELECT side, price, {{.InLots "internal_volume(lots)" "size"}} AS volume, orders,
+       {{if .AsSent}}size{{else if .Foreign}}internal_quantity(lots, internal_lot(instrument)){{else}}internal_own_quantity(lots, instrument){{end}} AS quantity
 FROM levels WHERE orders > 0 ORDER BY price DESC, side DESC;

@@ -33,13 +33,14 @@ type cluster struct {
 	Lake   *warehouse.Lake
 	Client *client.Client
 
-	refreshing chan struct{}         // holds a token while a goroutine looks for new records; guards live, lake, lots and unlisted
+	refreshing chan struct{}         // holds a token while a goroutine looks for new records; guards live, lake, lots, census and unlisted
 	failure    atomic.Pointer[error] // of the last refresh that failed; see take
 	absent     atomic.Bool           // the last call of reach has failed
 	live       live
 	lake       lakeState
 	listers    []warehouse.Lister // in the order of tables.All
 	lots       *lotsState
+	census     census
 	unlisted   bool
 
 	lakeIsDamaged, liveIsDamaged atomic.Bool // since the last refresh; see forgetDamaged

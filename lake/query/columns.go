@@ -149,8 +149,8 @@ func (c *cut) shownAs(t *tables.Table, name string, price bool) string {
 			decimals = min(decimals+order.FinalDecimalsMore, tables.PriceDecimals)
 		}
 		return withDecimals(name, decimals)
-	case name == "client_order_id", name == "reference", id && c.facts.large[kind]: // Iceberg has no unsigned integers
-		return fmt.Sprintf("CAST(%[1]s & 9223372036854775807 AS UBIGINT) | if(%[1]s < 0, 9223372036854775808::UBIGINT, 0::UBIGINT)", name)
+	case name == "client_order_id", name == "reference", id && c.facts.large[kind]:
+		return unsigned(name)
 	case name == "maker_fee", name == "taker_fee", name == "frozen_fee", name == "frozen_margin":
 		return c.inQuote(name, c.money[t])
 	case name == "display":
@@ -163,6 +163,11 @@ func (c *cut) shownAs(t *tables.Table, name string, price bool) string {
 		return fmt.Sprintf("CASE %s%s ELSE %[1]s END", name, &cases)
 	}
 	return name
+}
+
+// unsigned returns a column's bits as an unsigned integer, which Iceberg lacks.
+func unsigned(name string) string {
+	return fmt.Sprintf("CAST(%[1]s & 9223372036854775807 AS UBIGINT) | if(%[1]s < 0, 9223372036854775808::UBIGINT, 0::UBIGINT)", name)
 }
 
 // inQuote rescales a column that holds minor units of a pair's quote asset, but is stored with the currency's decimals.

@@ -12,6 +12,8 @@ import (
 	"sync"
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
+
+	"github.com/countinghouse/countinghouse/lake/tables"
 )
 
 // Every relation of the common view has these columns.
@@ -138,7 +140,12 @@ func (w *window) union(ctx context.Context, r relation, cuts []*cut) (*definitio
 		if own == nil {
 			continue
 		}
-		values := map[string]string{clusterColumn: quote(c.of.entry.Name), currencyColumn: "nullif(" + quote(c.facts.currency) + ", '')"}
+		values := map[string]string{clusterColumn: quote(c.of.entry.Name), currencyColumn: c.shape().NamedCurrency()}
+		for id := range idKindOf { // another cluster may have labels
+			if c.ids.IsText(id) && !c.ids.HasLabels(id) && !strings.HasPrefix(r.name, storedPrefix) && indexOf(own, id) >= 0 {
+				values[textColumn(id)] = id
+			}
+		}
 		branches = append(branches, selectAs(columns, own, values)+" FROM "+r.in(c))
 		uses = append(uses, c.of.prefix+r.name)
 	}
@@ -158,8 +165,8 @@ func (w *window) union(ctx context.Context, r relation, cuts []*cut) (*definitio
 func instrumentCheck(cuts []*cut) (check string, terms []string) {
 	var listed []string
 	for _, c := range cuts {
-		terms = append(terms, c.of.prefix+"terms")
-		listed = append(listed, "SELECT instrument AS internal_listed FROM temp.main."+c.of.prefix+"terms")
+		terms = append(terms, c.of.prefix+storedName(tables.TermsTable))
+		listed = append(listed, "SELECT instrument AS internal_listed FROM temp.main."+terms[len(terms)-1])
 	}
 	return fmt.Sprintf(`CASE WHEN (SELECT count(*) FROM (%s) WHERE internal_listed = given) = 0
 		THEN error('there is no instrument "' || given || '": the table terms has all') ELSE '' END`, strings.Join(listed, " UNION ALL ")), terms
@@ -249,12 +256,14 @@ func (w *window) commonColumns(ctx context.Context, r relation) ([]Column, error
 	return columns, nil
 }
 
-// widest returns the type for a column that is a in some clusters and b in another. a may be nil. Only numbers differ.
+// widest returns the type for a column that is a in some clusters and b in another. a may be nil. Only numbers and ids differ.
 // A value with too many digits for the result fails its cast.
 func widest(a, b *Type) *Type {
 	switch {
 	case a == nil, a.String() == b.String():
 		return b
+	case a.ID == bindings.TypeVarchar, b.ID == bindings.TypeVarchar:
+		return &Type{ID: bindings.TypeVarchar}
 	case a.ID == bindings.TypeDecimal, b.ID == bindings.TypeDecimal:
 		return &Type{ID: bindings.TypeDecimal, Width: digitsMax, Scale: max(a.Scale, b.Scale)}
 	}

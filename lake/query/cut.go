@@ -53,6 +53,7 @@ type cut struct {
 	wide     map[*tables.Table]bool
 	facts    *facts
 	lots     *lots
+	ids      idShape
 	busted   *busted
 	days     settledDays
 	form     string // equal in cuts whose views have the same columns and types
@@ -143,6 +144,9 @@ func (cl *cluster) take(ctx context.Context) (*cut, error) {
 	}
 	cl.mu.Unlock()
 	cl.describe(next)
+	if err := cl.takeCensus(ctx, next); err != nil {
+		return nil, fmt.Errorf("read the lake %s: %w", cl.Lake.Root(), err)
+	}
 	next.settleForm(now)
 	next.inheritBusted(now)
 	cl.mu.Lock()
@@ -361,6 +365,9 @@ func (cl *cluster) refreshLive(ctx context.Context) error {
 	var writing error
 	_, err := l.follower.Read(ctx, func(t shardhistory.Transactions) error {
 		l.batch.Add(t.Records, t.Voids)
+		if err := l.facts.ids.addTransactions(t.Records[t.Voids:]); err != nil {
+			return err
+		}
 		for _, r := range t.Records[t.Voids:] {
 			l.facts.addRecord(r)
 			if r.IsNote() && r.Note().Topic == record.TopicTerms {

@@ -27,13 +27,13 @@ func (c *Conn) asInPostgreSQL(ctx context.Context, tokens []sqltext.Token, types
 }
 
 // rewritten is Conn.asInPostgreSQL for a query without parameters.
-func (e *Engine) rewritten(ctx context.Context, query string) ([]sqltext.Token, error) {
+func (e *Engine) rewritten(ctx context.Context, tokens []sqltext.Token) ([]sqltext.Token, error) {
 	c, err := e.Connect()
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	return c.asInPostgreSQL(ctx, sqltext.Tokens(query), nil)
+	return c.asInPostgreSQL(ctx, tokens, nil)
 }
 
 // withColumnNames returns a query whose columns have the names of dialect.ColumnName.

@@ -17,7 +17,7 @@ func TestTheDictionaryDescribesAllAndNothingElse(t *testing.T) {
 		if strings.HasPrefix(name, constantPrefix) {
 			continue
 		}
-		described := dictionary.Of(name)
+		described := dictionary.Of(usersNames.Replace(name))
 		if described.Text == "" || described.IsFunction != (r.macro != nil) {
 			t.Errorf("dictionary.txt lacks %s", name)
 		}
@@ -32,7 +32,7 @@ func TestTheDictionaryDescribesAllAndNothingElse(t *testing.T) {
 		}
 	}
 	for _, e := range dictionary.All() {
-		if _, exists := relations()[e.Name]; !exists && e.Name != dictionary.Shared {
+		if _, exists := relations()[ViewOf(e.Name)]; !exists && e.Name != dictionary.Shared {
 			t.Errorf("there is no %s", e.Name)
 		}
 		for column := range e.Columns {

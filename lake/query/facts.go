@@ -30,13 +30,15 @@ type facts struct {
 	lotsMax  uint64                 // bounds the volume of every order and trade
 	ticksMax uint64                 // bounds the price of every trade, without its sign
 
-	paired       bool // some instrument has a base asset
-	baseDecimals int  // the most decimals of those assets
+	pairs        map[record.Symbol]pair
+	baseDecimals int // the most decimals of their base assets
+	ids          idFacts
 
 	foreign       bool            // another engine than our exchange has written the records
 	currency      string          // of the accounts
 	assets, units bool            // the tables asset_entries and price_units have rows
 	asSent        bool            // some records are of feature.AsSent
+	hasVolumes    bool            // some trade or order has ticks and lots
 	stated        tables.Decimals // of their numbers
 	lastBust      uint64          // no bust has a higher global sequence number; 0 without busts
 
@@ -61,7 +63,7 @@ type settledDay struct {
 }
 
 func newFacts() *facts {
-	return &facts{decimals: -1, quotes: map[string]asset{}, days: dayEnds{}, daily: dayEnds{}, large: map[record.IDKind]bool{}}
+	return &facts{decimals: -1, quotes: map[string]asset{}, pairs: map[record.Symbol]pair{}, days: dayEnds{}, daily: dayEnds{}, large: map[record.IDKind]bool{}}
 }
 
 func (k *facts) add(other *facts) {
@@ -73,7 +75,9 @@ func (k *facts) add(other *facts) {
 	k.foreign, k.currency = k.foreign || other.foreign, cmp.Or(k.currency, other.currency)
 	k.assets, k.units = k.assets || other.assets, k.units || other.units
 	k.lastBust, k.asSent = max(k.lastBust, other.lastBust), k.asSent || other.asSent
-	k.paired, k.baseDecimals = k.paired || other.paired, max(k.baseDecimals, other.baseDecimals)
+	k.hasVolumes, k.baseDecimals = k.hasVolumes || other.hasVolumes, max(k.baseDecimals, other.baseDecimals)
+	k.ids.add(other.ids)
+	maps.Copy(k.pairs, other.pairs)
 	k.stated.Add(other.stated)
 	k.quotesErr, k.daysErr = cmp.Or(k.quotesErr, other.quotesErr), cmp.Or(k.daysErr, other.daysErr)
 	k.milestones = append(k.milestones, other.milestones...)
@@ -115,6 +119,7 @@ func (k *facts) addRecord(r *record.Record) {
 	if feature.Of(r) >= feature.AsSent {
 		k.addAsSent(r)
 	}
+	k.hasVolumes = k.hasVolumes || isInLots(r)
 	switch r.Type {
 	case record.TypeCashAdjusted:
 		if int64(r.CashAdjusted().TradeID) < 0 {
@@ -143,7 +148,7 @@ func (k *facts) addRecord(r *record.Record) {
 	case record.TypeTradingState:
 		b := r.TradingState()
 		if b.Base != (record.Symbol{}) {
-			k.paired, k.baseDecimals = true, max(k.baseDecimals, int(b.BaseDecimals))
+			k.pairs[r.Instrument], k.baseDecimals = pairOf(b), max(k.baseDecimals, int(b.BaseDecimals))
 		}
 		if b.Quote != (record.Symbol{}) {
 			k.quotes[r.Instrument.String()] = asset{b.Quote.String(), int(b.QuoteDecimals)}
@@ -160,6 +165,14 @@ func (k *facts) addRecord(r *record.Record) {
 	case record.TypeDelisting:
 		k.milestones = append(k.milestones, milestone{r.Instrument, r.GlobalSeq, time.Unix(0, r.Time).UnixMicro(), noDate, true})
 	}
+}
+
+// isInLots reports whether a record is a trade or an order with a volume.
+func isInLots(r *record.Record) bool {
+	if r.Type == record.TypeDecimalOrder {
+		return r.DecimalOrder().InLots != 0
+	}
+	return r.Type == record.TypeTradeExecuted || r.Type == record.TypeOrderInsert
 }
 
 func (k *facts) addAsSent(r *record.Record) {
@@ -190,10 +203,13 @@ func (k *facts) addBounds(t *tables.Table, f *warehouse.File) bool {
 			k.numbered = k.numbered || low < "a"
 		}
 	}
+	k.ids.addBounds(t, f)
 	switch t {
 	case tables.Trades:
+		k.hasVolumes = k.hasVolumes || !f.Stores("stated_quantity") || f.HasNulls("stated_quantity")
 		k.lotsMax, k.ticksMax = max(k.lotsMax, magnitudeMax(f, "volume")), max(k.ticksMax, magnitudeMax(f, "price_ticks"))
 	case tables.OrderEvents:
+		k.hasVolumes = k.hasVolumes || !f.Stores("stated_in") || f.HasNulls("stated_in") || f.MayHave("stated_in", "lots")
 		k.lotsMax = max(k.lotsMax, magnitudeMax(f, "volume"))
 	case tables.CashMovements: // another engine has only the events open and sequence, and our exchange lacks the second
 		_, last, _ := f.TextRange("event")
@@ -210,9 +226,7 @@ func (k *facts) addBounds(t *tables.Table, f *warehouse.File) bool {
 		k.decimals = max(k.decimals, int(most))
 		return known
 	case tables.TradingStates:
-		_, most, known := f.Range("base_decimals")
-		k.paired, k.baseDecimals = k.paired || !f.AllNull("base"), max(k.baseDecimals, int(most))
-		return f.AllNull("quote") && (known || f.AllNull("base"))
+		return f.AllNull("base")
 	case tables.Settlements:
 		first, last, dated := f.Range("day")
 		firstAt, ends, timed := f.Range("time")

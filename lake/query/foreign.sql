@@ -4,7 +4,7 @@
 CREATE OR REPLACE TEMP MACRO internal_lot(instrument) AS CAST(internal_stated(instrument, 'lot', internal_key()) AS DECIMAL(20, 12));
 CREATE OR REPLACE TEMP MACRO internal_lots() AS TABLE
 SELECT instrument, internal_stated(instrument, 'base', internal_key()) AS base, internal_stated(instrument, 'quote', internal_key()) AS quote,
-       internal_lot(instrument) AS lot FROM temp.main.terms GROUP BY instrument;
+       internal_lot(instrument) AS lot FROM temp.main.stored_terms GROUP BY instrument;
 -- A lot that is not stated is 1. Only a sum of lots can exceed the 26 digits before the point, and is then null.
 CREATE OR REPLACE TEMP MACRO internal_quantity(lots, lot) AS try(CAST(lots AS DECIMAL(26, 0)) * coalesce(lot, 1));
 -- A sum of stated quantities and a sum of lots together. Either may be null.
@@ -14,29 +14,22 @@ CREATE OR REPLACE TEMP MACRO internal_ends_order(event, quantity) AS event = 'ca
 -- A quantity with the decimals that the tables show.
 CREATE OR REPLACE TEMP MACRO internal_shown_quantity(quantity) AS CAST(quantity AS DECIMAL(38, {{if .AsSent}}{{.QuantityDecimals}}{{else}}12{{end}}));
 
--- Each instrument, with its latest tick and fields.
-CREATE OR REPLACE TEMP VIEW instruments AS
-SELECT instrument, tick_size, base, quote, lot, if(ended > listed, ended_at, NULL) AS delisted_at, fields
-FROM (SELECT instrument, arg_max(tick_size, seq) AS tick_size, arg_max(fields, seq) AS fields, max(seq) AS listed FROM temp.main.terms GROUP BY instrument)
-LEFT JOIN internal_lots() USING (instrument)
-LEFT JOIN (SELECT instrument, max(seq) AS ended, arg_max(time, seq) AS ended_at FROM temp.main.trading_states WHERE delisted GROUP BY instrument) USING (instrument);
-
 -- Each transaction of the engine, with its own number. One without a sequence mark has the next number. A mark that
 -- repeats the number ends a transaction of the writer itself.
 CREATE OR REPLACE TEMP VIEW transactions AS
 SELECT sequence, time, first_global_seq, global_seq AS last_global_seq FROM (
   SELECT *, counted + last_value(mark - counted IGNORE NULLS) OVER (ORDER BY global_seq) AS sequence FROM (
     SELECT *, row_number() OVER w AS counted, lag(global_seq, 1, 0) OVER w + 1 AS first_global_seq FROM (
-      SELECT time, global_seq, if(event = 'sequence', CAST(reference AS BIGINT), NULL) AS mark FROM temp.main.cash_movements WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM temp.main.trades WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM temp.main.busts WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM temp.main.order_events WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM temp.main.order_names WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM temp.main.packed_texts WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM temp.main.account_updates WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM temp.main.asset_entries WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM temp.main.settlements WHERE transaction_end
-      UNION ALL SELECT time, global_seq, NULL FROM temp.main.trading_states WHERE transaction_end
+      SELECT time, global_seq, if(event = 'sequence', CAST(reference AS BIGINT), NULL) AS mark FROM temp.main.stored_cash_movements WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.stored_trades WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.stored_busts WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.stored_order_events WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.stored_order_names WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.stored_packed_texts WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.stored_account_updates WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.stored_asset_entries WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.stored_settlements WHERE transaction_end
+      UNION ALL SELECT time, global_seq, NULL FROM temp.main.stored_trading_states WHERE transaction_end
     ) WINDOW w AS (ORDER BY global_seq)
   )
 ) QUALIFY sequence > lag(sequence, 1, 0) OVER (ORDER BY global_seq);

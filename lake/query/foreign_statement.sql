@@ -8,9 +8,9 @@ Invariant: a day's row depends only on what was stated until its end. */}}
 WITH named AS MATERIALIZED ( -- a text means the number with which it was first stated
   SELECT CAST(arg_min(account, global_seq) AS UBIGINT) FROM internal_named_accounts() WHERE id_number(id) IS NULL AND account_text = CAST(id AS VARCHAR)
 ), delistings AS ( -- profits and fees of an instrument count from its last delisting
-  SELECT instrument, global_seq FROM trading_states WHERE delisted
+  SELECT instrument, global_seq FROM temp.main.stored_trading_states WHERE delisted
 ), own AS (
-  SELECT u.*, coalesce(d.global_seq, 0) AS since FROM temp.main.account_updates u
+  SELECT u.*, coalesce(d.global_seq, 0) AS since FROM temp.main.stored_account_updates u
   ASOF LEFT JOIN delistings d ON u.instrument = d.instrument AND u.global_seq >= d.global_seq WHERE account = {{$account}}
 ), updated AS (
   SELECT instrument, internal_day_rank(min(time)) AS updated_on FROM own GROUP BY instrument
@@ -18,8 +18,8 @@ WITH named AS MATERIALIZED ( -- a text means the number with which it was first 
   SELECT instrument, since, min(time) AS fees_stated_at FROM own WHERE fees <> 0 AND {{$isCurrency}} GROUP BY instrument, since
 {{- if .Assets}}
 ), entries AS (
-  SELECT time, global_seq, event, asset, amount FROM temp.main.asset_entries
-  WHERE account = {{$account}} AND event IN ('deposit', 'withdraw', 'adjustment', 'balance')
+  SELECT time, global_seq, event, coalesce(asset, {{.Currency}}) AS asset, amount FROM temp.main.stored_asset_entries
+  WHERE account = {{$account}} AND event IN ('deposit', 'withdraw', 'adjustment', 'balance') AND amount IS NOT NULL
 {{- end}}
 ), pairs AS ( -- of the asset with another one; a trade with a stated quantity needs no lot, and may be of a pair that nobody has described
   SELECT instrument, is_stated, coalesce(base = {{$asset}}, false) AS is_base, CASE {{$asset}} WHEN base THEN quote WHEN quote THEN base END AS other_asset,
@@ -32,8 +32,8 @@ WITH named AS MATERIALIZED ( -- a text means the number with which it was first 
 ), held AS (
   {{if .Assets}}SELECT asset AS other_asset, internal_day_rank(min(time)) AS held_on FROM entries GROUP BY asset{{else}}SELECT '' AS other_asset, NULL::DATE AS held_on{{end}}
 ), sides AS (
-  SELECT s.*, internal_day_rank(s.time) AS traded_on, coalesce(d.global_seq, 0) AS since
-  FROM (SELECT *, 1 AS sign FROM internal_sides('temp.main.trades') UNION ALL SELECT *, -1 FROM internal_sides('temp.main.busts')) s
+  SELECT s.* REPLACE (coalesce(fee_asset, {{.Currency}}) AS fee_asset), internal_day_rank(s.time) AS traded_on, coalesce(d.global_seq, 0) AS since
+  FROM (SELECT *, 1 AS sign FROM internal_trade_sides() UNION ALL SELECT *, -1 FROM internal_bust_sides()) s
   ASOF LEFT JOIN delistings d ON s.instrument = d.instrument AND s.global_seq >= d.global_seq WHERE account = {{$account}} AND account <> 0
 ), judged AS (
   -- A trade of a pair exchanges assets, or changes a position. An entry in the other asset shows the first, and an update of
@@ -44,9 +44,9 @@ WITH named AS MATERIALIZED ( -- a text means the number with which it was first 
   FROM sides LEFT JOIN updated USING (instrument) LEFT JOIN charged USING (instrument, since) LEFT JOIN pairs USING (instrument, is_stated) LEFT JOIN held USING (other_asset)
 ), fills AS (
   SELECT time, global_seq, sign, fees_stated_at, traded_on, doubted_on,
-{{- if .Assets}} fee_asset, fee_amount,
-         CASE WHEN time >= fees_stated_at THEN NULL WHEN fee_asset = {{$asset}} THEN if(sign = 1, fee_amount, -fee_amount) END AS paid,
-         CASE WHEN is_exchange THEN try(if(side = 'buy', sign, -sign) * if(is_base, CAST(quantity AS DECIMAL(38, 18)), CAST(-price * quantity AS DECIMAL(38, 18)))) END AS got,
+{{- if .Assets}} fee_asset, fee,
+         CASE WHEN time >= fees_stated_at THEN NULL WHEN fee_asset = {{$asset}} THEN if(sign = 1, fee, -fee) END AS paid,
+         CASE WHEN is_exchange THEN try(CASE side WHEN 'buy' THEN sign WHEN 'sell' THEN -sign END * if(is_base, CAST(quantity AS DECIMAL(38, 18)), CAST(-price * quantity AS DECIMAL(38, 18)))) END AS got,
          CASE WHEN got IS NOT NULL THEN greatest(held_on, if(global_seq < paired_seq, paired_on, NULL)) WHEN NOT is_exchange THEN updated_on END AS decided_on
 {{- else}}
          CASE WHEN time >= fees_stated_at THEN NULL WHEN {{$isCurrency}} THEN if(sign = 1, fee, -fee) END AS paid, updated_on AS decided_on
@@ -59,14 +59,17 @@ WITH named AS MATERIALIZED ( -- a text means the number with which it was first 
 ), others AS ( -- what the other columns leave out
   SELECT internal_trading_day(time) AS day, max(time) AS time, asset, kind, rtrim(rtrim(CAST(sum(amount) AS VARCHAR), '0'), '.') AS total FROM (
     SELECT time, asset, if(event = 'withdraw', 'withdrawals', event || 's') AS kind, amount FROM entries WHERE event <> 'balance'
-    UNION ALL SELECT time, fee_asset, 'fees', if(sign = 1, fee_amount, -fee_amount) FROM fills WHERE fee_amount <> 0
+    UNION ALL SELECT time, fee_asset, 'fees', if(sign = 1, fee, -fee) FROM fills WHERE fee <> 0
   ) WHERE asset <> {{$asset}} AND {{$isCurrency}} GROUP BY day, asset, kind
 {{- end}}
 ), steps AS (
-  SELECT time, global_seq, unnest(['balance', 'profit', 'profit', 'fee', 'fee']) AS event, unnest([balance, realised, -realised_before, -fees, fees_before]) AS amount FROM (
-    SELECT *, lag(realised) OVER w AS realised_before, lag(fees) OVER w AS fees_before FROM own WHERE {{$isCurrency}} WINDOW w AS (PARTITION BY instrument, since ORDER BY time, global_seq)
-  )
-  UNION ALL SELECT time, global_seq, event, NULL FROM temp.main.cash_movements WHERE account = {{$account}} AND account <> 0 AND {{$isCurrency}}
+  SELECT * FROM ( -- what an update leaves out stays as it was
+    SELECT time, global_seq, unnest(['balance', 'profit', 'fee']) AS event, unnest([balance, realised - coalesce(realised_before, 0), coalesce(fees_before, 0) - fees]) AS amount FROM (
+      SELECT *, lag(realised IGNORE NULLS) OVER w AS realised_before, lag(fees IGNORE NULLS) OVER w AS fees_before FROM own WHERE {{$isCurrency}}
+      WINDOW w AS (PARTITION BY instrument, since ORDER BY time, global_seq)
+    )
+  ) WHERE amount IS NOT NULL
+  UNION ALL SELECT time, global_seq, event, NULL FROM temp.main.stored_cash_movements WHERE account = {{$account}} AND account <> 0 AND {{$isCurrency}}
   UNION ALL SELECT time, global_seq, if(sign = 1, 'fee', 'refund'), -paid FROM fills
   UNION ALL SELECT fees_stated_at, global_seq, 'fee', paid FROM fills WHERE time < fees_stated_at -- the first stated fees include these
 {{- if .Assets}}
@@ -110,7 +113,7 @@ CREATE OR REPLACE TEMP MACRO internal_day_rank(moment) AS CASE WHEN moment IS NO
 
 -- The listings that made a pair, perhaps with a lot, of an instrument that was listed before. catalog.Terms has the fields of a note.
 CREATE OR REPLACE TEMP MACRO internal_late_pairs(needs_lot) AS TABLE
-SELECT instrument, min(global_seq) AS paired_seq, internal_day_rank(min(time)) AS paired_on FROM temp.main.terms SEMI JOIN (
+SELECT instrument, min(global_seq) AS paired_seq, internal_day_rank(min(time)) AS paired_on FROM temp.main.stored_terms SEMI JOIN (
   SELECT replace(fields[1], chr(31), ' ') AS instrument, arg_min(time, first_global_seq) AS time FROM (
     SELECT time, first_global_seq, string_split(string_agg(piece, '' ORDER BY global_seq), ' ') AS fields
     FROM internal_notes() WHERE instrument = '__ACCOUNT__' AND topic = 'L' GROUP BY time, first_global_seq
@@ -119,10 +122,10 @@ SELECT instrument, min(global_seq) AS paired_seq, internal_day_rank(min(time)) A
 
 -- The numbers of the accounts that an engine has given a text. If it has given no number beside the text, that is text_id.
 CREATE OR REPLACE TEMP MACRO internal_named_accounts() AS TABLE
-SELECT account_text, account, global_seq FROM temp.main.asset_entries
-UNION ALL SELECT account_text, account, global_seq FROM temp.main.account_updates
-UNION ALL SELECT maker_account_text, maker_account, global_seq FROM temp.main.trades
-UNION ALL SELECT taker_account_text, taker_account, global_seq FROM temp.main.trades;
+SELECT account_text, account, global_seq FROM temp.main.stored_asset_entries
+UNION ALL SELECT account_text, account, global_seq FROM temp.main.stored_account_updates
+UNION ALL SELECT maker_account_text, maker_account, global_seq FROM temp.main.stored_trades
+UNION ALL SELECT taker_account_text, taker_account, global_seq FROM temp.main.stored_trades;
 
 CREATE OR REPLACE TEMP MACRO statement(id) AS TABLE
 {{template "statement" .For "statement"}};

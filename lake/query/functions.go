@@ -11,6 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/lake/query/internal/clock"
 	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
+	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/record/clientid"
 )
@@ -34,7 +35,9 @@ func (e *Engine) defineFunctions() error {
 		{"internal_client_text", []*Type{unsignedType}, textType, clientTexts},
 		{"text_id", []*Type{textType}, bigintType, textIDs},
 		{"internal_stated", []*Type{textType, textType, textType}, textType, e.statedTerms},
-		{"internal_stands", []*Type{bigintType, textType}, &Type{ID: bindings.TypeBoolean}, e.areStanding},
+		{"internal_pair_lot", []*Type{textType, textType}, priceType(tables.PriceDecimals), e.pairLots},
+		{prune.BustOf, []*Type{bigintType, textType}, bigintType, e.bustsOf},
+		{"internal_undoes", []*Type{bigintType, textType}, &Type{ID: bindings.TypeBoolean}, e.undoAny},
 		{"internal_unpacked", []*Type{textType, textType}, &Type{ID: bindings.TypeBlob}, unpacked},
 		{"internal_lent", []*Type{textType, textType}, textType, e.callLent},
 		{"internal_symbol", []*Type{textType}, textType, symbols},

@@ -68,8 +68,7 @@ func translated(err error) error {
 	if !errors.As(err, &database) {
 		return err
 	}
-	// Users know the views without the prefix of chooseViews.
-	database.Msg = strings.ReplaceAll(database.Msg, constantPrefix, "")
+	database.Msg = withAdvice(usersNames.Replace(database.Msg))
 	if _, why, found := strings.Cut(database.Msg, ErrTooLarge.Error()); found { // DuckDB keeps only the text of a scan's error
 		return fmt.Errorf("%w%s", ErrTooLarge, why)
 	}
@@ -86,9 +85,6 @@ func translated(err error) error {
 	case tooManyDigits.MatchString(m):
 		first, rest, _ := strings.Cut(m, "\n")
 		return &duckdb.Error{Type: database.Type, Msg: first + "\n" + digitsHint + "\n" + rest}
-	case strings.HasPrefix(m, "Conversion Error: Could not convert string") && strings.Contains(m, "to UINT64"):
-		first, rest, _ := strings.Cut(m, "\n")
-		return &duckdb.Error{Type: database.Type, Msg: first + "\n" + clientIDHint + "\n" + rest}
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/decimal"
 	"github.com/countinghouse/countinghouse/record/lineage"
 )
 
@@ -23,6 +26,8 @@ type lots struct {
 	byInstrument  map[string]tables.Lot
 	stated        *tables.Lots // may learn more, which makes only more files unfinished; nil for the lake of our exchange
 	decimals      int          // the most of any lot
+	anySize       bool         // some lot is stated
+	finerVolumes  int          // a quantity in the lots that are stated has at most so many more decimals, or fewer
 	anyUnfinished bool         // see cut.isUnfinished
 	anyLate       bool         // some were stated after their instrument's first listing
 	err           error        // a damaged file has left byInstrument incomplete
@@ -114,6 +119,7 @@ func (cl *cluster) currentLots() *lots {
 		s.now.byInstrument[lot.Instrument] = lot
 		_, fraction, _ := strings.Cut(lot.Size, ".")
 		s.now.decimals = max(s.now.decimals, len(fraction))
+		s.now.addSize(lot.Size)
 	}
 	if cl.lake.facts == nil || !cl.lake.facts.foreign {
 		return s.now
@@ -125,6 +131,33 @@ func (cl *cluster) currentLots() *lots {
 		s.now.anyUnfinished = s.now.anyUnfinished || slices.ContainsFunc(index.Manifests, isUnfinished)
 	}
 	return s.now
+}
+
+// addSize takes a lot, which is a decimal or empty.
+func (l *lots) addSize(size string) {
+	lot, err := decimal.Parse(size)
+	if err != nil || lot.Units <= 0 {
+		return
+	}
+	finer := 2 * tables.PriceDecimals // a quotient that never ends
+	for decimals := range record.NumberDigitsMax {
+		if int64(math.Pow10(decimals))%lot.Units == 0 {
+			finer = decimals - int(lot.Scale)
+			break
+		}
+	}
+	if !l.anySize || finer > l.finerVolumes {
+		l.anySize, l.finerVolumes = true, finer
+	}
+}
+
+// decimalsOfVolumes returns the decimals that quantities need in lots. With orOne, a lot that is not stated is 1.
+func (l *lots) decimalsOfVolumes(ofQuantities int, orOne bool) int {
+	finer := l.finerVolumes
+	if orOne {
+		finer = max(finer, 0)
+	}
+	return min(max(ofQuantities+finer, 0), record.AssetDecimalsMax)
 }
 
 // isUnfinished reports whether the derived columns of a file, or of some file of a manifest, must not be used.
@@ -144,10 +177,13 @@ func (e *Engine) statedTerms(arguments []Vector, rows int, out bindings.Vector) 
 	if err := r.cut.lots.err; err != nil {
 		return unreadableLots(err)
 	}
+	if err := r.cut.facts.quotesErr; err != nil && !r.cut.facts.foreign {
+		return err
+	}
 	for row := range rows {
 		text := ""
 		if !names.Null(row) && !terms.Null(row) {
-			text = termOf(r.cut.lots.byInstrument[string(names.Bytes(row))], string(terms.Bytes(row)))
+			text = termOf(r.cut.lotOf(names.Bytes(row)), string(terms.Bytes(row)))
 		}
 		if text == "" {
 			results.setNull(row)
@@ -156,6 +192,15 @@ func (e *Engine) statedTerms(arguments []Vector, rows int, out bindings.Vector) 
 		bindings.VectorAssignStringElement(out, bindings.IdxT(row), text)
 	}
 	return nil
+}
+
+// lotOf returns what is stated of an instrument. Of our exchange's it returns only the assets.
+func (c *cut) lotOf(name []byte) tables.Lot {
+	if c.facts.foreign {
+		return c.lots.byInstrument[string(name)]
+	}
+	p := c.facts.pairNamed(string(name))
+	return tables.Lot{Base: p.base, Quote: p.quote}
 }
 
 func termOf(lot tables.Lot, term string) string {

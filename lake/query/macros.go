@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
-	"github.com/countinghouse/countinghouse/lake/tables"
 )
 
 // DuckDB substitutes macro arguments as text, so a column passed to a view would resolve to the view's
@@ -32,7 +31,7 @@ func parseMacro(statement string) *macro {
 	if open < 1 || with < 2 || !tokens[with-1].Is("table") {
 		return nil
 	}
-	m := &macro{name: tokens[open-1].Name(), begin: tokens[:with], body: ownTables(tokens[with+1:])}
+	m := &macro{name: tokens[open-1].Name(), begin: tokens[:with], body: tokens[with+1:]}
 	for _, p := range arguments(tokens[open+1:]) {
 		m.parameters = append(m.parameters, p[0].Name())
 		if len(p) == 1 {
@@ -62,17 +61,6 @@ func arguments(tokens []sqltext.Token) (each [][]sqltext.Token) {
 
 // assigns reports whether a token stands between the name of an argument and its value.
 func assigns(t sqltext.Token) bool { return t.Is(":=") || t.Is("=>") }
-
-// ownTables qualifies the table names in a view, so that a query's own tables of the same names do not shadow them.
-func ownTables(body []sqltext.Token) []sqltext.Token {
-	for i := 1; i < len(body); i++ {
-		named := slices.ContainsFunc(tables.All, func(t *tables.Table) bool { return body[i].Is(t.Name) })
-		if named && (body[i-1].Is("from") || body[i-1].Is("join")) {
-			body[i].Text = "temp.main." + body[i].Text
-		}
-	}
-	return body
-}
 
 // signature returns what stands between the view's name and its query.
 func (m *macro) signature() string {

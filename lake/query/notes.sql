@@ -3,4 +3,4 @@ CREATE OR REPLACE TEMP MACRO internal_note(letter, topic, piece, place) AS strin
 CREATE OR REPLACE TEMP MACRO internal_notes() AS TABLE
 SELECT time, instrument, account, order_id, global_seq, left(client_order_text, 1) AS topic, substr(client_order_text, 2) AS piece,
        global_seq - (client_order_id >> 32)::BIGINT AS first_global_seq, global_seq + (client_order_id & 4294967295)::BIGINT AS last_global_seq
-FROM temp.main.order_names WHERE order_id = 0;
+FROM temp.main.stored_order_names WHERE order_id = 0;

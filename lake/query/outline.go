@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	bindings "github.com/duckdb/duckdb-go-bindings"
+
 	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
 )
 
@@ -71,6 +73,11 @@ func (w *window) describeIn(ctx context.Context, r relation, c *cut) ([]Column, 
 
 // sketch defines on the outline what a query may name.
 func (w *window) sketch(ctx context.Context, query string) error {
+	return w.sketchMarking(ctx, query, nil)
+}
+
+// sketchMarking is sketch, and gives some columns of texts the collation mixedMark.
+func (w *window) sketchMarking(ctx context.Context, query string, marked []string) error {
 	if err := w.openOutline(ctx); err != nil {
 		return err
 	}
@@ -87,7 +94,7 @@ func (w *window) sketch(ctx context.Context, query string) error {
 		if columns == nil {
 			continue
 		}
-		standIns[name] = &definition{text: r.as(r.standIn(columns))}
+		standIns[name] = &definition{text: r.as(r.standIn(columns, marked))}
 		words = append(words, name)
 	}
 	return w.outline.define(ctx, words, over(standIns, w.outline.finder(plain())))
@@ -102,10 +109,13 @@ func (w *window) publicColumns(ctx context.Context, r relation) ([]Column, error
 }
 
 // standIn returns the relation's query in the outline.
-func (r relation) standIn(columns []Column) string {
+func (r relation) standIn(columns []Column, marked []string) string {
 	var nulls, names strings.Builder
 	for _, column := range columns {
 		fmt.Fprintf(&nulls, ", NULL::%s", column.Type)
+		if column.Type.ID == bindings.TypeVarchar && slices.Contains(marked, column.Name) {
+			fmt.Fprintf(&nulls, ` COLLATE "%s"`, mixedMark)
+		}
 		fmt.Fprintf(&names, `, "%s"`, column.Name)
 	}
 	rows := fmt.Sprintf("%s(%s%s, num_rows := 1000000000) t(internal_source%s)", standIn, quote(r.name), &nulls, &names)
@@ -178,18 +188,22 @@ func (name clusterRows) TextRange(column string) (low, high string, known bool) 
 func (w *window) prepareCommon(ctx context.Context, prepare func() (*Statement, error)) (*Statement, error) {
 	before := w.known()
 	s, err := prepare()
-	if err != nil {
+	switch {
+	case isBinderError(err):
+		w.glanceAt(ctx, func(cl *cluster) bool { return !cl.absent.Load() })
+	case err != nil:
 		return nil, err
-	}
-	if err := w.learnTypes(ctx, s); err != nil {
-		return nil, err
+	default:
+		if err := w.learnTypes(ctx, s); err != nil {
+			return nil, err
+		}
 	}
 	for form := range w.known() {
 		if before[form] == nil {
 			return prepare()
 		}
 	}
-	return s, nil
+	return s, err
 }
 
 // glanceTimeout bounds the reading of clusters of which a statement may need only the types.
@@ -201,23 +215,47 @@ func (w *window) learnTypes(ctx context.Context, s *Statement) error {
 	if len(relationsIn(words)) == 0 && !w.engine.lists(words) {
 		return nil
 	}
-	at := w.engine.pinLater()
-	defer at.Release()
+	mayChange := s.hasFickleTypes()
 	if len(s.Parameters) == 0 {
+		at := w.engine.pinLater()
+		defer at.Release()
 		needed, err := w.needed(ctx, at.clusters, s.text, nil)
 		if err != nil {
 			return err
 		}
 		if len(needed) > 0 {
-			_, err = at.read(ctx, slices.DeleteFunc(needed, w.knowsTypes))
+			_, err = at.read(ctx, slices.DeleteFunc(needed, func(cl *cluster) bool { return !mayChange && w.knowsTypes(cl) }))
 			return err
 		}
 	}
+	w.glanceAt(ctx, func(cl *cluster) bool { return (mayChange || !cl.newest().hasTraded()) && !cl.absent.Load() })
+	return nil
+}
+
+// glanceAt reads some clusters, as far as they answer soon. Run fails if it needs another.
+func (w *window) glanceAt(ctx context.Context, wanted func(*cluster) bool) {
+	at := w.engine.pinLater()
+	defer at.Release()
 	glance, cancel := context.WithTimeout(ctx, glanceTimeout)
 	defer cancel()
-	unknown := slices.DeleteFunc(unskipped(ctx, at.clusters), func(cl *cluster) bool { return cl.newest().hasTraded() || cl.absent.Load() })
-	_, _ = at.read(glance, unknown) // Run fails if it needs such a cluster
-	return nil
+	_, _ = at.read(glance, slices.DeleteFunc(unskipped(ctx, at.clusters), func(cl *cluster) bool { return !wanted(cl) }))
+}
+
+func isBinderError(err error) bool {
+	return err != nil && strings.HasPrefix(err.Error(), "Binder Error")
+}
+
+// isFickle reports whether one new event can change a column from an integer to a text or a decimal.
+func isFickle(column string) bool {
+	return isIDColumn(column) || slices.Contains([]string{"volume", "old_volume", "display", "remaining"}, column)
+}
+
+// hasFickleTypes reports whether a statement may have the type of such a column.
+func (s *Statement) hasFickleTypes() bool {
+	isWhole := func(t *Type) bool { return t.ID == bindings.TypeBigInt || t.ID == bindings.TypeUBigInt }
+	namesOne := slices.ContainsFunc(wordsOf(s.text), isFickle)
+	showsOne := slices.ContainsFunc(s.Columns, func(c Column) bool { return isFickle(c.Name) || namesOne && isWhole(c.Type) })
+	return showsOne || namesOne && slices.ContainsFunc(s.Parameters, isWhole)
 }
 
 // knowsTypes reports whether the connection's last statement has read a cluster, after its trading began.

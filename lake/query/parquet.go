@@ -8,8 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-
-	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
 // WriteParquet writes the result of a query to a Parquet file and returns its number of
@@ -20,26 +18,17 @@ func (e *Engine) WriteParquet(ctx context.Context, query, path string) (rows int
 		return 0, err
 	}
 	defer s.Close()
-	if err := s.open(ctx, query); err != nil {
-		return 0, err
+	tokens, err := s.open(ctx, query)
+	if err == nil {
+		tokens, err = e.rewritten(ctx, tokens)
 	}
-	tokens, err := e.rewritten(ctx, query)
 	if err == nil {
 		tokens, err = exactCasts(tokens, nil)
 	}
+	if err == nil {
+		query, err = s.ready(ctx, tokens)
+	}
 	if err != nil {
-		return 0, err
-	}
-	chooseViews(tokens)
-	castDataAsJSON(tokens)
-	query = sqltext.Join(tokens)
-	if err := s.check(ctx, query); err != nil {
-		return 0, err
-	}
-	if query, err = s.unrounded(ctx, query, nil); err != nil {
-		return 0, err
-	}
-	if err := s.show(ctx, query); err != nil {
 		return 0, err
 	}
 	end, err := s.begin(ctx, query)

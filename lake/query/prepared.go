@@ -4,6 +4,7 @@ package query
 // ones again and again.
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,12 +24,12 @@ type preparedStatements struct {
 }
 
 // preparedKey returns all that the description of a statement depends on.
-func (c *Conn) preparedKey(text string, types []string) string {
+func (c *Conn) preparedKey(ctx context.Context, text string, types []string) string {
 	forms := slices.Sorted(maps.Keys(c.known()))
 	if c.engine.Clusters == nil {
 		forms = []string{c.seen[0].form}
 	}
-	return fmt.Sprintf("%q %q %s %s", forms, types, c.zone, text)
+	return fmt.Sprintf("%q %q %q %s %s", forms, types, searchPath(ctx), c.zone, text)
 }
 
 // find returns a copy of a statement, or nil.

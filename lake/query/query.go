@@ -57,20 +57,11 @@ func (w *window) refuseWriting(ctx context.Context, text string) error {
 
 // Query runs one query over the newest cut. The caller closes the rows.
 func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
-	if err := s.open(ctx, query); err != nil {
-		return nil, err
-	}
-	if err := s.check(ctx, query); err != nil {
-		return nil, err
-	}
-	tokens := sqltext.Tokens(query)
-	chooseViews(tokens)
-	castDataAsJSON(tokens)
-	query, err := s.unrounded(ctx, sqltext.Join(tokens), nil)
+	tokens, err := s.open(ctx, query)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.show(ctx, query); err != nil {
+	if query, err = s.ready(ctx, tokens); err != nil {
 		return nil, err
 	}
 	end, err := s.begin(ctx, query)
@@ -82,15 +73,28 @@ func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Ro
 	return rows, translated(err)
 }
 
-// open makes the session see the newest cuts that a query needs.
-func (s *Session) open(ctx context.Context, query string) error {
+// open makes the session see the newest cuts that a query needs. It returns the query with the names of the session's views.
+func (s *Session) open(ctx context.Context, query string) ([]sqltext.Token, error) {
 	if len(query) > TextBytesMax {
-		return ErrLong
+		return nil, ErrLong
 	}
 	if err := s.refuseWriting(ctx, query); err != nil {
-		return err
+		return nil, err
 	}
-	return s.moveTo(ctx, nil, query)
+	tokens := inSchemas(searchPath(ctx), sqltext.Tokens(query))
+	quoteIDs(tokens)
+	return tokens, s.moveTo(ctx, nil, sqltext.Join(tokens))
+}
+
+// ready returns the text to run for the result of open, and defines what it names.
+func (s *Session) ready(ctx context.Context, tokens []sqltext.Token) (query string, err error) {
+	chooseViews(tokens)
+	castDataAsJSON(tokens)
+	query = sqltext.Join(tokens)
+	if err := s.check(ctx, query); err != nil {
+		return "", err
+	}
+	return s.runnable(ctx, query, nil)
 }
 
 // check returns an error unless the text is exactly one query.

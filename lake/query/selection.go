@@ -39,14 +39,13 @@ func mayReadRows(query string) bool {
 var narrowingWords = []string{"where", "having", "qualify", "join", "limit", "fetch"}
 
 // wholeViews have no conditions of their own that could exclude a file.
-var wholeViews = []string{"standing_trades", "fills", "bars", "daily_bars"}
+var wholeViews = []string{"trades", "fills", "bars", "daily_bars", "account_updates", "terms", "trading_states", "settlements", "other_events"}
 
 // readsAllRows reports whether a query needs all files of its tables, so that a plan would be in vain.
 func readsAllRows(query string) bool {
 	words := wordsOf(query)
 	for name := range relationsIn(words) {
-		isTable := slices.ContainsFunc(tables.All, func(t *tables.Table) bool { return t.Name == name })
-		if !isTable && !slices.Contains(wholeViews, strings.TrimPrefix(name, constantPrefix)) {
+		if !strings.HasPrefix(name, storedPrefix) && !slices.Contains(wholeViews, strings.TrimPrefix(name, constantPrefix)) {
 			return false
 		}
 	}
@@ -126,7 +125,7 @@ func (w *window) selectFiles(ctx context.Context, query string) error {
 	if err != nil {
 		return err
 	}
-	conditions := prune.Read([]byte(plan), standIn, prune.Context{Zone: w.zone, Rising: w.engine.rising})
+	conditions := prune.Read([]byte(plan), standIn, prune.Context{Zone: w.zone, Rising: w.engine.rising, AnyBusted: w.engine.anyBusted})
 	for _, r := range readings {
 		r.needed, r.planning = make(map[*tables.Table]selection), false
 		for t := range r.cut.lake {

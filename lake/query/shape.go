@@ -19,6 +19,8 @@ var (
 	notesSQL string
 	//go:embed foreign.sql
 	foreignSQL string
+	//go:embed public.sql
+	publicSQL string
 	//go:embed views.sql
 	viewsSQL string
 	//go:embed audit.sql
@@ -34,7 +36,7 @@ var (
 // The scripts are templates of a shape. Each statement ends with a semicolon at the end of a line.
 var (
 	notesScript = template.Must(template.New("notes").Parse(notesSQL + "{{if .Foreign}}" + foreignSQL + "{{end}}"))
-	viewScript  = template.Must(template.New("views").Parse(viewsSQL + auditSQL + bookSQL + foreignStatementSQL + "{{if not .Foreign}}" + statementSQL + "{{end}}"))
+	viewScript  = template.Must(template.New("views").Parse(publicSQL + viewsSQL + auditSQL + bookSQL + foreignStatementSQL + "{{if not .Foreign}}" + statementSQL + "{{end}}"))
 )
 
 // viewMacros has the parameters of the views, which are the same for every shape.
@@ -61,6 +63,12 @@ type shape struct {
 	StatedDecimals int
 	// With AsSent or Pairs, the decimals with which quantities are shown.
 	QuantityDecimals int
+	// PartialLots means that a quantity may be no whole number of lots. Volumes then have LotDecimals.
+	PartialLots bool
+	LotDecimals int
+	HasVolumes  bool // with PartialLots: some event was sent in lots, so a lot that is not stated counts as 1
+
+	idShape
 }
 
 // viewShape is the argument of a template that several views share.
@@ -77,12 +85,15 @@ func (c *cut) shape() shape {
 	s := shape{
 		Common: c.of.prefix != "", Foreign: k.foreign, Currency: quote(k.currency), Assets: k.foreign && k.assets, Units: k.units,
 		Busts: k.lastBust > 0, LateLots: c.lots.anyLate,
-		WideLots: overflows(k.lotsMax, c.through), WideTurnover: overflows(k.lotsMax, k.ticksMax),
+		WideLots: overflows(k.lotsMax, c.through), WideTurnover: overflows(k.lotsMax, k.ticksMax), idShape: c.ids,
 	}
 	if k.foreign && k.asSent {
 		s.AsSent, s.StatedDecimals, s.QuantityDecimals = true, int(k.stated.Price), c.quantityDecimals()
 	}
-	if !k.foreign && k.paired {
+	if k.stated.HasQuantities && (k.hasVolumes || c.lots.anySize) {
+		s.PartialLots, s.HasVolumes, s.LotDecimals = true, k.hasVolumes, c.lots.decimalsOfVolumes(int(k.stated.Quantity), k.hasVolumes)
+	}
+	if !k.foreign && len(k.pairs) > 0 {
 		s.Pairs, s.QuantityDecimals = true, k.baseDecimals
 	}
 	return s
@@ -114,7 +125,7 @@ func (s shape) compile(prefix string) script {
 	statements := slices.Concat(views, s.render(notesScript), strings.Split(numericMacros, ";\n"))
 	isOurs := map[string]bool{keyMacro: true, shownMacro: true}
 	for _, t := range tables.All {
-		isOurs[t.Name] = true
+		isOurs[storedName(t)] = true
 	}
 	all := make(script)
 	for _, statement := range statements {
@@ -143,6 +154,7 @@ func withPrefix(statement, prefix string, isOurs map[string]bool) definition {
 
 // settleForm sets the form and the script of a new cut. before is the cluster's previous cut, or nil.
 func (c *cut) settleForm(before *cut) {
+	c.ids = c.idShape()
 	s := c.shape()
 	if before != nil && before.shape() == s {
 		c.script = before.script

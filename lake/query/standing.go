@@ -1,7 +1,7 @@
 package query
 
 // A bust names its trade by an id, and another engine may reuse ids. Package busts says which earlier trade it
-// means. Later records cannot change that, so the engine finds each bust's trade once, and standing_trades is a
+// means. Later records cannot change that, so the engine finds each bust's trade once, and whether a trade stands is a
 // condition on global_seq.
 //
 // Imported trades may lack ids. So the bust of an import has no id, and its maker_order_id is the global_seq of its trade.
@@ -27,10 +27,11 @@ type undoing struct{ trade, bust int64 }
 // undoings has the trades of all busts up to a global sequence number. It does not change.
 type undoings struct {
 	through uint64
-	sorted  []undoing // by trade, then by bust
+	sorted  []undoing // by trade; none has two
+	busts   []int64   // of those, in ascending order
 }
 
-// find returns the index of a trade's first undoing, or else of a later trade's. Rows mostly come in order, so it first tries
+// find returns the index of a trade's undoing, or else of a later trade's. Rows mostly come in order, so it first tries
 // the previous row's index and the next. A million busts then cost a row no more than one does.
 func (u *undoings) find(trade int64, previous int) int {
 	for i := previous; i <= min(previous+1, len(u.sorted)); i++ {
@@ -66,9 +67,8 @@ func (c *cut) inheritBusted(before *cut) {
 	c.busted.found.Store(new(undoings))
 }
 
-// areStanding is the SQL function (global_seq of a trade, key of a window).
-func (e *Engine) areStanding(arguments []Vector, rows int, out bindings.Vector) error {
-	trades, results := &arguments[0], writable(out)
+// bustsOf is the SQL function (global_seq of a trade, key of a window). It returns the global_seq of the trade's bust, or 0.
+func (e *Engine) bustsOf(arguments []Vector, rows int, out bindings.Vector) error {
 	r, err := e.readingIn(&arguments[1], rows)
 	if err != nil {
 		return err
@@ -77,13 +77,48 @@ func (e *Engine) areStanding(arguments []Vector, rows int, out bindings.Vector) 
 	if err != nil {
 		return err
 	}
-	stands, i := Slice[bool](results, rows), 0
+	trades, results, i := &arguments[0], Slice[int64](writable(out), rows), 0
 	for row, trade := range Slice[int64](trades, rows) {
-		i = found.find(trade, i)
+		i, results[row] = found.find(trade, i), 0
 		isBusted := i < len(found.sorted) && found.sorted[i].trade == trade && found.sorted[i].bust <= int64(r.cut.through)
-		stands[row] = trades.Null(row) || !isBusted
+		if isBusted && !trades.Null(row) {
+			results[row] = found.sorted[i].bust
+		}
 	}
 	return nil
+}
+
+// undoAny is the SQL function (global_seq of a bust, key of a window). It is false for a bust that fits no standing trade.
+func (e *Engine) undoAny(arguments []Vector, rows int, out bindings.Vector) error {
+	r, err := e.readingIn(&arguments[1], rows)
+	if err != nil {
+		return err
+	}
+	found, err := r.cut.undoings(r.ctx)
+	if err != nil {
+		return err
+	}
+	results := Slice[bool](writable(out), rows)
+	for row, bust := range Slice[int64](&arguments[0], rows) {
+		_, results[row] = slices.BinarySearch(found.busts, bust)
+	}
+	return nil
+}
+
+// anyBusted is prune.Context.AnyBusted.
+func (e *Engine) anyBusted(key string) func(first, last int64) bool {
+	r, err := e.readingOf(key)
+	if err != nil {
+		return nil
+	}
+	found, err := r.cut.undoings(r.ctx)
+	if err != nil { // the query reports it
+		return nil
+	}
+	return func(first, last int64) bool {
+		i := found.find(first, 0)
+		return i < len(found.sorted) && found.sorted[i].trade <= last
+	}
 }
 
 // undoings returns the trades of all busts of the cut, and perhaps of later ones.
@@ -108,6 +143,11 @@ func (c *cut) undoings(ctx context.Context) (*undoings, error) {
 	}
 	all := &undoings{through: c.through, sorted: slices.Concat(known.sorted, more)}
 	slices.SortFunc(all.sorted, func(a, b undoing) int { return cmp.Or(cmp.Compare(a.trade, b.trade), cmp.Compare(a.bust, b.bust)) })
+	all.sorted = slices.CompactFunc(all.sorted, func(a, b undoing) bool { return a.trade == b.trade })
+	for _, u := range all.sorted {
+		all.busts = append(all.busts, u.bust)
+	}
+	slices.Sort(all.busts)
 	b.found.Store(all)
 	return all, nil
 }

@@ -53,17 +53,27 @@ func (c *Conn) Prepare(ctx context.Context, text string, types []string) (*State
 	if _, err := c.describer(ctx, ""); err != nil { // preparedKey needs a cut
 		return nil, err
 	}
+	s, err := c.prepareOnce(ctx, text, types)
+	mayBeOutdated := isBinderError(err) || err == nil && s.hasFickleTypes()
+	if !mayBeOutdated {
+		return s, err
+	}
+	before := c.seen[0].form
+	_ = c.moveTo(ctx, nil, text) // Run reports why the cluster cannot be read
+	if c.seen[0].form == before {
+		return s, err
+	}
 	return c.prepareOnce(ctx, text, types)
 }
 
 // prepareOnce is prepare, unless the engine remembers the result.
 func (c *Conn) prepareOnce(ctx context.Context, text string, types []string) (*Statement, error) {
-	key := c.preparedKey(text, types)
+	key := c.preparedKey(ctx, text, types)
 	if s := c.engine.statements.find(key); s != nil {
 		return s, nil
 	}
 	s, err := c.prepare(ctx, text, types)
-	if err == nil && key == c.preparedKey(text, types) { // another statement may have read a cluster meanwhile
+	if err == nil && key == c.preparedKey(ctx, text, types) { // another statement may have read a cluster meanwhile
 		c.engine.statements.keep(key, s)
 	}
 	return s, err
@@ -87,10 +97,8 @@ func (c *Conn) describer(ctx context.Context, query string) (*Conn, error) {
 }
 
 func (c *Conn) prepare(ctx context.Context, text string, types []string) (*Statement, error) {
-	tokens := sqltext.Tokens(text)
-	if err := checkClientIDs(tokens); err != nil {
-		return nil, err
-	}
+	tokens := inSchemas(searchPath(ctx), sqltext.Tokens(text))
+	quoteIDs(tokens)
 	count := numberParameters(tokens)
 	tokens = slices.DeleteFunc(tokens, func(t sqltext.Token) bool { return t.Text == "" }) // the names of parameters
 	if unused := unusedParameter(tokens, count); unused > 0 {
@@ -376,10 +384,7 @@ func (c *Conn) RunAt(ctx context.Context, at *Pinned, s *Statement, args []*stri
 	if err := c.moveTo(ctx, at, text, args...); err != nil {
 		return nil, err
 	}
-	if text, err = c.unrounded(ctx, text, args); err != nil {
-		return nil, err
-	}
-	if err := c.show(ctx, text); err != nil {
+	if text, err = c.runnable(ctx, text, args); err != nil {
 		return nil, err
 	}
 	fetching, cancel := context.WithCancel(ctx)

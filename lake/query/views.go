@@ -21,7 +21,7 @@ const lotMacro = "internal_lot"
 func (c *cut) names() []string {
 	names := slices.Sorted(maps.Keys(c.script))
 	for _, t := range tables.All {
-		names = append(names, t.Name)
+		names = append(names, storedName(t))
 	}
 	return names
 }
@@ -56,7 +56,7 @@ func (w *window) definitionIn(c *cut, name string) *definition {
 		return &d
 	}
 	for _, t := range tables.All {
-		if t.Name == own {
+		if storedName(t) == own {
 			return w.table(t, c)
 		}
 	}
@@ -65,7 +65,7 @@ func (w *window) definitionIn(c *cut, name string) *definition {
 
 // table returns the definition of a table.
 func (w *window) table(t *tables.Table, c *cut) *definition {
-	as := func(rows string) string { return createView + c.of.prefix + t.Name + " AS " + rows }
+	as := func(rows string) string { return createView + c.of.prefix + storedName(t) + " AS " + rows }
 	if err := c.of.checkLive(c.liveFiles(t)); err != nil {
 		return &definition{err: unreadable(t, err)}
 	}
@@ -78,7 +78,7 @@ func (w *window) table(t *tables.Table, c *cut) *definition {
 
 // withoutRows returns a cut with the same columns.
 func (c *cut) withoutRows() *cut {
-	return &cut{of: c.of, money: c.money, wide: c.wide, facts: c.facts, lots: c.lots, form: c.form, script: c.script}
+	return &cut{of: c.of, money: c.money, wide: c.wide, facts: c.facts, lots: c.lots, ids: c.ids, form: c.form, script: c.script}
 }
 
 func unreadable(t *tables.Table, why error) error {

@@ -86,3 +86,15 @@ func (w *window) show(ctx context.Context, query string) error {
 	}
 	return w.define(ctx, names, w.finder(w.seen...))
 }
+
+// runnable returns the text with which a query runs over the cuts that the connection sees, and defines what it names.
+func (w *window) runnable(ctx context.Context, query string, args []*string) (string, error) {
+	query, err := w.checked(ctx, query, args)
+	if err == nil {
+		query, err = w.unrounded(ctx, query, args)
+	}
+	if err != nil {
+		return "", err
+	}
+	return query, w.show(ctx, query)
+}

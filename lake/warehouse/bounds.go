@@ -188,8 +188,8 @@ func (f *File) AllNull(column string) bool {
 	return exists && max(e.nulls, 0) == f.Rows
 }
 
-// hasNulls reports whether a column may be null in some row. It is false if the table has no such column.
-func (f *File) hasNulls(column string) bool {
+// HasNulls reports whether a column may be null in some row. It is false if the table has no such column.
+func (f *File) HasNulls(column string) bool {
 	e, _, exists := f.extent(column)
 	return exists && e.nulls != 0
 }

@@ -34,7 +34,7 @@ func (x Index) IsFinished(f *File, lots *tables.Lots) bool {
 
 // HasDerived reports whether all rows of a file have their derived columns, perhaps without a late lot.
 func (f *File) HasDerived() bool {
-	if _, _, known := f.Range(tables.FinishedColumn); !known || f.hasNulls(tables.FinishedColumn) {
+	if _, _, known := f.Range(tables.FinishedColumn); !known || f.HasNulls(tables.FinishedColumn) {
 		return false
 	}
 	return !f.lacksRefilled()
@@ -58,7 +58,7 @@ func (x Index) LacksLots(f *File, lots *tables.Lots, mayHave func(instrument str
 		return false
 	}
 	_, _, hasLots := f.extent("quantity")
-	return hasLots && slices.ContainsFunc([]string{"base", "quote", "quantity"}, f.hasNulls)
+	return hasLots && slices.ContainsFunc([]string{"base", "quote", "quantity"}, f.HasNulls)
 }
 
 // lotsProperty is "UUID THROUGH": no file of the table lacks a lot that was stated up to that global sequence number,

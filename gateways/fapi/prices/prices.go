@@ -42,7 +42,7 @@ func Terms(in *listed.Instrument) object {
 			{"filterType": "MAX_NUM_ORDERS", "limit": ordersMax}, {"filterType": "MAX_NUM_ALGO_ORDERS", "limit": trigger.AccountOrdersMax}, {"filterType": "MIN_NOTIONAL", "notional": "0"},
 			{"filterType": "PERCENT_PRICE", "multiplierUp": up.FloatString(4), "multiplierDown": down.FloatString(4), "multiplierDecimal": "4"},
 		},
-		"deliveryDate": int64(neverMillis), "onboardDate": 0, "maintMarginPercent": margin, "requiredMarginPercent": margin, "underlyingType": "COIN", "underlyingSubType": []string{},
+		"deliveryDate": int64(neverMillis), "maintMarginPercent": margin, "requiredMarginPercent": margin, "underlyingType": "COIN", "underlyingSubType": []string{},
 		"settlePlan": 0, "triggerProtect": "0", "liquidationFee": "0", "marketTakeBound": reach.FloatString(4),
 	}
 	if in.LastTradingDay != 0 { // clients skip a contract whose type they do not know

@@ -61,6 +61,9 @@ func Of(name string) Entry {
 	return Entry{}
 }
 
+// In is Of for a table of a schema. The names of public stand alone.
+func In(schema, table string) Entry { return Of(strings.TrimPrefix(schema+"."+table, "public.")) }
+
 // Column returns the text of a column, or "".
 func (e Entry) Column(name string) string { return cmp.Or(e.Columns[name], Of(Shared).Columns[name]) }
 

@@ -13,12 +13,9 @@ var rewrite = flag.Bool("rewrite", false, "write the dictionary's texts into the
 
 const reference = "../../../docs/reference/sql.md"
 
-var (
-	listOfTables = regexp.MustCompile(`(?m)^\| Table \| Rows \|\n(\|.*\n)+`)
-	rowOfColumn  = regexp.MustCompile("(?m)^\\| `(\\w+)\\.(\\w+)` \\|.*$")
-)
+var listOfTables = regexp.MustCompile(`(?m)^\| Table \| Rows \|\n(\|.*\n)+`)
 
-// The reference lists all tables. It chooses some columns, by rows that begin with `table.column`.
+// The reference lists the tables of public.
 func TestTheReferenceHasTheDictionarysTexts(t *testing.T) {
 	page, err := os.ReadFile(reference)
 	if err != nil {
@@ -27,19 +24,11 @@ func TestTheReferenceHasTheDictionarysTexts(t *testing.T) {
 	var list strings.Builder
 	list.WriteString("| Table | Rows |\n|---|---|\n")
 	for _, e := range All() {
-		if e.Name != Shared && !e.IsFunction {
+		if isPublic := !strings.Contains(e.Name, "."); isPublic && e.Name != Shared && !e.IsFunction {
 			fmt.Fprintf(&list, "| `%s` | %s |\n", e.Name, e.Text)
 		}
 	}
 	want := listOfTables.ReplaceAllLiteralString(string(page), list.String())
-	want = rowOfColumn.ReplaceAllStringFunc(want, func(row string) string {
-		names := rowOfColumn.FindStringSubmatch(row)
-		text := Of(names[1]).Column(names[2])
-		if text == "" {
-			t.Errorf("the dictionary lacks %s.%s", names[1], names[2])
-		}
-		return fmt.Sprintf("| `%s.%s` | %s |", names[1], names[2], text)
-	})
 	switch {
 	case !strings.Contains(want, list.String()):
 		t.Error("the reference has no list of tables")

@@ -31,6 +31,8 @@ type Context struct {
 	Zone *time.Location // of the session
 	// Rising returns the SQL function name(time, argument) if its result never falls as the time rises, or else nil.
 	Rising func(name, argument string) func(micros int64) int64
+	// AnyBusted returns whether BustOf(global_seq, key) is above 0 for some number in a range, or nil if that is unknown.
+	AnyBusted func(key string) func(first, last int64) bool
 }
 
 // Condition selects rows. The zero value selects all. It is not goroutine-safe.
@@ -141,8 +143,11 @@ func (c Context) compare(e *expression, op string, constant value) Condition {
 	if constant.Type != e.Result {
 		return Condition{}
 	}
-	if op == "=" && e.column == "" {
-		if through, isKnown := c.equalThrough(e, constant); isKnown {
+	if e.Function.last() == BustOf {
+		return c.busted(e, op, constant)
+	}
+	if e.column == "" {
+		if through, isKnown := c.compareThrough(e, op, constant); isKnown {
 			through.IsHidden = true
 			return through
 		}

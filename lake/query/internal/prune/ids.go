@@ -1,6 +1,6 @@
 package prune
 
-// The view fills shows an id as its text, or else as the digits of its number.
+// The schema public shows an id as its text, or else as its number, and null for 0. It shows a bust as the trade that it undoes.
 
 import (
 	"encoding/json"
@@ -9,8 +9,8 @@ import (
 
 var never = Condition{SQL: "false", excludes: func(File) bool { return true }}
 
-// equalThrough returns the condition that e equals a constant, if e only chooses among values or prints a number.
-func (c Context) equalThrough(e *expression, constant value) (_ Condition, isKnown bool) {
+// compareThrough is compare for an e that only chooses among values or prints a number.
+func (c Context) compareThrough(e *expression, op string, constant value) (_ Condition, isKnown bool) {
 	chooses := e.Type == "OPERATOR_COALESCE" || e.Type == caseType
 	printsNumber := e.Type == "OPERATOR_CAST" && len(e.Children) == 1 && e.Children[0].Result.ID == "BIGINT"
 	text, isText := constant.text()
@@ -19,11 +19,11 @@ func (c Context) equalThrough(e *expression, constant value) (_ Condition, isKno
 		var each []Condition
 		for _, choice := range e.Children {
 			if !choice.Constant.IsNull {
-				each = append(each, c.compare(choice, "=", constant))
+				each = append(each, c.compare(choice, op, constant))
 			}
 		}
 		return anyOf(each...), true
-	case printsNumber && isText:
+	case printsNumber && isText && op == "=":
 		n, err := strconv.ParseInt(text, 10, 64)
 		if err != nil || strconv.FormatInt(n, 10) != text {
 			return never, true
@@ -32,4 +32,22 @@ func (c Context) equalThrough(e *expression, constant value) (_ Condition, isKno
 		return c.compare(number, "=", value{Type: number.Result, Value: json.RawMessage(text)}), true
 	}
 	return Condition{}, false
+}
+
+// BustOf is the SQL function (global_seq of a trade, key) that returns the global_seq of the trade's bust, or 0.
+const BustOf = "internal_bust_of"
+
+// busted is compare for a call of BustOf.
+func (c Context) busted(e *expression, op string, constant value) Condition {
+	const column = "global_seq"
+	asksForBusted := op == ">" && string(constant.Value) == "0" && len(e.Children) == 2 && e.Children[0].column == column
+	if !asksForBusted || c.AnyBusted == nil {
+		return Condition{}
+	}
+	key, _ := e.Children[1].Constant.text()
+	anyBusted := c.AnyBusted(key)
+	return Condition{excludes: func(f File) bool {
+		first, last, known := f.Range(column)
+		return anyBusted != nil && known && !anyBusted(first, last)
+	}}
 }

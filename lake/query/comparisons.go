@@ -1,0 +1,238 @@
+package query
+
+// Some comparisons of a column with a constant would silently find other rows than their author means. This file finds
+// them among a statement's tokens, and mends or refuses them.
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/lake/query/sqltext"
+	"github.com/countinghouse/countinghouse/record/clientid"
+)
+
+// comparison says that a column is tested against a value by =, <>, IN, ANY or LIKE.
+type comparison struct {
+	column    string
+	value     []sqltext.Token // part of the statement's tokens
+	isPattern bool
+	isNegated bool
+}
+
+var equalities, negations = []string{"=", "==", "<>", "!="}, []string{"<>", "!=", "not"}
+
+// comparisonsOf returns the comparisons of some columns with one literal, parameter, cast or call.
+func comparisonsOf(tokens []sqltext.Token, isWanted func(column string) bool) (all []comparison) {
+	for i, t := range tokens {
+		if t.Name() == "" || !isWanted(t.Name()) {
+			continue
+		}
+		values, isPattern := valuesAfter(tokens[i+1:])
+		for _, value := range values {
+			all = append(all, comparison{t.Name(), value, isPattern, has(tokens[i+1:i+2], negations...)})
+		}
+		if value, operator := valueBefore(tokens[:i]); value != nil {
+			all = append(all, comparison{t.Name(), value, false, has(operator, negations...)})
+		}
+	}
+	return all
+}
+
+// valuesAfter returns what the tokens after a column compare it with.
+func valuesAfter(rest []sqltext.Token) (values [][]sqltext.Token, isPattern bool) {
+	if len(rest) > 0 && rest[0].Is("not") {
+		rest = rest[1:]
+	}
+	switch {
+	case len(rest) < 2:
+	case rest[0].Is("in") && rest[1].Is("("):
+		return slices.DeleteFunc(arguments(rest[2:]), func(value []sqltext.Token) bool { return len(value) == 0 || valueLen(value) != len(value) }), false
+	case has(rest[:1], equalities...) && rest[1].Is("any") && len(rest) > 3:
+		return wholeValue(rest[3:]), false
+	case has(rest[:1], equalities...):
+		return wholeValue(rest[1:]), false
+	case has(rest[:1], "like", "ilike", "~", "~~"):
+		return wholeValue(rest[1:]), true
+	}
+	return nil, false
+}
+
+// wholeValue returns the value that the tokens begin with, unless an operator takes it.
+func wholeValue(tokens []sqltext.Token) [][]sqltext.Token {
+	n := valueLen(tokens)
+	isOperand := n < len(tokens) && tokens[n].Kind == sqltext.Symbol && !has(tokens[n:n+1], ")", "]", ",", ";")
+	if n == 0 || isOperand {
+		return nil
+	}
+	return [][]sqltext.Token{tokens[:n]}
+}
+
+// valueLen returns how many tokens the first literal, parameter or call has, or 0.
+func valueLen(tokens []sqltext.Token) int {
+	if literal(tokens[0]) || tokens[0].Kind == sqltext.Parameter {
+		return 1
+	}
+	if len(tokens) < 3 || tokens[0].Kind != sqltext.Word || !tokens[1].Is("(") {
+		return 0
+	}
+	if each := arguments(tokens[2:]); len(each) == 1 {
+		return len(each[0]) + 3
+	}
+	return 0
+}
+
+// valueBefore returns the literal and the operator in "literal = column", given the tokens before the column's name.
+func valueBefore(before []sqltext.Token) (value, operator []sqltext.Token) {
+	for len(before) > 2 && before[len(before)-1].Is(".") {
+		before = before[:len(before)-2]
+	}
+	n := len(before)
+	if n < 3 || !has(before[n-1:], equalities...) || !literal(before[n-2]) {
+		return nil, nil
+	}
+	if isOperand := before[n-3].Kind == sqltext.Symbol && !has(before[n-3:n-2], "(", ","); isOperand {
+		return nil, nil
+	}
+	return before[n-2 : n-1], before[n-1:]
+}
+
+// parameter returns the token of the value's parameter, and those of the type that it is cast to.
+func (c comparison) parameter() (parameter sqltext.Token, sqlType []sqltext.Token) {
+	if len(c.value) > 5 && c.value[0].Is("cast") && c.value[3].Is("as") {
+		return c.value[2], c.value[4 : len(c.value)-1]
+	}
+	return c.value[0], nil
+}
+
+// text returns the value of a literal, or of a parameter that is no list.
+func (c comparison) text(args []*string) (text string, isKnown bool) {
+	t, sqlType := c.parameter()
+	i := parameterIndex(t, len(args))
+	switch {
+	case has(sqlType, "["):
+		return "", false
+	case i >= 0 && args[i] != nil:
+		return *args[i], true
+	case t.Kind == sqltext.String && t.Text[0] == '\'' && len(t.Text) > 1:
+		return strings.ReplaceAll(t.Text[1:len(t.Text)-1], "''", "'"), true
+	}
+	return t.Text, t.Kind == sqltext.Number
+}
+
+func isIDColumn(name string) bool {
+	_, isID := idKindOf[name]
+	return isID
+}
+
+func isPlainNumber(text string) bool {
+	n, err := strconv.ParseUint(text, 10, 64)
+	return err == nil && strconv.FormatUint(n, 10) == text
+}
+
+// quoteIDs makes texts of the numbers that ids are compared with. DuckDB gives such a literal the type of the column. It would
+// rather convert a column of texts, and fail at the first that is no number.
+func quoteIDs(tokens []sqltext.Token) {
+	for _, c := range comparisonsOf(tokens, isIDColumn) {
+		if t := &c.value[0]; t.Kind == sqltext.Number && isPlainNumber(t.Text) {
+			t.Kind, t.Text = sqltext.String, quote(t.Text)
+		}
+	}
+}
+
+// checked returns the text with which a query runs over the cuts that the connection sees, or an error that says what to write.
+func (w *window) checked(ctx context.Context, query string, args []*string) (string, error) {
+	words := wordsOf(query)
+	if len(relationsIn(words)) == 0 {
+		return query, nil
+	}
+	tokens := sqltext.Tokens(query)
+	check := comparisonCheck{window: w, words: words, args: args, readsStored: readsStored(words)}
+	for _, c := range comparisonsOf(tokens, isIDColumn) {
+		if err := check.id(c); err != nil {
+			return "", err
+		}
+		check.passAsText(c)
+	}
+	if err := check.goneForms(tokens); err != nil {
+		return "", err
+	}
+	if err := w.checkOrderOfIDs(ctx, tokens); err != nil {
+		return "", err
+	}
+	return sqltext.Join(tokens), nil
+}
+
+// shownForms returns the forms of a kind of id that decide the type of its columns.
+func (w *window) shownForms(kind idKind) (forms idForms) {
+	if w.engine.Clusters == nil {
+		return w.seenForms(kind)
+	}
+	for _, c := range w.known() {
+		forms |= c.ids.forms[kind]
+	}
+	return forms
+}
+
+// seenForms returns the forms of a kind of id in the clusters that the statement reads.
+func (w *window) seenForms(kind idKind) (forms idForms) {
+	for _, c := range w.seen {
+		forms |= c.ids.forms[kind]
+	}
+	return forms
+}
+
+// comparisonCheck is what the comparisons of one statement are checked against.
+type comparisonCheck struct {
+	*window
+	words       []string
+	args        []*string
+	readsStored bool // then a name may be of either schema
+}
+
+func refuse(problem, remedy string) error {
+	return newError("Binder Error: " + problem + "\n" + remedy)
+}
+
+func (k comparisonCheck) id(c comparison) error {
+	kind := idKindOf[c.column]
+	isText, hasLabels := k.shownForms(kind).has(asText), k.seenForms(kind).has(asBoth)
+	text, isKnown := c.text(k.args)
+	isName := isKnown && !isPlainNumber(text)
+	_, sqlType := c.parameter()
+	isQuoted := c.value[0].Kind == sqltext.String || has(sqlType, "varchar", "text")
+	switch {
+	case isName && isQuoted && !isText && !hasLabels && !c.isPattern: // DuckDB would take '007' for 7
+		return newError(fmt.Sprintf("Conversion Error: %.80s is not a plain number\nNo %s has been sent as a text.", quote(text), c.column))
+	case k.readsStored:
+	case isName && isQuoted && hasLabels:
+		return refuse("the engine gives "+c.column+" as both a number and a text, and then the number is the id",
+			fmt.Sprintf("Compare %s with the number, or %s with the text.", c.column, textColumn(c.column)))
+	case text == "0" && !isText && !c.isNegated:
+		return refuse("no "+c.column+" is 0: one that was left out is null", "Write "+c.column+" IS NULL.")
+	case isText && c.value[0].Is(kind.numberFunction()):
+		return refuse(c.column+" has the text that was sent", "Compare it with the text itself, without "+kind.numberFunction()+".")
+	case kind == clientID && isKnown && k.missesLongClient(text):
+		return refuse("of an order's events, only the first has a client's id as long as this",
+			fmt.Sprintf("Ask order_life(%.80s), or find the order_id in orders.", quote(text)))
+	}
+	return nil
+}
+
+// missesLongClient reports whether a statement would miss the later events of our exchange's order with a client's id.
+func (k comparisonCheck) missesLongClient(text string) bool {
+	_, isLong := clientid.Of(text)
+	readsEvents := slices.Contains(k.words, "order_events") || slices.Contains(k.words, "audit_trail")
+	return isLong && readsEvents && slices.ContainsFunc(k.seen, func(c *cut) bool { return c.ids.LongClients })
+}
+
+// passAsText changes the type of a parameter for a column of texts. See quoteIDs.
+func (k comparisonCheck) passAsText(c comparison) {
+	parameter, sqlType := c.parameter()
+	isNumber := parameter.Kind == sqltext.Parameter && len(sqlType) > 0 && isInteger(strings.ToUpper(sqlType[0].Text))
+	if isNumber && k.shownForms(idKindOf[c.column]).has(asText) {
+		sqlType[0].Text = "VARCHAR"
+	}
+}
