@@ -39,17 +39,16 @@ func lacksAccount(r *record.Record) bool {
 	return followsOrder && r.OrderInsert().Account == 0
 }
 
+// isImportsBust reports whether r names its trade by its global sequence number.
+func isImportsBust(r *record.Record) bool { return isBust(r) && r.TradeExecuted().TradeID == 0 }
+
 // findReferent takes a bust of a foreign engine, or a record for which lacksAccount is true.
-func (s Source) findReferent(ctx context.Context, r *record.Record) (f referent, err error) {
-	if isImport := isBust(r) && r.TradeExecuted().TradeID == 0; isImport {
+func (s Source) findReferent(ctx context.Context, r *record.Record) (referent, error) {
+	if isImportsBust(r) {
 		return referent{undoes: r.TradeExecuted().MakerOrderID}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
-	journal, err := s.Storage.Journal(ctx)
-	if err != nil || !journal.IsOpen() { // nobody can search a restored cluster until it has a writer
-		return referent{isUnknown: true}, err
-	}
 	s.known = cmp.Or(s.known, new(knowledge))
 	l := &looking{Source: s, Viewer: Viewer{All: true}, q: &Question{Lookup: Trades}}
 	if isBust(r) {
@@ -153,7 +152,7 @@ func (s *selection) referentOf(ctx context.Context, r *record.Record) (referent,
 	case s.units.foreign == nil:
 		return referent{}, nil
 	case isBust(r):
-		return s.units.findReferent(ctx, r)
+		return s.searchReferent(ctx, r)
 	case getsAllAccounts || !lacksAccount(r):
 		return referent{}, nil
 	}
@@ -163,6 +162,20 @@ func (s *selection) referentOf(ctx context.Context, r *record.Record) (referent,
 	account, isKnown := s.orders[tradeKey{r.Instrument, r.OrderInsert().OrderID}]
 	if isKnown {
 		return referent{maker: account, taker: account}, nil
+	}
+	return s.searchReferent(ctx, r)
+}
+
+// searchReferent does not wait for a restored cluster, which nobody can search until it has a writer.
+func (s *selection) searchReferent(ctx context.Context, r *record.Record) (referent, error) {
+	if !s.isSearchable && !isImportsBust(r) {
+		asking, cancel := context.WithTimeout(ctx, answerWait)
+		defer cancel()
+		journal, err := s.units.Storage.Journal(asking)
+		if err != nil || !journal.IsOpen() {
+			return referent{isUnknown: true}, err
+		}
+		s.isSearchable = true
 	}
 	return s.units.findReferent(ctx, r)
 }

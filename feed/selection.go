@@ -117,6 +117,8 @@ type selection struct {
 	units       *units
 	head        []*record.Record // the records of the first transaction before the consumer's position
 	details     record.Details   // of the event that is being converted
+
+	isSearchable bool // the journal was seen to be open
 }
 
 func (s Source) selection(ctx context.Context, v Viewer, req *feedpb.FollowRequest) (*selection, error) {

@@ -34,7 +34,7 @@ func TestLookupsAgreeWithSQL(t *testing.T) {
 	}})
 	shards := must(client.New(cluster.Map(), client.Options{}))
 	defer shards.Close()
-	v := &lookedUpVenue{t: t, dice: rand.New(rand.NewPCG(1, 2)), shardMap: cluster.MapPath, sql: openEngine(t, Config{Client: shards})}
+	v := &lookedUpVenue{t: t, feed: map[uint64]*feedpb.Event{}, dice: rand.New(rand.NewPCG(1, 2)), shardMap: cluster.MapPath, sql: openEngine(t, Config{Client: shards})}
 	v.writer = must(countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{Dir: t.TempDir(), Shards: v.shardMap, BacklogBytes: 35 << 20}))
 	defer v.writer.Close()
 	v.lookups = must(countinghouse.OpenLookups(countinghouse.LookupOptions{Shards: v.shardMap}))
@@ -86,9 +86,10 @@ type lookedUpVenue struct {
 	sql      *Session
 	trades   []countinghouse.Trade
 
-	rows    []namedRow               // all that SQL has
-	feed    map[uint64]*feedpb.Event // by global sequence number
-	trimmed map[string]uint64        // by instrument
+	rows     []namedRow               // all that SQL has
+	feed     map[uint64]*feedpb.Event // by global sequence number
+	position string                   // up to which feed is read
+	trimmed  map[string]uint64        // by instrument
 
 	undone, lacked int
 }
@@ -143,6 +144,7 @@ func (v *lookedUpVenue) entry() countinghouse.Entry {
 		Instrument: instrument, Price: price, Volume: 1 + v.dice.Int64N(2), TakerSide: countinghouse.Side(v.dice.IntN(3)),
 		MakerOrderID: order, MakerOrderText: orderText, MakerAccount: account, MakerAccountText: accountText,
 	}
+	t.NoTaker = t.TakerSide == 0
 	t.ID, t.IDText = v.id("trade", lookedUpTrades)
 	t.TakerOrderID, t.TakerOrderText = v.id("order", lookedUpOrders)
 	t.TakerAccount, t.TakerAccountText = v.id("account", lookedUpAccounts)
@@ -212,11 +214,12 @@ func (v *lookedUpVenue) ask() (answers []lookedUp) {
 }
 
 func (v *lookedUpVenue) readAll() {
-	v.rows, v.feed = nil, map[uint64]*feedpb.Event{}
-	for tx, err := range countinghouse.Follow(v.t.Context(), countinghouse.FollowOptions{Shards: v.shardMap, UntilNow: true, Corrections: true}) {
+	v.rows = nil
+	for tx, err := range countinghouse.Follow(v.t.Context(), countinghouse.FollowOptions{Shards: v.shardMap, After: v.position, UntilNow: true, Corrections: true}) {
 		for _, e := range must(tx, err).Events {
 			v.feed[e.GlobalSeq] = e.Detail
 		}
+		v.position = tx.Position
 	}
 	const undone = "global_seq not in (select global_seq from standing_trades)"
 	for _, of := range []struct {
@@ -310,7 +313,11 @@ func (v *lookedUpVenue) compareEvent(when string, e *countinghouse.Event) {
 	if e.Bust != nil {
 		v.undone++
 	}
-	if want := v.feed[e.GlobalSeq]; !proto.Equal(e.Detail, want) {
+	want := proto.CloneOf(v.feed[e.GlobalSeq])
+	if isUnknown := e.Undoes == 0 && !e.UndoesNothing; isUnknown && v.trimmed[e.Instrument] != 0 { // the feed was read before the trim
+		want.Undoes, want.UndoesNothing = 0, false
+	}
+	if !proto.Equal(e.Detail, want) {
 		v.t.Fatalf("%s: a lookup has\n%v\nand the feed\n%v", when, e.Detail, want)
 	}
 }

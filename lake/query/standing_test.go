@@ -118,7 +118,7 @@ func TestABustsTradeIsFoundOnce(t *testing.T) {
 	m.publish(400, ch.Bust(tradeOf(1, 2)))
 	before := must(c.engine.Pin(t.Context()))
 	defer before.Release()
-	m.publish(401, ch.Bust(tradeOf(1, 99)), ch.Bust(tradeOf(7, 1)), tradeOf(1, 15))
+	m.publish(401, ch.Bust(tradeOf(1, 99)), ch.Bust(tradeOf(1, 14)), ch.Bust(tradeOf(7, 1)), tradeOf(1, 15))
 	expect(t, c, map[string]string{gone: "2 14"})
 	if got := firstText(t.Context(), c, before, gone); got != "2" {
 		t.Errorf("before the later busts: %s", got)
@@ -154,7 +154,7 @@ func TestBustsNeedOnlyTheFilesBeforeThem(t *testing.T) {
 	}, tables.All...)
 	m.spoilTrades(3, 10)
 	expect(t, connectTo(t, Config{Lake: m.lake}), map[string]string{
-		"select day(time), taker_fee_asset from standing_trades where time < '2020-03-03' or time >= '2020-03-13' order by 1": "1 USDT; 13 USDT",
+		"select day(time), taker_fee_asset is null from standing_trades where time < '2020-03-03' or time >= '2020-03-13' order by 1": "1 true; 13 true",
 	})
 }
 

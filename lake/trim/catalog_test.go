@@ -43,7 +43,7 @@ func TestTermsAndOwnersOutliveTheirRecords(t *testing.T) {
 	x, later := trimmer(t, s, l), time.Now().Add(48*time.Hour)
 	named := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), Shards: must(s.WriteMap()), BacklogBytes: 35 << 20, Engine: "spot"}))
 	must(0, named.Close())
-	w := openEngine(t, s, 0)
+	w := openEngineAs(t, "spot", t.TempDir(), s, 0)
 	must(0, w.ListPairs(t.Context(), ch.Pair{Instrument: "IF2501", Tick: dec("0.01"), Base: "ETH", Quote: "BTC", Lot: dec("0.5")}))
 	must(0, w.Publish(1, ch.Account{ID: 7, Participant: "alice"}))
 	must(0, w.Publish(2, slices.Repeat([]ch.Entry{ch.Balance{Account: 7, Asset: "ETH"}, ch.Balance{Account: 8}}, 9000)...))
@@ -63,7 +63,7 @@ func TestTermsAndOwnersOutliveTheirRecords(t *testing.T) {
 	if _, err := ch.OpenWriter(t.Context(), other); !errors.Is(err, ch.ErrOtherEngine) {
 		t.Fatalf("another engine: %v", err)
 	}
-	w = openEngine(t, s, 3)
+	w = openEngineAs(t, "spot", t.TempDir(), s, 3)
 	if err := w.Publish(4, ch.Account{ID: 7, Participant: "bob"}); !errors.Is(err, ch.ErrConflict) {
 		t.Errorf("a second owner: %v", err)
 	}

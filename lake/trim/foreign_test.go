@@ -35,9 +35,14 @@ func openEngine(t *testing.T, s *laketest.Shards, want uint64) *countinghouse.Wr
 
 func openEngineIn(t *testing.T, dir string, s *laketest.Shards, want uint64) *countinghouse.Writer {
 	t.Helper()
+	return openEngineAs(t, "", dir, s, want)
+}
+
+func openEngineAs(t *testing.T, name, dir string, s *laketest.Shards, want uint64) *countinghouse.Writer {
+	t.Helper()
 	tick := countinghouse.MustDecimal("0.2")
 	w := must(countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{
-		Engine: "spot", Dir: dir, Shards: must(s.WriteMap()), BacklogBytes: 35 << 20,
+		Engine: name, Dir: dir, Shards: must(s.WriteMap()), BacklogBytes: 35 << 20,
 		Instruments: []countinghouse.Listing{{Instrument: "IF2501", Tick: tick}, {Instrument: "IC2501", Tick: tick}},
 	}))
 	t.Cleanup(func() { w.Close() })
@@ -122,7 +127,7 @@ func followAdvice(t *testing.T, dir string, s *laketest.Shards) {
 	t.Helper()
 	var log strings.Builder
 	_, err := countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{
-		Engine: "spot", Dir: dir, Shards: must(s.WriteMap()), BacklogBytes: 35 << 20, Log: slog.New(slog.NewTextHandler(&log, nil)),
+		Dir: dir, Shards: must(s.WriteMap()), BacklogBytes: 35 << 20, Log: slog.New(slog.NewTextHandler(&log, nil)),
 	})
 	outbox := filepath.Join(dir, "engine-outbox")
 	if said := fmt.Sprint(err, log.String()); !strings.Contains(fmt.Sprint(err), "move "+outbox+" away") || strings.Contains(said, "accept-loss") || strings.Contains(said, "exchange ") {

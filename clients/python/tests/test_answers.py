@@ -9,7 +9,6 @@ import countinghouse as ch
 from programs import answer, scripted, trade
 
 
-
 def stream(*messages: tuple[str, object], is_cut: bool = False) -> bytes:
     text = "".join(f"event: {name}\ndata: {json.dumps(data)}\n\n" for name, data in messages)
     head = "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n"

@@ -231,5 +231,5 @@ def test_a_program_that_forgets_to_close_loses_nothing_in_silence(site: Site) ->
     with engine(url, forks) as process:
         assert "open one after the fork" in process.communicate(timeout=PATIENCE_SECONDS)[1]
     assert stored(url) == each_once(500)
-    with engine(url, "ch.Writer(url, engine="spot").publish(1, trade(2))") as process:
+    with engine(url, "ch.Writer(url, engine='spot').publish(1, trade(2))") as process:
         assert "may be lost: transaction 1 is refused" in process.communicate(timeout=PATIENCE_SECONDS)[1]
