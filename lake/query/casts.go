@@ -124,7 +124,7 @@ func integerOfText(text string, bits int) (int64, error) {
 	}
 	n, err := strconv.ParseInt(digits, base, bits)
 	if err != nil {
-		return 0, fmt.Errorf("Could not convert string %s to INT%d%s", quote(fmt.Sprintf("%.80s", text)), bits, hint) //nolint:staticcheck // as DuckDB words it
+		return 0, fmt.Errorf("Could not convert string %s to INT%d%s", quote(fmt.Sprintf("%.80s", text)), bits, hint) // as DuckDB words it
 	}
 	return n, nil
 }
@@ -171,7 +171,7 @@ func appendFloat(b []byte, f float64, bits int) []byte {
 }
 
 func appendInterval(b []byte, i interval) []byte {
-	begin := len(b)
+	begin, followsMinus := len(b), false
 	for _, part := range []struct {
 		n    int32
 		unit string
@@ -182,6 +182,10 @@ func appendInterval(b []byte, i interval) []byte {
 		if len(b) > begin {
 			b = append(b, ' ')
 		}
+		if followsMinus && part.n > 0 {
+			b = append(b, '+')
+		}
+		followsMinus = part.n < 0
 		b = append(strconv.AppendInt(b, int64(part.n), 10), ' ')
 		if b = append(b, part.unit...); part.n != 1 {
 			b = append(b, 's')
@@ -195,6 +199,8 @@ func appendInterval(b []byte, i interval) []byte {
 	}
 	if i.Micros < 0 {
 		b, i.Micros = append(b, '-'), -i.Micros
+	} else if followsMinus {
+		b = append(b, '+')
 	}
 	hours := i.Micros / 3600e6
 	if hours < 10 {

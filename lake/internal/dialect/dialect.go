@@ -118,6 +118,12 @@ func (s *statement) rewriteCall(i int) {
 		s.concat(i)
 	case "date_trunc":
 		s.truncation(i)
+	case "array_cat":
+		if len(s.arguments(i)) == 2 { // DuckDB's takes more
+			s.texts[i] = standInPrefix + "array_cat"
+		}
+	case "split_part":
+		s.splitPart(i)
 	case "array_length", "string_to_array", "to_hex":
 		s.texts[i] = standInPrefix + s.at(i).Name()
 	case "substring", "substr":

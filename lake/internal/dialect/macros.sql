@@ -33,6 +33,9 @@ CREATE OR REPLACE TEMP MACRO internal_as_column(x) AS CASE WHEN suffix(typeof(x)
 CREATE OR REPLACE TEMP MACRO internal_for_array_length(list) AS array_length(list), (list, dimension) AS nullif(array_length(list, dimension), 0);
 CREATE OR REPLACE TEMP MACRO internal_for_string_to_array(string, separator) AS
   CASE WHEN string = '' THEN [] WHEN separator = '' AND string IS NOT NULL THEN [string] ELSE string_split(string, coalesce(separator, '')) END;
+CREATE OR REPLACE TEMP MACRO internal_for_split_part(string, separator, place) AS
+  CASE WHEN separator = '' AND abs(place) = 1 THEN string WHEN separator = '' THEN left(string, 0 * place) ELSE split_part(string, separator, place) END;
+CREATE OR REPLACE TEMP MACRO internal_for_array_cat(a, b) AS CASE WHEN a IS NOT NULL OR b IS NOT NULL THEN list_concat(a, b) END;
 CREATE OR REPLACE TEMP MACRO internal_for_to_hex(number) AS lower(CASE WHEN typeof(number) = 'INTEGER' THEN right(hex(number), 8) ELSE hex(number) END);
 
 -- Functions that DuckDB lacks.

@@ -88,7 +88,7 @@ func (s *statement) at(i int) sqltext.Token {
 }
 
 // is reports whether a token is one of some keywords or symbols.
-func (s *statement) is(i int, any ...string) bool { return slices.ContainsFunc(any, s.at(i).Is) }
+func (s *statement) is(i int, words ...string) bool { return slices.ContainsFunc(words, s.at(i).Is) }
 
 // word returns a keyword or a name without quotes in lower case, and "" for other tokens.
 func (s *statement) word(i int) string {

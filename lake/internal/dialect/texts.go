@@ -160,6 +160,17 @@ func (s *statement) substring(call int) {
 	}
 }
 
+// splitPart keeps an empty separator from splitting a text into its characters.
+func (s *statement) splitPart(call int) {
+	each := s.arguments(call)
+	if len(each) != 3 {
+		return
+	}
+	if separator, _ := s.plainText(each[1]); separator == "" {
+		s.texts[call] = standInPrefix + "split_part"
+	}
+}
+
 func (s *statement) concat(call int) {
 	for _, argument := range s.arguments(call) {
 		if s.mayPrintDifferently(argument) {

@@ -59,6 +59,9 @@ case when x <> 0 then 1.0 / x end, 1.0 / nullif(x, 0), null::int / x from (value
 x::date, cast(null as timestamp), (x)::timestamptz, concat(x), format('%s', x), (array[1])[null] from (select null as x) t
 sum((n / 2.0)::int), sum((n / -4.0)::bigint), sum((n * 1.005 / 1 * 100)::int), sum((nullif(n, 3) / 2.0)::int) from generate_series(1, 3000) n
 max(('2026-07-14 10:30:00.' || n)::timestamp), count((nullif('2026-07-' || n, '2026-07-11'))::date) from generate_series(10, 20) n
+array_cat(null::int[], null::int[]), array_cat(array[1], null), array_to_string(array[]::int[], ','), array_to_string(null::int[], ',')
+split_part('a-b', x, n) from (values (''), ('-')) v(x), (values (1), (2), (-1)) w(n) order by x, n
+interval '-1 day 2 hours', 'x' || -interval '1 mon -1 day 1 hour', lag(concat(x, true), 1, 'a') over (order by x desc) from (values (1.5), (null)) v(x)
 -- ambiguous
 'abc' similar to 'a.c' -- regexp_full_match
 timestamptz '2026-07-14 10:30Z' at time zone 'CET' -- Europe/Brussels
