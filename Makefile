@@ -8,7 +8,10 @@ export GOFLAGS := $(ONE_BUILD) $(filter-out $(ONE_BUILD),$(shell $(GO) env GOFLA
 # Building is faster if the Go tools collect their garbage less often. -v names each package that is compiled.
 BUILD     := GOGC=400 $(GO) build -v
 TOOL      := $(GO) tool -modfile=tools/generate/go.mod
-LINT      := $(GO) tool -modfile=tools/lint/go.mod golangci-lint
+# A directory with helm, helm4, buf and golangci-lint. Without it, they are built from Go modules, which takes minutes.
+READY_TOOLS ?=
+BUF       := tools/run buf
+LINT      := $(CURDIR)/tools/run golangci-lint run --allow-parallel-runners --config $(CURDIR)/.golangci.yml ./...
 # Go's cache has cgo's output with the path of the checkout that built it first, and the linter opens that path. This flag
 # changes no code, and gives each checkout an entry of its own.
 OWN_CGO    = -gcflags=./query=-D=$(firstword $(shell pwd | cksum))
@@ -58,10 +61,10 @@ playground: build ## an exchange with a market that moves, and a page to watch i
 test: ## the quick tests of the packages that have changed since they passed, with fault sweeps as samples (TEST_ARGS=-fresh: all; SWEEP_SEED=TEXT: other samples)
 	@$(GO) run ./lab/testkit/testrun $(TEST_ARGS)
 
-test-all: ## what test leaves out: test-ci and test-rest
+test-all: helm3 ## what test leaves out: test-ci and test-rest
 	@$(GO) run ./lab/testkit/testrun -all -shards $(SHARDS) $(TEST_ARGS)
 
-test-ci: ## the long scenarios, the race detector on the concurrent packages, a real API server with SHARDS shards, chart and alerts
+test-ci: helm3 ## the long scenarios, the race detector on the concurrent packages, a real API server with SHARDS shards, chart and alerts
 	@$(GO) run ./lab/testkit/testrun -ci -shards $(SHARDS) $(TEST_ARGS)
 
 test-rest: ## what CI leaves out: full sweeps, the rest of the race run, upgrades of running releases, S3 server, benchmarks' tests
@@ -113,16 +116,18 @@ test-hard: ## repeat tests for TIME with the race detector, under load: run it a
 kube: ## the Kubernetes API server and etcd that tests run against, from Go modules (minutes the first time)
 	$(GO) run ./lab/testkit/apiserver/build
 
-check: chart compat test-import ## formatting, lint (which vets), the chart, compatibility, the import in a new module, stale generated code
+check: check-generated chart compat test-import ## stale generated code, the chart, compatibility, the import in a new module, formatting, lint (which vets)
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt-ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
-	GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 $(BUILD) . ./cmd/kubectl-countinghouse
-	$(LINT) run --allow-parallel-runners ./...
-	cd e2e && $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
-	cd lake && GOFLAGS="$(GOFLAGS) $(OWN_CGO)" $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
-	cd gateways/fapi/gobinance && $(GO) tool -modfile=../../../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../../../.golangci.yml ./...
+	GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 $(BUILD) -gcflags='all=-N -l -dwarf=false' . ./cmd/kubectl-countinghouse
+	$(LINT)
+	cd e2e && $(LINT)
+	cd lake && GOFLAGS="$(GOFLAGS) $(OWN_CGO)" $(LINT)
+	cd gateways/fapi/gobinance && $(LINT)
 	$(GO) -C charts/alerts vet ./...
-	cd bench && $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
-	$(MAKE) --no-print-directory generate
+	cd bench && $(LINT)
+
+.PHONY: check-generated
+check-generated: generate
 	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml writer/sidecar/openapi.yaml gateways/fix/internal/standard/fix44.txt api config $(CHART)/files $(CHART)/crds docs/reference/metrics.md docs/reference/flags.md docs/reference/instrumentshard.md docs/reference/performance.md README.md README.zh.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
 
 .PHONY: compat compat-add
@@ -133,11 +138,11 @@ compat-add: ## make RELEASE_COMMIT the release that compat checks
 	$(GO) run ./lab/checks/compat -release $(RELEASE_COMMIT) -add
 
 generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC from controllers/, metrics, flags and benchmark tables for the docs
-	$(TOOL) buf lint
-	$(TOOL) buf generate
+	$(BUF) lint
+	$(BUF) generate
 	$(GO) run ./lab/wiregen
-	$(TOOL) buf generate --template buf.gen.openapi.yaml
-	$(TOOL) buf generate --template buf.gen.sidecar.yaml
+	$(BUF) generate --template buf.gen.openapi.yaml
+	$(BUF) generate --template buf.gen.sidecar.yaml
 	$(TOOL) controller-gen object crd paths=./api/... output:crd:dir=config/crd
 	$(TOOL) controller-gen rbac:roleName=countinghouse-operator paths=./controllers/... output:rbac:dir=config/rbac
 	cp config/crd/countinghouse.io_instrumentshards.yaml $(CHART)/crds/instrumentshards.yaml
@@ -147,11 +152,16 @@ generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC
 	$(GO) -C lake test ./internal/dictionary -rewrite
 	$(GO) -C bench run ./results/generate
 
-helm: ## Helm 3 and 4 in bin/, built from Go modules (minutes the first time)
+helm: helm3 helm4 ## Helm 3 and 4 in bin/, built from Go modules (minutes the first time)
+
+.PHONY: helm3 helm4
+helm3:
 	@mkdir -p $(BIN)
-	@echo "building Helm: the first time this takes minutes, and names each package"
-	@$(BUILD) -modfile=tools/helm/go.mod -o $(HELM) helm.sh/helm/v3/cmd/helm
-	@$(BUILD) -modfile=tools/helm4/go.mod -o $(HELM4) helm.sh/helm/v4/cmd/helm
+	@$(if $(READY_TOOLS),cp -f $(READY_TOOLS)/helm $(HELM),$(BUILD) -modfile=tools/helm/go.mod -o $(HELM) helm.sh/helm/v3/cmd/helm)
+
+helm4:
+	@mkdir -p $(BIN)
+	@$(if $(READY_TOOLS),cp -f $(READY_TOOLS)/helm4 $(HELM4),$(BUILD) -modfile=tools/helm4/go.mod -o $(HELM4) helm.sh/helm/v4/cmd/helm)
 
 chart: helm ## lint the Helm chart and render it with Helm 3 and 4, which must agree except for empty lines
 	@mkdir -p $(BIN)/chart
@@ -226,10 +236,8 @@ PLATFORMS := linux/$(shell $(GO) env GOHOSTARCH) darwin/arm64
 tag: ## tag HEAD as VERSION, so that go install finds all programs
 	@tools/dist/tag $(VERSION)
 
-dist: ## archives of all programs for PLATFORMS, the packaged chart and checksums, in bin/dist
+dist: helm3 ## archives of all programs for PLATFORMS, the packaged chart and checksums, in bin/dist
 	@tools/dist/version $(VERSION) >/dev/null
-	@echo "building Helm (minutes the first time)"
-	@$(GO) build -modfile=tools/helm/go.mod -o $(HELM) helm.sh/helm/v3/cmd/helm
 	@rm -rf $(BIN)/dist
 	@tools/dist/build $(BIN)/dist "$$(tools/dist/version $(VERSION))" $(HELM) $(PLATFORMS)
 

@@ -35,7 +35,7 @@ const (
 var helm = sync.OnceValues(func() (string, error) {
 	path, err := filepath.Abs("../bin/helm")
 	if err == nil {
-		err = exec.Command("go", "-C", "..", "build", "-modfile=tools/helm/go.mod", "-o", path, "helm.sh/helm/v3/cmd/helm").Run()
+		err = exec.Command("make", "-C", "..", "helm3").Run()
 	}
 	return path, err
 })

@@ -81,7 +81,7 @@ func newCluster(t *testing.T, chosen choice) *cluster {
 	if c.out == "" {
 		c.out = "out"
 	}
-	run(t, "..", nil, "make", "build", "helm")
+	run(t, "..", nil, "make", "build", "helm3")
 	var err error
 	if c.out, err = filepath.Abs(c.out); err != nil {
 		t.Fatal(err)

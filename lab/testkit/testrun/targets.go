@@ -38,7 +38,6 @@ func ciSteps(shards int) []step {
 	scenarios := step{what: "long scenarios", picks: func(t test) bool { return t.isLong }, env: withLong}
 	return append(shortSteps(scenarios), []step{
 		{what: "a Kubernetes API server and etcd", needs: []string{"run", "./lab/testkit/apiserver/build"}},
-		{what: "Helm", needs: []string{"build", "-v", "-modfile=tools/helm/go.mod", "-o", "bin/helm", "helm.sh/helm/v3/cmd/helm"}},
 		{what: "race detector", flags: race, packages: everything, picks: test.racesInCI, env: append(lessGarbageCollection(), withLong...)},
 		{what: "API server, Helm", packages: everything, picks: func(t test) bool { return t.needsTool() && t.name != manyShards && !t.buildsRelease() }},
 		{what: "Prometheus", dir: "charts/alerts", packages: everything},
