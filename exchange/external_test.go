@@ -260,13 +260,13 @@ func TestInternalBesideAnotherProcess(t *testing.T) {
 	}
 }
 
-// Concurrent delivery does not mislead the comparison, although the cursors may pass the stream ends that it has read.
+// Concurrent delivery does not mislead the comparison, although the cursor may pass the stream ends that it has read.
 func TestCompareWhileAnotherProcessDelivers(t *testing.T) {
 	config := external(testConfig(t, startStorage(t, 1).Map()))
 	config.CloseWait = time.Nanosecond
 	x := open(t, config)
 	fund(t, x)
-	h, err := held.Open(config.OutboxDir, "test", config.Shards)
+	h, err := held.Open(config.OutboxDir, "test")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -149,7 +149,7 @@ func TestDeliveredRecordsThatNeverReachedTheDisk(t *testing.T) {
 	mustRefuse(t, config, recorder.ErrShards, "lacks record 1")
 }
 
-// One shard is down when the power fails. The other's cursor has passed records that are now lost.
+// One shard is down when the power fails. The cursor may have passed records that are now lost.
 func TestMachineCrashesWithABacklog(t *testing.T) {
 	long.Scenario(t)
 	seed := rand.Uint64()

@@ -39,8 +39,8 @@ func (a Admission) Refusals() map[string]error {
 	return all
 }
 
-// Taken returns an error if no shard is ready for a new instrument's records. Listing it too soon would hold up durable
-// orders in all other instruments. wasListed, if set, reports whether a name was delisted.
+// Taken returns an error if no shard is ready for a new instrument's records. Listing it too soon would hold up the
+// delivery of all other instruments to their shards. wasListed, if set, reports whether a name was delisted.
 func (a Admission) Taken(instrument record.Symbol, wasListed func(record.Symbol) bool) error {
 	shard := a.r.client.ShardOf(instrument.String())
 	if shard == nil {
@@ -58,9 +58,6 @@ func (a Admission) Taken(instrument record.Symbol, wasListed func(record.Symbol)
 	}
 	if err == nil && lastSeq == 0 && wasListed != nil && wasListed(instrument) {
 		err = errors.New("the name was listed before, and its stream is not there: give it to the shard that had it")
-	}
-	if err == nil {
-		err = a.r.delivery.Add(shard.Name)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: shard %s: %w", ErrUnowned, shard.Name, err)

@@ -14,7 +14,7 @@ import (
 
 func (r *Recorder) startTracker() (err error) {
 	r.delivery, err = subscriber.NewTracker(subscriber.TrackerConfig{
-		Outbox: r.outbox, Shards: r.config.Shards, Lost: r.lost, OnStop: r.deliveryStopped, Log: r.config.Log,
+		Outbox: r.outbox, Shards: r.client.Map, Lost: r.lost, OnStop: r.deliveryStopped, Log: r.config.Log,
 	})
 	return err
 }

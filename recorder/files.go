@@ -12,7 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/recorder/succession"
 )
 
-// Cursors that keep the outbox from recycling records while a start reads them. Only earlier releases make the second.
+// Cursors that keep the outbox from recycling records while a start reads them. An old outbox may have the second.
 const (
 	recoveryCursor = "recovery"
 	fenceCursor    = "fence"
@@ -28,13 +28,13 @@ type files struct {
 	locks   bool                  // the subscriber runs in this process
 	hold    *subscriber.Hold      // nil unless locks is set
 	report  outbox.RecoveryReport // of an outbox that was there before
-	waiting map[string]int64      // held.History.WaitingSince at the last Release
+	waiting int64                 // held.History.WaitingSince at the last Release
 }
 
 // OutboxOptions returns the options with which the outbox is opened.
 func (c *Config) OutboxOptions() outbox.Options {
 	return outbox.Options{
-		Cluster: c.Shards.Cluster, SegmentRecords: c.SegmentRecords, QuotaBytes: c.QuotaBytes, Keep: true, Cursors: subscriber.CursorNames(c.Shards),
+		Cluster: c.Shards.Cluster, SegmentRecords: c.SegmentRecords, QuotaBytes: c.QuotaBytes, Keep: true, Cursors: []string{outbox.DeliveryCursor},
 		TemporaryCursors: []string{recoveryCursor, fenceCursor}, Lean: c.isForeign(),
 	}
 }
@@ -73,7 +73,7 @@ func (f *files) OpenOutbox(after uint64, crashed func() error) (_ succession.Out
 }
 
 func (f *files) Hold() (err error) {
-	f.History, err = held.Open(f.config.OutboxDir, recoveryCursor, f.config.Shards)
+	f.History, err = held.Open(f.config.OutboxDir, recoveryCursor)
 	return err
 }
 
@@ -87,11 +87,11 @@ func (f *files) Release() error {
 }
 
 func (f *files) ContinueAfter(globalSeq uint64) error {
-	former, err := subscriber.FormerCursorNames(f.config.OutboxDir, f.config.Shards)
+	names, err := outbox.DeliveryCursors(f.config.OutboxDir)
 	if err != nil {
 		return err
 	}
-	for _, name := range append(former, f.options.Cursors...) {
+	for _, name := range names {
 		reader, err := outbox.OpenReader(f.config.OutboxDir, name)
 		if err != nil {
 			return err

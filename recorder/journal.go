@@ -21,9 +21,6 @@ const pollEvery = time.Second
 func (r *Recorder) KeepJournal(holdOrders func(bool) bool, failures *atomic.Uint64) {
 	k := &succession.Keeper{Writer: r.writer, HoldOrders: holdOrders, Failures: failures}
 	for ; r.alive.Err() == nil; sleep.Together(r.alive, pollEvery) {
-		for _, shard := range r.client.Map().Shards { // a move lists nothing in its target, whose cursor counts while the journal is repaired
-			_ = r.delivery.Add(shard.Name) // it fails until the shard's sender runs
-		}
 		k.Turn(r.alive)
 	}
 }

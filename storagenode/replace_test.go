@@ -108,7 +108,7 @@ func newWrittenTo(t *testing.T, n int) *writtenTo {
 	}
 	t.Cleanup(func() { w.client.Close() })
 	dir := filepath.Join(t.TempDir(), "outbox")
-	box, err := outbox.Open(dir, outbox.Options{Cluster: clusterName, SegmentRecords: 4096, QuotaBytes: 64 << 20, Cursors: subscriber.CursorNames(shards)})
+	box, err := outbox.Open(dir, outbox.Options{Cluster: clusterName, SegmentRecords: 4096, QuotaBytes: 64 << 20, Cursors: []string{outbox.DeliveryCursor}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,15 +4,11 @@ package held
 import (
 	"errors"
 	"io"
-	"maps"
-	"slices"
 	"sync"
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder/ordered"
 	"github.com/countinghouse/countinghouse/recorder/outbox"
-	"github.com/countinghouse/countinghouse/recorder/subscriber"
-	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // History reads the records that an outbox still holds, for the recovery. It is for one goroutine.
@@ -20,24 +16,24 @@ type History struct {
 	dir    string
 	cursor string
 	Reader *outbox.Reader
-	// CursorsAtOpen has each shard's cursor from when the history was opened. Comparisons use it, because an external
-	// subscriber may since have delivered more than the shards held when they were asked.
-	CursorsAtOpen map[string]uint64
-	reading       sync.Mutex
+	// acknowledged is outbox.DeliveryCursor from when the history was opened. Comparisons use it, because an external
+	// subscriber may since have delivered more than storage held when it was asked.
+	acknowledged uint64
+	reading      sync.Mutex
 }
 
 // Open creates a cursor that keeps the outbox's records until Close. The name must be among the outbox's
 // TemporaryCursors, or a killed process would keep the outbox from ever recycling.
-func Open(dir, cursor string, m *client.Map) (*History, error) {
+func Open(dir, cursor string) (*History, error) {
+	delivery, err := outbox.ViewCursor(dir, outbox.DeliveryCursor)
+	if err != nil {
+		return nil, err
+	}
 	reader, err := outbox.OpenReader(dir, cursor)
 	if err != nil {
 		return nil, err
 	}
-	h := &History{dir: dir, cursor: cursor, Reader: reader}
-	if h.CursorsAtOpen, err = h.Delivered(m); err != nil {
-		return nil, errors.Join(err, h.Close())
-	}
-	return h, nil
+	return &History{dir: dir, cursor: cursor, Reader: reader, acknowledged: delivery.GlobalSeq()}, nil
 }
 
 // Close removes the cursor, so that the records can be recycled.
@@ -46,33 +42,12 @@ func (h *History) Close() error {
 	return errors.Join(err, outbox.RemoveCursor(h.dir, h.cursor))
 }
 
-// Delivered returns, for each shard, the global sequence number up to which all its records are durable.
-func (h *History) Delivered(m *client.Map) (map[string]uint64, error) {
-	list, err := outbox.ListCursors(h.dir)
-	if err != nil {
-		return nil, err
+// WaitingSince returns the time of the first record after Acknowledged, or 0 if there is none.
+func (h *History) WaitingSince() int64 {
+	if r, ok := h.Reader.At(h.acknowledged + 1); ok {
+		return r.Time
 	}
-	byName := make(map[string]uint64, len(list))
-	for _, c := range list {
-		byName[c.Name] = c.GlobalSeq
-	}
-	cursors := make(map[string]uint64, len(m.Shards))
-	for i := range m.Shards {
-		name := m.Shards[i].Name
-		cursors[name] = byName[subscriber.CursorName(name)]
-	}
-	return cursors, nil
-}
-
-// WaitingSince returns, for each shard that lags, the time of the first record after its cursor in CursorsAtOpen.
-func (h *History) WaitingSince() map[string]int64 {
-	times := make(map[string]int64, len(h.CursorsAtOpen))
-	for shard, globalSeq := range h.CursorsAtOpen {
-		if r, ok := h.Reader.At(globalSeq + 1); ok {
-			times[shard] = r.Time
-		}
-	}
-	return times
+	return 0
 }
 
 // Kept returns the records that the outbox still has, delivered or not.
@@ -113,11 +88,8 @@ func (s *outboxSource) Next() (*record.Record, error) {
 	}
 }
 
-// Acknowledged returns the lowest and the highest of CursorsAtOpen.
-func (h *History) Acknowledged() (lowest, highest uint64) {
-	cursors := slices.Collect(maps.Values(h.CursorsAtOpen))
-	return slices.Min(cursors), slices.Max(cursors)
-}
+// Acknowledged returns how far the records were durable when the history was opened.
+func (h *History) Acknowledged() uint64 { return h.acknowledged }
 
 // Oldest implements journal.Kept.
 func (h *History) Oldest() uint64 { return h.Reader.Cursor() }

@@ -134,6 +134,9 @@ func (r *recovered) recover() error {
 			return fmt.Errorf("outbox: %w", err)
 		}
 	}
+	if err := mergeShardCursors(r.dir); err != nil {
+		return err
+	}
 	vouched := r.report.Fresh || !r.options.witnessed || r.control.hasStopped()
 	sameBoot := r.control.header.bootID == r.options.BootID
 	isWhole := vouched || r.control.reachesWitness() == fact.Yes

@@ -3,14 +3,14 @@ package subscriber
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/task"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder/outbox"
-	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // kept implements journal.Kept.
@@ -42,17 +42,43 @@ func (k *kept) Retain(after uint64) error {
 	return err
 }
 
-// position implements journal.Outbox. It is copied to the cursors of all shards, where the exchange looks for it.
+// position implements journal.Outbox. It holds outbox.DeliveryCursors, and reads through the furthest.
 type position struct {
 	kept
 	of      *Subscriber
 	cursors []*outbox.Reader
 }
 
-func (s *Subscriber) position() *position {
-	cursors := s.readers()
-	lead := slices.MaxFunc(cursors, func(a, b *outbox.Reader) int { return cmp.Compare(a.Cursor(), b.Cursor()) }) // a new shard's begins at the oldest record
-	return &position{kept: kept{Reader: lead}, of: s, cursors: cursors}
+func (s *Subscriber) openPosition() (*position, error) {
+	names, err := outbox.DeliveryCursors(s.config.OutboxDir)
+	if err != nil {
+		return nil, err
+	}
+	c := &position{of: s}
+	for _, name := range names {
+		r, err := outbox.OpenReader(s.config.OutboxDir, name)
+		if err != nil {
+			return nil, errors.Join(fmt.Errorf("subscriber: %w", err), c.close())
+		}
+		c.cursors = append(c.cursors, r)
+	}
+	c.Reader = slices.MaxFunc(c.cursors, func(a, b *outbox.Reader) int { return cmp.Compare(a.Cursor(), b.Cursor()) })
+	return c, nil
+}
+
+// report leaves the exchange the error that has stopped delivery.
+func (c *position) report(openCount uint64, err error) {
+	for _, r := range c.cursors {
+		r.SetNote(openCount, encodeReport(err))
+	}
+}
+
+// close releases the cursor, which stays where it is.
+func (c *position) close() (err error) {
+	for _, r := range c.cursors {
+		err = errors.Join(err, r.Close())
+	}
+	return err
 }
 
 func (c *position) Durable() uint64 { return c.Cursor() }
@@ -102,37 +128,4 @@ func (c *position) Await(ctx context.Context, after uint64, d time.Duration) {
 			began, d = time.Now(), d-time.Since(began)
 		}
 	}
-}
-
-// openFormer opens the cursors of shards that have left the map. They move on with the others, because
-// the outbox recycles behind them, and the exchange may still watch them.
-func (s *Subscriber) openFormer() error {
-	names, err := FormerCursorNames(s.config.OutboxDir, s.shards)
-	for _, name := range names {
-		r, err := outbox.OpenReader(s.config.OutboxDir, name)
-		if err != nil {
-			return err
-		}
-		s.former = append(s.former, r)
-	}
-	return err
-}
-
-// FormerCursorNames returns an outbox's cursors of shards that m lacks.
-func FormerCursorNames(dir string, m *client.Map) (names []string, err error) {
-	all, err := outbox.ListCursors(dir)
-	for _, c := range all {
-		if shard, is := strings.CutPrefix(c.Name, CursorName("")); is && m.Shard(shard) == nil {
-			names = append(names, c.Name)
-		}
-	}
-	return names, err
-}
-
-func (s *Subscriber) readers() []*outbox.Reader {
-	all := slices.Clone(s.former)
-	for _, sd := range s.senders {
-		all = append(all, sd.reader)
-	}
-	return all
 }

@@ -1,7 +1,7 @@
 // Package subscriber delivers the outbox's records to the shards that own them, exactly once.
 //
 // It connects the outbox's files to a Pipeline of recorder/journal. A writer makes all records durable in the journal, in
-// order, and a sender for each shard copies them on. The outbox then has one position, which all shards' cursors repeat.
+// order, and a sender for each shard copies them on. The outbox's cursor says what the journal has.
 //
 // Each write has an epoch. Its upper 32 bits are the exchange's incarnation, the next 16 the tenure (see below), and the
 // lowest 16 count the sessions. After any error the writer ends its session, and reopens the journal with the next epoch.
@@ -23,11 +23,11 @@
 //     out to begin with.
 //
 // A grant expires when a writer reopens the outbox or the machine goes down. The Process then
-// releases its cursors and waits for the next grant. Until it notices, it may still deliver
+// releases the cursor and waits for the next grant. Until it notices, it may still deliver
 // records. They belong to the same history, and the new exchange's fence stops them.
 //
-// The exchange has a Tracker, which reads the senders' memory-mapped cursors. They say what is durable, and why a
-// sender has stopped for good. The two sides wake each other through package wakeup.
+// The exchange has a Tracker, which reads the memory-mapped cursor. It says what is durable, and why
+// delivery has stopped for good. The two sides wake each other through package wakeup.
 package subscriber
 
 import (

@@ -25,5 +25,5 @@ func (dir epochFile) Last() uint64 {
 }
 
 func (dir epochFile) Store(epoch uint64) error {
-	return files.WithRoom(string(dir), func() error { return atomicfile.WriteUnsynced(dir.path(), fmt.Appendln(nil, epoch), 0o644) })
+	return files.WithRoom(string(dir), func() error { return atomicfile.WriteUnsynced(dir.path(), fmt.Appendln(nil, epoch), 0o640) })
 }

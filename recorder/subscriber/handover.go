@@ -69,7 +69,7 @@ func (g *Grant) Write(dir string) error {
 	b, err := g.line()
 	if err == nil {
 		lastWritten.Store(&writtenGrant{*g, b})
-		err = files.WithRoom(dir, func() error { return atomicfile.WriteUnsynced(filepath.Join(dir, grantName), b, 0o644) })
+		err = files.WithRoom(dir, func() error { return atomicfile.WriteUnsynced(filepath.Join(dir, grantName), b, 0o640) })
 	}
 	if err != nil {
 		return fmt.Errorf("subscriber: %s: %w", grantName, err)
@@ -125,8 +125,8 @@ func checkLeadsToJournal(m *client.Map) error {
 // ErrOtherShards means that exchange and subscriber were given different maps.
 var ErrOtherShards = errors.New("the shard map is not the exchange's")
 
-// A report tells the exchange that a sender has stopped for good, so trading must stop. It is the note in the senders'
-// cursors: one byte, whose bit i is set if the error wraps reportKinds[i], and the error's text.
+// A report tells the exchange that a sender has stopped for good, so trading must stop. It is the note in the
+// cursor: one byte, whose bit i is set if the error wraps reportKinds[i], and the error's text.
 var reportKinds = [...]error{ErrFenced, ErrDiverged, ErrMissing, ErrOutbox, outbox.ErrDamaged}
 
 func encodeReport(err error) []byte {

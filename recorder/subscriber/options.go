@@ -132,18 +132,6 @@ func (c *Config) complete() error {
 	return c.Options.complete()
 }
 
-// CursorName returns the name of the outbox cursor of a shard's sender.
-func CursorName(shard string) string { return "storage-" + shard }
-
-// CursorNames returns the cursors of all senders, for outbox.Options.Cursors.
-func CursorNames(m *client.Map) []string {
-	names := make([]string, len(m.Shards))
-	for i := range m.Shards {
-		names[i] = CursorName(m.Shards[i].Name)
-	}
-	return names
-}
-
 // Epoch returns the epoch of a session of an incarnation.
 func Epoch(incarnation uint64, session uint32) uint64 { return journal.Epoch(incarnation, session) }
 

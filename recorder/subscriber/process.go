@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
+	"github.com/countinghouse/countinghouse/recorder/journal"
 	"github.com/countinghouse/countinghouse/recorder/outbox"
 	"github.com/countinghouse/countinghouse/recorder/outbox/dirwatch"
 	"github.com/countinghouse/countinghouse/recorder/outbox/wakeup"
@@ -226,7 +227,7 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 	s.onStop = func(err error) { p.senderStopped(grant, s, socket, err, cancel) }
 	p.current.Store(s)
 	p.noteWaiting("")
-	p.config.Log.Info("delivering", "outbox", p.config.OutboxDir, "incarnation", grant.Incarnation, "from", s.Stats().Cursor, "published", s.senders[0].reader.Published())
+	p.config.Log.Info("delivering", "outbox", p.config.OutboxDir, "incarnation", grant.Incarnation, "from", s.Stats().Cursor, "published", s.outbox.Published())
 	var watching sync.WaitGroup
 	watching.Go(func() { p.watch(ctx, grant, socket, s.shards, cancel) })
 	watching.Go(func() {
@@ -253,19 +254,19 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 	return nil
 }
 
-// open opens the cursors and the socket.
+// open opens the cursor and the socket.
 func (p *Process) open(c Config) (*Subscriber, *wakeup.Socket, error) {
 	s, err := New(c)
 	if err != nil {
 		return nil, nil, err
 	}
 	socket, err := wakeup.Open(c.OutboxDir, subscriberSocket, exchangeSocket, c.Log)
-	if err == nil && !p.hold.Valid() { // the grant is not for these cursors
+	if err == nil && !p.hold.Valid() { // the grant is not for this cursor
 		socket.Close()
 		err = fmt.Errorf("%w: the directory %s was replaced", ErrOutbox, c.OutboxDir)
 	}
 	if err != nil {
-		return nil, nil, errors.Join(err, s.closeReaders())
+		return nil, nil, errors.Join(err, s.outbox.close())
 	}
 	return s, socket, nil
 }
@@ -284,7 +285,7 @@ func (p *Process) watch(ctx context.Context, grant *Grant, socket *wakeup.Socket
 	var read os.FileInfo
 	for ; ctx.Err() == nil; sleep.Until(ctx, changed) {
 		changed = p.changes.Next()
-		if now := p.config.Client.Map(); !slices.Equal(CursorNames(now), CursorNames(shards)) {
+		if now := p.config.Client.Map(); !slices.Equal(journal.ShardNames(now), journal.ShardNames(shards)) {
 			p.config.Log.Info("a shard was added or removed", "shards", len(now.Shards))
 			cancel(errNewShard)
 			return
@@ -333,7 +334,7 @@ func (p *Process) senderStopped(grant *Grant, s *Subscriber, socket *wakeup.Sock
 		cancel(errNextTenure)
 		return
 	}
-	s.report(grant.OpenCount, err)
+	s.outbox.report(grant.OpenCount, err)
 	socket.Wake()
 	if p.expired(grant, socket) {
 		log.Info("fenced by the exchange's start")

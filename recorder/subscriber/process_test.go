@@ -114,7 +114,7 @@ func (r *rig) followRechecking(every time.Duration, onStop func(error)) *Tracker
 	if r.unfollow != nil { // an exchange has one tracker
 		r.unfollow()
 	}
-	f, err := NewTracker(TrackerConfig{Outbox: r.writer, Shards: testMap(), OnStop: onStop})
+	f, err := NewTracker(TrackerConfig{Outbox: r.writer, Shards: testMap, OnStop: onStop})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -136,14 +136,10 @@ func (r *rig) followRechecking(every time.Duration, onStop func(error)) *Tracker
 // mustHaveNoReport fails if a sender has left a report for the writer's open count.
 func (r *rig) mustHaveNoReport() {
 	r.t.Helper()
-	for _, name := range CursorNames(testMap()) {
-		v, err := outbox.ViewCursor(r.dir, name)
-		if err != nil {
-			r.t.Fatal(err)
-		}
-		if report := v.Note(r.writer.OpenCount()); report != nil {
-			r.t.Errorf("%s has a report: %q", name, report)
-		}
+	v, err := outbox.ViewCursor(r.dir, outbox.DeliveryCursor)
+	must(r.t, err)
+	if report := v.Note(r.writer.OpenCount()); report != nil {
+		r.t.Errorf("the cursor has a report: %q", report)
 	}
 }
 
@@ -351,7 +347,7 @@ func TestAnotherMapOrClusterEndsTheProcess(t *testing.T) {
 
 func TestATrackerEndsItsWaits(t *testing.T) {
 	r := rigOn(t, nil)
-	f, err := NewTracker(TrackerConfig{Outbox: r.writer, Shards: testMap(), Lost: func() uint64 { return 3 }})
+	f, err := NewTracker(TrackerConfig{Outbox: r.writer, Shards: testMap, Lost: func() uint64 { return 3 }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -388,7 +384,7 @@ func TestACursorIsReleasedLate(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer hold.Close()
-	reader, err := outbox.OpenReader(r.dir, CursorName("s1"))
+	reader, err := outbox.OpenReader(r.dir, outbox.DeliveryCursor)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -507,6 +503,25 @@ func TestADeletedOutboxIsDeliveredWhileItsExchangeRuns(t *testing.T) {
 	r.compare()
 	r.unfollow()
 	run.awaitWord("has not created the outbox")
+}
+
+// An exchange of v0.8 watches a cursor for each shard, and may still run when its subscriber is upgraded.
+func TestTheShardsCursorsOfTheLastReleaseAreMoved(t *testing.T) {
+	r := newRig(t)
+	must(t, outbox.RemoveCursor(r.dir, outbox.DeliveryCursor))
+	for _, name := range []string{"storage-s1", "storage-s2"} {
+		reader, err := outbox.OpenReader(r.dir, name)
+		must(t, err)
+		must(t, reader.Close())
+	}
+	r.publish("A", "C")
+	s, stop := r.start(1)
+	r.drain(s)
+	must(t, stop())
+	got, err := outbox.ListCursors(r.dir)
+	if want := []outbox.Cursor{{Name: "storage-s1", GlobalSeq: 2}, {Name: "storage-s2", GlobalSeq: 2}}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v: %v", got, want, err)
+	}
 }
 
 func TestNothingIsDeliveredBeforeTheMigration(t *testing.T) {

@@ -5,13 +5,11 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/recorder/journal"
-	"github.com/countinghouse/countinghouse/recorder/outbox"
 )
 
-// sender is a shard's cursor, and the statistics of its journal.Sender.
+// sender holds the statistics of a shard's journal.Sender.
 type sender struct {
 	shard  string
-	reader *outbox.Reader
 	cursor atomic.Uint64 // the shard has all its records up to here
 	stats  senderStats
 	state  atomic.Int32
@@ -32,7 +30,6 @@ func (sd *sender) stop(s State) {
 type observer struct {
 	*Subscriber
 	byShard map[string]*sender
-	whole   *position
 }
 
 func (o *observer) Report(shard string, err error) {
@@ -58,7 +55,7 @@ func (o *observer) reportJournal(err error) {
 			sd.stats.note(err)
 		}
 	}
-	o.whole.noteOldest()
+	o.outbox.noteOldest()
 }
 
 func (o *observer) Moved(shard string, p journal.Progress) {
@@ -71,10 +68,10 @@ func (o *observer) Moved(shard string, p journal.Progress) {
 	sd.stats.batches.Add(uint64(p.Batches))
 	sd.stats.oldest.Store(p.Time)
 	sd.cursor.Store(p.Through)
-	if p.Through >= sd.reader.Published() {
+	if p.Through >= o.outbox.Published() {
 		sd.stats.oldest.Store(0)
 	}
-	sd.stats.publishedAfter(time.Now(), sd.cursor.Load(), sd.reader.Published())
+	sd.stats.publishedAfter(time.Now(), sd.cursor.Load(), o.outbox.Published())
 	sd.state.Store(int32(StateRunning))
 }
 

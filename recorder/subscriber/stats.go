@@ -99,7 +99,7 @@ type Stats struct {
 	Lost   uint64 // records that the exchange dropped; only in the total
 }
 
-func (sd *sender) snapshot(now time.Time) Stats {
+func (sd *sender) snapshot(now time.Time, published func() uint64) Stats {
 	s := Stats{
 		Shard: sd.shard, State: State(sd.state.Load()),
 		Persisted: sd.stats.persisted.Load(), Batches: sd.stats.batches.Load(),
@@ -110,9 +110,9 @@ func (sd *sender) snapshot(now time.Time) Stats {
 		s.State = StateRetrying
 	}
 	s.Received = sd.stats.received.Load() // after Persisted, so that it is not less
-	published := sd.reader.Published()
-	if floor := sd.stats.publishedAfter(now, s.Cursor, published); published > s.Cursor {
-		s.LagRecords = published - s.Cursor
+	end := published()
+	if floor := sd.stats.publishedAfter(now, s.Cursor, end); end > s.Cursor {
+		s.LagRecords = end - s.Cursor
 		if t := sd.stats.oldest.Load(); t > 0 {
 			s.LagAge = max(0, min(now.Sub(time.Unix(0, t)), now.Sub(floor)))
 		}
@@ -128,7 +128,7 @@ func (s *Subscriber) Senders() []Stats {
 	now := time.Now()
 	all := make([]Stats, len(s.senders))
 	for i, sd := range s.senders {
-		all[i] = sd.snapshot(now)
+		all[i] = sd.snapshot(now, s.outbox.Published)
 	}
 	return all
 }

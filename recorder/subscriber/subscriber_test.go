@@ -67,7 +67,7 @@ func (r *rig) openWriter(start uint64) {
 		r.writer.Close()
 	}
 	w, err := outbox.Open(r.dir, outbox.Options{
-		Cluster: "test", SegmentRecords: 256, QuotaBytes: 4 << 20, AheadSegments: outbox.AheadMin, StartGlobalSeq: start, Cursors: CursorNames(testMap()),
+		Cluster: "test", SegmentRecords: 256, QuotaBytes: 4 << 20, AheadSegments: outbox.AheadMin, StartGlobalSeq: start, Cursors: []string{outbox.DeliveryCursor},
 	})
 	if err != nil {
 		r.t.Fatal(err)
@@ -274,7 +274,7 @@ func TestASenderThatIsDoneHasNoAge(t *testing.T) {
 	s, stop := r.start(1)
 	r.publish("A", "C")
 	for _, l := range s.senders {
-		for l.snapshot(time.Now()).LagAge == 0 {
+		for l.snapshot(time.Now(), s.outbox.Published).LagAge == 0 {
 			time.Sleep(time.Millisecond)
 		}
 	}
@@ -285,7 +285,7 @@ func TestASenderThatIsDoneHasNoAge(t *testing.T) {
 	}
 	r.publish("B")
 	for _, l := range s.senders {
-		if st := l.snapshot(time.Now().Add(time.Hour)); st.LagRecords == 0 || st.LagAge != 0 {
+		if st := l.snapshot(time.Now().Add(time.Hour), s.outbox.Published); st.LagRecords == 0 || st.LagAge != 0 {
 			t.Errorf("%+v", st)
 		}
 	}

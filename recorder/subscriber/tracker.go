@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,9 +19,10 @@ import (
 
 // TrackerConfig configures a Tracker.
 type TrackerConfig struct {
-	// Outbox is the exchange's outbox, with a cursor for each shard.
+	// Outbox is the exchange's outbox, with an outbox.DeliveryCursor.
 	Outbox *outbox.Writer
-	Shards *client.Map
+	// Shards returns the present map, for the statistics.
+	Shards func() *client.Map
 	// Lost, if set, returns how many records the exchange has dropped.
 	Lost func() uint64
 	// OnStop, if set, is called with the reason why delivery has stopped for good.
@@ -31,12 +31,11 @@ type TrackerConfig struct {
 	Log *slog.Logger
 }
 
-// Tracker is the exchange's side of delivery. From the senders' memory-mapped cursors it learns which records are
+// Tracker is the exchange's side of delivery. From the memory-mapped cursor it learns which records are
 // durable, and why a sender has stopped. Its methods are safe for concurrent use; call Run exactly once.
 type Tracker struct {
 	config  TrackerConfig
-	senders atomic.Pointer[[]senderView] // in the order of the shard map, then as added
-	adding  sync.Mutex
+	cursor  *outbox.CursorView
 	socket  *wakeup.Socket
 	local   atomic.Pointer[wakeup.Socket] // the subscriber's, if it runs in this process
 	recheck time.Duration
@@ -46,83 +45,38 @@ type Tracker struct {
 	stall   stall
 }
 
-// senderView is a read-only view of a sender's cursor.
-type senderView struct {
-	shard  string
-	cursor *outbox.CursorView
-}
-
 // delay is why nothing can be delivered yet.
 type delay struct {
 	err    error
 	at     time.Time
-	errors uint64           // number of errors so far
-	oldest map[string]int64 // see Delayed
+	errors uint64 // number of errors so far
+	oldest int64  // see Delayed
 }
 
-// NewTracker opens views of the senders' cursors.
+// NewTracker opens a view of the subscriber's cursor.
 func NewTracker(c TrackerConfig) (*Tracker, error) {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	t := &Tracker{config: c, recheck: recheckEvery, waits: make(chan struct{}, 1)}
-	t.senders.Store(new([]senderView))
-	for i := range c.Shards.Shards {
-		if err := t.Add(c.Shards.Shards[i].Name); err != nil {
-			return nil, err
-		}
-	}
 	var err error
+	if t.cursor, err = outbox.ViewCursor(c.Outbox.Dir(), outbox.DeliveryCursor); err != nil {
+		return nil, fmt.Errorf("subscriber: %w", err)
+	}
 	if t.socket, err = wakeup.Open(c.Outbox.Dir(), exchangeSocket, subscriberSocket, c.Log); err != nil {
 		return nil, fmt.Errorf("subscriber: %w", err)
 	}
 	return t, nil
 }
 
-// Add starts following a shard's sender, if it is new. The exchange must not publish records
-// for that shard earlier, or they would be reported durable too soon. Add fails until the
-// sender has started and caught up with the others.
-func (t *Tracker) Add(shard string) error {
-	t.adding.Lock()
-	defer t.adding.Unlock()
-	senders := *t.senders.Load()
-	for _, sd := range senders {
-		if sd.shard == shard {
-			return nil
-		}
-	}
-	v, err := outbox.ViewCursor(t.config.Outbox.Dir(), CursorName(shard))
-	if err != nil {
-		return fmt.Errorf("subscriber: shard %s: %w", shard, err)
-	}
-	if at, whole := v.GlobalSeq(), t.whole.load(); at < whole {
-		return fmt.Errorf("subscriber: shard %s: its sender is at record %d, the others are at %d", shard, at, whole)
-	}
-	senders = append(slices.Clip(senders), senderView{shard, v})
-	t.senders.Store(&senders)
-	return nil
-}
-
 // poll wakes the waiters whose records have become durable.
-func (t *Tracker) poll() {
-	for {
-		senders := t.senders.Load()
-		lowest := (*senders)[0].cursor.GlobalSeq()
-		for _, sd := range (*senders)[1:] {
-			lowest = min(lowest, sd.cursor.GlobalSeq())
-		}
-		if t.senders.Load() == senders { // otherwise the cursors may have passed records of a shard that was just added
-			t.whole.raise(lowest)
-			return
-		}
-	}
-}
+func (t *Tracker) poll() { t.whole.raise(t.cursor.GlobalSeq()) }
 
-// calmFor is how long a Tracker without waiters ignores the senders after they have woken it. They move their cursors
+// calmFor is how long a Tracker without waiters ignores the subscriber after that has woken it. The cursor moves
 // thousands of times a second. A report is noticed at most this much later.
 const calmFor = 10 * time.Millisecond
 
-// Run follows the cursors, and wakes the subscriber for new records, until ctx is done.
+// Run follows the cursor, and wakes the subscriber for new records, until ctx is done.
 func (t *Tracker) Run(ctx context.Context) {
 	defer t.whole.fail(ErrStopped)
 	var running sync.WaitGroup
@@ -159,10 +113,8 @@ func (t *Tracker) follow(ctx context.Context) error {
 	for woken := false; ctx.Err() == nil; woken = t.socket.Wait(t.recheck) {
 		t.poll()
 		t.stall.observe(t.config.Outbox.Published(), t.whole.load())
-		for _, sd := range *t.senders.Load() {
-			if report := sd.cursor.Note(openCount); len(report) > 0 {
-				return reportedError(report)
-			}
+		if report := t.cursor.Note(openCount); len(report) > 0 {
+			return reportedError(report)
 		}
 		if woken && t.whole.waiters() == 0 {
 			select {
@@ -193,10 +145,10 @@ func (t *Tracker) hurry() {
 	}
 }
 
-// Delayed records, for the statistics, why delivery cannot start yet and the time of each
-// shard's oldest waiting record, in Unix nanoseconds. A nil err clears both. It is not safe
+// Delayed records, for the statistics, why delivery cannot start yet and the time of the
+// oldest waiting record, in Unix nanoseconds. A nil err clears both. It is not safe
 // for concurrent use.
-func (t *Tracker) Delayed(err error, oldest map[string]int64) {
+func (t *Tracker) Delayed(err error, oldest int64) {
 	if err == nil {
 		t.delay.Store(nil)
 		return
@@ -248,44 +200,40 @@ func (t *Tracker) WaitDrained(ctx context.Context) error {
 	return t.WaitDurable(ctx, t.config.Outbox.Published())
 }
 
-// Senders returns the cursor and lag of each sender.
+// Senders returns Stats for each shard. They all wait for the journal, and the Tracker sees no further.
 func (t *Tracker) Senders() []Stats {
-	senders := *t.senders.Load()
-	all := make([]Stats, len(senders))
-	for i, sd := range senders {
-		s := Stats{Shard: sd.shard, State: StateExternal, Cursor: sd.cursor.GlobalSeq()}
-		if published := t.config.Outbox.Published(); published > s.Cursor {
-			s.LagRecords = published - s.Cursor
-		}
-		if d := t.delay.Load(); d != nil {
-			s.State, s.LastError, s.LastErrorAt, s.Errors = StateRetrying, d.err, d.at, d.errors
-			if at := d.oldest[s.Shard]; at > 0 {
-				s.LagAge = max(0, time.Since(time.Unix(0, at)))
-			}
-		}
-		if err := t.whole.failure(); err != nil {
-			s.State, s.LastError = stateOf(err), err
-			if errors.Is(err, ErrStopped) {
-				s.State = StateStopped
-			}
-		}
+	s, shards := t.Stats(), t.config.Shards().Shards
+	s.Lost = 0
+	all := make([]Stats, len(shards))
+	for i := range shards {
+		s.Shard = shards[i].Name
 		all[i] = s
 	}
 	return all
 }
 
-// Stats returns the lowest cursor and the largest lag of all senders.
+// Stats returns the cursor and its lag.
 func (t *Tracker) Stats() Stats {
-	senders := t.Senders()
-	sum := senders[0]
-	sum.Shard = ""
-	for _, sd := range senders[1:] {
-		sum.Cursor, sum.LagRecords, sum.LagAge = min(sum.Cursor, sd.Cursor), max(sum.LagRecords, sd.LagRecords), max(sum.LagAge, sd.LagAge)
+	s := Stats{State: StateExternal, Cursor: t.cursor.GlobalSeq()}
+	if published := t.config.Outbox.Published(); published > s.Cursor {
+		s.LagRecords = published - s.Cursor
+	}
+	if d := t.delay.Load(); d != nil {
+		s.State, s.LastError, s.LastErrorAt, s.Errors = StateRetrying, d.err, d.at, d.errors
+		if d.oldest > 0 {
+			s.LagAge = max(0, time.Since(time.Unix(0, d.oldest)))
+		}
+	}
+	if err := t.whole.failure(); err != nil {
+		s.State, s.LastError = stateOf(err), err
+		if errors.Is(err, ErrStopped) {
+			s.State = StateStopped
+		}
 	}
 	if t.config.Lost != nil {
-		sum.Lost = t.config.Lost()
+		s.Lost = t.config.Lost()
 	}
-	return sum
+	return s
 }
 
 // Collector exports the senders' lags and the delay set by Delayed. The subscriber's process

@@ -32,7 +32,7 @@ func (s *start) compare(ctx context.Context) (err error) {
 	if err == nil && !own.compared {
 		err = s.checkJournalNamed()
 	}
-	_, acknowledged := own.Acknowledged()
+	acknowledged := own.Acknowledged()
 	unproven := s.stored.end > 0 && (s.label.History == "") != (s.stored.history == "")
 	switch {
 	case err != nil:
@@ -74,7 +74,7 @@ func (w *witness) At(globalSeq uint64) (*record.Record, bool) {
 
 // compareJournal returns how far the journal has the outbox's records. It compares from the last acknowledged one on.
 func (c *Config) compareJournal(ctx context.Context, own Records, state *journal.State) (uint64, error) {
-	_, acknowledged := own.Acknowledged()
+	acknowledged := own.Acknowledged()
 	through := min(state.End, own.Published())
 	after := max(max(min(acknowledged, through), 1)-1, state.Start, own.Oldest())
 	return journal.Compare(ctx, sealedToo{c.Journal(c.StorageWait).Storage}, after, through, own.At)
@@ -106,7 +106,7 @@ func (c *Config) compareBefore(ctx context.Context, own Records, state *journal.
 // undelivered record on. wait limits the time without progress; after that the error wraps sleep.ErrStuck.
 func CompareShards(ctx context.Context, src history.Source, own Records, ends history.Ends, wait time.Duration) error {
 	var progress atomic.Uint64
-	delivered, _ := own.Acknowledged()
+	delivered := own.Acknowledged()
 	published := own.Published()
 	return Diverged(sleep.UnlessStuckOn(ctx, src.Host, wait, progress.Load, func(ctx context.Context) (err error) {
 		var parts []history.Part

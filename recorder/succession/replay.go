@@ -107,7 +107,7 @@ func (s *start) replay(ctx context.Context) (err error) {
 // noteDelivered notes where the streams end in the delivered records. The outbox need not reach back to the checkpoint,
 // and a repair must notice if a shard loses records in between.
 func (s *start) noteDelivered(b Books) {
-	delivered, _ := s.outbox.Acknowledged()
+	delivered := s.outbox.Acknowledged()
 	if delivered <= s.base {
 		return
 	}

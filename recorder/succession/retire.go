@@ -65,7 +65,7 @@ func (c *Config) Judge(ctx context.Context, known *statefile.State) (v Verdict, 
 // covered returns how far storage has the outbox's records.
 func (c *Config) covered(ctx context.Context, own Records, label lineage.Name, found *survey) (uint64, error) {
 	name, state, shared := found.facts().history, found.journal, uint64(lineage.All)
-	trusted, _ := own.Acknowledged()
+	trusted := own.Acknowledged()
 	switch {
 	case name != "" && label != "":
 		shared = name.Shared(label)

@@ -263,7 +263,7 @@ func (s *start) doubts(ctx context.Context, state *journal.State) bool {
 	case s.acceptLoss:
 		return true
 	}
-	_, seen := s.outbox.Acknowledged()
+	seen := s.outbox.Acknowledged()
 	for _, at := range s.positions(ctx, glanceWait) {
 		if at.GetIdentity().Name().Root() == name.Root() {
 			seen = max(seen, at.GetCompleteThrough())

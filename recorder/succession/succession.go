@@ -95,8 +95,8 @@ type Outbox interface {
 // Records are the records that an outbox keeps.
 type Records interface {
 	journal.Kept
-	// Acknowledged returns the lowest and the highest of the senders' cursors, from before storage was asked.
-	Acknowledged() (lowest, highest uint64)
+	// Acknowledged returns the subscriber's cursor, from before storage was asked.
+	Acknowledged() uint64
 }
 
 // Permit lets a subscriber deliver.

@@ -132,9 +132,9 @@ type outbox struct {
 	label    succession.Label
 	records  run // by global sequence number
 	pending  []*record.Record
-	// Invariant: oldest ≤ each cursor ≤ records.end().
+	// Invariant: oldest ≤ durable ≤ records.end().
 	oldest  uint64
-	cursors [shardCount]uint64
+	durable uint64
 	opens   uint64
 	granted uint64 // the incarnation of the last permit
 	grown   chan struct{}
@@ -149,15 +149,13 @@ func (o *outbox) change() { o.require(!o.foreign, "foreign", "%s changes a forei
 func (o *outbox) OpenCount() uint64 { return o.opens }
 func (o *outbox) Published() uint64 { return o.records.end() }
 func (o *outbox) Oldest() uint64    { return o.oldest }
-func (o *outbox) Durable() uint64   { return slices.Min(o.cursors[:]) }
+func (o *outbox) Durable() uint64   { return o.durable }
 func (o *outbox) Hold() error       { o.held = true; return nil }
 func (o *outbox) Release() error    { o.held = false; return nil }
 func (*outbox) Err() error          { return nil }
 func (*outbox) Reserve(int) bool    { return true }
 
-func (o *outbox) Acknowledged() (lowest, highest uint64) {
-	return o.Durable(), slices.Max(o.cursors[:])
-}
+func (o *outbox) Acknowledged() uint64 { return o.durable }
 
 func (o *outbox) At(globalSeq uint64) (*record.Record, bool) {
 	if globalSeq <= o.oldest || globalSeq > o.records.end() {
@@ -169,9 +167,7 @@ func (o *outbox) At(globalSeq uint64) (*record.Record, bool) {
 func (o *outbox) ContinueAfter(globalSeq uint64) error {
 	o.change()
 	o.records, o.oldest = append(o.records, make(run, globalSeq-o.records.end())...), globalSeq
-	for i := range o.cursors {
-		o.cursors[i] = globalSeq
-	}
+	o.durable = globalSeq
 	return nil
 }
 
@@ -204,9 +200,7 @@ func (o *outbox) crash(records uint64) {
 		end++
 	}
 	o.records, o.crashed = o.records.through(end), true
-	for i := range o.cursors {
-		o.cursors[i] = min(o.cursors[i], end)
-	}
+	o.durable = min(o.durable, end)
 }
 
 func endsTransaction(r *record.Record) bool { return r.Flags&record.FlagLast != 0 }
@@ -214,15 +208,11 @@ func endsTransaction(r *record.Record) bool { return r.Flags&record.FlagLast != 
 // cursor is journal.Outbox.
 type cursor struct{ *outbox }
 
-func (c cursor) SetDurable(globalSeq uint64) {
-	before := c.Durable()
-	for i := range c.cursors {
-		c.cursors[i] = max(c.cursors[i], globalSeq)
-	}
-	durable := c.Durable()
-	if durable == before {
+func (c cursor) SetDurable(durable uint64) {
+	if durable <= c.durable {
 		return
 	}
+	c.durable = durable
 	c.change()
 	c.suspect = false
 	c.note(c.name, "durable", durable)

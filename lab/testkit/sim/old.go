@@ -100,10 +100,7 @@ func (w *world) forgetJournal(everywhere uint64) {
 	for _, x := range w.pair {
 		x.disk.keepCheckpoint(func(s *core.Snapshot) bool { return s.GlobalSeq <= everywhere })
 		if o := x.disk.outbox; o != nil {
-			o.held = false
-			for i := range o.cursors {
-				o.cursors[i] = min(o.cursors[i], everywhere)
-			}
+			o.held, o.durable = false, min(o.durable, everywhere)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func (s *shard) losePower(until time.Duration) {
 	s.restart()
 }
 
-// losePower keeps the files that are synced. The outbox's records, each cursor and the grant go back to times of their own.
+// losePower keeps the files that are synced. The outbox's records, its cursor and the grant go back to times of their own.
 func (x *exchange) losePower(until time.Duration) {
 	x.note(x.name, "loses power", 0)
 	o := x.restart(x.disk, until-x.now).disk.outbox
@@ -57,9 +57,7 @@ func (x *exchange) losePower(until time.Duration) {
 		return
 	}
 	x.unnoted = x.lastTime
-	for i := range o.cursors {
-		o.cursors[i] -= x.rand.Uint64N(o.cursors[i] - o.oldest + 1)
-	}
+	o.durable -= x.rand.Uint64N(o.durable - o.oldest + 1)
 	o.crash(x.rand.Uint64N(o.Published() - o.Durable() + 1))
 	if x.oneIn(2) {
 		o.granted = 0
