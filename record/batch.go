@@ -34,9 +34,8 @@ type Batch struct {
 
 	// Of a packed batch only:
 
-	ends    *[2]Record // the first and the last record
-	highest Type       // of all records
-	parts   []unpacker // the state at the start of each part but the first
+	ends  *[2]Record // the first and the last record
+	parts []unpacker // the state at the start of each part but the first
 }
 
 // Packed reports whether b comes from CheckPacked.
@@ -59,16 +58,6 @@ func (b *Batch) Ends() (first, last *Record) {
 		return &b.ends[0], &b.ends[1]
 	}
 	return &b.Records[0], &b.Records[len(b.Records)-1]
-}
-
-// HighestType returns the type with the highest number among the records.
-func (b *Batch) HighestType() Type { return max(b.highest, highestType(b.Records)) }
-
-func highestType(rs []Record) (highest Type) {
-	for i := range rs {
-		highest = max(highest, rs[i].Type)
-	}
-	return highest
 }
 
 // LastSeq returns the seq of the last record.

@@ -80,7 +80,7 @@ func CheckPacked(packed []byte) (Batch, error) {
 		if seq == b.FirstSeq {
 			b.ends[0] = rs[0]
 		}
-		b.ends[1], b.highest = rs[len(rs)-1], max(b.highest, highestType(rs))
+		b.ends[1] = rs[len(rs)-1]
 		seq += uint64(len(rs))
 	}
 	if err := cmp.Or(r.u.end(), b.checkCRC(crc), invalid); err != nil {

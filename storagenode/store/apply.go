@@ -73,9 +73,6 @@ func (s *Shard) append(index uint64, b *record.Batch, opens bool) (lastSeq uint6
 	if err != nil {
 		return 0, err
 	}
-	if err := s.announceBatch(b); err != nil {
-		return 0, err
-	}
 	before, after, err := in.append(index, b, opens)
 	if err != nil {
 		s.metrics.refusedErr(err)
@@ -210,7 +207,7 @@ func (s *Shard) writeState(ownedIndex, covered uint64, set *ownedSet) error {
 
 // putState makes state the content of the file SHARD. The caller holds stateMu.
 func (s *Shard) putState(state *sharddir.State) error {
-	state.Earlier, state.HasAsSent = &s.stubList, s.hasAsSent.Load()
+	state.Earlier = &s.stubList
 	written, err := state.Write(s.fs, s.dir)
 	if err != nil {
 		return fmt.Errorf("store %s: %w", s.dir, err)

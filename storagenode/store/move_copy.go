@@ -196,9 +196,6 @@ func (s *Shard) Copy(index uint64, pieces []Piece) error {
 			return err
 		}
 		if in := set.bySymbol[p.sym]; in != nil && (set.moves.arriving[p.sym] || index < set.moves.arrivedAt[p.sym]) {
-			if err := s.announcePiece(p); err != nil {
-				return err
-			}
 			s.copyPiece(index, in, p)
 		}
 	}

@@ -50,7 +50,6 @@ func (s *Shard) load() error {
 		return err
 	}
 	s.state = state
-	s.hasAsSent.Store(state.HasAsSent)
 	s.covered.Store(state.Covered)
 	s.applied.Store(state.Covered)
 	set := &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(manifests))}

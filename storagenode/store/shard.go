@@ -34,13 +34,12 @@ type Shard struct {
 	cache   *tableCache
 	metrics metrics
 
-	owned     atomic.Pointer[ownedSet]
-	applied   atomic.Uint64 // see AppliedIndex
-	covered   atomic.Uint64 // copy of state.Covered, for readers
-	hasAsSent atomic.Bool   // see announce
-	poison    atomic.Pointer[error]
-	faults    faults       // see Damage
-	memBytes  atomic.Int64 // total of all memtables
+	owned    atomic.Pointer[ownedSet]
+	applied  atomic.Uint64 // see AppliedIndex
+	covered  atomic.Uint64 // copy of state.Covered, for readers
+	poison   atomic.Pointer[error]
+	faults   faults       // see Damage
+	memBytes atomic.Int64 // total of all memtables
 
 	// stateMu guards the file SHARD. Lock order: stateMu before an
 	// instrument's locks.

@@ -17,7 +17,6 @@ type Snapshot struct {
 	index      uint64
 	ownedIndex uint64
 	set        *ownedSet
-	hasAsSent  bool
 	cuts       []*cut
 
 	mu   sync.Mutex
@@ -33,7 +32,7 @@ type cut struct {
 // FSM goroutine only.
 func (s *Shard) Snapshot() *Snapshot {
 	set := s.owned.Load()
-	c := &Snapshot{shard: s, set: set, index: s.applied.Load(), hasAsSent: s.hasAsSent.Load(), cuts: make([]*cut, 0, len(set.sorted))}
+	c := &Snapshot{shard: s, set: set, index: s.applied.Load(), cuts: make([]*cut, 0, len(set.sorted))}
 	s.stateMu.Lock()
 	c.ownedIndex = s.state.OwnedIndex
 	s.stateMu.Unlock()
@@ -147,7 +146,6 @@ func (c *Snapshot) persistQuiet(cuts []*cut, dir string) ([]sharddir.ListedFile,
 func (c *Snapshot) finish(dir string, files []sharddir.ListedFile) (sharddir.Listing, error) {
 	fs := c.shard.fs
 	state := &sharddir.State{OwnedIndex: c.ownedIndex, Covered: c.index, Stubs: c.set.stubs, Moves: c.set.moves.encoded, Identity: c.set.identity.encoded, Earlier: &c.shard.stubList}
-	state.HasAsSent = c.hasAsSent
 	for _, cut := range c.cuts {
 		state.Instruments = append(state.Instruments, sharddir.Instrument{Symbol: cut.in.sym, Since: cut.in.since, DurableSeq: cut.v.lastSeq})
 	}

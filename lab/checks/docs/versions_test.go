@@ -206,7 +206,7 @@ func TestLaterStore(t *testing.T) {
 		dir := copied(t, "storagenode/store/testdata/shard-v1")
 		patch(t, filepath.Join(dir, name), 8, -4)
 		later, known := "version 2", "version 1"
-		if name == "SHARD" { // its version 2 holds stubs, 3 moves, 4 the identity, and 5 announces records that v0.7 lacks
+		if name == "SHARD" { // the sample has version 1, and the newest is 5
 			for range 4 {
 				patch(t, filepath.Join(dir, name), 8, -4)
 			}

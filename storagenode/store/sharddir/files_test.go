@@ -68,7 +68,7 @@ func sampleListing() *Listing {
 func TestGoldenFiles(t *testing.T) {
 	golden(t, "manifest-v1.golden", []byte(hex.Dump(sampleManifest().encode())))
 	golden(t, "manifest-trimmed-v1.golden", []byte(hex.Dump(trimmedManifest().encode())))
-	golden(t, "shard-v1.golden", []byte(hex.Dump(sampleShard().encode())))
+	golden(t, "shard-v5.golden", []byte(hex.Dump(sampleShard().encode())))
 	golden(t, "snapshot-v1.golden", sampleListing().encode())
 	m, err := parseManifest(sampleManifest().encode())
 	if err != nil || !reflect.DeepEqual(m, sampleManifest()) {
@@ -85,6 +85,28 @@ func TestGoldenFiles(t *testing.T) {
 	l, err := parseListing(sampleListing().encode())
 	if err != nil || !reflect.DeepEqual(&l, sampleListing()) {
 		t.Errorf("listing: %+v, %v", l, err)
+	}
+}
+
+func TestEveryVersionOfTheShardFileIsRead(t *testing.T) {
+	for version := byte(1); version < shardVersion; version++ {
+		want := sampleShard()
+		b := want.encode()[:shardHeaderSize+len(want.Instruments)*shardEntrySize]
+		b[8] = version
+		if version >= 3 {
+			want.Moves = []byte("moves")
+			b = appendSection(b, want.Moves)
+		}
+		if version >= 4 {
+			want.Identity = []byte("identity")
+			b = appendSection(b, want.Identity)
+		}
+		if version >= 2 {
+			b = want.Earlier.append(b, nil)
+		}
+		if got, err := parseShard(appendCRC(b)); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("version %d: %+v, %v", version, got, err)
+		}
 	}
 }
 

@@ -13,11 +13,9 @@ import (
 
 const (
 	shardMagic      = "CHSHARD1"
-	shardVersion    = 1
+	shardVersion    = 5 // which is written; State says what the earlier ones lack
 	stubsVersion    = 2
-	movesVersion    = 3
 	namedVersion    = 4
-	asSentVersion   = 5
 	shardHeaderSize = 32
 	shardEntrySize  = 32
 	// InstrumentsMax is the maximum number of instruments of a shard. Their list is no longer than the largest batch, so
@@ -40,7 +38,7 @@ const (
 //
 //	offset size  field
 //	     0    8  magic "CHSHARD1"
-//	     8    2  version: 1, 2 if there are stubs, 3 after a move, 4 once the shard is named, 5 with HasAsSent
+//	     8    2  version: 5
 //	    10    2  zero
 //	    12    4  instruments n, at most StreamsMax + ReservedStreams
 //	    16    8  Raft index of the last change of the list
@@ -64,8 +62,6 @@ type State struct {
 	Stubs       Stubs        // of all instruments that were ever released
 	Moves       []byte       // a storagepb.MoveState; empty before the first move
 	Identity    []byte       // a storagepb.Identity; empty until the shard is named
-	// HasAsSent says that the shard has stored a record of a type after 25. v0.7 would take that for damage, so it must stop at this file.
-	HasAsSent bool
 	// Quiet has the state of the instruments without a directory. Only Open sets it, and it is not part of this file.
 	Quiet map[record.Symbol]Quiet
 	// Earlier may be shared by the states of one shard and its snapshots.
@@ -100,21 +96,8 @@ func (s *State) encode() []byte {
 		b = le.AppendUint64(b, e.Since)
 		b = le.AppendUint64(b, e.DurableSeq)
 	}
-	switch {
-	case s.HasAsSent:
-		le.PutUint16(b[8:], asSentVersion)
-		b = s.Earlier.append(appendSection(appendSection(b, s.Moves), s.Identity), s.Stubs)
-	case len(s.Identity) > 0:
-		le.PutUint16(b[8:], namedVersion)
-		b = s.Earlier.append(appendSection(appendSection(b, s.Moves), s.Identity), s.Stubs)
-	case len(s.Moves) > 0:
-		le.PutUint16(b[8:], movesVersion)
-		b = s.Earlier.append(appendSection(b, s.Moves), s.Stubs)
-	case len(s.Stubs) > 0:
-		le.PutUint16(b[8:], stubsVersion)
-		b = s.Earlier.append(b, s.Stubs)
-	}
-	return appendCRC(b)
+	b = appendSection(appendSection(b, s.Moves), s.Identity)
+	return appendCRC(s.Earlier.append(b, s.Stubs))
 }
 
 func appendSection(b, section []byte) []byte {
@@ -135,7 +118,7 @@ func (s *State) cutSections(b []byte, version int) (rest []byte, err error) {
 }
 
 func parseShard(b []byte) (*State, error) {
-	b, err := cutCRC(b, shardHeaderSize, shardMagic, asSentVersion)
+	b, err := cutCRC(b, shardHeaderSize, shardMagic, shardVersion)
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +127,7 @@ func parseShard(b []byte) (*State, error) {
 	if n*shardEntrySize > have || stubs != (n*shardEntrySize < have) || n > StreamsMax+ReservedStreams {
 		return nil, fmt.Errorf("%w: %d instruments in %d bytes", record.ErrCorrupt, n, have)
 	}
-	s := &State{OwnedIndex: le.Uint64(b[16:]), Covered: le.Uint64(b[24:]), HasAsSent: le.Uint16(b[8:]) >= asSentVersion}
+	s := &State{OwnedIndex: le.Uint64(b[16:]), Covered: le.Uint64(b[24:])}
 	end := shardHeaderSize + n*shardEntrySize
 	rest, err := s.cutSections(b[end:], int(le.Uint16(b[8:])))
 	if err != nil {
