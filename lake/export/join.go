@@ -46,9 +46,8 @@ func (x *Exporter) joinDays(ctx context.Context, t *tables.Table, limit time.Dur
 	if j.complete, err = warehouse.Through(last); err != nil {
 		return err
 	}
-	after, through, err := warehouse.UncheckedNames(j.loaded)
-	if err != nil || after < through { // mendNames rewrites files in memory
-		return err
+	if !warehouse.HasAllNames(j.loaded) { // the migration rewrites files in memory
+		return nil
 	}
 	return j.fromCursor(ctx)
 }

@@ -56,16 +56,14 @@ type part struct {
 	groups []tables.Group
 }
 
-// split divides a table's rows of a batch into files. Rows keep their order. If they are the table's first, the earliest
-// day gets its own file; see withoutAnchor.
-func split(groups []tables.Group, areFirst bool) []part {
+// split divides a table's rows of a batch into files. Rows keep their order.
+func split(groups []tables.Group) []part {
 	rowsByDay := countByDay(groups)
 	var parts []part
 	partOf := make(map[int64]int, len(rowsByDay))
 	for i, day := range slices.Sorted(maps.Keys(rowsByDay)) {
 		fits := i > 0 && parts[len(parts)-1].rows+rowsByDay[day] <= spanRowsMax
-		followsAnchor := areFirst && i == 1
-		if !fits || followsAnchor || len(rowsByDay) <= fewDays {
+		if !fits || len(rowsByDay) <= fewDays {
 			parts = append(parts, part{days: days{first: day}})
 		}
 		p := &parts[len(parts)-1]
@@ -109,16 +107,10 @@ func countByDay(groups []tables.Group) map[int64]int {
 	return rows
 }
 
-// hasRows reports whether a table's snapshot counts any.
-func hasRows(t *table.Table) bool {
-	s := t.CurrentSnapshot()
-	return s != nil && s.Summary != nil && s.Summary.Properties.GetInt("total-records", 0) > 0
-}
-
 // thinFiles picks thin files to merge into a span, or returns nil. It needs compactionFiles of them, or enough to fill the
 // span. Their records lie as close together as those of a batch: a trim or a restore opens all files that overlap.
 func thinFiles(files []warehouse.File, today int64) []warehouse.File {
-	thin := slices.DeleteFunc(withoutAnchor(inOrder(files)), func(f warehouse.File) bool {
+	thin := slices.DeleteFunc(inOrder(files), func(f warehouse.File) bool {
 		return f.Rows >= thinRows || daysOf(f) == days{today, today}
 	})
 	for ; len(thin) > 0; thin = thin[1:] {
@@ -139,18 +131,6 @@ func thinFiles(files []warehouse.File, today int64) []warehouse.File {
 		}
 	}
 	return nil
-}
-
-// withoutAnchor leaves out the files of the first day that is a partition. After a rollback, an exporter of v0.5 takes
-// all unpartitioned files for those of one past day, and would rewrite them for every new row. If they follow a
-// partitioned file, it takes them for late ones, which it merges rarely.
-func withoutAnchor(ordered []warehouse.File) []warehouse.File {
-	i := slices.IndexFunc(ordered, func(f warehouse.File) bool { return f.Day > 0 })
-	if i < 0 {
-		return ordered
-	}
-	day := ordered[i].Day
-	return slices.DeleteFunc(ordered, func(f warehouse.File) bool { return f.Day == day })
 }
 
 // inOrder returns a copy of files, sorted by their first records.

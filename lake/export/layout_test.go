@@ -18,16 +18,15 @@ const firstDay = 12_000
 
 func onDay(n int) int64 { return int64(firstDay+n) * int64(24*time.Hour) }
 
-// checkAnchorAndSpan wants order_events to have one partitioned file and one span.
-func checkAnchorAndSpan(t *testing.T, l *warehouse.Lake) {
+// checkOneSpan wants order_events to have one file, a span without a partition.
+func checkOneSpan(t *testing.T, l *warehouse.Lake) {
 	t.Helper()
 	files, err := l.Files(t.Context(), tables.OrderEvents)
-	if err != nil || len(files) != 2 {
+	if err != nil || len(files) != 1 {
 		t.Fatalf("%d files: %v", len(files), err)
 	}
-	slices.SortFunc(files, func(a, b warehouse.File) int { return int(a.Day - b.Day) })
-	if files[0].Day != 0 || !daysOf(files[0]).isSpan() || int64(files[1].Day) != daysOf(files[1]).last {
-		t.Errorf("%s is in partition %d, and %s in %d", files[0].Path, files[0].Day, files[1].Path, files[1].Day)
+	if files[0].Day != 0 || !daysOf(files[0]).isSpan() {
+		t.Errorf("%s is in partition %d", files[0].Path, files[0].Day)
 	}
 }
 
@@ -45,7 +44,7 @@ func TestYearsOfHistoryTakeOneCommit(t *testing.T) {
 			}
 			l := openLake(t, dir)
 			exportEach(t, s, newExporter(s, l), records)
-			checkAnchorAndSpan(t, l)
+			checkOneSpan(t, l)
 			if n := snapshots(t, l, tables.OrderEvents); n != 1 {
 				t.Errorf("%d commits", n)
 			}
@@ -62,7 +61,7 @@ func TestYearsOfHistoryTakeOneCommit(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			checkAnchorAndSpan(t, l)
+			checkOneSpan(t, l)
 			checkContent(t, l, records)
 		})
 	}
@@ -85,7 +84,7 @@ func TestAFileForEachThinDayIsMergedIntoASpan(t *testing.T) {
 	if _, err := x.Compact(t.Context(), tables.OrderEvents); err != nil {
 		t.Fatal(err)
 	}
-	checkAnchorAndSpan(t, l)
+	checkOneSpan(t, l)
 	checkContent(t, l, slices.Concat(parts...))
 }
 
@@ -98,7 +97,7 @@ func TestABusyDayHasItsOwnFileAndSpansAreBounded(t *testing.T) {
 		}
 	}
 	var got []days
-	for _, p := range split(groups, false) {
+	for _, p := range split(groups) {
 		got = append(got, days{p.first - firstDay, p.last - firstDay})
 		if len(p.groups) != 2 || p.groups[1].Instrument != "B" || len(p.groups[1].Records) != p.rows/2 {
 			t.Errorf("%v has wrong groups", p.days)
@@ -116,7 +115,7 @@ func TestWhichFilesOfThePastAreMerged(t *testing.T) {
 		merged                         int
 	}{
 		"ten thin years":             {3650, 1, 1, 1, mergedFilesMax},
-		"too few thin days":          {compactionFiles, 1, 1, 1, 0},
+		"too few thin days":          {compactionFiles - 1, 1, 1, 1, 0},
 		"enough for a full span":     {10, 1, 10_000, 10_000, 6},
 		"busy days":                  {100, 1, thinRows, thinRows, 0},
 		"a busy venue's small table": {100, 1, batchRecordsMax, 1, 0},

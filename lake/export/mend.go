@@ -286,7 +286,7 @@ func (f *refill) run(ctx context.Context) (reached warehouse.State, err error) {
 	if err != nil {
 		return reached, err
 	}
-	return warehouse.State{Last: end, History: follower.History(), Level: warehouse.LevelOf(last)}, nil
+	return warehouse.State{Last: end, History: follower.History()}, nil
 }
 
 // fillHoles begins early enough to read the whole transaction of the first row, whose other records that row may need.
@@ -371,7 +371,7 @@ func (f *refill) write(ctx context.Context, follower *history.Follower, batch *t
 	if err != nil {
 		return err
 	}
-	for _, p := range split(slices.DeleteFunc(groups, func(g tables.Group) bool { return len(g.Records) == 0 }), false) {
+	for _, p := range split(slices.DeleteFunc(groups, func(g tables.Group) bool { return len(g.Records) == 0 })) {
 		var content bytes.Buffer
 		if _, err := f.t.WritePaced(&content, p.groups, money, pause); err != nil {
 			return err

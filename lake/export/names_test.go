@@ -69,8 +69,6 @@ func exportAsV04(t *testing.T, l *warehouse.Lake, records []record.Record) {
 			check(err)
 			files = append(files, f)
 		}
-		const named = "countinghouse.named"
-		before := iceberg.Properties{named: loaded.Properties()[named]}
 		state := warehouse.State{Through: batch.Through}
 		if of == tables.TermsTable {
 			loaded, err = l.MarkComplete(t.Context(), loaded, state, others, files...)
@@ -79,7 +77,7 @@ func exportAsV04(t *testing.T, l *warehouse.Lake, records []record.Record) {
 		}
 		check(err)
 		tx := loaded.NewTransaction()
-		check(tx.SetProperties(before))
+		check(tx.SetProperties(iceberg.Properties{"countinghouse.names-checked": ""}))
 		others[of], err = tx.Commit(t.Context())
 		check(err)
 	}
@@ -111,30 +109,27 @@ func rowsNamed(t *testing.T, l *warehouse.Lake, name string) (n int) {
 	return n
 }
 
-// The second round is an exporter that was rolled back after the lake had been mended.
 func TestRowsOfAnOldExporterGetTheirName(t *testing.T) {
 	t.Parallel()
 	symbol, _ := record.PublishedSymbol(freeName)
 	records := freelyNamed(symbol)
 	s, l := laketest.StartShardsWith(t, 1, symbol.String()), openLake(t, t.TempDir())
-	stored := 0
-	for _, part := range [][]record.Record{records[:6], records[6:]} {
-		exportAsV04(t, l, part[:len(part)-1])
-		if rowsNamed(t, l, symbol.String()) == 0 {
-			t.Fatal("there is nothing to mend")
-		}
-		exportEach(t, s, newExporter(s, l), part)
-		stored += len(part)
-		if got := rowsNamed(t, l, freeName); got != stored-1 {
-			t.Errorf("%d of %d rows have the name", got, stored-1)
-		}
-		checkContent(t, l, records[:stored])
-		trades, err := l.Table(t.Context(), tables.Trades)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if after, through, err := warehouse.UncheckedNames(trades); after < through || err != nil {
-			t.Errorf("records %d to %d would be checked again: %v", after+1, through, err)
-		}
+	exportAsV04(t, l, records[:len(records)-1])
+	if rowsNamed(t, l, symbol.String()) == 0 {
+		t.Fatal("there is nothing to mend")
+	}
+	x := newExporter(s, l)
+	exportEach(t, s, x, records)
+	if got := rowsNamed(t, l, freeName); got != len(records)-1 {
+		t.Errorf("%d of %d rows have the name", got, len(records)-1)
+	}
+	checkContent(t, l, records)
+	if !x.isMigrated.Load() {
+		t.Error("the migration would run again")
+	}
+	trades := must(l.Table(t.Context(), tables.Trades))
+	must(newExporter(s, l).Once(t.Context()))
+	if again := must(l.Table(t.Context(), tables.Trades)); !warehouse.HasAllNames(trades) || again.MetadataLocation() != trades.MetadataLocation() {
+		t.Error("the next start has migrated the table again")
 	}
 }

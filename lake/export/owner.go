@@ -19,7 +19,6 @@ import (
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/record/feature"
 )
 
 // admit fails unless the lake has the batch's history. It creates a lake that does not exist.
@@ -59,13 +58,11 @@ func (x *Exporter) gates(ctx context.Context) (_ []*tables.Table, err error) {
 	return []*tables.Table{tables.TradingStates}, nil
 }
 
-// commitOrder returns the gates, the other tables with rows in the batch, and the last table. The first batch of
-// feature.AsSent goes to all tables, so that v0.7 compacts none of them.
+// commitOrder returns the gates, the other tables with rows in the batch, and the last table.
 func (x *Exporter) commitOrder(ctx context.Context) ([]*tables.Table, error) {
 	order, err := x.gates(ctx)
-	raisesLevel := x.level >= feature.AsSent && !x.isAsSent
 	for _, t := range tables.All {
-		isDue := x.batch.Has(t) || t == tables.TermsTable || raisesLevel
+		isDue := x.batch.Has(t) || t == tables.TermsTable
 		if isDue && !slices.Contains(order, t) {
 			order = append(order, t)
 		}

@@ -86,13 +86,13 @@ func (x *Exporter) readLots(ctx context.Context) error {
 // FinishRows finishes all rows that the lake of a user's engine has. It needs no shards. A file that cannot be finished
 // does not hold up the others, and the error names it. It must not be called concurrently with Run or Once.
 func (x *Exporter) FinishRows(ctx context.Context) error {
-	x.mendNames(ctx)
+	x.migrate(ctx)
 	return x.finishRows(ctx, &x.view, forever)
 }
 
 // RepairRows is FinishRows. It also computes the derived columns of finished rows again, and rewrites the files in which one differs.
 func (x *Exporter) RepairRows(ctx context.Context) error {
-	x.mendNames(ctx)
+	x.migrate(ctx)
 	view := &derive.View{Lake: x.Lake, Listers: x.listers, FromNotes: true}
 	defer view.Close()
 	failed := x.markWrong(ctx, view)
@@ -135,7 +135,7 @@ func (x *Exporter) markWrong(ctx context.Context, view *derive.View) error {
 
 // keepFinished finishes rows for some time. It logs errors: the records are whole in any case, and the next call goes on.
 func (x *Exporter) keepFinished(ctx context.Context, limit time.Duration) {
-	if x.IsStandby() { // the active exporter may be of an earlier release, whose compactions drop the derived columns
+	if x.IsStandby() { // two would rewrite the same files
 		return
 	}
 	err := x.finishRows(ctx, &x.view, limit)

@@ -38,7 +38,7 @@ func (x *Exporter) keepCompact(ctx context.Context) {
 	for {
 		if x.Lake.CheckLive(ctx) == nil { // otherwise the export reports it
 			x.recheckDamaged(ctx)
-			x.mendNames(ctx)
+			x.migrate(ctx)
 			x.keepFinished(ctx, compactEvery)
 		}
 		x.obstacles.endRound()
@@ -70,13 +70,12 @@ func (x *Exporter) guard(ctx context.Context, loaded *table.Table) error {
 // damaged file makes every compaction return an error. It begins no merge after compactEvery, or a table whose files
 // keep coming would hold up all expiries and other tables.
 func (x *Exporter) tidy(ctx context.Context, t *tables.Table) error {
-	mendErr := x.mend(ctx, t) // again, in case that has failed, or an exporter of an earlier release still ran
 	shapeErr := errors.Join(x.addColumns(ctx, t, false), x.splitManifests(ctx, t))
 	_, err := x.compactFor(ctx, t, compactEvery)
 	if !x.IsStandby() { // two would copy the same files
 		err = errors.Join(err, x.joinDays(ctx, t, compactEvery))
 	}
-	return errors.Join(mendErr, shapeErr, err, x.expire(ctx, t))
+	return errors.Join(shapeErr, err, x.expire(ctx, t))
 }
 
 func (x *Exporter) splitManifests(ctx context.Context, t *tables.Table) error {
@@ -89,6 +88,15 @@ func (x *Exporter) splitManifests(ctx context.Context, t *tables.Table) error {
 		_, err := x.Lake.SplitManifests(ctx, loaded)
 		return err
 	})
+}
+
+// loadNow loads a table, unless the storage stalls.
+func (x *Exporter) loadNow(ctx context.Context, t *tables.Table) (loaded *table.Table, err error) {
+	err = x.bounded(ctx, func(ctx context.Context) (err error) {
+		loaded, err = x.Lake.Table(ctx, t)
+		return err
+	})
+	return loaded, err
 }
 
 // list loads a table, and returns it with its index. The table is nil if it does not exist.

@@ -122,8 +122,8 @@ func (r *run) stampShard(ctx context.Context, shard client.Shard, was lineage.Na
 		asking, cancel := context.WithTimeout(ctx, witnessWait)
 		st, err := r.Client.BriefStatus(asking, shard.Name, m.ID)
 		cancel()
-		isOld, mayHoldRecords := err == nil && st.Knows() < feature.Named, err != nil || st.HoldsStreams
-		if isOld || mayHoldRecords && was == "" && !compared {
+		mayHoldRecords := err != nil || st.HoldsStreams
+		if mayHoldRecords && was == "" && !compared {
 			return nil
 		}
 	}

@@ -18,7 +18,6 @@ import (
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/restore"
-	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder/history"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -46,14 +45,7 @@ func TestAnEnginesDelistedInstrumentLeavesAndReturns(t *testing.T) {
 		must(x.Once(ctx, time.Now().Add(48*time.Hour)))
 	}
 	late := countinghouse.Adjustment{Account: 1, Asset: "以太", WideAmount: "-12345678901234567890.5", Reason: "funding", Instrument: name}
-	// v0.5 refuses a lake with this property.
-	isMarked := func() bool {
-		return must(l.Table(ctx, tables.TermsTable)).Properties()["countinghouse.through.rows of feature level 5"] == "1"
-	}
 	bring(t, s, l, nil)
-	if isMarked() {
-		t.Error("v0.5 would refuse a lake that it can read")
-	}
 	must(0, w.Publish(1, trade, late, countinghouse.Settlement{Instrument: name, Day: 20241226, Price: countinghouse.MustDecimal("0")},
 		countinghouse.Settlement{Instrument: name, Day: 20241227, Price: price, Final: true}, countinghouse.Delisting{Instrument: name}))
 	trim() // the last transaction stays
@@ -68,9 +60,6 @@ func TestAnEnginesDelistedInstrumentLeavesAndReturns(t *testing.T) {
 	}
 	trim()
 	must(0, w.Close())
-	if !isMarked() {
-		t.Error("v0.5 would misread the lake")
-	}
 	checkCostOfReleased(t, shards, record.MustSymbol(symbol))
 
 	cut := must(must(readback.Load(ctx, l)).Cut(ctx, readback.Point{}))

@@ -269,6 +269,7 @@ func (l *Lake) make(ctx context.Context, t *tables.Table, money int, more iceber
 		"write.metadata.previous-versions-max":       "20",
 		"write.metadata.delete-after-commit.enabled": "false",
 		moneyProperty:                                strconv.Itoa(money),
+		namesCheckedProperty:                         strconv.FormatUint(AllNames, 10),
 	}
 	maps.Copy(properties, more)
 	options := []catalog.CreateTableOpt{catalog.WithPartitionSpec(&day), catalog.WithProperties(properties)}

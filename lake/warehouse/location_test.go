@@ -218,7 +218,7 @@ func escapedLake(t *testing.T, location string) *Lake {
 		must(t, err)
 		f.data, err = renamed(trades, f.data, trades.Location()+"/data/"+path.Base(f.Path))
 		must(t, err)
-		tx, properties := trades.NewTransaction(), appending(trades, through+1, State{}.names(), nil).properties
+		tx, properties := trades.NewTransaction(), appending(through+1, State{}.names(), nil).properties
 		must(t, tx.AddDataFiles(t.Context(), []iceberg.DataFile{f.data}, properties, table.WithoutDuplicateCheck()), tx.SetProperties(properties))
 		trades, err = tx.Commit(t.Context())
 		must(t, err)

@@ -163,9 +163,8 @@ func (r *Repair) Commit(ctx context.Context, reached State) error {
 	}
 	c := &change{operation: table.OpReplace, add: r.added, properties: iceberg.Properties{}}
 	if r.Needs > r.Has.Through && r.of != tables.TermsTable {
-		c = appending(t, r.Needs, reached.names(), r.added)
+		c = appending(r.Needs, reached.names(), r.added)
 		c.operation = table.OpAppend
-		addAsSentNotice(c.properties, t, reached)
 	}
 	c.remove, c.repair = r.damaged, r
 	c.properties[repairedProperty] = uuid.NewString()

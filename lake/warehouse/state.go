@@ -34,7 +34,8 @@ type State struct {
 	ID string
 	// Marks is how many of the last records are known to be sequence marks. Only MarkComplete uses it.
 	Marks uint64
-	// Level is the highest feature level among the records of a commit. Contents and State set it only to feature.AsSent, if the lake has such records.
+	// Level is the highest feature level among the records of a commit; only MarkComplete uses it.
+	// Contents and State set it only to feature.AsSent, if the lake has such records.
 	Level feature.Level
 	// Decimals holds for the records of a commit. As Contents and State set it, it holds for all records.
 	Decimals tables.Decimals
@@ -52,7 +53,7 @@ func (s State) names() iceberg.Properties {
 const (
 	lastProperty = "countinghouse.last"
 	// marksProperty is "MARKS THROUGH", for package lakehead. It is void unless THROUGH is the lake's end, because
-	// earlier releases append without it.
+	// an old lake may have got later rows without it.
 	marksProperty = "countinghouse.marks"
 	// decimalsProperty is "PRICE QUANTITY HAS_QUANTITIES", the lake's tables.Decimals. It comes with asSentProperty.
 	decimalsProperty = "countinghouse.decimals"
@@ -144,12 +145,6 @@ func asSent(last *table.Table) (level feature.Level, d tables.Decimals, err erro
 	return feature.AsSent, d, nil
 }
 
-// LevelOf returns State.Level of the lake whose last table this is.
-func LevelOf(last *table.Table) feature.Level {
-	level, _, _ := asSent(last) // Contents reports the error
-	return level
-}
-
 // marksAtEnd adds the marks with which the lake has ended so far, if only marks have followed.
 func marksAtEnd(last *table.Table, s State) uint64 {
 	var marks, through uint64
@@ -174,9 +169,6 @@ func (l *Lake) MarkComplete(ctx context.Context, t *table.Table, s State, others
 		}
 		notes[eachProperty+other.Name] = strconv.FormatUint(min(through, s.Through), 10)
 	}
-	if s.Level >= feature.Lifecycle {
-		notes[lifecycleProperty] = "1"
-	}
 	if s.Level >= feature.AsSent {
 		_, d, err := asSent(t)
 		if err != nil {
@@ -185,7 +177,5 @@ func (l *Lake) MarkComplete(ctx context.Context, t *table.Table, s State, others
 		d.Add(s.Decimals)
 		notes[asSentProperty], notes[decimalsProperty] = "1", fmt.Sprint(d.Price, d.Quantity, d.HasQuantities)
 	}
-	addAsSentNotice(notes, t, s)
-	addUpgradeNotice(notes, t.Properties())
-	return l.commit(ctx, t, appending(t, s.Through, notes, files))
+	return l.commit(ctx, t, appending(s.Through, notes, files))
 }

@@ -142,7 +142,6 @@ func lowered(t, limit *table.Table) (*table.Table, error) {
 			properties[key], properties[lastProperty] = strconv.FormatUint(through, 10), limit.Properties()[lastProperty]
 		}
 	}
-	addUpgradeNotice(properties, nil)
 	metadata, err := edited(t.Metadata(), map[string]any{"properties": properties})
 	if err != nil {
 		return nil, err

@@ -4,13 +4,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"testing"
 
 	"github.com/countinghouse/countinghouse/lab/testkit/anyevent"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/readback"
-	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
@@ -18,7 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/writer/sidecar"
 )
 
-// A lake with events of every kind is verified, adopted and restored. v0.7 finds its marks from the first such event on.
+// A lake with events of every kind is verified, adopted and restored.
 func TestAnyEventIsRestored(t *testing.T) {
 	long.Scenario(t)
 	dir, lake, copied := t.TempDir(), t.TempDir(), t.TempDir()
@@ -38,7 +36,6 @@ func TestAnyEventIsRestored(t *testing.T) {
 	}
 	inLots := &pb.Event{Instrument: "A", Body: &pb.Event_Trade{Trade: &pb.Trade{TradeText: "a", Price: "1", Volume: 1}}}
 	export([]*pb.Listing{{Instrument: "A", Tick: "1"}}, &pb.Transaction{Sequence: 1, Events: []*pb.Event{inLots}})
-	expectMarks(t, lake, false)
 
 	source := anyevent.New(3)
 	var transactions []*pb.Transaction
@@ -46,11 +43,9 @@ func TestAnyEventIsRestored(t *testing.T) {
 		transactions = append(transactions, source.Transaction(sequence+2))
 	}
 	export(source.Listings(), transactions...)
-	expectMarks(t, lake, true)
 	check(t, os.CopyFS(copied, os.DirFS(lake)))
 	run("lake", "adopt", "--lake", copied)
 	run("lake", "verify", "--lake", copied)
-	expectMarks(t, copied, true)
 
 	restored, again := filepath.Join(t.TempDir(), "new"), t.TempDir()
 	run("restore", "--from", copied, "--data-dir", restored)
@@ -58,29 +53,6 @@ func TestAnyEventIsRestored(t *testing.T) {
 	want, got := recordsIn(t, lake), recordsIn(t, again)
 	if len(got) < len(want) || !slices.Equal(got[:len(want)], want) {
 		t.Errorf("the restored shards have %d records, or others than the %d of the lake", len(got), len(want))
-	}
-}
-
-// expectMarks looks where v0.7 does: it reads no lake that names an unknown table, and compacts no table without a number of decimals.
-func expectMarks(t *testing.T, dir string, want bool) {
-	t.Helper()
-	l, err := warehouse.Open(t.Context(), dir, warehouse.Options{})
-	check(t, err)
-	for _, table := range tables.All {
-		loaded, err := l.Table(t.Context(), table)
-		check(t, err)
-		_, err = strconv.Atoi(loaded.Properties()["countinghouse.money-decimals"])
-		if (err != nil) != want {
-			t.Errorf("table %s: v0.7 gets the error %v", table.Name, err)
-		}
-		if table != tables.TermsTable {
-			continue
-		}
-		for _, unknown := range []string{"rows of feature level 7", tables.OtherEvents.Name, tables.RejectedRequests.Name} {
-			if mark := loaded.Properties().Get("countinghouse.through."+unknown, "0"); (mark != "0") != want {
-				t.Errorf("the mark of %s is %s", unknown, mark)
-			}
-		}
 	}
 }
 

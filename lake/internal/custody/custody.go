@@ -84,7 +84,7 @@ func ReportFailure(ctx context.Context, c *client.Client, failure error) {
 	if err != nil {
 		return
 	}
-	// A node of an earlier release reads only the position, which must therefore stay as it is.
+	// A failure leaves the position as it is.
 	_ = c.NoteBackup(ctx, &storagepb.JournalNote{Position: state.Exported, Failed: true, Problem: strings.ToValidUTF8(failure.Error(), "?")})
 }
 
