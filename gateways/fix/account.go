@@ -339,19 +339,6 @@ func (a *account) change(o *state, e *execution) {
 	}
 }
 
-// retract puts an order back as it was before a void execution, and reports it. A nil account ignores it.
-func (a *account) retract(cut *record.Record, o state, e *execution) {
-	if a == nil {
-		return
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if now := a.orders[o.ID]; now == nil || now.Seq <= cut.Seq { // otherwise the list of live orders was faster
-		a.change(&o, e)
-	}
-	a.sendReport(cut, &o, e)
-}
-
 // late sends the report for a record that is already part of the order's state.
 func (a *account) late(in *instrument, id uint64, r *record.Record, name names.Name, basis *record.Record) {
 	was := &state{In: in}

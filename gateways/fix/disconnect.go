@@ -88,11 +88,7 @@ func (r *request) guarded(account uint64) error {
 }
 
 func unguarded(err error) *faults.Fault {
-	why := status.Convert(err).Message()
-	if status.Code(err) == codes.Unimplemented {
-		why = "upgrade the exchange"
-	}
-	return &faults.Fault{Text: cancelsField + "the exchange does not take the countdown: " + why}
+	return &faults.Fault{Text: cancelsField + "the exchange does not take the countdown: " + status.Convert(err).Message()}
 }
 
 // impossible reports whether an error of a countdown will not pass by itself.

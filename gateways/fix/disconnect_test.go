@@ -67,7 +67,7 @@ func TestCancelOnDisconnect(t *testing.T) {
 	h.Close()
 	for _, login := range []string{"553=one|", "553=another|"} { // a Logout, and a rejected order
 		h = order(dying, login+"8013=Y|", "unguarded")
-		for !strings.Contains(h.next().Get(tags.Text), "upgrade the exchange") {
+		for !strings.Contains(h.next().Get(tags.Text), "does not take the countdown: unknown service") {
 		}
 		h.Close()
 	}

@@ -219,7 +219,7 @@ func (s *Server) tail(in *instrument, next uint64, started func()) (last uint64)
 			defer s.records.mu.Unlock()
 			s.records.read[in.Name] = next - 1
 			return nil
-		}, func(_ uint64, cut *record.HistoryCut) error { return s.retract(in, cut) }))
+		}, func(_ uint64, cut *record.HistoryCut) error { return s.abandonAt(cut) }))
 		var refused *rpcerr.Error
 		switch {
 		case errors.Is(err, errDelisted), s.era.Err() != nil:
@@ -281,24 +281,13 @@ func (s *Server) deliver(in *instrument, r *record.Record, name names.Name, basi
 	}
 }
 
-// retract takes back the reports that a history cut voids. If it cannot, the server starts anew.
-func (s *Server) retract(in *instrument, cut *record.HistoryCut) error {
-	if cut.GlobalSeq <= s.records.from {
-		return nil
-	}
-	all, err := s.past.Retractions(s.running, in, cut, func(id uint64) bool { return s.follower(id) != nil })
-	if ended := cmp.Or(s.running.Err(), s.era.Err()); ended != nil {
-		return ended
-	}
-	if err != nil {
-		s.options.Log.Error("FIX sessions are reset: the shard can not read the records of void execution reports", "instrument", in.Name, "seq", cut.Seq, "error", err)
+// abandonAt starts the server anew at a history cut, which may void what it has reported. Only an accepted loss makes a cut,
+// and its new history ends the era too, but a shard can show the cut before the journal shows that history.
+func (s *Server) abandonAt(cut *record.HistoryCut) error {
+	if cut.GlobalSeq > s.records.from {
 		s.endEra()
-		return err
 	}
-	for i := range all {
-		s.follower(all[i].Order.Account).retract(&record.Record{Header: cut.Header}, all[i].Order, all[i].Execution)
-	}
-	return nil
+	return s.era.Err()
 }
 
 // follower returns an account that is followed, nil for others.

@@ -98,6 +98,25 @@ func TestAClientIsToldOfVoidReports(t *testing.T) {
 	}
 }
 
+// A gateway that reads a shard while the journal is repaired may find a cut before it learns of the new history.
+func TestALiveCutEndsTheSessions(t *testing.T) {
+	long.Scenario(t)
+	f := start(t)
+	g, _ := f.serve(ports.For(t))
+	b := f.connect("one", g.Addr().String())
+	b.send(limit + "11=kept|38=5|")
+	b.next("35=8|150=0|11=kept|")
+	cut := &record.HistoryCut{Header: record.Header{GlobalSeq: g.records.from}}
+	if err := g.abandonAt(cut); err != nil {
+		t.Fatalf("a cut from before the gateway's start: %v", err)
+	}
+	cut.GlobalSeq++
+	_ = g.abandonAt(cut) // the next era may have begun already
+	b.awaitLogon(true)
+	b.next(anotherHistory)
+	b.next("35=8|150=I|39=0|11=kept|")
+}
+
 // An order that is older than the shard's records gets its valid terms back too, and void fills do not add to its size.
 func TestVoidReportsOfATrimmedOrder(t *testing.T) {
 	long.Scenario(t)

@@ -3,15 +3,11 @@ package past
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
-	"time"
 
 	"github.com/countinghouse/countinghouse/gateways/fix/reports"
-	"github.com/countinghouse/countinghouse/gateways/fix/unread"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/names"
-	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/recorder/history"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -146,52 +142,4 @@ func (e *executions) retract(_ uint64, cut *record.HistoryCut) error {
 		}
 	}
 	return nil
-}
-
-// Retraction undoes an execution of Order, which is in the state that holds again.
-type Retraction struct {
-	Order     reports.Order
-	Execution *reports.Execution
-}
-
-// Retractions returns what a history cut retracts from the accounts for which wanted is true, in the order of
-// EachExecution. It waits for a shard that is down. It repeats other failures for unread.RetryFor.
-func (r *Reader) Retractions(ctx context.Context, in *listed.Instrument, cut *record.HistoryCut, wanted func(account uint64) bool) ([]Retraction, error) {
-	for end := time.Now().Add(unread.RetryFor); ; {
-		all, err := r.retractions(ctx, in, cut, wanted)
-		if err == nil || errors.Is(err, ErrTooMany) || errors.Is(err, rpcerr.ErrTrimmed) || time.Now().After(end) || !sleep.For(ctx, time.Second) {
-			return all, err
-		}
-	}
-}
-
-var errPassed = errors.New("the search has passed the cut")
-
-// retractions is one attempt of Retractions. If it fails for some accounts, it returns those of the others too.
-func (r *Reader) retractions(ctx context.Context, in *listed.Instrument, cut *record.HistoryCut, wanted func(uint64) bool) (all []Retraction, failed error) {
-	accounts := map[uint64]bool{}
-	failed = r.Storage.Scan(ctx, cut.Instrument, client.Range{FromSeq: cut.FirstVoid(), ToSeq: cut.Seq}, client.Replica{}, func(rs []record.Record) error {
-		var ids [record.MaxIDs]record.ID
-		for i := range rs {
-			for _, id := range ids[:rs[i].IDs(&ids)] {
-				if id.Kind == record.AccountID && wanted(id.Value) {
-					accounts[id.Value] = true
-				}
-			}
-		}
-		return nil
-	})
-	for _, account := range slices.Sorted(maps.Keys(accounts)) {
-		err := r.EachExecution(ctx, account, in, cut.Seq, func(rec *record.Record, o *reports.Order, e *reports.Execution) error {
-			if rec.Seq > cut.Seq {
-				return errPassed
-			}
-			all = append(all, Retraction{*o, e})
-			return nil
-		})
-		if err != nil && !errors.Is(err, errPassed) {
-			failed = err
-		}
-	}
-	return all, failed
 }

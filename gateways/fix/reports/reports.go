@@ -65,7 +65,7 @@ type Execution struct {
 	Maker         bool
 	Restated      string // ExecRestatementReason of an unsolicited change
 	Text          string
-	Void          bool   // a takeover has voided it, or it retracts such an execution
+	Void          bool   // a history cut has voided it, or it retracts such an execution
 	Retracts      string // the ExecID of the void or busted execution
 	More          bool   // the same record makes another report for the account
 }

@@ -1,7 +1,7 @@
 // Package final gives the parts of a gateway the records that are in the journal. One history.Follower reads them for
 // all. Each part takes an instrument's records at its own pace, and needs the instrument's shard only for older ones.
 //
-// Until a cluster has begun its journal, each instrument is read from its shard, and a takeover can void those records.
+// While the journal is not open, each instrument is read from its shard.
 package final
 
 import (
