@@ -8,10 +8,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/countinghouse/countinghouse/internal/cli/yamlfile"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/system/editlock"
 )
 
 // Put adds a cluster to a file, or replaces the one of its name. It creates a missing file, and keeps other entries and
@@ -35,14 +34,11 @@ func Remove(path, name string) error {
 }
 
 func edit(path string, change func([]Cluster) []Cluster) error {
-	lock, err := os.OpenFile(filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	unlock, err := editlock.Take(path)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = lock.Close() }() // nothing is written to it
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
-		return fmt.Errorf("lock %s: %w", path, err)
-	}
+	defer unlock()
 	old, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		old, err = []byte("clusters:\n"), nil

@@ -51,9 +51,13 @@ func Lock(fs vfs.FS, dir string) (io.Closer, error) {
 	if err := makeDurableDir(fs, dir); err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", dir, err)
 	}
-	lock, err := fs.Lock(fs.PathJoin(dir, LockFile))
+	path := fs.PathJoin(dir, LockFile)
+	lock, err := fs.Lock(path)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: stop it, or choose another --data-dir (%w)", dir, ErrLocked, err)
+	}
+	if vfs.Root(fs) == vfs.Default { // whoever can read the file can hold the lock, and dir may be open to all
+		_ = os.Chmod(path, 0o640) // only its owner can
 	}
 	return lock, nil
 }

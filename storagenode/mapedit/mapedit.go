@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/countinghouse/countinghouse/internal/cli/yamlfile"
 	"github.com/countinghouse/countinghouse/internal/system/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/system/editlock"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -27,14 +27,11 @@ func edit(path string, change func(*client.Map) error) error {
 	if err != nil {
 		return err
 	}
-	dir, err := os.Open(filepath.Dir(path))
+	unlock, err := editlock.Take(path)
 	if err != nil {
 		return err
 	}
-	defer dir.Close()
-	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX); err != nil {
-		return err
-	}
+	defer unlock()
 	info, err := os.Stat(path)
 	if err != nil {
 		return err

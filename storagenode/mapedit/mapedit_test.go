@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -51,6 +52,22 @@ func TestAnEditKeepsWhatAPersonWrote(t *testing.T) {
 	err = Edit(link, func(m *client.Map) error { m.Cluster = ""; return nil })
 	if got, _ := os.ReadFile(file); err == nil || string(got) != want {
 		t.Errorf("after an invalid change: %v:\n%s", err, got)
+	}
+}
+
+// Every user who can read the directory can lock it.
+func TestALockOnTheDirectoryHoldsUpNoEdit(t *testing.T) {
+	link, file := linkedFile(t)
+	dir, err := os.Open(filepath.Dir(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer dir.Close()
+	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX); err != nil {
+		t.Fatal(err)
+	}
+	if err := Edit(link, func(*client.Map) error { return nil }); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -112,6 +112,26 @@ func TestKillAndRestart(t *testing.T) {
 	}
 }
 
+// The directory may be open to all, and the lock's file may be from an earlier start.
+func TestOtherUsersCanOpenNeitherLockNorLogs(t *testing.T) {
+	defer syscall.Umask(syscall.Umask(0o022))
+	o := options(t)
+	o.Shards = o.Shards[1:]
+	if err := os.WriteFile(filepath.Join(o.Dir, lockFile), nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	c, err := Start(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	for _, path := range []string{filepath.Join(o.Dir, lockFile), c.Members()[0].LogFile} {
+		if info, err := os.Stat(path); err != nil || info.Mode() != 0o640 {
+			t.Errorf("%s: %+v, %v", path, info, err)
+		}
+	}
+}
+
 // A restarted cluster keeps its addresses, because they are part of the Raft group's
 // state.
 func TestAddressesAreKept(t *testing.T) {

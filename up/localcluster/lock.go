@@ -14,6 +14,9 @@ import (
 // its process ID.
 const lockFile = "LOCK"
 
+// fileMode keeps other users from the lock and the logs. Whoever can read a lock's file can hold the lock.
+const fileMode = 0o640
+
 // ErrInUse means that another process runs the cluster in the directory.
 var ErrInUse = errors.New("directory is in use")
 
@@ -21,10 +24,11 @@ var ErrInUse = errors.New("directory is in use")
 // however it ends, the kernel releases the lock.
 func lockDir(dir string) (*os.File, error) {
 	path := filepath.Join(dir, lockFile)
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, fileMode)
 	if err != nil {
 		return nil, fmt.Errorf("local cluster: %w", err)
 	}
+	_ = f.Chmod(fileMode) // of a file that was there; only its owner can
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		_ = f.Close()
 		if errors.Is(err, syscall.EWOULDBLOCK) {

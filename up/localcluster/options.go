@@ -49,5 +49,5 @@ func EmptyDir(keep string) (dir string, remove func(), err error) {
 	if len(entries) > 0 {
 		return "", nil, fmt.Errorf("--data-dir %s is not empty: name another directory", keep)
 	}
-	return dir, func() {}, os.MkdirAll(dir, 0o755)
+	return dir, func() {}, os.MkdirAll(dir, 0o750)
 }

@@ -58,7 +58,7 @@ func (p *process) start() error {
 	if p.cmd != nil {
 		return fmt.Errorf("node %s runs already, as process %d", p.id, p.cmd.Process.Pid)
 	}
-	log, err := os.OpenFile(p.logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	log, err := os.OpenFile(p.logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, fileMode)
 	if err != nil {
 		return fmt.Errorf("node %s: log file: %w", p.id, err)
 	}
