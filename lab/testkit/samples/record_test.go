@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 )
 
 var (
@@ -34,10 +32,7 @@ func recordSample(t *testing.T) {
 	v.startNode(flags...)()
 	stopNode := v.startNode(append(flags, "--recover=sample")...)
 	stopExchange := v.startExchange()
-	for id := uint64(1); id <= accounts; id++ {
-		must(pb.NewAccountsClient(v.conn).OpenAccount(v.ctx, &pb.OpenAccountRequest{Account: id}))(t)
-		must(pb.NewAccountsClient(v.conn).Deposit(v.ctx, &pb.CashRequest{Account: id, Amount: 1e10, Reference: id}))(t)
-	}
+	v.openAccounts()
 	v.trade(1)
 	v.settle(20250102)
 	v.awaitDelivery()

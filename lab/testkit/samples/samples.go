@@ -21,7 +21,7 @@ import (
 	"testing"
 )
 
-//go:embed testdata/*.zip testdata/up/*.zip
+//go:embed testdata/*.zip testdata/up/*.zip testdata/clusters/*.zip
 var archives embed.FS
 
 // Each runs test for every sample in parallel. dir is a copy of the sample's files.

@@ -7,13 +7,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/lab/audit"
 	"github.com/countinghouse/countinghouse/lab/takeover"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lab/testkit/testcluster"
@@ -111,13 +109,16 @@ func startRollout(t *testing.T, from string) *rollout {
 }
 
 // link chooses the build for a program's next starts, and returns the path to start.
-func (r *rollout) link(name, from string) string {
-	path, target := filepath.Join(r.links, name), filepath.Join(from, name)
+func (r *rollout) link(name, from string) string { return link(r.t, r.links, name, from) }
+
+// link makes a symbolic link in dir to a program of a release.
+func link(t *testing.T, dir, name, from string) string {
+	path, target := filepath.Join(dir, name), filepath.Join(from, name)
 	if from == today {
-		target = must(os.Executable())(r.t)
+		target = must(os.Executable())(t)
 	}
-	r.t.Logf("%s is %s", name, target)
-	check(r.t, errors.Join(os.RemoveAll(path), os.Symlink(target, path)))
+	t.Logf("%s is %s", name, target)
+	check(t, errors.Join(os.RemoveAll(path), os.Symlink(target, path)))
 	return path
 }
 
@@ -140,17 +141,7 @@ func (r *rollout) exchanges(from string) {
 	r.link("exchange", from)
 	active := must(r.Active(r.ctx))(r.t)
 	for _, i := range []int{1 - active, active} {
-		pid := r.Exchanges.PID(i)
-		if pid == 0 {
-			r.t.Fatal(r.Exchanges.Ended(i))
-		}
-		check(r.t, syscall.Kill(pid, syscall.SIGTERM))
-		r.await("the exchange ends", func(context.Context) error {
-			if r.Exchanges.Ended(i) == nil {
-				return errors.New("it runs")
-			}
-			return nil
-		})
+		terminate(r.t, r.Exchanges, i)
 		r.trades()
 		check(r.t, r.Exchanges.Start(i))
 		must(r.traffic.Active(r.ctx))(r.t) // both are healthy
@@ -193,14 +184,7 @@ func (r *rollout) prove() {
 	if err != nil || report.Durable == 0 || report.DurableLost+report.Lost+report.Changed > 0 {
 		r.t.Fatalf("orders were lost, or answered differently: %v", err)
 	}
-	all := must(audit.Streams(r.Map()))(r.t)
-	r.await("every member has every record once", func(ctx context.Context) error {
-		found, err := audit.Run(ctx, audit.Cluster{Client: r.shards}.Once(), all, final.Published, func(uint64) {})
-		if err == nil && (found.Lost+found.Voided+found.Duplicated+found.Beyond > 0 || !found.Identical()) {
-			err = fmt.Errorf("%+v", found)
-		}
-		return err
-	})
+	awaitEveryRecordOnce(r.ctx, r.t, r.shards, final.Published)
 	if rebuilt := must(exchange.Rebuild(r.ctx, r.shards, exchange.RebuildOptions{}))(r.t); rebuilt.State.Hash() != final.Hash {
 		r.t.Error("a replay differs from the exchange that ran")
 	}

@@ -35,6 +35,7 @@ func TestMain(m *testing.M) {
 	case "storagenode":
 		os.Exit(node.Execute(ctx, os.Args[1:]))
 	case "exchange":
+		dieIfAsked()
 		os.Exit(program.Run(ctx, exchangecmd.New(), os.Args[1:], os.Stdout, os.Stderr))
 	case "gateway":
 		os.Exit(program.Run(ctx, gatewaycmd.New(), os.Args[1:], os.Stdout, os.Stderr))
@@ -149,6 +150,13 @@ func (v *venue) awaitDelivery() {
 
 func (v *venue) orders(account uint64) []*pb.LiveOrder {
 	return must(pb.NewOrderEntryClient(v.conn).LiveOrders(v.ctx, &pb.LiveOrdersRequest{Account: account}))(v.t).Orders
+}
+
+func (v *venue) openAccounts() {
+	for id := uint64(1); id <= accounts; id++ {
+		must(pb.NewAccountsClient(v.conn).OpenAccount(v.ctx, &pb.OpenAccountRequest{Account: id}))(v.t)
+		must(pb.NewAccountsClient(v.conn).Deposit(v.ctx, &pb.CashRequest{Account: id, Amount: 1e10, Reference: id}))(v.t)
+	}
 }
 
 // trade sends random orders that open and close, amends and cancels.
