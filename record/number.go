@@ -1,8 +1,9 @@
 package record
 
 import (
-	"math/big"
 	"math/bits"
+
+	"github.com/countinghouse/countinghouse/record/decimal"
 )
 
 const (
@@ -55,8 +56,7 @@ func (n Number) String() string {
 	if !n.IsStated {
 		return ""
 	}
-	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n.Decimals)), nil)
-	return new(big.Rat).SetFrac(big.NewInt(n.Units), unit).FloatString(int(n.Decimals))
+	return decimal.Decimal{Units: n.Units, Scale: n.Decimals}.String()
 }
 
 // storedScale is the decimals of a Number plus one, or 0 if it was not stated. It takes four bits.
