@@ -155,9 +155,6 @@ func (p *pass) unsoundSince(id string) *metav1.Time {
 // heals reports whether a member is healing itself, which a restart would interrupt. A fence does not wait for that.
 func (p *pass) heals(id string) bool {
 	since, st := p.unsoundSince(id), p.answers[id]
-	if st != nil && st.KnowsLevel == 0 {
-		return false // its release repairs nothing
-	}
 	return since != nil && !p.shard.Fenced(id) && (st.GetReceiving() != nil || p.now().Sub(since.Time) < healsWithin)
 }
 

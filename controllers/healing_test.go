@@ -35,9 +35,7 @@ func newAiling(t *testing.T) *ailing {
 }
 
 func (a *ailing) reports(id string, st *storagepb.StatusResponse) {
-	if a.says[id] = st; st != nil {
-		st.KnowsLevel = 3
-	}
+	a.says[id] = st
 	a.converge()
 }
 
@@ -106,15 +104,6 @@ func TestOnlyAMemberThatDoesNotHealGetsTheNewSpec(t *testing.T) {
 	}
 	a.reports("futures-2", &storagepb.StatusResponse{Damage: "a table"})
 	if !slices.Equal(a.trace, []string{"restart futures-2"}) {
-		t.Errorf("the operator did %v", a.trace)
-	}
-}
-
-func TestADamagedMemberOfAnEarlierReleaseIsUpgradedAtOnce(t *testing.T) {
-	a := newAiling(t)
-	a.spec(func(s *v1.InstrumentShardSpec) { s.Image = fixedImage })
-	a.says["futures-2"] = &storagepb.StatusResponse{Damage: "a table"}
-	if a.converge(); !slices.Equal(a.trace, []string{"restart futures-2"}) {
 		t.Errorf("the operator did %v", a.trace)
 	}
 }

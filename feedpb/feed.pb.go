@@ -1063,7 +1063,7 @@ type FollowRequest struct {
 	Corrections bool `protobuf:"varint,6,opt,name=corrections,proto3" json:"corrections,omitempty"`
 	// More accounts, by their textual ids.
 	AccountTexts []string `protobuf:"bytes,7,rep,name=account_texts,json=accountTexts,proto3" json:"account_texts,omitempty"`
-	// The consumer reads Transaction.batch, which is several times faster. A server of v0.5 or earlier ignores it.
+	// The consumer reads Transaction.batch, which is several times faster.
 	Batches bool `protobuf:"varint,8,opt,name=batches,proto3" json:"batches,omitempty"`
 	// Only for the common feed: the clusters to read. Empty for all, including those that are added later.
 	Clusters []string `protobuf:"bytes,9,rep,name=clusters,proto3" json:"clusters,omitempty"`

@@ -110,7 +110,7 @@ func (t Type) IsAssetEntry() bool {
 // TypeWideAssetEntry, so that a reader which knows neither stops before it shows a wrong balance.
 func (b *AssetEntry) SetType() {
 	switch {
-	case b.Kind == AssetAdjustment: // v0.5 would skip a kind that it does not know
+	case b.Kind == AssetAdjustment:
 		b.Type = TypeAssetAdjusted
 	case b.AmountHigh != 0 || b.LockedHigh != 0 || b.Asset[0] == derivedMark:
 		b.Type = TypeWideAssetEntry

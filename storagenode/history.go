@@ -102,7 +102,7 @@ func (s *Server) checkHistory(ctx context.Context, method string) (recheck func(
 	}
 	text := incoming(ctx, client.HistoryKey)
 	if err := s.replica.CheckBelongs(); err != nil {
-		if text == "" { // clients of earlier releases would not try another member
+		if text == "" { // the caller has named no history, and should try another member
 			return nil, rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "%v", err)
 		}
 		return nil, err

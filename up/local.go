@@ -122,7 +122,7 @@ func listLake(dir string) (isNew bool, err error) {
 }
 
 // listImpliedRoot gives a lone engine its entry before the file gets another. Otherwise a reader of the file would miss that
-// engine, and v0.7 would rename its cluster.
+// engine.
 func (u *up) listImpliedRoot() error {
 	listed, err := u.loadFile()
 	if err != nil {

@@ -143,7 +143,7 @@ func (r *revoker) run(ctx context.Context, p *output.Printer) (failed error) {
 		return program.Exit(program.ExitUsage, fmt.Errorf("namespace %s has no certificate of cluster %s: give --namespace", r.namespace, r.cluster))
 	}
 	_ = r.touchPods(ctx) // the second call reports a failure
-	if err := errors.Join(failed, r.awaitRenewal(ctx, renewed), r.touchPods(ctx), r.checkKept(ctx)); err != nil {
+	if err := errors.Join(failed, r.awaitRenewal(ctx, renewed), r.touchPods(ctx)); err != nil {
 		return err
 	}
 	if p.Format == output.JSON {
@@ -188,7 +188,7 @@ func (r *revoker) awaitRenewal(ctx context.Context, names []string) error {
 		if err != nil {
 			return apiError(err)
 		}
-		if key, _ := holderOf(s); !r.list.Has(key) || len(s.Data[revocation.File]) == 0 { // checkKept reports a lost list
+		if key, _ := holderOf(s); !r.list.Has(key) {
 			names = names[1:]
 		} else if time.Now().After(end) || !sleep.For(ctx, r.poll) {
 			return fmt.Errorf("the certificate is revoked, but secret %s has no new one yet: check that the operator runs", s.Name)
@@ -196,20 +196,6 @@ func (r *revoker) awaitRenewal(ctx context.Context, names []string) error {
 	}
 	sleep.For(ctx, r.poll)
 	return ctx.Err()
-}
-
-// checkKept fails if the list was taken out of a secret again, as the operator of an earlier release does.
-func (r *revoker) checkKept(ctx context.Context) error {
-	var all corev1.SecretList
-	if err := r.kube.List(ctx, &all, kube.InNamespace(r.namespace)); err != nil {
-		return apiError(err)
-	}
-	for i := range all.Items {
-		if s := &all.Items[i]; slices.Contains(r.secrets, s.Name) && len(s.Data[revocation.File]) == 0 {
-			return fmt.Errorf("not revoked: secret %s does not keep %s: upgrade the operator, or replace the authority", s.Name, revocation.File)
-		}
-	}
-	return nil
 }
 
 // touchPods has the pods that mount the cluster's secrets reload them. That also wakes the operator.

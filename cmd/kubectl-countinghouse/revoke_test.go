@@ -27,10 +27,9 @@ func TestRevoke(t *testing.T) {
 		operator func(data map[string][]byte)
 		want     string
 	}{
-		"managed":             {v1.TLSManaged, func(d map[string][]byte) { d[identity.CertFile] = issue("cffex", identity.Reader) }, "has a new certificate"},
-		"provided":            {v1.TLSProvided, nil, "revoked in 2 secrets"},
-		"no operator":         {v1.TLSManaged, nil, "error: the certificate is revoked, but"},
-		"an earlier operator": {v1.TLSManaged, func(d map[string][]byte) { delete(d, revocation.File) }, "error: not revoked"},
+		"managed":     {v1.TLSManaged, func(d map[string][]byte) { d[identity.CertFile] = issue("cffex", identity.Reader) }, "has a new certificate"},
+		"provided":    {v1.TLSProvided, nil, "revoked in 2 secrets"},
+		"no operator": {v1.TLSManaged, nil, "error: the certificate is revoked, but"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)

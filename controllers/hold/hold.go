@@ -89,7 +89,7 @@ func (r *Reconciler) reason(ctx context.Context, pod *corev1.Pod) (string, error
 	switch code, text := podstate.Ask(ctx, &r.ask, pod, path); {
 	case code == http.StatusConflict:
 		return text, nil
-	case code == http.StatusOK, code == http.StatusNotFound, !serves(pod): // an earlier release does not know the question
+	case code == http.StatusOK, !serves(pod):
 		return "", nil
 	case !pod.DeletionTimestamp.IsZero(): // it closes its port before it ends
 		return pod.Annotations[Key], nil

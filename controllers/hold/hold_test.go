@@ -61,7 +61,7 @@ func testMarks(t *testing.T, component string) {
 			t.Fatalf("after %d: %v, %v, %v; want %q", answer, pod.Labels, pod.Annotations, result, want)
 		}
 	}
-	after(http.StatusNotFound, "")
+	after(http.StatusOK, "")
 	after(http.StatusConflict, "asked /stoppable")
 	after(http.StatusOK, "")
 	after(0, resource.CannotAsk)

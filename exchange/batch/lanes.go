@@ -19,8 +19,8 @@ const (
 	laneAge = time.Second
 	// openMax bounds the wait for the exchange's headers.
 	openMax = 2 * time.Second
-	// upgradePause is how long an exchange that knows no batches is not asked again.
-	upgradePause = 10 * time.Second
+	// refusalPause is how long a server without batches, such as a gateway, is not asked again.
+	refusalPause = 10 * time.Second
 )
 
 // lanes opens the lanes of a Conn, one at a time.
@@ -75,7 +75,7 @@ func (s *lanes) open(a *attempt) {
 		s.areRefused.Store(true)
 	case codes.Unimplemented:
 		s.areRefused.Store(true)
-		time.AfterFunc(upgradePause, func() { s.areRefused.Store(false) })
+		time.AfterFunc(refusalPause, func() { s.areRefused.Store(false) })
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1227,7 +1227,7 @@ type OrderResponse struct {
 	AveragePrice string `protobuf:"bytes,11,opt,name=average_price,json=averagePrice,proto3" json:"average_price,omitempty"`
 	Fees         int64  `protobuf:"varint,12,opt,name=fees,proto3" json:"fees,omitempty"`
 	FeesDecimal  string `protobuf:"bytes,13,opt,name=fees_decimal,json=feesDecimal,proto3" json:"fees_decimal,omitempty"`
-	// A random number that changes whenever an exchange starts or takes over; 0 if it is unknown, as from v0.6 and earlier.
+	// A random number that changes whenever an exchange starts or takes over; 0 if it is unknown.
 	// A durable answer also proves the answers with the same epoch and a lower global_seq. It proves none of another
 	// epoch: a takeover may have undone those, so look them up with OrderStatus. A repeated answer has the present epoch.
 	Epoch         uint32 `protobuf:"varint,14,opt,name=epoch,proto3" json:"epoch,omitempty"`

@@ -368,7 +368,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// BatchEntry takes many orders in one message. An earlier exchange answers UNIMPLEMENTED, and has executed nothing.
+// BatchEntry takes many orders in one message. A gateway answers UNIMPLEMENTED, and has executed nothing.
 type BatchEntryClient interface {
 	// Batches is OrderEntry.Session with up to 1,024 requests or answers in each message. Send the requests that are
 	// waiting, and never wait for more. The exchange sends its headers as soon as it has accepted the call.
@@ -409,7 +409,7 @@ type BatchEntry_BatchesClient = grpc.BidiStreamingClient[SessionBatch, SessionAn
 // All implementations must embed UnimplementedBatchEntryServer
 // for forward compatibility.
 //
-// BatchEntry takes many orders in one message. An earlier exchange answers UNIMPLEMENTED, and has executed nothing.
+// BatchEntry takes many orders in one message. A gateway answers UNIMPLEMENTED, and has executed nothing.
 type BatchEntryServer interface {
 	// Batches is OrderEntry.Session with up to 1,024 requests or answers in each message. Send the requests that are
 	// waiting, and never wait for more. The exchange sends its headers as soon as it has accepted the call.

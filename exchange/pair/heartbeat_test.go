@@ -68,11 +68,11 @@ func TestAnIdlePair(t *testing.T) {
 	}
 }
 
-func TestPartnerKnowsJournal(t *testing.T) {
+func TestPartnerStatesItsLevel(t *testing.T) {
 	for want, partner := range map[string]pb.PairServer{
-		fmt.Sprint(feature.Known, nil):  newNode(t, "127.0.0.1:1"),
-		fmt.Sprint(feature.Direct, nil): opening{away: new(atomic.Bool)},
-		"does not answer":               booting{up: new(atomic.Bool)},
+		fmt.Sprint(feature.Known, nil): newNode(t, "127.0.0.1:1"),
+		fmt.Sprint(0, nil):             opening{away: new(atomic.Bool)},
+		"does not answer":              booting{up: new(atomic.Bool)},
 	} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {

@@ -494,7 +494,7 @@ paths:
                         type: string
                 - name: batches
                   in: query
-                  description: The consumer reads Transaction.batch, which is several times faster. A server of v0.5 or earlier ignores it.
+                  description: The consumer reads Transaction.batch, which is several times faster.
                   schema:
                     type: boolean
                 - name: clusters
@@ -2815,7 +2815,7 @@ components:
                 epoch:
                     type: integer
                     description: |-
-                        A random number that changes whenever an exchange starts or takes over; 0 if it is unknown, as from v0.6 and earlier.
+                        A random number that changes whenever an exchange starts or takes over; 0 if it is unknown.
                          A durable answer also proves the answers with the same epoch and a lower global_seq. It proves none of another
                          epoch: a takeover may have undone those, so look them up with OrderStatus. A repeated answer has the present epoch.
                     format: uint32

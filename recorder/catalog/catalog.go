@@ -28,8 +28,7 @@ func termsKey(instrument record.Symbol) uint64 { return instrument.Hash()>>2 | 1
 
 // Terms describe an instrument. Tick, Unit and Lot are decimals, and the first two are 0 without a tick. Base, Quote and Lot may be empty.
 //
-// The terms of the account stream have only Name and Engine. In this form, the trimmers of v0.4 and v0.5 keep the engine's
-// name too. Those releases ignore the fields after Lot.
+// The terms of the account stream have only Name and Engine.
 type Terms struct {
 	Name        string
 	Tick, Unit  string // see record.PriceUnit

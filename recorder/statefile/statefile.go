@@ -27,7 +27,7 @@ type State struct {
 	Hash      string    `json:"hash"`
 	Time      time.Time `json:"time"`
 	// Durable says that the records up to GlobalSeq were durable. It is not set by a stop with undelivered records, nor by
-	// v0.5 and earlier. The checksum leaves it out, so that those releases can still read the file.
+	// v0.5 and earlier. The checksum leaves it out.
 	Durable bool `json:"durable,omitempty"`
 	// Incarnation is the one that the subscriber used last.
 	Incarnation uint64 `json:"incarnation"`

@@ -95,7 +95,7 @@ type JournalRange struct {
 	Sealed bool          // read a sealed journal too
 	// History, unless it is nil, ends the read when it meets a journal of another name, such as a branch.
 	History *string
-	// Enough, unless it is 0, lets a read without Follow end soon after this record. Nodes up to v0.5 ignore it.
+	// Enough, unless it is 0, lets a read without Follow end soon after this record.
 	Enough uint64
 }
 

@@ -197,7 +197,7 @@ func (c *Client) Listed(ctx context.Context, shardName string) (*storagepb.Instr
 }
 
 // StreamsOf returns the streams of all shards that may have records of an account, and end at or after a time in Unix
-// nanoseconds. A member of an earlier release names those without the account too.
+// nanoseconds.
 func (c *Client) StreamsOf(ctx context.Context, account uint64, since int64) (streams []string, err error) {
 	err = c.AskAll(ctx, func(shards []Shard) error {
 		streams = nil

@@ -15,7 +15,7 @@ import (
 const doubtVersion = 1
 
 // Doubt is the content of AbstainFile: why the member may lack entries that it has acknowledged. The zero value is that of
-// a member that started empty. Earlier releases read every AbstainFile so.
+// a member that started empty.
 type Doubt struct {
 	Format int    `json:"format"`
 	Reason string `json:"reason"`

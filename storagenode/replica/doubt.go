@@ -133,7 +133,7 @@ func (r *Replica) voterFacts(id raft.ServerID, st *storagepb.StatusResponse, can
 	v.answers, v.sameGroup = fact.Yes, fact.Of(r.foreign(st) == "")
 	v.opensLog = fact.Of(st.State != stateName(raft.Shutdown))
 	firstElection := candidate.Index <= bootstrapIndex && st.LastIndex == bootstrapIndex
-	emptied := st.StartedEmpty || st.LastIndex == 0 // earlier releases lack the field
+	emptied := st.StartedEmpty || st.LastIndex == 0
 	v.keptLog = fact.Of(firstElection || !emptied)
 	if st.LastTerm != 0 {
 		v.noBetter = fact.Of(compareEntries(candidate, raftlog.EntryID{Index: st.LastIndex, Term: st.LastTerm}) >= 0)

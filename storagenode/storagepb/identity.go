@@ -51,26 +51,19 @@ func (x *Handover) GetIdentity() *Identity { return identityOf(x.GetIdentityByte
 // Site returns the cluster's part among the sites, or nil.
 func (x *JournalState) Site() *Site { return x.GetIdentity().GetSite() }
 
-// Level returns the cluster's feature level.
+// Level returns the cluster's feature level. One that is not migrated yet has stored none.
 func (x *JournalState) Level() feature.Level {
-	return levelOf(x.GetIdentity().GetLevel(), x.GetSeq() > 0)
-}
-
-// Knows returns the highest feature level that the node can follow.
-func (x *StatusResponse) Knows() feature.Level {
-	return levelOf(x.GetKnowsLevel(), x.GetKnowsJournal())
-}
-
-// levelOf also covers the releases that state no level.
-func levelOf(stated uint32, journal bool) feature.Level {
-	switch {
+	switch stated := x.GetIdentity().GetLevel(); {
 	case stated != 0:
 		return feature.Level(stated)
-	case journal:
+	case x.GetSeq() > 0:
 		return feature.Journal
 	}
 	return feature.Direct
 }
+
+// Knows returns the highest feature level that the node can follow.
+func (x *StatusResponse) Knows() feature.Level { return feature.Level(x.GetKnowsLevel()) }
 
 // ProblemForeign begins the Member.Problem of a member of another Raft group.
 const ProblemForeign = "it is foreign"

@@ -1576,7 +1576,7 @@ type StatusResponse struct {
 	HoldsStreams bool `protobuf:"varint,35,opt,name=holds_streams,json=holdsStreams,proto3" json:"holds_streams,omitempty"`
 	// An encoded Identity; see identity.proto.
 	IdentityBytes []byte `protobuf:"bytes,36,opt,name=identity_bytes,json=identityBytes,proto3" json:"identity_bytes,omitempty"`
-	// The highest feature level that the node can follow; 0 in releases before level 3.
+	// The highest feature level that the node can follow.
 	KnowsLevel uint32 `protobuf:"varint,37,opt,name=knows_level,json=knowsLevel,proto3" json:"knows_level,omitempty"`
 	// Why the node may lack entries that it has acknowledged; empty if it does not. Its vote is restricted until a leader has
 	// brought it up to date. The text has no changing numbers.
@@ -1599,7 +1599,7 @@ type StatusResponse struct {
 	SnapshotTerms []*TermStart `protobuf:"bytes,54,rep,name=snapshot_terms,json=snapshotTerms,proto3" json:"snapshot_terms,omitempty"`
 	// Set by the leader of the shard that has an open journal, unless the request is brief.
 	Backup *Backup `protobuf:"bytes,60,opt,name=backup,proto3" json:"backup,omitempty"`
-	// The node's clock has not jumped ahead lately, so it can confirm a jump of another clock. False up to v0.5.
+	// The node's clock has not jumped ahead lately, so it can confirm a jump of another clock.
 	ClockSteady   bool `protobuf:"varint,61,opt,name=clock_steady,json=clockSteady,proto3" json:"clock_steady,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1798,7 +1798,7 @@ components:
                     type: array
                     items:
                         type: string
-                    description: 'What the sidecar takes beyond v0.7: "quantity", "fields", "order_life", "other" and "unstated". Check it before you send those over gRPC.'
+                    description: 'What the sidecar takes: "quantity", "fields", "order_life", "other" and "unstated". One of v0.8 lacks the last.'
             description: A position counts records, like global_seq in the feed and in SQL.
         SidecarTrade:
             type: object

@@ -44,7 +44,7 @@ type Part struct {
 	Participants [][]byte `protobuf:"bytes,9,rep,name=participants,proto3" json:"participants,omitempty"`
 	// What accounts own besides money.
 	Assets []*Asset `protobuf:"bytes,10,rep,name=assets,proto3" json:"assets,omitempty"`
-	// What is known of requests before those in answers and cash. Release f7594b1 ignores both.
+	// What is known of requests before those in answers and cash.
 	OlderAnswers *Older `protobuf:"bytes,11,opt,name=older_answers,json=olderAnswers,proto3" json:"older_answers,omitempty"`
 	OlderCash    *Older `protobuf:"bytes,12,opt,name=older_cash,json=olderCash,proto3" json:"older_cash,omitempty"`
 	// From version 2 on, in place of the head's.

@@ -12,7 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/system/localuser"
 )
 
-// InsecureVariable set to true stands for --insecure. Unlike the flag, it does not stop the program of an earlier release.
+// InsecureVariable set to true stands for --insecure. Unlike the flag, it does not stop a program of v0.8.
 const InsecureVariable = "COUNTINGHOUSE_INSECURE"
 
 // Insecure is the flag --insecure, with which a server may listen beyond loopback without TLS.

@@ -57,7 +57,6 @@ func (d *Driver) reachesStorage(ctx context.Context) bool {
 	return false
 }
 
-// partnerReachesStorage is false for a partner of v0.6 or earlier, which does not relay either.
 func (d *Driver) partnerReachesStorage(ctx context.Context) bool {
 	ctx, cancel := d.Host.WithTimeout(ctx, tryStorageMax+d.TakeoverAfter)
 	defer cancel()

@@ -62,7 +62,7 @@ func (d *Driver) Heartbeat(ctx context.Context, r *pb.HeartbeatRequest) (*pb.Hea
 	reply, _ := d.stepOwing(received, name).(pairrules.Reply)
 	a := reply.Answer
 	return &pb.HeartbeatResponse{
-		Role: pb.PairRole(a.Role), Priority: a.Priority, GlobalSeq: a.Applied, BacklogThrough: a.Owed, KnowsJournal: d.Knows >= feature.Journal, Obstacle: obstacle,
+		Role: pb.PairRole(a.Role), Priority: a.Priority, GlobalSeq: a.Applied, BacklogThrough: a.Owed, KnowsJournal: true, Obstacle: obstacle,
 		PairIncarnation: fenced, Process: d.process, KnowsLevel: uint32(d.Knows), History: string(d.history()),
 		BacklogHistory: string(d.owed.History), ReachesStorage: reachesStorage && obstacle == "",
 	}, nil
@@ -98,13 +98,6 @@ func answerOf(a *pb.HeartbeatResponse) pairrules.Answer {
 	return pairrules.Answer{Role: pairrules.Role(a.GetRole()), Priority: a.GetPriority(), Applied: a.GetGlobalSeq(), Owed: a.GetBacklogThrough()}
 }
 
-func levelOf(a *pb.HeartbeatResponse) feature.Level {
-	if a.GetKnowsJournal() {
-		return max(feature.Journal, feature.Level(a.KnowsLevel))
-	}
-	return feature.Direct
-}
-
 // PartnerLevel returns the highest level that the partner can follow. A heartbeat without a role has no effect.
 func (d *Driver) PartnerLevel(ctx context.Context) (feature.Level, error) {
 	ctx, cancel := d.Host.WithTimeout(ctx, prepareMax)
@@ -113,7 +106,7 @@ func (d *Driver) PartnerLevel(ctx context.Context) (feature.Level, error) {
 	if err != nil {
 		return 0, fmt.Errorf("the other exchange, %s, does not answer: %w", d.Address, err)
 	}
-	return levelOf(answer), nil
+	return feature.Level(answer.KnowsLevel), nil
 }
 
 // answered passes the result of a heartbeat to the rules. It logs once that the partner refuses this exchange.
