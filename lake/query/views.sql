@@ -225,14 +225,15 @@ WITH events AS NOT MATERIALIZED (
   SELECT *,
          CASE {{if .AsSent}}WHEN bool_or(internal_ends_order(event, quantity)) OVER w THEN 0
               WHEN first_value(volume) OVER w IS NULL OR bool_or(volume IS NULL AND event IN ('trade', 'cancel')) OVER w THEN NULL
-              {{end}}WHEN version > 0 THEN greatest(0, first_value(volume) OVER w - coalesce(sum(volume) FILTER (event IN ('trade', 'cancel')) OVER w, 0)) END::BIGINT AS left_volume,
-{{- if .AsSent}}
+              {{end}}WHEN version > 0 THEN greatest(0, first_value(volume) OVER w - coalesce(sum(volume) FILTER (event IN ('trade', 'cancel')) OVER w, 0)) END::BIGINT AS left_volume
+{{- if .AsSent}},
          internal_shown_quantity(CASE WHEN bool_or(internal_ends_order(event, quantity)) OVER w THEN 0 WHEN version > 0 AND first_value(quantity) OVER w IS NOT NULL
-           THEN greatest(0, first_value(quantity) OVER w - coalesce(sum(quantity) FILTER (event IN ('trade', 'cancel')) OVER w, 0)) END)
-{{- else if .Foreign}} internal_quantity(left_volume, internal_lot(instrument)){{else}} internal_own_quantity(left_volume, instrument){{end}} AS remaining_quantity
+           THEN greatest(0, first_value(quantity) OVER w - coalesce(sum(quantity) FILTER (event IN ('trade', 'cancel')) OVER w, 0)) END) AS remaining_quantity
+{{- end}}
   FROM since WINDOW w AS (PARTITION BY instrument, order_id, version ORDER BY global_seq)
   QUALIFY order_id = id_number(id) OR bool_or(named) OVER (PARTITION BY instrument, order_id, life)
 )
 SELECT time, instrument, internal_event(event) AS event, {{.ID "" "account"}}, side, price, {{.InLots "volume" "quantity"}} AS volume,
-       {{.InLots "left_volume" "remaining_quantity"}} AS remaining, fee, fee_asset, reason, global_seq, {{.ID "" "order_id"}}, quantity, remaining_quantity, {{template "fields" .}}
+       {{.InLots "left_volume" "remaining_quantity"}} AS remaining, fee, fee_asset, reason, global_seq, {{.ID "" "order_id"}}, quantity,
+       {{if not .Foreign}}internal_own_quantity(left_volume, instrument) AS {{else if not .AsSent}}internal_quantity(left_volume, internal_lot(instrument)) AS {{end}}remaining_quantity, {{template "fields" .}}
 FROM lived ORDER BY order_id, instrument, global_seq;
