@@ -133,6 +133,9 @@ func testQueries(t *testing.T, e *query.Engine, trades int64) {
 		"SELECT CASE WHEN range % 2 = 0 THEN range END FROM range(3) ORDER BY range DESC":         "2",
 		"SELECT '00010203-0405-0607-0809-0a0b0c0d0e0f'::UUID, '\\x00\\x01'::BLOB":                 "AAECAwQFBgcICQoLDA0ODw== | AAE=",
 		"SELECT instrument, count(*) > 0 FROM temp.main.trades GROUP BY ALL ORDER BY ALL LIMIT 1": "IC2501 | true",
+		`SELECT min(event) FROM "temp"."public"."order_events" WHERE event > 'cancel'`:            "order",
+		`SELECT min(event) FROM "temp"."stored"."order_events" WHERE event > 'cancel'`:            "insert",
+		"SELECT min(seq) > 0 FROM stored.trades":                                                  "true",
 	} {
 		info, err := c.Execute(ctx, text)
 		first, _, err := rows(ctx, c, info, err)
@@ -221,12 +224,15 @@ func testCatalog(t *testing.T, e *query.Engine) {
 		want string
 	}{
 		"catalogs":    {func() (*flight.FlightInfo, error) { return c.GetCatalogs(ctx) }, "temp"},
-		"schemas":     {func() (*flight.FlightInfo, error) { return c.GetDBSchemas(ctx, &flightsql.GetDBSchemasOpts{}) }, "temp | main"},
+		"schemas":     {func() (*flight.FlightInfo, error) { return c.GetDBSchemas(ctx, &flightsql.GetDBSchemasOpts{}) }, "temp | stored"},
 		"table types": {func() (*flight.FlightInfo, error) { return c.GetTableTypes(ctx) }, "TABLE"},
-		"tables":      {func() (*flight.FlightInfo, error) { return c.GetTables(ctx, &flightsql.GetTablesOpts{}) }, "temp | main | trades | TABLE"},
+		"tables":      {func() (*flight.FlightInfo, error) { return c.GetTables(ctx, &flightsql.GetTablesOpts{}) }, "temp | public | trades | TABLE"},
 		"some tables": {func() (*flight.FlightInfo, error) {
 			return c.GetTables(ctx, &flightsql.GetTablesOpts{TableNameFilterPattern: new("trad%")})
-		}, "temp | main | trading_states | TABLE"},
+		}, "temp | public | trading_states | TABLE"},
+		"stored tables": {func() (*flight.FlightInfo, error) {
+			return c.GetTables(ctx, &flightsql.GetTablesOpts{DbSchemaFilterPattern: new("stored"), TableNameFilterPattern: new("%s")})
+		}, "temp | stored | cash_movements | TABLE"},
 		"primary keys": {func() (*flight.FlightInfo, error) { return c.GetPrimaryKeys(ctx, flightsql.TableRef{Table: "trades"}) }, ""},
 		"information": {func() (*flight.FlightInfo, error) {
 			return c.GetSqlInfo(ctx, []flightsql.SqlInfo{flightsql.SqlInfoFlightSqlServerName})
@@ -248,11 +254,15 @@ func testCatalog(t *testing.T, e *query.Engine) {
 	}
 	defer r.Release()
 	schema, err := flight.DeserializeSchema(r.RecordBatch().Column(4).(*array.Binary).Value(0), memory.DefaultAllocator)
-	if err != nil || !schema.HasField("price") {
+	if err != nil || !schema.HasField("price") || schema.HasField("seq") {
 		t.Fatalf("columns of trades: %v, %v", schema, err)
 	}
-	if remarks, _ := schema.Field(0).Metadata.GetValue(flightsql.RemarksKey); !strings.Contains(remarks, "order of all events") {
+	if remarks, _ := schema.Field(0).Metadata.GetValue(flightsql.RemarksKey); !strings.Contains(remarks, "When it happened") {
 		t.Errorf("the first column is described as %q", remarks)
+	}
+	stored, err := flight.DeserializeSchema(r.RecordBatch().Column(4).(*array.Binary).Value(1), memory.DefaultAllocator)
+	if err != nil || !stored.HasField("seq") {
+		t.Errorf("columns of stored.trades: %v, %v", stored, err)
 	}
 }
 

@@ -30,7 +30,7 @@ func testActivity(t *testing.T, e *query.Engine) {
 			"f reader  idle in transaction begin; sel t 127.0.0.1 f other report idle <insuffici NULL 127.0.0.1",
 		`select count(*) from "pg_stat_activity" a where now() - a.query_start < interval '1 hour'`: "2",
 		"select name, statement, parameter_types from pg_prepared_statements":                       "mine select $1::bigint {bigint}",
-		"select count(*) from pg_stat_user_tables where relname = 'trades'":                         "1",
+		"select count(*) from pg_stat_user_tables where relid = 'trades'::regclass":                 "1",
 	} {
 		got, err := cells(t, asking, statement)
 		if strings.Join(got, " ") != want {

@@ -78,7 +78,7 @@ func isTypeLookup(tokens []sqltext.Token) bool {
 func filled() string {
 	var names, settings []string
 	for _, t := range tables.All {
-		names = append(names, literal(query.ViewOf(query.StoredSchema+"."+t.Name)))
+		names = append(names, literal(t.Name))
 	}
 	for _, name := range slices.Sorted(maps.Keys(defaultSettings)) {
 		settings = append(settings, "("+literal(name)+", "+literal(defaultSettings[name])+")")

@@ -32,7 +32,7 @@ CREATE OR REPLACE MACRO postgres.type_number(type) AS CASE WHEN type NOT LIKE '%
   ELSE coalesce((SELECT MAP(list(oid), list(array_oid)) FROM postgres.types WHERE oid <> 114)[postgres.simple_type_number(type[:-3])], 114) END;
 
 CREATE OR REPLACE VIEW postgres.relations AS
-SELECT postgres.number_of(view_name) AS oid, schema_name, name, view_name, columns, replace(sql, ' WITH (DEFER_BINDING)', '') AS sql
+SELECT postgres.number_of(view_name) AS oid, schema_name, name, view_name, columns
 FROM ({relations}) LEFT JOIN (SELECT table_oid, count(*) AS columns FROM duckdb_columns() GROUP BY table_oid) ON table_oid = view_oid;
 
 CREATE OR REPLACE VIEW postgres.pg_namespace AS
@@ -133,9 +133,6 @@ SELECT schema_name AS schemaname, name AS tablename, 'countinghouse' AS tableown
 CREATE OR REPLACE VIEW postgres.pg_stat_user_tables AS
 SELECT oid AS relid, schema_name AS schemaname, name AS relname, NULL::BIGINT AS n_live_tup FROM postgres.relations;
 
-CREATE OR REPLACE VIEW postgres.pg_views AS
-SELECT 'public' AS schemaname, name AS viewname, 'countinghouse' AS viewowner, sql AS definition FROM postgres.relations WHERE false;
-
 CREATE OR REPLACE VIEW postgres.pg_settings AS
 SELECT name, setting, NULL::VARCHAR AS unit, '' AS category, '' AS short_desc, NULL::VARCHAR AS extra_desc, 'user' AS context, 'string' AS vartype, 'default' AS source,
        NULL::VARCHAR AS min_val, NULL::VARCHAR AS max_val, NULL::VARCHAR[] AS enumvals, setting AS boot_val, setting AS reset_val, NULL::VARCHAR AS sourcefile,
@@ -150,10 +147,6 @@ SELECT 'countinghouse' AS table_catalog, schema_name AS table_schema, name AS ta
        NULL::VARCHAR AS self_referencing_column_name, NULL::VARCHAR AS reference_generation, NULL::VARCHAR AS user_defined_type_catalog,
        NULL::VARCHAR AS user_defined_type_schema, NULL::VARCHAR AS user_defined_type_name, 'NO' AS is_insertable_into, 'NO' AS is_typed, NULL::VARCHAR AS commit_action
 FROM postgres.relations;
-
-CREATE OR REPLACE VIEW postgres.information_views AS
-SELECT 'countinghouse' AS table_catalog, 'public' AS table_schema, name AS table_name, sql AS view_definition, 'NONE' AS check_option, 'NO' AS is_updatable,
-       'NO' AS is_insertable_into FROM postgres.relations WHERE false;
 
 CREATE OR REPLACE VIEW postgres.information_columns AS
 SELECT 'countinghouse' AS table_catalog, r.schema_name AS table_schema, r.name AS table_name, a.attname AS column_name, a.attnum::INTEGER AS ordinal_position,
@@ -170,7 +163,7 @@ SELECT 'countinghouse' AS specific_catalog, 'public' AS specific_schema, name AS
        name AS routine_name, 'FUNCTION' AS routine_type, 'record' AS data_type, 'SQL' AS routine_body FROM postgres.functions;
 
 -- The objects that macros look up.
-CREATE OR REPLACE VIEW postgres.own_relations AS SELECT oid AS #oid, if(schema_name = 'public', name, schema_name || '.' || name) AS #name, sql AS #sql FROM postgres.relations;
+CREATE OR REPLACE VIEW postgres.own_relations AS SELECT oid AS #oid, schema_name AS #schema, name AS #name FROM postgres.relations;
 CREATE OR REPLACE VIEW postgres.own_types AS SELECT oid AS #oid, name AS #name, title AS #title, array_oid AS #array_oid FROM postgres.types;
 CREATE OR REPLACE VIEW postgres.own_namespaces AS SELECT oid AS #oid, nspname AS #name FROM postgres.pg_namespace;
 CREATE OR REPLACE VIEW postgres.own_functions AS SELECT oid AS #oid, parameters AS #parameters, definition AS #definition FROM postgres.functions;
@@ -181,10 +174,16 @@ CREATE OR REPLACE VIEW postgres.own_columns AS SELECT oid AS #oid, ordinal AS #n
 CREATE OR REPLACE MACRO postgres.information__pg_expandarray(list) AS unnest([{'x': list[#i], 'n': #i} for #i in range(1, len(list) + 1)]);
 
 -- Casts to regclass and the like: _of makes a number of a name, and _name the other way.
--- Functions are known by their names where no number is asked for.
-CREATE OR REPLACE MACRO postgres.regclass_of(x) AS
-  CASE WHEN regexp_full_match(x::VARCHAR, '[0-9]+') THEN x::BIGINT ELSE postgres.number_of(replace(regexp_replace(replace(x::VARCHAR, '"', ''), '^(public|pg_catalog)\.', ''), 'stored.', 'stored_')) END;
-CREATE OR REPLACE MACRO postgres.regclass_name(x) AS coalesce((SELECT any_value(#name) FROM postgres.own_relations #t WHERE #oid = x), CASE x WHEN 0 THEN '-' ELSE x::VARCHAR END);
+-- Functions are known by their names where no number is asked for. in_stored and schemas come from searchpath.go.
+CREATE OR REPLACE MACRO postgres.named_view(x, in_stored) AS CASE WHEN list_contains(string_split(in_stored, ','), x) THEN 'stored_' || x
+  ELSE regexp_replace(regexp_replace(x, '^(public|pg_catalog)\.', ''), '^stored\.', 'stored_') END;
+CREATE OR REPLACE MACRO postgres.regclass_of(x, in_stored) AS
+  CASE WHEN regexp_full_match(x::VARCHAR, '[0-9]+') THEN x::BIGINT ELSE postgres.number_of(postgres.named_view(replace(x::VARCHAR, '"', ''), in_stored)) END;
+-- Of two tables with one name, the search path hides one.
+CREATE OR REPLACE MACRO postgres.pg_table_is_visible(in_stored, x) AS
+  NOT list_contains([postgres.number_of(if(list_contains(string_split(in_stored, ','), #table), #table, 'stored_' || #table)) for #table in {stored}], x);
+CREATE OR REPLACE MACRO postgres.regclass_name(x, in_stored) AS coalesce(
+  (SELECT any_value(if(postgres.pg_table_is_visible(in_stored, #oid), #name, #schema || '.' || #name)) FROM postgres.own_relations #t WHERE #oid = x), CASE x WHEN 0 THEN '-' ELSE x::VARCHAR END);
 CREATE OR REPLACE MACRO postgres.regtype_of(x) AS
   CASE x::VARCHAR WHEN 'trigger' THEN 2279 ELSE (SELECT any_value(#oid)::BIGINT FROM postgres.own_types #t WHERE x::VARCHAR IN (#name, #title, #oid::VARCHAR)) END;
 CREATE OR REPLACE MACRO postgres.regnamespace_of(x) AS (SELECT any_value(#oid) FROM postgres.own_namespaces #t WHERE x::VARCHAR IN (#name, #oid::VARCHAR));
@@ -198,7 +197,7 @@ CREATE OR REPLACE MACRO postgres.regrole_name(x) AS 'countinghouse';
 -- The elements of a list, or of an oidvector, which is a text here.
 CREATE OR REPLACE MACRO postgres.reg_elements(x) AS
   CASE WHEN typeof(x) = 'VARCHAR' AND NOT starts_with(x::VARCHAR, '[') THEN regexp_extract_all(x::VARCHAR, '\S+') ELSE x::VARCHAR::VARCHAR[] END;
-CREATE OR REPLACE MACRO postgres.to_regclass(x) AS (SELECT any_value(#oid) FROM postgres.own_relations #t WHERE #oid = postgres.regclass_of(x));
+CREATE OR REPLACE MACRO postgres.to_regclass(in_stored, x) AS (SELECT any_value(#oid) FROM postgres.own_relations #t WHERE #oid = postgres.regclass_of(x, in_stored));
 CREATE OR REPLACE MACRO postgres.to_regtype(x) AS postgres.regtype_of(x);
 
 CREATE OR REPLACE MACRO postgres.format_type(type, modifier) AS
@@ -231,8 +230,8 @@ FROM postgres.live_rows(run, 'pg_prepared_statements', '[{"name": "VARCHAR", "st
      (SELECT MAP(list(oid), list(title)) AS titles FROM (SELECT oid, title FROM postgres.types UNION ALL SELECT array_oid, title || '[]' FROM postgres.types WHERE array_oid > 0));
 CREATE OR REPLACE MACRO postgres.pg_backend_pid(id) AS id::INTEGER;
 CREATE OR REPLACE MACRO postgres.current_database() AS 'countinghouse';
-CREATE OR REPLACE MACRO postgres.current_schema() AS 'public';
-CREATE OR REPLACE MACRO postgres.current_schemas(implicit) AS CASE WHEN implicit THEN ['pg_catalog', 'public'] ELSE ['public'] END;
+CREATE OR REPLACE MACRO postgres.current_schema(schemas) AS split_part(schemas, ',', 1);
+CREATE OR REPLACE MACRO postgres.current_schemas(schemas, implicit) AS string_split(if(implicit, 'pg_catalog,', '') || schemas, ',');
 CREATE OR REPLACE MACRO postgres.ident_pattern() AS '"(?:[^"]|"")+"|[\pL_][\pL\d_$]*';
 CREATE OR REPLACE MACRO postgres.parse_ident(name) AS
   CASE WHEN NOT regexp_full_match(name, replace('\s*(I)\s*(\.\s*(I)\s*)*', 'I', postgres.ident_pattern())) THEN error('"' || name || '" is no identifier')
@@ -249,13 +248,11 @@ CREATE OR REPLACE MACRO postgres.pg_collation_is_visible(x) AS true;
 CREATE OR REPLACE MACRO postgres.pg_get_userbyid(role) AS 'countinghouse';
 CREATE OR REPLACE MACRO postgres.pg_encoding_to_char(encoding) AS 'UTF8';
 CREATE OR REPLACE MACRO postgres.pg_is_in_recovery() AS false;
-CREATE OR REPLACE MACRO postgres.pg_table_is_visible(x) AS NOT list_contains(list_transform({stored}, lambda #view: postgres.number_of(#view)), x);
 CREATE OR REPLACE MACRO postgres.pg_type_is_visible(x) AS true;
 CREATE OR REPLACE MACRO postgres.pg_function_is_visible(x) AS true;
 CREATE OR REPLACE MACRO postgres.pg_relation_is_publishable(x) AS false;
 CREATE OR REPLACE MACRO postgres.pg_get_expr(expression, relation) AS expression, (expression, relation, pretty) AS expression;
-CREATE OR REPLACE MACRO postgres.pg_get_viewdef(x) AS (SELECT any_value(#sql) FROM postgres.own_relations #t WHERE #oid = x),
-  (x, pretty) AS (SELECT any_value(#sql) FROM postgres.own_relations #t WHERE #oid = x);
+CREATE OR REPLACE MACRO postgres.pg_get_viewdef(x) AS NULL::VARCHAR, (x, pretty) AS NULL::VARCHAR;
 CREATE OR REPLACE MACRO postgres.pg_get_constraintdef(x) AS NULL::VARCHAR, (x, pretty) AS NULL::VARCHAR;
 CREATE OR REPLACE MACRO postgres.pg_get_indexdef(x) AS NULL::VARCHAR, (x, y, pretty) AS NULL::VARCHAR;
 CREATE OR REPLACE MACRO postgres.pg_get_triggerdef(x) AS NULL::VARCHAR, (x, pretty) AS NULL::VARCHAR;

@@ -42,11 +42,12 @@ func codeOf(err error) string {
 func testPsql(t *testing.T, e *query.Engine) {
 	_, address := serve(t, e, Config{})
 	for command, want := range map[string]string{
-		`\d`: "public | trades", `\dt`: "public | trading_states     | table", `\dv`: "orders", `\d trades`: "price                 | numeric(38,1)",
-		`\d+ trades`: "timestamp with time zone", `\l`: databaseName, `\dn`: "public", `\df`: "bars", `\du`: databaseName, `\dx`: "0 rows", `\dp`: "trades",
-		`\dt+`: "Each trade, even if", `\dv+`: "Each side of the trades", `\d+ busts`: "The taker's fee. It leaves out", `\d+ fills`: "When it happened", `\df+ bars`: "VWAP in steps",
-		`SELECT obj_description('voids'::regclass), col_description('voids'::regclass, 7)`:                                             "history cut. | The record's type.",
-		`SELECT description FROM pg_description WHERE objoid = 'voids'::regclass AND classoid = 'pg_class'::regclass AND objsubid = 0`: "history cut",
+		`\d`: "public | trades", `\dt`: "public | trading_states  | table", `\dt stored.*`: "stored | voids", `\d trades`: "price                 | numeric(38,1)",
+		`\d+ trades`: "timestamp with time zone", `\l`: databaseName, `\dn`: "stored", `\df`: "bars", `\du`: databaseName, `\dx`: "0 rows", `\dp`: "trades",
+		`\dt+`: "The trades that stand", `\d+ stored.trades`: "The price in ticks", `\d+ busts`: "The taker's exact fee", `\d+ fills`: "When it happened", `\df+ bars`: "VWAP in steps",
+		`SELECT obj_description('stored.voids'::regclass), col_description('stored.voids'::regclass, 7)`:                                      "history cut. | The record's type.",
+		`SELECT description FROM pg_description WHERE objoid = 'stored.voids'::regclass AND classoid = 'pg_class'::regclass AND objsubid = 0`: "history cut",
+		`\dv`: "Did not find any relations", `SELECT * FROM standing_trades`: "Write trades",
 		`\d nothing`: `Did not find any relation named "nothing"`, `\conninfo`: "reader", `\encoding`: "UTF8",
 		`SELECT count(*) FROM public.trades`: "(1 row)", `SELECT 1; SELECT 2`: "2", `BEGIN; SELECT 1; COMMIT`: "COMMIT",
 		`SELECT * FROM trades_`: "HINT", `DELETE FROM trades`: "the exchange's history is only read",
@@ -147,7 +148,7 @@ func testParameters(t *testing.T, e *query.Engine) {
 	conn := connect(t, address)
 	day := time.Date(2026, 12, 14, 0, 0, 0, 0, time.UTC)
 	for text, args := range map[string][]any{
-		"SELECT count(*) > 0 FROM trades WHERE instrument = $1 AND volume >= $2 AND price > $3 AND time > $4 AND transaction_end IN ($5, NOT $5)": {
+		"SELECT count(*) > 0 FROM stored.trades WHERE instrument = $1 AND volume >= $2 AND price > $3 AND time > $4 AND transaction_end IN ($5, NOT $5)": {
 			"IF2501", 1, 1.5, day, true,
 		},
 		"SELECT $1 = 'a''b'": {"a'b"}, "SELECT $1::BIGINT = 7": {7}, "SELECT $1::DATE = DATE '2026-12-14'": {day}, "SELECT $1::BLOB = '\\xAA'::BLOB": {[]byte{0xaa}},

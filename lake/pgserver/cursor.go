@@ -58,13 +58,17 @@ func (c *session) openCursor(k *cursor, values []*string) error {
 	case c.portals[k.name] != nil:
 		return &failure{code: "42P03", message: "cursor " + quoteName(k.name) + " exists already"}
 	}
-	p := c.newPortal(k.of, values, k.formats)
+	of, err := c.underPath(k.of)
+	if err != nil {
+		return err
+	}
+	p := c.newPortal(of, values, k.formats)
 	c.declared++
 	p.holds, p.isHeld, p.declared = k.holds, k.holds && c.state == idle, c.declared
 	if err := c.open(k.name, p); err != nil {
 		return err
 	}
-	err := c.timed(p.ctx, p.cancel, p.start) // with the state of this moment
+	err = c.timed(p.ctx, p.cancel, p.start) // with the state of this moment
 	if err != nil {
 		c.closePortal(k.name)
 	}

@@ -128,7 +128,7 @@ func TestServer(t *testing.T) {
 		"idle timeouts": testIdleTimeouts, "settings as values": testSettingsAsValues, "zones": testZones, "meanings": testMeanings, "values of Go": testValuesOfGo,
 		"numeric parameters": testNumericParameters, "numeric texts": testNumericTexts, "numeric arithmetic": testNumericArithmetic,
 		"copy formats": testCopyFormats, "copy refusals": testCopyRefusals, "copy streams": testCopyStreams, "copy extended": testCopyExtended,
-		"panic": testPanic, "hostile texts": testHostileTexts, "no descriptors": testNoDescriptors, "silent strangers": testSilentStrangers, "long login": testLongLogin, "answers without sync": testAnswersWithoutSync,
+		"search path": testSearchPath, "panic": testPanic, "hostile texts": testHostileTexts, "no descriptors": testNoDescriptors, "silent strangers": testSilentStrangers, "long login": testLongLogin, "answers without sync": testAnswersWithoutSync,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, e) })
 	}

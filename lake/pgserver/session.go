@@ -68,6 +68,7 @@ type statement struct {
 	parameters []uint32    // type OIDs
 	copy       *copyFormat // set if the query's rows are sent as those of COPY
 	source     *source     // set if the query uses settings
+	sent, path string      // a query before its translation, and the search path that it was prepared for
 
 	// Of one that Parse has prepared:
 	text     string // see shown
@@ -294,7 +295,7 @@ func (c *session) prepareQuery(tokens []sqltext.Token, parameters []uint32) (*st
 	defer func() { c.spare = append(c.spare, conn) }()
 	ctx, cancel := context.WithCancelCause(c.server.ctx)
 	defer cancel(nil)
-	s := &statement{}
+	s := &statement{sent: sqltext.Join(tokens), path: c.settings.get(searchPath)}
 	err = c.timed(ctx, cancel, func() (err error) {
 		text, err := c.translate(tokens)
 		if err != nil {
@@ -310,7 +311,7 @@ func (c *session) prepareQuery(tokens []sqltext.Token, parameters []uint32) (*st
 			defer use.end()
 		}
 		if s.query, err = conn.Prepare(c.skipping(ctx), text, types); err != nil {
-			c.server.config.Log.Debug("a statement was refused", "user", c.user, "error", err, "statement", sqltext.Join(tokens), "translated", text)
+			c.server.config.Log.Debug("a statement was refused", "user", c.user, "error", err, "statement", s.sent, "translated", text)
 		}
 		return err
 	})
@@ -464,6 +465,9 @@ func (c *session) parse(m *pgproto3.Parse) error {
 
 func (c *session) bind(m *pgproto3.Bind) error {
 	s, err := c.statement(m.PreparedStatement)
+	if err == nil {
+		s, err = c.underPath(s)
+	}
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/lake/internal/dialect"
 	"github.com/countinghouse/countinghouse/lake/internal/sqlshape"
+	"github.com/countinghouse/countinghouse/lake/query"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
@@ -118,6 +119,8 @@ func (t *translator) fromClause() bool {
 	return len(t.out) == 0 || t.last().Is("(") || t.clauses[len(t.clauses)-1] == "select" && !t.last().Is("distinct")
 }
 
+var allSchemas = []string{query.PublicSchema, query.StoredSchema, "pg_catalog", "information_schema"}
+
 // isSchema reports whether a name is a schema that clients use but DuckDB does not have.
 func isSchema(name string) bool { return name == "public" || name == "pg_catalog" }
 
@@ -139,11 +142,12 @@ func (t *translator) collation() bool {
 func (t *translator) name() bool {
 	name, dot := t.peek(0).Name(), t.peek(1).Is(".")
 	callsBack := name == "pg_settings" || liveViews[name] != nil
+	hasSchema := slices.Contains(allSchemas, t.peek(2).Name()) && t.peek(3).Is(".")
 	switch {
-	case dot && name == databaseName && (isSchema(t.peek(2).Name()) || t.peek(2).Name() == "stored" || t.peek(2).Name() == "information_schema") && t.peek(3).Is("."):
+	case dot && name == databaseName && hasSchema:
 		t.drop(2)
 		return true
-	case dot && name == "public" && !t.peek(3).Is("("): // the engine finds the table, whatever the search path
+	case dot && name == query.PublicSchema && !t.peek(3).Is("("): // the engine finds the table, whatever the search path
 		return false
 	case dot && isSchema(name):
 		t.drop(2)
@@ -182,7 +186,7 @@ func (t *translator) name() bool {
 		t.put(1, literal(databaseName))
 		return true
 	case "current_schema":
-		t.put(1, "'public'")
+		t.put(1, literal(ownSchemas(t.settings.get(searchPath))[0]))
 		return true
 	}
 	return false
@@ -204,8 +208,7 @@ func (t *translator) function(name string) bool {
 		if t.sets {
 			key = catalogSchema + ".unplanned(" + key + ")"
 		}
-		t.put(2, catalogSchema+"."+name+"("+key+", ")
-		t.clauses = append(t.clauses, "")
+		t.beginCall(catalogSchema+"."+name, key)
 		return true
 	case name == "cast":
 		return t.castCall()
@@ -220,11 +223,26 @@ func (t *translator) function(name string) bool {
 	if begins := t.last().Is("from") || t.last().Is(",") || t.last().Is("join") || t.last().Is("lateral"); inFrom && begins && t.functionInFrom(name) {
 		return true
 	}
-	if at, ok := t.catalog.names[name]; ok && !t.catalog.views[name] {
+	at, ok := t.catalog.names[name]
+	switch {
+	case !ok, t.catalog.views[name]:
+		return false
+	case name == "current_schema":
+		t.put(t.call(), at+"("+t.currentSchemas()+")")
+	case name == "current_schemas":
+		t.beginCall(at, t.currentSchemas())
+	case name == "pg_table_is_visible", name == "to_regclass":
+		t.beginCall(at, t.foundInStored())
+	default:
 		t.put(1, at)
-		return true
 	}
-	return false
+	return true
+}
+
+// beginCall replaces a function's name and its bracket, and puts an argument before the others.
+func (t *translator) beginCall(function, first string) {
+	t.put(2, function+"("+first+", ")
+	t.clauses = append(t.clauses, "")
 }
 
 // beginsColumn reports whether the next token begins a column of the outermost SELECT.
@@ -355,12 +373,15 @@ func (t *translator) cast() bool {
 	}
 	begin := sqlshape.Operand(t.out)
 	operand := t.out[begin:]
-	function := t.catalog.names[name+"_name"]
+	function, more := t.catalog.names[name+"_name"], ""
+	if name == "regclass" {
+		more = ", " + t.foundInStored()
+	}
 	if isList := t.peek(n+1).Is("[") && t.peek(n+2).Is("]"); isList {
 		if operand[0].Kind == sqltext.String {
 			function = t.catalog.names[name+"_of"]
 		}
-		t.wrap(begin, "(SELECT list("+function+"(reg_value) ORDER BY reg_place) FROM unnest("+t.catalog.names["reg_elements"], "")
+		t.wrap(begin, "(SELECT list("+function+"(reg_value"+more+") ORDER BY reg_place) FROM unnest("+t.catalog.names["reg_elements"], "")
 		t.out[begin].Text += ") WITH ORDINALITY reg_list(reg_value, reg_place))"
 		t.at += n + 3
 		return true
@@ -375,7 +396,7 @@ func (t *translator) cast() bool {
 	if kind := operand[0].Kind; numbered && len(operand) == 1 && (kind == sqltext.String || kind == sqltext.Parameter) {
 		function = t.catalog.names[name+"_of"]
 	}
-	t.wrap(begin, function, "")
+	t.wrap(begin, function, more)
 	t.at += n + 1
 	return true
 }

@@ -71,7 +71,7 @@ func testValuesOfGo(t *testing.T, e *query.Engine) {
 		{"balances_at(moment := $1)", "balances_at(" + moment + ")", "2026-12-14 01:00:00.5"},
 		{"bars($1)", "bars('100ms')", 100 * time.Millisecond},
 		{"order_life($1)", "order_life(3)", 3},
-		{"find_order($1)", "order_names", "the last order of the day"},
+		{"find_order($1)", "stored.order_names", "the last order of the day"},
 		{"trades WHERE trade_id = any($1)", "range(2)", []int64{1, 2}},
 		{"trades WHERE trade_id <> all($1)", "trades", []int64{}},
 		{"terms WHERE tick_size = any($1)", "terms", []float64{0.2}},

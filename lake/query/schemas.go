@@ -65,6 +65,16 @@ func findsInStored(path []string, name string) bool {
 	return false
 }
 
+// FoundInStored returns the names that mean a table of stored under a search path.
+func FoundInStored(path []string) (names []string) {
+	for _, t := range tables.All {
+		if findsInStored(path, t.Name) {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}
+
 // inSchemas replaces the names of tables with those of the connection's views.
 func inSchemas(path []string, tokens []sqltext.Token) []sqltext.Token {
 	if schema, lists := shownSchema(tokens); lists {
