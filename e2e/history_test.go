@@ -59,7 +59,7 @@ func (s *suite) exportHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := s.count(t, namespace, pod, "trades"); got != uint64(trades) || got == 0 {
+	if got := s.count(t, namespace, pod, "stored.trades"); got != uint64(trades) || got == 0 {
 		t.Errorf("SQL counts %d trades, the exchange %.0f", got, trades)
 	}
 	if err := s.trader.call(t.Context(), "POST", "resume", nil, nil, nil); err != nil {

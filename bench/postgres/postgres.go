@@ -20,11 +20,11 @@ import (
 )
 
 const (
-	table = `create table trades (time timestamptz, instrument text, price numeric, quantity numeric, taker_side text, trade_text uuid primary key,
-		maker_order_text uuid, taker_order_text uuid, maker_account_text text, taker_account_text text,
-		maker_fee_asset text, maker_fee_amount numeric, taker_fee_asset text, taker_fee_amount numeric)`
-	columns = "time, instrument, price, quantity, taker_side, trade_text, maker_order_text, taker_order_text, maker_account_text, taker_account_text, " +
-		"maker_fee_asset, maker_fee_amount, taker_fee_asset, taker_fee_amount"
+	table = `create table trades (time timestamptz, instrument text, price numeric, quantity numeric, taker_side text, trade_id uuid primary key,
+		maker_order_id uuid, taker_order_id uuid, maker_account text, taker_account text,
+		maker_fee_asset text, maker_fee numeric, taker_fee_asset text, taker_fee numeric)`
+	columns = "time, instrument, price, quantity, taker_side, trade_id, maker_order_id, taker_order_id, maker_account, taker_account, " +
+		"maker_fee_asset, maker_fee, taker_fee_asset, taker_fee"
 	idColumn = 5
 	// nobody runs the server for root, which it refuses.
 	nobody = 65534
@@ -33,7 +33,7 @@ const (
 var (
 	newest = fmt.Sprintf("order by time desc limit %d", pageFills)
 	// With "or", PostgreSQL would read all fills of the account.
-	fillsQuery = fmt.Sprintf("(select %[1]s from trades where maker_account_text = $1 %[2]s) union all (select %[1]s from trades where taker_account_text = $1 %[2]s) %[2]s", columns, newest)
+	fillsQuery = fmt.Sprintf("(select %[1]s from trades where maker_account = $1 %[2]s) union all (select %[1]s from trades where taker_account = $1 %[2]s) %[2]s", columns, newest)
 )
 
 // postgres is a PostgreSQL server with one table, and its client.
@@ -116,7 +116,7 @@ func makeHome(dir string) (*syscall.Credential, error) {
 
 // index adds what lookups and queries need.
 func (p *postgres) index(ctx context.Context) error {
-	for _, indexed := range []string{"time", "maker_order_text", "taker_order_text", "maker_account_text, time", "taker_account_text, time"} {
+	for _, indexed := range []string{"time", "maker_order_id", "taker_order_id", "maker_account, time", "taker_account, time"} {
 		if _, err := p.pool.Exec(ctx, "create index on trades ("+indexed+")"); err != nil {
 			return err
 		}
@@ -158,7 +158,7 @@ func (p *postgres) lastFills(ctx context.Context, account string) ([]string, err
 
 // trade needs no instrument, because the id is the key.
 func (p *postgres) trade(ctx context.Context, id, _ string) ([]string, error) {
-	return p.find(ctx, "select "+columns+" from trades where trade_text = $1", id)
+	return p.find(ctx, "select "+columns+" from trades where trade_id = $1", id)
 }
 
 // find makes a string of each value, as the client of up does.

@@ -18,19 +18,19 @@ import (
 const (
 	oneDay = "time >= '2020-09-17' and time < '2020-09-18'"
 	// bothFees is a day's fees of both sides, without the view fills.
-	bothFees = "select taker_fee_asset, sum(taker_fee_amount + maker_fee_amount)::numeric(38, 8) from trades where " + oneDay + " group by 1"
+	bothFees = "select taker_fee_asset, sum(taker_fee + maker_fee)::numeric(38, 8) from trades where " + oneDay + " group by 1"
 )
 
 // analyses has the queries. ours is empty if both systems get the same text.
 var analyses = []struct{ name, text, ours string }{
 	{name: "a day's fees from trades", text: bothFees},
 	{name: "a day's fees from fills", text: bothFees, ours: "select fee_asset, sum(fee)::numeric(38, 8) from fills where " + oneDay + " group by 1"},
-	{name: "a day's top accounts", text: "select taker_account_text, sum(quantity)::numeric(38, 4) q from trades where " + oneDay + " group by 1 order by q desc, 1 limit 10"},
+	{name: "a day's top accounts", text: "select taker_account, sum(quantity)::numeric(38, 4) q from trades where " + oneDay + " group by 1 order by q desc, 1 limit 10"},
 	{
 		name: results.VWAPs, text: "select instrument, round(sum(price * quantity) / sum(quantity), 2) from trades group by 1 order by 1",
 		ours: "select instrument, divide(sum(price * quantity), sum(quantity), 2) from trades group by 1 order by 1",
 	},
-	{name: results.Newest100, text: "select trade_text::text, price from trades order by time desc limit 100"},
+	{name: results.Newest100, text: "select trade_id::text, price from trades order by time desc limit 100"},
 }
 
 func (c *contest) queries(ctx context.Context, ours, theirs system) error {

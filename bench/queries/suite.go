@@ -14,8 +14,8 @@ const (
 	days          = 100
 	tradesPerDay  = 10_000
 	quickPerDay   = 100
-	wholeTrade    = "instrument, price, quantity, trade_text, maker_order_text, taker_order_text, maker_account_text, taker_account_text, " + feeColumns
-	feeColumns    = "maker_fee_asset, maker_fee_amount, taker_fee_asset, taker_fee_amount"
+	wholeTrade    = "instrument, price, quantity, trade_id, maker_order_id, taker_order_id, maker_account, taker_account, " + feeColumns
+	feeColumns    = "maker_fee_asset, maker_fee, taker_fee_asset, taker_fee"
 	onTheFirstDay = "time >= '2020-09-14' and time < '2020-09-15'"
 )
 
@@ -23,11 +23,11 @@ const (
 var everyday = []struct{ name, text string }{
 	{"the newest 100", "select " + wholeTrade + " from trades order by time desc limit 100"},
 	{"last prices", "select instrument, arg_max(price, time) from trades group by 1 order by 1"},
-	{"a trade by its id", "select " + wholeTrade + " from trades where trade_text = 'TRADE'"},
-	{"an order's fills", "select " + wholeTrade + " from trades where maker_order_text = 'ORDER' or taker_order_text = 'ORDER'"},
-	{"an account's fills", "select trade_text, price from trades where maker_account_text = 'ACCOUNT' or taker_account_text = 'ACCOUNT' order by time"},
-	{"a day's fees", "select taker_fee_asset, sum(taker_fee_amount) from trades where " + onTheFirstDay + " group by 1"},
-	{"a day's top accounts", "select taker_account_text, sum(quantity) from trades where " + onTheFirstDay + " group by 1 order by 2 desc, 1 limit 10"},
+	{"a trade by its id", "select " + wholeTrade + " from trades where trade_id = 'TRADE'"},
+	{"an order's fills", "select " + wholeTrade + " from trades where maker_order_id = 'ORDER' or taker_order_id = 'ORDER'"},
+	{"an account's fills", "select trade_id, price from trades where maker_account = 'ACCOUNT' or taker_account = 'ACCOUNT' order by time"},
+	{"a day's fees", "select taker_fee_asset, sum(taker_fee) from trades where " + onTheFirstDay + " group by 1"},
+	{"a day's top accounts", "select taker_account, sum(quantity) from trades where " + onTheFirstDay + " group by 1 order by 2 desc, 1 limit 10"},
 	{"a day's hourly bars", "select arg_min(price, time), max(price), min(price), arg_max(price, time), sum(quantity) from trades " +
 		"where instrument = 'INSTRUMENT' and " + onTheFirstDay + " group by hour(time) order by hour(time)"},
 	{"VWAPs", "select instrument, round(sum(price * quantity) / sum(quantity), 2)::float8 from trades group by 1 order by 1"},

@@ -25,22 +25,22 @@ const ownedByTrades = `
 with worth as (
 	select s.instrument, arg_max(s.final, s.seq) as expired,
 		arg_max(round(s.price * t.value * pow(10, t.decimals)::bigint / t.units), s.seq)::bigint as lot
-	from settlements s join (
+	from stored.settlements s join (
 		select instrument, any_value(tick_value_units) as value, any_value(tick_units) as units, any_value(decimals) as decimals
-		from terms group by instrument
+		from stored.terms group by instrument
 	) t using (instrument) group by s.instrument
 ), ticks as (
-	select instrument, any_value(tick_value_units) as value from terms group by instrument
+	select instrument, any_value(tick_value_units) as value from stored.terms group by instrument
 ), fills as (
-	select instrument, taker_account as account, if(taker_side = 'buy', volume, -volume) as lots, price_ticks, taker_fee as fee from trades
+	select instrument, taker_account as account, if(taker_side = 'buy', volume, -volume) as lots, price_ticks, taker_fee as fee from stored.trades
 	union all
-	select instrument, maker_account, if(taker_side = 'buy', -volume, volume), price_ticks, maker_fee from trades
+	select instrument, maker_account, if(taker_side = 'buy', -volume, volume), price_ticks, maker_fee from stored.trades
 ), positions as (
 	select account, instrument, sum(lots)::bigint as lots, sum(lots * price_ticks * value)::bigint as cost, sum(fee * 100)::bigint as fees
 	from fills join ticks using (instrument) group by account, instrument
 ), cash as (
 	select account, sum(case event when 'deposit' then amount when 'withdraw' then -amount else 0 end * 100)::bigint as amount
-	from cash_movements group by account
+	from stored.cash_movements group by account
 ), traded as (
 	select account, sum(lots * lot - cost - fees)::bigint as amount,
 		string_agg(instrument || ':' || lots, ' ' order by instrument) filter (lots <> 0 and not expired) as positions

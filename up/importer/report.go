@@ -149,7 +149,7 @@ func (j *job) showResult() error {
 		return j.print.JSON(j.result())
 	}
 	if len(j.undo)+len(j.undone) > 0 {
-		j.print.Line("Took back %s trades. Bars and standing_trades leave them out; the table trades keeps every trade that was ever stored.", output.Count(j.busted))
+		j.print.Line("Took back %s trades. SQL has them in the table busts.", output.Count(j.busted))
 	}
 	if j.shared > 0 {
 		j.print.Line("Kept %s trades that other imports have too.", output.Count(j.shared))

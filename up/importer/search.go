@@ -78,7 +78,7 @@ func (s *search) readFeed(ctx context.Context, from *store) error {
 }
 
 // reachQuery gives the lake's last sequence mark, which is never trimmed.
-const reachQuery = ` UNION ALL BY NAME SELECT coalesce(max(global_seq), 0) AS global_seq, 'end' AS kind FROM cash_movements`
+const reachQuery = ` UNION ALL BY NAME SELECT coalesce(max(global_seq), 0) AS global_seq, 'end' AS kind FROM stored.cash_movements`
 
 // readLake reads up to the record end.
 func (s *search) readLake(ctx context.Context, lake string, end uint64, isKnownToReach bool) error {

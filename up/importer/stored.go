@@ -21,7 +21,7 @@ import (
 // terms are those of a stored instrument.
 type terms struct{ tick, lot decimal.Decimal }
 
-const ledgerQuery = `SELECT global_seq, 'note' AS kind, hex(data) AS text, '' AS tick, '' AS lot FROM asset_entries WHERE %s AND event = 'balance' AND account_text = '%s'
+const ledgerQuery = `SELECT global_seq, 'note' AS kind, hex(data) AS text, '' AS tick, '' AS lot FROM stored.asset_entries WHERE %s AND event = 'balance' AND account_text = '%s'
 UNION ALL SELECT 0, 'terms', instrument, tick_size::VARCHAR, lot::VARCHAR FROM instruments`
 
 // readLedger reads the list of imports and all terms. last is the store's sequence number.
@@ -68,8 +68,8 @@ func (j *job) takeTerms(instrument, tick, lot string) error {
 
 // In tradesQuery, a bust has the global_seq of its trade, and amounts of 0.
 const tradesQuery = `SELECT global_seq, 'trade' AS kind, instrument, time_ns, price::VARCHAR AS price, quantity::VARCHAR AS quantity, taker_side,
-  coalesce(trade_text, nullif(trade_id, 0)::VARCHAR) AS id, data::VARCHAR AS data FROM trades WHERE %[1]s AND %[2]s
-UNION ALL SELECT maker_order_id, 'bust', instrument, time_ns, '0', '0', '', '', '' FROM busts WHERE %[1]s AND %[2]s AND trade_id = 0`
+  coalesce(trade_text, nullif(trade_id, 0)::VARCHAR) AS id, data::VARCHAR AS data FROM stored.trades WHERE %[1]s AND %[2]s
+UNION ALL SELECT maker_order_id, 'bust', instrument, time_ns, '0', '0', '', '', '' FROM stored.busts WHERE %[1]s AND %[2]s AND trade_id = 0`
 
 // filterNamesMax is the most instruments that a search names. For more it reads all.
 const filterNamesMax = 500

@@ -89,7 +89,7 @@ test('an empty store shows a command that publishes the first trade', async () =
   await page.goto(`http://${address}/`)
   await shows('#verdict', 'All is well')
   await shows('#disk', /free of/)
-  await shows('#tables summary', 'Each side of the trades')
+  await shows('#tables summary', 'Both sides of each trade')
   await picture('empty')
   await fitsAPhone('empty-phone')
   execFileSync('sh', ['-c', await page.textContent('#first pre') + ' -sSf --noproxy "*"'])
@@ -105,7 +105,7 @@ test("a venue's texts stay text", async () => {
   await page.click('#tape tbody button')
   await shows('#chart .answer', 'close 999,999.000000000001')
   for (const time of ['', 'time,']) { // as bars and as lines
-    await ask(`select ${time} instrument, taker_account_text as "${evil}", fields, trade_text, price from trades order by global_seq`)
+    await ask(`select ${time} instrument, taker_account as "${evil}", fields, trade_id, price from trades order by global_seq`)
     await shows('#rows', `${instrument}${evil}{`)
     await page.click('#aschart')
     await shows('#plot', instrument)
@@ -117,6 +117,16 @@ test("a venue's texts stay text", async () => {
   await shows('#failure', evil)
   assert.equal(await page.locator('main script, main img').count(), 0)
   assert.equal(await page.evaluate(() => window.hacked), undefined)
+})
+
+test('a bust shows on the tape, and takes its trade out of the candles and of public', async () => {
+  const kept = { tradeText: 'kept', price: '7.5', quantity: '1' }, wrong = { tradeText: 'wrong', price: '75', quantity: '1' }
+  await publish('example', [{ trade: kept }, { trade: wrong }, { bust: wrong }].map(event => ({ events: [{ instrument: 'OOPS', ...event }] })))
+  await shows('#tape tbody tr:first-child', /OOPSbust75.*undoes an earlier trade/)
+  await page.click('#tape tbody button')
+  await shows('#chart .answer', 'high 7.5 · low 7.5 · close 7.5')
+  const ids = async (column, table) => (await sql(`select ${column} from ${table} where instrument = 'OOPS' order by global_seq`)).rows.flat()
+  assert.deepEqual([await ids('trade_id', 'trades'), await ids('trade_id', 'busts'), await ids('trade_text', 'stored.trades')], [['kept'], ['wrong'], ['kept', 'wrong']])
 })
 
 test('SQL is exact, only reads, says when rows are missing, and can be cancelled', async () => {

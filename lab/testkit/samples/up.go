@@ -48,7 +48,7 @@ type Shown struct {
 	Sequences map[string]uint64            // each engine's last number
 	Feed      map[string][]json.RawMessage // each cluster's transactions, without their positions
 	Position  string                       // of a consumer that has read them all
-	Tables    map[string]Table             // all that SQL lists
+	Tables    map[string]Table             // all that SQL lists; after v0.8, each name has its schema
 }
 
 // Table has the values as PostgreSQL's protocol gives them in text, with nil for null. The rows are sorted by their JSON.

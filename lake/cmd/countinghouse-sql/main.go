@@ -44,14 +44,13 @@ func main() {
 	os.Exit(program.ExitCode(err))
 }
 
-// contents lists the tables and views for the help.
-const contents = "Tables: trades, busts, bust_bases, order_events, order_names, account_updates, cash_movements, adjustments,\n" +
-	"terms, settlements, trading_states, participant_states, voids, asset_entries, price_units, packed_texts,\n" +
-	"other_events, rejected_requests; \"describe trades;\" shows the columns of one.\n" +
-	"Views: audit_trail, acts, rejections, standing_trades, orders, countdowns, for another engine instruments and transactions,\n" +
-	"find_order(ID), order_life(ID), bars('1m'), bars('1d', ZONE), daily_bars(), daily_bars(ZONE, '21:00'),\n" +
-	"book_at(INSTRUMENT, TIME), positions_at(TIME), balances_at(TIME), assets_at(TIME),\n" +
-	"statement(ACCOUNT), as in \"from bars('1m') where instrument = 'IF2501';\". The dialect is PostgreSQL's, with DuckDB's additions."
+// contents lists the tables and functions for the help.
+const contents = "Tables: trades, fills, busts, orders, order_events, rejections, accounts, account_updates, asset_entries,\n" +
+	"instruments, terms, trading_states, settlements, audit_trail, acts, for our exchange countdowns, and for your engine\n" +
+	"other_events and transactions. \"describe trades;\" shows the columns of one, and \"show tables from stored;\" lists the lake's own.\n" +
+	"Functions: orders_at(), book_at(INSTRUMENT), positions_at(), balances_at() and assets_at(), which also take a time;\n" +
+	"find_order(ID), order_life(ID), statement(ACCOUNT), bars('1m'), bars('1d', ZONE), daily_bars(), daily_bars(ZONE, '21:00'),\n" +
+	"as in \"from bars('1m') where instrument = 'IF2501';\". The dialect is PostgreSQL's, with DuckDB's additions."
 
 const (
 	// With less memory, ordinary queries fail.
@@ -85,7 +84,7 @@ func newCommand() *cobra.Command {
 		Short: "Query an exchange's whole history with SQL",
 		Long: "Runs SQL over a lake and the newer records in the shards, each row once. Without --command or --file it\n" +
 			"reads queries from standard input, or prompts for them on a terminal.\n" +
-			"With --clusters, every table and view has the columns cluster and currency, and \"set skip_clusters = 'a, b';\" leaves some out.\n\n" +
+			"With --clusters, every table and function has the columns cluster and currency, and \"set skip_clusters = 'a, b';\" leaves some out.\n\n" +
 			contents,
 		Example: "  countinghouse-sql --lake /data/lake -c \"from bars('1m') where instrument = 'IF2501'\"\n" +
 			"  countinghouse-sql --lake /data/lake -c \"from bars('1m')\" -o svg --out bars.svg\n" +

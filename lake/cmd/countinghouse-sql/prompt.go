@@ -14,6 +14,7 @@ import (
 	"github.com/peterh/liner"
 
 	"github.com/countinghouse/countinghouse/internal/cli/output"
+	"github.com/countinghouse/countinghouse/lake/query"
 )
 
 // prompt reads and runs queries until the input ends. A query ends with a semicolon.
@@ -40,22 +41,22 @@ func (a *asker) prompt(ctx context.Context) error {
 		}
 	}()
 	fmt.Fprintln(a.errors, "A query ends with a semicolon. Tab completes names, help lists what there is, exit ends.")
-	for query := ""; ; {
+	for typed := ""; ; {
 		mark := "> "
-		if query != "" {
+		if typed != "" {
 			mark = "… "
 		}
 		line, err := l.Prompt(mark)
 		switch {
 		case errors.Is(err, liner.ErrPromptAborted):
-			query = ""
+			typed = ""
 			continue
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
 			return err
 		}
-		if query == "" {
+		if typed == "" {
 			switch strings.ToLower(strings.Trim(line, " ;")) {
 			case "exit", "quit", `\q`:
 				return nil
@@ -64,20 +65,20 @@ func (a *asker) prompt(ctx context.Context) error {
 				continue
 			}
 		}
-		if query += line + "\n"; !strings.HasSuffix(strings.TrimSpace(line), ";") {
-			if strings.TrimSpace(query) == "" {
-				query = ""
+		if typed += line + "\n"; !strings.HasSuffix(strings.TrimSpace(line), ";") {
+			if strings.TrimSpace(typed) == "" {
+				typed = ""
 			}
 			continue
 		}
-		l.AppendHistory(strings.Join(strings.Fields(query), " "))
+		l.AppendHistory(strings.Join(strings.Fields(typed), " "))
 		began := time.Now()
-		if err := a.all(ctx, query); err != nil {
+		if err := a.all(ctx, typed); err != nil {
 			fmt.Fprintln(a.errors, output.Visible(err.Error()))
 		} else {
 			fmt.Fprintf(a.errors, "(%.2f s)\n", time.Since(began).Seconds())
 		}
-		query = ""
+		typed = ""
 	}
 }
 
@@ -94,12 +95,17 @@ func historyFile() string {
 
 var keywords = []string{
 	"select", "from", "where", "group by", "order by", "limit", "having", "join", "using", "union all", "with", "describe", "summarize", "show tables", "explain analyze",
-	"bars(", "book_at(", "positions_at(", "balances_at(", "assets_at(", "order_life(", "statement(", "count(*)", "sum(", "min(", "max(", "avg(", "time_bucket(",
+	"bars(", "daily_bars(", "orders_at(", "book_at(", "positions_at(", "balances_at(", "assets_at(", "find_order(", "order_life(", "statement(",
+	"count(*)", "sum(", "min(", "max(", "avg(", "time_bucket(",
 }
+
+// namesSQL lists the tables as a statement must name them, and their columns.
+const namesSQL = `SELECT DISTINCT unnest([if(r.schema_name = '` + query.PublicSchema + `', name, r.schema_name || '.' || name), column_name])
+  FROM (` + query.RelationsSQL + `) r JOIN duckdb_columns() ON table_oid = view_oid`
 
 // words returns the words for completion: keywords, tables and columns.
 func (a *asker) words(ctx context.Context) ([]string, error) {
-	statement, err := a.conn.Prepare(ctx, "SELECT DISTINCT unnest([table_name, column_name]) FROM duckdb_columns() WHERE NOT internal", nil)
+	statement, err := a.conn.Prepare(ctx, namesSQL, nil)
 	if err != nil {
 		return nil, err
 	}

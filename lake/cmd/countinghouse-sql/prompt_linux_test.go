@@ -134,7 +134,7 @@ func TestPrompt(t *testing.T) {
 	c.enter("2 as answer;\r")
 	c.expect(`answer\s+42\s`)
 	c.expect(`\(\d+\.\d\d s\)\s+.*> `)
-	c.enter("select count(*) > 50 as enough from cash_m\t;\r")
+	c.enter("select count(*) > 50 as enough from stored.cash_m\t;\r")
 	c.expect(`enough\s+true\s`)
 	c.enter("help\r")
 	c.expect("Tables: trades")

@@ -93,7 +93,7 @@ func TestServe(t *testing.T) {
 	}
 
 	some := false
-	if err := conn.QueryRow(t.Context(), "select count(*) > 50 from cash_movements").Scan(&some); err != nil || !some {
+	if err := conn.QueryRow(t.Context(), "select count(*) > 50 from stored.cash_movements").Scan(&some); err != nil || !some {
 		t.Errorf("more than 50 movements of cash: %t, %v", some, err)
 	}
 

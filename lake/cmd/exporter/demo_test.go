@@ -97,7 +97,7 @@ func TestDemo(t *testing.T) {
 		t.Errorf("%v trades, the exchange made %d", got, want)
 	}
 	balances := map[string]string{}
-	for _, row := range ask("select account, balance::varchar as balance from balances_at(now())") {
+	for _, row := range ask("select account, balance::varchar as balance from balances_at()") {
 		balances[fmt.Sprint(row["account"])] = fmt.Sprint(row["balance"])
 	}
 	ids, fees := x.Router().AccountIDs(), int64(0)

@@ -97,7 +97,7 @@ func (r importRig) besideAnEngine() {
 	}
 	check(r.T, r.command("countinghouse", "import", "--dir", dir, "--undo", "2,3").Run())
 	r.load(4, 1, "--dir", dir)
-	if got := *sql.table("select sum(volume)::text from standing_trades where cluster = 'history'").Rows[0][0]; got != "135000001" {
+	if got := *sql.table("select sum(volume)::text from trades where cluster = 'history'").Rows[0][0]; got != "135000001" {
 		r.Errorf("%s lots stand after two imports were taken back, and the first of them was repeated", got)
 	}
 	check(r.T, r.command("countinghouse", "forget", "--dir", dir, "history").Run())
@@ -171,7 +171,7 @@ func (r importRig) afterKills() {
 	r.fails("--engine history --list", append([]string{"lake", "verify"}, status[1:]...)...)
 
 	sql := connectSQL(r.T, r.serve("up", "--dir", dir, "--pg-listen", anyPort).SQL)
-	standing := func() string { return *sql.table("select count(*)::text from standing_trades").Rows[0][0] }
+	standing := func() string { return *sql.table("select count(*)::text from trades").Rows[0][0] }
 	if got := standing(); got != "2" {
 		r.Fatalf("after its start, up shows %s trades of the first import", got)
 	}

@@ -252,7 +252,7 @@ func showAll(t *testing.T, dir string, engines ...string) samples.Shown {
 	}
 	shown.Feed, shown.Position = up.follow("")
 	sql := connectSQL(t, up.SQL)
-	for _, row := range sql.table("select table_name from information_schema.tables where table_schema = 'public'").Rows {
+	for _, row := range sql.table("select table_schema || '.' || table_name from information_schema.tables").Rows {
 		shown.Tables[*row[0]] = sql.table("select * from " + *row[0])
 	}
 	return shown

@@ -94,7 +94,8 @@ func exportToBucket(t *testing.T, source ...string) fs.FS {
 	return files
 }
 
-// The lake of each release is restored to the state of its records, and takes further trades. So do its copies.
+// The lake of each release answers in SQL as it is. It is restored to the state of its records, and takes further trades.
+// So do its copies.
 func TestSamples(t *testing.T) {
 	long.Scenario(t)
 	if *recordAs != "" {
@@ -116,6 +117,7 @@ func TestSamples(t *testing.T) {
 					check(t, err, bucket.WriteAll(t.Context(), f.Name, b, nil), bucket.WriteAll(t.Context(), "copy/"+f.Name, b, nil))
 				}
 			}
+			serveSampleLake(t, build(t)).expectRecords(sampleRecords(t, dir))
 			state, local := laketest.Rebuild(t, sampleRecords(t, dir)).State(), t.TempDir()
 			shards, file := restored(t, sampleCopy, state)
 			check(t, os.CopyFS(local, files))

@@ -47,8 +47,8 @@ func TestSamplesOfUp(t *testing.T) {
 		for _, name := range []string{samples.Venue, samples.Alone} {
 			t.Run(release+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				dir, shown := samples.UnpackUp(t, release, name), samples.ReadShown(t, release, name)
-				if release != v06 && len(shown.Tables["packed_texts"].Rows) == 0 {
+				dir, shown := samples.UnpackUp(t, release, name), readShown(t, release, name)
+				if release != v06 && len(shown.Tables["stored.packed_texts"].Rows) == 0 {
 					t.Error("the sample has no packed texts")
 				}
 				if hasEventsAsSent(release) && name == samples.Venue {
@@ -64,7 +64,7 @@ func TestSamplesOfUp(t *testing.T) {
 }
 
 func expectNewerForms(t *testing.T, dir string, shown samples.Shown) {
-	trades, err := json.Marshal(shown.Tables["trades"])
+	trades, err := json.Marshal(shown.Tables["stored.trades"])
 	check(t, err)
 	hasFields, hasQuantity := bytes.Contains(trades, []byte("vip")), bytes.Contains(trades, []byte(`"1.125`))
 	joined := joinedFiles(t, filepath.Join(dir, "spot", "lake"))
@@ -84,7 +84,13 @@ func continueDirectory(t *testing.T, bin, dir string, shown samples.Shown) {
 	compareFeeds(t, feed, shown.Feed)
 	sql := connectSQL(t, up.SQL)
 	for name, want := range shown.Tables {
-		sql.compare(name, want)
+		sql.compareAny(name, want)
+	}
+	for _, name := range []string{"public.trades", "stored.trades"} {
+		answer := up.call(http.MethodPost, "sql?format=csv", []byte(`{"sql": "select global_seq from `+name+`"}`))
+		if got, want := bytes.Count(answer, []byte("\n"))-1, len(shown.Tables[name].Rows); got != want {
+			t.Errorf("over HTTP, %s has %d rows, and had %d", name, got, want)
+		}
 	}
 
 	spot := newSampleEngine("spot", 5)
@@ -98,8 +104,8 @@ func continueDirectory(t *testing.T, bin, dir string, shown samples.Shown) {
 	if bytes.Count(text, []byte(`"trade":`)) != 1 || !bytes.Contains(text, []byte(trade["tradeText"].(string))) {
 		t.Errorf("after its stored position, a consumer gets %s", text)
 	}
-	want := len(shown.Tables["trades"].Rows) + 1
-	wait.Limit(time.Minute).Until(t, "SQL has the new trade", func() bool { return len(sql.table("select global_seq from trades").Rows) == want })
+	want := len(shown.Tables["stored.trades"].Rows) + 1
+	wait.Limit(time.Minute).Until(t, "SQL has the new trade", func() bool { return len(sql.table("select global_seq from stored.trades").Rows) == want })
 	up.stop()
 
 	for _, engineDir := range []string{dir, filepath.Join(dir, "spot"), filepath.Join(dir, "futures")} {
@@ -114,7 +120,7 @@ func continueDirectory(t *testing.T, bin, dir string, shown samples.Shown) {
 // continueImports expects that the first of sampleImports was taken back, except for the trade that the second has too.
 // continueDirectory has compared today's SQL with shown.
 func continueImports(t *testing.T, bin, dir string, shown samples.Shown) {
-	for name, want := range map[string][]string{"trades": {"1", "2", "3", "4"}, "standing_trades": {"3", "4"}} {
+	for name, want := range map[string][]string{"stored.trades": {"1", "2", "3", "4"}, "public.trades": {"3", "4"}} {
 		imported := ofCluster(shown.Tables[name], "history")
 		var ids []string
 		for _, row := range imported.Rows {
@@ -155,10 +161,10 @@ func TestLakesOfRealTrades(t *testing.T) {
 				check(t, err)
 				return bucket.WriteAll(t.Context(), key, b, nil)
 			}))
-			shown := samples.ReadShown(t, release, samples.Venue)
+			shown := readShown(t, release, samples.Venue)
 			compare := func(t *testing.T) {
 				sql := serveSampleLake(t, bin)
-				for _, name := range []string{"trades", "order_events", "busts", "account_updates", "asset_entries"} {
+				for _, name := range []string{"stored.trades", "stored.order_events", "stored.busts", "stored.account_updates", "stored.asset_entries"} {
 					want := ofCluster(shown.Tables[name], "spot")
 					if len(want.Rows) == 0 {
 						t.Errorf("the sample has no %s", name)
@@ -167,6 +173,11 @@ func TestLakesOfRealTrades(t *testing.T) {
 						name = withCommonQuantity(name, want)
 					}
 					sql.compare(name, want)
+				}
+				for name, want := range shown.Tables {
+					if strings.HasPrefix(name, "public.") {
+						sql.comparePublic(name, ofCluster(want, "spot"))
+					}
 				}
 			}
 			t.Run("as stored", compare)
@@ -430,7 +441,6 @@ func correctQuantities(shown samples.Table) {
 // compare checks the columns that the release had.
 func (c sqlClient) compare(name string, want samples.Table) {
 	c.t.Helper()
-	correctQuantities(want)
 	got := c.table(`select "` + strings.Join(want.Columns, `", "`) + `" from ` + name)
 	if len(got.Rows) != len(want.Rows) {
 		c.t.Errorf("%s has %d rows, and had %d", name, len(got.Rows), len(want.Rows))

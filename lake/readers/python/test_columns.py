@@ -67,15 +67,15 @@ def test_a_lake_of_the_release_gets_columns(tmp_path: Path) -> None:
         sample.extractall(tmp_path, [name for name in sample.namelist() if name.startswith("venue/spot/lake/")])
     lake, later = tmp_path / "venue/spot/lake", build_later(tmp_path)
     assert run(BIN / "exporter", "lake", "adopt", "--lake", lake).returncode == 0
-    takers = sql(BIN, lake, "SELECT global_seq, taker_account_text FROM trades ORDER BY 1")
-    entries, entry_files = sql(BIN, lake, "SELECT count(*) FROM asset_entries"), files(lake, "asset_entries")
+    takers = sql(BIN, lake, "SELECT global_seq, taker_account_text FROM stored.trades ORDER BY 1")
+    entries, entry_files = sql(BIN, lake, "SELECT count(*) FROM stored.asset_entries"), files(lake, "asset_entries")
     assert any(taker for _, taker in takers) and entry_files
 
     def rows_with_the_column() -> int:
         """Checks all readers. Today's SQL ignores the columns, and the later one is right at all times."""
-        assert sql(BIN, lake, "SELECT global_seq, taker_account_text FROM trades ORDER BY 1") == takers
-        assert sql(later, lake, "SELECT global_seq, taker FROM trades ORDER BY 1") == takers
-        assert sql(later, lake, "SELECT count(*) FROM asset_entries WHERE memo IS NULL") == entries
+        assert sql(BIN, lake, "SELECT global_seq, taker_account_text FROM stored.trades ORDER BY 1") == takers
+        assert sql(later, lake, "SELECT global_seq, taker FROM stored.trades ORDER BY 1") == takers
+        assert sql(later, lake, "SELECT count(*) FROM stored.asset_entries WHERE memo IS NULL") == entries
         assert [[str(len(table(lake, "asset_entries").scan().to_arrow()))]] == entries
         rows = table(lake, "trades").scan().to_arrow().sort_by("global_seq").to_pylist()
         assert [[str(row["global_seq"]), row["taker_account_text"] or ""] for row in rows] == takers

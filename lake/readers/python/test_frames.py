@@ -41,15 +41,17 @@ def engine(site: Site, request: pytest.FixtureRequest) -> Iterator[sqlalchemy.En
 def test_the_inspector(engine: sqlalchemy.Engine) -> None:
     inspector = sqlalchemy.inspect(engine)
     assert inspector.default_schema_name == "public"
-    assert "public" in inspector.get_schema_names()
-    assert {"trades", "order_events"} <= set(inspector.get_table_names())
+    assert {"public", "stored"} <= set(inspector.get_schema_names())
+    assert {"trades", "orders"} <= set(inspector.get_table_names())
     assert "trades" in inspector.get_table_names("public")
-    assert "orders" in inspector.get_view_names()
-    assert "order_events" in inspector.get_view_definition("orders")
+    assert "voids" in inspector.get_table_names("stored")
+    assert "voids" not in inspector.get_table_names()
+    assert inspector.get_view_names() == []
     assert inspector.has_table("trades")
     assert not inspector.has_table("nothing")
     assert inspector.get_pk_constraint("trades")["constrained_columns"] == []
-    assert "Each trade" in inspector.get_table_comment("trades")["text"]
+    assert "that stand" in inspector.get_table_comment("trades")["text"]
+    assert "busted later" in inspector.get_table_comment("trades", "stored")["text"]
     for none in (
         inspector.get_foreign_keys,
         inspector.get_indexes,
@@ -71,7 +73,9 @@ def test_the_inspector(engine: sqlalchemy.Engine) -> None:
 def test_reflected_columns_are_those_of_queries(engine: sqlalchemy.Engine, connection: psycopg.Connection) -> None:
     metadata = sqlalchemy.MetaData()
     metadata.reflect(engine, views=True)
-    assert set(metadata.tables) == {name for (name,) in connection.execute("SELECT table_name FROM information_schema.tables")}
+    metadata.reflect(engine, schema="stored")
+    listed = connection.execute("SELECT table_schema || '.' || table_name FROM information_schema.tables")
+    assert set(metadata.tables) == {name.removeprefix("public.") for (name,) in listed}
     for name, table in metadata.tables.items():
         sent = connection.execute(f"SELECT * FROM {name} LIMIT 0").description
         assert sent
@@ -112,7 +116,7 @@ def test_pandas(engine: sqlalchemy.Engine) -> None:
     frame = pandas.read_sql_table("trades", engine).sort_values("trade_id")
     # For a table, pandas itself asks SQLAlchemy for floats.
     assert list(frame[list(Trade._fields)].itertuples(index=False)) == [t._replace(price=float(t.price)) for t in TRADES]
-    assert len(pandas.read_sql_table("standing_trades", engine, schema="public")) == len(TRADES)
+    assert len(pandas.read_sql_table("trades", engine, schema="stored")) == len(TRADES)
 
 
 def test_polars(connection: psycopg.Connection) -> None:

@@ -27,4 +27,5 @@ def test_each_table_has_the_rows_of_sql(site: Site, connection: psycopg.Connecti
     assert {"trades", "terms"} <= {table.name for table in tables}
     for table in tables:
         stored = StaticTable.from_metadata(str(table)).scan().to_arrow()["global_seq"].to_pylist()
-        assert sorted(stored) == [seq for (seq,) in connection.execute(f"SELECT global_seq FROM {table.name} ORDER BY 1")], table
+        rows = connection.execute(f"SELECT global_seq FROM stored.{table.name} ORDER BY 1")
+        assert sorted(stored) == [seq for (seq,) in rows], table

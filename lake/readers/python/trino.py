@@ -157,6 +157,7 @@ def ask_trino(port: int, query: str) -> Rows:
 
 
 def ask_ours(programs: Path, lake: Path, query: str) -> Rows:
+    query = query.replace("from trades", "from stored.trades")
     lines = run(programs / "countinghouse-sql", "--lake", lake, "-o", "csv", "-c", query).splitlines()
     return [[exact(value) for value in row] for row in csv.reader(lines[1:])]
 

@@ -7,10 +7,10 @@ const rowsMax = 1000, cellCharactersMax = 2000 // that are shown
 
 const examples = {
   'Newest trades': 'select time, instrument, taker_side, price, quantity, fields\nfrom trades order by time desc limit 100',
-  'Turnover': 'select instrument, sum(price * quantity) as turnover, count(*) as trades\nfrom standing_trades group by instrument order by turnover desc limit 50',
+  'Turnover': 'select instrument, sum(price * quantity) as turnover, count(*) as trades\nfrom trades group by instrument order by turnover desc limit 50',
   'Trades a minute': "select time, instrument, trades, close from bars('1m')\nwhere time > (select max(time) from trades) - interval 1 hour order by time",
-  'Fees by account': 'select account, fee_asset, sum(fee) as fees, count(*) as fills\nfrom fills group by all order by fees desc limit 50',
-  'Your own fields': "select fields->>'tier' as tier, count(*) as trades, sum(quantity) as quantity\nfrom standing_trades group by tier order by trades desc",
+  'Fees by account': 'select account, fee_asset, sum(fee) as fees, count(*) as fills\nfrom fills where fee is not null group by all order by fees desc limit 50',
+  'Your own fields': "select fields->>'tier' as tier, count(*) as trades, sum(quantity) as quantity\nfrom trades group by tier order by trades desc",
 }
 
 const editor = $('#sql textarea'), column = $('#views select')

@@ -97,7 +97,7 @@ async function load(v) {
 }
 
 async function loadWhole(v) {
-  const [last] = await select(overview, 'select time from standing_trades where cluster = $1 and instrument = $2 order by time desc limit 1', [v.cluster, v.instrument], v.leaving.signal)
+  const [last] = await select(overview, 'select time from trades where cluster = $1 and instrument = $2 order by time desc limit 1', [v.cluster, v.instrument], v.leaving.signal)
   const upToLast = () => barsSince(v, (Math.floor(millisOf(last.time) / spans[v.span]) - barsMax + 1) * spans[v.span])
   if (!last) return
   let bars = await upToLast()

@@ -48,7 +48,7 @@ const readFeeds = paced(async overview => {
 const readSQL = paced(async overview => {
   needsSQL = false
   try {
-    const rows = await select(overview, `from standing_trades order by time desc, global_seq desc limit ${shownMax}`)
+    const rows = await select(overview, `from trades order by time desc, global_seq desc limit ${shownMax}`)
     rows.map(fromSQL).forEach(add)
     faults.sql = ''
   } catch (e) {
