@@ -8,8 +8,6 @@ modules:
       - feedpb
       - sidecarpb
       - exchange/checkpoint/checkpointpb
-  # The exchange.proto of release f7594b1 imports these, so its users compile them too.
-  - path: tools/generate/googleapis
 lint:
   use:
     - MINIMAL

@@ -177,7 +177,7 @@ func (c *Client) Close() { c.close() }
 func (c *Client) Follow(ctx context.Context, req *feedpb.FollowRequest, yield Yield) error {
 	req = proto.CloneOf(req)
 	req.Batches, req.OwnPositions = true, true
-	positions := joiner{selects: len(req.Clusters) > 0, log: c.log}
+	positions := joiner{log: c.log}
 	after, answered, logged, moved := req.After, false, "", time.Now()
 	for pause := resumePauseMin; ; pause = min(2*pause, resumePauseMax) {
 		var refused error

@@ -33,10 +33,9 @@ var errOneCluster = status.Error(codes.InvalidArgument, `clusters: this is the f
 // joiner puts the positions of the common feed together, and logs which clusters are absent. It leaves the feed of one
 // cluster as it is.
 type joiner struct {
-	selects bool // the request names clusters, which a server of v0.5 would ignore
-	log     *slog.Logger
-	at      *commonPosition
-	absent  []string
+	log    *slog.Logger
+	at     *commonPosition
+	absent []string
 }
 
 func (j *joiner) join(t *feedpb.Transaction) (err error) {
@@ -48,8 +47,6 @@ func (j *joiner) join(t *feedpb.Transaction) (err error) {
 	case len(t.Events) == 0 && isCommon(t.Position):
 		j.logAbsent(t.Absent)
 		j.at, err = parseCommon(t.Position)
-	case j.selects:
-		return errOneCluster
 	}
 	return err
 }

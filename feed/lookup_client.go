@@ -59,7 +59,7 @@ func (a *askers) lookUp(ctx context.Context, q *Question) (page *feedpb.Page, er
 		}
 	}
 	if lacksService(err) {
-		return nil, status.Error(codes.Unimplemented, `the server has no lookups: name a gateway, a sidecar, "countinghouse up" or "countinghouse feed" of a release after v0.7`)
+		return nil, status.Error(codes.Unimplemented, `the server has no lookups: name a gateway, a sidecar, "countinghouse up" or "countinghouse feed"`)
 	}
 	return nil, err
 }

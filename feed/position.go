@@ -116,7 +116,7 @@ func parent(name lineage.Name) lineage.Name {
 }
 
 // author returns the id of the branch that has written a record, so a position is the same in all later branches. A
-// history that an earlier release has begun gives none: that release's gateways may still run, and would refuse it.
+// history that got its name after its first record gives none, as in the positions that its consumers have stored.
 func author(name lineage.Name, globalSeq uint64) string {
 	for parent(name) != "" && globalSeq <= name.Shared(parent(name)) {
 		name = parent(name)

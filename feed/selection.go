@@ -243,7 +243,7 @@ func (s *selection) transaction(ctx context.Context, rs []*record.Record) (*feed
 		}
 		if slices.Contains(s.unhandled, e.Type) {
 			return nil, status.Errorf(codes.FailedPrecondition, "record %d is a correction of the type %q, which you must not skip: "+
-				"handle that type, and follow from your last position with corrections=true; a client of v0.3 needs an upgrade", e.GlobalSeq, e.Type)
+				"handle that type, and follow from your last position with corrections=true", e.GlobalSeq, e.Type)
 		}
 		t.Events = s.units.slabs.lists.Append(t.Events, e)
 	}

@@ -71,7 +71,7 @@ func (e Stager[D]) TradingState(s *TradingState) {
 	}
 	e.packer.AddMarks(record.LacksPhase.If(s.Phase == record.Continuous && !s.IsContinuous))
 	if s.Data != "" {
-		e.packer.Tag() // an exporter of v0.7 would leave the data out of the event's row
+		e.packer.Tag() // a resent state must equal the stored one
 	}
 	e.stageTexts("", "", "", s.Data, s.Fields)
 }

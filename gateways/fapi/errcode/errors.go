@@ -87,8 +87,6 @@ func Of(err error) *Failure {
 		return Fail(Invalid, "%s", st.Message())
 	case codes.PermissionDenied, codes.Unauthenticated:
 		return FailWith(http.StatusUnauthorized, NoKey, "%s", st.Message())
-	case codes.Unimplemented:
-		return Fail(NotSupported, "the exchange is of an earlier release: upgrade it")
 	case codes.ResourceExhausted:
 		return FailWith(http.StatusTooManyRequests, TooMany, "%s", st.Message())
 	case codes.Unavailable:
