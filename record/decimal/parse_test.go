@@ -1,4 +1,4 @@
-package decimal
+package decimal_test
 
 import (
 	"math/big"
@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/decimal"
 )
 
 func FuzzDigitsAgreeWithBigNumbers(f *testing.F) {
@@ -17,7 +18,7 @@ func FuzzDigitsAgreeWithBigNumbers(f *testing.F) {
 	}
 	isNumber := regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?$`).MatchString
 	f.Fuzz(func(t *testing.T, text string) {
-		digits, err := Split(text)
+		digits, err := decimal.Split(text)
 		if isNumber(text) != (err == nil) {
 			t.Fatalf("%q: %v", text, err)
 		}
@@ -36,8 +37,8 @@ func FuzzDigitsAgreeWithBigNumbers(f *testing.F) {
 			}
 		}
 		fraction := strings.TrimRight(digits.Fraction, "0")
-		fits := len(fraction) <= DigitsMax && unitsWith(fraction).IsInt64()
-		d, err := Parse(text)
+		fits := len(fraction) <= decimal.DigitsMax && unitsWith(fraction).IsInt64()
+		d, err := decimal.Parse(text)
 		if fits != (err == nil) {
 			t.Fatalf("%s: %v", text, err)
 		}
