@@ -37,7 +37,7 @@ SELECT time, {{.ID "" "account"}}, nullif(instrument, '__ACCOUNT__') AS instrume
        {{template "fields" .}}, internal_trading_day(time) AS trading_day, global_seq
 FROM (
   SELECT time, global_seq, instrument, account, event, order_id, client_order_id, client_order_text, side, price, volume, quantity,{{if .Foreign}} account_text, order_text, fields,{{end}}
-         coalesce(reason, concat_ws(' ', if(forced, 'forced', NULL), position_effect, kind, time_in_force, coalesce(trigger || ' to ' || trigger_price, trigger))) AS detail
+         if(event = 'cancel', reason, concat_ws(' ', if(forced, 'forced', NULL), position_effect, kind, time_in_force, coalesce(trigger || ' to ' || trigger_price, trigger))) AS detail
   FROM {{template "order events" .}}
   UNION ALL BY NAME SELECT *, 'trade' AS event FROM internal_trade_sides()
   UNION ALL BY NAME SELECT * REPLACE (-fee AS fee), 'bust' AS event FROM internal_bust_sides()

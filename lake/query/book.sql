@@ -54,10 +54,12 @@ emptied AS (
 CREATE OR REPLACE TEMP MACRO orders_at(moment := 'infinity', waiting := false) AS TABLE
 {{- $read := "time <= as_moment(moment)"}}{{if not .Foreign}}{{$read = print $read " AND global_seq >= if(waiting, 0, last_settled(as_moment(moment)))"}}{{end}}
 WITH {{template "open orders" .For "orders_at"}}
-{{- if not .Foreign}}, refills AS (
+{{- if not .Foreign}}, refills AS ( -- an auction takes the hidden lots first
   SELECT order_id, max(global_seq) AS refilled FROM (
-    SELECT order_id, global_seq, volume, slice, sum(volume) OVER (PARTITION BY order_id ORDER BY global_seq) AS traded
-    FROM temp.main.stored_trades JOIN open_orders ON maker_order_id = order_id AND global_seq > queued WHERE slice IS NOT NULL AND taker_side <> 'none' AND {{$read}}
+    SELECT order_id, t.global_seq, volume, slice, sum(volume) OVER (PARTITION BY order_id ORDER BY t.global_seq) AS traded
+    FROM (SELECT maker_order_id, global_seq, volume FROM temp.main.stored_trades WHERE {{$read}}) t JOIN open_orders o ON maker_order_id = order_id AND t.global_seq > queued
+    ASOF LEFT JOIN (SELECT instrument, global_seq, phase FROM temp.main.stored_trading_states WHERE {{$read}}) s ON s.instrument = o.instrument AND t.global_seq > s.global_seq
+    WHERE slice IS NOT NULL AND phase IS DISTINCT FROM 'match'
   ) WHERE traded % slice < volume GROUP BY order_id
 )
 {{- end}}

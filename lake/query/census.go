@@ -4,10 +4,14 @@ package query
 // text, must be read. The census reads the newest files, and those whose bounds look as if they had another form.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -45,6 +49,7 @@ func (cl *cluster) takeCensus(ctx context.Context, c *cut) error {
 		*s = census{lakeID: c.lakeID, history: c.history, columns: make(map[int]*examined)}
 	}
 	s.complete = c.complete
+	var unread columnSet
 	for i, column := range shownIDs {
 		if s.columns[i] == nil {
 			s.columns[i] = new(examined)
@@ -54,25 +59,26 @@ func (cl *cluster) takeCensus(ctx context.Context, c *cut) error {
 			continue
 		}
 		forms, err := c.examine(ctx, column, s.columns[i])
+		s.found.forms[column.kind()] |= forms
 		if isDamage := errors.Is(err, warehouse.ErrDamaged); isDamage && ctx.Err() == nil { // it must fail only the queries that read that file
-			c.facts.ids.forms[column.kind()] |= c.facts.ids.presumedForms(i)
-			continue
-		}
-		if err != nil {
+			unread.add(i)
+		} else if err != nil {
 			return err
 		}
-		s.found.forms[column.kind()] |= forms
 	}
 	c.facts.ids.add(s.found)
+	c.facts.ids.presume(unread)
 	return nil
 }
 
-// presumedForms stands in for the census of a column that cannot be read.
-func (k *idFacts) presumedForms(column int) idForms {
-	if k.named.has(column) {
-		return asText
+// presume stands in for the census of some columns whose texts may all lie in damaged files. With both forms, every id is shown
+// as it was sent, and a comparison that depends on the form is refused.
+func (k *idFacts) presume(unread columnSet) {
+	for kind := range idKinds {
+		if (unread & k.named).someOf(kind) && !k.forms[kind].has(asText|asBoth) {
+			k.forms[kind] |= asText | asBoth
+		}
 	}
-	return 0
 }
 
 // hasTextsApart reports whether some texts of events may lie only in the tables of details, where no manifest tells their kinds.
@@ -84,15 +90,24 @@ func (c *cut) hasTextsApart() bool {
 	return c.lots.anyUnfinished && (len(c.lake[tables.PackedTexts].Manifests) > 0 || slices.ContainsFunc(c.lake[tables.OrderNames].Manifests, hasEventNotes))
 }
 
-// examine returns the forms in the files that a column has gained.
+// examine returns the forms in the files that a column has gained. If some are damaged, it returns those in the others, and an error.
 func (c *cut) examine(ctx context.Context, column idColumn, done *examined) (forms idForms, err error) {
 	choice := censusChoice{cut: c, column: column, done: *done, paths: make(map[string]bool)}
 	if err := choice.choose(ctx); err != nil {
 		return 0, err
 	}
-	if len(choice.paths) > 0 {
+	for len(choice.paths) > 0 {
 		forms, err = c.formsIn(ctx, column, func(f *warehouse.File) bool { return choice.paths[f.Path] })
+		if !errors.Is(err, warehouse.ErrDamaged) {
+			break
+		}
+		chosen := len(choice.paths)
+		choice.leaveOut(err)
+		if len(choice.paths) == chosen {
+			break
+		}
 	}
+	err = cmp.Or(err, choice.damage)
 	if err == nil {
 		*done = examined{through: c.complete, rows: done.rows + choice.plainRows}
 	}
@@ -108,6 +123,13 @@ type censusChoice struct {
 	paths                  map[string]bool // of the chosen files, and of their manifests
 	plainRows, tellingRows int64
 	forms                  idForms // that the bounds alone have shown
+	damage                 error   // of a file that was left out
+}
+
+// leaveOut drops the file that an error names. DuckDB keeps only the text of a scan's error.
+func (s *censusChoice) leaveOut(damage error) {
+	s.damage = damage
+	maps.DeleteFunc(s.paths, func(name string, _ bool) bool { return strings.Contains(damage.Error(), path.Base(name)) })
 }
 
 func (s *censusChoice) choose(ctx context.Context) error {
@@ -116,8 +138,13 @@ func (s *censusChoice) choose(ctx context.Context) error {
 			continue
 		}
 		for f, err := range m.Files(ctx) {
+			err = s.cut.of.noteDamage(err)
+			if errors.Is(err, warehouse.ErrDamaged) {
+				s.damage = err
+				break
+			}
 			if err != nil {
-				return s.cut.of.noteDamage(err)
+				return err
 			}
 			if rows := s.counterFor(&f); rows != nil {
 				*rows += max(f.Rows, censusFileRows)

@@ -132,11 +132,20 @@ func isPlainNumber(text string) bool {
 	return err == nil && strconv.FormatUint(n, 10) == text
 }
 
+// spellsNumber reports whether DuckDB would take a text for a number.
+func spellsNumber(text string) bool {
+	_, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+	return err == nil
+}
+
 // quoteIDs makes texts of the numbers that ids are compared with. DuckDB gives such a literal the type of the column. It would
 // rather convert a column of texts, and fail at the first that is no number.
 func quoteIDs(tokens []sqltext.Token) {
 	for _, c := range comparisonsOf(tokens, isIDColumn) {
-		if t := &c.value[0]; t.Kind == sqltext.Number && isPlainNumber(t.Text) {
+		t := &c.value[0]
+		_, err := strconv.ParseInt(t.Text, 10, 64)
+		fitsColumn := err == nil || idKindOf[c.column] == clientID
+		if t.Kind == sqltext.Number && isPlainNumber(t.Text) && fitsColumn {
 			t.Kind, t.Text = sqltext.String, quote(t.Text)
 		}
 	}
@@ -206,6 +215,9 @@ func (k comparisonCheck) id(c comparison) error {
 	switch {
 	case isName && isQuoted && !isText && !hasLabels && !c.isPattern: // DuckDB would take '007' for 7
 		return newError(fmt.Sprintf("Conversion Error: %.80s is not a plain number\nNo %s has been sent as a text.", quote(text), c.column))
+	case k.readsStored && isName && isQuoted && spellsNumber(text) && !c.isPattern:
+		return newError(fmt.Sprintf("Conversion Error: %.80s is not a plain number\nIn the schema stored, write %s(%.80s). In public, write %s::text.",
+			quote(text), kind.numberFunction(), quote(text), c.column))
 	case k.readsStored:
 	case isName && isQuoted && hasLabels:
 		return refuse("the engine gives "+c.column+" as both a number and a text, and then the number is the id",

@@ -19,7 +19,7 @@ WITH named AS MATERIALIZED ( -- a text means the number with which it was first 
 {{- if .Assets}}
 ), entries AS (
   SELECT time, global_seq, event, coalesce(asset, {{.Currency}}) AS asset, amount FROM temp.main.stored_asset_entries
-  WHERE account = {{$account}} AND event IN ('deposit', 'withdraw', 'adjustment', 'balance') AND amount IS NOT NULL
+  WHERE account = {{$account}} AND event IN ('deposit', 'withdraw', 'adjustment', 'balance')
 {{- end}}
 ), pairs AS ( -- of the asset with another one; a trade with a stated quantity needs no lot, and may be of a pair that nobody has described
   SELECT instrument, is_stated, coalesce(base = {{$asset}}, false) AS is_base, CASE {{$asset}} WHEN base THEN quote WHEN quote THEN base END AS other_asset,
@@ -58,7 +58,7 @@ WITH named AS MATERIALIZED ( -- a text means the number with which it was first 
 {{- if .Assets}}
 ), others AS ( -- what the other columns leave out
   SELECT internal_trading_day(time) AS day, max(time) AS time, asset, kind, rtrim(rtrim(CAST(sum(amount) AS VARCHAR), '0'), '.') AS total FROM (
-    SELECT time, asset, if(event = 'withdraw', 'withdrawals', event || 's') AS kind, amount FROM entries WHERE event <> 'balance'
+    SELECT time, asset, if(event = 'withdraw', 'withdrawals', event || 's') AS kind, amount FROM entries WHERE event <> 'balance' AND amount IS NOT NULL
     UNION ALL SELECT time, fee_asset, 'fees', if(sign = 1, fee, -fee) FROM fills WHERE fee <> 0
   ) WHERE asset <> {{$asset}} AND {{$isCurrency}} GROUP BY day, asset, kind
 {{- end}}
@@ -74,7 +74,7 @@ WITH named AS MATERIALIZED ( -- a text means the number with which it was first 
   UNION ALL SELECT fees_stated_at, global_seq, 'fee', paid FROM fills WHERE time < fees_stated_at -- the first stated fees include these
 {{- if .Assets}}
   UNION ALL SELECT time, global_seq, 'exchange', got FROM fills WHERE got IS NOT NULL
-  UNION ALL SELECT time, global_seq, event, if(event = 'withdraw', -amount, amount) FROM entries WHERE asset = {{$asset}}
+  UNION ALL SELECT time, global_seq, event, if(event = 'withdraw', -amount, amount) FROM entries WHERE asset = {{$asset}} AND amount IS NOT NULL
   UNION ALL BY NAME SELECT time, 'other' AS event, concat_ws(' ', kind, total, asset) AS other FROM others
 {{- end}}
 ), running AS ( -- the sum includes all events of the same time, because a balance is that after its whole transaction

@@ -15,7 +15,7 @@ that enters the order. Joining on the time too lets a condition on the time skip
 {{- define "order events"}}
 {{- if .Foreign}}temp.main.stored_order_events
 {{- else if .LongClients}}(
-  SELECT * REPLACE (if(long_text IS NULL AND event <> 'insert' AND client_order_id >> 62 = 2, 0, client_order_id) AS client_order_id),
+  SELECT * REPLACE (if(long_text IS NULL AND event <> 'insert' AND client_order_id >> 62 = 2, NULL, client_order_id) AS client_order_id),
          internal_own_quantity(volume, instrument) AS quantity,
          coalesce(long_text, if(event <> 'insert' AND client_order_id >> 62 = 2, NULL, internal_client_text(client_order_id))) AS client_order_text
   FROM temp.main.stored_order_events LEFT JOIN (

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/countinghouse/countinghouse/lake/internal/sqlshape"
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 	"github.com/countinghouse/countinghouse/lake/tables"
 )
@@ -34,9 +35,10 @@ func isStoredTable(name string) bool {
 	return slices.ContainsFunc(tables.All, func(t *tables.Table) bool { return t.Name == name })
 }
 
-// readsStored reports whether a statement with these words names a table of stored.
+// readsStored reports whether a statement with these words names a table of stored, or reads files itself.
 func readsStored(words []string) bool {
-	return slices.ContainsFunc(tables.All, func(t *tables.Table) bool { return slices.Contains(words, storedName(t)) })
+	namesTable := slices.ContainsFunc(tables.All, func(t *tables.Table) bool { return slices.Contains(words, storedName(t)) })
+	return namesTable || slices.Contains(words, "read_parquet")
 }
 
 type searchKey struct{}
@@ -78,13 +80,18 @@ func FoundInStored(path []string) (names []string) {
 // inSchemas replaces the names of tables with those of the connection's views.
 func inSchemas(path []string, tokens []sqltext.Token) []sqltext.Token {
 	if schema, lists := shownSchema(tokens); lists {
-		return sqltext.Tokens("SELECT name FROM (" + RelationsSQL + ") WHERE schema_name = " + quote(schema) + " ORDER BY name")
+		return tablesIn(schema)
 	}
 	r := resolver{path: path, in: tokens, own: ownTables(tokens), inFrom: []bool{false}}
 	for len(r.in) > 0 {
 		r.step()
 	}
 	return r.out
+}
+
+// tablesIn returns the query that stands for SHOW TABLES.
+func tablesIn(schema string) []sqltext.Token {
+	return sqltext.Tokens("SELECT name FROM (" + RelationsSQL + ") WHERE schema_name = " + quote(schema) + " ORDER BY name")
 }
 
 // shownSchema returns the schema whose tables a statement lists with SHOW TABLES.
@@ -103,22 +110,34 @@ func shownSchema(tokens []sqltext.Token) (schema string, lists bool) {
 	return PublicSchema, len(words) == 2
 }
 
-// ownTables returns the names that a statement defines with WITH.
-func ownTables(tokens []sqltext.Token) (names []string) {
+// ownTables returns the names that a statement defines with WITH. Each counts for so many of the last tokens.
+func ownTables(tokens []sqltext.Token) map[string]int {
+	if !has(tokens, "with") {
+		return nil
+	}
+	own, ends, isRecursive := make(map[string]int), sqlshape.Groups(tokens), has(tokens, "recursive")
 	for i := 1; i+2 < len(tokens); i++ {
-		mayBegin := has(tokens[i-1:i], "with", "recursive", ",")
-		hasQuery := tokens[i+1].Is("as") && has(tokens[i+2:i+3], "(", "not", "materialized")
-		if mayBegin && (hasQuery || tokens[i+1].Is("(")) {
-			names = append(names, tokens[i].Name())
+		as := max(i, ends[i+1]) + 1 // after any names of columns
+		query := as + 1
+		for query < len(tokens) && has(tokens[query:query+1], "not", "materialized") {
+			query++
+		}
+		isDefinition := has(tokens[i-1:i], "with", "recursive", ",") && ends[query] > 0 && tokens[as].Is("as")
+		switch name := tokens[i].Name(); {
+		case !isDefinition, own[name] > 0:
+		case isRecursive:
+			own[name] = len(tokens)
+		default:
+			own[name] = len(tokens) - ends[query]
 		}
 	}
-	return names
+	return own
 }
 
 // resolver is inSchemas at work.
 type resolver struct {
 	path    []string
-	own     []string // see ownTables
+	own     map[string]int // see ownTables
 	in, out []sqltext.Token
 	inFrom  []bool // for each level of brackets, whether a comma there separates tables
 }
@@ -149,6 +168,9 @@ func (r *resolver) drop(n int) {
 }
 
 func (r *resolver) step() {
+	if r.follows("(") && r.peek(0).Is("show") && r.peek(1).Is("tables") && r.peek(2).Is(")") {
+		r.out, r.in = append(r.out, tablesIn(PublicSchema)...), r.in[2:]
+	}
 	r.dropCatalog()
 	schema := ""
 	isQualified := !r.follows(".") && r.peek(1).Is(".") && r.peek(2).Name() != ""
@@ -159,12 +181,16 @@ func (r *resolver) step() {
 	}
 	t := r.in[0]
 	isTable := r.beginsTable() && !r.peek(1).Is(".") && !r.peek(1).Is("(")
-	isFound := schema == "" && isTable && findsInStored(r.path, t.Name()) && !slices.Contains(r.own, t.Name())
+	isOwn := len(r.in) <= r.own[t.Name()]
+	isFound := schema == "" && isTable && findsInStored(r.path, t.Name()) && !isOwn
 	if isFound || schema == StoredSchema && isTable {
 		r.putStored(t)
 		return
 	}
 	r.followClauses(t)
+	if schema == PublicSchema && isTable && isOwn {
+		r.out, t.Space = append(r.out, sqltext.Tokens(t.Space+"temp.main.")...), ""
+	}
 	r.out, r.in = append(r.out, t), r.in[1:]
 }
 
