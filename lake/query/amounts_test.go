@@ -39,7 +39,7 @@ func TestWideAmountsAreExactInSQLAndInTheLake(t *testing.T) {
 	for _, e := range []*Session{openEngine(t, Config{Client: shards}), openEngine(t, Config{Lake: lake})} {
 		for _, from := range []string{
 			"(select global_seq, amount a, asset from asset_entries where event = 'balance' and locked = amount)",
-			"(select global_seq, taker_fee_amount a, taker_fee_asset asset from trades)",
+			"(select global_seq, taker_fee a, taker_fee_asset asset from trades)",
 		} {
 			if got := one[string](t, e, fmt.Sprintf("select string_agg(a::varchar, ' ' order by global_seq) from %s where asset = '%s'", from, chinese)); got != strings.Join(amounts, " ") {
 				t.Errorf("%s: %s", from, got)
@@ -69,7 +69,7 @@ func TestWideAmountsAreExactInSQLAndInTheLake(t *testing.T) {
 func TestAStatementCountsFeesBelowTheMinorUnit(t *testing.T) {
 	long.Scenario(t)
 	t.Parallel()
-	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), Instruments: []ch.Listing{{Instrument: "A", Tick: ch.MustDecimal("1")}}}))
+	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), Currency: "USD", Instruments: []ch.Listing{{Instrument: "A", Tick: ch.MustDecimal("1")}}}))
 	defer w.Close()
 	shards := must(client.New(must(client.LoadMap(w.Shards())), client.Options{}))
 	defer shards.Close()

@@ -5,6 +5,7 @@ package query
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math/big"
 	"slices"
 	"strings"
@@ -37,7 +38,7 @@ func TestAnyEventComesBack(t *testing.T) {
 	exporter := func() *export.Exporter { return export.New(export.Config{Client: shards, Lake: lake}) } // each is a restart
 
 	source, engine, sequence := anyevent.New(2), sidecar.Publisher(w), uint64(0)
-	sent := sentEvents{listings: source.Listings()}
+	sent := sentEvents{listings: source.Listings(), busted: make(map[*pb.Event]bool)}
 	must(engine.List(t.Context(), &pb.ListRequest{Listings: sent.listings}))
 	for round := range 3 {
 		if round > 0 {
@@ -47,6 +48,7 @@ func TestAnyEventComesBack(t *testing.T) {
 		for range 200 {
 			sequence++
 			next := source.Transaction(sequence)
+			sent.bustSome(next)
 			request.Transactions, sent.events = append(request.Transactions, next), append(sent.events, next.Events...)
 		}
 		must(engine.Publish(t.Context(), request))
@@ -55,9 +57,10 @@ func TestAnyEventComesBack(t *testing.T) {
 		t.Errorf("package anyevent does not cover %v: see CONTRIBUTING.md", names)
 	}
 
-	sent.checkSQL(t, "shards", openEngine(t, Config{Client: shards}))
+	sent.checkPublic(t, "shards", openEngine(t, Config{Client: shards}))
 	both := openEngine(t, Config{Lake: lake, Client: shards})
-	sent.checkSQL(t, "lake and shards", both)
+	sent.checkPublic(t, "lake and shards", both)
+	sent.checkStored(t, both)
 	sent.checkViews(t, both, sequence)
 	through := must(exporter().Once(t.Context()))
 	for _, table := range tables.All {
@@ -67,16 +70,25 @@ func TestAnyEventComesBack(t *testing.T) {
 	checkReadBack(t, lake, shards, through)
 
 	oldlake.Unfinish(t, lake, nil, tables.All...)
-	sent.checkSQL(t, "unfinished lake", openEngine(t, Config{Lake: lake}))
+	sent.checkPublic(t, "unfinished lake", openEngine(t, Config{Lake: lake}))
 	must(0, exporter().FinishRows(t.Context()))
 	sent.checkFiles(t, "files that were finished later", lake)
-	sent.checkSQL(t, "lake", openEngine(t, Config{Lake: lake}))
+	sent.checkPublic(t, "lake", openEngine(t, Config{Lake: lake}))
 	checkReadBack(t, lake, shards, through)
 }
 
 type sentEvents struct {
 	listings []*pb.Listing
 	events   []*pb.Event
+	busted   map[*pb.Event]bool // has the trades that were undone, and their busts
+}
+
+// bustSome adds a bust to some transactions that begin with a trade. The busts of the source fit no trade.
+func (s *sentEvents) bustSome(t *pb.Transaction) {
+	if e := t.Events[0]; e.GetTrade() != nil && t.Sequence%4 == 0 {
+		bust := &pb.Event{Instrument: e.Instrument, Body: &pb.Event_Bust{Bust: e.GetTrade()}, Fields: map[string]string{"why": "mistyped"}}
+		t.Events, s.busted[e], s.busted[bust] = append(t.Events, bust), true, true
+	}
 }
 
 // home says where the events of some types are.
@@ -110,19 +122,30 @@ var eventOf = map[string]string{
 	"deposit": "deposit", "withdrawal": "withdraw", "balance": "balance", "adjustment": "adjustment",
 }
 
-// rowFor returns the columns that SQL must have of an event.
+func typeOfEvent(e *pb.Event) string {
+	m := e.ProtoReflect()
+	return string(m.WhichOneof(m.Descriptor().Oneofs().ByName("body")).Name())
+}
+
+// valuesOf is anyevent.Want, with the word for a cancel's reason, which is not its name.
+func valuesOf(e *pb.Event) anyevent.Values {
+	want := anyevent.Want(e)
+	if reason := e.GetCancel().GetReason(); reason != 0 {
+		want["reason"] = record.CancelReason(reason).String()
+	}
+	return want
+}
+
+// rowFor returns the columns that a stored table must have of an event.
 func rowFor(e *pb.Event, table *tables.Table) anyevent.Values {
 	want := make(anyevent.Values)
-	for name, value := range anyevent.Want(e) {
+	for name, value := range valuesOf(e) {
 		want[cmp.Or(columnOf[name], name)] = value
 	}
 	kind := want["type"]
 	delete(want, "type")
 	if event := eventOf[kind]; event != "" {
 		want["event"] = event
-	}
-	if kind == "cancel" && want["reason"] != "" { // its word is not its name
-		want["reason"] = record.CancelReason(pb.CancelReason_value[want["reason"]]).String()
 	}
 	switch table {
 	case tables.AssetEntries:
@@ -135,31 +158,128 @@ func rowFor(e *pb.Event, table *tables.Table) anyevent.Values {
 	return want
 }
 
-// addQuantities gives each volume of a row its quantity. A lot that was not stated counts as 1.
-func addQuantities(want anyevent.Values) {
+var quantityOf = map[string]string{"volume": "quantity", "old_volume": "old_quantity", "display": "display_quantity"}
+
+// lotIn returns the lot of a row's instrument. One that was not stated counts as 1.
+func lotIn(want anyevent.Values) *big.Rat {
 	lot := big.NewRat(1, 1)
 	if want["instrument"] == anyevent.WithLot {
 		lot.SetString(anyevent.Lot)
 	}
-	for volume, quantity := range map[string]string{"volume": "quantity", "old_volume": "old_quantity", "display": "display_quantity"} {
+	return lot
+}
+
+// addQuantities gives each volume of a row its quantity.
+func addQuantities(want anyevent.Values) {
+	for volume, quantity := range quantityOf {
 		if lots, has := new(big.Rat).SetString(want[volume]); has {
-			want[quantity] = anyevent.Plain(lots.Mul(lots, lot).FloatString(tables.PriceDecimals))
+			want[quantity] = anyevent.Plain(lots.Mul(lots, lotIn(want)).FloatString(tables.PriceDecimals))
 		}
 	}
 }
 
-func (s *sentEvents) checkSQL(t *testing.T, source string, session *Session) {
-	for _, h := range homes {
-		from := h.table.Name
-		if h.table == tables.RejectedRequests {
-			from = "rejections"
+// addVolumes is the reverse of addQuantities.
+func addVolumes(want anyevent.Values) {
+	for volume, quantity := range quantityOf {
+		if size, has := new(big.Rat).SetString(want[quantity]); has {
+			want[volume] = anyevent.Plain(size.Quo(size, lotIn(want)).FloatString(tables.PriceDecimals))
 		}
-		s.compare(t, source, session, h, from, func(want anyevent.Values) {
-			addQuantities(want)
-			if from == "rejections" {
-				want["client_order_text"] = cmp.Or(want["client_order_text"], want["client_order_id"])
+	}
+}
+
+func (s *sentEvents) checkStored(t *testing.T, session *Session) {
+	for _, h := range homes {
+		s.compare(t, "stored", session, h, "stored."+h.table.Name, func(want anyevent.Values) {
+			if h.table != tables.RejectedRequests {
+				addQuantities(want)
 			}
 		})
+	}
+}
+
+// publicHomes has the types of the events in each table of public.
+var publicHomes = map[string]string{
+	"trades": "trade", "busts": "bust", "orders": "order", "order_events": "order trigger amend cancel", "rejections": "rejection", "other_events": "other",
+	"trading_states": "trading_state delisting", "settlements": "settlement", "account_updates": "account_update",
+	"asset_entries": "deposit withdrawal balance adjustment", "accounts": "account_opened",
+}
+
+// unsentColumns are the only columns of public whose values do not come from their event.
+var unsentColumns = []string{"time", "global_seq", "trading_day", "base", "quote"}
+
+var publicNames = strings.NewReplacer("offset", "position_effect", "total", "amount")
+
+// publicRow returns all that a table of public may show of an event.
+func publicRow(e *pb.Event, table string) anyevent.Values {
+	want := make(anyevent.Values)
+	for name, value := range valuesOf(e) {
+		want[publicNames.Replace(name)] = value
+	}
+	for id, kind := range idKindOf {
+		if text := want[textColumn(id)]; text != "" && want[id] == fmt.Sprint(kind.numberOf(text)) {
+			want[id] = text
+		}
+	}
+	addQuantities(want)
+	for _, flag := range []string{"halted", "final", "kept_priority"} { // the request cannot leave them out
+		if value, has := want[flag]; has {
+			want[flag] = cmp.Or(value, "false")
+		}
+	}
+	switch table {
+	case "order_events", "asset_entries":
+		want["event"] = want["type"]
+	case "trading_states":
+		want["delisted"] = fmt.Sprint(want["type"] == "delisting")
+	case "orders":
+		if effect := e.GetOrder().Offset; effect != 0 {
+			want["reduce_only"] = fmt.Sprint(effect == pb.Offset_OFFSET_REDUCE || effect == pb.Offset_OFFSET_CLOSE_POSITION)
+		}
+	}
+	if table == "rejections" {
+		want["requests"], want["only_counted"] = "1", "false"
+		if want["quantity"] == "0" && e.Instrument == anyevent.WithLot { // only whole lots count here
+			want["volume"] = "0"
+		}
+	} else {
+		addVolumes(want)
+	}
+	delete(want, "type")
+	return want
+}
+
+// differsInPublic is differs, and also finds a value that nobody has sent.
+func differsInPublic(got row, want anyevent.Values) (fault string) {
+	maps.DeleteFunc(want, func(_, value string) bool { return value == "" })
+	texts := make(row)
+	for name, value := range got {
+		if _, isSent := want[name]; !isSent && value != nil && !slices.Contains(unsentColumns, name) {
+			return fmt.Sprintf("%s is %.200q, which nobody has sent", name, fmt.Sprint(value))
+		}
+		if value != nil {
+			texts[name] = cmp.Or(valueText(name, value), fmt.Sprint(value))
+		}
+	}
+	return differs(texts, want)
+}
+
+func (s *sentEvents) checkPublic(t *testing.T, source string, session *Session) {
+	for table, types := range publicHomes {
+		events := slices.DeleteFunc(slices.Clone(s.events), func(e *pb.Event) bool {
+			kind := typeOfEvent(e)
+			return !slices.Contains(strings.Fields(types), kind) || s.busted[e] != (kind == "bust")
+		})
+		_, rows, err := rowsOf(t, session, "from "+table+" order by global_seq")
+		if err != nil || len(rows) != len(events) || len(rows) == 0 {
+			t.Errorf("%s: %s has %d rows for %d events: %v", source, table, len(rows), len(events), err)
+			continue
+		}
+		for i, e := range events {
+			if fault := differsInPublic(rows[i], publicRow(e, table)); fault != "" {
+				t.Errorf("%s: %s: %s in %.500v", source, table, fault, e)
+				break
+			}
+		}
 	}
 	for _, l := range append(slices.Clone(s.listings), &pb.Listing{Instrument: "UNLISTED"}) {
 		_, rows, err := rowsOf(t, session, "from instruments where instrument = "+quote(l.Instrument))
@@ -228,7 +348,7 @@ func feeInFiles(side string, zero, lacks record.Marks) string {
 func (s *sentEvents) compare(t *testing.T, source string, session *Session, h home, from string, adjust func(anyevent.Values)) {
 	t.Helper()
 	_, rows, err := rowsOf(t, session, fmt.Sprintf("from %s where %s order by global_seq", from, h.where))
-	events := slices.DeleteFunc(slices.Clone(s.events), func(e *pb.Event) bool { return !slices.Contains(h.types, anyevent.Want(e)["type"]) })
+	events := slices.DeleteFunc(slices.Clone(s.events), func(e *pb.Event) bool { return !slices.Contains(h.types, typeOfEvent(e)) })
 	if err != nil || len(rows) != len(events) || len(rows) == 0 {
 		t.Errorf("%s: %s has %d rows for %d events: %v", source, h.table.Name, len(rows), len(events), err)
 		return
@@ -289,12 +409,12 @@ func (s *sentEvents) checkViews(t *testing.T, session *Session, transactions uin
 	count := map[string]int{}
 	for _, e := range s.events {
 		if len(e.Fields) > 0 {
-			count[anyevent.Want(e)["type"]]++
+			count[typeOfEvent(e)]++
 		}
 	}
-	for kind, event := range map[string]string{"order": "insert", "rejection": "rejection", "other": "other", "trade": "trade", "deposit": "deposit"} {
-		if got := one[int](t, session, "select count(distinct global_seq) from audit_trail where fields is not null and event = "+quote(event)); got != count[kind] {
-			t.Errorf("audit_trail has %d of %d events %s with fields", got, count[kind], event)
+	for _, event := range []string{"order", "rejection", "other", "trade", "deposit", "withdrawal", "account_opened", "delisting"} {
+		if got := one[int](t, session, "select count(distinct global_seq) from audit_trail where fields is not null and event = "+quote(event)); got != count[event] {
+			t.Errorf("audit_trail has %d of %d events %s with fields", got, count[event], event)
 		}
 	}
 	if got, want := one[string](t, session, "select concat_ws(' ', count(*), max(sequence)) from transactions"), fmt.Sprint(transactions, transactions); got != want {

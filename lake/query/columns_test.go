@@ -88,24 +88,42 @@ func TestIDsAndTradingDays(t *testing.T) {
 	number, _ := clientid.Of("ORD-1")
 	shown, account := fmt.Sprint(number), fmt.Sprint(uint64(seller))
 	checkAnswers(t, records, map[string]string{
-		"select client_order_text from orders where order_id < 6 order by order_id":                         "ORD-1; a long name, 1; 007; a long name, 2; 7",
-		"select client_order_id from order_events where client_order_id = client_id('ORD-1')":               shown + "; " + shown,
-		"select order_id from orders where client_order_id = " + shown:                                      "1",
-		"select order_id, event, remaining from order_life('ORD-1')":                                        "1 insert 2; 1 trade 1; 1 cancel 0",
-		"select distinct order_id from order_life(" + shown + ")":                                           "1",
-		"select distinct order_id from order_life('007')":                                                   "3",
-		"select order_id, account from find_order('a long name, 2')":                                        "4 " + account,
-		"select order_id, id_kind from find_order('7')":                                                     "5 client_order_id; 7 order_id",
-		"select order_id, id_kind from find_order(4)":                                                       "4 order_id; 7 trade_id; 8 trade_id",
-		"select order_id, id_kind from trades t, find_order('IF2501-' || t.seq || '-t') where trade_id = 1": "2 exec_id",
-		"select max(reference) from cash_movements":                                                         account,
-		"select count(*) from statement(" + account + ")":                                                   "3",
+		"select client_order_id from orders where order_id < 6 order by order_id":                                  "ORD-1; a long name, 1; 007; a long name, 2; 7",
+		"select event from order_events where client_order_id = 'ORD-1' order by global_seq":                       "order; cancel",
+		"select order_id from orders where client_order_id in ('007', 7) order by 1":                               "3; 5",
+		"select client_order_id from stored.order_events where client_order_id = client_id('ORD-1')":               shown + "; " + shown,
+		"select distinct order_id from stored.order_events where client_order_id = " + shown:                       "1",
+		"select order_id, event, remaining from order_life('ORD-1')":                                               "1 order 2; 1 trade 1; 1 cancel 0",
+		"select distinct order_id from order_life(" + shown + ")":                                                  "1",
+		"select distinct order_id from order_life('007')":                                                          "3",
+		"select order_id, account from find_order('a long name, 2')":                                               "4 " + account,
+		"select order_id, id_kind from find_order('7')":                                                            "5 client_order_id; 7 order_id",
+		"select order_id, id_kind from find_order(4)":                                                              "4 order_id; 7 trade_id; 8 trade_id",
+		"select order_id, id_kind from stored.trades t, find_order('IF2501-' || t.seq || '-t') where trade_id = 1": "2 exec_id",
+		"select max(reference) from asset_entries":                                                                 account,
+		"select count(*) from statement(" + account + ")":                                                          "3",
 
 		"select trade_id, trading_day from trades order by 1":                  "1 2026-12-01; 2 2026-12-02; 3 2026-12-02; 4",
 		"select trading_day, open, close from daily_bars()":                    "2026-12-01 3901.0 3901.0; 2026-12-02 3902.0 3903.0; 3904.0 3904.0",
 		"select trading_day, open from daily_bars('Asia/Shanghai', '21:00')":   "2026-12-01 3901.0; 2026-12-02 3902.0; 2026-12-03 3904.0",
 		"select time, trades from bars('1d', time_zone := 'America/New_York')": "2026-11-30 05:00:00+00 1; 2026-12-01 05:00:00+00 2; 2026-12-02 05:00:00+00 1",
 	})
+}
+
+func TestAClientsTextIsNotTakenForANumber(t *testing.T) {
+	long.Scenario(t)
+	shards := laketest.StartShards(t, 1)
+	c := connectTo(t, Config{Client: shards.Client})
+	check := func(table string) {
+		const refused = "refused: not a plain number"
+		count := "select count(*) from " + table + " where client_order_id "
+		replies{count + "= '007'": refused, count + "in ('7', '1e3')": refused, count + "= '7'": "0", count + "= client_id('007')": "0"}.check(t, table, c)
+	}
+	check("orders")
+	replies{"from orders where client_order_id = 'abc'": "refused: not a plain number"}.check(t, "without texts", c)
+	shards.Store(t, laketest.Nights(t, 1, 2))
+	check("stored.order_events")
+	replies{"from order_events where client_order_id = 'a long name, 1'": "refused: order_life"}.check(t, "with long texts", c)
 }
 
 func TestTinyPricesAndReducingOrders(t *testing.T) {

@@ -129,12 +129,12 @@ func TestTheCommonView(t *testing.T) {
 
 	t.Run("equal ids do not mix, and nothing is rounded", func(t *testing.T) {
 		expect(t, c, map[string]string{
-			"select cluster, currency, count(*), max(price), sum(taker_fee), max(taker_account) from standing_trades group by all order by 1": "" +
+			"select cluster, currency, count(*), max(price), sum(taker_fee), max(taker_account) from trades group by all order by 1": "" +
 				"coin-m BTC 3 0.00000001 0.00000003 8; spot USD 2 0.01000000 0.02000000 7",
 			"select cluster, trade_id from trades where trade_text in ('spot1', 'coin-m3') order by 1": "coin-m 3; spot 1",
 			"select cluster, sum(trades), max(high) from bars('1 day') group by all order by 1":        "coin-m 3 0.00000001; spot 2 0.01000000",
 			"select cluster, fees::numeric from (values (7)) a(account), statement(account)":           "spot 0.02000000",
-			"select count(*) from (show tables) where name like '%trades'":                             "2",
+			"select count(*) from (show tables) where name like '%trades'":                             "1",
 		})
 	})
 
@@ -145,7 +145,7 @@ func TestTheCommonView(t *testing.T) {
 		must(0, spotWriter.Publish(5, trade))
 		must(0, spotWriter.WaitDurable(ctx))
 		must(0, clusters.Put(path, own))
-		if after := firstText(ctx, c, at, countTrades); before != "6" || after != "6" {
+		if after := firstText(ctx, c, at, countTrades); before != "5" || after != "5" {
 			t.Errorf("pinned: %s trades, then %s", before, after)
 		}
 		expect(t, c, map[string]string{"select distinct cluster, currency from trades order by 1": "coin-m BTC; own CNY; spot USD"})
@@ -165,13 +165,15 @@ func TestTheCommonView(t *testing.T) {
 		}
 	})
 
-	t.Run("only numbers differ in their types", func(t *testing.T) {
+	t.Run("only numbers and ids differ in their types", func(t *testing.T) {
 		for name, r := range relations() {
 			common := must(c.commonColumns(ctx, r))
 			for _, known := range c.known() {
 				for _, column := range must(c.columnsIn(ctx, r, known)) {
 					id := column.Type.ID
-					if to := common[indexOf(common, column.Name)].Type; id != to.ID && id != bindings.TypeBigInt {
+					to := common[indexOf(common, column.Name)].Type
+					isTextID := isIDColumn(column.Name) && to.ID == bindings.TypeVarchar
+					if id != to.ID && id != bindings.TypeBigInt && !isTextID {
 						t.Errorf("%s.%s is %s, and becomes %s", name, column.Name, column.Type, to)
 					}
 				}

@@ -3,13 +3,17 @@
 package query
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"math/big"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/exchange/calendar"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/order"
@@ -17,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/record/clientid"
 	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
@@ -32,9 +37,11 @@ type ownVenue struct {
 	currency order.Asset
 	assets   []order.Asset
 
-	seen     int            // records that were booked
-	day      time.Time      // that is being traded
-	fills    map[string]row // by instrument, trade and liquidity
+	seen     int               // records that were booked
+	day      time.Time         // that is being traded
+	fills    map[string]row    // by instrument, trade and liquidity
+	trades   map[uint64]row    // that stand
+	clients  map[uint64]string // the clients' ids, by order
 	days     map[string][]row
 	expected map[string][]row // by query
 }
@@ -45,7 +52,8 @@ func openOwnVenue(seed uint64) *ownVenue {
 	v := &ownVenue{
 		Rand: rand.New(rand.NewPCG(seed, 1)), memory: gateway.NewMemory(1<<14, 0), now: laketest.Start, terms: set.Instruments[:3],
 		currency: order.Asset{Name: record.MustSymbol(set.Currency), Decimals: uint8(set.Decimals)}, assets: []order.Asset{btc, eth},
-		day: laketest.Start.UTC().Truncate(24 * time.Hour), fills: make(map[string]row), days: make(map[string][]row), expected: make(map[string][]row),
+		day: laketest.Start.UTC().Truncate(24 * time.Hour), fills: make(map[string]row),
+		trades: make(map[uint64]row), clients: make(map[uint64]string), days: make(map[string][]row), expected: make(map[string][]row),
 	}
 	v.Exchange = core.New(gateway.New(v.memory, gateway.Options{HeadroomRecords: -1, Currency: set.Currency, CurrencyDecimals: set.Decimals}))
 	for i, pair := range []order.Pair{{Base: btc, BaseLot: 50}, {Base: eth, Quote: btc, BaseLot: 3}} {
@@ -100,9 +108,23 @@ func (v *ownVenue) request() {
 		if n < 10 {
 			o.Trigger, o.TriggerPrice = record.Rise, middleOf(terms)+v.Int64N(9)
 		}
-		v.Submit(v.tick(), &o)
+		v.submit(&o)
 	}
 	v.book()
+}
+
+// submit gives an order a client's id: a number, a short text or a long one.
+func (v *ownVenue) submit(o *core.NewOrder) {
+	n := len(v.memory.Records())
+	text := fmt.Sprint([]string{"", "ORD-", "a long name, "}[n%3], n)
+	number, isHashed := clientid.Of(text)
+	o.ClientOrderID = number
+	if isHashed {
+		o.Name = text
+	}
+	if r := v.Submit(v.tick(), o); r.Reason == risk.OK {
+		v.clients[r.OrderID] = text
+	}
 }
 
 func (v *ownVenue) bustLast(terms *order.Instrument) {
@@ -154,22 +176,48 @@ func (v *ownVenue) book() {
 		case record.TypeDeposit, record.TypeWithdraw:
 			switch b := r.CashMove(); {
 			case b.Volume == 0:
+				v.enter(r, "deposit", b.Account, v.currency, b.Amount)["reference"] = b.Reference
 			case r.Type == record.TypeDeposit:
 				v.add(b.Account, named(b.Asset), "deposits", b.Volume, 1)
+				v.enter(r, "deposit", b.Account, named(b.Asset), b.Volume)
 			default:
 				v.add(b.Account, named(b.Asset), "withdrawals", b.Volume, -1)
+				v.enter(r, "withdrawal", b.Account, named(b.Asset), b.Volume)
 			}
 		case record.TypeCashAdjusted:
-			v.add(r.CashAdjusted().Account, named(r.CashAdjusted().Asset), "adjustments", r.CashAdjusted().Volume, 1)
+			b := r.CashAdjusted()
+			v.add(b.Account, named(b.Asset), "adjustments", b.Volume, 1)
+			v.enter(r, "adjustment", b.Account, named(b.Asset), b.Volume)
 		case record.TypeTradeExecuted, record.TypeTradeBusted:
 			b := r.TradeExecuted()
-			v.bookSide(r, "maker", b.MakerAccount, b.MakerOrderID, b.TakerSide.Opposite(), b.MakerFee)
-			v.bookSide(r, "taker", b.TakerAccount, b.TakerOrderID, b.TakerSide, b.TakerFee)
+			maker := v.bookSide(r, "maker", b.MakerAccount, b.MakerOrderID, b.TakerSide.Opposite(), b.MakerOffset, b.MakerFee)
+			taker := v.bookSide(r, "taker", b.TakerAccount, b.TakerOrderID, b.TakerSide, b.TakerOffset, b.TakerFee)
+			v.trades[b.TradeID] = tradeOfSides(maker, taker)
+			if r.Type == record.TypeTradeBusted {
+				v.expected["from busts"] = append(v.expected["from busts"], v.trades[b.TradeID])
+				delete(v.trades, b.TradeID)
+			}
 		}
 	}
 }
 
-func (v *ownVenue) bookSide(r *record.Record, liquidity string, account, orderID uint64, side record.Side, fee int64) {
+// enter adds a row to asset_entries.
+func (v *ownVenue) enter(r *record.Record, event string, account uint64, asset order.Asset, units int64) row {
+	entry := row{"time": time.Unix(0, r.Time), "event": event, "account": account, "asset": asset.Name.String(), "amount": amountOf(asset, units), "trading_day": v.day, "global_seq": r.GlobalSeq}
+	v.expected["from asset_entries"] = append(v.expected["from asset_entries"], entry)
+	return entry
+}
+
+func tradeOfSides(maker, taker row) row {
+	trade := taker.with(taker.only("taker_side=side"))
+	for _, column := range []string{"account", "order_id", "fee", "fee_asset", "position_effect"} {
+		trade["maker_"+column], trade["taker_"+column] = maker[column], taker[column]
+	}
+	return trade
+}
+
+// bookSide returns the side's row in fills.
+func (v *ownVenue) bookSide(r *record.Record, liquidity string, account, orderID uint64, side record.Side, offset record.Offset, fee int64) row {
 	b := r.TradeExecuted()
 	terms := &v.terms[slices.IndexFunc(v.terms, func(t order.Instrument) bool { return t.Symbol == r.Instrument })]
 	quote, quantity := v.currency, big.NewRat(b.Volume, 1)
@@ -180,17 +228,20 @@ func (v *ownVenue) bookSide(r *record.Record, liquidity string, account, orderID
 		quantity = amountOf(terms.Base, b.Volume*terms.BaseLot)
 	}
 	id, sign := fmt.Sprint(r.Instrument, b.TradeID, liquidity), int64(1)
-	v.fills[id] = row{
+	fill := row{
 		"time": time.Unix(0, r.Time), "instrument": r.Instrument.String(), "trade_id": b.TradeID, "order_id": orderID, "account": account, "side": side.String(), "liquidity": liquidity,
 		"price": row{"": terms.FormatPrice(b.Price)}.number(""), "quantity": quantity, "fee": amountOf(quote, fee), "fee_asset": quote.Name.String(), "trading_day": v.day, "global_seq": r.GlobalSeq,
+		"position_effect": offset.String(), "volume": b.Volume,
 	}
+	v.fills[id] = fill
 	if r.Type == record.TypeTradeBusted {
 		delete(v.fills, id)
 		sign = -1
 	}
 	if !terms.Paired() {
-		return
+		return fill
 	}
+	fill["base"], fill["quote"] = terms.Base.Name.String(), quote.Name.String()
 	bought := sign * b.Volume
 	if side == record.Sell {
 		bought = -bought
@@ -205,6 +256,7 @@ func (v *ownVenue) bookSide(r *record.Record, liquidity string, account, orderID
 			day["busted_trades"], day["last_bust"] = day.number("busted_trades").Num().Int64()+1, r.GlobalSeq
 		}
 	}
+	return fill
 }
 
 // noteOrders takes the open orders from the exchange itself.
@@ -217,7 +269,7 @@ func (v *ownVenue) noteOrders() {
 			for _, o := range live {
 				r := row{
 					"instrument": terms.Symbol.String(), "order_id": o.ID, "account": account, "side": o.Side.String(), "price": row{"": terms.FormatPrice(o.Price)}.number(""),
-					"remaining": o.Remaining, "remaining_quantity": o.Remaining, "waits": !slices.ContainsFunc(resting, func(in order.Order) bool { return in.ID == o.ID }),
+					"client_order_id": v.clients[o.ID], "remaining": o.Remaining, "remaining_quantity": o.Remaining, "waits": !slices.ContainsFunc(resting, func(in order.Order) bool { return in.ID == o.ID }),
 				}
 				if terms.Paired() {
 					r["remaining_quantity"] = amountOf(terms.Base, o.Remaining*terms.BaseLot)
@@ -226,8 +278,9 @@ func (v *ownVenue) noteOrders() {
 			}
 		}
 	}
-	query := "select instrument, order_id, account, side, price, remaining, remaining_quantity, waits from orders_at(" + quote(show(v.now))
-	v.expected[query+", waiting := true)"] = open
+	const orders = "select instrument, order_id, account, client_order_id, side, price, remaining, remaining_quantity, waits from orders_at("
+	query := orders + quote(show(v.now))
+	v.expected[query+", waiting := true)"], v.expected[orders+"waiting := true)"] = open, open
 	if inBooks := where(open, func(r row) bool { return r.is("waits", false) }); len(inBooks) > 0 {
 		v.expected[query+")"] = inBooks
 	}
@@ -242,6 +295,60 @@ func (v *ownVenue) settle(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 	v.day = v.day.Add(24 * time.Hour)
+}
+
+// expectNames adds the answers about clients' ids, accounts and instruments.
+func (v *ownVenue) expectNames() {
+	var clients, instruments []row
+	for id, text := range v.clients {
+		clients = append(clients, row{"order_id": id, "client_order_id": text})
+	}
+	v.expected["select order_id, client_order_id from orders"] = clients
+	for _, table := range []string{"order_events", "audit_trail"} {
+		v.expected["select distinct order_id, client_order_id from "+table+" where client_order_id is not null"] = clients
+	}
+	const shortAndNull = "select count(*) n from order_events e join orders o using (order_id) where e.client_order_id is null and length(o.client_order_id) <= 10"
+	v.expected[shortAndNull] = []row{{"n": 0}}
+	v.expected["select account from accounts"] = []row{{"account": 1}, {"account": 2}, {"account": 3}}
+	for _, terms := range v.terms {
+		r := row{"instrument": terms.Symbol.String(), "tick_size": row{"": terms.FormatPrice(1)}.number("")}
+		if terms.Paired() {
+			r["base"], r["quote"], r["lot"] = terms.Base.Name.String(), cmp.Or(terms.Quote.Name.String(), v.currency.Name.String()), amountOf(terms.Base, terms.BaseLot)
+		}
+		instruments = append(instruments, r)
+	}
+	v.expected["from instruments"] = instruments
+}
+
+// checkCommonView compares all that public has of the cluster "own" with what it has alone.
+func checkCommonView(t *testing.T, common, alone *Session) {
+	calls := map[string]string{
+		"bars": "('1m')", "book_at": "('IF2501')", "find_order": "('ORD-100')", "order_life": "(5)", "statement": "(2)", "asset_statement": "(2, 'ETH')",
+	}
+	for name, r := range relations() {
+		isOfEngines := name == "transactions" || name == "other_events"
+		if strings.HasPrefix(name, constantPrefix) || strings.HasPrefix(name, storedPrefix) || isOfEngines {
+			continue
+		}
+		query := "from " + name
+		if r.macro != nil {
+			query += cmp.Or(calls[name], "()")
+		}
+		_, want, err := rowsOf(t, alone, query)
+		if err != nil {
+			t.Errorf("%s: %v", query, err)
+		}
+		columns, got, err := rowsOf(t, common, query+" where cluster = 'own'")
+		texts := func(rows []row) (all []string) {
+			for _, r := range rows {
+				all = append(all, key(row{"cluster": "own", "currency": "CNY"}.with(r), strings.Join(columns, " ")))
+			}
+			return slices.Sorted(slices.Values(all))
+		}
+		if err != nil || !slices.Equal(texts(got), texts(want)) {
+			t.Errorf("%s in the common view: %v\n got %.400s\nwant %.400s", query, err, fmt.Sprint(texts(got)), fmt.Sprint(texts(want)))
+		}
+	}
 }
 
 func TestFillsOrdersAndStatementsOfOurExchange(t *testing.T) {
@@ -263,6 +370,8 @@ func TestFillsOrdersAndStatementsOfOurExchange(t *testing.T) {
 			v.expected[ofSecond] = append(v.expected[ofSecond], r)
 		}
 	}
+	v.expected["from trades"] = slices.Collect(maps.Values(v.trades))
+	v.expectNames()
 	account, _ := v.Account(2)
 	for _, owned := range account.Assets {
 		days := v.days[statementOf(2, owned.Name)]
@@ -276,10 +385,14 @@ func TestFillsOrdersAndStatementsOfOurExchange(t *testing.T) {
 	lake := exported(t, shards, t.TempDir())
 	m := &model{expected: v.expected}
 	m.check(t, "shards", openEngine(t, Config{Client: shards.Client}), "")
-	m.check(t, "lake", openEngine(t, Config{Lake: lake}), "from fills$")
+	ofLake := openEngine(t, Config{Lake: lake})
+	m.check(t, "lake", ofLake, "from (fills|trades|orders)$|client_order_id is not null")
 
 	_, _, other := tradingCluster(t, "spot", "USD", "0.01", 2)
 	c, _ := commonView(t, other, clusters.Cluster{Name: "own", Lake: lake.Root()})
+	common := must(c.engine.Session(t.Context()))
+	defer common.Close()
+	checkCommonView(t, common, ofLake)
 	alone := connectTo(t, Config{Lake: lake})
 	const amounts = "select day, opening::decimal(38, 12), exchanged::decimal(38, 12), fees::decimal(38, 12), closing::decimal(38, 12) from "
 	expect(t, alone, map[string]string{amounts + "statement(2, 'CNY')": answer(t, alone, amounts+"statement(2)")})
@@ -290,7 +403,56 @@ func TestFillsOrdersAndStatementsOfOurExchange(t *testing.T) {
 		expect(t, c, map[string]string{query + " and cluster = 'own'": answer(t, alone, query)})
 	}
 	expect(t, c, map[string]string{
-		"select trade_id, fee::float8, fee_asset from fills where account = '2' and cluster = 'spot' order by 1": "spot1 0.01 USD; spot2 0.01 USD; spot3 0.01 USD",
+		"select trade_id, fee::float8, fee_asset from fills where account = '2' and cluster = 'spot' order by 1": "1 0.01 USD; 2 0.01 USD; 3 0.01 USD",
 		"select count(*) from statement('desk-1')":                                                               "0",
 	})
+}
+
+// crowd amends or submits an order at one of three prices. Many are icebergs, and most outlive a settlement.
+func (v *ownVenue) crowd(terms *order.Instrument) {
+	account, price, volume := 1+v.Uint64N(ownAccounts), middleOf(terms)+v.Int64N(3)-1, 1+v.Int64N(20)
+	live, _ := v.LiveOrders(account, terms.Symbol)
+	if len(live) > 0 && v.IntN(4) == 0 {
+		v.Amend(v.tick(), &core.AmendOrder{Instrument: terms.Symbol, Account: account, OrderID: live[v.IntN(len(live))].ID, Price: price * v.Int64N(2), Open: volume})
+		return
+	}
+	v.submit(&core.NewOrder{
+		Instrument: terms.Symbol, Account: account, Side: []record.Side{record.Buy, record.Sell}[v.IntN(2)], Offset: record.Open, Price: price, Volume: volume,
+		Display: min(volume, v.Int64N(5)), TimeInForce: []record.TimeInForce{record.GFD, record.GTC, record.GTC}[v.IntN(3)],
+	})
+}
+
+func TestTheQueuesOfOurExchangeAreItsOwn(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	v := openOwnVenue(5)
+	terms := &v.terms[2]
+	var moments []string
+	var queues []row
+	for step := 1; step <= 400; step++ {
+		v.crowd(terms)
+		if phase, begins := map[int]record.Phase{10: record.Auction, 20: record.Continuous}[step%25]; begins {
+			if r := v.SetPhase(v.tick(), terms.Symbol, calendar.Phase{Now: phase}); r.Reason != risk.OK {
+				t.Fatalf("%+v", r)
+			}
+		}
+		if step%100 == 0 {
+			v.settle(t)
+		}
+		if step%4 != 0 {
+			continue
+		}
+		moments = append(moments, show(v.now))
+		places := make(map[string]int)
+		for _, o := range slices.Concat(v.Orders(terms.Symbol, record.Buy), v.Orders(terms.Symbol, record.Sell)) {
+			level := fmt.Sprint(o.Side, o.Price)
+			places[level]++
+			queues = append(queues, row{"i": len(moments), "order_id": o.ID, "remaining": o.Remaining, "place": places[level]})
+		}
+	}
+	shards := laketest.StartShards(t, 1)
+	shards.Store(t, v.memory.Records())
+	query := "select i, order_id, remaining, rank() over (partition by i, side, price order by queue_seq) as place from unnest(" + list(moments) + ") with ordinality m(moment, i), orders_at(moment)"
+	m := &model{expected: map[string][]row{query: queues}}
+	m.check(t, "shards", openEngine(t, Config{Client: shards.Client}), "")
 }

@@ -234,7 +234,7 @@ func TestADamagedFilterHidesNoTrade(t *testing.T) {
 			clear(zeroed[end-32 : end])
 		}
 	}
-	const query = "select count(*)::text from trades where trade_text = 't0'"
+	const query = "select count(*)::text from stored.trades where trade_text = 't0'"
 	expect(t, c, map[string]string{query: "1"})
 	replace(t, f.Path, zeroed)
 	if got := firstText(t.Context(), c, nil, query); !strings.Contains(got, path.Base(f.Path)) {
@@ -245,7 +245,10 @@ func TestADamagedFilterHidesNoTrade(t *testing.T) {
 func TestALimitChecksOnlyTheFirstFiles(t *testing.T) {
 	long.Scenario(t)
 	m := openMarket(t)
-	m.tradeFor(3)
+	for day := range 3 { // texts and busts make the engine itself read files
+		m.publish(24*day, tradeOf(uint64(day+1), int64(day+1)))
+		m.export()
+	}
 	c, files := connectToLarge(t, m.lake), must(m.lake.Files(t.Context(), tables.Trades))
 	c.engine.aheadBytesMax = files[0].Bytes
 	isUnchecked := func(f warehouse.File) bool { return !c.engine.checked.Has(c.engine.listed[0].pathOf(&f)) }

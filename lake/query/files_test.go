@@ -31,10 +31,11 @@ func TestAScanFindsTheFilesThatAStatementHasNotListed(t *testing.T) {
 		c := connectTo(t, Config{Lake: m.lake})
 		c.engine.chosenFilesMax = listed
 		expect(t, c, map[string]string{
-			"select count(*), sum(volume), count(taker_account_text) from trades":                     "14 105 14",
-			"select sum(volume) from standing_trades where time < '2020-03-10'":                       "42",
+			"select count(*), sum(volume), count(taker_account) from trades":                          "13 102 13",
+			"select count(*), sum(volume), count(taker_account_text) from stored.trades":              "14 105 14",
+			"select sum(volume) from trades where time < '2020-03-10'":                                "42",
 			"select trade_id from trades order by time desc limit 2":                                  "14; 13",
-			"select trade_id from trades where taker_account_text = 'ann' order by time limit 2":      "1; 2",
+			"select trade_id from trades where taker_account = 'ann' order by time limit 2":           "1; 2",
 			"select count(*) from trades a join trades b using (trade_id) where a.trade_id in (2, 9)": "2",
 		})
 	}

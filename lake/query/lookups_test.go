@@ -145,6 +145,7 @@ func (v *lookedUpVenue) entry() countinghouse.Entry {
 		MakerOrderID: order, MakerOrderText: orderText, MakerAccount: account, MakerAccountText: accountText,
 	}
 	t.NoTaker = t.TakerSide == 0
+	t.NoTaker = t.TakerSide == 0
 	t.ID, t.IDText = v.id("trade", lookedUpTrades)
 	t.TakerOrderID, t.TakerOrderText = v.id("order", lookedUpOrders)
 	t.TakerAccount, t.TakerAccountText = v.id("account", lookedUpAccounts)
@@ -221,7 +222,7 @@ func (v *lookedUpVenue) readAll() {
 		}
 		v.position = tx.Position
 	}
-	const undone = "global_seq not in (select global_seq from standing_trades)"
+	const undone = "global_seq not in (select global_seq from trades)"
 	for _, of := range []struct {
 		kind, table, number, text, isUndone string
 		isTaker                             bool
@@ -233,10 +234,10 @@ func (v *lookedUpVenue) readAll() {
 		{"order", "trades", "maker_order_id", "maker_order_text", undone, false},
 		{"order", "trades", "taker_order_id", "taker_order_text", undone, true},
 		{"order", "order_events", "order_id", "order_text", "false", false},
-		{"order", "rejections", "order_id", "order_text", "false", false},
+		{"order", "rejected_requests", "order_id", "order_text", "false", false},
 		{"order", "other_events", "order_id", "order_text", "false", false},
 	} {
-		_, rows, err := rowsOf(v.t, v.sql, fmt.Sprintf("select global_seq, instrument, coalesce(nullif(%s, ''), %s::varchar) as id, %s as undone from %s", of.text, of.number, of.isUndone, of.table))
+		_, rows, err := rowsOf(v.t, v.sql, fmt.Sprintf("select global_seq, instrument, coalesce(nullif(%s, ''), %s::varchar) as id, %s as undone from stored.%s", of.text, of.number, of.isUndone, of.table))
 		for _, r := range must(rows, err) {
 			v.rows = append(v.rows, namedRow{of.kind, r["id"].(string), r["instrument"].(string), foundRow{uint64(r["global_seq"].(int64)), of.isTaker, r["undone"].(bool)}})
 		}
@@ -295,7 +296,7 @@ func (v *lookedUpVenue) compareWithFills(account string) {
 			got = append(got, fmt.Sprintln(f.Instrument, cmp.Or(f.Trade.IDText, fmt.Sprint(f.Trade.ID)), f.Side))
 		}
 	}
-	_, rows, err := rowsOf(v.t, v.sql, "select instrument, trade_id, side::varchar as side from fills where account = "+quote(account))
+	_, rows, err := rowsOf(v.t, v.sql, "select instrument, coalesce(trade_text, trade_id) as trade_id, side from fills where account_text = "+quote(account))
 	for _, r := range must(rows, err) {
 		want = append(want, fmt.Sprintln(r["instrument"], r["trade_id"], r["side"]))
 	}

@@ -116,9 +116,9 @@ func checkEngine(t *testing.T, e *engine, shards *client.Client) {
 	m := newModel(e)
 	// The views are the same over every source of rows. So the others answer only for the tables, and for the views that
 	// depend on what the engine learns from a source: lots, busts and the sizes of values.
-	const ofSource = `transaction_end|from (terms|instruments|transactions|bars|fills)`
+	const ofSource = `transaction_end|from (trades|busts|terms|instruments|transactions|bars|fills)`
 	m.check(t, "shards", live, "")
-	m.check(t, "lake and shards", openEngine(t, Config{Lake: lake, Client: shards}), `from trades( where time|$)`)
+	m.check(t, "lake and shards", openEngine(t, Config{Lake: lake, Client: shards}), `from (stored.)?trades( where time|$)`)
 	through := must(exporter().Once(t.Context()))
 	for _, table := range tables.All {
 		must(exporter().Compact(t.Context(), table))
@@ -136,9 +136,9 @@ func checkEngine(t *testing.T, e *engine, shards *client.Client) {
 		s3test.Use(t, server.URL)
 		lake = must(warehouse.Open(t.Context(), "s3://lake/history", warehouse.Options{}))
 		must(exporter().Once(t.Context()))
-		m.check(t, "bucket", openEngine(t, Config{Lake: lake}), "from (trades|fills) where")
+		m.check(t, "bucket", openEngine(t, Config{Lake: lake}), "from (stored.trades|trades|fills) where")
 		oldlake.Unfinish(t, lake, nil, tables.Trades)
-		m.check(t, "bucket of an earlier release", openEngine(t, Config{Lake: lake}), `from trades where (time|.*'007')`)
+		m.check(t, "bucket of an earlier release", openEngine(t, Config{Lake: lake}), `from (stored.)?trades where (time|.*'007')`)
 	}
 }
 
@@ -202,7 +202,72 @@ func negated(v any) any {
 	return new(big.Rat).Neg(row{"": v}.number(""))
 }
 
-func effect(o ch.Offset) string { return cmp.Or(o, record.Net).String() }
+// word returns the name of a value of an enumeration, or null for one that was left out.
+func word[T interface {
+	comparable
+	fmt.Stringer
+}](v T) any {
+	if orNull(v) == nil {
+		return nil
+	}
+	return v.String()
+}
+
+// words joins the values that are not null.
+func words(values ...any) any {
+	var texts []string
+	for _, v := range values {
+		if v != nil {
+			texts = append(texts, show(v))
+		}
+	}
+	return orNull(strings.Join(texts, " "))
+}
+
+func isZeroOrNull(r row, column string) bool { return r.number(column).Sign() == 0 }
+
+// textOf has the column with the text of each id.
+var textOf = map[string]string{
+	"trade_id": "trade_text", "order_id": "order_text", "maker_order_id": "maker_order_text", "taker_order_id": "taker_order_text", "client_order_id": "client_order_text",
+	"account": "account_text", "maker_account": "maker_account_text", "taker_account": "taker_account_text", "reference": "reference_text",
+}
+
+// sentID returns an id as it was sent: its number if it was given one, or else its text.
+func sentID(r row, column string) any {
+	text, hasText := r[textOf[column]].(string)
+	hash := ch.TextID(text)
+	if column == "client_order_id" {
+		hash, _ = clientid.Of(text)
+	}
+	switch {
+	case hasText && r.is(column, hash):
+		return text
+	case r.is(column, 0):
+		return nil
+	}
+	return r[column]
+}
+
+// public returns stored rows as the schema public shows them.
+func (m *model) public(rows []row) []row {
+	return each(rows, func(stored row) row {
+		r := stored.with(stored.only("maker_fee=maker_fee_amount taker_fee=taker_fee_amount long=long_today short=short_today forced=null"))
+		for column := range textOf {
+			r[column] = sentID(stored, column)
+		}
+		r["event"] = cmp.Or(map[any]any{"insert": "order", "withdraw": "withdrawal", "open": "account_opened"}[r["event"]], r["event"])
+		if r.is("instrument", record.AccountStream) {
+			r["instrument"] = nil
+		}
+		for volume, quantity := range map[string]string{"volume": "quantity", "remaining": "remaining_quantity"} {
+			if r[volume] == nil && r[quantity] != nil {
+				lots := new(big.Rat).Quo(r.number(quantity), cmp.Or(m.pairs[show(r["instrument"])].Lot, ch.Decimal{Units: 1}).Rat())
+				r[volume] = row{"": lots.FloatString(record.AssetDecimalsMax)}.number("")
+			}
+		}
+		return r
+	})
+}
 
 func (m *model) quantity(instrument any, lots *big.Rat) any {
 	lot := cmp.Or(m.pairs[instrument.(string)].Lot, ch.Decimal{Units: 1})
@@ -239,29 +304,26 @@ func (m *model) orderRow(event string, o ch.Order) row {
 	if client == 0 && o.ClientOrderText != "" {
 		client, _ = clientid.Of(o.ClientOrderText)
 	}
-	isInTicks, side, offset := o.Volume != 0 && o.Side != 0, any(nil), any(nil)
-	if isInTicks || event == "insert" || o.Offset != 0 {
-		offset = effect(o.Offset)
-	}
-	if o.Side != 0 {
-		side = o.Side.String()
-	}
 	return m.priced(o.Instrument, o.Price, o.Volume, o.Quantity, o.Data, o.Fields).with(row{
 		"table": "order_events", "event": event, "order_id": numberOf(o.ID, o.IDText), "client_order_id": client, "account": numberOf(o.Account, o.AccountText),
-		"side": side, "position_effect": offset, "frozen_margin": 0, "frozen_fee": 0, "forced": false,
+		"side": word(o.Side), "position_effect": word(o.Offset), "forced": false,
 		"order_text": orNull(o.IDText), "client_order_text": orNull(o.ClientOrderText), "account_text": orNull(o.AccountText),
 	})
 }
 
 func (m *model) tradeRow(table string, t ch.Trade) row {
-	r := m.priced(t.Instrument, t.Price, t.Volume, t.Quantity, t.Data, t.Fields).with(row{"table": table, "trade_id": numberOf(t.ID, t.IDText), "trade_text": orNull(t.IDText), "taker_side": "none"})
-	if t.TakerSide != 0 {
-		r["taker_side"] = t.TakerSide.String()
+	r := m.priced(t.Instrument, t.Price, t.Volume, t.Quantity, t.Data, t.Fields).with(row{"table": table, "trade_id": numberOf(t.ID, t.IDText), "trade_text": orNull(t.IDText), "taker_side": word(t.TakerSide), "is_stated": t.Volume == 0})
+	if t.NoTaker {
+		r["taker_side"] = "none"
 	}
 	side := func(role string, order uint64, orderText string, account uint64, accountText string, offset ch.Offset, fee ch.Decimal, asset string) {
-		r[role+"_order_id"], r[role+"_order_text"], r[role+"_position_effect"] = numberOf(order, orderText), orNull(orderText), effect(offset)
+		r[role+"_order_id"], r[role+"_order_text"], r[role+"_position_effect"] = numberOf(order, orderText), orNull(orderText), word(offset)
 		r[role+"_account"], r[role+"_account_text"] = numberOf(account, accountText), orNull(accountText)
-		r[role+"_fee"], r[role+"_fee_asset"], r[role+"_fee_amount"] = 0, cmp.Or(asset, currency), fee
+		if orNull(fee) == nil {
+			r[role+"_fee_asset"] = orNull(asset)
+			return
+		}
+		r[role+"_fee_asset"], r[role+"_fee_amount"] = cmp.Or(asset, currency), fee
 		if asset == "" || asset == currency && fitsMoney(fee, m.minor) {
 			r[role+"_fee"] = fee
 		}
@@ -279,7 +341,7 @@ func fitsMoney(amount, minor ch.Decimal) bool {
 func assetRow(event string, d ch.Deposit) row {
 	return row{
 		"table": "asset_entries", "instrument": record.AccountStream, "event": event, "account": numberOf(d.Account, d.AccountText), "account_text": orNull(d.AccountText),
-		"asset": cmp.Or(d.Asset, currency), "amount": d.Amount, "locked": 0, "reference": numberOf(d.Reference, d.ReferenceText),
+		"asset": cmp.Or(d.Asset, currency), "amount": orNull(d.Amount), "reference": numberOf(d.Reference, d.ReferenceText),
 		"reference_text": orNull(d.ReferenceText), "data": orNull(d.Data),
 	}
 }
@@ -287,28 +349,14 @@ func assetRow(event string, d ch.Deposit) row {
 func (m *model) rowOf(entry ch.Entry) row {
 	switch v := entry.(type) {
 	case ch.Order:
-		r := m.orderRow("insert", v).with(row{"kind": cmp.Or(v.Kind, ch.Limit).String(), "time_in_force": cmp.Or(v.TimeInForce, ch.GTC).String()})
-		if v.Trigger != 0 {
-			r["trigger"] = v.Trigger.String()
-		}
-		return r
+		return m.orderRow("insert", v).with(row{"kind": word(v.Kind), "time_in_force": word(v.TimeInForce), "trigger": word(v.Trigger)})
 	case ch.Triggered:
-		r := m.rowOf(ch.Order(v)).with(row{"event": "trigger"})
-		if v.Volume == 0 && v.Offset == 0 {
-			r["position_effect"] = nil
-		}
-		if v.Volume == 0 && v.Kind == 0 {
-			r["kind"] = nil
-		}
-		if v.Volume == 0 && v.TimeInForce == 0 {
-			r["time_in_force"] = nil
-		}
-		return r
+		return m.rowOf(ch.Order(v)).with(row{"event": "trigger"})
 	case ch.Cancel:
 		return m.orderRow("cancel", ch.Order{
 			Instrument: v.Instrument, ID: v.OrderID, ClientOrderID: v.ClientOrderID, Account: v.Account, Price: v.Price, Volume: v.Volume, Side: v.Side,
 			Offset: v.Offset, IDText: v.OrderText, ClientOrderText: v.ClientOrderText, AccountText: v.AccountText, Data: v.Data, Quantity: v.Quantity,
-		}).with(row{"reason": cmp.Or(v.Reason, record.CancelByUser).String()})
+		}).with(row{"reason": word(v.Reason)})
 	case ch.Amend:
 		return m.orderRow("amend", ch.Order{
 			Instrument: v.Instrument, ID: v.OrderID, ClientOrderID: v.ClientOrderID, Account: v.Account, Price: v.Price, Volume: v.Volume, Side: v.Side,
@@ -319,15 +367,21 @@ func (m *model) rowOf(entry ch.Entry) row {
 	case ch.Bust:
 		return m.tradeRow("busts", ch.Trade(v))
 	case ch.AccountUpdate:
-		return row{
+		r := row{
 			"table": "account_updates", "instrument": v.Instrument, "account": numberOf(v.Account, v.AccountText), "account_text": orNull(v.AccountText),
-			"balance": v.Balance, "frozen": v.Frozen, "margin": v.Margin, "realised": v.Realised, "fees": v.Fees, "data": orNull(v.Data),
-			"long_today": v.Long, "long_history": 0, "short_today": v.Short, "short_history": 0,
+			"balance": orNull(v.Balance), "frozen": orNull(v.Frozen), "margin": orNull(v.Margin), "realised": orNull(v.Realised), "fees": orNull(v.Fees), "data": orNull(v.Data),
 		}
+		if v.Long != 0 || v.LongIsZero {
+			r["long_today"], r["long_history"] = v.Long, 0
+		}
+		if v.Short != 0 || v.ShortIsZero {
+			r["short_today"], r["short_history"] = v.Short, 0
+		}
+		return r
 	case ch.Account:
 		return row{
 			"table": "cash_movements", "instrument": record.AccountStream, "event": "open", "account": v.ID, "participant": v.Participant, "currency": currency,
-			"currency_decimals": m.minor.Scale, "amount": 0, "balance": 0, "reference": 0, "volume": 0, "asset_balance_units": 0,
+			"currency_decimals": m.minor.Scale, "reference": 0, "volume": 0, "asset_balance_units": 0,
 		}
 	case ch.Deposit:
 		return assetRow("deposit", v)
@@ -335,7 +389,7 @@ func (m *model) rowOf(entry ch.Entry) row {
 		return assetRow("withdraw", ch.Deposit(v))
 	}
 	v := entry.(ch.Balance)
-	return assetRow("balance", ch.Deposit{Account: v.Account, AccountText: v.AccountText, Asset: v.Asset, Amount: v.Total, Data: v.Data}).with(row{"locked": v.Locked})
+	return assetRow("balance", ch.Deposit{Account: v.Account, AccountText: v.AccountText, Asset: v.Asset, Amount: v.Total, Data: v.Data}).with(row{"locked": orNull(v.Locked)})
 }
 
 func asTrade(entry ch.Entry) (ch.Trade, bool) {
@@ -356,9 +410,41 @@ func newModel(e *engine) *model {
 			pair := e.pairs[trade.Instrument]
 			inCurrency = pair.Base == "" || pair.Quote == currency
 		}
-		m.rows = append(m.rows, r.with(row{"time": p.at, "time_ns": p.at.UnixNano(), "trading_day": p.at.Truncate(24 * time.Hour), "in_currency": inCurrency}))
+		m.rows = append(m.rows, r.with(row{"time": p.at, "time_ns": p.at.UnixNano(), "trading_day": p.at.Truncate(24 * time.Hour), "in_currency": inCurrency, "place": len(m.rows)}))
+		if r.is("table", "busts") {
+			m.undo(m.rows[len(m.rows)-1])
+		}
 	}
 	return m
+}
+
+// undo finds the trade of a bust, and adds it to the table undoings. It is the latest that stands with the bust's id, price and
+// quantity, and rather one with its accounts.
+func (m *model) undo(bust row) {
+	size := "quantity"
+	if bust[size] == nil { // it has too many digits
+		size = "volume"
+	}
+	same := "instrument trade_id price " + size
+	fitting := where(m.standing(), func(t row) bool { return key(t, same) == key(bust, same) })
+	ofAccounts := where(fitting, func(t row) bool {
+		fits := func(account string) bool { return bust.is(account, 0) || t.is(account, bust[account]) }
+		return fits("maker_account") && fits("taker_account")
+	})
+	if len(ofAccounts) > 0 {
+		fitting = ofAccounts
+	}
+	if len(fitting) == 0 {
+		bust["is_unmatched"] = true
+		return
+	}
+	trade := fitting[len(fitting)-1]
+	trade["is_busted"] = true
+	undoing := trade.with(bust.only("time trading_day data fields")).with(row{"table": "undoings"})
+	if trade.is("is_stated", false) {
+		undoing["in_currency"] = m.then[show(trade["instrument"])].Quote == currency
+	}
+	m.rows = append(m.rows, undoing)
 }
 
 // of returns the rows of some tables up to a time.
@@ -368,9 +454,9 @@ func (m *model) of(moment time.Time, names ...string) []row {
 	})
 }
 
-// orderSteps returns the order events, and a row for each side of the trades and busts.
+// orderSteps returns the order events, and a row for each side of the trades and of their undoings.
 func (m *model) orderSteps(moment time.Time) []row {
-	return stepsOf(m.of(moment, "order_events", "trades", "busts"))
+	return stepsOf(m.of(moment, "order_events", "trades", "undoings"))
 }
 
 func stepsOf(rows []row) (steps []row) {
@@ -380,19 +466,23 @@ func stepsOf(rows []row) (steps []row) {
 			continue
 		}
 		for _, role := range []string{"maker", "taker"} {
-			s := r.only("time trading_day instrument price volume quantity trade_id trade_text in_currency fields")
-			for _, column := range []string{"order_id", "order_text", "account", "account_text", "fee", "fee_asset", "fee_amount"} {
+			s := r.only("time trading_day instrument price volume quantity base quote trade_id trade_text in_currency fields fee=" + role + "_fee_amount")
+			for _, column := range []string{"order_id", "order_text", "account", "account_text", "fee_asset", "position_effect"} {
 				s[column] = r[role+"_"+column]
 			}
-			s["event"], s["side"], s["detail"] = "trade", "sell", strings.TrimPrefix(role+" "+show(r[role+"_position_effect"]), map[any]string{"none": role + " "}[r["taker_side"]])
 			if !r.is("taker_side", "none") {
 				s["liquidity"] = role
 			}
-			if r.is("taker_side", "buy") == (role == "taker") {
+			switch {
+			case r["taker_side"] == nil:
+			case r.is("taker_side", "buy") == (role == "taker"):
 				s["side"] = "buy"
+			default:
+				s["side"] = "sell"
 			}
-			if r.is("table", "busts") {
-				s["event"], s["fee"], s["fee_amount"], s["reason"] = "bust", negated(s["fee"]), negated(s["fee_amount"]), "trade "+show(r["trade_id"])
+			s["event"], s["detail"] = "trade", words(s["liquidity"], s["position_effect"])
+			if r.is("table", "undoings") {
+				s["event"], s["fee"], s["reason"] = "bust", negated(s["fee"]), words("trade", sentID(r, "trade_id"))
 			}
 			steps = append(steps, s)
 		}
@@ -443,8 +533,8 @@ func leftAfter(left, step row) row {
 
 // open returns the orders that rest or wait at a moment.
 func (m *model) open(moment time.Time) (open []row) {
-	orders, first, left := make(map[string]row), make(map[string]row), make(map[string]row)
-	for _, s := range m.orderSteps(moment) {
+	orders, first, left, queued := make(map[string]row), make(map[string]row), make(map[string]row), make(map[string]int)
+	for i, s := range m.orderSteps(moment) {
 		id := key(s, "instrument order_id")
 		left[id] = leftAfter(left[id], s)
 		stated := s.only("event side price kind time_in_force trigger")
@@ -458,7 +548,10 @@ func (m *model) open(moment time.Time) (open []row) {
 			orders[id] = orders[id].with(stated).with(row{"trigger": nil})
 		}
 		if orders[id] != nil && first[id] == nil {
-			first[id] = s
+			first[id], queued[id] = s, i
+		}
+		if s.is("event", "insert") || s.is("event", "trigger") || s.is("kept_priority", false) {
+			queued[id] = i
 		}
 	}
 	for id, o := range orders {
@@ -470,7 +563,7 @@ func (m *model) open(moment time.Time) (open []row) {
 		if hasEnded || !isOpen {
 			continue
 		}
-		open = append(open, first[id].with(o.only("side price")).with(left[id].only("volume quantity")).with(row{"waits": waits}))
+		open = append(open, first[id].with(o.only("side price")).with(left[id].only("volume quantity")).with(row{"waits": waits, "queued": queued[id]}))
 	}
 	return open
 }
@@ -480,7 +573,7 @@ func (m *model) book(instrument string, moment time.Time) []row {
 	for _, o := range where(m.open(moment), func(o row) bool { return o.is("instrument", instrument) && o.is("waits", false) }) {
 		k := key(o, "side price")
 		before := row{"volume": 0, "quantity": 0}.with(levels[k])
-		levels[k] = o.only("side price").with(row{"volume": nil}).with(added(before, o, 1)).with(row{"orders": before.number("orders").Num().Int64() + 1})
+		levels[k] = o.only("instrument side price").with(row{"volume": nil}).with(added(before, o, 1)).with(row{"orders": before.number("orders").Num().Int64() + 1})
 	}
 	return each(slices.Collect(maps.Values(levels)), func(r row) row { return r.with(row{"quantity": within26Digits(r.number("quantity"))}) })
 }
@@ -508,7 +601,7 @@ func (m *model) life(id string, isText bool) (rows []row) {
 		}
 		l := current[k]
 		l.left = leftAfter(l.left, s)
-		r := s.only("time instrument event account side price volume fee reason order_id order_text quantity fee_asset fee_amount fields")
+		r := s.only("time instrument event account account_text side price volume fee reason order_id order_text quantity fee_asset fields")
 		remaining := l.left.only("remaining=volume remaining_quantity=quantity")
 		if s["trade_id"] != nil && len(l.rows) > 0 && steps[i-1]["trade_id"] != nil && key(steps[i-1], "instrument order_id") == k && isTakers(steps, i) {
 			maps.Copy(l.rows[len(l.rows)-1], remaining) // the order has traded with itself
@@ -543,10 +636,15 @@ func (m *model) found(id string) []row {
 			"order_id": event && (s.is("order_id", id) || s.is("order_text", id)), "client_order_id": event && isClient(s, id),
 			"trade_id": s.is("event", "trade") && (s.is("trade_id", id) || s.is("trade_text", id)),
 		} {
-			r := s.only("order_id account instrument time").with(row{"id_kind": kind})
-			if k := key(r, "order_id instrument id_kind account"); matches && !s.is("order_id", 0) && (found[k] == nil || r.at().Before(found[k].at())) {
-				found[k] = r
+			if !matches || s.is("order_id", 0) {
+				continue
 			}
+			r := s.only("order_id order_text account account_text instrument time").with(row{"id_kind": kind})
+			k := key(r, "order_id instrument id_kind account")
+			if before := found[k]; before != nil && before.at().Before(r.at()) {
+				r["time"] = before["time"]
+			}
+			found[k] = r.over(found[k], "order_text account_text")
 		}
 	}
 	for _, r := range found {
@@ -558,44 +656,7 @@ func (m *model) found(id string) []row {
 }
 
 func (m *model) standing() []row {
-	rows := m.of(m.end(), "trades", "busts")
-	standing := slices.Clone(rows)
-	for i, b := range rows {
-		busted, highest := -1, 0
-		for j, t := range rows[:i] {
-			if !t.is("table", "trades") || key(t, "instrument trade_id") != key(b, "instrument trade_id") {
-				continue
-			}
-			fits := func(account string) bool { return b.is(account, 0) || key(t, account) == key(b, account) }
-			points := 0
-			if key(t, "price quantity") == key(b, "price quantity") {
-				points = 2
-				if fits("maker_account") && fits("taker_account") {
-					points += 2
-				}
-				if standing[j] != nil {
-					points++
-				}
-			}
-			if points >= highest {
-				busted, highest = j, points
-			}
-		}
-		if b.is("table", "busts") {
-			standing[i], standing[busted] = nil, nil
-		}
-	}
-	return slices.DeleteFunc(standing, func(r row) bool { return r == nil })
-}
-
-func (m *model) fills() []row {
-	return each(stepsOf(m.standing()), func(s row) row {
-		r := s.only("time instrument side liquidity price quantity fee=fee_amount fee_asset fields trading_day")
-		for id, text := range map[string]string{"trade_id": "trade_text", "order_id": "order_text", "account": "account_text"} {
-			r[id] = cmp.Or(s[text], orNull(s[id].(uint64)))
-		}
-		return r
-	})
+	return where(m.of(m.end(), "trades"), func(r row) bool { return r["is_busted"] == nil })
 }
 
 // numberOfText returns the number of the account that was first stated with a text.
@@ -658,13 +719,20 @@ func (m *model) bars(column string, period time.Duration) (bars []row) {
 	return bars
 }
 
-// latest returns the last row of each key, with the highest account_text of them all.
-func latest(rows []row, columns string) (last []row) {
+// over returns a row that keeps an earlier one's values where it leaves some columns out.
+func (r row) over(earlier row, columns string) row {
+	out := r.with(nil)
+	for column := range strings.FieldsSeq(columns) {
+		out[column] = cmp.Or(r[column], earlier[column])
+	}
+	return out
+}
+
+// latest returns the last row of each key, with the account's text and the last stated value of some columns.
+func latest(rows []row, columns, kept string) (last []row) {
 	byKey := make(map[string]row)
 	for _, r := range rows {
-		before, _ := byKey[key(r, columns)]["account_text"].(string)
-		text, _ := r["account_text"].(string)
-		byKey[key(r, columns)] = r.with(row{"account_text": orNull(max(before, text))})
+		byKey[key(r, columns)] = r.over(byKey[key(r, columns)], "account_text "+kept)
 	}
 	return slices.Collect(maps.Values(byKey))
 }
@@ -690,7 +758,7 @@ func (m *model) balances(moment time.Time) []row {
 			rows = append(rows, r.with(row{"balance": r["amount"]}))
 		}
 	}
-	return latest(rows, "account")
+	return latest(rows, "account", "balance")
 }
 
 // statement books each microsecond's events one by one, and then compares the balance that they state.
@@ -699,10 +767,12 @@ func (m *model) statement(account uint64) (days []row) {
 	updates := own(m.of(m.end(), "account_updates"))
 	fills := where(own(m.orderSteps(m.end())), func(r row) bool { return r["trade_id"] != nil })
 	money := where(own(m.rows), func(r row) bool {
-		return r.is("table", "account_updates") || r.is("table", "cash_movements") || r.is("asset", currency)
+		return r.is("table", "cash_movements") || r["balance"] != nil || r["realised"] != nil || r.is("asset", currency) && r["amount"] != nil
 	})
+	onlyFees := where(updates, func(r row) bool { return r["balance"] == nil && r["realised"] == nil && r["fees"] != nil })
 	others := where(own(m.of(m.end(), "asset_entries")), func(r row) bool { return !r.is("asset", currency) && !r.is("event", "balance") })
-	events := slices.Concat(fills, money, others)
+	events := slices.Concat(fills, money, onlyFees, others)
+	slices.SortStableFunc(events[len(fills):], func(a, b row) int { return a["place"].(int) - b["place"].(int) })
 	slices.SortStableFunc(events, func(a, b row) int { return cmp.Compare(a.at().UnixMicro(), b.at().UnixMicro()) })
 	var day row
 	var stated *big.Rat
@@ -732,7 +802,7 @@ func (m *model) statement(account uint64) (days []row) {
 	before, statesFees, paid := make(map[any]row), make(map[any]bool), make(map[any]*big.Rat)
 	for i, r := range events {
 		if !day.is("day", r["trading_day"]) {
-			busts := where(m.of(m.end(), "busts"), func(b row) bool { return b.is("maker_account", account) || b.is("taker_account", account) })
+			busts := where(m.of(m.end(), "undoings"), func(b row) bool { return b.is("maker_account", account) || b.is("taker_account", account) })
 			day = row{
 				"day": r["trading_day"], "opening": day.number("closing"), "closing": day.number("closing"),
 				"deposits": 0, "withdrawals": 0, "profit": 0, "fees": 0, "exchanged": 0, "adjustments": 0, "unexplained": 0,
@@ -742,10 +812,14 @@ func (m *model) statement(account uint64) (days []row) {
 		}
 		switch r["event"] {
 		case nil:
+			if r["balance"] != nil {
+				stated = r.number("balance")
+			}
+			r = r.over(before[r["instrument"]], "realised fees")
 			book("profit", new(big.Rat).Sub(r.number("realised"), before[r["instrument"]].number("realised")), 1)
 			book("fees", new(big.Rat).Sub(r.number("fees"), before[r["instrument"]].number("fees")), -1)
-			before[r["instrument"]], stated = r, r.number("balance")
-			if !statesFees[r["instrument"]] && !r.is("fees", 0) {
+			before[r["instrument"]] = r
+			if !statesFees[r["instrument"]] && !isZeroOrNull(r, "fees") {
 				statesFees[r["instrument"]] = true
 				book("fees", new(big.Rat).Neg(cmp.Or(paid[r["instrument"]], new(big.Rat))), -1)
 			}
@@ -756,12 +830,12 @@ func (m *model) statement(account uint64) (days []row) {
 		case "withdraw":
 			move("withdrawals", r, -1)
 		case "trade", "bust":
-			if !r.is("fee_asset", currency) && !r.is("fee_amount", 0) {
-				bookOther("fees", r["fee_asset"], r.number("fee_amount"))
+			if !r.is("fee_asset", currency) && !isZeroOrNull(r, "fee") {
+				bookOther("fees", r["fee_asset"], r.number("fee"))
 			}
 			if !statesFees[r["instrument"]] && r.is("fee_asset", currency) {
-				book("fees", r.number("fee_amount"), -1)
-				paid[r["instrument"]] = new(big.Rat).Add(cmp.Or(paid[r["instrument"]], new(big.Rat)), r.number("fee_amount"))
+				book("fees", r.number("fee"), -1)
+				paid[r["instrument"]] = new(big.Rat).Add(cmp.Or(paid[r["instrument"]], new(big.Rat)), r.number("fee"))
 			}
 		}
 		endsMoment := i+1 == len(events) || !events[i+1].is("time", r["time"])
@@ -781,7 +855,7 @@ func withoutOpenFigures(days, fills, money, updates []row) {
 		byThen := func(r row) bool { return show(r["trading_day"]) <= show(day["day"]) }
 		statedAt := statedBefore
 		for _, r := range where(money, byThen) {
-			if r.is("event", nil) || r.is("event", "balance") {
+			if r["balance"] != nil || r.is("event", "balance") {
 				statedAt = max(statedAt, r.at().UnixMicro())
 			}
 		}
@@ -811,22 +885,18 @@ func withoutOpenFigures(days, fills, money, updates []row) {
 
 func (m *model) auditTrail() []row {
 	rows := each(m.orderSteps(m.end()), func(s row) row {
-		r := s.only("time trading_day instrument event detail side price volume quantity fee fee_asset fee_amount trade_id trade_text account_text order_text")
-		for _, id := range []string{"account", "order_id", "client_order_id"} {
-			if !s.is(id, 0) {
-				r[id] = s[id]
-			}
-		}
+		r := s.with(row{"reason": nil})
 		switch s["event"] {
-		case "insert":
-			r["detail"] = fmt.Sprint(s["position_effect"], " ", s["kind"], " ", s["time_in_force"])
-		case "amend":
-			r["detail"] = s["position_effect"]
+		case "insert", "amend":
+			r["detail"] = words(s["position_effect"], s["kind"], s["time_in_force"])
 		case "cancel":
 			r["detail"] = s["reason"]
 		}
 		return r
 	})
+	for _, b := range where(m.rows, func(r row) bool { return r["is_unmatched"] != nil }) {
+		rows = append(rows, b.only("time trading_day instrument trade_id trade_text").with(row{"event": "unmatched_bust"}))
+	}
 	return append(rows, each(m.of(m.end(), "account_updates", "cash_movements", "asset_entries"), func(s row) row {
 		r := s.only("time trading_day account account_text event")
 		switch s["event"] {
@@ -839,7 +909,7 @@ func (m *model) auditTrail() []row {
 		}
 		if !s.is("reference", 0) {
 			r["detail"] = "reference " + show(cmp.Or(s["reference_text"], s["reference"]))
-		} else if !s.is("locked", 0) {
+		} else if !isZeroOrNull(s, "locked") {
 			r["detail"] = "locked " + s.number("locked").FloatString(record.AssetDecimalsMax)
 		}
 		return r.with(s.only("asset asset_amount=amount"))
@@ -848,43 +918,112 @@ func (m *model) auditTrail() []row {
 
 func (m *model) end() time.Time { return m.clock.Add(time.Hour) }
 
-// answers returns queries and their rows, in any order. The columns of positions and ticks are left to checkReadBack.
-func (m *model) answers() map[string][]row {
+// storedAnswers is answers for the schema stored. The columns of positions and ticks are left to checkReadBack.
+func (m *model) storedAnswers(middle time.Time) map[string][]row {
 	const stored = "select * exclude (global_seq, seq, transaction_end"
-	life := "select * exclude (global_seq) from order_life"
-	if m.stated { // a stop's reason has its price as a text
-		life = "select * exclude (global_seq) replace (if(event = 'insert', NULL, reason) as reason) from order_life"
-	}
-	end, middle := m.end(), m.events[len(m.events)*2/3].at.Truncate(time.Microsecond)
-	events := m.of(end, "order_events")
+	end := m.end()
 	answers := map[string][]row{
-		stored + ", price_ticks) from trades":                                      m.of(end, "trades"),
-		stored + ", price_ticks) from trades where time <= " + quote(show(middle)): m.of(middle, "trades"),
-		stored + ", price_ticks) from standing_trades":                             m.standing(),
-		stored + ", price_ticks, old_price_ticks) from order_events":               events,
-		stored + ") from account_updates":                                          m.of(end, "account_updates"),
-		stored + ") from cash_movements where event <> 'sequence'":                 m.of(end, "cash_movements"),
-		"select * exclude (global_seq) from audit_trail where event <> 'listing'":  m.auditTrail(),
-		"select instrument, tick_size, pooled_limit from terms":                    nil,
-		"select sequence, time from transactions":                                  m.transactions,
-		"from bars('1m')":                 m.bars("time", time.Minute),
-		"from daily_bars('UTC', '00:00')": m.bars("trading_day", 24*time.Hour),
+		stored + ", price_ticks) from stored.trades":                                      m.of(end, "trades"),
+		stored + ", price_ticks) from stored.trades where time <= " + quote(show(middle)): m.of(middle, "trades"),
+		stored + ", price_ticks, old_price_ticks) from stored.order_events":               m.of(end, "order_events"),
+		stored + ") from stored.account_updates":                                          m.of(end, "account_updates"),
+		stored + ") from stored.cash_movements where event <> 'sequence'":                 m.of(end, "cash_movements"),
+		"select distinct pooled_limit from stored.terms":                                  {{"pooled_limit": false}},
 	}
-	const none = "acts rejections countdowns order_life(0) find_order(0) statement(0)"
+	if m.details {
+		answers[stored+", price_ticks) from stored.busts"] = m.of(end, "busts")
+		answers[stored+", event_global_seq, amount_units, amount_decimals, locked_units, locked_decimals) from stored.asset_entries where event not like '%fee'"] = m.of(end, "asset_entries")
+	}
+	return answers
+}
+
+// answers returns queries and their rows, in any order.
+func (m *model) answers() map[string][]row {
+	end, middle := m.end(), m.events[len(m.events)*2/3].at.Truncate(time.Microsecond)
+	answers := m.publicAnswers(middle)
+	for query, rows := range answers {
+		answers[query] = m.public(rows)
+	}
+	maps.Copy(answers, m.storedAnswers(middle))
+	answers["select time, account, participant from accounts"] = m.of(end, "cash_movements")
+	if m.stated { // TestAnyEventComesBack compares the rows of single events
+		maps.DeleteFunc(answers, func(query string, _ []row) bool { return ofSingleOrders.MatchString(query) })
+	}
+	return answers
+}
+
+// publicAnswers is answers for the schema public, with the rows in their stored form.
+func (m *model) publicAnswers(middle time.Time) map[string][]row {
+	const every = "select * exclude (global_seq) from "
+	life := every + "order_life"
+	if m.stated { // a stop's reason has its price as a text
+		life = "select * exclude (global_seq) replace (if(event = 'order', NULL, reason) as reason) from order_life"
+	}
+	end, at := m.end(), "("+quote(show(middle))+")"
+	events, fills := m.of(end, "order_events"), stepsOf(m.standing())
+	answers := map[string][]row{
+		every + "trades":                  m.standing(),
+		every + "fills":                   fills,
+		every + "fills where account = 2": where(fills, func(r row) bool { return r.is("account", 2) }),
+		every + "order_events":            events,
+		every + "account_updates":         m.of(end, "account_updates"),
+		"select * exclude (global_seq) replace (if(event = 'unmatched_bust', NULL, detail) as detail) from audit_trail where event <> 'listing'": m.auditTrail(),
+		"select sequence, time from transactions":    m.transactions,
+		"from bars('1m')":                            m.bars("time", time.Minute),
+		"from daily_bars('UTC', '00:00')":            m.bars("trading_day", 24*time.Hour),
+		"from balances_at" + at:                      m.balances(middle),
+		"from balances_at()":                         m.balances(end),
+		life + "(2)":                                 m.life("2", false),
+		"from find_order(3)":                         m.found("3"),
+		"from statement(4)":                          m.statement(4),
+		"from statement(4, " + quote(currency) + ")": m.statement(4),
+	}
+	const none = "acts rejections other_events order_life(0) find_order(0) statement(0)"
 	answers["select count(*) n from (select 1 from "+strings.ReplaceAll(none, " ", " union all select 1 from ")+")"] = []row{{"n": 0}}
-	answers["select * exclude (global_seq) from orders"] = each(where(events, func(r row) bool { return r.is("event", "insert") }), func(r row) row {
-		if r["client_order_text"] == nil && !r.is("client_order_id", 0) {
-			r = r.with(row{"client_order_text": r["client_order_id"]})
+	answers[every+"orders"] = each(where(events, func(r row) bool { return r.is("event", "insert") }), func(r row) row {
+		if r["position_effect"] == nil {
+			return r
 		}
 		return r.with(row{"reduce_only": r.is("position_effect", "reduce") || r.is("position_effect", "close-position")})
 	})
 	for _, p := range m.listings {
-		const terms = "select instrument, tick_size, pooled_limit from terms"
-		answers[terms] = append(answers[terms], row{"instrument": p.Instrument, "tick_size": p.Tick, "pooled_limit": false})
+		const terms = "select instrument, tick_size, fields from terms"
+		answers[terms] = append(answers[terms], row{"instrument": p.Instrument, "tick_size": p.Tick})
 	}
 	for _, p := range m.pairs {
 		answers["from instruments"] = append(answers["from instruments"], row{"instrument": p.Instrument, "tick_size": p.Tick, "base": orNull(p.Base), "quote": orNull(p.Quote), "lot": orNull(p.Lot)})
 	}
+	answers["from positions_at"+at] = where(latest(m.of(middle, "account_updates"), "account instrument", "realised fees"), func(r row) bool {
+		isUnknown := r["long_today"] == nil && r["short_today"] == nil
+		return isUnknown || !isZeroOrNull(r, "long_today") || !isZeroOrNull(r, "short_today")
+	})
+	m.addBooks(answers, middle)
+	if !m.details {
+		return answers
+	}
+	answers[every+"busts"], answers[every+"asset_entries"] = m.of(end, "undoings"), m.of(end, "asset_entries")
+	stated := latest(where(m.of(middle, "asset_entries"), func(r row) bool { return r.is("event", "balance") }), "account asset", "amount")
+	owned := where(stated, func(r row) bool { return !isZeroOrNull(r, "amount") || !isZeroOrNull(r, "locked") })
+	answers["from assets_at"+at] = each(owned, func(r row) row { return r.with(r.only("balance=amount")) })
+	answers["select time from trades where instrument = '"+changing+"'"] = where(m.standing(), func(r row) bool { return r.is("instrument", changing) })
+	answers["from statement(text_id('"+uuid+"'))"], answers["from statement('"+uuid+"')"] = m.statement(ch.TextID(uuid)), m.statement(ch.TextID(uuid))
+	order := "order_id"
+	if m.stated {
+		order = "order_text" // some numbers have texts
+		answers["from statement('label-2')"] = m.statement(m.numberOfText("label-2"))
+	} else { // a trade with a quantity may be of any pair
+		answers["from statement(4, "+quote(longAsset)+")"] = m.inAsset(longAsset, 4).statement(4)
+	}
+	answers[every+"fills where "+order+" = '007'"] = where(fills, func(r row) bool { return r.is("order_text", "007") })
+	for _, text := range []string{longText, "007"} {
+		answers[every+"trades where taker_"+order+" = "+quote(text)] = where(m.standing(), func(r row) bool { return r.is("taker_order_text", text) })
+		answers[life+"("+quote(text)+")"], answers["from find_order("+quote(text)+")"] = m.life(text, true), m.found(text)
+	}
+	return answers
+}
+
+// addBooks adds the answers about open orders.
+func (m *model) addBooks(answers map[string][]row, middle time.Time) {
 	var moments []string
 	var books []row
 	for i := 0; i < len(m.events); i += 20 {
@@ -895,45 +1034,22 @@ func (m *model) answers() map[string][]row {
 		}
 	}
 	answers[fmt.Sprintf("select name, i, b.* from unnest(%s) n(name), unnest(%s) with ordinality m(moment, i), book_at(name, moment) b", list(m.names), list(moments))] = books
-	at := "(" + quote(show(middle)) + ")"
+	at := quote(show(middle))
 	fullest := slices.MaxFunc(m.names, func(a, b string) int { return len(m.book(a, middle)) - len(m.book(b, middle)) })
 	answers["from book_at("+quote(fullest)+", "+at+")"] = m.book(fullest, middle)
-	const ofOrders = "select * exclude (global_seq, trigger_price) from orders_at"
+
+	const ofOrders = "select * exclude (global_seq, trigger_price, queue_seq)"
 	open := each(m.open(middle), func(o row) row { return o.with(o.only("remaining=volume remaining_quantity=quantity")) })
-	answers[ofOrders+at] = where(open, func(o row) bool { return o.is("waits", false) })
-	answers[ofOrders+"("+quote(show(middle))+", waiting := true)"] = open
-	const ofFills = "select * exclude (global_seq) from fills"
-	answers[ofFills] = m.fills()
-	answers[ofFills+" where account = '2'"] = where(m.fills(), func(r row) bool { return r.is("account", 2) })
-	answers["from statement(4, "+quote(currency)+")"] = m.statement(4)
-	answers["from balances_at"+at] = m.balances(middle)
-	answers["from positions_at"+at] = where(latest(m.of(middle, "account_updates"), "account instrument"), func(r row) bool { return !r.is("long_today", 0) || !r.is("short_today", 0) })
-	answers[life+"(2)"], answers["from find_order(3)"], answers["from statement(4)"] = m.life("2", false), m.found("3"), m.statement(4)
-	if m.details {
-		assets := m.of(end, "asset_entries")
-		answers[stored+", price_ticks) from busts"] = m.of(end, "busts")
-		answers[stored+", event_global_seq, amount_units, amount_decimals, locked_units, locked_decimals) from asset_entries where event not like '%fee'"] = assets
-		stated := latest(where(m.of(middle, "asset_entries"), func(r row) bool { return r.is("event", "balance") }), "account asset")
-		answers["from assets_at"+at] = each(where(stated, func(r row) bool { return !r.is("amount", 0) || !r.is("locked", 0) }), func(r row) row { return r.with(r.only("balance=amount")) })
-		answers["select time from trades where instrument = '"+changing+"'"] = where(m.of(end, "trades"), func(r row) bool { return r.is("instrument", changing) })
-		answers["from statement(text_id('"+uuid+"'))"] = m.statement(ch.TextID(uuid))
-		answers["from statement('"+uuid+"')"] = m.statement(m.numberOfText(uuid))
-		if !m.stated { // a trade with a quantity may be of any pair
-			answers["from statement(4, "+quote(longAsset)+")"] = m.inAsset(longAsset, 4).statement(4)
-		}
-		answers[ofFills+" where order_id = '007'"] = where(m.fills(), func(r row) bool { return r.is("order_id", "007") })
-		for _, text := range []string{longText, "007"} {
-			answers[stored+", price_ticks) from trades where taker_order_text = "+quote(text)] = where(m.of(end, "trades"), func(r row) bool { return r.is("taker_order_text", text) })
-			answers[life+"("+quote(text)+")"], answers["from find_order("+quote(text)+")"] = m.life(text, true), m.found(text)
-		}
+	answers[ofOrders+" from orders_at("+at+", waiting := true)"] = open
+	queue := where(open, func(o row) bool { return o.is("waits", false) })
+	slices.SortFunc(queue, func(a, b row) int { return a["queued"].(int) - b["queued"].(int) })
+	for i := range queue {
+		queue[i] = queue[i].with(row{"place": i + 1})
 	}
-	if m.stated { // TestAnyEventComesBack compares the rows of single events
-		maps.DeleteFunc(answers, func(query string, _ []row) bool { return ofSingleOrders.MatchString(query) })
-	}
-	return answers
+	answers[ofOrders+", rank() over (order by queue_seq) as place from orders_at("+at+")"] = queue
 }
 
-var ofSingleOrders = regexp.MustCompile(`from (order_events|orders|audit_trail)\b`)
+var ofSingleOrders = regexp.MustCompile(`from (stored.)?(order_events|orders|audit_trail)\b`)
 
 // check compares every column of the queries that match a pattern.
 func (m *model) check(t *testing.T, source string, s *Session, only string) {
@@ -974,7 +1090,7 @@ func (m *model) check(t *testing.T, source string, s *Session, only string) {
 		}
 		if missing := slices.Sorted(maps.Keys(byKey)); len(extra)+len(missing) > 0 {
 			slices.Sort(extra)
-			t.Errorf("%s: %s: of %d rows, %d are wrong and %d are missing:\n     %s\n got %q\nwant %q",
+			t.Errorf("%s: %.300s: of %d rows, %d are wrong and %d are missing:\n     %s\n got %q\nwant %q",
 				source, query, len(got), len(extra), len(missing), exact, extra[:min(len(extra), 2)], missing[:min(len(missing), 2)])
 		}
 	}

@@ -25,7 +25,7 @@ func TestViewsMeetNoNameOfAStatement(t *testing.T) {
 	common, _ := commonView(t, entry)
 	alone := connectTo(t, Config{Lake: must(warehouse.Open(t.Context(), entry.Lake, warehouse.Options{}))})
 	var with []string
-	for _, name := range regexp.MustCompile(`\w+ AS \(|(FROM|JOIN) (temp\.main\.)?[a-z_]+`).FindAllString(viewsSQL+bookSQL+foreignSQL+foreignStatementSQL+" given AS (", -1) {
+	for _, name := range regexp.MustCompile(`\w+ AS \(|(FROM|JOIN) (temp\.main\.)?[a-z_]+`).FindAllString(publicSQL+viewsSQL+bookSQL+foreignSQL+foreignStatementSQL+" given AS (", -1) {
 		with = append(with, `"`+strings.TrimSuffix(lastName.FindString(name), " AS (")+`" as (select true as mine)`)
 	}
 	slices.Sort(with)

@@ -109,7 +109,7 @@ func TestExportAndSQLGoOnWithoutAnInstrumentsShard(t *testing.T) {
 		}
 		count := func(c Config) {
 			t.Helper()
-			if n := one[int](t, openEngine(t, c), "select count(*) from trades where instrument = 'IH2501' and price = price_ticks * 0.2"); n != i+1 {
+			if n := one[int](t, openEngine(t, c), "select count(*) from stored.trades where instrument = 'IH2501' and price = price_ticks * 0.2"); n != i+1 {
 				t.Errorf("the listing is %s: %d trades, want %d", listing, n, i+1)
 			}
 		}

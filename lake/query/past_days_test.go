@@ -20,7 +20,7 @@ type marchEngine struct {
 }
 
 func openMarch(t *testing.T, pairs ...ch.Pair) marchEngine {
-	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20}))
+	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Currency: "USD"}))
 	t.Cleanup(func() { w.Close() })
 	must(0, w.ListPairs(t.Context(), pairs...))
 	shards := must(client.New(must(client.LoadMap(w.Shards())), client.Options{}))

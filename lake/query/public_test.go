@@ -66,14 +66,29 @@ func (s *store) export() {
 // replies holds the rows of some queries, or after "refused: " a part of the error.
 type replies map[string]string
 
-// everywhere checks the answers from the shards, from the lake, and from a lake whose rows are not finished.
+// everywhere checks the answers from the shards. A lake, and one whose rows are not finished, must give the same views over the same events.
 func (s *store) everywhere(want replies) {
 	s.t.Helper()
-	want.check(s.t, "shards", connectTo(s.t, Config{Client: s.shards}))
+	live := connectTo(s.t, Config{Client: s.shards})
+	want.check(s.t, "shards", live)
+	wantShape, wantEvents := s.shown(live)
+	compare := func(source string) {
+		if gotShape, gotEvents := s.shown(connectTo(s.t, Config{Lake: s.lake})); gotShape != wantShape || gotEvents != wantEvents {
+			s.t.Errorf("%s:\n got %+v %s\nwant %+v %s", source, gotShape, gotEvents, wantShape, wantEvents)
+		}
+	}
 	s.export()
-	want.check(s.t, "lake", connectTo(s.t, Config{Lake: s.lake}))
+	compare("lake")
 	oldlake.Unfinish(s.t, s.lake, nil, tables.All...)
-	want.check(s.t, "unfinished lake", connectTo(s.t, Config{Lake: s.lake}))
+	compare("unfinished lake")
+}
+
+// shown returns the audit trail, and the shape without the parts that only spare work.
+func (s *store) shown(c *Conn) (shape, string) {
+	events := must(outcome(s.t, c, "from audit_trail"))
+	views := c.seen[0].shape()
+	views.lacksID, views.lacksText, views.WideLots, views.WideTurnover = 0, 0, false, false
+	return views, events
 }
 
 func (want replies) check(t *testing.T, source string, c *Conn) {
@@ -135,6 +150,7 @@ func TestIDsAreNumbersUntilOneIsAText(t *testing.T) {
 	replies{
 		"select trade_id, typeof(trade_id), taker_account from trades order by trade_id": "9 BIGINT 7; 10 BIGINT",
 		"from trades where taker_account = '007'":                                        "refused: not a plain number",
+		"from trades where taker_account = 9223372036854775808":                          "",
 		"from trades where taker_account = 0":                                            "refused: IS NULL",
 	}.check(t, "numbers", c)
 
@@ -250,6 +266,8 @@ func TestTheSearchPathFindsStoredTables(t *testing.T) {
 	for query, want := range map[string]string{
 		"select trades, t.x from trades, fills join orders o on true, (terms cross join voids v) where a is distinct from trades": `select trades, t.x from "stored_trades" AS trades, fills join orders o on true, ("stored_terms" AS terms cross join "stored_voids" v) where a is distinct from trades`,
 		"with trades as (from public.trades) select a, trades from trades":                                                        "with trades as (from trades) select a, trades from trades",
+		"with trades as (from trades) from trades, public.trades p":                                                               `with trades as (from "stored_trades" AS trades) from trades, temp.main.trades p`,
+		"with recursive trades(n) as (from trades) from trades":                                                                   "with recursive trades(n) as (from trades) from trades",
 		"describe trades": `describe "stored_trades"`,
 		`select stored.trades.price, stored.x from temp."stored"."trades" where true`: `select trades.price, stored.x from "stored_trades" AS "trades" where true`,
 	} {

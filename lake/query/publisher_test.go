@@ -5,6 +5,7 @@ package query
 // This file publishes random transactions of another engine. model_test.go says what SQL must make of them.
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -103,12 +104,18 @@ const longAsset = "A-LONG-ASSET.016"
 
 const uuid, longText = "3f2b8c1e-7a44-4d0b-9c55-0e6f1a2b3c4d", "订单 it's a text that needs two pieces, 订单订单订单订单订单订单 "
 
-// withText returns an id as a number, as a text, or as both.
+// withText returns an id as a number or as a text. With stated, a number may have a text too.
 func (e *engine) withText(id uint64) (uint64, string) {
 	if !e.details || e.IntN(3) > 0 {
 		return id, ""
 	}
-	return pick(e, 0, 0, id), pick(e, uuid, longText, "007")
+	switch number, text := pick(e, 0, 0, id), pick(e, uuid, longText, "007"); {
+	case number == 0:
+		return 0, text
+	case e.stated:
+		return id, fmt.Sprint("label-", id)
+	}
+	return id, ""
 }
 
 func (e *engine) clientID() (uint64, string) {
@@ -164,6 +171,27 @@ func (e *engine) amount(asset string) ch.Decimal {
 	return e.multiple(ch.Decimal{Units: 1, Scale: pick[uint8](e, 0, 8, 18)})
 }
 
+// money returns an amount of an update. Only an engine with stated leaves some out.
+func (e *engine) money() ch.Decimal {
+	if e.stated && e.IntN(4) == 0 {
+		return ch.Decimal{}
+	}
+	return cmp.Or(e.amount(""), ch.MustDecimal("0.0"))
+}
+
+// fee returns an amount and its asset. Only an engine with stated says that a fee in the currency is 0, or names an asset alone.
+func (e *engine) fee(asset string) (ch.Decimal, string) {
+	switch amount := e.amount(asset); {
+	case e.stated && e.IntN(4) == 0:
+		return ch.Decimal{}, asset
+	case e.stated, amount.Units != 0:
+		return amount, asset
+	case asset == "", asset == currency:
+		return ch.Decimal{}, ""
+	}
+	return ch.MustDecimal("0.0"), asset
+}
+
 func (e *engine) entry() ch.Entry {
 	name, side, offset := pick(e, e.names...), pick(e, ch.Buy, ch.Sell), pick(e, append(record.Offsets(), 0)...)
 	id, idText := e.withText(e.id())
@@ -196,10 +224,13 @@ func (e *engine) entry() ch.Entry {
 	case n < 11:
 		return e.trade(name)
 	case n < 13:
-		return ch.AccountUpdate{
-			Instrument: name, Account: holder, Balance: e.amount(""), Frozen: e.amount(""), Margin: e.amount(""), Realised: e.amount(""), Fees: e.amount(""),
+		u := ch.AccountUpdate{
+			Instrument: name, Account: holder, Balance: e.money(), Frozen: e.money(), Margin: e.money(), Realised: e.money(), Fees: e.money(),
 			Long: pick(e, 0, e.lots()), Short: pick(e, 0, e.lots()), AccountText: holderText, Data: e.data(),
 		}
+		statesZeros := !e.stated || e.IntN(2) == 0
+		u.LongIsZero, u.ShortIsZero = statesZeros && u.Long == 0, statesZeros && u.Short == 0
+		return u
 	case n < 14:
 		return ch.Account{ID: e.id(), Participant: "acme"}
 	case n < 15 && len(e.trades) > 0:
@@ -221,12 +252,21 @@ func (e *engine) trade(name string) ch.Trade {
 	if e.details && e.IntN(5) == 0 {
 		t.TakerSide = 0
 	}
-	t.MakerFee, t.TakerFee = e.amount(t.MakerFeeAsset), e.amount(t.TakerFeeAsset)
+	t.MakerFee, t.MakerFeeAsset = e.fee(t.MakerFeeAsset)
+	t.TakerFee, t.TakerFeeAsset = e.fee(t.TakerFeeAsset)
 	t.ID, t.IDText = e.withText(e.id())
 	t.MakerOrderID, t.MakerOrderText = e.withText(e.optionalID())
 	t.TakerOrderID, t.TakerOrderText = e.withText(e.optionalID())
 	t.MakerAccount, t.MakerAccountText = e.withText(e.optionalID())
 	t.TakerAccount, t.TakerAccountText = e.withText(e.optionalID())
+	switch namesBoth := numberOf(t.MakerAccount, t.MakerAccountText) != 0 && numberOf(t.TakerAccount, t.TakerAccountText) != 0; {
+	case t.TakerSide != 0:
+	case e.stated:
+		t.NoTaker = e.IntN(2) == 0
+		t.TakerSideUnknown = !t.NoTaker
+	default:
+		t.NoTaker = namesBoth
+	}
 	if e.stated && e.IntN(2) == 0 {
 		t.Volume, t.Quantity, t.Price, t.Fields = 0, e.anyQuantity(), e.anyPrice(), e.fields()
 	}

@@ -25,7 +25,7 @@ type ownEngine struct {
 }
 
 func newOwnEngine(t *testing.T) *ownEngine {
-	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20}))
+	w := must(ch.OpenWriter(t.Context(), ch.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Currency: "USD"}))
 	shards := must(client.New(must(client.LoadMap(w.Shards())), client.Options{}))
 	t.Cleanup(func() {
 		shards.Close()
@@ -56,8 +56,9 @@ func TestALateLotChangesNoStatedQuantity(t *testing.T) {
 	must(0, e.ListPairs(t.Context(), ch.Pair{Instrument: "A", Tick: one, Base: "A", Quote: "USD", Lot: ch.MustDecimal("0.25")}))
 	e.publish(statedTrade("A", 3, "1", "4"))
 	answers := map[string]string{
-		"select trade_id, quantity, volume, base from trades order by 1": "1 1.00 4 A; 2 4.00 A; 3 4.00 16 A",
-		"select quantity, volume is null from bars('1000 years')":        "9.00 true",
+		"select trade_id, quantity, volume, base from trades order by 1": "1 1.00 4 A; 2 4.00 16 A; 3 4.00 16 A",
+		"select trade_id from stored.trades where volume is null":        "2",
+		"select quantity, volume from bars('1000 years')":                "9.00 36",
 	}
 	expect(t, connectTo(t, e.Config), answers)
 	must(e.exporter().Once(t.Context()))
@@ -100,7 +101,7 @@ func TestAStatementNeedsNoLotForAQuantity(t *testing.T) {
 	e.publish(buy("ETH-USD", 1, "0.2"), buy("ETH-USD", 1, "0.1"), ch.Bust(buy("ETH-USD", 1, "0.2")))
 	c := connectTo(t, e.Config)
 	const sums = "select sum(exchanged)::float8, arg_max(closing, day)::float8, sum(busted_trades) from statement(7)"
-	expect(t, c, map[string]string{sums: "-200.0125 799.9875 1", "select quantity from standing_trades": "0.1"})
+	expect(t, c, map[string]string{sums: "-200.0125 799.9875 1", "select quantity from trades": "0.1"})
 
 	e.publish(statedTrade("LATE", 2, "1", "1"))
 	must(0, e.ListPairs(t.Context(), ch.Pair{Instrument: "LATE", Base: "ETH", Quote: "USD"}))
@@ -144,12 +145,12 @@ func TestTheCommonViewUnitesQuantitiesAndVolumes(t *testing.T) {
 	must(0, w.WaitDurable(t.Context()))
 	c, _ := commonView(t, inLots, stated)
 	expect(t, c, map[string]string{
-		"select cluster, min(price), sum(quantity), count(volume) from trades group by 1 order by 1": "lots 0.01000 3.000000000000 3; stated 0.00005 3.250000000000 3",
-		"select cluster, sum(quantity)::float8 from daily_bars() group by 1 order by 1":              "lots 3; stated 3.25",
-		"select cluster, price, quantity::float8, volume from book_at('A', now())":                   "stated 0.00005 0.25",
-		"select cluster, remaining_quantity::float8 from order_life(1)":                              "stated 0.25",
-		"select cluster, kind, instrument from other_events":                                         "stated recall A",
-		"select distinct event from audit_trail where fields->>'tier' = 'vip' order by 1":            "rejection; trade",
+		"select cluster, min(price), sum(quantity), sum(volume) from trades group by 1 order by 1": "lots 0.01000 3.000000000000 3.00; stated 0.00005 3.250000000000 3.25",
+		"select cluster, sum(quantity)::float8 from daily_bars() group by 1 order by 1":            "lots 3; stated 3.25",
+		"select cluster, price, quantity::float8, volume from book_at('A', now())":                 "stated 0.00005 0.25 0.25",
+		"select cluster, remaining_quantity::float8 from order_life(1)":                            "stated 0.25",
+		"select cluster, kind, instrument from other_events":                                       "stated recall A",
+		"select distinct event from audit_trail where fields->>'tier' = 'vip' order by 1":          "rejection; trade",
 	})
 	if got := answer(t, c, "select trade_id from trades where fields->>? = ?", "tier", "vip"); got != "4" {
 		t.Errorf("with parameters: %q", got)

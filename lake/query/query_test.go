@@ -119,7 +119,7 @@ func TestALakeThatIsSetBack(t *testing.T) {
 		t.Helper()
 		n := int64(0)
 		for _, table := range tables.All {
-			n += one[int64](t, q, "select count(*) from "+table.Name)
+			n += one[int64](t, q, "select count(*) from stored."+table.Name)
 		}
 		if n != int64(want) {
 			t.Errorf("%s: %d records, want %d", when, n, want)
@@ -198,7 +198,7 @@ func TestQueriesWhileRowsMove(t *testing.T) {
 	})
 	var each []string
 	for _, of := range tables.All {
-		each = append(each, "select global_seq from "+of.Name)
+		each = append(each, "select global_seq from stored."+of.Name)
 	}
 	query := "select count(*)::varchar, count(distinct global_seq)::varchar, coalesce(max(global_seq), 0)::varchar from (" + strings.Join(each, " union all ") + ")"
 	q := openEngine(t, Config{Lake: l, Client: s.Client})
@@ -232,9 +232,9 @@ func TestLiveFilesAreCompacted(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer slow.Close()
-	count := "select count(*) from (select 1 from " + strings.Join([]string{
+	count := "select count(*) from (select 1 from stored." + strings.Join([]string{
 		"order_events", "trades", "account_updates", "cash_movements", "terms", "settlements", "trading_states", "participant_states", "order_names",
-	}, " union all select 1 from ") + ")"
+	}, " union all select 1 from stored.") + ")"
 	parts, before := 3*liveFilesMax, 0
 	for i, part := range laketest.Parts(records, parts) {
 		s.Store(t, part)
@@ -242,7 +242,7 @@ func TestLiveFilesAreCompacted(t *testing.T) {
 			t.Fatalf("%d rows, want %d", n, part[len(part)-1].GlobalSeq)
 		}
 		if i == 0 {
-			before = int(one[int64](t, slow, "select count(*) from cash_movements"))
+			before = int(one[int64](t, slow, "select count(*) from stored.cash_movements"))
 		}
 	}
 	for _, f := range q.engine.listed[0].live.files {
@@ -255,7 +255,7 @@ func TestLiveFilesAreCompacted(t *testing.T) {
 	}
 	// The old session still has its files.
 	var n int
-	if err := slow.conn.QueryRowContext(t.Context(), "select count(*) from cash_movements").Scan(&n); err != nil || n != before {
+	if err := slow.conn.QueryRowContext(t.Context(), "select count(*) from "+storedName(tables.CashMovements)).Scan(&n); err != nil || n != before {
 		t.Errorf("%d rows, want %d: %v", n, before, err)
 	}
 }
@@ -362,7 +362,7 @@ func TestCopiesOfABucket(t *testing.T) {
 		counted := int64(0)
 		bytes := int64(0)
 		for _, table := range tables.All {
-			counted += one[int64](t, q, "select count(*) from "+table.Name)
+			counted += one[int64](t, q, "select count(*) from stored."+table.Name)
 			files, err := l.Files(t.Context(), table)
 			if err != nil {
 				t.Fatal(err)

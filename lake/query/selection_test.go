@@ -1,8 +1,10 @@
 package query
 
 import (
+	"cmp"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
+	"github.com/countinghouse/countinghouse/storagenode/clusters"
 )
 
 // The first twelve days of March 2020 have a file each, and the others share one. A trade's id is its hour in that month, plus 1.
@@ -96,24 +99,107 @@ func TestAnOrdersFillsNeedOnlyTheirFiles(t *testing.T) {
 		if got := answer(t, c, query); got != "5; 6" {
 			t.Errorf("%s: %s", query, got)
 		}
-		r := run(t, t.Context(), c, query)
-		defer r.Close()
-		s := must(c.engine.readingOf(c.key)).selected(tables.Trades)
-		if got := len(s.inPlace.lake) + len(s.scanned); got != wantFiles {
+		if got := filesRead(t, c, tables.Trades, query); got != wantFiles {
 			t.Errorf("%s reads %d files, want %d", query, got, wantFiles)
 		}
 	}
 	const byText = "trades where maker_order_text = 'o25' or taker_order_text = 'o25'"
 	check(byText, 2)
 	check("trades where maker_order_id = 25 or taker_order_id = 25", 2)
-	const fillsByText = "fills where order_id = 'o25'"
-	for _, from := range []string{fillsByText, "fills where account = '105' or account = 'desk-4'", "fills where trade_id in ('5', '6')", "fills where time::date between '2020-03-05' and '2020-03-06'"} {
+	const fillsByText = "fills where order_text = 'o25'"
+	for _, from := range []string{fillsByText, "fills where account = 105 or account_text = 'desk-4'", "fills where trade_id in ('5', '6')", "fills where time::date between '2020-03-05' and '2020-03-06'"} {
 		check(from, 2)
 	}
 	oldlake.Unfinish(t, m.lake, nil, tables.All...)
 	c = connectTo(t, Config{Lake: m.lake})
 	check(byText, 14)
 	check(fillsByText, 14)
+}
+
+// filesRead returns how many files of a table a query selects in the lake of its first cluster.
+func filesRead(t *testing.T, c *Conn, of *tables.Table, query string) int {
+	r := run(t, t.Context(), c, query)
+	defer r.Close()
+	s := must(c.engine.readingOf(c.keyOf(c.seen[0]))).selected(of)
+	return len(s.inPlace.lake) + len(s.scanned)
+}
+
+// Each of 14 days has its own account and order. Trades have only texts, orders have numbers on odd days, and the fifth trade is busted.
+func TestASearchByAnIDNeedsOnlyItsFiles(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	m := openMarket(t)
+	for day := 1; day <= 14; day++ {
+		order := ch.Order{Instrument: "A", IDText: fmt.Sprint("o", day), AccountText: fmt.Sprint("desk-", day), ClientOrderText: fmt.Sprint("c", day), Side: ch.Sell, Price: ch.MustDecimal("5"), Volume: 1}
+		if day%2 == 1 {
+			order.ID, order.IDText = uint64(day), ""
+		}
+		trade := tradeOf(0, 1)
+		trade.IDText, trade.MakerOrderID, trade.MakerOrderText, trade.MakerAccountText = fmt.Sprint("t", day), order.ID, order.IDText, order.AccountText
+		m.publish(24*(day-1), order, trade)
+		if day == 5 {
+			m.publish(24*(day-1)+1, ch.Bust(trade))
+		}
+		if day%7 == 0 {
+			m.export()
+		}
+	}
+	_, _, inNumbers := tradingCluster(t, "numbers", "USD", "0.01", 7)
+	common, _ := commonView(t, clusters.Cluster{Name: "a", Lake: m.lake.Root()}, inNumbers)
+	for name, c := range map[string]*Conn{"alone": connectTo(t, Config{Lake: m.lake}), "in the common view": common} {
+		for _, search := range []struct {
+			of        *tables.Table
+			from, day string
+		}{
+			{tables.Trades, "trades where trade_id = 't8'", "8"},
+			{tables.Trades, "trades where maker_account = 'desk-8'", "8"},
+			{tables.Trades, "trades where maker_order_id = 9", "9"},
+			{tables.Trades, "fills where account = 'desk-8'", "8"},
+			{tables.Trades, "fills where order_id in ('o8', 'o88')", "8"},
+			{tables.Trades, "fills where order_id = 9", "9"},
+			{tables.Trades, "busts", "5"},
+			{tables.OrderEvents, "orders where order_id = 'o8'", "8"},
+			{tables.OrderEvents, "orders where client_order_id = 'c8'", "8"},
+			{tables.OrderEvents, "order_events where account = 'desk-8'", "8"},
+			{tables.OrderEvents, "order_events where order_id = 9", "9"},
+		} {
+			query := "select day(time) from " + search.from
+			if day, files := answer(t, c, query), filesRead(t, c, search.of, query); day != search.day || files != 1 {
+				t.Errorf("%s: %s finds the day %s in %d files", name, query, day, files)
+			}
+		}
+	}
+	m.spoilTrades(6, 10)
+	expect(t, connectTo(t, Config{Lake: m.lake}), map[string]string{"select trade_id from trades order by time desc limit 2": "t14; t13"})
+}
+
+// Each day has a file, with a trade whose id is a text and whose account has a number and a text.
+func TestTheCensusReadsOnlyTheNewestFiles(t *testing.T) {
+	long.Scenario(t)
+	t.Parallel()
+	const days = censusRows/censusFileRows + 6
+	m := openMarket(t)
+	for day := range days {
+		trade := tradeOf(0, 1)
+		trade.IDText, trade.TakerAccount, trade.TakerAccountText = fmt.Sprint("t", day), 1<<50, "alice"
+		must(0, m.w.PublishAt(uint64(day+1), march.AddDate(0, 0, day), trade))
+		if day%7 == 6 {
+			must(0, m.w.WaitDurable(t.Context()))
+			m.export()
+		}
+	}
+	files := must(m.lake.Files(t.Context(), tables.Trades))
+	oldest := slices.MinFunc(files, func(a, b warehouse.File) int { return cmp.Compare(a.First, b.First) })
+	want := replies{"select trade_id, taker_account_text from trades where taker_account = 1125899906842624 and time::date = '2020-03-31'": "t30 alice"}
+	c := connectTo(t, Config{Lake: m.lake})
+	want.check(t, "whole", c)
+	if len(files) != days || c.engine.checked.Has(c.engine.listed[0].pathOf(&oldest)) {
+		t.Errorf("the oldest of %d files was read", len(files))
+	}
+	m.spoilTrades(days-1, days-1)
+	want["select typeof(taker_account) from trades where time::date = '2020-03-31' and trade_id = 't30'"] = "BIGINT"
+	want["select max(price) from trades"] = "refused: table trades can not be read"
+	want.check(t, "with a damaged file", connectTo(t, Config{Lake: m.lake}))
 }
 
 // DuckDB should sort the keys first, and fetch the other columns by their rows' numbers.
@@ -128,7 +214,7 @@ func TestAPageReadsItsColumnsLate(t *testing.T) {
 		}
 	}
 	c := connectTo(t, Config{Lake: m.lake, Client: m.shards})
-	const page = "select trade_id, price, trade_text from trades where volume = 1 order by time desc "
+	const page = "select trade_id, price, fields from trades where volume = 1 order by time desc "
 	check := func(state, want string) {
 		t.Helper()
 		for _, limit := range []string{"limit 51", "limit 1000 offset 1"} {

@@ -89,7 +89,7 @@ func TestABustOfARepeatedIDFindsItsAccountAndATradeThatStands(t *testing.T) {
 		{[]ch.Entry{ch.Bust(of(7, 1))}, "5"},
 	} {
 		m.publish(24*7, step.busts...)
-		expect(t, c, map[string]string{"select string_agg(day(time), ' ' order by time) from standing_trades": step.want})
+		expect(t, c, map[string]string{"select string_agg(day(time), ' ' order by time) from trades": step.want})
 		var days []string
 		for _, f := range slices.Backward(must(lookups.Trades(t.Context(), ch.Lookup{ID: 1})).Found) {
 			if f.Trade != nil && f.UndoneBy == nil {
@@ -114,11 +114,11 @@ func TestABustsTradeIsFoundOnce(t *testing.T) {
 		}
 	}
 	c := connectTo(t, Config{Lake: m.lake, Client: m.shards})
-	const gone = "select string_agg(volume, ' ' order by volume) from (select volume from trades except select volume from standing_trades)"
+	const gone = "select string_agg(volume, ' ' order by volume) from (select volume from stored.trades except select volume from trades)"
 	m.publish(400, ch.Bust(tradeOf(1, 2)))
 	before := must(c.engine.Pin(t.Context()))
 	defer before.Release()
-	m.publish(401, ch.Bust(tradeOf(1, 99)), ch.Bust(tradeOf(1, 14)), ch.Bust(tradeOf(7, 1)), tradeOf(1, 15))
+	m.publish(401, ch.Bust(tradeOf(1, 99)), ch.Bust(tradeOf(1, 14)), ch.Bust(tradeOf(1, 14)), ch.Bust(tradeOf(7, 1)), tradeOf(1, 15))
 	expect(t, c, map[string]string{gone: "2 14"})
 	if got := firstText(t.Context(), c, before, gone); got != "2" {
 		t.Errorf("before the later busts: %s", got)
@@ -129,8 +129,8 @@ func TestABustsTradeIsFoundOnce(t *testing.T) {
 	m.spoilTrades(0, 6)
 	m.publish(402, ch.Bust(tradeOf(1, 13)))
 	expect(t, c, map[string]string{
-		"select volume from standing_trades where time >= '2020-03-12' order by time": "12; 15",
-		"select sum(volume) from bars('1d') where time >= '2020-03-12'":               "27",
+		"select volume from trades where time >= '2020-03-12' order by time": "12; 15",
+		"select sum(volume) from bars('1d') where time >= '2020-03-12'":      "27",
 	})
 }
 
@@ -154,7 +154,7 @@ func TestBustsNeedOnlyTheFilesBeforeThem(t *testing.T) {
 	}, tables.All...)
 	m.spoilTrades(3, 10)
 	expect(t, connectTo(t, Config{Lake: m.lake}), map[string]string{
-		"select day(time), taker_fee_asset is null from standing_trades where time < '2020-03-03' or time >= '2020-03-13' order by 1": "1 true; 13 true",
+		"select day(time), quantity::int, taker_fee_asset from trades where time < '2020-03-03' or time >= '2020-03-13' order by 1": "1 1; 13 1",
 	})
 }
 

@@ -35,13 +35,13 @@ func TestATradesTextsAreInItsRow(t *testing.T) {
 	}
 	c := connectTo(t, Config{Lake: lake})
 	for query, want := range map[string]string{
-		"select trade_id from trades where trade_text = 't7'":                                                            "7",
-		"select trade_id from trades t where (t.trade_text = 't7' or maker_order_text = '" + common + "450') order by 1": "7; 450",
-		"select count(*) from trades where maker_order_text = '" + common[:54] + "' or trade_text = ''":                  "0",
-		"select trade_id, maker_order_text[61:] from trades where trade_text in ('t599', 't2', 'none')":                  "2 2; 599 599",
-		"select count(distinct trade_text), max(trade_text) from trades where maker_account_text = 'a3'":                 "60 t93",
-		"select count(*) from trades where not (trade_text = 't7' or false)":                                             "599",
-		"with trades as (select 't7' trade_text, 0 global_seq) select count(*) from trades where trade_text = 't7'":      "1",
+		"select trade_id from trades where trade_text = 't7'":                                                          "7",
+		"select trade_id from trades t where (t.trade_text = 't7' or maker_order_id = '" + common + "450') order by 1": "7; 450",
+		"select count(*) from trades where maker_order_id = '" + common[:54] + "' or trade_text = ''":                  "0",
+		"select trade_id, maker_order_id[61:] from trades where trade_text in ('t599', 't2', 'none')":                  "2 2; 599 599",
+		"select count(distinct trade_text), max(trade_text) from trades where maker_account = 'a3'":                    "60 t93",
+		"select count(*) from trades where not (trade_text = 't7' or false)":                                           "599",
+		"with trades as (select 't7' trade_text, 0 global_seq) select count(*) from trades where trade_text = 't7'":    "1",
 	} {
 		if got := answer(t, c, query); got != want {
 			t.Errorf("%s: got %q, want %q", query, got, want)

@@ -122,10 +122,10 @@ func TestViewsOfEachRow(t *testing.T) {
 	shards := laketest.StartShards(t, 1)
 	shards.Store(t, laketest.Day(t, 5, 5_000))
 	s := openEngine(t, Config{Client: shards.Client})
-	id, account := one[int64](t, s, "select max(order_id) from trades t join order_events e on order_id = taker_order_id"), one[int64](t, s, "select max(account) from cash_movements")
+	id, account := one[int64](t, s, "select max(order_id) from trades t join order_events e on order_id = taker_order_id"), one[int64](t, s, "select max(account) from accounts")
 	at := one[string](t, s, "select strftime(quantile_disc(time, 0.5), '%Y-%m-%d %H:%M:%S.%f') from trades")
 	for _, v := range []struct{ each, constant string }{
-		{"select s.* from (select account from cash_movements where account = %[2]d limit 1), statement(account) s", "from statement(%[2]d)"},
+		{"select s.* from (select account from accounts where account = %[2]d limit 1), statement(account) s", "from statement(%[2]d)"},
 		{"select s.* from (select %[2]d as account) c, statement(c.account) s", "from statement(%[2]d)"},
 		{"select s.* from (select %[1]d as order_id), order_life(order_id) s", "from order_life(%[1]d)"},
 		{"select s.* from (select 'IF2501' as instrument, timestamptz '%[3]s' as time), book_at(instrument, time) s", "from book_at('IF2501', '%[3]s')"},
@@ -156,7 +156,8 @@ func TestViewsKeepTheirTables(t *testing.T) {
 	at := one[string](t, s, "select strftime(quantile_disc(time, 0.5), '%Y-%m-%d %H:%M:%S.%f') from trades")
 	for _, from := range []string{"bars('1 day')", "book_at('IF2501', '" + at + "')", "positions_at(now())", "balances_at(now())", "statement(1)"} {
 		want := all(t, s, "select count(*)::varchar from "+from)
-		got := all(t, s, "with trades as (select 1 as x), terms as (select 1 as x), order_events as (select 1 as x), account_updates as (select 1 as x),"+
+		got := all(t, s, "with stored_trades as (select 1 as x), stored_account_updates as (select 1 as x), stored_order_events as (select 1 as x),"+
+			" trades as (select 1 as x), terms as (select 1 as x), order_events as (select 1 as x), account_updates as (select 1 as x),"+
 			" settlements as (select 1 as x), cash_movements as (select 1 as x), trading_states as (select 1 as x) select count(*)::varchar from "+from)
 		if want[0][0] == "0" || got[0][0] != want[0][0] {
 			t.Errorf("%s has %s rows, not %s", from, got[0][0], want[0][0])
@@ -290,14 +291,14 @@ func TestAssetsAreTheExchangesOwn(t *testing.T) {
 	records := memory.Records()
 	slices.Reverse(records)
 	trade := records[slices.IndexFunc(records, func(r record.Record) bool { return r.Type == record.TypeTradeExecuted })].TradeExecuted()
-	life := fmt.Sprintf("select concat_ws(' ', fee, quote_fee) from order_life(%d) where event = 'trade'", trade.TakerOrderID)
-	if got, want := one[string](t, s, life), btc.Format(trade.TakerFee)+"0000"; got != want || trade.TakerFee == 0 {
+	life := fmt.Sprintf("select concat_ws(' ', fee, fee_asset) from order_life(%d) where event = 'trade'", trade.TakerOrderID)
+	if got, want := one[string](t, s, life), btc.Format(trade.TakerFee)+" BTC"; got != want || trade.TakerFee == 0 {
 		t.Errorf("the fee in BTC is %s, want %s", got, want)
 	}
 	fee := btc.Format(trade.TakerFee)
 	for _, s := range []*Session{s, openEngine(t, Config{Lake: exported(t, shards, t.TempDir())})} {
-		got := one[string](t, s, "select concat_ws(' ', taker_fee, in_asset(taker_fee, 8)) from trades where fee_asset = 'BTC'")
-		if want := fee + " " + fee + "0000"; got != want {
+		got := one[string](t, s, "select concat_ws(' ', taker_fee, quantity, base, quote) from trades where taker_fee_asset = 'BTC'")
+		if want := fee + " 0.00120000 ETH BTC"; got != want {
 			t.Errorf("trades has the fee %s, want %s", got, want)
 		}
 	}
@@ -327,7 +328,7 @@ func TestBookAndOrders(t *testing.T) {
 	// The last event of a finished order leaves no remaining volume.
 	id := one[int64](t, s, "select order_id from order_events where event = 'cancel' and order_id in (select maker_order_id from trades) limit 1")
 	life := all(t, s, fmt.Sprintf("select event, remaining::varchar from order_life(%d)", id))
-	if len(life) < 3 || life[0][0] != "insert" || life[len(life)-1][0] != "cancel" || life[len(life)-1][1] != "0" {
+	if len(life) < 3 || life[0][0] != "order" || life[len(life)-1][0] != "cancel" || life[len(life)-1][1] != "0" {
 		t.Errorf("order %d: %v", id, life)
 	}
 	bars := all(t, s, "select sum(volume)::varchar, min(low)::varchar, max(high)::varchar from bars('1m') where instrument = 'IF2501'")
@@ -422,9 +423,9 @@ func TestWaitingOrders(t *testing.T) {
 	s := openEngine(t, Config{Client: shards.Client})
 	for query, want := range map[string]string{
 		"select side, price::varchar, volume::varchar, orders::varchar from book_at('IF2501', now() + interval 1 year)": "[[buy 3912.0 2 1] [buy 3910.0 1 1]]",
-		"select event, remaining::varchar, coalesce(reason, '') from order_life(1)":                                     "[[insert 2 rise to 3920.0] [trigger 2 rise to 3920.0]]",
-		"select event, remaining::varchar, coalesce(reason, '') from order_life(3)":                                     "[[insert 1 rise to 3920.0] [cancel 0 insufficient-position]]",
-		"select event, remaining::varchar, coalesce(reason, '') from order_life(4)":                                     "[[insert 3 ] [trade 1 ] [cancel 0 carried-over] [trigger 1 ]]",
+		"select event, remaining::varchar, coalesce(reason, '') from order_life(1)":                                     "[[order 2 rise to 3920.0] [trigger 2 rise to 3920.0]]",
+		"select event, remaining::varchar, coalesce(reason, '') from order_life(3)":                                     "[[order 1 rise to 3920.0] [cancel 0 insufficient-position]]",
+		"select event, remaining::varchar, coalesce(reason, '') from order_life(4)":                                     "[[order 3 ] [trade 1 ] [cancel 0 carried-over] [trigger 1 ]]",
 		"select valid_until::varchar, trigger_price::varchar from order_events where order_id = 2":                      "[[2026-12-21 3900.0]]",
 		"select distinct display::varchar from order_events where display is not null":                                  "[[2]]",
 	} {
