@@ -76,7 +76,7 @@ func testValuesOfGo(t *testing.T, e *query.Engine) {
 		{"trades WHERE trade_id <> all($1)", "trades", []int64{}},
 		{"terms WHERE tick_size = any($1)", "terms", []float64{0.2}},
 		{"terms WHERE time = any($1)", "terms", []time.Time{laketest.Start}},
-		{"orders WHERE client_order_id <> all($1)", "orders", []uint64{13835299249756849295}},
+		{"stored.order_events WHERE client_order_id <> all($1)", "stored.order_events", []uint64{13835299249756849295}},
 	} {
 		want, err := one(t, conn, "SELECT count(*) FROM "+c.same)
 		if err != nil || want == int64(0) {

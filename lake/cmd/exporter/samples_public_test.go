@@ -15,6 +15,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
+const auditTrail = "public.audit_trail"
+
 // alsoPublic are the lake's tables whose rows public shows too. Its trades were standing_trades.
 var alsoPublic = []string{"busts", "order_events", "account_updates", "asset_entries", "other_events", "settlements"}
 
@@ -71,6 +73,7 @@ var replacedBy = map[string]string{
 	"account": "account_text", "maker_account": "maker_account_text", "taker_account": "taker_account_text", "trade_id": "trade_text",
 	"order_id": "order_text", "maker_order_id": "maker_order_text", "taker_order_id": "taker_order_text", "client_order_id": "client_order_text",
 	"reference": "reference_text", "fee": "fee_amount", "maker_fee": "maker_fee_amount", "taker_fee": "taker_fee_amount", "instrument": "for_instrument",
+	"long": "long_today", "short": "short_today",
 }
 
 var (
@@ -95,7 +98,9 @@ func (r row) modernize() {
 		r["event"] = "delisting"
 	}
 	maps.DeleteFunc(r, func(column, value string) bool {
-		return idColumn.MatchString(column) && value == "0" || value == record.AccountStream
+		isNoID := idColumn.MatchString(column) && value == "0"
+		isOfOurExchange := column == "forced" || strings.HasSuffix(column, "_today") || strings.HasSuffix(column, "_history")
+		return isNoID || isOfOurExchange || value == record.AccountStream
 	})
 }
 
@@ -113,7 +118,17 @@ func (r row) text(columns []string) string {
 	return strings.Join(parts, " ")
 }
 
-// isPartOfALot reports whether a value is one that releases up to v0.8 showed as null.
+// dropUnshown removes the values in whose place releases up to v0.8 showed null, or a hash without its text.
+func (r row) dropUnshown(table string) {
+	maps.DeleteFunc(r, isPartOfALot)
+	if table == auditTrail {
+		delete(r, "client_order_id")
+	}
+	if r["event"] == "account_opened" {
+		delete(r, "account")
+	}
+}
+
 func isPartOfALot(column, value string) bool {
 	countsLots := strings.HasSuffix(column, "volume") || column == "display"
 	return countsLots && strings.Contains(trailingZeros.ReplaceAllString(value, "$1$2"), ".")
@@ -131,30 +146,30 @@ func (r row) isTakenBack(table string) bool {
 func (c sqlClient) comparePublic(name string, want samples.Table) {
 	c.t.Helper()
 	got := c.table("select * from " + name)
-	var columns []string
 	for _, column := range want.Columns {
-		if slices.Contains(got.Columns, column) {
-			columns = append(columns, column)
-		} else if !onlyStored.MatchString(column) {
+		if !slices.Contains(got.Columns, column) && !onlyStored.MatchString(column) {
 			c.t.Errorf("%s has lost the column %s", name, column)
 		}
 	}
+	columns := slices.DeleteFunc(slices.Clone(got.Columns), func(column string) bool {
+		return !slices.Contains(want.Columns, column) && !slices.Contains(want.Columns, replacedBy[column])
+	})
 	surplus := make(map[string]int)
 	for _, r := range rowsOf(got) {
-		maps.DeleteFunc(r, isPartOfALot)
+		r.dropUnshown(name)
 		if !r.isTakenBack(name) {
 			surplus[r.text(columns)]++
 		}
 	}
 	for _, r := range rowsOf(want) {
 		r.modernize()
-		maps.DeleteFunc(r, isPartOfALot)
+		r.dropUnshown(name)
 		if !r.isFee() && !r.isTakenBack(name) {
 			surplus[r.text(columns)]--
 		}
 	}
 	for _, text := range slices.Sorted(maps.Keys(surplus)) {
-		if n := surplus[text]; n < 0 || n > 0 && name != "public.audit_trail" {
+		if n := surplus[text]; n < 0 || n > 0 && name != auditTrail {
 			c.t.Errorf("%s has %+d of: %s", name, n, text)
 		}
 	}

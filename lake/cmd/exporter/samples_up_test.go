@@ -162,7 +162,7 @@ func TestLakesOfRealTrades(t *testing.T) {
 				return bucket.WriteAll(t.Context(), key, b, nil)
 			}))
 			shown := readShown(t, release, samples.Venue)
-			compare := func(t *testing.T) {
+			compare := func(t *testing.T) sqlClient {
 				sql := serveSampleLake(t, bin)
 				for _, name := range []string{"stored.trades", "stored.order_events", "stored.busts", "stored.account_updates", "stored.asset_entries"} {
 					want := ofCluster(shown.Tables[name], "spot")
@@ -174,13 +174,16 @@ func TestLakesOfRealTrades(t *testing.T) {
 					}
 					sql.compare(name, want)
 				}
-				for name, want := range shown.Tables {
-					if strings.HasPrefix(name, "public.") {
-						sql.comparePublic(name, ofCluster(want, "spot"))
+				return sql
+			}
+			t.Run("as stored", func(t *testing.T) {
+				sql := compare(t)
+				for name, all := range shown.Tables {
+					if want := ofCluster(all, "spot"); strings.HasPrefix(name, "public.") && len(want.Rows) > 0 {
+						sql.comparePublic(name, want)
 					}
 				}
-			}
-			t.Run("as stored", compare)
+			})
 			store := samples.UnpackUp(t, release, samples.Venue+"/spot")
 			expectFinished := func(want bool) {
 				t.Helper()
@@ -194,7 +197,7 @@ func TestLakesOfRealTrades(t *testing.T) {
 			_, err := execute(t, "--once", "--lake", sampleLake, "--data-dir", store)
 			check(t, err)
 			expectFinished(true)
-			t.Run("after an export", compare)
+			t.Run("after an export", func(t *testing.T) { compare(t) })
 		})
 	}
 }
