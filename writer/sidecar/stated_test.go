@@ -54,7 +54,8 @@ func typesOf(events []*feedpb.Event) string {
 func (r *rig) get(path string) string {
 	config := r.certificate(engine).ClientConfig(engine)
 	config.NextProtos = nil
-	answer := must((&http.Client{Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}).Get("https://" + r.httpOn.Addr().String() + path))
+	answer, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}).Get("https://" + r.httpOn.Addr().String() + path)
+	must(0, err)
 	defer answer.Body.Close()
 	return string(must(io.ReadAll(answer.Body)))
 }

@@ -29,12 +29,12 @@ func TestAnEnginePublishesThroughTheLossOfItsWriter(t *testing.T) {
 			w.addPublisher()
 			w.unattended = true
 			w.play(func(p *person, ctx context.Context) {
-				for round := range time.Duration(2) { // the writer that has returned takes over again, with a doubled delay
+				for _, longer := range []time.Duration{0, takeoverAfter} { // the writer that has returned takes over again, with a doubled delay
 					p.sleep(ctx, away)
 					x, before := p.active(), p.publisher.durable
 					p.require(x.partner().following != nil, "progress", "there is no standby")
 					fault(p.aim(x, 0, away))
-					p.sleep(ctx, away-time.Second+round*takeoverAfter)
+					p.sleep(ctx, away-time.Second+longer)
 					p.require(x.partner().leased() && p.publisher.durable > before+10, "progress", "publishing does not go on")
 				}
 			})
