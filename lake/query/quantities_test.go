@@ -181,7 +181,7 @@ func TestEachAssetHasAStatement(t *testing.T) {
 		trade.TakerAccountText, trade.TakerFee, trade.TakerFeeAsset = "desk-1", d("0.01"), feeAsset
 		return trade
 	}
-	m.publish(1, 9, ch.Deposit{AccountText: "desk-1", Asset: "USDT", Amount: d("1000")}, ch.Balance{AccountText: "desk-1", Asset: "ETH"})
+	m.publish(1, 9, ch.Deposit{AccountText: "desk-1", Asset: "USDT", Amount: d("1000")}, ch.Balance{AccountText: "desk-1", Asset: "ETH", Total: d("0")})
 	m.publish(1, 10, buy("ETH-USDT", 1, "ETH"))
 	m.publish(2, 9, buy("BTC-USD", 2, ""))
 	m.publish(3, 9, buy("ETH-USDT", 3, "USDT"), buy("ETH-USDT", 4, "ETH"), ch.Bust(buy("ETH-USDT", 4, "ETH")), ch.Balance{AccountText: "desk-1", Asset: "ETH", Total: d("0.4")})

@@ -57,6 +57,8 @@ func TestALakeLargerThanTheCache(t *testing.T) {
 		{"select 1", ""},
 		{"select trade_id, kind from trades t join order_events o on order_id = taker_order_id where t.trading_day = '2026-12-03' and o.trading_day = '2026-12-03'", "02 03"},
 		{"select max(time), count(*) from trades", every},
+		{"select client_order_id from order_events where trading_day = '2026-12-03' and order_id > 5", "02 03"},
+		{"select a.trade_id, b.order_id from trades a left join stored.order_events b using (time) where a.trade_id = 1 and a.trading_day < '2026-12-09'", every},
 		{"from trades where" + third, "03"},
 		{"from orders where" + third, "03"},
 		{"select count(*) from orders where time::date = '2026-12-03'", "03 04"},

@@ -1,7 +1,6 @@
 package query
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -144,8 +143,9 @@ func TestASearchByAnIDNeedsOnlyItsFiles(t *testing.T) {
 			m.export()
 		}
 	}
-	_, _, inNumbers := tradingCluster(t, "numbers", "USD", "0.01", 7)
-	common, _ := commonView(t, clusters.Cluster{Name: "a", Lake: m.lake.Root()}, inNumbers)
+	numbers := openStore(t, "numbers")
+	numbers.send("trade 'tradeId': 1, 'makerOrderId': 77, 'makerAccount': 7, " + someTrade)
+	common, _ := commonView(t, clusters.Cluster{Name: "a", Lake: m.lake.Root()}, numbers.entry)
 	for name, c := range map[string]*Conn{"alone": connectTo(t, Config{Lake: m.lake}), "in the common view": common} {
 		for _, search := range []struct {
 			of        *tables.Table
@@ -177,7 +177,8 @@ func TestASearchByAnIDNeedsOnlyItsFiles(t *testing.T) {
 func TestTheCensusReadsOnlyTheNewestFiles(t *testing.T) {
 	long.Scenario(t)
 	t.Parallel()
-	const days = censusRows/censusFileRows + 6
+	const spared = 6
+	const days = censusRows/censusFileRows + spared
 	m := openMarket(t)
 	for day := range days {
 		trade := tradeOf(0, 1)
@@ -189,12 +190,12 @@ func TestTheCensusReadsOnlyTheNewestFiles(t *testing.T) {
 		}
 	}
 	files := must(m.lake.Files(t.Context(), tables.Trades))
-	oldest := slices.MinFunc(files, func(a, b warehouse.File) int { return cmp.Compare(a.First, b.First) })
 	want := replies{"select trade_id, taker_account_text from trades where taker_account = 1125899906842624 and time::date = '2020-03-31'": "t30 alice"}
 	c := connectTo(t, Config{Lake: m.lake})
 	want.check(t, "whole", c)
-	if len(files) != days || c.engine.checked.Has(c.engine.listed[0].pathOf(&oldest)) {
-		t.Errorf("the oldest of %d files was read", len(files))
+	unread := slices.DeleteFunc(files, func(f warehouse.File) bool { return c.engine.checked.Has(c.engine.listed[0].pathOf(&f)) })
+	if len(unread) < spared {
+		t.Errorf("only %d of %d files were not read", len(unread), days)
 	}
 	m.spoilTrades(days-1, days-1)
 	want["select typeof(taker_account) from trades where time::date = '2020-03-31' and trade_id = 't30'"] = "BIGINT"

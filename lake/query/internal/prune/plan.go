@@ -183,6 +183,7 @@ func (o *operator) walk(function string, all *[]*scan) (passed []*scan) {
 			if in := o.membership(s.output); in != nil && o.Join == "SEMI" {
 				s.filters = append(s.filters, in)
 			}
+			s.filters = append(s.filters, o.timesOfOtherSide(side, function, s.output)...)
 			s.top, s.isWhole = o.top(s), s.isWhole && o.keepsRows()
 			if s.output = o.passOn(side, s.output); s.output != nil {
 				passed = append(passed, s)
