@@ -70,6 +70,10 @@ func (r *reading) choose(t *tables.Table, needed *filter, top prune.Top) selecti
 	if !slices.Contains(sortKeys, top.Column) || !prune.Sort(top, manifests) {
 		top = prune.Top{}
 	}
+	rows := r.cut.certainRows
+	if top.LacksBusted {
+		rows = r.standingRows
+	}
 	var files []warehouse.File
 	var cutoff prune.Cutoff
 	for len(manifests) > 0 {
@@ -84,13 +88,13 @@ func (r *reading) choose(t *tables.Table, needed *filter, top prune.Top) selecti
 		}
 		manifests = manifests[1:]
 		if top.Rows > 0 {
-			files, cutoff = prune.Leading(top, files, r.cut.certainRows)
+			files, cutoff = prune.Leading(top, files, rows)
 		}
 	}
 	if top.Column == "" {
 		slices.SortStableFunc(files, func(a, b warehouse.File) int { return cmp.Compare(a.First, b.First) })
 	} else if top.Rows == 0 {
-		files, _ = prune.Leading(top, files, r.cut.certainRows)
+		files, _ = prune.Leading(top, files, rows)
 	}
 	return r.place(selection{inPlace: placed{live: r.cut.liveFiles(t), isLiveFirst: top.Descending}, scanned: files, rest: manifests, needed: needed})
 }
@@ -103,6 +107,16 @@ func (c *cut) certainRows(f *warehouse.File) int64 {
 		return 0
 	}
 	return f.Rows
+}
+
+// standingRows is certainRows without the busted trades.
+func (r *reading) standingRows(f *warehouse.File) int64 {
+	found, err := r.cut.undoings(r.ctx)
+	if err != nil { // the query reports it
+		return 0
+	}
+	busted := found.find(int64(f.Last)+1, 0) - found.find(int64(f.First), 0)
+	return max(r.cut.certainRows(f)-int64(busted), 0)
 }
 
 // shownBounds are the bounds of a file or a manifest, for the rows that SQL shows.

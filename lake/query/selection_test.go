@@ -170,7 +170,10 @@ func TestASearchByAnIDNeedsOnlyItsFiles(t *testing.T) {
 		}
 	}
 	m.spoilTrades(6, 10)
-	expect(t, connectTo(t, Config{Lake: m.lake}), map[string]string{"select trade_id from trades order by time desc limit 2": "t14; t13"})
+	expect(t, connectTo(t, Config{Lake: m.lake}), map[string]string{
+		"select trade_id from trades order by time desc limit 2":     "t14; t13",
+		"select trade_id from trades order by time limit 2 offset 3": "t4; t6",
+	})
 }
 
 // Each day has a file, with a trade whose id is a text and whose account has a number and a text.

@@ -51,3 +51,16 @@ func (c Context) busted(e *expression, op string, constant value) Condition {
 		return anyBusted != nil && known && !anyBusted(first, last)
 	}}
 }
+
+// dropsOnlyBusted reports whether an operator is the filter that keeps the standing trades of its input.
+func (o *operator) dropsOnlyBusted(input []*expression) bool {
+	if o.Type != "LOGICAL_FILTER" || len(o.Expressions) != 1 {
+		return false
+	}
+	e := resolve(o.Expressions, input)[0]
+	if e.Type != "COMPARE_EQUAL" || len(e.Children) != 2 || string(e.Children[1].Constant.Value) != "0" {
+		return false
+	}
+	call := e.Children[0]
+	return call.Function.last() == BustOf && len(call.Children) == 2 && call.Children[0].column == "global_seq"
+}

@@ -141,8 +141,10 @@ type scan struct {
 	table   string
 	output  []*expression
 	filters []*expression
-	isWhole bool // each of its rows reaches the operator that walk has come to
+	isWhole bool // each of its rows reaches the operator that walk has come to, apart from lacksBusted
 	top     Top
+
+	lacksBusted bool // a filter has dropped the busted trades
 }
 
 // Read returns, by table, a condition that holds for every row that a plan needs. function is the table function that
@@ -184,7 +186,8 @@ func (o *operator) walk(function string, all *[]*scan) (passed []*scan) {
 				s.filters = append(s.filters, in)
 			}
 			s.filters = append(s.filters, o.timesOfOtherSide(side, function, s.output)...)
-			s.top, s.isWhole = o.top(s), s.isWhole && o.keepsRows()
+			dropsBusted := o.dropsOnlyBusted(s.output)
+			s.top, s.isWhole, s.lacksBusted = o.top(s), s.isWhole && (o.keepsRows() || dropsBusted), s.lacksBusted || dropsBusted
 			if s.output = o.passOn(side, s.output); s.output != nil {
 				passed = append(passed, s)
 			}

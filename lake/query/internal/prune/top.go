@@ -12,6 +12,8 @@ type Top struct {
 	Descending bool
 	// Rows is how many are needed. It is 0 if a filter may drop some before they are counted.
 	Rows int64
+	// LacksBusted means that busted trades do not count towards Rows.
+	LacksBusted bool
 }
 
 // order is a key of a sort, as json_serialize_plan writes it.
@@ -37,7 +39,7 @@ func (o *operator) top(s *scan) Top {
 	var limit, offset int64
 	isCounted := unmarshalOptional(o.Limit, &limit) && unmarshalOptional(o.Offset, &offset)
 	if s.isWhole && isCounted && max(limit, offset) < topRowsMax {
-		t.Rows = limit + offset
+		t.Rows, t.LacksBusted = limit+offset, s.lacksBusted
 	}
 	return t
 }
