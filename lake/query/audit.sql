@@ -50,7 +50,7 @@ FROM (
   UNION ALL BY NAME
   SELECT time, global_seq, coalesce(for_instrument, instrument) AS instrument, reason AS cause, account, account_text, fields, event, asset, if(event = 'withdraw', -amount, amount) AS asset_amount,
          coalesce('reference ' || coalesce(reference_text, CAST(nullif(reference, 0) AS VARCHAR)), 'locked ' || nullif(locked, 0)) AS detail
-  FROM temp.main.stored_asset_entries WHERE event IN ('deposit', 'withdraw', 'adjustment', 'balance')
+  FROM temp.main.stored_asset_entries WHERE {{.IsSentEntry}}
 {{- end}}
   UNION ALL BY NAME
   SELECT time, global_seq, instrument, account, 'rejection' AS event, order_id, client_order_id, client_order_text,{{if .Foreign}} account_text, order_text, fields,{{end}}

@@ -162,7 +162,7 @@ func (s *censusChoice) counterFor(f *warehouse.File) *int64 {
 	hasNoIDs := known && low == 0 && high == 0 || f.AllNull(s.column.name)
 	hasNoTexts := !f.Stores(text) || f.AllNull(text)
 	switch {
-	case f.Last <= s.done.through, hasNoIDs, hasOnlyFees(f):
+	case f.Last <= s.done.through, hasNoIDs, hasNoSentEntries(f):
 		return nil
 	case s.cut.isUnfinished(f) && s.cut.hasTextsApart():
 		return new(int64)
@@ -183,11 +183,6 @@ func (s *censusChoice) counterFor(f *warehouse.File) *int64 {
 	return nil
 }
 
-func hasOnlyFees(f *warehouse.File) bool {
-	first, last, known := f.TextRange("event")
-	return f.Table() == tables.AssetEntries && known && first >= "maker-fee" && last <= "taker-fee"
-}
-
 // formsIn reads a column in some files of the lake.
 func (c *cut) formsIn(ctx context.Context, column idColumn, wanted warehouse.Wanted) (forms idForms, err error) {
 	lake := *c
@@ -204,7 +199,7 @@ func (c *cut) formsIn(ctx context.Context, column idColumn, wanted warehouse.Wan
 	}
 	switch {
 	case column.table == tables.AssetEntries:
-		isEvent = "event NOT IN ('maker-fee', 'taker-fee')"
+		isEvent = shape{}.IsSentEntry()
 	case !column.showsNumbers():
 		isEvent = textColumn(column.name) + " IS NOT NULL"
 	}

@@ -326,7 +326,7 @@ func checkCommonView(t *testing.T, common, alone *Session) {
 		"bars": "('1m')", "book_at": "('IF2501')", "find_order": "('ORD-100')", "order_life": "(5)", "statement": "(2)", "asset_statement": "(2, 'ETH')",
 	}
 	for name, r := range relations() {
-		isOfEngines := name == "transactions" || name == "other_events"
+		isOfEngines := name == "transactions"
 		if strings.HasPrefix(name, constantPrefix) || strings.HasPrefix(name, storedPrefix) || isOfEngines {
 			continue
 		}

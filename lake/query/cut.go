@@ -365,7 +365,7 @@ func (cl *cluster) refreshLive(ctx context.Context) error {
 	var writing error
 	_, err := l.follower.Read(ctx, func(t shardhistory.Transactions) error {
 		l.batch.Add(t.Records, t.Voids)
-		if err := l.facts.ids.addTransactions(t.Records[t.Voids:]); err != nil {
+		if err := l.facts.addTransactions(t.Records[t.Voids:]); err != nil {
 			return err
 		}
 		for _, r := range t.Records[t.Voids:] {

@@ -33,6 +33,7 @@ type facts struct {
 	pairs        map[record.Symbol]pair
 	baseDecimals int // the most decimals of their base assets
 	ids          idFacts
+	fees         feeFacts
 
 	foreign       bool            // another engine than our exchange has written the records
 	currency      string          // of the accounts
@@ -77,6 +78,7 @@ func (k *facts) add(other *facts) {
 	k.lastBust, k.asSent = max(k.lastBust, other.lastBust), k.asSent || other.asSent
 	k.hasVolumes, k.baseDecimals = k.hasVolumes || other.hasVolumes, max(k.baseDecimals, other.baseDecimals)
 	k.ids.add(other.ids)
+	k.fees.add(other.fees)
 	maps.Copy(k.pairs, other.pairs)
 	k.stated.Add(other.stated)
 	k.quotesErr, k.daysErr = cmp.Or(k.quotesErr, other.quotesErr), cmp.Or(k.daysErr, other.daysErr)
@@ -206,6 +208,7 @@ func (k *facts) addBounds(t *tables.Table, f *warehouse.File) bool {
 	k.ids.addBounds(t, f)
 	switch t {
 	case tables.Trades:
+		k.fees.addBounds(f)
 		k.hasVolumes = k.hasVolumes || !f.Stores("stated_quantity") || f.HasNulls("stated_quantity")
 		k.lotsMax, k.ticksMax = max(k.lotsMax, magnitudeMax(f, "volume")), max(k.ticksMax, magnitudeMax(f, "price_ticks"))
 	case tables.OrderEvents:

@@ -44,7 +44,9 @@ func (c *cut) shownDerived(t *tables.Table, name string) string {
 	switch {
 	case name == "fields":
 		return c.shownOwn(name)
-	case strings.HasSuffix(name, "_fee_amount"), strings.HasSuffix(name, "_fee_asset"):
+	case strings.Contains(name, "_fee_") && t == tables.Trades && c.statesAllFees():
+		return name
+	case strings.Contains(name, "_fee_"):
 		return c.shownFee(name)
 	case name == "old_price":
 		return withDecimals(c.byForm(t, unlessLeftOut(name), name), c.facts.priceDecimals())

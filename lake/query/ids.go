@@ -130,16 +130,19 @@ func (k *idFacts) add(other idFacts) {
 }
 
 // addTransactions learns from whole transactions.
-func (k *idFacts) addTransactions(records []*record.Record) error {
+func (k *facts) addTransactions(records []*record.Record) error {
 	var details record.Details
 	for at, r := range records {
-		k.hasLongClients = k.hasLongClients || isClientText(r)
+		k.ids.hasLongClients = k.ids.hasLongClients || isClientText(r)
 		t := tables.Of(r.Type)
-		if r.Back() != 0 || !slices.ContainsFunc(shownIDs, func(c idColumn) bool { return c.table == t }) {
+		if r.Back() != 0 || isOfLedger(r) || !slices.ContainsFunc(shownIDs, func(c idColumn) bool { return c.table == t }) {
 			continue
 		}
 		if err := details.Read(r.GlobalSeq, records[at+1:]); err != nil {
 			return err
+		}
+		if t == tables.Trades {
+			k.fees.addTrade(&details)
 		}
 		for i, column := range shownIDs {
 			if column.table != t {
@@ -149,7 +152,7 @@ func (k *idFacts) addTransactions(records []*record.Record) error {
 			if column.kind() == clientID && at > 0 && isClientText(records[at-1]) {
 				text = records[at-1].OrderNamed().Text()
 			}
-			k.addID(i, column.of(r), text)
+			k.ids.addID(i, column.of(r), text)
 		}
 	}
 	return nil
@@ -196,7 +199,7 @@ func (k *idFacts) addBounds(t *tables.Table, f *warehouse.File) {
 		k.hasLongClients = k.hasLongClients || low != 0 || high != 0 || !known
 	}
 	for i, column := range shownIDs {
-		if column.table != t {
+		if column.table != t || hasNoSentEntries(f) {
 			continue
 		}
 		low, high, known := f.Range(column.name)

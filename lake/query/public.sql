@@ -100,7 +100,7 @@ CREATE OR REPLACE TEMP VIEW asset_entries AS
 {{- if .Foreign}}
 SELECT time, internal_event(event) AS event, {{.ID "asset_entries" "account"}}, asset, amount, locked, {{.ID "asset_entries" "reference"}}, reason,
        for_instrument AS instrument, fields, data, internal_trading_day(time) AS trading_day, global_seq
-FROM temp.main.stored_asset_entries WHERE event NOT IN ('maker-fee', 'taker-fee')
+FROM temp.main.stored_asset_entries WHERE {{.IsSentEntry}}
 {{- else}}
 SELECT time, internal_event(event) AS event, account, coalesce(asset, if(volume = 0, {{.NamedCurrency}}, instrument)) AS asset,
        CAST(if(volume = 0, amount, internal_asset_amount(volume, coalesce(decimals, 0))) AS DECIMAL(38, 18)) AS amount, NULL::DECIMAL(38, 18) AS locked,
@@ -154,14 +154,12 @@ SELECT time, instrument, {{.ID "" "account"}}, request, cause, requests, only_co
        side, position_effect, kind, time_in_force, price, quantity, volume, trigger_price, {{template "own values" .}}, trading_day, global_seq
 FROM internal_rejections();
 
-{{if .Foreign -}}
 CREATE OR REPLACE TEMP VIEW other_events AS
 SELECT time, kind, instrument, {{.ID "other_events" "account"}}, {{.ID "other_events" "order_id"}}, fields, data, trading_day, global_seq FROM temp.main.stored_other_events;
-{{- else -}}
+
 -- A null instrument stands for all.
 CREATE OR REPLACE TEMP VIEW countdowns AS
-SELECT time, account, coalesce(name, participant) AS instrument, order_lots AS key, requests AS timeout_millis, global_seq
+SELECT time, {{if .IsText "account"}}CAST(account AS VARCHAR) AS {{end}}account, coalesce(name, participant) AS instrument, order_lots AS key, requests AS timeout_millis, global_seq
 FROM temp.main.stored_participant_states LEFT JOIN (
   SELECT internal_symbol(instrument) AS participant, any_value(instrument) AS name FROM temp.main.stored_terms WHERE length(instrument) > 16 GROUP BY ALL
 ) USING (participant) WHERE account <> 0 AND order_lots > 0;
-{{- end}}

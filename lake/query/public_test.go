@@ -193,6 +193,13 @@ func TestAnIDWithANumberAndATextIsOneThing(t *testing.T) {
 	})
 }
 
+func TestTheImportersListIsNoAccount(t *testing.T) {
+	long.Scenario(t)
+	s := openStore(t, "history")
+	s.send("trade 'tradeId': 1, 'takerAccount': 7, "+someTrade, "balance 'accountText': 'import', 'asset': 'import', 'total': '0'")
+	s.everywhere(replies{"select typeof(max(account)), (select count(*) from asset_entries) from audit_trail": "BIGINT 0"})
+}
+
 func TestClustersShareTheTypeOfAnID(t *testing.T) {
 	long.Scenario(t)
 	spot, futures := openStore(t, "spot"), openStore(t, "futures")

@@ -14,12 +14,13 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/sidecarpb"
 	"github.com/countinghouse/countinghouse/writer"
+	"github.com/countinghouse/countinghouse/writer/engine"
 )
 
 const (
 	noteVersion = 1
 	// noteAccount is the account and the asset of those balances.
-	noteAccount = "import"
+	noteAccount = engine.ImportLedger
 )
 
 // note has one of its last three fields.

@@ -134,8 +134,8 @@ func isPartOfALot(column, value string) bool {
 	return countsLots && strings.Contains(trailingZeros.ReplaceAllString(value, "$1$2"), ".")
 }
 
-// isFee reports whether a row of asset_entries is a fee, which public has with its trade.
-func (r row) isFee() bool { return strings.HasSuffix(r["event"], "-fee") }
+// isNoEntry reports whether a row of asset_entries is a fee, which public has with its trade, or the importer's list of files.
+func (r row) isNoEntry() bool { return strings.HasSuffix(r["event"], "-fee") || r["asset"] == "import" }
 
 // isTakenBack reports whether a row is an import's bust. Releases up to v0.8 showed its stored form in place of its trade.
 func (r row) isTakenBack(table string) bool {
@@ -164,7 +164,7 @@ func (c sqlClient) comparePublic(name string, want samples.Table) {
 	for _, r := range rowsOf(want) {
 		r.modernize()
 		r.dropUnshown(name)
-		if !r.isFee() && !r.isTakenBack(name) {
+		if !r.isNoEntry() && !r.isTakenBack(name) {
 			surplus[r.text(columns)]--
 		}
 	}
