@@ -34,7 +34,7 @@ func readGivenUp(rec *v1.RecoveryStatus) {
 	}
 }
 
-// reportProgressing sets the condition that scripts written for release 715613b wait for.
+// reportProgressing sets the condition by whose age a stalled shard is found.
 func (p *pass) reportProgressing() {
 	if p.settled() {
 		p.condition(v1.ConditionProgressing, false, reasonDone, "the shard is what its spec says")

@@ -14,7 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/record/clientid"
 )
 
-// comparison says that a column is tested against a value by =, <>, IN, ANY or LIKE.
+// comparison says that a column is tested against a value by =, <>, IN, ANY, CASE or LIKE.
 type comparison struct {
 	column    string
 	value     []sqltext.Token // part of the statement's tokens
@@ -50,14 +50,37 @@ func valuesAfter(rest []sqltext.Token) (values [][]sqltext.Token, isPattern bool
 	case len(rest) < 2:
 	case rest[0].Is("in") && rest[1].Is("("):
 		return slices.DeleteFunc(arguments(rest[2:]), func(value []sqltext.Token) bool { return len(value) == 0 || valueLen(value) != len(value) }), false
-	case has(rest[:1], equalities...) && rest[1].Is("any") && len(rest) > 3:
-		return wholeValue(rest[3:]), false
+	case has(rest[:1], equalities...) && has(rest[1:2], "any", "all") && len(rest) > 3:
+		return append(wholeValue(rest[3:]), listedValues(rest[3:])...), false
+	case rest[0].Is("when"):
+		return valuesOfCase(rest), false
 	case has(rest[:1], equalities...):
 		return wholeValue(rest[1:]), false
 	case has(rest[:1], "like", "ilike", "~", "~~"):
 		return wholeValue(rest[1:]), true
 	}
 	return nil, false
+}
+
+// listedValues returns the literals of the list that the tokens begin with.
+func listedValues(tokens []sqltext.Token) (values [][]sqltext.Token) {
+	if tokens[0].Is("array") {
+		tokens = tokens[1:]
+	}
+	for i := 1; i+1 < len(tokens) && has(tokens[i-1:i], "[", ",") && literal(tokens[i]) && has(tokens[i+1:i+2], ",", "]"); i += 2 {
+		values = append(values, tokens[i:i+1])
+	}
+	return values
+}
+
+// valuesOfCase returns the literals after each WHEN, up to the next CASE or END.
+func valuesOfCase(tokens []sqltext.Token) (values [][]sqltext.Token) {
+	for i := 1; i+1 < len(tokens) && !has(tokens[i:i+1], "case", "end"); i++ {
+		if tokens[i-1].Is("when") && literal(tokens[i]) && tokens[i+1].Is("then") {
+			values = append(values, tokens[i:i+1])
+		}
+	}
+	return values
 }
 
 // wholeValue returns the value that the tokens begin with, unless an operator takes it.
@@ -120,6 +143,16 @@ func (c comparison) text(args []*string) (text string, isKnown bool) {
 		return strings.ReplaceAll(t.Text[1:len(t.Text)-1], "''", "'"), true
 	}
 	return t.Text, t.Kind == sqltext.Number
+}
+
+// words returns the words of a literal or a parameter, which may be a list.
+func (c comparison) words(args []*string) []string {
+	t, _ := c.parameter()
+	text := t.Text
+	if i := parameterIndex(t, len(args)); i >= 0 && args[i] != nil {
+		text = *args[i]
+	}
+	return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(`'"{}[], `, r) })
 }
 
 func isIDColumn(name string) bool {
@@ -221,7 +254,7 @@ func (k comparisonCheck) id(c comparison) error {
 	case k.readsStored:
 	case isName && isQuoted && hasLabels:
 		return refuse("the engine gives "+c.column+" as both a number and a text, and then the number is the id",
-			fmt.Sprintf("Compare %s with the number, or %s with the text.", c.column, textColumn(c.column)))
+			fmt.Sprintf("Compare it with the number. To find that, select %s where %s has the text.", c.column, textColumn(c.column)))
 	case text == "0" && !isText && !c.isNegated:
 		return refuse("no "+c.column+" is 0: one that was left out is null", "Write "+c.column+" IS NULL.")
 	case isText && c.value[0].Is(kind.numberFunction()):

@@ -3,6 +3,9 @@ package query
 // Names and values of the stored form are not in public. A statement that uses one is told what to write.
 
 import (
+	"cmp"
+	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,6 +23,28 @@ var storedEvents = map[string]string{
 	"maker-fee": feesAdvice, "taker-fee": feesAdvice,
 }
 
+// renamedEvents holds the names that public has in their place.
+var renamedEvents = map[string]string{"insert": "order", "withdraw": "withdrawal", "open": "account_opened"}
+
+// storedEvent returns an event of storedEvents that a comparison would miss, or "".
+func (c comparison) storedEvent(args []*string) string {
+	if c.column != "event" {
+		return ""
+	}
+	for _, word := range c.words(args) {
+		means := func(event string) bool {
+			isLike, _ := path.Match(strings.NewReplacer("%", "*", "_", "?").Replace(word), event)
+			return word == event || c.isPattern && isLike
+		}
+		for _, event := range slices.Sorted(maps.Keys(storedEvents)) {
+			if means(event) && !means(cmp.Or(renamedEvents[event], "trade")) {
+				return event
+			}
+		}
+	}
+	return ""
+}
+
 // lotsByDay are the columns that only our exchange fills.
 var lotsByDay = []string{"long_today", "long_history", "short_today", "short_history"}
 
@@ -32,13 +57,11 @@ func (k comparisonCheck) goneForms(tokens []sqltext.Token) error {
 	}
 	for _, c := range comparisonsOf(tokens, func(name string) bool { return name == "event" || name == "instrument" }) {
 		text, _ := c.text(k.args)
-		switch {
-		case c.column == "instrument" && text == record.AccountStream:
+		if c.column == "instrument" && text == record.AccountStream {
 			return refuse("only the schema stored has the instrument "+quote(text), "In public, an event of no instrument has null there.")
-		case c.column == "event" && storedEvents[text] != "":
-			return refuse("only the schema stored has the event "+quote(text), storedEvents[text])
-		case c.column == "event" && c.isPattern && strings.Contains(text, "fee"):
-			return refuse("only the schema stored has fees as events", feesAdvice)
+		}
+		if event := c.storedEvent(k.args); event != "" {
+			return refuse("only the schema stored has the event "+quote(event), storedEvents[event])
 		}
 	}
 	readsForeign := slices.ContainsFunc(k.seen, func(c *cut) bool { return c.facts.foreign && c.facts.ids.used.hasTable(tables.AccountUpdates) })
@@ -50,6 +73,7 @@ func (k comparisonCheck) goneForms(tokens []sqltext.Token) error {
 
 var (
 	missingTable  = regexp.MustCompile(`^Catalog Error: Table with name "?(\w+)"? does not exist`)
+	meetsNumber   = regexp.MustCompile(`Cannot compare values of type VARCHAR and (type )?\w*INT|Could not convert string .* to U?INT`)
 	missingColumn = regexp.MustCompile(`^Binder Error: .*?(?i:column)(?: named)? "(\w+)"`)
 )
 
@@ -62,11 +86,16 @@ var usersNames = func() *strings.Replacer {
 	return strings.NewReplacer(pairs...)
 }()
 
+const textIDAdvice = "An id is a text once one was sent as a text. Then cast the other side to text, or write try_cast(id AS bigint)."
+
 // withAdvice adds to DuckDB's message about a missing name what to write in its place.
 func withAdvice(message string) string {
 	first, rest, _ := strings.Cut(message, "\n")
 	if found := missingTable.FindStringSubmatch(first); found != nil && adviceOnTable(found[1]) != "" {
 		return first + " " + adviceOnTable(found[1])
+	}
+	if meetsNumber.MatchString(first) && slices.ContainsFunc(wordsOf(rest), isIDColumn) {
+		return first + "\n" + textIDAdvice + "\n" + rest
 	}
 	found := missingColumn.FindStringSubmatch(first)
 	isMissing := strings.Contains(first, "not found") || strings.Contains(first, "does not")

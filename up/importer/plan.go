@@ -95,7 +95,7 @@ func (j *job) neededRuns() (needed []*run) {
 		})
 	}
 	for _, r := range j.ledger.runs {
-		// Without its last note, a run may go on with what v0.6 has imported after a rollback.
+		// Without its last note, nothing says which times a run has.
 		if !r.isFinished || slices.ContainsFunc(r.stores, isNear) || slices.ContainsFunc(r.undoes, isNear) {
 			needed = append(needed, r)
 		}
