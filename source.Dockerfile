@@ -1,5 +1,5 @@
 # The lake's image, built inside Docker, so that the host needs neither Go nor Linux. compose.yaml uses it.
-ARG GO_IMAGE=golang:1.26-bookworm
+ARG GO_IMAGE=golang:1.27-bookworm
 FROM ${GO_IMAGE} AS build
 WORKDIR /source
 COPY . .

@@ -1,6 +1,6 @@
 module github.com/countinghouse/countinghouse/gateways/fapi/gobinance
 
-go 1.26.0
+go 1.27.0
 
 require github.com/adshao/go-binance/v2 v2.8.7
 
