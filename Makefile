@@ -8,10 +8,10 @@ export GOFLAGS := $(ONE_BUILD) $(filter-out $(ONE_BUILD),$(shell $(GO) env GOFLA
 # Building is faster if the Go tools collect their garbage less often. -v names each package that is compiled.
 BUILD     := GOGC=400 $(GO) build -v
 TOOL      := $(GO) tool -modfile=tools/generate/go.mod
-# A directory with helm, helm4, buf and golangci-lint. Without it, they are built from Go modules, which takes minutes.
+# A directory with helm, helm4 and buf. Without it, they are built from Go modules, which takes minutes.
 READY_TOOLS ?=
-BUF       := tools/run buf
-LINT      := $(CURDIR)/tools/run golangci-lint run --allow-parallel-runners --config $(CURDIR)/.golangci.yml ./...
+BUF       := tools/buf
+LINT      := $(GO) tool -modfile=$(CURDIR)/tools/lint/go.mod golangci-lint run --allow-parallel-runners --config $(CURDIR)/.golangci.yml ./...
 # Go's cache has cgo's output with the path of the checkout that built it first, and the linter opens that path. This flag
 # changes no code, and gives each checkout an entry of its own.
 OWN_CGO    = -gcflags=./query=-D=$(firstword $(shell pwd | cksum))

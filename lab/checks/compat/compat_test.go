@@ -86,7 +86,7 @@ func TestGoBreaks(t *testing.T) {
 			must(t, os.MkdirAll(filepath.Join(tree, dir), 0o755))
 			must(t, os.WriteFile(filepath.Join(tree, dir, "p.go"), []byte("package p; "+text), 0o644))
 		}
-		must(t, os.WriteFile(filepath.Join(tree, "go.mod"), []byte("module m\ngo 1.26"), 0o644))
+		must(t, os.WriteFile(filepath.Join(tree, "go.mod"), []byte("module m\ngo 1.27"), 0o644))
 		api, err := loadAPI(tree, "./...")
 		must(t, err)
 		return api

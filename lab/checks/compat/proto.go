@@ -15,7 +15,7 @@ var position = regexp.MustCompile(`:\d+:\d+:`)
 // protoBreaks returns the findings of buf breaking, without line numbers.
 func protoBreaks(r release) ([]string, error) {
 	buf := func(args ...string) ([]byte, error) {
-		return output(".", "tools/run", append([]string{"buf"}, args...)...)
+		return output(".", "tools/buf", args...)
 	}
 	// Compare images, because buf refuses to compare workspaces with different numbers of modules.
 	released, current := r.tree+".binpb", r.tree+".current.binpb"
