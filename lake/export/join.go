@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"slices"
 	"time"
+	"uuid"
 
 	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
 	"github.com/parquet-go/parquet-go"
 
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
@@ -280,7 +280,7 @@ func (a *assembly) store(ctx context.Context, covered days, prefix string, made 
 			return err
 		}
 		err := a.x.bounded(ctx, func(ctx context.Context) error {
-			stored, err := f.draft.Store(ctx, a.loaded, covered.path(a.loaded, prefix+uuid.NewString()), f.isWide)
+			stored, err := f.draft.Store(ctx, a.loaded, covered.path(a.loaded, prefix+uuid.New().String()), f.isWide)
 			if err == nil {
 				made.add(stored)
 				a.x.metrics.bytes.Add(float64(stored.Bytes))

@@ -10,9 +10,9 @@ import (
 	"fmt"
 	"slices"
 	"time"
+	"uuid"
 
 	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
 
 	"github.com/countinghouse/countinghouse/internal/system/sleep"
 	"github.com/countinghouse/countinghouse/lake/history"
@@ -380,7 +380,7 @@ func (f *refill) write(ctx context.Context, follower *history.Follower, batch *t
 			if p.isSpan() && !warehouse.AllowsSpans(loaded) {
 				return cmp.Or(f.x.Lake.AllowSpans(ctx, loaded), errSpans)
 			}
-			file, err := f.x.Lake.WriteRows(ctx, f.t, loaded, p.path(loaded, "mended-"+uuid.NewString()), content.Bytes())
+			file, err := f.x.Lake.WriteRows(ctx, f.t, loaded, p.path(loaded, "mended-"+uuid.New().String()), content.Bytes())
 			if err == nil {
 				f.made.add(file)
 				f.repair.Add(file)

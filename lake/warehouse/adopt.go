@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"uuid"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
 
 	"github.com/countinghouse/countinghouse/lake/tables"
 )
@@ -51,7 +51,7 @@ func (s *Survey) Adopt(ctx context.Context, progress func(table string)) (change
 			return false, err
 		}
 	}
-	adoption, live := uuid.NewString(), &Lake{files: s.catalog.files, Catalog: s.catalog, own: true}
+	adoption, live := uuid.New().String(), &Lake{files: s.catalog.files, Catalog: s.catalog, own: true}
 	isLive := !s.IsCopy && s.Torn == nil
 	isFinished := len(state.Ahead) == 0
 	if isLive && !isFinished { // a running exporter may have finished its export since the survey
@@ -219,7 +219,7 @@ func (s *Survey) emptied(t *tables.Table, adoption string) (*table.Table, error)
 		properties[idProperty] = LakeID(old)
 	}
 	metadata, err := edited(old.Metadata(), map[string]any{
-		"location": s.catalog.tableRoot(ID(t)), "table-uuid": uuid.NewString(), "properties": properties,
+		"location": s.catalog.tableRoot(ID(t)), "table-uuid": uuid.New().String(), "properties": properties,
 		"current-snapshot-id": nil, "snapshots": nil, "refs": nil, "snapshot-log": nil, "metadata-log": nil,
 		"statistics": nil, "partition-statistics": nil,
 	})

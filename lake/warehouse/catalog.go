@@ -15,11 +15,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"uuid"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog"
 	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
 
 	"github.com/countinghouse/countinghouse/recorder/lakehead"
 )
@@ -290,7 +290,7 @@ func (c *ownCatalog) checkStorage(io fullIO) error {
 	}
 	name := c.root + "/conditional-write-check"
 	for range 2 {
-		err := io.createNew(name, []byte(uuid.NewString()))
+		err := io.createNew(name, []byte(uuid.New().String()))
 		if errors.Is(err, fs.ErrExist) {
 			c.probed.Store(true)
 			return nil

@@ -4,9 +4,8 @@ import (
 	"reflect"
 	"runtime"
 	"testing"
+	"uuid"
 	"weak"
-
-	"github.com/google/uuid"
 )
 
 func TestACommittedTableKeepsNoEarlierVersionInMemory(t *testing.T) {
@@ -14,7 +13,7 @@ func TestACommittedTableKeepsNoEarlierVersionInMemory(t *testing.T) {
 	trades := appendTrade(t, l, 1)
 	first := weak.Make((*byte)(reflect.ValueOf(trades.Metadata()).UnsafePointer()))
 	for through := uint64(2); through < 5; through++ {
-		f, err := l.Write(t.Context(), trades, trades.Location()+"/data/"+uuid.NewString(), tradeFile(t))
+		f, err := l.Write(t.Context(), trades, trades.Location()+"/data/"+uuid.New().String(), tradeFile(t))
 		must(t, err)
 		trades, err = l.Append(t.Context(), trades, State{Through: through}, f)
 		must(t, err)

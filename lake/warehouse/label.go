@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"uuid"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
 
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record/lineage"
@@ -70,7 +70,10 @@ func (l *Lake) labels(ctx context.Context) ([]string, error) {
 	if _, remote := l.Catalog.(remoteCatalog); remote && isForbidden(err) {
 		return nil, nil
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return uuid.Validate(name) != nil }), err
+	return slices.DeleteFunc(names, func(name string) bool {
+		_, err := uuid.Parse(name)
+		return err != nil
+	}), err
 }
 
 // formerIdentity returns the properties by which a lake that has lost its last table stays the same lake. A new lake has none.

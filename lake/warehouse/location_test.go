@@ -13,10 +13,10 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"uuid"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
 
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -70,7 +70,7 @@ func appendTrade(t *testing.T, l *Lake, through uint64) *table.Table {
 	t.Helper()
 	trades, err := l.Make(t.Context(), tables.Trades, 2)
 	must(t, err)
-	f, err := l.Write(t.Context(), trades, trades.Location()+"/data/"+uuid.NewString(), tradeFile(t))
+	f, err := l.Write(t.Context(), trades, trades.Location()+"/data/"+uuid.New().String(), tradeFile(t))
 	must(t, err)
 	trades, err = l.Append(t.Context(), trades, State{Through: through}, f)
 	must(t, err)
@@ -214,7 +214,7 @@ func escapedLake(t *testing.T, location string) *Lake {
 	must(t, err)
 	trades := table.New(made.Identifier(), made.Metadata(), made.MetadataLocation(), old.fsOf, old)
 	for through := range uint64(2) {
-		f, err := l.Write(t.Context(), trades, trades.Location()+"/data/"+uuid.NewString(), tradeFile(t))
+		f, err := l.Write(t.Context(), trades, trades.Location()+"/data/"+uuid.New().String(), tradeFile(t))
 		must(t, err)
 		f.data, err = renamed(trades, f.data, trades.Location()+"/data/"+path.Base(f.Path))
 		must(t, err)

@@ -11,10 +11,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"uuid"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
 
 	"github.com/countinghouse/countinghouse/lake/tables"
 )
@@ -167,7 +167,7 @@ func (r *Repair) Commit(ctx context.Context, reached State) error {
 		c.operation = table.OpAppend
 	}
 	c.remove, c.repair = r.damaged, r
-	c.properties[repairedProperty] = uuid.NewString()
+	c.properties[repairedProperty] = uuid.New().String()
 	if LotsChecked(t) > 0 { // a file that is taken back may be from before a late lot
 		c.properties[lotsProperty] = ""
 	}
@@ -220,7 +220,7 @@ func (r *Repair) Close() {
 
 // NoteRepair tells the readers that watch only the last table to list the others again.
 func (l *Lake) NoteRepair(ctx context.Context, last *table.Table) error {
-	_, err := l.commit(ctx, last, &change{properties: iceberg.Properties{repairedProperty: uuid.NewString()}})
+	_, err := l.commit(ctx, last, &change{properties: iceberg.Properties{repairedProperty: uuid.New().String()}})
 	return err
 }
 

@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"uuid"
 
 	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
 
 	"github.com/countinghouse/countinghouse/lake/tables"
 )
@@ -33,5 +33,5 @@ func (l *Lake) shorten(ctx context.Context, t *tables.Table, loaded *table.Table
 	if err != nil {
 		return File{}, err
 	}
-	return l.writeFitted(ctx, t, loaded, dir+"adopted-"+uuid.NewString(), b.Bytes(), needsWide && IsWide(loaded))
+	return l.writeFitted(ctx, t, loaded, dir+"adopted-"+uuid.New().String(), b.Bytes(), needsWide && IsWide(loaded))
 }

@@ -15,11 +15,11 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 
 	"github.com/apache/iceberg-go"
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
 )
 
 const (
@@ -84,7 +84,7 @@ func beginSnapshot(ctx context.Context, t *table.Table, dir string) (*nextSnapsh
 	if err != nil {
 		return nil, err
 	}
-	s := &nextSnapshot{of: t, to: to, dir: dir, commit: uuid.NewString(), open: make(map[int32]*nextManifest)}
+	s := &nextSnapshot{of: t, to: to, dir: dir, commit: uuid.New().String(), open: make(map[int32]*nextManifest)}
 	s.Snapshot = table.Snapshot{SnapshotID: 1 + rand.Int64N(1<<62), SequenceNumber: t.Metadata().LastSequenceNumber() + 1, SchemaID: new(t.Schema().ID)}
 	if parent := t.CurrentSnapshot(); parent != nil {
 		s.ParentSnapshotID = new(parent.SnapshotID)

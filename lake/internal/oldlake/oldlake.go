@@ -5,8 +5,7 @@ import (
 	"bytes"
 	"path"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -51,7 +50,7 @@ func Rewrite(t testing.TB, l *warehouse.Lake, of *tables.Table, f warehouse.File
 		return err
 	}
 	dir, _ := path.Split(f.Path)
-	rewritten, err := l.WriteRows(t.Context(), of, loaded, dir+"old-"+uuid.NewString(), b.Bytes())
+	rewritten, err := l.WriteRows(t.Context(), of, loaded, dir+"old-"+uuid.New().String(), b.Bytes())
 	if err != nil {
 		return err
 	}
