@@ -36,14 +36,14 @@ func (r slowReader) Read(p []byte) (int, error) {
 }
 
 func (l *slowLink) RoundTrip(r *http.Request) (*http.Response, error) {
-	answer := l.object
+	answer := io.NopCloser(slowReader{strings.NewReader(l.object), r.Context(), l.pause})
 	if r.Method == http.MethodPut {
 		if _, err := io.ReadAll(slowReader{r.Body, r.Context(), l.pause}); err != nil {
 			return nil, err
 		}
-		answer = ""
+		answer = http.NoBody
 	}
-	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: io.NopCloser(slowReader{strings.NewReader(answer), r.Context(), l.pause})}, nil
+	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: answer}, nil
 }
 
 func TestOnlyAStallEndsATransfer(t *testing.T) {

@@ -45,11 +45,11 @@ Other commands:
   stray        Do stray
 
 Basics:
-      --first   a switch
-      --after   a switch
+      --first[=true|false]   a switch
+      --after[=true|false]   a switch
 
 Other flags:
-      --loose   a switch
+      --loose[=true|false]   a switch
 
 Use "tool COMMAND --help" for more information about a command.
 `

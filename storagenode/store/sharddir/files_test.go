@@ -68,7 +68,6 @@ func sampleListing() *Listing {
 func TestGoldenFiles(t *testing.T) {
 	golden(t, "manifest-v1.golden", []byte(hex.Dump(sampleManifest().encode())))
 	golden(t, "manifest-trimmed-v1.golden", []byte(hex.Dump(trimmedManifest().encode())))
-	golden(t, "shard-v5.golden", []byte(hex.Dump(sampleShard().encode())))
 	golden(t, "snapshot-v1.golden", sampleListing().encode())
 	m, err := parseManifest(sampleManifest().encode())
 	if err != nil || !reflect.DeepEqual(m, sampleManifest()) {
@@ -85,6 +84,23 @@ func TestGoldenFiles(t *testing.T) {
 	l, err := parseListing(sampleListing().encode())
 	if err != nil || !reflect.DeepEqual(&l, sampleListing()) {
 		t.Errorf("listing: %+v, %v", l, err)
+	}
+}
+
+// The file ends with a deflated list and a CRC. Releases of Go deflate differently, so that end is compared by what it reads as.
+func TestTheShardFileKeepsItsFormat(t *testing.T) {
+	stored, err := os.ReadFile("testdata/shard-v5")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := parseShard(stored)
+	if err != nil || !reflect.DeepEqual(s, sampleShard()) {
+		t.Errorf("the stored file reads as %+v, %v", s, err)
+	}
+	const emptySections = 2 * 4
+	list := shardHeaderSize + len(sampleShard().Instruments)*shardEntrySize + emptySections
+	if got := sampleShard().encode(); !slices.Equal(got[:list], stored[:list]) {
+		t.Errorf("the format of stored files would change:\n%s", hex.Dump(got))
 	}
 }
 
