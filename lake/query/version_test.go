@@ -7,7 +7,7 @@ import (
 )
 
 func TestDuckDBIsTheVersionThatWasChecked(t *testing.T) {
-	const checked = "v2.0.0"
+	const checked = "v2.0.1"
 	if linked := bindings.LibraryVersion(); linked != checked {
 		t.Errorf(`DuckDB is %s, but our use of its internals was checked against %s. Compare these with its source, and then change the version here:
   - heap.c: Allocator begins with its three functions, and Connection with its ClientContext. Nothing large lies 16 bytes after a cache line.
