@@ -17,16 +17,13 @@ type LookupOptions struct {
 	TLSDir   string
 	Log      *slog.Logger
 	Key      string
-
-	WideAmounts bool
 }
 
 // Lookups finds events by an id, the newest first. An answer has all that was durable when the call began. If a part of the
 // records cannot be searched for some seconds, the call fails, and may be made again. Any goroutine may use it.
 type Lookups struct {
-	client    *feed.Client
-	stop      context.CancelFunc
-	takesWide bool
+	client *feed.Client
+	stop   context.CancelFunc
 }
 
 // Lookup says what to find. Set either ID or Text. If your own engine has given both, either finds it, or Text is refused.
@@ -80,7 +77,7 @@ func OpenLookups(o LookupOptions) (*Lookups, error) {
 	if source != nil {
 		go source.Run(ctx)
 	}
-	return &Lookups{client: client, stop: stop, takesWide: o.WideAmounts}, nil
+	return &Lookups{client: client, stop: stop}, nil
 }
 
 // Close ends the connections.
@@ -112,7 +109,7 @@ func (l *Lookups) ask(ctx context.Context, lookup feed.Lookup, q Lookup) (Page, 
 	if err != nil {
 		return Page{}, fmt.Errorf("countinghouse: lookup: %w", err)
 	}
-	d := &decimalReader{takesWide: l.takesWide}
+	d := new(decimalReader)
 	page := Page{Found: make([]Found, len(in.Found)), Next: in.Next, Trimmed: in.Trimmed, Omission: in.Omission}
 	d.trades.Expect(len(in.Found))
 	for i, from := range in.Found {

@@ -69,7 +69,7 @@ func TestTheTraderKeepsItsAllocationBudget(t *testing.T) {
 		})
 		singly := testing.AllocsPerRun(5, func() {
 			for _, o := range orders {
-				if got, err := trader.Submit(t.Context(), o); err != nil || got.Fees != (Decimal{2706, 2}) {
+				if got, err := trader.Submit(t.Context(), o); err != nil || got.Fees != (Decimal{Units: 2706, Scale: 2}) {
 					t.Fatal(got, err)
 				}
 			}

@@ -481,7 +481,7 @@ func (e *Encoder) lots(field string, lots, least int64) int64 {
 }
 
 func (e *Encoder) ticks(field string, price Decimal) int64 {
-	if tick := e.current.unit; price.Scale == tick.Scale && uint64(price.Units) <= math.MaxUint32 { // a short division is faster
+	if tick := e.current.unit; price.Scale == tick.Scale && uint64(price.Units) <= math.MaxUint32 && !price.IsWide() { // a short division is faster
 		if ticks := int64(uint32(price.Units) / uint32(tick.Units)); ticks*tick.Units == price.Units {
 			return ticks
 		}
@@ -500,7 +500,8 @@ func (e *Encoder) anyTicks(field string, price Decimal) int64 {
 
 // minor is the inlined fast path of amount: if it is true, the result is d.Units.
 func (e *Encoder) minor(d Decimal) bool {
-	return d.Scale == e.money.decimals && uint64(d.Units>>59+1) <= 1 || d.Units == 0 // ±2^59 is within unitsMax
+	isMinor := d.Scale == e.money.decimals && uint64(d.Units>>59+1) <= 1 || d.Units == 0 // ±2^59 is within unitsMax
+	return isMinor && !d.IsWide()
 }
 
 // fee is amount for a fee, which may be finer if it names its asset.
@@ -522,6 +523,9 @@ func (e *Encoder) amount(field string, amount Decimal) int64 {
 
 // rescale returns d in units of 10^-scale, and whether that is exact and within unitsMax.
 func rescale(d Decimal, scale uint8) (int64, bool) {
+	if d.IsWide() {
+		return 0, false
+	}
 	for d = d.Plain(); d.Scale > scale && d.Units%10 == 0; d.Scale-- {
 		d.Units /= 10
 	}

@@ -51,7 +51,7 @@ func (e *Encoder) number(field string, d Decimal) record.Number {
 	}
 	d = d.Plain()
 	n, fits := record.MakeNumber(d.Units, d.Scale)
-	if !fits {
+	if !fits || d.IsWide() {
 		e.refuse("%s %s: use at most %d digits, and %d decimals among them", field, d, record.NumberDigitsMax, record.NumberDecimalsMax)
 	}
 	return n

@@ -3,7 +3,6 @@
 package writer
 
 import (
-	"cmp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -192,7 +191,7 @@ func (e *Encoder) stageTexts(field, orderText, accountText, data string, fields 
 
 func (t *Trade[D]) hasDetails() bool {
 	hasTexts := len(t.IDText)|len(t.MakerOrderText)|len(t.TakerOrderText)|len(t.MakerAccountText)|len(t.TakerAccountText)|
-		len(t.MakerFeeAsset)|len(t.TakerFeeAsset)|len(t.WideMakerFee)|len(t.WideTakerFee)|len(t.Data)|len(t.Fields) != 0
+		len(t.MakerFeeAsset)|len(t.TakerFeeAsset)|len(t.Data)|len(t.Fields) != 0
 	return hasTexts || isStatedZero(t.MakerFee) || isStatedZero(t.TakerFee)
 }
 
@@ -208,8 +207,8 @@ func (e Stager[D]) stageDetails(t *Trade[D], kind record.Type, marks record.Mark
 	b.MakerOrderID, b.TakerOrderID = e.idOf(catalog.OrderID, t.MakerOrderID, t.MakerOrderText), e.idOf(catalog.OrderID, t.TakerOrderID, t.TakerOrderText)
 	b.MakerAccount, b.TakerAccount = e.idOf(catalog.AccountID, t.MakerAccount, t.MakerAccountText), e.idOf(catalog.AccountID, t.TakerAccount, t.TakerAccountText)
 	e.checkIDs(e.requiredTradeID(b.TradeID), b.MakerOrderID|b.TakerOrderID|b.MakerAccount|b.TakerAccount)
-	marks |= e.stageFee(event, record.AssetMakerFee, t.MakerFeeAsset, Decimal(t.MakerFee), t.WideMakerFee)
-	marks |= e.stageFee(event, record.AssetTakerFee, t.TakerFeeAsset, Decimal(t.TakerFee), t.WideTakerFee)
+	marks |= e.stageFee(event, record.AssetMakerFee, t.MakerFeeAsset, Decimal(t.MakerFee))
+	marks |= e.stageFee(event, record.AssetTakerFee, t.TakerFeeAsset, Decimal(t.TakerFee))
 	e.packer.AddMarks(marks)
 	e.stageText(record.TopicTradeText, "IDText", t.IDText)
 	e.stageText(record.TopicMakerOrderText, "MakerOrderText", t.MakerOrderText)
@@ -221,7 +220,7 @@ func (e Stager[D]) stageDetails(t *Trade[D], kind record.Type, marks record.Mark
 }
 
 // stageFee puts a fee into its trade if it is in minor units of the currency. If it names its asset, it gets a record too.
-func (e *Encoder) stageFee(event int, kind record.AssetKind, asset string, fee Decimal, wide string) record.Marks {
+func (e *Encoder) stageFee(event int, kind record.AssetKind, asset string, fee Decimal) record.Marks {
 	trade := e.slots[event].TradeExecuted()
 	field, assetField, topic, account, inCurrency := "MakerFee", "MakerFeeAsset", record.TopicAsset, trade.MakerAccount, &trade.MakerFee
 	zero, lacks := record.ZeroMakerFee, record.LacksMakerFee
@@ -229,19 +228,13 @@ func (e *Encoder) stageFee(event int, kind record.AssetKind, asset string, fee D
 		zero, lacks = record.ZeroTakerFee, record.LacksTakerFee
 		field, assetField, topic, account, inCurrency = "TakerFee", "TakerFeeAsset", record.TopicTakerAsset, trade.TakerAccount, &trade.TakerFee
 	}
-	if asset == "" && wide == "" {
+	if asset == "" {
 		*inCurrency = e.fee(field, fee)
 		return zero.If(isStatedZero(fee))
 	}
-	amount := e.assetAmount(field, fee, wide)
+	amount := e.assetAmount(field, fee)
 	isZero := amount.low == 0 && amount.high == 0
-	if fee = (Decimal{Units: amount.low, Scale: amount.decimals}); asset == "" {
-		if *inCurrency = e.fee(field, fee); amount.high != 0 {
-			e.refuse("%s %s: a fee of over %d digits must name its asset", field, strings.Clone(wide), digitsMax)
-		}
-		return zero.If(isZero)
-	}
-	if units, exact := rescale(fee, e.money.decimals); exact && amount.high == 0 && e.money.is(asset) {
+	if units, exact := rescale(fee, e.money.decimals); exact && e.money.is(asset) {
 		*inCurrency = units
 	}
 	id := trade.TradeID
@@ -264,9 +257,9 @@ func (e Stager[D]) Transfer(t *Transfer[D], kind record.AssetKind) {
 	b := e.stageAssetEntry(kind, e.idOf(catalog.AccountID, t.Account, t.AccountText))
 	b.Reference = e.idOf(catalog.ReferenceID, t.Reference, t.ReferenceText)
 	e.checkIDs(b.Account, b.Reference)
-	amount := e.assetAmount("Amount", Decimal(t.Amount), t.WideAmount)
+	amount := e.assetAmount("Amount", Decimal(t.Amount))
 	if b.Amount, b.AmountHigh, b.Decimals = amount.low, amount.high, amount.decimals; !amount.isPositive() {
-		e.refuse("Amount %s: use a positive number", cmp.Or(strings.Clone(t.WideAmount), Decimal(t.Amount).String()))
+		e.refuse("Amount %s: use a positive number", Decimal(t.Amount))
 	}
 	e.finishAssetEntry(event, t.Asset, t.AccountText, t.Data)
 	e.stageText(record.TopicReferenceText, "ReferenceText", t.ReferenceText)
@@ -281,7 +274,7 @@ func (e Stager[D]) Balance(u *Balance[D]) {
 	event := len(e.staged)
 	b := e.stageAssetEntry(record.AssetBalance, e.idOf(catalog.AccountID, u.Account, u.AccountText))
 	e.checkIDs(b.Account, 0)
-	total, locked := e.assetAmount("Total", Decimal(u.Total), u.WideTotal), e.assetAmount("Locked", Decimal(u.Locked), u.WideLocked)
+	total, locked := e.assetAmount("Total", Decimal(u.Total)), e.assetAmount("Locked", Decimal(u.Locked))
 	b.Amount, b.AmountHigh, b.Decimals = total.low, total.high, total.decimals
 	b.Locked, b.LockedHigh, b.LockedDecimals = locked.low, locked.high, locked.decimals
 	e.finishAssetEntry(event, u.Asset, u.AccountText, u.Data)
@@ -324,24 +317,26 @@ func (e *Encoder) nameAsset(event int, topic record.Topic, field, name string) {
 	e.stagePieces(event, topic, name)
 }
 
+// assetUnits is an amount as a record.AssetEntry has it.
+type assetUnits struct {
+	low, high int64
+	decimals  uint8
+}
+
+func (a assetUnits) isPositive() bool { return a.high > 0 || a.high == 0 && a.low > 0 }
+
 // assetAmount keeps an amount's decimals, as far as they fit.
-func (e *Encoder) assetAmount(field string, amount Decimal, wide string) assetUnits {
-	if wide == "" && !isStated(amount) {
+func (e *Encoder) assetAmount(field string, amount Decimal) assetUnits {
+	if !isStated(amount) {
 		return assetUnits{decimals: record.UnstatedDecimals}
 	}
 	d := amount.Plain()
-	if wide == "" && d.Scale <= record.AssetDecimalsMax {
+	if !d.IsWide() && d.Scale <= record.AssetDecimalsMax {
 		return assetUnits{low: d.Units, decimals: d.Scale}
 	}
-	if wide != "" && d.Units != 0 {
-		e.refuse("%s and Wide%[1]s are both set: use one", field)
+	low, high, decimals, fits := d.Amount()
+	if !fits {
+		e.refuse("%s %s: use at most %d digits before the point and %d after", field, d, record.AssetWholeDigitsMax, record.AssetDecimalsMax)
 	}
-	if wide == "" {
-		wide = d.String()
-	}
-	units, err := parseWide(wide)
-	if err != nil {
-		e.refuse("%s %w", field, err)
-	}
-	return units
+	return assetUnits{low, high, decimals}
 }

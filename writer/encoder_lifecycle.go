@@ -26,7 +26,7 @@ func (e Stager[D]) Adjustment(a *Adjustment[D]) {
 	b := e.stageAssetEntry(record.AssetAdjustment, e.idOf(catalog.AccountID, a.Account, a.AccountText))
 	b.Reference = e.idOf(catalog.ReferenceID, a.Reference, a.ReferenceText)
 	e.checkIDs(b.Account, b.Reference)
-	amount := e.assetAmount("Amount", Decimal(a.Amount), a.WideAmount)
+	amount := e.assetAmount("Amount", Decimal(a.Amount))
 	b.Amount, b.AmountHigh, b.Decimals = amount.low, amount.high, amount.decimals
 	e.finishAssetEntry(event, a.Asset, a.AccountText, a.Data)
 	e.stageText(record.TopicReferenceText, "ReferenceText", a.ReferenceText)

@@ -25,6 +25,7 @@ type Number interface {
 	~struct {
 		Units int64
 		Scale uint8
+		Rest  decimal.Uint128
 	}
 }
 
@@ -47,8 +48,6 @@ type Trade[D Number] struct {
 	MakerFee     D
 	TakerFee     D
 
-	WideMakerFee     string
-	WideTakerFee     string
 	MakerFeeAsset    string
 	TakerFeeAsset    string
 	IDText           string
@@ -212,7 +211,6 @@ type Transfer[D Number] struct {
 	Amount    D
 	Reference uint64
 
-	WideAmount    string
 	AccountText   string
 	ReferenceText string
 	Data          string
@@ -226,8 +224,6 @@ type Balance[D Number] struct {
 	Total   D
 	Locked  D
 
-	WideTotal   string
-	WideLocked  string
 	AccountText string
 	Data        string
 	Fields      record.OwnFields
@@ -250,7 +246,6 @@ type Adjustment[D Number] struct {
 	Instrument string
 	Reference  uint64
 
-	WideAmount    string
 	AccountText   string
 	ReferenceText string
 	Data          string

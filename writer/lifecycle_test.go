@@ -15,7 +15,7 @@ import (
 func lifeOf(instrument string) []Entry {
 	return []Entry{
 		Adjustment{Account: 1, Asset: "USD", Amount: dec("-7.001"), Reason: "funding", Instrument: instrument, Reference: 4},
-		Adjustment{Account: 2, AccountText: uuid, Asset: "以太", WideAmount: "-12345678901234567890.123456789012345678", Reason: "rebate", Reference: 5, ReferenceText: "r", Data: "\x00"},
+		Adjustment{Account: 2, AccountText: uuid, Asset: "以太", Amount: dec("-12345678901234567890.123456789012345678"), Reason: "rebate", Reference: 5, ReferenceText: "r", Data: "\x00"},
 		Settlement{Instrument: instrument, Day: 20261217, Price: dec("100.0123"), Data: "index"},
 		Settlement{Instrument: instrument, Day: 20261218, Price: dec("-37.63"), Final: true},
 		Delisting{Instrument: instrument},
@@ -43,7 +43,7 @@ func TestAnInstrumentsLifeComesBack(t *testing.T) {
 	all := append(slices.Clone(life), life[0])
 	for only, want := range map[string][]Entry{"": all, option: slices.Concat(all[:1], all[2:])} {
 		var got []Entry
-		for _, tx := range followed(t, w, FollowOptions{WideAmounts: true, Instruments: strings.Fields(only), Types: []string{"deposit", "settlement", "trading_state"}}) {
+		for _, tx := range followed(t, w, FollowOptions{Instruments: strings.Fields(only), Types: []string{"deposit", "settlement", "trading_state"}}) {
 			for _, e := range tx.Events {
 				got = append(got, entryOf(e))
 			}

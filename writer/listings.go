@@ -75,6 +75,9 @@ type stream struct {
 
 // trimmed drops the trailing zeros that would narrow what fits.
 func (p Pair) trimmed() Pair {
+	if p.Tick.IsWide() || p.Lot.IsWide() {
+		return p
+	}
 	if p.Tick.Units > 0 && (p.Tick.Scale > paddedScaleMax || p.Tick.Units > math.MaxUint32) {
 		p.Tick.Units, p.Tick.Scale = shortest(p.Tick.Units, p.Tick.Scale)
 	}
@@ -105,7 +108,7 @@ func (p Pair) check(by lister) (record.Symbol, error) {
 	p = p.trimmed()
 	symbol, err := symbolOf(p.Instrument)
 	needsTick := isStated(p.Tick) || by == byOptions
-	hasTick := p.Tick.Units >= 1 && p.Tick.Units <= math.MaxUint32 && p.Tick.Scale <= decimalsMax
+	hasTick := p.Tick.Units >= 1 && p.Tick.Units <= math.MaxUint32 && p.Tick.Scale <= decimalsMax && !p.Tick.IsWide()
 	switch {
 	case err != nil:
 		return symbol, fmt.Errorf("%w: %w", ErrInvalid, err)
@@ -113,7 +116,7 @@ func (p Pair) check(by lister) (record.Symbol, error) {
 		err = fmt.Errorf("Fields: %w", p.Fields.Check())
 	case needsTick && !hasTick:
 		err = fmt.Errorf("Tick %s: use a positive number of at most 9 digits and %d decimals", p.Tick, decimalsMax)
-	case p.Lot != (Decimal{}) && (p.Lot.Units < 1 || p.Lot.Units > lotUnitsMax || p.Lot.Scale > decimalsMax):
+	case p.Lot != (Decimal{}) && (p.Lot.Units < 1 || p.Lot.Units > lotUnitsMax || p.Lot.Scale > decimalsMax || p.Lot.IsWide()):
 		err = fmt.Errorf("Lot %s: use a positive number of at most 8 digits and %d decimals", p.Lot, decimalsMax)
 	case p.Base != "" && record.CheckPublishedName(p.Base) != nil:
 		err = fmt.Errorf("Base %w", record.CheckPublishedName(p.Base))

@@ -23,9 +23,9 @@ func TestRealNamesAndAmountsComeBack(t *testing.T) {
 	most := strings.Repeat("9", 20) + "." + strings.Repeat("9", 18)
 	entriesOf := func(name string) []Entry {
 		return []Entry{
-			Trade{Instrument: name, ID: 1, Price: dec("20000000000.01"), Volume: 1, MakerFeeAsset: name, WideMakerFee: "-" + most, TakerFeeAsset: name, TakerFee: dec("0.5")},
-			Deposit{Account: 1, Asset: name, WideAmount: "18.446744073709551616"},
-			Balance{Account: 1, Asset: name, WideTotal: "12.345678901234567891", Locked: dec("-9.223372036854775808"), AccountText: "a"},
+			Trade{Instrument: name, ID: 1, Price: dec("20000000000.01"), Volume: 1, MakerFeeAsset: name, MakerFee: dec("-" + most), TakerFeeAsset: name, TakerFee: dec("0.5")},
+			Deposit{Account: 1, Asset: name, Amount: dec("18.446744073709551616")},
+			Balance{Account: 1, Asset: name, Total: dec("12.345678901234567891"), Locked: dec("-9.223372036854775808"), AccountText: "a"},
 		}
 	}
 	for i, name := range names {
@@ -37,11 +37,11 @@ func TestRealNamesAndAmountsComeBack(t *testing.T) {
 	for i, name := range names {
 		noError(t, w.Publish(uint64(i+1), entriesOf(name)...))
 		noError(t, w.ListPairs(t.Context(), Pair{Instrument: name, Tick: dec("0.01"), Base: name, Quote: "US D", Lot: dec("1")}))
-		trades := followed(t, w, FollowOptions{Instruments: []string{name}, Types: []string{"trade"}, WideAmounts: true})
+		trades := followed(t, w, FollowOptions{Instruments: []string{name}, Types: []string{"trade"}})
 		if len(trades) != 1 || trades[0].Events[0].Instrument != name {
 			t.Fatalf("%s: %+v", name, trades)
 		}
-		all := followed(t, w, FollowOptions{Types: []string{"trade", "deposit", "balance"}, WideAmounts: true})[i].Events
+		all := followed(t, w, FollowOptions{Types: []string{"trade", "deposit", "balance"}})[i].Events
 		all[0].Trade.MakerOffset, all[0].Trade.TakerOffset = 0, 0
 		for k, want := range entriesOf(name) {
 			if got := entryOf(all[k]); got != want {
@@ -51,20 +51,24 @@ func TestRealNamesAndAmountsComeBack(t *testing.T) {
 	}
 
 	other := entriesOf(names[0])
-	other[1] = Deposit{Account: 1, Asset: names[0], WideAmount: "36.893488147419103232"} // the same low 64 bits
+	other[1] = Deposit{Account: 1, Asset: names[0], Amount: dec("36.893488147419103232")} // the same low 64 bits
 	if err := w.Publish(1, other...); !errors.Is(err, ErrConflict) {
 		t.Errorf("another amount under the same number: %v", err)
 	}
-	for _, err := range Follow(t.Context(), FollowOptions{Shards: w.Shards(), UntilNow: true, Types: []string{"balance"}}) {
-		if err == nil || !strings.Contains(err.Error(), "WideAmounts") {
-			t.Errorf("a follower that reads only Total: %v", err)
-		}
+	wide := dec("12.000000000000000001") // its Units alone would pass each check
+	for want, e := range map[string]Entry{
+		"Price 12.000000000000000001: use a multiple":    Trade{Instrument: names[0], ID: 1, Price: wide, Volume: 1},
+		"Price 12.000000000000000001: use at most":       Settlement{Instrument: names[0], Day: 20261218, Price: wide},
+		"Quantity 12.000000000000000001":                 Trade{Instrument: names[0], ID: 1, Price: dec("1"), Quantity: wide},
+		"TakerFee 12.000000000000000001: use a multiple": Trade{Instrument: names[0], ID: 1, Price: dec("1"), Volume: 1, TakerFee: wide},
+		"Margin 12.000000000000000001":                   AccountUpdate{Instrument: names[0], Account: 1, Margin: wide},
+	} {
+		wantError(t, w.Publish(100, e), ErrInvalid, want)
 	}
+	wantError(t, w.List(t.Context(), Listing{Instrument: "X", Tick: wide}), ErrInvalid, "Tick 12.000000000000000001")
+	wantError(t, w.ListPairs(t.Context(), Pair{Instrument: "X", Lot: wide}), ErrInvalid, "Lot 12.000000000000000001")
 	for want, b := range map[string]Balance{
-		"20 digits":          {WideTotal: "1" + strings.Repeat("0", 20)},
-		"18 after":           {WideTotal: "0." + strings.Repeat("1", 19)},
-		"not a decimal":      {WideLocked: "1e5"},
-		"both set":           {Total: dec("1"), WideTotal: "1"},
+		"18 after":           {Total: Decimal{Units: 1, Scale: 19}},
 		"printable":          {Asset: "A\u202e"},
 		"64 bytes":           {Asset: strings.Repeat("A", 65)},
 		"stands for another": {Asset: "~ABCDEFGHIJKLMNO"},
@@ -82,9 +86,9 @@ func TestWhatAnEarlierReaderWouldMisreadHasItsOwnType(t *testing.T) {
 	w := openWriter(t, writerOptions(t, ""))
 	const wide = "20.000000000000000001"
 	noError(t, w.Publish(1,
-		Balance{Account: 1, Asset: "ETH", WideTotal: "1.000000000000000001"},
-		Balance{Account: 1, Asset: "ETH", WideTotal: wide},
-		Balance{Account: 1, Asset: "ETH", WideLocked: wide},
+		Balance{Account: 1, Asset: "ETH", Total: dec("1.000000000000000001")},
+		Balance{Account: 1, Asset: "ETH", Total: dec(wide)},
+		Balance{Account: 1, Asset: "ETH", Locked: dec(wide)},
 		Deposit{Account: 1, Asset: "以太", Amount: dec("1")},
 	))
 	noError(t, w.WaitDurable(t.Context()))

@@ -274,7 +274,7 @@ func TestWriterRefusesBadDetails(t *testing.T) {
 		"Asset":           Balance{Account: 1, Asset: strings.Repeat("x", 65)},
 		"Amount 0":        Withdrawal{Account: 1},
 		"Total":           Balance{Account: 1, Total: Decimal{Units: 1, Scale: 19}},
-		"Locked":          Balance{Account: 1, WideLocked: "100000000000000000000"},
+		"Locked":          Balance{Account: 1, Locked: Decimal{Units: 10, Scale: 20}},
 		"missing":         Deposit{Amount: one},
 		"nil":             (*Bust)(nil),
 	} {

@@ -168,7 +168,7 @@ func (e *engine) publishEveryDetail() map[*tables.Table][]string {
 	spot, huge, inCurrency := bareTrade(name, 1), bareTrade("HUGE", 2), bareTrade("BARE", 3)
 	spot.IDText, spot.MakerOrderText, spot.TakerOrderText, spot.MakerAccountText, spot.TakerAccountText = long, "m", "t", "ann", "bob"
 	spot.MakerFeeAsset, spot.MakerFee, spot.Data = "TOK", number("-0.00000123"), strings.Repeat("data", 64)
-	spot.TakerFeeAsset, spot.WideTakerFee = token, "12345678901234567890.123456789012345678"
+	spot.TakerFeeAsset, spot.TakerFee = token, ch.MustDecimal("12345678901234567890.123456789012345678")
 	huge.Volume, inCurrency.MakerFee, inCurrency.TakerFee = 999_999_999_999_999_999, number("-0.25"), number("1")
 	e.publish(spot, huge, inCurrency, ch.Bust(spot))
 	amend := ch.Amend{Instrument: name, OrderID: 1, Price: number("0"), Volume: 2, OldPrice: number("1.5"), OldVolume: 1, Side: ch.Buy}
@@ -186,7 +186,7 @@ func (e *engine) publishEveryDetail() map[*tables.Table][]string {
 	)
 	e.export()
 	whole := fmt.Sprintf("base=B quote=Q Q quantity=0.0007 maker_fee_asset=TOK maker_fee_amount=-0.00000123 taker_fee_asset=%s taker_fee_amount=%s "+
-		"trade_text=%s maker_order_text=m taker_order_text=t maker_account_text=ann taker_account_text=bob data=%s", token, spot.WideTakerFee, long, spot.Data)
+		"trade_text=%s maker_order_text=m taker_order_text=t maker_account_text=ann taker_account_text=bob data=%s", token, spot.TakerFee, long, spot.Data)
 	const amended = "base=B quote=Q Q quantity=0.0002 old_price=1.5"
 	return map[*tables.Table][]string{
 		tables.Trades: {

@@ -29,8 +29,8 @@ func TestWideAmountsAreExactInSQLAndInTheLake(t *testing.T) {
 	most := strings.Repeat("9", 20) + "." + strings.Repeat("9", 18)
 	amounts := []string{most, "-" + most, "12.345678901234567891", "18.446744073709551616", "-9.223372036854775808"}
 	for i, amount := range amounts {
-		trade := ch.Trade{Instrument: "A", ID: 1, Price: ch.MustDecimal("1"), Volume: 1, TakerFeeAsset: chinese, WideTakerFee: amount}
-		if err := errors.Join(w.Publish(uint64(i+1), ch.Balance{Account: 1, Asset: chinese, WideTotal: amount, WideLocked: amount}, trade), w.WaitDurable(t.Context())); err != nil {
+		trade := ch.Trade{Instrument: "A", ID: 1, Price: ch.MustDecimal("1"), Volume: 1, TakerFeeAsset: chinese, TakerFee: ch.MustDecimal(amount)}
+		if err := errors.Join(w.Publish(uint64(i+1), ch.Balance{Account: 1, Asset: chinese, Total: trade.TakerFee, Locked: trade.TakerFee}, trade), w.WaitDurable(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -44,7 +44,7 @@ func TestAnEnginesDelistedInstrumentLeavesAndReturns(t *testing.T) {
 		bring(t, s, l, nil)
 		must(x.Once(ctx, time.Now().Add(48*time.Hour)))
 	}
-	late := countinghouse.Adjustment{Account: 1, Asset: "以太", WideAmount: "-12345678901234567890.5", Reason: "funding", Instrument: name}
+	late := countinghouse.Adjustment{Account: 1, Asset: "以太", Amount: countinghouse.MustDecimal("-12345678901234567890.5"), Reason: "funding", Instrument: name}
 	bring(t, s, l, nil)
 	must(0, w.Publish(1, trade, late, countinghouse.Settlement{Instrument: name, Day: 20241226, Price: countinghouse.MustDecimal("0")},
 		countinghouse.Settlement{Instrument: name, Day: 20241227, Price: price, Final: true}, countinghouse.Delisting{Instrument: name}))

@@ -8,10 +8,12 @@ import (
 	"slices"
 )
 
-// Decimal is the exact number Units × 10^-Scale. It converts to and from countinghouse.Decimal.
+// Decimal is the exact number Units × 10^-Scale, unless it is wide. It converts to and from countinghouse.Decimal.
 type Decimal struct {
 	Units int64
 	Scale uint8
+	// Rest is what the magnitude of Units lacks, in 10^-18 of a unit. Only ParseAmount sets it.
+	Rest Uint128
 }
 
 // statedZero is a parsed 0 without decimals. Only its scale can tell it from the zero value.
@@ -28,7 +30,7 @@ func (d Decimal) Plain() Decimal {
 // DigitsMax is the number of digits that always fit into an int64.
 const DigitsMax = 18
 
-// String returns the number with Scale digits after the point.
+// String returns the number with Scale digits after the point, or more if it is wide.
 func (d Decimal) String() string {
 	var room [32]byte
 	return string(d.AppendTo(room[:0]))
@@ -36,25 +38,46 @@ func (d Decimal) String() string {
 
 // AppendTo adds the text of String.
 func (d Decimal) AppendTo(text []byte) []byte {
-	magnitude, scale := uint64(d.Units), int(d.Plain().Scale)
+	magnitude, scale := d.digits()
 	if d.Units < 0 {
-		magnitude, text = -magnitude, append(text, '-')
+		text = append(text, '-')
 	}
 	first := len(text)
-	for digits := 0; magnitude > 0 || digits <= scale; digits++ { // from the last digit
+	for digits := 0; magnitude != (Uint128{}) || digits <= scale; digits++ { // from the last digit
 		if digits == scale && scale > 0 {
 			text = append(text, '.')
 		}
-		text = append(text, '0'+byte(magnitude%10))
-		magnitude /= 10
+		var digit byte
+		magnitude, digit = magnitude.dropDigit()
+		text = append(text, '0'+digit)
 	}
 	slices.Reverse(text[first:])
 	return text
 }
 
+// digits returns d without its sign, as magnitude × 10^-scale.
+func (d Decimal) digits() (magnitude Uint128, scale int) {
+	if d.IsWide() {
+		return d.shortest()
+	}
+	return Uint128{Low: d.unsignedUnits()}, int(d.Plain().Scale)
+}
+
+func (d Decimal) unsignedUnits() uint64 {
+	if d.Units < 0 {
+		return -uint64(d.Units)
+	}
+	return uint64(d.Units)
+}
+
 // Rat returns the number as a fraction, for exact arithmetic.
 func (d Decimal) Rat() *big.Rat {
-	return new(big.Rat).SetFrac(big.NewInt(d.Units), new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(d.Scale)), nil))
+	magnitude, scale := d.digits()
+	r := new(big.Rat).SetFrac(magnitude.big(), new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale)), nil))
+	if d.Units < 0 {
+		r.Neg(r)
+	}
+	return r
 }
 
 // Float returns d roughly.

@@ -3,8 +3,6 @@ package decimal
 import (
 	"cmp"
 	"fmt"
-	"math"
-	"math/bits"
 	"strings"
 )
 
@@ -79,7 +77,7 @@ func (d Digits) Decimal() (Decimal, bool) {
 		d.Fraction = strings.TrimRight(d.Fraction, "0")
 		units, fits = d.narrowUnits()
 	}
-	return cmp.Or(Decimal{units, uint8(len(d.Fraction))}, statedZero), fits
+	return cmp.Or(Decimal{Units: units, Scale: uint8(len(d.Fraction))}, statedZero), fits
 }
 
 func (d *Digits) narrowUnits() (units int64, fits bool) {
@@ -92,21 +90,4 @@ func (d *Digits) narrowUnits() (units int64, fits bool) {
 }
 
 // Units returns the number without its point as high × 2^64 + low, like record.SplitUnits. It takes up to 38 significant digits.
-func (d Digits) Units() (low, high int64) {
-	var lo, hi, carry uint64
-	for _, part := range [...]string{d.Whole, d.Fraction} {
-		for i := range len(part) {
-			over, tens := bits.Mul64(lo, 10)
-			lo, carry = bits.Add64(tens, uint64(part[i]-'0'), 0)
-			hi = 10*hi + over + carry
-		}
-	}
-	if d.Negative {
-		lo, carry = bits.Sub64(0, lo, 0)
-		hi = -hi - carry
-	}
-	if lo > math.MaxInt64 { // low counts as negative
-		hi++
-	}
-	return int64(lo), int64(hi)
-}
+func (d Digits) Units() (low, high int64) { return d.magnitude().signed(d.Negative) }

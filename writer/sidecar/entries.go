@@ -53,8 +53,7 @@ func (p *parser) trade(e *pb.Event, t *pb.Trade) *tradeEntry {
 		TakerFeeAsset: t.TakerFeeAsset, TakerOrderText: t.TakerOrderText, TakerAccountText: t.TakerAccountText, Data: p.data.String(e.Data), Fields: p.fields(e.Fields),
 		NoTaker: t.NoTaker, TakerSideUnknown: t.TakerSideUnknown,
 	}
-	out.MakerFee, out.WideMakerFee = p.wide(t.MakerFee)
-	out.TakerFee, out.WideTakerFee = p.wide(t.TakerFee)
+	out.MakerFee, out.TakerFee = p.amount("maker_fee", t.MakerFee), p.amount("taker_fee", t.TakerFee)
 	return p.trades.Put(out)
 }
 
@@ -104,7 +103,7 @@ func (p *parser) fields(fields map[string]string) record.OwnFields {
 
 func (p *parser) transfer(e *pb.Event, t *pb.Transfer) *depositEntry {
 	out := depositEntry{Account: t.Account, Asset: t.Asset, Reference: t.Reference, AccountText: t.AccountText, ReferenceText: t.ReferenceText, Data: p.data.String(e.Data), Fields: p.fields(e.Fields)}
-	if out.Amount, out.WideAmount = p.wide(t.Amount); t.Amount == "" {
+	if out.Amount = p.amount("amount", t.Amount); t.Amount == "" {
 		p.required("amount", t.Amount)
 	}
 	return p.transfers.Put(out)
@@ -125,25 +124,23 @@ func (p *parser) adjustment(e *pb.Event, a *pb.Adjustment) *adjustmentEntry {
 		Account: a.Account, Asset: a.Asset, Reason: a.Reason, Instrument: e.Instrument, Reference: a.Reference,
 		AccountText: a.AccountText, ReferenceText: a.ReferenceText, Data: p.data.String(e.Data), Fields: p.fields(e.Fields),
 	}
-	out.Amount, out.WideAmount = p.wide(a.Amount)
+	out.Amount = p.amount("amount", a.Amount)
 	if a.Amount == "" {
 		p.required("amount", a.Amount)
 	}
 	return p.adjustments.Put(out)
 }
 
-// wide reads an optional amount of an asset. It leaves to the writer a text that is no Decimal.
-func (p *parser) wide(text string) (writer.Decimal, string) {
+// amount reads an optional amount of an asset.
+func (p *parser) amount(field, text string) writer.Decimal {
 	if text == "" {
-		return writer.Decimal{}, ""
+		return writer.Decimal{}
 	}
-	text = p.plain(text)
-	digits, err := decimal.Split(text)
-	d, fits := digits.Decimal()
-	if err != nil || !fits {
-		return writer.Decimal{}, text
+	d, err := decimal.ParseAmount(p.plain(text))
+	if err != nil {
+		p.err = cmp.Or(p.err, fmt.Errorf("%s: %w", field, err))
 	}
-	return d, ""
+	return d
 }
 
 func (p *parser) entry(e *pb.Event) entry {
@@ -212,8 +209,7 @@ func (p *parser) accountEntry(e *pb.Event) entry {
 	}
 	if b := e.GetBalance(); b != nil {
 		out := balanceEntry{Account: b.Account, Asset: b.Asset, AccountText: b.AccountText, Data: p.data.String(e.Data), Fields: p.fields(e.Fields)}
-		out.Total, out.WideTotal = p.wide(b.Total)
-		out.Locked, out.WideLocked = p.wide(b.Locked)
+		out.Total, out.Locked = p.amount("total", b.Total), p.amount("locked", b.Locked)
 		return p.balances.Put(out)
 	}
 	if j := e.GetRejection(); j != nil {
