@@ -140,9 +140,9 @@ compat-add: ## make RELEASE_COMMIT the release that compat checks
 generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC from controllers/, metrics, flags and benchmark tables for the docs
 	$(BUF) lint
 	$(BUF) generate
-	$(GO) run ./lab/wiregen
 	$(BUF) generate --template buf.gen.openapi.yaml
 	$(BUF) generate --template buf.gen.sidecar.yaml
+	$(GO) run ./lab/wiregen
 	$(TOOL) controller-gen object crd paths=./api/... output:crd:dir=config/crd
 	$(TOOL) controller-gen rbac:roleName=countinghouse-operator paths=./controllers/... output:rbac:dir=config/rbac
 	cp config/crd/countinghouse.io_instrumentshards.yaml $(CHART)/crds/instrumentshards.yaml

@@ -43,18 +43,18 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 type SidecarClient interface {
 	// Publish stores transactions in order, each whole or not at all. It stores none if their numbers do not rise or one
-	// has no events. After another error, those before the failed one may stay.
+	// has no events. After another error, those before the failed one may stay: the error's detail Refusal says which.
 	// It is idempotent: a transaction that is stored already is compared, and not stored again.
 	// A request that has overtaken another waits up to 500 ms for it.
 	//
-	//	UNAVAILABLE, DEADLINE_EXCEEDED  send the same request again
-	//	RESOURCE_EXHAUSTED              the backlog is full: send it again later
-	//	FAILED_PRECONDITION             it does not follow the last stored transaction: continue after Status.sequence
-	//	ALREADY_EXISTS                  something else is stored under a sequence number, or an account has another owner
-	//	OUT_OF_RANGE                    a repeated transaction is only in the lake, and was not compared
-	//	INVALID_ARGUMENT                it cannot be stored and exported exactly, or is above 32 MiB; the message says which
-	//	ABORTED                         another writer has taken over: stop
-	//	PERMISSION_DENIED               the cluster belongs to another engine, or the certificate has another role
+	//   UNAVAILABLE, DEADLINE_EXCEEDED  send the same request again
+	//   RESOURCE_EXHAUSTED              the backlog is full: send it again later
+	//   FAILED_PRECONDITION             it does not follow the last stored transaction, or names another run: continue after Refusal.last
+	//   ALREADY_EXISTS                  something else is stored under a sequence number, or an account has another owner
+	//   OUT_OF_RANGE                    a repeated transaction is only in the lake, and was not compared
+	//   INVALID_ARGUMENT                it cannot be stored and exported exactly, or is above 32 MiB; the message says which
+	//   ABORTED                         another writer has taken over: stop
+	//   PERMISSION_DENIED               the cluster belongs to another engine, or the certificate has another role
 	Publish(ctx context.Context, in *PublishRequest, opts ...grpc.CallOption) (*Status, error)
 	// List adds instruments, also delisted ones, or changes their ticks, and waits until that is durable. It is idempotent.
 	// Its errors are those of Publish.
@@ -106,18 +106,18 @@ func (c *sidecarClient) GetStatus(ctx context.Context, in *StatusRequest, opts .
 // for forward compatibility.
 type SidecarServer interface {
 	// Publish stores transactions in order, each whole or not at all. It stores none if their numbers do not rise or one
-	// has no events. After another error, those before the failed one may stay.
+	// has no events. After another error, those before the failed one may stay: the error's detail Refusal says which.
 	// It is idempotent: a transaction that is stored already is compared, and not stored again.
 	// A request that has overtaken another waits up to 500 ms for it.
 	//
-	//	UNAVAILABLE, DEADLINE_EXCEEDED  send the same request again
-	//	RESOURCE_EXHAUSTED              the backlog is full: send it again later
-	//	FAILED_PRECONDITION             it does not follow the last stored transaction: continue after Status.sequence
-	//	ALREADY_EXISTS                  something else is stored under a sequence number, or an account has another owner
-	//	OUT_OF_RANGE                    a repeated transaction is only in the lake, and was not compared
-	//	INVALID_ARGUMENT                it cannot be stored and exported exactly, or is above 32 MiB; the message says which
-	//	ABORTED                         another writer has taken over: stop
-	//	PERMISSION_DENIED               the cluster belongs to another engine, or the certificate has another role
+	//   UNAVAILABLE, DEADLINE_EXCEEDED  send the same request again
+	//   RESOURCE_EXHAUSTED              the backlog is full: send it again later
+	//   FAILED_PRECONDITION             it does not follow the last stored transaction, or names another run: continue after Refusal.last
+	//   ALREADY_EXISTS                  something else is stored under a sequence number, or an account has another owner
+	//   OUT_OF_RANGE                    a repeated transaction is only in the lake, and was not compared
+	//   INVALID_ARGUMENT                it cannot be stored and exported exactly, or is above 32 MiB; the message says which
+	//   ABORTED                         another writer has taken over: stop
+	//   PERMISSION_DENIED               the cluster belongs to another engine, or the certificate has another role
 	Publish(context.Context, *PublishRequest) (*Status, error)
 	// List adds instruments, also delisted ones, or changes their ticks, and waits until that is durable. It is idempotent.
 	// Its errors are those of Publish.

@@ -12,6 +12,9 @@ func decoders(o out, messages []*protogen.Message) {
 	for _, m := range messages {
 		for _, f := range m.Fields {
 			declareSlabs(o, f)
+			if isTransactions(f) {
+				o.line("IsTransactionFaulty bool // the error is within the last transaction that was begun")
+			}
 		}
 	}
 	o.line("}")
@@ -70,6 +73,14 @@ func decodeField(o out, f *protogen.Field) {
 	}
 	target := makeInner(o, f)
 	o.line("r.Err = d.%s(r.Inner(), %s)", f.Message.GoIdent.GoName, target)
+	if isTransactions(f) {
+		o.line("d.IsTransactionFaulty = r.Err != nil")
+	}
+}
+
+// isTransactions reports whether a field has the transactions of a request, of which a refusal names the faulty one.
+func isTransactions(f *protogen.Field) bool {
+	return f.Desc.FullName() == "countinghouse.sidecar.v1.PublishRequest.transactions"
 }
 
 func setScalar(o out, f *protogen.Field, value string) {

@@ -18,6 +18,20 @@ var decimalFields = []string{
 	"maker_fee", "taker_fee", "balance", "frozen", "margin", "realised", "fees", "amount", "total", "locked", "tick", "lot",
 }
 
+func isDecimal(f protoreflect.FieldDescriptor) bool {
+	return f.Kind() == protoreflect.StringKind && slices.Contains(decimalFields, f.TextName())
+}
+
+// isTime reports whether a field in Unix nanoseconds may come as a text in RFC 3339.
+func isTime(f protoreflect.FieldDescriptor) bool {
+	return slices.Contains([]string{"time", "call_time", "phase_ends"}, f.TextName())
+}
+
+// prefixOf returns how the names of an enumeration's values begin.
+func prefixOf(enum protoreflect.EnumDescriptor) string {
+	return strings.TrimSuffix(string(enum.Values().Get(0).Name()), "UNSPECIFIED")
+}
+
 // jsonDecoders gives Decoder a method for each message that reads it as protojson does.
 func jsonDecoders(o out, messages []*protogen.Message) {
 	for _, m := range messages {
@@ -85,13 +99,16 @@ func decodeMember(o out, f *protogen.Field) {
 func decodeJSONInner(o out, f *protogen.Field) {
 	target := makeInner(o, f)
 	o.line("d.%sJSON(r, %s)", f.Message.GoIdent.GoName, target)
+	if isTransactions(f) {
+		o.line("d.IsTransactionFaulty = r.Err() != nil")
+	}
 }
 
 // decodeJSONScalar returns the expression that reads a field's value.
 func decodeJSONScalar(o out, f *protogen.Field) string {
 	switch f.Desc.Kind() {
 	case protoreflect.StringKind:
-		if slices.Contains(decimalFields, f.Desc.TextName()) {
+		if isDecimal(f.Desc) {
 			return "r.Decimal(&d.Texts)"
 		}
 		return "r.Text(&d.Texts)"
@@ -100,7 +117,7 @@ func decodeJSONScalar(o out, f *protogen.Field) string {
 	case protoreflect.BoolKind:
 		return "r.Bool()"
 	case protoreflect.Int64Kind:
-		if f.Desc.Name() == "time" || f.Desc.Name() == "phase_ends" {
+		if isTime(f.Desc) {
 			return "r.Time()"
 		}
 		return "r.Int64()"
@@ -108,8 +125,7 @@ func decodeJSONScalar(o out, f *protogen.Field) string {
 		return "r.Uint64()"
 	case protoreflect.EnumKind:
 		enum := o.QualifiedGoIdent(f.Enum.GoIdent)
-		prefix := strings.TrimSuffix(string(f.Enum.Values[0].Desc.Name()), "UNSPECIFIED")
-		return fmt.Sprintf("%[1]s(r.Enum(%[1]s_value, %[2]q))", enum, prefix)
+		return fmt.Sprintf("%[1]s(r.Enum(%[1]s_value, %[2]q))", enum, prefixOf(f.Enum.Desc))
 	}
 	unsupported(f)
 	return ""

@@ -1,4 +1,5 @@
-// Command wiregen writes the codecs that package wire runs. Run it in the module's root.
+// Command wiregen writes the codecs that package wire runs, and describes their JSON in the sidecar's OpenAPI document.
+// Run it in the module's root.
 package main
 
 import (
@@ -47,6 +48,9 @@ func main() {
 		if err := c.write(); err != nil {
 			log.Fatalf("%s: %v", c.folder, err)
 		}
+	}
+	if err := describeCodecs(); err != nil {
+		log.Fatalf("%s: %v", openAPIPath, err)
 	}
 }
 

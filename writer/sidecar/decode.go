@@ -97,13 +97,17 @@ func (d *decoder) take(b arrival, request any) (err error) {
 	case errors.Is(err, wire.ErrQuota):
 		return errTooMany
 	case err != nil && b.format == inJSON:
-		return malformed(fmt.Errorf("%w; send the JSON of sidecar.proto", err))
+		err = fmt.Errorf("%w; send the JSON of sidecar.proto", err)
+	}
+	if d.IsTransactionFaulty {
+		return refuseUndecoded(malformed(err), len(request.(*pb.PublishRequest).Transactions)-1)
 	}
 	return malformed(err)
 }
 
 func (d *decoder) read(f format, body []byte, request any) error {
 	d.Unknown, d.quota = wire.Unknown{}, wire.Quota{Messages: requestMessagesMax, Keys: requestKeysMax}
+	d.IsTransactionFaulty = false
 	switch m := request.(type) {
 	case *pb.PublishRequest:
 		return decodeWith(f, body, m, &d.quota, &d.Unknown, d.PublishRequest, d.PublishRequestJSON)

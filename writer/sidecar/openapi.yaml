@@ -6,7 +6,7 @@ info:
     title: Countinghouse storage
     version: v1
     description: >-
-        Publish an engine's transactions, and read them back. Amounts and 64-bit integers are strings. An error has a gRPC code and a message. A server leaves out the routes that it lacks: only countinghouse up has SQL and the overview.
+        Publish an engine's transactions, and read them back. In answers, amounts and 64-bit integers are strings. In requests they may be numbers too, which are read digit for digit. A request may also name its fields as sidecar.proto does, give null for a field that it leaves out, and have the Content-Encoding gzip. An unknown field or parameter is refused. Expect new fields and values in answers. A server leaves out the routes that it lacks: only countinghouse up has SQL and the overview.
 paths:
     /v1/feed:
         get:
@@ -22,9 +22,8 @@ paths:
             parameters:
                 - name: after
                   in: query
-                  description: |-
-                    A Transaction.position, a global sequence number, "oldest" for the oldest record that is not trimmed, or "now".
-                     Empty for the beginning.
+                  description: >-
+                    A position, a global sequence number, a time as in RFC 3339, a date, "oldest" for the oldest record that is not trimmed, or "now". Leave it out for the beginning.
                   schema:
                     type: string
                 - name: instruments
@@ -33,12 +32,15 @@ paths:
                     type: array
                     items:
                         type: string
+                        minLength: 1
+                  description: Commas separate names too.
                 - name: accounts
                   in: query
                   schema:
                     type: array
                     items:
                         type: string
+                        pattern: '^[0-9]+$'
                 - name: types
                   in: query
                   description: Values of Event.type.
@@ -46,6 +48,7 @@ paths:
                     type: array
                     items:
                         type: string
+                        minLength: 1
                 - name: untilNow
                   in: query
                   description: End the stream after the transactions that are final now.
@@ -60,11 +63,12 @@ paths:
                     type: boolean
                 - name: accountTexts
                   in: query
-                  description: More accounts, by their textual ids.
+                  description: 'More accounts, by their textual ids. Commas separate them too.'
                   schema:
                     type: array
                     items:
                         type: string
+                        minLength: 1
                 - name: clusters
                   in: query
                   description: 'Only for the common feed: the clusters to read. Empty for all, including those that are added later.'
@@ -72,6 +76,15 @@ paths:
                     type: array
                     items:
                         type: string
+                        minLength: 1
+                - name: instrument
+                  in: query
+                  description: More instruments, whose names may have commas.
+                  schema: {type: array, items: {type: string, minLength: 1}}
+                - name: accountText
+                  in: query
+                  description: More accounts, whose textual ids may have commas.
+                  schema: {type: array, items: {type: string, minLength: 1}}
                 - name: Last-Event-ID
                   in: header
                   description: It overrides after.
@@ -79,10 +92,11 @@ paths:
             responses:
                 "200":
                     description: >-
-                        Server-sent events. The data of each is a FeedTransaction as JSON, and its id is the position. An event named position has no events, and one named error has a Status.
+                        Server-sent events, each a StreamEvent. The stream ends only with untilNow, or after an event named error. After any other end, call again with the last position.
                     content:
                         text/event-stream:
                             schema: {type: string}
+                            x-oai-itemSchema: {$ref: '#/components/schemas/StreamEvent'}
                 default:
                     description: Default error response
                     content:
@@ -102,24 +116,30 @@ paths:
                   in: query
                   schema:
                     type: string
+                    pattern: '^[0-9]+$'
+                  description: Give this or accountText.
                 - name: accountText
                   in: query
                   schema:
                     type: string
+                    minLength: 1
                 - name: instrument
                   in: query
-                  description: Empty for all instruments.
+                  description: Leave it out for all instruments.
                   schema:
                     type: string
+                    minLength: 1
                 - name: limit
                   in: query
-                  description: At most 1,000; 0 for 50.
+                  description: 0 or none for 50.
                   schema:
                     type: integer
                     format: uint32
+                    minimum: 0
+                    maximum: 1000
                 - name: before
                   in: query
-                  description: Page.next of the previous page; empty for the first.
+                  description: The next of the previous page.
                   schema:
                     type: string
                 - name: clusters
@@ -180,23 +200,32 @@ paths:
                   in: query
                   schema:
                     type: string
+                    pattern: '^[0-9]+$'
+                  description: Give this or orderText.
                 - name: orderText
                   in: query
                   schema:
                     type: string
+                    minLength: 1
                 - name: instrument
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: Leave it out for all instruments.
                 - name: limit
                   in: query
                   schema:
                     type: integer
                     format: uint32
+                    minimum: 0
+                    maximum: 1000
+                  description: 0 or none for 50.
                 - name: before
                   in: query
                   schema:
                     type: string
+                  description: The next of the previous page.
                 - name: clusters
                   in: query
                   schema:
@@ -222,13 +251,13 @@ paths:
                 - Sidecar
             description: |-
                 Publish stores transactions in order, each whole or not at all. It stores none if their numbers do not rise or one
-                 has no events. After another error, those before the failed one may stay.
+                 has no events. After another error, those before the failed one may stay: the error's detail Refusal says which.
                  It is idempotent: a transaction that is stored already is compared, and not stored again.
                  A request that has overtaken another waits up to 500 ms for it.
 
                    UNAVAILABLE, DEADLINE_EXCEEDED  send the same request again
                    RESOURCE_EXHAUSTED              the backlog is full: send it again later
-                   FAILED_PRECONDITION             it does not follow the last stored transaction: continue after Status.sequence
+                   FAILED_PRECONDITION             it does not follow the last stored transaction, or names another run: continue after Refusal.last
                    ALREADY_EXISTS                  something else is stored under a sequence number, or an account has another owner
                    OUT_OF_RANGE                    a repeated transaction is only in the lake, and was not compared
                    INVALID_ARGUMENT                it cannot be stored and exported exactly, or is above 32 MiB; the message says which
@@ -290,23 +319,32 @@ paths:
                   in: query
                   schema:
                     type: string
+                    pattern: '^[0-9]+$'
+                  description: Give this or tradeText.
                 - name: tradeText
                   in: query
                   schema:
                     type: string
+                    minLength: 1
                 - name: instrument
                   in: query
                   schema:
                     type: string
+                    minLength: 1
+                  description: Leave it out for all instruments.
                 - name: limit
                   in: query
                   schema:
                     type: integer
                     format: uint32
+                    minimum: 0
+                    maximum: 1000
+                  description: 0 or none for 50.
                 - name: before
                   in: query
                   schema:
                     type: string
+                  description: The next of the previous page.
                 - name: clusters
                   in: query
                   schema:
@@ -358,6 +396,8 @@ paths:
                 content:
                     application/json:
                         schema: {$ref: '#/components/schemas/SqlRequest'}
+                    text/plain:
+                        schema: {type: string}
             responses:
                 "200":
                     description: OK
@@ -396,6 +436,7 @@ components:
                     type: string
                 reason:
                     type: string
+            required: [cluster, reason]
         FeedAbsent:
             type: object
             properties:
@@ -404,22 +445,26 @@ components:
                     items:
                         $ref: '#/components/schemas/FeedAbsence'
             description: Absent has the clusters that cannot be read now. Their transactions follow when they return.
+            required: [clusters]
         FeedAccountOpened:
             type: object
             properties:
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 participant:
                     type: string
                 currency:
                     type: string
                 accountText:
                     type: string
+            required: [account, participant, currency, accountText]
         FeedAccountUpdate:
             type: object
             properties:
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 balance:
                     type: string
                 frozen:
@@ -432,13 +477,17 @@ components:
                     type: string
                 long:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: All lots held, and how many of them were opened today.
                 short:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 longToday:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 shortToday:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 assets:
                     type: array
                     items:
@@ -456,6 +505,7 @@ components:
             description: |-
                 AccountUpdate is the state of an account after the transaction. The fields from realised on cover only the event's
                  instrument.
+            required: [account, balance, frozen, margin, realised, fees, assets, accountText]
         FeedAct:
             type: object
             properties:
@@ -472,15 +522,19 @@ components:
                     type: string
                 globalSeq:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: Of the transaction's first record. A consumer that begins after it gets no act.
             description: Act says who asked for a transaction, and why. Any text may be empty.
+            required: [author, credential, via, reason, globalSeq]
         FeedAdjustment:
             type: object
             properties:
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 reference:
                     type: string
+                    pattern: '^[0-9]+$'
                 asset:
                     type: string
                     description: The currency or asset of amount and balance.
@@ -492,9 +546,11 @@ components:
                     description: After the adjustment. Empty for your own engine, which states balances in events of their own.
                 counterparty:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: The account with the opposite change; 0 for the venue. A trader gets 0 for another participant's account.
                 tradeId:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: The trade that it corrects, 0 for none.
                 reason:
                     type: string
@@ -504,17 +560,21 @@ components:
                 referenceText:
                     type: string
             description: Adjustment corrects a balance. One between two accounts is a transaction with an event for each.
+            required: [account, reference, asset, amount, balance, counterparty, tradeId, reason, accountText, referenceText]
         FeedAmend:
             type: object
             properties:
                 orderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderText:
                     type: string
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 side:
                     enum:
                         - SIDE_UNSPECIFIED
@@ -538,11 +598,13 @@ components:
                     type: string
                 volume:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: Lots left after the change.
                 oldPrice:
                     type: string
                 oldVolume:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 keptPriority:
                     type: boolean
                 frozenMargin:
@@ -557,6 +619,7 @@ components:
                     type: string
                 oldQuantity:
                     type: string
+            required: [orderId, clientOrderId, clientOrderText, account, side, offset, price, oldPrice, keptPriority, frozenMargin, frozenFee, orderText, accountText, quantity, oldQuantity]
         FeedAssetBalance:
             type: object
             properties:
@@ -566,11 +629,13 @@ components:
                     type: string
                 locked:
                     type: string
+            required: [asset, balance, locked]
         FeedBalance:
             type: object
             properties:
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 asset:
                     type: string
                 total:
@@ -581,25 +646,21 @@ components:
                 accountText:
                     type: string
             description: Balance is what an account of your own engine has of one asset after the transaction.
-        FeedBatch:
-            type: object
-            properties:
-                transactions:
-                    type: array
-                    items:
-                        $ref: '#/components/schemas/FeedTransaction'
-            description: Batch has the messages that were waiting to be sent. Take them in order, as if each had come alone.
+            required: [account, asset, total, locked, accountText]
         FeedCancel:
             type: object
             properties:
                 orderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderText:
                     type: string
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 side:
                     enum:
                         - SIDE_UNSPECIFIED
@@ -623,6 +684,7 @@ components:
                     type: string
                 volume:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: Lots cancelled.
                 reason:
                     enum:
@@ -659,22 +721,26 @@ components:
                 quantity:
                     type: string
                     description: If the event is as_sent and this is empty or 0, the cancel ends all that is left.
+            required: [orderId, clientOrderId, clientOrderText, account, side, offset, price, reason, releasedMargin, releasedFee, orderText, accountText, quantity]
         FeedCountdown:
             type: object
             properties:
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 scope:
                     type: string
                     description: The instrument whose orders it cancels; empty for all.
                 key:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: A hash of its name.
                 timeoutMillis:
                     type: integer
                     description: 0 once it was stopped or has run out.
                     format: uint32
             description: Countdown means that a dead man's switch of an account has started, changed or ended. Renewals are no events.
+            required: [account, scope, key, timeoutMillis]
         FeedEvent:
             type: object
             properties:
@@ -685,13 +751,16 @@ components:
                          body trading_state, and a filter for that type selects it too.
                 globalSeq:
                     type: string
+                    pattern: '^[0-9]+$'
                 time:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 instrument:
                     type: string
                     description: Empty if the event concerns no instrument.
                 seq:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: In the stream of the instrument, or of the accounts.
                 trade:
                     $ref: '#/components/schemas/FeedTrade'
@@ -741,8 +810,8 @@ components:
                     $ref: '#/components/schemas/FeedOther'
                 data:
                     type: string
+                    format: byte
                     description: Bytes that your own engine has added. Traders do not get them.
-                    format: bytes
                 fields:
                     type: object
                     additionalProperties:
@@ -755,11 +824,13 @@ components:
                          volume is 0 unless the quantity is a whole number of the instrument's lots.
                 undoes:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: |-
                         For a bust by your own engine: the global_seq of its trade, or that it fits no standing trade and changes nothing. Neither is
                          set if only the lake can tell.
                 undoesNothing:
                     type: boolean
+            required: [type, globalSeq, time, instrument, seq, data, fields, asSent]
         FeedFound:
             type: object
             properties:
@@ -792,6 +863,7 @@ components:
                 cluster:
                     type: string
                     description: Only in the common feed.
+            required: [role, side, bustIsDoubtful, cluster]
         FeedListing:
             type: object
             properties:
@@ -800,6 +872,7 @@ components:
                     description: Empty if your own engine has stated none.
                 tickValueMinorUnits:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: What a lot gains when the price rises by a tick. It is no decimal, because no record may have named the currency yet.
                 base:
                     type: string
@@ -809,18 +882,22 @@ components:
                 lot:
                     type: string
             description: Listing means that an instrument was listed, or that its terms have changed. Only your own engine can change a tick.
+            required: [tick, tickValueMinorUnits, base, quote, lot]
         FeedOrder:
             type: object
             properties:
                 orderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderText:
                     type: string
                     description: The text that client_order_id stands for, if the request gave one.
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 side:
                     enum:
                         - SIDE_UNSPECIFIED
@@ -845,6 +922,7 @@ components:
                     description: For a market order, the worst price it may trade at.
                 volume:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 kind:
                     enum:
                         - KIND_UNSPECIFIED
@@ -878,6 +956,7 @@ components:
                     format: uint32
                 display:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: An iceberg's visible lots.
                 frozenMargin:
                     type: string
@@ -895,6 +974,7 @@ components:
                     description: Here and in amends, cancels and rejections, only an event that is as_sent has quantities.
                 displayQuantity:
                     type: string
+            required: [orderId, clientOrderId, clientOrderText, account, side, offset, price, kind, timeInForce, trigger, triggerPrice, validUntil, frozenMargin, frozenFee, forced, orderText, accountText, quantity, displayQuantity]
         FeedOther:
             type: object
             properties:
@@ -902,8 +982,10 @@ components:
                     type: string
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 orderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 accountText:
                     type: string
                 orderText:
@@ -911,6 +993,7 @@ components:
             description: |-
                 Other is an event of your own engine that has no type here. Its content is in the event's fields. A trader gets it if it has
                  one of its accounts, or neither an account nor an order.
+            required: [kind, account, orderId, accountText, orderText]
         FeedPage:
             type: object
             properties:
@@ -931,6 +1014,7 @@ components:
                     type: string
                     description: If set, it tells a person what else this page may lack, and how to get that.
             description: Page is a part of a lookup's answer. Nothing was found only if all three fields are empty.
+            required: [found, next, trimmed, omission]
         FeedRejection:
             type: object
             properties:
@@ -942,13 +1026,17 @@ components:
                     description: Such as "insufficient-funds".
                 count:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: If not 0, so many rejections were only counted, and the fields after account are unset.
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 orderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 clientOrderText:
                     type: string
                 side:
@@ -974,6 +1062,7 @@ components:
                     type: string
                 volume:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 kind:
                     enum:
                         - KIND_UNSPECIFIED
@@ -1001,6 +1090,7 @@ components:
                 accountText:
                     type: string
             description: Rejection is a request that had no effect, as its sender stated it. Its account and instrument need not exist.
+            required: [request, cause, count, account, orderId, clientOrderId, clientOrderText, side, offset, price, kind, timeInForce, triggerPrice, quantity, orderText, accountText]
         FeedRestriction:
             type: object
             properties:
@@ -1008,6 +1098,7 @@ components:
                     type: string
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 own:
                     enum:
                         - TRADING_UNSPECIFIED
@@ -1029,11 +1120,13 @@ components:
                     format: uint32
                 orderLots:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 orderValue:
                     type: string
                 margin:
                     type: string
             description: Restriction replaces the restrictions of a participant or of an account. A limit of zero is none.
+            required: [participant, account, own, operator, requests, orderLots, orderValue, margin]
         FeedSettlement:
             type: object
             properties:
@@ -1051,15 +1144,18 @@ components:
                     description: Of the next day; empty if final, and for your own engine.
                 lowerLimit:
                     type: string
+            required: [day, price, final, upperLimit, lowerLimit]
         FeedTrade:
             type: object
             properties:
                 tradeId:
                     type: string
+                    pattern: '^[0-9]+$'
                 price:
                     type: string
                 volume:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 takerSide:
                     enum:
                         - SIDE_UNSPECIFIED
@@ -1069,8 +1165,10 @@ components:
                     format: enum
                 makerOrderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 makerAccount:
                     type: string
+                    pattern: '^[0-9]+$'
                 makerFee:
                     type: string
                 makerOffset:
@@ -1087,8 +1185,10 @@ components:
                     format: enum
                 takerOrderId:
                     type: string
+                    pattern: '^[0-9]+$'
                 takerAccount:
                     type: string
+                    pattern: '^[0-9]+$'
                 takerFee:
                     type: string
                 takerOffset:
@@ -1135,6 +1235,7 @@ components:
             description: |-
                 For a trader, the order id, account, fee and offset of another participant's side are unset.
                  Here and below, a field that ends in _text has the textual id that your own engine gave, if it gave one.
+            required: [tradeId, price, takerSide, makerOrderId, makerAccount, makerFee, makerOffset, takerOrderId, takerAccount, takerFee, takerOffset, currency, quantity, makerFeeAsset, takerFeeAsset, tradeText, makerOrderText, takerOrderText, makerAccountText, takerAccountText]
         FeedTradingState:
             type: object
             properties:
@@ -1153,11 +1254,13 @@ components:
                     format: enum
                 phaseEnds:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: 0 if the phase has no end.
                 lastTradingDay:
                     type: integer
                     description: yyyymmdd, 0 for none.
                     format: uint32
+            required: [halted, delisted, phase, phaseEnds, lastTradingDay]
         FeedTransaction:
             type: object
             properties:
@@ -1170,20 +1273,17 @@ components:
                         $ref: '#/components/schemas/FeedEvent'
                 more:
                     type: boolean
-                    description: The next message continues this transaction. A gRPC message has at most 4,096 events, and is below 4 MiB.
+                    description: Always false over HTTP.
                 act:
                     allOf:
                         - $ref: '#/components/schemas/FeedAct'
                     description: Set with the position, if the request has an author or a reason. Traders do not get it.
                 sequence:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: |-
                         Set with the position: your own engine's number of this transaction. It is 0 for the exchange, for listings, and
                          without events. It is also 0 before the first sequence mark, if the mark before your position was trimmed.
-                batch:
-                    allOf:
-                        - $ref: '#/components/schemas/FeedBatch'
-                    description: Only if the request asks for batches. The message then has no other field.
                 cluster:
                     type: string
                     description: 'Only in the common feed: the cluster of the events. Set with the position. Ids and accounts belong to their cluster.'
@@ -1194,13 +1294,16 @@ components:
             description: |-
                 Transaction has the selected events of one request to the engine. A message without events only reports the position:
                  at the start, after 5 s of silence, and at the end.
+            required: [position, events, more, sequence]
         FeedTransfer:
             type: object
             properties:
                 account:
                     type: string
+                    pattern: '^[0-9]+$'
                 reference:
                     type: string
+                    pattern: '^[0-9]+$'
                 asset:
                     type: string
                     description: The currency or asset of amount and balance.
@@ -1211,38 +1314,35 @@ components:
                     description: After the transfer. Empty for your own engine, which states balances in events of their own.
                 volume:
                     type: string
+                    pattern: '^-?[0-9]+$'
                     description: Set if lots of the event's instrument were moved. amount is then the change of the balance.
                 accountText:
                     type: string
                 referenceText:
                     type: string
+            required: [account, reference, asset, amount, balance, accountText, referenceText]
         FeedTrimmed:
             type: object
             properties:
                 globalSeq:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: No event after this global sequence number is missing, and none after this time.
                 time:
                     type: string
+                    pattern: '^-?[0-9]+$'
                 lake:
                     type: string
                 cluster:
                     type: string
                     description: Only in the common feed.
             description: Trimmed says from when on an answer is whole. SQL has the earlier events.
-        GoogleProtobufAny:
-            type: object
-            properties:
-                '@type':
-                    type: string
-                    description: The type of the serialized message.
-            additionalProperties: true
-            description: Contains an arbitrary serialized message along with a @type that describes the type of the serialized message.
+            required: [globalSeq, time, lake, cluster]
         SidecarAccountOpened:
             type: object
             properties:
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 participant:
                     type: string
                 accountText:
@@ -1250,25 +1350,27 @@ components:
             description: |-
                 AccountOpened gives a new account to a participant, whose followers then see its events. Other accounts need none.
                  The owner never changes.
+            required: [participant]
+            additionalProperties: false
         SidecarAccountUpdate:
             type: object
             properties:
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 balance:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 frozen:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 margin:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 realised:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 fees:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 long:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                 short:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                 accountText:
                     type: string
                 longIsZero:
@@ -1279,22 +1381,23 @@ components:
             description: |-
                 AccountUpdate is the state of an account after the transaction. The fields from realised on cover only the event's
                  instrument.
+            additionalProperties: false
         SidecarAdjustment:
             type: object
             properties:
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 asset:
                     type: string
                     description: Empty for the cluster's currency.
                 amount:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: Negative if the account pays.
                 reason:
                     type: string
                     description: Up to 100 bytes, such as "funding", "rebate" or "liquidation".
                 reference:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: The engine's id of the adjustment.
                 accountText:
                     type: string
@@ -1303,43 +1406,32 @@ components:
             description: |-
                 Adjustment changes an account's money for another cause than a trade or a transfer. It states no balance: add a
                  Balance or an AccountUpdate for that. Account, amount and reason are required.
+            required: [amount, reason]
+            additionalProperties: false
         SidecarAmend:
             type: object
             properties:
                 orderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 price:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 volume:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                     description: Lots left after the change.
                 side:
-                    enum:
-                        - SIDE_UNSPECIFIED
-                        - SIDE_BUY
-                        - SIDE_SELL
                     type: string
-                    format: enum
+                    enum: [unspecified, buy, sell, SIDE_UNSPECIFIED, SIDE_BUY, SIDE_SELL]
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 clientOrderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 offset:
-                    enum:
-                        - OFFSET_UNSPECIFIED
-                        - OFFSET_OPEN
-                        - OFFSET_CLOSE
-                        - OFFSET_CLOSE_TODAY
-                        - OFFSET_CLOSE_ANY
-                        - OFFSET_NET
-                        - OFFSET_REDUCE
-                        - OFFSET_CLOSE_POSITION
                     type: string
-                    format: enum
+                    enum: [unspecified, open, close, close_today, close_any, net, reduce, close_position, OFFSET_UNSPECIFIED, OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY, OFFSET_CLOSE_ANY, OFFSET_NET, OFFSET_REDUCE, OFFSET_CLOSE_POSITION]
                 oldPrice:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 oldVolume:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                 keptPriority:
                     type: boolean
                 orderText:
@@ -1349,100 +1441,72 @@ components:
                 accountText:
                     type: string
                 quantity:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: What is left after the change.
                 oldQuantity:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
             description: The id is required. With a volume, so are price and side. Otherwise what it does not state stays as it was.
+            additionalProperties: false
         SidecarBackup:
             type: object
             properties:
                 exported:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: The position up to which it is complete; 0 if no exporter has said so.
                 lagRecords:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: The durable records that it lacks.
                 problem:
                     type: string
                     description: Why it is stuck or not whole, or why its state is unknown; otherwise empty.
                 unfinishedRows:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: The rows that the exporter has yet to rewrite with their texts, fees and quantity. Their records are whole.
             description: Backup says how far the lake is.
+            required: [exported, lagRecords, problem, unfinishedRows]
         SidecarBalance:
             type: object
             properties:
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 asset:
                     type: string
                     description: Empty for the cluster's currency.
                 total:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 locked:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: The part of total that is held for resting orders.
                 accountText:
                     type: string
             description: Balance is what an account has of one asset after the transaction.
+            additionalProperties: false
         SidecarCancel:
             type: object
             properties:
                 orderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 price:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 volume:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                     description: Lots cancelled. If the order has more, they stay in the book.
                 side:
-                    enum:
-                        - SIDE_UNSPECIFIED
-                        - SIDE_BUY
-                        - SIDE_SELL
                     type: string
-                    format: enum
+                    enum: [unspecified, buy, sell, SIDE_UNSPECIFIED, SIDE_BUY, SIDE_SELL]
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 clientOrderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 offset:
-                    enum:
-                        - OFFSET_UNSPECIFIED
-                        - OFFSET_OPEN
-                        - OFFSET_CLOSE
-                        - OFFSET_CLOSE_TODAY
-                        - OFFSET_CLOSE_ANY
-                        - OFFSET_NET
-                        - OFFSET_REDUCE
-                        - OFFSET_CLOSE_POSITION
                     type: string
-                    format: enum
+                    enum: [unspecified, open, close, close_today, close_any, net, reduce, close_position, OFFSET_UNSPECIFIED, OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY, OFFSET_CLOSE_ANY, OFFSET_NET, OFFSET_REDUCE, OFFSET_CLOSE_POSITION]
                 reason:
-                    enum:
-                        - CANCEL_REASON_UNSPECIFIED
-                        - CANCEL_REASON_USER
-                        - CANCEL_REASON_IOC
-                        - CANCEL_REASON_FOK
-                        - CANCEL_REASON_END_OF_DAY
-                        - CANCEL_REASON_OWN
-                        - CANCEL_REASON_FUNDS
-                        - CANCEL_REASON_POSITION
-                        - CANCEL_REASON_POSITION_LIMIT
-                        - CANCEL_REASON_SELF_TRADE
-                        - CANCEL_REASON_WOULD_TRADE
-                        - CANCEL_REASON_LIMITS
-                        - CANCEL_REASON_BOOK_FULL
-                        - CANCEL_REASON_BACKLOG
-                        - CANCEL_REASON_CARRIED
-                        - CANCEL_REASON_STOPPED
-                        - CANCEL_REASON_PARTICIPANT_LIMIT
-                        - CANCEL_REASON_REDUCE_ONLY
-                        - CANCEL_REASON_COUNTDOWN
-                        - CANCEL_REASON_OPERATOR
                     type: string
-                    format: enum
+                    enum: [unspecified, user, ioc, fok, end_of_day, own, funds, position, position_limit, self_trade, would_trade, limits, book_full, backlog, carried, stopped, participant_limit, reduce_only, countdown, operator, CANCEL_REASON_UNSPECIFIED, CANCEL_REASON_USER, CANCEL_REASON_IOC, CANCEL_REASON_FOK, CANCEL_REASON_END_OF_DAY, CANCEL_REASON_OWN, CANCEL_REASON_FUNDS, CANCEL_REASON_POSITION, CANCEL_REASON_POSITION_LIMIT, CANCEL_REASON_SELF_TRADE, CANCEL_REASON_WOULD_TRADE, CANCEL_REASON_LIMITS, CANCEL_REASON_BOOK_FULL, CANCEL_REASON_BACKLOG, CANCEL_REASON_CARRIED, CANCEL_REASON_STOPPED, CANCEL_REASON_PARTICIPANT_LIMIT, CANCEL_REASON_REDUCE_ONLY, CANCEL_REASON_COUNTDOWN, CANCEL_REASON_OPERATOR]
                 orderText:
                     type: string
                 clientOrderText:
@@ -1450,13 +1514,15 @@ components:
                 accountText:
                     type: string
                 quantity:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: What is cancelled. If the order has more, that stays in the book.
             description: Only the id is required. A cancel without a volume, and with no quantity or 0, ends all that is left.
+            additionalProperties: false
         SidecarDelisting:
             type: object
             properties: {}
             description: Delisting ends an instrument. Only adjustments, rejections and other events may name it afterwards, until List lists it again.
+            additionalProperties: false
         SidecarEvent:
             type: object
             properties:
@@ -1503,15 +1569,16 @@ components:
                     $ref: '#/components/schemas/SidecarOther'
                 data:
                     type: string
+                    format: byte
                     description: 'Up to 256 bytes of the engine''s own, for all but account_opened and delisting. In JSON they are base64: put a text into fields.'
-                    format: bytes
                 fields:
                     type: object
-                    additionalProperties:
-                        type: string
+                    additionalProperties: {oneOf: [{type: string, nullable: true}, {type: number}, {type: boolean}]}
                     description: |-
                         The venue's own fields: up to 64, whose keys and values have up to 4,096 bytes together. In JSON, a number or a boolean
                          counts as its text, and null as no field.
+            description: It has exactly one body, such as trade or order. The others are left out.
+            additionalProperties: false
         SidecarListRequest:
             type: object
             properties:
@@ -1523,11 +1590,15 @@ components:
                     type: string
                     description: See PublishRequest.
                 after:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: |-
                         The sequence number of the engine's last transaction before this call, 0 for none. The call fails with
                          FAILED_PRECONDITION if a takeover has lost that transaction, or if it would change something after a later one.
                          Set it when you change a tick. Without it, the listings take effect after whichever transaction is the last.
+                run:
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
+                    description: See PublishRequest.
+            additionalProperties: false
         SidecarListing:
             type: object
             properties:
@@ -1535,7 +1606,7 @@ components:
                     type: string
                     description: Up to 64 bytes of printable UTF-8, like base, quote and every other asset.
                 tick:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: |-
                         Only events with a volume need it. The prices of such orders are multiples of it. Trades, cancels and busts may also be on an
                          earlier tick. Without it, the tick stays as it is.
@@ -1547,62 +1618,38 @@ components:
                 quote:
                     type: string
                 lot:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 fields:
                     type: object
-                    additionalProperties:
-                        type: string
+                    additionalProperties: {oneOf: [{type: string, nullable: true}, {type: number}, {type: boolean}]}
                     description: As in Event, such as a strike. They replace all earlier ones. Without any, those stay.
+            required: [instrument]
+            additionalProperties: false
         SidecarOrder:
             type: object
             properties:
                 orderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 price:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 volume:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                 side:
-                    enum:
-                        - SIDE_UNSPECIFIED
-                        - SIDE_BUY
-                        - SIDE_SELL
                     type: string
-                    format: enum
+                    enum: [unspecified, buy, sell, SIDE_UNSPECIFIED, SIDE_BUY, SIDE_SELL]
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 clientOrderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 offset:
-                    enum:
-                        - OFFSET_UNSPECIFIED
-                        - OFFSET_OPEN
-                        - OFFSET_CLOSE
-                        - OFFSET_CLOSE_TODAY
-                        - OFFSET_CLOSE_ANY
-                        - OFFSET_NET
-                        - OFFSET_REDUCE
-                        - OFFSET_CLOSE_POSITION
                     type: string
-                    format: enum
+                    enum: [unspecified, open, close, close_today, close_any, net, reduce, close_position, OFFSET_UNSPECIFIED, OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY, OFFSET_CLOSE_ANY, OFFSET_NET, OFFSET_REDUCE, OFFSET_CLOSE_POSITION]
                 kind:
-                    enum:
-                        - KIND_UNSPECIFIED
-                        - KIND_LIMIT
-                        - KIND_MARKET
-                        - KIND_POST_ONLY
                     type: string
-                    format: enum
+                    enum: [unspecified, limit, market, post_only, KIND_UNSPECIFIED, KIND_LIMIT, KIND_MARKET, KIND_POST_ONLY]
                 timeInForce:
-                    enum:
-                        - TIME_IN_FORCE_UNSPECIFIED
-                        - TIME_IN_FORCE_GFD
-                        - TIME_IN_FORCE_IOC
-                        - TIME_IN_FORCE_FOK
-                        - TIME_IN_FORCE_GTC
-                        - TIME_IN_FORCE_GTD
                     type: string
-                    format: enum
+                    enum: [unspecified, gfd, ioc, fok, gtc, gtd, TIME_IN_FORCE_UNSPECIFIED, TIME_IN_FORCE_GFD, TIME_IN_FORCE_IOC, TIME_IN_FORCE_FOK, TIME_IN_FORCE_GTC, TIME_IN_FORCE_GTD]
                 orderText:
                     type: string
                 clientOrderText:
@@ -1610,26 +1657,23 @@ components:
                 accountText:
                     type: string
                 quantity:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 trigger:
-                    enum:
-                        - TRIGGER_UNSPECIFIED
-                        - TRIGGER_RISE
-                        - TRIGGER_FALL
                     type: string
+                    enum: [unspecified, rise, fall, TRIGGER_UNSPECIFIED, TRIGGER_RISE, TRIGGER_FALL]
                     description: A stop order waits outside the book until a trigger event. With a volume it needs its trigger_price.
-                    format: enum
                 triggerPrice:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 validUntil:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: yyyymmdd of a GTD order's last day.
                 display:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                     description: 'An iceberg''s visible part: in lots with a volume, and otherwise as a quantity.'
                 displayQuantity:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
             description: Id and side are required. With a volume, so is the price, except in a market order.
+            additionalProperties: false
         SidecarOther:
             type: object
             properties:
@@ -1637,14 +1681,16 @@ components:
                     type: string
                     description: 'Required: up to 100 bytes, such as "recall-request".'
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 orderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 accountText:
                     type: string
                 orderText:
                     type: string
             description: Other is any event that has no message here. Its content goes into the event's fields. Its instrument need not exist.
+            required: [kind]
+            additionalProperties: false
         SidecarPublishRequest:
             type: object
             properties:
@@ -1658,7 +1704,7 @@ components:
                         Answer only when all that is published is on the disks of a quorum. Otherwise the answer comes at once, and the
                          transactions survive a lone sidecar's process but not its machine. With no transactions, the call only waits, and needs after.
                 after:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: |-
                         The sequence number before the first transaction's, 0 for none. Default: one less. It keeps requests that overtake
                          each other, a takeover, or a sidecar that has lost its disk, from leaving a hole.
@@ -1667,6 +1713,17 @@ components:
                     description: |-
                         The engine's name: up to 128 letters, digits and the signs . _ - /. A cluster keeps the first name that it gets, and refuses
                          others. From then on it refuses a request without a name too.
+                run:
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
+                    description: |-
+                        The Status.run that has taken your earlier transactions. If it is set, any other run refuses the request. Then send again
+                         all that was not durable.
+                author:
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
+                    description: |-
+                        For processes that share an engine, and so may choose the same sequence number: a random number that stands for the caller.
+                         If it is set, a transaction that this run has stored for another caller is a conflict, even if it is equal.
+            additionalProperties: false
         SidecarRejection:
             type: object
             properties:
@@ -1677,56 +1734,31 @@ components:
                     type: string
                     description: Up to 100 bytes, such as "insufficient-funds".
                 orderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 price:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 quantity:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 volume:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                 side:
-                    enum:
-                        - SIDE_UNSPECIFIED
-                        - SIDE_BUY
-                        - SIDE_SELL
                     type: string
-                    format: enum
+                    enum: [unspecified, buy, sell, SIDE_UNSPECIFIED, SIDE_BUY, SIDE_SELL]
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 clientOrderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 offset:
-                    enum:
-                        - OFFSET_UNSPECIFIED
-                        - OFFSET_OPEN
-                        - OFFSET_CLOSE
-                        - OFFSET_CLOSE_TODAY
-                        - OFFSET_CLOSE_ANY
-                        - OFFSET_NET
-                        - OFFSET_REDUCE
-                        - OFFSET_CLOSE_POSITION
                     type: string
-                    format: enum
+                    enum: [unspecified, open, close, close_today, close_any, net, reduce, close_position, OFFSET_UNSPECIFIED, OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY, OFFSET_CLOSE_ANY, OFFSET_NET, OFFSET_REDUCE, OFFSET_CLOSE_POSITION]
                 kind:
-                    enum:
-                        - KIND_UNSPECIFIED
-                        - KIND_LIMIT
-                        - KIND_MARKET
-                        - KIND_POST_ONLY
                     type: string
-                    format: enum
+                    enum: [unspecified, limit, market, post_only, KIND_UNSPECIFIED, KIND_LIMIT, KIND_MARKET, KIND_POST_ONLY]
                 timeInForce:
-                    enum:
-                        - TIME_IN_FORCE_UNSPECIFIED
-                        - TIME_IN_FORCE_GFD
-                        - TIME_IN_FORCE_IOC
-                        - TIME_IN_FORCE_FOK
-                        - TIME_IN_FORCE_GTC
-                        - TIME_IN_FORCE_GTD
                     type: string
-                    format: enum
+                    enum: [unspecified, gfd, ioc, fok, gtc, gtd, TIME_IN_FORCE_UNSPECIFIED, TIME_IN_FORCE_GFD, TIME_IN_FORCE_IOC, TIME_IN_FORCE_FOK, TIME_IN_FORCE_GTC, TIME_IN_FORCE_GTD]
                 triggerPrice:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 orderText:
                     type: string
                 clientOrderText:
@@ -1736,14 +1768,15 @@ components:
             description: |-
                 Rejection is a request that had no effect, as its sender stated it. Nothing is required, and nothing has a default. Its
                  instrument need not exist, and is not listed for it.
+            additionalProperties: false
         SidecarSettlement:
             type: object
             properties:
                 day:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: yyyymmdd
                 price:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: It need not be on the tick.
                 final:
                     type: boolean
@@ -1751,28 +1784,36 @@ components:
             description: |-
                 Settlement states the price at the end of a trading day, or at the expiry. It moves no money and cancels no order.
                  Day and price are required.
+            required: [day, price]
+            additionalProperties: false
         SidecarStatus:
             type: object
             properties:
                 sequence:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: |-
                         The engine's number of the last published transaction, 0 for none. In the answer to List or a durable Publish, that
                          transaction is durable. After a takeover, it can be lower than in other answers before.
                 durableSequence:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: The engine's number of the last durable transaction, 0 for none. The engine may drop its input up to there.
                 published:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: |-
                         The position of the last published record, the one up to which all are durable, and the one up to which the
                          instruments' shards have them too.
                 durable:
                     type: string
+                    pattern: '^[0-9]+$'
                 delivered:
                     type: string
+                    pattern: '^[0-9]+$'
                 refused:
                     type: string
+                    pattern: '^[0-9]+$'
                     description: How often the backlog was full.
                 delay:
                     type: string
@@ -1799,59 +1840,44 @@ components:
                     items:
                         type: string
                     description: 'What the sidecar takes: "quantity", "fields", "order_life", "other" and "unstated". One of v0.8 lacks the last.'
+                run:
+                    type: string
+                    pattern: '^[0-9]+$'
+                    description: |-
+                        A random number that changes when the sidecar restarts or its standby takes over. Only then can a transaction that is
+                         not durable be lost. A sidecar of v0.8 has none.
             description: A position counts records, like global_seq in the feed and in SQL.
+            required: [sequence, durableSequence, published, durable, delivered, refused, delay, engine, instrumentFaults, role, standbyReady, takes, run]
         SidecarTrade:
             type: object
             properties:
                 tradeId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 price:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 volume:
-                    type: string
+                    oneOf: [{type: string, pattern: '^-?[0-9]+$'}, {type: integer, format: int64}]
                 takerSide:
-                    enum:
-                        - SIDE_UNSPECIFIED
-                        - SIDE_BUY
-                        - SIDE_SELL
                     type: string
-                    format: enum
+                    enum: [unspecified, buy, sell, SIDE_UNSPECIFIED, SIDE_BUY, SIDE_SELL]
                 makerOrderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 makerAccount:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 makerFee:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 makerOffset:
-                    enum:
-                        - OFFSET_UNSPECIFIED
-                        - OFFSET_OPEN
-                        - OFFSET_CLOSE
-                        - OFFSET_CLOSE_TODAY
-                        - OFFSET_CLOSE_ANY
-                        - OFFSET_NET
-                        - OFFSET_REDUCE
-                        - OFFSET_CLOSE_POSITION
                     type: string
-                    format: enum
+                    enum: [unspecified, open, close, close_today, close_any, net, reduce, close_position, OFFSET_UNSPECIFIED, OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY, OFFSET_CLOSE_ANY, OFFSET_NET, OFFSET_REDUCE, OFFSET_CLOSE_POSITION]
                 takerOrderId:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 takerAccount:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 takerFee:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                 takerOffset:
-                    enum:
-                        - OFFSET_UNSPECIFIED
-                        - OFFSET_OPEN
-                        - OFFSET_CLOSE
-                        - OFFSET_CLOSE_TODAY
-                        - OFFSET_CLOSE_ANY
-                        - OFFSET_NET
-                        - OFFSET_REDUCE
-                        - OFFSET_CLOSE_POSITION
                     type: string
-                    format: enum
+                    enum: [unspecified, open, close, close_today, close_any, net, reduce, close_position, OFFSET_UNSPECIFIED, OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY, OFFSET_CLOSE_ANY, OFFSET_NET, OFFSET_REDUCE, OFFSET_CLOSE_POSITION]
                 makerFeeAsset:
                     type: string
                     description: Empty for the cluster's currency. A fee that names its asset may have 20 digits before the point and 18 after.
@@ -1868,7 +1894,7 @@ components:
                 takerAccountText:
                     type: string
                 quantity:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: Of the base asset; above 0.
                 noTaker:
                     type: boolean
@@ -1878,85 +1904,145 @@ components:
             description: |-
                 Id, price, and quantity or volume are required. A trade that names both accounts also needs one of taker_side, no_taker and
                  taker_side_unknown.
+            required: [price]
+            additionalProperties: false
         SidecarTradingState:
             type: object
             properties:
                 halted:
                     type: boolean
                 phase:
-                    enum:
-                        - PHASE_UNSPECIFIED
-                        - PHASE_CONTINUOUS
-                        - PHASE_AUCTION
-                        - PHASE_MATCH
-                        - PHASE_CLOSED
                     type: string
-                    format: enum
+                    enum: [unspecified, continuous, auction, match, closed, PHASE_UNSPECIFIED, PHASE_CONTINUOUS, PHASE_AUCTION, PHASE_MATCH, PHASE_CLOSED]
                 phaseEnds:
-                    type: string
+                    oneOf: [{type: string, pattern: '^([0-9]+|[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt ].+)$', description: 'Digits, or a time as in RFC 3339.'}, {type: integer, format: int64}]
                     description: Unix nanoseconds, 0 if the phase has no end.
                 lastTradingDay:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: yyyymmdd, 0 for none.
             description: TradingState says how an instrument trades from now on. It lists the instrument if need be, and changes no check.
+            additionalProperties: false
         SidecarTransaction:
             type: object
             properties:
                 sequence:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: The engine's own number. Numbers rise, from 1 on, and may have gaps.
                 events:
                     type: array
                     items:
                         $ref: '#/components/schemas/SidecarEvent'
                     description: From 1 to 65,536; fewer if they have texts, data or assets of fees.
+                    minItems: 1
+                    maxItems: 65536
                 time:
-                    type: string
+                    oneOf: [{type: string, pattern: '^([0-9]+|[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt ].+)$', description: 'Digits, or a time as in RFC 3339.'}, {type: integer, format: int64}]
                     description: 'Unix nanoseconds. Default: the present.'
+                callTime:
+                    oneOf: [{type: string, pattern: '^([0-9]+|[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt ].+)$', description: 'Digits, or a time as in RFC 3339.'}, {type: integer, format: int64}]
+                    description: |-
+                        The caller's clock, in Unix nanoseconds. It takes the place of the present, unless it is later. Unlike time, it is not
+                         compared when the transaction is repeated.
+            required: [sequence, events]
+            additionalProperties: false
         SidecarTransfer:
             type: object
             properties:
                 account:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                 asset:
                     type: string
                     description: Empty for the cluster's currency.
                 amount:
-                    type: string
+                    oneOf: [{type: string, pattern: '^(-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?)?$'}, {type: number}]
                     description: Above 0.
                 reference:
-                    type: string
+                    oneOf: [{type: string, pattern: '^[0-9]+$'}, {type: integer, format: int64, minimum: 0}]
                     description: The engine's id of the transfer.
                 accountText:
                     type: string
                 referenceText:
                     type: string
             description: 'Transfer states no balance: add a Balance for that. Account and amount are required.'
+            required: [amount]
+            additionalProperties: false
         Status:
             type: object
             properties:
                 code:
                     type: integer
-                    description: The status code, which should be an enum value of [google.rpc.Code][google.rpc.Code].
+                    description: |-
+                        The code of gRPC, which says more than the status of HTTP.
+                          3   INVALID_ARGUMENT     400
+                          4   DEADLINE_EXCEEDED    504
+                          5   NOT_FOUND            404
+                          6   ALREADY_EXISTS       409
+                          7   PERMISSION_DENIED    403
+                          8   RESOURCE_EXHAUSTED   429
+                          9   FAILED_PRECONDITION  400
+                          10  ABORTED              409
+                          11  OUT_OF_RANGE         410
+                          12  UNIMPLEMENTED        501
+                          14  UNAVAILABLE          503
+                          15  DATA_LOSS            409
+                          16  UNAUTHENTICATED      401
+                        Any other has the status 500.
                     format: int32
                 message:
                     type: string
-                    description: A developer-facing error message, which should be in English. Any user-facing error message should be localized and sent in the [google.rpc.Status.details][google.rpc.Status.details] field, or localized by the client.
+                    description: For a person. It may change.
                 details:
                     type: array
                     items:
-                        $ref: '#/components/schemas/GoogleProtobufAny'
-                    description: A list of messages that carry the error details.  There is a common set of message types for APIs to use.
-            description: 'The `Status` type defines a logical error model that is suitable for different programming environments, including REST APIs and RPC APIs. It is used by [gRPC](https://github.com/grpc). Each `Status` message contains three pieces of data: error code, error message, and error details. You can find out more about this error model and how to work with it in the [API Design Guide](https://cloud.google.com/apis/design/errors).'
+                        oneOf: [{$ref: '#/components/schemas/Refusal'}, {$ref: '#/components/schemas/PositionError'}]
+                    description: For a program.
+            description: An error.
+            required: [code, message]
+        Refusal:
+            type: object
+            description: Says how far a request to publish or list has got. A field other than index is left out if it is 0.
+            required: ['@type', cause]
+            properties:
+                '@type': {type: string, enum: [type.googleapis.com/countinghouse.sidecar.v1.Refusal]}
+                index: {type: integer, description: 'The place of the refused transaction in the request, from 0. It is absent if no single transaction is at fault.'}
+                taken: {type: integer, description: 'How many transactions are stored, from the first on. It can be less than index.'}
+                cause: {type: string, description: 'The message, without the sequence number before it.'}
+                last: {type: string, pattern: '^[0-9]+$', description: The number of the last published transaction.}
+                run: {type: string, pattern: '^[0-9]+$', description: As in SidecarStatus. It and last are absent if the request could not be decoded.}
+        PositionError:
+            type: object
+            description: Says why the feed cannot go on from a position.
+            required: ['@type', reason]
+            properties:
+                '@type': {type: string, enum: [type.googleapis.com/countinghouse.feed.v1.PositionError]}
+                reason: {type: string, enum: [trimmed, rewritten]}
+                resume: {type: string, description: 'The position from which the feed can go on, if that is known.'}
+                lake: {type: string, description: Where trimmed records are.}
+                cluster: {type: string, description: 'In the common feed, the cluster that cannot go on.'}
+        StreamEvent:
+            description: A server-sent event of the feed, whose data is JSON. Its id is the position. One named position has no events.
+            oneOf:
+                - type: object
+                  required: [id, data]
+                  properties:
+                    event: {type: string, enum: [position]}
+                    id: {type: string}
+                    data: {$ref: '#/components/schemas/FeedTransaction'}
+                - type: object
+                  required: [event, data]
+                  properties:
+                    event: {type: string, enum: [error]}
+                    data: {$ref: '#/components/schemas/Status'}
         SqlRequest:
             type: object
             required: [sql]
+            additionalProperties: false
             properties:
                 sql: {type: string}
                 parameters:
                     type: array
                     description: The values of $1, $2 and so on.
-                    items: {type: string, nullable: true}
+                    items: {oneOf: [{type: string, nullable: true}, {type: number}, {type: boolean}]}
         SqlResult:
             type: object
             required: [columns, rows, truncated]
@@ -2016,7 +2102,7 @@ components:
         key:
             type: http
             scheme: bearer
-            description: A key that countinghouse up has printed. It needs none on loopback.
+            description: A key that countinghouse up has printed. On loopback, root and the user who runs it need none.
 tags:
     - name: Feed
     - name: Lookups

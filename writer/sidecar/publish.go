@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"time"
@@ -22,15 +24,18 @@ import (
 type publisher struct {
 	pb.UnimplementedSidecarServer
 	writer *writer.Writer
-	mu     sync.Mutex // held from the check of a new transaction's predecessor until it is published
+	run    uint64 // see pb.Status
 	turns  turns
+
+	mu      sync.Mutex // held from the check of a new transaction's predecessor until it is published
+	authors authors
 }
 
 // Publisher serves the calls of one writer's engine.
 func Publisher(w *writer.Writer) pb.SidecarServer { return newPublisher(w) }
 
 func newPublisher(w *writer.Writer) *publisher {
-	return &publisher{writer: w, turns: turns{last: w.Sequence, wait: turnWait}}
+	return &publisher{writer: w, run: 1 + rand.Uint64N(math.MaxInt64), turns: turns{last: w.Sequence, wait: turnWait}}
 }
 
 // Publish serves pb.SidecarServer.
@@ -41,29 +46,48 @@ func (p *publisher) Publish(ctx context.Context, req *pb.PublishRequest) (*pb.St
 	if err := p.checkEngine(req.Engine); err != nil {
 		return nil, err
 	}
+	got, err := p.take(ctx, req)
+	if err == nil && req.Durable {
+		return p.durableStatus(ctx)
+	}
+	if err == nil || got.taken > 0 {
+		p.writer.NoteAnswer()
+	}
+	if err != nil {
+		return nil, p.refusal(err, got)
+	}
+	return p.status(), nil
+}
+
+// take checks a whole request, and then stores its transactions.
+func (p *publisher) take(ctx context.Context, req *pb.PublishRequest) (progress, error) {
+	if err := p.checkRun(req.Run); err != nil {
+		return progress{}, err
+	}
 	after := req.GetAfter()
 	if req.After == nil && len(req.Transactions) > 0 {
 		after = max(req.Transactions[0].Sequence, 1) - 1
 	}
 	parsed := rooms.Get().(*room)
 	defer parsed.release()
-	if err := parsed.parse(req, after); err != nil {
-		return nil, status.Error(codes.InvalidArgument, err.Error())
+	if got, err := parsed.parse(req, after); err != nil {
+		return got, status.Error(codes.InvalidArgument, err.Error())
 	}
 	if err := p.awaitTurn(ctx, after, len(parsed.entries)); err != nil {
-		return nil, err
+		return progress{}, err
 	}
 	if err := p.writer.Claim(req.Engine); err != nil {
-		return nil, statusOf(err)
+		return progress{}, statusOf(err)
 	}
-	if err := p.publishAll(ctx, after, req.Transactions, parsed.entries); err != nil {
-		return nil, err
+	return p.publishAll(ctx, after, req, parsed.entries)
+}
+
+func (p *publisher) checkRun(run uint64) error {
+	if run == 0 || run == p.run {
+		return nil
 	}
-	if req.Durable {
-		return p.durableStatus(ctx)
-	}
-	p.writer.NoteAnswer()
-	return p.status(), nil
+	return status.Errorf(codes.FailedPrecondition, "the request is for run %d, but the sidecar has restarted or its standby has taken over: "+
+		"send all that was not durable again, with the run %d", run, p.run)
 }
 
 // awaitTurn returns an error unless the transaction after is published, now or in a moment.
@@ -79,18 +103,18 @@ func (p *publisher) awaitTurn(ctx context.Context, after uint64, events int) err
 	return errHole(after, last)
 }
 
-func (p *publisher) publishAll(ctx context.Context, after uint64, all []*pb.Transaction, entries entryList) error {
+func (p *publisher) publishAll(ctx context.Context, after uint64, req *pb.PublishRequest, entries entryList) (progress, error) {
 	defer p.turns.pass()
-	for _, t := range all {
+	for i, t := range req.Transactions {
 		if ctx.Err() != nil {
-			return statusOf(ctx.Err())
+			return progress{taken: i}, statusOf(ctx.Err())
 		}
-		if err := p.publish(after, t, entries[:len(t.Events)]); err != nil {
-			return err
+		if err := p.publish(after, req.Author, t, entries[:len(t.Events)]); err != nil {
+			return progress{taken: i, at: t, index: i}, err
 		}
 		after, entries = t.Sequence, entries[len(t.Events):]
 	}
-	return nil
+	return progress{taken: len(req.Transactions)}, nil
 }
 
 // checkEngine refuses a request that lacks the cluster's name. Unlike Claim, it leaves a cluster without a name as it is.
@@ -114,37 +138,59 @@ func (p *publisher) durableStatus(ctx context.Context) (*pb.Status, error) {
 }
 
 // parse checks the order and the form of a whole request, and adds its entries.
-func (r *room) parse(req *pb.PublishRequest, after uint64) error {
+func (r *room) parse(req *pb.PublishRequest, after uint64) (progress, error) {
 	if len(req.Transactions) == 0 && req.After == nil {
-		return errors.New("the field transactions is empty: check its name; to only wait, set after to your last sequence number")
+		return progress{}, errors.New("the field transactions is empty: check its name; to only wait, set after to your last sequence number")
 	}
-	for _, t := range req.Transactions {
+	for i, t := range req.Transactions {
 		if t.Sequence <= after {
-			return fmt.Errorf("sequence %d after %d: the numbers must rise, from 1 on", t.Sequence, after)
+			return progress{}, fmt.Errorf("sequence %d after %d: the numbers must rise, from 1 on", t.Sequence, after)
 		}
 		if err := r.add(t.Events); err != nil {
-			return fmt.Errorf("sequence %d: %w", t.Sequence, err)
+			return progress{at: t, index: i}, fmt.Errorf("sequence %d: %w", t.Sequence, err)
 		}
 		after = t.Sequence
 	}
+	return progress{}, nil
+}
+
+func (p *publisher) publish(after, author uint64, t *pb.Transaction, entries entryList) error {
+	p.mu.Lock()
+	last := p.writer.Sequence()
+	if t.Sequence <= last {
+		isOthers := p.authors.isOthers(t.Sequence, author)
+		p.mu.Unlock() // the comparison may wait for storage, and new transactions must not
+		if isOthers {
+			return status.Errorf(codes.AlreadyExists, "sequence %d is another caller's: continue after %d", t.Sequence, last)
+		}
+		return p.write(t.Sequence, t.Time, entries)
+	}
+	defer p.mu.Unlock()
+	if after != last {
+		return errHole(after, last)
+	}
+	if err := p.write(t.Sequence, timeOfNew(t), entries); err != nil {
+		return err
+	}
+	p.authors.add(t.Sequence, author)
 	return nil
 }
 
-func (p *publisher) publish(after uint64, t *pb.Transaction, entries entryList) error {
-	p.mu.Lock()
-	if last := p.writer.Sequence(); t.Sequence <= last {
-		p.mu.Unlock() // the comparison may wait for storage, and new transactions must not
-	} else {
-		defer p.mu.Unlock()
-		if after != last {
-			return errHole(after, last)
-		}
+// timeOfNew returns the time of a transaction that is no repeat, or 0 for the present.
+func timeOfNew(t *pb.Transaction) int64 {
+	if t.Time != 0 || t.CallTime == 0 {
+		return t.Time
 	}
+	return min(t.CallTime, time.Now().UnixNano())
+}
+
+// write takes a time in Unix nanoseconds, or 0 for none.
+func (p *publisher) write(sequence uint64, at int64, entries entryList) error {
 	staged := writer.Entries{Len: len(entries), Stage: entries.stage}
-	if t.Time == 0 {
-		return statusOf(p.writer.Publish(t.Sequence, staged))
+	if at == 0 {
+		return statusOf(p.writer.Publish(sequence, staged))
 	}
-	return statusOf(p.writer.PublishAt(t.Sequence, time.Unix(0, t.Time), staged))
+	return statusOf(p.writer.PublishAt(sequence, time.Unix(0, at), staged))
 }
 
 func errHole(after, last uint64) error {
@@ -154,21 +200,28 @@ func errHole(after, last uint64) error {
 
 // List serves pb.SidecarServer.
 func (p *publisher) List(ctx context.Context, req *pb.ListRequest) (*pb.Status, error) {
+	if err := p.list(ctx, req); err != nil {
+		return nil, p.refusal(err, progress{})
+	}
+	return p.durableStatus(ctx)
+}
+
+func (p *publisher) list(ctx context.Context, req *pb.ListRequest) error {
 	pairs := make([]writer.Pair, len(req.Listings))
 	for i, l := range req.Listings {
 		var err error
 		if pairs[i], err = pairOf(l); err != nil {
-			return nil, status.Errorf(codes.InvalidArgument, "listing %d: %v", i, err)
+			return status.Errorf(codes.InvalidArgument, "listing %d: %v", i, err)
 		}
 	}
 	if err := p.writer.Claim(req.Engine); err != nil {
-		return nil, statusOf(err)
+		return statusOf(err)
+	}
+	if err := p.checkRun(req.Run); err != nil {
+		return err
 	}
 	p.turns.await(ctx, req.GetAfter(), len(pairs))
-	if err := p.writer.ListAt(ctx, foreign.Place{After: req.GetAfter(), IsGiven: req.After != nil}, pairs); err != nil {
-		return nil, statusOf(err)
-	}
-	return p.durableStatus(ctx)
+	return statusOf(p.writer.ListAt(ctx, foreign.Place{After: req.GetAfter(), IsGiven: req.After != nil}, pairs))
 }
 
 // GetStatus serves pb.SidecarServer.
@@ -206,7 +259,7 @@ func (p *publisher) backup(ctx context.Context) *pb.Backup {
 func (p *publisher) status() *pb.Status {
 	durable := p.writer.DurableSequence() // first, so that it is not above the other number
 	s := p.writer.Stats()
-	out := &pb.Status{Sequence: s.Sequence, DurableSequence: durable, Published: s.Published, Durable: s.Durable, Delivered: s.Delivered, Refused: s.Refused, Takes: takes}
+	out := &pb.Status{Sequence: s.Sequence, DurableSequence: durable, Published: s.Published, Durable: s.Durable, Delivered: s.Delivered, Refused: s.Refused, Takes: takes, Run: p.run}
 	if s.Delay != nil {
 		out.Delay = s.Delay.Error()
 	}

@@ -15,6 +15,7 @@ type Decoder struct {
 	KeysMax                             int          // unless it is 0, a map drops further keys
 	ofPublishRequestTransactionsHolders wire.Slab[*sidecarpb.Transaction]
 	ofPublishRequestTransactions        wire.Slab[sidecarpb.Transaction]
+	IsTransactionFaulty                 bool // the error is within the last transaction that was begun
 	ofTransactionEventsHolders          wire.Slab[*sidecarpb.Event]
 	ofTransactionEvents                 wire.Slab[sidecarpb.Event]
 	ofEventTradeHolders                 wire.Slab[sidecarpb.Event_Trade]
@@ -63,12 +64,17 @@ func (d *Decoder) PublishRequest(r wire.Reader, m *sidecarpb.PublishRequest) err
 			next := d.ofPublishRequestTransactions.New()
 			m.Transactions = d.ofPublishRequestTransactionsHolders.Append(m.Transactions, next)
 			r.Err = d.Transaction(r.Inner(), next)
+			d.IsTransactionFaulty = r.Err != nil
 		case 2<<3 | wire.Varint:
 			m.Durable = r.Value != 0
 		case 3<<3 | wire.Varint:
 			m.After = new(uint64(r.Value))
 		case 4<<3 | wire.Delimited:
 			m.Engine = r.Text(&d.Texts, "engine")
+		case 5<<3 | wire.Varint:
+			m.Run = uint64(r.Value)
+		case 6<<3 | wire.Varint:
+			m.Author = uint64(r.Value)
 		default:
 			d.Unknown = r.KeepUnknown(m)
 		}
@@ -88,6 +94,8 @@ func (d *Decoder) Transaction(r wire.Reader, m *sidecarpb.Transaction) error {
 			r.Err = d.Event(r.Inner(), next)
 		case 3<<3 | wire.Varint:
 			m.Time = int64(r.Value)
+		case 4<<3 | wire.Varint:
+			m.CallTime = int64(r.Value)
 		default:
 			d.Unknown = r.KeepUnknown(m)
 		}
@@ -668,6 +676,8 @@ func (d *Decoder) ListRequest(r wire.Reader, m *sidecarpb.ListRequest) error {
 			m.Engine = r.Text(&d.Texts, "engine")
 		case 3<<3 | wire.Varint:
 			m.After = new(uint64(r.Value))
+		case 4<<3 | wire.Varint:
+			m.Run = uint64(r.Value)
 		default:
 			d.Unknown = r.KeepUnknown(m)
 		}
@@ -726,6 +736,12 @@ func AppendPublishRequest(b []byte, m *sidecarpb.PublishRequest) []byte {
 	if len(m.Engine) > 0 {
 		b = wire.AppendText(b, 4, m.Engine)
 	}
+	if m.Run != 0 {
+		b = wire.AppendVarint(b, 5, uint64(m.Run))
+	}
+	if m.Author != 0 {
+		b = wire.AppendVarint(b, 6, uint64(m.Author))
+	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
@@ -740,6 +756,9 @@ func AppendTransaction(b []byte, m *sidecarpb.Transaction) []byte {
 	}
 	if m.Time != 0 {
 		b = wire.AppendVarint(b, 3, uint64(m.Time))
+	}
+	if m.CallTime != 0 {
+		b = wire.AppendVarint(b, 4, uint64(m.CallTime))
 	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
@@ -1289,6 +1308,9 @@ func AppendListRequest(b []byte, m *sidecarpb.ListRequest) []byte {
 	if m.After != nil {
 		b = wire.AppendVarint(b, 3, *m.After)
 	}
+	if m.Run != 0 {
+		b = wire.AppendVarint(b, 4, uint64(m.Run))
+	}
 	return append(b, m.ProtoReflect().GetUnknown()...)
 }
 
@@ -1335,6 +1357,7 @@ func (d *Decoder) PublishRequestJSON(r *wire.JSONReader, m *sidecarpb.PublishReq
 					next := d.ofPublishRequestTransactions.New()
 					m.Transactions = d.ofPublishRequestTransactionsHolders.Append(m.Transactions, next)
 					d.TransactionJSON(r, next)
+					d.IsTransactionFaulty = r.Err() != nil
 				}
 			}
 		case "durable":
@@ -1348,6 +1371,14 @@ func (d *Decoder) PublishRequestJSON(r *wire.JSONReader, m *sidecarpb.PublishReq
 		case "engine":
 			if object.Take(3) {
 				m.Engine = r.Text(&d.Texts)
+			}
+		case "run":
+			if object.Take(4) {
+				m.Run = r.Uint64()
+			}
+		case "author":
+			if object.Take(5) {
+				m.Author = r.Uint64()
 			}
 		default:
 			object.Unknown()
@@ -1376,6 +1407,10 @@ func (d *Decoder) TransactionJSON(r *wire.JSONReader, m *sidecarpb.Transaction) 
 		case "time":
 			if object.Take(2) {
 				m.Time = r.Time()
+			}
+		case "callTime", "call_time":
+			if object.Take(3) {
+				m.CallTime = r.Time()
 			}
 		default:
 			object.Unknown()
@@ -2268,6 +2303,10 @@ func (d *Decoder) ListRequestJSON(r *wire.JSONReader, m *sidecarpb.ListRequest) 
 		case "after":
 			if object.Take(2) {
 				m.After = new(r.Uint64())
+			}
+		case "run":
+			if object.Take(3) {
+				m.Run = r.Uint64()
 			}
 		default:
 			object.Unknown()

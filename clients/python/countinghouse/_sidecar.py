@@ -41,6 +41,7 @@ class Status:
     role: str
     standby_ready: bool
     takes: list[str]
+    run: int
 
 
 def read_status(s: dict[str, Any]) -> Status:
@@ -61,6 +62,7 @@ def read_status(s: dict[str, Any]) -> Status:
         role=s.get("role", ""),
         standby_ready=s.get("standbyReady", False),
         takes=s.get("takes", []),
+        run=int(s.get("run", 0)),
     )
 
 

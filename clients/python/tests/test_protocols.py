@@ -70,9 +70,10 @@ def test_the_other_messages_have_not_grown() -> None:
     lookup = "instrument limit before clusters"
     rest = "batches clusters own_positions"
     known = [
-        (SIDECAR, "PublishRequest", "transactions durable after engine"),
-        (SIDECAR, "Transaction", "sequence events time"),
-        (SIDECAR, "ListRequest", "listings engine after"),
+        (SIDECAR, "PublishRequest", "transactions durable after engine run author"),
+        (SIDECAR, "Transaction", "sequence events time call_time"),
+        (SIDECAR, "ListRequest", "listings engine after run"),
+        (SIDECAR, "Refusal", "index taken cause last run"),
         (SIDECAR, "StatusRequest", "engine"),
         (FEED, "FillsRequest", f"account account_text {lookup}"),
         (FEED, "TradesRequest", f"trade_id trade_text {lookup}"),

@@ -29,6 +29,9 @@ func ReadJSON[M any](input []byte, m *M, decode func(*JSONReader, *M), quota *Qu
 	return r.err
 }
 
+// Err returns the first error so far.
+func (r *JSONReader) Err() error { return r.err }
+
 // peek goes to the next token, and returns its first byte, or 0 at the end.
 func (r *JSONReader) peek() byte {
 	for ; r.at < len(r.input); r.at++ {
