@@ -321,3 +321,28 @@ func TestAForgottenClientOrderIDIsFoundInTheShard(t *testing.T) {
 	has(t, get(t, s, conditional((*Server).conditionalOrder), "clientAlgoId=stop"), "FINISHED")
 	has(t, get(t, s, (*Server).order, "symbol=IF2501&origClientOrderId=never"), "-2013")
 }
+
+// The oldest records that are kept are those of an order and its trade.
+func TestTheEarliestTimeFindsAllKeptRows(t *testing.T) {
+	w := gatewaytest.Start(t, 1)
+	f := fixtureOf(t, w)
+	f.submit(1, pb.Side_SIDE_BUY, "3800", 1, "")
+	f.submit(2, pb.Side_SIDE_SELL, "3900", 1, "")
+	w.Trim(t)
+	gatewaytest.NextMillisecond(t)
+	f.submit(1, pb.Side_SIDE_BUY, "3900", 1, "")
+	s := f.later(w)
+	for _, list := range []func(*Server, *request) (any, error){(*Server).allOrders, (*Server).userTrades, (*Server).income} {
+		has(t, get(t, s, list, "symbol=IF2501&startTime="+earliestOf(t, get(t, s, list, "symbol=IF2501"))), `"symbol":"IF2501"`)
+	}
+}
+
+// earliestOf returns the startTime that a refusal names.
+func earliestOf(t *testing.T, refusal string) string {
+	t.Helper()
+	found := earliest.FindStringSubmatch(refusal)
+	if found == nil {
+		t.Fatalf("no startTime in %s", refusal)
+	}
+	return found[1]
+}

@@ -642,10 +642,10 @@ func (r *request) notStored(id uint64) error {
 	if err != nil {
 		return err
 	}
-	switch kept, err := search.KeptFrom(r, r.trader.server.options.Storage, in.Name, search.Filter{Order: id}, 0); {
+	switch mayLack, err := search.MayLack(r, r.trader.server.options.Storage, in.Name, search.Filter{Order: id}); {
 	case err != nil:
 		return unsure("the order's shard does not answer: ask for its status later")
-	case kept != 0:
+	case mayLack:
 		return &faults.Fault{Unsure: true, Text: "OrderID (37): the records of orders of this age were trimmed: the lake has them"}
 	}
 	return unknownOrder(tags.OrderID, "OrderID", r.Get(tags.OrderID))

@@ -1,7 +1,6 @@
 package fix
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -46,8 +45,8 @@ func (r *request) trades() error {
 		return err
 	}
 	found, err := r.stored(a.id, in, from, to)
-	if err == nil || errors.Is(err, rpcerr.ErrTrimmed) {
-		err = cmp.Or(r.checkKept(a.id, in, from), err)
+	if err == nil {
+		err = r.checkKept(a.id, in, from) // after the search, which a trim may have overtaken
 	}
 	if err != nil {
 		return err
@@ -78,7 +77,7 @@ func (r *request) checkKept(account uint64, in *instrument, from time.Time) erro
 	if kept == 0 {
 		return err
 	}
-	earliest := session.Time(time.Unix(0, kept).Add(time.Millisecond - 1))
+	earliest := session.Time(time.Unix(0, kept))
 	return &faults.Fault{Tag: tags.TransactTime, Text: "TransactTime (60): give " + earliest + " or later: the lake has the earlier trades"}
 }
 
@@ -90,7 +89,7 @@ func (r *request) tradesHead() wire.Body {
 }
 
 // stored returns TradeCaptureReports, without their first fields, for an account's trades between two times. It
-// leaves out busted trades.
+// leaves out busted and trimmed trades.
 func (r *request) stored(account uint64, in *instrument, from, to time.Time) (found []wire.Body, err error) {
 	done, err := r.turn()
 	if err != nil {
@@ -99,9 +98,13 @@ func (r *request) stored(account uint64, in *instrument, from, to time.Time) (fo
 	defer done()
 	first, places := uint64(0), map[uint64]int{} // in found, by trade id
 	if !from.IsZero() {
-		if first, err = r.trader.server.past.Since(r, in, from); err != nil {
-			return nil, err
-		}
+		first, err = r.trader.server.past.Since(r, in, from)
+	}
+	switch {
+	case errors.Is(err, rpcerr.ErrTrimmed):
+		first = 0
+	case err != nil:
+		return nil, err
 	}
 	err = r.trader.server.past.EachExecution(r, account, in, first, func(rec *record.Record, o *state, e *execution) error {
 		if at := time.Unix(0, rec.Time); e.Kind == reports.Traded && !e.Void && !at.Before(from) && !at.After(to) {

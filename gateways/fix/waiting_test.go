@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/unread"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/internal/system/ports"
+	"github.com/countinghouse/countinghouse/lab/testkit/gatewaytest"
 	"github.com/countinghouse/countinghouse/lab/testkit/long"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -185,6 +186,7 @@ func TestOldOrdersAreKnown(t *testing.T) {
 	}
 	f.trade(pb.Side_SIDE_BUY, 1)
 	f.settle(20250102)
+	gatewaytest.NextMillisecond(t)
 	f.trade(pb.Side_SIDE_BUY, 1)
 	f.forget(record.TypeOrderTriggered)
 

@@ -97,3 +97,24 @@ func TestAReportWithAReasonStillSaysWhatItLacks(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// The oldest record that is kept is a trade's.
+func TestTheEarliestTimeFindsAllKeptTrades(t *testing.T) {
+	w := gatewaytest.Start(t, 1)
+	f := fixtureOf(t, w)
+	f.place(&pb.SubmitRequest{Instrument: "IF2501", Account: 1, Side: pb.Side_SIDE_SELL, Price: "3900", Volume: 2})
+	w.Trim(t)
+	gatewaytest.NextMillisecond(t)
+	f.trade(pb.Side_SIDE_BUY, 1)
+	g, _ := f.serve(ports.For(t))
+	b := f.connect("any", g.Addr().String())
+	const ask = "35=AD|568=t|569=1|55=IF2501|580=1|"
+	b.send(ask + "1=1|60=20200101-00:00:00|")
+	refusal := strings.Fields(field(b.next("35=AQ|750=2|"), "58"))
+	b.send(ask + "1=1|60=" + refusal[3] + "|")
+	b.next("35=AQ|748=1|")
+	b.next("35=AE|54=2|32=1|")
+	b.send(ask + "1=2|60=20200101-00:00:00|") // this account has no trimmed records
+	b.next("35=AQ|748=1|")
+	b.next("35=AE|54=1|32=1|")
+}

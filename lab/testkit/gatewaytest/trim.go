@@ -5,8 +5,10 @@ import (
 	"log/slog"
 	"math"
 	"testing"
+	"time"
 
 	"github.com/countinghouse/countinghouse/gateways/tape"
+	"github.com/countinghouse/countinghouse/lab/testkit/wait"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -22,6 +24,14 @@ func (w *World) Trim(t *testing.T) {
 		return nil
 	}))
 	must(t, w.Storage.Trim(t.Context(), "s1", []*storagepb.StreamTrim{trim}))
+}
+
+// NextMillisecond waits until new records get a later millisecond than those so far. Clients give times in milliseconds, so
+// they cannot ask for a record that shares one with a trimmed record.
+func NextMillisecond(t *testing.T) {
+	t.Helper()
+	began := time.Now()
+	wait.Limit(time.Minute).Until(t, "the clock has moved on", func() bool { return time.Since(began) > 2*time.Millisecond })
 }
 
 // Later returns the storage and the tapes of a gateway that starts when the records so far have left the journal.
