@@ -271,11 +271,11 @@ func (a *account) complete(o *state) {
 	taking := a.takes(o.In.Name)
 	taking.Lock()
 	defer taking.Unlock()
-	a.recall(o, true)
+	isRecalled := a.recall(o, true) // otherwise the fills that the shard has would count twice
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := a.orders[o.ID]
-	if now == nil || !now.Cut {
+	if !isRecalled || now == nil || !now.Cut {
 		return
 	}
 	before := o.Filled - o.Priced

@@ -268,6 +268,9 @@ func (r *request) reportStatus(a *account, id, number uint64) (handled bool, err
 		}
 		seq = o.Seq
 	}
+	if o.Cut && o.Done() {
+		return true, errOrderTrimmed
+	}
 	o.Ahead = !r.trader.server.reach(r, o.In.Name, seq)
 	known, err := a.show(r, id, sendStatus)
 	if !known {
@@ -636,6 +639,8 @@ func (r *request) status() error {
 	return unknownOrder(tags.ClOrdID, "ClOrdID", r.Get(tags.ClOrdID))
 }
 
+var errOrderTrimmed error = &faults.Fault{Unsure: true, Text: "OrderID (37): the records of orders of this age were trimmed: the lake has them"}
+
 // notStored returns why the shard has no order with an id: there is none, or it may have been trimmed.
 func (r *request) notStored(id uint64) error {
 	in, err := r.instrument()
@@ -646,7 +651,7 @@ func (r *request) notStored(id uint64) error {
 	case err != nil:
 		return unsure("the order's shard does not answer: ask for its status later")
 	case mayLack:
-		return &faults.Fault{Unsure: true, Text: "OrderID (37): the records of orders of this age were trimmed: the lake has them"}
+		return errOrderTrimmed
 	}
 	return unknownOrder(tags.OrderID, "OrderID", r.Get(tags.OrderID))
 }
@@ -819,7 +824,7 @@ func (r *request) incomplete(tags ...int) bool {
 func (r *request) noOrder(kind string, f *faults.Fault) wire.Body {
 	side := r.Get(tags.Side)
 	if side == "" {
-		side = "1" // the field is required
+		side = "7" // undisclosed: the field is required
 	}
 	symbol := r.Get(tags.Symbol)
 	if symbol == "" {

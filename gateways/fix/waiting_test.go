@@ -192,10 +192,10 @@ func TestOldOrdersAreKnown(t *testing.T) {
 
 	g, stop := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
-	const lacks = "58=AvgPx (6) lacks the trades of the first 1 lots, which were trimmed from the shard|"
-	b.next("35=8|150=I|39=1|11=" + name + "|54=2|38=4|14=2|151=2|6=3900.0|59=1|" + lacks)
+	const lacks = "58=AvgPx (6) is unknown: the trades of the first 1 lots were trimmed from the shard|"
+	b.next("35=8|150=I|39=1|11=" + name + "|54=2|38=4|14=2|151=2|6=0|59=1|" + lacks)
 	f.trade(pb.Side_SIDE_BUY, 1)
-	last := b.next("35=8|150=F|39=1|14=3|151=1|6=3900.0|" + lacks)
+	last := b.next("35=8|150=F|39=1|14=3|151=1|6=0|" + lacks)
 	b.send("35=AD|568=t|569=1|55=IF2501|")
 	refusal := strings.Fields(field(b.next("35=AQ|749=99|750=2|"), "58"))
 	b.send("35=AD|568=t|569=1|55=IF2501|580=1|60=" + refusal[3] + "|")
@@ -219,7 +219,7 @@ func TestOldOrdersAreKnown(t *testing.T) {
 	b.awaitLogon(true)
 	b.next("35=j|372=8|379=IF2501|")
 	b.next("35=8|97=Y|150=D|378=1|39=1|11=" + name + "|38=4|14=1|151=3|6=0|" + lacks)
-	b.next("35=8|97=Y|150=F|14=2|151=2|6=3900.0|" + lacks)
+	b.next("35=8|97=Y|150=F|14=2|151=2|6=0|" + lacks)
 	b.next("35=8|97=Y|150=F|14=3|151=1|17=" + field(last, "17") + "|")
 
 	// One trade of this order was reported before the list of live orders arrived. The list shows two older fills.
@@ -258,13 +258,43 @@ func TestOldOrdersThatAreDoneAreReported(t *testing.T) {
 	b.awaitLogon(true)
 	b.next("35=j|372=8|379=IF2501|")
 	one, two := fmt.Sprintf("35=8|37=%d|", filled.OrderId), fmt.Sprintf("35=8|37=%d|", canceled.OrderId)
-	const lacks = "58=CumQty (14) and AvgPx (6) lack what has traded before the oldest records that the shard has|"
-	b.next(one + "150=F|39=1|32=1|54=2|38=3|151=2|14=1|77=O|" + lacks)
-	b.next(one + "150=F|39=2|32=2|38=3|151=0|14=3|" + lacks)
-	b.next(two + "150=F|39=1|32=1|54=2|38=2|151=1|14=1|" + lacks)
-	b.next(two + "150=4|39=4|38=2|151=0|14=1|" + lacks)
+	const lacks = "38=|6=0|58=AvgPx (6) is unknown, and CumQty (14) is a minimum: the order's first records were trimmed from the shard|"
+	b.next(one + "150=F|39=1|32=1|54=2|151=2|14=1|77=O|" + lacks)
+	b.next(one + "150=F|39=2|32=2|151=0|14=3|" + lacks)
+	b.next(two + "150=F|39=1|32=1|54=2|151=1|14=1|" + lacks)
+	b.next(two + "150=4|39=4|151=0|14=1|" + lacks)
 	b.send(fmt.Sprintf("35=H|55=IF2501|54=2|11=old|37=%d|", filled.OrderId))
 	b.next("35=j|379=old|380=0|58=OrderID (37): the records of orders of this age were trimmed: the lake has them|")
+}
+
+// A stop order has no fills before its trigger. An order that was carried over may have some.
+func TestTheStatusOfAnOldOrderIsWholeOrRefused(t *testing.T) {
+	f := start(t)
+	g, stop := f.serve(ports.For(t))
+	b := f.connect("one", g.Addr().String())
+	const sell = "35=D|55=IF2501|54=2|77=O|59=1|38=2|44=3900|"
+	b.send(sell + "11=carried|40=2|")
+	carried := field(b.next("35=8|150=0|"), "37")
+	f.trade(pb.Side_SIDE_BUY, 1)
+	b.next("35=8|150=F|")
+	b.send(sell + "11=stop|40=4|99=3890|")
+	stopped := field(b.next("35=8|150=0|"), "37")
+	stop()
+	f.settle(20250102)
+	f.trade(pb.Side_SIDE_BUY, 1)
+	f.place(&pb.SubmitRequest{Instrument: "IF2501", Account: 1, Side: pb.Side_SIDE_BUY, Price: "3890", Volume: 1})
+	f.place(&pb.SubmitRequest{Instrument: "IF2501", Account: 2, Side: pb.Side_SIDE_SELL, Price: "3890", Volume: 1})
+	f.trade(pb.Side_SIDE_BUY, 2)
+	f.forget(record.TypeOrderTriggered)
+
+	g, _ = f.serve(ports.For(t))
+	b = f.connect("any", g.Addr().String())
+	b.send("35=H|1=1|55=IF2501|54=2|11=carried|37=" + carried + "|")
+	b.next("35=j|379=carried|58=" + errOrderTrimmed.Error() + "|")
+	b.send("35=H|1=1|55=IF2501|54=2|11=stop|37=" + stopped + "|")
+	b.next("35=8|150=I|39=2|38=2|14=2|6=3900.0|58=|")
+	b.send("35=AF|1=1|584=all|585=7|")
+	b.next("35=8|911=0|54=7|")
 }
 
 // Reports are the same wherever the gateway starts reading. So a client can state exactly which ones it has.

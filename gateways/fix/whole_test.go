@@ -93,7 +93,7 @@ func TestAReportWithAReasonStillSaysWhatItLacks(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := &state{In: in, Volume: 2, Filled: 1, Status: reports.Canceled}
-	if got := string(o.Report(&execution{Kind: reports.Canceled, Text: "a reason"})); !strings.Contains(got, "a reason; AvgPx (6) lacks") {
+	if got := string(o.Report(&execution{Kind: reports.Canceled, Text: "a reason"})); !strings.Contains(got, "a reason; AvgPx (6) is unknown") {
 		t.Error(got)
 	}
 }

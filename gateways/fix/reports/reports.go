@@ -204,19 +204,24 @@ func (o *Order) Precede(r *record.Record) (known bool) {
 	return r.Type != record.TypeOrderNamed && r.Type != record.TypeTradeBusted
 }
 
-// Lacks describes what is missing from a report, or returns "".
-func (o *Order) Lacks() string {
-	switch {
-	case o.Ahead:
-		return "the gateway is late: reports of how it came to this follow"
-	case o.Owed:
-		return "AvgPx (6) lacks trades: the shard does not answer"
-	case o.Cut:
-		return "CumQty (14) and AvgPx (6) lack what has traded before the oldest records that the shard has"
-	case o.Priced != o.Filled:
-		return fmt.Sprintf("AvgPx (6) lacks the trades of the first %d lots, which were trimmed from the shard", o.Filled-o.Priced)
+// text returns a report's Text: the execution's own, and what is not known of the order.
+func (o *Order) text(e *Execution) string {
+	var parts []string
+	if e.Text != "" {
+		parts = append(parts, e.Text)
 	}
-	return ""
+	if o.Ahead {
+		parts = append(parts, "the gateway is late: reports of how it came to this follow")
+	}
+	switch {
+	case o.Owed:
+		parts = append(parts, "AvgPx (6) is unknown: the shard does not answer")
+	case o.Cut:
+		parts = append(parts, "AvgPx (6) is unknown, and CumQty (14) is a minimum: the order's first records were trimmed from the shard")
+	case o.Priced != o.Filled:
+		parts = append(parts, fmt.Sprintf("AvgPx (6) is unknown: the trades of the first %d lots were trimmed from the shard", o.Filled-o.Priced))
+	}
+	return strings.Join(parts, "; ")
 }
 
 // entry describes the moment at which an existing order entered the book.
@@ -240,7 +245,9 @@ func (o *Order) Report(e *Execution) wire.Body {
 	b.Int(tags.Account, int64(o.Account))
 	b.Add(tags.Symbol, o.In.Name)
 	b.Int(tags.Side, int64(o.Side))
-	b.Int(tags.OrderQty, o.Volume)
+	if !o.Cut { // otherwise Volume lacks the trimmed fills
+		b.Int(tags.OrderQty, o.Volume)
+	}
 	if o.Display > 0 {
 		b.Int(tags.MaxFloor, min(o.Display, o.Volume)) // a replace may have left fewer lots
 	}
@@ -278,7 +285,7 @@ func (o *Order) Report(e *Execution) wire.Body {
 	if cost, lots := (*orders.Order)(o).Paid(); lots > 0 {
 		b.Add(tags.AvgPx, o.In.Ticks.FormatAverage(cost, lots))
 	} else {
-		b.Add(tags.AvgPx, "0")
+		b.Add(tags.AvgPx, "0") // clients reject a report without it, and would lose the fill
 	}
 	if o.Last != 0 {
 		b.Add(tags.TransactTime, session.Time(time.Unix(0, o.Last)))
@@ -287,10 +294,7 @@ func (o *Order) Report(e *Execution) wire.Body {
 		e.write(&b, o.In)
 	}
 	b.Add(tags.PositionEffect, terms.PositionEffect(o.Offset))
-	text := cmp.Or(e.Text, o.Lacks())
-	if e.Text != "" && o.Lacks() != "" {
-		text += "; " + o.Lacks()
-	}
+	text := o.text(e)
 	if o.Forced {
 		text = "forced close: " + cmp.Or(text, "an operator of the exchange has placed the order, and only an operator can cancel it")
 	}

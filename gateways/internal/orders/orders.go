@@ -52,13 +52,10 @@ func (o *Order) Done() bool { return o.Status != New && o.Status != PartlyFilled
 // Traded returns the lots of the fills that stand.
 func (o *Order) Traded() int64 { return max(o.Filled-o.Busted, 0) }
 
-// Paid returns cost and lots of the fills that stand. If some prices are unknown, it returns those of all known fills.
+// Paid returns cost and lots of the fills that stand, or zeros if some of them may be unknown.
 func (o *Order) Paid() (cost, lots int64) {
-	switch {
-	case o.Traded() == 0:
+	if o.Priced != o.Filled || o.Cut {
 		return 0, 0
-	case o.Priced != o.Filled || o.Cut: // a busted fill may be among the unknown ones
-		return o.Cost, o.Priced
 	}
 	return o.Cost - o.BustedCost, o.Traded()
 }
@@ -98,6 +95,9 @@ func (o *Order) Apply(r *record.Record, name names.Name) {
 	case record.TypeOrderTriggered: // from here on it is an ordinary order, as in the list of live orders
 		o.enter(r.OrderInsert(), name)
 		o.Trigger, o.Stop = 0, 0
+		if r.OrderInsert().Trigger != 0 { // a stop order has no earlier fills
+			o.Cut = false
+		}
 	case record.TypeOrderAmend:
 		o.rename(name)
 		o.Price, o.Volume = r.OrderAmend().Price, o.Filled+r.OrderAmend().Volume
