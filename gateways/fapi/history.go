@@ -109,7 +109,11 @@ func (s *Server) checkKept(ctx context.Context, p *part, call *span.Trades, foun
 
 // checkKeptFrom returns an error if some of the records from a time on may have been trimmed.
 func (s *Server) checkKeptFrom(ctx context.Context, p *part, from int64) error {
-	kept, err := search.KeptFrom(ctx, s.options.Storage, p.name, p.filter, from)
+	return unlessKept(search.KeptFrom(ctx, s.options.Storage, p.name, p.filter, from))
+}
+
+// unlessKept returns the error for a result of search.KeptFrom, or nil if all records are kept.
+func unlessKept(kept int64, err error) error {
 	switch {
 	case err != nil:
 		return notRead(err)

@@ -108,13 +108,11 @@ func (s *Server) flows(r *request, p *span.Trades, only, kind string, rows int) 
 			return nil, err
 		}
 	}
-	var parts []*part
 	add := func(name string, wanted func(*record.Record) bool, flowsOf func(*search.Stream, []record.Record) ([]flow, error)) error {
 		own, err := s.partOf(r, name, p, search.Money)
 		if err != nil {
 			return err
 		}
-		parts = append(parts, own)
 		more, err := collect(r, own, rows, wanted, func(rs []record.Record) ([]flow, error) {
 			some, err := flowsOf(own.Stream, rs)
 			return slices.DeleteFunc(some, func(f flow) bool { return kind != "" && f.Type != kind || f.Time > p.To/1e6 }), err
@@ -128,7 +126,8 @@ func (s *Server) flows(r *request, p *span.Trades, only, kind string, rows int) 
 		}
 		return err
 	}
-	if only == "" && (cash || kind == "") {
+	hasMoves := only == "" && (cash || kind == "")
+	if hasMoves {
 		moves := func(r *record.Record) bool { return cashReasons[r.Type] != "" }
 		err = add(record.AccountStream, moves, func(_ *search.Stream, rs []record.Record) ([]flow, error) { return cashFlows(a, all, rs), nil })
 	}
@@ -139,14 +138,27 @@ func (s *Server) flows(r *request, p *span.Trades, only, kind string, rows int) 
 			return tradingFlows(traded[i], entries), err
 		})
 	}
+	if err != nil {
+		return nil, err
+	}
 	needed := p.From
 	if !p.BeginsFirst && len(found) == rows {
 		needed = max(needed, found[0].Time*1e6)
 	}
-	for i := 0; i < len(parts) && err == nil; i++ {
-		err = s.checkKeptFrom(r, parts[i], needed)
+	own := search.Filter{Account: p.Account}
+	var movesKept, tradesKept int64
+	var movesErr, tradesErr error
+	if hasMoves {
+		movesKept, movesErr = search.KeptFrom(r, s.options.Storage, record.AccountStream, own, needed)
 	}
-	return found, err
+	switch {
+	case cash:
+	case only != "":
+		tradesKept, tradesErr = search.KeptFrom(r, s.options.Storage, only, own, needed)
+	default: // traded lacks the instruments in which all of the account's records were trimmed
+		tradesKept, tradesErr = search.KeptEverywhereFrom(r, s.options.Storage, p.Account, needed)
+	}
+	return found, unlessKept(max(movesKept, tradesKept), cmp.Or(movesErr, tradesErr))
 }
 
 // visitedMax bounds the instruments that are searched because the account has records there.

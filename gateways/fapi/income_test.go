@@ -52,4 +52,19 @@ func TestIncomeThatWasListedStaysListed(t *testing.T) {
 	expect("after the delisting")
 	w.Trim(t)
 	has(t, get(t, f.server(), (*Server).income, "symbol=IF2501"), "-1130")
+	has(t, get(t, f.server(), (*Server).income, ""), "-1130")
+}
+
+func TestIncomeNoticesAReleasedInstrument(t *testing.T) {
+	w := gatewaytest.Start(t, 1)
+	f := fixtureOf(t, w)
+	f.trade("IF2501", pb.Side_SIDE_BUY, "3900")
+	w.Bust(t, 0)
+	w.Release(t)
+	gatewaytest.NextMillisecond(t)
+	f.trade("IC2501", pb.Side_SIDE_BUY, "5800")
+	s := f.later(w)
+	from := earliestOf(t, get(t, s, (*Server).income, ""))
+	has(t, get(t, s, (*Server).income, "startTime="+from), "IC2501", "!IF2501")
+	has(t, get(t, s, (*Server).income, "incomeType=TRANSFER"), "DEPOSIT")
 }

@@ -17,8 +17,21 @@ import (
 // Trim removes the records of IF2501 so far from the shard s1. It works once.
 func (w *World) Trim(t *testing.T) {
 	t.Helper()
+	w.trim(t, false)
+}
+
+// Release delists IF2501, trims all its records, and takes it off the list of the shard s1. It needs a world from Start.
+func (w *World) Release(t *testing.T) {
+	t.Helper()
+	must(t, w.Delist(record.MustSymbol("IF2501")))
+	w.trim(t, true)
+	must(t, w.Storage.Reassign(t.Context(), "s1", []string{"IC2501", "IH2501", record.AccountStream}))
+}
+
+func (w *World) trim(t *testing.T, hasEnded bool) {
+	t.Helper()
 	w.Drain(t)
-	trim := &storagepb.StreamTrim{Instrument: "IF2501", Where: "the test's lake"}
+	trim := &storagepb.StreamTrim{Instrument: "IF2501", Where: "the test's lake", Ended: hasEnded}
 	must(t, w.Storage.Scan(t.Context(), record.MustSymbol("IF2501"), client.Range{}, client.Replica{}, func(rs []record.Record) error {
 		trim.ThroughSeq, trim.Chain = rs[len(rs)-1].Seq, crc32.Update(trim.Chain, record.Castagnoli, record.SliceBytes(rs))
 		return nil
